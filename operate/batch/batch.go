@@ -32,9 +32,9 @@ import (
 
 const (
 	// MaxStatements bounds a batch: what somebody can still read before signing.
-	MaxStatements = 1000
+	MaxStatements = 100_000
 	// MaxFileBytes bounds its file.
-	MaxFileBytes = 32 << 20
+	MaxFileBytes = 256 << 20
 )
 
 // Batch is one statement or more, each with the signatures that it has.

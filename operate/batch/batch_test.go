@@ -11,9 +11,12 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
@@ -88,7 +91,7 @@ func TestWhatIsNoBatchIsRefused(t *testing.T) {
 		"the file is empty":                   "",
 		"both about meter/b":                  string(file) + string(file[bytes.IndexByte(file, '\n')+1:]),
 		"statement 3 of 3":                    string(file) + `{"x":1}`,
-		"there are 1001 statements":           strings.Repeat(string(file[:bytes.IndexByte(file, '\n')]), 1001),
+		"there are 100001 statements":         strings.Repeat(string(file[:bytes.IndexByte(file, '\n')]), 100_001),
 		"JSON value 3: invalid character 'x'": string(file) + "x",
 	} {
 		if _, err := Parse([]byte(in)); err == nil || !strings.Contains(err.Error(), want) {
@@ -114,6 +117,34 @@ type ledger struct {
 	refuse map[string]error // by reason of the suspension
 	late   string           // is refused only when it is submitted
 	taken  []string
+
+	earlier bool  // it does not know SubmitStatements
+	busy    int   // so many calls are answered with OVERLOADED
+	calls   []int // how many statements each call of SubmitStatements submitted
+}
+
+func (l *ledger) SubmitStatements(ctx context.Context, r *approvalv1.SubmitStatementsRequest, _ ...grpc.CallOption) (
+	*approvalv1.SubmitStatementsResponse, error) {
+	if !r.GetDryRun() {
+		l.calls = append(l.calls, len(r.GetEnvelopes()))
+	}
+	if l.earlier {
+		return nil, status.Error(codes.Unimplemented, "unknown method")
+	}
+	if l.busy > 0 {
+		l.busy--
+		return nil, reason.New(reason.Overloaded, "busy")
+	}
+	response := &approvalv1.SubmitStatementsResponse{CertifiedHeight: 9}
+	for _, e := range r.GetEnvelopes() {
+		one, err := l.SubmitStatement(ctx, &approvalv1.SubmitStatementRequest{Envelope: e, DryRun: r.GetDryRun()})
+		if err != nil && reason.Of(err) == "" {
+			return nil, err
+		}
+		response.Outcomes = append(response.Outcomes,
+			&approvalv1.StatementOutcome{Index: one.GetIndex(), Reason: string(reason.Of(err))})
+	}
+	return response, nil
 }
 
 func (l *ledger) SubmitStatement(_ context.Context, r *approvalv1.SubmitStatementRequest, _ ...grpc.CallOption) (
@@ -167,9 +198,10 @@ func TestNothingIsSubmittedIfAnythingWouldBeRefused(t *testing.T) {
 
 func TestAnInterruptedBatchContinues(t *testing.T) {
 	b := signedSuspensions(t, "a", "b", "c")
-	l := &ledger{late: "b"}
+	l := &ledger{late: "b", earlier: true}
 	if _, err := b.Submit(t.Context(), l); err == nil ||
-		!strings.Contains(err.Error(), "first 1 of 3 statements are on") || !slices.Equal(l.taken, []string{"a"}) {
+		!strings.Contains(err.Error(), "1 of 3 statements are on the ledger, 1 refused and 1 not submitted") ||
+		!slices.Equal(l.taken, []string{"a"}) {
 		t.Fatalf("%v; on the ledger: %v", err, l.taken)
 	}
 	l.late = ""
@@ -181,5 +213,43 @@ func TestAnInterruptedBatchContinues(t *testing.T) {
 	placed, err := b.Submit(t.Context(), l)
 	if err != nil || len(placed) != 3 || fmt.Sprint(l.taken) != "[a b c]" || placed[0].Index != 1 {
 		t.Errorf("%v, %v; on the ledger: %v", placed, err, l.taken)
+	}
+}
+
+func TestABatchIsSubmittedInFewCalls(t *testing.T) {
+	ids := make([]string, 2001)
+	for i := range ids {
+		ids[i] = fmt.Sprint("m", i)
+	}
+	b := signedSuspensions(t, ids...)
+	l := &ledger{late: "m1500", busy: 1}
+	var refused *RefusedError
+	if _, err := b.Submit(t.Context(), l); !errors.As(err, &refused) || refused.Submitted != 1999 ||
+		len(refused.Faults) != 1 || refused.Faults[0].Number != 1501 || !slices.Equal(l.calls, []int{1000, 1000}) {
+		t.Fatalf("%v; calls: %v", err, l.calls)
+	}
+	l.late, l.calls = "", nil
+	placed, err := b.Submit(t.Context(), l)
+	if err != nil || len(placed) != len(b) || len(l.taken) != len(b) || !slices.Equal(l.calls, []int{1000, 1000, 1}) {
+		t.Errorf("%d placed, %d taken, %v; calls: %v", len(placed), len(l.taken), err, l.calls)
+	}
+}
+
+func TestACallIsBounded(t *testing.T) {
+	small := signedSuspensions(t, "a")[0]
+	large := &envelope.Envelope{PayloadType: small.PayloadType, Payload: make([]byte, 48_000), Signatures: small.Signatures}
+	configuration := &envelope.Envelope{PayloadType: record.TypeNetworkConfig, Payload: small.Payload,
+		Signatures: small.Signatures}
+	for name, c := range map[string]struct {
+		b    Batch
+		want int
+	}{
+		"by bytes":               {slices.Repeat(Batch{large}, 100), 32},
+		"before a configuration": {Batch{small, small, configuration}, 2},
+		"after a configuration":  {Batch{configuration, small}, 1},
+	} {
+		if envelopes, err := c.b.firstCall(); err != nil || len(envelopes) != c.want {
+			t.Errorf("%s: %d statements, %v; want %d", name, len(envelopes), err, c.want)
+		}
 	}
 }

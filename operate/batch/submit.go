@@ -2,11 +2,30 @@ package batch
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/record"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
+	"github.com/lacre-metrology/lacre/platform/outcome"
+)
+
+const (
+	// maxCallBytes bounds the envelopes of one call. An approval service accepts messages of 4 MiB by default.
+	maxCallBytes = 2 << 20
+	// maxTries and retryDelay govern a call that the service cannot answer at the moment.
+	maxTries   = 4
+	retryDelay = 500 * time.Millisecond
+	// maxFaultsShown bounds the text of a RefusedError.
+	maxFaultsShown = 1000
 )
 
 // Placed is where a statement lies on the ledger.
@@ -25,28 +44,29 @@ type Fault struct {
 	Err     error
 }
 
-// RefusedError says which statements of a batch the ledger refuses. Submitted are on the
-// ledger, before the first of them.
+// RefusedError lists the statements of a batch that the ledger refuses.
 type RefusedError struct {
-	Of        int // the batch's statements
-	Submitted int
+	Of        int // statements in the batch
+	Submitted int // statements that are known to be on the ledger
 	Faults    []Fault
-	begun     bool // after the check: something changed meanwhile
+	begun     bool // the check had passed, so the ledger changed meanwhile
 }
 
 func (e *RefusedError) Error() string {
 	var b strings.Builder
-	for _, f := range e.Faults {
+	for _, f := range e.Faults[:min(len(e.Faults), maxFaultsShown)] {
 		fmt.Fprintf(&b, "\n  statement %d, %s: %v", f.Number, f.Subject, f.Err)
+	}
+	if more := len(e.Faults) - maxFaultsShown; more > 0 {
+		fmt.Fprintf(&b, "\n  and %d more", more)
 	}
 	if !e.begun {
 		return fmt.Sprintf("the ledger would refuse %d of %d statements, and nothing was submitted:%s",
 			len(e.Faults), e.Of, &b)
 	}
-	return fmt.Sprintf("the first %d of %d statements are on the ledger; the next was refused, and the rest not "+
-		"submitted:%s\n"+
+	return fmt.Sprintf("%d of %d statements are on the ledger, %d refused and %d not submitted:%s\n"+
 		"       Submit the same file again when the cause is gone: what is recorded is not recorded twice",
-		e.Submitted, e.Of, &b)
+		e.Submitted, e.Of, len(e.Faults), e.Of-e.Submitted-len(e.Faults), &b)
 }
 
 // Unwrap gives the causes.
@@ -64,8 +84,9 @@ func (b Batch) Check(ctx context.Context, client approvalv1.ApprovalServiceClien
 	return b.each(ctx, client, true)
 }
 
-// Submit checks all statements, and then submits them in their order. What the ledger
-// has already is answered with its place, so that a batch that was interrupted continues.
+// Submit checks all statements, and then submits them in order, up to 1,000 in a block. It stops after a block in which
+// one is refused. A statement that is already on the ledger is reported with its place, so calling Submit again resumes
+// an interrupted batch. An approval service or ledger that predates batches gets one statement at a time.
 func (b Batch) Submit(ctx context.Context, client approvalv1.ApprovalServiceClient) ([]Placed, error) {
 	if _, err := b.Check(ctx, client); err != nil {
 		return nil, err
@@ -78,33 +99,117 @@ func (b Batch) each(ctx context.Context, client approvalv1.ApprovalServiceClient
 	if err != nil {
 		return nil, err
 	}
+	s := sender{client: client, dryRun: dryRun}
 	refused := &RefusedError{Of: len(b)}
 	placed := make([]Placed, 0, len(b))
-	for i, e := range b {
-		file, err := e.Encode()
-		if err != nil {
-			return placed, fmt.Errorf("statement %d, %s: %w", i+1, subjects[i], err)
-		}
-		response, err := client.SubmitStatement(ctx, &approvalv1.SubmitStatementRequest{Envelope: file, DryRun: dryRun})
+	for next := 0; next < len(b); {
+		response, err := s.send(ctx, b[next:])
 		switch {
-		case err == nil:
-			placed = append(placed, Placed{i + 1, subjects[i], e.Digest().String(), response.GetIndex(),
-				response.GetCertifiedHeight()})
-		case reason.Of(err) == "" && dryRun:
-			return nil, fmt.Errorf("nothing was submitted: statement %d, %s: %w", i+1, subjects[i], err)
-		case reason.Of(err) == "":
-			return placed, fmt.Errorf("the first %d of %d statements are on the ledger; whether the next, %s, is there too "+
-				"is not known. Submit the same file again, each statement is recorded only once: %w", i, len(b), subjects[i], err)
-		default:
-			refused.Faults = append(refused.Faults, Fault{i + 1, subjects[i], err})
-			if !dryRun {
-				refused.Submitted, refused.begun = i, true
-				return placed, refused
+		case err != nil && dryRun:
+			return nil, fmt.Errorf("nothing was submitted: statement %d, %s: %w", next+1, subjects[next], err)
+		case err != nil:
+			return placed, fmt.Errorf("the first %d of %d statements are on the ledger; the outcome is unknown from %s on. "+
+				"Submit the same file again, each statement is recorded only once: %w", next, len(b), subjects[next], err)
+		}
+		for _, o := range response.GetOutcomes() {
+			if why := reason.Reason(o.GetReason()); why != "" {
+				refused.Faults = append(refused.Faults,
+					Fault{next + 1, subjects[next], &reason.Error{Reason: why, Detail: o.GetDetail()}})
+			} else {
+				placed = append(placed,
+					Placed{next + 1, subjects[next], b[next].Digest().String(), o.GetIndex(), response.GetCertifiedHeight()})
 			}
+			next++
+		}
+		if !dryRun && len(refused.Faults) > 0 {
+			refused.Submitted, refused.begun = len(placed), true
+			return placed, refused
 		}
 	}
 	if len(refused.Faults) > 0 {
 		return nil, refused
 	}
 	return placed, nil
+}
+
+// sender makes the calls to an approval service.
+type sender struct {
+	client approvalv1.ApprovalServiceClient
+	dryRun bool
+	singly bool // the service or the ledger predates SubmitStatements
+}
+
+// send submits as many statements from the start of b as fit into one call, and returns an outcome for each of them,
+// at least one. It repeats a call that the service cannot answer at the moment.
+func (s *sender) send(ctx context.Context, b Batch) (*approvalv1.SubmitStatementsResponse, error) {
+	for tries := 1; ; tries++ {
+		response, err := s.call(ctx, b)
+		if !temporary(err) || tries == maxTries {
+			return response, err
+		}
+		select {
+		case <-time.After(retryDelay):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// temporary reports whether an error is about the state of the service or the ledger, not about a statement.
+func temporary(err error) bool {
+	return slices.Contains([]reason.Reason{reason.Overloaded, reason.NotReady, reason.NotLeader, reason.NotCertified},
+		reason.Of(err))
+}
+
+func (s *sender) call(ctx context.Context, b Batch) (*approvalv1.SubmitStatementsResponse, error) {
+	if s.singly {
+		return s.callSingly(ctx, b[0])
+	}
+	envelopes, err := b.firstCall()
+	if err != nil {
+		return nil, err
+	}
+	response, err := s.client.SubmitStatements(ctx,
+		&approvalv1.SubmitStatementsRequest{Envelopes: envelopes, DryRun: s.dryRun})
+	if s.singly = status.Code(err) == codes.Unimplemented; s.singly {
+		return s.callSingly(ctx, b[0])
+	}
+	if have := len(response.GetOutcomes()); err == nil && have != len(envelopes) {
+		return nil, fmt.Errorf("the approval service returned %d outcomes for %d statements", have, len(envelopes))
+	}
+	return response, err
+}
+
+func (s *sender) callSingly(ctx context.Context, e *envelope.Envelope) (*approvalv1.SubmitStatementsResponse, error) {
+	file, err := e.Encode()
+	if err != nil {
+		return nil, err
+	}
+	response, err := s.client.SubmitStatement(ctx, &approvalv1.SubmitStatementRequest{Envelope: file, DryRun: s.dryRun})
+	o := &approvalv1.StatementOutcome{Index: response.GetIndex()}
+	if refusal := (*reason.Error)(nil); errors.As(err, &refusal) && !temporary(err) {
+		o.Reason, o.Detail = string(refusal.Reason), refusal.Detail
+	} else if err != nil {
+		return nil, err
+	}
+	return &approvalv1.SubmitStatementsResponse{Outcomes: []*approvalv1.StatementOutcome{o},
+		CertifiedHeight: response.GetCertifiedHeight()}, nil
+}
+
+// firstCall encodes the statements that fit into the first call. A configuration goes alone (rule C6).
+func (b Batch) firstCall() (envelopes [][]byte, err error) {
+	size := 0
+	for i, e := range b[:min(len(b), outcome.MaxStatements)] {
+		file, err := e.Encode()
+		if err != nil {
+			return nil, err
+		}
+		size += len(file)
+		alone := e.PayloadType == record.TypeNetworkConfig || b[0].PayloadType == record.TypeNetworkConfig
+		if i > 0 && (alone || size > maxCallBytes) {
+			break
+		}
+		envelopes = append(envelopes, file)
+	}
+	return envelopes, nil
 }

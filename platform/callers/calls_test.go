@@ -50,9 +50,13 @@ const (
 
 var calls = map[string]call{
 	approvals + "SubmitStatement": {command: "lacre approval submit .lacre/dev/approval.dsse", answer: "is record"},
-	approvals + "GetSubject":      {at: "approval", request: `{"subject":"meter/my-meter"}`, answer: "predecessor"},
-	approvals + "ListApprovals":   {at: "approval", request: "{}", answer: "payload"},
-	approvals + "ListMeters":      {at: "approval", request: `{"page_size":10}`, answer: "my-meter"},
+	approvals + "SubmitStatements": {
+		before: `signed=$(base64 <.lacre/dev/approval.dsse | tr -d '\n')`,
+		at:     "approval", request: `{"envelopes":["$signed"]}`, answer: "index",
+	},
+	approvals + "GetSubject":    {at: "approval", request: `{"subject":"meter/my-meter"}`, answer: "predecessor"},
+	approvals + "ListApprovals": {at: "approval", request: "{}", answer: "payload"},
+	approvals + "ListMeters":    {at: "approval", request: `{"page_size":10}`, answer: "my-meter"},
 
 	compute + "Endorse": {
 		before: "module=$(call endorser-institute " + compute + "ListAlgorithms '{}' | field algorithm)",

@@ -28,6 +28,9 @@ const (
 	// lateTimes the time that answers took of late, or it would get every submission twice.
 	lateAfter = 800 * time.Millisecond
 	lateTimes = 3
+	// perStatement is added to lateAfter and submitTimeout for each of a request's statements: a block of statements
+	// takes much longer to apply than a block of measurements.
+	perStatement = 5 * time.Millisecond
 )
 
 // errGone is no answer.
@@ -72,7 +75,8 @@ func (f *Follower) SubmitChecked(ctx context.Context, request *ledgerv1.SubmitRe
 		asked++
 		open++
 		if anywhere {
-			time.AfterFunc(max(f.late, lateTimes*time.Duration(f.took.Load())), func() { late <- at }) // there is room
+			due := max(f.late+allowance(request), lateTimes*time.Duration(f.took.Load()))
+			time.AfterFunc(due, func() { late <- at }) // there is room
 		}
 		go f.ask(ctx, at, replicas.list[at], request, answers, doubts)
 	}
@@ -138,6 +142,11 @@ func (f *Follower) SubmitChecked(ctx context.Context, request *ledgerv1.SubmitRe
 		}
 	}
 	return nil, errors.Join(failures...)
+}
+
+// allowance returns the extra time that a replica has for a request.
+func allowance(request *ledgerv1.SubmitRequest) time.Duration {
+	return time.Duration(len(request.GetStatements())) * perStatement
 }
 
 // anywhere tells whether every replica takes submissions in. Over Raft each hands them to the same leader.
@@ -224,7 +233,7 @@ func (f *Follower) seek(c *contact) {
 // it answers.
 func (f *Follower) ask(ctx context.Context, at int, c *contact, request *ledgerv1.SubmitRequest,
 	answers chan<- answer, doubts chan<- int) {
-	ctx, cancel := context.WithTimeout(ctx, f.patience)
+	ctx, cancel := context.WithTimeout(ctx, f.patience+allowance(request))
 	defer cancel()
 	go func() {
 		if f.lost(ctx, c) {
@@ -237,7 +246,8 @@ func (f *Follower) ask(ctx context.Context, at int, c *contact, request *ledgerv
 		took := f.took.Load()
 		f.took.Store(took + (int64(time.Since(began))-took)/4) // one slow answer says little of the next
 	}
-	if have, want := len(response.GetOutcomes()), len(request.GetRecords()); err == nil && have != want {
+	have, want := len(response.GetOutcomes()), len(request.GetRecords())+len(request.GetStatements())
+	if err == nil && have != want {
 		err = fmt.Errorf("%d outcomes for %d records", have, want)
 	}
 	answers <- answer{at, response, err}

@@ -178,7 +178,7 @@ type Replica struct {
 	Stop    func() // goes away, at once; also when the test ends
 
 	Exaggerate uint64 // added to the height in GetStatus
-	Earlier    bool   // is of an earlier build, which knows no subtrees
+	Earlier    bool   // is of an earlier build, which knows no subtrees and takes one statement at a time
 	Closed     bool   // shows measurements to nobody
 
 	ledger *Ledger
@@ -249,6 +249,9 @@ func (r *Replica) Submit(ctx context.Context, request *ledgerv1.SubmitRequest) (
 			return nil, err
 		}
 	}
+	if r.Earlier && len(request.GetRecords()) == 0 {
+		return nil, reason.New(reason.Malformed, "0 records, want 1 to %d", 1+record.MaxClaims)
+	}
 	response, err := r.ledger.submit(request)
 	if err == nil && r.OnAnswer != nil {
 		err = r.OnAnswer(response)
@@ -264,12 +267,19 @@ func (l *Ledger) submit(request *ledgerv1.SubmitRequest) (*ledgerv1.SubmitRespon
 	if err != nil {
 		return nil, err
 	}
+	for _, statement := range request.GetStatements() {
+		one, err := b.Submit(statetest.Parse([][]byte{statement}, nil))
+		if err != nil {
+			return nil, err
+		}
+		outcomes = append(outcomes, one...)
+	}
 	response := &ledgerv1.SubmitResponse{}
 	accepted := false
 	for i, o := range outcomes {
 		accepted = accepted || o.Accepted
 		answer := &ledgerv1.RecordOutcome{Accepted: o.Accepted, Index: o.Index, Reason: string(o.Reason), Detail: o.Detail}
-		if i > 0 && (o.Accepted || o.Reason == reason.Duplicate) {
+		if i > 0 && len(request.GetStatements()) == 0 && (o.Accepted || o.Reason == reason.Duplicate) {
 			answer.Receipt = Receipt(o.Index)
 		}
 		response.Outcomes = append(response.Outcomes, answer)

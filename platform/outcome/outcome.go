@@ -7,6 +7,10 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
 
+// MaxStatements is the most statements in one request, to the approval service or to the ledger. They share a block,
+// and measurements wait while replicas apply it.
+const MaxStatements = 1000
+
 // Stands tells whether a record is on the ledger, by this submission or an earlier one.
 func Stands(o *ledgerv1.RecordOutcome) bool {
 	why := reason.Reason(o.GetReason())

@@ -145,6 +145,189 @@ func (x *SubmitStatementResponse) GetCertifiedHeight() uint64 {
 	return 0
 }
 
+// SubmitStatementsRequest carries signed statements.
+type SubmitStatementsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// envelopes are 1 to 1,000 DSSE envelopes in their JSON form.
+	Envelopes [][]byte `protobuf:"bytes,1,rep,name=envelopes,proto3" json:"envelopes,omitempty"`
+	// dry_run judges the statements, in order, against this node's certified state and submits nothing.
+	DryRun        bool `protobuf:"varint,2,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SubmitStatementsRequest) Reset() {
+	*x = SubmitStatementsRequest{}
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SubmitStatementsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SubmitStatementsRequest) ProtoMessage() {}
+
+func (x *SubmitStatementsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SubmitStatementsRequest.ProtoReflect.Descriptor instead.
+func (*SubmitStatementsRequest) Descriptor() ([]byte, []int) {
+	return file_lacre_approval_v1_approval_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *SubmitStatementsRequest) GetEnvelopes() [][]byte {
+	if x != nil {
+		return x.Envelopes
+	}
+	return nil
+}
+
+func (x *SubmitStatementsRequest) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
+// StatementOutcome is the result for one statement.
+type StatementOutcome struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// statement is its digest; empty if the envelope cannot be parsed.
+	Statement []byte `protobuf:"bytes,1,opt,name=statement,proto3" json:"statement,omitempty"`
+	// index is its place in the log, also if it was recorded earlier; in a dry run, the place that it would have.
+	Index uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
+	// reason is why it was refused (docs/reference/errors.md); empty if it is on the ledger.
+	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	// detail explains the reason.
+	Detail        string `protobuf:"bytes,4,opt,name=detail,proto3" json:"detail,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StatementOutcome) Reset() {
+	*x = StatementOutcome{}
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StatementOutcome) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StatementOutcome) ProtoMessage() {}
+
+func (x *StatementOutcome) ProtoReflect() protoreflect.Message {
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StatementOutcome.ProtoReflect.Descriptor instead.
+func (*StatementOutcome) Descriptor() ([]byte, []int) {
+	return file_lacre_approval_v1_approval_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *StatementOutcome) GetStatement() []byte {
+	if x != nil {
+		return x.Statement
+	}
+	return nil
+}
+
+func (x *StatementOutcome) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *StatementOutcome) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *StatementOutcome) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
+// SubmitStatementsResponse has an outcome for each statement.
+type SubmitStatementsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// outcomes are in the order of the envelopes.
+	Outcomes []*StatementOutcome `protobuf:"bytes,1,rep,name=outcomes,proto3" json:"outcomes,omitempty"`
+	// certified_height is the block's, or a later one's; in a dry run, the height at which the statements were judged.
+	CertifiedHeight uint64 `protobuf:"varint,2,opt,name=certified_height,json=certifiedHeight,proto3" json:"certified_height,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *SubmitStatementsResponse) Reset() {
+	*x = SubmitStatementsResponse{}
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SubmitStatementsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SubmitStatementsResponse) ProtoMessage() {}
+
+func (x *SubmitStatementsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SubmitStatementsResponse.ProtoReflect.Descriptor instead.
+func (*SubmitStatementsResponse) Descriptor() ([]byte, []int) {
+	return file_lacre_approval_v1_approval_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *SubmitStatementsResponse) GetOutcomes() []*StatementOutcome {
+	if x != nil {
+		return x.Outcomes
+	}
+	return nil
+}
+
+func (x *SubmitStatementsResponse) GetCertifiedHeight() uint64 {
+	if x != nil {
+		return x.CertifiedHeight
+	}
+	return 0
+}
+
 // GetSubjectRequest names a subject.
 type GetSubjectRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -156,7 +339,7 @@ type GetSubjectRequest struct {
 
 func (x *GetSubjectRequest) Reset() {
 	*x = GetSubjectRequest{}
-	mi := &file_lacre_approval_v1_approval_proto_msgTypes[2]
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -168,7 +351,7 @@ func (x *GetSubjectRequest) String() string {
 func (*GetSubjectRequest) ProtoMessage() {}
 
 func (x *GetSubjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_approval_v1_approval_proto_msgTypes[2]
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -181,7 +364,7 @@ func (x *GetSubjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSubjectRequest.ProtoReflect.Descriptor instead.
 func (*GetSubjectRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_approval_v1_approval_proto_rawDescGZIP(), []int{2}
+	return file_lacre_approval_v1_approval_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *GetSubjectRequest) GetSubject() string {
@@ -206,7 +389,7 @@ type GetSubjectResponse struct {
 
 func (x *GetSubjectResponse) Reset() {
 	*x = GetSubjectResponse{}
-	mi := &file_lacre_approval_v1_approval_proto_msgTypes[3]
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -218,7 +401,7 @@ func (x *GetSubjectResponse) String() string {
 func (*GetSubjectResponse) ProtoMessage() {}
 
 func (x *GetSubjectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_approval_v1_approval_proto_msgTypes[3]
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -231,7 +414,7 @@ func (x *GetSubjectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSubjectResponse.ProtoReflect.Descriptor instead.
 func (*GetSubjectResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_approval_v1_approval_proto_rawDescGZIP(), []int{3}
+	return file_lacre_approval_v1_approval_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *GetSubjectResponse) GetNetworkId() []byte {
@@ -268,7 +451,7 @@ type ListApprovalsRequest struct {
 
 func (x *ListApprovalsRequest) Reset() {
 	*x = ListApprovalsRequest{}
-	mi := &file_lacre_approval_v1_approval_proto_msgTypes[4]
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -280,7 +463,7 @@ func (x *ListApprovalsRequest) String() string {
 func (*ListApprovalsRequest) ProtoMessage() {}
 
 func (x *ListApprovalsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_approval_v1_approval_proto_msgTypes[4]
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -293,7 +476,7 @@ func (x *ListApprovalsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListApprovalsRequest.ProtoReflect.Descriptor instead.
 func (*ListApprovalsRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_approval_v1_approval_proto_rawDescGZIP(), []int{4}
+	return file_lacre_approval_v1_approval_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListApprovalsRequest) GetPageSize() uint32 {
@@ -335,7 +518,7 @@ type Approval struct {
 
 func (x *Approval) Reset() {
 	*x = Approval{}
-	mi := &file_lacre_approval_v1_approval_proto_msgTypes[5]
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -347,7 +530,7 @@ func (x *Approval) String() string {
 func (*Approval) ProtoMessage() {}
 
 func (x *Approval) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_approval_v1_approval_proto_msgTypes[5]
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -360,7 +543,7 @@ func (x *Approval) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Approval.ProtoReflect.Descriptor instead.
 func (*Approval) Descriptor() ([]byte, []int) {
-	return file_lacre_approval_v1_approval_proto_rawDescGZIP(), []int{5}
+	return file_lacre_approval_v1_approval_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Approval) GetAlgorithm() []byte {
@@ -434,7 +617,7 @@ type ListApprovalsResponse struct {
 
 func (x *ListApprovalsResponse) Reset() {
 	*x = ListApprovalsResponse{}
-	mi := &file_lacre_approval_v1_approval_proto_msgTypes[6]
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -446,7 +629,7 @@ func (x *ListApprovalsResponse) String() string {
 func (*ListApprovalsResponse) ProtoMessage() {}
 
 func (x *ListApprovalsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_approval_v1_approval_proto_msgTypes[6]
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -459,7 +642,7 @@ func (x *ListApprovalsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListApprovalsResponse.ProtoReflect.Descriptor instead.
 func (*ListApprovalsResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_approval_v1_approval_proto_rawDescGZIP(), []int{6}
+	return file_lacre_approval_v1_approval_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListApprovalsResponse) GetApprovals() []*Approval {
@@ -496,7 +679,7 @@ type ListMetersRequest struct {
 
 func (x *ListMetersRequest) Reset() {
 	*x = ListMetersRequest{}
-	mi := &file_lacre_approval_v1_approval_proto_msgTypes[7]
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -508,7 +691,7 @@ func (x *ListMetersRequest) String() string {
 func (*ListMetersRequest) ProtoMessage() {}
 
 func (x *ListMetersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_approval_v1_approval_proto_msgTypes[7]
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -521,7 +704,7 @@ func (x *ListMetersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMetersRequest.ProtoReflect.Descriptor instead.
 func (*ListMetersRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_approval_v1_approval_proto_rawDescGZIP(), []int{7}
+	return file_lacre_approval_v1_approval_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListMetersRequest) GetPageSize() uint32 {
@@ -563,7 +746,7 @@ type Meter struct {
 
 func (x *Meter) Reset() {
 	*x = Meter{}
-	mi := &file_lacre_approval_v1_approval_proto_msgTypes[8]
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -575,7 +758,7 @@ func (x *Meter) String() string {
 func (*Meter) ProtoMessage() {}
 
 func (x *Meter) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_approval_v1_approval_proto_msgTypes[8]
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -588,7 +771,7 @@ func (x *Meter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Meter.ProtoReflect.Descriptor instead.
 func (*Meter) Descriptor() ([]byte, []int) {
-	return file_lacre_approval_v1_approval_proto_rawDescGZIP(), []int{8}
+	return file_lacre_approval_v1_approval_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Meter) GetMeterId() string {
@@ -662,7 +845,7 @@ type ListMetersResponse struct {
 
 func (x *ListMetersResponse) Reset() {
 	*x = ListMetersResponse{}
-	mi := &file_lacre_approval_v1_approval_proto_msgTypes[9]
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -674,7 +857,7 @@ func (x *ListMetersResponse) String() string {
 func (*ListMetersResponse) ProtoMessage() {}
 
 func (x *ListMetersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_approval_v1_approval_proto_msgTypes[9]
+	mi := &file_lacre_approval_v1_approval_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -687,7 +870,7 @@ func (x *ListMetersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMetersResponse.ProtoReflect.Descriptor instead.
 func (*ListMetersResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_approval_v1_approval_proto_rawDescGZIP(), []int{9}
+	return file_lacre_approval_v1_approval_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListMetersResponse) GetMeters() []*Meter {
@@ -722,7 +905,18 @@ const file_lacre_approval_v1_approval_proto_rawDesc = "" +
 	"\x17SubmitStatementResponse\x12\x1c\n" +
 	"\tstatement\x18\x01 \x01(\fR\tstatement\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12)\n" +
-	"\x10certified_height\x18\x03 \x01(\x04R\x0fcertifiedHeight\"-\n" +
+	"\x10certified_height\x18\x03 \x01(\x04R\x0fcertifiedHeight\"P\n" +
+	"\x17SubmitStatementsRequest\x12\x1c\n" +
+	"\tenvelopes\x18\x01 \x03(\fR\tenvelopes\x12\x17\n" +
+	"\adry_run\x18\x02 \x01(\bR\x06dryRun\"v\n" +
+	"\x10StatementOutcome\x12\x1c\n" +
+	"\tstatement\x18\x01 \x01(\fR\tstatement\x12\x14\n" +
+	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x16\n" +
+	"\x06detail\x18\x04 \x01(\tR\x06detail\"\x86\x01\n" +
+	"\x18SubmitStatementsResponse\x12?\n" +
+	"\boutcomes\x18\x01 \x03(\v2#.lacre.approval.v1.StatementOutcomeR\boutcomes\x12)\n" +
+	"\x10certified_height\x18\x02 \x01(\x04R\x0fcertifiedHeight\"-\n" +
 	"\x11GetSubjectRequest\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\"z\n" +
 	"\x12GetSubjectResponse\x12\x1d\n" +
@@ -766,9 +960,10 @@ const file_lacre_approval_v1_approval_proto_rawDesc = "" +
 	"\x12ListMetersResponse\x120\n" +
 	"\x06meters\x18\x01 \x03(\v2\x18.lacre.approval.v1.MeterR\x06meters\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12)\n" +
-	"\x10certified_height\x18\x03 \x01(\x04R\x0fcertifiedHeight2\x95\x03\n" +
+	"\x10certified_height\x18\x03 \x01(\x04R\x0fcertifiedHeight2\x82\x04\n" +
 	"\x0fApprovalService\x12h\n" +
-	"\x0fSubmitStatement\x12).lacre.approval.v1.SubmitStatementRequest\x1a*.lacre.approval.v1.SubmitStatementResponse\x12Y\n" +
+	"\x0fSubmitStatement\x12).lacre.approval.v1.SubmitStatementRequest\x1a*.lacre.approval.v1.SubmitStatementResponse\x12k\n" +
+	"\x10SubmitStatements\x12*.lacre.approval.v1.SubmitStatementsRequest\x1a+.lacre.approval.v1.SubmitStatementsResponse\x12Y\n" +
 	"\n" +
 	"GetSubject\x12$.lacre.approval.v1.GetSubjectRequest\x1a%.lacre.approval.v1.GetSubjectResponse\x12b\n" +
 	"\rListApprovals\x12'.lacre.approval.v1.ListApprovalsRequest\x1a(.lacre.approval.v1.ListApprovalsResponse\x12Y\n" +
@@ -787,39 +982,45 @@ func file_lacre_approval_v1_approval_proto_rawDescGZIP() []byte {
 	return file_lacre_approval_v1_approval_proto_rawDescData
 }
 
-var file_lacre_approval_v1_approval_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_lacre_approval_v1_approval_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_lacre_approval_v1_approval_proto_goTypes = []any{
-	(*SubmitStatementRequest)(nil),  // 0: lacre.approval.v1.SubmitStatementRequest
-	(*SubmitStatementResponse)(nil), // 1: lacre.approval.v1.SubmitStatementResponse
-	(*GetSubjectRequest)(nil),       // 2: lacre.approval.v1.GetSubjectRequest
-	(*GetSubjectResponse)(nil),      // 3: lacre.approval.v1.GetSubjectResponse
-	(*ListApprovalsRequest)(nil),    // 4: lacre.approval.v1.ListApprovalsRequest
-	(*Approval)(nil),                // 5: lacre.approval.v1.Approval
-	(*ListApprovalsResponse)(nil),   // 6: lacre.approval.v1.ListApprovalsResponse
-	(*ListMetersRequest)(nil),       // 7: lacre.approval.v1.ListMetersRequest
-	(*Meter)(nil),                   // 8: lacre.approval.v1.Meter
-	(*ListMetersResponse)(nil),      // 9: lacre.approval.v1.ListMetersResponse
-	(*v1.Span)(nil),                 // 10: lacre.state.v1.Span
-	(*v11.Site)(nil),                // 11: lacre.record.v1.Site
+	(*SubmitStatementRequest)(nil),   // 0: lacre.approval.v1.SubmitStatementRequest
+	(*SubmitStatementResponse)(nil),  // 1: lacre.approval.v1.SubmitStatementResponse
+	(*SubmitStatementsRequest)(nil),  // 2: lacre.approval.v1.SubmitStatementsRequest
+	(*StatementOutcome)(nil),         // 3: lacre.approval.v1.StatementOutcome
+	(*SubmitStatementsResponse)(nil), // 4: lacre.approval.v1.SubmitStatementsResponse
+	(*GetSubjectRequest)(nil),        // 5: lacre.approval.v1.GetSubjectRequest
+	(*GetSubjectResponse)(nil),       // 6: lacre.approval.v1.GetSubjectResponse
+	(*ListApprovalsRequest)(nil),     // 7: lacre.approval.v1.ListApprovalsRequest
+	(*Approval)(nil),                 // 8: lacre.approval.v1.Approval
+	(*ListApprovalsResponse)(nil),    // 9: lacre.approval.v1.ListApprovalsResponse
+	(*ListMetersRequest)(nil),        // 10: lacre.approval.v1.ListMetersRequest
+	(*Meter)(nil),                    // 11: lacre.approval.v1.Meter
+	(*ListMetersResponse)(nil),       // 12: lacre.approval.v1.ListMetersResponse
+	(*v1.Span)(nil),                  // 13: lacre.state.v1.Span
+	(*v11.Site)(nil),                 // 14: lacre.record.v1.Site
 }
 var file_lacre_approval_v1_approval_proto_depIdxs = []int32{
-	10, // 0: lacre.approval.v1.Approval.suspensions:type_name -> lacre.state.v1.Span
-	5,  // 1: lacre.approval.v1.ListApprovalsResponse.approvals:type_name -> lacre.approval.v1.Approval
-	11, // 2: lacre.approval.v1.Meter.site:type_name -> lacre.record.v1.Site
-	8,  // 3: lacre.approval.v1.ListMetersResponse.meters:type_name -> lacre.approval.v1.Meter
-	0,  // 4: lacre.approval.v1.ApprovalService.SubmitStatement:input_type -> lacre.approval.v1.SubmitStatementRequest
-	2,  // 5: lacre.approval.v1.ApprovalService.GetSubject:input_type -> lacre.approval.v1.GetSubjectRequest
-	4,  // 6: lacre.approval.v1.ApprovalService.ListApprovals:input_type -> lacre.approval.v1.ListApprovalsRequest
-	7,  // 7: lacre.approval.v1.ApprovalService.ListMeters:input_type -> lacre.approval.v1.ListMetersRequest
-	1,  // 8: lacre.approval.v1.ApprovalService.SubmitStatement:output_type -> lacre.approval.v1.SubmitStatementResponse
-	3,  // 9: lacre.approval.v1.ApprovalService.GetSubject:output_type -> lacre.approval.v1.GetSubjectResponse
-	6,  // 10: lacre.approval.v1.ApprovalService.ListApprovals:output_type -> lacre.approval.v1.ListApprovalsResponse
-	9,  // 11: lacre.approval.v1.ApprovalService.ListMeters:output_type -> lacre.approval.v1.ListMetersResponse
-	8,  // [8:12] is the sub-list for method output_type
-	4,  // [4:8] is the sub-list for method input_type
-	4,  // [4:4] is the sub-list for extension type_name
-	4,  // [4:4] is the sub-list for extension extendee
-	0,  // [0:4] is the sub-list for field type_name
+	3,  // 0: lacre.approval.v1.SubmitStatementsResponse.outcomes:type_name -> lacre.approval.v1.StatementOutcome
+	13, // 1: lacre.approval.v1.Approval.suspensions:type_name -> lacre.state.v1.Span
+	8,  // 2: lacre.approval.v1.ListApprovalsResponse.approvals:type_name -> lacre.approval.v1.Approval
+	14, // 3: lacre.approval.v1.Meter.site:type_name -> lacre.record.v1.Site
+	11, // 4: lacre.approval.v1.ListMetersResponse.meters:type_name -> lacre.approval.v1.Meter
+	0,  // 5: lacre.approval.v1.ApprovalService.SubmitStatement:input_type -> lacre.approval.v1.SubmitStatementRequest
+	2,  // 6: lacre.approval.v1.ApprovalService.SubmitStatements:input_type -> lacre.approval.v1.SubmitStatementsRequest
+	5,  // 7: lacre.approval.v1.ApprovalService.GetSubject:input_type -> lacre.approval.v1.GetSubjectRequest
+	7,  // 8: lacre.approval.v1.ApprovalService.ListApprovals:input_type -> lacre.approval.v1.ListApprovalsRequest
+	10, // 9: lacre.approval.v1.ApprovalService.ListMeters:input_type -> lacre.approval.v1.ListMetersRequest
+	1,  // 10: lacre.approval.v1.ApprovalService.SubmitStatement:output_type -> lacre.approval.v1.SubmitStatementResponse
+	4,  // 11: lacre.approval.v1.ApprovalService.SubmitStatements:output_type -> lacre.approval.v1.SubmitStatementsResponse
+	6,  // 12: lacre.approval.v1.ApprovalService.GetSubject:output_type -> lacre.approval.v1.GetSubjectResponse
+	9,  // 13: lacre.approval.v1.ApprovalService.ListApprovals:output_type -> lacre.approval.v1.ListApprovalsResponse
+	12, // 14: lacre.approval.v1.ApprovalService.ListMeters:output_type -> lacre.approval.v1.ListMetersResponse
+	10, // [10:15] is the sub-list for method output_type
+	5,  // [5:10] is the sub-list for method input_type
+	5,  // [5:5] is the sub-list for extension type_name
+	5,  // [5:5] is the sub-list for extension extendee
+	0,  // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_lacre_approval_v1_approval_proto_init() }
@@ -833,7 +1034,7 @@ func file_lacre_approval_v1_approval_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lacre_approval_v1_approval_proto_rawDesc), len(file_lacre_approval_v1_approval_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   10,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

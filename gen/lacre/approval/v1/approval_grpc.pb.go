@@ -22,10 +22,11 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	ApprovalService_SubmitStatement_FullMethodName = "/lacre.approval.v1.ApprovalService/SubmitStatement"
-	ApprovalService_GetSubject_FullMethodName      = "/lacre.approval.v1.ApprovalService/GetSubject"
-	ApprovalService_ListApprovals_FullMethodName   = "/lacre.approval.v1.ApprovalService/ListApprovals"
-	ApprovalService_ListMeters_FullMethodName      = "/lacre.approval.v1.ApprovalService/ListMeters"
+	ApprovalService_SubmitStatement_FullMethodName  = "/lacre.approval.v1.ApprovalService/SubmitStatement"
+	ApprovalService_SubmitStatements_FullMethodName = "/lacre.approval.v1.ApprovalService/SubmitStatements"
+	ApprovalService_GetSubject_FullMethodName       = "/lacre.approval.v1.ApprovalService/GetSubject"
+	ApprovalService_ListApprovals_FullMethodName    = "/lacre.approval.v1.ApprovalService/ListApprovals"
+	ApprovalService_ListMeters_FullMethodName       = "/lacre.approval.v1.ApprovalService/ListMeters"
 )
 
 // ApprovalServiceClient is the client API for ApprovalService service.
@@ -39,6 +40,11 @@ type ApprovalServiceClient interface {
 	// Refusals: MALFORMED, NOT_CANONICAL, OVERLOADED, NOT_LEADER, NOT_CERTIFIED, and what the ledger says of the
 	// statement, such as OUT_OF_SEQUENCE or NOT_AUTHORISED.
 	SubmitStatement(ctx context.Context, in *SubmitStatementRequest, opts ...grpc.CallOption) (*SubmitStatementResponse, error)
+	// SubmitStatements submits up to 1,000 signed statements into one block, and returns an outcome for each. Repeating a
+	// call is safe. The statements must have different subjects, and a configuration must be the only one. If the service
+	// or the replicas predate this call, the status is UNIMPLEMENTED: use SubmitStatement.
+	// Refusals: MALFORMED, TOO_LARGE, OVERLOADED, NOT_LEADER, NOT_CERTIFIED; that of a statement is in its outcome.
+	SubmitStatements(ctx context.Context, in *SubmitStatementsRequest, opts ...grpc.CallOption) (*SubmitStatementsResponse, error)
 	// GetSubject returns where the next statement on a subject must attach (rule S4).
 	GetSubject(ctx context.Context, in *GetSubjectRequest, opts ...grpc.CallOption) (*GetSubjectResponse, error)
 	// ListApprovals lists the approved algorithms.
@@ -61,6 +67,16 @@ func (c *approvalServiceClient) SubmitStatement(ctx context.Context, in *SubmitS
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SubmitStatementResponse)
 	err := c.cc.Invoke(ctx, ApprovalService_SubmitStatement_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *approvalServiceClient) SubmitStatements(ctx context.Context, in *SubmitStatementsRequest, opts ...grpc.CallOption) (*SubmitStatementsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SubmitStatementsResponse)
+	err := c.cc.Invoke(ctx, ApprovalService_SubmitStatements_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -108,6 +124,11 @@ type ApprovalServiceServer interface {
 	// Refusals: MALFORMED, NOT_CANONICAL, OVERLOADED, NOT_LEADER, NOT_CERTIFIED, and what the ledger says of the
 	// statement, such as OUT_OF_SEQUENCE or NOT_AUTHORISED.
 	SubmitStatement(context.Context, *SubmitStatementRequest) (*SubmitStatementResponse, error)
+	// SubmitStatements submits up to 1,000 signed statements into one block, and returns an outcome for each. Repeating a
+	// call is safe. The statements must have different subjects, and a configuration must be the only one. If the service
+	// or the replicas predate this call, the status is UNIMPLEMENTED: use SubmitStatement.
+	// Refusals: MALFORMED, TOO_LARGE, OVERLOADED, NOT_LEADER, NOT_CERTIFIED; that of a statement is in its outcome.
+	SubmitStatements(context.Context, *SubmitStatementsRequest) (*SubmitStatementsResponse, error)
 	// GetSubject returns where the next statement on a subject must attach (rule S4).
 	GetSubject(context.Context, *GetSubjectRequest) (*GetSubjectResponse, error)
 	// ListApprovals lists the approved algorithms.
@@ -128,6 +149,9 @@ type UnimplementedApprovalServiceServer struct{}
 
 func (UnimplementedApprovalServiceServer) SubmitStatement(context.Context, *SubmitStatementRequest) (*SubmitStatementResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SubmitStatement not implemented")
+}
+func (UnimplementedApprovalServiceServer) SubmitStatements(context.Context, *SubmitStatementsRequest) (*SubmitStatementsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SubmitStatements not implemented")
 }
 func (UnimplementedApprovalServiceServer) GetSubject(context.Context, *GetSubjectRequest) (*GetSubjectResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetSubject not implemented")
@@ -173,6 +197,24 @@ func _ApprovalService_SubmitStatement_Handler(srv interface{}, ctx context.Conte
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ApprovalServiceServer).SubmitStatement(ctx, req.(*SubmitStatementRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ApprovalService_SubmitStatements_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SubmitStatementsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ApprovalServiceServer).SubmitStatements(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ApprovalService_SubmitStatements_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ApprovalServiceServer).SubmitStatements(ctx, req.(*SubmitStatementsRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -241,6 +283,10 @@ var ApprovalService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SubmitStatement",
 			Handler:    _ApprovalService_SubmitStatement_Handler,
+		},
+		{
+			MethodName: "SubmitStatements",
+			Handler:    _ApprovalService_SubmitStatements_Handler,
 		},
 		{
 			MethodName: "GetSubject",

@@ -83,12 +83,17 @@ func (StreamView) EnumDescriptor() ([]byte, []int) {
 }
 
 // SubmitRequest is one submission: one statement, one event, heartbeats alone, or one endorsement set with its measurements.
+// Alternatively it is several statements.
 type SubmitRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// records are the exact bytes of the leaves wanted, in order.
 	Records [][]byte `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
 	// raw_vectors belong to the measurements among records, in their order.
-	RawVectors    [][]byte `protobuf:"bytes,2,rep,name=raw_vectors,json=rawVectors,proto3" json:"raw_vectors,omitempty"`
+	RawVectors [][]byte `protobuf:"bytes,2,rep,name=raw_vectors,json=rawVectors,proto3" json:"raw_vectors,omitempty"`
+	// statements, given instead of records, are 1 to 1,000 leaves of at most 4 MiB in total. Each is decided as a separate
+	// submission, in order, and all go into one block. A configuration must be the only one. A replica that predates this
+	// field answers MALFORMED.
+	Statements    [][]byte `protobuf:"bytes,3,rep,name=statements,proto3" json:"statements,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -133,6 +138,13 @@ func (x *SubmitRequest) GetRecords() [][]byte {
 func (x *SubmitRequest) GetRawVectors() [][]byte {
 	if x != nil {
 		return x.RawVectors
+	}
+	return nil
+}
+
+func (x *SubmitRequest) GetStatements() [][]byte {
+	if x != nil {
+		return x.Statements
 	}
 	return nil
 }
@@ -222,7 +234,7 @@ func (x *RecordOutcome) GetReceipt() []byte {
 // SubmitResponse answers record by record.
 type SubmitResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// outcomes are in the order of the records.
+	// outcomes are in the order of the records or statements.
 	Outcomes []*RecordOutcome `protobuf:"bytes,1,rep,name=outcomes,proto3" json:"outcomes,omitempty"`
 	// certified_height is the height on which the answer rests.
 	CertifiedHeight uint64 `protobuf:"varint,2,opt,name=certified_height,json=certifiedHeight,proto3" json:"certified_height,omitempty"`
@@ -3401,11 +3413,14 @@ var File_lacre_ledger_v1_ledger_proto protoreflect.FileDescriptor
 
 const file_lacre_ledger_v1_ledger_proto_rawDesc = "" +
 	"\n" +
-	"\x1clacre/ledger/v1/ledger.proto\x12\x0flacre.ledger.v1\x1a\x1clacre/record/v1/bundle.proto\x1a!lacre/record/v1/measurement.proto\x1a\x1flacre/record/v1/statement.proto\"J\n" +
+	"\x1clacre/ledger/v1/ledger.proto\x12\x0flacre.ledger.v1\x1a\x1clacre/record/v1/bundle.proto\x1a!lacre/record/v1/measurement.proto\x1a\x1flacre/record/v1/statement.proto\"j\n" +
 	"\rSubmitRequest\x12\x18\n" +
 	"\arecords\x18\x01 \x03(\fR\arecords\x12\x1f\n" +
 	"\vraw_vectors\x18\x02 \x03(\fR\n" +
-	"rawVectors\"\x8b\x01\n" +
+	"rawVectors\x12\x1e\n" +
+	"\n" +
+	"statements\x18\x03 \x03(\fR\n" +
+	"statements\"\x8b\x01\n" +
 	"\rRecordOutcome\x12\x1a\n" +
 	"\baccepted\x18\x01 \x01(\bR\baccepted\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +

@@ -19,15 +19,12 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
-	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/platform/follower"
-	"github.com/lacre-metrology/lacre/platform/rpcserver"
 )
 
 const (
@@ -35,13 +32,6 @@ const (
 	maxPage     = 1000
 	// maxPageBytes ends a page early: other people's gRPC clients accept 4 MiB.
 	maxPageBytes = 2 << 20
-	// maxSubmitting bounds the statements that wait for the ledger: anybody may
-	// hand one in.
-	maxSubmitting = 64
-	retryDelay    = 500 * time.Millisecond
-	// electionBound is how long a statement waits for a leader. An election takes
-	// less; whoever hands in a statement need not know of it.
-	electionBound = 5 * time.Second
 )
 
 // Ledger is the certified ledger, as the front door sees it.
@@ -58,72 +48,14 @@ type Ledger interface {
 type Server struct {
 	approvalv1.UnimplementedApprovalServiceServer
 	ledger     Ledger
-	submitting *semaphore.Weighted
+	submitting *semaphore.Weighted // calls of SubmitStatement in progress
+	batches    *semaphore.Weighted // calls of SubmitStatements in progress
 }
 
 // New makes the server.
 func New(ledger Ledger) *Server {
-	return &Server{ledger: ledger, submitting: semaphore.NewWeighted(maxSubmitting)}
-}
-
-// SubmitStatement checks a signed statement and submits it to the ledger. A
-// statement that is on the ledger already is answered with its place. What it
-// says of a place is a replica's word; the log proves it.
-func (s *Server) SubmitStatement(ctx context.Context,
-	request *approvalv1.SubmitStatementRequest) (*approvalv1.SubmitStatementResponse, error) {
-	signed, err := envelope.Parse(request.GetEnvelope())
-	if err != nil {
-		return nil, reason.New(reason.Malformed, "%v", err)
-	}
-	leaf, err := record.FromEnvelope(signed)
-	if err != nil {
-		return nil, err
-	}
-	if !s.submitting.TryAcquire(1) {
-		return nil, rpcserver.Overloaded("statements in progress", retryDelay)
-	}
-	defer s.submitting.Release(1)
-	if request.GetDryRun() {
-		return s.rehearse(signed.Digest(), leaf)
-	}
-	response, err := s.submit(ctx, leaf)
-	if err != nil {
-		return nil, err
-	}
-	outcome := response.GetOutcomes()[0]
-	switch why := reason.Reason(outcome.GetReason()); {
-	case outcome.GetAccepted() || why == reason.Duplicate:
-	case why == "":
-		return nil, reason.New(reason.NotCertified, "the ledger neither accepted the statement nor gave a reason")
-	default:
-		return nil, &reason.Error{Reason: why, Detail: outcome.GetDetail()}
-	}
-	// Whoever asks next is to see the statement here too.
-	if _, err := s.ledger.Wait(ctx, response.GetCertifiedHeight()); err != nil {
-		return nil, err
-	}
-	return &approvalv1.SubmitStatementResponse{
-		Statement: signed.Digest().Bytes(), Index: outcome.GetIndex(), CertifiedHeight: response.GetCertifiedHeight(),
-	}, nil
-}
-
-// submit repeats while no replica leads: a statement stands once, however often
-// it is submitted (rule S4).
-func (s *Server) submit(ctx context.Context, leaf []byte) (*ledgerv1.SubmitResponse, error) {
-	election := time.After(electionBound)
-	for {
-		response, err := s.ledger.Submit(ctx, &ledgerv1.SubmitRequest{Records: [][]byte{leaf}})
-		if reason.Of(err) != reason.NotLeader {
-			return response, err
-		}
-		select {
-		case <-time.After(retryDelay):
-		case <-election:
-			return nil, err
-		case <-ctx.Done():
-			return nil, err
-		}
-	}
+	return &Server{ledger: ledger, submitting: semaphore.NewWeighted(maxSubmitting),
+		batches: semaphore.NewWeighted(maxBatches)}
 }
 
 // GetSubject returns where the next statement on a subject must attach (rule S4).

@@ -8,10 +8,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
 	"github.com/lacre-metrology/lacre/platform/outcome"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
-	"github.com/lacre-metrology/lacre/services/ledger/internal/fsm"
 )
 
 const (
@@ -40,9 +38,9 @@ func (s *Server) confirm(ctx context.Context, leader string, request *ledgerv1.S
 	if _, err := s.Collector.Wait(waiting, said.GetCertifiedHeight()); err != nil {
 		return nil, unconfirmed(err)
 	}
-	submission := fsm.Parse(&replicav1.Submission{Records: request.GetRecords(), RawVectors: request.GetRawVectors()})
-	outcomes, height, known := s.judge(submission)
-	for ; !known; outcomes, height, known = s.judge(submission) {
+	_, submissions := submissionsOf(request)
+	outcomes, height, known := s.judge(submissions)
+	for ; !known; outcomes, height, known = s.judge(submissions) {
 		select {
 		case <-time.After(rehearseAgain):
 		case <-waiting.Done():

@@ -17,13 +17,17 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
+	"github.com/lacre-metrology/lacre/platform/outcome"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/certify"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fault"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fsm"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/propose"
 )
 
-// Submit hands in one submission; a replica that does not lead forwards it.
+// maxStatementBytes bounds the statements of one request together.
+const maxStatementBytes = 4 << 20
+
+// Submit takes one submission, or several statements. A replica that does not lead forwards the request.
 func (s *Server) Submit(ctx context.Context, request *ledgerv1.SubmitRequest) (*ledgerv1.SubmitResponse, error) {
 	if err := checkLimits(request); err != nil {
 		return nil, err
@@ -36,6 +40,9 @@ func (s *Server) Submit(ctx context.Context, request *ledgerv1.SubmitRequest) (*
 }
 
 func checkLimits(request *ledgerv1.SubmitRequest) error {
+	if len(request.GetStatements()) > 0 {
+		return checkStatementLimits(request)
+	}
 	if n := len(request.GetRecords()); n == 0 || n > 1+record.MaxClaims {
 		return reason.New(reason.Malformed, "%d records, want 1 to %d", n, 1+record.MaxClaims)
 	}
@@ -55,14 +62,55 @@ func checkLimits(request *ledgerv1.SubmitRequest) error {
 	return nil
 }
 
-// lead checks a submission, has it ordered, and answers when it is certified.
+func checkStatementLimits(request *ledgerv1.SubmitRequest) error {
+	if len(request.GetRecords()) > 0 || len(request.GetRawVectors()) > 0 {
+		return reason.New(reason.Malformed, "a request with statements must have no records and no raw vectors")
+	}
+	if n := len(request.GetStatements()); n > outcome.MaxStatements {
+		return reason.New(reason.TooLarge, "%d statements, want at most %d", n, outcome.MaxStatements)
+	}
+	total := 0
+	for i, s := range request.GetStatements() {
+		if len(s) == 0 || len(s) > record.MaxBytes {
+			return reason.New(reason.TooLarge, "statement %d has %d bytes, want 1 to %d", i, len(s), record.MaxBytes)
+		}
+		total += len(s)
+	}
+	if total > maxStatementBytes {
+		return reason.New(reason.TooLarge, "the statements have %d bytes, want at most %d", total, maxStatementBytes)
+	}
+	return nil
+}
+
+// submissionsOf returns the submissions of a request, as they are ordered and as they are decided: one for each
+// statement, or one with all records.
+func submissionsOf(request *ledgerv1.SubmitRequest) (submissions []*replicav1.Submission, parsed []*state.Submission) {
+	for _, statement := range request.GetStatements() {
+		submissions = append(submissions, &replicav1.Submission{Records: [][]byte{statement}})
+	}
+	if len(submissions) == 0 {
+		submissions = []*replicav1.Submission{{Records: request.GetRecords(), RawVectors: request.GetRawVectors()}}
+	}
+	for _, submission := range submissions {
+		parsed = append(parsed, fsm.Parse(submission))
+	}
+	return submissions, parsed
+}
+
+// lead checks a request, has it ordered, and answers when it is certified.
 func (s *Server) lead(ctx context.Context, request *ledgerv1.SubmitRequest) (*ledgerv1.SubmitResponse, error) {
-	submission := &replicav1.Submission{Records: request.GetRecords(), RawVectors: request.GetRawVectors()}
-	parsed := fsm.Parse(submission)
-	outcomes, height, hopeless := s.refuses(ctx, parsed)
+	submissions, parsed := submissionsOf(request)
+	configuration := slices.ContainsFunc(parsed, (*state.Submission).IsNetworkConfig)
+	if configuration && len(parsed) > 1 {
+		return nil, reason.New(reason.Malformed, "a network configuration is among %d statements: submit it alone",
+			len(parsed))
+	}
+	outcomes, height, hopeless := s.refuses(ctx, parsed...)
 	if !hopeless {
-		defer s.Machine.Expect(submission, parsed)()
-		result, err := s.order(ctx, submission, parsed.IsNetworkConfig())
+		for i := range submissions {
+			defer s.Machine.Expect(submissions[i], parsed[i])()
+		}
+		result, err := s.order(ctx, submissions, configuration)
 		if err != nil {
 			return nil, err
 		}
@@ -111,10 +159,11 @@ func (s *Server) respond(ctx context.Context, request *ledgerv1.SubmitRequest, o
 	return response, nil
 }
 
-// order has a submission ordered and applied here.
-func (s *Server) order(ctx context.Context, submission *replicav1.Submission, separate bool) (propose.Result, error) {
+// order has submissions ordered into one block and applied here.
+func (s *Server) order(ctx context.Context, submissions []*replicav1.Submission,
+	separate bool) (propose.Result, error) {
 	begun := time.Now()
-	result, err := s.Cutter.Submit(ctx, submission, separate)
+	result, err := s.Cutter.SubmitAll(ctx, submissions, separate)
 	if err == nil {
 		block := attribute.Int64("lacre.block", int64(result.Height))
 		s.Traces.Past(ctx, "ledger.order", begun, result.Began, block)
@@ -194,9 +243,9 @@ func (m *receiptMaker) of(index uint64) ([]byte, error) {
 // to lead, or leads no more and has not heard of it, may be behind, and would refuse for
 // ever what the others accept. So a refusal counts once a majority has confirmed that
 // this replica leads, and nothing was left to apply; else the real transition decides.
-func (s *Server) refuses(ctx context.Context, submission *state.Submission) (outcomes []state.Outcome, height uint64,
+func (s *Server) refuses(ctx context.Context, submissions ...*state.Submission) (outcomes []state.Outcome, height uint64,
 	hopeless bool) {
-	outcomes, height, hopeless = s.rehearse(submission)
+	outcomes, height, hopeless = s.rehearse(submissions...)
 	if !hopeless || s.Order.Barrier(ctx) != nil || s.Machine.Visible() != height {
 		return nil, 0, false
 	}
@@ -207,16 +256,16 @@ func (s *Server) refuses(ctx context.Context, submission *state.Submission) (out
 // submission of which nothing would be accepted is answered without being
 // ordered. The height that it saw is returned: rule C3 holds for refusals too. A
 // judgement that says nothing leaves it to the real transition.
-func (s *Server) rehearse(submission *state.Submission) (outcomes []state.Outcome, height uint64, hopeless bool) {
-	outcomes, height, _ = s.judge(submission)
+func (s *Server) rehearse(submissions ...*state.Submission) (outcomes []state.Outcome, height uint64, hopeless bool) {
+	outcomes, height, _ = s.judge(submissions)
 	return outcomes, height, outcomes != nil
 }
 
-// judge gives the outcomes of a submission of which nothing would be accepted on the
+// judge gives the outcomes of submissions of which nothing would be accepted on the
 // newest block, and none for any other: there it looks no further than the first record
 // that would be, so that most signatures are checked on the entry's way into the log
 // (fsm.Machine.Ahead). Nothing is known if that fails, or if a block came meanwhile.
-func (s *Server) judge(submission *state.Submission) (outcomes []state.Outcome, height uint64, known bool) {
+func (s *Server) judge(submissions []*state.Submission) (outcomes []state.Outcome, height uint64, known bool) {
 	head := s.Machine.Head().Block
 	fresh := s.Collector.Fresh()
 	if fresh.Block.Height > head.Height || s.Machine.Visible() != head.Height {
@@ -229,8 +278,15 @@ func (s *Server) judge(submission *state.Submission) (outcomes []state.Outcome, 
 		}
 		return nil, 0, false
 	}
-	if outcomes, err = block.Refused(submission); err != nil || s.Machine.Visible() != head.Height {
-		return nil, 0, false
+	for _, submission := range submissions { // a refused submission leaves the block as it was
+		refused, err := block.Refused(submission)
+		if err != nil || s.Machine.Visible() != head.Height {
+			return nil, 0, false
+		}
+		if refused == nil {
+			return nil, head.Height, true
+		}
+		outcomes = append(outcomes, refused...)
 	}
 	return outcomes, head.Height, true
 }

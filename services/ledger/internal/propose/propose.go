@@ -40,6 +40,7 @@ const (
 	maxQueued        = 4096     // submissions waiting
 	maxQueuedBytes   = 64 << 20 // of these
 	maxProposalBytes = 4 << 20  // a single larger submission still goes alone
+	maxSubmissions   = 2048     // in a proposal: applying statements delays the measurements behind them
 	pipeline         = 4        // proposals on their way; ordering k while k-1 is applied and certified
 	retryDelay       = 250 * time.Millisecond
 	nudgeInterval    = 2 * time.Second
@@ -113,10 +114,10 @@ type Cutter struct {
 }
 
 type item struct {
-	submission *replicav1.Submission
-	bytes      int
-	separate   bool        // takes a proposal of its own
-	done       chan answer // buffered
+	submissions []*replicav1.Submission // go into one proposal
+	bytes       int
+	separate    bool        // takes a proposal of its own
+	done        chan answer // buffered
 }
 
 type answer struct {
@@ -136,7 +137,16 @@ func NewCutter(order Order, certificates Certificates, head func() Head, log *sl
 // OVERLOADED with a delay, NOT_LEADER, or NOT_CERTIFIED when the outcome is not
 // known (the same submission may be handed in again: records are idempotent).
 func (c *Cutter) Submit(ctx context.Context, submission *replicav1.Submission, separate bool) (Result, error) {
-	it := &item{submission: submission, bytes: proto.Size(submission), separate: separate, done: make(chan answer, 1)}
+	return c.SubmitAll(ctx, []*replicav1.Submission{submission}, separate)
+}
+
+// SubmitAll is like Submit for several submissions, which go into one proposal in the order given. The result has the
+// outcomes of all their records.
+func (c *Cutter) SubmitAll(ctx context.Context, submissions []*replicav1.Submission, separate bool) (Result, error) {
+	it := &item{submissions: submissions, separate: separate, done: make(chan answer, 1)}
+	for _, submission := range submissions {
+		it.bytes += proto.Size(submission)
+	}
 	if err := c.enqueue(it); err != nil {
 		return Result{}, err
 	}
@@ -209,10 +219,11 @@ func (c *Cutter) Run(ctx context.Context) error {
 // gather takes what is waiting into one proposal; next is what did not fit.
 func (c *Cutter) gather(first *item) (batch []*item, next *item) {
 	batch = []*item{first}
-	for size := first.bytes; !first.separate && size < maxProposalBytes; {
+	for size, count := first.bytes, len(first.submissions); !first.separate && size < maxProposalBytes; {
 		select {
 		case next = <-c.queue:
-			if next.separate || size+next.bytes > maxProposalBytes {
+			count += len(next.submissions)
+			if next.separate || size+next.bytes > maxProposalBytes || count > maxSubmissions {
 				return batch, next
 			}
 			batch, size = append(batch, next), size+next.bytes
@@ -314,7 +325,7 @@ func (c *Cutter) encode(batch []*item) ([]byte, error) {
 	certificate := carried(c.certificates.Fresh())
 	p := &replicav1.Proposal{Version: Version, CertifiedHeight: certificate.Block.Height, Certificate: certificate.Text}
 	for _, it := range batch {
-		p.Submissions = append(p.Submissions, it.submission)
+		p.Submissions = append(p.Submissions, it.submissions...)
 	}
 	entry, err := wire.Encode(p)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -51,10 +52,14 @@ func (c *Cutter) settle(batch []*item, applied ordering.Applied, err error) {
 		fail(reason.New(reason.NotCertified, "the outcome is not known: %v", err))
 		return
 	}
+	submissions := 0
+	for _, it := range batch {
+		submissions += len(it.submissions)
+	}
 	response, ok := applied.Response.(Applied)
-	if !ok || response.Ignored == nil && len(response.Results) != len(batch) {
+	if !ok || response.Ignored == nil && len(response.Results) != submissions {
 		fail(fmt.Errorf("entry %d was applied as %T with %d results for %d submissions", applied.Index, applied.Response,
-			len(response.Results), len(batch)))
+			len(response.Results), submissions))
 		return
 	}
 	if response.Ignored != nil {
@@ -63,8 +68,11 @@ func (c *Cutter) settle(batch []*item, applied ordering.Applied, err error) {
 			rpcerror.RetryAfter(retryDelay)))
 		return
 	}
-	for i, it := range batch {
-		c.finish(it, answer{result: Result{Height: response.Height, Outcomes: response.Results[i], Began: response.Began,
+	results := response.Results
+	for _, it := range batch {
+		outcomes := slices.Concat(results[:len(it.submissions)]...)
+		results = results[len(it.submissions):]
+		c.finish(it, answer{result: Result{Height: response.Height, Outcomes: outcomes, Began: response.Began,
 			Ended: response.Ended}})
 	}
 }

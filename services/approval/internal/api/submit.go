@@ -1,0 +1,207 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/state"
+	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/platform/outcome"
+	"github.com/lacre-metrology/lacre/platform/rpcserver"
+)
+
+const (
+	// maxSubmitting and maxBatches bound the calls of SubmitStatement and SubmitStatements in progress: anybody may
+	// make them.
+	maxSubmitting = 64
+	maxBatches    = 4
+	retryDelay    = 500 * time.Millisecond
+	// electionBound is how long a statement waits for a leader. An election takes less, so callers do not notice it.
+	electionBound = 5 * time.Second
+)
+
+// SubmitStatement checks a signed statement and submits it to the ledger. A statement that is already on the ledger is
+// answered with its place. The place is what replicas report; the log proves it.
+func (s *Server) SubmitStatement(ctx context.Context,
+	request *approvalv1.SubmitStatementRequest) (*approvalv1.SubmitStatementResponse, error) {
+	signed, leaf, err := parse(request.GetEnvelope())
+	if err != nil {
+		return nil, err
+	}
+	if !s.submitting.TryAcquire(1) {
+		return nil, rpcserver.Overloaded("statements in progress", retryDelay)
+	}
+	defer s.submitting.Release(1)
+	var response *ledgerv1.SubmitResponse
+	if request.GetDryRun() {
+		response, err = s.rehearse([][]byte{leaf})
+	} else {
+		response, err = s.submit(ctx, &ledgerv1.SubmitRequest{Records: [][]byte{leaf}})
+	}
+	if err != nil {
+		return nil, err
+	}
+	if refused := refusal(response.GetOutcomes()[0]); refused != nil {
+		return nil, refused
+	}
+	return &approvalv1.SubmitStatementResponse{Statement: signed.Digest().Bytes(),
+		Index: response.GetOutcomes()[0].GetIndex(), CertifiedHeight: response.GetCertifiedHeight()}, nil
+}
+
+// SubmitStatements is like SubmitStatement for statements that share a block. A refused statement does not keep the
+// others off the ledger.
+func (s *Server) SubmitStatements(ctx context.Context,
+	request *approvalv1.SubmitStatementsRequest) (*approvalv1.SubmitStatementsResponse, error) {
+	if n := len(request.GetEnvelopes()); n == 0 || n > outcome.MaxStatements {
+		return nil, reason.New(reason.Malformed, "%d statements, want 1 to %d", n, outcome.MaxStatements)
+	}
+	if !s.batches.TryAcquire(1) {
+		return nil, rpcserver.Overloaded("batches of statements in progress", retryDelay)
+	}
+	defer s.batches.Release(1)
+	outcomes, leaves, err := parseAll(request.GetEnvelopes())
+	if err != nil {
+		return nil, err
+	}
+	var response *ledgerv1.SubmitResponse
+	if request.GetDryRun() || len(leaves) == 0 {
+		response, err = s.rehearse(leaves)
+	} else {
+		response, err = s.submit(ctx, &ledgerv1.SubmitRequest{Statements: leaves})
+		if reason.Of(err) == reason.Malformed { // the request is well formed, so the replica ignored the field
+			return nil, status.Error(codes.Unimplemented, "a replica takes one statement at a time: use SubmitStatement")
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	decided := response.GetOutcomes()
+	for _, o := range outcomes {
+		if o.GetReason() != "" {
+			continue
+		}
+		if refused := refusal(decided[0]); refused != nil {
+			o.Reason, o.Detail = string(refused.Reason), refused.Detail
+		} else {
+			o.Index = decided[0].GetIndex()
+		}
+		decided = decided[1:]
+	}
+	return &approvalv1.SubmitStatementsResponse{Outcomes: outcomes, CertifiedHeight: response.GetCertifiedHeight()}, nil
+}
+
+// parse returns an envelope and the leaf that it becomes.
+func parse(file []byte) (*envelope.Envelope, []byte, error) {
+	signed, err := envelope.Parse(file)
+	if err != nil {
+		return nil, nil, reason.New(reason.Malformed, "%v", err)
+	}
+	leaf, err := record.FromEnvelope(signed)
+	return signed, leaf, err
+}
+
+// parseAll returns an outcome for each envelope, with a reason if the envelope cannot be a leaf, and the other leaves.
+//
+// It rejects two statements on one subject. The ledger recognises only a subject's newest statement as a duplicate, so
+// a repeated call, or the second replica that is asked, would report the first of the two as refused.
+func parseAll(files [][]byte) (outcomes []*approvalv1.StatementOutcome, leaves [][]byte, err error) {
+	subjects := make(map[string]int, len(files))
+	for i, file := range files {
+		signed, leaf, err := parse(file)
+		if err != nil {
+			refused := reason.New(reason.Malformed, "%v", err)
+			errors.As(err, &refused) // keeps a more exact reason
+			outcomes = append(outcomes, &approvalv1.StatementOutcome{Reason: string(refused.Reason), Detail: refused.Detail})
+			continue
+		}
+		if signed.PayloadType == record.TypeNetworkConfig && len(files) > 1 {
+			return nil, nil, reason.New(reason.Malformed, "statement %d is a network configuration: submit it alone", i+1)
+		}
+		if subject, err := state.SubjectOf(signed); err == nil { // otherwise the ledger gives the reason
+			if earlier, ok := subjects[subject]; ok {
+				return nil, nil, reason.New(reason.Malformed,
+					"statements %d and %d are both about %.80q: submit the second in a later call", earlier+1, i+1, subject)
+			}
+			subjects[subject] = i
+		}
+		outcomes = append(outcomes, &approvalv1.StatementOutcome{Statement: signed.Digest().Bytes()})
+		leaves = append(leaves, leaf)
+	}
+	return outcomes, leaves, nil
+}
+
+// refusal returns why a statement is not on the ledger, or nil if it is.
+func refusal(o *ledgerv1.RecordOutcome) *reason.Error {
+	switch why := reason.Reason(o.GetReason()); {
+	case o.GetAccepted() || why == reason.Duplicate:
+		return nil
+	case why == "":
+		return &reason.Error{Reason: reason.NotCertified,
+			Detail: "the ledger neither accepted the statement nor gave a reason"}
+	default:
+		return &reason.Error{Reason: why, Detail: o.GetDetail()}
+	}
+}
+
+// submit sends a request to the ledger. If a statement is recorded, it waits until this service has followed the
+// ledger that far, so that the caller's next question sees the statement.
+func (s *Server) submit(ctx context.Context, request *ledgerv1.SubmitRequest) (*ledgerv1.SubmitResponse, error) {
+	response, err := s.submitToLeader(ctx, request)
+	if err == nil && slices.ContainsFunc(response.GetOutcomes(), outcome.Stands) {
+		_, err = s.ledger.Wait(ctx, response.GetCertifiedHeight())
+	}
+	return response, err
+}
+
+// submitToLeader retries while no replica leads. A statement is recorded once, however often it is sent (rule S4).
+func (s *Server) submitToLeader(ctx context.Context,
+	request *ledgerv1.SubmitRequest) (*ledgerv1.SubmitResponse, error) {
+	election := time.After(electionBound)
+	for {
+		response, err := s.ledger.Submit(ctx, request)
+		if reason.Of(err) != reason.NotLeader {
+			return response, err
+		}
+		select {
+		case <-time.After(retryDelay):
+		case <-election:
+			return nil, err
+		case <-ctx.Done():
+			return nil, err
+		}
+	}
+}
+
+// rehearse runs statements through the transition on the certified state, in a block that it discards, and answers as
+// the ledger would at this moment. The answer promises nothing: another statement may come first.
+func (s *Server) rehearse(leaves [][]byte) (*ledgerv1.SubmitResponse, error) {
+	snapshot, err := s.ledger.Snapshot()
+	if err != nil {
+		return nil, err
+	}
+	head := snapshot.Head()
+	block, err := state.Begin(snapshot, head, state.Options{Administrative: true}, head.Height, snapshot.Certificate())
+	if err != nil {
+		return nil, err
+	}
+	response := &ledgerv1.SubmitResponse{CertifiedHeight: head.Height}
+	for _, leaf := range leaves {
+		outcomes, err := block.Submit(state.ParseSubmission([][]byte{leaf}, nil))
+		if err != nil {
+			return nil, err
+		}
+		o := outcomes[0]
+		response.Outcomes = append(response.Outcomes,
+			&ledgerv1.RecordOutcome{Accepted: o.Accepted, Index: o.Index, Reason: string(o.Reason), Detail: o.Detail})
+	}
+	return response, nil
+}
