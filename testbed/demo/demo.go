@@ -21,6 +21,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/trust"
+	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
@@ -65,6 +66,9 @@ func Run(ctx context.Context, o Options) (err error) {
 	if d.network, _, err = devnet.LoadOrCreateOrdered(d.Dir, d.Ordering, started); err != nil {
 		return err
 	}
+	if d.trust, err = change.ReadTrust(d.network.TrustPath()); err != nil {
+		return err
+	}
 	stop, err := d.network.Start(ctx, d.Log)
 	if err != nil {
 		return err
@@ -74,8 +78,12 @@ func Run(ctx context.Context, o Options) (err error) {
 			err = fmt.Errorf("stopping the network: %w", failed)
 		}
 	}()
-	d.say("network    %s: %d nodes of %d organisations ready after %s, ordered by %s", d.network.Name,
-		len(d.network.Nodes), 4, since(started), d.network.Ordering.Title())
+	version, err := d.recordVersion(ctx)
+	if err != nil {
+		return err
+	}
+	d.say("network    %s: %d nodes of %d organisations ready after %s, ordered by %s, record version %d",
+		d.network.Name, len(d.network.Nodes), 4, since(started), d.network.Ordering.Title(), version)
 	return d.network.WithSite(ctx, d.Log, func(ctx context.Context, site string) error {
 		d.say("web site   %s", site)
 		if err := d.run(ctx, started); err != nil || !o.Stay {

@@ -3,12 +3,15 @@ package demo
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/lacre-metrology/lacre/core/state"
 )
 
 // TestDemoHolds runs the demonstration with few passes: everything that `make
@@ -25,6 +28,9 @@ func TestDemoHolds(t *testing.T) {
 	t.Logf("%s", out.String())
 	if err != nil {
 		t.Fatal(err)
+	}
+	if want := fmt.Sprintf(", record version %d\n", state.RecordVersion); !strings.Contains(out.String(), want) {
+		t.Errorf("the output lacks %q", want)
 	}
 	picture, err := os.ReadFile(filepath.Join(o.Dir, PictureFile))
 	if err != nil {

@@ -6,7 +6,10 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/energy"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/core/governance"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
@@ -15,13 +18,27 @@ import (
 // required is how many of the endorsing organisations must compute the same result.
 const required = 2
 
+// recordVersion returns the record version in force, from the configurations that a replica proves.
+func (d *demo) recordVersion(ctx context.Context) (uint32, error) {
+	connection, err := d.network.Dial(d.network.ByRole(recordv1.Role_ROLE_REPLICA)[0].ID, nil)
+	if err != nil {
+		return 0, err
+	}
+	defer connection.Close() //nolint:errcheck // everything was answered.
+	proven, err := change.Fetch(ctx, ledgerv1.NewLedgerServiceClient(connection))
+	if err != nil {
+		return 0, err
+	}
+	history, err := governance.Verify(proven, d.trust)
+	if err != nil {
+		return 0, err
+	}
+	return history.Configurations[len(history.Configurations)-1].Message.GetRecordVersion(), nil
+}
+
 // approve has the notified body approve the modules of both instruments, two of three
 // endorsers each, and hands them to the endorsers.
 func (d *demo) approve(ctx context.Context) error {
-	var err error
-	if d.trust, err = change.ReadTrust(d.network.TrustPath()); err != nil {
-		return err
-	}
 	connection, err := d.network.Dial(devnet.Approval, nil)
 	if err != nil {
 		return err
