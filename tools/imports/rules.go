@@ -17,33 +17,36 @@ var mayImport = map[string][]string{
 	"algorithms/abi": {},
 	"algorithms":     {"algorithms/abi"},
 	"core":           {"gen", "algorithms/abi"},
-	"platform":       {"gen", "core", "algorithms/abi"},
+	"platform":       {"gen", "core", "algorithms/abi", "internal/blocks"},
 	"sandbox":        {"gen", "core", "algorithms/abi", "algorithms"},
 	"meter":          {"gen", "core", "platform", "algorithms/abi", "algorithms"},
 	"services/*": {"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit/daily",
 		"audit/receiptcheck"},
+	// the iterator over certified blocks
+	"internal/blocks": {"gen", "core"},
 	"audit": {
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit/daily", "audit/receiptcheck",
+		"internal/blocks",
 	},
 	// files that the public service gives out
 	"audit/daily": {"core"},
 	// what the command line and the page in a browser judge by
 	"audit/receiptcheck": {"core", "platform", "algorithms/abi", "algorithms"},
 	// a replica's data directory is read by the service's own code
-	"audit/source": {"gen", "core", "audit", "services/*"},
+	"audit/source": {"gen", "core", "audit", "services/*", "internal/blocks"},
 	"operate": {
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit", "audit/daily",
-		"audit/receiptcheck", "services/*",
+		"audit/receiptcheck", "services/*", "internal/blocks",
 	},
 	"testbed": {
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit", "audit/daily",
 		"audit/receiptcheck", "audit/source",
-		"services/*", "meter", "operate",
+		"services/*", "meter", "operate", "internal/blocks",
 	},
 	"cli": {
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit", "audit/daily",
 		"audit/receiptcheck", "audit/source",
-		"services/*", "meter", "operate", "testbed",
+		"services/*", "meter", "operate", "testbed", "internal/blocks",
 	},
 	"examples":      {"gen", "core", "platform", "meter"}, // what a program of somebody else would
 	"sandbox/audit": {"audit"},                            // a deprecated forwarder

@@ -51,6 +51,11 @@ func (c client) GetRecord(ctx context.Context, q *ledgerv1.GetRecordRequest,
 	return ask(ctx, c.server.GetRecord, q)
 }
 
+func (c client) GetConsistencyProof(ctx context.Context, q *ledgerv1.GetConsistencyProofRequest,
+	_ ...grpc.CallOption) (*ledgerv1.GetConsistencyProofResponse, error) {
+	return ask(ctx, c.server.GetConsistencyProof, q)
+}
+
 func (c client) GetReceipt(ctx context.Context, q *ledgerv1.GetReceiptRequest,
 	_ ...grpc.CallOption) (*ledgerv1.GetReceiptResponse, error) {
 	return ask(ctx, c.server.GetReceipt, q)

@@ -20,7 +20,7 @@ const blocksAhead = 16
 func (c client) StreamBlocks(ctx context.Context, q *ledgerv1.StreamBlocksRequest,
 	_ ...grpc.CallOption) (grpc.ServerStreamingClient[ledgerv1.StreamBlocksResponse], error) {
 	request := &ledgerv1.StreamBlocksRequest{FromHeight: q.GetFromHeight(), View: q.GetView(), Subtrees: q.GetSubtrees(),
-		StopAtHead: true}
+		Limit: q.GetLimit(), StopAtHead: true}
 	s := &stream{ctx: rpcserver.WithPeer(ctx, identity.Peer{Role: identity.RoleReplica}),
 		blocks: make(chan *ledgerv1.StreamBlocksResponse, blocksAhead)}
 	go func() {

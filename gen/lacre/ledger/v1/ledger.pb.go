@@ -3112,7 +3112,9 @@ type StreamBlocksRequest struct {
 	// stop_at_head ends the stream at the height certified when it began.
 	StopAtHead bool `protobuf:"varint,3,opt,name=stop_at_head,json=stopAtHead,proto3" json:"stop_at_head,omitempty"`
 	// subtrees allows subtrees among the leaves of the administrative view. A replica of an earlier build sends none.
-	Subtrees      bool `protobuf:"varint,4,opt,name=subtrees,proto3" json:"subtrees,omitempty"`
+	Subtrees bool `protobuf:"varint,4,opt,name=subtrees,proto3" json:"subtrees,omitempty"`
+	// limit ends the stream after so many blocks; 0 means no limit. A replica of an earlier build ignores it.
+	Limit         uint64 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3173,6 +3175,13 @@ func (x *StreamBlocksRequest) GetSubtrees() bool {
 		return x.Subtrees
 	}
 	return false
+}
+
+func (x *StreamBlocksRequest) GetLimit() uint64 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
 }
 
 // Leaf is one leaf of a streamed block, or neighbours of which none is shown.
@@ -3647,14 +3656,15 @@ const file_lacre_ledger_v1_ledger_proto_rawDesc = "" +
 	"\x11permissible_error\x18\x02 \x01(\tR\x10permissibleError\x12\x19\n" +
 	"\btable_id\x18\x03 \x01(\tR\atableId\x12#\n" +
 	"\rtable_version\x18\x04 \x01(\rR\ftableVersion\x12\x12\n" +
-	"\x04none\x18\x05 \x01(\tR\x04none\"\xa5\x01\n" +
+	"\x04none\x18\x05 \x01(\tR\x04none\"\xbb\x01\n" +
 	"\x13StreamBlocksRequest\x12\x1f\n" +
 	"\vfrom_height\x18\x01 \x01(\x04R\n" +
 	"fromHeight\x12/\n" +
 	"\x04view\x18\x02 \x01(\x0e2\x1b.lacre.ledger.v1.StreamViewR\x04view\x12 \n" +
 	"\fstop_at_head\x18\x03 \x01(\bR\n" +
 	"stopAtHead\x12\x1a\n" +
-	"\bsubtrees\x18\x04 \x01(\bR\bsubtrees\"w\n" +
+	"\bsubtrees\x18\x04 \x01(\bR\bsubtrees\x12\x14\n" +
+	"\x05limit\x18\x05 \x01(\x04R\x05limit\"w\n" +
 	"\x04Leaf\x12\x18\n" +
 	"\x06record\x18\x01 \x01(\fH\x00R\x06record\x12\x14\n" +
 	"\x04hash\x18\x02 \x01(\fH\x00R\x04hash\x124\n" +

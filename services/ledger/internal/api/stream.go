@@ -56,6 +56,9 @@ func (s *Server) StreamBlocks(request *ledgerv1.StreamBlocksRequest,
 		if request.GetStopAtHead() && height > stop {
 			return nil
 		}
+		if limit := request.GetLimit(); limit > 0 && height-request.GetFromHeight() == limit {
+			return nil
+		}
 		if last := s.Collector.Newest().Block; paced && height > last.Height {
 			s.gather(ctx, sent, last)
 		}
