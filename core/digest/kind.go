@@ -8,43 +8,51 @@ type Kind uint8
 
 // The kinds, with what their bytes are.
 const (
-	Sample         Kind = iota + 1 // the DSSE PAE of a sample header: what the meter signed
-	RawVector                      // the encoded raw vector, as stored
-	Evidence                       // an evidence object (an image), encrypted as it is kept
-	ClaimInput                     // the exact input bytes given to a module
-	Statement                      // the DSSE PAE of an administrative statement
-	Record                         // the exact bytes of a leaf, or of an event report
-	BlockHeader                    // the exact bytes of a block-header record
-	StateWrites                    // the state writes of a block, in key order
-	AdminChain                     // running digest over administrative records
-	TrustBundle                    // the canonical text of a trust bundle
-	PublicKey                      // a tagged public key (package signature)
-	SignatureCheck                 // key of the cache of signature checks
-	Entry                          // an entry of the ordering log
-	Canary                         // what a notified body commits to
-	Notice                         // a meter's signature, for the code on a notice
-	Batch                          // the digests of statements that are signed together
+	Sample          Kind = iota + 1 // the DSSE PAE of a sample header: what the meter signed
+	RawVector                       // the encoded raw vector, as stored
+	Evidence                        // an evidence object (an image), encrypted as it is kept
+	ClaimInput                      // the exact input bytes given to a module
+	Statement                       // the DSSE PAE of an administrative statement
+	Record                          // the exact bytes of a leaf, or of an event report
+	BlockHeader                     // the exact bytes of a block-header record
+	StateWrites                     // the state writes of a block, in key order
+	AdminChain                      // running digest over administrative records
+	TrustBundle                     // the canonical text of a trust bundle
+	PublicKey                       // a tagged public key (package signature)
+	SignatureCheck                  // key of the cache of signature checks
+	Entry                           // an entry of the ordering log
+	Canary                          // what a notified body commits to
+	Notice                          // a meter's signature, for the code on a notice
+	Batch                           // the digests of statements that are signed together
+	RegisterValue                   // a value in the register
+	RegisterLeaf                    // the digest of a value in the register, and its key
+	RegisterBranch                  // the hashes of two subtrees of the register, and the key that splits them
+	StateCommitment                 // the digest of a block's state writes, and the root of the register
 
 	kindEnd
 )
 
 var names = [kindEnd]string{
-	Sample:         "sample",
-	RawVector:      "rawvector",
-	Evidence:       "evidence",
-	ClaimInput:     "claiminput",
-	Statement:      "statement",
-	Record:         "record",
-	BlockHeader:    "blockheader",
-	StateWrites:    "statewrites",
-	AdminChain:     "adminchain",
-	TrustBundle:    "trustbundle",
-	PublicKey:      "publickey",
-	SignatureCheck: "signaturecheck",
-	Entry:          "entry",
-	Canary:         "canary",
-	Notice:         "notice",
-	Batch:          "batch",
+	Sample:          "sample",
+	RawVector:       "rawvector",
+	Evidence:        "evidence",
+	ClaimInput:      "claiminput",
+	Statement:       "statement",
+	Record:          "record",
+	BlockHeader:     "blockheader",
+	StateWrites:     "statewrites",
+	AdminChain:      "adminchain",
+	TrustBundle:     "trustbundle",
+	PublicKey:       "publickey",
+	SignatureCheck:  "signaturecheck",
+	Entry:           "entry",
+	Canary:          "canary",
+	Notice:          "notice",
+	Batch:           "batch",
+	RegisterValue:   "registervalue",
+	RegisterLeaf:    "registerleaf",
+	RegisterBranch:  "registerbranch",
+	StateCommitment: "statecommitment",
 }
 
 // The last byte of a prefix says how the bytes after it are laid out.

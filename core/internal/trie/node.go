@@ -1,0 +1,190 @@
+package trie
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/lacre-metrology/lacre/core/digest"
+)
+
+// Store holds the chunks that updates returned.
+type Store interface {
+	// Chunk returns a chunk by its version and its position in that version's list, or nil if there is none.
+	Chunk(version, position uint64) ([]byte, error)
+}
+
+// chunkBytes is the size at which a chunk is full. Every node starts below this offset.
+const chunkBytes = 8 << 10
+
+// maxDepth bounds recursion over damaged or hostile input. A trie is at most nine levels deep for each byte of its
+// longest key.
+const maxDepth = 2048
+
+// Ref identifies a stored node.
+type Ref struct {
+	Hash    digest.Digest
+	version uint64
+	offset  uint64 // position of the chunk times chunkBytes, plus the offset in the chunk
+}
+
+// Append appends the stored form of r to b.
+func (r Ref) Append(b []byte) []byte {
+	return binary.AppendUvarint(binary.AppendUvarint(append(b, r.Hash[:]...), r.version), r.offset)
+}
+
+// ParseRef decodes what Append appended.
+func ParseRef(b []byte) (Ref, error) {
+	d := decoder{rest: b}
+	r := d.ref()
+	return r, d.end()
+}
+
+// node is a leaf with key and value, or a branch whose key is the split.
+type node struct {
+	leaf        bool
+	key         string
+	value       digest.Digest
+	left, right Ref
+}
+
+// The first byte of a node, in chunks and in proofs.
+const (
+	tagHidden = iota // proofs only: the hash of a subtree
+	tagBranch
+	tagLeaf  // key and digest of the value
+	tagValue // proofs only: key and value
+)
+
+// writer appends nodes to the chunks of one version.
+type writer struct {
+	version uint64
+	chunks  [][]byte
+}
+
+// start begins a node and returns its reference and the chunk to which the caller appends the rest.
+func (w *writer) start(tag byte, key string, hash digest.Digest) (Ref, *[]byte) {
+	if n := len(w.chunks); n == 0 || len(w.chunks[n-1]) >= chunkBytes {
+		w.chunks = append(w.chunks, nil)
+	}
+	position := len(w.chunks) - 1
+	chunk := &w.chunks[position]
+	ref := Ref{Hash: hash, version: w.version, offset: uint64(position)*chunkBytes + uint64(len(*chunk))}
+	*chunk = appendField(append(*chunk, tag), key)
+	return ref, chunk
+}
+
+func (w *writer) leaf(e Entry) Ref {
+	ref, chunk := w.start(tagLeaf, e.Key, leafHash(e.Key, e.Value))
+	*chunk = append(*chunk, e.Value[:]...)
+	return ref
+}
+
+func (w *writer) branch(split string, left, right Ref) Ref {
+	ref, chunk := w.start(tagBranch, split, branchHash(split, left.Hash, right.Hash))
+	*chunk = right.Append(left.Append(*chunk))
+	return ref
+}
+
+func appendField[T string | []byte](b []byte, field T) []byte {
+	return append(binary.AppendUvarint(b, uint64(len(field))), field...)
+}
+
+// reader reads nodes during one operation and fetches each chunk once.
+type reader struct {
+	store  Store
+	loaded map[[2]uint64][]byte
+}
+
+func newReader(store Store) *reader { return &reader{store: store, loaded: map[[2]uint64][]byte{}} }
+
+// node reads a node and checks it against its hash.
+func (r *reader) node(at Ref, depth int) (node, error) {
+	id := [2]uint64{at.version, at.offset / chunkBytes}
+	chunk, ok := r.loaded[id]
+	if !ok {
+		var err error
+		if chunk, err = r.store.Chunk(id[0], id[1]); err != nil {
+			return node{}, err
+		}
+		r.loaded[id] = chunk
+	}
+	d := decoder{rest: chunk}
+	d.take(at.offset % chunkBytes)
+	n := node{leaf: d.tag() == tagLeaf, key: string(d.field())}
+	var hash digest.Digest
+	if n.leaf {
+		n.value = d.digest()
+		hash = leafHash(n.key, n.value)
+	} else {
+		n.left, n.right = d.ref(), d.ref()
+		hash = branchHash(n.key, n.left.Hash, n.right.Hash)
+	}
+	if d.err != nil || hash != at.Hash || depth > maxDepth {
+		return node{}, fmt.Errorf("register node %s in chunk %d of block %d is missing or damaged", at.Hash.Short(),
+			id[1], id[0])
+	}
+	return n, nil
+}
+
+// decoder reads from a byte string. After the first error it returns zero values.
+type decoder struct {
+	rest []byte
+	err  error
+}
+
+func (d *decoder) fail(problem string) {
+	if d.rest = nil; d.err == nil {
+		d.err = errors.New(problem)
+	}
+}
+
+func (d *decoder) take(n uint64) []byte {
+	if n > uint64(len(d.rest)) {
+		d.fail("the data ends early")
+		return nil
+	}
+	b := d.rest[:n:n]
+	d.rest = d.rest[n:]
+	return b
+}
+
+func (d *decoder) tag() byte {
+	if b := d.take(1); b != nil {
+		return b[0]
+	}
+	return tagHidden
+}
+
+func (d *decoder) number() uint64 {
+	value, n := binary.Uvarint(d.rest)
+	if n <= 0 || n > 1 && d.rest[n-1] == 0 {
+		d.fail("a number is not a minimal varint")
+		return 0
+	}
+	d.rest = d.rest[n:]
+	return value
+}
+
+// field reads a length and that many bytes, at least one.
+func (d *decoder) field() []byte {
+	b := d.take(d.number())
+	if len(b) == 0 {
+		d.fail("a key or value is empty")
+	}
+	return b
+}
+
+func (d *decoder) digest() (value digest.Digest) {
+	copy(value[:], d.take(digest.Size))
+	return value
+}
+
+func (d *decoder) ref() Ref { return Ref{Hash: d.digest(), version: d.number(), offset: d.number()} }
+
+func (d *decoder) end() error {
+	if len(d.rest) > 0 {
+		d.fail("bytes follow the end")
+	}
+	return d.err
+}

@@ -1,0 +1,136 @@
+// Package trie implements the authenticated map behind the register: a binary Patricia trie with Merkle hashes.
+//
+// Source: docs/formats.md, "The register".
+//
+// The leaves are the entries in key order. A branch holds a split key: all keys below the split are on its left, and
+// all others on its right. The shape depends only on the set of keys, so every replica computes the same root whatever
+// the order of the updates.
+//
+// Nodes are immutable. An update appends the nodes that it creates to new chunks and refers to all others where they
+// are, so every earlier root stays readable and the host's database sees only sequential writes. The position of a
+// node is not hashed and is not part of the ledger's format.
+package trie
+
+import (
+	"math"
+	"math/bits"
+	"sort"
+
+	"github.com/lacre-metrology/lacre/core/digest"
+)
+
+// Entry is a key and the digest of its value.
+type Entry struct {
+	Key   string
+	Value digest.Digest // see ValueDigest
+}
+
+// ValueDigest returns the digest by which a leaf commits to a value.
+func ValueDigest(value []byte) digest.Digest { return digest.Of(digest.RegisterValue, value) }
+
+func leafHash(key string, value digest.Digest) digest.Digest {
+	return digest.Of(digest.RegisterLeaf, value[:], []byte(key))
+}
+
+func branchHash(split string, left, right digest.Digest) digest.Digest {
+	return digest.Of(digest.RegisterBranch, left[:], right[:], []byte(split))
+}
+
+// The trie reads a key as nine bits for each byte: a one, then the byte's bits from the highest. Zeros follow the last
+// byte. A key therefore sorts before its extensions, as strings do.
+const bitsPerByte = 9
+
+// noBit is the result of firstDifference for equal keys.
+const noBit = math.MaxInt
+
+// firstDifference returns the position of the first bit in which two keys differ.
+func firstDifference(a, b string) int {
+	shorter := min(len(a), len(b))
+	for i := range shorter {
+		if a[i] != b[i] {
+			return bitsPerByte*i + 1 + bits.LeadingZeros8(a[i]^b[i])
+		}
+	}
+	if len(a) == len(b) {
+		return noBit
+	}
+	return bitsPerByte * shorter
+}
+
+// splitAt returns the smallest key that agrees with key up to and including a bit, which is set in key.
+func splitAt(key string, bit int) string {
+	split := []byte(key[:bit/bitsPerByte+1])
+	split[len(split)-1] &^= 0xff >> (bit % bitsPerByte)
+	return string(split)
+}
+
+// splitBit returns the bit from which splitAt made a split key: its last set bit.
+func splitBit(split string) int {
+	last := len(split) - 1
+	return bitsPerByte*last + 8 - bits.TrailingZeros8(split[last])
+}
+
+// Update sets entries in the trie at root, which is the zero Ref for an empty trie. The entries are sorted by key, each
+// key appears once, and no key is empty. Update returns the new root and the chunks that the caller must store under
+// version and their positions in the list. No earlier update may have used that version.
+func Update(store Store, root Ref, version uint64, entries []Entry) (Ref, [][]byte, error) {
+	u := updater{reader: newReader(store), writer: writer{version: version}}
+	root, err := u.merge(root, entries, 0)
+	return root, u.chunks, err
+}
+
+type updater struct {
+	*reader
+	writer
+}
+
+// merge returns the subtree that holds the entries and everything else under at.
+func (u *updater) merge(at Ref, entries []Entry, depth int) (Ref, error) {
+	if len(entries) == 0 {
+		return at, nil
+	}
+	if at.Hash.IsZero() {
+		return u.build(entries), nil
+	}
+	n, err := u.node(at, depth)
+	if err != nil {
+		return Ref{}, err
+	}
+	first, last := entries[0].Key, entries[len(entries)-1].Key
+	bit := min(firstDifference(n.key, first), firstDifference(n.key, last))
+	split, left, right := n.key, n.left, n.right
+	switch {
+	case n.leaf && bit == noBit:
+		return u.leaf(entries[0]), nil
+	case n.leaf || bit < splitBit(n.key):
+		// Some entries are outside this subtree, which becomes a child of a new branch.
+		split, left, right = splitAt(max(n.key, last), bit), at, Ref{}
+		if n.key >= split {
+			left, right = right, left
+		}
+	}
+	below, rest := cut(entries, split)
+	if left, err = u.merge(left, below, depth+1); err != nil {
+		return Ref{}, err
+	}
+	if right, err = u.merge(right, rest, depth+1); err != nil {
+		return Ref{}, err
+	}
+	return u.branch(split, left, right), nil
+}
+
+// build returns a new subtree of at least one entry.
+func (u *updater) build(entries []Entry) Ref {
+	if len(entries) == 1 {
+		return u.leaf(entries[0])
+	}
+	last := entries[len(entries)-1].Key
+	split := splitAt(last, firstDifference(entries[0].Key, last))
+	below, rest := cut(entries, split)
+	return u.branch(split, u.build(below), u.build(rest))
+}
+
+func cut(entries []Entry, split string) (below, rest []Entry) {
+	at := sort.Search(len(entries), func(i int) bool { return entries[i].Key >= split })
+	return entries[:at], entries[at:]
+}
