@@ -208,6 +208,16 @@ func (e *sourceError) Unwrap() error { return e.err }
 // Get implements state.View.
 func (v *view) Get(key []byte) ([]byte, error) { return v.values[string(key)], nil }
 
+// Scan implements state.Scanner.
+func (v *view) Scan(prefix, from []byte, visit func(key, value []byte) bool) error {
+	for _, key := range v.Keys(string(prefix)) {
+		if key >= string(from) && !visit([]byte(key), v.values[key]) {
+			break
+		}
+	}
+	return nil
+}
+
 // Block implements state.View.
 func (v *view) Block(height uint64) (state.BlockRef, bool, error) {
 	if height >= v.Next() {

@@ -162,10 +162,11 @@ func (b *Block) checkCertificate(height uint64, text []byte) error {
 	if err != nil {
 		return fmt.Errorf("read block %d: %w", height, err)
 	}
-	if !ok {
+	// A follower that started from a proof of the register has no blocks below its first.
+	if !ok && !b.administrative {
 		return corrupt("block %d is missing below head %d", height, b.head.Height)
 	}
-	if c := certificate.Checkpoint; c.Size != ref.Size || c.Root != ref.Root {
+	if c := certificate.Checkpoint; ok && (c.Size != ref.Size || c.Root != ref.Root) {
 		return refuse(fmt.Errorf("it is of size %d and root %s, block %d has size %d and root %s",
 			c.Size, c.Root.Short(), height, ref.Size, ref.Root.Short()))
 	}

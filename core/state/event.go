@@ -145,6 +145,9 @@ func (b *Block) submitEvent(it *item) (Outcome, error) {
 	}
 	index = b.append(it.bytes, it.hash)
 	b.putRaw(key, encodeIndex(index))
+	if b.config.CommitsToRegister(b.height) {
+		b.putRaw(EventKey(index), it.hash.Bytes())
+	}
 	return Outcome{Accepted: true, Index: index}, nil
 }
 

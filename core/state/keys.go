@@ -32,6 +32,8 @@ const (
 	PrefixExpiry    = "b/"      // 0, sequence in 8 bytes: lacre.state.v1.RawExpiry, each decision
 	PrefixDoubt     = "d/"      // subject of what is doubtful: lacre.state.v1.Doubts
 	PrefixBodyKey   = "w/"      // key id of a notified body's key: the id of the body whose it is or was
+	PrefixEvent     = "l/"      // index of a security event, 8 bytes: its leaf hash. From record version 5
+	PrefixTree      = "z/"      // the register's tree, which no header covers. From record version 5
 )
 
 // CountersPerPage is how many counters share a CounterPage.
@@ -61,6 +63,9 @@ func CanaryKey(id string) string { return PrefixCanary + id }
 
 // DoubtKey is the state key of the doubts about something, named by its subject.
 func DoubtKey(about string) string { return PrefixDoubt + about }
+
+// EventKey returns the state key of the security event at an index of the log.
+func EventKey(index uint64) string { return PrefixEvent + string(encodeIndex(index)) }
 
 // PulseKey is the state key of a meter's newest heartbeat.
 func PulseKey(id string) string { return PrefixPulse + id }

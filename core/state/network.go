@@ -25,7 +25,7 @@ const (
 	// RecordVersion is the newest version of the record formats that this code
 	// knows; it knows all before it too. A configuration may name a later one: its
 	// block is the last that this code makes (Begin, docs/adr/0008).
-	RecordVersion = 4
+	RecordVersion = 5
 
 	minFutureBoundNano = 10_000_000_000                    // rule S2
 	maxBoundNano       = 10 * 366 * 86_400 * 1_000_000_000 // ten years

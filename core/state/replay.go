@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -195,92 +194,4 @@ func (r *replaying) compare(made *recordv1.BlockHeader, leaf []byte) error {
 		}
 	}
 	return r.differs(at, "header differs in its digests or certificate")
-}
-
-// Leaf is a leaf of which a follower may know the hash only, or a perfect subtree
-// of such leaves.
-type Leaf struct {
-	Record []byte        // exact bytes; nil when only the hash is known
-	Hash   digest.Digest // RFC 6962; used when Record is nil
-	Level  uint          // Hash is the root of 2^Level leaves; 0 beside a Record
-}
-
-// ReplayAdministrative rebuilds what a follower of administrative records can:
-// it applies the statements and compares the header, all but the digest of the
-// state writes, which cover what it does not see. A statement that was withheld
-// shows in the running digest (rule S6). The writes of the result are those of
-// the statements. Errors are as of Replay.
-func ReplayAdministrative(view View, head BlockRef, opts Options, leaves []Leaf) (*Sealed, error) {
-	if head.Size == 0 {
-		records := make([][]byte, len(leaves))
-		for i, l := range leaves {
-			if records[i] = l.Record; l.Record == nil {
-				return nil, fmt.Errorf("leaf %d of the genesis block is withheld", i)
-			}
-		}
-		return ReplayGenesis(records, opts)
-	}
-	var last [][]byte
-	if n := len(leaves); n > 0 && leaves[n-1].Record != nil {
-		last = [][]byte{leaves[n-1].Record}
-	}
-	var first []byte
-	if len(leaves) > 0 {
-		first = leaves[0].Record
-	}
-	r, err := beginReplay(view, head, opts, first, last)
-	if err != nil {
-		return nil, err
-	}
-	r.administrative = true
-	for _, leaf := range leaves[:len(leaves)-1] {
-		it := item{}
-		if leaf.Record != nil {
-			it = parseItem(leaf.Record)
-			if it.err != nil {
-				return nil, r.differs(r.Len(), "%v", it.err)
-			}
-		}
-		if r.configChanged {
-			return nil, r.differs(r.Len(), "a network configuration is alone in its block")
-		}
-		switch {
-		case it.statement != nil:
-			o, err := r.submitStatement(&it)
-			if err != nil {
-				return nil, err
-			}
-			if !o.Accepted {
-				return nil, r.differs(r.Len(), "it is refused with %s (%s)", o.Reason, o.Detail)
-			}
-		case leaf.Record != nil:
-			r.append(leaf.Record, it.hash)
-		case r.count+1<<min(leaf.Level, 32) > uint64(r.header.GetRecordCount()):
-			return nil, r.differs(r.Len(), "%d more are hidden, the header counts %d records", uint64(1)<<min(leaf.Level, 32),
-				r.header.GetRecordCount())
-		default:
-			r.appendHidden(leaf)
-		}
-	}
-	if r.recovering && !r.configChanged {
-		return nil, r.differs(0, "a recovery was announced but not made")
-	}
-	writes, err := r.writes()
-	if err != nil {
-		return nil, err
-	}
-	header := r.makeHeader(r.header.GetWrites())
-	leaf, err := encodeHeader(header)
-	if err != nil {
-		return nil, err
-	}
-	if err := r.compare(header, leaf); err != nil {
-		return nil, err
-	}
-	sealed := r.sealWith(header, leaf, writes)
-	sealed.levels = make([]uint, len(leaves))
-	for i, l := range leaves {
-		sealed.levels[i] = l.Level
-	}
-	return sealed, nil
 }

@@ -54,17 +54,25 @@ func (b *Block) Seal() (*Sealed, error) {
 	if b.config == nil {
 		return nil, corrupt("a block without a configuration")
 	}
-	writes, err := b.writes()
+	writes, written, err := b.sealWrites()
 	if err != nil {
 		return nil, err
 	}
-	written := DigestWrites(writes)
 	header := b.makeHeader(written[:])
 	leaf, err := encodeHeader(header)
 	if err != nil {
 		return nil, err
 	}
 	return b.sealWith(header, leaf, writes), nil
+}
+
+// sealWrites returns the block's writes and the value of its header's writes field.
+func (b *Block) sealWrites() ([]Write, digest.Digest, error) {
+	if b.config.CommitsToRegister(b.height) {
+		return b.sealRegister()
+	}
+	writes, err := b.writes()
+	return writes, DigestWrites(writes), err
 }
 
 func (b *Block) makeHeader(writes []byte) *recordv1.BlockHeader {
@@ -110,8 +118,8 @@ func (b *Block) sealWith(header *recordv1.BlockHeader, leaf []byte, writes []Wri
 	}
 }
 
-// DigestWrites is what a header says of its block's state writes: the digest of
-// key, value, key, value, ..., in key order.
+// DigestWrites returns the digest of key, value, key, value, ..., in key order. Up to record version 4 a header has
+// this digest of its block's writes; from version 5 it has a digest of this one and the root of the register.
 func DigestWrites(writes []Write) digest.Digest {
 	fields := make([][]byte, 0, 2*len(writes))
 	for _, w := range writes {

@@ -35,6 +35,15 @@ type Remembering interface {
 	Memory() *Memory
 }
 
+// Scanner is a View that can list its keys. The transition needs one for a single block: the first after a
+// configuration raised the record version to RegisterSince.
+type Scanner interface {
+	View
+	// Scan calls visit for the keys with a prefix that are not below from, in key order, until visit returns false.
+	// The slices are valid only during the call.
+	Scan(prefix, from []byte, visit func(key, value []byte) bool) error
+}
+
 // Write sets one state value. A block's writes are sorted by key, each key
 // once; values are never empty and never deleted.
 type Write struct {

@@ -38,7 +38,8 @@ func newOrderer(
 	}
 	o.cutter = propose.NewCutter(&o.engine, l.collector, func() propose.Head {
 		head := l.machine.Head()
-		return propose.Head{Height: head.Block.Height, MaxUncertified: head.MaxUncertified, Config: head.Config}
+		return propose.Head{Height: head.Block.Height, MaxUncertified: head.MaxUncertified, Config: head.Config,
+			Raised: head.Raised}
 	}, log)
 	listener, err := net.Listen("tcp", c.RaftListen) //nolint:noctx // binding a local address does not block.
 	if err != nil {

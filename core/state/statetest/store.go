@@ -8,6 +8,7 @@
 package statetest
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 
@@ -82,6 +83,16 @@ func (s *Store) Get(key []byte) ([]byte, error) {
 		return nil, err
 	}
 	return s.Values[string(key)], nil
+}
+
+// Scan implements state.Scanner.
+func (s *Store) Scan(prefix, from []byte, visit func(key, value []byte) bool) error {
+	for _, w := range s.Writes() {
+		if bytes.HasPrefix(w.Key, prefix) && bytes.Compare(w.Key, from) >= 0 && !visit(w.Key, w.Value) {
+			break
+		}
+	}
+	return s.failing(string(prefix))
 }
 
 // Block implements state.View.

@@ -646,7 +646,8 @@ type BlockHeader struct {
 	BlockTimeUnixNano int64 `protobuf:"varint,6,opt,name=block_time_unix_nano,json=blockTimeUnixNano,proto3" json:"block_time_unix_nano,omitempty"`
 	// config is the digest of the configuration in force after this block.
 	Config []byte `protobuf:"bytes,7,opt,name=config,proto3" json:"config,omitempty"`
-	// writes is the digest of the block's state writes.
+	// writes is the digest of the block's state writes. From record version 5 it is the digest of that digest and the root of
+	// the register (rule S8).
 	Writes []byte `protobuf:"bytes,8,opt,name=writes,proto3" json:"writes,omitempty"`
 	// admin is the running digest of all administrative records up to here (rule S6).
 	Admin []byte `protobuf:"bytes,9,opt,name=admin,proto3" json:"admin,omitempty"`

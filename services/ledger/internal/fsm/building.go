@@ -144,7 +144,7 @@ func (b *building) commit(batch storage.Batch) error {
 	batch.Blocks = b.pending.Blocks()
 	b.visible.Store(b.head.Height)
 	begun := time.Now()
-	if err := watched(b.hang, func() error { return b.store.Commit(batch) }); err != nil {
+	if err := watched(b.hang, deadlineFor(batch.Blocks), func() error { return b.store.Commit(batch) }); err != nil {
 		return err
 	}
 	if b.committed != nil {

@@ -71,6 +71,7 @@ type Head struct {
 	Block          state.BlockRef
 	MaxUncertified uint32 // the limit of the configuration in force
 	Config         bool   // the block brought that configuration (rule C6)
+	Raised         bool   // the next block is the first that commits to the register (rule S8)
 }
 
 // Config is what a Machine is made of.
@@ -140,6 +141,7 @@ func (m *Machine) setHead(block state.BlockRef) error {
 	m.head.Store(&Head{
 		Block: block, MaxUncertified: config.Message.GetLimits().GetMaxUncertifiedBlocks(),
 		Config: block.Height > 0 && config.Height == block.Height,
+		Raised: config.Message.GetRecordVersion() >= state.RegisterSince && !config.CommitsToRegister(block.Height),
 	})
 	return nil
 }

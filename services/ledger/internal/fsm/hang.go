@@ -1,21 +1,43 @@
 package fsm
 
 import (
+	"bytes"
 	"fmt"
 	"time"
+
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
 )
 
 // commitDeadline bounds one commit. The ordering log has a deadline of its own; a
 // leader whose ledger hangs on another disk would lead on, and answer nobody.
 const commitDeadline = 10 * time.Second
 
-// watched does f, and calls hang once when that takes longer than commitDeadline.
-func watched(hang func(error), f func() error) error {
+// treeBytesPerSecond is the slowest rate at which a working disk stores the register's tree.
+const treeBytesPerSecond = 8 << 20
+
+// deadlineFor returns how long the commit of blocks may take. The first block under record version 5 stores the tree
+// of the whole register, about 450 bytes for each meter, and a replica that was stopped for that would stop again at
+// every start. The bytes of all other writes are bounded by the size of a proposal.
+func deadlineFor(blocks []storage.Block) time.Duration {
+	tree := 0
+	for i := range blocks {
+		for _, w := range blocks[i].Writes {
+			if bytes.HasPrefix(w.Key, []byte(state.PrefixTree)) {
+				tree += len(w.Value)
+			}
+		}
+	}
+	return commitDeadline + time.Duration(tree/treeBytesPerSecond)*time.Second
+}
+
+// watched calls f, and calls hang once if f takes longer than deadline.
+func watched(hang func(error), deadline time.Duration, f func() error) error {
 	if hang == nil {
 		return f()
 	}
-	timer := time.AfterFunc(commitDeadline, func() {
-		hang(fmt.Errorf("a commit of the ledger takes longer than %v (rule R3): the disk hangs", commitDeadline))
+	timer := time.AfterFunc(deadline, func() {
+		hang(fmt.Errorf("a commit of the ledger takes longer than %v (rule R3): the disk hangs", deadline))
 	})
 	defer timer.Stop()
 	return f()

@@ -22,7 +22,7 @@ func TestR3_AHangingCommitEndsTheProcess(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var hangs atomic.Int64
 				want := errors.New("its own")
-				err := watched(func(error) { hangs.Add(1) }, func() error {
+				err := watched(func(error) { hangs.Add(1) }, deadlineFor(nil), func() error {
 					<-time.After(c.takes)
 					return want
 				})

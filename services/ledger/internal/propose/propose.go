@@ -85,6 +85,7 @@ type Head struct {
 	Height         uint64
 	MaxUncertified uint32 // blocks that may run ahead of their certificates
 	Config         bool   // it brought a configuration: nothing follows before its certificate (C6)
+	Raised         bool   // it raised the record version, and only the next block commits to the register (S8)
 }
 
 // last is the highest block that may be applied on a certificate of a height.
@@ -237,13 +238,14 @@ func (c *Cutter) gather(first *item) (batch []*item, next *item) {
 // nudge proposes an empty block when the newest block has stayed uncertified
 // while nothing else came: cosignatures may be missing for good, because a
 // replica kept quiet (C7), and a block on top certifies those below. Whoever leads does it;
-// the others wait a little longer, for it may not.
+// the others wait a little longer, for it may not. It does the same after a block that raised the record version,
+// so that an idle network commits to its register too.
 func (c *Cutter) nudge(ctx context.Context) {
 	head := c.head()
 	certified := c.certificates.Fresh().Block.Height
 	c.mu.Lock()
 	idle := c.inFlight == 0
-	if c.stuckAt == head.Height && head.Height > certified {
+	if c.stuckAt == head.Height && (head.Height > certified || head.Raised) {
 		c.stuck++
 	} else {
 		c.stuckAt, c.stuck = head.Height, 0

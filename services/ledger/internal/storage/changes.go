@@ -26,6 +26,17 @@ import (
 // mergedTogether is how many blocks write the state's tables once.
 const mergedTogether = 16
 
+// mergedAtOnceBytes is the size from which a block's writes go straight to the state's tables. Such a block has many
+// statements, whose values the next block does not write again, and sixteen of them would make one commit too long.
+const mergedAtOnceBytes = 1 << 20
+
+func sizeOf(writes []state.Write) (size int) {
+	for _, w := range writes {
+		size += len(w.Key) + len(w.Value)
+	}
+	return size
+}
+
 // changesBytes is what a value of tableChanges has room for, its seal included: four fill a
 // page. bbolt divides no page with fewer than five values, whatever their size, and writes a
 // page again with each value that is added to it: one value for a whole block was written
@@ -153,7 +164,7 @@ func putWrites(tx *bbolt.Tx, blocks []Block, t *tip) error {
 		return nil
 	}
 	height, left := blocks[0].Ref.Height, blocks[0].Writes
-	if len(blocks) > 1 || (height+1)%mergedTogether == 0 {
+	if len(blocks) > 1 || (height+1)%mergedTogether == 0 || sizeOf(left) > mergedAtOnceBytes {
 		return merge(tx, blocks, t)
 	}
 	changes, err := tableChanges.in(tx)

@@ -1,7 +1,9 @@
 package storage
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/lacre-metrology/lacre/core/state"
 )
@@ -66,11 +68,7 @@ func (p *Pending) Head() (ref state.BlockRef, ok bool) {
 
 // Get is View.Get.
 func (p *Pending) Get(key []byte) ([]byte, error) {
-	for ; p.indexed < len(p.blocks); p.indexed++ {
-		for _, w := range p.blocks[p.indexed].Writes {
-			p.writes[string(w.Key)] = w.Value
-		}
-	}
+	p.index()
 	if value, ok := p.writes[string(key)]; ok {
 		return value, nil
 	}
@@ -83,6 +81,32 @@ func (p *Pending) Get(key []byte) ([]byte, error) {
 		p.store.hot.put(key, value)
 	}
 	return value, err
+}
+
+// index adds the writes of the newest blocks to p.writes.
+func (p *Pending) index() {
+	for ; p.indexed < len(p.blocks); p.indexed++ {
+		for _, w := range p.blocks[p.indexed].Writes {
+			p.writes[string(w.Key)] = w.Value
+		}
+	}
+}
+
+// Scan implements state.Scanner.
+func (p *Pending) Scan(prefix, from []byte, visit func(key, value []byte) bool) error {
+	p.index()
+	pending := &changes{slices.DeleteFunc(inOrder(p.writes), func(w state.Write) bool {
+		return !bytes.HasPrefix(w.Key, prefix) || bytes.Compare(w.Key, from) < 0
+	})}
+	merged, goOn := pending.among(visit), true
+	err := p.store.Scan(prefix, from, func(key, value []byte) bool {
+		goOn = merged(key, value)
+		return goOn
+	})
+	if err == nil && goOn {
+		pending.before(nil, visit)
+	}
+	return err
 }
 
 // Memory is state.Remembering.

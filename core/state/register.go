@@ -1,0 +1,144 @@
+package state
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/internal/trie"
+	"github.com/lacre-metrology/lacre/core/reason"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+)
+
+// RegisterSince is the first record version whose block headers commit to the register (rule S8).
+const RegisterSince = 5
+
+// ErrNotProven is returned for a key that a proof of the register does not cover.
+var ErrNotProven = errors.New("the proof of the register does not cover the key")
+
+// KeyRange is the state keys from From up to but excluding Until. An empty Until means that there is no upper bound.
+type KeyRange struct{ From, Until string }
+
+// OneKey returns the range that contains only key.
+func OneKey(key string) KeyRange { return KeyRange{key, key + "\x00"} }
+
+// WithPrefix returns the range of the keys that start with prefix.
+func WithPrefix(prefix string) KeyRange {
+	for i := len(prefix) - 1; i >= 0; i-- {
+		if prefix[i] < 0xff {
+			return KeyRange{prefix, prefix[:i] + string([]byte{prefix[i] + 1})}
+		}
+	}
+	return KeyRange{From: prefix}
+}
+
+// Contains reports whether key is in the range.
+func (r KeyRange) Contains(key string) bool { return trie.Range(r).Contains(key) }
+
+// registerPrefixes are the beginnings of the register's keys, in ascending order.
+var registerPrefixes = []string{
+	PrefixAlgorithm, PrefixExpiry, PrefixCanary, KeyConfig, PrefixDoubt, KeyExpiry, PrefixEvent, PrefixMeter, PrefixNode,
+	KeyNetwork, PrefixOwner, PrefixTable, PrefixEvidence, PrefixBodyKey, PrefixTLS, PrefixSignedBy,
+}
+
+// InRegister reports whether a state key belongs to the register. The register is the part of the state that only
+// statements change, and the list of security events.
+func InRegister(key string) bool {
+	return slices.ContainsFunc(registerPrefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+}
+
+// CommitsToRegister reports whether the header of a block commits to the register, where c is the configuration in
+// force after that block. The block that raises the record version follows the rules of the version before.
+func (c *Config) CommitsToRegister(height uint64) bool {
+	inForce := c.Message
+	if c.Height == height && c.Previous != nil {
+		inForce = c.Previous
+	}
+	return inForce.GetRecordVersion() >= RegisterSince
+}
+
+// commitment returns the value of a header's writes field from record version 5.
+func commitment(writes, root digest.Digest) digest.Digest {
+	return digest.Of(digest.StateCommitment, writes[:], root[:])
+}
+
+// ProveRegister returns a proof of the given ranges of the register as it was after a block. The view must be that of
+// a replica or an auditor: it must have applied the writes of every block.
+//
+// A proof that reaches maxBytes ends after the current entry, and Register.Missing returns what it leaves out. The
+// error has reason.UnsupportedVersion if the block's header does not commit to the register.
+func ProveRegister(view View, height uint64, ranges []KeyRange, maxBytes int) ([]byte, error) {
+	stored := storedRegister{view}
+	writes, root, ok, err := stored.root(height)
+	if err != nil {
+		return nil, err
+	}
+	if !ok {
+		return nil, reason.New(reason.UnsupportedVersion,
+			"block %d does not commit to the register; only blocks under record version %d or later do", height,
+			RegisterSince)
+	}
+	wanted := make([]trie.Range, len(ranges))
+	for i, r := range ranges {
+		wanted[i] = trie.Range(r)
+	}
+	return trie.Prove(writes.Bytes(), stored, root, wanted, maxBytes, stored.value)
+}
+
+// Register is the part of the register that a proof covers. It is a View without blocks or records, and it is safe for
+// concurrent use.
+type Register struct{ proven *trie.Proven }
+
+// OpenRegister verifies a proof against a block header. The caller must verify that the header is certified. The result
+// refers to the proof's bytes.
+func OpenRegister(header *recordv1.BlockHeader, proof []byte) (*Register, error) {
+	if len(proof) < digest.Size {
+		return nil, fmt.Errorf("the proof of the register has only %d bytes", len(proof))
+	}
+	proven, err := trie.Open(proof[digest.Size:])
+	if err != nil {
+		return nil, fmt.Errorf("the proof of the register is malformed: %w", err)
+	}
+	if got := commitment(digest.Digest(proof[:digest.Size]), proven.Root); !bytes.Equal(got[:], header.GetWrites()) {
+		return nil, fmt.Errorf("the proof of the register gives %s, but the header of block %d has %s", got.Short(),
+			header.GetHeight(), shortOf(header.GetWrites()))
+	}
+	return &Register{proven}, nil
+}
+
+// Get returns the value of a key, or nil if the key is proven absent. The error wraps ErrNotProven if the proof does
+// not cover the key or the key does not belong to the register.
+func (r *Register) Get(key []byte) ([]byte, error) {
+	value, ok := r.proven.Get(string(key))
+	if !ok || !InRegister(string(key)) {
+		return nil, fmt.Errorf("%w %q", ErrNotProven, key)
+	}
+	return value, nil
+}
+
+// Missing returns the part of a range from the first key that the proof does not cover. It returns ok == false if the
+// proof covers the whole range.
+func (r *Register) Missing(keys KeyRange) (rest KeyRange, ok bool) {
+	missing, ok := r.proven.Missing(trie.Range(keys))
+	return KeyRange(missing), ok
+}
+
+// Each calls visit for every entry in a range, in key order, until visit returns an error. It returns an error that
+// wraps ErrNotProven, and visits nothing, unless the proof covers the whole range.
+func (r *Register) Each(keys KeyRange, visit func(key string, value []byte) error) error {
+	if rest, ok := r.Missing(keys); ok {
+		return fmt.Errorf("%w %q", ErrNotProven, rest.From)
+	}
+	return r.proven.Each(trie.Range(keys), visit)
+}
+
+// Block implements View. A Register has no blocks.
+func (*Register) Block(uint64) (BlockRef, bool, error) { return BlockRef{}, false, nil }
+
+// Record implements View. A Register has no records.
+func (*Register) Record(index uint64) ([]byte, error) {
+	return nil, fmt.Errorf("record %d is not part of a proof of the register", index)
+}
