@@ -181,6 +181,8 @@ type Replica struct {
 	Earlier    bool   // is of an earlier build, which knows no subtrees and takes one statement at a time
 	Closed     bool   // shows measurements to nobody
 
+	MaxProofBytes int // size at which a proof of the register stops; 0 means 1 MiB
+
 	ledger *Ledger
 	gone   <-chan struct{}
 	// OnCheckpoint may change the answer to GetCheckpoint; its error is the answer.
@@ -189,6 +191,8 @@ type Replica struct {
 	OnBlock func(block *ledgerv1.StreamBlocksResponse) error
 	// OnBundle answers GetBundle; a replica without it has no bundles.
 	OnBundle func(request *ledgerv1.GetBundleRequest) ([]byte, error)
+	// OnRegisterProof may change the answer to GetRegisterProof; its error is the answer.
+	OnRegisterProof func(*ledgerv1.GetRegisterProofRequest, *ledgerv1.GetRegisterProofResponse) error
 	// OnStatus is asked before GetStatus is answered; its error is the answer.
 	OnStatus func(ctx context.Context) error
 	// OnSubmit is asked before a submission is decided; its error is the answer.

@@ -1365,6 +1365,208 @@ func (x *GetConsistencyProofResponse) GetProof() [][]byte {
 	return nil
 }
 
+// KeyRange is a range of state keys in byte order.
+type KeyRange struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// from is the first key.
+	From []byte `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
+	// until is the first key after the range; empty if the range has no end.
+	Until         []byte `protobuf:"bytes,2,opt,name=until,proto3" json:"until,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyRange) Reset() {
+	*x = KeyRange{}
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyRange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyRange) ProtoMessage() {}
+
+func (x *KeyRange) ProtoReflect() protoreflect.Message {
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyRange.ProtoReflect.Descriptor instead.
+func (*KeyRange) Descriptor() ([]byte, []int) {
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *KeyRange) GetFrom() []byte {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+func (x *KeyRange) GetUntil() []byte {
+	if x != nil {
+		return x.Until
+	}
+	return nil
+}
+
+// GetRegisterProofRequest names a block and the keys to prove.
+type GetRegisterProofRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// height is the block; absent for the newest certified block.
+	Height *uint64 `protobuf:"varint,1,opt,name=height,proto3,oneof" json:"height,omitempty"`
+	// ranges are the keys to prove: at most 4,096 ranges, with bounds of at most 128 bytes.
+	Ranges []*KeyRange `protobuf:"bytes,2,rep,name=ranges,proto3" json:"ranges,omitempty"`
+	// proof_only omits header and certificate, for a caller that already has the header.
+	ProofOnly     bool `protobuf:"varint,3,opt,name=proof_only,json=proofOnly,proto3" json:"proof_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetRegisterProofRequest) Reset() {
+	*x = GetRegisterProofRequest{}
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetRegisterProofRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetRegisterProofRequest) ProtoMessage() {}
+
+func (x *GetRegisterProofRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetRegisterProofRequest.ProtoReflect.Descriptor instead.
+func (*GetRegisterProofRequest) Descriptor() ([]byte, []int) {
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *GetRegisterProofRequest) GetHeight() uint64 {
+	if x != nil && x.Height != nil {
+		return *x.Height
+	}
+	return 0
+}
+
+func (x *GetRegisterProofRequest) GetRanges() []*KeyRange {
+	if x != nil {
+		return x.Ranges
+	}
+	return nil
+}
+
+func (x *GetRegisterProofRequest) GetProofOnly() bool {
+	if x != nil {
+		return x.ProofOnly
+	}
+	return false
+}
+
+// GetRegisterProofResponse is a proof with the header that it is verified against.
+type GetRegisterProofResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// height is the block.
+	Height uint64 `protobuf:"varint,1,opt,name=height,proto3" json:"height,omitempty"`
+	// proof has the format of docs/formats.md, "The register". A proof stops at about 1 MiB. It then covers only the lowest
+	// keys of the ranges, and the caller asks for the rest at the same height.
+	Proof []byte `protobuf:"bytes,2,opt,name=proof,proto3" json:"proof,omitempty"`
+	// header is the block's header record, with its inclusion proof to the certificate's tree.
+	Header *v1.ProvenRecord `protobuf:"bytes,3,opt,name=header,proto3" json:"header,omitempty"`
+	// certificate is the newest certificate. If its block brought a configuration, it has the cosignatures of both quorums.
+	Certificate []byte `protobuf:"bytes,4,opt,name=certificate,proto3" json:"certificate,omitempty"`
+	// certified_height is the newest certified block.
+	CertifiedHeight uint64 `protobuf:"varint,5,opt,name=certified_height,json=certifiedHeight,proto3" json:"certified_height,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *GetRegisterProofResponse) Reset() {
+	*x = GetRegisterProofResponse{}
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetRegisterProofResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetRegisterProofResponse) ProtoMessage() {}
+
+func (x *GetRegisterProofResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetRegisterProofResponse.ProtoReflect.Descriptor instead.
+func (*GetRegisterProofResponse) Descriptor() ([]byte, []int) {
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *GetRegisterProofResponse) GetHeight() uint64 {
+	if x != nil {
+		return x.Height
+	}
+	return 0
+}
+
+func (x *GetRegisterProofResponse) GetProof() []byte {
+	if x != nil {
+		return x.Proof
+	}
+	return nil
+}
+
+func (x *GetRegisterProofResponse) GetHeader() *v1.ProvenRecord {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *GetRegisterProofResponse) GetCertificate() []byte {
+	if x != nil {
+		return x.Certificate
+	}
+	return nil
+}
+
+func (x *GetRegisterProofResponse) GetCertifiedHeight() uint64 {
+	if x != nil {
+		return x.CertifiedHeight
+	}
+	return 0
+}
+
 // GetMeterRequest names a meter.
 type GetMeterRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1376,7 +1578,7 @@ type GetMeterRequest struct {
 
 func (x *GetMeterRequest) Reset() {
 	*x = GetMeterRequest{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[21]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1388,7 +1590,7 @@ func (x *GetMeterRequest) String() string {
 func (*GetMeterRequest) ProtoMessage() {}
 
 func (x *GetMeterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[21]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1401,7 +1603,7 @@ func (x *GetMeterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetMeterRequest.ProtoReflect.Descriptor instead.
 func (*GetMeterRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{21}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *GetMeterRequest) GetMeterId() string {
@@ -1445,7 +1647,7 @@ type GetMeterResponse struct {
 
 func (x *GetMeterResponse) Reset() {
 	*x = GetMeterResponse{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[22]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1457,7 +1659,7 @@ func (x *GetMeterResponse) String() string {
 func (*GetMeterResponse) ProtoMessage() {}
 
 func (x *GetMeterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[22]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1470,7 +1672,7 @@ func (x *GetMeterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetMeterResponse.ProtoReflect.Descriptor instead.
 func (*GetMeterResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{22}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GetMeterResponse) GetRegistration() []byte {
@@ -1575,7 +1777,7 @@ type ListMetersRequest struct {
 
 func (x *ListMetersRequest) Reset() {
 	*x = ListMetersRequest{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[23]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1587,7 +1789,7 @@ func (x *ListMetersRequest) String() string {
 func (*ListMetersRequest) ProtoMessage() {}
 
 func (x *ListMetersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[23]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1600,7 +1802,7 @@ func (x *ListMetersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMetersRequest.ProtoReflect.Descriptor instead.
 func (*ListMetersRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{23}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ListMetersRequest) GetPageSize() uint32 {
@@ -1646,7 +1848,7 @@ type ListMetersResponse struct {
 
 func (x *ListMetersResponse) Reset() {
 	*x = ListMetersResponse{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[24]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1658,7 +1860,7 @@ func (x *ListMetersResponse) String() string {
 func (*ListMetersResponse) ProtoMessage() {}
 
 func (x *ListMetersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[24]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1671,7 +1873,7 @@ func (x *ListMetersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMetersResponse.ProtoReflect.Descriptor instead.
 func (*ListMetersResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{24}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ListMetersResponse) GetMeters() []*ListedMeter {
@@ -1753,7 +1955,7 @@ type ListedMeter struct {
 
 func (x *ListedMeter) Reset() {
 	*x = ListedMeter{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[25]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1765,7 +1967,7 @@ func (x *ListedMeter) String() string {
 func (*ListedMeter) ProtoMessage() {}
 
 func (x *ListedMeter) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[25]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1778,7 +1980,7 @@ func (x *ListedMeter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedMeter.ProtoReflect.Descriptor instead.
 func (*ListedMeter) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{25}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListedMeter) GetMeterId() string {
@@ -1959,7 +2161,7 @@ type ListStatementsRequest struct {
 
 func (x *ListStatementsRequest) Reset() {
 	*x = ListStatementsRequest{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[26]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1971,7 +2173,7 @@ func (x *ListStatementsRequest) String() string {
 func (*ListStatementsRequest) ProtoMessage() {}
 
 func (x *ListStatementsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[26]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1984,7 +2186,7 @@ func (x *ListStatementsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStatementsRequest.ProtoReflect.Descriptor instead.
 func (*ListStatementsRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{26}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListStatementsRequest) GetSubject() string {
@@ -2033,7 +2235,7 @@ type ListStatementsResponse struct {
 
 func (x *ListStatementsResponse) Reset() {
 	*x = ListStatementsResponse{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[27]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2045,7 +2247,7 @@ func (x *ListStatementsResponse) String() string {
 func (*ListStatementsResponse) ProtoMessage() {}
 
 func (x *ListStatementsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[27]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2058,7 +2260,7 @@ func (x *ListStatementsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStatementsResponse.ProtoReflect.Descriptor instead.
 func (*ListStatementsResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{27}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListStatementsResponse) GetStatements() []*ListedStatement {
@@ -2105,7 +2307,7 @@ type ListedStatement struct {
 
 func (x *ListedStatement) Reset() {
 	*x = ListedStatement{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[28]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2117,7 +2319,7 @@ func (x *ListedStatement) String() string {
 func (*ListedStatement) ProtoMessage() {}
 
 func (x *ListedStatement) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[28]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2130,7 +2332,7 @@ func (x *ListedStatement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedStatement.ProtoReflect.Descriptor instead.
 func (*ListedStatement) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{28}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListedStatement) GetRecord() *v1.ProvenRecord {
@@ -2167,7 +2369,7 @@ type ListEventsRequest struct {
 
 func (x *ListEventsRequest) Reset() {
 	*x = ListEventsRequest{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[29]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2179,7 +2381,7 @@ func (x *ListEventsRequest) String() string {
 func (*ListEventsRequest) ProtoMessage() {}
 
 func (x *ListEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[29]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2192,7 +2394,7 @@ func (x *ListEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEventsRequest.ProtoReflect.Descriptor instead.
 func (*ListEventsRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{29}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListEventsRequest) GetPageSize() uint32 {
@@ -2224,7 +2426,7 @@ type ListEventsResponse struct {
 
 func (x *ListEventsResponse) Reset() {
 	*x = ListEventsResponse{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[30]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2236,7 +2438,7 @@ func (x *ListEventsResponse) String() string {
 func (*ListEventsResponse) ProtoMessage() {}
 
 func (x *ListEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[30]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2249,7 +2451,7 @@ func (x *ListEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEventsResponse.ProtoReflect.Descriptor instead.
 func (*ListEventsResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{30}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListEventsResponse) GetEvents() []*ListedEvent {
@@ -2294,7 +2496,7 @@ type ListedEvent struct {
 
 func (x *ListedEvent) Reset() {
 	*x = ListedEvent{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[31]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2306,7 +2508,7 @@ func (x *ListedEvent) String() string {
 func (*ListedEvent) ProtoMessage() {}
 
 func (x *ListedEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[31]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2319,7 +2521,7 @@ func (x *ListedEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedEvent.ProtoReflect.Descriptor instead.
 func (*ListedEvent) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{31}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListedEvent) GetIndex() uint64 {
@@ -2377,7 +2579,7 @@ type CounterRange struct {
 
 func (x *CounterRange) Reset() {
 	*x = CounterRange{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[32]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2389,7 +2591,7 @@ func (x *CounterRange) String() string {
 func (*CounterRange) ProtoMessage() {}
 
 func (x *CounterRange) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[32]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2402,7 +2604,7 @@ func (x *CounterRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CounterRange.ProtoReflect.Descriptor instead.
 func (*CounterRange) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{32}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CounterRange) GetFirst() uint64 {
@@ -2440,7 +2642,7 @@ type ListMeasurementsRequest struct {
 
 func (x *ListMeasurementsRequest) Reset() {
 	*x = ListMeasurementsRequest{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[33]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2452,7 +2654,7 @@ func (x *ListMeasurementsRequest) String() string {
 func (*ListMeasurementsRequest) ProtoMessage() {}
 
 func (x *ListMeasurementsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[33]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2465,7 +2667,7 @@ func (x *ListMeasurementsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMeasurementsRequest.ProtoReflect.Descriptor instead.
 func (*ListMeasurementsRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{33}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ListMeasurementsRequest) GetMeterId() string {
@@ -2523,7 +2725,7 @@ type ListMeasurementsResponse struct {
 
 func (x *ListMeasurementsResponse) Reset() {
 	*x = ListMeasurementsResponse{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[34]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2535,7 +2737,7 @@ func (x *ListMeasurementsResponse) String() string {
 func (*ListMeasurementsResponse) ProtoMessage() {}
 
 func (x *ListMeasurementsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[34]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2548,7 +2750,7 @@ func (x *ListMeasurementsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMeasurementsResponse.ProtoReflect.Descriptor instead.
 func (*ListMeasurementsResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{34}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ListMeasurementsResponse) GetMeasurements() []*ListedMeasurement {
@@ -2578,7 +2780,7 @@ type ListedMeasurement struct {
 
 func (x *ListedMeasurement) Reset() {
 	*x = ListedMeasurement{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[35]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2590,7 +2792,7 @@ func (x *ListedMeasurement) String() string {
 func (*ListedMeasurement) ProtoMessage() {}
 
 func (x *ListedMeasurement) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[35]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2603,7 +2805,7 @@ func (x *ListedMeasurement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedMeasurement.ProtoReflect.Descriptor instead.
 func (*ListedMeasurement) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{35}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ListedMeasurement) GetIndex() uint64 {
@@ -2645,7 +2847,7 @@ type ListMeasuredValuesRequest struct {
 
 func (x *ListMeasuredValuesRequest) Reset() {
 	*x = ListMeasuredValuesRequest{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[36]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2657,7 +2859,7 @@ func (x *ListMeasuredValuesRequest) String() string {
 func (*ListMeasuredValuesRequest) ProtoMessage() {}
 
 func (x *ListMeasuredValuesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[36]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2670,7 +2872,7 @@ func (x *ListMeasuredValuesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMeasuredValuesRequest.ProtoReflect.Descriptor instead.
 func (*ListMeasuredValuesRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{36}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ListMeasuredValuesRequest) GetMeterId() string {
@@ -2742,7 +2944,7 @@ type ListMeasuredValuesResponse struct {
 
 func (x *ListMeasuredValuesResponse) Reset() {
 	*x = ListMeasuredValuesResponse{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[37]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2754,7 +2956,7 @@ func (x *ListMeasuredValuesResponse) String() string {
 func (*ListMeasuredValuesResponse) ProtoMessage() {}
 
 func (x *ListMeasuredValuesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[37]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2767,7 +2969,7 @@ func (x *ListMeasuredValuesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMeasuredValuesResponse.ProtoReflect.Descriptor instead.
 func (*ListMeasuredValuesResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{37}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ListMeasuredValuesResponse) GetMeasurements() []*MeasuredValues {
@@ -2817,7 +3019,7 @@ type MeasuredValues struct {
 
 func (x *MeasuredValues) Reset() {
 	*x = MeasuredValues{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[38]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2829,7 +3031,7 @@ func (x *MeasuredValues) String() string {
 func (*MeasuredValues) ProtoMessage() {}
 
 func (x *MeasuredValues) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[38]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2842,7 +3044,7 @@ func (x *MeasuredValues) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasuredValues.ProtoReflect.Descriptor instead.
 func (*MeasuredValues) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{38}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *MeasuredValues) GetCounter() uint64 {
@@ -2950,7 +3152,7 @@ type MeasuredValue struct {
 
 func (x *MeasuredValue) Reset() {
 	*x = MeasuredValue{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[39]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2962,7 +3164,7 @@ func (x *MeasuredValue) String() string {
 func (*MeasuredValue) ProtoMessage() {}
 
 func (x *MeasuredValue) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[39]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2975,7 +3177,7 @@ func (x *MeasuredValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasuredValue.ProtoReflect.Descriptor instead.
 func (*MeasuredValue) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{39}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *MeasuredValue) GetName() string {
@@ -3039,7 +3241,7 @@ type ConsideredValue struct {
 
 func (x *ConsideredValue) Reset() {
 	*x = ConsideredValue{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[40]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3051,7 +3253,7 @@ func (x *ConsideredValue) String() string {
 func (*ConsideredValue) ProtoMessage() {}
 
 func (x *ConsideredValue) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[40]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3064,7 +3266,7 @@ func (x *ConsideredValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsideredValue.ProtoReflect.Descriptor instead.
 func (*ConsideredValue) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{40}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ConsideredValue) GetValue() *MeasuredValue {
@@ -3121,7 +3323,7 @@ type StreamBlocksRequest struct {
 
 func (x *StreamBlocksRequest) Reset() {
 	*x = StreamBlocksRequest{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[41]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3133,7 +3335,7 @@ func (x *StreamBlocksRequest) String() string {
 func (*StreamBlocksRequest) ProtoMessage() {}
 
 func (x *StreamBlocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[41]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3146,7 +3348,7 @@ func (x *StreamBlocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamBlocksRequest.ProtoReflect.Descriptor instead.
 func (*StreamBlocksRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{41}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *StreamBlocksRequest) GetFromHeight() uint64 {
@@ -3201,7 +3403,7 @@ type Leaf struct {
 
 func (x *Leaf) Reset() {
 	*x = Leaf{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[42]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3213,7 +3415,7 @@ func (x *Leaf) String() string {
 func (*Leaf) ProtoMessage() {}
 
 func (x *Leaf) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[42]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3226,7 +3428,7 @@ func (x *Leaf) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leaf.ProtoReflect.Descriptor instead.
 func (*Leaf) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{42}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Leaf) GetContent() isLeaf_Content {
@@ -3301,7 +3503,7 @@ type Subtree struct {
 
 func (x *Subtree) Reset() {
 	*x = Subtree{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[43]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3313,7 +3515,7 @@ func (x *Subtree) String() string {
 func (*Subtree) ProtoMessage() {}
 
 func (x *Subtree) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[43]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3326,7 +3528,7 @@ func (x *Subtree) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subtree.ProtoReflect.Descriptor instead.
 func (*Subtree) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{43}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Subtree) GetLevel() uint32 {
@@ -3362,7 +3564,7 @@ type StreamBlocksResponse struct {
 
 func (x *StreamBlocksResponse) Reset() {
 	*x = StreamBlocksResponse{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[44]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3374,7 +3576,7 @@ func (x *StreamBlocksResponse) String() string {
 func (*StreamBlocksResponse) ProtoMessage() {}
 
 func (x *StreamBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[44]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3387,7 +3589,7 @@ func (x *StreamBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamBlocksResponse.ProtoReflect.Descriptor instead.
 func (*StreamBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{44}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *StreamBlocksResponse) GetHeight() uint64 {
@@ -3508,7 +3710,22 @@ const file_lacre_ledger_v1_ledger_proto_rawDesc = "" +
 	"\tfrom_size\x18\x01 \x01(\x04R\bfromSize\x12\x17\n" +
 	"\ato_size\x18\x02 \x01(\x04R\x06toSize\"3\n" +
 	"\x1bGetConsistencyProofResponse\x12\x14\n" +
-	"\x05proof\x18\x01 \x03(\fR\x05proof\",\n" +
+	"\x05proof\x18\x01 \x03(\fR\x05proof\"4\n" +
+	"\bKeyRange\x12\x12\n" +
+	"\x04from\x18\x01 \x01(\fR\x04from\x12\x14\n" +
+	"\x05until\x18\x02 \x01(\fR\x05until\"\x93\x01\n" +
+	"\x17GetRegisterProofRequest\x12\x1b\n" +
+	"\x06height\x18\x01 \x01(\x04H\x00R\x06height\x88\x01\x01\x121\n" +
+	"\x06ranges\x18\x02 \x03(\v2\x19.lacre.ledger.v1.KeyRangeR\x06ranges\x12\x1d\n" +
+	"\n" +
+	"proof_only\x18\x03 \x01(\bR\tproofOnlyB\t\n" +
+	"\a_height\"\xcc\x01\n" +
+	"\x18GetRegisterProofResponse\x12\x16\n" +
+	"\x06height\x18\x01 \x01(\x04R\x06height\x12\x14\n" +
+	"\x05proof\x18\x02 \x01(\fR\x05proof\x125\n" +
+	"\x06header\x18\x03 \x01(\v2\x1d.lacre.record.v1.ProvenRecordR\x06header\x12 \n" +
+	"\vcertificate\x18\x04 \x01(\fR\vcertificate\x12)\n" +
+	"\x10certified_height\x18\x05 \x01(\x04R\x0fcertifiedHeight\",\n" +
 	"\x0fGetMeterRequest\x12\x19\n" +
 	"\bmeter_id\x18\x01 \x01(\tR\ameterId\"\x87\x04\n" +
 	"\x10GetMeterResponse\x12\"\n" +
@@ -3684,7 +3901,7 @@ const file_lacre_ledger_v1_ledger_proto_rawDesc = "" +
 	"\x17STREAM_VIEW_UNSPECIFIED\x10\x00\x12\x1e\n" +
 	"\x1aSTREAM_VIEW_ADMINISTRATIVE\x10\x01\x12\x17\n" +
 	"\x13STREAM_VIEW_RECORDS\x10\x02\x12\x14\n" +
-	"\x10STREAM_VIEW_FULL\x10\x032\xd8\v\n" +
+	"\x10STREAM_VIEW_FULL\x10\x032\xc1\f\n" +
 	"\rLedgerService\x12I\n" +
 	"\x06Submit\x12\x1e.lacre.ledger.v1.SubmitRequest\x1a\x1f.lacre.ledger.v1.SubmitResponse\x12R\n" +
 	"\tGetStatus\x12!.lacre.ledger.v1.GetStatusRequest\x1a\".lacre.ledger.v1.GetStatusResponse\x12^\n" +
@@ -3695,7 +3912,8 @@ const file_lacre_ledger_v1_ledger_proto_rawDesc = "" +
 	"\n" +
 	"GetReceipt\x12\".lacre.ledger.v1.GetReceiptRequest\x1a#.lacre.ledger.v1.GetReceiptResponse\x12R\n" +
 	"\tGetBundle\x12!.lacre.ledger.v1.GetBundleRequest\x1a\".lacre.ledger.v1.GetBundleResponse\x12p\n" +
-	"\x13GetConsistencyProof\x12+.lacre.ledger.v1.GetConsistencyProofRequest\x1a,.lacre.ledger.v1.GetConsistencyProofResponse\x12O\n" +
+	"\x13GetConsistencyProof\x12+.lacre.ledger.v1.GetConsistencyProofRequest\x1a,.lacre.ledger.v1.GetConsistencyProofResponse\x12g\n" +
+	"\x10GetRegisterProof\x12(.lacre.ledger.v1.GetRegisterProofRequest\x1a).lacre.ledger.v1.GetRegisterProofResponse\x12O\n" +
 	"\bGetMeter\x12 .lacre.ledger.v1.GetMeterRequest\x1a!.lacre.ledger.v1.GetMeterResponse\x12U\n" +
 	"\n" +
 	"ListMeters\x12\".lacre.ledger.v1.ListMetersRequest\x1a#.lacre.ledger.v1.ListMetersResponse\x12a\n" +
@@ -3719,7 +3937,7 @@ func file_lacre_ledger_v1_ledger_proto_rawDescGZIP() []byte {
 }
 
 var file_lacre_ledger_v1_ledger_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_lacre_ledger_v1_ledger_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
+var file_lacre_ledger_v1_ledger_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
 var file_lacre_ledger_v1_ledger_proto_goTypes = []any{
 	(StreamView)(0),                     // 0: lacre.ledger.v1.StreamView
 	(*SubmitRequest)(nil),               // 1: lacre.ledger.v1.SubmitRequest
@@ -3743,97 +3961,104 @@ var file_lacre_ledger_v1_ledger_proto_goTypes = []any{
 	(*GetBundleResponse)(nil),           // 19: lacre.ledger.v1.GetBundleResponse
 	(*GetConsistencyProofRequest)(nil),  // 20: lacre.ledger.v1.GetConsistencyProofRequest
 	(*GetConsistencyProofResponse)(nil), // 21: lacre.ledger.v1.GetConsistencyProofResponse
-	(*GetMeterRequest)(nil),             // 22: lacre.ledger.v1.GetMeterRequest
-	(*GetMeterResponse)(nil),            // 23: lacre.ledger.v1.GetMeterResponse
-	(*ListMetersRequest)(nil),           // 24: lacre.ledger.v1.ListMetersRequest
-	(*ListMetersResponse)(nil),          // 25: lacre.ledger.v1.ListMetersResponse
-	(*ListedMeter)(nil),                 // 26: lacre.ledger.v1.ListedMeter
-	(*ListStatementsRequest)(nil),       // 27: lacre.ledger.v1.ListStatementsRequest
-	(*ListStatementsResponse)(nil),      // 28: lacre.ledger.v1.ListStatementsResponse
-	(*ListedStatement)(nil),             // 29: lacre.ledger.v1.ListedStatement
-	(*ListEventsRequest)(nil),           // 30: lacre.ledger.v1.ListEventsRequest
-	(*ListEventsResponse)(nil),          // 31: lacre.ledger.v1.ListEventsResponse
-	(*ListedEvent)(nil),                 // 32: lacre.ledger.v1.ListedEvent
-	(*CounterRange)(nil),                // 33: lacre.ledger.v1.CounterRange
-	(*ListMeasurementsRequest)(nil),     // 34: lacre.ledger.v1.ListMeasurementsRequest
-	(*ListMeasurementsResponse)(nil),    // 35: lacre.ledger.v1.ListMeasurementsResponse
-	(*ListedMeasurement)(nil),           // 36: lacre.ledger.v1.ListedMeasurement
-	(*ListMeasuredValuesRequest)(nil),   // 37: lacre.ledger.v1.ListMeasuredValuesRequest
-	(*ListMeasuredValuesResponse)(nil),  // 38: lacre.ledger.v1.ListMeasuredValuesResponse
-	(*MeasuredValues)(nil),              // 39: lacre.ledger.v1.MeasuredValues
-	(*MeasuredValue)(nil),               // 40: lacre.ledger.v1.MeasuredValue
-	(*ConsideredValue)(nil),             // 41: lacre.ledger.v1.ConsideredValue
-	(*StreamBlocksRequest)(nil),         // 42: lacre.ledger.v1.StreamBlocksRequest
-	(*Leaf)(nil),                        // 43: lacre.ledger.v1.Leaf
-	(*Subtree)(nil),                     // 44: lacre.ledger.v1.Subtree
-	(*StreamBlocksResponse)(nil),        // 45: lacre.ledger.v1.StreamBlocksResponse
-	(*v1.Visibility)(nil),               // 46: lacre.record.v1.Visibility
-	(*v1.Site)(nil),                     // 47: lacre.record.v1.Site
-	(*v1.Verification)(nil),             // 48: lacre.record.v1.Verification
-	(*v1.ProvenRecord)(nil),             // 49: lacre.record.v1.ProvenRecord
-	(v1.Disposition)(0),                 // 50: lacre.record.v1.Disposition
+	(*KeyRange)(nil),                    // 22: lacre.ledger.v1.KeyRange
+	(*GetRegisterProofRequest)(nil),     // 23: lacre.ledger.v1.GetRegisterProofRequest
+	(*GetRegisterProofResponse)(nil),    // 24: lacre.ledger.v1.GetRegisterProofResponse
+	(*GetMeterRequest)(nil),             // 25: lacre.ledger.v1.GetMeterRequest
+	(*GetMeterResponse)(nil),            // 26: lacre.ledger.v1.GetMeterResponse
+	(*ListMetersRequest)(nil),           // 27: lacre.ledger.v1.ListMetersRequest
+	(*ListMetersResponse)(nil),          // 28: lacre.ledger.v1.ListMetersResponse
+	(*ListedMeter)(nil),                 // 29: lacre.ledger.v1.ListedMeter
+	(*ListStatementsRequest)(nil),       // 30: lacre.ledger.v1.ListStatementsRequest
+	(*ListStatementsResponse)(nil),      // 31: lacre.ledger.v1.ListStatementsResponse
+	(*ListedStatement)(nil),             // 32: lacre.ledger.v1.ListedStatement
+	(*ListEventsRequest)(nil),           // 33: lacre.ledger.v1.ListEventsRequest
+	(*ListEventsResponse)(nil),          // 34: lacre.ledger.v1.ListEventsResponse
+	(*ListedEvent)(nil),                 // 35: lacre.ledger.v1.ListedEvent
+	(*CounterRange)(nil),                // 36: lacre.ledger.v1.CounterRange
+	(*ListMeasurementsRequest)(nil),     // 37: lacre.ledger.v1.ListMeasurementsRequest
+	(*ListMeasurementsResponse)(nil),    // 38: lacre.ledger.v1.ListMeasurementsResponse
+	(*ListedMeasurement)(nil),           // 39: lacre.ledger.v1.ListedMeasurement
+	(*ListMeasuredValuesRequest)(nil),   // 40: lacre.ledger.v1.ListMeasuredValuesRequest
+	(*ListMeasuredValuesResponse)(nil),  // 41: lacre.ledger.v1.ListMeasuredValuesResponse
+	(*MeasuredValues)(nil),              // 42: lacre.ledger.v1.MeasuredValues
+	(*MeasuredValue)(nil),               // 43: lacre.ledger.v1.MeasuredValue
+	(*ConsideredValue)(nil),             // 44: lacre.ledger.v1.ConsideredValue
+	(*StreamBlocksRequest)(nil),         // 45: lacre.ledger.v1.StreamBlocksRequest
+	(*Leaf)(nil),                        // 46: lacre.ledger.v1.Leaf
+	(*Subtree)(nil),                     // 47: lacre.ledger.v1.Subtree
+	(*StreamBlocksResponse)(nil),        // 48: lacre.ledger.v1.StreamBlocksResponse
+	(*v1.Visibility)(nil),               // 49: lacre.record.v1.Visibility
+	(*v1.ProvenRecord)(nil),             // 50: lacre.record.v1.ProvenRecord
+	(*v1.Site)(nil),                     // 51: lacre.record.v1.Site
+	(*v1.Verification)(nil),             // 52: lacre.record.v1.Verification
+	(v1.Disposition)(0),                 // 53: lacre.record.v1.Disposition
 }
 var file_lacre_ledger_v1_ledger_proto_depIdxs = []int32{
 	2,  // 0: lacre.ledger.v1.SubmitResponse.outcomes:type_name -> lacre.ledger.v1.RecordOutcome
 	6,  // 1: lacre.ledger.v1.GetStatusResponse.cosigners:type_name -> lacre.ledger.v1.Cosigner
-	46, // 2: lacre.ledger.v1.GetStatusResponse.visibility:type_name -> lacre.record.v1.Visibility
+	49, // 2: lacre.ledger.v1.GetStatusResponse.visibility:type_name -> lacre.record.v1.Visibility
 	15, // 3: lacre.ledger.v1.GetReceiptRequest.measurement:type_name -> lacre.ledger.v1.MeasurementKey
 	15, // 4: lacre.ledger.v1.GetBundleRequest.measurement:type_name -> lacre.ledger.v1.MeasurementKey
-	33, // 5: lacre.ledger.v1.GetMeterResponse.missing:type_name -> lacre.ledger.v1.CounterRange
-	26, // 6: lacre.ledger.v1.GetMeterResponse.current:type_name -> lacre.ledger.v1.ListedMeter
-	26, // 7: lacre.ledger.v1.ListMetersResponse.meters:type_name -> lacre.ledger.v1.ListedMeter
-	47, // 8: lacre.ledger.v1.ListedMeter.site:type_name -> lacre.record.v1.Site
-	48, // 9: lacre.ledger.v1.ListedMeter.verification:type_name -> lacre.record.v1.Verification
-	40, // 10: lacre.ledger.v1.ListedMeter.parameters:type_name -> lacre.ledger.v1.MeasuredValue
-	29, // 11: lacre.ledger.v1.ListStatementsResponse.statements:type_name -> lacre.ledger.v1.ListedStatement
-	49, // 12: lacre.ledger.v1.ListedStatement.record:type_name -> lacre.record.v1.ProvenRecord
-	32, // 13: lacre.ledger.v1.ListEventsResponse.events:type_name -> lacre.ledger.v1.ListedEvent
-	36, // 14: lacre.ledger.v1.ListMeasurementsResponse.measurements:type_name -> lacre.ledger.v1.ListedMeasurement
-	39, // 15: lacre.ledger.v1.ListMeasuredValuesResponse.measurements:type_name -> lacre.ledger.v1.MeasuredValues
-	50, // 16: lacre.ledger.v1.MeasuredValues.disposition:type_name -> lacre.record.v1.Disposition
-	40, // 17: lacre.ledger.v1.MeasuredValues.values:type_name -> lacre.ledger.v1.MeasuredValue
-	41, // 18: lacre.ledger.v1.MeasuredValues.considered:type_name -> lacre.ledger.v1.ConsideredValue
-	40, // 19: lacre.ledger.v1.ConsideredValue.value:type_name -> lacre.ledger.v1.MeasuredValue
-	0,  // 20: lacre.ledger.v1.StreamBlocksRequest.view:type_name -> lacre.ledger.v1.StreamView
-	44, // 21: lacre.ledger.v1.Leaf.subtree:type_name -> lacre.ledger.v1.Subtree
-	43, // 22: lacre.ledger.v1.StreamBlocksResponse.leaves:type_name -> lacre.ledger.v1.Leaf
-	1,  // 23: lacre.ledger.v1.LedgerService.Submit:input_type -> lacre.ledger.v1.SubmitRequest
-	4,  // 24: lacre.ledger.v1.LedgerService.GetStatus:input_type -> lacre.ledger.v1.GetStatusRequest
-	7,  // 25: lacre.ledger.v1.LedgerService.GetCheckpoint:input_type -> lacre.ledger.v1.GetCheckpointRequest
-	9,  // 26: lacre.ledger.v1.LedgerService.GetTrust:input_type -> lacre.ledger.v1.GetTrustRequest
-	11, // 27: lacre.ledger.v1.LedgerService.ListConfigurations:input_type -> lacre.ledger.v1.ListConfigurationsRequest
-	13, // 28: lacre.ledger.v1.LedgerService.GetRecord:input_type -> lacre.ledger.v1.GetRecordRequest
-	16, // 29: lacre.ledger.v1.LedgerService.GetReceipt:input_type -> lacre.ledger.v1.GetReceiptRequest
-	18, // 30: lacre.ledger.v1.LedgerService.GetBundle:input_type -> lacre.ledger.v1.GetBundleRequest
-	20, // 31: lacre.ledger.v1.LedgerService.GetConsistencyProof:input_type -> lacre.ledger.v1.GetConsistencyProofRequest
-	22, // 32: lacre.ledger.v1.LedgerService.GetMeter:input_type -> lacre.ledger.v1.GetMeterRequest
-	24, // 33: lacre.ledger.v1.LedgerService.ListMeters:input_type -> lacre.ledger.v1.ListMetersRequest
-	27, // 34: lacre.ledger.v1.LedgerService.ListStatements:input_type -> lacre.ledger.v1.ListStatementsRequest
-	34, // 35: lacre.ledger.v1.LedgerService.ListMeasurements:input_type -> lacre.ledger.v1.ListMeasurementsRequest
-	37, // 36: lacre.ledger.v1.LedgerService.ListMeasuredValues:input_type -> lacre.ledger.v1.ListMeasuredValuesRequest
-	30, // 37: lacre.ledger.v1.LedgerService.ListEvents:input_type -> lacre.ledger.v1.ListEventsRequest
-	42, // 38: lacre.ledger.v1.LedgerService.StreamBlocks:input_type -> lacre.ledger.v1.StreamBlocksRequest
-	3,  // 39: lacre.ledger.v1.LedgerService.Submit:output_type -> lacre.ledger.v1.SubmitResponse
-	5,  // 40: lacre.ledger.v1.LedgerService.GetStatus:output_type -> lacre.ledger.v1.GetStatusResponse
-	8,  // 41: lacre.ledger.v1.LedgerService.GetCheckpoint:output_type -> lacre.ledger.v1.GetCheckpointResponse
-	10, // 42: lacre.ledger.v1.LedgerService.GetTrust:output_type -> lacre.ledger.v1.GetTrustResponse
-	12, // 43: lacre.ledger.v1.LedgerService.ListConfigurations:output_type -> lacre.ledger.v1.ListConfigurationsResponse
-	14, // 44: lacre.ledger.v1.LedgerService.GetRecord:output_type -> lacre.ledger.v1.GetRecordResponse
-	17, // 45: lacre.ledger.v1.LedgerService.GetReceipt:output_type -> lacre.ledger.v1.GetReceiptResponse
-	19, // 46: lacre.ledger.v1.LedgerService.GetBundle:output_type -> lacre.ledger.v1.GetBundleResponse
-	21, // 47: lacre.ledger.v1.LedgerService.GetConsistencyProof:output_type -> lacre.ledger.v1.GetConsistencyProofResponse
-	23, // 48: lacre.ledger.v1.LedgerService.GetMeter:output_type -> lacre.ledger.v1.GetMeterResponse
-	25, // 49: lacre.ledger.v1.LedgerService.ListMeters:output_type -> lacre.ledger.v1.ListMetersResponse
-	28, // 50: lacre.ledger.v1.LedgerService.ListStatements:output_type -> lacre.ledger.v1.ListStatementsResponse
-	35, // 51: lacre.ledger.v1.LedgerService.ListMeasurements:output_type -> lacre.ledger.v1.ListMeasurementsResponse
-	38, // 52: lacre.ledger.v1.LedgerService.ListMeasuredValues:output_type -> lacre.ledger.v1.ListMeasuredValuesResponse
-	31, // 53: lacre.ledger.v1.LedgerService.ListEvents:output_type -> lacre.ledger.v1.ListEventsResponse
-	45, // 54: lacre.ledger.v1.LedgerService.StreamBlocks:output_type -> lacre.ledger.v1.StreamBlocksResponse
-	39, // [39:55] is the sub-list for method output_type
-	23, // [23:39] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	22, // 5: lacre.ledger.v1.GetRegisterProofRequest.ranges:type_name -> lacre.ledger.v1.KeyRange
+	50, // 6: lacre.ledger.v1.GetRegisterProofResponse.header:type_name -> lacre.record.v1.ProvenRecord
+	36, // 7: lacre.ledger.v1.GetMeterResponse.missing:type_name -> lacre.ledger.v1.CounterRange
+	29, // 8: lacre.ledger.v1.GetMeterResponse.current:type_name -> lacre.ledger.v1.ListedMeter
+	29, // 9: lacre.ledger.v1.ListMetersResponse.meters:type_name -> lacre.ledger.v1.ListedMeter
+	51, // 10: lacre.ledger.v1.ListedMeter.site:type_name -> lacre.record.v1.Site
+	52, // 11: lacre.ledger.v1.ListedMeter.verification:type_name -> lacre.record.v1.Verification
+	43, // 12: lacre.ledger.v1.ListedMeter.parameters:type_name -> lacre.ledger.v1.MeasuredValue
+	32, // 13: lacre.ledger.v1.ListStatementsResponse.statements:type_name -> lacre.ledger.v1.ListedStatement
+	50, // 14: lacre.ledger.v1.ListedStatement.record:type_name -> lacre.record.v1.ProvenRecord
+	35, // 15: lacre.ledger.v1.ListEventsResponse.events:type_name -> lacre.ledger.v1.ListedEvent
+	39, // 16: lacre.ledger.v1.ListMeasurementsResponse.measurements:type_name -> lacre.ledger.v1.ListedMeasurement
+	42, // 17: lacre.ledger.v1.ListMeasuredValuesResponse.measurements:type_name -> lacre.ledger.v1.MeasuredValues
+	53, // 18: lacre.ledger.v1.MeasuredValues.disposition:type_name -> lacre.record.v1.Disposition
+	43, // 19: lacre.ledger.v1.MeasuredValues.values:type_name -> lacre.ledger.v1.MeasuredValue
+	44, // 20: lacre.ledger.v1.MeasuredValues.considered:type_name -> lacre.ledger.v1.ConsideredValue
+	43, // 21: lacre.ledger.v1.ConsideredValue.value:type_name -> lacre.ledger.v1.MeasuredValue
+	0,  // 22: lacre.ledger.v1.StreamBlocksRequest.view:type_name -> lacre.ledger.v1.StreamView
+	47, // 23: lacre.ledger.v1.Leaf.subtree:type_name -> lacre.ledger.v1.Subtree
+	46, // 24: lacre.ledger.v1.StreamBlocksResponse.leaves:type_name -> lacre.ledger.v1.Leaf
+	1,  // 25: lacre.ledger.v1.LedgerService.Submit:input_type -> lacre.ledger.v1.SubmitRequest
+	4,  // 26: lacre.ledger.v1.LedgerService.GetStatus:input_type -> lacre.ledger.v1.GetStatusRequest
+	7,  // 27: lacre.ledger.v1.LedgerService.GetCheckpoint:input_type -> lacre.ledger.v1.GetCheckpointRequest
+	9,  // 28: lacre.ledger.v1.LedgerService.GetTrust:input_type -> lacre.ledger.v1.GetTrustRequest
+	11, // 29: lacre.ledger.v1.LedgerService.ListConfigurations:input_type -> lacre.ledger.v1.ListConfigurationsRequest
+	13, // 30: lacre.ledger.v1.LedgerService.GetRecord:input_type -> lacre.ledger.v1.GetRecordRequest
+	16, // 31: lacre.ledger.v1.LedgerService.GetReceipt:input_type -> lacre.ledger.v1.GetReceiptRequest
+	18, // 32: lacre.ledger.v1.LedgerService.GetBundle:input_type -> lacre.ledger.v1.GetBundleRequest
+	20, // 33: lacre.ledger.v1.LedgerService.GetConsistencyProof:input_type -> lacre.ledger.v1.GetConsistencyProofRequest
+	23, // 34: lacre.ledger.v1.LedgerService.GetRegisterProof:input_type -> lacre.ledger.v1.GetRegisterProofRequest
+	25, // 35: lacre.ledger.v1.LedgerService.GetMeter:input_type -> lacre.ledger.v1.GetMeterRequest
+	27, // 36: lacre.ledger.v1.LedgerService.ListMeters:input_type -> lacre.ledger.v1.ListMetersRequest
+	30, // 37: lacre.ledger.v1.LedgerService.ListStatements:input_type -> lacre.ledger.v1.ListStatementsRequest
+	37, // 38: lacre.ledger.v1.LedgerService.ListMeasurements:input_type -> lacre.ledger.v1.ListMeasurementsRequest
+	40, // 39: lacre.ledger.v1.LedgerService.ListMeasuredValues:input_type -> lacre.ledger.v1.ListMeasuredValuesRequest
+	33, // 40: lacre.ledger.v1.LedgerService.ListEvents:input_type -> lacre.ledger.v1.ListEventsRequest
+	45, // 41: lacre.ledger.v1.LedgerService.StreamBlocks:input_type -> lacre.ledger.v1.StreamBlocksRequest
+	3,  // 42: lacre.ledger.v1.LedgerService.Submit:output_type -> lacre.ledger.v1.SubmitResponse
+	5,  // 43: lacre.ledger.v1.LedgerService.GetStatus:output_type -> lacre.ledger.v1.GetStatusResponse
+	8,  // 44: lacre.ledger.v1.LedgerService.GetCheckpoint:output_type -> lacre.ledger.v1.GetCheckpointResponse
+	10, // 45: lacre.ledger.v1.LedgerService.GetTrust:output_type -> lacre.ledger.v1.GetTrustResponse
+	12, // 46: lacre.ledger.v1.LedgerService.ListConfigurations:output_type -> lacre.ledger.v1.ListConfigurationsResponse
+	14, // 47: lacre.ledger.v1.LedgerService.GetRecord:output_type -> lacre.ledger.v1.GetRecordResponse
+	17, // 48: lacre.ledger.v1.LedgerService.GetReceipt:output_type -> lacre.ledger.v1.GetReceiptResponse
+	19, // 49: lacre.ledger.v1.LedgerService.GetBundle:output_type -> lacre.ledger.v1.GetBundleResponse
+	21, // 50: lacre.ledger.v1.LedgerService.GetConsistencyProof:output_type -> lacre.ledger.v1.GetConsistencyProofResponse
+	24, // 51: lacre.ledger.v1.LedgerService.GetRegisterProof:output_type -> lacre.ledger.v1.GetRegisterProofResponse
+	26, // 52: lacre.ledger.v1.LedgerService.GetMeter:output_type -> lacre.ledger.v1.GetMeterResponse
+	28, // 53: lacre.ledger.v1.LedgerService.ListMeters:output_type -> lacre.ledger.v1.ListMetersResponse
+	31, // 54: lacre.ledger.v1.LedgerService.ListStatements:output_type -> lacre.ledger.v1.ListStatementsResponse
+	38, // 55: lacre.ledger.v1.LedgerService.ListMeasurements:output_type -> lacre.ledger.v1.ListMeasurementsResponse
+	41, // 56: lacre.ledger.v1.LedgerService.ListMeasuredValues:output_type -> lacre.ledger.v1.ListMeasuredValuesResponse
+	34, // 57: lacre.ledger.v1.LedgerService.ListEvents:output_type -> lacre.ledger.v1.ListEventsResponse
+	48, // 58: lacre.ledger.v1.LedgerService.StreamBlocks:output_type -> lacre.ledger.v1.StreamBlocksResponse
+	42, // [42:59] is the sub-list for method output_type
+	25, // [25:42] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_lacre_ledger_v1_ledger_proto_init() }
@@ -3842,7 +4067,8 @@ func file_lacre_ledger_v1_ledger_proto_init() {
 		return
 	}
 	file_lacre_ledger_v1_ledger_proto_msgTypes[6].OneofWrappers = []any{}
-	file_lacre_ledger_v1_ledger_proto_msgTypes[42].OneofWrappers = []any{
+	file_lacre_ledger_v1_ledger_proto_msgTypes[22].OneofWrappers = []any{}
+	file_lacre_ledger_v1_ledger_proto_msgTypes[45].OneofWrappers = []any{
 		(*Leaf_Record)(nil),
 		(*Leaf_Hash)(nil),
 		(*Leaf_Subtree)(nil),
@@ -3853,7 +4079,7 @@ func file_lacre_ledger_v1_ledger_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lacre_ledger_v1_ledger_proto_rawDesc), len(file_lacre_ledger_v1_ledger_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   45,
+			NumMessages:   48,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -31,6 +31,7 @@ const (
 	LedgerService_GetReceipt_FullMethodName          = "/lacre.ledger.v1.LedgerService/GetReceipt"
 	LedgerService_GetBundle_FullMethodName           = "/lacre.ledger.v1.LedgerService/GetBundle"
 	LedgerService_GetConsistencyProof_FullMethodName = "/lacre.ledger.v1.LedgerService/GetConsistencyProof"
+	LedgerService_GetRegisterProof_FullMethodName    = "/lacre.ledger.v1.LedgerService/GetRegisterProof"
 	LedgerService_GetMeter_FullMethodName            = "/lacre.ledger.v1.LedgerService/GetMeter"
 	LedgerService_ListMeters_FullMethodName          = "/lacre.ledger.v1.LedgerService/ListMeters"
 	LedgerService_ListStatements_FullMethodName      = "/lacre.ledger.v1.LedgerService/ListStatements"
@@ -72,6 +73,10 @@ type LedgerServiceClient interface {
 	// GetConsistencyProof shows that one tree extends another.
 	// Refusals: NOT_FOUND.
 	GetConsistencyProof(ctx context.Context, in *GetConsistencyProofRequest, opts ...grpc.CallOption) (*GetConsistencyProofResponse, error)
+	// GetRegisterProof proves keys and ranges of the register, or their absence, as of a certified block. The block must be
+	// of record version 5 or later.
+	// Refusals: TOO_LARGE, NOT_CERTIFIED, UNSUPPORTED_VERSION.
+	GetRegisterProof(ctx context.Context, in *GetRegisterProofRequest, opts ...grpc.CallOption) (*GetRegisterProofResponse, error)
 	// GetMeter returns a meter's registration, how it stands today, and where its counters stand.
 	// Refusals: MALFORMED, NOT_FOUND, NOT_CERTIFIED.
 	GetMeter(ctx context.Context, in *GetMeterRequest, opts ...grpc.CallOption) (*GetMeterResponse, error)
@@ -196,6 +201,16 @@ func (c *ledgerServiceClient) GetConsistencyProof(ctx context.Context, in *GetCo
 	return out, nil
 }
 
+func (c *ledgerServiceClient) GetRegisterProof(ctx context.Context, in *GetRegisterProofRequest, opts ...grpc.CallOption) (*GetRegisterProofResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetRegisterProofResponse)
+	err := c.cc.Invoke(ctx, LedgerService_GetRegisterProof_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *ledgerServiceClient) GetMeter(ctx context.Context, in *GetMeterRequest, opts ...grpc.CallOption) (*GetMeterResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(GetMeterResponse)
@@ -307,6 +322,10 @@ type LedgerServiceServer interface {
 	// GetConsistencyProof shows that one tree extends another.
 	// Refusals: NOT_FOUND.
 	GetConsistencyProof(context.Context, *GetConsistencyProofRequest) (*GetConsistencyProofResponse, error)
+	// GetRegisterProof proves keys and ranges of the register, or their absence, as of a certified block. The block must be
+	// of record version 5 or later.
+	// Refusals: TOO_LARGE, NOT_CERTIFIED, UNSUPPORTED_VERSION.
+	GetRegisterProof(context.Context, *GetRegisterProofRequest) (*GetRegisterProofResponse, error)
 	// GetMeter returns a meter's registration, how it stands today, and where its counters stand.
 	// Refusals: MALFORMED, NOT_FOUND, NOT_CERTIFIED.
 	GetMeter(context.Context, *GetMeterRequest) (*GetMeterResponse, error)
@@ -367,6 +386,9 @@ func (UnimplementedLedgerServiceServer) GetBundle(context.Context, *GetBundleReq
 }
 func (UnimplementedLedgerServiceServer) GetConsistencyProof(context.Context, *GetConsistencyProofRequest) (*GetConsistencyProofResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetConsistencyProof not implemented")
+}
+func (UnimplementedLedgerServiceServer) GetRegisterProof(context.Context, *GetRegisterProofRequest) (*GetRegisterProofResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetRegisterProof not implemented")
 }
 func (UnimplementedLedgerServiceServer) GetMeter(context.Context, *GetMeterRequest) (*GetMeterResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetMeter not implemented")
@@ -572,6 +594,24 @@ func _LedgerService_GetConsistencyProof_Handler(srv interface{}, ctx context.Con
 	return interceptor(ctx, in, info, handler)
 }
 
+func _LedgerService_GetRegisterProof_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetRegisterProofRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LedgerServiceServer).GetRegisterProof(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: LedgerService_GetRegisterProof_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LedgerServiceServer).GetRegisterProof(ctx, req.(*GetRegisterProofRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _LedgerService_GetMeter_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(GetMeterRequest)
 	if err := dec(in); err != nil {
@@ -733,6 +773,10 @@ var LedgerService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetConsistencyProof",
 			Handler:    _LedgerService_GetConsistencyProof_Handler,
+		},
+		{
+			MethodName: "GetRegisterProof",
+			Handler:    _LedgerService_GetRegisterProof_Handler,
 		},
 		{
 			MethodName: "GetMeter",
