@@ -73,9 +73,7 @@ func (t *Tally) Account(report *audit.Report) (*Account, error) {
 	a := &Account{Network: report.Network, FromHeight: report.FromHeight, CertifiedHeight: report.CertifiedHeight,
 		By: t.By, Rows: []Row{}, Organisations: []string{},
 		From: timeText(t.FromUnixNano), Until: timeText(t.UntilUnixNano), CertifiedTime: timeText(newest.BlockTimeUnixNano)}
-	for len(t.pending) > 0 && t.pending[0].height <= report.CertifiedHeight {
-		t.settle()
-	}
+	t.settle(t.pending.Release(report.CertifiedHeight))
 	for _, r := range t.rows {
 		a.Rows = append(a.Rows, *r)
 		for organisation := range r.Computations {

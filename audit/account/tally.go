@@ -12,11 +12,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
-
-// maxAhead is how many blocks a ledger may run ahead of its certificates, in
-// any configuration (NetworkConfig.limits). Counts of older blocks are settled.
-const maxAhead = 1024
 
 // Tally counts blocks that replayed, in their order, for whoever audits them and wants more of them than an account
 // (Of is for that alone). It is used by the audit's goroutine.
@@ -27,7 +24,7 @@ type Tally struct {
 	unowned map[string]bool          // meters that Owners does not name
 	rows    map[string]*Row          // of settled blocks
 	settled uint64                   // height up to which rows count
-	pending []block                  // above it, ascending
+	pending blocks.Held[block]       // above it
 	failed  error                    // the first; it ends the account
 }
 
@@ -55,10 +52,7 @@ func (t *Tally) Block(b *audit.Block, after state.View) {
 	if t.within(ref.BlockTimeUnixNano) {
 		t.measurements(added.rows, b.Leaves, ref.BlockTimeUnixNano)
 	}
-	t.pending = append(t.pending, added)
-	for len(t.pending) > maxAhead {
-		t.settle()
-	}
+	t.settle(t.pending.Add(b.Height, added))
 }
 
 func (t *Tally) fail(err error) {
@@ -106,13 +100,13 @@ func (t *Tally) within(blockTimeUnixNano int64) bool {
 	return blockTimeUnixNano >= t.FromUnixNano && (t.UntilUnixNano == 0 || blockTimeUnixNano < t.UntilUnixNano)
 }
 
-// settle adds the oldest pending block.
-func (t *Tally) settle() {
-	oldest := t.pending[0]
-	t.pending = t.pending[1:]
-	t.settled = oldest.height
-	for key, r := range oldest.rows {
-		row(t.rows, key).add(r)
+// settle adds blocks that are certified.
+func (t *Tally) settle(certified []block) {
+	for _, b := range certified {
+		t.settled = b.height
+		for key, r := range b.rows {
+			row(t.rows, key).add(r)
+		}
 	}
 }
 

@@ -25,6 +25,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
 // Options choose the span: by counters, or by capture times where First is 0.
@@ -96,10 +97,6 @@ type collector struct {
 	after        uint64          // the lowest captured after them
 }
 
-// keptCertificates bounds how many of the newest are kept: as many as a ledger
-// may run ahead of its certificates.
-const keptCertificates = 1024
-
 func (c *collector) block(b *audit.Block, _ state.View) {
 	for _, leaf := range b.Leaves {
 		index := uint64(len(c.hashes))
@@ -119,8 +116,8 @@ func (c *collector) block(b *audit.Block, _ state.View) {
 	}
 	if len(b.Certificate) > 0 {
 		c.certificates = append(c.certificates, certified{b.Height, uint64(len(c.hashes)), b.Certificate})
-		if len(c.certificates) > 2*keptCertificates {
-			c.certificates = slices.Clone(c.certificates[keptCertificates:])
+		if len(c.certificates) > 2*blocks.MaxUncertified {
+			c.certificates = slices.Clone(c.certificates[blocks.MaxUncertified:])
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/platform/follower"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
 // block is one of which all is read that the files need.
@@ -51,14 +51,14 @@ type sign struct {
 
 // decode reads a block; one of the administrative view has neither measurements nor signs.
 func decode(response *ledgerv1.StreamBlocksResponse) (*block, error) {
-	leaves, err := follower.Leaves(response)
+	leaves, err := blocks.Leaves(response)
 	if err != nil {
 		return nil, err
 	}
 	b := &block{height: response.GetHeight(), certificate: response.GetCertificate(), leaves: leaves}
 	last := len(leaves) - 1
 	for i, leaf := range leaves[:last] {
-		if leaf.Record == nil || record.Kind(leaf.Record) == kindStatement {
+		if leaf.Record == nil || blocks.IsStatement(leaf.Record) {
 			continue
 		}
 		leaves[i] = state.Leaf{Hash: tlog.LeafHash(leaf.Record)}
@@ -74,10 +74,7 @@ func decode(response *ledgerv1.StreamBlocksResponse) (*block, error) {
 	return b, nil
 }
 
-const (
-	kindStatement = 1 // the field of a Record that holds a statement
-	eventPrefix   = "meter/"
-)
+const eventPrefix = "meter/"
 
 // record takes one that is no statement. Whether the ledger was right to take it the quorum judged.
 func (b *block) record(leaf []byte) error {

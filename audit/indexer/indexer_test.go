@@ -21,6 +21,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
 const secondsOfDay = 86_400
@@ -106,7 +107,7 @@ func (s *stream) Recv() (*ledgerv1.StreamBlocksResponse, error) {
 	leaves := n.Store.BlockLeaves(s.next)
 	for i, content := range leaves {
 		leaf := &ledgerv1.Leaf{Content: &ledgerv1.Leaf_Record{Record: bytes.Clone(content)}}
-		if s.view == ledgerv1.StreamView_STREAM_VIEW_ADMINISTRATIVE && record.Kind(content) != kindStatement &&
+		if s.view == ledgerv1.StreamView_STREAM_VIEW_ADMINISTRATIVE && !blocks.IsStatement(content) &&
 			i < len(leaves)-1 {
 			hash := tlog.LeafHash(content)
 			leaf.Content = &ledgerv1.Leaf_Hash{Hash: hash[:]}

@@ -2,6 +2,7 @@ package indexer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/lacre-metrology/lacre/audit"
@@ -11,46 +12,38 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/platform/follower"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
 // networkOf reads the genesis block, whose configuration's digest is the network's id. Its certificate must be one
 // that the trust bundle accepts: so a replica cannot give a ledger of its own.
 func networkOf(ctx context.Context, client ledgerv1.LedgerServiceClient, trusted *trust.Bundle) (id digest.Digest,
 	err error) {
-	ctx, cancel := context.WithCancel(ctx) // ends the stream
-	defer cancel()
-	stream, err := client.StreamBlocks(ctx, &ledgerv1.StreamBlocksRequest{StopAtHead: true, Subtrees: true,
-		View: ledgerv1.StreamView_STREAM_VIEW_ADMINISTRATIVE})
-	if err != nil {
-		return id, err
-	}
 	ledger := audit.NewState()
-	for {
-		b, err := stream.Recv()
+	for run, err := range blocks.Runs(blocks.Stream(ctx, client, &ledgerv1.StreamBlocksRequest{StopAtHead: true,
+		Subtrees: true, View: blocks.Statements, Limit: blocks.MaxUncertified + 1})) {
 		if err != nil {
 			return id, fmt.Errorf("read the ledger's beginning: %w", err)
 		}
-		leaves, err := follower.Leaves(b)
-		if err != nil {
-			return id, err
+		for _, b := range run {
+			leaves, err := blocks.Leaves(b)
+			if err == nil {
+				_, err = ledger.Follow(leaves, signature.Direct{})
+			}
+			if err != nil {
+				return id, fmt.Errorf("the replica's block %d is not a valid block: %w", b.GetHeight(), err)
+			}
 		}
-		head, err := ledger.Follow(leaves, signature.Direct{})
-		if err != nil {
-			return id, fmt.Errorf("the replica's block %d is not a valid block: %w", b.GetHeight(), err)
-		}
-		if len(b.GetCertificate()) == 0 { // a later one covers the block
-			continue
-		}
-		c, err := tlog.ParseCertificate(b.GetCertificate())
+		head := ledger.Head()
+		c, err := tlog.ParseCertificate(run[len(run)-1].GetCertificate())
 		if err == nil {
 			err = trusted.Check(signature.Direct{}, c)
 		}
 		if err == nil && (c.Checkpoint.Size != head.Size || c.Checkpoint.Root != head.Root) {
-			err = fmt.Errorf("it is of another tree")
+			err = errors.New("it is of another tree")
 		}
 		if err != nil {
-			return id, fmt.Errorf("the trust bundle does not accept the certificate of block %d: %w", b.GetHeight(), err)
+			return id, fmt.Errorf("the trust bundle does not accept the certificate of block %d: %w", head.Height, err)
 		}
 		config, err := state.GetConfig(ledger.View())
 		if err != nil {
@@ -58,4 +51,5 @@ func networkOf(ctx context.Context, client ledgerv1.LedgerServiceClient, trusted
 		}
 		return config.NetworkID, nil
 	}
+	return id, errors.New("read the ledger's beginning: the replica has no certified block")
 }

@@ -2,12 +2,11 @@ package indexer
 
 import (
 	"context"
-	"errors"
-	"io"
 	"iter"
 	"runtime"
 
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
 // job is a block on its way through the decoders.
@@ -23,13 +22,8 @@ func (r *run) blocks(ctx context.Context, view ledgerv1.StreamView) iter.Seq2[*b
 	return func(yield func(*block, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		stream, err := r.client.StreamBlocks(ctx, &ledgerv1.StreamBlocksRequest{FromHeight: r.chain.Next(), View: view,
-			StopAtHead: true, Subtrees: true})
-		if err != nil {
-			yield(nil, err)
-			return
-		}
-		for j := range decoded(ctx, stream.Recv) {
+		for j := range decoded(ctx, blocks.Stream(ctx, r.client, &ledgerv1.StreamBlocksRequest{
+			FromHeight: r.chain.Next(), View: view, StopAtHead: true, Subtrees: true})) {
 			<-j.done
 			if !yield(j.block, j.err) || j.err != nil {
 				return
@@ -39,7 +33,7 @@ func (r *run) blocks(ctx context.Context, view ledgerv1.StreamView) iter.Seq2[*b
 }
 
 // decoded gives what a stream sends, in order, while several of them are decoded at once.
-func decoded(ctx context.Context, next func() (*ledgerv1.StreamBlocksResponse, error)) <-chan *job {
+func decoded(ctx context.Context, served iter.Seq2[*blocks.Served, error]) <-chan *job {
 	workers := runtime.GOMAXPROCS(0)
 	inOrder, work := make(chan *job, 4*workers), make(chan *job, 4*workers)
 	for range workers {
@@ -53,11 +47,8 @@ func decoded(ctx context.Context, next func() (*ledgerv1.StreamBlocksResponse, e
 	go func() {
 		defer close(inOrder)
 		defer close(work)
-		for {
-			j := &job{done: make(chan struct{})}
-			if j.response, j.err = next(); errors.Is(j.err, io.EOF) {
-				return
-			}
+		for response, err := range served {
+			j := &job{response: response, err: err, done: make(chan struct{})}
 			failed := j.err != nil
 			if failed {
 				close(j.done)

@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
 // stated is a statement that speaks against measurements, or that gives a verification, which a doubt may be about.
@@ -73,7 +74,7 @@ func (s statements) with(config *state.Config, index uint64, b *block) (statemen
 	for _, leaf := range b.leaves {
 		at := index
 		index += 1 << leaf.Level
-		if leaf.Record == nil || record.Kind(leaf.Record) != kindStatement {
+		if !blocks.IsStatement(leaf.Record) {
 			continue
 		}
 		r, err := record.Parse(leaf.Record)

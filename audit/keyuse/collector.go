@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
 // collector looks at the blocks in their order. It is used by the audit's goroutine.
@@ -28,7 +29,7 @@ type collector struct {
 	view    state.View
 	keys    map[string]*wanted // by id: those that the name fits
 	order   []string           // of them, as they came to the ledger
-	pending []pending
+	pending blocks.Held[[]*Use]
 	failed  error
 
 	same     map[string]string          // ids of keys that have two: that in statements to the one on the ledger
@@ -75,14 +76,11 @@ func (c *collector) block(b *audit.Block, after state.View) {
 	if err != nil {
 		c.failed = fmt.Errorf("key uses: block %d: %w", b.Height, err)
 	}
-	for len(c.pending) > 0 && c.pending[0].height+maxAhead < b.Height && c.failed == nil {
-		c.settle()
-	}
 }
 
 func (c *collector) leaves(b *audit.Block, ref state.BlockRef) error {
 	c.sets = map[digest.Digest][]string{}
-	p := pending{height: b.Height}
+	var found []*Use
 	for i, leaf := range b.Leaves {
 		r, err := record.Parse(leaf)
 		if err != nil {
@@ -100,11 +98,9 @@ func (c *collector) leaves(b *audit.Block, ref state.BlockRef) error {
 			u.BlockTime = notation.Moment(ref.BlockTimeUnixNano)
 			u.Holder = c.keys[u.Key].holder
 		}
-		p.uses = append(p.uses, uses...)
+		found = append(found, uses...)
 	}
-	if len(p.uses) > 0 {
-		c.pending = append(c.pending, p)
-	}
+	c.settle(c.pending.Add(b.Height, found))
 	return nil
 }
 

@@ -111,9 +111,7 @@ func Of(ctx context.Context, source audit.Source, o Options) (*Keys, *audit.Repo
 	if report.Verdict == receipt.Refuted || !report.Certified {
 		return nil, report, nil
 	}
-	for len(c.pending) > 0 && c.pending[0].height <= report.CertifiedHeight {
-		c.settle()
-	}
+	c.settle(c.pending.Release(report.CertifiedHeight))
 	if c.failed != nil {
 		return nil, report, c.failed
 	}
@@ -125,21 +123,9 @@ func Of(ctx context.Context, source audit.Source, o Options) (*Keys, *audit.Repo
 		AsOf: notation.Moment(newest.BlockTimeUnixNano)}, report, err
 }
 
-// maxAhead is how many blocks a ledger may run ahead of its certificates, in any configuration
-// (NetworkConfig.limits). What older ones hold is certified, or the ledger is refuted.
-const maxAhead = 1024
-
-// pending is what a block that may not be certified holds.
-type pending struct {
-	height uint64
-	uses   []*Use
-}
-
-// settle gives out what the oldest pending block holds.
-func (c *collector) settle() {
-	oldest := c.pending[0]
-	c.pending = c.pending[1:]
-	for _, u := range oldest.uses {
+// settle reports the uses of blocks that are certified.
+func (c *collector) settle(certified [][]*Use) {
+	for _, u := range slices.Concat(certified...) {
 		if c.failed != nil {
 			return
 		}

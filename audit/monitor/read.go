@@ -5,15 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"github.com/lacre-metrology/lacre/audit"
-	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/platform/follower"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
 // read takes what is new from the replica that shows the most of a ledger which holds: one that stands still hides
@@ -52,9 +50,6 @@ func (m *Monitor) any(ctx context.Context, replicas []Replica, all map[string]sh
 	return denied, errors.Join(append(failures, m.unreached)...)
 }
 
-// maxWaiting bounds the blocks that wait for a certificate: the ledger runs ahead of it by few.
-const maxWaiting = 1000
-
 // from reads one replica up to its newest block.
 func (m *Monitor) from(ctx context.Context, r Replica, now shown) error {
 	if !m.memory.Begun {
@@ -63,8 +58,6 @@ func (m *Monitor) from(ctx context.Context, r Replica, now shown) error {
 			m.memory.Told, m.memory.Events = now.Size, now.Size
 		}
 	}
-	ctx, cancel := context.WithCancel(ctx) // ends the stream
-	defer cancel()
 	request := &ledgerv1.StreamBlocksRequest{FromHeight: m.ledger.Next(), StopAtHead: true,
 		View: ledgerv1.StreamView_STREAM_VIEW_RECORDS}
 	if m.memory.Public {
@@ -73,47 +66,34 @@ func (m *Monitor) from(ctx context.Context, r Replica, now shown) error {
 	if now.Height < request.FromHeight {
 		return m.events(ctx, r)
 	}
-	stream, err := r.Client.StreamBlocks(ctx, request)
-	if err != nil {
-		return err
-	}
-	var waiting []*ledgerv1.StreamBlocksResponse // for a certificate; few
-	for {
-		block, err := stream.Recv()
-		if errors.Is(err, io.EOF) {
-			if m.ledger.Next() <= now.Height {
-				return fmt.Errorf("it signed block %d, and shows none after %d", now.Height, max(m.ledger.Next(), 1)-1)
-			}
-			return m.events(ctx, r)
+	for run, err := range blocks.Runs(blocks.Stream(ctx, r.Client, request)) {
+		if err == nil {
+			err = m.take(ctx, r, run)
 		}
 		if err != nil {
 			return err
 		}
-		if waiting = append(waiting, block); len(block.GetCertificate()) == 0 {
-			if len(waiting) > maxWaiting {
-				return fmt.Errorf("it shows %d blocks in a row that no quorum certified", len(waiting))
-			}
-			continue
-		}
-		if err := m.take(ctx, r, waiting); err != nil {
-			return err
-		}
-		waiting = nil
 		if m.Progress != nil {
 			m.Progress(min(m.ledger.Next(), now.Height+1), now.Height+1)
 		}
 	}
+	if m.ledger.Next() <= now.Height {
+		return fmt.Errorf("it signed block %d, and shows none after %d", now.Height, max(m.ledger.Next(), 1)-1)
+	}
+	return m.events(ctx, r)
 }
 
 // take puts blocks on top, if the certificate of the last one covers the tree with them.
-func (m *Monitor) take(ctx context.Context, r Replica, blocks []*ledgerv1.StreamBlocksResponse) error {
-	last := blocks[len(blocks)-1]
+func (m *Monitor) take(ctx context.Context, r Replica, run []*blocks.Served) error {
+	last := run[len(run)-1]
 	tree := m.ledger.Tree()
-	for _, b := range blocks {
-		for _, leaf := range b.GetLeaves() {
-			if err := grow(tree, leaf); err != nil {
-				return err
-			}
+	for _, b := range run {
+		leaves, err := blocks.Leaves(b)
+		if err == nil {
+			err = blocks.Grow(tree, leaves)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	c, err := tlog.ParseCertificate(last.GetCertificate())
@@ -128,7 +108,7 @@ func (m *Monitor) take(ctx context.Context, r Replica, blocks []*ledgerv1.Stream
 		by := shown{Size: c.Checkpoint.Size, Root: c.Checkpoint.Root}
 		f := Finding{Kind: NotExtended, Subject: subject, Checkpoints: []string{m.memory.Newest,
 			string(last.GetCertificate())},
-			What: fmt.Sprintf("its block %d does not go on from the %d records that were read before", blocks[0].GetHeight(),
+			What: fmt.Sprintf("its block %d does not go on from the %d records that were read before", run[0].GetHeight(),
 				m.ledger.Head().Size)}
 		if m.ledger.Next() == 0 {
 			f.Checkpoints, f.What = f.Checkpoints[1:], "its blocks are not those that a quorum certified"
@@ -136,7 +116,7 @@ func (m *Monitor) take(ctx context.Context, r Replica, blocks []*ledgerv1.Stream
 		m.refute(f, by)
 		return errors.New(f.What)
 	}
-	for _, b := range blocks {
+	for _, b := range run {
 		if err := m.replay(ctx, r, b); err != nil {
 			m.refute(Finding{Kind: InvalidBlock, Subject: fmt.Sprintf("block/%d", b.GetHeight()), See: "lacre audit",
 				Checkpoints: []string{string(last.GetCertificate())},
@@ -149,30 +129,10 @@ func (m *Monitor) take(ctx context.Context, r Replica, blocks []*ledgerv1.Stream
 	return nil
 }
 
-// grow adds a leaf as it was served.
-func grow(tree *tlog.Range, leaf *ledgerv1.Leaf) error {
-	switch {
-	case leaf.GetRecord() != nil:
-		tree.Append(tlog.LeafHash(leaf.GetRecord()))
-		return nil
-	case leaf.GetSubtree() != nil:
-		root, err := digest.FromBytes(leaf.GetSubtree().GetHash())
-		if err != nil {
-			return err
-		}
-		return tree.AppendSubtree(uint(min(leaf.GetSubtree().GetLevel(), 63)), root)
-	}
-	hash, err := digest.FromBytes(leaf.GetHash())
-	if err == nil {
-		tree.Append(hash)
-	}
-	return err
-}
-
 // replay takes one block by the rules, and tells what is in it.
 func (m *Monitor) replay(ctx context.Context, r Replica, b *ledgerv1.StreamBlocksResponse) error {
 	if m.memory.Public {
-		leaves, err := follower.Leaves(b)
+		leaves, err := blocks.Leaves(b)
 		if err != nil {
 			return err
 		}

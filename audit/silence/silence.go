@@ -24,6 +24,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -36,6 +37,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
 // Sign says what a meter's newest sign of life is.
@@ -249,22 +251,21 @@ type certified struct {
 // Blocks implements audit.Source.
 func (c *certified) Blocks(ctx context.Context, from uint64) iter.Seq2[*audit.Block, error] {
 	return func(yield func(*audit.Block, error) bool) {
-		var waiting []*audit.Block // few: the ledger does not run far ahead of its certificates
+		var held blocks.Held[*audit.Block]
 		for b, err := range c.Source.Blocks(ctx, from) {
 			if err != nil {
 				yield(nil, err)
 				return
 			}
-			if waiting = append(waiting, b); len(b.Certificate) == 0 {
-				continue
+			ready := held.Add(b.Height, b)
+			if len(b.Certificate) > 0 {
+				c.newest, ready = b.Certificate, append(ready, held.Release(math.MaxUint64)...)
 			}
-			c.newest = b.Certificate
-			for _, w := range waiting {
-				if !yield(w, nil) {
+			for _, b := range ready {
+				if !yield(b, nil) {
 					return
 				}
 			}
-			waiting = nil
 		}
 	}
 }

@@ -10,14 +10,11 @@ package source
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
 	"iter"
 
 	"github.com/lacre-metrology/lacre/audit"
-	"github.com/lacre-metrology/lacre/core/record"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
 
@@ -40,64 +37,27 @@ type replica struct {
 // Blocks implements audit.Source.
 func (r replica) Blocks(ctx context.Context, from uint64) iter.Seq2[*audit.Block, error] {
 	return func(yield func(*audit.Block, error) bool) {
-		for response, err := range streamed(ctx, r.client, &ledgerv1.StreamBlocksRequest{FromHeight: from, View: r.view,
-			StopAtHead: true}) {
+		for response, err := range blocks.Stream(ctx, r.client, &ledgerv1.StreamBlocksRequest{FromHeight: from,
+			View: r.view, StopAtHead: true}) {
 			var b *audit.Block
 			if err == nil {
 				b, err = block(response)
 			}
-			if !yield(b, err) || err != nil {
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			if !yield(b, nil) {
 				return
 			}
 		}
 	}
 }
 
-// streamed are the blocks that a replica sends; an error is the last.
-func streamed(ctx context.Context, client ledgerv1.LedgerServiceClient,
-	request *ledgerv1.StreamBlocksRequest) iter.Seq2[*ledgerv1.StreamBlocksResponse, error] {
-	return func(yield func(*ledgerv1.StreamBlocksResponse, error) bool) {
-		ctx, cancel := context.WithCancel(ctx) // ends the stream when the reader stops early
-		defer cancel()
-		stream, err := client.StreamBlocks(ctx, request)
-		if err != nil {
-			yield(nil, err)
-			return
-		}
-		for {
-			block, err := stream.Recv()
-			if errors.Is(err, io.EOF) || !yield(block, err) || err != nil {
-				return
-			}
-		}
-	}
-}
-
-// block places the raw vectors beside their measurements.
-func block(response *ledgerv1.StreamBlocksResponse) (*audit.Block, error) {
-	b := &audit.Block{Height: response.GetHeight(), Certificate: response.GetCertificate(), Raw: make([][]byte,
-		len(response.GetLeaves()))}
-	vectors := response.GetRawVectors()
-	for i, leaf := range response.GetLeaves() {
-		content := leaf.GetRecord()
-		if content == nil {
-			return nil, fmt.Errorf("block %d: the replica left out the content of record %d", b.Height, i)
-		}
-		b.Leaves = append(b.Leaves, content)
-		if len(vectors) == 0 {
-			continue
-		}
-		if r, err := record.Parse(content); err == nil && r.GetMeasurement() != nil {
-			if len(vectors[0]) > 0 { // empty where they expired
-				b.Raw[i] = vectors[0]
-			}
-			vectors = vectors[1:]
-		}
-	}
-	if len(vectors) > 0 {
-		return nil, fmt.Errorf("block %d has %d more raw vectors than measurements", b.Height, len(vectors))
-	}
-	return b, nil
+func block(served *blocks.Served) (b *audit.Block, err error) {
+	b = &audit.Block{Height: served.GetHeight(), Certificate: served.GetCertificate()}
+	b.Leaves, b.Raw, err = blocks.Contents(served)
+	return b, err
 }
 
 // Directory reads a data directory that no replica writes to.

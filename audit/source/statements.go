@@ -5,11 +5,12 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/history"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
 // Statements reads the administrative view of a running replica, up to what is certified when it begins.
 func Statements(ctx context.Context, client ledgerv1.LedgerServiceClient) history.Blocks {
-	return streamed(ctx, client, &ledgerv1.StreamBlocksRequest{
+	return blocks.Stream(ctx, client, &ledgerv1.StreamBlocksRequest{
 		View: ledgerv1.StreamView_STREAM_VIEW_ADMINISTRATIVE, StopAtHead: true, Subtrees: true,
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"math/bits"
 	"slices"
+	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -36,8 +37,11 @@ const maxHeldBytes = 8 << 20
 
 // Ledger is a ledger up to one certified block. It is safe for concurrent use.
 type Ledger struct {
-	Head        state.BlockRef
-	Certificate []byte // of Head; nil in a Ledger from At
+	Head state.BlockRef
+	// Certificate certifies Head, and AsOfUnixNano is the latest time at which it shows Head to be the newest block.
+	// Only Open sets them.
+	Certificate  []byte
+	AsOfUnixNano int64
 
 	client ledgerv1.LedgerServiceClient
 }
@@ -65,6 +69,7 @@ func Open(ctx context.Context, client ledgerv1.LedgerServiceClient, trust tlog.C
 	if l.Head, _, err = l.header(ctx, c.Checkpoint.Size-1); err != nil {
 		return nil, err
 	}
+	l.AsOfUnixNano = max(l.Head.BlockTimeUnixNano, int64(min(c.MedianTime(), 1<<33))*int64(time.Second))
 	return l, nil
 }
 

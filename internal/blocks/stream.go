@@ -114,14 +114,11 @@ type Held[T any] struct {
 	values  []T
 }
 
-// Add holds the value of the next block. It releases and returns the values of blocks more than [MaxUncertified]
-// below it, because a block replays only if the ledger's quorum has certified those.
+// Add holds the value of the next block. It releases and returns the value of the block that now has more than
+// [MaxUncertified] blocks above it, if any: these replay only if the ledger's quorum has certified that block.
 func (h *Held[T]) Add(height uint64, value T) []T {
 	h.heights, h.values = append(h.heights, height), append(h.values, value)
-	if height <= MaxUncertified {
-		return nil
-	}
-	return h.Release(height - MaxUncertified - 1)
+	return h.release(max(0, len(h.values)-MaxUncertified-1))
 }
 
 // Release returns the values up to a certified height, oldest first, and forgets them.
@@ -130,6 +127,10 @@ func (h *Held[T]) Release(height uint64) []T {
 	for n < len(h.heights) && h.heights[n] <= height {
 		n++
 	}
+	return h.release(n)
+}
+
+func (h *Held[T]) release(n int) []T {
 	released := slices.Clone(h.values[:n])
 	clear(h.values[:n])
 	h.heights, h.values = h.heights[n:], h.values[n:]
@@ -160,6 +161,32 @@ func Leaves(b *Served) ([]state.Leaf, error) {
 		}
 	}
 	return leaves, nil
+}
+
+// Contents returns the bytes of a block's leaves, and each raw vector at the place of its measurement. A raw vector
+// that the replica did not send is nil.
+func Contents(b *Served) (leaves, raw [][]byte, err error) {
+	raw, vectors := make([][]byte, len(b.GetLeaves())), b.GetRawVectors()
+	for i, leaf := range b.GetLeaves() {
+		content := leaf.GetRecord()
+		if content == nil {
+			return nil, nil, fmt.Errorf("block %d: the replica left out the content of record %d", b.GetHeight(), i)
+		}
+		leaves = append(leaves, content)
+		if len(vectors) == 0 {
+			continue
+		}
+		if r, err := record.Parse(content); err == nil && r.GetMeasurement() != nil {
+			if len(vectors[0]) > 0 { // empty where it expired
+				raw[i] = vectors[0]
+			}
+			vectors = vectors[1:]
+		}
+	}
+	if len(vectors) > 0 {
+		return nil, nil, fmt.Errorf("block %d has %d more raw vectors than measurements", b.GetHeight(), len(vectors))
+	}
+	return leaves, raw, nil
 }
 
 // Grow appends leaves to a tree. After an error the tree must be discarded.
