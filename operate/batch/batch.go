@@ -13,8 +13,10 @@ package batch
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -22,6 +24,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/parallel"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -31,10 +34,12 @@ import (
 )
 
 const (
-	// MaxStatements bounds a batch: what somebody can still read before signing.
-	MaxStatements = 100_000
+	// MaxStatements bounds a batch, which is kept in memory.
+	MaxStatements = signedfile.MaxValues
 	// MaxFileBytes bounds its file.
 	MaxFileBytes = 256 << 20
+	// signatureBytes is the room that a draft leaves for the signatures of each statement: enough for four.
+	signatureBytes = 800
 )
 
 // Batch is one statement or more, each with the signatures that it has.
@@ -68,12 +73,30 @@ func Parse(file []byte) (Batch, error) {
 		return Batch{e}, nil
 	}
 	batch := make(Batch, len(values))
-	for i, value := range values {
-		if batch[i], err = statement.ParseDraft(value); err != nil {
-			return nil, fmt.Errorf("statement %d of %d: %w", i+1, len(values), err)
+	err = inParallel(len(values), func(i int) (err error) {
+		if batch[i], err = statement.ParseDraft(values[i]); err != nil {
+			return fmt.Errorf("statement %d of %d: %w", i+1, len(values), err)
 		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
 	return batch, batch.check()
+}
+
+// inParallel calls f with 0 to n-1 on all cores, and returns the error of the lowest number that has one. It makes no
+// further calls after an error.
+func inParallel(n int, f func(i int) error) error {
+	const step = 256
+	errs := make([]error, min(n, step))
+	for from := 0; from < n; from += step {
+		parallel.Each(min(step, n-from), runtime.GOMAXPROCS(0), func(i int) { errs[i] = f(from + i) })
+		if err := cmp.Or(errs...); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // check refuses what is no batch. One statement alone is judged by those who use it.
@@ -214,7 +237,7 @@ func (b Batch) Encode() ([]byte, error) {
 // DraftWith is Draft with notes beside the statements, for those who sign without a connection.
 func DraftWith(messages []proto.Message, notes []*Note) (file []byte, b Batch, err error) {
 	if file, b, err = Draft(messages); err == nil {
-		file, err = annotate(file, notes)
+		file, err = Annotate(file, notes)
 	}
 	return file, b, err
 }
@@ -224,12 +247,14 @@ func Draft(messages []proto.Message) (file []byte, b Batch, err error) {
 	if len(messages) == 0 {
 		return nil, nil, errors.New("there is no statement to write")
 	}
-	for _, m := range messages {
-		line, e, err := statement.NewDraft(m)
-		if err != nil {
-			return nil, nil, err
-		}
-		file, b = append(file, line...), append(b, e)
+	lines := make([][]byte, len(messages))
+	b = make(Batch, len(messages))
+	err = inParallel(len(messages), func(i int) (err error) {
+		lines[i], b[i], err = statement.NewDraft(messages[i])
+		return err
+	})
+	if err != nil {
+		return nil, nil, err
 	}
-	return file, b, b.check()
+	return bytes.Join(lines, nil), b, b.check()
 }

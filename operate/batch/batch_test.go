@@ -91,7 +91,7 @@ func TestWhatIsNoBatchIsRefused(t *testing.T) {
 		"the file is empty":                   "",
 		"both about meter/b":                  string(file) + string(file[bytes.IndexByte(file, '\n')+1:]),
 		"statement 3 of 3":                    string(file) + `{"x":1}`,
-		"there are 100001 statements":         strings.Repeat(string(file[:bytes.IndexByte(file, '\n')]), 100_001),
+		"more than 100000 statements":         strings.Repeat("{}", MaxStatements+1),
 		"JSON value 3: invalid character 'x'": string(file) + "x",
 	} {
 		if _, err := Parse([]byte(in)); err == nil || !strings.Contains(err.Error(), want) {

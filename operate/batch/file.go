@@ -93,7 +93,7 @@ func fromWorkbook(file []byte, wanted string) (t *Table, remark string, err erro
 	}
 	s := &sheets[0]
 	if s.More {
-		return nil, "", fmt.Errorf("sheet %q has more than %d rows: make several tables", s.Name, maxRows)
+		return nil, "", fmt.Errorf("sheet %q has more than %d rows: %w", s.Name, maxRows, errTooMany)
 	}
 	if len(all) > 1 {
 		remark = fmt.Sprintf("has %d sheets, of which %q was read", len(all), s.Name)

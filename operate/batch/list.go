@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -29,11 +30,20 @@ type entry struct {
 	was     map[string]string // what the ledger has, by the fields' names
 }
 
-// Text shows statements to those who sign them: one with all its fields, many as a List. Where the
+const (
+	// maxListed is the most statements of one kind that a Summary lists row by row.
+	maxListed = 1000
+	// sampleRows is how many rows it shows of more statements than that.
+	sampleRows = 10
+	// maxCounted is the most values of a column that it counts one by one.
+	maxCounted = 10
+)
+
+// Text shows statements to those who sign them: one with all its fields, many as a Summary. Where the
 // version before is known, changes are written as OLD -> NEW.
 func (b Batch) Text(schemas statement.Schemas, known *Known) (string, error) {
 	if len(b) > 1 {
-		return b.List(schemas, known)
+		return b.Summary(schemas, known)
 	}
 	e := b[0]
 	schemas = known.Schemas(schemas)
@@ -70,11 +80,21 @@ func (b Batch) Text(schemas statement.Schemas, known *Known) (string, error) {
 // as OLD -> NEW. Of the statements' headers it shows the subjects alone; statement.Text has
 // all of a statement.
 func (b Batch) List(schemas statement.Schemas, known *Known) (string, error) {
+	return b.list(schemas, known, len(b))
+}
+
+// Summary is like List, but a table of more than 1,000 rows, which would scroll everything else off a screen, is
+// replaced by its first rows and a description of the values in each column.
+func (b Batch) Summary(schemas statement.Schemas, known *Known) (string, error) {
+	return b.list(schemas, known, maxListed)
+}
+
+func (b Batch) list(schemas statement.Schemas, known *Known, rows int) (string, error) {
 	subjects, err := b.subjects()
 	if err != nil {
 		return "", err
 	}
-	schemas = known.Schemas(schemas)
+	schemas = remembered(known.Schemas(schemas))
 	var kinds []string
 	source := ""
 	groups := make(map[string][]entry)
@@ -99,7 +119,7 @@ func (b Batch) List(schemas statement.Schemas, known *Known) (string, error) {
 	}
 	var out strings.Builder
 	for _, kind := range kinds {
-		if err := write(&out, kind, groups[kind]); err != nil {
+		if err := write(&out, kind, groups[kind], rows); err != nil {
 			return "", err
 		}
 	}
@@ -191,8 +211,8 @@ func (s *entry) change(f field) string {
 	return f.value
 }
 
-// write shows statements of one kind.
-func write(out *strings.Builder, kind string, entries []entry) error {
+// write shows statements of one kind. If there are more than maxRows, it describes the columns and shows a sample.
+func write(out *strings.Builder, kind string, entries []entry, maxRows int) error {
 	var names []string
 	cells := make([]map[string]string, len(entries))
 	for i, s := range entries {
@@ -215,19 +235,47 @@ func write(out *strings.Builder, kind string, entries []entry) error {
 		}
 	}
 	names = slices.DeleteFunc(names, same)
+	shown := entries
+	if len(entries) > maxRows {
+		shown = entries[:sampleRows]
+		for _, name := range names {
+			describeColumn(&rows, name, cells)
+		}
+	}
 	fmt.Fprintf(&rows, "\n   #\tabout\t%s\n", strings.Join(names, "\t"))
-	for i, s := range entries {
+	for i, s := range shown {
 		fmt.Fprintf(&rows, "%4d\t%s", s.number, s.subject)
 		for _, name := range names {
 			fmt.Fprintf(&rows, "\t%s", short(cmp.Or(cells[i][name], "-")))
 		}
 		rows.WriteByte('\n')
 	}
+	if more := len(entries) - len(shown); more > 0 {
+		fmt.Fprintf(&rows, "and %d more: \"lacre approval show FILE\" lists every statement\n", more)
+	}
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	if _, err := io.WriteString(table, rows.String()); err != nil {
 		return err
 	}
 	return table.Flush()
+}
+
+// describeColumn writes each value of a column with its count, so that a single odd one shows. If there are many
+// values, it writes their number and range.
+func describeColumn(out *strings.Builder, name string, cells []map[string]string) {
+	counts := make(map[string]int)
+	for _, c := range cells {
+		counts[cmp.Or(c[name], "-")]++
+	}
+	values := slices.Sorted(maps.Keys(counts))
+	if len(values) > maxCounted {
+		fmt.Fprintf(out, "  %s\t%d different values, sorted as text from %s to %s\n", name, len(values), short(values[0]),
+			short(values[len(values)-1]))
+		return
+	}
+	for _, value := range values {
+		fmt.Fprintf(out, "  %s\t%s (in %d of them)\n", name, short(value), counts[value])
+	}
 }
 
 // short cuts digests and keys so that a table stays one.

@@ -40,6 +40,8 @@ type Drafting struct {
 	Keys   func(meter string) (crypto.PublicKey, identity.SPKI, error)
 	ForAll map[string]string // by column: what fills its empty cells
 	Ignore []string          // columns to leave out
+	// Load, if not nil, is called once with the table's meters before any is looked up in Ledger.
+	Load func(meters []string) error
 }
 
 // The changes that are no statement.MeterActions.
@@ -89,15 +91,19 @@ func (d *Drafting) Draft(t *Table) ([]proto.Message, error) {
 	if err != nil && !errors.As(err, &faults) {
 		return nil, err
 	}
+	if err := d.load(lines); err != nil {
+		return nil, err
+	}
 	messages := make([]proto.Message, 0, len(lines))
-	seen := make(map[string]int)
+	seen, keys := make(map[string]int), make(map[string]int)
 	for _, l := range lines {
+		if len(faults) > maxFaults {
+			break
+		}
 		l.faults = &faults
 		before := len(faults)
-		id := l.needs("meter")
-		if near := record.NearID(id); near != "" {
-			id = near // as offices write them
-		}
+		l.needs("meter")
+		id := l.meter()
 		if err := record.CheckID(id); err != nil && id != "" {
 			l.fault("meter", "%v", err)
 		}
@@ -113,7 +119,10 @@ func (d *Drafting) Draft(t *Table) ([]proto.Message, error) {
 			return nil, fmt.Errorf("line %d: %w", l.row, err)
 		}
 		if len(faults) == before {
-			d.try(l, id, m)
+			l.distinctKeys(m, keys)
+			if err := d.try(l, id, m); err != nil {
+				return nil, fmt.Errorf("line %d: %w", l.row, err)
+			}
 		}
 		messages = append(messages, m)
 	}
@@ -124,18 +133,56 @@ func (d *Drafting) Draft(t *Table) ([]proto.Message, error) {
 	return messages, nil
 }
 
-// try says why the ledger would refuse a statement, as far as the meter's own tell.
-func (d *Drafting) try(l *line, id string, m proto.Message) {
+// meter returns the id of the line's meter, which offices may write in capitals or with spaces.
+func (l *line) meter() string { return cmp.Or(record.NearID(l.text("meter")), l.text("meter")) }
+
+func (d *Drafting) load(lines []*line) error {
+	if d.Load == nil {
+		return nil
+	}
+	var ids []string
+	for _, l := range lines {
+		if id := l.meter(); record.CheckID(id) == nil {
+			ids = append(ids, id)
+		}
+	}
+	return d.Load(ids)
+}
+
+// distinctKeys reports a key that an earlier line has too. The ledger would refuse the second registration only after
+// it has recorded the first.
+func (l *line) distinctKeys(m proto.Message, lines map[string]int) {
+	r, ok := m.(*recordv1.MeterRegistration)
+	if !ok {
+		return
+	}
+	for column, key := range map[string][]byte{"public-key": r.GetKey(), "tls-spki": r.GetTlsSpki()} {
+		if !l.has(column) || len(key) == 0 {
+			continue
+		}
+		if first := lines[column+string(key)]; first != 0 {
+			l.fault(column, "line %d has the same key; each meter needs its own", first)
+		} else {
+			lines[column+string(key)] = l.row
+		}
+	}
+}
+
+// try reports a fault if the ledger would refuse a statement because of the meter's earlier statements. The error is a
+// failure to read the ledger.
+func (d *Drafting) try(l *line, id string, m proto.Message) error {
+	old, err := state.GetMeter(d.Ledger, id)
+	if err != nil {
+		return err
+	}
 	_, e, err := statement.NewDraft(m)
 	if err == nil {
-		old, unreadable := state.GetMeter(d.Ledger, id)
-		if err = unreadable; err == nil {
-			_, err = state.MeterAfter(old, e, math.MaxInt64)
-		}
+		_, err = state.MeterAfter(old, e, math.MaxInt64)
 	}
 	if err != nil {
 		l.fault("meter", "%s: %v", id, err)
 	}
+	return nil
 }
 
 // message is what a line says; its faults are in l.

@@ -86,6 +86,17 @@ func (k *Known) NotesFor(messages []proto.Message, configurations []byte, now ti
 	return notes, nil
 }
 
+// Annotate adds notes to the file that Draft returned. It fails if the file would be too large to read once it is
+// signed.
+func Annotate(draft []byte, notes []*Note) ([]byte, error) {
+	file, err := annotate(draft, notes)
+	if size := len(file) + bytes.Count(file, []byte("\n"))*signatureBytes; size > MaxFileBytes {
+		return nil, fmt.Errorf("the signed statements would take %s, want at most %s: make several batches",
+			userfile.Size(int64(size)), userfile.Size(MaxFileBytes))
+	}
+	return file, err
+}
+
 // annotate writes notes beside the statements of a file, which has one on each line.
 func annotate(file []byte, notes []*Note) ([]byte, error) {
 	if len(notes) == 0 {

@@ -3,6 +3,7 @@ package batch
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -45,6 +46,7 @@ func certifiedBy(m proto.Message, before *Before) *certified {
 func (b Batch) Questions(known *Known, now time.Time, noCertificate ...string) ([]statement.Question, error) {
 	var questions []statement.Question
 	first := make(map[string]string) // the meter of each certificate
+	recorded := known.certificates()
 	for i, e := range b {
 		if e.PayloadType == record.TypeApproval {
 			terms, err := approval.Parse(e.Payload)
@@ -69,7 +71,7 @@ func (b Batch) Questions(known *Known, now time.Time, noCertificate ...string) (
 		asked := statement.OddTimes(m, now)
 		if c := certifiedBy(m, before); c != nil && c.certificate != "" && !slices.Contains(noCertificate, c.certificate) {
 			asked = append(asked, c.seen()...)
-			asked = append(asked, c.shared(first, known)...)
+			asked = append(asked, c.shared(first, recorded)...)
 		}
 		subject, err := state.SubjectOf(e)
 		if err != nil {
@@ -99,18 +101,31 @@ func (c *certified) seen() []statement.Question {
 		"is not known here: did you see it yourself?", c.certificate, strings.Join(missing, " and "))}}
 }
 
+// certificateNumber returns the form in which certificates are compared.
+func certificateNumber(text string) string {
+	return strings.ToLower(strings.Join(strings.Fields(text), " "))
+}
+
+// certificates returns the listed meters by certificate number, in ascending order.
+func (k *Known) certificates() map[string][]string {
+	if k == nil {
+		return nil
+	}
+	meters := make(map[string][]string)
+	for _, id := range slices.Sorted(maps.Keys(k.Meters)) {
+		number := certificateNumber(k.Meters[id].GetVerification().GetCertificate())
+		meters[number] = append(meters[number], id)
+	}
+	return meters
+}
+
 // shared asks about a certificate that another meter has.
-func (c *certified) shared(first map[string]string, known *Known) []statement.Question {
-	number := strings.ToLower(strings.Join(strings.Fields(c.certificate), " "))
+func (c *certified) shared(first map[string]string, recorded map[string][]string) []statement.Question {
+	number := certificateNumber(c.certificate)
 	other, where := first[number], "in this file"
 	first[number] = cmp.Or(other, c.meter)
-	if other == "" && known != nil {
-		for id, m := range known.Meters {
-			has := strings.ToLower(strings.Join(strings.Fields(m.GetVerification().GetCertificate()), " "))
-			if id != c.meter && has == number && (other == "" || id < other) {
-				other, where = id, "on the ledger"
-			}
-		}
+	if at := slices.IndexFunc(recorded[number], func(id string) bool { return id != c.meter }); other == "" && at >= 0 {
+		other, where = recorded[number][at], "on the ledger"
 	}
 	if other == "" {
 		return nil

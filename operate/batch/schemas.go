@@ -40,3 +40,20 @@ func (k *Known) Schemas(better statement.Schemas) statement.Schemas {
 		return nil, ""
 	}
 }
+
+// remembered looks up each module once: a lookup parses an approval. The result is not safe for concurrent use.
+func remembered(schemas statement.Schemas) statement.Schemas {
+	type answer struct {
+		schema *approval.Schema
+		from   string
+	}
+	answers := make(map[digest.Digest]answer)
+	return func(module digest.Digest) (*approval.Schema, string) {
+		a, ok := answers[module]
+		if !ok {
+			a.schema, a.from = schemas(module)
+			answers[module] = a
+		}
+		return a.schema, a.from
+	}
+}

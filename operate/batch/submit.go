@@ -24,8 +24,6 @@ const (
 	// maxTries and retryDelay govern a call that the service cannot answer at the moment.
 	maxTries   = 4
 	retryDelay = 500 * time.Millisecond
-	// maxFaultsShown bounds the text of a RefusedError.
-	maxFaultsShown = 1000
 )
 
 // Placed is where a statement lies on the ledger.
@@ -54,10 +52,10 @@ type RefusedError struct {
 
 func (e *RefusedError) Error() string {
 	var b strings.Builder
-	for _, f := range e.Faults[:min(len(e.Faults), maxFaultsShown)] {
+	for _, f := range e.Faults[:min(len(e.Faults), maxFaults)] {
 		fmt.Fprintf(&b, "\n  statement %d, %s: %v", f.Number, f.Subject, f.Err)
 	}
-	if more := len(e.Faults) - maxFaultsShown; more > 0 {
+	if more := len(e.Faults) - maxFaults; more > 0 {
 		fmt.Fprintf(&b, "\n  and %d more", more)
 	}
 	if !e.begun {

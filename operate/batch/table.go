@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -14,13 +15,20 @@ import (
 	"github.com/lacre-metrology/lacre/platform/tabular"
 )
 
-// FaultsError says all that is wrong with a table.
+// maxFaults is how many faults of a table, or refused statements, are listed. A table is not read beyond them.
+const maxFaults = 1000
+
+// FaultsError lists what is wrong with a table.
 type FaultsError []*tabular.Error
 
 func (e FaultsError) Error() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d faults, so no statement was drafted:", len(e))
-	for _, fault := range e {
+	if len(e) > maxFaults {
+		fmt.Fprintf(&b, "more than %d faults, so no statement was drafted; the first are:", maxFaults)
+	} else {
+		fmt.Fprintf(&b, "%d faults, so no statement was drafted:", len(e))
+	}
+	for _, fault := range e[:min(len(e), maxFaults)] {
 		fmt.Fprintf(&b, "\n  %v", fault)
 	}
 	return b.String()
@@ -93,18 +101,34 @@ type Table struct {
 	numbers map[[2]int]bool
 }
 
-// maxRows leaves room for titles.
-const maxRows = MaxStatements + 100
+const (
+	// maxRows leaves room for titles.
+	maxRows = MaxStatements + 100
+	// maxTitles is how far down the names of the columns may be.
+	maxTitles = 1100
+	// maxSeparators bounds the cells of a text, empty ones included, before any is read.
+	maxSeparators = 8 << 20
+)
+
+var errTooMany = fmt.Errorf("a table can list at most %d meters, so make several", MaxStatements)
 
 // ParseTable reads a table's text, such as CSV.
 func ParseTable(text string) (*Table, error) {
+	for _, separator := range []string{",", ";", "\t", "|"} {
+		if n := strings.Count(text, separator); n > maxSeparators {
+			return &Table{}, fmt.Errorf("it has %d cells, want at most %d: delete the unused columns", n, maxSeparators)
+		}
+	}
 	rows, err := tabular.Texts(text, maxRows)
+	if at := (*tabular.Error)(nil); errors.As(err, &at) && at.Line > maxRows {
+		err = fmt.Errorf("%w: %w", err, errTooMany)
+	}
 	return &Table{rows: rows}, err
 }
 
 // head is the row that names the columns; -1 without one.
 func (t *Table) head() int {
-	return slices.IndexFunc(t.rows, func(r tabular.Row) bool {
+	return slices.IndexFunc(t.rows[:min(len(t.rows), maxTitles)], func(r tabular.Row) bool {
 		return slices.ContainsFunc(r.Cells, func(c string) bool {
 			name, _ := spell(c, []string{"meter"})
 			return name == "meter"
@@ -119,6 +143,9 @@ func (t *Table) read(wanted, ignore []string, all map[string]string) ([]*line, e
 	if head < 0 {
 		return nil, fmt.Errorf("no line names the columns: one must be called \"meter\", and the others can be %s",
 			strings.Join(wanted[1:], ", "))
+	}
+	if n := len(rows) - head - 1; n > MaxStatements {
+		return nil, fmt.Errorf("%d lines follow the names of the columns: %w", n, errTooMany)
 	}
 	var faults FaultsError
 	columns := make([]cell, len(rows[head].Cells)) // text is the name
@@ -154,6 +181,9 @@ func (t *Table) read(wanted, ignore []string, all map[string]string) ([]*line, e
 	}
 	lines := make([]*line, 0, len(rows)-head-1)
 	for _, row := range rows[head+1:] {
+		if len(faults) > maxFaults {
+			return nil, faults
+		}
 		l := &line{row.Line, make(map[string]cell), &faults}
 		for name, text := range all {
 			l.cells[name] = cell{text: text}

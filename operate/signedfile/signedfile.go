@@ -25,6 +25,9 @@ import (
 // has at most, for what editors and formatters put between.
 const MaxFileBytes = 10 * envelope.MaxEncoded
 
+// MaxValues bounds the statements in one file.
+const MaxValues = 100_000
+
 // Read reads a file of a signed statement, as Parse does.
 func Read(path string) (*envelope.Envelope, error) {
 	b, err := userfile.Read(path, MaxFileBytes)
@@ -53,7 +56,7 @@ func Parse(file []byte) (*envelope.Envelope, error) {
 
 // Values are the JSON values of a file whose strings have no blanks at which a line could
 // be wrapped, such as envelopes one after another: each without white space between its
-// parts, whatever programs did to the lines.
+// parts, whatever programs did to the lines. There are at most MaxValues.
 func Values(file []byte) ([][]byte, error) {
 	text, err := userfile.Text(file)
 	if err != nil {
@@ -67,6 +70,13 @@ func Values(file []byte) ([][]byte, error) {
 			return values, nil
 		} else if err != nil {
 			return nil, fmt.Errorf("JSON value %d: %w", len(values)+1, err)
+		}
+		if len(values) == MaxValues {
+			return nil, fmt.Errorf("there are more than %d statements: make several batches", MaxValues)
+		}
+		if !bytes.ContainsAny(value, " \t") {
+			values = append(values, value)
+			continue
 		}
 		var compact bytes.Buffer
 		if err := json.Compact(&compact, value); err != nil {

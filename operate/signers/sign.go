@@ -19,17 +19,20 @@ func Sign(by *Basis, e *envelope.Envelope, name string, signer crypto.Signer) er
 	if err := e.Sign(signer, key.Kind()); err != nil {
 		return fmt.Errorf("sign with %s: %w", name, err)
 	}
+	var refused error
+	if by != nil {
+		if _, refused = by.Parties(e); refused == nil { // it verified every signature
+			return nil
+		}
+	}
 	if err := e.Verify(signature.Direct{}, key); err != nil {
 		return fmt.Errorf("%s returned an invalid signature: %w", name, err)
 	}
-	if by == nil {
+	if refused == nil {
 		return nil
 	}
-	if _, err := by.Parties(e); err != nil {
-		if err = fmt.Errorf("%s: %w (by %s)", name, err, by); by.Certified == nil {
-			err = &OldBasisError{Err: err}
-		}
-		return err
+	if err = fmt.Errorf("%s: %w (by %s)", name, refused, by); by.Certified == nil {
+		err = &OldBasisError{Err: err}
 	}
-	return nil
+	return err
 }

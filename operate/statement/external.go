@@ -38,13 +38,14 @@ type External struct {
 	out     *bufio.Reader
 	public  crypto.PublicKey
 	cancel  context.CancelFunc
+	silent  *time.Timer // ends the program when it owes an answer for too long
 }
 
 // ErrExternal says that the signer's program did not answer as it must.
 var ErrExternal = errors.New("external signer")
 
 const (
-	// externalPatience is how long a person may take for a PIN or a touch.
+	// externalPatience is how long one answer may take: a person may have to enter a PIN or touch a key.
 	externalPatience = 5 * time.Minute
 	maxAnswerBytes   = 4 << 10
 )
@@ -52,7 +53,7 @@ const (
 // StartExternal runs a command line, by the shell, and asks it for its key. Its
 // standard error goes to diagnostics. Close it.
 func StartExternal(ctx context.Context, command string, diagnostics io.Writer) (*External, error) {
-	ctx, cancel := context.WithTimeout(ctx, externalPatience)
+	ctx, cancel := context.WithCancel(ctx)
 	e := &External{command: exec.CommandContext(ctx, "sh", "-c", command), cancel: cancel} //nolint:gosec // the signer's own command line.
 	e.command.Stderr = diagnostics
 	e.command.WaitDelay = time.Second
@@ -71,6 +72,7 @@ func StartExternal(ctx context.Context, command string, diagnostics io.Writer) (
 		cancel()
 		return nil, fmt.Errorf("%w: %w", ErrExternal, err)
 	}
+	e.silent = time.AfterFunc(externalPatience, cancel)
 	der, err := e.ask("key", "key")
 	if err == nil {
 		e.public, err = x509.ParsePKIXPublicKey(der)
@@ -85,6 +87,7 @@ func StartExternal(ctx context.Context, command string, diagnostics io.Writer) (
 func (e *External) Close() error {
 	_ = e.in.Close() // it may have ended already
 	err := e.command.Wait()
+	e.silent.Stop()
 	e.cancel()
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrExternal, err)
@@ -121,6 +124,7 @@ func (e *External) Sign(_ io.Reader, digest []byte, opts crypto.SignerOpts) ([]b
 
 // ask sends a line and reads the answer's bytes.
 func (e *External) ask(request, word string) ([]byte, error) {
+	e.silent.Reset(externalPatience)
 	if _, err := io.WriteString(e.in, request+"\n"); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrExternal, err)
 	}

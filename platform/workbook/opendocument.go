@@ -116,6 +116,9 @@ func (p *pack) row(s *Sheet, d *xml.Decoder, e xml.StartElement, number int) err
 	}
 	same := s.Rows[before].Cells
 	for i := 1; i < times(e, "number-rows-repeated") && len(s.Rows) <= p.maxRows; i++ {
+		if err := p.spend(s, number+i, len(same), len(same)); err != nil {
+			return err
+		}
 		s.Rows = append(s.Rows, Row{Number: number + i, Cells: same})
 	}
 	if len(s.Rows) > p.maxRows {

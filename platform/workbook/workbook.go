@@ -22,14 +22,14 @@ import (
 
 const (
 	// MaxFileBytes bounds a file.
-	MaxFileBytes = 16 << 20
-	// maxUnpackedBytes bounds what is read of a file's parts, all together.
-	maxUnpackedBytes = 128 << 20
+	MaxFileBytes = 32 << 20
+	// maxUnpackedBytes bounds what is read of a file's parts, all together. An .ods file takes some 140 bytes a cell.
+	maxUnpackedBytes = 320 << 20
 	maxSheets        = 256
 	maxColumns       = 1000    // as in package tabular
 	maxCells         = 4 << 20 // of all sheets
 	maxDepth         = 100     // of elements within one another
-	maxTexts         = 1 << 20
+	maxTexts         = 2 << 20
 	maxStyles        = 1 << 16
 )
 
@@ -117,6 +117,9 @@ func (p *pack) walk(name string, element func(d *xml.Decoder, e xml.StartElement
 	f := p.find(name)
 	if f == nil {
 		return fmt.Errorf("the workbook is damaged: it has no %s", name)
+	}
+	if f.UncompressedSize64 > maxUnpackedBytes {
+		return errUnpacked
 	}
 	part, err := f.Open()
 	if err != nil {
@@ -213,11 +216,20 @@ func (p *pack) put(s *Sheet, row, column int, c Cell) error {
 	}
 	last := &s.Rows[len(s.Rows)-1]
 	if more := column - len(last.Cells); more > 0 {
-		if p.room -= more; p.room < 0 {
-			return &CellError{s.Name, row, column, fmt.Sprintf("the workbook has more than %d cells: save the sheet alone", maxCells)}
+		if err := p.spend(s, row, column, more); err != nil {
+			return err
 		}
 		last.Cells = append(last.Cells, make([]Cell, more)...)
 	}
 	last.Cells[column-1] = c
+	return nil
+}
+
+// spend counts cells against the bound on all sheets.
+func (p *pack) spend(s *Sheet, row, column, cells int) error {
+	if p.room -= cells; p.room < 0 {
+		return &CellError{s.Name, row, column,
+			fmt.Sprintf("the workbook has more than %d cells: save the sheet alone", maxCells)}
+	}
 	return nil
 }

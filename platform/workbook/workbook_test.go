@@ -229,3 +229,25 @@ func FuzzRead(f *testing.F) {
 	f.Add(archive(f, map[string]string{"content.xml": string(openSheet(""))}))
 	f.Fuzz(func(_ *testing.T, file []byte) { Read(file, 20) })
 }
+
+// Repeated rows share their cells here, but not in the program that reads them.
+func TestRepeatedRowsCountAsCells(t *testing.T) {
+	file := archive(t, map[string]string{"content.xml": string(openSheet(
+		`<table:table-row table:number-rows-repeated="99999"><table:table-cell table:number-columns-repeated="1000" ` +
+			`office:value-type="string"><text:p>x</text:p></table:table-cell></table:table-row>`))})
+	if _, err := Read(file, 100_000); err == nil || !strings.Contains(err.Error(), "cells: save the sheet alone") {
+		t.Errorf("100,000,000 cells: %v", err)
+	}
+}
+
+func TestALargePartIsRefusedUnread(t *testing.T) {
+	var file bytes.Buffer
+	w := zip.NewWriter(&file)
+	_, err := w.CreateRaw(&zip.FileHeader{Name: "content.xml", UncompressedSize64: maxUnpackedBytes + 1})
+	if err := errors.Join(err, w.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Read(file.Bytes(), 10); !errors.Is(err, errUnpacked) {
+		t.Errorf("got %v, want %v", err, errUnpacked)
+	}
+}

@@ -130,6 +130,9 @@ func (a *app) showMany(b batch.Batch, schemas statement.Schemas, known *batch.Kn
 	}{Digest: b.Digest().String()}
 	var text strings.Builder
 	for i, e := range b {
+		if !full && !a.json {
+			break // only the list is printed
+		}
 		own := *known
 		if own.Notes = nil; i < len(known.Notes) {
 			own.Notes = known.Notes[i : i+1]

@@ -56,7 +56,8 @@ adds a signature on the machine that has the key.
 For a file with many statements the command shows what they have in common and a
 table of the differences, and asks for one digest and one passphrase. Each
 statement gets its own signature. With --online the table also shows what the
-ledger has now.
+ledger has now. A table of more than 1,000 rows is summarised; "lacre approval
+show" prints all of it.
 
 Before an approval is signed, its module (--module) runs on test signals. If the
 results do not match the schema, the command refuses to sign.

@@ -37,8 +37,8 @@ func newSubmit(a *app, signs string) *cobra.Command {
 to the ledger. It is safe to submit the same file twice: it is recorded once.
 
 If the file has many statements, all are checked before the first is submitted, and
-every one that the ledger would refuse is named. If one is refused after that, because
-something changed meanwhile, submit the same file again: it continues there.
+those that the ledger would refuse are named. They are then recorded in blocks of up to
+1,000. If that is interrupted, submit the same file again: it continues there.
 
 --dry-run only checks whether the ledger would accept the file now.`,
 		Example: `  lacre approval submit approval.dsse --dry-run
@@ -49,10 +49,8 @@ something changed meanwhile, submit the same file again: it continues there.
 			if err != nil {
 				return fmt.Errorf("%w\n       Remedy: give the file that \"%s\" wrote", err, signs)
 			}
-			for _, e := range b {
-				if err := t.recognise(e); err != nil {
-					return err
-				}
+			if err := t.recognise(b); err != nil {
+				return err
 			}
 			if len(b) > 1 {
 				return overtaken(a.submitMany(c.Context(), &t, b, dryRun), args[0])
@@ -119,17 +117,19 @@ func (a *app) submitMany(ctx context.Context, t *target, b batch.Batch, dryRun b
 	return a.print(placed, text.String())
 }
 
-// recognise finds the signers of a statement that other projects' tools signed, by the
-// configuration in the network's directory.
-func (t *target) recognise(e *envelope.Envelope) error {
+// recognise finds the signers of statements that other projects' tools signed, by the configuration in the network's
+// directory.
+func (t *target) recognise(b batch.Batch) error {
 	known := judging{target: *t}
 	basis, _, err := known.founding()
-	if err == nil && basis != nil {
-		basis.Recognise(e)
-	}
-	if unknown := signedfile.CheckRecognised(e); unknown != nil {
-		return errors.Join(fmt.Errorf("%w\n       Remedy: give --network DIR, whose configuration names the keys; "+
-			"\"lacre trust update\" brings it up to date", unknown), err)
+	for _, e := range b {
+		if err == nil && basis != nil {
+			basis.Recognise(e)
+		}
+		if unknown := signedfile.CheckRecognised(e); unknown != nil {
+			return errors.Join(fmt.Errorf("%w\n       Remedy: give --network DIR, whose configuration names the keys; "+
+				"\"lacre trust update\" brings it up to date", unknown), err)
+		}
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -23,6 +24,7 @@ import (
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/identity"
+	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
 // meterBatch is the command line of `meter batch`.
@@ -32,6 +34,7 @@ type meterBatch struct {
 	sheet          string
 	forAll, ignore []string
 	answers        answered
+	directory      func() (*devnet.Network, error) // target.network, read once
 }
 
 func newMeterBatch(a *app) *cobra.Command {
@@ -39,9 +42,9 @@ func newMeterBatch(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "batch register|parameters|verified|suspend|resume|seal-broken|key-compromised|decommission TABLE",
 		Short: "Draft a statement about each meter of a table, all in one file",
-		Long: `Reads a table (.xlsx, .ods or CSV) with a line for each meter, and writes one file
-with a statement about each. "lacre approval sign" shows it as a list and asks for one
-digest and one passphrase; "lacre approval submit" submits all.
+		Long: `Reads a table (.xlsx, .ods or CSV) with a line for each of up to 100,000 meters, and
+writes one file with a statement about each. "lacre approval sign" shows it as a list and
+asks for one digest and one passphrase; "lacre approval submit" submits all.
 
 The columns have the names of the flags of "lacre meter register", "parameters" and "status",
 or of the module's parameters; a unit may follow the name:
@@ -70,9 +73,9 @@ certificate for two meters, it asks first.`,
 }
 
 func (a *app) runMeterBatch(ctx context.Context, m *meterBatch, change, table string) error {
+	m.directory = sync.OnceValues(m.network)
 	d := batch.Drafting{Change: change, Now: time.Now().Truncate(time.Millisecond), Keys: m.keys,
-		ForAll: map[string]string{},
-		Ignore: m.ignore}
+		ForAll: map[string]string{}, Ignore: m.ignore}
 	for _, given := range m.forAll {
 		column, value, ok := strings.Cut(given, "=")
 		if !ok {
@@ -118,7 +121,7 @@ func (a *app) writeBatch(ctx context.Context, m *meterBatch, ledger *follower.Sn
 	if err != nil {
 		return err
 	}
-	list, err := b.List(schemas, known)
+	list, err := b.Summary(schemas, known)
 	if err != nil {
 		return err
 	}
@@ -141,7 +144,7 @@ func (a *app) writeBatch(ctx context.Context, m *meterBatch, ledger *follower.Sn
 
 // keys are those that "lacre meter keygen" made.
 func (m *meterBatch) keys(id string) (crypto.PublicKey, identity.SPKI, error) {
-	network, err := m.network()
+	network, err := m.directory()
 	if err != nil {
 		return nil, identity.SPKI{}, err
 	}
@@ -167,7 +170,7 @@ func (m *meterBatch) keys(id string) (crypto.PublicKey, identity.SPKI, error) {
 // tellMeter writes how a meter is registered beside its keys, if they are here.
 func (m *meterBatch) tellMeter(r *recordv1.MeterRegistration, networkID digest.Digest,
 	schemas statement.Schemas) error {
-	network, err := m.network()
+	network, err := m.directory()
 	if err != nil || network == nil {
 		return err
 	}

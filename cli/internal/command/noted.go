@@ -98,7 +98,7 @@ func (t *target) approvals(ctx context.Context, a *app, modules []digest.Digest)
 // noted drafts statements with what is known of the ledger.
 func (t *target) noted(ctx context.Context, a *app, known *batch.Known, messages []proto.Message) (file []byte,
 	b batch.Batch, err error) {
-	if _, b, err = batch.DraftWith(messages, nil); err != nil {
+	if file, b, err = batch.Draft(messages); err != nil {
 		return nil, nil, err
 	}
 	if err := t.naming(ctx, a, known, b); err != nil {
@@ -108,7 +108,8 @@ func (t *target) noted(ctx context.Context, a *app, known *batch.Known, messages
 	if err != nil {
 		return nil, nil, err
 	}
-	return batch.DraftWith(messages, notes)
+	file, err = batch.Annotate(file, notes)
+	return file, b, err
 }
 
 // writeNoted writes a draft with what is known of the ledger, for those who sign it without a

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -31,8 +32,11 @@ func (q *answered) given(a statement.Answer) bool {
 		statement.Unseen: q.unseen}[a]
 }
 
-// mostQuestions is how many are shown; the rest are counted.
-const mostQuestions = 20
+// So many questions, and warnings of each kind, are shown; the rest are counted.
+const (
+	mostQuestions = 20
+	mostWarnings  = 1000
+)
 
 // ask puts the questions that statements raise. Those that a flag answers are said as warnings; for
 // the others somebody at the terminal answers, or the error names the flags.
@@ -42,14 +46,22 @@ func (a *app) ask(b batch.Batch, known *batch.Known, q *answered) error {
 		return err
 	}
 	var open, flags []string
+	warnings := make(map[statement.Answer]int)
 	for _, question := range questions {
 		if q.given(question.Answer) {
-			a.say("warning: %s", question)
+			if warnings[question.Answer]++; warnings[question.Answer] <= mostWarnings {
+				a.say("warning: %s", question)
+			}
 			continue
 		}
 		open = append(open, question.String())
 		if flag := "--" + string(question.Answer); !slices.Contains(flags, flag) {
 			flags = append(flags, flag)
+		}
+	}
+	for _, answer := range slices.Sorted(maps.Keys(warnings)) {
+		if more := warnings[answer] - mostWarnings; more > 0 {
+			a.say("warning: and %d more of the kind --%s", more, answer)
 		}
 	}
 	if len(open) == 0 {
