@@ -85,6 +85,12 @@ func NextStatement(view View, subject string) (sequence uint64, predecessor dige
 	return last.GetSequence() + 1, predecessor, nil
 }
 
+// LastStatement returns the newest statement on a subject, or nil if there is none. The error is a *reason.Error if the
+// string is not a subject.
+func LastStatement(view View, subject string) (*statev1.StatementRef, error) {
+	return newReader(view).lastStatement(subject)
+}
+
 // TLSSubject finds whose TLS key a SubjectPublicKeyInfo digest names (rule N1):
 // the subject of a node or a meter, "" for a stranger. A key that its owner
 // replaced is still found: compare with tls_spki of the owner.

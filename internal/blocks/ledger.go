@@ -168,6 +168,11 @@ func (l *Ledger) header(ctx context.Context, index uint64) (state.BlockRef, *tlo
 	if err != nil {
 		return state.BlockRef{}, nil, err
 	}
+	return l.openHeader(leaf, index, path)
+}
+
+// openHeader is like header for a leaf whose inclusion proof is verified.
+func (l *Ledger) openHeader(leaf []byte, index uint64, path []digest.Digest) (state.BlockRef, *tlog.Range, error) {
 	h, err := parseHeader(leaf)
 	if err != nil {
 		return state.BlockRef{}, nil, refuted("record %d: %w", index, err)

@@ -4,7 +4,8 @@
 // Source: docs/architecture.md, rules S1, S2 and N1.
 //
 // Invariants:
-//   - Which approvals count and who may endorse follows from the certified ledger alone.
+//   - Which approvals count and who may endorse follows from the certified ledger alone. The exception is a
+//     Counted ledger, where a replica says which modules the meters need.
 //   - Who answers is found by the caller; whoever was not asked is neither there nor lost.
 package endorsing
 
@@ -105,6 +106,9 @@ func Approvals(ledger Ledger, at time.Time) ([]Approval, error) {
 
 // metersOf counts the meters in service by the module that computes their results.
 func metersOf(ledger Ledger, at time.Time) (map[string]int, error) {
+	if counted, ok := ledger.(*Counted); ok {
+		return counted.Meters, nil
+	}
 	count := make(map[string]int)
 	err := each(ledger, state.PrefixMeter, func(id string) error {
 		meter, err := state.GetEnrolled(ledger, id)

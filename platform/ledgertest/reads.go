@@ -91,7 +91,11 @@ func (r *Replica) GetBundle(_ context.Context,
 }
 
 // ListEvents gives all reports on one page, without their evidence.
-func (r *Replica) ListEvents(context.Context, *ledgerv1.ListEventsRequest) (*ledgerv1.ListEventsResponse, error) {
+func (r *Replica) ListEvents(_ context.Context, request *ledgerv1.ListEventsRequest) (*ledgerv1.ListEventsResponse,
+	error) {
+	if request.Height != nil {
+		return r.eventsAt(request)
+	}
 	response := &ledgerv1.ListEventsResponse{}
 	r.ledger.Do(func(n *statetest.Network) {
 		for i, leaf := range n.Store.Leaves {

@@ -1770,7 +1770,10 @@ type ListMetersRequest struct {
 	AtUnixNano int64 `protobuf:"varint,3,opt,name=at_unix_nano,json=atUnixNano,proto3" json:"at_unix_nano,omitempty"`
 	// meter_ids, if any, are the only meters wanted, at most 1,000; one that is not registered is left out. The answer is one
 	// page then.
-	MeterIds      []string `protobuf:"bytes,4,rep,name=meter_ids,json=meterIds,proto3" json:"meter_ids,omitempty"`
+	MeterIds []string `protobuf:"bytes,4,rep,name=meter_ids,json=meterIds,proto3" json:"meter_ids,omitempty"`
+	// count asks for counts instead of meters. The replica answers for its present and its newest certified block, even
+	// while the network stands still. It ignores the other fields.
+	Count         bool `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1833,6 +1836,13 @@ func (x *ListMetersRequest) GetMeterIds() []string {
 	return nil
 }
 
+func (x *ListMetersRequest) GetCount() bool {
+	if x != nil {
+		return x.Count
+	}
+	return false
+}
+
 // ListMetersResponse is a page, in the order of their ids.
 type ListMetersResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1842,8 +1852,10 @@ type ListMetersResponse struct {
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	// certified_height is where the answer was true.
 	CertifiedHeight uint64 `protobuf:"varint,3,opt,name=certified_height,json=certifiedHeight,proto3" json:"certified_height,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// counts answer a request for them. Nothing proves them.
+	Counts        *MeterCounts `protobuf:"bytes,4,opt,name=counts,proto3" json:"counts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListMetersResponse) Reset() {
@@ -1893,6 +1905,114 @@ func (x *ListMetersResponse) GetNextPageToken() string {
 func (x *ListMetersResponse) GetCertifiedHeight() uint64 {
 	if x != nil {
 		return x.CertifiedHeight
+	}
+	return 0
+}
+
+func (x *ListMetersResponse) GetCounts() *MeterCounts {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+// MeterCounts counts the meters that are neither barred nor decommissioned.
+type MeterCounts struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// modules are those that at least one such meter uses, ascending.
+	Modules       []*ModuleCount `protobuf:"bytes,1,rep,name=modules,proto3" json:"modules,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MeterCounts) Reset() {
+	*x = MeterCounts{}
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MeterCounts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MeterCounts) ProtoMessage() {}
+
+func (x *MeterCounts) ProtoReflect() protoreflect.Message {
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MeterCounts.ProtoReflect.Descriptor instead.
+func (*MeterCounts) Descriptor() ([]byte, []int) {
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *MeterCounts) GetModules() []*ModuleCount {
+	if x != nil {
+		return x.Modules
+	}
+	return nil
+}
+
+// ModuleCount is the number of meters that use a module.
+type ModuleCount struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// algorithm is the SHA-256 of the module.
+	Algorithm []byte `protobuf:"bytes,1,opt,name=algorithm,proto3" json:"algorithm,omitempty"`
+	// meters is the number of meters whose results it computes.
+	Meters        uint64 `protobuf:"varint,2,opt,name=meters,proto3" json:"meters,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ModuleCount) Reset() {
+	*x = ModuleCount{}
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ModuleCount) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ModuleCount) ProtoMessage() {}
+
+func (x *ModuleCount) ProtoReflect() protoreflect.Message {
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ModuleCount.ProtoReflect.Descriptor instead.
+func (*ModuleCount) Descriptor() ([]byte, []int) {
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *ModuleCount) GetAlgorithm() []byte {
+	if x != nil {
+		return x.Algorithm
+	}
+	return nil
+}
+
+func (x *ModuleCount) GetMeters() uint64 {
+	if x != nil {
+		return x.Meters
 	}
 	return 0
 }
@@ -1955,7 +2075,7 @@ type ListedMeter struct {
 
 func (x *ListedMeter) Reset() {
 	*x = ListedMeter{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[28]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1967,7 +2087,7 @@ func (x *ListedMeter) String() string {
 func (*ListedMeter) ProtoMessage() {}
 
 func (x *ListedMeter) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[28]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1980,7 +2100,7 @@ func (x *ListedMeter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedMeter.ProtoReflect.Descriptor instead.
 func (*ListedMeter) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{28}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListedMeter) GetMeterId() string {
@@ -2154,14 +2274,21 @@ type ListStatementsRequest struct {
 	// page_size is at most 1,000; 0 means 100.
 	PageSize uint32 `protobuf:"varint,3,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// page_token continues an earlier answer.
-	PageToken     string `protobuf:"bytes,4,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	PageToken string `protobuf:"bytes,4,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// subjects, at most 1,000, replace subject. A subject without statements is not an error. It needs height.
+	Subjects []string `protobuf:"bytes,5,rep,name=subjects,proto3" json:"subjects,omitempty"`
+	// height is a certified block. The answer then ends with that block, its proofs lead to that block's tree, and it has
+	// headers but no certificate. Subject and with_marks must be empty.
+	Height *uint64 `protobuf:"varint,6,opt,name=height,proto3,oneof" json:"height,omitempty"`
+	// header_of is the index of one more record whose block header is wanted on the first page. It needs height.
+	HeaderOf      *uint64 `protobuf:"varint,7,opt,name=header_of,json=headerOf,proto3,oneof" json:"header_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListStatementsRequest) Reset() {
 	*x = ListStatementsRequest{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[29]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2173,7 +2300,7 @@ func (x *ListStatementsRequest) String() string {
 func (*ListStatementsRequest) ProtoMessage() {}
 
 func (x *ListStatementsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[29]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2186,7 +2313,7 @@ func (x *ListStatementsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStatementsRequest.ProtoReflect.Descriptor instead.
 func (*ListStatementsRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{29}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListStatementsRequest) GetSubject() string {
@@ -2217,6 +2344,27 @@ func (x *ListStatementsRequest) GetPageToken() string {
 	return ""
 }
 
+func (x *ListStatementsRequest) GetSubjects() []string {
+	if x != nil {
+		return x.Subjects
+	}
+	return nil
+}
+
+func (x *ListStatementsRequest) GetHeight() uint64 {
+	if x != nil && x.Height != nil {
+		return *x.Height
+	}
+	return 0
+}
+
+func (x *ListStatementsRequest) GetHeaderOf() uint64 {
+	if x != nil && x.HeaderOf != nil {
+		return *x.HeaderOf
+	}
+	return 0
+}
+
 // ListStatementsResponse is a page. Each statement names its predecessor, so none is missing between two; with_marks lists
 // several such chains.
 type ListStatementsResponse struct {
@@ -2227,15 +2375,17 @@ type ListStatementsResponse struct {
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	// certificate is the newest, and covers all of them.
 	Certificate []byte `protobuf:"bytes,3,opt,name=certificate,proto3" json:"certificate,omitempty"`
-	// certified_height is the block that it certifies.
+	// certified_height is the block that it certifies, or the height that was requested.
 	CertifiedHeight uint64 `protobuf:"varint,4,opt,name=certified_height,json=certifiedHeight,proto3" json:"certified_height,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// headers are the header records of the statements' blocks, if a height was requested. They prove the block times.
+	Headers       []*v1.ProvenRecord `protobuf:"bytes,5,rep,name=headers,proto3" json:"headers,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListStatementsResponse) Reset() {
 	*x = ListStatementsResponse{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[30]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2247,7 +2397,7 @@ func (x *ListStatementsResponse) String() string {
 func (*ListStatementsResponse) ProtoMessage() {}
 
 func (x *ListStatementsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[30]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2260,7 +2410,7 @@ func (x *ListStatementsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStatementsResponse.ProtoReflect.Descriptor instead.
 func (*ListStatementsResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{30}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListStatementsResponse) GetStatements() []*ListedStatement {
@@ -2291,6 +2441,13 @@ func (x *ListStatementsResponse) GetCertifiedHeight() uint64 {
 	return 0
 }
 
+func (x *ListStatementsResponse) GetHeaders() []*v1.ProvenRecord {
+	if x != nil {
+		return x.Headers
+	}
+	return nil
+}
+
 // ListedStatement is a statement on the ledger.
 type ListedStatement struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2307,7 +2464,7 @@ type ListedStatement struct {
 
 func (x *ListedStatement) Reset() {
 	*x = ListedStatement{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[31]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2319,7 +2476,7 @@ func (x *ListedStatement) String() string {
 func (*ListedStatement) ProtoMessage() {}
 
 func (x *ListedStatement) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[31]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2332,7 +2489,7 @@ func (x *ListedStatement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedStatement.ProtoReflect.Descriptor instead.
 func (*ListedStatement) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{31}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListedStatement) GetRecord() *v1.ProvenRecord {
@@ -2362,14 +2519,19 @@ type ListEventsRequest struct {
 	// page_size is at most 1,000; 0 means 100.
 	PageSize uint32 `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// page_token continues an earlier answer.
-	PageToken     string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// height is a certified block. The answer then has the events at indices, in that order, with their records and with
+	// headers. If they are too large for one answer, it has only the first ones.
+	Height *uint64 `protobuf:"varint,3,opt,name=height,proto3,oneof" json:"height,omitempty"`
+	// indices are the positions of at most 1,000 events in the log, as the register lists them. It needs height.
+	Indices       []uint64 `protobuf:"varint,4,rep,packed,name=indices,proto3" json:"indices,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListEventsRequest) Reset() {
 	*x = ListEventsRequest{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[32]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2381,7 +2543,7 @@ func (x *ListEventsRequest) String() string {
 func (*ListEventsRequest) ProtoMessage() {}
 
 func (x *ListEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[32]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2394,7 +2556,7 @@ func (x *ListEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEventsRequest.ProtoReflect.Descriptor instead.
 func (*ListEventsRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{32}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListEventsRequest) GetPageSize() uint32 {
@@ -2411,6 +2573,20 @@ func (x *ListEventsRequest) GetPageToken() string {
 	return ""
 }
 
+func (x *ListEventsRequest) GetHeight() uint64 {
+	if x != nil && x.Height != nil {
+		return *x.Height
+	}
+	return 0
+}
+
+func (x *ListEventsRequest) GetIndices() []uint64 {
+	if x != nil {
+		return x.Indices
+	}
+	return nil
+}
+
 // ListEventsResponse is a page; the order of events is not that of the ledger.
 type ListEventsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2420,13 +2596,15 @@ type ListEventsResponse struct {
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	// certified_height is where the answer was true.
 	CertifiedHeight uint64 `protobuf:"varint,3,opt,name=certified_height,json=certifiedHeight,proto3" json:"certified_height,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// headers are the header records of the events' blocks, proven in the tree of the requested height.
+	Headers       []*v1.ProvenRecord `protobuf:"bytes,4,rep,name=headers,proto3" json:"headers,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListEventsResponse) Reset() {
 	*x = ListEventsResponse{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[33]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2438,7 +2616,7 @@ func (x *ListEventsResponse) String() string {
 func (*ListEventsResponse) ProtoMessage() {}
 
 func (x *ListEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[33]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2451,7 +2629,7 @@ func (x *ListEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEventsResponse.ProtoReflect.Descriptor instead.
 func (*ListEventsResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{33}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ListEventsResponse) GetEvents() []*ListedEvent {
@@ -2475,6 +2653,13 @@ func (x *ListEventsResponse) GetCertifiedHeight() uint64 {
 	return 0
 }
 
+func (x *ListEventsResponse) GetHeaders() []*v1.ProvenRecord {
+	if x != nil {
+		return x.Headers
+	}
+	return nil
+}
+
 // ListedEvent is a security event as everybody may see it.
 type ListedEvent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2489,14 +2674,16 @@ type ListedEvent struct {
 	// evidence is the number of signed pieces that the record holds.
 	Evidence uint32 `protobuf:"varint,5,opt,name=evidence,proto3" json:"evidence,omitempty"`
 	// organisation is that of the node that reported it.
-	Organisation  string `protobuf:"bytes,6,opt,name=organisation,proto3" json:"organisation,omitempty"`
+	Organisation string `protobuf:"bytes,6,opt,name=organisation,proto3" json:"organisation,omitempty"`
+	// record is the leaf's exact bytes, if a height was requested and the caller may read them.
+	Record        []byte `protobuf:"bytes,7,opt,name=record,proto3" json:"record,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListedEvent) Reset() {
 	*x = ListedEvent{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[34]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2508,7 +2695,7 @@ func (x *ListedEvent) String() string {
 func (*ListedEvent) ProtoMessage() {}
 
 func (x *ListedEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[34]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2521,7 +2708,7 @@ func (x *ListedEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedEvent.ProtoReflect.Descriptor instead.
 func (*ListedEvent) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{34}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ListedEvent) GetIndex() uint64 {
@@ -2566,6 +2753,13 @@ func (x *ListedEvent) GetOrganisation() string {
 	return ""
 }
 
+func (x *ListedEvent) GetRecord() []byte {
+	if x != nil {
+		return x.Record
+	}
+	return nil
+}
+
 // CounterRange is an inclusive range of counters.
 type CounterRange struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2579,7 +2773,7 @@ type CounterRange struct {
 
 func (x *CounterRange) Reset() {
 	*x = CounterRange{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[35]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2591,7 +2785,7 @@ func (x *CounterRange) String() string {
 func (*CounterRange) ProtoMessage() {}
 
 func (x *CounterRange) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[35]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2604,7 +2798,7 @@ func (x *CounterRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CounterRange.ProtoReflect.Descriptor instead.
 func (*CounterRange) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{35}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CounterRange) GetFirst() uint64 {
@@ -2642,7 +2836,7 @@ type ListMeasurementsRequest struct {
 
 func (x *ListMeasurementsRequest) Reset() {
 	*x = ListMeasurementsRequest{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[36]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2654,7 +2848,7 @@ func (x *ListMeasurementsRequest) String() string {
 func (*ListMeasurementsRequest) ProtoMessage() {}
 
 func (x *ListMeasurementsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[36]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2667,7 +2861,7 @@ func (x *ListMeasurementsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMeasurementsRequest.ProtoReflect.Descriptor instead.
 func (*ListMeasurementsRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{36}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ListMeasurementsRequest) GetMeterId() string {
@@ -2725,7 +2919,7 @@ type ListMeasurementsResponse struct {
 
 func (x *ListMeasurementsResponse) Reset() {
 	*x = ListMeasurementsResponse{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[37]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2737,7 +2931,7 @@ func (x *ListMeasurementsResponse) String() string {
 func (*ListMeasurementsResponse) ProtoMessage() {}
 
 func (x *ListMeasurementsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[37]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2750,7 +2944,7 @@ func (x *ListMeasurementsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMeasurementsResponse.ProtoReflect.Descriptor instead.
 func (*ListMeasurementsResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{37}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ListMeasurementsResponse) GetMeasurements() []*ListedMeasurement {
@@ -2780,7 +2974,7 @@ type ListedMeasurement struct {
 
 func (x *ListedMeasurement) Reset() {
 	*x = ListedMeasurement{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[38]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2792,7 +2986,7 @@ func (x *ListedMeasurement) String() string {
 func (*ListedMeasurement) ProtoMessage() {}
 
 func (x *ListedMeasurement) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[38]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2805,7 +2999,7 @@ func (x *ListedMeasurement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedMeasurement.ProtoReflect.Descriptor instead.
 func (*ListedMeasurement) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{38}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ListedMeasurement) GetIndex() uint64 {
@@ -2847,7 +3041,7 @@ type ListMeasuredValuesRequest struct {
 
 func (x *ListMeasuredValuesRequest) Reset() {
 	*x = ListMeasuredValuesRequest{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[39]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2859,7 +3053,7 @@ func (x *ListMeasuredValuesRequest) String() string {
 func (*ListMeasuredValuesRequest) ProtoMessage() {}
 
 func (x *ListMeasuredValuesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[39]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2872,7 +3066,7 @@ func (x *ListMeasuredValuesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMeasuredValuesRequest.ProtoReflect.Descriptor instead.
 func (*ListMeasuredValuesRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{39}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ListMeasuredValuesRequest) GetMeterId() string {
@@ -2944,7 +3138,7 @@ type ListMeasuredValuesResponse struct {
 
 func (x *ListMeasuredValuesResponse) Reset() {
 	*x = ListMeasuredValuesResponse{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[40]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2956,7 +3150,7 @@ func (x *ListMeasuredValuesResponse) String() string {
 func (*ListMeasuredValuesResponse) ProtoMessage() {}
 
 func (x *ListMeasuredValuesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[40]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2969,7 +3163,7 @@ func (x *ListMeasuredValuesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMeasuredValuesResponse.ProtoReflect.Descriptor instead.
 func (*ListMeasuredValuesResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{40}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ListMeasuredValuesResponse) GetMeasurements() []*MeasuredValues {
@@ -3019,7 +3213,7 @@ type MeasuredValues struct {
 
 func (x *MeasuredValues) Reset() {
 	*x = MeasuredValues{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[41]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3031,7 +3225,7 @@ func (x *MeasuredValues) String() string {
 func (*MeasuredValues) ProtoMessage() {}
 
 func (x *MeasuredValues) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[41]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3044,7 +3238,7 @@ func (x *MeasuredValues) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasuredValues.ProtoReflect.Descriptor instead.
 func (*MeasuredValues) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{41}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *MeasuredValues) GetCounter() uint64 {
@@ -3152,7 +3346,7 @@ type MeasuredValue struct {
 
 func (x *MeasuredValue) Reset() {
 	*x = MeasuredValue{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[42]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3164,7 +3358,7 @@ func (x *MeasuredValue) String() string {
 func (*MeasuredValue) ProtoMessage() {}
 
 func (x *MeasuredValue) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[42]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3177,7 +3371,7 @@ func (x *MeasuredValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasuredValue.ProtoReflect.Descriptor instead.
 func (*MeasuredValue) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{42}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *MeasuredValue) GetName() string {
@@ -3241,7 +3435,7 @@ type ConsideredValue struct {
 
 func (x *ConsideredValue) Reset() {
 	*x = ConsideredValue{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[43]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3253,7 +3447,7 @@ func (x *ConsideredValue) String() string {
 func (*ConsideredValue) ProtoMessage() {}
 
 func (x *ConsideredValue) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[43]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3266,7 +3460,7 @@ func (x *ConsideredValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsideredValue.ProtoReflect.Descriptor instead.
 func (*ConsideredValue) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{43}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ConsideredValue) GetValue() *MeasuredValue {
@@ -3323,7 +3517,7 @@ type StreamBlocksRequest struct {
 
 func (x *StreamBlocksRequest) Reset() {
 	*x = StreamBlocksRequest{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[44]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3335,7 +3529,7 @@ func (x *StreamBlocksRequest) String() string {
 func (*StreamBlocksRequest) ProtoMessage() {}
 
 func (x *StreamBlocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[44]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3348,7 +3542,7 @@ func (x *StreamBlocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamBlocksRequest.ProtoReflect.Descriptor instead.
 func (*StreamBlocksRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{44}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *StreamBlocksRequest) GetFromHeight() uint64 {
@@ -3403,7 +3597,7 @@ type Leaf struct {
 
 func (x *Leaf) Reset() {
 	*x = Leaf{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[45]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3415,7 +3609,7 @@ func (x *Leaf) String() string {
 func (*Leaf) ProtoMessage() {}
 
 func (x *Leaf) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[45]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3428,7 +3622,7 @@ func (x *Leaf) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leaf.ProtoReflect.Descriptor instead.
 func (*Leaf) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{45}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Leaf) GetContent() isLeaf_Content {
@@ -3503,7 +3697,7 @@ type Subtree struct {
 
 func (x *Subtree) Reset() {
 	*x = Subtree{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[46]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3515,7 +3709,7 @@ func (x *Subtree) String() string {
 func (*Subtree) ProtoMessage() {}
 
 func (x *Subtree) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[46]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3528,7 +3722,7 @@ func (x *Subtree) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subtree.ProtoReflect.Descriptor instead.
 func (*Subtree) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{46}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Subtree) GetLevel() uint32 {
@@ -3564,7 +3758,7 @@ type StreamBlocksResponse struct {
 
 func (x *StreamBlocksResponse) Reset() {
 	*x = StreamBlocksResponse{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[47]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3576,7 +3770,7 @@ func (x *StreamBlocksResponse) String() string {
 func (*StreamBlocksResponse) ProtoMessage() {}
 
 func (x *StreamBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[47]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3589,7 +3783,7 @@ func (x *StreamBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamBlocksResponse.ProtoReflect.Descriptor instead.
 func (*StreamBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{47}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *StreamBlocksResponse) GetHeight() uint64 {
@@ -3742,18 +3936,25 @@ const file_lacre_ledger_v1_ledger_proto_rawDesc = "" +
 	"\x11heartbeat_counter\x18\n" +
 	" \x01(\x04R\x10heartbeatCounter\x12'\n" +
 	"\x0fheartbeat_index\x18\v \x01(\x04R\x0eheartbeatIndex\x126\n" +
-	"\acurrent\x18\f \x01(\v2\x1c.lacre.ledger.v1.ListedMeterR\acurrent\"\x8e\x01\n" +
+	"\acurrent\x18\f \x01(\v2\x1c.lacre.ledger.v1.ListedMeterR\acurrent\"\xa4\x01\n" +
 	"\x11ListMetersRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\rR\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x02 \x01(\tR\tpageToken\x12 \n" +
 	"\fat_unix_nano\x18\x03 \x01(\x03R\n" +
 	"atUnixNano\x12\x1b\n" +
-	"\tmeter_ids\x18\x04 \x03(\tR\bmeterIds\"\x9d\x01\n" +
+	"\tmeter_ids\x18\x04 \x03(\tR\bmeterIds\x12\x14\n" +
+	"\x05count\x18\x05 \x01(\bR\x05count\"\xd3\x01\n" +
 	"\x12ListMetersResponse\x124\n" +
 	"\x06meters\x18\x01 \x03(\v2\x1c.lacre.ledger.v1.ListedMeterR\x06meters\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12)\n" +
-	"\x10certified_height\x18\x03 \x01(\x04R\x0fcertifiedHeight\"\xb8\a\n" +
+	"\x10certified_height\x18\x03 \x01(\x04R\x0fcertifiedHeight\x124\n" +
+	"\x06counts\x18\x04 \x01(\v2\x1c.lacre.ledger.v1.MeterCountsR\x06counts\"E\n" +
+	"\vMeterCounts\x126\n" +
+	"\amodules\x18\x01 \x03(\v2\x1c.lacre.ledger.v1.ModuleCountR\amodules\"C\n" +
+	"\vModuleCount\x12\x1c\n" +
+	"\talgorithm\x18\x01 \x01(\fR\talgorithm\x12\x16\n" +
+	"\x06meters\x18\x02 \x01(\x04R\x06meters\"\xb8\a\n" +
 	"\vListedMeter\x12\x19\n" +
 	"\bmeter_id\x18\x01 \x01(\tR\ameterId\x12\x1d\n" +
 	"\n" +
@@ -3781,40 +3982,52 @@ const file_lacre_ledger_v1_ledger_proto_rawDesc = "" +
 	"\x12parameters_version\x18\x14 \x01(\rR\x11parametersVersion\x129\n" +
 	"\x19parameters_from_unix_nano\x18\x15 \x01(\x03R\x16parametersFromUnixNano\x121\n" +
 	"\x14parameters_statement\x18\x16 \x01(\fR\x13parametersStatement\x12\x18\n" +
-	"\adoubted\x18\x17 \x01(\bR\adoubted\"\x8c\x01\n" +
+	"\adoubted\x18\x17 \x01(\bR\adoubted\"\x80\x02\n" +
 	"\x15ListStatementsRequest\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x1d\n" +
 	"\n" +
 	"with_marks\x18\x02 \x01(\bR\twithMarks\x12\x1b\n" +
 	"\tpage_size\x18\x03 \x01(\rR\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x04 \x01(\tR\tpageToken\"\xcf\x01\n" +
+	"page_token\x18\x04 \x01(\tR\tpageToken\x12\x1a\n" +
+	"\bsubjects\x18\x05 \x03(\tR\bsubjects\x12\x1b\n" +
+	"\x06height\x18\x06 \x01(\x04H\x00R\x06height\x88\x01\x01\x12 \n" +
+	"\theader_of\x18\a \x01(\x04H\x01R\bheaderOf\x88\x01\x01B\t\n" +
+	"\a_heightB\f\n" +
+	"\n" +
+	"_header_of\"\x88\x02\n" +
 	"\x16ListStatementsResponse\x12@\n" +
 	"\n" +
 	"statements\x18\x01 \x03(\v2 .lacre.ledger.v1.ListedStatementR\n" +
 	"statements\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12 \n" +
 	"\vcertificate\x18\x03 \x01(\fR\vcertificate\x12)\n" +
-	"\x10certified_height\x18\x04 \x01(\x04R\x0fcertifiedHeight\"\x91\x01\n" +
+	"\x10certified_height\x18\x04 \x01(\x04R\x0fcertifiedHeight\x127\n" +
+	"\aheaders\x18\x05 \x03(\v2\x1d.lacre.record.v1.ProvenRecordR\aheaders\"\x91\x01\n" +
 	"\x0fListedStatement\x125\n" +
 	"\x06record\x18\x01 \x01(\v2\x1d.lacre.record.v1.ProvenRecordR\x06record\x12\x16\n" +
 	"\x06height\x18\x02 \x01(\x04R\x06height\x12/\n" +
-	"\x14block_time_unix_nano\x18\x03 \x01(\x03R\x11blockTimeUnixNano\"O\n" +
+	"\x14block_time_unix_nano\x18\x03 \x01(\x03R\x11blockTimeUnixNano\"\x91\x01\n" +
 	"\x11ListEventsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\rR\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x02 \x01(\tR\tpageToken\"\x9d\x01\n" +
+	"page_token\x18\x02 \x01(\tR\tpageToken\x12\x1b\n" +
+	"\x06height\x18\x03 \x01(\x04H\x00R\x06height\x88\x01\x01\x12\x18\n" +
+	"\aindices\x18\x04 \x03(\x04R\aindicesB\t\n" +
+	"\a_height\"\xd6\x01\n" +
 	"\x12ListEventsResponse\x124\n" +
 	"\x06events\x18\x01 \x03(\v2\x1c.lacre.ledger.v1.ListedEventR\x06events\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12)\n" +
-	"\x10certified_height\x18\x03 \x01(\x04R\x0fcertifiedHeight\"\xc4\x01\n" +
+	"\x10certified_height\x18\x03 \x01(\x04R\x0fcertifiedHeight\x127\n" +
+	"\aheaders\x18\x04 \x03(\v2\x1d.lacre.record.v1.ProvenRecordR\aheaders\"\xdc\x01\n" +
 	"\vListedEvent\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06height\x18\x02 \x01(\x04R\x06height\x12/\n" +
 	"\x14block_time_unix_nano\x18\x03 \x01(\x03R\x11blockTimeUnixNano\x12\x16\n" +
 	"\x06report\x18\x04 \x01(\fR\x06report\x12\x1a\n" +
 	"\bevidence\x18\x05 \x01(\rR\bevidence\x12\"\n" +
-	"\forganisation\x18\x06 \x01(\tR\forganisation\"8\n" +
+	"\forganisation\x18\x06 \x01(\tR\forganisation\x12\x16\n" +
+	"\x06record\x18\a \x01(\fR\x06record\"8\n" +
 	"\fCounterRange\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\x04R\x05first\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\x04R\x04last\"\x8d\x02\n" +
@@ -3937,7 +4150,7 @@ func file_lacre_ledger_v1_ledger_proto_rawDescGZIP() []byte {
 }
 
 var file_lacre_ledger_v1_ledger_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_lacre_ledger_v1_ledger_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
+var file_lacre_ledger_v1_ledger_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
 var file_lacre_ledger_v1_ledger_proto_goTypes = []any{
 	(StreamView)(0),                     // 0: lacre.ledger.v1.StreamView
 	(*SubmitRequest)(nil),               // 1: lacre.ledger.v1.SubmitRequest
@@ -3968,97 +4181,103 @@ var file_lacre_ledger_v1_ledger_proto_goTypes = []any{
 	(*GetMeterResponse)(nil),            // 26: lacre.ledger.v1.GetMeterResponse
 	(*ListMetersRequest)(nil),           // 27: lacre.ledger.v1.ListMetersRequest
 	(*ListMetersResponse)(nil),          // 28: lacre.ledger.v1.ListMetersResponse
-	(*ListedMeter)(nil),                 // 29: lacre.ledger.v1.ListedMeter
-	(*ListStatementsRequest)(nil),       // 30: lacre.ledger.v1.ListStatementsRequest
-	(*ListStatementsResponse)(nil),      // 31: lacre.ledger.v1.ListStatementsResponse
-	(*ListedStatement)(nil),             // 32: lacre.ledger.v1.ListedStatement
-	(*ListEventsRequest)(nil),           // 33: lacre.ledger.v1.ListEventsRequest
-	(*ListEventsResponse)(nil),          // 34: lacre.ledger.v1.ListEventsResponse
-	(*ListedEvent)(nil),                 // 35: lacre.ledger.v1.ListedEvent
-	(*CounterRange)(nil),                // 36: lacre.ledger.v1.CounterRange
-	(*ListMeasurementsRequest)(nil),     // 37: lacre.ledger.v1.ListMeasurementsRequest
-	(*ListMeasurementsResponse)(nil),    // 38: lacre.ledger.v1.ListMeasurementsResponse
-	(*ListedMeasurement)(nil),           // 39: lacre.ledger.v1.ListedMeasurement
-	(*ListMeasuredValuesRequest)(nil),   // 40: lacre.ledger.v1.ListMeasuredValuesRequest
-	(*ListMeasuredValuesResponse)(nil),  // 41: lacre.ledger.v1.ListMeasuredValuesResponse
-	(*MeasuredValues)(nil),              // 42: lacre.ledger.v1.MeasuredValues
-	(*MeasuredValue)(nil),               // 43: lacre.ledger.v1.MeasuredValue
-	(*ConsideredValue)(nil),             // 44: lacre.ledger.v1.ConsideredValue
-	(*StreamBlocksRequest)(nil),         // 45: lacre.ledger.v1.StreamBlocksRequest
-	(*Leaf)(nil),                        // 46: lacre.ledger.v1.Leaf
-	(*Subtree)(nil),                     // 47: lacre.ledger.v1.Subtree
-	(*StreamBlocksResponse)(nil),        // 48: lacre.ledger.v1.StreamBlocksResponse
-	(*v1.Visibility)(nil),               // 49: lacre.record.v1.Visibility
-	(*v1.ProvenRecord)(nil),             // 50: lacre.record.v1.ProvenRecord
-	(*v1.Site)(nil),                     // 51: lacre.record.v1.Site
-	(*v1.Verification)(nil),             // 52: lacre.record.v1.Verification
-	(v1.Disposition)(0),                 // 53: lacre.record.v1.Disposition
+	(*MeterCounts)(nil),                 // 29: lacre.ledger.v1.MeterCounts
+	(*ModuleCount)(nil),                 // 30: lacre.ledger.v1.ModuleCount
+	(*ListedMeter)(nil),                 // 31: lacre.ledger.v1.ListedMeter
+	(*ListStatementsRequest)(nil),       // 32: lacre.ledger.v1.ListStatementsRequest
+	(*ListStatementsResponse)(nil),      // 33: lacre.ledger.v1.ListStatementsResponse
+	(*ListedStatement)(nil),             // 34: lacre.ledger.v1.ListedStatement
+	(*ListEventsRequest)(nil),           // 35: lacre.ledger.v1.ListEventsRequest
+	(*ListEventsResponse)(nil),          // 36: lacre.ledger.v1.ListEventsResponse
+	(*ListedEvent)(nil),                 // 37: lacre.ledger.v1.ListedEvent
+	(*CounterRange)(nil),                // 38: lacre.ledger.v1.CounterRange
+	(*ListMeasurementsRequest)(nil),     // 39: lacre.ledger.v1.ListMeasurementsRequest
+	(*ListMeasurementsResponse)(nil),    // 40: lacre.ledger.v1.ListMeasurementsResponse
+	(*ListedMeasurement)(nil),           // 41: lacre.ledger.v1.ListedMeasurement
+	(*ListMeasuredValuesRequest)(nil),   // 42: lacre.ledger.v1.ListMeasuredValuesRequest
+	(*ListMeasuredValuesResponse)(nil),  // 43: lacre.ledger.v1.ListMeasuredValuesResponse
+	(*MeasuredValues)(nil),              // 44: lacre.ledger.v1.MeasuredValues
+	(*MeasuredValue)(nil),               // 45: lacre.ledger.v1.MeasuredValue
+	(*ConsideredValue)(nil),             // 46: lacre.ledger.v1.ConsideredValue
+	(*StreamBlocksRequest)(nil),         // 47: lacre.ledger.v1.StreamBlocksRequest
+	(*Leaf)(nil),                        // 48: lacre.ledger.v1.Leaf
+	(*Subtree)(nil),                     // 49: lacre.ledger.v1.Subtree
+	(*StreamBlocksResponse)(nil),        // 50: lacre.ledger.v1.StreamBlocksResponse
+	(*v1.Visibility)(nil),               // 51: lacre.record.v1.Visibility
+	(*v1.ProvenRecord)(nil),             // 52: lacre.record.v1.ProvenRecord
+	(*v1.Site)(nil),                     // 53: lacre.record.v1.Site
+	(*v1.Verification)(nil),             // 54: lacre.record.v1.Verification
+	(v1.Disposition)(0),                 // 55: lacre.record.v1.Disposition
 }
 var file_lacre_ledger_v1_ledger_proto_depIdxs = []int32{
 	2,  // 0: lacre.ledger.v1.SubmitResponse.outcomes:type_name -> lacre.ledger.v1.RecordOutcome
 	6,  // 1: lacre.ledger.v1.GetStatusResponse.cosigners:type_name -> lacre.ledger.v1.Cosigner
-	49, // 2: lacre.ledger.v1.GetStatusResponse.visibility:type_name -> lacre.record.v1.Visibility
+	51, // 2: lacre.ledger.v1.GetStatusResponse.visibility:type_name -> lacre.record.v1.Visibility
 	15, // 3: lacre.ledger.v1.GetReceiptRequest.measurement:type_name -> lacre.ledger.v1.MeasurementKey
 	15, // 4: lacre.ledger.v1.GetBundleRequest.measurement:type_name -> lacre.ledger.v1.MeasurementKey
 	22, // 5: lacre.ledger.v1.GetRegisterProofRequest.ranges:type_name -> lacre.ledger.v1.KeyRange
-	50, // 6: lacre.ledger.v1.GetRegisterProofResponse.header:type_name -> lacre.record.v1.ProvenRecord
-	36, // 7: lacre.ledger.v1.GetMeterResponse.missing:type_name -> lacre.ledger.v1.CounterRange
-	29, // 8: lacre.ledger.v1.GetMeterResponse.current:type_name -> lacre.ledger.v1.ListedMeter
-	29, // 9: lacre.ledger.v1.ListMetersResponse.meters:type_name -> lacre.ledger.v1.ListedMeter
-	51, // 10: lacre.ledger.v1.ListedMeter.site:type_name -> lacre.record.v1.Site
-	52, // 11: lacre.ledger.v1.ListedMeter.verification:type_name -> lacre.record.v1.Verification
-	43, // 12: lacre.ledger.v1.ListedMeter.parameters:type_name -> lacre.ledger.v1.MeasuredValue
-	32, // 13: lacre.ledger.v1.ListStatementsResponse.statements:type_name -> lacre.ledger.v1.ListedStatement
-	50, // 14: lacre.ledger.v1.ListedStatement.record:type_name -> lacre.record.v1.ProvenRecord
-	35, // 15: lacre.ledger.v1.ListEventsResponse.events:type_name -> lacre.ledger.v1.ListedEvent
-	39, // 16: lacre.ledger.v1.ListMeasurementsResponse.measurements:type_name -> lacre.ledger.v1.ListedMeasurement
-	42, // 17: lacre.ledger.v1.ListMeasuredValuesResponse.measurements:type_name -> lacre.ledger.v1.MeasuredValues
-	53, // 18: lacre.ledger.v1.MeasuredValues.disposition:type_name -> lacre.record.v1.Disposition
-	43, // 19: lacre.ledger.v1.MeasuredValues.values:type_name -> lacre.ledger.v1.MeasuredValue
-	44, // 20: lacre.ledger.v1.MeasuredValues.considered:type_name -> lacre.ledger.v1.ConsideredValue
-	43, // 21: lacre.ledger.v1.ConsideredValue.value:type_name -> lacre.ledger.v1.MeasuredValue
-	0,  // 22: lacre.ledger.v1.StreamBlocksRequest.view:type_name -> lacre.ledger.v1.StreamView
-	47, // 23: lacre.ledger.v1.Leaf.subtree:type_name -> lacre.ledger.v1.Subtree
-	46, // 24: lacre.ledger.v1.StreamBlocksResponse.leaves:type_name -> lacre.ledger.v1.Leaf
-	1,  // 25: lacre.ledger.v1.LedgerService.Submit:input_type -> lacre.ledger.v1.SubmitRequest
-	4,  // 26: lacre.ledger.v1.LedgerService.GetStatus:input_type -> lacre.ledger.v1.GetStatusRequest
-	7,  // 27: lacre.ledger.v1.LedgerService.GetCheckpoint:input_type -> lacre.ledger.v1.GetCheckpointRequest
-	9,  // 28: lacre.ledger.v1.LedgerService.GetTrust:input_type -> lacre.ledger.v1.GetTrustRequest
-	11, // 29: lacre.ledger.v1.LedgerService.ListConfigurations:input_type -> lacre.ledger.v1.ListConfigurationsRequest
-	13, // 30: lacre.ledger.v1.LedgerService.GetRecord:input_type -> lacre.ledger.v1.GetRecordRequest
-	16, // 31: lacre.ledger.v1.LedgerService.GetReceipt:input_type -> lacre.ledger.v1.GetReceiptRequest
-	18, // 32: lacre.ledger.v1.LedgerService.GetBundle:input_type -> lacre.ledger.v1.GetBundleRequest
-	20, // 33: lacre.ledger.v1.LedgerService.GetConsistencyProof:input_type -> lacre.ledger.v1.GetConsistencyProofRequest
-	23, // 34: lacre.ledger.v1.LedgerService.GetRegisterProof:input_type -> lacre.ledger.v1.GetRegisterProofRequest
-	25, // 35: lacre.ledger.v1.LedgerService.GetMeter:input_type -> lacre.ledger.v1.GetMeterRequest
-	27, // 36: lacre.ledger.v1.LedgerService.ListMeters:input_type -> lacre.ledger.v1.ListMetersRequest
-	30, // 37: lacre.ledger.v1.LedgerService.ListStatements:input_type -> lacre.ledger.v1.ListStatementsRequest
-	37, // 38: lacre.ledger.v1.LedgerService.ListMeasurements:input_type -> lacre.ledger.v1.ListMeasurementsRequest
-	40, // 39: lacre.ledger.v1.LedgerService.ListMeasuredValues:input_type -> lacre.ledger.v1.ListMeasuredValuesRequest
-	33, // 40: lacre.ledger.v1.LedgerService.ListEvents:input_type -> lacre.ledger.v1.ListEventsRequest
-	45, // 41: lacre.ledger.v1.LedgerService.StreamBlocks:input_type -> lacre.ledger.v1.StreamBlocksRequest
-	3,  // 42: lacre.ledger.v1.LedgerService.Submit:output_type -> lacre.ledger.v1.SubmitResponse
-	5,  // 43: lacre.ledger.v1.LedgerService.GetStatus:output_type -> lacre.ledger.v1.GetStatusResponse
-	8,  // 44: lacre.ledger.v1.LedgerService.GetCheckpoint:output_type -> lacre.ledger.v1.GetCheckpointResponse
-	10, // 45: lacre.ledger.v1.LedgerService.GetTrust:output_type -> lacre.ledger.v1.GetTrustResponse
-	12, // 46: lacre.ledger.v1.LedgerService.ListConfigurations:output_type -> lacre.ledger.v1.ListConfigurationsResponse
-	14, // 47: lacre.ledger.v1.LedgerService.GetRecord:output_type -> lacre.ledger.v1.GetRecordResponse
-	17, // 48: lacre.ledger.v1.LedgerService.GetReceipt:output_type -> lacre.ledger.v1.GetReceiptResponse
-	19, // 49: lacre.ledger.v1.LedgerService.GetBundle:output_type -> lacre.ledger.v1.GetBundleResponse
-	21, // 50: lacre.ledger.v1.LedgerService.GetConsistencyProof:output_type -> lacre.ledger.v1.GetConsistencyProofResponse
-	24, // 51: lacre.ledger.v1.LedgerService.GetRegisterProof:output_type -> lacre.ledger.v1.GetRegisterProofResponse
-	26, // 52: lacre.ledger.v1.LedgerService.GetMeter:output_type -> lacre.ledger.v1.GetMeterResponse
-	28, // 53: lacre.ledger.v1.LedgerService.ListMeters:output_type -> lacre.ledger.v1.ListMetersResponse
-	31, // 54: lacre.ledger.v1.LedgerService.ListStatements:output_type -> lacre.ledger.v1.ListStatementsResponse
-	38, // 55: lacre.ledger.v1.LedgerService.ListMeasurements:output_type -> lacre.ledger.v1.ListMeasurementsResponse
-	41, // 56: lacre.ledger.v1.LedgerService.ListMeasuredValues:output_type -> lacre.ledger.v1.ListMeasuredValuesResponse
-	34, // 57: lacre.ledger.v1.LedgerService.ListEvents:output_type -> lacre.ledger.v1.ListEventsResponse
-	48, // 58: lacre.ledger.v1.LedgerService.StreamBlocks:output_type -> lacre.ledger.v1.StreamBlocksResponse
-	42, // [42:59] is the sub-list for method output_type
-	25, // [25:42] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	52, // 6: lacre.ledger.v1.GetRegisterProofResponse.header:type_name -> lacre.record.v1.ProvenRecord
+	38, // 7: lacre.ledger.v1.GetMeterResponse.missing:type_name -> lacre.ledger.v1.CounterRange
+	31, // 8: lacre.ledger.v1.GetMeterResponse.current:type_name -> lacre.ledger.v1.ListedMeter
+	31, // 9: lacre.ledger.v1.ListMetersResponse.meters:type_name -> lacre.ledger.v1.ListedMeter
+	29, // 10: lacre.ledger.v1.ListMetersResponse.counts:type_name -> lacre.ledger.v1.MeterCounts
+	30, // 11: lacre.ledger.v1.MeterCounts.modules:type_name -> lacre.ledger.v1.ModuleCount
+	53, // 12: lacre.ledger.v1.ListedMeter.site:type_name -> lacre.record.v1.Site
+	54, // 13: lacre.ledger.v1.ListedMeter.verification:type_name -> lacre.record.v1.Verification
+	45, // 14: lacre.ledger.v1.ListedMeter.parameters:type_name -> lacre.ledger.v1.MeasuredValue
+	34, // 15: lacre.ledger.v1.ListStatementsResponse.statements:type_name -> lacre.ledger.v1.ListedStatement
+	52, // 16: lacre.ledger.v1.ListStatementsResponse.headers:type_name -> lacre.record.v1.ProvenRecord
+	52, // 17: lacre.ledger.v1.ListedStatement.record:type_name -> lacre.record.v1.ProvenRecord
+	37, // 18: lacre.ledger.v1.ListEventsResponse.events:type_name -> lacre.ledger.v1.ListedEvent
+	52, // 19: lacre.ledger.v1.ListEventsResponse.headers:type_name -> lacre.record.v1.ProvenRecord
+	41, // 20: lacre.ledger.v1.ListMeasurementsResponse.measurements:type_name -> lacre.ledger.v1.ListedMeasurement
+	44, // 21: lacre.ledger.v1.ListMeasuredValuesResponse.measurements:type_name -> lacre.ledger.v1.MeasuredValues
+	55, // 22: lacre.ledger.v1.MeasuredValues.disposition:type_name -> lacre.record.v1.Disposition
+	45, // 23: lacre.ledger.v1.MeasuredValues.values:type_name -> lacre.ledger.v1.MeasuredValue
+	46, // 24: lacre.ledger.v1.MeasuredValues.considered:type_name -> lacre.ledger.v1.ConsideredValue
+	45, // 25: lacre.ledger.v1.ConsideredValue.value:type_name -> lacre.ledger.v1.MeasuredValue
+	0,  // 26: lacre.ledger.v1.StreamBlocksRequest.view:type_name -> lacre.ledger.v1.StreamView
+	49, // 27: lacre.ledger.v1.Leaf.subtree:type_name -> lacre.ledger.v1.Subtree
+	48, // 28: lacre.ledger.v1.StreamBlocksResponse.leaves:type_name -> lacre.ledger.v1.Leaf
+	1,  // 29: lacre.ledger.v1.LedgerService.Submit:input_type -> lacre.ledger.v1.SubmitRequest
+	4,  // 30: lacre.ledger.v1.LedgerService.GetStatus:input_type -> lacre.ledger.v1.GetStatusRequest
+	7,  // 31: lacre.ledger.v1.LedgerService.GetCheckpoint:input_type -> lacre.ledger.v1.GetCheckpointRequest
+	9,  // 32: lacre.ledger.v1.LedgerService.GetTrust:input_type -> lacre.ledger.v1.GetTrustRequest
+	11, // 33: lacre.ledger.v1.LedgerService.ListConfigurations:input_type -> lacre.ledger.v1.ListConfigurationsRequest
+	13, // 34: lacre.ledger.v1.LedgerService.GetRecord:input_type -> lacre.ledger.v1.GetRecordRequest
+	16, // 35: lacre.ledger.v1.LedgerService.GetReceipt:input_type -> lacre.ledger.v1.GetReceiptRequest
+	18, // 36: lacre.ledger.v1.LedgerService.GetBundle:input_type -> lacre.ledger.v1.GetBundleRequest
+	20, // 37: lacre.ledger.v1.LedgerService.GetConsistencyProof:input_type -> lacre.ledger.v1.GetConsistencyProofRequest
+	23, // 38: lacre.ledger.v1.LedgerService.GetRegisterProof:input_type -> lacre.ledger.v1.GetRegisterProofRequest
+	25, // 39: lacre.ledger.v1.LedgerService.GetMeter:input_type -> lacre.ledger.v1.GetMeterRequest
+	27, // 40: lacre.ledger.v1.LedgerService.ListMeters:input_type -> lacre.ledger.v1.ListMetersRequest
+	32, // 41: lacre.ledger.v1.LedgerService.ListStatements:input_type -> lacre.ledger.v1.ListStatementsRequest
+	39, // 42: lacre.ledger.v1.LedgerService.ListMeasurements:input_type -> lacre.ledger.v1.ListMeasurementsRequest
+	42, // 43: lacre.ledger.v1.LedgerService.ListMeasuredValues:input_type -> lacre.ledger.v1.ListMeasuredValuesRequest
+	35, // 44: lacre.ledger.v1.LedgerService.ListEvents:input_type -> lacre.ledger.v1.ListEventsRequest
+	47, // 45: lacre.ledger.v1.LedgerService.StreamBlocks:input_type -> lacre.ledger.v1.StreamBlocksRequest
+	3,  // 46: lacre.ledger.v1.LedgerService.Submit:output_type -> lacre.ledger.v1.SubmitResponse
+	5,  // 47: lacre.ledger.v1.LedgerService.GetStatus:output_type -> lacre.ledger.v1.GetStatusResponse
+	8,  // 48: lacre.ledger.v1.LedgerService.GetCheckpoint:output_type -> lacre.ledger.v1.GetCheckpointResponse
+	10, // 49: lacre.ledger.v1.LedgerService.GetTrust:output_type -> lacre.ledger.v1.GetTrustResponse
+	12, // 50: lacre.ledger.v1.LedgerService.ListConfigurations:output_type -> lacre.ledger.v1.ListConfigurationsResponse
+	14, // 51: lacre.ledger.v1.LedgerService.GetRecord:output_type -> lacre.ledger.v1.GetRecordResponse
+	17, // 52: lacre.ledger.v1.LedgerService.GetReceipt:output_type -> lacre.ledger.v1.GetReceiptResponse
+	19, // 53: lacre.ledger.v1.LedgerService.GetBundle:output_type -> lacre.ledger.v1.GetBundleResponse
+	21, // 54: lacre.ledger.v1.LedgerService.GetConsistencyProof:output_type -> lacre.ledger.v1.GetConsistencyProofResponse
+	24, // 55: lacre.ledger.v1.LedgerService.GetRegisterProof:output_type -> lacre.ledger.v1.GetRegisterProofResponse
+	26, // 56: lacre.ledger.v1.LedgerService.GetMeter:output_type -> lacre.ledger.v1.GetMeterResponse
+	28, // 57: lacre.ledger.v1.LedgerService.ListMeters:output_type -> lacre.ledger.v1.ListMetersResponse
+	33, // 58: lacre.ledger.v1.LedgerService.ListStatements:output_type -> lacre.ledger.v1.ListStatementsResponse
+	40, // 59: lacre.ledger.v1.LedgerService.ListMeasurements:output_type -> lacre.ledger.v1.ListMeasurementsResponse
+	43, // 60: lacre.ledger.v1.LedgerService.ListMeasuredValues:output_type -> lacre.ledger.v1.ListMeasuredValuesResponse
+	36, // 61: lacre.ledger.v1.LedgerService.ListEvents:output_type -> lacre.ledger.v1.ListEventsResponse
+	50, // 62: lacre.ledger.v1.LedgerService.StreamBlocks:output_type -> lacre.ledger.v1.StreamBlocksResponse
+	46, // [46:63] is the sub-list for method output_type
+	29, // [29:46] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_lacre_ledger_v1_ledger_proto_init() }
@@ -4068,7 +4287,9 @@ func file_lacre_ledger_v1_ledger_proto_init() {
 	}
 	file_lacre_ledger_v1_ledger_proto_msgTypes[6].OneofWrappers = []any{}
 	file_lacre_ledger_v1_ledger_proto_msgTypes[22].OneofWrappers = []any{}
-	file_lacre_ledger_v1_ledger_proto_msgTypes[45].OneofWrappers = []any{
+	file_lacre_ledger_v1_ledger_proto_msgTypes[31].OneofWrappers = []any{}
+	file_lacre_ledger_v1_ledger_proto_msgTypes[34].OneofWrappers = []any{}
+	file_lacre_ledger_v1_ledger_proto_msgTypes[47].OneofWrappers = []any{
 		(*Leaf_Record)(nil),
 		(*Leaf_Hash)(nil),
 		(*Leaf_Subtree)(nil),
@@ -4079,7 +4300,7 @@ func file_lacre_ledger_v1_ledger_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lacre_ledger_v1_ledger_proto_rawDesc), len(file_lacre_ledger_v1_ledger_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   48,
+			NumMessages:   50,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -83,6 +83,7 @@ type Server struct {
 	Config
 	guard      *guard
 	statements *statements
+	census     *census
 }
 
 // Replica implements ReplicaService.
@@ -93,7 +94,7 @@ type Replica struct {
 
 // New makes both servers.
 func New(c Config) (*Server, *Replica) {
-	s := &Server{Config: c, guard: newGuard(c.Fatal), statements: newStatements()}
+	s := &Server{Config: c, guard: newGuard(c.Fatal), statements: newStatements(), census: newCensus()}
 	return s, &Replica{server: s}
 }
 

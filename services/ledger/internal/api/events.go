@@ -23,6 +23,12 @@ const maxEventKey = 2 + record.MaxIDBytes + 1 + 8
 // ListEvents pages through the security events in the order of their keys.
 func (s *Server) ListEvents(ctx context.Context, request *ledgerv1.ListEventsRequest) (*ledgerv1.ListEventsResponse,
 	error) {
+	if request.Height != nil {
+		return s.eventsAt(ctx, request.GetHeight(), request.GetIndices())
+	}
+	if len(request.GetIndices()) > 0 {
+		return nil, reason.New(reason.Malformed, "indices need a height")
+	}
 	size := int(request.GetPageSize())
 	if size == 0 {
 		size = defaultPage
@@ -61,6 +67,47 @@ func (s *Server) ListEvents(ctx context.Context, request *ledgerv1.ListEventsReq
 		response.Events = append(response.Events, listed)
 	}
 	response.NextPageToken = base64.RawURLEncoding.EncodeToString([]byte(next))
+	return response, nil
+}
+
+// eventsAt returns the events at some indices, with the headers of their blocks and with each record that the caller
+// may read.
+func (s *Server) eventsAt(ctx context.Context, height uint64, indices []uint64) (*ledgerv1.ListEventsResponse, error) {
+	if len(indices) > maxPage {
+		return nil, reason.New(reason.Malformed, "%d events at once, at most %d", len(indices), maxPage)
+	}
+	page, err := s.pageAt(height)
+	if err != nil {
+		return nil, err
+	}
+	response := &ledgerv1.ListEventsResponse{CertifiedHeight: height}
+	for _, index := range indices {
+		if page.full() {
+			break
+		}
+		if _, err := page.blockOf(index); err != nil {
+			return nil, err
+		}
+		leaf, err := s.Store.Record(index)
+		if err != nil {
+			return nil, err
+		}
+		if r, err := record.Parse(leaf); err != nil || r.GetSecurityEvent() == nil {
+			return nil, reason.New(reason.NotFound, "record %d is not a security event", index)
+		}
+		listed, err := s.listedEvent(index, leaf)
+		if err != nil {
+			return nil, err
+		}
+		if err := s.admit(ctx, leaf, nil, false); err == nil {
+			listed.Record = leaf
+		} else if reason.Of(err) != reason.PermissionDenied {
+			return nil, err
+		}
+		page.bytes += len(listed.GetRecord()) + len(listed.GetReport())
+		response.Events = append(response.Events, listed)
+	}
+	response.Headers = page.headers
 	return response, nil
 }
 

@@ -60,16 +60,23 @@ func (nobody) LeaderChanges() (<-chan struct{}, func()) { return nil, func() {} 
 
 func (nobody) Barrier(context.Context) error { return ordering.ErrNotLeader }
 
-// serving is a server over a ledger of two meters: the counters of one are
-// ordinary, those of the other begin high. The newest block is certified.
-func serving(f testing.TB) (*Server, *statetest.Network, *statetest.Batch) {
+// replicated is a store that gets the same blocks as a network in memory.
+type replicated struct {
+	*statetest.Network
+	// apply makes one block of submissions, which must all be accepted.
+	apply func(submissions ...*replicav1.Submission)
+	// serve returns a new server for which the newest block is certified. Later blocks are only applied.
+	serve func() *Server
+}
+
+func replicate(f testing.TB, o statetest.Options) *replicated {
 	must := func(err error) {
 		f.Helper()
 		if err != nil {
 			f.Fatal(err)
 		}
 	}
-	n := statetest.New(f, statetest.Options{})
+	n := statetest.New(f, o)
 	block, err := fsm.GenesisBlock(&recordv1.Genesis{Records: n.GenesisRecords(),
 		BlockTimeUnixNano: statetest.GenesisUnix * statetest.Second})
 	must(err)
@@ -97,21 +104,49 @@ func serving(f testing.TB) (*Server, *statetest.Network, *statetest.Batch) {
 		Dir: f.TempDir(), Publish: func(certify.Signed) {}, Log: slog.New(slog.DiscardHandler)})
 	must(err)
 	index := uint64(0)
-	submit := func(records, raw [][]byte) {
+	apply := func(submissions ...*replicav1.Submission) {
 		f.Helper()
 		head := n.Store.Head()
 		index++
 		data := wire.MustEncode(&replicav1.Proposal{Version: propose.Version, CertifiedHeight: head.Height,
-			Certificate: n.Certificate(head.Height),
-			Submissions: []*replicav1.Submission{{Records: records, RawVectors: raw}}})
+			Certificate: n.Certificate(head.Height), Submissions: submissions})
 		_, err := machine.ApplyBatch([]ordering.Entry{{Index: index, Data: data, Digest: digest.Of(digest.Entry, data)}})
 		must(err)
-		for _, o := range n.Submit(records, raw) {
-			if !o.Accepted {
-				f.Fatal(o)
+		b := n.Begin()
+		for _, s := range submissions {
+			outcomes, err := b.Submit(statetest.Parse(s.GetRecords(), s.GetRawVectors()))
+			must(err)
+			if slices.ContainsFunc(outcomes, func(o state.Outcome) bool { return !o.Accepted }) {
+				f.Fatal(outcomes)
 			}
 		}
+		n.Apply(b)
 	}
+	return &replicated{Network: n, apply: apply, serve: func() *Server {
+		head := machine.Head().Block
+		text := n.Certificate(head.Height)
+		must(store.PutCertificates([]storage.Certificate{{Height: head.Height, Note: text}}))
+		s, _ := New(Config{NodeID: self.ID, NetworkID: n.ID, Origin: config.Origin(), Signer: self.Key, Store: store,
+			Certificates: certify.NewArchive(store),
+			Collector:    collect(certify.Certified{Block: head, Text: text}), Machine: machine, Order: nobody{}, Cache: cache,
+			SignsFrom: func() uint64 { return 0 }, StandsStill: func() bool { return false },
+			Fatal: func(err error) { f.Error(err) }, Log: slog.New(slog.DiscardHandler)})
+		return s
+	}}
+}
+
+// serving is a server over a ledger of two meters: the counters of one are
+// ordinary, those of the other begin high. The newest block is certified.
+func serving(f testing.TB) (*Server, *statetest.Network, *statetest.Batch) {
+	must := func(err error) {
+		f.Helper()
+		if err != nil {
+			f.Fatal(err)
+		}
+	}
+	r := replicate(f, statetest.Options{})
+	n := r.Network
+	submit := func(records, raw [][]byte) { r.apply(&replicav1.Submission{Records: records, RawVectors: raw}) }
 	submit([][]byte{n.SignApproval(n.Terms(), statetest.Body(), statetest.Maker())}, nil)
 	value, err := state.GetAlgorithm(n.Store, n.Algorithm)
 	must(err)
@@ -138,16 +173,8 @@ func serving(f testing.TB) (*Server, *statetest.Network, *statetest.Batch) {
 		batch := n.Batch(captures...)
 		submit(batch.Records(), batch.Raw)
 	}
-	head := machine.Head().Block
-	text := n.Certificate(head.Height)
-	must(store.PutCertificates([]storage.Certificate{{Height: head.Height, Note: text}}))
-	s, _ := New(Config{NodeID: self.ID, NetworkID: n.ID, Origin: config.Origin(), Signer: self.Key, Store: store,
-		Certificates: certify.NewArchive(store),
-		Collector:    collect(certify.Certified{Block: head, Text: text}), Machine: machine, Order: nobody{}, Cache: cache,
-		SignsFrom: func() uint64 { return 0 }, StandsStill: func() bool { return false },
-		Fatal: func(err error) { f.Error(err) }, Log: slog.New(slog.DiscardHandler)})
 	next := n.Batch(meters[0].Capture(), meters[1].Capture())
-	return s, n, next
+	return r.serve(), n, next
 }
 
 // FuzzRequests asks for anything: each answer comes without a panic and in bounded
@@ -163,6 +190,7 @@ func FuzzRequests(f *testing.F) {
 		&ledgerv1.ListMeasurementsRequest{MeterId: "meter-2", PageToken: formatToken(0), PageSize: 2},
 		&ledgerv1.SubmitRequest{Records: next.Records(), RawVectors: next.Raw}, &ledgerv1.GetStatusRequest{},
 		&ledgerv1.ListStatementsRequest{Subject: "meter/meter-2", WithMarks: true, PageToken: formatToken(0)},
+		&ledgerv1.ListEventsRequest{Height: &height, Indices: []uint64{5}},
 	}
 	for i, r := range requests {
 		f.Add(uint8(i), wire.MustEncode(r))
@@ -172,6 +200,8 @@ func FuzzRequests(f *testing.F) {
 	f.Add(uint8(7), wire.MustEncode(&ledgerv1.ListMeasurementsRequest{MeterId: "meter-1",
 		UntilCapturedAtUnixNano: (statetest.GenesisUnix + 2) * statetest.Second}))
 	f.Add(uint8(4), wire.MustEncode(&ledgerv1.GetBundleRequest{Measurement: key, WithStanding: true}))
+	f.Add(uint8(10), wire.MustEncode(&ledgerv1.ListStatementsRequest{Height: &height, HeaderOf: &height,
+		Subjects: []string{"network", "meter/meter-1", "doubt/meter/meter-1"}}))
 	bundle, err := trustBundle(s.Store, s.NetworkID, s.Collector.Newest().Block.Height)
 	if err != nil {
 		f.Fatal(err)
@@ -243,6 +273,9 @@ func (s *Server) answer(t *testing.T, n *statetest.Network, bundle *trust.Bundle
 		return s.listed(ctx, t, r)
 	case *ledgerv1.ListStatementsRequest:
 		_, err := s.ListStatements(ctx, r)
+		return err
+	case *ledgerv1.ListEventsRequest:
+		_, err := s.ListEvents(ctx, r)
 		return err
 	case *ledgerv1.SubmitRequest:
 		if err := checkLimits(r); err != nil {

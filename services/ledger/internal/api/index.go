@@ -9,7 +9,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
-	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/epoch"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
 )
@@ -82,28 +81,50 @@ func (s *statements) read(ctx context.Context, store *storage.Store, last uint64
 
 // readNext takes in the next block with a statement, or finds that there is none.
 func (s *statements) readNext(store *storage.Store, last uint64) error {
+	block, err := nextStated(store, s.next, last, s.admin)
+	if err != nil {
+		return err
+	}
+	if block.Admin != s.admin {
+		err = visitStatements(store, block.Height, func(index uint64, subject string) {
+			s.all = append(s.all, index)
+			if !strings.HasPrefix(subject, record.SubjectMeter("")) { // by far the most, and the state lists them
+				s.bySubject[subject] = append(s.bySubject[subject], index)
+			}
+		})
+	}
+	if err == nil {
+		s.next, s.admin = block.Height+1, block.Admin
+	}
+	return err
+}
+
+// nextStated returns the first block from one height up to another whose running digest of statements is not admin.
+// If there is none, it returns the last block.
+func nextStated(store *storage.Store, from, last uint64, admin digest.Digest) (state.BlockRef, error) {
 	var failed error
 	changed := func(height uint64) bool {
 		block, err := epoch.BlockAt(store, height)
 		if err != nil {
 			failed = err
 		}
-		return err != nil || block.Admin != s.admin
+		return err != nil || block.Admin != admin
 	}
 	// Statements come in rows, and then none for long: look near first.
 	reach := uint64(1)
-	for s.next+reach-1 < last && !changed(s.next+reach-1) {
+	for from+reach-1 < last && !changed(from+reach-1) {
 		reach *= 2
 	}
-	reach = min(reach, last-s.next+1)
-	height := s.next + uint64(sort.Search(int(reach), func(i int) bool { return changed(s.next + uint64(i)) }))
+	reach = min(reach, last-from+1)
+	height := from + uint64(sort.Search(int(reach), func(i int) bool { return changed(from + uint64(i)) }))
 	if failed != nil {
-		return failed
+		return state.BlockRef{}, failed
 	}
-	if height > last {
-		s.next = height
-		return nil
-	}
+	return epoch.BlockAt(store, min(height, last))
+}
+
+// visitStatements calls visit for each statement of a block, in order. After an error it has visited none.
+func visitStatements(store *storage.Store, height uint64, visit func(index uint64, subject string)) error {
 	block, err := epoch.BlockAt(store, height)
 	if err != nil {
 		return err
@@ -112,40 +133,22 @@ func (s *statements) readNext(store *storage.Store, last uint64) error {
 	if err != nil {
 		return err
 	}
-	found := map[uint64]string{}
+	subjects := make([]string, len(leaves))
 	for i, leaf := range leaves {
 		r, err := record.Parse(leaf)
 		if err != nil {
 			return err
 		}
 		if e := r.GetStatement(); e != nil {
-			if found[block.FirstIndex+uint64(i)], err = subjectBeside(e); err != nil {
+			if subjects[i], err = state.SubjectOf(record.ToEnvelope(e)); err != nil {
 				return err
 			}
 		}
 	}
-	for i := range leaves { // all of a block or nothing
-		index := block.FirstIndex + uint64(i)
-		if subject, ok := found[index]; ok {
-			s.all = append(s.all, index)
-			if subject != "" {
-				s.bySubject[subject] = append(s.bySubject[subject], index)
-			}
+	for i, subject := range subjects {
+		if subject != "" {
+			visit(block.FirstIndex+uint64(i), subject)
 		}
 	}
-	s.next, s.admin = height+1, block.Admin
 	return nil
-}
-
-// subjectBeside is a statement's subject; empty for a meter's, of which there are by far the most.
-func subjectBeside(e *recordv1.Envelope) (string, error) {
-	switch e.GetPayloadType() {
-	case record.TypeMeterRegistration, record.TypeMeterParameters, record.TypeMeterStatus, record.TypeMeterKeyRollover:
-		return "", nil
-	}
-	subject, err := state.SubjectOf(record.ToEnvelope(e))
-	if strings.HasPrefix(subject, record.SubjectMeter("")) {
-		return "", err
-	}
-	return subject, err
 }

@@ -24,6 +24,9 @@ import (
 // ListMeters pages through the register: each meter as it stands, and its newest signs of life.
 func (s *Server) ListMeters(ctx context.Context, request *ledgerv1.ListMetersRequest) (*ledgerv1.ListMetersResponse,
 	error) {
+	if request.GetCount() {
+		return s.countMeters(ctx, time.Now().UnixNano())
+	}
 	size := int(request.GetPageSize())
 	if size == 0 {
 		size = defaultPage

@@ -5,17 +5,19 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/epoch"
+	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
 )
 
-// ListStatements pages through the statements on one subject, each with its proof.
+// ListStatements pages through the statements on one subject or several, each with its proof.
 func (s *Server) ListStatements(ctx context.Context,
 	request *ledgerv1.ListStatementsRequest) (*ledgerv1.ListStatementsResponse, error) {
 	size := int(request.GetPageSize())
@@ -31,6 +33,12 @@ func (s *Server) ListStatements(ctx context.Context,
 		if from, err = parseToken(token); err != nil {
 			return nil, err
 		}
+	}
+	if request.Height != nil {
+		return s.statementsAt(ctx, request, from, size)
+	}
+	if len(request.GetSubjects()) > 0 || request.HeaderOf != nil {
+		return nil, reason.New(reason.Malformed, "subjects and header_of need a height")
 	}
 	certificate, height, err := s.newest()
 	if err != nil {
@@ -61,72 +69,135 @@ func (s *Server) ListStatements(ctx context.Context,
 	return response, nil
 }
 
-// statementsOn are the places of the statements on a subject up to a height, ascending; with marks also those of their
-// corrections, and of the doubts about the subject or one of them.
-func (s *Server) statementsOn(ctx context.Context, subject string, height uint64, marks bool) ([]uint64, error) {
-	next, _, err := state.NextStatement(s.Store, subject) // refuses what is no subject
-	if err != nil || next == 1 {
+// statementsAt returns a page of the statements on several subjects, proven in the tree of a certified block.
+func (s *Server) statementsAt(ctx context.Context, request *ledgerv1.ListStatementsRequest, from uint64,
+	size int) (*ledgerv1.ListStatementsResponse, error) {
+	if n := len(request.GetSubjects()); n > maxPage {
+		return nil, reason.New(reason.Malformed, "%d subjects at once, at most %d", n, maxPage)
+	}
+	if request.GetSubject() != "" || request.GetWithMarks() {
+		return nil, reason.New(reason.Malformed, "a request with a height takes subjects, not subject or with_marks")
+	}
+	page, err := s.pageAt(request.GetHeight())
+	if err != nil {
 		return nil, err
 	}
+	var places []uint64
+	for _, subject := range slices.Compact(slices.Sorted(slices.Values(request.GetSubjects()))) {
+		chain, err := s.chainOf(ctx, subject, page.end)
+		if err != nil {
+			return nil, err
+		}
+		places = append(places, chain...)
+	}
+	slices.Sort(places)
+	if request.HeaderOf != nil && request.GetPageToken() == "" {
+		if _, err := page.blockOf(request.GetHeaderOf()); err != nil {
+			return nil, err
+		}
+	}
+	response := &ledgerv1.ListStatementsResponse{CertifiedHeight: page.end.Height}
+	first, _ := slices.BinarySearch(places, from)
+	for _, index := range places[first:] {
+		if len(response.Statements) == size || page.full() {
+			response.NextPageToken = formatToken(index)
+			break
+		}
+		block, err := page.blockOf(index)
+		if err != nil {
+			return nil, err
+		}
+		proven, err := page.prove(index)
+		if err != nil {
+			return nil, err
+		}
+		response.Statements = append(response.Statements, &ledgerv1.ListedStatement{Record: proven,
+			Height: block.Height, BlockTimeUnixNano: block.BlockTimeUnixNano})
+	}
+	response.Headers = page.headers
+	return response, nil
+}
+
+// provenPage collects the headers of an answer, proven in the tree of a certified block, and counts its bytes.
+type provenPage struct {
+	store   *storage.Store
+	end     state.BlockRef
+	headers []*recordv1.ProvenRecord
+	has     map[uint64]bool // by height
+	bytes   int
+}
+
+func (s *Server) pageAt(height uint64) (*provenPage, error) {
+	if newest := s.Collector.Newest().Block.Height; height > newest {
+		return nil, reason.New(reason.NotCertified, "block %d is not certified yet; the newest certified is %d", height,
+			newest)
+	}
+	end, err := epoch.BlockAt(s.Store, height)
+	return &provenPage{store: s.Store, end: end, has: map[uint64]bool{}}, err
+}
+
+// full reports whether the answer must end, so that it stays below the 4 MiB that gRPC clients accept by default.
+func (p *provenPage) full() bool { return p.bytes > maxHistoryBytes }
+
+// blockOf returns the block of a record, and adds its header to the page.
+func (p *provenPage) blockOf(index uint64) (state.BlockRef, error) {
+	if index >= p.end.Size {
+		return state.BlockRef{}, reason.New(reason.NotFound, "record %d is not on the ledger up to block %d", index,
+			p.end.Height)
+	}
+	height, err := p.store.HeightOf(index)
+	if err != nil {
+		return state.BlockRef{}, err
+	}
+	block, err := epoch.BlockAt(p.store, height)
+	if err != nil || p.has[height] {
+		return block, err
+	}
+	header, err := p.prove(block.Size - 1)
+	p.headers, p.has[height] = append(p.headers, header), true
+	return block, err
+}
+
+func (p *provenPage) prove(index uint64) (*recordv1.ProvenRecord, error) {
+	leaf, err := p.store.Record(index)
+	if err != nil {
+		return nil, err
+	}
+	path, err := tlog.InclusionProof(p.store, index, p.end.Size)
+	p.bytes += len(leaf) + len(path)*digest.Size
+	return receipt.Prove(leaf, index, path), err
+}
+
+// statementsOn returns the indices of the statements on a subject up to a height, ascending. With marks it adds those
+// of their corrections, and of the doubts about the subject or one of its statements.
+func (s *Server) statementsOn(ctx context.Context, subject string, height uint64, marks bool) ([]uint64, error) {
 	end, err := epoch.BlockAt(s.Store, height)
 	if err != nil {
 		return nil, err
 	}
-	if id, onMeter := strings.CutPrefix(subject, record.SubjectMeter("")); onMeter {
-		meter, err := state.GetMeter(s.Store, id)
-		if err != nil {
-			return nil, err
-		}
-		places := slices.Clone(below(meter.GetStatements(), end))
-		if !marks {
-			return places, nil
-		}
-		return s.withMarks(ctx, subject, end, places, map[string]*statev1.StatementRef{
-			record.SubjectCorrection(id): meter.GetLastCorrection()})
-	}
-	places, err := s.statements.on(ctx, s.Store, height, subject)
-	if err != nil || !marks {
+	places, err := s.chainOf(ctx, subject, end)
+	if err != nil || !marks || len(places) == 0 {
 		return places, err
 	}
-	return s.withMarks(ctx, subject, end, places, map[string]*statev1.StatementRef{})
-}
-
-// withMarks adds the places of the doubts about a subject and the statements on it, and of other marks, of which the
-// newest
-// on each subject is given. The state has that one: only where there are several the ledger is looked through for
-// them.
-func (s *Server) withMarks(ctx context.Context, subject string, end state.BlockRef, places []uint64,
-	marks map[string]*statev1.StatementRef) ([]uint64, error) {
-	about := []string{subject}
+	var others []string
+	if id, ok := strings.CutPrefix(subject, record.SubjectMeter("")); ok {
+		others = append(others, record.SubjectCorrection(id), record.SubjectDoubt(subject))
+	} else if strings.HasPrefix(subject, "algorithm/") {
+		others = append(others, record.SubjectDoubt(subject))
+	}
 	for _, index := range places {
 		e, err := s.statement(index)
 		if err != nil {
 			return nil, err
 		}
-		about = append(about, record.SubjectStatement(e.Digest()))
+		others = append(others, record.SubjectDoubt(record.SubjectStatement(e.Digest())))
 	}
-	for _, subject := range about {
-		doubts, err := state.GetDoubts(s.Store, subject)
+	for _, other := range others {
+		chain, err := s.chainOf(ctx, other, end)
 		if err != nil {
 			return nil, err
 		}
-		marks[record.SubjectDoubt(subject)] = doubts.GetLast()
-	}
-	var several []string
-	for subject, newest := range marks {
-		switch sequence := newest.GetSequence(); {
-		case sequence > 1:
-			several = append(several, subject)
-		case sequence == 1 && newest.GetIndex() < end.Size:
-			places = append(places, newest.GetIndex())
-		}
-	}
-	if len(several) > 0 {
-		found, err := s.statements.on(ctx, s.Store, end.Height, several...)
-		if err != nil {
-			return nil, err
-		}
-		places = append(places, found...)
+		places = append(places, chain...)
 	}
 	slices.Sort(places)
 	return places, nil
