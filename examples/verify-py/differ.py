@@ -122,17 +122,25 @@ def main():
     found = compare(given.judge, "trust.bundle", cases, count)
     cases = [*changed("bundle with corrections", corrected), *since(wire.decode("Bundle", corrected))]
     found += compare(given.judge, "corrections.trust", cases, count)
+    proven = verify.read(os.path.join(RECEIPTS, "register.bundle"))
+    cases = [("bundle with a register proof", proven), *since(wire.decode("Bundle", proven))]
+    found += compare(given.judge, "register.trust", cases, count, "register.bundle")
     print("%d inputs: %s; %d differences" % (sum(count.values()), ", ".join("%d %s" % (n, v) for v, n in sorted(count.items())), found))
     return 1 if found or set(count) != set(verify.EXIT) else 0
 
 
-def compare(program, trust_file, cases, count):
-    """Judges each case here and there; counts the verdicts, and gives the number of differences."""
+def compare(program, trust_file, cases, count, proof_of=None):
+    """Judges each case here and there; counts the verdicts, and gives the number of differences. proof_of names the
+    bundle whose register file is used."""
     trust_file, found = os.path.join(RECEIPTS, trust_file), 0
     trust = tlog.TrustBundle(verify.read(trust_file))
-    with subprocess.Popen([program, trust_file], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as pipe:
+    command, proof = [program, trust_file], b""
+    if proof_of:
+        command.append(os.path.join(RECEIPTS, proof_of + ".register"))
+        proof = verify.read_register_proof(os.path.join(RECEIPTS, proof_of))
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as pipe:
         for name, data in cases:
-            report = verify.Verifier(data, trust).run()
+            report = verify.Verifier(data, trust, proof).run()
             here = [report["verdict"]] + [s["verdict"] for s in report["steps"]]
             there = judge(pipe, data)
             count[here[0]] = count.get(here[0], 0) + 1

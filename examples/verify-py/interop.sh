@@ -53,3 +53,14 @@ expect 0 "$made/receipt" --trust "$receipts/trust.bundle"
 grep '^AGAINST' "$made/out" | diff - "$made/go"
 "${python[@]}" "$here/verify.py" "$made/receipt" --trust "$receipts/trust.bundle" | grep '^AGAINST' | diff - "$made/go"
 echo "what speaks against a value agrees"
+
+# Both use the register file, and know that the standing is complete only with it.
+cp "$receipts/register.bundle" "$made/alone"
+for want in "true $receipts/register.bundle" "false $made/alone"; do
+  arguments=("${want#* }" --trust "$receipts/register.trust" --json)
+  expect 0 "${arguments[@]}"
+  grep -q "\"whole\": ${want%% *}" "$made/out"
+  "${python[@]}" "$here/verify.py" "${arguments[@]}" >"$made/out"
+  grep -q "\"whole\": ${want%% *}" "$made/out"
+done
+echo "register files agree"

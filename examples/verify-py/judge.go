@@ -5,13 +5,16 @@
 // its bytes, and answers each with one line: the verdict, then the step verdicts in
 // the order of the report. It runs no module, as verify.py runs none.
 //
-//	go build -o judge examples/verify-py/judge.go && judge TRUST
+//	go build -o judge examples/verify-py/judge.go && judge TRUST [REGISTER]
+//
+// REGISTER is a register file, whose proof is used for every bundle.
 //
 // It is a file of no module: an example imports core, and core no example.
 package main
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -34,8 +37,16 @@ func main() {
 }
 
 func run(args []string, in io.Reader, out io.Writer) error {
-	if len(args) != 1 {
-		return errors.New("usage: judge TRUST")
+	if len(args) != 1 && len(args) != 2 {
+		return errors.New("usage: judge TRUST [REGISTER]")
+	}
+	var registerProof []byte
+	if len(args) == 2 {
+		file, err := os.ReadFile(args[1])
+		if err != nil {
+			return err
+		}
+		_, registerProof, _ = bytes.Cut(file, []byte("\n"))
 	}
 	text, err := os.ReadFile(args[0])
 	if err != nil {
@@ -64,7 +75,7 @@ func run(args []string, in io.Reader, out io.Writer) error {
 		if strings.HasPrefix(string(content), "c2sp.org/") {
 			_, report = verifier.Receipt(content)
 		} else {
-			_, report = verifier.Bundle(content)
+			_, report = verifier.BundleWithRegister(content, registerProof)
 		}
 		fmt.Fprint(w, report.Verdict)
 		for _, s := range report.Steps {

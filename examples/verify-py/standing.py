@@ -1,10 +1,13 @@
 """What became of a measurement since (docs/formats.md, "What became of it"): the statements on its meter and its module, applied
 one by one, and those after which the ledger would not take the capture any more."""
+from typing import Any, Optional
+
 import crypto
 import marks
+import register
 from marks import date
 from statements import APPROVAL, STATEMENT, TYPES, Missing, Statement, nanoseconds, parse_record
-from wire import need
+from wire import Refused, need
 
 
 class Stated:
@@ -167,10 +170,35 @@ class Since:
         self.on_module, self.recorded_unix_nano = on_module, block_time(blocks, self.receipt.index)
         for stated in self.on_meter + on_module + self.marks:
             stated.block_time_unix_nano = block_time(blocks, stated.index)
+        if self.register_proof:
+            try:
+                return self.by_register(block_of(blocks, self.receipt.certificate.size - 1))
+            except Refused:
+                pass  # an unusable proof counts as none
         count = self.whole(blocks)
         if hidden:
             raise Missing("a statement on the meter or the module stands among those on others")
         return "%d statements since, and all are here" % count
+
+    def by_register(self, last: Optional[dict[str, Any]]) -> str:
+        """Compares the bundle with the register after the block whose header is last. Raises Missing if the bundle
+        lacks a statement, and Refused if the proof is unusable."""
+        if last is None or len(self.register_proof) > register.MAX_PROOF:
+            raise Refused("the register proof is too large, or the bundle lacks the last header")
+        proven = register.Register(last["writes"], self.register_proof)
+        version = proven.table_version(self.parameters["national_table"], self.header["captured_at_unix_nano"])
+        if version != self.table_version:
+            raise Missing("version %d of the national table was in force at the capture" % version)
+        meter, module = "meter/" + self.header["meter_id"], "algorithm/" + self.claim["algorithm"].hex()
+        newest = {s.statement.body["header"]["subject"]: s.statement.digest for s in self.on_meter + self.marks}
+        newest[module] = self.on_module[-1].statement.digest
+        rollovers = {item["index"] for item in self.bundle["rollovers"]}
+        doubtable = [meter, module]
+        doubtable += ["statement/" + s.statement.digest.hex() for s in self.on_meter if s.index not in rollovers]
+        for subject in [meter, module, "correction/" + self.header["meter_id"]] + ["doubt/" + s for s in doubtable]:
+            if proven.newest(subject) != newest.get(subject, b""):
+                raise Missing("the register has a statement on %s that the bundle lacks" % subject)
+        return "the register after block %d has no other statement about meter or module" % last["height"]
 
     def concerned(self, leaf):
         """Whether a statement is about the measurement's meter or module."""

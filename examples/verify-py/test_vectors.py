@@ -18,6 +18,7 @@ import crypto
 import evidence
 import meter
 import raw
+import register
 import statements
 import table
 import tlog
@@ -305,6 +306,54 @@ class Vectors(unittest.TestCase):
         network = crypto.digest("statement", crypto.pae(genesis["payload_type"], genesis["payload"]))
         self.assertEqual(network.hex(), v["networkId"])
 
+    def test_register(self) -> None:
+        """Recomputes every header's field writes from the state, then generates and opens the proofs."""
+        def entries(items: list[dict[str, str]]) -> dict[bytes, bytes]:
+            return {base64.b64decode(item["key"]): base64.b64decode(item["value"]) for item in items}
+
+        v = load("register.json")
+        state = entries(v["state"])
+        for block in v["blocks"]:
+            writes = entries(block["writes"])
+            state.update(writes)
+            tree = {key: value for key, value in state.items() if key.startswith(register.PREFIXES)}
+            written = want = crypto.digest_fields("statewrites", [part for w in sorted(writes.items()) for part in w])
+            if block["recordVersion"] >= register.SINCE:
+                want = register.commitment(written, register.build(tree)[0])
+            self.assertEqual(statements.parse_record(base64.b64decode(block["header"]), "block_header")["writes"], want)
+        for case in v["proofs"]:
+            proof = base64.b64decode(case["proof"])
+            wanted = [register.Span(start.encode(), end.encode()) for start, end in case.get("ranges", [])]
+            self.assertEqual(written + register.build(tree, wanted)[1], proof, case["name"])
+            proven = register.Register(want, proof)
+            for key in case["keys"].get("present", []):
+                self.assertEqual(proven.get(key.encode()), tree[key.encode()])
+            for key in case["keys"].get("absent", []):
+                self.assertIsNone(proven.get(key.encode()))
+            for key in case["keys"]["not proven"]:
+                self.assertRaises(register.NotProven, proven.get, key.encode())
+        for case in v["refused"]:
+            with self.assertRaises(Refused, msg=case["name"]):
+                register.Register(want, base64.b64decode(case["proof"]))
+
+    def test_standing_by_register(self) -> None:
+        v, data = load("receipts/register.json"), read("receipts/register.bundle")
+        trust = tlog.TrustBundle(read("receipts/register.trust"))
+        proof = read("receipts/register.bundle.register").removeprefix(register.MAGIC)
+        report = verify.Verifier(data, trust, proof).run()
+        self.assertEqual([s["verdict"] for s in report["steps"]], [s["verdict"] for s in v["report"]["steps"]])
+        self.assertEqual((report["whole"], report["against"]), (True, v["against"]))
+        for unusable in (b"", proof[:-1], bytes([proof[0] ^ 1]) + proof[1:]):
+            report = verify.Verifier(data, trust, unusable).run()
+            self.assertEqual((report["verdict"], report["whole"]), ("verified", False))
+        for case in v["without"]:
+            bundle = wire.decode("Bundle", data)
+            since = bundle["standing"]
+            for items in (bundle["rollovers"], bundle["history"], since["algorithm"], since["corrections"]):
+                items[:] = [item for item in items if item["index"] != case["index"]]
+            report = verify.Verifier(wire.encode("Bundle", bundle), trust, proof).run()
+            self.assertEqual((report["verdict"], report["steps"][-1]["verdict"]), (case["verdict"], case["standing"]))
+
     def test_ledgers_of_earlier_builds(self):
         for name in ("released/any-records-2.json.gz", "released/lives-of-meters-2.json.gz",
                      "released/corrected-parameters-3.json.gz", "released/corrected-verifications-3.json.gz",
@@ -316,6 +365,16 @@ class Vectors(unittest.TestCase):
                 self.assertEqual((header["previous"], header["first_index"], header["record_count"]), (previous, size, len(leaves) - 1))
                 previous, size = crypto.digest("blockheader", leaves[-1]), size + len(leaves)
                 self.assertEqual(previous.hex(), block["header"])
+
+    def test_scripts(self) -> None:
+        """The blocks before each script are a chain of headers. Replaying its steps needs the ledger's transition."""
+        for script in json.loads(gzip.decompress(read("scripts.json.gz"))):
+            previous, size = b"", 0
+            for block in script["before"]:
+                leaf = base64.b64decode(block[-1])
+                header = statements.parse_record(leaf, "block_header")
+                self.assertEqual((header["previous"], header["first_index"]), (previous, size))
+                previous, size = crypto.digest("blockheader", leaf), size + len(block)
 
     def test_receipt_and_bundle(self):
         for file, expected in (("receipts/measurement.receipt", "receipts/receipt.json"), ("receipts/measurement.bundle", "receipts/bundle.json"),

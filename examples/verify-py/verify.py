@@ -12,10 +12,12 @@ import json
 import os
 import re
 import sys
+from typing import Any, Optional
 
 import crypto
 import marks
 import raw
+import register
 import standing
 import table
 import tlog
@@ -56,8 +58,9 @@ class Verifier(standing.Since):
     """Runs the steps over one file. Each step is a method; what it learns it leaves in an attribute, which is None until
     then and makes the steps that need it undecidable."""
 
-    def __init__(self, data, trust=None):
-        self.data, self.trust = data, trust
+    def __init__(self, data, trust=None, register_proof=b""):
+        self.data, self.trust, self.register_proof = data, trust, register_proof
+        self.table_version = 0  # of the verified national table
         self.kind = "receipt" if data.startswith(b"c2sp.org/") else "bundle"
         self.receipt = self.bundle = self.measurement = self.header = self.claim = None
         self.config = self.meter = self.parameters = self.approved = self.vector = None
@@ -90,7 +93,9 @@ class Verifier(standing.Since):
         blamed = (refuted + open_steps)[:1]
         conclusion = ("%s: %s" % (blamed[0]["name"], blamed[0]["detail"]) if blamed else
                       "certified, not re-executed" if self.kind == "receipt" else "certified and endorsed, not re-executed")
-        return {"kind": self.kind, "against": self.against(), "verdict": verdict, "conclusion": conclusion, "steps": steps}
+        whole = SINCE in done and done[SINCE]["verdict"] == VERIFIED
+        return {"kind": self.kind, "against": self.against(), "whole": whole, "verdict": verdict,
+                "conclusion": conclusion, "steps": steps}
 
     def against(self):
         """What was stated since and speaks against the value, though all that was checked may be verified."""
@@ -309,6 +314,7 @@ class Verifier(standing.Since):
         need(t["valid_from_unix_nano"] <= h["captured_at_unix_nano"], "version %d is valid after the capture" % t["version"])
         table.check(t["bands"], t["rounding"], t["step"])
         self.signed(s, notified_bodies, "a notified body")
+        self.table_version = t["version"]
         return "version %d of table %s" % (t["version"], name)
 
     def meter_history(self):
@@ -364,13 +370,21 @@ def read(path):
         return file.read()
 
 
-def beside(path, trust, verifier, report):
-    """What speaks against the value by the bundle that lies beside a file, if that is good and of the same measurement."""
+def read_register_proof(path: str) -> bytes:
+    """Returns the proof in the register file for a receipt, bundle or standing file; empty without one."""
+    path = path.removesuffix(".standing") + ".register"
+    content = read(path) if os.path.exists(path) else b""
+    return content[len(register.MAGIC):] if content.startswith(register.MAGIC) else b""
+
+
+def beside(path: str, verifier: Verifier, report: dict[str, Any]) -> Optional[dict[str, Any]]:
+    """Returns the report on a standing file, if it is as well verified as the report's file and of its measurement."""
     if not os.path.exists(path) or report["verdict"] == REFUTED or not verifier.header:
-        return []
-    other = Verifier(read(path), trust)
-    same = other.run()["verdict"] == report["verdict"] and other.claim["sample"] == verifier.claim["sample"]
-    return other.against() if same and other.receipt.certificate.size >= verifier.receipt.certificate.size else []
+        return None
+    other = Verifier(read(path), verifier.trust, verifier.register_proof)
+    theirs = other.run()
+    same = theirs["verdict"] == report["verdict"] and other.claim and other.claim["sample"] == verifier.claim["sample"]
+    return theirs if same and other.receipt.certificate.size >= verifier.receipt.certificate.size else None
 
 
 class Arguments(argparse.ArgumentParser):
@@ -394,7 +408,7 @@ def main(arguments):
     if given.pin and not (given.trust and re.fullmatch("[0-9a-f]{64}", given.pin)):
         parser.error("--pin wants 64 hexadecimal digits, and --trust")
     try:
-        data = read(given.file)
+        data, register_proof = read(given.file), read_register_proof(given.file)
         trust = tlog.TrustBundle(read(given.trust)) if given.trust else None
     except (OSError, Refused) as err:
         print("verify.py: %s" % err, file=sys.stderr)
@@ -402,9 +416,10 @@ def main(arguments):
     if given.pin and given.pin != trust.digest.hex():
         print("verify.py: the trust bundle has digest %s, the pin is %s" % (trust.digest.hex(), given.pin), file=sys.stderr)
         return EXIT[REFUTED]
-    verifier = Verifier(data, trust)
+    verifier = Verifier(data, trust, register_proof)
     report = verifier.run()
-    report["against"] = beside(given.file + ".standing", trust, verifier, report) or report["against"]
+    if not report["whole"] and (standing_file := beside(given.file + ".standing", verifier, report)):
+        report["against"], report["whole"] = standing_file["against"], standing_file["whole"]
     if trust and re.fullmatch("dev[.]lacre/[0-9a-f]{16}", trust.origin):
         report["development"] = DEVELOPMENT
     if given.json:

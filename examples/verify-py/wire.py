@@ -3,6 +3,7 @@
 A message decodes to a dict of all its fields: defaults where absent, None for an absent message. decode refuses whatever
 encode would not have written.
 """
+from typing import Any
 
 
 class Refused(ValueError):
@@ -157,7 +158,7 @@ def decode(name, data):
     return _message(name, data, 0, len(data), budget)
 
 
-def _varint(data, at, end):
+def varint(data, at, end):
     value = 0
     for i in range(10):
         need(at + i < end, "varint past the end")
@@ -187,7 +188,7 @@ def _message(name, data, at, end, budget):
     out = {field: [] if repeated else None if is_message(kind) else DEFAULT.get(kind, 0) for field, kind, repeated in fields.values()}
     last = 0
     while at < end:
-        tag, at = _varint(data, at, end)
+        tag, at = varint(data, at, end)
         number, wire = tag >> 3, tag & 7
         need(number in fields, "%s: unknown field %d" % (name, number))
         field, kind, repeated = fields[number]
@@ -198,19 +199,19 @@ def _message(name, data, at, end, budget):
         delimited = packed or not is_number(kind)
         need(wire == (2 if delimited else 0), "%s.%s: wire type %d" % (name, field, wire))
         if not delimited:
-            value, at = _varint(data, at, end)
+            value, at = varint(data, at, end)
             need(value != 0, "%s.%s: default written" % (name, field))
             out[field] = _scalar(kind, value)
             continue
         budget[0] -= 1
         need(budget[0] >= 0, "too many length-delimited fields")
-        length, at = _varint(data, at, end)
+        length, at = varint(data, at, end)
         stop = at + length
         need(stop <= end, "%s.%s: length past the end" % (name, field))
         if packed:
             need(length > 0, "%s.%s: empty packed list" % (name, field))
             while at < stop:
-                value, at = _varint(data, at, stop)
+                value, at = varint(data, at, stop)
                 out[field].append(_scalar(kind, value))
             continue
         if is_message(kind):
@@ -231,6 +232,22 @@ def _message(name, data, at, end, budget):
     return out
 
 
+def fields(data: bytes, number: int) -> list[Any]:
+    """Returns the values, numbers or bytes, of one field of a message whose other fields need not be known."""
+    found: list[Any] = []
+    at = 0
+    while at < len(data):
+        tag, at = varint(data, at, len(data))
+        value, at = varint(data, at, len(data))
+        need(tag & 7 in (0, 2), "wire type %d" % (tag & 7))
+        if tag & 7 == 2:
+            value, at = data[at:at + value], at + value
+            need(at <= len(data), "length past the end")
+        if tag >> 3 == number:
+            found.append(value)
+    return found
+
+
 def encode(name, values):
     """Encodes a dict of fields as message `name`; what is absent or default is left out."""
     out = bytearray()
@@ -244,20 +261,20 @@ def encode(name, values):
             kind, value = "bytes", [b"".join(_number(kind, v) for v in value)]
         for one in value:
             if is_number(kind):
-                out += _put(number << 3) + _number(kind, one)
+                out += put_varint(number << 3) + _number(kind, one)
             else:
                 one = encode(kind, one) if is_message(kind) else one.encode() if kind == "string" else one
-                out += _put(number << 3 | 2) + _put(len(one)) + one
+                out += put_varint(number << 3 | 2) + put_varint(len(one)) + one
     return bytes(out)
 
 
 def _number(kind, value):
     if kind in ("sint32", "sint64"):
-        return _put(value * 2 if value >= 0 else -value * 2 - 1)
-    return _put(value % (1 << 64))
+        return put_varint(value * 2 if value >= 0 else -value * 2 - 1)
+    return put_varint(value % (1 << 64))
 
 
-def _put(value):
+def put_varint(value):
     out = bytearray()
     while value >= 0x80:
         out.append(value & 0x7F | 0x80)
