@@ -42,14 +42,17 @@ func (o *objections) against(ctx context.Context, m *receipt.Measurement, index 
 func (o *objections) ask(ctx context.Context, m *receipt.Measurement) *receipt.Lives {
 	response, err := o.client.GetBundle(ctx, &ledgerv1.GetBundleRequest{
 		Measurement:      &ledgerv1.MeasurementKey{MeterId: m.Sample.MeterID, Counter: m.Sample.Counter},
-		WithoutRawVector: true, WithStanding: true, WithCorrections: true,
+		WithoutRawVector: true, WithStanding: true, WithCorrections: true, WithRegisterProof: true,
 	})
 	if err != nil {
 		return nil
 	}
-	contents, _ := receipt.VerifyBundle(response.GetBundle(), nil, nil)
+	contents, _ := receipt.Verifier{}.BundleWithRegister(response.GetBundle(), response.GetRegisterProof())
 	if contents == nil || contents.Lives == nil || contents.Lives.Algorithm == nil {
 		return nil
+	}
+	if contents.RegisterError != nil || contents.LacksRegister() {
+		o.unknown = true
 	}
 	lives := *contents.Lives
 	lives.RecordedUnixNano = 0 // of this measurement alone

@@ -13,8 +13,8 @@
 //
 // Known holes: a replica can leave rows out. They show as missing counters, as samples do that never reached
 // the ledger; which of the two they are only a replay of the ledger tells (package audit/completeness). It can
-// name an older version of the national table, which no receipt can show either (rule S6), and serve an older
-// certified ledger.
+// serve an older certified ledger. If it sends no register proof, it can name an older version of the national table,
+// which no receipt can show either (rule S6).
 package measurements
 
 import (
@@ -128,7 +128,7 @@ func (r *Reader) Rows(ctx context.Context) iter.Seq2[*Row, error] {
 			all = all.Without(Counters{{gap.GetFirst(), gap.GetLast()}})
 		}
 		// What the meter is under may have changed since the last call.
-		figures := &receipt.Reader{Verifier: r.verifier, Bundle: r.bundle}
+		figures := &receipt.Reader{Verifier: r.verifier, BundleWithRegister: r.bundle}
 		for _, span := range all.Without(r.have) {
 			if !r.span(ctx, span, meter.GetNewestCounter(), figures, yield) {
 				return
@@ -218,11 +218,12 @@ func (r *Reader) certified(counter uint64, text []byte) (*receipt.Receipt, error
 	return certified, nil
 }
 
-func (r *Reader) bundle(ctx context.Context, m *receipt.Measurement) ([]byte, error) {
+func (r *Reader) bundle(ctx context.Context, m *receipt.Measurement) (bundle, registerProof []byte, err error) {
 	response, err := r.client.GetBundle(ctx,
 		&ledgerv1.GetBundleRequest{WithoutRawVector: true, WithStanding: true, WithCorrections: true,
-			Measurement: &ledgerv1.MeasurementKey{MeterId: m.Sample.MeterID, Counter: m.Sample.Counter}})
-	return response.GetBundle(), err
+			WithRegisterProof: true,
+			Measurement:       &ledgerv1.MeasurementKey{MeterId: m.Sample.MeterID, Counter: m.Sample.Counter}})
+	return response.GetBundle(), response.GetRegisterProof(), err
 }
 
 // durationNano is how long a raw vector lasts: each of its samples stands for the time up to the next.

@@ -9,7 +9,7 @@ import (
 // beside is what the file beside a receipt or bundle holds, with the standing; nil without
 // one that is of the same measurement, as new, and as well verified. It never changes a
 // verdict. unused says why the file does not count.
-func beside(file File, verifier receipt.Verifier, r *receipt.Receipt,
+func beside(file File, registerProof []byte, verifier receipt.Verifier, r *receipt.Receipt,
 	verdict receipt.Verdict) (c *receipt.Contents, unused string) {
 	if file.Beside == nil {
 		return nil, ""
@@ -21,7 +21,7 @@ func beside(file File, verifier receipt.Verifier, r *receipt.Receipt,
 	if err != nil {
 		return nil, fmt.Sprintf("%s is not used: %v", name, err)
 	}
-	contents, report := verifier.Bundle(content)
+	contents, report := verifier.BundleWithRegister(content, registerProof)
 	switch {
 	case contents == nil || report.Verdict == receipt.Refuted || report.Verdict != verdict && verdict == receipt.Verified:
 		return nil, fmt.Sprintf("%s is not used, because it is %s: %s", name, report.Verdict, report.Conclusion)

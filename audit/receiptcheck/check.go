@@ -13,6 +13,7 @@ package receiptcheck
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -48,6 +49,8 @@ type File struct {
 	// Beside gives the file with the standing that lies beside this one, and its name; nil bytes without one. It may be
 	// nil.
 	Beside func() (name string, content []byte, err error)
+	// Register is like Beside, for the file with the register proof (see RegisterFile).
+	Register func() (name string, content []byte, err error)
 }
 
 // Verified is the outcome for a file.
@@ -64,8 +67,8 @@ type Verified struct {
 	Summary *receipt.Summary
 	// Development says in words that the file is of a development network; it is empty for any other.
 	Development string
-	// Unused says why the file with the standing beside this one does not count; empty if
-	// it does, or if there is none.
+	// Unused says why the standing file or the register file beside this one does not count, or what the register file
+	// proves to be missing. It is empty if there is nothing to report.
 	Unused string
 }
 
@@ -85,6 +88,7 @@ func Verify(file File, o Options) (*Verified, error) {
 	content, witnessed := cutWitnesses(content)
 	verifier := receipt.Verifier{TrustMayBeOld: true, Trust: o.Trust}
 	v := &Verified{Bundle: IsBundle(content), SHA256: sha256.Sum256(file.Content), Bytes: len(file.Content)}
+	register := readRegister(file)
 	var contents *receipt.Contents
 	if v.Bundle {
 		verifier.Runner = o.Runner
@@ -99,7 +103,7 @@ func Verify(file File, o Options) (*Verified, error) {
 				return nil, err
 			} // else the bundle is not in its form, and the report says so
 		}
-		if contents, v.Report = verifier.Bundle(content); contents != nil {
+		if contents, v.Report = verifier.BundleWithRegister(content, register.proof); contents != nil {
 			v.Receipt = contents.Receipt
 		}
 	} else {
@@ -125,17 +129,22 @@ func Verify(file File, o Options) (*Verified, error) {
 	}
 	v.Development = tlog.Development(s.Ledger.Origin)
 	defer v.known()
+	source := contents // of the standing
 	if s.Standing == nil || !s.Standing.Whole {
 		var also *receipt.Contents
-		if also, v.Unused = beside(file, verifier, v.Receipt, v.Verdict); also != nil {
+		if also, v.Unused = beside(file, register.proof, verifier, v.Receipt, v.Verdict); also != nil {
 			told := receipt.Describe(also.Receipt, also)
 			v.Summary.Standing, v.Summary.Bounds = told.Standing, told.Bounds
-			lives = also.Lives
+			lives, source = also.Lives, also
+			if also.Register != nil { // it proves which version of the national table was in force
+				v.Summary.Considered = told.Considered
+			}
 			if contents == nil && bytes.Equal(also.Receipt.Record, v.Receipt.Record) {
 				v.Contents, *v.Summary = also, receipt.Describe(v.Receipt, also)
 			}
 		}
 	}
+	v.Unused = cmp.Or(v.Unused, register.problem(source))
 	v.Summary.Recalculated = verifier.Recalculate(contents, lives)
 	if contents == nil || contents.Approval == nil {
 		err = v.name(o)

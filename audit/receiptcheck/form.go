@@ -44,6 +44,9 @@ func (e *UnknownError) Error() string {
 // that it had before, so that the one verifier can say what they are worth, and the verdict is
 // that of unproven.
 func restore(file File) (content []byte, changed string, err error) {
+	if IsRegisterFile(file.Content) {
+		return nil, "", &UnknownError{file.Name, "it is the register proof for one; verify the file that it came with"}
+	}
 	content, changed = form.Restore(file.Content)
 	if changed != "" || !IsBundle(content) || len(content) > 0 && content[0] == bundleBegins {
 		return content, changed, nil

@@ -42,7 +42,7 @@ func WithModule(bundle, module []byte) ([]byte, error) {
 	return receiptcheck.WithModule(bundle, module)
 }
 
-// Verify verifies a file with a receipt or a bundle, with the file that may lie beside it.
+// Verify verifies a file with a receipt or a bundle, with the standing file and the register file beside it.
 func Verify(ctx context.Context, file string, o Options) (*Verified, error) {
 	content, err := userfile.Read(file, receipt.MaxBundleBytes)
 	if err != nil {
@@ -56,12 +56,19 @@ func Verify(ctx context.Context, file string, o Options) (*Verified, error) {
 		defer engine.Close() //nolint:errcheck // its results are out.
 		o.Runner = engine
 	}
-	return receiptcheck.Verify(receiptcheck.File{Name: file, Content: content, Beside: func() (string, []byte, error) {
-		name := file + StandingSuffix
-		standing, err := userfile.Read(name, receipt.MaxBundleBytes)
+	return receiptcheck.Verify(receiptcheck.File{
+		Name: file, Content: content, Beside: optional(file+StandingSuffix, receipt.MaxBundleBytes),
+		Register: optional(RegisterName(file), int64(receiptcheck.MaxRegisterFileBytes)),
+	}, o)
+}
+
+// optional returns a function that reads a file which need not exist.
+func optional(name string, limit int64) func() (string, []byte, error) {
+	return func() (string, []byte, error) {
+		content, err := userfile.Read(name, limit)
 		if errors.Is(err, fs.ErrNotExist) {
 			return name, nil, nil
 		}
-		return name, standing, err
-	}}, o)
+		return name, content, err
+	}
 }

@@ -2,6 +2,7 @@ package receiptfile
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/lacre-metrology/lacre/core/receipt"
 )
@@ -10,6 +11,10 @@ import (
 // what became of the measurement since. So these two keep the form that every verifier
 // reads. It is a bundle of version 2 without raw vector and module, and proves itself.
 const StandingSuffix = ".standing"
+
+// RegisterName returns the name of the register file for a receipt, a bundle or a standing file. The register file
+// proves that the standing is complete. It is a separate file because older verifiers refuse new fields in a bundle.
+func RegisterName(file string) string { return strings.TrimSuffix(file, StandingSuffix) + ".register" }
 
 // ErrNoStanding says that a bundle does not tell what became of its measurement: the
 // replica that made it is an older one.

@@ -31,6 +31,12 @@ type Contents struct {
 	RawVector  []byte
 	Module     []byte
 	Table      *recordv1.NationalTable // in force at the capture; nil also for a meter under none
+
+	// Register is the part of the register that the register proof shows, or nil without a usable proof.
+	Register *state.Register
+	// RegisterError names what the bundle lacks if Register is set, and otherwise why the proof is unusable. It is nil
+	// if the proof shows that the bundle is complete, or was not examined.
+	RegisterError error
 }
 
 // open returns a bundle's leaf at its place in the checkpoint's tree.

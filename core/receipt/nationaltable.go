@@ -12,8 +12,8 @@ import (
 )
 
 // nationalTable: a version of the table that the meter is under, which covers
-// the capture. That no later version covers it too is not in a bundle: an audit
-// shows that (rule S6).
+// the capture. Only a register proof (tableInForce) or an audit shows that no later
+// version covers it too (rule S6).
 func (c *checker) nationalTable() (string, error) {
 	if c.contents.Parameters == nil {
 		return "", lack("the registration, which names the national table, is not verified")

@@ -42,6 +42,8 @@ type Reader struct {
 	Verifier Verifier
 	// Bundle gets the bundle of a measurement, with standing and without raw vector.
 	Bundle func(context.Context, *Measurement) ([]byte, error)
+	// BundleWithRegister, if set, is called instead of Bundle. It also returns the register proof, which may be empty.
+	BundleWithRegister func(context.Context, *Measurement) (bundle, registerProof []byte, err error)
 
 	known map[terms]*Contents
 }
@@ -65,8 +67,8 @@ func (e *BundleError) Error() string {
 
 // Read reads the measurement at an index. table is the version of the national table
 // that the ledger has in force at the capture, 0 for none: a record does not name it. A
-// version that did not cover the capture is an error, and so is one that another known
-// to the reader had replaced; that no third one had is for an audit to show (rule S6).
+// version that did not cover the capture is an error, and so is one that was replaced,
+// as far as a register proof or another bundle shows (rule S6).
 func (r *Reader) Read(ctx context.Context, m *Measurement, index uint64, table uint32) (*Reading, error) {
 	c, err := r.contents(ctx, m, table)
 	if err != nil {
@@ -84,7 +86,7 @@ func (r *Reader) Read(ctx context.Context, m *Measurement, index uint64, table u
 			reading.Measured[i].Uncertainty = u.Text
 		}
 	}
-	if c.Lives == nil || !c.Lives.Whole {
+	if c.Lives == nil || !c.Lives.Whole || r.BundleWithRegister != nil && c.LacksRegister() {
 		reading.StandingUnknown = true
 	}
 	if c.Lives != nil && (len(c.Lives.Corrections) > 0 || c.Lives.after(index)) {
@@ -101,11 +103,11 @@ func (r *Reader) contents(ctx context.Context, m *Measurement, table uint32) (*C
 	named := terms{m.Claim.Registration, m.Approval, table}
 	c := r.known[named]
 	if c == nil {
-		bundle, err := r.Bundle(ctx, m)
+		bundle, registerProof, err := r.fetch(ctx, m)
 		if err != nil {
 			return nil, err
 		}
-		if c, err = r.open(bundle, m); err != nil {
+		if c, err = r.open(bundle, registerProof, m); err != nil {
 			return nil, err
 		}
 		if r.known == nil {
@@ -116,9 +118,17 @@ func (r *Reader) contents(ctx context.Context, m *Measurement, table uint32) (*C
 	return c, r.covers(m, c, table)
 }
 
+func (r *Reader) fetch(ctx context.Context, m *Measurement) (bundle, registerProof []byte, err error) {
+	if r.BundleWithRegister != nil {
+		return r.BundleWithRegister(ctx, m)
+	}
+	bundle, err = r.Bundle(ctx, m)
+	return bundle, nil, err
+}
+
 // open takes in a bundle.
-func (r *Reader) open(bundle []byte, m *Measurement) (*Contents, error) {
-	c, report := r.Verifier.Bundle(bundle)
+func (r *Reader) open(bundle, registerProof []byte, m *Measurement) (*Contents, error) {
+	c, report := r.Verifier.BundleWithRegister(bundle, registerProof)
 	fail := func(verdict Verdict, why string) error { return &BundleError{m.Sample.Counter, verdict, why} }
 	switch {
 	case report.Verdict == Refuted, report.Verdict != Verified && r.Verifier.Trust != nil:
@@ -143,6 +153,15 @@ func (r *Reader) covers(m *Measurement, c *Contents, table uint32) error {
 	captured := m.Sample.CapturedAtUnixNano
 	refuted := func(format string, args ...any) error {
 		return &BundleError{m.Sample.Counter, Refuted, fmt.Sprintf(format, args...)}
+	}
+	if c.Register != nil {
+		inForce, err := tableVersion(c.Register, c.Parameters.NationalTable, captured)
+		if err != nil {
+			return err
+		}
+		if inForce > table {
+			return refuted("version %d of the national table was in force, not %d", inForce, table)
+		}
 	}
 	if have := c.Table.GetVersion(); have != table {
 		return refuted("it has version %d of the national table, not %d", have, table)

@@ -17,9 +17,10 @@ import (
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
 
-// standing: the statements on the module are a chain without a gap, and all
-// statements since the measurement's block are here, which the running digests in
-// two headers show (rule S6). What is verified of it counts, even if not all is here.
+// standing checks that the statements on the module are a chain without a gap, and that the bundle is complete (rule
+// S6). A register proof decides that if there is one. Otherwise the bundle must list all statements since the
+// measurement's block, as the running digests in two headers show.
+// Verified statements count even if others are missing.
 func (c *checker) standing() (string, error) {
 	given := c.bundle.GetStanding()
 	blocks, err := c.blocks(given.GetBlocks())
@@ -59,6 +60,12 @@ func (c *checker) standing() (string, error) {
 		for i := range list {
 			list[i].BlockTimeUnixNano = blocks.time(list[i].Index)
 		}
+	}
+	if decided, err := c.byRegister(blocks); decided {
+		lives.Whole = err == nil
+		return fmt.Sprintf("%d statements on the module, linked without a gap; the register after block %d has no "+
+			"other statement, correction or doubt about meter or module", len(algorithm),
+			blocks.of(c.checkpoint.Size-1).GetHeight()), err
 	}
 	since, err := c.whole(blocks)
 	if err == nil {

@@ -91,6 +91,9 @@ func standing(r *Receipt, c *Contents) *Standing {
 	if c.Approval != nil {
 		s.Subjects[0].Name = approvedName(c.Approval)
 	}
+	if c.Register != nil && c.RegisterError != nil {
+		s.Limit = fmt.Sprintf("Statements were left out: %v.", c.RegisterError)
+	}
 	return s
 }
 

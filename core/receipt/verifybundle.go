@@ -34,6 +34,12 @@ func VerifyBundle(encoded []byte, trusted *trust.Bundle, runner Runner) (*Conten
 // leaf and checkpoint. Without a module, or without a runner, the re-execution
 // is undecidable and the report concludes that much less.
 func (v Verifier) Bundle(encoded []byte) (*Contents, Report) {
+	return v.BundleWithRegister(encoded, nil)
+}
+
+// BundleWithRegister is like Bundle, but uses a register proof to show that the bundle's standing is complete.
+// The proof may be empty. It never changes the verdict: Contents.RegisterError reports its faults.
+func (v Verifier) BundleWithRegister(encoded, registerProof []byte) (*Contents, Report) {
 	var report Report
 	b, err := ParseBundle(encoded)
 	if err != nil {
@@ -57,7 +63,7 @@ func (v Verifier) Bundle(encoded []byte) (*Contents, Report) {
 		return nil, report
 	}
 	c := &checker{Verifier: v, bundle: b, receipt: r, checkpoint: r.Proof.Certificate.Checkpoint,
-		contents: &Contents{Receipt: r}}
+		registerProof: registerProof, contents: &Contents{Receipt: r}}
 	// The meter's key comes with the registration, so that step is computed
 	// late and stands early.
 	configuration := c.step(StepConfiguration, c.configuration)
@@ -97,6 +103,8 @@ type checker struct {
 	receipt    *Receipt
 	checkpoint tlog.Checkpoint
 	contents   *Contents
+
+	registerProof []byte // empty without one
 }
 
 func (c *checker) step(name string, check func() (string, error)) Step {

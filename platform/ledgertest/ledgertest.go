@@ -191,6 +191,8 @@ type Replica struct {
 	OnBlock func(block *ledgerv1.StreamBlocksResponse) error
 	// OnBundle answers GetBundle; a replica without it has no bundles.
 	OnBundle func(request *ledgerv1.GetBundleRequest) ([]byte, error)
+	// BundleRegisterProof is the register proof that GetBundle returns on request.
+	BundleRegisterProof []byte
 	// OnRegisterProof may change the answer to GetRegisterProof; its error is the answer.
 	OnRegisterProof func(*ledgerv1.GetRegisterProofRequest, *ledgerv1.GetRegisterProofResponse) error
 	// OnStatus is asked before GetStatus is answered; its error is the answer.

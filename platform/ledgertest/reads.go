@@ -87,7 +87,11 @@ func (r *Replica) GetBundle(_ context.Context,
 		return nil, reason.New(reason.NotFound, "this replica has no bundles")
 	}
 	bundle, err := r.OnBundle(request)
-	return &ledgerv1.GetBundleResponse{Bundle: bundle}, err
+	response := &ledgerv1.GetBundleResponse{Bundle: bundle}
+	if request.GetWithRegisterProof() {
+		response.RegisterProof = r.BundleRegisterProof
+	}
+	return response, err
 }
 
 // ListEvents gives all reports on one page, without their evidence.

@@ -171,7 +171,11 @@ func (r *Replica) GetBundle(_ context.Context, request *ledgerv1.GetBundleReques
 	b := r.N.BundleWithStanding(index)
 	b.RawVector = nil
 	encoded, err := receipt.BuildBundle(b)
-	return &ledgerv1.GetBundleResponse{Bundle: encoded}, err
+	response := &ledgerv1.GetBundleResponse{Bundle: encoded}
+	if request.GetWithRegisterProof() {
+		response.RegisterProof = r.N.RegisterProof(b)
+	}
+	return response, err
 }
 
 // GetRecord implements ledgerv1.LedgerServiceClient.

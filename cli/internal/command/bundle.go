@@ -13,8 +13,8 @@ import (
 
 // sayAgainst says what a fetched bundle has against its value. Who certified it is not
 // judged here. The contents are nil without a bundle that can be read.
-func (a *app) sayAgainst(bundle []byte) *receipt.Contents {
-	contents, report := receipt.VerifyBundle(bundle, nil, nil)
+func (a *app) sayAgainst(answer *ledgerv1.GetBundleResponse) *receipt.Contents {
+	contents, report := receipt.Verifier{}.BundleWithRegister(answer.GetBundle(), answer.GetRegisterProof())
 	if contents == nil || report.Verdict == receipt.Refuted {
 		return nil
 	}
@@ -22,6 +22,11 @@ func (a *app) sayAgainst(bundle []byte) *receipt.Contents {
 		for _, text := range s.Against {
 			a.say("AGAINST THE VALUE, according to the replica: %s", text)
 		}
+	}
+	if err := contents.RegisterError; err != nil {
+		a.say("the replica did not prove that it sent all later statements: %v; ask another one with --server", err)
+	} else if contents.LacksRegister() {
+		a.say("the replica sent no register proof, so it may have left a statement out; ask another one with --server")
 	}
 	return contents
 }
@@ -57,8 +62,9 @@ func newBundleGet(a *app) *cobra.Command {
 approval, configuration and raw vector, each with a proof. --module adds the module.
 
 Later statements about the meter and its module, such as a withdrawal or a suspension, are
-written to FILE.standing; keep it beside the bundle, where "lacre receipt verify" finds it.
---with-standing puts them into the bundle instead; older programs then refuse the file.
+written to FILE.standing. From record version 5, FILE.register proves that none is missing.
+Keep both beside the bundle, where "lacre receipt verify" finds them. --with-standing puts the
+statements into the bundle instead of FILE.standing; older programs then refuse the file.
 
 If the raw vector was dropped by a decision on the ledger, the replica refuses and names the
 decision. Ask a replica that keeps raw vectors, or give --without-raw-vector: such a bundle
@@ -77,18 +83,17 @@ If you were sent a notice, give its code instead of METER and COUNTER.`,
 			if out == "" && !a.json {
 				return usage("give --out FILE: a bundle is binary (\"--out -\" writes to stdout)")
 			}
-			var encoded []byte
+			var answer *ledgerv1.GetBundleResponse
 			err = t.replica(c.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-				response, err := client.GetBundle(ctx, &ledgerv1.GetBundleRequest{Measurement: key,
-					NoticeCheck: check, WithoutRawVector: without, WithStanding: true, WithCorrections: true})
-				encoded = response.GetBundle()
+				answer, err = client.GetBundle(ctx, &ledgerv1.GetBundleRequest{Measurement: key, NoticeCheck: check,
+					WithoutRawVector: without, WithStanding: true, WithCorrections: true, WithRegisterProof: true})
 				return err
 			})
 			if err != nil {
 				return err
 			}
-			a.sayAgainst(encoded)
-			whole := encoded
+			a.sayAgainst(answer)
+			encoded := answer.GetBundle()
 			if !within {
 				if encoded, err = receiptfile.WithoutStanding(encoded); err != nil {
 					return err
@@ -103,8 +108,10 @@ If you were sent a notice, give its code instead of METER and COUNTER.`,
 				if err := a.writeFile(out, encoded); err != nil {
 					return err
 				}
-				if !within {
-					a.writeBeside(out, whole)
+				if within {
+					a.writeRegister(out, answer)
+				} else {
+					a.writeBeside(out, answer)
 				}
 			}
 			if !a.json {

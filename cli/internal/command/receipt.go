@@ -51,9 +51,9 @@ this result.
 
 The verdict is about the measurement itself. If a later statement speaks against its value,
 such as a withdrawal of the module, it is shown above the verdict. Later statements are read
-from FILE.standing, which "receipt get" and "bundle get" write beside FILE: keep the two
-together. With --today the command also reads the newest statements from a replica and
-verifies them; without it no connection is opened.
+from FILE.standing, and FILE.register proves that none is missing. "receipt get" and "bundle
+get" write both beside FILE: keep the three together. With --today the command also reads the
+newest statements from a replica and verifies them; without it no connection is opened.
 
 Exit code: 0 verified, 1 refuted, 2 undecidable, for example because the trust bundle may be
 older than the certificate, --today got no answer, or a program changed the file's line ends.`,

@@ -35,7 +35,8 @@ func newReceiptGet(a *app) *cobra.Command {
 		Short: "Get the receipt of a measurement from the ledger",
 		Long: `Gets the receipt of a meter's sample from a replica. It is not verified yet: run "lacre
 receipt verify". Later statements about the meter and its module, such as a withdrawal, are
-written to FILE.standing; keep it beside the receipt, where "lacre receipt verify" finds it.
+written to FILE.standing. From record version 5, FILE.register proves that none is missing.
+Keep both beside the receipt, where "lacre receipt verify" finds them.
 
 If you were sent a notice, give its code instead of METER and COUNTER: it lets you read that
 one measurement, also in a network that does not publish measurements. Observers identify
@@ -73,9 +74,9 @@ cosigned. "lacre witness verify" checks it. The receipt itself stays as it is.`,
 // gotten is a receipt as a replica gave it, with what is written beside it.
 type gotten struct {
 	text      []byte
-	bundle    []byte // of what became of the measurement; nil if the replica cannot tell
-	witnessed []byte // nil if nobody wants it, or for unseen
-	unseen    error  // why there is no witnessed receipt
+	bundle    *ledgerv1.GetBundleResponse // of what became of the measurement; nil if the replica cannot tell
+	witnessed []byte                      // nil if nobody wants it, or for unseen
+	unseen    error                       // why there is no witnessed receipt
 }
 
 // receipt asks for a measurement's receipt, and for one in the ledger that witnesses cosigned if seenBy names it.
@@ -88,8 +89,8 @@ func (t *target) receipt(ctx context.Context, key *ledgerv1.MeasurementKey, chec
 		}
 		// A receipt has no place for what became of the measurement; it comes beside it, if the replica can tell.
 		if beside, err := client.GetBundle(ctx, &ledgerv1.GetBundleRequest{Measurement: key, NoticeCheck: check,
-			WithoutRawVector: true, WithStanding: true, WithCorrections: true}); err == nil {
-			got.bundle = beside.GetBundle()
+			WithoutRawVector: true, WithStanding: true, WithCorrections: true, WithRegisterProof: true}); err == nil {
+			got.bundle = beside
 		}
 		if seenBy != "" {
 			var seen []byte

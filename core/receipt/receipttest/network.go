@@ -90,6 +90,25 @@ func (n *Network) RegisterWith(id string, key crypto.Signer) {
 	}
 }
 
+// RegisterOthers registers count meters that never measure, up to a thousand in a block.
+func (n *Network) RegisterOthers(count int) {
+	n.TB.Helper()
+	for ; count > 0; count -= 1000 {
+		b := n.Begin()
+		for i := range min(count, 1000) {
+			id := fmt.Sprintf("m-%d", len(n.Store.Leaves)+i) // the neighbours of m-1 in the register
+			reg := n.MeterRegistration(id, statetest.Key("meter/"+id))
+			reg.Parameters = n.algorithm.Parameters
+			outcomes, err := b.Submit(statetest.Parse([][]byte{n.Sign(reg, statetest.Body())}, nil))
+			n.must(err)
+			if o := outcomes[0]; !o.Accepted {
+				n.TB.Fatalf("meter %s is refused: %s: %s", id, o.Reason, o.Detail)
+			}
+		}
+		n.Apply(b)
+	}
+}
+
 // RollOver gives a meter a new key from its next counter.
 func (n *Network) RollOver(id string) {
 	n.TB.Helper()

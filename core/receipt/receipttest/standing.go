@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -36,6 +37,7 @@ func (n *Network) Standing(b *recordv1.Bundle, index uint64) *recordv1.BundleSta
 	own, last := n.blockOf(index), n.Store.Head().Height
 	wanted := map[uint64]bool{own - 1: true, own: true, last: true, m.Sample.KnownHeight: true}
 	s := &recordv1.BundleStanding{}
+	var others []uint64
 	for at, leaf := range n.Store.Leaves {
 		r, err := record.Parse(leaf)
 		n.must(err)
@@ -59,6 +61,11 @@ func (n *Network) Standing(b *recordv1.Bundle, index uint64) *recordv1.BundleSta
 		case onModule:
 			s.Algorithm = append(s.Algorithm, n.Prove(i))
 		case height >= own:
+			others = append(others, i)
+		}
+	}
+	if len(others) <= receipt.MaxOthers {
+		for _, i := range others {
 			s.Others = append(s.Others, n.Prove(i))
 		}
 	}
@@ -68,6 +75,20 @@ func (n *Network) Standing(b *recordv1.Bundle, index uint64) *recordv1.BundleSta
 		}
 	}
 	return s
+}
+
+// RegisterProof returns the register proof for a bundle under the newest certificate, or nil below record version 5.
+func (n *Network) RegisterProof(b *recordv1.Bundle) []byte {
+	n.TB.Helper()
+	r, err := receipt.Parse(b.GetReceipt())
+	n.must(err)
+	ranges, err := receipt.RegisterRanges(r.Measurement, b)
+	n.must(err)
+	proof, err := state.ProveRegister(n.Store, n.Store.Head().Height, ranges, receipt.MaxRegisterProofBytes)
+	if reason.Of(err) != reason.UnsupportedVersion {
+		n.must(err)
+	}
+	return proof
 }
 
 // blockOf is the height of a record's block.

@@ -1149,8 +1149,10 @@ type GetBundleRequest struct {
 	// with_corrections asks, beside with_standing, for corrections and doubts too. Where there are any, the bundle has
 	// version 3, which verifiers that know only earlier ones refuse.
 	WithCorrections bool `protobuf:"varint,11,opt,name=with_corrections,json=withCorrections,proto3" json:"with_corrections,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// with_register_proof asks, together with with_standing, for register_proof. The bundle itself does not change.
+	WithRegisterProof bool `protobuf:"varint,12,opt,name=with_register_proof,json=withRegisterProof,proto3" json:"with_register_proof,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *GetBundleRequest) Reset() {
@@ -1218,11 +1220,21 @@ func (x *GetBundleRequest) GetWithCorrections() bool {
 	return false
 }
 
+func (x *GetBundleRequest) GetWithRegisterProof() bool {
+	if x != nil {
+		return x.WithRegisterProof
+	}
+	return false
+}
+
 // GetBundleResponse is a bundle.
 type GetBundleResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// bundle is the exact bytes of a lacre.record.v1.Bundle, without the module.
-	Bundle        []byte `protobuf:"bytes,1,opt,name=bundle,proto3" json:"bundle,omitempty"`
+	Bundle []byte `protobuf:"bytes,1,opt,name=bundle,proto3" json:"bundle,omitempty"`
+	// register_proof proves, against the header of the checkpoint's last block, that the bundle has every statement,
+	// correction and doubt about the meter and its module. It is empty if that block is below record version 5.
+	RegisterProof []byte `protobuf:"bytes,2,opt,name=register_proof,json=registerProof,proto3" json:"register_proof,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1260,6 +1272,13 @@ func (*GetBundleResponse) Descriptor() ([]byte, []int) {
 func (x *GetBundleResponse) GetBundle() []byte {
 	if x != nil {
 		return x.Bundle
+	}
+	return nil
+}
+
+func (x *GetBundleResponse) GetRegisterProof() []byte {
+	if x != nil {
+		return x.RegisterProof
 	}
 	return nil
 }
@@ -3890,16 +3909,18 @@ const file_lacre_ledger_v1_ledger_proto_rawDesc = "" +
 	"\vmeasurement\x18\x01 \x01(\v2\x1f.lacre.ledger.v1.MeasurementKeyR\vmeasurement\x12!\n" +
 	"\fnotice_check\x18\x02 \x01(\fR\vnoticeCheck\".\n" +
 	"\x12GetReceiptResponse\x12\x18\n" +
-	"\areceipt\x18\x01 \x01(\fR\areceipt\"\xf6\x01\n" +
+	"\areceipt\x18\x01 \x01(\fR\areceipt\"\xa6\x02\n" +
 	"\x10GetBundleRequest\x12A\n" +
 	"\vmeasurement\x18\x01 \x01(\v2\x1f.lacre.ledger.v1.MeasurementKeyR\vmeasurement\x12,\n" +
 	"\x12without_raw_vector\x18\x02 \x01(\bR\x10withoutRawVector\x12!\n" +
 	"\fnotice_check\x18\x03 \x01(\fR\vnoticeCheck\x12#\n" +
 	"\rwith_standing\x18\n" +
 	" \x01(\bR\fwithStanding\x12)\n" +
-	"\x10with_corrections\x18\v \x01(\bR\x0fwithCorrections\"+\n" +
+	"\x10with_corrections\x18\v \x01(\bR\x0fwithCorrections\x12.\n" +
+	"\x13with_register_proof\x18\f \x01(\bR\x11withRegisterProof\"R\n" +
 	"\x11GetBundleResponse\x12\x16\n" +
-	"\x06bundle\x18\x01 \x01(\fR\x06bundle\"R\n" +
+	"\x06bundle\x18\x01 \x01(\fR\x06bundle\x12%\n" +
+	"\x0eregister_proof\x18\x02 \x01(\fR\rregisterProof\"R\n" +
 	"\x1aGetConsistencyProofRequest\x12\x1b\n" +
 	"\tfrom_size\x18\x01 \x01(\x04R\bfromSize\x12\x17\n" +
 	"\ato_size\x18\x02 \x01(\x04R\x06toSize\"3\n" +

@@ -35,17 +35,14 @@ func (s *Server) GetBundle(ctx context.Context, request *ledgerv1.GetBundleReque
 	if err != nil {
 		return nil, err
 	}
-	encoded, err := s.bundle(ctx, m, index, request)
-	if err != nil {
-		return nil, err
-	}
-	return &ledgerv1.GetBundleResponse{Bundle: encoded}, nil
+	return s.bundle(ctx, m, index, request, true)
 }
 
-// bundle is that of the measurement at an index, with the parts that a request wants.
+// bundle returns the bundle of the measurement at an index, with the requested parts. Unless portable is set, a bundle
+// with a register proof omits the statements on other subjects, which only verifiers without the proof need.
 func (s *Server) bundle(ctx context.Context, m *receipt.Measurement, index uint64,
-	request *ledgerv1.GetBundleRequest) ([]byte, error) {
-	certificate, _, err := s.newest()
+	request *ledgerv1.GetBundleRequest, portable bool) (*ledgerv1.GetBundleResponse, error) {
+	certificate, height, err := s.newest()
 	if err != nil {
 		return nil, err
 	}
@@ -59,12 +56,19 @@ func (s *Server) bundle(ctx context.Context, m *receipt.Measurement, index uint6
 	if err != nil {
 		return nil, fmt.Errorf("bundle of record %d: %w", index, err)
 	}
+	response := &ledgerv1.GetBundleResponse{}
 	if request.GetWithStanding() {
-		if bundle.Standing, err = g.standing(ctx, bundle); err != nil {
+		if request.GetWithRegisterProof() {
+			if response.RegisterProof, err = g.registerProof(bundle, height); err != nil {
+				return nil, fmt.Errorf("register proof for record %d: %w", index, err)
+			}
+		}
+		if bundle.Standing, err = g.standing(ctx, bundle, portable || response.RegisterProof == nil); err != nil {
 			return nil, fmt.Errorf("standing of record %d: %w", index, err)
 		}
 	}
-	return receipt.BuildBundle(bundle)
+	response.Bundle, err = receipt.BuildBundle(bundle)
+	return response, err
 }
 
 // gatherer collects what one measurement rests on.

@@ -41,11 +41,13 @@ func (s *statements) on(ctx context.Context, store *storage.Store, last uint64, 
 	return slices.Compact(list), err
 }
 
-// since gives all statements from an index on, up to a height.
-func (s *statements) since(ctx context.Context, store *storage.Store, last, from uint64) (list []uint64, err error) {
+// since returns the first statements from an index on, up to a height: at most limit.
+func (s *statements) since(ctx context.Context, store *storage.Store, last, from uint64,
+	limit int) (list []uint64, err error) {
 	err = s.read(ctx, store, last, func(end state.BlockRef) {
 		first, _ := slices.BinarySearch(s.all, from)
-		list = slices.Clone(below(s.all[first:], end))
+		all := below(s.all[first:], end)
+		list = slices.Clone(all[:min(len(all), limit)])
 	})
 	return list, err
 }

@@ -7,8 +7,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/epoch"
 )
@@ -16,10 +18,24 @@ import (
 // maxStandingBytes leaves room for the rest of a bundle, whose bound is receipt.MaxBundleBytes.
 const maxStandingBytes = receipt.MaxBundleBytes / 2
 
-// standing is what became of the measurement's module and meter up to the bundle's
-// certificate. What would pass a bound of bundles is left out, and its verifier then
-// says that others may have followed.
-func (g *gatherer) standing(ctx context.Context, b *recordv1.Bundle) (*recordv1.BundleStanding, error) {
+// registerProof returns the register proof for a bundle whose certificate is of the block at height. It returns nil if
+// that block does not commit to the register or the proof would be too large.
+func (g *gatherer) registerProof(b *recordv1.Bundle, height uint64) ([]byte, error) {
+	ranges, err := receipt.RegisterRanges(g.measurement, b)
+	if err != nil {
+		return nil, err
+	}
+	proof, err := state.ProveRegister(g.server.Store, height, ranges, receipt.MaxRegisterProofBytes)
+	if reason.Of(err) == reason.UnsupportedVersion || len(proof) >= receipt.MaxRegisterProofBytes {
+		return nil, nil
+	}
+	return proof, err
+}
+
+// standing returns what became of the measurement's module and meter up to the bundle's certificate and, if withOthers
+// is set, the statements on other subjects since. A list that would exceed its limit is left out.
+func (g *gatherer) standing(ctx context.Context, b *recordv1.Bundle, withOthers bool) (*recordv1.BundleStanding,
+	error) {
 	store, size := g.server.Store, g.certificate.Checkpoint.Size
 	last, err := store.HeightOf(size - 1)
 	if err != nil {
@@ -34,10 +50,6 @@ func (g *gatherer) standing(ctx context.Context, b *recordv1.Bundle) (*recordv1.
 		return nil, err
 	}
 	on, err := g.server.statements.on(ctx, store, last, record.SubjectAlgorithm(g.measurement.Claim.Algorithm))
-	if err != nil {
-		return nil, err
-	}
-	since, err := g.server.statements.since(ctx, store, last, block.FirstIndex)
 	if err != nil {
 		return nil, err
 	}
@@ -78,9 +90,15 @@ func (g *gatherer) standing(ctx context.Context, b *recordv1.Bundle) (*recordv1.
 		}
 	}
 	told := len(marks) == len(s.Corrections) // else nobody may read that nothing else was stated
-	if since = missing(since); told && len(since) <= receipt.MaxOthers {
-		if s.Others, err = g.proveAll(since); err != nil {
+	if told && withOthers {
+		since, err := g.server.statements.since(ctx, store, last, block.FirstIndex, len(here)+receipt.MaxOthers+1)
+		if err != nil {
 			return nil, err
+		}
+		if since = missing(since); len(since) <= receipt.MaxOthers {
+			if s.Others, err = g.proveAll(since); err != nil {
+				return nil, err
+			}
 		}
 		if proto.Size(s) > maxStandingBytes {
 			s.Others = nil

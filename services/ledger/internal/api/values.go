@@ -20,7 +20,7 @@ func (s *Server) ListMeasuredValues(ctx context.Context,
 		return nil, err
 	}
 	v := values{server: s, receipts: request.GetWithReceipts()}
-	v.reader.Bundle = v.bundle
+	v.reader.BundleWithRegister = v.bundle
 	response := &ledgerv1.ListMeasuredValuesResponse{NextPageToken: token}
 	for _, found := range list {
 		m, err := v.of(ctx, found)
@@ -129,7 +129,8 @@ func (v *values) certify(index uint64) (err error) {
 }
 
 // bundle is that of the measurement that is read.
-func (v *values) bundle(ctx context.Context, m *receipt.Measurement) ([]byte, error) {
-	return v.server.bundle(ctx, m, v.index, &ledgerv1.GetBundleRequest{WithoutRawVector: true,
-		WithStanding: true, WithCorrections: true})
+func (v *values) bundle(ctx context.Context, m *receipt.Measurement) (bundle, registerProof []byte, err error) {
+	response, err := v.server.bundle(ctx, m, v.index, &ledgerv1.GetBundleRequest{WithoutRawVector: true,
+		WithStanding: true, WithCorrections: true, WithRegisterProof: true}, false)
+	return response.GetBundle(), response.GetRegisterProof(), err
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 
+	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/core/notice"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -12,11 +13,13 @@ import (
 )
 
 // routesBundle gives the bundle of the measurement on a notice. The code comes in the question's body, since addresses
-// stand in the logs of web servers on the way, and nothing here keeps it.
+// stand in the logs of web servers on the way, and nothing here keeps it. A question with "register" gets the bundle
+// and its register file, as bundleFiles.
 func (s *Server) routesBundle(mux *http.ServeMux) {
 	mux.Handle("POST /api/bundle", s.answers(0, func(r *http.Request) (any, error) {
 		var question struct {
-			Code string `json:"code"`
+			Code     string `json:"code"`
+			Register bool   `json:"register"`
 		}
 		if err := json.NewDecoder(r.Body).Decode(&question); err != nil {
 			return nil, reason.New(reason.Malformed, "the request is not JSON with a code")
@@ -25,24 +28,34 @@ func (s *Server) routesBundle(mux *http.ServeMux) {
 		if err != nil {
 			return nil, err
 		}
-		content, err := s.bundle(r.Context(), code)
+		answer, err := s.bundle(r.Context(), code, question.Register)
 		if err != nil {
 			return nil, err
+		}
+		content := answer.GetBundle()
+		if question.Register {
+			return bundleFiles{Bundle: content, Register: receiptcheck.RegisterFile(answer.GetRegisterProof())}, nil
 		}
 		return &file{contentType: "application/octet-stream", name: "measurement.bundle", content: content}, nil
 	}))
 }
 
+// bundleFiles are the contents of a bundle and of its register file, which is absent below record version 5.
+type bundleFiles struct {
+	Bundle   []byte `json:"bundle"`
+	Register []byte `json:"register,omitempty"`
+}
+
 // bundle asks for a measurement with all that was said of it since; without its raw vector if that has expired.
-func (s *Server) bundle(ctx context.Context, code notice.Code) (content []byte, err error) {
+func (s *Server) bundle(ctx context.Context, code notice.Code, register bool) (answer *ledgerv1.GetBundleResponse,
+	err error) {
 	request := &ledgerv1.GetBundleRequest{
 		Measurement: &ledgerv1.MeasurementKey{MeterId: code.MeterID, Counter: code.Counter},
-		NoticeCheck: code.Check[:], WithStanding: true, WithCorrections: true,
+		NoticeCheck: code.Check[:], WithStanding: true, WithCorrections: true, WithRegisterProof: register,
 	}
 	get := func() error {
 		return s.ask(ctx, func(ctx context.Context, replica ledgerv1.LedgerServiceClient) error {
-			answer, err := replica.GetBundle(ctx, request)
-			content = answer.GetBundle()
+			answer, err = replica.GetBundle(ctx, request)
 			return err
 		})
 	}
@@ -54,10 +67,10 @@ func (s *Server) bundle(ctx context.Context, code notice.Code) (content []byte, 
 		return nil, err
 	}
 	// An open network gives every measurement to everybody, and looks at no code: a mistyped one would show another's.
-	if !belongs(content, code) {
+	if !belongs(answer.GetBundle(), code) {
 		return nil, reason.New(reason.NotFound, "no measurement has this code")
 	}
-	return content, nil
+	return answer, nil
 }
 
 func belongs(content []byte, code notice.Code) bool {

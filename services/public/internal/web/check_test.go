@@ -3,6 +3,7 @@ package web
 import (
 	"bytes"
 	"crypto/sha256"
+	"encoding/base64"
 	"fmt"
 	"io"
 	"net/http"
@@ -36,6 +37,7 @@ func TestNoticeCodeGivesItsBundleAlone(t *testing.T) {
 	other.Check[0] ^= 1
 	// an open network, which looks at no code; raw vectors have expired
 	s := newSite(t, nil, func(_ int, replica *ledgertest.Replica) {
+		replica.BundleRegisterProof = []byte("proof")
 		replica.OnBundle = func(request *ledgerv1.GetBundleRequest) ([]byte, error) {
 			if !request.GetWithoutRawVector() {
 				return nil, reason.New(reason.RawVectorExpired, "expired")
@@ -52,6 +54,9 @@ func TestNoticeCodeGivesItsBundleAlone(t *testing.T) {
 		"another's": {fmt.Sprintf(`{"code":%q}`, other), http.StatusNotFound, `"NOT_FOUND"`},
 		"no code":   {`{"code":"hello"}`, http.StatusBadRequest, `"reason"`},
 		"no JSON":   {`hello`, http.StatusBadRequest, `"MALFORMED"`},
+		"with the register file": {fmt.Sprintf(`{"code":%q,"register":true}`, code), http.StatusOK,
+			fmt.Sprintf(`{"bundle":%q,"register":%q}`, base64.StdEncoding.EncodeToString(content),
+				base64.StdEncoding.EncodeToString([]byte("lacre/register-proof/v1\nproof")))},
 	} {
 		response := s.ask("/api/bundle", func(r *http.Request) {
 			r.Method, r.Body = http.MethodPost, io.NopCloser(strings.NewReader(c.question))

@@ -36,6 +36,8 @@ type Answer struct {
 	Bytes  int    `json:"bytes"`
 	// Why says in English why the file cannot be used at all; empty if it can.
 	Why string `json:"why,omitempty"`
+	// Unused says in English why a companion file does not count, or what it proves to be missing.
+	Unused string `json:"unused,omitempty"`
 
 	Report      *receipt.Report          `json:"report,omitempty"`
 	Summary     *receipt.Summary         `json:"summary,omitempty"` // a claim unless the verdict is verified
@@ -56,6 +58,11 @@ type Trust struct {
 // File judges a file's bytes by a trust bundle, which may be empty; runner runs modules again. A trust bundle is
 // described.
 func File(name string, content, trusted []byte, runner receipt.Runner) Answer {
+	return Files(name, content, nil, nil, trusted, runner)
+}
+
+// Files is like File, with the contents of the standing file and the register file. Each may be nil.
+func Files(name string, content, standing, register, trusted []byte, runner receipt.Runner) Answer {
 	a := Answer{Kind: KindUnknown, Bytes: len(content)}
 	if bundle, err := parseTrust(content); bundle != nil || err != nil {
 		a.Kind = KindTrust
@@ -72,7 +79,11 @@ func File(name string, content, trusted []byte, runner receipt.Runner) Answer {
 	if module := missingModule(content); module != nil {
 		o.Module = func(digest.Digest) ([]byte, error) { return module, nil }
 	}
-	v, err := receiptcheck.Verify(receiptcheck.File{Name: name, Content: content}, o)
+	v, err := receiptcheck.Verify(receiptcheck.File{
+		Name: name, Content: content,
+		Beside:   func() (string, []byte, error) { return "the standing file", standing, nil },
+		Register: func() (string, []byte, error) { return "the register file", register, nil },
+	}, o)
 	if err != nil {
 		a.Why = err.Error()
 		return a
@@ -81,7 +92,7 @@ func File(name string, content, trusted []byte, runner receipt.Runner) Answer {
 		a.Kind = KindBundle
 	}
 	a.SHA256, a.Report, a.Summary, a.Against = v.SHA256[:], &v.Report, v.Summary, v.Objections()
-	a.Development = v.Development != ""
+	a.Development, a.Unused = v.Development != "", v.Unused
 	if v.Receipt == nil {
 		return a
 	}

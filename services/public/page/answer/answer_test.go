@@ -53,6 +53,17 @@ func TestFilesGetTheirAnswer(t *testing.T) {
 	}
 }
 
+func TestRegisterFileCompletesTheAnswer(t *testing.T) {
+	trusted, bundle := read(t, "register.trust"), read(t, "register.bundle")
+	register := read(t, "register.bundle.register")
+	if a := Files("file", bundle, nil, register, trusted, nil); !a.Summary.Standing.Whole || a.Unused != "" {
+		t.Errorf("with the register file: %q, %+v", a.Unused, a.Summary.Standing)
+	}
+	if a := Files("file", bundle, nil, register[:100], trusted, nil); a.Summary.Standing.Whole || a.Unused == "" {
+		t.Errorf("with a truncated register file: %q, %+v", a.Unused, a.Summary.Standing)
+	}
+}
+
 // Every text of an instrument's explanation is in both languages, and names only quantities that are there.
 func TestInstrumentsExplainInEveryLanguage(t *testing.T) {
 	explained := 0

@@ -1,7 +1,7 @@
 //go:build js
 
 // Command verifier judges receipts and bundles in a browser. It runs in a worker (pages/check/worker.js), which calls
-// lacreVerify(name, content, trust) with Uint8Arrays and gets the JSON of package answer.
+// lacreVerify(name, content, trust, standing, register) with Uint8Arrays and gets the JSON of package answer.
 package main
 
 import (
@@ -13,7 +13,8 @@ import (
 
 func main() {
 	js.Global().Set("lacreVerify", js.FuncOf(func(_ js.Value, arguments []js.Value) any {
-		found := answer.File(arguments[0].String(), fromJS(arguments[1]), fromJS(arguments[2]), engine{})
+		found := answer.Files(arguments[0].String(), fromJS(arguments[1]), fromJS(arguments[3]), fromJS(arguments[4]),
+			fromJS(arguments[2]), engine{})
 		text, err := json.Marshal(found)
 		if err != nil {
 			text = []byte(`{"kind":"unknown","why":"the answer is no JSON"}`)

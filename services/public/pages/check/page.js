@@ -4,10 +4,11 @@
 (() => {
   const { el, checkWords: t, result, verifier } = lacre;
   const mostBytes = 64 << 20; // of a file; a bundle has far less
+  const registerMagic = "lacre/register-proof/v1\n"; // the first line of a register file
 
   /** @type {{busy: "" | "loading" | "fetching" | "checking", failure: string, name: string,
-   *   content?: Uint8Array, answer?: Answer}} */
-  let now = { busy: "", failure: "", name: "" };
+   *   content?: Uint8Array, beside: Beside, answer?: Answer}} */
+  let now = { busy: "", failure: "", name: "", beside: {} };
   /**
    * The reader's own trust bundle.
    * @type {Uint8Array | null}
@@ -43,12 +44,12 @@
     }
   };
 
-  /** @param {string} name @param {Uint8Array} content */
-  const judge = async (name, content) => {
-    show({ busy: "loading", failure: "", answer: undefined, name, content });
+  /** @param {string} name @param {Uint8Array} content @param {Beside} beside */
+  const judge = async (name, content, beside) => {
+    show({ busy: "loading", failure: "", answer: undefined, name, content, beside });
     try {
       const trusted = own || await network;
-      const answer = await verifier.judge(name, content, trusted);
+      const answer = await verifier.judge(name, content, trusted, beside);
       if (answer.kind === "trust" && answer.trust) {
         own = content;
       }
@@ -58,14 +59,34 @@
     }
   };
 
-  /** @param {File | undefined} file */
-  const take = async (file) => {
-    if (file && file.size > mostBytes) {
+  /**
+   * Judges a receipt or bundle with its standing file and register file. A register file alone is added to the file
+   * that was judged last.
+   * @param {{name: string, content: Uint8Array}[]} files
+   */
+  const judgeTogether = (files) => {
+    const register = files.find(({ content }) =>
+      new TextDecoder().decode(content.subarray(0, registerMagic.length)) === registerMagic);
+    const standing = files.find(({ name }) => name.endsWith(".standing"));
+    const main = files.find((file) => file !== register && file !== standing) || standing;
+    if (main) {
+      return judge(main.name, main.content,
+        { standing: main === standing ? undefined : standing?.content, register: register?.content });
+    }
+    return now.content ? judge(now.name, now.content, { ...now.beside, register: files[0].content }) :
+      judge(files[0].name, files[0].content, {});
+  };
+
+  /** @param {FileList | undefined} list */
+  const take = async (list) => {
+    const files = Array.from(list || []);
+    if (files.reduce((sum, file) => sum + file.size, 0) > mostBytes) {
       show({ busy: "", answer: undefined, failure: t("tooLarge") });
-    } else if (file) {
+    } else if (files.length > 0) {
       show({ busy: "checking", failure: "", answer: undefined });
-      await file.arrayBuffer().then((content) => judge(file.name, new Uint8Array(content)),
-        () => show({ busy: "", failure: t("cannotRead") }));
+      await Promise.all(files.map(async (file) =>
+        ({ name: file.name, content: new Uint8Array(await file.arrayBuffer()) })))
+        .then(judgeTogether, () => show({ busy: "", failure: t("cannotRead") }));
     }
   };
 
@@ -73,10 +94,11 @@
     show({ busy: "fetching", failure: "", answer: undefined });
     try {
       // in a question's body: addresses stand in the logs of web servers
-      const bundle = await (await lacre.fetch("/api/bundle", { code })).arrayBuffer().catch(() => {
+      const files = await (await lacre.fetch("/api/bundle", { code, register: true })).json().catch(() => {
         throw new lacre.Refusal(lacre.sharedWords("unreachable"), "", ""); // the connection broke meanwhile
       });
-      await judge(code.replace(/[^\w.-]+/g, "-") + ".bundle", new Uint8Array(bundle));
+      await judge(code.replace(/[^\w.-]+/g, "-") + ".bundle", verifier.bytes(files.bundle),
+        { register: files.register ? verifier.bytes(files.register) : undefined });
     } catch (error) {
       const refusal = /** @type {InstanceType<typeof lacre.Refusal>} */ (error);
       const wrong = ["MALFORMED", "NOT_FOUND", "UNKNOWN_METER", "PERMISSION_DENIED"].includes(refusal.reason);
@@ -98,7 +120,7 @@
     event.preventDefault();
     document.querySelector(".drop")?.classList.toggle("over", event.type === "dragover");
     if (event.type === "drop") {
-      take(event.dataTransfer?.files[0]);
+      take(event.dataTransfer?.files);
     }
   };
   for (const name of /** @type {const} */ (["dragover", "dragleave", "drop"])) {
@@ -118,16 +140,23 @@
     })),
     el("button", { class: "button" }, t("get"))),
     el("div", { class: "drop" }, el("p", null, t(lacre.root ? "drop" : "dropAlone")),
-      el("label", null, el("input", { type: "file", change: (event) => take(event.target.files[0]) }),
+      el("label", null, el("input", { type: "file", multiple: true, change: (event) => take(event.target.files) }),
         el("span", { class: "button second" }, t("choose"))),
       el("p", { class: "quiet" }, t("stays"))));
 
-  /** Saves what was checked, for somebody else. */
-  const save = () => {
-    const address = URL.createObjectURL(new Blob([/** @type {any} */ (now.content)]));
-    el("a", { href: address, download: now.name }).click();
-    setTimeout(() => URL.revokeObjectURL(address), 10000);
-  };
+  /**
+   * Returns a button that saves one of the files that were checked, or null if there is no such file.
+   * @param {string} label
+   * @param {string} name
+   * @param {Uint8Array | undefined} content
+   */
+  const save = (label, name, content) => content ? el("button", {
+    class: "button second", type: "button", click: () => {
+      const address = URL.createObjectURL(new Blob([/** @type {any} */ (content)]));
+      el("a", { href: address, download: name }).click();
+      setTimeout(() => URL.revokeObjectURL(address), 10000);
+    },
+  }, label) : null;
 
   /** @param {Answer} a */
   const court = (a) => {
@@ -145,7 +174,9 @@
       el("p", { class: "quiet" }, t("trustHint")),
       el("p", { class: "actions screen" },
         el("button", { class: "button", type: "button", click: () => print() }, t("print")),
-        el("button", { class: "button second", type: "button", click: save }, t("save"))));
+        save(t("save"), now.name, now.content),
+        save(t("saveRegister"), now.name.replace(/\.standing$/, "") + ".register", now.beside.register)),
+      now.beside.register ? el("p", { class: "quiet" }, t("keepTogether")) : null);
   };
 
   const shown = () => {
@@ -169,7 +200,8 @@
         a.development && el("p", null, lacre.badge("doubt", t("development"))),
         a.summary && proved && result.values(a.summary),
         el("p", { class: "why" }, why),
-        a.why && el("p", { class: "quiet" }, t("technical"), el("span", { lang: "en" }, lacre.said(a.why))),
+        [a.why, a.unused].map((text) =>
+          text && el("p", { class: "quiet" }, t("technical"), el("span", { lang: "en" }, lacre.said(text)))),
         a.summary && proved && result.circumstances(a.summary)),
       ...result.details(a),
       a.report ? court(a) : null,

@@ -4,6 +4,7 @@
 
 var lacre = lacre || {};
 
+/** @typedef {{standing?: Uint8Array, register?: Uint8Array}} Beside the files that accompany a receipt or bundle */
 /** @typedef {{text: string, unit: string}} Quantity */
 /** @typedef {Record<string, string>} Texts in each language */
 /** @typedef {{name?: string, unit?: string, text: string}} Value */
@@ -15,6 +16,7 @@ var lacre = lacre || {};
  * @property {string} [sha256] in base64
  * @property {number} bytes
  * @property {string} [why]
+ * @property {string} [unused]
  * @property {{verdict: Step["verdict"], conclusion: string, steps: Step[]}} [report]
  * @property {any} [summary] core/receipt, Summary
  * @property {Objection[]} [against]
@@ -86,14 +88,15 @@ lacre.verifier = (() => {
    * @param {string} name
    * @param {Uint8Array} content
    * @param {Uint8Array | null} trusted a trust bundle
+   * @param {Beside} beside
    * @returns {Promise<Answer>}
    */
-  const judge = async (name, content, trusted) => {
+  const judge = async (name, content, trusted, beside) => {
     await ready;
     return new Promise((resolve, reject) => {
       waiting.set(++last, { resolve, reject });
-      worker.postMessage({ id: last, name, content, trust: trusted });
+      worker.postMessage({ id: last, name, content, trust: trusted, ...beside });
     });
   };
-  return { judge, trust: trust ? bytes(trust) : null };
+  return { judge, bytes, trust: trust ? bytes(trust) : null };
 })();

@@ -32,7 +32,7 @@
         return;
       }
       await ready;
-      const answer = scope.lacreVerify(data.name, data.content, data.trust);
+      const answer = scope.lacreVerify(data.name, data.content, data.trust, data.standing, data.register);
       scope.postMessage(answer === undefined ?
         { id: data.id, failure: "the verifier ended" } : { id: data.id, answer });
     } catch (error) {

@@ -1,0 +1,160 @@
+package receipt
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/state"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+)
+
+// MaxRegisterProofBytes is the size limit of the register proof that accompanies a bundle.
+const MaxRegisterProofBytes = 1 << 20
+
+// RegisterRanges returns the keys that the register proof for a bundle must cover: the meter, its module, its
+// national table, and the doubts about the meter, the module and the meter's statements. It verifies nothing.
+func RegisterRanges(m *Measurement, b *recordv1.Bundle) ([]state.KeyRange, error) {
+	var onMeter []Stated
+	keys := []string{state.MeterKey(m.Sample.MeterID), state.AlgorithmKey(m.Claim.Algorithm)}
+	for _, p := range slices.Concat([]*recordv1.ProvenRecord{b.GetRegistration(), b.GetParameters()}, b.GetHistory()) {
+		if p == nil {
+			continue
+		}
+		r, err := record.Parse(p.GetRecord())
+		if err != nil {
+			return nil, err
+		}
+		e := record.ToEnvelope(r.GetStatement())
+		onMeter = append(onMeter, Stated{Envelope: e})
+		statement, err := DecodeOnMeter(e)
+		if err != nil {
+			return nil, err
+		}
+		if parameters, ok := statement.(interface{ GetNationalTable() string }); ok &&
+			e.Digest() == m.Claim.Registration && parameters.GetNationalTable() != "" {
+			keys = append(keys, state.TableKey(parameters.GetNationalTable()))
+		}
+	}
+	for _, subject := range doubtable(m, onMeter) {
+		keys = append(keys, state.DoubtKey(subject))
+	}
+	slices.Sort(keys)
+	ranges := make([]state.KeyRange, len(keys))
+	for i, key := range keys {
+		ranges[i] = state.OneKey(key)
+	}
+	return ranges, nil
+}
+
+// doubtable returns the subjects about which a doubt can mark the measurement. A doubt about a key rollover cannot.
+func doubtable(m *Measurement, onMeter []Stated) []string {
+	subjects := []string{record.SubjectMeter(m.Sample.MeterID), record.SubjectAlgorithm(m.Claim.Algorithm)}
+	for _, st := range onMeter {
+		if st.Envelope.PayloadType != record.TypeMeterKeyRollover {
+			subjects = append(subjects, record.SubjectStatement(st.Envelope.Digest()))
+		}
+	}
+	return subjects
+}
+
+// LacksRegister reports whether the bundle has no usable register proof although its network has a register. Such a
+// bundle can still show that nothing was stated after the measurement, but not that it has every earlier doubt.
+func (c *Contents) LacksRegister() bool {
+	return c.Register == nil && c.Config.GetRecordVersion() >= state.RegisterSince
+}
+
+// byRegister compares the bundle with the register after the checkpoint's last block. decided is false if there is no
+// usable proof. Otherwise err names what the bundle lacks, or is nil if the bundle is complete.
+func (c *checker) byRegister(blocks provenBlocks) (decided bool, err error) {
+	if len(c.registerProof) == 0 {
+		return false, nil
+	}
+	register, err := c.openRegister(blocks)
+	if err == nil {
+		err = c.compareWith(register)
+	}
+	c.contents.RegisterError = err
+	if missing := (*lackError)(nil); err != nil && !errors.As(err, &missing) {
+		return false, nil
+	}
+	c.contents.Register = register
+	return true, err
+}
+
+func (c *checker) openRegister(blocks provenBlocks) (*state.Register, error) {
+	if n := len(c.registerProof); n > MaxRegisterProofBytes {
+		return nil, fmt.Errorf("the register proof has %d bytes, the limit is %d", n, MaxRegisterProofBytes)
+	}
+	last := blocks.of(c.checkpoint.Size - 1)
+	if last == nil {
+		return nil, errors.New("the bundle lacks the header of the checkpoint's last block")
+	}
+	return state.OpenRegister(last, c.registerProof)
+}
+
+// compareWith returns a *lackError if the register has a statement that the bundle lacks. The statements on each
+// subject were verified to be a chain from the first one, so it is enough to compare the newest.
+func (c *checker) compareWith(register *state.Register) error {
+	if err := c.tableInForce(register); err != nil {
+		return err
+	}
+	m, lives := c.receipt.Measurement, c.contents.Lives
+	meter, module := record.SubjectMeter(m.Sample.MeterID), record.SubjectAlgorithm(m.Claim.Algorithm)
+	chains := map[string][]*envelope.Envelope{}
+	for _, st := range slices.Concat(lives.Meter, lives.Algorithm, lives.Corrections) {
+		subject, err := state.SubjectOf(st.Envelope)
+		if err != nil {
+			return err
+		}
+		chains[subject] = append(chains[subject], st.Envelope)
+	}
+	subjects := []string{meter, module, record.SubjectCorrection(m.Sample.MeterID)}
+	for _, about := range doubtable(m, lives.Meter) {
+		subjects = append(subjects, record.SubjectDoubt(about))
+	}
+	for _, subject := range subjects {
+		next, newest, err := state.NextStatement(register, subject)
+		if err != nil {
+			return err
+		}
+		chain, last := chains[subject], digest.Zero
+		if len(chain) > 0 {
+			last = chain[len(chain)-1].Digest()
+		}
+		if last != newest {
+			return lack("the register has %d statements on %s, the bundle %d", next-1, subject, len(chain))
+		}
+	}
+	return nil
+}
+
+// tableInForce returns a *lackError, and drops the bundle's national table, if another version covers the capture.
+func (c *checker) tableInForce(register *state.Register) error {
+	want, err := tableVersion(register, c.contents.Parameters.NationalTable, c.receipt.Sample.CapturedAtUnixNano)
+	if err != nil {
+		return err
+	}
+	if have := c.contents.Table.GetVersion(); have != want {
+		c.contents.Table = nil
+		return lack("version %d of national table %s was in force at the capture, and the bundle does not have it",
+			want, c.contents.Parameters.NationalTable)
+	}
+	return nil
+}
+
+// tableVersion returns the number of the version of a national table that covers a capture, or 0 if none does.
+func tableVersion(register *state.Register, id string, capturedAtUnixNano int64) (uint32, error) {
+	if id == "" {
+		return 0, nil
+	}
+	table, err := state.GetTable(register, id)
+	if err != nil {
+		return 0, err
+	}
+	versions := table.GetVersions() // the first is version 1
+	return uint32(slices.Index(versions, state.VersionAt(versions, capturedAtUnixNano)) + 1), nil
+}
