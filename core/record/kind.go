@@ -9,6 +9,8 @@ import (
 
 // Kinds of records, as Kind tells them.
 var (
+	KindStatement      = kindOf("statement")
+	KindHeartbeat      = kindOf("heartbeat")
 	KindEndorsementSet = kindOf("endorsement_set")
 	KindMeasurement    = kindOf("measurement")
 )

@@ -73,6 +73,8 @@ endorsers:
     address: endorser-d.example:7411
     # SHA-256 of its TLS key's SubjectPublicKeyInfo, in hexadecimal
     spki: "0000000000000000000000000000000000000000000000000000000000000000"
+# time between batches while the gateway is busy, at most 500ms; 0 means 200ms, and a negative value turns pacing off. Use one value on all gateways and replicas
+block_interval: 200ms
 # where sealed evidence is kept
 evidence:
   # a directory, or the URL of a bucket such as s3://NAME?region=R (keys in the environment or in ~/.aws); empty: none is kept

@@ -75,6 +75,8 @@ peers:
     raft_address: replica-d.example:7402
     # SHA-256 of its TLS key's SubjectPublicKeyInfo, in hexadecimal: accepted until the ledger of this replica knows the node; empty for a node of the genesis file
     spki: ""
+# time between blocks while the network is busy, at most 500ms; 0 means 200ms, and a negative value turns pacing off. Use one value on all gateways and replicas
+block_interval: 200ms
 # size at which a file of records and raw vectors is full, and is packed in the background; 0: 64 MiB
 segment_bytes: 0
 # where raw vectors of old segments are kept

@@ -19,6 +19,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/lacre-metrology/lacre/internal/pace"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/daemon"
@@ -139,7 +140,7 @@ func example(service string) any {
 		c := &replica.Config{
 			NodeID: "replica-a", DataDir: lib + "ledger", Genesis: etc + "genesis",
 			TLSKey: key("tls"), TLSP256: p256, SigningKey: key("signing"), CosignerKey: key("cosigner"), LogKey: key("log"),
-			Server: server, RaftListen: port("raft_listen"), Admin: operator,
+			Server: server, RaftListen: port("raft_listen"), BlockInterval: pace.Default, Admin: operator,
 		}
 		for _, o := range []string{"b", "c", "d"} {
 			host := "replica-" + o + ".example"
@@ -155,7 +156,7 @@ func example(service string) any {
 	case "ingest":
 		c := &ingest.Config{
 			NodeID: "gateway-a", TLSKey: key("tls"), TLSP256: p256, SigningKey: key("signing"), Server: server, Ledger: follow,
-			Evidence: ingest.EvidenceConfig{Store: lib + "ingest/evidence"}, Admin: operator,
+			BlockInterval: pace.Default, Evidence: ingest.EvidenceConfig{Store: lib + "ingest/evidence"}, Admin: operator,
 		}
 		for _, o := range []string{"b", "c", "d"} {
 			c.Endorsers = append(c.Endorsers, ingest.Endorser{

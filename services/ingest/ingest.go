@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
+	"github.com/lacre-metrology/lacre/internal/pace"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/callers"
 	"github.com/lacre-metrology/lacre/platform/config"
@@ -44,6 +45,7 @@ type Config struct {
 	Server         rpcserver.Config `yaml:"server" doc:"the gRPC server"`
 	Ledger         follower.Config  `yaml:"ledger" doc:"the ledger to follow and submit to"`
 	Endorsers      []Endorser       `yaml:"endorsers" doc:"the contracted endorsers"`
+	BlockInterval  time.Duration    `yaml:"block_interval,omitempty" doc:"time between batches while the gateway is busy, at most 500ms; 0 means 200ms, and a negative value turns pacing off. Use one value on all gateways and replicas"`
 	Evidence       EvidenceConfig   `yaml:"evidence" doc:"where sealed evidence is kept"`
 	Admin          admin.Config     `yaml:"admin" doc:"metrics, profiles, health and version over HTTP, for the operator"`
 	Tracing        tracing.Config   `yaml:"tracing" doc:"traces of measurements, to an OpenTelemetry collector"`
@@ -82,6 +84,9 @@ func (c *Config) Validate() error {
 		}
 	}
 	failures = append(failures, checkEndorsers(c.Endorsers)...)
+	if err := pace.Check(c.BlockInterval); err != nil {
+		failures = append(failures, fmt.Errorf("block_interval: %w", err))
+	}
 	if c.Evidence.MaxBytes < 0 {
 		failures = append(failures, fmt.Errorf("evidence.max_bytes: %d, must not be negative", c.Evidence.MaxBytes))
 	}
@@ -188,6 +193,7 @@ func New(c Config, log *slog.Logger) (_ *Service, err error) {
 	s.events = follower.NewReporter(s.follower, signing, s.log)
 	s.gateway = gateway.New(s.follower.NetworkID(), c.NodeID, s.follower, s.events, endorsers, s.log)
 	s.gateway.Traces, s.gateway.Took = s.traces, observe(metrics)
+	s.gateway.Interval = pace.Interval(c.BlockInterval)
 	ingestv1.RegisterIngestServiceServer(s.server, api.New(s.gateway))
 	if c.Evidence.Store != "" {
 		if s.evidence, err = evidence.OpenStore(context.Background(), c.Evidence.Store, s.follower.NetworkID(),

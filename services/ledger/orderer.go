@@ -10,8 +10,10 @@ import (
 	"sync"
 
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/pace"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/registry"
+	"github.com/lacre-metrology/lacre/platform/rpcserver"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/engine"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/link"
@@ -41,6 +43,7 @@ func newOrderer(
 		return propose.Head{Height: head.Block.Height, MaxUncertified: head.MaxUncertified, Config: head.Config,
 			Raised: head.Raised}
 	}, log)
+	o.cutter.Pace(pace.Interval(c.BlockInterval), func(ctx context.Context) string { return rpcserver.PeerFrom(ctx).ID })
 	listener, err := net.Listen("tcp", c.RaftListen) //nolint:noctx // binding a local address does not block.
 	if err != nil {
 		return nil, fmt.Errorf("ordering transport: %w", err)

@@ -134,7 +134,9 @@ func (e *endorsing) measure(ctx context.Context) (*EndorsersReport, error) {
 	g := &gauge{run: e.run}
 	l := &load{run: e.run, window: e.window}
 	edges := make(chan error, 1)
-	go func() { edges <- l.edges(sending, draining, func() error { return g.begin(ctx) }, g.end) }()
+	go func() {
+		edges <- l.edges(sending, draining, func() error { return g.begin(ctx) }, func() error { return g.end(ctx) })
+	}()
 	var working sync.WaitGroup
 	for _, one := range e.endorsers {
 		for range o.InFlight {

@@ -4,6 +4,10 @@ import (
 	"context"
 	"fmt"
 	"os"
+
+	"google.golang.org/grpc"
+
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
 
 // gauge reads what the window cost.
@@ -11,7 +15,8 @@ type gauge struct {
 	run           *run
 	before, after map[string]usage
 	loopback      [2]uint64
-	spaceBefore   space // before the first measurement
+	heights       [2]uint64 // certified at the window's edges
+	spaceBefore   space     // before the first measurement
 	profiles      *profiles
 }
 
@@ -20,17 +25,32 @@ func (g *gauge) begin(ctx context.Context) (err error) {
 	if g.run.Stages || g.run.ProfileDir != "" {
 		g.profiles = startProfiles(ctx, g.run)
 	}
+	g.heights[0] = g.height(ctx)
 	g.before, g.loopback[0], err = g.read()
 	return err
 }
 
 // end reads them at its end.
-func (g *gauge) end() (err error) {
+func (g *gauge) end(ctx context.Context) (err error) {
 	g.after, g.loopback[1], err = g.read()
+	g.heights[1] = g.height(ctx)
 	if g.profiles != nil {
 		g.profiles.end()
 	}
 	return err
+}
+
+// height returns the highest certified block that a running replica reports.
+func (g *gauge) height(ctx context.Context) (highest uint64) {
+	for _, connection := range g.run.sets.connections {
+		call, cancel := context.WithTimeout(ctx, answerTimeout)
+		// A replica that was killed counts as 0.
+		status, _ := ledgerv1.NewLedgerServiceClient(connection).GetStatus(call, &ledgerv1.GetStatusRequest{},
+			grpc.WaitForReady(false))
+		cancel()
+		highest = max(highest, status.GetCertifiedHeight())
+	}
+	return highest
 }
 
 func (g *gauge) read() (map[string]usage, uint64, error) {
@@ -77,6 +97,7 @@ func (g *gauge) fill(report *Report) error {
 		order = append(order, p.node.ID)
 	}
 	report.account(g.before, g.after, programs, append(order, generatorName), stages)
+	report.BlocksPerSecond = float64(less(g.heights[1], g.heights[0])) / g.run.Duration.Seconds()
 	after, err := measureSpace(g.run.network)
 	if err != nil {
 		return err

@@ -26,8 +26,8 @@ type head struct {
 // headInterval is how often the gateway is asked.
 const headInterval = time.Second
 
-func newHead(network *devnet.Network, verifier *meter.Verifier) (*head, error) {
-	connection, err := network.Dial(devnet.Gateway, nil)
+func newHead(network *devnet.Network, gateway string, verifier *meter.Verifier) (*head, error) {
+	connection, err := network.Dial(gateway, nil)
 	return &head{verifier: verifier, connection: connection}, err
 }
 

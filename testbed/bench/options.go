@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/sample"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/pace"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
@@ -46,6 +47,10 @@ type Options struct {
 	Stages       bool          `json:"stages"` // attribute CPU to stages
 
 	Network devnet.Shape `json:"network"` // how many replicas and endorsers, and what orders
+	// Gateways share the clients evenly; 0 means 1.
+	Gateways int `json:"gateways,omitempty"`
+	// BlockInterval is the block_interval setting of all gateways and replicas.
+	BlockInterval time.Duration `json:"block_interval_ns,omitempty"`
 	// share of the clients that are cut off again and again, and then send what they captured
 	Backlog float64       `json:"backlog,omitempty"`
 	Outage  time.Duration `json:"outage_ns,omitempty"` // how long each of them is cut off
@@ -68,15 +73,16 @@ func Defaults() Options {
 		Clients: 50, Duration: 10 * time.Second, Warmup: 3 * time.Second, Drain: 30 * time.Second,
 		Meters: MetersEd25519, Channels: 2, Samples: 512, Encoding: "rice", Endorsements: 2,
 		Call: CallStream, Profiles: 256, Seed: 20261122, Stages: true, Network: devnet.DefaultShape(),
-		Outage: 5 * time.Second,
+		Outage: 5 * time.Second, Gateways: 1, BlockInterval: pace.Default,
 	}
 }
 
 const (
-	maxClients = 20_000
-	minSamples = 64
-	minOutage  = 100 * time.Millisecond
-	maxDelay   = 200 * time.Millisecond // light takes 100 ms through a cable to the other side of the world
+	maxClients  = 20_000
+	maxGateways = 16
+	minSamples  = 64
+	minOutage   = 100 * time.Millisecond
+	maxDelay    = 200 * time.Millisecond // light takes 100 ms through a cable to the other side of the world
 )
 
 // Check names every wrong setting.
@@ -113,6 +119,10 @@ func (o Options) Check() error {
 	fault(o.Delay < 0 || o.Delay > maxDelay, "a delay of %s, want 0 to %s", o.Delay, maxDelay)
 	fault(o.KillLeaderAfter < 0 || o.KillLeaderAfter >= o.Duration,
 		"the leader is killed after %s, want less than the duration of %s", o.KillLeaderAfter, o.Duration)
+	fault(o.Gateways < 0 || o.Gateways > maxGateways, "%d gateways, want 1 to %d", o.Gateways, maxGateways)
+	if err := pace.Check(o.BlockInterval); err != nil {
+		faults = append(faults, fmt.Errorf("the block interval %w", err))
+	}
 	_, err := o.encoding()
 	faults = append(faults, err, o.Network.Check())
 	return errors.Join(faults...)

@@ -34,7 +34,8 @@ type Report struct {
 	// the others were refused by the algorithm, which is a result
 	WithMeasuredValue int64    `json:"with_measured_value"`
 	EndorsementSets   int      `json:"endorsement_sets"`
-	Blocks            uint64   `json:"blocks"` // of the whole run
+	Blocks            uint64   `json:"blocks"`            // of the whole run
+	BlocksPerSecond   float64  `json:"blocks_per_second"` // within the window
 	Killed            string   `json:"killed,omitempty"`
 	Backlog           *Backlog `json:"backlog,omitempty"`
 	Vectors           int      `json:"vectors"` // distinct raw vectors
@@ -138,6 +139,9 @@ func (r *Report) Text() string {
 	if c.Rate > 0 {
 		loop = fmt.Sprintf("open loop, %g/s from %d clients", c.Rate, c.Clients)
 	}
+	if c.Gateways > 1 {
+		loop += fmt.Sprintf(", %d gateways", c.Gateways)
+	}
 	if c.Delay > 0 {
 		loop += fmt.Sprintf(", %s between organisations", c.Delay)
 	}
@@ -146,6 +150,7 @@ func (r *Report) Text() string {
 	fmt.Fprintf(&b, "%s\n\n", r.Machine.text())
 	fmt.Fprintf(&b, "rate        %.1f/s: %d measurements with a verified receipt in the window\n", r.RatePerSecond,
 		r.Measurements)
+	fmt.Fprintf(&b, "blocks      %.1f/s in the window\n", r.BlocksPerSecond)
 	fmt.Fprintf(&b, "CPU         %.0f us for each measurement: the network %.0f, the load generator %.0f\n",
 		r.CPUMicros, r.NetworkMicros, r.GeneratorMicros)
 	latency := func(name string, p Percentiles) {

@@ -93,7 +93,10 @@ func within(ctx context.Context, o Options, f func(context.Context, *run) error)
 	if r.machine, err = describeMachine(r.Dir); err != nil {
 		return fmt.Errorf("describe this machine: %w", err)
 	}
-	if r.network, err = devnet.Create(r.Dir, o.Network, started); err != nil {
+	if r.network, err = devnet.CreateWithGateways(r.Dir, o.Network, o.Gateways, started); err != nil {
+		return err
+	}
+	if err := configure(r.network, o.BlockInterval); err != nil {
 		return err
 	}
 	far, err := spread(r.network, o.Delay)
@@ -184,7 +187,7 @@ func (r *run) prepare(ctx context.Context, started time.Time) (err error) {
 	}
 	r.say("%d processes are ready, %d raw vectors prepared after %.1f s", len(r.fleet.processes),
 		len(r.vectors.vectors), time.Since(started).Seconds())
-	if r.head, err = newHead(r.network, r.verifier); err != nil {
+	if r.head, err = newHead(r.network, devnet.Gateway, r.verifier); err != nil {
 		return err
 	}
 	connection, err := r.network.Dial(devnet.Approval, nil)
@@ -221,15 +224,12 @@ const connecting = 32
 // connect connects every client, for as long as ctx lasts, and has endorsement
 // sets verified from now on.
 func (r *run) connect(ctx context.Context) error {
-	gateway, err := r.network.Node(devnet.Gateway)
-	if err != nil {
-		return err
-	}
+	gateways := r.network.ByRole(recordv1.Role_ROLE_GATEWAY)
 	calling, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
-	err = parallel(calling, connecting, len(r.senders), func(i int) error {
+	err := parallel(calling, connecting, len(r.senders), func(i int) error {
 		s := r.senders[i]
-		if err := s.connect(calling, ctx, gateway); err != nil {
+		if err := s.connect(calling, ctx, gateways[i%len(gateways)]); err != nil {
 			return fmt.Errorf("meter %s does not reach the gateway: %w", s.id, err)
 		}
 		return nil
@@ -256,7 +256,8 @@ func (r *run) measure(ctx context.Context) (*Report, error) {
 	if meter.spaceBefore, err = measureSpace(r.network); err != nil {
 		return nil, err
 	}
-	if err := l.drive(ctx, r.Options, func() error { return meter.begin(ctx) }, meter.end); err != nil {
+	if err := l.drive(ctx, r.Options, func() error { return meter.begin(ctx) },
+		func() error { return meter.end(ctx) }); err != nil {
 		return nil, err
 	}
 	report.RatePerSecond, report.Latency, report.LatencyCorrected = l.results(r.Options)

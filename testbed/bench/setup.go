@@ -6,18 +6,65 @@ import (
 	"crypto/ed25519"
 	"crypto/elliptic"
 	"crypto/rand"
+	"errors"
 	"fmt"
+	"os"
+	"slices"
+	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/pace"
+	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
+	"github.com/lacre-metrology/lacre/platform/config"
+	"github.com/lacre-metrology/lacre/services/ingest"
+	"github.com/lacre-metrology/lacre/services/ledger/replica"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
 // submitting is how many statements are on their way at a time; the approval
 // service takes 64.
 const submitting = 48
+
+// configure sets the block interval in a network that has not started. It also makes each gateway prefer a different
+// replica, as the gateways of different organisations would.
+func configure(network *devnet.Network, interval time.Duration) error {
+	if interval == pace.Default {
+		interval = 0 // omits the key, which the programs of an earlier release refuse
+	}
+	var failures []error
+	for _, node := range network.ByRole(recordv1.Role_ROLE_REPLICA) {
+		failures = append(failures, editConfig(network, node.ID, func(c *replica.Config) { c.BlockInterval = interval }))
+	}
+	for i, node := range network.ByRole(recordv1.Role_ROLE_GATEWAY) {
+		failures = append(failures, editConfig(network, node.ID, func(c *ingest.Config) {
+			first := i % len(c.Ledger.Replicas)
+			c.Ledger.Replicas = slices.Concat(c.Ledger.Replicas[first:], c.Ledger.Replicas[:first])
+			c.BlockInterval = interval
+		}))
+	}
+	return errors.Join(failures...)
+}
+
+// editConfig rewrites the configuration file of a node.
+func editConfig[C any](network *devnet.Network, node string, edit func(*C)) error {
+	path := founding.ConfigPath(network.Dir, node)
+	text, err := config.Read(path)
+	if err != nil {
+		return err
+	}
+	c := new(C)
+	if err := config.Decode(text, c); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	edit(c)
+	if text, err = config.Example(c); err != nil {
+		return err
+	}
+	return os.WriteFile(path, text, 0o600)
+}
 
 // approve has the built-in module approved under a policy of so many
 // organisations, and installs it at every endorser.
@@ -63,11 +110,20 @@ func (r *run) register(ctx context.Context, client approvalv1.ApprovalServiceCli
 	return r.awaitFollowers(ctx, highest)
 }
 
-// awaitFollowers waits until the gateway and the endorsers have seen a height:
+// awaitFollowers waits until the gateways and the endorsers have seen a height:
 // before that, a registered meter is a stranger to them.
 func (r *run) awaitFollowers(ctx context.Context, height uint64) error {
 	if err := r.head.await(ctx, height); err != nil {
 		return fmt.Errorf("the gateway does not reach block %d: %w", height, err)
+	}
+	for _, gateway := range r.network.ByRole(recordv1.Role_ROLE_GATEWAY) {
+		other, err := newHead(r.network, gateway.ID, r.verifier)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(other.await(ctx, height), other.close()); err != nil {
+			return fmt.Errorf("%s does not reach block %d: %w", gateway.ID, height, err)
+		}
 	}
 	return r.network.AwaitEndorsersOf(ctx, r.of().Current().Digest, r.network.Endorsers(), height)
 }

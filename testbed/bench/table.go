@@ -28,6 +28,9 @@ func (r *Report) Name() string {
 		{c.Network.Endorsers != 0 && c.Network.Endorsers != d.Network.Endorsers,
 			fmt.Sprintf("%d endorsers", c.Network.Endorsers)},
 		{c.Network.Ordering != d.Network.Ordering, c.Network.Ordering.Title()},
+		{c.Gateways > 1, fmt.Sprintf("%d gateways", c.Gateways)},
+		{c.BlockInterval > 0 && c.BlockInterval != d.BlockInterval, "blocks every " + c.BlockInterval.String()},
+		{c.BlockInterval < 0, "not paced"},
 		{c.Backlog > 0, fmt.Sprintf("%.0f %% backlog", 100*c.Backlog)},
 		{r.Killed != "", "leader killed"},
 	} {

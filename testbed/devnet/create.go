@@ -21,6 +21,11 @@ import (
 // keys, each signs the draft, and each sets up its nodes. network.json is
 // written last, so an interrupted attempt leaves a directory without one.
 func Create(dir string, shape Shape, now time.Time) (*Network, error) {
+	return CreateWithGateways(dir, shape, 1, now)
+}
+
+// CreateWithGateways is like Create, with several gateways. The first is Gateway.
+func CreateWithGateways(dir string, shape Shape, gateways int, now time.Time) (*Network, error) {
 	if err := shape.Check(); err != nil {
 		return nil, err
 	}
@@ -35,7 +40,7 @@ func Create(dir string, shape Shape, now time.Time) (*Network, error) {
 				founding.BookFile, founding.Unjoined(dir))
 	}
 	n := &Network{Dir: dir}
-	plans, admin, tiles, err := plans(shape)
+	plans, admin, tiles, err := plans(shape, gateways)
 	if err != nil {
 		return nil, err
 	}
@@ -108,8 +113,9 @@ const portsEach = 8
 // plans are what the organisations run, on free loopback ports, and where the
 // replicas serve tiles. They are kept in the configuration, so that a restart
 // finds the nodes where they were.
-func plans(shape Shape) (plans []founding.Plan, admin founding.Admin, tiles map[string]string, err error) {
-	ports, err := loopback.Addresses(len(organisations) * portsEach)
+func plans(shape Shape, gateways int) (plans []founding.Plan, admin founding.Admin, tiles map[string]string,
+	err error) {
+	ports, err := loopback.Addresses(len(organisations)*portsEach + 2*max(gateways-1, 0))
 	if err != nil {
 		return nil, nil, nil, err
 	}
@@ -141,6 +147,9 @@ func plans(shape Shape) (plans []founding.Plan, admin founding.Admin, tiles map[
 		switch o.id {
 		case operator:
 			node(Gateway, recordv1.Role_ROLE_GATEWAY)
+			for n := 2; n <= gateways; n++ {
+				node(fmt.Sprintf("%s-%d", Gateway, n), recordv1.Role_ROLE_GATEWAY)
+			}
 		case Authority:
 			node(Approval, recordv1.Role_ROLE_APPROVAL)
 		}

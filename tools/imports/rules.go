@@ -21,9 +21,11 @@ var mayImport = map[string][]string{
 	"sandbox":        {"gen", "core", "algorithms/abi", "algorithms"},
 	"meter":          {"gen", "core", "platform", "algorithms/abi", "algorithms"},
 	"services/*": {"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit/daily",
-		"audit/receiptcheck"},
+		"audit/receiptcheck", "internal/pace"},
 	// the iterator over certified blocks
 	"internal/blocks": {"gen", "core"},
+	// the block interval of gateways and replicas
+	"internal/pace": {},
 	"audit": {
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit/daily", "audit/receiptcheck",
 		"internal/blocks",
@@ -36,12 +38,12 @@ var mayImport = map[string][]string{
 	"audit/source": {"gen", "core", "audit", "services/*", "internal/blocks"},
 	"operate": {
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit", "audit/daily",
-		"audit/receiptcheck", "services/*", "internal/blocks",
+		"audit/receiptcheck", "services/*", "internal/blocks", "internal/pace",
 	},
 	"testbed": {
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit", "audit/daily",
 		"audit/receiptcheck", "audit/source",
-		"services/*", "meter", "operate", "internal/blocks",
+		"services/*", "meter", "operate", "internal/blocks", "internal/pace",
 	},
 	"cli": {
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit", "audit/daily",

@@ -33,6 +33,7 @@ docs/performance.md explains what is measured and what is not.
 
 Exit code: 0 done; 1 a measurement was lost, refused or wrong.`,
 		Example: `  lacre bench
+  lacre bench --per-second 170 --clients 200 --gateways 4
   lacre bench --clients 600 --duration 30s --json
   lacre bench --per-second 300 --clients 200 --kind p256
   lacre bench --clients 600 --kind mixed --backlog 0.1
@@ -120,6 +121,9 @@ func clientFlags(c *cobra.Command, o *stick.Options) {
 	orderingVar(c, &o.Network.Ordering)
 	f.IntVar(&o.Endorsements, "endorsements", o.Endorsements,
 		"number of organisations that must endorse a measurement")
+	f.IntVar(&o.Gateways, "gateways", o.Gateways, "number of gateways, which share the clients evenly, up to 16")
+	durationVar(f, &o.BlockInterval, "block-interval", o.BlockInterval,
+		"time between blocks while the network is busy, up to 500ms; a negative value turns pacing off")
 	f.StringVar(&o.Call, "call", o.Call, "how clients call the gateway: stream (as the SDK does) or unary")
 }
 

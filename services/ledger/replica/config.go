@@ -11,8 +11,10 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"time"
 
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/internal/pace"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -43,6 +45,7 @@ type Config struct {
 	Tiles          Tiles            `yaml:"tiles" doc:"the certified log for everybody, over HTTP (C2SP tlog-tiles)"`
 	Loopback       bool             `yaml:"loopback" doc:"true for replicas on one machine: short election time-outs"`
 	Peers          []Peer           `yaml:"peers" doc:"where the other replicas are"`
+	BlockInterval  time.Duration    `yaml:"block_interval,omitempty" doc:"time between blocks while the network is busy, at most 500ms; 0 means 200ms, and a negative value turns pacing off. Use one value on all gateways and replicas"`
 	SegmentBytes   int64            `yaml:"segment_bytes" doc:"size at which a file of records and raw vectors is full, and is packed in the background; 0: 64 MiB"`
 	Cold           ColdConfig       `yaml:"cold" doc:"where raw vectors of old segments are kept"`
 	Expiry         ExpiryConfig     `yaml:"expiry" doc:"what becomes of raw vectors that expired by a decision on the ledger"`
@@ -72,6 +75,9 @@ func (c *Config) Validate() error {
 	}
 	if err := config.CheckListen(c.RaftListen); err != nil {
 		failures = append(failures, fmt.Errorf("raft_listen: %w", err))
+	}
+	if err := pace.Check(c.BlockInterval); err != nil {
+		failures = append(failures, fmt.Errorf("block_interval: %w", err))
 	}
 	if n := c.SegmentBytes; n != 0 && (n < minSegmentBytes || n > maxSegmentBytes) {
 		failures = append(failures, fmt.Errorf("segment_bytes: is %d, want 0 or %d to %d", n, minSegmentBytes,

@@ -238,8 +238,8 @@ type SubmitResponse struct {
 	Outcomes []*RecordOutcome `protobuf:"bytes,1,rep,name=outcomes,proto3" json:"outcomes,omitempty"`
 	// certified_height is the height on which the answer rests.
 	CertifiedHeight uint64 `protobuf:"varint,2,opt,name=certified_height,json=certifiedHeight,proto3" json:"certified_height,omitempty"`
-	// leader is the node id of the replica to which this one handed the submission;
-	// empty when it leads itself. Handing the next one to it saves the way over here.
+	// leader is the node id of the leading replica; empty if that is the one that answers.
+	// Submitting there next time saves a hop, and lets the callers of a BFT network share blocks.
 	Leader        string `protobuf:"bytes,3,opt,name=leader,proto3" json:"leader,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -23,8 +23,8 @@ const (
 	maxWait = 5 * time.Second
 )
 
-// batcher groups the samples of one algorithm. An idle batcher sends at once; a
-// busy one groups what arrives while its batches are on their way.
+// batcher groups the samples of one algorithm. A quiet batcher sends at once. A busy one groups what arrives while its
+// batches are in flight, or while its pacer holds the next one.
 type batcher struct {
 	algorithm digest.Digest
 	// send returns when the batch is back; before, it may tell that the batch is endorsed.
@@ -37,6 +37,7 @@ type batcher struct {
 	endorsing int // of these, with endorsers
 	inFlight  int // samples of the batches on their way
 	held      int // samples that were here at once, the most lately
+	pacer     pacer
 }
 
 // add queues samples and starts a batch if the pipeline has room.
@@ -46,10 +47,18 @@ func (b *batcher) add(samples ...*Sample) {
 	now := time.Now()
 	for _, s := range samples {
 		s.queued = now
+		s.followUp = s.Parsed != nil && b.pacer.noteSample(s.Parsed.MeterID, now)
 		b.waiting = append(b.waiting, s)
 		b.bytes += s.size
 	}
 	b.launch()
+}
+
+// answering tells the pacer that a meter is about to get an answer.
+func (b *batcher) answering(meter string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.pacer.noteAnswer(meter, time.Now())
 }
 
 // full says why no other sample is taken while the queue is longer than maxWait; it is
@@ -68,17 +77,39 @@ func (b *batcher) full(now time.Time) string {
 		waited.Round(time.Millisecond), maxWait)
 }
 
+// worthwhile reports whether the waiting samples should leave now. If the pacer holds them, it arranges for launch to
+// run when they are due. The caller holds mu.
+func (b *batcher) worthwhile(now time.Time) bool {
+	if len(b.waiting) >= maxBatch || b.bytes >= maxBatchBytes {
+		return true
+	}
+	p := &b.pacer
+	if !p.bucket.Empty(now) || !holdable(b.waiting) {
+		// Each batch costs as much as a hundred samples, whatever is in it. So a second one leaves only when the first
+		// is with the ledger and the second has half of all pending samples: endorsers then compute while replicas wait
+		// for their disks. Otherwise the next batch leaves when the first returns.
+		return b.flying == 0 || b.endorsing == 0 && len(b.waiting) >= max(b.held/2, leastBeside)
+	}
+	if !now.Before(p.due) {
+		return b.endorsing == 0 // waiting for the ledger's answer would put this gateway out of step
+	}
+	if !p.armed {
+		p.armed = true
+		time.AfterFunc(p.due.Sub(now), func() {
+			b.mu.Lock()
+			defer b.mu.Unlock()
+			p.armed = false
+			b.launch()
+		})
+	}
+	return false
+}
+
 // launch sends a batch if there is one and room for it. The caller holds mu.
 func (b *batcher) launch() {
 	b.held = max(b.held, b.inFlight+len(b.waiting))
-	// Each batch costs as much as a hundred samples, whatever is in it. So while one
-	// is on its way a second one leaves only when it is full, or when the first is with
-	// the ledger and the second has half of all that meters have on their way: endorsers
-	// compute while replicas wait for their disks. Otherwise the first one's return takes
-	// all that came meanwhile.
-	worthwhile := b.flying == 0 || len(b.waiting) >= maxBatch || b.bytes >= maxBatchBytes ||
-		b.endorsing == 0 && len(b.waiting) >= max(b.held/2, leastBeside)
-	if len(b.waiting) == 0 || b.flying == pipeline || !worthwhile {
+	now := time.Now()
+	if len(b.waiting) == 0 || b.flying == pipeline || !b.worthwhile(now) {
 		return
 	}
 	n, size := 0, 0
@@ -89,6 +120,7 @@ func (b *batcher) launch() {
 	batch := b.waiting[:n:n]
 	b.waiting = append([]*Sample(nil), b.waiting[n:]...)
 	b.bytes -= size
+	b.pacer.left(batch, now)
 	b.flying++
 	b.endorsing++
 	b.inFlight += n

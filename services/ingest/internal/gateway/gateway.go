@@ -73,6 +73,7 @@ type Sample struct {
 	queued      time.Time            // when it began to wait for a batch
 	span        tracing.Span         // from here to its answer
 	tries       int                  // rounds that did not settle it
+	followUp    bool                 // its meter sent it right after an answer
 	disputed    bool                 // a disagreement on it was reported
 	disposition recordv1.Disposition // as submitted last
 	settle      func()               // gives back what the sample holds
@@ -107,6 +108,7 @@ type Gateway struct {
 	shift      *shift
 	Traces     *tracing.Traces          // set before Run; nil when they are off
 	Took       func(took time.Duration) // set before Run: told how long each answer took; may be nil
+	Interval   time.Duration            // set before Run: between the small batches of a busy gateway; 0 means no limit
 
 	mu       sync.Mutex // guards the rest
 	batchers map[digest.Digest]*batcher
@@ -159,7 +161,7 @@ func (g *Gateway) Submit(source Source, request *ingestv1.SubmitRequest, tell fu
 		return id, err
 	}
 	s := &Sample{
-		Parsed: parsed, Signature: request.GetSignature(), Raw: request.GetRawVector(), tell: tell,
+		Parsed: parsed, Signature: request.GetSignature(), Raw: request.GetRawVector(),
 		size: len(request.GetHeader()) + len(request.GetRawVector()) + overhead,
 	}
 	algorithm, err := g.admit(source, s)
@@ -169,6 +171,10 @@ func (g *Gateway) Submit(source Source, request *ingestv1.SubmitRequest, tell fu
 	b, err := g.begin(s, algorithm)
 	if err != nil {
 		return id, err
+	}
+	s.tell = func(a Answer) {
+		b.answering(parsed.MeterID) // first, because the meter may send again at once
+		tell(a)
 	}
 	g.trace(s, request.GetTraceparent())
 	b.add(s)
@@ -184,6 +190,7 @@ func (g *Gateway) begin(s *Sample, algorithm digest.Digest) (*batcher, error) {
 	b := g.batchers[algorithm]
 	if b == nil {
 		b = &batcher{algorithm: algorithm, send: g.process}
+		b.pacer.bucket.Interval = g.Interval
 		g.batchers[algorithm] = b // as many as registrations name, so bounded by the ledger
 	}
 	if queue := b.full(taken); queue != "" {

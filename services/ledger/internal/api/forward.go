@@ -20,7 +20,12 @@ func (s *Server) forward(ctx context.Context, request *ledgerv1.SubmitRequest) (
 		leader, ok := s.Order.Leader()
 		switch {
 		case s.Order.Accepts():
-			return s.lead(ctx, request)
+			response, err := s.lead(ctx, request)
+			if err == nil && ok && leader != s.NodeID {
+				// Over BFT every replica cuts its own blocks. Gateways share blocks only if they submit to the same one.
+				response.Leader = leader
+			}
+			return response, err
 		case !ok || leader == s.NodeID:
 			return nil, rpcerror.With(reason.New(reason.NotLeader, "no leader is known at the moment"),
 				rpcerror.RetryAfter(retryDelay))

@@ -10,8 +10,8 @@
 //   - No proposal is made that would leave more than the network's limit of
 //     blocks uncertified (C7); apply enforces the same bound against a leader
 //     that does not keep it.
-//   - Batching adapts by itself: an idle pipeline takes a submission at once,
-//     a busy one groups what arrives in the meantime.
+//   - A quiet cutter proposes a submission at once. A busy one holds it for at most 1.25 block intervals (pace.go).
+//     The certificate is chosen after that wait (C4). Statements, nudges and retries never wait.
 package propose
 
 import (
@@ -102,6 +102,8 @@ type Cutter struct {
 	certificates Certificates
 	head         func() Head
 	log          *slog.Logger
+	pacer        pacer
+	caller       func(context.Context) string // nil until Pace is called
 
 	queue  chan *item
 	queued atomic.Int64 // bytes
@@ -116,6 +118,7 @@ type Cutter struct {
 
 type item struct {
 	submissions []*replicav1.Submission // go into one proposal
+	caller      string
 	bytes       int
 	separate    bool        // takes a proposal of its own
 	done        chan answer // buffered
@@ -147,6 +150,9 @@ func (c *Cutter) SubmitAll(ctx context.Context, submissions []*replicav1.Submiss
 	it := &item{submissions: submissions, separate: separate, done: make(chan answer, 1)}
 	for _, submission := range submissions {
 		it.bytes += proto.Size(submission)
+	}
+	if c.caller != nil {
+		it.caller = c.caller(ctx)
 	}
 	if err := c.enqueue(it); err != nil {
 		return Result{}, err
@@ -211,26 +217,28 @@ func (c *Cutter) Run(ctx context.Context) error {
 			c.finish(first, answer{err: stopping()})
 			return c.drain(ctx)
 		}
-		batch, next := c.gather(first)
+		batch, next := c.gather(ctx, first)
 		carried = next
 		c.propose(ctx, batch)
 	}
 }
 
-// gather takes what is waiting into one proposal; next is what did not fit.
-func (c *Cutter) gather(first *item) (batch []*item, next *item) {
+// gather fills one proposal with what is queued, and with what arrives while the pacer holds it; next is what did not
+// fit.
+func (c *Cutter) gather(ctx context.Context, first *item) (batch []*item, next *item) {
+	defer func() { c.pacer.cut(time.Now()) }()
 	batch = []*item{first}
+	c.count(first)
 	for size, count := first.bytes, len(first.submissions); !first.separate && size < maxProposalBytes; {
-		select {
-		case next = <-c.queue:
-			count += len(next.submissions)
-			if next.separate || size+next.bytes > maxProposalBytes || count > maxSubmissions {
-				return batch, next
-			}
-			batch, size = append(batch, next), size+next.bytes
-		default:
-			return batch, nil
+		if next = c.next(ctx); next == nil {
+			break
 		}
+		count += len(next.submissions)
+		if next.separate || size+next.bytes > maxProposalBytes || count > maxSubmissions {
+			return batch, next
+		}
+		batch, size = append(batch, next), size+next.bytes
+		c.count(next)
 	}
 	return batch, nil
 }
