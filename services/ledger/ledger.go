@@ -44,6 +44,11 @@ type Service struct {
 // New opens the replica's store and its ports; Run serves.
 func New(c Config, log *slog.Logger) (*Service, error) { return open(c, fault.Clock(time.Now), log) }
 
+// NewAt is like New but cosigns by another clock than the machine's, to simulate a ledger's past.
+func NewAt(c Config, clock func() time.Time, log *slog.Logger) (*Service, error) {
+	return open(c, clock, log)
+}
+
 // open continues where the last process ended, wherever that was. Each step that repairs what
 // a crash leaves says which crash.
 func open(c Config, clock func() time.Time, log *slog.Logger) (_ *Service, err error) {

@@ -1,7 +1,9 @@
 package devnet
 
 import (
+	"bytes"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -26,6 +28,15 @@ func Create(dir string, shape Shape, now time.Time) (*Network, error) {
 
 // CreateWithGateways is like Create, with several gateways. The first is Gateway.
 func CreateWithGateways(dir string, shape Shape, gateways int, now time.Time) (*Network, error) {
+	return create(dir, shape, gateways, now, func(*founding.Terms) {})
+}
+
+// CreateAmended is like Create but lets amend change the terms before they are signed, the record version included.
+func CreateAmended(dir string, shape Shape, now time.Time, amend func(*founding.Terms)) (*Network, error) {
+	return create(dir, shape, 1, now, amend)
+}
+
+func create(dir string, shape Shape, gateways int, now time.Time, amend func(*founding.Terms)) (*Network, error) {
 	if err := shape.Check(); err != nil {
 		return nil, err
 	}
@@ -83,6 +94,9 @@ func CreateWithGateways(dir string, shape Shape, gateways int, now time.Time) (*
 	if err != nil {
 		return nil, err
 	}
+	if draft, err = amended(draft, amend); err != nil {
+		return nil, err
+	}
 	var signatures []founding.Signatures
 	for _, plan := range plans {
 		root, err := identity.ReadKey(n.KeyPath(plan.Organisation))
@@ -104,6 +118,18 @@ func CreateWithGateways(dir string, shape Shape, gateways int, now time.Time) (*
 	}
 	n.Book = *founded.Book
 	return n, founded.Install(dir, admin)
+}
+
+// amended returns the draft with other terms, which are the first line of its file.
+func amended(draft *founding.Draft, amend func(*founding.Terms)) (*founding.Draft, error) {
+	terms := draft.Terms
+	amend(&terms)
+	line, err := json.Marshal(terms)
+	if err != nil {
+		return nil, err
+	}
+	text := draft.Bytes()
+	return founding.ParseDraft(append(line, text[bytes.IndexByte(text, '\n'):]...))
 }
 
 // portsEach is the most that the nodes of one organisation listen at: a replica at

@@ -208,7 +208,7 @@ func (n *Network) waitReady(ctx context.Context, node Node) error {
 			last = err
 		}
 		select {
-		case <-time.After(50 * time.Millisecond):
+		case <-time.After(10 * time.Millisecond):
 		case <-ctx.Done():
 			return fmt.Errorf("%w: %w", ctx.Err(), last)
 		}

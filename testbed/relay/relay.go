@@ -5,12 +5,31 @@ import (
 	"bytes"
 	"errors"
 	"net"
+	"sync/atomic"
 	"time"
 )
 
 // Listen carries every connection that comes to its address on to the target; bytes arrive by the delay later, either
 // way. Closing it ends no connection: each ends with one of its ends.
 func Listen(target string, delay time.Duration) (net.Listener, error) {
+	return listen(target, delay, new(atomic.Int64))
+}
+
+// Count is like Listen without a delay, and adds the bytes that the target sends to count before it forwards them.
+func Count(target string, count *atomic.Int64) (net.Listener, error) { return listen(target, 0, count) }
+
+// counted is a connection that counts the bytes written to it.
+type counted struct {
+	net.Conn
+	count *atomic.Int64
+}
+
+func (c counted) Write(b []byte) (int, error) {
+	c.count.Add(int64(len(b)))
+	return c.Conn.Write(b)
+}
+
+func listen(target string, delay time.Duration, count *atomic.Int64) (net.Listener, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0") //nolint:noctx // binding a local address does not block.
 	if err != nil {
 		return nil, err
@@ -29,7 +48,7 @@ func Listen(target string, delay time.Duration) (net.Listener, error) {
 				}
 				later, always := func() time.Duration { return delay }, func() bool { return true }
 				go Carry(far, near, later, always)
-				Carry(near, far, later, always)
+				Carry(counted{near, count}, far, later, always)
 			}()
 		}
 	}()

@@ -69,7 +69,7 @@ Exit code: 0 done; 1 a measurement was lost, refused or wrong.`,
 		"kill the leading replica (kill -9) this long into the measured window; 0: never")
 	durationVar(f, &o.Delay, "delay", 0, "how long bytes take from one organisation's nodes to another's, such as 10ms")
 	c.AddCommand(newBenchTable(a), newBenchEndorsers(a), newBenchOverload(a), newBenchFeed(a), newBenchAudit(a),
-		newBenchPlan(a))
+		newBenchPlan(a), newBenchAge(a))
 	return c
 }
 

@@ -1,0 +1,196 @@
+package age
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/testbed/child"
+	"github.com/lacre-metrology/lacre/testbed/devnet"
+	"github.com/lacre-metrology/lacre/testbed/relay"
+)
+
+// networkDir is where commands look for a network without --network.
+const networkDir = ".lacre/dev"
+
+// stage runs the nodes of a network and commands against them, each as a process.
+type stage struct {
+	Options
+	dir      string // the commands' working directory
+	network  *devnet.Network
+	values   map[string]string // of the variables in command lines
+	starter  child.Starter
+	nodes    []func() error // each stops a node; in the order of starting
+	relays   []net.Listener
+	received atomic.Int64 // bytes that commands got from nodes
+}
+
+func newStage(o Options, dir string, network *devnet.Network) *stage {
+	return &stage{Options: o, dir: dir, network: network, values: make(map[string]string)}
+}
+
+// findPrograms returns the absolute directory of the programs: dir, or that of this executable.
+func findPrograms(dir string) (string, error) {
+	if dir == "" {
+		self, err := os.Executable()
+		if err != nil {
+			return "", err
+		}
+		dir = filepath.Dir(self)
+	}
+	names := []string{"lacre"}
+	for _, role := range devnet.Roles() {
+		names = append(names, devnet.Program(role))
+	}
+	for _, name := range names {
+		if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
+			return "", fmt.Errorf("%w: run \"make build\", or give the directory of all programs with --programs", err)
+		}
+	}
+	return filepath.Abs(dir)
+}
+
+// countThrough rewrites a file so that its reader reaches the nodes other than own through relays, which add the bytes
+// that these nodes send to count.
+func (s *stage) countThrough(path, own string, count *atomic.Int64) error {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	var replace []string
+	for _, node := range s.network.Nodes {
+		if node.ID == own {
+			continue
+		}
+		listener, err := relay.Count(node.Address, count)
+		if err != nil {
+			return err
+		}
+		s.relays = append(s.relays, listener)
+		replace = append(replace, node.Address, listener.Addr().String())
+	}
+	return os.WriteFile(path, []byte(strings.NewReplacer(replace...).Replace(string(text))), 0o600) //nolint:gosec // a file of our own network.
+}
+
+// startCounted starts a node and returns what it took until the node was ready.
+func (s *stage) startCounted(ctx context.Context, node devnet.Node) (Cost, error) {
+	var received atomic.Int64
+	if err := s.countThrough(founding.ConfigPath(s.network.Dir, node.ID), node.ID, &received); err != nil {
+		return Cost{}, err
+	}
+	begun := time.Now()
+	ready, err := s.start(ctx, node)
+	if err == nil {
+		err = ready()
+	}
+	return Cost{Seconds: time.Since(begun).Seconds(), Bytes: received.Load()}, err
+}
+
+// start starts a node's process, and returns a function that waits until the node is ready.
+func (s *stage) start(ctx context.Context, node devnet.Node) (ready func() error, err error) {
+	log, err := os.Create(filepath.Join(s.dir, node.ID+".log"))
+	if err != nil {
+		return nil, err
+	}
+	defer log.Close()                                                                        //nolint:errcheck // the process has its own descriptor.
+	command := exec.Command(filepath.Join(s.Programs, devnet.Program(node.Role)), "-config", //nolint:gosec,noctx // stop ends it.
+		founding.ConfigPath(s.network.Dir, node.ID))
+	command.Stderr = log
+	if err := s.starter.Start(command); err != nil {
+		return nil, err
+	}
+	running, ended := context.WithCancel(ctx)
+	done := make(chan error, 1)
+	go func() {
+		err := command.Wait()
+		if err != nil {
+			err = fmt.Errorf("node %s: %w; its log ends with\n%s", node.ID, err, child.Tail(log.Name(), 5))
+		}
+		done <- err
+		ended()
+	}()
+	s.nodes = append(s.nodes, func() error {
+		_ = command.Process.Signal(syscall.SIGTERM) // it may have ended already
+		return <-done
+	})
+	return func() error {
+		// A gRPC connection that is refused backs off for longer than a start takes, so wait for the port first.
+		for {
+			if connection, err := new(net.Dialer).DialContext(running, "tcp", node.Address); err == nil {
+				connection.Close()
+				return s.network.WaitReady(running, node.ID)
+			}
+			if err := devnet.Pause(running, 2*time.Millisecond); err != nil {
+				return fmt.Errorf("node %s is not ready: %w", node.ID, err)
+			}
+		}
+	}, nil
+}
+
+// stop ends the nodes that run, the replicas last.
+func (s *stage) stop() error {
+	var failures []error
+	for _, stop := range slices.Backward(s.nodes) {
+		failures = append(failures, stop())
+	}
+	s.nodes = nil
+	return errors.Join(failures...)
+}
+
+func (s *stage) close() error {
+	err := s.stop()
+	for _, listener := range s.relays {
+		listener.Close()
+	}
+	s.starter.Close()
+	return err
+}
+
+// run runs a step's command with an empty cache.
+func (s *stage) run(ctx context.Context, st step) Cost {
+	cache, err := os.MkdirTemp(s.dir, "cache-")
+	if err != nil {
+		return Cost{Failure: err.Error()}
+	}
+	if s.Limit > 0 && !st.setup && !st.needed {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, s.Limit)
+		defer cancel()
+	}
+	args := strings.Fields(os.Expand(st.line, func(name string) string { return s.values[name] }))
+	command := exec.CommandContext(ctx, filepath.Join(s.Programs, "lacre"), args...) //nolint:gosec // the program to measure.
+	var stdout, stderr bytes.Buffer
+	command.Dir, command.Stderr = s.dir, &stderr
+	if st.into != "" {
+		command.Stdout = &stdout
+	}
+	command.Env = append(os.Environ(), "HOME="+cache, "XDG_CACHE_HOME="+cache)
+	before, begun := s.received.Load(), time.Now()
+	if err = s.starter.Start(command); err == nil {
+		err = command.Wait()
+	}
+	cost := Cost{Seconds: time.Since(begun).Seconds(), Bytes: s.received.Load() - before}
+	switch {
+	case err != nil && ctx.Err() != nil:
+		cost.Stopped = true
+	case err != nil && (st.exit == 0 || command.ProcessState.ExitCode() != st.exit):
+		text := strings.TrimSpace(stderr.String())
+		cost.Failure = fmt.Sprintf("%v: %s", err, text[max(0, len(text)-400):])
+	}
+	s.values[st.into] = stdout.String()
+	if words := strings.Fields(stdout.String()); st.word > 0 && st.word <= len(words) {
+		s.values[st.into] = words[st.word-1]
+	}
+	return cost
+}
