@@ -9,6 +9,8 @@
 //   - A value that was put hides each earlier one under its key.
 package cache
 
+import "iter"
+
 // Recent is a map that forgets what was not used for long. Whoever shares one locks it; Peek,
 // Len and Weight change nothing. The zero value is ready, and forgets by Turn alone.
 type Recent[K comparable, V any] struct {
@@ -75,6 +77,22 @@ func (m *Recent[K, V]) Delete(key K) {
 func (m *Recent[K, V]) Turn(weight int) {
 	if m.weight >= weight {
 		m.old, m.young, m.weight = m.young, make(map[K]V, len(m.young)), 0
+	}
+}
+
+// All yields every entry once, in no particular order.
+func (m *Recent[K, V]) All() iter.Seq2[K, V] {
+	return func(yield func(K, V) bool) {
+		for key, value := range m.young {
+			if !yield(key, value) {
+				return
+			}
+		}
+		for key, value := range m.old {
+			if _, hidden := m.young[key]; !hidden && !yield(key, value) {
+				return
+			}
+		}
 	}
 }
 

@@ -49,7 +49,7 @@ ledger:
       address: replica-d.example:7401
       # SHA-256 of its TLS key's SubjectPublicKeyInfo, in hexadecimal
       spki: "0000000000000000000000000000000000000000000000000000000000000000"
-  # file that saves the verified state, so that the next start continues from it; empty: every start reads the ledger from its genesis block
+  # file that saves the verified state, so that the next start continues from it; empty: nothing is saved
   state: /var/lib/lacre/approval/ledger.state
 # metrics, profiles, health and version over HTTP, for the operator
 admin:

@@ -171,6 +171,19 @@ func (l *Ledger) header(ctx context.Context, index uint64) (state.BlockRef, *tlo
 	return l.openHeader(leaf, index, path)
 }
 
+// Last verifies that a header is the last leaf of a checkpoint's tree. It returns the header's block and that tree.
+func Last(header *recordv1.ProvenRecord, checkpoint tlog.Checkpoint) (state.BlockRef, *tlog.Range, error) {
+	index := checkpoint.Size - 1
+	path, err := digests(header.GetProof())
+	if err == nil {
+		err = tlog.VerifyInclusion(tlog.LeafHash(header.GetRecord()), index, checkpoint.Size, path, checkpoint.Root)
+	}
+	if err != nil {
+		return state.BlockRef{}, nil, fmt.Errorf("newest header: %w", err)
+	}
+	return At(nil, state.BlockRef{Size: checkpoint.Size}).openHeader(header.GetRecord(), index, path)
+}
+
 // openHeader is like header for a leaf whose inclusion proof is verified.
 func (l *Ledger) openHeader(leaf []byte, index uint64, path []digest.Digest) (state.BlockRef, *tlog.Range, error) {
 	h, err := parseHeader(leaf)

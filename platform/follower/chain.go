@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
-	"strings"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -25,80 +23,6 @@ const (
 	refsKept = 2 * maxAhead
 )
 
-// memoryBytes bounds the values that stay decoded: those of about 30,000 meters,
-// which take some 100 MiB.
-const memoryBytes = 16 << 20
-
-// Snapshot is the administrative state at a certified block. It implements
-// state.View for what followers see: Record is not among it.
-type Snapshot struct {
-	head        state.BlockRef
-	certificate []byte
-	proof       *tlog.Proof       // of the newest header that a trust bundle certifies; nil before the first
-	values      map[string][]byte // never changed once published
-	memory      *state.Memory     // of values; the chain's
-	// refs are consecutive blocks, the last is head. Snapshots share the array:
-	// each sees its own length of it, and only the chain writes beyond.
-	refs   []state.BlockRef
-	config *state.Config
-}
-
-// Head is the certified block.
-func (s *Snapshot) Head() state.BlockRef { return s.head }
-
-// Certificate certifies Head.
-func (s *Snapshot) Certificate() []byte { return s.certificate }
-
-// HeadProof is a C2SP tlog-proof of the newest header record, for whoever holds a
-// trust bundle and no more. It is of Head, or of a block before it when Head
-// brought a configuration and its certificate tells nothing to those who know
-// the old one. The error is NOT_READY before the first.
-func (s *Snapshot) HeadProof() ([]byte, error) {
-	if s.proof == nil {
-		return nil, reason.New(reason.NotReady, "the trust bundle accepts no certificate up to block %d",
-			s.head.Height)
-	}
-	return s.proof.Text(), nil
-}
-
-// Config is the configuration in force.
-func (s *Snapshot) Config() *state.Config { return s.config }
-
-// Keys visits the keys with a prefix in no order; the caller sorts.
-func (s *Snapshot) Keys(prefix string, visit func(key string)) {
-	for key := range s.values {
-		if len(key) >= len(prefix) && key[:len(prefix)] == prefix {
-			visit(key)
-		}
-	}
-}
-
-// IDs are what the keys with a prefix name, ascending.
-func (s *Snapshot) IDs(prefix string) (ids []string) {
-	s.Keys(prefix, func(key string) { ids = append(ids, strings.TrimPrefix(key, prefix)) })
-	slices.Sort(ids)
-	return ids
-}
-
-// Get implements state.View.
-func (s *Snapshot) Get(key []byte) ([]byte, error) { return s.values[string(key)], nil }
-
-// Memory implements state.Remembering.
-func (s *Snapshot) Memory() *state.Memory { return s.memory }
-
-// Block implements state.View for recent blocks.
-func (s *Snapshot) Block(height uint64) (state.BlockRef, bool, error) {
-	if height > s.head.Height || s.head.Height-height >= uint64(len(s.refs)) {
-		return state.BlockRef{}, false, nil
-	}
-	return s.refs[uint64(len(s.refs))-1-(s.head.Height-height)], true, nil
-}
-
-// Record implements state.View; a follower holds no records.
-func (s *Snapshot) Record(index uint64) ([]byte, error) {
-	return nil, reason.New(reason.NotFound, "a follower has no records, but record %d was requested", index)
-}
-
 // chain is the follower's ledger: certified up to a snapshot, and some blocks
 // above it that wait for a certificate. Owned by Run's goroutine.
 type chain struct {
@@ -108,14 +32,17 @@ type chain struct {
 	// head, although that state is not used: what is followed must come by it.
 	pin    *state.BlockRef
 	memory *state.Memory
+	// remote is given to the snapshots from the first block that commits to the register. If it is nil, every snapshot
+	// holds the whole register.
+	remote *remote
 
 	certified *Snapshot
 	tree      *tlog.Range // of the certified blocks
 
 	ahead     *Snapshot       // with the blocks above; nil when there are none
 	aheadTree *tlog.Range     // nil when ahead is
-	header    []byte          // of ahead's newest block, the last leaf of aheadTree
-	path      []digest.Digest // inclusion proof of header in aheadTree
+	path      []digest.Digest // inclusion proof of ahead's header, the last leaf of aheadTree
+	changed   []string        // keys that the blocks above changed and that ahead does not hold
 	private   bool            // ahead.values is a copy of its own, not shared with certified
 }
 
@@ -152,7 +79,7 @@ func (c *chain) uncertified() uint64 {
 
 // forget drops what no certificate covers: another replica may say otherwise.
 func (c *chain) forget() {
-	c.ahead, c.aheadTree, c.header, c.path, c.private = nil, nil, nil, nil, false
+	c.ahead, c.aheadTree, c.path, c.changed, c.private = nil, nil, nil, nil, false
 }
 
 // add applies one block and returns the new snapshot if a certificate came with
@@ -173,13 +100,8 @@ func (c *chain) take(height uint64, leaves []state.Leaf, certificate []byte) (*S
 	if c.uncertified() == maxAhead {
 		return nil, fmt.Errorf("received %d blocks without a certificate", maxAhead)
 	}
-	var view state.View // nil before the genesis block, which needs none
-	var head state.BlockRef
-	if top := c.top(); top != nil {
-		view, head = top, top.head
-	}
-	sealed, err := state.ReplayAdministrative(view, head, state.Options{Verifier: c.verifier}, leaves)
-	if view == nil && reason.Of(err) == reason.UnsupportedVersion && c.foundedBy(leaves[0].Record) {
+	sealed, err := c.replay(leaves)
+	if c.top() == nil && reason.Of(err) == reason.UnsupportedVersion && c.foundedBy(leaves[0].Record) {
 		return nil, &outdatedError{err}
 	}
 	if err != nil {
@@ -192,6 +114,20 @@ func (c *chain) take(height uint64, leaves []state.Leaf, certificate []byte) (*S
 		return nil, nil
 	}
 	return c.settle(certificate)
+}
+
+// replay rebuilds the next block. A chain that fetches on demand applies only the statements on resident keys.
+func (c *chain) replay(leaves []state.Leaf) (*state.Sealed, error) {
+	top, options := c.top(), state.Options{Verifier: c.verifier}
+	switch {
+	case top == nil:
+		return state.ReplayAdministrative(nil, state.BlockRef{}, options, leaves)
+	case top.remote == nil:
+		return state.ReplayAdministrative(top, top.head, options, leaves)
+	}
+	sealed, changed, err := state.ReplayResident(local{top}, top.head, options, leaves)
+	c.changed = append(c.changed, changed...)
+	return sealed, err
 }
 
 // Leaves are those of a block that was served in the administrative view, as
@@ -246,6 +182,7 @@ func (c *chain) extend(sealed *state.Sealed) error {
 			// Values are copied only when something is written: most blocks hold
 			// measurements alone.
 			c.ahead.values, c.ahead.config, c.ahead.refs = c.certified.values, c.certified.config, c.certified.refs
+			c.ahead.remote = c.certified.remote
 		}
 		c.private = c.certified == nil
 	}
@@ -254,11 +191,9 @@ func (c *chain) extend(sealed *state.Sealed) error {
 	if s.head, c.path, err = sealed.Extend(c.aheadTree); err != nil {
 		return err
 	}
-	c.header = sealed.Records[len(sealed.Records)-1]
+	s.leaf, s.header = sealed.Records[len(sealed.Records)-1], sealed.Header
 	if c.pin != nil && s.head.Height == c.pin.Height && s.head != *c.pin {
-		return fmt.Errorf("block %d has header %s and root %s, the saved state has a certified one of header %s and root "+
-			"%s: there are two histories",
-			s.head.Height, s.head.Header.Short(), s.head.Root.Short(), c.pin.Header.Short(), c.pin.Root.Short())
+		return twoHistories(&s.head, c.pin)
 	}
 	s.refs = append(s.refs, s.head)
 	s.refs = s.refs[max(0, len(s.refs)-refsKept):]
@@ -295,6 +230,13 @@ func (c *chain) settle(text []byte) (*Snapshot, error) {
 		return nil, err
 	}
 	s.certificate = text
+	if c.remote != nil && s.config.CommitsToRegister(s.head.Height) {
+		if s.remote == nil { // the replay has reached a block from which proofs are available
+			s.values, s.remote = maps.Clone(s.values), c.remote
+			maps.DeleteFunc(s.values, func(key string, value []byte) bool { return !staysResident(key, value) })
+		}
+		c.remote.advance(s.head.Admin, c.changed)
+	}
 	c.certified, c.tree = s, c.aheadTree
 	c.forget()
 	return s, nil
@@ -341,7 +283,5 @@ func (c *chain) prove(quorum *state.Quorum, certificate *tlog.Certificate) (*tlo
 			return c.certified.proof, nil
 		}
 	}
-	return tlog.NewProof(c.header, certificate.Checkpoint.Size-1, c.path, certificate)
+	return tlog.NewProof(c.ahead.leaf, certificate.Checkpoint.Size-1, c.path, certificate)
 }
-
-var _ state.Remembering = (*Snapshot)(nil)

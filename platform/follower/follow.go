@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"sync/atomic"
 	"time"
 
-	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
@@ -59,7 +59,7 @@ func (e *refusedError) Unwrap() error { return e.error }
 // certified configuration, or the one that founded the network, names a record
 // version that this code does not know.
 func (f *Follower) Run(ctx context.Context) error {
-	chain := newChain(f.networkID, signature.NewCache(cacheSize))
+	chain := f.newChain()
 	f.keeper.load(ctx, chain)
 	kept := chain.certified // nothing was certified above it yet; nil when it is not used or confirmed
 	if kept != nil {
@@ -70,11 +70,12 @@ func (f *Follower) Run(ctx context.Context) error {
 	}
 	defer func() { f.keeper.finish(ctx, chain) }()
 	contradicted := make(map[*contact]bool) // replicas that served what does not extend the kept state
+	var err error
 	for ctx.Err() == nil {
 		replicas := f.replicas.Load()
 		i := replicas.preferred.Load()
 		followed := replicas.list[i]
-		err := f.follow(ctx, followed.client, chain)
+		err = f.resume(ctx, followed, chain, errors.Is(err, errQuiet))
 		if ctx.Err() != nil {
 			break
 		}
@@ -88,7 +89,7 @@ func (f *Follower) Run(ctx context.Context) error {
 		}
 		chain.forget()
 		replicas.preferred.Store((i + 1) % int64(len(replicas.list)))
-		if errors.Is(err, errQuiet) {
+		if errors.Is(err, errQuiet) || errors.Is(err, errSkipAgain) {
 			continue
 		}
 		f.log.WarnContext(ctx, "replica does not serve the ledger, trying the next", "replica",
@@ -115,18 +116,35 @@ func (f *Follower) Run(ctx context.Context) error {
 // must come by it; a ledger that does not is another history, and not followed.
 func (f *Follower) discard(ctx context.Context, c *chain) *chain {
 	head := c.certified.head
-	f.log.ErrorContext(ctx, "the ledger of the replicas does not continue the saved state, which is discarded: reading the ledger from its genesis block",
+	f.log.ErrorContext(ctx, "the ledger of the replicas does not continue the saved state, which is discarded",
 		"height", head.Height, "root", head.Root.String())
 	f.snapshot.Store(nil)
 	f.keeper.started.Store(0)
 	f.keeper.height.Store(head.Height) // from there on a state replaces it
-	again := newChain(f.networkID, c.verifier)
+	again := f.newChain()
 	again.pin = &head
 	return again
 }
 
-// follow reads one replica's stream until it ends, lies or falls quiet.
-func (f *Follower) follow(ctx context.Context, client ledgerv1.LedgerServiceClient, chain *chain) error {
+// resume follows one replica. It first skips to that replica's newest block, unless the last replica had no more blocks
+// or an observer needs every block.
+func (f *Follower) resume(ctx context.Context, from *contact, chain *chain, idle bool) error {
+	until := uint64(math.MaxUint64)
+	if !idle && f.see == nil {
+		behind, err := f.skip(ctx, from, chain)
+		if err != nil {
+			return err
+		}
+		if behind {
+			until = chain.next() + f.behind
+		}
+	}
+	return f.follow(ctx, from.client, chain, until)
+}
+
+// follow reads one replica's stream until it ends, lies or falls quiet, or until it is still far behind at a
+// given height.
+func (f *Follower) follow(ctx context.Context, client ledgerv1.LedgerServiceClient, chain *chain, until uint64) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	quiet := time.AfterFunc(f.quiet, func() { cancel(errQuiet) })
@@ -151,6 +169,9 @@ func (f *Follower) follow(ctx context.Context, client ledgerv1.LedgerServiceClie
 			f.keeper.offer(ctx, chain)
 			if err := state.CheckVersion(snapshot); err != nil {
 				return err
+			}
+			if snapshot.head.Height >= until && time.Since(time.Unix(0, snapshot.head.BlockTimeUnixNano)) > staleAfter {
+				return errSkipAgain
 			}
 			quiet.Reset(f.quiet) // blocks alone do not count: they cost a liar nothing
 		}

@@ -1,31 +1,25 @@
-// Package follower keeps the administrative state of the certified ledger in
-// memory: meters, algorithms, nodes and the configuration. Compute, ingest and
-// approval trust nothing else.
+// Package follower keeps a verified view of the register of the certified ledger: meters, modules, nodes and the
+// configuration. Gateways, endorsers and approval services trust nothing else.
 //
-// Source: architecture, "The path of one measurement" step 3 ("follows certified
-// administrative records"), rules C4, C6 and S6.
+// Source: docs/architecture.md, rules C4, C6, S6 and S8; docs/adr/0029-headers-commit-to-the-register.md.
+//
+// From record version 5, a follower starts at the newest block with a proof of the register, and a command that asks
+// once calls [Prove]. Under earlier versions a follower replays the ledger from the genesis block.
 //
 // Invariants:
-//   - Nothing is published before a certificate by the quorum in force covers
-//     it: a replica that feeds forged or withheld records is found by the tree's
-//     root, by the running digest in the header, or by the missing quorum, and
-//     the next replica is asked.
-//   - The state comes from the ledger's one transition (core/state), from the
-//     genesis block on; the genesis block is pinned by the network id. What was
-//     verified once is kept in a file, and a start goes on from there (keeper):
-//     whatever follows must extend it under certificates. A file that is damaged,
-//     of another network or of another version is not used at all.
-//   - A Snapshot never changes.
-//   - No replica can hold a follower: one that fails, lies or stays quiet is left
-//     for the next one.
+//   - Nothing is published before a certificate by the quorum in force covers it. That quorum follows from the network
+//     id through every configuration. A replica that forges or withholds records is caught by the tree's root, by the
+//     running digest or the register's root in the header, or by the missing quorum, and the next replica is asked.
+//   - The state comes from the ledger's one transition (core/state) or from a proof against a certified header.
+//   - The verified state is saved in a file, and whatever a later start follows must extend it. A file that is damaged,
+//     of another network or of another version is not used.
+//   - What a Snapshot returns for a key never changes.
+//   - No replica can hold up a follower: one that fails, lies or stays quiet is left for the next one.
 //
-// Known holes: a follower holds the administrative state in memory, and its first
-// start takes time in proportion to the number of the ledger's blocks.
-// The kept file is as trustworthy as the directory where it lies, like the
-// configuration beside it, which pins the network: headers bind no digest of the
-// whole state, so only a replay from the genesis block could tell a state that
-// somebody forged there. All replicas together can withhold the newest blocks:
-// freshness is what the block time shows, no more.
+// Known holes: under record versions 1 to 4 the first start takes time in proportion to the number of blocks. The saved
+// file is as trustworthy as its directory, like the configuration file that pins the network. A follower takes the
+// quorum's word for every statement that it does not replay. All replicas together can withhold the newest blocks: only
+// the block time shows how fresh a snapshot is.
 package follower
 
 import (
@@ -40,6 +34,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -59,7 +54,7 @@ type Endpoint struct {
 type Config struct {
 	NetworkID string     `yaml:"network_id" doc:"digest of the genesis configuration, in hexadecimal: the root of all trust"`
 	Replicas  []Endpoint `yaml:"replicas" doc:"replicas to ask, in order of preference"`
-	State     string     `yaml:"state" doc:"file that saves the verified state, so that the next start continues from it; empty: every start reads the ledger from its genesis block"`
+	State     string     `yaml:"state" doc:"file that saves the verified state, so that the next start continues from it; empty: nothing is saved"`
 }
 
 // Validate reports every wrong field.
@@ -116,6 +111,7 @@ type Follower struct {
 	options   rpcclient.Options        // of every connection, but for whom it accepts
 	replicas  atomic.Pointer[replicas] // replaced whole
 	registry  identity.Registry
+	servers   identity.Registry // like registry, but never calls a replica: it decides handshakes with replicas
 	log       *slog.Logger
 	quiet     time.Duration // quietAfter but in tests
 	doubt     time.Duration // doubtAfter but in tests
@@ -127,6 +123,9 @@ type Follower struct {
 	snapshot  atomic.Pointer[Snapshot]
 	changed   atomic.Pointer[chan struct{}]
 	keeper    *keeper
+	verifier  signature.Verifier
+	behind    uint64                       // maxBehind; tests override it
+	onDemand  bool                         // see FetchOnDemand
 	see       func(state.BlockRef, []Leaf) // see Observe; may be nil
 
 	setting sync.Mutex // one SetReplicas or Close at a time; guards gone
@@ -154,13 +153,14 @@ func New(c Config, node *identity.Node, log *slog.Logger, options ...Option) (*F
 	}
 	f := &Follower{networkID: networkID, log: log, quiet: quietAfter, doubt: doubtAfter, ping: pingTimeout,
 		patience: submitTimeout, late: lateAfter, probe: probeAfter, keeper: newKeeper(c.State, networkID, log),
+		verifier: signature.NewCache(cacheSize), behind: maxBehind,
 		options: rpcclient.Options{Node: node, MaxMessageBytes: maxMessageBytes, Logger: log}}
 	for _, option := range options {
 		option(&f.options)
 	}
 	changed := make(chan struct{})
 	f.changed.Store(&changed)
-	f.registry = registry.Of(f.certified, log)
+	f.registry, f.servers = registry.Of(f.certified, log), registry.Of(f.certifiedLocally, log)
 	list, err := f.dial(c.Replicas, nil)
 	if err != nil {
 		return nil, err
@@ -198,6 +198,14 @@ func (f *Follower) certified() (view state.View, size uint64, admin digest.Diges
 		return nil, 0, digest.Zero
 	}
 	return s, s.head.Size, s.head.Admin
+}
+
+func (f *Follower) certifiedLocally() (view state.View, size uint64, admin digest.Digest) {
+	s := f.snapshot.Load()
+	if s == nil {
+		return nil, 0, digest.Zero
+	}
+	return local{s}, s.head.Size, s.head.Admin
 }
 
 // Wait returns the first snapshot at or above a height.

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
@@ -61,15 +60,18 @@ func (k *keeper) load(ctx context.Context, c *chain) {
 	if err := durable.Sweep(k.path); err != nil {
 		k.log.WarnContext(ctx, "the temporary file of an interrupted write could not be removed", "error", err)
 	}
-	s, tree, err := k.read(c.verifier)
+	s, tree, err := k.read(c)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		k.log.InfoContext(ctx, "no saved state of the ledger yet: reading the ledger from its genesis block", "file", k.path)
+		k.log.InfoContext(ctx, "no saved state of the ledger yet", "file", k.path)
 	case err != nil:
-		k.log.WarnContext(ctx, "the saved state of the ledger cannot be used: reading the ledger from its genesis block",
+		k.log.WarnContext(ctx, "the saved state of the ledger cannot be used: starting without it",
 			"file", k.path, "error", err)
 	default:
 		c.certified, c.tree = s, tree
+		if s.remote != nil {
+			s.remote.advance(s.head.Admin, nil)
+		}
 		k.height.Store(s.head.Height + 1)
 		k.started.Store(s.head.Height + 1)
 		k.log.InfoContext(ctx, "following the ledger from the saved state", "file", k.path, "height", s.head.Height, "root",
@@ -77,7 +79,7 @@ func (k *keeper) load(ctx context.Context, c *chain) {
 	}
 }
 
-func (k *keeper) read(verifier signature.Verifier) (*Snapshot, *tlog.Range, error) {
+func (k *keeper) read(c *chain) (*Snapshot, *tlog.Range, error) {
 	info, err := os.Stat(k.path)
 	if err != nil {
 		return nil, nil, err
@@ -89,7 +91,7 @@ func (k *keeper) read(verifier signature.Verifier) (*Snapshot, *tlog.Range, erro
 	if err != nil {
 		return nil, nil, err
 	}
-	return decode(b, k.networkID, verifier)
+	return decodeFor(c.remote, b, k.networkID, c.verifier)
 }
 
 // offer keeps what a chain has certified if enough came since.

@@ -19,11 +19,19 @@ import (
 // a follower applies may: then this line changes, and older files are not read.
 const keptMagic = "lacre/follower-state/v1\n"
 
+// residentMagic marks the saved state of a snapshot that fetches on demand. It has only the resident values, and the
+// header of its last block as one more field. Earlier builds do not read it.
+const residentMagic = "lacre/follower-state/v2\n"
+
 // encode is a certified snapshot and its tree in their one form: network id,
 // state values, block references, compact range, certificate of the last block,
 // head proof (empty before there is one).
 func encode(networkID digest.Digest, s *Snapshot, tree *tlog.Range) []byte {
-	w := kept.NewWriter(keptMagic)
+	magic := keptMagic
+	if s.remote != nil {
+		magic = residentMagic
+	}
+	w := kept.NewWriter(magic)
 	w.Digest(networkID)
 	w.Values(s.values)
 	w.Number(uint64(len(s.refs)))
@@ -37,6 +45,9 @@ func encode(networkID digest.Digest, s *Snapshot, tree *tlog.Range) []byte {
 		proof = s.proof.Text()
 	}
 	w.Field(proof)
+	if s.remote != nil {
+		w.Field(s.leaf)
+	}
 	return w.Bytes()
 }
 
@@ -45,7 +56,17 @@ func encode(networkID digest.Digest, s *Snapshot, tree *tlog.Range) []byte {
 // certified that root, that the proof is of one of the blocks. Errors are
 // kept.ErrForm, WRONG_NETWORK, or say what does not fit.
 func decode(b []byte, networkID digest.Digest, verifier signature.Verifier) (*Snapshot, *tlog.Range, error) {
-	r, err := kept.Open(keptMagic, b)
+	return decodeFor(nil, b, networkID, verifier)
+}
+
+// decodeFor is decode for a chain with a remote, which can also continue from the resident values alone.
+func decodeFor(from *remote, b []byte, networkID digest.Digest, verifier signature.Verifier) (*Snapshot, *tlog.Range,
+	error) {
+	magic := residentMagic
+	if from == nil || !bytes.HasPrefix(b, []byte(magic)) {
+		magic, from = keptMagic, nil
+	}
+	r, err := kept.Open(magic, b)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -53,7 +74,7 @@ func decode(b []byte, networkID digest.Digest, verifier signature.Verifier) (*Sn
 	if of != networkID {
 		return nil, nil, reason.New(reason.WrongNetwork, "it is of network %s, expected %s", of, networkID)
 	}
-	s := &Snapshot{values: r.Values(), memory: state.NewMemory(memoryBytes)}
+	s := &Snapshot{values: r.Values(), memory: state.NewMemory(memoryBytes), remote: from}
 	for range r.Count(kept.BlockSize(0)) {
 		s.refs = append(s.refs, r.Block())
 	}
@@ -64,6 +85,12 @@ func decode(b []byte, networkID digest.Digest, verifier signature.Verifier) (*Sn
 	s.certificate = bytes.Clone(r.Field())
 	if text := r.Field(); len(text) > 0 {
 		if s.proof, err = tlog.ParseProof(text); err != nil {
+			return nil, nil, err
+		}
+	}
+	if from != nil {
+		s.leaf = bytes.Clone(r.Field())
+		if s.header, err = parseHeader(s.leaf); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -101,6 +128,8 @@ func (s *Snapshot) fits(networkID digest.Digest, tree *tlog.Range, verifier sign
 		return err
 	}
 	switch {
+	case s.remote != nil && record.HeaderDigest(s.leaf) != s.head.Header:
+		return fmt.Errorf("its header is not that of block %d", s.head.Height)
 	case s.config == nil:
 		return errors.New("it has no configuration")
 	case s.config.NetworkID != networkID:

@@ -17,7 +17,7 @@ func (f *Follower) Gauges() *admin.Gauges {
 		return 0
 	})
 	one("lacre_follower_started_from_blocks",
-		"Blocks that the kept state had when this process started; 0: it read the ledger from its genesis block.",
+		"Blocks that the kept state had when this process started; 0: it had none.",
 		f.keeper.started.Load)
 	one("lacre_follower_kept_blocks", "Blocks of the state that is kept for the next start.", f.keeper.height.Load)
 	return g

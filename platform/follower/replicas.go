@@ -79,7 +79,7 @@ func (f *Follower) connect(e Endpoint) (*contact, error) {
 // replicaAt accepts the configured key until the certified ledger ends it, and that of any
 // replica which the ledger registers. What a replica says is proven in either case.
 func (f *Follower) replicaAt(configured identity.SPKI) identity.Check {
-	return identity.PinnedOr(configured, f.registry, identity.Registered(f.registry, identity.RoleReplica))
+	return identity.PinnedOr(configured, f.servers, identity.Registered(f.servers, identity.RoleReplica))
 }
 
 // SetReplicas replaces the list of replicas. What is under way with a replica that is no

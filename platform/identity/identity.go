@@ -66,7 +66,7 @@ type Registry interface {
 }
 
 // Teller is a Registry that can say why a key is not registered any more: nil for one that is, or that never was. The
-// error is KEY_ENDED and names the statement.
+// error is KEY_ENDED and names the statement, or NOT_READY if the registry cannot be read now.
 type Teller interface {
 	Ended(spki SPKI) error
 }

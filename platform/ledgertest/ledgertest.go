@@ -308,6 +308,9 @@ func (r *Replica) StreamBlocks(request *ledgerv1.StreamBlocksRequest,
 		return reason.New(reason.PermissionDenied, "only observers may read measurements")
 	}
 	for height := request.GetFromHeight(); !request.GetStopAtHead() || height <= r.ledger.Height(); height++ {
+		if limit := request.GetLimit(); limit > 0 && height-request.GetFromHeight() == limit {
+			break
+		}
 		block, err := r.block(stream.Context(), height, request)
 		if err != nil {
 			return err

@@ -5,6 +5,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
@@ -55,29 +56,44 @@ func (r *Replica) GetConsistencyProof(_ context.Context,
 	return response, err
 }
 
-// ListConfigurations proves the first configuration, under the newest certificate; a ledger that was changed has more.
+// ListConfigurations proves every configuration under the certificate of its own block.
 func (r *Replica) ListConfigurations(context.Context,
 	*ledgerv1.ListConfigurationsRequest) (*ledgerv1.ListConfigurationsResponse, error) {
 	l := r.ledger
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	history, err := governance.Encode(&recordv1.ConfigurationHistory{
-		Configurations: []*recordv1.CertifiedConfiguration{{
-			Configuration: (&receipttest.Network{Network: l.network}).Prove(0),
-			Certificate:   l.certificates[len(l.certificates)-1],
-		}},
-	})
+	store, all := l.network.Store, new(recordv1.ConfigurationHistory)
+	nodes := store.Nodes()
+	for height, block := range store.Blocks {
+		if height > 0 && block.Config == store.Blocks[height-1].Config {
+			continue
+		}
+		path, err := tlog.InclusionProof(nodes, block.FirstIndex, block.Size)
+		if err != nil {
+			return nil, err
+		}
+		all.Configurations = append(all.Configurations, &recordv1.CertifiedConfiguration{
+			Configuration: receipt.Prove(store.Leaves[block.FirstIndex], block.FirstIndex, path),
+			Certificate:   l.certificates[height],
+		})
+	}
+	history, err := governance.Encode(all)
 	return &ledgerv1.ListConfigurationsResponse{History: history}, err
 }
 
-// GetRecord gives a leaf without its proof.
+// GetRecord returns a leaf with its proof under the newest certificate.
 func (r *Replica) GetRecord(_ context.Context, request *ledgerv1.GetRecordRequest) (*ledgerv1.GetRecordResponse,
 	error) {
 	l := r.ledger
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	leaf, err := l.network.Store.Record(request.GetIndex())
-	return &ledgerv1.GetRecordResponse{Record: leaf}, err
+	if err != nil {
+		return nil, err
+	}
+	proven := (&receipttest.Network{Network: l.network}).Prove(request.GetIndex())
+	return &ledgerv1.GetRecordResponse{Record: leaf, Proof: proven.GetProof(),
+		Certificate: l.certificates[len(l.certificates)-1]}, nil
 }
 
 // GetBundle gives what OnBundle does.

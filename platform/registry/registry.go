@@ -97,6 +97,9 @@ func (r *ofLedger) Ended(spki identity.SPKI) error {
 	}
 	why, err := ended(v, size, spki)
 	if err != nil {
+		if reason.Of(err) == reason.NotReady {
+			return err // no replica proves the key now, which does not make its holder a stranger
+		}
 		r.log.Error("registry cannot be read", "error", err)
 		return nil
 	}

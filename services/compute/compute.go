@@ -123,6 +123,7 @@ func New(ctx context.Context, c Config, log *slog.Logger) (_ *Service, err error
 	if s.follower, err = follower.New(c.Ledger, node, s.log, follower.WithTraces(s.traces)); err != nil {
 		return nil, err
 	}
+	s.follower.FetchOnDemand()
 	s.events = follower.NewReporter(s.follower, signing, s.log)
 	if s.engine, err = sandbox.NewEngine(ctx,
 		sandbox.Config{CrossCheckShare: c.RepeatShare, OnDivergence: s.diverged}); err != nil {

@@ -25,8 +25,8 @@ const (
 	attendTimeout = 2 * time.Second
 	// attendTwice is how often something must be seen before it is said: an endorser that restarts is no news.
 	attendTwice = 2
-	// Which approvals count is read anew so long after administrative records, or after the last time: it takes a look
-	// at every meter.
+	// The approvals that count are read again this long after a statement, or after the last time. That visits every
+	// meter that the snapshot holds: from record version 5, those that have used this gateway.
 	rereadChanged = 15 * time.Second
 	rereadAnyway  = time.Minute
 )

@@ -168,6 +168,7 @@ func New(c Config, log *slog.Logger) (_ *Service, err error) {
 	if s.follower, err = follower.New(c.Ledger, node, s.log, follower.WithTraces(s.traces)); err != nil {
 		return nil, err
 	}
+	s.follower.FetchOnDemand()
 	s.panel.options = rpcclient.Options{Node: node, MaxMessageBytes: maxMessageBytes, Logger: s.log, Traces: s.traces}
 	s.panel.registry = s.follower.Registry()
 	endorsers, err := s.panel.set(c.Endorsers, nil)

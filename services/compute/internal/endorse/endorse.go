@@ -96,8 +96,11 @@ func (e *Endorser) Endorse(ctx context.Context, view state.View, algorithm diges
 	defer e.batches.Add(-1)
 	count := attribute.Int("lacre.samples", len(samples))
 	_, span := e.Traces.Below(ctx, "endorse.admit", count)
-	jobs := e.admitAll(view, algorithm, samples, cores)
-	span.End(nil)
+	jobs, err := e.admitAll(ctx, view, algorithm, samples, cores)
+	span.End(err)
+	if err != nil {
+		return nil, err
+	}
 	_, span = e.Traces.Below(ctx, "endorse.sandbox", count)
 	each(ctx, jobs, func(j *job) { j.err = e.compute(ctx, program, terms, j) })
 	span.End(ctx.Err())
@@ -137,14 +140,23 @@ func (e *Endorser) Endorse(ctx context.Context, view state.View, algorithm diges
 
 // admitAll parses the samples and verifies the meters' signatures in one batch, on
 // so many cores or on one.
-func (e *Endorser) admitAll(view state.View, algorithm digest.Digest, samples []*computev1.SignedSample,
-	cores int) []job {
+func (e *Endorser) admitAll(ctx context.Context, view state.View, algorithm digest.Digest,
+	samples []*computev1.SignedSample, cores int) ([]job, error) {
 	jobs := make([]job, len(samples))
+	for i, s := range samples {
+		jobs[i].err = e.parse(s, &jobs[i])
+	}
+	if err := loadMeters(ctx, view, jobs); err != nil {
+		return nil, err
+	}
 	checks := make([]signature.Check, 0, len(samples))
 	checked := make([]*job, 0, len(samples))
 	for i, s := range samples {
 		j := &jobs[i]
-		if j.err = e.admit(view, algorithm, s, j); j.err == nil {
+		if j.err != nil {
+			continue
+		}
+		if j.err = admit(view, algorithm, j); j.err == nil {
 			checks = append(checks,
 				signature.Check{Kind: j.key.Kind(), Key: j.key, Message: j.sample.Signed(),
 					Signature: s.GetSignature()})
@@ -157,11 +169,28 @@ func (e *Endorser) admitAll(view state.View, algorithm digest.Digest, samples []
 				j.sample.Counter, j.sample.MeterID, j.key)
 		}
 	}
-	return jobs
+	return jobs, nil
 }
 
-// admit parses a sample and finds its meter; the signature is still to be checked.
-func (e *Endorser) admit(view state.View, algorithm digest.Digest, s *computev1.SignedSample, j *job) error {
+// loadMeters fetches the meters of a batch in one round trip if the view fetches on demand.
+func loadMeters(ctx context.Context, view state.View, jobs []job) error {
+	loader, ok := view.(interface {
+		Load(ctx context.Context, ranges ...state.KeyRange) error
+	})
+	if !ok {
+		return nil
+	}
+	keys := make([]state.KeyRange, 0, len(jobs))
+	for i := range jobs {
+		if jobs[i].err == nil {
+			keys = append(keys, state.OneKey(state.MeterKey(jobs[i].sample.MeterID)))
+		}
+	}
+	return loader.Load(ctx, keys...)
+}
+
+// parse checks what needs no state, and sets the job's sample and raw vector.
+func (e *Endorser) parse(s *computev1.SignedSample, j *job) error {
 	if len(s.GetRawVector()) > record.MaxRawVectorBytes {
 		return reason.New(reason.TooLarge, "raw vector has %d bytes, the limit is %d", len(s.GetRawVector()),
 			record.MaxRawVectorBytes)
@@ -177,6 +206,13 @@ func (e *Endorser) admit(view state.View, algorithm digest.Digest, s *computev1.
 		return reason.New(reason.WrongNetwork, "sample is for network %s, this is %s", parsed.NetworkID.Short(),
 			e.NetworkID.Short())
 	}
+	j.sample, j.raw = parsed, s.GetRawVector()
+	return nil
+}
+
+// admit sets the job's parameters and key from its meter. It does not check the signature.
+func admit(view state.View, algorithm digest.Digest, j *job) error {
+	parsed := j.sample
 	meter, err := state.GetEnrolled(view, parsed.MeterID)
 	if err != nil {
 		return err
@@ -197,7 +233,7 @@ func (e *Endorser) admit(view state.View, algorithm digest.Digest, s *computev1.
 		return reason.New(reason.CounterOutOfRange, "counter %d of meter %s is below its first", parsed.Counter,
 			parsed.MeterID)
 	}
-	j.sample, j.parameters, j.key, j.raw = parsed, parameters, key, s.GetRawVector()
+	j.parameters, j.key = parameters, key
 	return nil
 }
 

@@ -215,6 +215,7 @@ func (k *Keeper) Kept(ctx context.Context, piece digest.Digest) (kept, erased bo
 // ctx ends. One that fails is tried again with the next block.
 func (k *Keeper) Run(ctx context.Context) error {
 	done := make(map[string]int) // orders of a piece that were obeyed
+	var settled digest.Digest    // running digest of the statements up to which all orders were obeyed
 	for height := uint64(0); ; {
 		snapshot, err := k.ledger.Wait(ctx, height)
 		if ctx.Err() != nil {
@@ -224,23 +225,37 @@ func (k *Keeper) Run(ctx context.Context) error {
 			return err
 		}
 		height = snapshot.Head().Height + 1
-		snapshot.Keys(state.PrefixEvidence, func(key string) {
-			piece, err := digest.Parse(strings.TrimPrefix(key, state.PrefixEvidence))
-			if err != nil {
-				return
-			}
-			orders, err := state.GetErasedEvidence(snapshot, piece)
-			if n := len(orders.GetKeys()); err == nil && done[key] < n {
-				if err = k.obey(ctx, snapshot, piece); err == nil {
-					done[key] = n
-				}
-			}
-			if err != nil {
-				k.log.ErrorContext(ctx, "evidence could not be erased as ordered; it will be tried again", "evidence",
-					piece, "error", err)
-			}
-		})
+		if admin := snapshot.Head().Admin; admin != settled && k.obeyAll(ctx, snapshot, done) {
+			settled = admin
+		}
 	}
+}
+
+// obeyAll carries out the orders that done does not count yet. It reports whether none failed.
+func (k *Keeper) obeyAll(ctx context.Context, snapshot *follower.Snapshot, done map[string]int) (ok bool) {
+	ok = true
+	err := snapshot.Scan(ctx, state.WithPrefix(state.PrefixEvidence), func(key string, _ []byte) error {
+		piece, err := digest.Parse(strings.TrimPrefix(key, state.PrefixEvidence))
+		if err != nil {
+			return err
+		}
+		orders, err := state.GetErasedEvidence(snapshot, piece)
+		if n := len(orders.GetKeys()); err == nil && done[key] < n {
+			if err = k.obey(ctx, snapshot, piece); err == nil {
+				done[key] = n
+			}
+		}
+		if err != nil {
+			ok = false
+			k.log.ErrorContext(ctx, "evidence could not be erased as ordered; it will be tried again", "evidence",
+				piece, "error", err)
+		}
+		return nil
+	})
+	if err != nil && ctx.Err() == nil {
+		k.log.ErrorContext(ctx, "the orders to erase evidence could not be read; it will be tried again", "error", err)
+	}
+	return ok && err == nil
 }
 
 // obey removes a piece if the orders on it are of whom it is sealed to.

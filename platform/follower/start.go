@@ -1,0 +1,165 @@
+package follower
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/state"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
+)
+
+const (
+	// maxBehind is how many blocks a follower replays instead of starting from a proof: about half a second's work.
+	maxBehind = 4096
+	// staleAfter is the age of a block above which the follower that replays it is taken to be far behind.
+	staleAfter = time.Minute
+	// confirmPause is the wait before a replica is asked again for a block that it has not yet seen certified.
+	confirmPause = 20 * time.Millisecond
+)
+
+// errSkipAgain ends a stream that is far behind, so that the follower tries again to start from a proof.
+var errSkipAgain = errors.New("the follower is still far behind")
+
+var errUnconfirmed = errors.New("too few replicas confirm the newest block")
+
+// FetchOnDemand makes the follower hold only the small parts of the register once the network is at record version 5,
+// and fetch other keys by proof at first use (see Snapshot.OnDemand). Call it before Run.
+func (f *Follower) FetchOnDemand() { f.onDemand = true }
+
+// newChain returns an empty chain of the kind that this follower keeps.
+func (f *Follower) newChain() *chain {
+	c := newChain(f.networkID, f.verifier)
+	if f.onDemand {
+		c.remote = newRemote(f.askAny, fetchedBytes)
+	}
+	return c
+}
+
+// skip moves a chain that is empty or far behind to a replica's newest block, without reading the blocks in between.
+// It returns behind == true if the chain must replay many blocks after all, because the ledger does not commit to the
+// register yet or too few replicas confirm that block.
+func (f *Follower) skip(ctx context.Context, from *contact, c *chain) (behind bool, err error) {
+	probing, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	newest, err := from.client.GetRegisterProof(probing, &ledgerv1.GetRegisterProofRequest{ProofOnly: true})
+	switch {
+	case errors.Is(noRegister(err), ErrNoRegister), reason.Of(err) == reason.NotCertified:
+		return true, nil
+	case err != nil:
+		return false, err
+	case c.certified != nil && newest.GetHeight() < c.next()+f.behind:
+		return false, nil
+	}
+	next := f.newChain()
+	err = next.start(ctx, from.client, f.startKeys(), func(s *Snapshot) error {
+		if known := c.known(); known != nil {
+			if err := continues(ctx, from.client, s, known); err != nil {
+				return err
+			}
+		}
+		if !f.confirmed(ctx, from, s) {
+			return errUnconfirmed
+		}
+		return nil
+	})
+	switch {
+	case errors.Is(err, errUnconfirmed):
+		f.log.WarnContext(ctx, "too few replicas confirm the newest block: replaying the ledger instead", "from_height",
+			c.next())
+		return true, nil
+	case reason.Of(err) == reason.UnsupportedVersion:
+		return false, nil // the replay reaches the same configuration, and ends there with its certificate checked
+	case err != nil:
+		return false, err
+	}
+	s := next.certified
+	*c = *next
+	f.log.InfoContext(ctx, "following the ledger from a proof of the register", "height", s.head.Height,
+		"root", s.head.Root.String())
+	f.publish(s)
+	f.keeper.offer(ctx, c)
+	return false, nil
+}
+
+// startKeys returns the ranges of the register that the follower fetches at its start.
+func (f *Follower) startKeys() []state.KeyRange {
+	if !f.onDemand {
+		return []state.KeyRange{{Until: eventKeys.From}, {From: eventKeys.Until}}
+	}
+	ranges := slices.Clone(residentKeys)
+	for _, c := range f.replicas.Load().list { // replicaAt must learn without a call that a configured key was replaced
+		ranges = append(ranges, state.OneKey(state.PrefixTLS+string(c.spki[:])))
+	}
+	return ranges
+}
+
+// known returns the newest block that the chain verified earlier, or nil.
+func (c *chain) known() *state.BlockRef {
+	if c.certified != nil && (c.pin == nil || c.certified.head.Height >= c.pin.Height) {
+		return &c.certified.head
+	}
+	return c.pin
+}
+
+// continues verifies that the ledger of s contains a block that was verified earlier.
+func continues(ctx context.Context, client ledgerv1.LedgerServiceClient, s *Snapshot, known *state.BlockRef) error {
+	ctx, cancel := context.WithTimeout(ctx, pageTimeout)
+	defer cancel()
+	got, _, err := blocks.At(client, s.head).Block(ctx, known.Height)
+	if err == nil && got != *known {
+		return &refusedError{twoHistories(&got, known)}
+	}
+	return err
+}
+
+func twoHistories(served, known *state.BlockRef) error {
+	return fmt.Errorf("block %d has header %s and root %s, the saved state has a certified one of header %s and root "+
+		"%s: there are two histories",
+		served.Height, served.Header.Short(), served.Root.Short(), known.Header.Short(), known.Root.Short())
+}
+
+// confirmed reports whether F other replicas have the head of s among their recent blocks. One of the F+1 is honest, so
+// the head is neither old nor signed with the keys of replicas that have left. If fewer than 2F+1 replicas are
+// configured, a majority of those is enough.
+func (f *Follower) confirmed(ctx context.Context, from *contact, s *Snapshot) bool {
+	list := f.replicas.Load().list
+	missing := min(max(faultsOf(len(s.config.Message.GetReplicas())), faultsOf(len(list))), (len(list)-1)/2)
+	if missing == 0 {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	answers := make(chan bool, len(list))
+	for _, other := range list {
+		go func() { answers <- other.spki != from.spki && f.confirms(ctx, other.client, s) }()
+	}
+	for range list {
+		if <-answers {
+			if missing--; missing == 0 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (f *Follower) confirms(ctx context.Context, client ledgerv1.LedgerServiceClient, s *Snapshot) bool {
+	for {
+		response, err := client.GetRegisterProof(ctx, &ledgerv1.GetRegisterProofRequest{Height: &s.head.Height})
+		if reason.Of(err) != reason.NotCertified {
+			return err == nil && bytes.Equal(response.GetHeader().GetRecord(), s.leaf) &&
+				response.GetCertifiedHeight() <= s.head.Height+f.behind
+		}
+		select {
+		case <-time.After(confirmPause):
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
