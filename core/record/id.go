@@ -52,3 +52,9 @@ func NearID(name string) string {
 	}
 	return near
 }
+
+// FoldCertificate returns the form in which the numbers of verification certificates are compared: in lower case, with
+// single spaces.
+func FoldCertificate(number string) string {
+	return strings.ToLower(strings.Join(strings.Fields(number), " "))
+}

@@ -101,9 +101,28 @@ func (c *certified) seen() []statement.Question {
 		"is not known here: did you see it yourself?", c.certificate, strings.Join(missing, " and "))}}
 }
 
-// certificateNumber returns the form in which certificates are compared.
-func certificateNumber(text string) string {
-	return strings.ToLower(strings.Join(strings.Fields(text), " "))
+// MetersOf returns the meters that statements are about, and the verification certificates that they give, except those
+// in noCertificate. Known.Meters needs only the meters that have one of these ids or certificates.
+func MetersOf(messages []proto.Message, noCertificate ...string) (ids, certificates []string) {
+	for _, m := range messages {
+		if about, ok := m.(interface{ GetMeterId() string }); ok && record.CheckID(about.GetMeterId()) == nil {
+			ids = append(ids, about.GetMeterId())
+		}
+		if c := certifiedBy(m, nil); c != nil && c.certificate != "" && !slices.Contains(noCertificate, c.certificate) {
+			certificates = append(certificates, c.certificate)
+		}
+	}
+	return ids, certificates
+}
+
+// Messages returns the statements that are valid protobuf messages. An approval is not one.
+func (b Batch) Messages() (messages []proto.Message) {
+	for _, e := range b {
+		if m, err := statement.Decode(e); err == nil {
+			messages = append(messages, m)
+		}
+	}
+	return messages
 }
 
 // certificates returns the listed meters by certificate number, in ascending order.
@@ -113,7 +132,7 @@ func (k *Known) certificates() map[string][]string {
 	}
 	meters := make(map[string][]string)
 	for _, id := range slices.Sorted(maps.Keys(k.Meters)) {
-		number := certificateNumber(k.Meters[id].GetVerification().GetCertificate())
+		number := record.FoldCertificate(k.Meters[id].GetVerification().GetCertificate())
 		meters[number] = append(meters[number], id)
 	}
 	return meters
@@ -121,7 +140,7 @@ func (k *Known) certificates() map[string][]string {
 
 // shared asks about a certificate that another meter has.
 func (c *certified) shared(first map[string]string, recorded map[string][]string) []statement.Question {
-	number := certificateNumber(c.certificate)
+	number := record.FoldCertificate(c.certificate)
 	other, where := first[number], "in this file"
 	first[number] = cmp.Or(other, c.meter)
 	if at := slices.IndexFunc(recorded[number], func(id string) bool { return id != c.meter }); other == "" && at >= 0 {

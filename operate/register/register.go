@@ -11,10 +11,13 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/notation"
@@ -84,9 +87,39 @@ func List(ctx context.Context, client ledgerv1.LedgerServiceClient, f Filter, at
 // height of its last answer.
 func Listed(ctx context.Context, client ledgerv1.LedgerServiceClient, at time.Time) (all []*ledgerv1.ListedMeter,
 	height uint64, err error) {
-	for token := ""; ; {
-		page, err := client.ListMeters(ctx, &ledgerv1.ListMetersRequest{PageSize: pageSize, PageToken: token,
-			AtUnixNano: at.UnixNano()})
+	return list(ctx, client, &ledgerv1.ListMetersRequest{PageSize: pageSize, AtUnixNano: at.UnixNano()})
+}
+
+// Find is like Listed for the meters that have one of the ids or one of the verification certificates. It returns them
+// by id. A replica of an earlier release may add other meters.
+func Find(ctx context.Context, client ledgerv1.LedgerServiceClient, at time.Time,
+	ids, certificates []string) (map[string]*ledgerv1.ListedMeter, error) {
+	var requests []*ledgerv1.ListMetersRequest
+	for some := range slices.Chunk(ids, pageSize) {
+		requests = append(requests, &ledgerv1.ListMetersRequest{MeterIds: some})
+	}
+	if len(certificates) > 0 {
+		requests = append(requests, &ledgerv1.ListMetersRequest{Certificates: certificates})
+	}
+	meters := make(map[string]*ledgerv1.ListedMeter)
+	for _, request := range requests {
+		request.PageSize, request.AtUnixNano = pageSize, at.UnixNano()
+		found, _, err := list(ctx, client, request)
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range found {
+			meters[m.GetMeterId()] = m
+		}
+	}
+	return meters, nil
+}
+
+// list returns the meters of all pages, and the certified height of the last.
+func list(ctx context.Context, client ledgerv1.LedgerServiceClient,
+	request *ledgerv1.ListMetersRequest) (all []*ledgerv1.ListedMeter, height uint64, err error) {
+	for {
+		page, err := client.ListMeters(ctx, request)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -97,9 +130,11 @@ func Listed(ctx context.Context, client ledgerv1.LedgerServiceClient, at time.Ti
 			}
 		}
 		all = append(all, page.GetMeters()...)
-		if token = page.GetNextPageToken(); token == "" {
+		if page.GetNextPageToken() == "" {
 			return all, page.GetCertifiedHeight(), nil
 		}
+		request = proto.CloneOf(request)
+		request.PageToken = page.GetNextPageToken()
 	}
 }
 

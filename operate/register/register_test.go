@@ -156,3 +156,19 @@ func TestTheTableIsReadAsItWasWritten(t *testing.T) {
 		}
 	}
 }
+
+func TestFindAsksOnlyForWhatIsWanted(t *testing.T) {
+	r := &replica{meters: []*ledgerv1.ListedMeter{listed("1", 10)}}
+	if _, err := Find(t.Context(), r, now, nil, nil); err != nil || len(r.asked) != 0 {
+		t.Errorf("%d calls for nothing, %v", len(r.asked), err)
+	}
+	meters, err := Find(t.Context(), r, now, make([]string, 2500), []string{"2026/1"})
+	if err != nil || meters["1"] == nil || len(r.asked) != 4 {
+		t.Fatalf("%d meters in %d calls, %v", len(meters), len(r.asked), err)
+	}
+	for i, request := range r.asked {
+		if len(request.GetMeterIds())+len(request.GetCertificates()) != []int{1000, 1000, 500, 1}[i] {
+			t.Errorf("call %d has %d ids and %d certificates", i, len(request.GetMeterIds()), len(request.GetCertificates()))
+		}
+	}
+}

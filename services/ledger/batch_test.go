@@ -80,3 +80,41 @@ func TestStatementsShareABlock(t *testing.T) {
 		}
 	}
 }
+
+func TestMetersAreFoundByCertificate(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, statetest.Options{})
+	c.start(four...)
+	via := c.leader(four...)
+	c.approve(via)
+	n := c.mirror
+	for id, certificate := range map[string]string{"a": "SP 2026/1", "b": "other", "c": "sp  2026/1", "d": "SP 2026/1"} {
+		m := n.MeterRegistration(id, statetest.Key(id))
+		m.Verification.Certificate = certificate
+		c.accept(via, [][]byte{n.Sign(m, statetest.Body())}, nil)
+	}
+	from := n.NowUnix * statetest.Second
+	c.accept(via, [][]byte{n.Sign(&recordv1.MeterStatus{Header: n.Header(record.SubjectMeter("d")), MeterId: "d",
+		Action:       recordv1.MeterAction_METER_ACTION_VERIFIED,
+		Verification: &recordv1.Verification{Certificate: "renewed", ValidFromUnixNano: from, ValidUntilUnixNano: 2 * from},
+	}, statetest.Body())}, nil)
+	for certificate, want := range map[string]string{"sp 2026/1 ": "ac", "Renewed": "d", "unknown": ""} {
+		request := &ledgerv1.ListMetersRequest{Certificates: []string{certificate}, PageSize: 1, AtUnixNano: from}
+		found := ""
+		for more := true; more; more = request.GetPageToken() != "" {
+			page, err := c.public(via).ListMeters(c.context(), request)
+			c.must(err)
+			for _, m := range page.GetMeters() {
+				found += m.GetMeterId()
+			}
+			request.PageToken = page.GetNextPageToken()
+		}
+		if found != want {
+			t.Errorf("certificate %q: meters %q, want %q", certificate, found, want)
+		}
+	}
+	_, err := c.public(via).ListMeters(c.context(), &ledgerv1.ListMetersRequest{Certificates: make([]string, 100_001)})
+	if reason.Of(err) != reason.Malformed {
+		t.Errorf("too many certificates: %v", err)
+	}
+}

@@ -98,6 +98,11 @@ func (j *judging) places(ctx context.Context, folder *batch.Folder) (*ledgerPlac
 	if err != nil {
 		return nil, err
 	}
+	for _, f := range folder.Files {
+		if err := loadFor(ctx, ledger, f.Batch.Messages()); err != nil {
+			return nil, err
+		}
+	}
 	return &ledgerPlaces{signers.InForce(ledger), chronicle, ledger.Head().Height}, nil
 }
 

@@ -50,7 +50,10 @@ func (a *app) runRedraft(ctx context.Context, t *target, file string, at int64, 
 	if err != nil {
 		return err
 	}
-	known := t.onLedger(ctx, a, ledger)
+	known, err := t.onLedger(ctx, a, ledger, b.Messages()...)
+	if err != nil {
+		return err
+	}
 	again := batch.Again{Ledger: ledger, Meters: known.Meters, NetworkID: network,
 		Now: time.Now().Truncate(time.Millisecond), AtUnixNano: at}
 	drafted, err := again.Draft(b)

@@ -51,7 +51,7 @@ differences, and one digest of all; --full prints each statement too.`,
 					return err
 				}
 			}
-			known, err := compare.known(c.Context(), a, &j, ledger, notes)
+			known, err := compare.known(c.Context(), a, &j, ledger, b, notes)
 			if err != nil {
 				return err
 			}

@@ -115,7 +115,7 @@ func (a *app) runSign(ctx context.Context, s *approvalSign, file string) error {
 	if judge != nil {
 		ledger = judge.Certified
 	}
-	known, err := s.comparing.known(ctx, a, &s.judging, ledger, notes)
+	known, err := s.comparing.known(ctx, a, &s.judging, ledger, b, notes)
 	if err != nil {
 		return err
 	}

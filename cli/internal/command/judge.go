@@ -60,6 +60,9 @@ func (j *judging) judge(ctx context.Context, all ...*envelope.Envelope) (*signer
 				"or --genesis FILE with --server and --spki")
 		}
 		snapshot, err := j.certified(ctx, basis.Config.NetworkID.String())
+		if err == nil {
+			err = loadFor(ctx, snapshot, batch.Batch(all).Messages())
+		}
 		if err != nil {
 			return nil, &unknownInForce{err}
 		}

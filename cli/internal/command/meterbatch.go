@@ -102,6 +102,7 @@ func (a *app) runMeterBatch(ctx context.Context, m *meterBatch, change, table st
 		return err
 	}
 	d.Ledger, d.NetworkID = ledger, ledger.Config().NetworkID
+	d.Load = func(meters []string) error { return loadMeters(ctx, ledger, meters) }
 	messages, err := d.Draft(rows)
 	if err != nil {
 		return fmt.Errorf("%s: %w", table, err)
@@ -112,7 +113,10 @@ func (a *app) runMeterBatch(ctx context.Context, m *meterBatch, change, table st
 // writeBatch shows what is drafted and writes it.
 func (a *app) writeBatch(ctx context.Context, m *meterBatch, ledger *follower.Snapshot,
 	messages []proto.Message) error {
-	known := m.onLedger(ctx, a, ledger)
+	known, err := m.onLedger(ctx, a, ledger, messages...)
+	if err != nil {
+		return err
+	}
 	file, b, err := m.noted(ctx, a, known, messages)
 	if err != nil {
 		return err

@@ -85,7 +85,10 @@ func (a *app) runMeterParameters(ctx context.Context, p *meterParameters, id str
 	}
 	a.say("meter %s: version %d of the parameters, for measurements from %s on", id, m.GetVersion(),
 		timeOf(m.GetEffectiveAtUnixNano()))
-	known := p.onLedger(ctx, a, l.snapshot)
+	known, err := p.onLedger(ctx, a, l.snapshot, m)
+	if err != nil {
+		return err
+	}
 	a.sayMeasuring(known.Meters[id].GetNewestCapturedAtUnixNano(), at)
 	return a.writeNoted(ctx, &p.target, p.out, known, m)
 }

@@ -203,6 +203,6 @@ func (r *registration) sayCertified(ctx context.Context, a *app, draft *recordv1
 		return nil, err
 	}
 	a.say("%s", strings.TrimSuffix(text, "\n"))
-	known := r.listed(ctx, a)
+	known := r.listed(ctx, a, draft)
 	return known, a.ask(batch.Batch{e}, known, &r.answers)
 }

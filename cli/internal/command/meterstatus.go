@@ -83,7 +83,7 @@ func (a *app) runMeterStatus(ctx context.Context, s *meterStatus, word, id strin
 	}
 	known := &batch.Known{}
 	if s.networkID == "" { // else the draft needs no connection
-		known = s.listed(ctx, a)
+		known = s.listed(ctx, a, m)
 	}
 	_, e, err := statement.NewDraft(m)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/governance"
+	"github.com/lacre-metrology/lacre/core/state"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/operate/batch"
@@ -17,40 +18,49 @@ import (
 	"github.com/lacre-metrology/lacre/operate/register"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 	"github.com/lacre-metrology/lacre/platform/follower"
+	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
-// meters are all that a replica lists, by id.
-func (t *target) meters(ctx context.Context) (map[string]*ledgerv1.ListedMeter, error) {
-	meters := make(map[string]*ledgerv1.ListedMeter)
-	err := t.replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-		all, _, err := register.Listed(ctx, client, time.Now())
-		for _, m := range all {
-			meters[m.GetMeterId()] = m
-		}
-		return err
-	})
-	return meters, err
-}
-
-// listed is what a replica lists of the meters, as far as the command line leads to one: --server may
-// be another node. Who does not know it is asked more, and goes on.
-func (t *target) listed(ctx context.Context, a *app) *batch.Known {
+// listed returns what a replica lists of the statements' meters, and of other meters with the same certificates. It
+// returns nothing if the command line does not lead to a replica: --server may be another node.
+func (t *target) listed(ctx context.Context, a *app, messages ...proto.Message) *batch.Known {
 	if network, err := t.network(); err != nil || network == nil || t.server != "" {
 		return &batch.Known{}
 	}
-	meters, err := t.meters(ctx)
+	ids, certificates := batch.MetersOf(messages, devnet.SimulatedCertificate)
+	known := &batch.Known{Source: "what a replica lists now"}
+	err := t.replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+		known.Meters, err = register.Find(ctx, client, time.Now(), ids, certificates)
+		return err
+	})
 	if err != nil {
 		a.say("warning: not compared with the other meters, because no replica lists them: %v", err)
 		return &batch.Known{}
 	}
-	return &batch.Known{Meters: meters, Source: "what a replica lists now"}
+	return known
 }
 
-// onLedger is what a followed ledger says, and what a replica lists beside it.
-func (t *target) onLedger(ctx context.Context, a *app, ledger *follower.Snapshot) *batch.Known {
-	known := t.listed(ctx, a)
+// onLedger returns what the certified ledger has of the statements' meters, and what a replica lists beside it.
+func (t *target) onLedger(ctx context.Context, a *app, ledger *follower.Snapshot,
+	messages ...proto.Message) (*batch.Known, error) {
+	known := t.listed(ctx, a, messages...)
 	known.Ledger, known.Source = ledger, fmt.Sprintf("the certified block %d", ledger.Head().Height)
-	return known
+	return known, loadFor(ctx, ledger, messages)
+}
+
+// loadFor is loadMeters for the meters that statements are about.
+func loadFor(ctx context.Context, ledger *follower.Snapshot, messages []proto.Message) error {
+	ids, _ := batch.MetersOf(messages)
+	return loadMeters(ctx, ledger, ids)
+}
+
+// loadMeters fetches meters together, so that reading each from the snapshot needs no round trip.
+func loadMeters(ctx context.Context, ledger *follower.Snapshot, ids []string) error {
+	keys := make([]state.KeyRange, len(ids))
+	for i, id := range ids {
+		keys[i] = state.OneKey(state.MeterKey(id))
+	}
+	return ledger.Load(ctx, keys...)
 }
 
 // configurations are all of the network's, as drafts carry them; nil where no replica tells them.
@@ -133,11 +143,13 @@ func (c *comparing) flags(f *pflag.FlagSet) {
 }
 
 // known is what a statement is compared with: the followed ledger, a file, or the notes in its own.
-func (c *comparing) known(ctx context.Context, a *app, j *judging, ledger *follower.Snapshot,
+func (c *comparing) known(ctx context.Context, a *app, j *judging, ledger *follower.Snapshot, b batch.Batch,
 	notes []*batch.Note) (known *batch.Known, err error) {
 	known = &batch.Known{}
 	if ledger != nil {
-		known = j.onLedger(ctx, a, ledger)
+		if known, err = j.onLedger(ctx, a, ledger, b.Messages()...); err != nil {
+			return nil, err
+		}
 	}
 	known.Notes = notes
 	for _, n := range notes {

@@ -1792,7 +1792,11 @@ type ListMetersRequest struct {
 	MeterIds []string `protobuf:"bytes,4,rep,name=meter_ids,json=meterIds,proto3" json:"meter_ids,omitempty"`
 	// count asks for counts instead of meters. The replica answers for its present and its newest certified block, even
 	// while the network stands still. It ignores the other fields.
-	Count         bool `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`
+	Count bool `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`
+	// certificates, at most 100,000, restrict the pages to meters whose verification has one of these numbers, ignoring
+	// case and spacing. A page then covers at most 10,000 meters, so it can be empty without being the last. A replica that
+	// predates this field lists every meter.
+	Certificates  []string `protobuf:"bytes,6,rep,name=certificates,proto3" json:"certificates,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1860,6 +1864,13 @@ func (x *ListMetersRequest) GetCount() bool {
 		return x.Count
 	}
 	return false
+}
+
+func (x *ListMetersRequest) GetCertificates() []string {
+	if x != nil {
+		return x.Certificates
+	}
+	return nil
 }
 
 // ListMetersResponse is a page, in the order of their ids.
@@ -3957,7 +3968,7 @@ const file_lacre_ledger_v1_ledger_proto_rawDesc = "" +
 	"\x11heartbeat_counter\x18\n" +
 	" \x01(\x04R\x10heartbeatCounter\x12'\n" +
 	"\x0fheartbeat_index\x18\v \x01(\x04R\x0eheartbeatIndex\x126\n" +
-	"\acurrent\x18\f \x01(\v2\x1c.lacre.ledger.v1.ListedMeterR\acurrent\"\xa4\x01\n" +
+	"\acurrent\x18\f \x01(\v2\x1c.lacre.ledger.v1.ListedMeterR\acurrent\"\xc8\x01\n" +
 	"\x11ListMetersRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\rR\bpageSize\x12\x1d\n" +
 	"\n" +
@@ -3965,7 +3976,8 @@ const file_lacre_ledger_v1_ledger_proto_rawDesc = "" +
 	"\fat_unix_nano\x18\x03 \x01(\x03R\n" +
 	"atUnixNano\x12\x1b\n" +
 	"\tmeter_ids\x18\x04 \x03(\tR\bmeterIds\x12\x14\n" +
-	"\x05count\x18\x05 \x01(\bR\x05count\"\xd3\x01\n" +
+	"\x05count\x18\x05 \x01(\bR\x05count\x12\"\n" +
+	"\fcertificates\x18\x06 \x03(\tR\fcertificates\"\xd3\x01\n" +
 	"\x12ListMetersResponse\x124\n" +
 	"\x06meters\x18\x01 \x03(\v2\x1c.lacre.ledger.v1.ListedMeterR\x06meters\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12)\n" +

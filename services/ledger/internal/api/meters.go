@@ -49,25 +49,35 @@ func (s *Server) ListMeters(ctx context.Context, request *ledgerv1.ListMetersReq
 		}
 		from = state.MeterKey(string(id))
 	}
-	var ids []string // one more than the page
-	err := s.Store.Scan([]byte(state.PrefixMeter), []byte(from), func(key, _ []byte) bool {
-		ids = append(ids, strings.TrimPrefix(string(key), state.PrefixMeter))
-		return len(ids) <= size
-	})
+	var ids []string
+	var next string
+	var err error
+	if certificates := request.GetCertificates(); len(certificates) > 0 {
+		ids, next, err = s.withCertificates(ctx, certificates, from, size, at)
+	} else {
+		ids, next, err = s.meterIDs(from, size)
+	}
 	if err != nil {
 		return nil, err
-	}
-	next := ""
-	if len(ids) > size {
-		next = base64.RawURLEncoding.EncodeToString([]byte(ids[size]))
-		ids = ids[:size]
 	}
 	response, err := s.listMeters(ctx, ids, at)
 	if err != nil {
 		return nil, err
 	}
-	response.NextPageToken = next
+	response.NextPageToken = base64.RawURLEncoding.EncodeToString([]byte(next))
 	return response, nil
+}
+
+// meterIDs returns the ids of at most size meters from a state key on, and the id that follows them, if any.
+func (s *Server) meterIDs(from string, size int) (ids []string, next string, err error) {
+	err = s.Store.Scan([]byte(state.PrefixMeter), []byte(from), func(key, _ []byte) bool {
+		ids = append(ids, strings.TrimPrefix(string(key), state.PrefixMeter))
+		return len(ids) <= size
+	})
+	if len(ids) > size {
+		return ids[:size], ids[size], err
+	}
+	return ids, "", err
 }
 
 // listMeters are those of the ids that are registered.
