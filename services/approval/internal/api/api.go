@@ -159,13 +159,7 @@ func page(snapshot *follower.Snapshot, prefix string, size uint32, token string,
 	if size == 0 {
 		size = defaultPage
 	}
-	var ids []string
-	snapshot.Keys(prefix, func(key string) {
-		if id := key[len(prefix):]; id > string(after) {
-			ids = append(ids, id)
-		}
-	})
-	slices.Sort(ids)
+	ids := lowestIDs(snapshot, prefix, string(after), int(size)+1)
 	bytes := 0
 	for i, id := range ids {
 		if i > 0 && (i == int(size) || bytes > maxPageBytes) {
@@ -178,4 +172,19 @@ func page(snapshot *follower.Snapshot, prefix string, size uint32, token string,
 		bytes += n
 	}
 	return "", nil
+}
+
+// lowestIDs returns the n lowest ids under a prefix that follow after, ascending. It does not sort the others.
+func lowestIDs(snapshot *follower.Snapshot, prefix, after string, n int) (ids []string) {
+	limit := "" // if set, n lower ids are known
+	snapshot.Keys(prefix, func(key string) {
+		if id := key[len(prefix):]; id > after && (limit == "" || id < limit) {
+			if ids = append(ids, id); len(ids) == 2*n {
+				slices.Sort(ids)
+				ids, limit = ids[:n], ids[n]
+			}
+		}
+	})
+	slices.Sort(ids)
+	return ids[:min(len(ids), n)]
 }
