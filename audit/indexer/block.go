@@ -50,7 +50,7 @@ type sign struct {
 }
 
 // decode reads a block; one of the administrative view has neither measurements nor signs.
-func decode(response *ledgerv1.StreamBlocksResponse) (*block, error) {
+func decode(response *blocks.Served, view ledgerv1.StreamView) (*block, error) {
 	leaves, err := blocks.Leaves(response)
 	if err != nil {
 		return nil, err
@@ -58,6 +58,9 @@ func decode(response *ledgerv1.StreamBlocksResponse) (*block, error) {
 	b := &block{height: response.GetHeight(), certificate: response.GetCertificate(), leaves: leaves}
 	last := len(leaves) - 1
 	for i, leaf := range leaves[:last] {
+		if leaf.Record == nil && view != blocks.Statements { // the tree would be the same, and the count too low
+			return nil, fmt.Errorf("block %d: leaf %d arrived without its bytes, which were requested", b.height, i)
+		}
 		if leaf.Record == nil || blocks.IsStatement(leaf.Record) {
 			continue
 		}

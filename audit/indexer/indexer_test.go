@@ -226,6 +226,11 @@ func TestLedgerThatDoesNotHoldGivesNoDay(t *testing.T) {
 				}
 			}
 		},
+		"a measurement as its hash": func(b *ledgerv1.StreamBlocksResponse) {
+			if len(b.Leaves) == 10 && b.Leaves[3].GetRecord() != nil {
+				b.Leaves[3].Content = &ledgerv1.Leaf_Hash{Hash: tlog.LeafHash(b.Leaves[3].GetRecord()).Bytes()}
+			}
+		},
 		"no certificate": func(b *ledgerv1.StreamBlocksResponse) {
 			if b.Height > 0 {
 				b.Certificate = nil

@@ -22,8 +22,9 @@ func (r *run) blocks(ctx context.Context, view ledgerv1.StreamView) iter.Seq2[*b
 	return func(yield func(*block, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		for j := range decoded(ctx, blocks.Stream(ctx, r.client, &ledgerv1.StreamBlocksRequest{
-			FromHeight: r.chain.Next(), View: view, StopAtHead: true, Subtrees: true})) {
+		served := blocks.Stream(ctx, r.client, &ledgerv1.StreamBlocksRequest{FromHeight: r.chain.Next(), View: view,
+			StopAtHead: true, Subtrees: true})
+		for j := range decoded(ctx, view, blocks.Bounded(served)) {
 			<-j.done
 			if !yield(j.block, j.err) || j.err != nil {
 				return
@@ -33,13 +34,13 @@ func (r *run) blocks(ctx context.Context, view ledgerv1.StreamView) iter.Seq2[*b
 }
 
 // decoded gives what a stream sends, in order, while several of them are decoded at once.
-func decoded(ctx context.Context, served iter.Seq2[*blocks.Served, error]) <-chan *job {
+func decoded(ctx context.Context, view ledgerv1.StreamView, served iter.Seq2[*blocks.Served, error]) <-chan *job {
 	workers := runtime.GOMAXPROCS(0)
 	inOrder, work := make(chan *job, 4*workers), make(chan *job, 4*workers)
 	for range workers {
 		go func() {
 			for j := range work {
-				j.block, j.err = decode(j.response)
+				j.block, j.err = decode(j.response, view)
 				close(j.done)
 			}
 		}()

@@ -65,7 +65,10 @@ func Stream(ctx context.Context, client ledgerv1.LedgerServiceClient,
 //
 // A replica may omit certificates, but the protocol puts one into a header at least every [MaxUncertified] blocks.
 // Runs falls back on that certificate, so it never holds more than MaxUncertified blocks and the next one.
-func Runs(served iter.Seq2[*Served, error]) iter.Seq2[[]*Served, error] {
+func Runs(served iter.Seq2[*Served, error]) iter.Seq2[[]*Served, error] { return runs(served, false) }
+
+// runs is Runs, with the blocks after the last certificate as one more group if rest is set.
+func runs(served iter.Seq2[*Served, error], rest bool) iter.Seq2[[]*Served, error] {
 	return func(yield func([]*Served, error) bool) {
 		var held []*Served
 		for b, err := range served {
@@ -88,6 +91,27 @@ func Runs(served iter.Seq2[*Served, error]) iter.Seq2[[]*Served, error] {
 				return
 			}
 			held = slices.Clone(held[end:])
+		}
+		if rest && len(held) > 0 {
+			yield(held, nil)
+		}
+	}
+}
+
+// Bounded yields every served block. Like [Runs] it takes certificates from headers where it must, so that no more than
+// [MaxUncertified] blocks in a row come without one. It is for a reader that applies blocks before their certificate.
+func Bounded(served iter.Seq2[*Served, error]) iter.Seq2[*Served, error] {
+	return func(yield func(*Served, error) bool) {
+		for run, err := range runs(served, true) {
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			for _, b := range run {
+				if !yield(b, nil) {
+					return
+				}
+			}
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package follower
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 
@@ -12,16 +11,12 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
-const (
-	// maxAhead bounds the blocks that are held before a certificate covers them.
-	maxAhead = 4096
-	// refsKept is how many block references a view answers: enough for every
-	// certificate that a header may name (state allows far fewer uncertified
-	// blocks).
-	refsKept = 2 * maxAhead
-)
+// refsKept is how many block references a view answers. A header can name a certificate only blocks.MaxUncertified
+// blocks back.
+const refsKept = 8 * blocks.MaxUncertified
 
 // chain is the follower's ledger: certified up to a snapshot, and some blocks
 // above it that wait for a certificate. Owned by Run's goroutine.
@@ -85,7 +80,7 @@ func (c *chain) forget() {
 // add applies one block and returns the new snapshot if a certificate came with
 // it. An error means that the replica does not serve this ledger.
 func (c *chain) add(b *ledgerv1.StreamBlocksResponse) (*Snapshot, error) {
-	leaves, err := Leaves(b)
+	leaves, err := blocks.Leaves(b)
 	if err != nil {
 		return nil, err
 	}
@@ -97,8 +92,8 @@ func (c *chain) take(height uint64, leaves []state.Leaf, certificate []byte) (*S
 	if want := c.next(); height != want {
 		return nil, fmt.Errorf("received block %d, expected block %d", height, want)
 	}
-	if c.uncertified() == maxAhead {
-		return nil, fmt.Errorf("received %d blocks without a certificate", maxAhead)
+	if n := c.uncertified(); n > blocks.MaxUncertified {
+		return nil, fmt.Errorf("received %d blocks without a certificate", n)
 	}
 	sealed, err := c.replay(leaves)
 	if c.top() == nil && reason.Of(err) == reason.UnsupportedVersion && c.foundedBy(leaves[0].Record) {
@@ -132,34 +127,7 @@ func (c *chain) replay(leaves []state.Leaf) (*state.Sealed, error) {
 
 // Leaves are those of a block that was served in the administrative view, as
 // state.ReplayAdministrative takes them.
-func Leaves(b *ledgerv1.StreamBlocksResponse) ([]state.Leaf, error) {
-	if len(b.GetLeaves()) == 0 {
-		return nil, fmt.Errorf("block %d has no leaves", b.GetHeight())
-	}
-	leaves := make([]state.Leaf, len(b.GetLeaves()))
-	for i, l := range b.GetLeaves() {
-		var err error
-		if leaves[i], err = leafOf(l); err != nil {
-			return nil, fmt.Errorf("leaf %d of block %d: %w", i, b.GetHeight(), err)
-		}
-	}
-	return leaves, nil
-}
-
-func leafOf(l *ledgerv1.Leaf) (leaf state.Leaf, err error) {
-	switch content := l.GetContent().(type) {
-	case *ledgerv1.Leaf_Record:
-		leaf.Record = content.Record
-	case *ledgerv1.Leaf_Hash:
-		leaf.Hash, err = digest.FromBytes(content.Hash)
-	case *ledgerv1.Leaf_Subtree:
-		leaf.Level = uint(content.Subtree.GetLevel())
-		leaf.Hash, err = digest.FromBytes(content.Subtree.GetHash())
-	default:
-		err = errors.New("it is empty")
-	}
-	return leaf, err
-}
+func Leaves(b *ledgerv1.StreamBlocksResponse) ([]state.Leaf, error) { return blocks.Leaves(b) }
 
 // outdatedError says that the network's own founding is for a later build: each replica would say the same.
 type outdatedError struct{ error }

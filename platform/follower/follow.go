@@ -1,16 +1,17 @@
 package follower
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"sync/atomic"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
 // status asks a replica where it stands, as one that is there can say at once.
@@ -151,36 +152,37 @@ func (f *Follower) follow(ctx context.Context, client ledgerv1.LedgerServiceClie
 	defer quiet.Stop()
 	var heard atomic.Bool
 	go f.watch(ctx, client, &heard, cancel)
-	stream, err := client.StreamBlocks(ctx, &ledgerv1.StreamBlocksRequest{FromHeight: chain.next(),
-		View: ledgerv1.StreamView_STREAM_VIEW_ADMINISTRATIVE, Subtrees: true})
-	for err == nil {
-		var block *ledgerv1.StreamBlocksResponse
-		if block, err = stream.Recv(); err != nil {
-			break
+	served := func(yield func(*blocks.Served, error) bool) {
+		for b, err := range blocks.Stream(ctx, client, &ledgerv1.StreamBlocksRequest{FromHeight: chain.next(),
+			View: blocks.Statements, Subtrees: true}) {
+			if heard.Store(true); !yield(b, err) {
+				return
+			}
 		}
-		heard.Store(true)
-		var snapshot *Snapshot
-		if snapshot, err = chain.add(block); err != nil {
+	}
+	for run, err := range blocks.Runs(served) {
+		if errors.Is(err, blocks.ErrRefuted) {
 			return &refusedError{err}
 		}
-		f.observed(chain.top().head, block.GetLeaves())
-		if snapshot != nil {
-			f.publish(snapshot)
-			f.keeper.offer(ctx, chain)
-			if err := state.CheckVersion(snapshot); err != nil {
-				return err
-			}
-			if snapshot.head.Height >= until && time.Since(time.Unix(0, snapshot.head.BlockTimeUnixNano)) > staleAfter {
-				return errSkipAgain
-			}
-			quiet.Reset(f.quiet) // blocks alone do not count: they cost a liar nothing
+		if err != nil {
+			return cmp.Or(context.Cause(ctx), err)
 		}
+		for _, b := range run {
+			if _, err := chain.add(b); err != nil {
+				return &refusedError{err}
+			}
+			f.observed(chain.top().head, b.GetLeaves())
+		}
+		snapshot := chain.certified // a run ends with a certificate
+		f.publish(snapshot)
+		f.keeper.offer(ctx, chain)
+		if err := state.CheckVersion(snapshot); err != nil {
+			return err
+		}
+		if snapshot.head.Height >= until && time.Since(time.Unix(0, snapshot.head.BlockTimeUnixNano)) > staleAfter {
+			return errSkipAgain
+		}
+		quiet.Reset(f.quiet) // blocks alone do not count: they cost a liar nothing
 	}
-	switch {
-	case context.Cause(ctx) != nil:
-		return context.Cause(ctx)
-	case errors.Is(err, io.EOF):
-		return errors.New("the stream ended")
-	}
-	return err
+	return cmp.Or(context.Cause(ctx), errors.New("the stream ended"))
 }

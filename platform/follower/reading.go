@@ -34,7 +34,7 @@ func OpenChain(kept []byte, networkID digest.Digest) (*Chain, error) {
 func (c *Chain) Next() uint64 { return c.chain.next() }
 
 // Add takes the next block, whose header comes last and in full. An error means that it is not of this ledger; the
-// chain is of no use then.
+// chain is of no use then. At most 1,024 blocks in a row may come without a certificate.
 func (c *Chain) Add(height uint64, leaves []state.Leaf, certificate []byte) error {
 	_, err := c.chain.take(height, leaves, certificate)
 	return err

@@ -2,11 +2,13 @@ package devnet
 
 import (
 	"context"
+	"io"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/record"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
 // AwaitEvent follows the ledger until it holds a security event that the caller wants: the node that refuses reports
@@ -15,13 +17,7 @@ func AwaitEvent(ctx context.Context, client ledgerv1.LedgerServiceClient,
 	wanted func(*recordv1.EventReport) bool) (*recordv1.EventReport, error) {
 	waiting, cancel := context.WithTimeout(ctx, 3*time.Minute)
 	defer cancel()
-	stream, err := client.StreamBlocks(waiting,
-		&ledgerv1.StreamBlocksRequest{View: ledgerv1.StreamView_STREAM_VIEW_RECORDS})
-	if err != nil {
-		return nil, err
-	}
-	for {
-		block, err := stream.Recv()
+	for block, err := range blocks.Stream(waiting, client, &ledgerv1.StreamBlocksRequest{View: blocks.Records}) {
 		if waiting.Err() != nil {
 			return nil, ctx.Err() // whoever interrupts the waiting has not seen that none comes
 		}
@@ -45,4 +41,5 @@ func AwaitEvent(ctx context.Context, client ledgerv1.LedgerServiceClient,
 			}
 		}
 	}
+	return nil, io.ErrUnexpectedEOF
 }
