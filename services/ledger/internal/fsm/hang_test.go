@@ -6,6 +6,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
 )
 
 func TestR3_AHangingCommitEndsTheProcess(t *testing.T) {
@@ -32,5 +35,16 @@ func TestR3_AHangingCommitEndsTheProcess(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestR3_OnlyALargeTreeExtendsTheDeadline(t *testing.T) {
+	large := make([]byte, 2*treeBytesPerSecond)
+	for key, want := range map[string]time.Duration{
+		state.PrefixMeter: commitDeadline, state.PrefixTree: commitDeadline + 2*time.Second,
+	} {
+		if got := deadlineFor([]storage.Block{{Writes: []state.Write{{Key: []byte(key), Value: large}}}}); got != want {
+			t.Errorf("under %q: %v, want %v", key, got, want)
+		}
 	}
 }

@@ -276,6 +276,23 @@ func TestIdleUncertifiedBlockGetsAnotherOnTop(t *testing.T) {
 	})
 }
 
+func TestS8_AnIdleNetworkAddsABlockAfterRaisingItsVersion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, e, stop := start(t, Head{Height: 3, MaxUncertified: 100, Config: true, Raised: true})
+		defer stop()
+		e.certify(2)
+		<-time.After(10 * nudgeInterval) // of the bubble
+		if e.count() != 0 {
+			t.Fatalf("%d proposals before the configuration is certified", e.count())
+		}
+		e.certify(3)
+		<-time.After(3 * nudgeInterval)
+		if e.count() != 1 || len(e.proposals[0].content.GetSubmissions()) != 0 {
+			t.Fatalf("%d proposals, want an empty one", e.count())
+		}
+	})
+}
+
 func TestOverloadIsAnsweredWithADelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, e, stop := start(t, Head{MaxUncertified: 100})

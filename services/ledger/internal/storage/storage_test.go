@@ -235,6 +235,32 @@ func TestScan(t *testing.T) {
 	}
 }
 
+func TestPendingScanIncludesUncommittedBlocks(t *testing.T) {
+	s := mustOpen(t, t.TempDir(), small())
+	m := newMaker(t, 12)
+	block := func(value string, keys ...string) Block {
+		b := m.block(0, 0, 0)
+		b.Writes = nil
+		for _, key := range keys {
+			b.Writes = append(b.Writes, state.Write{Key: []byte(key), Value: []byte(value)})
+		}
+		return b
+	}
+	must(t, s.Commit(m.batch(block("old", "b/1", "b/3", "c/1"))))
+	p := s.Pending()
+	must(t, p.Add(block("new", "a/1", "b/2", "b/3", "b/4")))
+	for limit, want := range map[int]string{9: "b/1=old b/2=new b/3=new b/4=new", 2: "b/1=old b/2=new"} {
+		var got []string
+		must(t, p.Scan([]byte("b/"), nil, func(key, value []byte) bool {
+			got = append(got, string(key)+"="+string(value))
+			return len(got) < limit
+		}))
+		if strings.Join(got, " ") != want {
+			t.Errorf("at most %d: %q, want %q", limit, got, want)
+		}
+	}
+}
+
 func TestPendingIsTheLedgerAfterTheCommit(t *testing.T) {
 	s := mustOpen(t, t.TempDir(), small())
 	m := newMaker(t, 11)
