@@ -1,0 +1,260 @@
+package receipt
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lacre-metrology/lacre/algorithms/abi"
+	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
+	"github.com/lacre-metrology/lacre/core/tlog"
+)
+
+// Outcome answers whether a measurement's value may be used. The names never change.
+type Outcome string
+
+// The outcomes, in order of precedence.
+const (
+	OutcomeForged       Outcome = "forged"       // a check of the record fails
+	OutcomeUncheckable  Outcome = "uncheckable"  // a check lacks what it needs
+	OutcomeRefused      Outcome = "refused"      // the module gave no value
+	OutcomeLate         Outcome = "late"         // recorded after the lateness bound
+	OutcomeContested    Outcome = "contested"    // a later statement objects to it
+	OutcomeCorrected    Outcome = "corrected"    // it was computed with parameters that were later corrected
+	OutcomeUnknown      Outcome = "unknown"      // genuine, but later statements are not all known
+	OutcomeUnchallenged Outcome = "unchallenged" // genuine, and no statement objects to it
+)
+
+// ValueKind selects one of a measurement's values.
+type ValueKind string
+
+// The kinds of value.
+const (
+	NoValue           ValueKind = "none"
+	CertifiedValue    ValueKind = "certified"
+	RecalculatedValue ValueKind = "recalculated" // with the corrected parameters; not endorsed
+)
+
+// Caveat is a fact that belongs beside any outcome. The names never change.
+type Caveat string
+
+// The caveats.
+const (
+	CaveatDevelopment           Caveat = "developmentNetwork"
+	CaveatClock                 Caveat = "clockNotSynchronised"
+	CaveatStatusFlags           Caveat = "statusFlags"
+	CaveatImporterOnly          Caveat = "importerOnly"
+	CaveatRegistrationCorrected Caveat = "registrationCorrected"
+)
+
+var caveatTexts = map[Caveat]string{
+	CaveatDevelopment:           "This record is from a development network and has no legal effect.",
+	CaveatClock:                 "The meter's clock was not synchronised.",
+	CaveatStatusFlags:           "The meter reported error flags.",
+	CaveatImporterOnly:          "Only the importer has checked the charging station's signature.",
+	CaveatRegistrationCorrected: "The meter's description, such as its site, was corrected later.",
+}
+
+// Text returns the caveat as an English sentence.
+func (c Caveat) Text() string { return caveatTexts[c] }
+
+// Facts are the inputs of Assess. FactsOf collects them from a receipt or a bundle.
+type Facts struct {
+	// Verdict is the result of verifying the record. Unless it is Verified, Problem has the cause and no other fact
+	// counts.
+	Verdict Verdict
+	Problem string
+
+	Refusal string // name of the module's refusal code; empty if the module gave a value
+	Late    bool
+
+	// Objections are the known later statements that concern the measurement.
+	Objections []Objection
+	// AsOf is the time up to which all later statements are known, in RFC 3339; empty if some may be missing.
+	AsOf string
+	// Recalculated reports whether the caller has a value that was computed with the corrected parameters.
+	Recalculated bool
+
+	Caveats []Caveat
+}
+
+// Assessment is the one answer to whether a value may be used, and why not. Every command, page and report renders it
+// and decides nothing itself. It states facts and leaves the legal decision to the authority.
+type Assessment struct {
+	Outcome Outcome   `json:"outcome"`
+	Also    []Outcome `json:"also,omitempty"` // the other outcomes that apply, in order of precedence
+	// Headline is HeadlineIn for UTC.
+	Headline string `json:"headline"`
+	// Use is the value to use. It is the only one that may appear first or in large type.
+	Use ValueKind `json:"use"`
+	// Show is the value that may appear at all, in normal type if it is not Use. A certified value that is not Show may
+	// appear only struck out or labelled as not to be used.
+	Show ValueKind `json:"show"`
+
+	Problem    string      `json:"problem,omitempty"`    // why the record is forged or uncheckable
+	Refusal    string      `json:"refusal,omitempty"`    // name of the refusal code
+	Objections []Objection `json:"objections,omitempty"` // those that contest the value, then the corrections
+	AsOf       string      `json:"asOf,omitempty"`       // see Facts
+	Caveats    []Caveat    `json:"caveats,omitempty"`
+}
+
+// Assess decides the outcome of a measurement.
+func Assess(f Facts) Assessment {
+	a := Assessment{Outcome: OutcomeUncheckable, Use: NoValue, Show: NoValue, Problem: f.Problem}
+	switch f.Verdict {
+	case Verified:
+		a = assessGenuine(f)
+	case Refuted:
+		a.Outcome = OutcomeForged
+	case Undecidable:
+	}
+	a.Headline = a.HeadlineIn(time.UTC)
+	return a
+}
+
+func assessGenuine(f Facts) Assessment {
+	a := Assessment{Use: NoValue, Show: CertifiedValue, Refusal: f.Refusal, AsOf: f.AsOf, Caveats: slices.Clone(f.Caveats)}
+	var contesting, correcting []Objection
+	for _, o := range f.Objections {
+		switch {
+		case o.ID == ParametersCorrected:
+			correcting = append(correcting, o)
+		case o.ID != RegistrationCorrected:
+			contesting = append(contesting, o)
+		case !slices.Contains(a.Caveats, CaveatRegistrationCorrected): // it changes no value
+			a.Caveats = append(a.Caveats, CaveatRegistrationCorrected)
+		}
+	}
+	slices.Reverse(correcting) // the newest correction counts
+	a.Objections = slices.Concat(contesting, correcting)
+
+	var outcomes []Outcome
+	for _, rule := range []struct {
+		outcome Outcome
+		applies bool
+	}{
+		{OutcomeRefused, f.Refusal != ""},
+		{OutcomeLate, f.Late},
+		{OutcomeContested, len(contesting) > 0},
+		{OutcomeCorrected, len(correcting) > 0},
+		{OutcomeUnknown, f.AsOf == ""},
+	} {
+		if rule.applies {
+			outcomes = append(outcomes, rule.outcome)
+		}
+	}
+	if a.Outcome = OutcomeUnchallenged; len(outcomes) > 0 {
+		a.Outcome, a.Also = outcomes[0], outcomes[1:]
+	}
+
+	switch {
+	case f.Refusal != "", len(correcting) > 0 && !f.Recalculated:
+		a.Show = NoValue
+	case len(correcting) > 0:
+		a.Show = RecalculatedValue
+	}
+	if !f.Late && len(contesting) == 0 {
+		a.Use = a.Show
+	}
+	return a
+}
+
+// Applies reports whether an outcome is the assessment's Outcome or among the others that apply.
+func (a *Assessment) Applies(o Outcome) bool { return a.Outcome == o || slices.Contains(a.Also, o) }
+
+// HeadlineIn returns the outcome and its reason as one English line without a final period. It gives dates in zone.
+func (a *Assessment) HeadlineIn(zone *time.Location) string { return a.Line(a.Outcome, zone) }
+
+// Line is like HeadlineIn for any outcome that applies.
+func (a *Assessment) Line(o Outcome, zone *time.Location) string {
+	switch o {
+	case OutcomeForged:
+		return "This record is not genuine"
+	case OutcomeUncheckable:
+		return "This record cannot be checked" + because(a.Problem)
+	case OutcomeRefused:
+		return "No value: the software refused to measure (" + words(a.Refusal, "") + ")"
+	case OutcomeLate:
+		return "No legal effect: the measurement arrived after the deadline"
+	case OutcomeContested:
+		return "Contested: " + a.Objections[0].ID.reason()
+	case OutcomeCorrected:
+		if a.Show != RecalculatedValue {
+			return "Corrected: do not use the certified value"
+		}
+		return "Corrected: the meter's parameters were wrong"
+	case OutcomeUnknown:
+		if a.Outcome != OutcomeUnknown {
+			return "Later objections could not be checked completely"
+		}
+		return "Genuine. Later objections could not be checked"
+	case OutcomeUnchallenged:
+	}
+	day := a.AsOf
+	if at, err := time.Parse(time.RFC3339Nano, a.AsOf); err == nil {
+		day = at.In(zone).Format("2 January 2006")
+	}
+	return "Genuine, and unchallenged as of " + day
+}
+
+var objectionReasons = map[ObjectionID]string{
+	MeterSuspended:        "the meter was later suspended for the time of this measurement",
+	MeterDecommissioned:   "the meter was later declared out of service for the time of this measurement",
+	MeterSealBroken:       "the seal was later found broken",
+	MeterKeyCompromised:   "the meter's key was later reported compromised",
+	MeterCorrected:        "after a correction, the meter was not in service at the time",
+	VerificationReplaced:  "the meter's verification no longer covers the time of this measurement",
+	ModuleSuspended:       "the software's approval was later suspended for the time of this measurement",
+	ModuleWithdrawn:       "the software's approval was later withdrawn",
+	ModuleSuperseded:      "the software was later declared superseded for the time of this measurement",
+	ModuleValidityChanged: "the software's approval no longer covers the time of this measurement",
+	ModuleChanged:         "the software's approval was later changed",
+	MeterDoubted:          "a notified body doubts this meter's measurements at that time",
+	ModuleDoubted:         "a notified body doubts this software's results at that time",
+	ParametersDoubted:     "a notified body doubts the meter's parameters",
+	VerificationDoubted:   "a notified body doubts the meter's verification",
+}
+
+// reason returns why an objection contests a value, as part of a headline.
+func (id ObjectionID) reason() string {
+	if reason, ok := objectionReasons[id]; ok {
+		return reason
+	}
+	return "the meter's data were later changed"
+}
+
+// FactsOf returns the facts of a verification. The summary may be nil unless the report's verdict is Verified.
+func FactsOf(report *Report, s *Summary) Facts {
+	if report.Verdict != Verified {
+		return Facts{Verdict: report.Verdict, Problem: report.Conclusion}
+	}
+	f := Facts{Verdict: Verified, Late: strings.HasPrefix(s.Disposition, "LATE")}
+	if s.Refused {
+		f.Refusal = s.CodeName
+	}
+	if s.Standing != nil {
+		if f.Objections = s.Standing.Objections; s.Standing.Whole {
+			f.AsOf = s.Standing.Checkpoint
+		}
+	}
+	if r := s.Recalculated; r != nil {
+		f.Recalculated = r.Why == "" && r.Code == abi.CodeValid
+	}
+	importerOnly := !s.Refused && slices.ContainsFunc(s.Measured, func(v Value) bool {
+		return v.Name == schema.SignaturesChecked && v.Number == 0
+	})
+	for _, c := range []struct {
+		caveat  Caveat
+		applies bool
+	}{
+		{CaveatDevelopment, tlog.Development(s.Ledger.Origin) != ""},
+		{CaveatClock, s.ClockSync != "synchronised" && s.ClockSync != "holdover"},
+		{CaveatStatusFlags, s.StatusFlags != 0},
+		{CaveatImporterOnly, importerOnly},
+	} {
+		if c.applies {
+			f.Caveats = append(f.Caveats, c.caveat)
+		}
+	}
+	return f
+}

@@ -1,0 +1,60 @@
+package receipt_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/lacre-metrology/lacre/core/receipt"
+)
+
+func TestAssess(t *testing.T) {
+	const asOf = "2027-03-03T01:00:00Z"
+	objections := func(ids ...receipt.ObjectionID) (list []receipt.Objection) {
+		for _, id := range ids {
+			list = append(list, receipt.Objection{ID: id})
+		}
+		return list
+	}
+	corrected, both := objections(receipt.ParametersCorrected), objections(receipt.ParametersCorrected, receipt.MeterSealBroken)
+	const none, certified, recalculated = receipt.NoValue, receipt.CertifiedValue, receipt.RecalculatedValue
+	for _, c := range []struct {
+		facts     receipt.Facts
+		headline  string
+		use, show receipt.ValueKind
+		also      []receipt.Outcome
+	}{
+		{receipt.Facts{AsOf: asOf}, "Genuine, and unchallenged as of 3 March 2027", certified, certified, nil},
+		{receipt.Facts{AsOf: asOf, Objections: objections(receipt.RegistrationCorrected)},
+			"Genuine, and unchallenged as of 3 March 2027", certified, certified, nil},
+		{receipt.Facts{}, "Genuine. Later objections could not be checked", certified, certified, nil},
+		{receipt.Facts{AsOf: asOf, Objections: corrected}, "Corrected: do not use the certified value", none, none, nil},
+		{receipt.Facts{AsOf: asOf, Objections: corrected, Recalculated: true},
+			"Corrected: the meter's parameters were wrong", recalculated, recalculated, nil},
+		{receipt.Facts{Objections: both, Recalculated: true}, "Contested: the seal was later found broken", none,
+			recalculated, []receipt.Outcome{receipt.OutcomeCorrected, receipt.OutcomeUnknown}},
+		{receipt.Facts{AsOf: asOf, Late: true, Objections: objections(receipt.MeterDoubted)},
+			"No legal effect: the measurement arrived after the deadline", none, certified,
+			[]receipt.Outcome{receipt.OutcomeContested}},
+		{receipt.Facts{AsOf: asOf, Refusal: "TWO_VEHICLES", Late: true},
+			"No value: the software refused to measure (two vehicles)", none, none, []receipt.Outcome{receipt.OutcomeLate}},
+	} {
+		c.facts.Verdict = receipt.Verified
+		a := receipt.Assess(c.facts)
+		if a.Headline != c.headline || a.Use != c.use || a.Show != c.show || !slices.Equal(a.Also, c.also) {
+			t.Errorf("%+v: got %q, use %s, show %s, also %v", c.facts, a.Headline, a.Use, a.Show, a.Also)
+		}
+		for verdict, want := range map[receipt.Verdict]receipt.Outcome{
+			receipt.Refuted: receipt.OutcomeForged, receipt.Undecidable: receipt.OutcomeUncheckable,
+		} {
+			c.facts.Verdict = verdict
+			if a := receipt.Assess(c.facts); a.Outcome != want || a.Use != none || a.Show != none || len(a.Objections) > 0 {
+				t.Errorf("%+v: an unverified record is assessed as %+v", c.facts, a)
+			}
+		}
+	}
+	a := receipt.Assess(receipt.Facts{Verdict: receipt.Verified, AsOf: asOf})
+	if got := a.HeadlineIn(time.FixedZone("", -3*3600)); got != "Genuine, and unchallenged as of 2 March 2027" {
+		t.Errorf("three hours west of UTC: %q", got)
+	}
+}
