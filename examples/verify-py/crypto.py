@@ -19,11 +19,11 @@ ENDORSEMENT = "application/vnd.lacre.endorsement.v1"
 ED25519, ZIP215, P256 = 1, 2, 3
 
 
-def sha256(data):
+def sha256(data: bytes) -> bytes:
     return hashlib.sha256(data).digest()
 
 
-def digest(kind, data):
+def digest(kind: str, data: bytes) -> bytes:
     """The digest of kind `kind` over bytes."""
     return sha256(b"lacre/" + kind.encode() + b"/v1\x00" + data)
 

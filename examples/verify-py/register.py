@@ -152,7 +152,7 @@ class Register:
         prefix, number = {"meter": ("m/", 1), "correction": ("m/", 13), "algorithm": ("a/", 1), "doubt": ("d/", 1)}[kind]
         value = self.get((prefix + name).encode()) or b""
         references = wire.fields(value, number)
-        return wire.fields(references[0], 2)[0] if references else b""
+        return bytes(wire.fields(references[0], 2)[0]) if references else b""
 
     def table_version(self, name: str, captured_at_unix_nano: int) -> int:
         """Returns the version of a national table that covers a capture, or 0 if none does."""

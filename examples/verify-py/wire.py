@@ -10,7 +10,7 @@ class Refused(ValueError):
     """The bytes are not of the form that docs/formats.md allows, or do not hold what they must."""
 
 
-def need(holds, why):
+def need(holds: object, why: str) -> None:
     if not holds:
         raise Refused(why)
 
@@ -158,7 +158,7 @@ def decode(name, data):
     return _message(name, data, 0, len(data), budget)
 
 
-def varint(data, at, end):
+def varint(data: bytes, at: int, end: int) -> tuple[int, int]:
     value = 0
     for i in range(10):
         need(at + i < end, "varint past the end")
@@ -274,7 +274,7 @@ def _number(kind, value):
     return put_varint(value % (1 << 64))
 
 
-def put_varint(value):
+def put_varint(value: int) -> bytes:
     out = bytearray()
     while value >= 0x80:
         out.append(value & 0x7F | 0x80)
