@@ -27,7 +27,14 @@ type bench struct {
 // newSite has each replica serve the ledger that others names for it, or the common one.
 func newSite(t *testing.T, others map[int]*ledgertest.Ledger, configure ...func(int, *ledgertest.Replica)) *bench {
 	t.Helper()
-	s := &bench{t: t, ledger: newLedger(t)}
+	return siteOf(t, newLedger(t), others, configure...)
+}
+
+// siteOf is like newSite, with the given common ledger.
+func siteOf(t *testing.T, common *ledgertest.Ledger, others map[int]*ledgertest.Ledger,
+	configure ...func(int, *ledgertest.Replica)) *bench {
+	t.Helper()
+	s := &bench{t: t, ledger: common}
 	c := follower.Config{}
 	var nodes []statetest.Replica
 	s.ledger.Do(func(n *statetest.Network) { c.NetworkID, nodes = n.ID.String(), n.Replicas })
@@ -88,7 +95,12 @@ func newSite(t *testing.T, others map[int]*ledgertest.Ledger, configure ...func(
 // newLedger is the same ledger each time: its replicas' TLS keys are registered.
 func newLedger(t *testing.T) *ledgertest.Ledger {
 	t.Helper()
-	ledger := ledgertest.New(t, statetest.Options{})
+	return ledgerUnder(t, 1)
+}
+
+func ledgerUnder(t *testing.T, recordVersion uint32) *ledgertest.Ledger {
+	t.Helper()
+	ledger := ledgertest.New(t, statetest.Options{RecordVersion: recordVersion})
 	var nodes []statetest.Replica
 	ledger.Do(func(n *statetest.Network) { nodes = n.Replicas })
 	for _, node := range nodes {
