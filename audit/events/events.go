@@ -5,8 +5,8 @@
 // Source: architecture, "What is on the ledger" (SecurityEvent) and docs/security.md.
 //
 // Invariants:
-//   - The whole ledger is replayed by the transition, which judges each report as
-//     the replicas did: its reporter was registered and in force, and signed it.
+//   - Proven checks each event against the certified register. Of replays the whole ledger by the transition, which
+//     judges each report as the replicas did: its reporter was registered and in force, and signed it.
 //   - Nothing is listed above the height that the trust bundle finds certified.
 //   - Times are block times. What a report says beside its signed evidence is its
 //     reporter's word, and so it is shown: with the reporter's name.
@@ -63,7 +63,7 @@ type List struct {
 	CertifiedHeight uint64  `json:"certified_height"`
 	CertifiedTime   string  `json:"certified_time"` // of that block
 	Events          []Event `json:"events"`
-	Unverified      bool    `json:"unverified,omitempty"` // one replica's word: nothing was replayed
+	Unverified      bool    `json:"unverified,omitempty"` // the content of reports may be one replica's word
 }
 
 // Options choose events. Trust is needed; of the others the zero value is all.
@@ -214,11 +214,11 @@ func (c *Collector) configured(b *audit.Block) (before *recordv1.NetworkConfig, 
 	return before, record.Decode(r.GetStatement().GetPayload(), record.MaxBytes, c.previous)
 }
 
-func (c *Collector) wanted(e Event) bool {
-	if len(c.Kinds) > 0 && !slices.Contains(c.Kinds, e.Kind) {
+func (o *Options) wanted(e Event) bool {
+	if len(o.Kinds) > 0 && !slices.Contains(o.Kinds, e.Kind) {
 		return false
 	}
-	return c.Subject == "" || e.Subject == c.Subject || strings.HasPrefix(e.Subject, strings.TrimSuffix(c.Subject,
+	return o.Subject == "" || e.Subject == o.Subject || strings.HasPrefix(e.Subject, strings.TrimSuffix(o.Subject,
 		"/")+"/")
 }
 

@@ -1,18 +1,16 @@
-// Package history lists every statement on a meter, a module or a node: who signed what,
-// in which block.
+// Package history lists every statement on a meter, a module or a node: who signed what, and in which block.
 //
-// Source: docs/architecture.md, rules S4 (the chain of a subject) and S6 (a status is
-// shown by all administrative records up to a checkpoint).
+// Source: docs/architecture.md, rules S4 (the chain of a subject) and S6 (a status is shown by all administrative
+// records up to a checkpoint).
 //
 // Invariants:
-//   - The replica is not trusted. Its blocks are replayed by the ledger's one
-//     transition from the genesis on, without the measurements' content, and end
-//     in a checkpoint that the trust bundle accepts: a statement that is forged,
-//     left out or moved is an error.
-//   - Nothing is told of blocks after that checkpoint.
+//   - The replica is not trusted. From record version 5 the certified register proves how many statements a subject
+//     has, and each statement and the header of its block are proven to be in the certified tree. Below that version
+//     the ledger's transition replays all statements. Either way, a statement that is forged, omitted or moved is an
+//     error.
+//   - Nothing is reported about blocks after the certified one.
 //
-// Known hole: a replica may serve an older certified ledger; the height and the
-// time of its newest block are told.
+// Known hole: a replica may serve an older certified ledger. The height and the time of its newest block are reported.
 package history
 
 import (
@@ -21,6 +19,7 @@ import (
 	"iter"
 
 	"github.com/lacre-metrology/lacre/audit"
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -30,6 +29,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -163,22 +163,19 @@ func (l *ledger) collect(block *ledgerv1.StreamBlocksResponse) error {
 		if !l.wanted(subject) {
 			continue
 		}
-		entry := Entry{Index: index, Height: block.GetHeight(), Envelope: e}
-		if entry.Signers, err = l.signers(e); err != nil {
+		config, err := state.GetConfig(l)
+		if err != nil {
 			return err
 		}
-		l.entries = append(l.entries, entry)
+		l.entries = append(l.entries, Entry{Index: index, Height: block.GetHeight(), Envelope: e,
+			Signers: signers(config, e)})
 	}
 	return nil
 }
 
-// signers names who signed. The replay judges whether they might.
-func (l *ledger) signers(e *envelope.Envelope) ([]Signer, error) {
+// signers names who signed a statement under a configuration, which is nil in the genesis block.
+func signers(config *state.Config, e *envelope.Envelope) []Signer {
 	who := make(map[string]string)
-	config, err := state.GetConfig(l)
-	if err != nil {
-		return nil, err
-	}
 	if config != nil {
 		if parties, err := state.Parties(config, e); err == nil {
 			for _, p := range parties {
@@ -188,40 +185,30 @@ func (l *ledger) signers(e *envelope.Envelope) ([]Signer, error) {
 			}
 		}
 	}
-	signers := make([]Signer, len(e.Signatures))
+	list := make([]Signer, len(e.Signatures))
 	for i, s := range e.Signatures {
-		signers[i] = Signer{KeyID: s.KeyID, Who: who[s.KeyID]}
+		list[i] = Signer{KeyID: s.KeyID, Who: who[s.KeyID]}
 	}
-	return signers, nil
+	return list
 }
 
-// conclude wants the newest certificate to be one of the trust bundle on what
-// was replayed.
+// configOf decodes a statement on the network, for state.Parties.
+func configOf(networkID digest.Digest, e Entry) (*state.Config, error) {
+	c := &state.Config{NetworkID: networkID, Digest: e.Envelope.Digest(), Message: new(recordv1.NetworkConfig)}
+	return c, record.Decode(e.Envelope.Payload, record.MaxBytes, c.Message)
+}
+
+// conclude returns what was replayed up to the newest certificate, which the trust bundle must accept.
 func (l *ledger) conclude(bundle *trust.Bundle) (*History, error) {
 	if l.certificate == nil {
 		return nil, fmt.Errorf("%w: no block has a certificate", ErrRefuted)
-	}
-	certificate, err := tlog.ParseCertificate(l.certificate)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrRefuted, err)
-	}
-	if err := l.outgrown(bundle, certificate); err != nil {
-		return nil, fmt.Errorf("%w: block %d: %w", ErrUndecided, l.certified, err)
-	}
-	quorum, err := state.QuorumAt(l, l.certified)
-	if err == nil {
-		err = governance.Certified(l.verifier, bundle, quorum, certificate)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%w: block %d: %w", ErrRefuted, l.certified, err)
 	}
 	ref, _, err := l.Block(l.certified)
 	if err != nil {
 		return nil, err
 	}
-	if got := certificate.Checkpoint; got.Size != ref.Size || got.Root != ref.Root {
-		return nil, fmt.Errorf("%w: the certificate covers %d records with root %s, but block %d ends at %d with root %s",
-			ErrRefuted, got.Size, got.Root.Short(), l.certified, ref.Size, ref.Root.Short())
+	if err := accepts(bundle, l, l.verifier, ref, l.certificate); err != nil {
+		return nil, err
 	}
 	h := &History{CertifiedHeight: ref.Height, BlockTimeUnixNano: ref.BlockTimeUnixNano}
 	for _, e := range l.entries {
@@ -232,23 +219,46 @@ func (l *ledger) conclude(bundle *trust.Bundle) (*History, error) {
 	return h, nil
 }
 
-// outgrown says that the trust bundle is older than the configuration in force, whose
-// replicas sign what it refuses.
-func (l *ledger) outgrown(bundle *trust.Bundle, certificate *tlog.Certificate) error {
+// accepts checks that a certificate is of a block, and that the trust bundle accepts it.
+func accepts(bundle *trust.Bundle, view state.View, v signature.Verifier, ref state.BlockRef, text []byte) error {
+	certificate, err := tlog.ParseCertificate(text)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrRefuted, err)
+	}
+	if err := outgrown(bundle, view, v, ref.Height, certificate); err != nil {
+		return fmt.Errorf("%w: block %d: %w", ErrUndecided, ref.Height, err)
+	}
+	quorum, err := state.QuorumAt(view, ref.Height)
+	if err == nil {
+		err = governance.Certified(v, bundle, quorum, certificate)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: block %d: %w", ErrRefuted, ref.Height, err)
+	}
+	if got := certificate.Checkpoint; got.Size != ref.Size || got.Root != ref.Root {
+		return fmt.Errorf("%w: the certificate covers %d records with root %s, but block %d ends at %d with root %s",
+			ErrRefuted, got.Size, got.Root.Short(), ref.Height, ref.Size, ref.Root.Short())
+	}
+	return nil
+}
+
+// outgrown returns an error if the trust bundle refuses a certificate because the bundle is older than the
+// configuration in force.
+func outgrown(bundle *trust.Bundle, view state.View, v signature.Verifier, height uint64,
+	certificate *tlog.Certificate) error {
 	if certificate.Checkpoint.Origin != bundle.Origin() {
 		return nil // another network
 	}
 	if _, err := bundle.Policy(certificate.Checkpoint.Size); err != nil {
 		return err
 	}
-	config, err := state.GetConfig(l)
+	config, err := state.GetConfig(view)
 	if err != nil || config == nil {
 		return err
 	}
 	inForce, known := config.Message.GetHeader().GetSequence(), uint64(len(bundle.Epochs()))
-	quorum, err := state.QuorumAt(l, l.certified)
-	if err != nil || inForce <= known || bundle.Check(l.verifier, certificate) == nil || quorum.Check(l.verifier,
-		certificate) != nil {
+	quorum, err := state.QuorumAt(view, height)
+	if err != nil || inForce <= known || bundle.Check(v, certificate) == nil || quorum.Check(v, certificate) != nil {
 		return err
 	}
 	return fmt.Errorf("configuration %d is in force, but the trust bundle ends with configuration %d: "+

@@ -65,11 +65,16 @@ func ReadNodes(blocks Blocks, bundle *trust.Bundle) (*Nodes, error) {
 	if err != nil {
 		return nil, err
 	}
-	newest, err := state.GetConfig(l)
+	return nodesOf(l, h, certified.Size)
+}
+
+// nodesOf lists the nodes by the statements on them and on the network, up to a certified tree size.
+func nodesOf(view state.View, h *History, size uint64) (*Nodes, error) {
+	newest, err := state.GetConfig(view)
 	if err != nil {
 		return nil, err
 	}
-	reading := &nodesReading{ledger: l, config: newest.CertifiedAt(certified.Size), times: make(map[uint64]int64),
+	reading := &nodesReading{ledger: view, config: newest.CertifiedAt(size), times: make(map[uint64]int64),
 		roots: make(map[string][]uint64), left: make(map[string]uint64)}
 	first := make(map[string]uint64) // record of a node's first registration
 	for _, e := range h.Entries {
@@ -91,7 +96,7 @@ func ReadNodes(blocks Blocks, bundle *trust.Bundle) (*Nodes, error) {
 
 // nodesReading is what the statements said so far.
 type nodesReading struct {
-	ledger *ledger
+	ledger state.View
 	config *state.Config
 	before *recordv1.NetworkConfig
 	times  map[uint64]int64    // block time of a record

@@ -35,9 +35,7 @@ func Counted(blocks Blocks, tell func(height uint64)) Blocks {
 
 // ReadRegister replays a ledger's statements. None can be missing (rule S6): so the meters are all that there are.
 func ReadRegister(blocks Blocks, bundle *trust.Bundle) (*Register, error) {
-	meter, correction := record.SubjectMeter(""), record.SubjectCorrection("")
-	module := strings.TrimSuffix(record.SubjectAlgorithm(digest.Zero), digest.Zero.String())
-	l, err := replay(blocks, func(subject string) bool { return isOf(subject, []string{meter, correction, module}) })
+	l, err := replay(blocks, among([]string{allMeters, record.SubjectCorrection(""), AllModules}))
 	if err != nil {
 		return nil, err
 	}
@@ -45,6 +43,11 @@ func ReadRegister(blocks Blocks, bundle *trust.Bundle) (*Register, error) {
 	if err != nil {
 		return nil, err
 	}
+	return registerOf(h)
+}
+
+// registerOf sorts statements on meters and modules by their subject.
+func registerOf(h *History) (*Register, error) {
 	r := &Register{Meters: map[string][]receipt.Stated{}, Modules: map[digest.Digest][]receipt.Stated{},
 		CertifiedHeight: h.CertifiedHeight, BlockTimeUnixNano: h.BlockTimeUnixNano}
 	for _, e := range h.Entries {
@@ -53,12 +56,12 @@ func ReadRegister(blocks Blocks, bundle *trust.Bundle) (*Register, error) {
 			return nil, err
 		}
 		stated := receipt.Stated{Index: e.Index, BlockTimeUnixNano: e.BlockTimeUnixNano, Envelope: e.Envelope}
-		if !strings.HasPrefix(subject, module) {
+		if !strings.HasPrefix(subject, AllModules) {
 			_, id, _ := strings.Cut(subject, "/")
 			r.Meters[id] = append(r.Meters[id], stated)
 			continue
 		}
-		id, err := digest.Parse(strings.TrimPrefix(subject, module))
+		id, err := digest.Parse(strings.TrimPrefix(subject, AllModules))
 		if err != nil {
 			return nil, err
 		}

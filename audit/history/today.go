@@ -72,10 +72,11 @@ func Since(ledger *follower.Snapshot, c *Chronicle, r *receipt.Receipt,
 			t.Later = append(t.Later, st)
 		}
 	}
+	marks := c.OnAny(head.Height, receipt.SubjectsOfMarks(r.Sample.MeterID, r.Claim.Algorithm)...)
 	standing, err := receipt.StandingOf(r.Measurement, r.Proof.Index, &receipt.Lives{
 		RecordedUnixNano: c.Recorded(), KnownUnixNano: asOf, Whole: true,
 		Meter: onMeter, Algorithm: c.On(record.SubjectAlgorithm(r.Claim.Algorithm), head.Height),
-		Corrections: c.OnAny(head.Height, receipt.SubjectsOfMarks(r.Sample.MeterID, r.Claim.Algorithm)...),
+		Corrections: c.withoutOthers(r.Sample.MeterID, head.Height, marks),
 	})
 	return t, standing, err
 }

@@ -86,6 +86,7 @@ func TestScripts(t *testing.T) {
 			env.Setenv("MODULE", digest.Plain(speed.Module()).String())
 			env.Setenv("TENYEARS", tenYears) // its commands
 			env.Setenv("STRANGER", digest.Plain([]byte("no module")).String())
+			env.Setenv("XDG_CACHE_HOME", filepath.Join(env.WorkDir, ".cache"))
 			env.Values[running] = &process{}
 			return nil
 		},

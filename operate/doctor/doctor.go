@@ -5,9 +5,9 @@
 // Invariants:
 //   - It changes nothing: no record is submitted, no file of a node is written,
 //     no lock is held longer than it takes to see that nobody else holds it.
-//   - What the ledger says is read as a follower reads it, from the genesis
-//     block on and under its certificates; a replica's word alone decides nothing
-//     but that replica's own health.
+//   - The state of the ledger is verified from the genesis configuration, by a proof of the register or by a replay.
+//     A replica's word decides only that replica's own health and, from record version 5, the number of meters that
+//     use each module. The report names that replica.
 //   - What could not be checked is skipped and said so, never passed.
 //   - No private key leaves this package, nor is one printed.
 package doctor
@@ -74,6 +74,10 @@ type Options struct {
 	Configs []string         // configuration files of nodes; those of Dir besides
 	Now     func() time.Time // compared with the cosigners' clocks; nil means time.Now
 	Timeout time.Duration    // of each question to a node; 0 means 3 s
+	// Cache is a directory in which a replay of the ledger is saved, below record version 5. It may be empty.
+	Cache string
+	// RecentEvidence limits the check of evidence to the newest records. Without it the check reads the whole ledger.
+	RecentEvidence bool
 }
 
 // networkNode is the Node of items that concern no node in particular.
@@ -89,9 +93,8 @@ type examination struct {
 	nodes     []*node
 	book      book
 	ordering  *notation.Engine
-	answered  int // replicas that answered
-	named     []namedPiece
-	unread    error // why named is not all
+	answered  int              // replicas that answered
+	ledger    endorsing.Ledger // the certified state; nil if it could not be read
 }
 
 // Run examines. The error is one of the command line: nothing to look at.

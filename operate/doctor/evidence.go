@@ -12,15 +12,22 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/sample"
+	"github.com/lacre-metrology/lacre/core/state"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/platform/bucket"
-	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
-const statsAtOnce = 256 // pieces in a question to a gateway
+const (
+	statsAtOnce   = 256 // pieces in a question to a gateway
+	recentRecords = 500 // that Options.RecentEvidence checks, at least
+	readFactor    = 10  // times Options.Timeout limits the reading of records
+)
 
 // localStore writes a probe into a store, reads it back and erases it, as the service
 // does when it starts.
@@ -92,40 +99,82 @@ func (x *examination) keepsEvidence(contacts []*contact) bool {
 	return false
 }
 
-// namedPieces reads every record up to the snapshot's head.
-func namedPieces(ctx context.Context, f *follower.Follower, snapshot *follower.Snapshot) ([]namedPiece, error) {
-	var list []namedPiece
-	seen := make(map[digest.Digest]bool)
-	err := f.Records(ctx, snapshot, func(leaf []byte) error {
-		r, err := record.Parse(leaf)
-		if err != nil || r.GetMeasurement() == nil {
-			return err
+// namedPieces returns the evidence that measurements name, and the first block that it read. It asks one replica after
+// the other until one serves all blocks.
+func (x *examination) namedPieces(ctx context.Context, replicas []*contact, head state.BlockRef) ([]namedPiece, uint64,
+	error) {
+	ctx, cancel := context.WithTimeout(ctx, readFactor*x.Timeout)
+	defer cancel()
+	var failures []error
+	for _, c := range replicas {
+		if c.status == nil {
+			continue
 		}
-		s, err := sample.Parse(r.GetMeasurement().GetHeader())
+		list, from, err := x.namedAt(ctx, ledgerv1.NewLedgerServiceClient(c.connection), head)
+		if err == nil {
+			return list, from, nil
+		}
+		failures = append(failures, fmt.Errorf("%s: %w", c.ID, err))
+		if reason.Of(err) == reason.PermissionDenied || ctx.Err() != nil {
+			break
+		}
+	}
+	return nil, 0, errors.Join(failures...)
+}
+
+func (x *examination) namedAt(ctx context.Context, client ledgerv1.LedgerServiceClient,
+	head state.BlockRef) (list []namedPiece, from uint64, err error) {
+	ledger := blocks.At(client, head)
+	if x.RecentEvidence && head.Size > recentRecords {
+		first, err := ledger.BlockOf(ctx, head.Size-recentRecords)
 		if err != nil {
-			return err
+			return nil, 0, err
 		}
-		for _, e := range s.Evidence {
-			if !seen[e.Digest] {
-				seen[e.Digest] = true
-				list = append(list, namedPiece{e.Digest, s.MeterID, s.Counter})
+		from = first.Height
+	}
+	seen := make(map[digest.Digest]bool)
+	for b, err := range ledger.Read(ctx, from, head.Height+1, blocks.Records) {
+		if err != nil {
+			return nil, 0, err
+		}
+		for _, leaf := range b.Leaves {
+			r, err := record.Parse(leaf.Record)
+			if err != nil {
+				return nil, 0, err
+			}
+			if r.GetMeasurement() == nil {
+				continue
+			}
+			s, err := sample.Parse(r.GetMeasurement().GetHeader())
+			if err != nil {
+				return nil, 0, err
+			}
+			for _, e := range s.Evidence {
+				if !seen[e.Digest] {
+					seen[e.Digest] = true
+					list = append(list, namedPiece{e.Digest, s.MeterID, s.Counter})
+				}
 			}
 		}
-		return nil
-	})
-	return list, err
+	}
+	return list, from, nil
 }
 
 // evidence asks the gateways for the pieces that certified measurements name.
-func (x *examination) evidence(ctx context.Context, contacts []*contact) {
+func (x *examination) evidence(ctx context.Context, contacts, replicas []*contact, head state.BlockRef) {
 	if !x.keepsEvidence(contacts) {
 		return
 	}
-	if x.unread != nil {
-		x.add(networkNode, "evidence", Skipped, "", "could not read all records of the ledger: %v", x.unread)
+	named, from, err := x.namedPieces(ctx, replicas, head)
+	if err != nil {
+		x.add(networkNode, "evidence", Skipped, "", "could not read all records of the ledger: %v", err)
 		return
 	}
-	left, asked, silent := x.named, 0, 0
+	part := ""
+	if from > 0 {
+		part = fmt.Sprintf(" (from block %d on; `lacre doctor` checks all blocks)", from)
+	}
+	left, asked, silent := named, 0, 0
 	for _, c := range contacts {
 		if c.Role != recordv1.Role_ROLE_GATEWAY || c.connection == nil {
 			continue
@@ -141,19 +190,20 @@ func (x *examination) evidence(ctx context.Context, contacts []*contact) {
 			left = absent
 		}
 	}
-	total := len(x.named)
+	total := len(named)
 	switch {
 	case total == 0:
-		x.add(networkNode, "evidence", OK, "", "no certified measurement has evidence")
+		x.add(networkNode, "evidence", OK, "", "no certified measurement has evidence%s", part)
 	case asked == 0 || silent > 0 && len(left) > 0:
 		x.add(networkNode, "evidence", Skipped, "",
-			"%d pieces of evidence are recorded; %d gateways answered and %d did not", total, asked, silent)
+			"%d pieces of evidence are recorded; %d gateways answered and %d did not%s", total, asked, silent, part)
 	case len(left) > 0:
 		x.add(networkNode, "evidence", Warn, "`lacre evidence list METER` lists them: a meter that still has a piece sends it when it is connected; restore lost pieces from a backup of the store",
-			"%d of %d pieces of evidence of certified measurements are missing without an order to erase them, such as that of counter %d of meter %s", len(left), total, left[0].counter, left[0].meter)
+			"%d of %d pieces of evidence of certified measurements are missing without an order to erase them, such as that "+
+				"of counter %d of meter %s%s", len(left), total, left[0].counter, left[0].meter, part)
 	default:
 		x.add(networkNode, "evidence", OK, "",
-			"all %d pieces of evidence of certified measurements are there, or were erased by order", total)
+			"all %d pieces of evidence of certified measurements are there, or were erased by order%s", total, part)
 	}
 }
 

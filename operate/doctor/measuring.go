@@ -79,7 +79,7 @@ func (x *examination) measuring(contacts, replicas []*contact, snapshot *followe
 	}
 	if snapshot != nil {
 		var err error
-		if n.Approvals, err = endorsing.Approvals(snapshot, x.Now()); err != nil {
+		if n.Approvals, err = endorsing.Approvals(x.ledger, x.Now()); err != nil {
 			x.add(networkNode, "approvals", Fail, "run `lacre audit`", "%v", err)
 		}
 		for i := range n.Approvals {

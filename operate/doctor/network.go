@@ -4,19 +4,15 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"slices"
-	"strings"
 	"time"
 
 	"google.golang.org/grpc"
 
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/core/notation"
-	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
@@ -31,9 +27,6 @@ import (
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/rpcclient"
 )
-
-// catchUpFactor gives the reading of the ledger more time than a question takes.
-const catchUpFactor = 10
 
 // contact is a node that can be asked over the network.
 type contact struct {
@@ -67,7 +60,7 @@ func (x *examination) network(ctx context.Context) {
 			replicas = append(replicas, c)
 		}
 	}
-	snapshot := x.certified(ctx, replicas, x.keepsEvidence(contacts))
+	snapshot := x.certified(ctx, replicas)
 	left, peers := x.peers(contacts, snapshot)
 	contacts = left
 	replicas = slices.DeleteFunc(replicas, func(c *contact) bool { return !slices.Contains(left, c) })
@@ -96,7 +89,7 @@ func (x *examination) network(ctx context.Context) {
 			}
 		}
 		x.algorithms(contacts, snapshot)
-		x.evidence(ctx, contacts)
+		x.evidence(ctx, contacts, replicas, snapshot.Head())
 	}
 	x.measuring(contacts, replicas, snapshot)
 	x.operators(ctx)
@@ -168,64 +161,6 @@ func (x *examination) status(c *contact) {
 		x.add(c.ID, "network_id", Fail, networkRemedy, "the replica at %s is of network %s, the files name %s", c.Address,
 			id, x.book.networkID)
 	}
-}
-
-// certified reads the administrative state as a follower does; nil if it cannot.
-func (x *examination) certified(ctx context.Context, replicas []*contact, evidence bool) *follower.Snapshot {
-	const remedy = "check the problems of the replicas: at least one must serve a certified ledger of this network"
-	c := follower.Config{NetworkID: x.book.networkID}
-	for _, r := range replicas {
-		if r.status != nil {
-			c.Replicas = append(c.Replicas, follower.Endpoint{Address: r.Address, SPKI: r.SPKI})
-		}
-	}
-	if len(c.Replicas) == 0 {
-		x.add(networkNode, "ledger", Skipped, "", "no replica answered, so the ledger could not be read")
-		return nil
-	}
-	f, err := follower.New(c, nil, slog.New(slog.DiscardHandler))
-	if err != nil {
-		x.add(networkNode, "ledger", Fail, remedy, "%v", err)
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, catchUpFactor*x.Timeout)
-	defer cancel()
-	ended := make(chan error, 1)
-	following, stop := context.WithCancel(ctx)
-	go func() {
-		ended <- f.Run(following)
-		stop() // by itself it ends only where no replica would help
-	}()
-	err = f.CatchUp(following)
-	snapshot, none := f.Snapshot()
-	if none == nil && evidence {
-		x.named, x.unread = namedPieces(ctx, f, snapshot)
-	}
-	stop()
-	why := <-ended
-	_ = f.Close() // it was read from, and nothing more
-	if reason.Of(why) == reason.UnsupportedVersion {
-		x.judge(networkNode, "ledger", why, "", "")
-		return snapshot
-	}
-	if err = errors.Join(err, none); err != nil && none != nil {
-		x.add(networkNode, "ledger", Fail, remedy, "no certified state: %v", err)
-		return nil
-	}
-	x.add(networkNode, "ledger", OK, "", "certified up to block %d, verified from the genesis block",
-		snapshot.Head().Height)
-	config := snapshot.Config().Message
-	engine := notation.Engine(config.GetOrdering())
-	x.ordering = &engine
-	x.add(networkNode, "ordering", OK, "", "%s", founding.OrderingText(engine, len(config.GetReplicas())))
-	var observers []string
-	for _, o := range config.GetObservers() {
-		observers = append(observers, o.GetId())
-	}
-	if len(observers) > 0 {
-		x.add(networkNode, "observers", OK, "", "%s may read every measurement", strings.Join(observers, ", "))
-	}
-	return snapshot
 }
 
 // policy is what certificates are verified by: the network directory's trust

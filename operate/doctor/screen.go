@@ -200,6 +200,11 @@ func (r *Report) Screen(now time.Time) string {
 			fmt.Fprintf(&b, "  %s\n", i.Found)
 		}
 	}
+	for _, i := range r.Items {
+		if i.Check == "meters" {
+			fmt.Fprintf(&b, "%s\n", i.Found)
+		}
+	}
 	if answer == 0 {
 		b.WriteString("\nno replica answers, so the state of the network is unknown (\"lacre doctor\" shows remedies):\n")
 		for _, i := range r.Items {

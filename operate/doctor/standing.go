@@ -183,7 +183,8 @@ func (x *examination) outside(n *node, snapshot *follower.Snapshot, registered u
 	}
 	remedy := "when it has caught up, add it to the configuration, signed by a majority of the organisations; see " +
 		"docs/operate/change.md#add-a-replica"
-	if since, ok, err := snapshot.Block(config.Height); err == nil && ok && registered < since.Size {
+	since, ok, err := snapshot.Block(config.Height)
+	if registered < config.Index || err == nil && ok && registered < since.Size {
 		remedy = "register it again (`lacre node renew-tls`, with the TLS key that it has): the others accept a replica " +
 			"only if it was registered after the configuration in force; see docs/operate/change.md#add-a-replica"
 	}

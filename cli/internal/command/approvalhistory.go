@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/audit/history"
-	"github.com/lacre-metrology/lacre/audit/source"
 	"github.com/lacre-metrology/lacre/core/record"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/operate/change"
@@ -42,10 +41,8 @@ func newApprovalHistory(a *app) *cobra.Command {
 		Short: "Show and verify every statement about a module: who signed it, and when",
 		Long: `Shows all statements about a module (its name, also with its version, its SHA-256 or the
 beginning of it, or its file): approvals, suspensions, replacement, withdrawal. The command reads the statements from a
-replica, replays them from the genesis block and compares the result with a
-checkpoint that the trust bundle accepts. So it detects a statement that the
-replica forged or left out. It downloads 32 bytes for each measurement on the
-ledger.
+replica and verifies them against a checkpoint that the trust bundle accepts. So it
+detects a statement that the replica forged or left out.
 
 Exit code: 0 verified; 1 the replica serves a different ledger; 2 cannot be
 decided.`,
@@ -73,7 +70,7 @@ func (a *app) runHistory(ctx context.Context, t *target, tr *trustFlags, subject
 	var h *history.History
 	err = t.replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
 		bundle = change.Newer(ctx, client, bundle)
-		h, err = history.Read(source.Statements(ctx, client), bundle, subject)
+		h, err = present(client).History(ctx, bundle, subject)
 		return err
 	})
 	if errors.Is(err, history.ErrRefuted) {

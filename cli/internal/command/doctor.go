@@ -29,7 +29,8 @@ them; the certified height and checkpoint of every replica, verified with the tr
 bundle, and that all replicas have the same tree; clocks; expiry of certificates;
 versions; approved algorithms and the endorsers that have them; the store of evidence,
 its free space, and whether it has all evidence that certified measurements name. Each
-problem comes with a remedy. The command changes nothing.
+problem comes with a remedy. The command changes nothing. Only the check of evidence reads
+the whole ledger; it is skipped after ten times --timeout.
 
 With --config alone it asks the nodes that the configuration names, also when its own
 node is down.
@@ -55,7 +56,7 @@ func (e *examine) flags(c *cobra.Command) {
 
 // options is what is looked at.
 func (e *examine) options() (doctor.Options, error) {
-	o := doctor.Options{Timeout: e.timeout}
+	o := doctor.Options{Timeout: e.timeout, Cache: cacheDir()}
 	if e.timeout <= 0 {
 		return o, usage("--timeout is %s, want more than 0, such as 3s", e.timeout)
 	}

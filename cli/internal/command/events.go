@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -12,6 +13,8 @@ import (
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/core/record"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/platform/follower"
+	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
 
 // eventsRun is the command line of `events`.
@@ -26,14 +29,15 @@ func newEvents(a *app) *cobra.Command {
 	c := a.reading(&cobra.Command{
 		Use:   "events",
 		Short: "List security events, such as refused modules, disagreements and new nodes",
-		Long: `Replays the ledger, verifies it with its certificates, and lists what nodes reported: an
+		Long: `Lists what nodes reported, and verifies that no event is missing or changed: an
 unapproved module was offered to an endorser, endorsers disagreed, a meter signed one
 counter twice, the compiler and the interpreter of the sandbox gave different results, an
 authority read evidence. It also lists registrations and revocations of nodes, and new
 configurations. Times are block times. The detail of a report is what its reporter claims.
 
---state FILE saves the state of the replay; --resume then replays only newer blocks. Use a
-separate file for each command.
+From record version 5 the command reads only the events. Below that version, from a data
+directory, or with --state or --resume, it replays the ledger. --state FILE saves the state
+of the replay; --resume then replays only newer blocks. Use a separate file for each command.
 
 If you may not read the measurements, you get what a replica tells everybody: the reports
 without the signed samples that prove them, and the changes of nodes and configurations,
@@ -82,6 +86,11 @@ func (a *app) runEvents(ctx context.Context, r *eventsRun) error {
 	if o.Trust, o.Resume, err = r.begin(ctx); err != nil {
 		return err
 	}
+	if list, err := r.proven(ctx, o); err != nil {
+		return err
+	} else if list != nil {
+		return a.print(list, plain(list.String()))
+	}
 	list, report, err := replayed(ctx, a, &r.replayRun, "no list",
 		func(s, _ audit.Source, progress func(audit.Progress)) (*events.List, *audit.Report, error) {
 			o.Progress = progress
@@ -98,6 +107,29 @@ func (a *app) runEvents(ctx context.Context, r *eventsRun) error {
 		return err
 	}
 	return a.keepState(r.state, report.State)
+}
+
+// proven lists the events by proofs of the register. It returns nil if a replay must answer instead.
+func (r *eventsRun) proven(ctx context.Context, o events.Options) (list *events.List, err error) {
+	if r.state != "" {
+		return nil, nil
+	}
+	err = r.open(ctx, r.ledger, func(*datadir.Archive) error { return nil },
+		func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+			list, err = events.Proven(ctx, client, o)
+			return err
+		})
+	switch {
+	case errors.Is(err, history.ErrRefuted):
+		return nil, &exitError{code: ExitRefuted, err: err}
+	case errors.Is(err, history.ErrUndecided):
+		return nil, undecided(ctx, err)
+	case errors.Is(err, follower.ErrNoRegister):
+		return nil, nil
+	case err == nil && list != nil && list.Unverified && r.as != "":
+		return nil, nil // the replay shows why the replica refuses that key
+	}
+	return list, err
 }
 
 // publicEvents lists what everybody may know.

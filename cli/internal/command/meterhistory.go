@@ -55,8 +55,8 @@ lists every statement about the meter: when it was recorded, which notified body
 signed it with which of its keys, and what it changes. "lacre key uses KEY" tells
 what else a key signed.
 
-The command reads and verifies the ledger's administrative records from the
-genesis block on, so a replica cannot hide or change a statement.`,
+The command verifies every statement, and that none is missing, so a replica cannot
+hide or change one.`,
 		Example: `  lacre meter history my-meter
   lacre meter history my-meter --at 2026-03-01T12:00:00Z --json`,
 		Args: exactly(1),

@@ -30,7 +30,7 @@ time --at: its newest certificate and until when that is valid, seal, site, modu
 last measurement. Filters add up.
 
 The list is only what one replica says. "lacre meter history METER" verifies a meter's
-statements from the genesis block on.`,
+statements.`,
 		Example: `  lacre meter list
   lacre meter list --expiring 90d --csv > renew.csv
   lacre meter list --standing suspended --site "BR-101"

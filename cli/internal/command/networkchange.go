@@ -301,7 +301,7 @@ the network can measure after the change.`,
 			if err != nil {
 				return fmt.Errorf("%s: %w", args[0], err)
 			}
-			a.warnOfLossIn(e, known)
+			a.warnOfLossIn(c.Context(), &j.target, e, known)
 			return a.printChange(e, known)
 		},
 	})

@@ -125,15 +125,18 @@ func newNetworkExpireList(a *app) *cobra.Command {
 	c := a.reading(&cobra.Command{
 		Use:   "list",
 		Short: "List the decisions to drop raw vectors, and the retention in force",
-		Long: `Reads the ledger's statements from the genesis block on, verifies them and the
-certificates, and lists the decisions. "lacre ledger info" shows what a replica has
-dropped.`,
+		Long: `Lists the decisions on the certified ledger, and verifies that none is missing.
+"lacre ledger info" shows what a replica has dropped.`,
 		Example: `  lacre network expire list --network institute
   lacre network expire list --server 127.0.0.1:7401 --spki HEX --network-id HEX --json`,
 		Args: exactly(0),
 		RunE: func(c *cobra.Command, _ []string) error {
 			snapshot, err := t.certified(c.Context(), networkID)
 			if err != nil {
+				return err
+			}
+			if err := snapshot.Load(c.Context(), state.OneKey(state.KeyExpiry),
+				state.WithPrefix(state.PrefixExpiry)); err != nil {
 				return err
 			}
 			decisions, err := state.Expiries(snapshot)

@@ -10,6 +10,8 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/health"
 	"github.com/lacre-metrology/lacre/operate/signers"
+	"github.com/lacre-metrology/lacre/platform/endorsing"
+	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
 // warnOfLoss says what a drafted configuration stops, or leaves with nobody to spare. What cannot be found out keeps
@@ -25,18 +27,35 @@ func (d *changeDraft) warnOfLoss(ctx context.Context, a *app, before *state.Conf
 }
 
 // warnOfLossIn is warnOfLoss for whoever is to sign a configuration, and follows the ledger.
-func (a *app) warnOfLossIn(e *envelope.Envelope, known *signers.Basis) {
+func (a *app) warnOfLossIn(ctx context.Context, t *target, e *envelope.Envelope, known *signers.Basis) {
 	next, err := configurationOf(e)
 	if err != nil || next == nil || known == nil || known.Certified == nil {
 		return // it is no configuration, or nobody here knows the endorsers
 	}
-	causes, err := health.Leaving(known.Config.Message, next, nil, known.Certified, time.Now())
+	var causes []health.Cause
+	ledger, err := t.withMeters(ctx, known.Certified)
+	if err == nil {
+		causes, err = health.Leaving(known.Config.Message, next, nil, ledger, time.Now())
+	}
 	if err != nil {
 		a.say("not checked whether the network can measure after this change: %v", err)
 	}
 	for _, c := range causes {
 		a.say("warning: %s", c.Warning())
 	}
+}
+
+// withMeters returns a ledger that knows which modules the meters use. If the snapshot does not hold the meters, a
+// replica counts them; only warnings depend on that.
+func (t *target) withMeters(ctx context.Context, snapshot *follower.Snapshot) (ledger health.Ledger, err error) {
+	if !snapshot.OnDemand() {
+		return snapshot, nil
+	}
+	err = t.replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+		ledger, err = endorsing.Count(ctx, client, snapshot)
+		return err
+	})
+	return ledger, err
 }
 
 func (d *changeDraft) losses(ctx context.Context, before *state.Config, next *recordv1.NetworkConfig) ([]health.Cause,
@@ -59,7 +78,9 @@ func (d *changeDraft) losses(ctx context.Context, before *state.Config, next *re
 		if err != nil {
 			return nil, err
 		}
-		ledger = snapshot
+		if ledger, err = d.from.withMeters(ctx, snapshot); err != nil {
+			return nil, err
+		}
 	}
 	return health.Leaving(before.Message, next, silent, ledger, time.Now())
 }

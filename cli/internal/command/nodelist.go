@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/audit/history"
-	"github.com/lacre-metrology/lacre/audit/source"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/operate/change"
@@ -22,8 +21,8 @@ func newNodeList(a *app) *cobra.Command {
 	c := a.reading(&cobra.Command{
 		Use:   "list",
 		Short: "List every node that was ever registered, and whether it may still act",
-		Long: `Replays the ledger's statements from the genesis block up to a checkpoint that the trust
-bundle accepts, and lists all nodes. A node ends when it is revoked, when its organisation
+		Long: `Lists all nodes as of a checkpoint that the trust bundle accepts, and verifies that none
+is missing. A node ends when it is revoked, when its organisation
 leaves, or when the organisation gets a new root key and the change does not keep the
 node. Times are block times.
 
@@ -71,7 +70,7 @@ func (t *target) readNodes(ctx context.Context, bundle *trust.Bundle, dir string
 		return nil, usage("--ledger %s is not a directory: give the data directory of a replica", dir)
 	}
 	err = t.ask(ctx, dir, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-		list, err = history.ReadNodes(source.Statements(ctx, client), change.Newer(ctx, client, bundle))
+		list, err = present(client).Nodes(ctx, change.Newer(ctx, client, bundle))
 		return err
 	})
 	return list, err

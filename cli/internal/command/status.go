@@ -25,7 +25,8 @@ func newStatus(a *app) *cobra.Command {
 		Long: `Answers first whether the network can measure now: yes; yes, but one more loss stops
 it; or no, and why. What to do follows. To find out, it asks replicas, endorsers
 and gateways, and compares them with the quorum and with the policy of every approval
-that meters need.
+that meters need. From record version 5, one replica counts the meters of each module; the
+output names it. Evidence is checked for the newest 500 records only ("lacre doctor": all).
 
 The table shows for every replica its applied and certified height, the blocks without a
 certificate, how far it is behind, when it last cosigned, and its version. A replica that is
@@ -103,6 +104,7 @@ func (a *app) showStatus(ctx context.Context, e *examine, watch, details bool, f
 	if err != nil {
 		return nil, err
 	}
+	o.RecentEvidence = true
 	report, err := doctor.Run(ctx, o)
 	if err != nil {
 		return nil, usage("%w", err)

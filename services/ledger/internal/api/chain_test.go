@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"encoding/hex"
 	"fmt"
 	"maps"
@@ -11,13 +12,18 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/sample"
+	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	"github.com/lacre-metrology/lacre/core/tlog"
+	"github.com/lacre-metrology/lacre/core/wire"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/platform/identity"
+	"github.com/lacre-metrology/lacre/platform/rpcserver"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/certify"
 )
 
@@ -53,6 +59,13 @@ func (r *replicated) doubts(about string, count int) {
 
 func (r *replicated) approve() {
 	r.record(r.SignApproval(r.Terms(), statetest.Body(), statetest.Maker()))
+}
+
+func (r *replicated) configure(change func(*recordv1.NetworkConfig)) {
+	next := proto.CloneOf(r.Config)
+	next.Header = r.Header(record.SubjectNetwork)
+	change(next)
+	r.record(r.Sign(next, statetest.Root("org-00"), statetest.Root("org-01"), statetest.Root("org-02")))
 }
 
 func (r *replicated) registration(id string) *recordv1.MeterRegistration {
@@ -148,9 +161,7 @@ func TestChainsContinueAcrossTheUpgrade(t *testing.T) {
 	r.state(r.registration("m-1"))
 	r.doubts("meter/m-1", 2)
 	r.doubts("meter/m-1", 1)
-	next := proto.CloneOf(r.Config)
-	next.Header, next.RecordVersion = r.Header(record.SubjectNetwork), 5
-	r.record(r.Sign(next, statetest.Root("org-00"), statetest.Root("org-01"), statetest.Root("org-02")))
+	r.configure(func(c *recordv1.NetworkConfig) { c.RecordVersion = 5 })
 	r.doubts("meter/m-1", 2)
 	r.doubts("meter/m-1", 1)
 	checkListed(t, r, r.serve(), "network", "doubt/meter/m-1")
@@ -216,5 +227,56 @@ func TestMetersAreCountedAsCertified(t *testing.T) {
 	old := replicate(t, statetest.Options{RecordVersion: 4}).serve()
 	if _, err := old.countMeters(t.Context(), now); reason.Of(err) != reason.UnsupportedVersion {
 		t.Errorf("at record version 4: %v", err)
+	}
+}
+
+// The public gets no signed sample from a closed network, and no other record in the place of an event.
+func TestEventsAtAHeightKeepSignedSamplesFromThePublic(t *testing.T) {
+	r := replicate(t, statetest.Options{RecordVersion: 5})
+	r.approve()
+	r.state(r.registration("m-1"))
+	m := &statetest.Meter{Network: r.Network, ID: "m-1", Key: statetest.Key("m-1"), Counter: 1}
+	both := []*statetest.Capture{m.Peek(), m.Peek(func(h *sample.Header) { h.StatusFlags = 1 })}
+	var indices []uint64
+	for _, kind := range []recordv1.EventKind{recordv1.EventKind_EVENT_KIND_METER_EQUIVOCATION,
+		recordv1.EventKind_EVENT_KIND_ENDORSERS_DISAGREE} {
+		report := &recordv1.EventReport{NetworkId: r.ID.Bytes(), Reporter: r.Gateway.ID, Subject: "meter/m-1", Kind: kind,
+			Counter: 1}
+		for _, c := range both {
+			if len(indices) == 0 {
+				report.Evidence = append(report.Evidence,
+					wire.MustEncode(&recordv1.SignedSample{Header: c.Sample.Bytes, Signature: c.Signature}))
+			}
+		}
+		leaf, err := record.SignEvent(r.Gateway.Key, signature.Ed25519ZIP215, report)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.record(leaf)
+		indices = append(indices, r.Store.Head().FirstIndex)
+	}
+	r.configure(func(c *recordv1.NetworkConfig) {
+		c.Visibility = []*recordv1.Visibility{{Audience: recordv1.Audience_AUDIENCE_CONCERNED}}
+	})
+	s, head := r.serve(), r.Store.Head()
+	request := &ledgerv1.ListEventsRequest{Height: &head.Height, Indices: indices}
+	for role, reads := range map[identity.Role]bool{identity.RolePublic: false, identity.RoleObserver: true} {
+		page, err := s.ListEvents(rpcserver.WithPeer(t.Context(), identity.Peer{Role: role}), request)
+		if err != nil || len(page.GetEvents()) != 2 {
+			t.Fatalf("%s gets %v: %v", role, page, err)
+		}
+		if shown := bytes.Contains(wire.MustEncode(page), both[0].Sample.Bytes); shown != reads {
+			t.Errorf("%s is shown a signed sample: %t", role, shown)
+		}
+		if headers, err := blocks.At(nil, head).Headers(page.GetHeaders()); err != nil || len(headers) != 2 ||
+			!bytes.Equal(page.GetEvents()[1].GetRecord(), r.Store.Leaves[indices[1]]) {
+			t.Errorf("%s gets %v: %v", role, page, err)
+		}
+	}
+	for _, index := range []uint64{0, head.Size} {
+		request.Indices = []uint64{index}
+		if _, err := s.ListEvents(t.Context(), request); reason.Of(err) != reason.NotFound {
+			t.Errorf("record %d: %v", index, err)
+		}
 	}
 }

@@ -1,0 +1,166 @@
+package history
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/signature"
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/trust"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/platform/follower"
+)
+
+// Replica answers questions about the present from one replica, which is not trusted. From record version 5 it asks
+// for proofs of the register, and the cost does not depend on the number of blocks. Below that version, or if the
+// replica is an earlier build, it replays the ledger's statements.
+type Replica struct {
+	Client ledgerv1.LedgerServiceClient
+	// Cache is a directory in which a replay is saved, so that the next one reads only newer blocks. It may be empty.
+	Cache string
+	// Progress, if not nil, is called with the height of each block that is replayed.
+	Progress func(height uint64)
+}
+
+// Current returns the state at the replica's newest certified block, and fills the chronicles up to that block. The
+// snapshot may fetch keys on demand, so Client must stay usable as long as the snapshot is used.
+//
+// The error wraps ErrRefuted if the replica does not serve the certified ledger of that network, and ErrUndecided if
+// the ledger needs a newer build.
+func (r Replica) Current(ctx context.Context, networkID digest.Digest, chronicles ...*Chronicle) (*follower.Snapshot,
+	error) {
+	ledger, err := r.prove(ctx, networkID, chronicles...)
+	if errors.Is(err, follower.ErrNoRegister) {
+		ledger, err = r.replay(ctx, networkID, chronicles)
+		return ledger, judged(err)
+	}
+	return ledger, err
+}
+
+// prove is Current without the fallback to a replay.
+func (r Replica) prove(ctx context.Context, networkID digest.Digest, chronicles ...*Chronicle) (*follower.Snapshot,
+	error) {
+	ledger, err := follower.Prove(ctx, r.Client, networkID)
+	for _, c := range chronicles {
+		if err == nil {
+			err = c.prove(ctx, r.Client, ledger)
+		}
+	}
+	if err != nil {
+		return nil, judged(err)
+	}
+	return ledger, nil
+}
+
+// History is like Read.
+func (r Replica) History(ctx context.Context, bundle *trust.Bundle, subject string) (*History, error) {
+	c := NewChronicle(NoRecord, subject, record.SubjectNetwork)
+	ledger, err := r.trusted(ctx, bundle, c)
+	if err != nil {
+		return nil, err
+	}
+	h := &History{Subject: subject, CertifiedHeight: ledger.Head().Height,
+		BlockTimeUnixNano: ledger.Head().BlockTimeUnixNano}
+	var config *state.Config
+	for _, e := range c.history(ledger.Head()).Entries {
+		of, err := state.SubjectOf(e.Envelope)
+		if err != nil {
+			return nil, err
+		}
+		if of == subject {
+			if e.Height == 0 { // no configuration is in force before the genesis block
+				e.Signers = signers(nil, e.Envelope)
+			} else {
+				e.Signers = signers(config, e.Envelope)
+			}
+			h.Entries = append(h.Entries, e)
+		}
+		if of == record.SubjectNetwork {
+			if config, err = configOf(ledger.Config().NetworkID, e); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return h, nil
+}
+
+// Nodes is like ReadNodes.
+func (r Replica) Nodes(ctx context.Context, bundle *trust.Bundle) (*Nodes, error) {
+	c := NewChronicle(NoRecord, record.SubjectNetwork, AllNodes)
+	ledger, err := r.trusted(ctx, bundle, c)
+	if err != nil {
+		return nil, err
+	}
+	return nodesOf(ledger, c.history(ledger.Head()), ledger.Head().Size)
+}
+
+// Register is like ReadRegister. If meters are given, the result has only those meters, and all modules. Otherwise the
+// cost grows with the number of meters.
+func (r Replica) Register(ctx context.Context, bundle *trust.Bundle, meters ...string) (*Register, error) {
+	if len(meters) == 0 {
+		meters = []string{""}
+	}
+	subjects := []string{AllModules}
+	for _, id := range meters {
+		subjects = append(subjects, record.SubjectMeter(id), record.SubjectCorrection(id))
+	}
+	c := NewChronicle(NoRecord, subjects...)
+	ledger, err := r.trusted(ctx, bundle, c)
+	if err != nil {
+		return nil, err
+	}
+	return registerOf(c.history(ledger.Head()))
+}
+
+// Prove is like Current for the network of a trust bundle, which must accept the newest certificate. It never replays:
+// the error is follower.ErrNoRegister if the replica cannot prove the register.
+func (r Replica) Prove(ctx context.Context, bundle *trust.Bundle, c *Chronicle) (*follower.Snapshot, error) {
+	return r.open(ctx, bundle, func(id digest.Digest) (*follower.Snapshot, error) { return r.prove(ctx, id, c) })
+}
+
+// trusted is like Current for the network of a trust bundle, which must accept the newest certificate.
+func (r Replica) trusted(ctx context.Context, bundle *trust.Bundle, c *Chronicle) (*follower.Snapshot, error) {
+	return r.open(ctx, bundle, func(id digest.Digest) (*follower.Snapshot, error) { return r.Current(ctx, id, c) })
+}
+
+// open reads the ledger that the replica claims to serve, and then checks it against a trust bundle.
+func (r Replica) open(ctx context.Context, bundle *trust.Bundle,
+	read func(networkID digest.Digest) (*follower.Snapshot, error)) (*follower.Snapshot, error) {
+	first, err := r.Client.GetRecord(ctx, &ledgerv1.GetRecordRequest{})
+	if err != nil {
+		return nil, err
+	}
+	genesis, err := record.Parse(first.GetRecord())
+	if err != nil {
+		return nil, refuted("record 0: %w", err)
+	}
+	ledger, err := read(state.NetworkID(genesis.GetStatement().GetPayload()))
+	if err != nil {
+		return nil, err
+	}
+	if err := accepts(bundle, ledger, signature.NewCache(1<<6), ledger.Head(), ledger.Certificate()); err != nil {
+		return nil, err
+	}
+	return ledger, nil
+}
+
+// refuted returns the error for an answer that does not verify.
+func refuted(format string, args ...any) error {
+	return fmt.Errorf("%w: %w", ErrRefuted, fmt.Errorf(format, args...))
+}
+
+// judged adds ErrRefuted or ErrUndecided to the errors of other packages that mean the same.
+func judged(err error) error {
+	switch {
+	case errors.Is(err, blocks.ErrRefuted):
+		return fmt.Errorf("%w: %w", ErrRefuted, err)
+	case reason.Of(err) == reason.UnsupportedVersion:
+		return fmt.Errorf("%w: %w", ErrUndecided, err)
+	}
+	return err
+}
