@@ -295,7 +295,7 @@ func (c *cluster) eventually(what string, holds func() bool) {
 	late := time.After(patience)
 	for !holds() {
 		select {
-		case <-time.After(tick):
+		case <-time.After(10 * time.Millisecond):
 		case <-late:
 			c.t.Fatalf("not within %v: %s", patience, what)
 		}

@@ -14,8 +14,13 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// tick is how often the library looks at its clocks.
-const tick = 10 * time.Millisecond
+const (
+	// tick is how often the library looks at its clocks. The shortest time that it measures with them is the 100 ms
+	// between heartbeats, and every tick wakes an idle replica.
+	tick = 50 * time.Millisecond
+	// ticksBehind is how long a follower may be one decision behind before it fetches that decision.
+	ticksBehind = 5
+)
 
 // session is one life of the library's engine. The library can stand still or panic
 // where the network was unlucky; then another session begins where the log ends. What
@@ -256,7 +261,7 @@ func (t Timing) library(self uint64, n int) types.Configuration {
 	c.RequestForwardTimeout, c.RequestComplainTimeout = t.Forward, t.Complain
 	c.ViewChangeResendInterval, c.ViewChangeTimeout = t.Forward, t.ViewChange
 	c.LeaderHeartbeatTimeout, c.LeaderHeartbeatCount = t.Heartbeat, 10
-	c.NumOfTicksBehindBeforeSyncing = 20
+	c.NumOfTicksBehindBeforeSyncing = ticksBehind
 	c.CollectTimeout = t.Collect
 	c.LeaderRotation, c.DecisionsPerLeader = false, 0
 	return c

@@ -58,9 +58,9 @@ type lead struct {
 //     it does when the node leads no more, or an answer was a refusal, and the
 //     library ends the sender;
 //   - when a commit is not told yet an empty message leaves that tells it;
-//   - after a beat, the least time between two heartbeats, an empty message leaves as
-//     the library made it. Until then a connection that broke in silence is not
-//     noticed.
+//   - after a beat, half of Timing.Heartbeat, an empty message leaves as the library
+//     made it. Until then a connection that broke in silence is not noticed. The
+//     leader's lease does not depend on it: heartbeats use another connection.
 //
 // A message that never leaves is one that the network lost. One that tells a
 // commit is what the library would send now: no entries, behind the same entry,

@@ -82,7 +82,7 @@ func (o outgoing) Addr() net.Addr { return nodeAddr(o.self) }
 func newTransport(config Config, check func(peer string, rpc hraft.RPC) error) *transport {
 	t := &transport{
 		config:  config,
-		beat:    config.Timing.Heartbeat / 10,
+		beat:    config.Timing.Heartbeat / 2,
 		check:   check,
 		rpcs:    make(chan hraft.RPC),
 		done:    make(chan struct{}),
