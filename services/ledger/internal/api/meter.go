@@ -30,7 +30,7 @@ func (s *Server) GetMeter(ctx context.Context, request *ledgerv1.GetMeterRequest
 	if err != nil {
 		return nil, err
 	}
-	current, err := s.registered(request.GetMeterId(), time.Now().UnixNano())
+	current, err := s.registered(request.GetMeterId(), time.Now().UnixNano(), approvals{})
 	if err != nil {
 		return nil, err
 	}

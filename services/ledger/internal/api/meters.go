@@ -87,8 +87,9 @@ func (s *Server) listMeters(ctx context.Context, ids []string, atUnixNano int64)
 		return nil, reason.New(reason.Malformed, "%d meters at once, at most %d", len(ids), maxPage)
 	}
 	response := &ledgerv1.ListMetersResponse{}
+	parsed := approvals{}
 	for _, id := range ids {
-		listed, err := s.registered(id, atUnixNano)
+		listed, err := s.registered(id, atUnixNano, parsed)
 		if reason.Of(err) == reason.NotFound {
 			continue
 		}
@@ -105,8 +106,19 @@ func (s *Server) listMeters(ctx context.Context, ids []string, atUnixNano int64)
 	return response, nil
 }
 
+// approvals holds parsed approvals by payload, for the meters of one answer. Parsing costs more than the rest of a row.
+type approvals map[string]*approval.Approval
+
+func (a approvals) parse(payload []byte) (terms *approval.Approval, err error) {
+	if terms = a[string(payload)]; terms == nil {
+		terms, err = approval.ParseAccepted(payload)
+		a[string(payload)] = terms
+	}
+	return terms, err
+}
+
 // registered is a meter's row of the register, for a capture at a time.
-func (s *Server) registered(id string, atUnixNano int64) (*ledgerv1.ListedMeter, error) {
+func (s *Server) registered(id string, atUnixNano int64, parsed approvals) (*ledgerv1.ListedMeter, error) {
 	meter, chain, err := s.meter(id)
 	if err != nil {
 		return nil, err
@@ -131,7 +143,7 @@ func (s *Server) registered(id string, atUnixNano int64) (*ledgerv1.ListedMeter,
 	if err != nil {
 		return nil, err
 	}
-	terms, err := approval.ParseAccepted(algorithm.GetApprovalPayload())
+	terms, err := parsed.parse(algorithm.GetApprovalPayload())
 	if err != nil {
 		return nil, err
 	}
