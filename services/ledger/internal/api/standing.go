@@ -49,7 +49,7 @@ func (g *gatherer) standing(ctx context.Context, b *recordv1.Bundle, withOthers 
 	if err != nil {
 		return nil, err
 	}
-	on, err := g.server.statements.on(ctx, store, last, record.SubjectAlgorithm(g.measurement.Claim.Algorithm))
+	on, err := g.statementsOn(ctx, last, record.SubjectAlgorithm(g.measurement.Claim.Algorithm))
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +124,25 @@ func (g *gatherer) marks(ctx context.Context, b *recordv1.Bundle, last uint64) (
 		statement := record.ToEnvelope(r.GetStatement()).Digest()
 		subjects = append(subjects, record.SubjectDoubt(record.SubjectStatement(statement)))
 	}
-	return g.server.statements.on(ctx, g.server.Store, last, subjects...)
+	return g.statementsOn(ctx, last, subjects...)
+}
+
+// statementsOn returns the indices of the statements on distinct subjects up to a height, ascending.
+func (g *gatherer) statementsOn(ctx context.Context, last uint64, subjects ...string) ([]uint64, error) {
+	end, err := epoch.BlockAt(g.server.Store, last)
+	if err != nil {
+		return nil, err
+	}
+	var indices []uint64
+	for _, subject := range subjects {
+		chain, err := g.server.chainOf(ctx, subject, end)
+		if err != nil {
+			return nil, err
+		}
+		indices = append(indices, chain...)
+	}
+	slices.Sort(indices)
+	return indices, nil
 }
 
 func (g *gatherer) proveAll(indices []uint64) ([]*recordv1.ProvenRecord, error) {

@@ -176,7 +176,8 @@
         el("button", { class: "button", type: "button", click: () => print() }, t("print")),
         save(t("save"), now.name, now.content),
         save(t("saveRegister"), now.name.replace(/\.standing$/, "") + ".register", now.beside.register)),
-      now.beside.register ? el("p", { class: "quiet" }, t("keepTogether")) : null);
+      now.beside.register && !a.unused && a.summary?.standing?.whole ?
+        el("p", { class: "quiet" }, t("keepTogether")) : null);
   };
 
   const shown = () => {
