@@ -18,6 +18,9 @@
 //   - expiry drafts the decision that old raw vectors may be dropped
 //   - receiptfile verifies a single receipt or bundle
 //
+// Given a replica, account, completeness, silence and others read only the period that they are asked about
+// (docs/adr/0031-a-question-reads-its-period.md).
+//
 // Source: docs/architecture.md, rules S1 to S6 and C4 to C6; docs/security.md.
 //
 // Invariants:

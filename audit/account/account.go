@@ -9,8 +9,7 @@
 //   - Only Measurement leaves count, each once for each organisation that
 //     endorsed it: a set's claims that never became leaves earn nothing (rule
 //     S5), and two endorsers of one organisation are one computation.
-//   - Nothing is counted that the audit did not replay, and nothing above the
-//     height that it found certified under the trust bundle.
+//   - Only blocks that are certified under the trust bundle count.
 //   - Time is block time, which a quorum certifies; never a meter's clock.
 //   - A site is where the meter stood at the capture, by the parameters in force
 //     then: those under which the endorsers computed.
@@ -23,8 +22,12 @@ import (
 	"fmt"
 
 	"github.com/lacre-metrology/lacre/audit"
+	"github.com/lacre-metrology/lacre/audit/internal/period"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/trust"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
 // By says what the rows of an account are.
@@ -53,15 +56,53 @@ type Options struct {
 	Owners                      map[string]string // by meter; for Owner
 	// Resume counts only the blocks after an earlier account's, or audit's. It is
 	// not changed.
-	Resume   *audit.State
+	Resume *audit.State
+	// Replica, if set, serves the same ledger as the source. From record version 5, only the blocks of the period are
+	// then read from it, unless Resume is set. They are proven but not replayed, so the report has no State.
+	Replica  ledgerv1.LedgerServiceClient
 	Progress func(audit.Progress)
 }
 
-// Of accounts for a ledger: it replays all of it, or what came after
-// Options.Resume, compares it with its certificates, and counts what is
-// certified. The account is nil when the audit finds that something does not
-// hold; the report then says what. An error means that it could not go on.
+// Of accounts for a ledger. It reads the period from Options.Replica if it can, and otherwise replays the source, from
+// the genesis block or from Options.Resume. The account is nil if a check fails; the report then says which. An error
+// means that the reading could not continue.
 func Of(ctx context.Context, source audit.Source, o Options) (*Account, *audit.Report, error) {
+	if o.Resume != nil || o.FromUnixNano == 0 && o.UntilUnixNano == 0 {
+		return replay(ctx, source, o)
+	}
+	return period.Answer(ctx, o.Replica, o.Trust, func(l *period.Ledger) (*Account, error) { return read(l, o) },
+		func() (*Account, *audit.Report, error) { return replay(ctx, source, o) })
+}
+
+// read counts the blocks of the period.
+func read(l *period.Ledger, o Options) (*Account, error) {
+	r, err := l.Recorded(o.FromUnixNano, o.UntilUnixNano)
+	if err != nil {
+		return nil, err
+	}
+	if l.Whole(r) {
+		return nil, period.ErrReplay
+	}
+	t := NewTally(o)
+	l.Progress = o.Progress
+	if err := l.Visit(r, blocks.Records, func(b *audit.Block, after state.View) error {
+		if o.By != Site { // a node never changes its organisation, but a meter's old sites leave the register
+			after = l
+		}
+		t.Block(b, after)
+		return t.failed
+	}); err != nil {
+		return nil, err
+	}
+	t.after = l
+	counted, err := t.Account(l.Report())
+	if err == nil {
+		counted.FromHeight = 0 // it says where a resumed account continues
+	}
+	return counted, err
+}
+
+func replay(ctx context.Context, source audit.Source, o Options) (*Account, *audit.Report, error) {
 	t := NewTally(o)
 	if o.Resume != nil {
 		if !o.Resume.Settled() {

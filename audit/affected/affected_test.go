@@ -2,6 +2,7 @@ package affected_test
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,14 +13,17 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/affected"
 	"github.com/lacre-metrology/lacre/audit/history"
+	"github.com/lacre-metrology/lacre/audit/internal/period/periodtest"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/audit/measurements/measurementstest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
 // relaid is a ledger on which scale m-1 got another verification and other parameters after four weighings, and
@@ -295,4 +299,33 @@ func decode(t *testing.T, st receipt.Stated) receipt.StatementOnMeter {
 		t.Fatal(err)
 	}
 	return m
+}
+
+func TestScopeIsFoundWithoutReadingABlock(t *testing.T) {
+	n := receipttest.FoundUnder(t, receipttest.Height(20), state.RegisterSince)
+	n.Register("m-1")
+	n.Register("m-2")
+	n.LayAnew("m-1", 9)
+	replica := periodtest.New(n.Network)
+	all, err := history.ReadRegister(blocks.Stream(t.Context(), replica,
+		&ledgerv1.StreamBlocksRequest{View: blocks.Statements}), n.Trust())
+	if err != nil {
+		t.Fatal(err)
+	}
+	replica.Sent.Store(0)
+	for q, meters := range map[affected.Question]int{
+		{Meter: "m-1"}: 1, {Parameters: "m-1/2"}: 1, {Meter: "m-9"}: 2, {Meter: "m-2", Parameters: "m-1/2"}: 2,
+		{Module: n.Algorithm.String()}: 2, {Meter: "m-2", Certificate: "next certificate"}: 2,
+	} {
+		register, err := affected.Read(t.Context(), history.Replica{Client: replica}, n.Trust(), q)
+		if err != nil || len(register.Meters) != meters || replica.Sent.Load() > 0 {
+			t.Fatalf("%+v: %+v from %d blocks (%v)", q, register, replica.Sent.Load(), err)
+		}
+		got, gotErr := affected.Find(register, q)
+		want, wantErr := affected.Find(all, q)
+		if fmt.Sprint(gotErr) != fmt.Sprint(wantErr) || want != nil && (len(got.Parts) != len(want.Parts) ||
+			got.Parts[0].FromUnixNano != want.Parts[0].FromUnixNano || got.AsOf != want.AsOf) {
+			t.Errorf("%+v: %+v (%v), want %+v (%v)", q, got, gotErr, want, wantErr)
+		}
+	}
 }

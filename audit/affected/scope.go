@@ -5,8 +5,8 @@
 // which verifies each row.
 //
 // Invariants:
-//   - The meters, and the capture times that count of each, come from all statements of the certified ledger,
-//     replayed: no replica can hide a meter.
+//   - The meters, and the capture times that count of each, come from all certified statements on them:
+//     no replica can hide a meter.
 //   - A list is called complete only where the counters of each meter have no gap, and the measurements before and
 //     after its time were seen. Gaps are named.
 //
@@ -16,11 +16,13 @@ package affected
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/measurements"
@@ -31,6 +33,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/trust"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
@@ -83,6 +86,22 @@ type given struct {
 
 // ErrNothing says that no meter fits a question.
 var ErrNothing = errors.New("no meter rested on that in this time")
+
+// Read reads the statements that Find needs for a question: those on one meter if the question names it, and otherwise
+// those on all meters.
+func Read(ctx context.Context, replica history.Replica, bundle *trust.Bundle, q Question) (*history.Register, error) {
+	id, _, versioned := strings.Cut(strings.TrimSpace(q.Parameters), "/")
+	if q.Parameters == "" {
+		id, versioned = q.Meter, true
+	}
+	if versioned && q.Certificate == "" && (q.Meter == "" || q.Meter == id) && record.CheckID(id) == nil {
+		register, err := replica.Register(ctx, bundle, id)
+		if err != nil || register.Meters[id] != nil { // for an unknown meter, Find lists the known ones
+			return register, err
+		}
+	}
+	return replica.Register(ctx, bundle)
+}
 
 // Find finds the meters and times.
 func Find(register *history.Register, q Question) (*Scope, error) {

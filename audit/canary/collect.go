@@ -69,6 +69,7 @@ type Collector struct {
 	reveals     []stated[*recordv1.CanaryReveal]
 	reports     map[vectorKey][]uint64 // indices of events in which endorsers disagree
 	size        uint64                 // leaves that count
+	height      uint64                 // of the newest certified block
 }
 
 // stated is a statement and where it stands.
@@ -152,15 +153,14 @@ func (c *Collector) list(report *audit.Report) (*List, error) {
 	}
 	l := &List{Network: report.Network, CertifiedHeight: report.CertifiedHeight, At: notation.Moment(c.AtUnixNano),
 		OverdueAfter: c.Overdue.String(), Canaries: []Canary{}}
-	for height := report.CertifiedHeight; c.size == 0 && height > 0; height-- { // before the genesis there is nothing
-		ref, _, err := c.view.Block(height)
+	if !counts(newest) {
+		after, err := c.first(newest.Height, func(ref state.BlockRef) bool { return !counts(ref) })
 		if err != nil {
 			return nil, err
 		}
-		if counts(ref) {
-			c.size = ref.Size
-		}
+		newest.Size = after.FirstIndex
 	}
+	c.size, c.height = newest.Size, newest.Height
 	for _, m := range c.commitments {
 		if !counts(m.ref) {
 			continue
@@ -190,6 +190,33 @@ func (c *Collector) list(report *audit.Report) (*List, error) {
 	l.count()
 	l.remark()
 	return l, nil
+}
+
+// first returns the first block that satisfies a condition. The block at height and all between must satisfy it too.
+func (c *Collector) first(height uint64, reached func(state.BlockRef) bool) (state.BlockRef, error) {
+	for low := uint64(0); low < height; {
+		ref, _, err := c.view.Block(low + (height-low)/2)
+		switch {
+		case err != nil:
+			return ref, err
+		case reached(ref):
+			height = ref.Height
+		default:
+			low = ref.Height + 1
+		}
+	}
+	ref, _, err := c.view.Block(height)
+	return ref, err
+}
+
+// indexOf finds a measurement. A view without counters, such as that of a period, has a method for it.
+func (c *Collector) indexOf(meter string, counter uint64) (index uint64, ok bool, err error) {
+	if v, ok := c.view.(interface {
+		IndexOf(string, uint64) (uint64, bool, error)
+	}); ok {
+		return v.IndexOf(meter, counter)
+	}
+	return state.IndexOf(c.view, meter, counter)
 }
 
 const match = "match"
@@ -243,7 +270,7 @@ func (c *Collector) judge(j *Judged, v *recordv1.CanaryVector, verdict recordv1.
 			j.Disagreements = append(j.Disagreements, report.GetReporter()+": "+report.GetDetail())
 		}
 	}
-	index, ok, err := state.IndexOf(c.view, j.Meter, j.Counter)
+	index, ok, err := c.indexOf(j.Meter, j.Counter)
 	if err != nil || !ok || index >= c.size {
 		return err
 	}
@@ -363,12 +390,9 @@ func (c *Collector) organisations(index uint64, of digest.Digest) ([]string, err
 
 // raw reads the raw vector of a leaf: nil when the source has none.
 func (c *Collector) raw(index uint64) ([]byte, error) {
-	var ref state.BlockRef
-	for height := uint64(0); ref.Size <= index; height++ {
-		var err error
-		if ref, _, err = c.view.Block(height); err != nil {
-			return nil, err
-		}
+	ref, err := c.first(c.height, func(ref state.BlockRef) bool { return ref.Size > index })
+	if err != nil {
+		return nil, err
 	}
 	for b, err := range c.Raw.Blocks(c.ctx, ref.Height) {
 		if at := index - ref.FirstIndex; err == nil && at < uint64(len(b.Raw)) {

@@ -4,8 +4,7 @@
 // Source: docs/architecture.md, rule S6.
 //
 // Invariants:
-//   - The ledger is replayed and compared with its certificates first. There is no file
-//     if the ledger is invalid or no part of it is certified.
+//   - Every record in a file is certified. There is no file if a check fails or nothing is certified.
 //   - All proofs lead to one certificate: the newest that the source has.
 package completeness
 
@@ -15,6 +14,7 @@ import (
 	"slices"
 
 	"github.com/lacre-metrology/lacre/audit"
+	"github.com/lacre-metrology/lacre/audit/internal/period"
 	"github.com/lacre-metrology/lacre/core/completeness"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -24,6 +24,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
 )
@@ -36,7 +37,10 @@ type Options struct {
 	FromUnixNano, UntilUnixNano int64  // capture times; the end is not included, 0 is open
 	// Resume goes on after an earlier replay. The blocks before are read again and
 	// compared with what was replayed, and not replayed. It is not changed.
-	Resume   *audit.State
+	Resume *audit.State
+	// Replica, if set, serves the same ledger as the source. From record version 5, the meter's records are then
+	// fetched from it one by one, unless Resume is set. Blocks are read only to prove that a counter is missing.
+	Replica  ledgerv1.LedgerServiceClient
 	Progress func(audit.Progress)
 }
 
@@ -50,6 +54,14 @@ const MaxFiles = 4096
 // *reason.Error for a meter or a span that the ledger has not, or why the source
 // could not be read.
 func Of(ctx context.Context, source audit.Source, o Options) ([][]byte, *audit.Report, error) {
+	if o.Resume != nil {
+		o.Replica = nil
+	}
+	return period.Answer(ctx, o.Replica, o.Trust, func(l *period.Ledger) ([][]byte, error) { return fetch(ctx, l, o) },
+		func() ([][]byte, *audit.Report, error) { return replay(ctx, source, o) })
+}
+
+func replay(ctx context.Context, source audit.Source, o Options) ([][]byte, *audit.Report, error) {
 	c := &collector{Options: o, measurements: map[uint64]item{}}
 	report, err := audit.Visit(ctx, source, audit.Options{Trust: o.Trust, Resume: o.Resume, Progress: o.Progress},
 		c.block)
@@ -60,22 +72,14 @@ func Of(ctx context.Context, source audit.Source, o Options) ([][]byte, *audit.R
 		return nil, report, nil
 	}
 	files, err := c.files(report.CertifiedHeight)
-	if err != nil {
-		return nil, report, err
-	}
-	list := make([][]byte, len(files))
-	for i, f := range files {
-		if list[i], err = completeness.Build(f); err != nil {
-			return nil, report, err
-		}
-	}
-	return list, report, nil
+	return files, report, err
 }
 
 // item is a leaf at its place.
 type item struct {
 	index uint64
 	leaf  []byte
+	sign  period.Sign // what the replica listed, if the leaf is still to be fetched
 }
 
 // certified is a tree that a block's certificate is on.
@@ -106,12 +110,12 @@ func (c *collector) block(b *audit.Block, _ state.View) {
 			continue // it replayed, so there is none
 		}
 		if r.GetStatement() != nil {
-			c.statement(r.GetStatement(), item{index, leaf})
+			c.statement(r.GetStatement(), item{index: index, leaf: leaf})
 		}
 		if m, err := receipt.ParseMeasurement(leaf); r.GetMeasurement() != nil && err == nil &&
 			m.Sample.MeterID == c.Meter &&
 			c.wants(m.Sample.Counter, m.Sample.CapturedAtUnixNano) {
-			c.measurements[m.Sample.Counter] = item{index, leaf}
+			c.measurements[m.Sample.Counter] = item{index: index, leaf: leaf}
 		}
 	}
 	if len(b.Certificate) > 0 {
@@ -180,7 +184,7 @@ type nodes map[tlog.NodeID]digest.Digest
 func (n nodes) Node(id tlog.NodeID) (digest.Digest, error) { return n[id], nil }
 
 // files prove what was collected under the newest certificate up to a height.
-func (c *collector) files(height uint64) ([]*recordv1.Completeness, error) {
+func (c *collector) files(height uint64) ([][]byte, error) {
 	newest := slices.IndexFunc(c.certificates, func(x certified) bool { return x.height > height }) - 1
 	if newest == -2 { // none is above
 		newest = len(c.certificates) - 1
@@ -192,42 +196,55 @@ func (c *collector) files(height uint64) ([]*recordv1.Completeness, error) {
 	if err := c.check(tree); err != nil {
 		return nil, fmt.Errorf("completeness: certificate of block %d: %w", tree.height, err)
 	}
-	if c.registration.leaf == nil || c.registration.index >= tree.size {
-		return nil, reason.New(reason.UnknownMeter, "no registration of meter %s is certified", c.Meter)
-	}
 	all := nodes{}
 	tlog.NewRange().AppendVisit(c.hashes[:tree.size], func(id tlog.NodeID, h digest.Digest) { all[id] = h })
-	var failed error
-	prove := func(at item) *recordv1.ProvenRecord {
+	return c.build(tree, func(at item) (*recordv1.ProvenRecord, error) {
 		path, err := tlog.InclusionProof(all, at.index, tree.size)
-		if err != nil {
-			failed = err
-		}
-		return receipt.Prove(at.leaf, at.index, path)
+		return receipt.Prove(at.leaf, at.index, path), err
+	})
+}
+
+// build makes the files, with proofs in a certified tree.
+func (c *collector) build(tree certified, prove func(item) (*recordv1.ProvenRecord, error)) ([][]byte, error) {
+	if c.registration.index == 0 || c.registration.index >= tree.size {
+		return nil, reason.New(reason.UnknownMeter, "no registration of meter %s is certified", c.Meter)
 	}
-	registration := prove(c.registration)
-	var rollovers []*recordv1.ProvenRecord
-	for _, at := range c.rollovers {
-		if at.index < tree.size {
-			rollovers = append(rollovers, prove(at))
-		}
+	proveAll := func(items []item) ([]*recordv1.ProvenRecord, error) {
+		proven := make([]*recordv1.ProvenRecord, len(items))
+		return proven, period.Concurrently(len(items), func(i int) (err error) {
+			proven[i], err = prove(items[i])
+			return err
+		})
+	}
+	statements, err := proveAll(slices.DeleteFunc(append([]item{c.registration}, c.rollovers...), func(at item) bool {
+		return at.index >= tree.size
+	}))
+	if err != nil {
+		return nil, err
 	}
 	first, last, counters, err := c.span(tree.size)
 	if err != nil {
 		return nil, err
 	}
-	var list []*recordv1.Completeness
+	var files [][]byte
 	for ; first <= last; first += completeness.MaxMeasurements {
-		f := &recordv1.Completeness{Certificate: tree.text, FirstCounter: first, LastCounter: min(last,
-			first+completeness.MaxMeasurements-1),
-			Registration: registration, Rollovers: rollovers}
-		for len(counters) > 0 && counters[0] <= f.GetLastCounter() {
-			f.Measurements = append(f.Measurements, prove(c.measurements[counters[0]]))
-			counters = counters[1:]
+		f := &recordv1.Completeness{Certificate: tree.text, FirstCounter: first,
+			LastCounter: min(last, first+completeness.MaxMeasurements-1), Registration: statements[0],
+			Rollovers: statements[1:]}
+		var items []item
+		for ; len(counters) > 0 && counters[0] <= f.GetLastCounter(); counters = counters[1:] {
+			items = append(items, c.measurements[counters[0]])
 		}
-		list = append(list, f)
+		if f.Measurements, err = proveAll(items); err != nil {
+			return nil, err
+		}
+		file, err := completeness.Build(f)
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, file)
 	}
-	return list, failed
+	return files, nil
 }
 
 // span is what is asked for, and the counters of it that are in a tree.

@@ -5,12 +5,13 @@
 // uncertainties" is an E_n score above 1, https://itl.nist.gov/div898/software/dataplot/refman2/auxillar/enscore.htm.
 //
 // Invariants:
-//   - The ledger is replayed, and each raw vector is the one that its meter signed.
+//   - Every block is certified, and each raw vector is the one that its meter signed.
 //   - Both modules got the same input bytes: what differs is the software.
 //   - A report is a function of the ledger, the module and the options. It has no measured value, only differences.
 package counterproof
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"runtime"
@@ -21,6 +22,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/audit"
+	"github.com/lacre-metrology/lacre/audit/internal/period"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -28,6 +30,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/trust"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/sandbox"
 )
 
@@ -41,7 +45,10 @@ type Options struct {
 	Meter         string           // only this one; "" means all
 	// FromUnixNano and UntilUnixNano bound the captures; the end is not included, 0 is open.
 	FromUnixNano, UntilUnixNano int64
-	Progress                    func(audit.Progress)
+	// Replica, if set, serves the same ledger as the source. From record version 5, only the blocks of the period are
+	// then read from it. Later blocks are read where the replica lists a LATE measurement of the period.
+	Replica  ledgerv1.LedgerServiceClient
+	Progress func(audit.Progress)
 }
 
 // run is one comparison.
@@ -73,12 +80,33 @@ func Of(ctx context.Context, source audit.Source, o Options) (*Report, *audit.Re
 		return nil, nil, err
 	}
 	defer engine.Close(context.WithoutCancel(ctx)) //nolint:errcheck // every result is there.
-	r := &run{Options: o, module: digest.Plain(o.Module), queue: make(chan job, 64),
-		known: map[digest.Digest]*approval.Approval{}, tally: newTally(o.Schema)}
 	program, err := engine.Load(ctx, o.Module)
 	if err != nil {
 		return nil, nil, fmt.Errorf("the module cannot be run: %w", err)
 	}
+	if o.FromUnixNano == 0 && o.UntilUnixNano == 0 {
+		o.Replica = nil
+	}
+	return period.Answer(ctx, o.Replica, o.Trust, func(l *period.Ledger) (*Report, error) {
+		r := start(program, o)
+		if err := r.stop(r.read(l)); err != nil {
+			return nil, err
+		}
+		return r.report(l.NetworkID, l.Head), nil
+	}, func() (*Report, *audit.Report, error) {
+		r := start(program, o)
+		report, err := audit.Run(ctx, source, audit.Options{Trust: o.Trust, Replayed: r.block, Progress: o.Progress})
+		if err := r.stop(err); err != nil || report.Verdict == receipt.Refuted || !report.Certified {
+			return nil, report, err
+		}
+		return r.report(report.Network, report.State.Head()), report, nil
+	})
+}
+
+// start starts the workers of a comparison.
+func start(program *sandbox.Program, o Options) *run {
+	r := &run{Options: o, module: digest.Plain(o.Module), queue: make(chan job, 64),
+		known: map[digest.Digest]*approval.Approval{}, tally: newTally(o.Schema)}
 	for range runtime.GOMAXPROCS(0) {
 		r.wait.Go(func() {
 			for j := range r.queue {
@@ -86,22 +114,49 @@ func Of(ctx context.Context, source audit.Source, o Options) (*Report, *audit.Re
 			}
 		})
 	}
-	report, err := audit.Run(ctx, source, audit.Options{Trust: o.Trust, Replayed: r.block, Progress: o.Progress})
+	return r
+}
+
+// stop waits for the workers. It returns err, or else the first failure of the comparison.
+func (r *run) stop(err error) error {
 	close(r.queue)
 	r.wait.Wait()
-	if err == nil {
-		err = r.failed
+	return cmp.Or(err, r.failed)
+}
+
+// read compares the recordings of the period's blocks, and of later blocks that have a LATE one.
+func (r *run) read(l *period.Ledger) error {
+	onTime, err := l.Captured(r.FromUnixNano, r.UntilUnixNano)
+	if err != nil {
+		return err
 	}
-	if err != nil || report.Verdict == receipt.Refuted || !report.Certified {
-		return nil, report, err
+	if l.Whole(onTime) {
+		return period.ErrReplay
 	}
-	made := r.tally.report(o.Schema)
-	made.Network, made.Module = report.Network.String(), Module{o.Name, o.Version, r.module.String()}
-	made.From, made.Until, made.Meter = text(o.FromUnixNano), text(o.UntilUnixNano), o.Meter
-	head := report.State.Head()
+	late, err := l.Late(period.Selection{Meter: r.Meter, FromUnixNano: r.FromUnixNano, UntilUnixNano: r.UntilUnixNano},
+		onTime.Until)
+	if err != nil {
+		return err
+	}
+	l.Progress = r.Progress
+	for _, some := range append([]period.Range{onTime}, late...) {
+		if err := l.Visit(some, blocks.RawVectors, func(b *audit.Block, after state.View) error {
+			r.block(b, after)
+			return nil
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *run) report(network digest.Digest, head state.BlockRef) *Report {
+	made := r.tally.report(r.Schema)
+	made.Network, made.Module = network.String(), Module{r.Name, r.Version, r.module.String()}
+	made.From, made.Until, made.Meter = text(r.FromUnixNano), text(r.UntilUnixNano), r.Meter
 	made.Checkpoint = Checkpoint{Height: head.Height, Size: head.Size, Root: head.Root.String(),
 		BlockTime: text(head.BlockTimeUnixNano)}
-	return made, report, nil
+	return made
 }
 
 func text(unixNano int64) string {

@@ -40,7 +40,9 @@ func schema() approval.Schema {
 			Name: "LOW_SNR"}}}
 }
 
-func ledger(t *testing.T) *receipttest.Network {
+func ledger(t *testing.T) *receipttest.Network { return ledgerUnder(t, 1) }
+
+func ledgerUnder(t *testing.T, recordVersion uint32) *receipttest.Network {
 	t.Helper()
 	engine, err := sandbox.NewEngine(t.Context(), sandbox.Config{InterpreterOnly: true})
 	if err != nil {
@@ -51,14 +53,14 @@ func ledger(t *testing.T) *receipttest.Network {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := receipttest.Found(t, receipttest.Algorithm{Module: measuring(0), Parameters: []int64{7}, Schema: schema(),
+	n := receipttest.FoundUnder(t, receipttest.Algorithm{Module: measuring(0), Parameters: []int64{7}, Schema: schema(),
 		Run: func(input []byte, fuelLimit uint64) ([]byte, uint64) {
 			result, err := program.Run(input, fuelLimit)
 			if err != nil {
 				panic(err)
 			}
 			return result.Output, result.FuelUsed
-		}})
+		}}, recordVersion)
 	n.Register("m-1")
 	n.Register("m-2")
 	for _, height := range []int16{500, 600, 700} {

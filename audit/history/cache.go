@@ -87,7 +87,7 @@ func (r Replica) extend(ctx context.Context, l *replayed, chronicles []*Chronicl
 	for _, c := range chronicles {
 		clear(c.blocks)
 	}
-	for served, err := range blocks.Stream(ctx, r.Client, request) {
+	for served, err := range blocks.Bounded(blocks.Stream(ctx, r.Client, request)) {
 		if err != nil {
 			return err
 		}

@@ -3,8 +3,8 @@
 // Source: docs/reference/daily.md; docs/architecture.md, rules C4, S3 and S6.
 //
 // Invariants:
-//   - Every byte that is counted is a leaf of a tree that the quorum certified, from the genesis block that the
-//     network id pins. That the quorum judged the records rightly is its word: signatures of meters and endorsers are
+//   - Every byte that is counted is a leaf of a tree that the quorum certified, in the network whose genesis the
+//     trust bundle pins. That the quorum judged the records rightly is its word: signatures of meters and endorsers are
 //     not verified again, which `lacre audit` does.
 //   - Nothing is handed out of blocks that no certificate covers.
 //   - Memory is bounded by meters times the days that can still change, not by measurements.
@@ -71,11 +71,8 @@ func Read(ctx context.Context, client ledgerv1.LedgerServiceClient, o Options, t
 	if !o.Until.IsZero() {
 		r.until = dayOf(o.Until.UnixNano())
 	}
-	if r.network, err = networkOf(ctx, client, o.Trust); err != nil {
+	if err := r.begin(ctx); err != nil {
 		return err
-	}
-	if r.chain = r.resume(); r.chain == nil {
-		r.chain = follower.NewChain(r.network)
 	}
 	if err := r.approach(ctx); err != nil {
 		return err
@@ -181,8 +178,7 @@ func (r *run) add(b *block) (err error) {
 
 // closing is the last day that a block closes.
 func (r *run) closing(b *block) int64 {
-	lateness := r.chain.Newest().Config().Message.GetLimits().GetLatenessBoundNano()
-	return max(r.closed, dayOf(max(0, b.blockTime-lateness))-1)
+	return max(r.closed, closedBy(b.blockTime, r.chain.Newest().Config().Message))
 }
 
 // follow counts measurements up to the ledger's end. It is done when no wanted day can follow.

@@ -7,6 +7,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/daily"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/kept"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -81,33 +82,39 @@ func (s statements) with(config *state.Config, index uint64, b *block) (statemen
 		if err != nil {
 			return nil, err
 		}
-		e := record.ToEnvelope(r.GetStatement())
-		one, err := statedBy(e.PayloadType, e.Payload, b.blockTime)
+		s, err = s.add(config.Message, receipt.Stated{Index: at, BlockTimeUnixNano: b.blockTime,
+			Envelope: record.ToEnvelope(r.GetStatement())})
 		if err != nil {
 			return nil, err
 		}
-		if one == nil {
-			continue
-		}
-		one.index, one.statement = at, e.Digest()
-		var by []string
-		for _, body := range config.Message.GetNotifiedBodies() {
-			for _, tagged := range body.GetKeys() {
-				key, err := signature.ParseKey(tagged)
-				if err != nil {
-					return nil, err
-				}
-				for _, signed := range e.Signatures {
-					if signed.KeyID == key.ID() && !slices.Contains(by, body.GetId()) {
-						by = append(by, body.GetId())
-					}
+	}
+	return s, nil
+}
+
+// add appends a statement if it matters. config is the configuration that judged it.
+func (s statements) add(config *recordv1.NetworkConfig, st receipt.Stated) (statements, error) {
+	e := st.Envelope
+	one, err := statedBy(e.PayloadType, e.Payload, st.BlockTimeUnixNano)
+	if err != nil || one == nil {
+		return s, err
+	}
+	one.index, one.statement = st.Index, e.Digest()
+	var by []string
+	for _, body := range config.GetNotifiedBodies() {
+		for _, tagged := range body.GetKeys() {
+			key, err := signature.ParseKey(tagged)
+			if err != nil {
+				return nil, err
+			}
+			for _, signed := range e.Signatures {
+				if signed.KeyID == key.ID() && !slices.Contains(by, body.GetId()) {
+					by = append(by, body.GetId())
 				}
 			}
 		}
-		one.by = strings.Join(by, ",")
-		s = append(s, *one)
 	}
-	return s, nil
+	one.by = strings.Join(by, ",")
+	return append(s, *one), nil
 }
 
 var (

@@ -4,7 +4,7 @@
 // Source: docs/architecture.md, "What is on the ledger"; package audit, which replays it.
 //
 // Invariants:
-//   - The whole ledger is replayed, and nothing is listed above the height that the trust bundle finds certified.
+//   - Every block from Options.SinceUnixNano on is read, up to the height that the trust bundle finds certified.
 //   - Whose a key is comes from the statements that gave it to somebody, never from who says so.
 //   - Times are those of blocks.
 //
@@ -20,9 +20,12 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/audit"
+	"github.com/lacre-metrology/lacre/audit/internal/period"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/trust"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
 
 // Kind says what was signed.
@@ -64,7 +67,10 @@ type Options struct {
 	Name          string
 	SinceUnixNano int64 // block time
 	Resume        *audit.State
-	Progress      func(audit.Progress)
+	// Replica, if set, serves the same ledger as the source. From record version 5, only the blocks from
+	// SinceUnixNano on are then read from it, unless Resume is set. They are proven but not replayed.
+	Replica  ledgerv1.LedgerServiceClient
+	Progress func(audit.Progress)
 	// Each gets what was signed, in the order of the ledger.
 	Each func(*Use) error
 }
@@ -99,9 +105,18 @@ func (e *UnknownError) Error() string {
 	return fmt.Sprintf("the ledger has no node, meter, notified body, organisation or key called %q", e.Name)
 }
 
-// Of replays a ledger. It gives nil where the audit finds that something does not hold, or that nothing is certified;
-// the report then says what, and what Each got is worth nothing.
+// Of lists what the keys signed. It reads the period from Options.Replica if it can, and otherwise replays the source.
+// It returns nil if a check fails or nothing is certified. The report then says which, and the caller must discard what
+// Each received.
 func Of(ctx context.Context, source audit.Source, o Options) (*Keys, *audit.Report, error) {
+	if o.Resume != nil || o.SinceUnixNano == 0 {
+		o.Replica = nil
+	}
+	return period.Answer(ctx, o.Replica, o.Trust, newCollector(o).since,
+		func() (*Keys, *audit.Report, error) { return replay(ctx, source, o) })
+}
+
+func replay(ctx context.Context, source audit.Source, o Options) (*Keys, *audit.Report, error) {
 	c := newCollector(o)
 	report, err := audit.Visit(ctx, source, audit.Options{Trust: o.Trust, Resume: o.Resume, Progress: o.Progress},
 		c.block)
@@ -111,16 +126,23 @@ func Of(ctx context.Context, source audit.Source, o Options) (*Keys, *audit.Repo
 	if report.Verdict == receipt.Refuted || !report.Certified {
 		return nil, report, nil
 	}
-	c.settle(c.pending.Release(report.CertifiedHeight))
-	if c.failed != nil {
-		return nil, report, c.failed
+	newest, _, err := c.view.Block(report.CertifiedHeight)
+	if err != nil {
+		return nil, report, err
+	}
+	keys, err := c.finish(newest)
+	return keys, report, err
+}
+
+// finish reports the remaining uses up to the newest certified block, and sums up.
+func (c *collector) finish(newest state.BlockRef) (*Keys, error) {
+	if c.settle(c.pending.Release(newest.Height)); c.failed != nil {
+		return nil, c.failed
 	}
 	if len(c.keys) == 0 {
-		return nil, report, &UnknownError{o.Name}
+		return nil, &UnknownError{c.Name}
 	}
-	newest, _, err := c.view.Block(report.CertifiedHeight)
-	return &Keys{Keys: c.counted(), CertifiedHeight: report.CertifiedHeight,
-		AsOf: notation.Moment(newest.BlockTimeUnixNano)}, report, err
+	return &Keys{Keys: c.counted(), CertifiedHeight: newest.Height, AsOf: notation.Moment(newest.BlockTimeUnixNano)}, nil
 }
 
 // settle reports the uses of blocks that are certified.

@@ -89,6 +89,9 @@ func (m *Monitor) take(ctx context.Context, r Replica, run []*blocks.Served) err
 	tree := m.ledger.Tree()
 	for _, b := range run {
 		leaves, err := blocks.Leaves(b)
+		if err == nil && !m.memory.Public { // a hash in place of a record leaves the root as it is
+			_, _, err = blocks.Contents(b)
+		}
 		if err == nil {
 			err = blocks.Grow(tree, leaves)
 		}

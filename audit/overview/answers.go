@@ -39,6 +39,9 @@ func (r *Report) whole() Answer {
 	default:
 		a.Answer = fmt.Sprintf("%s blocks with %s records follow the rules, and a quorum certified them; ",
 			notation.Grouped(l.Height+1), notation.Grouped(l.TreeSize))
+		if r.onlyPeriod {
+			a.Question, a.Answer = "Is the period complete and certified?", l.Conclusion+"; "
+		}
 		if l.ReExecuted == 0 {
 			a.Answer += "no result was computed again for this report"
 		} else {

@@ -235,7 +235,7 @@ func (c *collector) row(id string, end int64) (*Meter, error) {
 	}
 	slices.SortStableFunc(pauses, func(a, b silence.Pause) int { return cmp.Compare(b.Seconds, a.Seconds) })
 	m.Pauses, m.MorePauses = append([]silence.Pause{}, pauses...), more
-	if m.Undelivered, err = silence.Undelivered(c.view, id); err != nil {
+	if m.Undelivered, err = c.undelivered(id, known); err != nil {
 		return nil, err
 	}
 	one := c.meters[id]

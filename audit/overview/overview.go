@@ -6,8 +6,7 @@
 // docs/architecture.md, rules C4 and S1 to S6.
 //
 // Invariants:
-//   - The ledger is replayed by the one transition and compared with its certificates (package audit). What is not
-//     certified does not count.
+//   - Only certified blocks count. The ledger is replayed (package audit), or the period's blocks are proven.
 //   - Each thing is decided where it is decided for the command of its own: silence, events, canaries, accounts. This
 //     package puts them side by side, from one replay.
 //   - A period is one of block times, which a quorum certifies. Silence is dated by the meters' clocks.
@@ -23,9 +22,11 @@ import (
 	"github.com/lacre-metrology/lacre/audit/account"
 	"github.com/lacre-metrology/lacre/audit/canary"
 	"github.com/lacre-metrology/lacre/audit/events"
+	"github.com/lacre-metrology/lacre/audit/internal/period"
 	"github.com/lacre-metrology/lacre/audit/silence"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
 
 // Options choose the period. Audit.Trust is needed.
@@ -43,11 +44,27 @@ type Options struct {
 	Raw         audit.Source      // has the raw vectors, if the source that is replayed has none
 	Runner      receipt.Runner    // runs a canary's module again where a result is another one
 	Again       func(audit.Progress)
+	// Replica, if set, serves the same ledger as the source. From record version 5, a report on a period then reads
+	// only that period from it, unless Audit resumes or recomputes results. Those blocks are proven but not replayed.
+	Replica ledgerv1.LedgerServiceClient
 }
 
-// Of replays a ledger and answers. An error means that the replay could not go on: the report of the audit then has
-// the state from which another one can, and there is no answer.
+// Of answers from the period's blocks if Options.Replica allows it, and otherwise replays the source. After an error
+// there is no answer; the report of an interrupted replay has the state from which another one can continue.
 func Of(ctx context.Context, source audit.Source, o Options) (*Report, *audit.Report, error) {
+	if o.FromUnixNano == 0 && o.UntilUnixNano == 0 || o.Audit.Resume != nil || !o.Audit.LedgerOnly {
+		o.Replica = nil
+	}
+	r, checked, err := period.Answer(ctx, o.Replica, o.Audit.Trust,
+		func(l *period.Ledger) (*Report, error) { return newCollector(ctx, source, &o).read(ctx, l) },
+		func() (*Report, *audit.Report, error) { return replay(ctx, source, o) })
+	if r == nil && err == nil { // the replica was refuted
+		r, err = newCollector(ctx, source, &o).report(checked)
+	}
+	return r, checked, err
+}
+
+func replay(ctx context.Context, source audit.Source, o Options) (*Report, *audit.Report, error) {
 	c := newCollector(ctx, source, &o)
 	if before := o.Audit.Resume; before != nil {
 		if err := c.before(ctx, source, before); err != nil {
@@ -73,6 +90,8 @@ type collector struct {
 	pauses   *silence.Pauses
 	meters   map[string]*meter
 	failed   error
+	// newest has the newest signs of all meters if only a period is read, and is nil in a replay.
+	newest period.Heard
 
 	statements map[string]uint64 // of the period, by payload type
 	objections []Objection       // of the period

@@ -45,6 +45,7 @@ type Report struct {
 	Ledger     *audit.Report  `json:"ledger"`
 
 	endsEarly bool // before the period did
+	onlyPeriod bool // the rest of the ledger was not read
 }
 
 // Computations counts what an organisation computed, or what was computed for an owner.
@@ -159,15 +160,14 @@ func (c *collector) report(replayed *audit.Report) (*Report, error) {
 	if r.Canaries, err = c.canaries.List(replayed); err != nil {
 		return nil, err
 	}
-	if replayed.State != nil {
-		for _, key := range replayed.State.Keys(state.PrefixMeter) {
-			m, err := c.row(strings.TrimPrefix(key, state.PrefixMeter), end)
-			if err != nil {
-				return nil, err
-			}
-			r.Meters = append(r.Meters, *m)
+	for _, id := range c.ids(replayed) {
+		m, err := c.row(id, end)
+		if err != nil {
+			return nil, err
 		}
+		r.Meters = append(r.Meters, *m)
 	}
+	r.onlyPeriod = c.newest != nil
 	compareNeighbours(r.Meters)
 	r.standOut()
 	r.account(counted, len(c.Owners) > 0)
@@ -242,6 +242,8 @@ func (r *Report) conclude() {
 			objections[len(objections)-1])
 	case doubts:
 		r.Verdict, r.Conclusion = receipt.Undecidable, "no objection, but not everything could be decided"
+	case r.onlyPeriod:
+		r.Verdict, r.Conclusion = receipt.Verified, "the period is certified, and every answer is as it should be"
 	default:
 		r.Verdict, r.Conclusion = receipt.Verified, "the ledger is whole, and every answer is as it should be"
 	}

@@ -4,9 +4,8 @@
 // Source: docs/architecture.md, rules C2 and C4; core/state/heartbeat.go.
 //
 // Invariants:
-//   - Silence is absence, so the whole ledger is replayed by the transition up to
-//     a block that the trust bundle finds certified: a sign of life that was left
-//     out is a ledger that does not hold. Nothing is told of later blocks.
+//   - Silence is absence, so every block of the time in question is read, up to one that the trust bundle finds
+//     certified. A sign of life that is left out makes the proof fail. Later blocks are not reported.
 //   - The answer says as of when it is true: the replicas sign the newest
 //     checkpoint again and again while nothing comes, so its median time says
 //     until when nothing came. Silence is counted back from there, never from
@@ -15,7 +14,8 @@
 //     block that took it bound (rule S2); the record is named.
 //
 // Known hole: a replica may serve an older certified ledger. Then the time as of
-// which the answer is true is old, and whoever asks sees that.
+// which the answer is true is old, and whoever asks sees that. Where only a period is read (Answer.ReadFrom), a
+// replica can also hide gaps and signs of life from before it. It cannot hide that a meter is silent.
 package silence
 
 import (
@@ -30,12 +30,15 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit"
+	"github.com/lacre-metrology/lacre/audit/internal/period"
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
 )
@@ -79,6 +82,9 @@ type Answer struct {
 	Listed    []Meter `json:"listed"`     // by id
 	// Earlier counts the meters that were silent for so long at some time, and measured again.
 	Earlier int `json:"silent_earlier"`
+	// ReadFrom is the first block that was read, if the ledger was not replayed. Earlier then counts only the silence
+	// that Options.Past asks for, and the replica named the gaps and the last signs before that block.
+	ReadFrom uint64 `json:"read_from_block,omitempty"`
 
 	AsOfUnixNano int64 `json:"-"`
 }
@@ -89,14 +95,22 @@ type Options struct {
 	Longer time.Duration // silence of at most this is usual
 	Newest []byte        // a certificate of the newest checkpoint, if one is at hand
 	// Past lists also meters whose silence has ended, from this time on; nil for none.
-	Past     *int64 // Unix nanoseconds
+	Past *int64 // Unix nanoseconds
+	// Replica, if set, serves the same ledger as the source. From record version 5, only the time in question is then
+	// read from it.
+	Replica  ledgerv1.LedgerServiceClient
 	Progress func(audit.Progress)
 }
 
-// Of replays a ledger up to its newest certified block. The answer is nil when
-// something does not hold or nothing is certified; the report says what. An error
-// means that it could not go on.
+// Of answers as of a ledger's newest certified block. It reads the time in question from Options.Replica if it can,
+// and otherwise replays the source. The answer is nil if a check fails or nothing is certified; the report then says
+// which. An error means that the reading could not continue.
 func Of(ctx context.Context, source audit.Source, o Options) (*Answer, *audit.Report, error) {
+	return period.Answer(ctx, o.Replica, o.Trust, func(l *period.Ledger) (*Answer, error) { return recent(ctx, l, o) },
+		func() (*Answer, *audit.Report, error) { return replay(ctx, source, o) })
+}
+
+func replay(ctx context.Context, source audit.Source, o Options) (*Answer, *audit.Report, error) {
 	read := &certified{Source: source}
 	from := int64(0)
 	if o.Past != nil {
@@ -113,33 +127,41 @@ func Of(ctx context.Context, source audit.Source, o Options) (*Answer, *audit.Re
 	if err != nil {
 		return nil, report, err
 	}
-	a := &Answer{Network: report.Network.String(), Height: head.Height,
-		BlockTime: notation.Moment(head.BlockTimeUnixNano), AsOf: notation.Moment(asOf),
-		Since: notation.Moment(asOf - int64(o.Longer)), AsOfUnixNano: asOf, Listed: []Meter{}}
+	a := newAnswer(report.Network, head, asOf, o.Longer)
 	for _, key := range report.State.Keys(state.PrefixMeter) {
 		m, served, err := judge(report.State, strings.TrimPrefix(key, state.PrefixMeter), asOf, o.Longer)
+		if err == nil && served {
+			err = a.add(m, pauses, report.State.View(), o.Past != nil)
+		}
 		if err != nil {
 			return nil, report, err
-		}
-		if !served {
-			continue
-		}
-		a.InService++
-		past, more, err := pauses.Of(report.State.View(), m.Meter, asOf)
-		if err != nil {
-			return nil, report, err
-		}
-		if past = slices.DeleteFunc(past, func(p Pause) bool { return p.Until == "" }); len(past) > 0 {
-			a.Earlier++
-		}
-		if o.Past != nil {
-			m.Pauses, m.MorePauses = past, more
-		}
-		if m.Silent || m.Undelivered > 0 || m.Missing > 0 || len(m.Pauses) > 0 {
-			a.Listed = append(a.Listed, m)
 		}
 	}
 	return a, report, nil
+}
+
+func newAnswer(network digest.Digest, head state.BlockRef, asOf int64, longer time.Duration) *Answer {
+	return &Answer{Network: network.String(), Height: head.Height, BlockTime: notation.Moment(head.BlockTimeUnixNano),
+		AsOf: notation.Moment(asOf), Since: notation.Moment(asOf - int64(longer)), AsOfUnixNano: asOf, Listed: []Meter{}}
+}
+
+// add counts a meter that is in service, and lists it if there is something to report.
+func (a *Answer) add(m Meter, pauses *Pauses, view state.View, withPast bool) error {
+	a.InService++
+	past, more, err := pauses.Of(view, m.Meter, a.AsOfUnixNano)
+	if err != nil {
+		return err
+	}
+	if past = slices.DeleteFunc(past, func(p Pause) bool { return p.Until == "" }); len(past) > 0 {
+		a.Earlier++
+	}
+	if withPast {
+		m.Pauses, m.MorePauses = past, more
+	}
+	if m.Silent || m.Undelivered > 0 || m.Missing > 0 || len(m.Pauses) > 0 {
+		a.Listed = append(a.Listed, m)
+	}
+	return nil
 }
 
 // asOf is the latest time of which a quorum says that the head was the newest block.
@@ -204,22 +226,31 @@ func judge(s *audit.State, id string, asOf int64, longer time.Duration) (m Meter
 	if err != nil {
 		return m, false, err
 	}
-	standing := state.MeterStandingAt(meter, asOf)
 	last, err := lastSign(view, id)
 	if err != nil {
 		return m, false, err
 	}
-	m = Meter{Meter: id, Standing: string(standing), Newest: chain.GetNewestCounter(), Kind: last.Kind,
-		Record: last.Record}
+	m, served = describe(id, meter, last, asOf, longer)
+	m.Newest = chain.GetNewestCounter()
+	m.Undelivered = period.Undelivered(meter, m.Newest, pulse.GetNewestCounter())
 	if last.AtUnixNano > 0 {
-		m.LastSign, m.Block = notation.Moment(last.AtUnixNano), s.HeightOf(m.Record)
+		m.Block = s.HeightOf(m.Record)
 	}
-	m.Silent = last.AtUnixNano < asOf-int64(longer)
-	m.Undelivered = undelivered(meter, chain, pulse)
 	for _, gap := range chain.GetMissing() {
 		m.Missing += gap.GetLast() - gap.GetFirst() + 1
 	}
-	return m, standing != state.MeterBarred && standing != state.MeterDecommissioned, nil
+	return m, served, nil
+}
+
+// describe is the part of judge that needs no counters and no blocks.
+func describe(id string, meter *statev1.Meter, last Heard, asOf int64, longer time.Duration) (m Meter, served bool) {
+	standing := state.MeterStandingAt(meter, asOf)
+	m = Meter{Meter: id, Standing: string(standing), Kind: last.Kind, Record: last.Record,
+		Silent: last.AtUnixNano < asOf-int64(longer)}
+	if last.AtUnixNano > 0 {
+		m.LastSign = notation.Moment(last.AtUnixNano)
+	}
+	return m, standing != state.MeterBarred && standing != state.MeterDecommissioned
 }
 
 // Undelivered counts the counters that a meter signed above the newest on the ledger, by its newest heartbeat.
@@ -233,12 +264,7 @@ func Undelivered(view state.View, id string) (uint64, error) {
 		return 0, err
 	}
 	pulse, err := state.GetMeterPulse(view, id)
-	return undelivered(meter, chain, pulse), err
-}
-
-func undelivered(meter *statev1.Meter, chain *statev1.MeterChain, pulse *statev1.MeterPulse) uint64 {
-	next := max(chain.GetNewestCounter()+1, state.FirstCounter(meter))
-	return max(pulse.GetNewestCounter()+1, next) - next
+	return period.Undelivered(meter, chain.GetNewestCounter(), pulse.GetNewestCounter()), err
 }
 
 // certified yields the blocks up to the newest that comes with a certificate, so
@@ -309,8 +335,15 @@ func (a *Answer) Text() string {
 		}
 		asked = asked || len(m.Pauses) > 0
 	}
-	fmt.Fprintf(&b, "%d of %d meters silent, %d listed; replayed up to block %d of %s, certified as of %s\n",
-		silent, a.InService, len(a.Listed), a.Height, a.BlockTime, a.AsOf)
+	read := "replayed"
+	if a.ReadFrom > 0 {
+		read = fmt.Sprintf("read from block %d", a.ReadFrom)
+	}
+	fmt.Fprintf(&b, "%d of %d meters silent, %d listed; %s up to block %d of %s, certified as of %s\n",
+		silent, a.InService, len(a.Listed), read, a.Height, a.BlockTime, a.AsOf)
+	if a.ReadFrom > 0 {
+		b.WriteString("earlier gaps and signs of life are as this replica reports them; --from DATE reads further back\n")
+	}
 	if a.Earlier > 0 && !asked {
 		fmt.Fprintf(&b, "%d meters were silent for so long earlier and measured again: --from DATE lists when\n", a.Earlier)
 	}

@@ -57,8 +57,8 @@ func collect(t *testing.T, l *blocks.Ledger, from, until uint64, view ledgerv1.S
 func TestReadCostsItsBlocksAndOneHeader(t *testing.T) {
 	r, l := aged(t, 40)
 	all := r.Network.Store.Blocks
-	if id, err := l.NetworkID(t.Context()); err != nil || id != r.Network.ID || l.Head != all[39] {
-		t.Fatalf("network %s (%v), head %+v", id, err, l.Head)
+	if l.Head != all[39] {
+		t.Fatalf("the head is %+v, want %+v", l.Head, all[39])
 	}
 	for _, r.Earlier = range []bool{false, true} {
 		for _, view := range []ledgerv1.StreamView{blocks.Statements, blocks.Records} {

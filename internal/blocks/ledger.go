@@ -73,16 +73,6 @@ func Open(ctx context.Context, client ledgerv1.LedgerServiceClient, trust tlog.C
 	return l, nil
 }
 
-// NetworkID returns the digest of the genesis configuration, which is the ledger's first record.
-func (l *Ledger) NetworkID(ctx context.Context) (digest.Digest, error) {
-	leaf, _, err := l.Record(ctx, 0)
-	if err != nil {
-		return digest.Zero, err
-	}
-	r, err := record.Parse(leaf)
-	return state.NetworkID(r.GetStatement().GetPayload()), err
-}
-
 // Record returns the leaf at an index, with its verified inclusion proof in the tree of Head.
 func (l *Ledger) Record(ctx context.Context, index uint64) (leaf []byte, path []digest.Digest, err error) {
 	if index >= l.Head.Size {

@@ -1,9 +1,15 @@
 package follower
 
 import (
+	"context"
+
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/tlog"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
 // signaturesKept lets a certificate that comes with a block and again in a later header cost its verification once.
@@ -27,6 +33,35 @@ func OpenChain(kept []byte, networkID digest.Digest) (*Chain, error) {
 		return nil, err
 	}
 	c.chain.certified, c.chain.tree = s, tree
+	return c, nil
+}
+
+// ChainAt begins after the block of a snapshot from Prove or At, given that block's certificate. It fetches the whole
+// register.
+func ChainAt(ctx context.Context, client ledgerv1.LedgerServiceClient, at *Snapshot, certificate []byte) (*Chain, error) {
+	c := NewChain(at.config.NetworkID)
+	s := &Snapshot{head: at.head, refs: []state.BlockRef{at.head}, config: at.config, leaf: at.leaf, header: at.header,
+		values: map[string][]byte{}, memory: c.chain.memory}
+	for _, keys := range withoutEvents {
+		if err := at.Scan(ctx, keys, func(key string, value []byte) error {
+			s.values[key] = value
+			return nil
+		}); err != nil {
+			return nil, err
+		}
+	}
+	leaf, path, err := blocks.At(client, at.head).Record(ctx, at.head.Size-1)
+	if err != nil {
+		return nil, err
+	}
+	c.chain.ahead, c.chain.path = s, path
+	if _, c.chain.aheadTree, err = blocks.Last(receipt.Prove(leaf, at.head.Size-1, path),
+		tlog.Checkpoint{Size: at.head.Size, Root: at.head.Root}); err != nil {
+		return nil, err
+	}
+	if _, err := c.chain.settle(certificate); err != nil {
+		return nil, refuted(err)
+	}
 	return c, nil
 }
 

@@ -87,10 +87,13 @@ func (f *Follower) skip(ctx context.Context, from *contact, c *chain) (behind bo
 	return false, nil
 }
 
+// withoutEvents is the whole register but the security events: the keys that a replay of the statements gives.
+var withoutEvents = []state.KeyRange{{Until: eventKeys.From}, {From: eventKeys.Until}}
+
 // startKeys returns the ranges of the register that the follower fetches at its start.
 func (f *Follower) startKeys() []state.KeyRange {
 	if !f.onDemand {
-		return []state.KeyRange{{Until: eventKeys.From}, {From: eventKeys.Until}}
+		return withoutEvents
 	}
 	ranges := slices.Clone(residentKeys)
 	for _, c := range f.replicas.Load().list { // replicaAt must learn without a call that a configured key was replaced

@@ -203,6 +203,13 @@ type Replica struct {
 	OnAnswer func(response *ledgerv1.SubmitResponse) error
 }
 
+// ReplicaOf returns a replica of a finished network. It does not listen: the caller calls its methods.
+func ReplicaOf(n *statetest.Network) *Replica {
+	l := &Ledger{network: n, changed: make(chan struct{})}
+	l.certify()
+	return &Replica{ledger: l}
+}
+
 // Serve starts a replica; configure sets its hooks.
 func (l *Ledger) Serve(t testing.TB, name string, configure ...func(*Replica)) *Replica {
 	t.Helper()

@@ -25,7 +25,7 @@ func newAccount(a *app) *cobra.Command {
 	c := a.reading(&cobra.Command{
 		Use:   "account",
 		Short: "Count the measurements that each organisation computed",
-		Long: `Replays the ledger, verifies it with its certificates, and counts its measurements: each
+		Long: `Verifies the ledger's blocks with their certificates, and counts the measurements: each
 once for every organisation that endorsed it. Refused and late measurements count too,
 because they cost the same work. Blocks without a certificate do not count; the account
 shows up to which block it counts. Times are block times, in UTC.
@@ -34,6 +34,9 @@ shows up to which block it counts. Times are block times, in UTC.
 The ledger does not record who owns a meter: --by owner needs --owners FILE with lines of
 METER,OWNER, separated by commas, semicolons or tabs; the first line may name the columns.
 --by site uses the parameters in force when the sample was captured.
+
+With --from or --until it reads only that period, from record version 5. Otherwise, and with
+--state or --resume, it replays the whole ledger.
 
 --state FILE saves the state of the replay; --resume then reads and counts only newer
 blocks, so that you can add the accounts up. Use a separate file for "lacre audit".
@@ -104,7 +107,7 @@ func (a *app) runAccount(ctx context.Context, r *accountRun) error {
 	}
 	counted, report, err := replayed(ctx, a, &r.replayRun, "no account",
 		func(s, _ audit.Source, progress func(audit.Progress)) (*account.Account, *audit.Report, error) {
-			options.Progress = progress
+			options.Replica, options.Progress = r.seeker, progress
 			return account.Of(ctx, s, options)
 		})
 	if err != nil {

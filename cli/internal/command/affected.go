@@ -11,7 +11,6 @@ import (
 	"github.com/lacre-metrology/lacre/audit/affected"
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/measurements"
-	"github.com/lacre-metrology/lacre/audit/source"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
@@ -36,7 +35,7 @@ with its considered value and what speaks against it. Several flags narrow the l
 are capture times, in UTC.
 
 Which meters there are, and when each was under the module, is read from all statements on
-the ledger, so a replica can hide none. Each row is verified as in "lacre meter measurements".
+them, so a replica can hide none. Each row is verified as in "lacre meter measurements".
 At the end the command says whether the list is complete, and names missing counters.
 
 The ledger does not record who owns a meter: --owners FILE, with lines of METER,OWNER, adds it.
@@ -114,9 +113,9 @@ func (a *app) runAffected(ctx context.Context, r *affectedRun) error {
 		}
 		of := int(newest.GetHeight()) + 1
 		bar := progress.New(a.err, "blocks")
-		register, err := history.ReadRegister(history.Counted(source.Statements(ctx, client), func(height uint64) {
-			bar.Set(min(int(height)+1, of), of)
-		}), r.options.Trust)
+		replica := present(client)
+		replica.Progress = func(height uint64) { bar.Set(min(int(height)+1, of), of) }
+		register, err := affected.Read(ctx, replica, r.options.Trust, r.question)
 		bar.Stop()
 		if err != nil {
 			return err

@@ -36,7 +36,7 @@ func newAuditReport(a *app) *cobra.Command {
 	c := a.reading(&cobra.Command{
 		Use:   "report",
 		Short: "Write an auditor's report on all meters for a period",
-		Long: `Replays and verifies the ledger once. The report begins with the verdict, and then answers:
+		Long: `Reads and verifies the ledger once. The report begins with the verdict, and then answers:
 Is the ledger complete and valid? Did every meter deliver everything, and was any of them
 silent? Did every meter refuse about as often as its neighbours? Who computed how much? Did
 anybody try to cheat, and did the endorsers pass the hidden tests? Each answer names the
@@ -48,8 +48,12 @@ meter. The times of the period are block times, in UTC. The ledger does not reco
 
 By default no result is computed again: "lacre audit" does that, or --sample 1% here.
 
+With --from or --until it reads only that period, from record version 5, and checks the
+certificates but not the rules. Otherwise, and with --sample, --state or --resume, it replays
+the whole ledger.
+
 --state FILE saves the state of the replay, and --resume replays only newer blocks; the older
-ones are read again, which is much faster. An interrupted report always saves its state.
+ones are read again, which is much faster. An interrupted replay always saves its state.
 
 --ledger is a replica's data directory, or HOST:PORT of a running replica. Without it the
 first replica of the network that answers is used.
@@ -124,7 +128,7 @@ func (a *app) runAuditReport(ctx context.Context, r *auditReport) error {
 	var made *overview.Report
 	var replayed *audit.Report
 	err = r.read(ctx, func(s, full audit.Source, blocks uint64) (err error) {
-		o.Raw = full
+		o.Raw, o.Replica = full, r.seeker
 		if !o.Audit.LedgerOnly {
 			s = full
 		}

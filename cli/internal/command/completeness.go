@@ -36,9 +36,9 @@ func newCompletenessProve(a *app) *cobra.Command {
 	c := a.reading(&cobra.Command{
 		Use:   "prove METER",
 		Short: "Write a completeness file for a meter and a period",
-		Long: `Replays the ledger, verifies it with its certificates, and writes the meter's registration,
-key changes and measurements, each with its inclusion proof to the newest certificate.
-Missing counters are listed.
+		Long: `Writes the meter's registration, key changes and measurements, each with its inclusion proof
+to the newest certificate. Missing counters are listed, after a search of all blocks that could
+have them. Below record version 5, and with --state or --resume, it replays the whole ledger.
 
 --from and --until are two counters, both included, or two dates of the meter's clock, the
 second not included. For dates the file also contains the sample before and the sample after
@@ -125,7 +125,7 @@ func (a *app) runCompleteness(ctx context.Context, r *completenessRun, meter str
 	}
 	files, report, err := replayed(ctx, a, &r.replayRun, "no file was written",
 		func(s, _ audit.Source, progress func(audit.Progress)) ([][]byte, *audit.Report, error) {
-			o.Progress = progress
+			o.Replica, o.Progress = r.seeker, progress
 			return collect.Of(ctx, s, o)
 		})
 	if err != nil {

@@ -25,13 +25,16 @@ func newCounterproof(a *app) *cobra.Command {
 	c := a.reading(&cobra.Command{
 		Use:   "counterproof MODULE",
 		Short: "Run another module over the recordings, and show where it differs",
-		Long: `Replays the ledger, and computes its measurements again from the recorded signals, with MODULE
+		Long: `Recomputes the ledger's certified measurements from the recorded signals, with MODULE
 instead of the approved module: a file, or a built-in one such as "speed 1.2.0". So one
 manufacturer's software can be checked by another's. Both get the same input; a module that
 is not built in needs --schema FILE, with the same parameters as the approved one.
 
 A difference does not show which of the two is wrong, and agreement does not show that the
 sensor saw the truth.
+
+With --from or --until it reads only that period, from record version 5. Measurements that
+arrived after the lateness bound are then included if the replica lists them.
 
 --publish DIR puts the report among the daily files (lacre daily write), where the public
 statistics page lists it. It holds differences, and no measured value.
@@ -80,7 +83,7 @@ func (a *app) runCounterproof(ctx context.Context, r *counterproofRun, name stri
 	}
 	found, _, err := replayed(ctx, a, &r.replayRun, "no counter-proof",
 		func(_, full audit.Source, progress func(audit.Progress)) (*counterproof.Report, *audit.Report, error) {
-			o.Progress = progress
+			o.Replica, o.Progress = r.seeker, progress
 			return counterproof.Of(ctx, full, o)
 		})
 	if err != nil {

@@ -22,7 +22,7 @@ func newKeyUses(a *app) *cobra.Command {
 	c := a.reading(&cobra.Command{
 		Use:   "uses KEY|NODE|METER|NOTIFIED-BODY",
 		Short: "List what a key signed on the ledger, such as one that was stolen",
-		Long: `Replays the ledger, verifies it with its certificates, and lists what the keys of an endorser,
+		Long: `Verifies the ledger's blocks with their certificates, and lists what the keys of an endorser,
 a replica, a meter, a notified body or an organisation signed: statements, security events,
 endorsement sets with the measurements under them, cosignatures, samples and heartbeats.
 Times are block times.
@@ -33,6 +33,9 @@ others are notified-body/NAME and organisation/NAME.
 
 The text lists statements and events, and counts the rest; --csv and --json (one object per
 line) list everything. Blocks carry as many cosignatures as a quorum needs, and no others.
+
+With --from it reads only that period, from record version 5. Otherwise, and with --state
+or --resume, it replays the whole ledger.
 
 --state FILE saves the state of the replay; --resume then replays only newer blocks. Use a
 separate file for each command.
@@ -81,7 +84,7 @@ func (a *app) runKeyUses(ctx context.Context, r *keyUsesRun, name string) (err e
 	}
 	keys, report, err := replayed(ctx, a, &r.replayRun, "do not use this list",
 		func(s, _ audit.Source, progress func(audit.Progress)) (*keyuse.Keys, *audit.Report, error) {
-			o.Progress = progress
+			o.Replica, o.Progress = r.seeker, progress
 			return keyuse.Of(ctx, s, o)
 		})
 	if err := a.both(err, flush()); err != nil {

@@ -9,11 +9,9 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/audit/silence"
-	"github.com/lacre-metrology/lacre/audit/source"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
 
 // silenceRun is the command line of `meter silence`.
@@ -33,9 +31,10 @@ func newMeterSilence(a *app) *cobra.Command {
   - a heartbeat says that the meter signed samples which the ledger does not have
   - counters are missing between two measurements
 
-The command replays and verifies the ledger up to its newest certified block, so
-a replica cannot hide or forge a sign of life. Meters that may not measure, such
-as suspended ones, are left out.
+The command verifies every block of the time in question, so a replica cannot hide
+or forge a sign of life in it. From record version 5 it reads no earlier blocks:
+older gaps and signs of life are then as the replica reports them. Meters that may
+not measure, such as suspended ones, are left out.
 
 With --from it also lists silence that has ended since then: from when to when each
 meter sent nothing, and the records before and after. A sample that was delivered late
@@ -80,10 +79,14 @@ func (a *app) runSilence(ctx context.Context, r *silenceRun) error {
 	defer bar.Stop()
 	var answer *silence.Answer
 	var report *audit.Report
-	err = r.readNewest(ctx, func(s audit.Source, blocks uint64, newest func() ([]byte, error)) (err error) {
+	err = r.read(ctx, func(s, _ audit.Source, blocks uint64) (err error) {
 		o.Progress = func(p audit.Progress) { bar.Set(int(min(p.Height+1, blocks)), int(blocks)) }
-		if o.Newest, err = newest(); err != nil {
-			return err
+		if o.Replica = r.seeker; o.Replica != nil {
+			newest, err := o.Replica.GetCheckpoint(ctx, &ledgerv1.GetCheckpointRequest{})
+			if err != nil {
+				return err
+			}
+			o.Newest = newest.GetCertificate()
 		}
 		answer, report, err = silence.Of(ctx, s, o)
 		return err
@@ -108,23 +111,4 @@ func (a *app) runSilence(ctx context.Context, r *silenceRun) error {
 			"replica, or give the data directory of one that is not behind", answer.AsOf, behind.Round(time.Second))
 	}
 	return exit(exitOf(verdict))
-}
-
-// readNewest opens the ledger and gives it to f, with the number of its blocks and a
-// way to get the certificate of its newest checkpoint.
-func (r *silenceRun) readNewest(ctx context.Context,
-	f func(s audit.Source, blocks uint64, newest func() ([]byte, error)) error) error {
-	return r.open(ctx, r.ledger, func(archive *datadir.Archive) error {
-		none := func() ([]byte, error) { return nil, nil }
-		return f(source.Directory(archive), archive.Blocks(), none)
-	}, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-		status, err := client.GetStatus(ctx, &ledgerv1.GetStatusRequest{})
-		if err != nil {
-			return err
-		}
-		return f(source.Records(client), status.GetCertifiedHeight()+1, func() ([]byte, error) {
-			newest, err := client.GetCheckpoint(ctx, &ledgerv1.GetCheckpointRequest{})
-			return newest.GetCertificate(), err
-		})
-	})
 }

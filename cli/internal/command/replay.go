@@ -32,6 +32,9 @@ type replayRun struct {
 	state          string
 	stateByDefault string // with --resume
 	resume         bool
+	// seeker is the open ledger, for readers that can answer from a period. It is nil if the user wants the state of
+	// a replay.
+	seeker ledgerv1.LedgerServiceClient
 }
 
 func (r *replayRun) flags(c *cobra.Command) {
@@ -190,12 +193,18 @@ func (t *target) ask(ctx context.Context, ledger string,
 // and the number of its blocks.
 func (r *replayRun) read(ctx context.Context, f func(s, full audit.Source, blocks uint64) error) (err error) {
 	return r.open(ctx, r.ledger, func(archive *datadir.Archive) error {
+		if client, err := archive.Client(); err == nil && r.state == "" { // otherwise the replay says what is wrong
+			r.seeker = client
+		}
 		all := source.Directory(archive)
 		return f(all, all, archive.Blocks())
 	}, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		status, err := client.GetStatus(ctx, &ledgerv1.GetStatusRequest{})
 		if err != nil {
 			return err
+		}
+		if r.state == "" {
+			r.seeker = client
 		}
 		return f(source.Records(client), source.Replica(client), status.GetCertifiedHeight()+1)
 	})

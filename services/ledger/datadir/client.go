@@ -56,6 +56,21 @@ func (c client) GetConsistencyProof(ctx context.Context, q *ledgerv1.GetConsiste
 	return ask(ctx, c.server.GetConsistencyProof, q)
 }
 
+func (c client) GetRegisterProof(ctx context.Context, q *ledgerv1.GetRegisterProofRequest,
+	_ ...grpc.CallOption) (*ledgerv1.GetRegisterProofResponse, error) {
+	return ask(ctx, c.server.GetRegisterProof, q)
+}
+
+func (c client) ListConfigurations(ctx context.Context, q *ledgerv1.ListConfigurationsRequest,
+	_ ...grpc.CallOption) (*ledgerv1.ListConfigurationsResponse, error) {
+	return ask(ctx, c.server.ListConfigurations, q)
+}
+
+func (c client) ListMeasurements(ctx context.Context, q *ledgerv1.ListMeasurementsRequest,
+	_ ...grpc.CallOption) (*ledgerv1.ListMeasurementsResponse, error) {
+	return ask(ctx, c.server.ListMeasurements, q)
+}
+
 func (c client) GetReceipt(ctx context.Context, q *ledgerv1.GetReceiptRequest,
 	_ ...grpc.CallOption) (*ledgerv1.GetReceiptResponse, error) {
 	return ask(ctx, c.server.GetReceipt, q)

@@ -1,0 +1,365 @@
+// Package period lets a question about a period read that period instead of the whole ledger.
+//
+// Source: docs/adr/0031-a-question-reads-its-period.md.
+//
+// Invariants:
+//   - Every block, record and register entry is proven against one checkpoint that the trust bundle accepts.
+//   - Nothing is replayed: a quorum's certificate vouches that the records follow the rules.
+//   - Counters and heartbeats are not in the register. Outside the blocks that are read, the replica says where to
+//     look. It cannot invent a record, but it can keep one back.
+package period
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/lacre-metrology/lacre/audit"
+	"github.com/lacre-metrology/lacre/audit/history"
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/governance"
+	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/sample"
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/trust"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/platform/follower"
+)
+
+// ErrReplay reports that a question needs a replay from the genesis block: the network is below record version 5, the
+// replica is of an earlier build, or only a replay can explain why the trust bundle does not fit.
+var ErrReplay = errors.New("the question needs a replay of the ledger")
+
+// Ledger is a certified ledger with its register. It is a state.View of the state at Head, without counters and
+// heartbeats. It lives as long as the context that it was opened with.
+type Ledger struct {
+	*blocks.Ledger
+	Register       *follower.Snapshot // at Head
+	NetworkID      digest.Digest
+	Configurations []governance.Configuration // up to Head, oldest first
+	// Future and Lateness are the largest bounds ever configured, in nanoseconds.
+	Future, Lateness int64
+	// Progress, if set, is called after each block.
+	Progress func(audit.Progress)
+
+	ctx     context.Context //nolint:containedctx // the methods of state.View take none.
+	client  ledgerv1.LedgerServiceClient
+	trust   *trust.Bundle
+	report  *audit.Report
+	current state.BlockRef // the block that Visit passed last
+}
+
+// Open pins a replica's newest checkpoint. It returns ErrReplay if client is nil.
+func Open(ctx context.Context, client ledgerv1.LedgerServiceClient, trusted *trust.Bundle) (*Ledger, error) {
+	if client == nil || trusted == nil {
+		return nil, ErrReplay
+	}
+	l := &Ledger{ctx: ctx, client: client, trust: trusted}
+	if err := l.pin(); err != nil {
+		return nil, err
+	}
+	return l, nil
+}
+
+// pin moves Head to the replica's newest checkpoint.
+func (l *Ledger) pin() error {
+	pinned, err := blocks.Open(l.ctx, l.client, l.trust)
+	if errors.Is(err, blocks.ErrUntrusted) || reason.Of(err) == reason.NotCertified {
+		return ErrReplay
+	}
+	if err != nil {
+		return err
+	}
+	if l.Ledger != nil && pinned.Head.Height < l.Head.Height {
+		return fmt.Errorf("the replica went back from block %d to block %d", l.Head.Height, pinned.Head.Height)
+	}
+	unchanged := l.Ledger != nil && pinned.Head.Admin == l.Head.Admin
+	if l.Ledger = pinned; unchanged {
+		return nil
+	}
+	if err := l.configurations(); err != nil {
+		return err
+	}
+	newest, err := follower.Prove(l.ctx, l.client, l.NetworkID)
+	if errors.Is(err, follower.ErrNoRegister) {
+		return ErrReplay
+	}
+	if err != nil {
+		return err
+	}
+	l.Register = newest
+	l.Register, err = l.RegisterAt(l.Head)
+	return err
+}
+
+// configurations verifies the configurations up to Head, and takes the bounds from them.
+func (l *Ledger) configurations() error {
+	listed, err := follower.Configurations(l.ctx, l.client)
+	if err != nil {
+		return err
+	}
+	verified, err := governance.Verify(listed, l.trust)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrReplay, err)
+	}
+	last := slices.IndexFunc(verified.Configurations, func(c governance.Configuration) bool {
+		return c.Digest == l.Head.Config
+	})
+	if last < 0 {
+		return fmt.Errorf("%w: it withholds configuration %s, which is in force at block %d", blocks.ErrRefuted,
+			l.Head.Config.Short(), l.Head.Height)
+	}
+	l.NetworkID, l.Configurations = verified.NetworkID, verified.Configurations[:last+1]
+	if l.Configurations[last].Message.GetRecordVersion() < state.RegisterSince {
+		return ErrReplay
+	}
+	for _, c := range l.Configurations {
+		l.Future = max(l.Future, c.Message.GetLimits().GetFutureBoundNano())
+		l.Lateness = max(l.Lateness, c.Message.GetLimits().GetLatenessBoundNano())
+	}
+	return nil
+}
+
+// RegisterAt returns the register after a proven block. It returns ErrReplay for a block from before record version 5.
+func (l *Ledger) RegisterAt(ref state.BlockRef) (*follower.Snapshot, error) {
+	s := l.Register
+	if s.Head().Height != ref.Height {
+		var err error
+		if s, err = s.At(l.ctx, ref.Height); errors.Is(err, follower.ErrNoRegister) {
+			return nil, ErrReplay
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	if s.Head().Header != ref.Header {
+		return nil, fmt.Errorf("%w: it proves two headers of block %d, %s and %s", blocks.ErrRefuted, ref.Height,
+			ref.Header.Short(), s.Head().Header.Short())
+	}
+	return s, nil
+}
+
+// Answer answers a question with read if the replica allows it, and otherwise with replay. If the replica does not
+// serve the certified ledger, there is no answer and the report says why, as after a replay.
+func Answer[T any](ctx context.Context, client ledgerv1.LedgerServiceClient, trusted *trust.Bundle,
+	read func(*Ledger) (T, error), replay func() (T, *audit.Report, error)) (T, *audit.Report, error) {
+	var answer, none T
+	l, err := Open(ctx, client, trusted)
+	if err == nil {
+		answer, err = read(l)
+	}
+	switch {
+	case err == nil:
+		return answer, l.Report(), nil
+	case errors.Is(err, ErrReplay):
+		return replay()
+	case !errors.Is(err, blocks.ErrRefuted):
+		return none, nil, err
+	}
+	report := &audit.Report{}
+	if l != nil {
+		report = l.Report()
+	}
+	f := audit.Finding{Kind: audit.WrongRoot, Height: report.FromHeight, Detail: err.Error()}
+	if found := (*findingError)(nil); errors.As(err, &found) {
+		f = found.Finding
+	}
+	f.Verdict = receipt.Refuted
+	report.Verdict, report.Conclusion, report.Findings = receipt.Refuted, f.Detail, []audit.Finding{f}
+	return none, report, nil
+}
+
+// findingError is a refutation of a known kind.
+type findingError struct{ audit.Finding }
+
+func (e *findingError) Error() string { return e.String() }
+func (e *findingError) Unwrap() error { return blocks.ErrRefuted }
+
+// Report describes the certified ledger and counts what Visit has read of it. Its State is nil.
+func (l *Ledger) Report() *audit.Report {
+	if l.report == nil {
+		l.report = &audit.Report{Verdict: receipt.Verified, FromHeight: l.Head.Height + 1, Certified: true,
+			Conclusion: "the blocks that were read are certified; they were not replayed",
+			Codes:      map[uint32]uint64{}, Refusals: map[string]uint64{}, Computations: map[string]uint64{},
+			Findings: []audit.Finding{}, Expired: audit.Expired{Decisions: []audit.Decision{}}}
+	}
+	r := l.report
+	r.Network, r.Height, r.CertifiedHeight, r.TreeSize = l.NetworkID, l.Head.Height, l.Head.Height, l.Head.Size
+	return r
+}
+
+// Range is the blocks from one height up to, and not including, another.
+type Range struct{ From, Until uint64 }
+
+// Recorded returns the blocks whose time is in a period. The end is not included, and 0 is open.
+func (l *Ledger) Recorded(fromUnixNano, untilUnixNano int64) (r Range, err error) {
+	if r.From, err = l.Search(l.ctx, fromUnixNano); err != nil {
+		return r, err
+	}
+	if untilUnixNano == 0 {
+		r.Until = l.Head.Height + 1
+		return r, nil
+	}
+	r.Until, err = l.Search(l.ctx, untilUnixNano)
+	return r, err
+}
+
+// Captured returns the blocks that can have records which were captured in a period and are not LATE.
+func (l *Ledger) Captured(fromUnixNano, untilUnixNano int64) (Range, error) {
+	if untilUnixNano == 0 || untilUnixNano > math.MaxInt64-l.Lateness {
+		return l.Recorded(fromUnixNano-l.Future, 0)
+	}
+	return l.Recorded(fromUnixNano-l.Future, untilUnixNano+l.Lateness)
+}
+
+// Whole reports whether a range is the whole ledger. A replay then reads no more, and checks more.
+func (l *Ledger) Whole(r Range) bool { return r.From == 0 && r.Until > l.Head.Height }
+
+// Visit passes the blocks of a range to visit, with the state after each. That state is fetched only if visit reads
+// it; the Ledger itself is a cheaper view where a later state will do. In the RawVectors view, Visit checks each raw
+// vector against its measurement.
+func (l *Ledger) Visit(r Range, view ledgerv1.StreamView, visit func(b *audit.Block, after state.View) error) error {
+	report, after := l.Report(), &earlier{Ledger: l}
+	for proven, err := range l.Read(l.ctx, r.From, r.Until, view) {
+		if err != nil {
+			return err
+		}
+		b := &audit.Block{Height: proven.Height}
+		if b.Leaves, b.Raw, err = blocks.Contents(proven.Served); err != nil {
+			return fmt.Errorf("%w: %w", blocks.ErrRefuted, err)
+		}
+		l.current, report.FromHeight = proven.BlockRef, min(report.FromHeight, b.Height)
+		report.Records += uint64(len(b.Leaves))
+		for i, leaf := range b.Leaves {
+			if record.Kind(leaf) != record.KindMeasurement {
+				continue
+			}
+			if report.Measurements++; view == blocks.RawVectors {
+				if err := l.checkRaw(leaf, b.Raw[i], proven.FirstIndex+uint64(i)); err != nil {
+					return err
+				}
+			}
+		}
+		if after.ref.Admin != proven.Admin {
+			after = &earlier{Ledger: l, ref: proven.BlockRef}
+		}
+		if err := cmp.Or(visit(b, after), after.err, l.ctx.Err()); err != nil {
+			return err
+		}
+		if l.Progress != nil {
+			l.Progress(audit.Progress{Height: b.Height, Records: report.Records, Measurements: report.Measurements})
+		}
+	}
+	return nil
+}
+
+// checkRaw checks that a raw vector is the signed one, or that a decision lets it be absent.
+func (l *Ledger) checkRaw(leaf, raw []byte, index uint64) error {
+	m, err := receipt.ParseMeasurement(leaf)
+	if err != nil {
+		return err
+	}
+	f := audit.Finding{Height: l.current.Height, Index: index, Meter: m.Sample.MeterID, Counter: m.Sample.Counter}
+	if raw != nil {
+		if sample.DigestRaw(raw) == m.Sample.RawDigest {
+			return nil
+		}
+		f.Kind, f.Detail = audit.RawVectorAltered, "the raw vector is not the one that the meter signed"
+		return &findingError{f}
+	}
+	expiry, err := state.NewestExpiry(l)
+	if err != nil || f.Height < expiry.GetBelowHeight() {
+		return err
+	}
+	f.Kind, f.Detail = audit.DataLoss, "the raw vector is missing, and no expiry decision covers it"
+	return &findingError{f}
+}
+
+// Get implements state.View. A key outside the register is an error, because nothing proves its value.
+func (l *Ledger) Get(key []byte) ([]byte, error) {
+	if !state.InRegister(string(key)) {
+		return nil, fmt.Errorf("%w %q", state.ErrNotProven, key)
+	}
+	return l.Register.Get(key)
+}
+
+// Block implements state.View.
+func (l *Ledger) Block(height uint64) (state.BlockRef, bool, error) {
+	switch {
+	case height > l.Head.Height:
+		return state.BlockRef{}, false, nil
+	case height == l.Head.Height:
+		return l.Head, true, nil
+	case height == l.current.Height && l.current.Size > 0:
+		return l.current, true, nil
+	}
+	ref, _, err := l.Ledger.Block(l.ctx, height)
+	return ref, err == nil, err
+}
+
+// Record implements state.View.
+func (l *Ledger) Record(index uint64) ([]byte, error) {
+	leaf, _, err := l.Ledger.Record(l.ctx, index)
+	return leaf, err
+}
+
+// earlier is the state after a block. It serves until the next block with a statement.
+type earlier struct {
+	*Ledger
+	ref      state.BlockRef
+	register *follower.Snapshot // nil before the first Get
+	err      error
+}
+
+// Get implements state.View.
+func (e *earlier) Get(key []byte) ([]byte, error) {
+	if e.ref.Admin == e.Head.Admin || !state.InRegister(string(key)) {
+		return e.Ledger.Get(key)
+	}
+	if e.register == nil && e.err == nil {
+		e.register, e.err = e.RegisterAt(e.ref)
+	}
+	if e.err != nil {
+		return nil, e.err
+	}
+	return e.register.Get(key)
+}
+
+// Each visits the entries of the register with a prefix, ascending. It passes the rest of each key as the id.
+func (l *Ledger) Each(prefix string, visit func(id string, value []byte) error) error {
+	return l.Register.Scan(l.ctx, state.WithPrefix(prefix), func(key string, value []byte) error {
+		return visit(key[len(prefix):], value)
+	})
+}
+
+// IDs returns the ids that Each visits.
+func (l *Ledger) IDs(prefix string) (ids []string, err error) {
+	err = l.Each(prefix, func(id string, _ []byte) error {
+		ids = append(ids, id)
+		return nil
+	})
+	return ids, err
+}
+
+// Statements returns the proven statements on some subjects up to a height, in the order of the ledger. A subject that
+// ends in a slash stands for all that begin with it.
+func (l *Ledger) Statements(height uint64, subjects ...string) ([]receipt.Stated, error) {
+	c := history.NewChronicle(history.NoRecord, subjects...)
+	s, err := history.Replica{Client: l.client}.Prove(l.ctx, l.trust, c)
+	switch {
+	case errors.Is(err, history.ErrRefuted):
+		return nil, fmt.Errorf("%w: %w", blocks.ErrRefuted, err)
+	case errors.Is(err, history.ErrUndecided): // a new configuration since Open
+		return nil, ErrReplay
+	case err != nil:
+		return nil, err
+	case s.Head().Height < height:
+		return nil, fmt.Errorf("the replica went back from block %d to block %d", l.Head.Height, s.Head().Height)
+	}
+	return c.OnAny(height, subjects...), nil
+}

@@ -1,0 +1,125 @@
+// Package periodtest serves a finished test network to readers of a period.
+package periodtest
+
+import (
+	"context"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/governance"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/state/statetest"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks/blockstest"
+	"github.com/lacre-metrology/lacre/platform/ledgertest"
+)
+
+// Replica adds the register, statements, configurations and counters to a blockstest.Replica.
+type Replica struct {
+	*blockstest.Replica
+	// OnMeter may change the answer to GetMeter, and OnList the answer to ListMeasurements.
+	OnMeter func(id string, answer *ledgerv1.GetMeterResponse)
+	OnList  func(answer *ledgerv1.ListMeasurementsResponse)
+
+	server *ledgertest.Replica
+}
+
+// New serves a network that gets no more blocks.
+func New(n *statetest.Network) *Replica {
+	return &Replica{Replica: &blockstest.Replica{Network: n}, server: ledgertest.ReplicaOf(n)}
+}
+
+// GetRegisterProof proves ranges of the register.
+func (r *Replica) GetRegisterProof(ctx context.Context, q *ledgerv1.GetRegisterProofRequest,
+	_ ...grpc.CallOption) (*ledgerv1.GetRegisterProofResponse, error) {
+	if r.Earlier {
+		return nil, status.Error(codes.Unimplemented, "unknown method")
+	}
+	return r.server.GetRegisterProof(ctx, q)
+}
+
+// ListStatements lists statements up to a height.
+func (r *Replica) ListStatements(ctx context.Context, q *ledgerv1.ListStatementsRequest,
+	_ ...grpc.CallOption) (*ledgerv1.ListStatementsResponse, error) {
+	return r.server.ListStatements(ctx, q)
+}
+
+// ListConfigurations proves every configuration.
+func (r *Replica) ListConfigurations(ctx context.Context, _ *ledgerv1.ListConfigurationsRequest,
+	_ ...grpc.CallOption) (*ledgerv1.ListConfigurationsResponse, error) {
+	all, last := &recordv1.ConfigurationHistory{}, digest.Zero
+	for _, ref := range r.Network.Store.Blocks {
+		if ref.Config == last {
+			continue
+		}
+		last = ref.Config
+		p, err := r.GetRecord(ctx, &ledgerv1.GetRecordRequest{Index: ref.FirstIndex})
+		if err != nil {
+			return nil, err
+		}
+		all.Configurations = append(all.Configurations, &recordv1.CertifiedConfiguration{Certificate: p.GetCertificate(),
+			Configuration: &recordv1.ProvenRecord{Record: p.GetRecord(), Index: ref.FirstIndex, Proof: p.GetProof()}})
+	}
+	encoded, err := governance.Encode(all)
+	return &ledgerv1.ListConfigurationsResponse{History: encoded}, err
+}
+
+// GetMeter returns a meter's counters.
+func (r *Replica) GetMeter(_ context.Context, q *ledgerv1.GetMeterRequest,
+	_ ...grpc.CallOption) (*ledgerv1.GetMeterResponse, error) {
+	chain, err := state.GetMeterChain(r.Network.Store, q.GetMeterId())
+	if err != nil {
+		return nil, err
+	}
+	pulse, err := state.GetMeterPulse(r.Network.Store, q.GetMeterId())
+	answer := &ledgerv1.GetMeterResponse{NewestCounter: chain.GetNewestCounter(), HeartbeatIndex: pulse.GetIndex()}
+	for _, gap := range chain.GetMissing() {
+		answer.Missing = append(answer.Missing, &ledgerv1.CounterRange{First: gap.GetFirst(), Last: gap.GetLast()})
+	}
+	if r.OnMeter != nil {
+		r.OnMeter(q.GetMeterId(), answer)
+	}
+	return answer, err
+}
+
+// ListMeasurements returns a page of a meter's measurements.
+func (r *Replica) ListMeasurements(_ context.Context, q *ledgerv1.ListMeasurementsRequest,
+	_ ...grpc.CallOption) (*ledgerv1.ListMeasurementsResponse, error) {
+	store, answer := r.Network.Store, &ledgerv1.ListMeasurementsResponse{}
+	chain, err := state.GetMeterChain(store, q.GetMeterId())
+	if err != nil {
+		return nil, err
+	}
+	for counter := q.GetFromCounter(); counter <= chain.GetNewestCounter(); counter++ {
+		index, ok, err := state.IndexOf(store, q.GetMeterId(), counter)
+		if err != nil {
+			return nil, err
+		}
+		if !ok {
+			continue
+		}
+		m, err := receipt.ParseMeasurement(store.Leaves[index])
+		if err != nil {
+			return nil, err
+		}
+		if at, until := m.Sample.CapturedAtUnixNano, q.GetUntilCapturedAtUnixNano(); at < q.GetFromCapturedAtUnixNano() ||
+			until != 0 && at >= until {
+			continue
+		}
+		if len(answer.Measurements) == int(q.GetPageSize()) {
+			answer.NextPageToken = "more"
+			break
+		}
+		answer.Measurements = append(answer.Measurements, &ledgerv1.ListedMeasurement{Index: index,
+			Record: store.Leaves[index]})
+	}
+	if r.OnList != nil {
+		r.OnList(answer)
+	}
+	return answer, nil
+}

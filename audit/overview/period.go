@@ -1,0 +1,235 @@
+package overview
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/lacre-metrology/lacre/audit"
+	"github.com/lacre-metrology/lacre/audit/internal/period"
+	"github.com/lacre-metrology/lacre/audit/silence"
+	"github.com/lacre-metrology/lacre/core/governance"
+	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/state"
+	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
+)
+
+// read makes the report from the blocks of the period, and from those around it that the answers depend on.
+func (c *collector) read(ctx context.Context, l *period.Ledger) (*Report, error) {
+	r, err := l.Captured(c.FromUnixNano, c.UntilUnixNano)
+	if err != nil {
+		return nil, err
+	}
+	if l.Whole(r) {
+		return nil, period.ErrReplay
+	}
+	open := r.Until > l.Head.Height
+	r.From = min(r.From, l.Head.Height)
+	meters, err := l.Meters()
+	if err != nil {
+		return nil, err
+	}
+	if r.Until = max(r.Until, r.From+1); open {
+		r.Until = l.Head.Height + 1
+	}
+	c.view, c.newest, l.Progress = l, period.Heard{}, c.Audit.Progress
+	before, err := c.begin(l, r.From, meters)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.earlierCanaries(ctx, l, r); err != nil {
+		return nil, err
+	}
+	if err := l.Visit(r, blocks.Records, func(b *audit.Block, after state.View) error {
+		ref, _, err := l.Block(b.Height)
+		if err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(l.Configurations, func(c governance.Configuration) bool {
+			return c.Index == ref.FirstIndex
+		}) {
+			after = l // only a configuration needs the state of its time: it is compared with its predecessor
+		}
+		c.accounts.Block(b, l)
+		c.events.Block(b, after)
+		c.canaries.Block(b, l)
+		return c.signs(b, l)
+	}); err != nil {
+		return nil, err
+	}
+	if r.Until, err = c.endPauses(l, r.Until, meters, before); err != nil {
+		return nil, err
+	}
+	if err := c.fillGaps(l, r.Until); err != nil {
+		return nil, err
+	}
+	for _, m := range meters {
+		c.newest[m.ID] = c.newest[m.ID].With(m.Newest)
+	}
+	checked := l.Report()
+	checked.FromHeight = r.From
+	checked.Conclusion = fmt.Sprintf("blocks %s to %s of %s cover the period, and a quorum certified them; they were not "+
+		"replayed, and of other blocks this replica named the records that matter", notation.Grouped(r.From),
+		notation.Grouped(r.Until-1), notation.Grouped(l.Head.Height+1))
+	return c.report(checked)
+}
+
+// signs notes the counters and the signs of life in a block.
+func (c *collector) signs(b *audit.Block, after state.View) error {
+	return cmp.Or(c.pauses.Block(b, after), c.measurements(b), c.newest.Add(b, after))
+}
+
+// begin sets each meter's counter and last sign of life to what they were before the block at a height, and returns
+// those signs.
+func (c *collector) begin(l *period.Ledger, height uint64, meters []period.Meter) (map[string]period.Sign, error) {
+	newest, err := l.CountersBefore(height, meters)
+	if err != nil {
+		return nil, err
+	}
+	for i, m := range meters {
+		if newest[i] > 0 {
+			c.meters[m.ID] = &meter{codes: map[refusal]uint64{}, counters: counters{newest: newest[i], begun: newest[i]}}
+		}
+	}
+	before, err := l.Before(height, meters, c.Silent)
+	for id, s := range before {
+		c.pauses.Hear(id, silence.Heard{AtUnixNano: s.AtUnixNano, Record: s.Index})
+	}
+	return before, err
+}
+
+// earlierCanaries reads the commitments that were open when a range began. For a canary that is revealed within the
+// range, it also reads the blocks since its commitment, which have its measurements.
+func (c *collector) earlierCanaries(ctx context.Context, l *period.Ledger, r period.Range) error {
+	first, _, err := l.Block(r.From)
+	if err != nil {
+		return err
+	}
+	last, _, err := l.Block(r.Until - 1)
+	if err != nil {
+		return err
+	}
+	var open []uint64
+	since := first.FirstIndex
+	if err := l.Each(state.PrefixCanary, func(_ string, value []byte) error {
+		known := new(statev1.Canary)
+		if err := proto.Unmarshal(value, known); err != nil {
+			return err
+		}
+		switch committed, revealed := known.GetCommitmentIndex(), known.GetLast().GetIndex(); {
+		case revealed == committed || revealed >= last.Size:
+			open = append(open, committed)
+		case revealed >= first.FirstIndex:
+			since = min(since, committed)
+		}
+		return nil
+	}); err != nil {
+		return err
+	}
+	if since < first.FirstIndex {
+		if first, err = l.BlockOf(ctx, since); err != nil {
+			return err
+		}
+	}
+	ranges, err := l.BlocksOf(slices.DeleteFunc(open, func(index uint64) bool { return index >= first.FirstIndex }))
+	if err != nil {
+		return err
+	}
+	for _, some := range append(ranges, period.Range{From: first.Height, Until: r.From}) {
+		if err := l.Visit(some, blocks.Records, func(b *audit.Block, _ state.View) error {
+			c.canaries.Block(b, l)
+			return nil
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// endPauses reads on from a height while a meter that was silent at the end of the period has a later sign of life.
+// It returns the first height that it did not read.
+func (c *collector) endPauses(l *period.Ledger, height uint64, meters []period.Meter,
+	before map[string]period.Sign) (uint64, error) {
+	if height > l.Head.Height {
+		return height, nil
+	}
+	after, err := l.Recorded(c.UntilUnixNano, 0)
+	if err != nil {
+		return 0, err
+	}
+	end, _, err := l.Block(after.From)
+	if err != nil {
+		return 0, err
+	}
+	var silent []period.Meter
+	for _, m := range meters {
+		known, err := state.GetMeter(l, m.ID)
+		if err != nil {
+			return 0, err
+		}
+		if known.GetRegistrationIndex() < end.FirstIndex {
+			silent = append(silent, m)
+		}
+	}
+	for step := uint64(16); height <= l.Head.Height; step *= 2 {
+		if silent = slices.DeleteFunc(silent, func(m period.Meter) bool {
+			last := max(before[m.ID].AtUnixNano, c.newest[m.ID].Last().AtUnixNano)
+			return c.UntilUnixNano-last <= int64(c.Silent) || m.Newest.Last().AtUnixNano <= last
+		}); len(silent) == 0 {
+			break
+		}
+		r := period.Range{From: height, Until: min(height+step, l.Head.Height+1)}
+		if err := l.Visit(r, blocks.Records, c.signs); err != nil {
+			return 0, err
+		}
+		height = r.Until
+	}
+	return height, nil
+}
+
+// fillGaps asks for the counters that are still missing: they can arrive LATE in any block from a height on.
+func (c *collector) fillGaps(l *period.Ledger, height uint64) error {
+	if height > l.Head.Height {
+		return nil
+	}
+	for id, m := range c.meters {
+		for _, gap := range slices.Clone(m.counters.missing) {
+			for s, err := range l.Listed(period.Selection{Meter: id, First: gap.First, Last: gap.Last}) {
+				if err == nil {
+					_, _, err = l.Prove(id, s)
+				}
+				if err != nil {
+					return err
+				}
+				m.counters.take(1, s.Counter, false)
+				c.pauses.Hear(id, silence.Heard{AtUnixNano: s.AtUnixNano, Record: s.Index})
+			}
+		}
+	}
+	return nil
+}
+
+// ids returns the ids of all meters, ascending.
+func (c *collector) ids(checked *audit.Report) (ids []string) {
+	if checked.State == nil {
+		return slices.Sorted(maps.Keys(c.newest))
+	}
+	for _, key := range checked.State.Keys(state.PrefixMeter) {
+		ids = append(ids, strings.TrimPrefix(key, state.PrefixMeter))
+	}
+	return ids
+}
+
+// undelivered counts the counters that a meter has signed above the newest one on the ledger.
+func (c *collector) undelivered(id string, known *statev1.Meter) (uint64, error) {
+	if c.newest == nil {
+		return silence.Undelivered(c.view, id)
+	}
+	return period.Undelivered(known, c.newest[id].Measurement.Counter, c.newest[id].Heartbeat.Counter), nil
+}
