@@ -3,6 +3,7 @@ package doctor_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -11,7 +12,12 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/doctor"
+	"github.com/lacre-metrology/lacre/operate/health"
 	"github.com/lacre-metrology/lacre/platform/bucket/buckettest"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/loopback"
@@ -166,6 +172,41 @@ func TestDoctorAsksTheOthersOfADeadReplica(t *testing.T) {
 		if len(report.Replicas) != 4 {
 			t.Errorf("with %s: %+v", with, report.Replicas)
 		}
+	}
+}
+
+// Two replicas of four certify nothing, but they still prove the register and count the meters.
+func TestANetworkThatStandsStillIsExamined(t *testing.T) {
+	n := network(t)
+	quiet := slog.New(slog.DiscardHandler)
+	if err := n.ServeFor(t.Context(), quiet, n.Prepare); err != nil {
+		t.Fatal(err)
+	}
+	two := *n
+	two.Nodes = n.ByRole(recordv1.Role_ROLE_REPLICA)[:2]
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan error, 1)
+	go func() { done <- two.Run(ctx, quiet) }()
+	for _, node := range two.Nodes {
+		connection, err := n.Dial(node.ID, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = ledgerv1.NewLedgerServiceClient(connection).GetStatus(ctx, &ledgerv1.GetStatusRequest{},
+			grpc.WaitForReady(true))
+		if err := errors.Join(err, connection.Close()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	report := examine(t, doctor.Options{Dir: n.Dir, RecentEvidence: true})
+	cancel()
+	if err := <-done; err != nil {
+		t.Error(err)
+	}
+	named(t, report, "network", "ledger", doctor.OK, "by a proof of the register")
+	named(t, report, "network", "meters", doctor.OK, "as counted by "+two.Nodes[0].ID+" and not verified")
+	if report.Answer.Verdict != health.No || len(report.Approvals) == 0 || report.Approvals[0].Meters == 0 {
+		t.Errorf("approvals %+v\n%s", report.Approvals, report.Text())
 	}
 }
 

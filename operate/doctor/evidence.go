@@ -25,7 +25,7 @@ import (
 
 const (
 	statsAtOnce   = 256 // pieces in a question to a gateway
-	recentRecords = 500 // that Options.RecentEvidence checks, at least
+	recentRecords = 200 // that Options.RecentEvidence checks, at least
 	readFactor    = 10  // times Options.Timeout limits the reading of records
 )
 

@@ -9,6 +9,7 @@ import (
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/health"
@@ -17,12 +18,19 @@ import (
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
 )
 
-// attend asks endorsers which modules they hold, and gateways whether they reach enough endorsers, all at one time.
+// attend asks replicas for their newest checkpoint, endorsers which modules they hold, and gateways whether they reach
+// enough endorsers, all at the same time.
 func (x *examination) attend(ctx context.Context, contacts []*contact) {
 	ctx, cancel := context.WithTimeout(ctx, x.Timeout)
 	defer cancel()
 	var asking sync.WaitGroup
 	for _, c := range contacts {
+		if c.status != nil {
+			asking.Go(func() {
+				c.newest, c.noNewest = ledgerv1.NewLedgerServiceClient(c.connection).GetCheckpoint(ctx,
+					&ledgerv1.GetCheckpointRequest{})
+			})
+		}
 		if c.connection == nil || c.door.dial != nil { // the port's check says why
 			continue
 		}

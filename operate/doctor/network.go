@@ -32,10 +32,12 @@ import (
 type contact struct {
 	founding.Node
 	connection  *grpc.ClientConn
-	status      *ledgerv1.GetStatusResponse // of a replica that answered
-	answeredAt  time.Time                   // by this machine's clock, when status came
-	blocked     *cause.Connection           // why calls do not reach it; nil if they do, or it is not known
-	certificate *tlog.Certificate           // its newest, verified; nil otherwise
+	status      *ledgerv1.GetStatusResponse     // of a replica that answered
+	answeredAt  time.Time                       // by this machine's clock, when status came
+	blocked     *cause.Connection               // why calls do not reach it; nil if they do, or it is not known
+	newest      *ledgerv1.GetCheckpointResponse // of a replica that answered
+	noNewest    error                           // why newest is nil
+	certificate *tlog.Certificate               // its newest, verified; nil otherwise
 	door        door
 	founder     bool                         // its key is the one of the genesis file, which may be an old one
 	modules     []*computev1.LoadedAlgorithm // of an endorser that answered; nil otherwise
@@ -75,7 +77,7 @@ func (x *examination) network(ctx context.Context) {
 	}
 	policy := x.policy(snapshot)
 	for _, c := range replicas {
-		x.checkpoint(ctx, c, policy, snapshot)
+		x.checkpoint(c, policy, snapshot)
 	}
 	x.consistency(ctx, replicas)
 	x.standings = x.replicas(replicas)
@@ -193,16 +195,14 @@ func originOf(b *trust.Bundle) string {
 	return b.Origin()
 }
 
-// checkpoint takes a replica's newest certificate and verifies it.
-func (x *examination) checkpoint(ctx context.Context, c *contact, bundle *trust.Bundle, snapshot *follower.Snapshot) {
+// checkpoint verifies a replica's newest certificate.
+func (x *examination) checkpoint(c *contact, bundle *trust.Bundle, snapshot *follower.Snapshot) {
 	const remedy = "do not trust this replica: keep its data directory, and run `lacre audit` on it and on another " +
 		"replica"
 	if c.status == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, x.Timeout)
-	defer cancel()
-	response, err := ledgerv1.NewLedgerServiceClient(c.connection).GetCheckpoint(ctx, &ledgerv1.GetCheckpointRequest{})
+	response, err := c.newest, c.noNewest
 	if err != nil {
 		x.add(c.ID, "checkpoint", Warn, "wait until a quorum signs: the first lines say who is missing",
 			"no certified checkpoint: %v", err)

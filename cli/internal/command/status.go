@@ -26,7 +26,7 @@ func newStatus(a *app) *cobra.Command {
 it; or no, and why. What to do follows. To find out, it asks replicas, endorsers
 and gateways, and compares them with the quorum and with the policy of every approval
 that meters need. From record version 5, one replica counts the meters of each module; the
-output names it. Evidence is checked for the newest 500 records only ("lacre doctor": all).
+output names it. Evidence is checked for the newest 200 records only ("lacre doctor": all).
 
 The table shows for every replica its applied and certified height, the blocks without a
 certificate, how far it is behind, when it last cosigned, and its version. A replica that is
