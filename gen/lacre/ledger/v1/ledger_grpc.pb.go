@@ -80,11 +80,13 @@ type LedgerServiceClient interface {
 	// GetMeter returns a meter's registration, how it stands today, and where its counters stand.
 	// Refusals: MALFORMED, NOT_FOUND, NOT_CERTIFIED.
 	GetMeter(ctx context.Context, in *GetMeterRequest, opts ...grpc.CallOption) (*GetMeterResponse, error)
-	// ListMeters pages through the register: each meter as it stands, and its newest signs of life.
-	// Refusals: MALFORMED, NOT_CERTIFIED.
+	// ListMeters pages through the register: each meter as it stands, and its newest signs of life. On request it only
+	// counts them.
+	// Refusals: MALFORMED, NOT_CERTIFIED, UNSUPPORTED_VERSION.
 	ListMeters(ctx context.Context, in *ListMetersRequest, opts ...grpc.CallOption) (*ListMetersResponse, error)
 	// ListStatements pages through the statements on one subject, such as a meter, a module or a node, in the order of the
-	// ledger. Each comes with the proof that it lies there, and signed as it is.
+	// ledger. Each comes with the proof that it lies there, and signed as it is. Given a height, it takes several
+	// subjects and also proves the headers of the blocks.
 	// Refusals: MALFORMED, NOT_FOUND, NOT_CERTIFIED.
 	ListStatements(ctx context.Context, in *ListStatementsRequest, opts ...grpc.CallOption) (*ListStatementsResponse, error)
 	// ListMeasurements pages through a meter's measurements by counter or capture time.
@@ -94,8 +96,9 @@ type LedgerServiceClient interface {
 	// approval, and its considered value. With the receipts a caller can verify them.
 	// Refusals: MALFORMED, NOT_FOUND, PERMISSION_DENIED.
 	ListMeasuredValues(ctx context.Context, in *ListMeasuredValuesRequest, opts ...grpc.CallOption) (*ListMeasuredValuesResponse, error)
-	// ListEvents pages through the security events, without the signed samples that some of them hold as evidence.
-	// Refusals: MALFORMED, NOT_CERTIFIED.
+	// ListEvents pages through the security events, without the signed samples that some of them hold as evidence. Given a
+	// height, it returns the events at some indices, and the records that the caller may read.
+	// Refusals: MALFORMED, NOT_FOUND, NOT_CERTIFIED.
 	ListEvents(ctx context.Context, in *ListEventsRequest, opts ...grpc.CallOption) (*ListEventsResponse, error)
 	// StreamBlocks follows the ledger from a height, and continues as blocks are certified. Who follows in the administrative
 	// view gets what is certified within 50 ms together.
@@ -329,11 +332,13 @@ type LedgerServiceServer interface {
 	// GetMeter returns a meter's registration, how it stands today, and where its counters stand.
 	// Refusals: MALFORMED, NOT_FOUND, NOT_CERTIFIED.
 	GetMeter(context.Context, *GetMeterRequest) (*GetMeterResponse, error)
-	// ListMeters pages through the register: each meter as it stands, and its newest signs of life.
-	// Refusals: MALFORMED, NOT_CERTIFIED.
+	// ListMeters pages through the register: each meter as it stands, and its newest signs of life. On request it only
+	// counts them.
+	// Refusals: MALFORMED, NOT_CERTIFIED, UNSUPPORTED_VERSION.
 	ListMeters(context.Context, *ListMetersRequest) (*ListMetersResponse, error)
 	// ListStatements pages through the statements on one subject, such as a meter, a module or a node, in the order of the
-	// ledger. Each comes with the proof that it lies there, and signed as it is.
+	// ledger. Each comes with the proof that it lies there, and signed as it is. Given a height, it takes several
+	// subjects and also proves the headers of the blocks.
 	// Refusals: MALFORMED, NOT_FOUND, NOT_CERTIFIED.
 	ListStatements(context.Context, *ListStatementsRequest) (*ListStatementsResponse, error)
 	// ListMeasurements pages through a meter's measurements by counter or capture time.
@@ -343,8 +348,9 @@ type LedgerServiceServer interface {
 	// approval, and its considered value. With the receipts a caller can verify them.
 	// Refusals: MALFORMED, NOT_FOUND, PERMISSION_DENIED.
 	ListMeasuredValues(context.Context, *ListMeasuredValuesRequest) (*ListMeasuredValuesResponse, error)
-	// ListEvents pages through the security events, without the signed samples that some of them hold as evidence.
-	// Refusals: MALFORMED, NOT_CERTIFIED.
+	// ListEvents pages through the security events, without the signed samples that some of them hold as evidence. Given a
+	// height, it returns the events at some indices, and the records that the caller may read.
+	// Refusals: MALFORMED, NOT_FOUND, NOT_CERTIFIED.
 	ListEvents(context.Context, *ListEventsRequest) (*ListEventsResponse, error)
 	// StreamBlocks follows the ledger from a height, and continues as blocks are certified. Who follows in the administrative
 	// view gets what is certified within 50 ms together.
