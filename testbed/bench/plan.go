@@ -1,16 +1,19 @@
 package bench
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/internal/pace"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
-// Constants are what one measurement costs: the measured part of the capacity
-// model. CPU is of the machine that they were measured on.
+// Constants are the measured part of the capacity model: the costs of a measurement, a block and an idle second. CPU
+// times are those of the machine that they were measured on.
 type Constants struct {
 	Source        string  `json:"source"`
 	ReplicaMicros float64 `json:"replica_us"` // CPU of each replica
@@ -23,21 +26,36 @@ type Constants struct {
 	HeaderBytes    float64 `json:"header_bytes"`  // of a sample, with the signature, on the wire
 	ReceiptBytes   float64 `json:"receipt_bytes"` // on the wire
 	WireBytes      float64 `json:"wire_bytes"`    // of a record in a submission or a block, without the raw vector
+
+	WrittenBytes float64 `json:"written_bytes"` // to disk by each replica, for a measurement
+	RepeatMicros float64 `json:"repeat_us"`     // to repeat one result on the interpreter
+
+	Replica           Overhead `json:"replica_overhead"`
+	Endorser          Overhead `json:"endorser_overhead"`
+	Gateway           Overhead `json:"gateway_overhead"`
+	BlockBytes        float64  `json:"block_bytes"`           // at rest in each replica: header, index and certificate
+	BlockWrittenBytes float64  `json:"block_written_bytes"`   // to disk by each replica
+	MaxBlocks         float64  `json:"max_blocks_per_second"` // of a ledger without pacing
 }
 
 // DefaultConstants were measured on an AMD EPYC with two cores (docs/performance.md,
-// "What a measurement costs"). SerialMicros is
-// BenchmarkApply less its signature checks, rounded up.
+// "The capacity model"). They are fitted to runs at 2, 170 and 800 measurements a second and at the peak. SerialMicros
+// is BenchmarkApply less its signature checks, rounded up.
 func DefaultConstants() Constants {
 	return Constants{
 		Source:        "built in: AMD EPYC, 2 cores, 600 Ed25519 clients, 2 x 512 samples",
-		ReplicaMicros: 41, SerialMicros: 30, EndorserMicros: 48, GatewayMicros: 64,
-		RecordBytes: 486, RawBytes: 765, HeaderBytes: 240, ReceiptBytes: 2170, WireBytes: 740,
+		ReplicaMicros: 32, SerialMicros: 30, EndorserMicros: 40, GatewayMicros: 90, RepeatMicros: 1400,
+		RecordBytes: 486, RawBytes: 765, HeaderBytes: 240, ReceiptBytes: 2170, WireBytes: 740, WrittenBytes: 4500,
+		Replica:    Overhead{IdleMicros: 7500, BlockMicros: 2700, BatchMicros: 500},
+		Endorser:   Overhead{IdleMicros: 1000, BlockMicros: 700, BatchMicros: 700},
+		Gateway:    Overhead{IdleMicros: 2000, BlockMicros: 700, BatchMicros: 2500},
+		BlockBytes: 2600, BlockWrittenBytes: 55_000, MaxBlocks: 130,
 	}
 }
 
-// ConstantsOf takes them from the report of a run. What a run is too short for
-// (segments at rest) or does not tell apart (the serial part) stays as built in.
+// ConstantsOf calibrates the built-in constants with the report of a run at any load: it scales the CPU costs of each
+// kind of node by the ratio of measured to predicted CPU. What a run is too short for (segments at rest) or does not
+// separate (the serial part) stays as built in.
 func ConstantsOf(r *Report) (Constants, error) {
 	c := DefaultConstants()
 	if r.Failed() || r.Measurements == 0 {
@@ -52,10 +70,21 @@ func ConstantsOf(r *Report) (Constants, error) {
 				r.Configuration.Endorsements)
 	}
 	c.Source = fmt.Sprintf("%s, %d cores, %s: %s", r.Machine.CPU, r.Machine.Cores, r.Machine.Commit, r.Name())
-	c.ReplicaMicros = replicaMicros / float64(replicas)
+	t := trafficOf(r)
+	t.replicas, t.endorsers = float64(replicas), float64(endorsers)
+	fixed := c
+	if t.rate == 0 { // the report does not say how many measurements shared a second
+		t.rate, fixed = 1, Constants{ReplicaMicros: c.ReplicaMicros, EndorserMicros: c.EndorserMicros,
+			GatewayMicros: c.GatewayMicros}
+	}
+	predicted := fixed.usage(t, cmp.Or(r.BlocksPerSecond, fixed.blocks(t))) // earlier reports do not count blocks
+	scale := func(each *float64, overhead *Overhead, measured, predicted float64) {
+		*each, *overhead = *each*measured*t.rate/predicted, overhead.times(measured*t.rate/predicted)
+	}
+	scale(&c.ReplicaMicros, &c.Replica, replicaMicros, predicted.ReplicaMicros)
+	scale(&c.EndorserMicros, &c.Endorser, endorserMicros, predicted.EndorserMicros)
+	scale(&c.GatewayMicros, &c.Gateway, gatewayMicros, predicted.GatewayMicros)
 	c.SerialMicros = min(c.SerialMicros, c.ReplicaMicros)
-	c.EndorserMicros = endorserMicros / float64(r.Configuration.Endorsements)
-	c.GatewayMicros = gatewayMicros
 	c.RawBytes = r.Bytes.RawVector
 	c.HeaderBytes = max(r.Bytes.Sample-r.Bytes.RawVector, 0)
 	c.ReceiptBytes = r.Bytes.Receipt
@@ -80,13 +109,16 @@ type Demand struct {
 	KeepsForever bool    `json:"raw_never_ends"` // raw vectors stay in cold storage
 
 	Delay time.Duration `json:"delay_nano"` // from one organisation's nodes to another's, one way
+
+	Gateways      int           `json:"gateways"`            // of each ledger; 0 means 1
+	BlockInterval time.Duration `json:"block_interval_nano"` // the block_interval setting
 }
 
 // Scenarios are three demands for orientation. Lanes, vehicles and readings are
 // round assumptions, no statistics.
 func Scenarios() []Demand {
 	base := Demand{Network: devnet.DefaultShape(), Endorsements: 2, Cores: 16, Disk: 32e12, Use: 0.6, HotDays: 90,
-		ColdDays: 640}
+		ColdDays: 640, Gateways: 1, BlockInterval: pace.Default}
 	city, country, grid := base, base, base
 	city.Name, city.Meters, city.PerDay, city.Peak = "city", 500, 10_000, 3
 	country.Name, country.Meters, country.PerDay, country.Peak = "country", 20_000, 8_000, 3
@@ -101,7 +133,7 @@ func ScenariosOn(d Demand) []Demand {
 		demands[i].Network, demands[i].Endorsements, demands[i].Cores, demands[i].Use, demands[i].Disk = d.Network,
 			d.Endorsements, d.Cores, d.Use, d.Disk
 		demands[i].HotDays, demands[i].ColdDays, demands[i].KeepsForever = d.HotDays, d.ColdDays, d.KeepsForever
-		demands[i].Delay = d.Delay
+		demands[i].Delay, demands[i].Gateways, demands[i].BlockInterval = d.Delay, d.Gateways, d.BlockInterval
 	}
 	return demands
 }
@@ -125,6 +157,10 @@ func (d Demand) Check() error {
 	fault(d.Delay < 0, "a delay of %s, want 0 or more", d.Delay)
 	fault(d.HotDays < 0 || d.ColdDays < 0 || d.RawBytes < 0,
 		"%g hot days, %g cold days, %g bytes of raw vector: want none below 0", d.HotDays, d.ColdDays, d.RawBytes)
+	fault(d.Gateways < 0, "%d gateways, want one or more", d.Gateways)
+	if err := pace.Check(d.BlockInterval); err != nil {
+		faults = append(faults, fmt.Errorf("the block interval %w", err))
+	}
 	faults = append(faults, d.Network.Check())
 	return errors.Join(faults...)
 }
@@ -135,15 +171,17 @@ type Plan struct {
 	Demand
 	MeanPerSecond   float64 `json:"mean_per_second"`
 	PeakPerSecond   float64 `json:"peak_per_second"`
-	LedgerPerSecond float64 `json:"ledger_per_second"` // what one ledger takes
-	Limit           string  `json:"limit"`             // of one ledger: "cores" or "one block after the other"
-	Shards          int     `json:"shards"`            // independent ledgers
-	ShardsFor       string  `json:"shards_for"`        // what needs so many: "rate" or "disk"
-	ReplicaCores    float64 `json:"replica_cores"`     // of each organisation with replicas, at the peak
-	EndorserCores   float64 `json:"endorser_cores"`    // of each endorsing organisation
-	GatewayCores    float64 `json:"gateway_cores"`     // of all gateways together
-	AnsweredSeconds float64 `json:"answered_seconds"`  // how soon half have their receipts, while no queue grows
-	OnTheWay        float64 `json:"on_the_way"`        // measurements without a receipt yet, at the peak
+	LedgerPerSecond float64 `json:"ledger_per_second"`     // what one ledger takes
+	Limit           string  `json:"limit"`                 // of one ledger: "cores" or "one block after the other"
+	Shards          int     `json:"shards"`                // independent ledgers
+	ShardsFor       string  `json:"shards_for"`            // what needs so many: "rate" or "disk"
+	BlocksPerSecond float64 `json:"blocks_per_second"`     // of each ledger, at the peak
+	WrittenPerDay   float64 `json:"written_bytes_per_day"` // by each organisation's replicas
+	ReplicaCores    float64 `json:"replica_cores"`         // of each organisation with replicas, at the peak
+	EndorserCores   float64 `json:"endorser_cores"`        // of each endorsing organisation
+	GatewayCores    float64 `json:"gateway_cores"`         // of all gateways together
+	AnsweredSeconds float64 `json:"answered_seconds"`      // how soon half have their receipts, while no queue grows
+	OnTheWay        float64 `json:"on_the_way"`            // measurements without a receipt yet, at the peak
 	RecordsPerYear  float64 `json:"record_bytes_per_year"`
 	RawHot          float64 `json:"raw_hot_bytes"` // standing on each organisation's replicas
 	// standing in each organisation's cold storage; of a year if nothing expires
@@ -160,9 +198,8 @@ type Plan struct {
 const (
 	secondsPerDay = 86_400
 	daysPerYear   = 365
-	// answerSeconds is how soon half are answered on one machine (docs/performance.md, "Figures"), and crossings how
-	// often a measurement passes between organisations, one time after the other (there, "When organisations are far
-	// apart").
+	// answerSeconds is how soon half are answered on a quiet network on one machine, and crossings how often a
+	// measurement passes between organisations, one time after the other (docs/performance.md).
 	answerSeconds = 0.009
 	crossings     = 8
 )
@@ -179,28 +216,28 @@ func (d Demand) Make(c Constants) (*Plan, error) {
 	p := &Plan{Demand: d, MeasuredConstant: c}
 	p.MeanPerSecond = float64(d.Meters) * d.PerDay / secondsPerDay
 	p.PeakPerSecond = d.Peak * p.MeanPerSecond
-	p.AnsweredSeconds = answerSeconds + crossings*d.Delay.Seconds()
-	p.OnTheWay = p.PeakPerSecond * p.AnsweredSeconds
-	byCores, inTurn := float64(d.Cores)*d.Use*1e6/c.ReplicaMicros, d.Use*1e6/c.SerialMicros
-	p.LedgerPerSecond, p.Limit = byCores, "cores"
-	if inTurn < byCores {
-		p.LedgerPerSecond, p.Limit = inTurn, "one block after the other"
-	}
-	cores := func(micros float64) float64 { return p.PeakPerSecond * micros / 1e6 / d.Use }
-	asked := float64(d.Endorsements) / float64(d.Network.Endorsers) // share of the samples that an endorser sees
-	p.ReplicaCores, p.EndorserCores, p.GatewayCores = cores(c.ReplicaMicros), cores(asked*c.EndorserMicros), cores(
-		c.GatewayMicros)
 	perDay := p.MeanPerSecond * secondsPerDay
-	p.RecordsPerYear = perDay * daysPerYear * c.RecordBytes
 	p.RawHot, p.RawCold = perDay*d.HotDays*raw, perDay*d.ColdDays*raw
 	if d.KeepsForever {
 		p.RawCold = perDay * daysPerYear * raw
 	}
-	byRate, byDisk := math.Ceil(p.PeakPerSecond/p.LedgerPerSecond), math.Ceil((p.RecordsPerYear+p.RawHot)/d.Disk)
-	p.Shards, p.ShardsFor = int(max(byRate, byDisk)), "rate"
-	if byDisk > byRate {
-		p.ShardsFor = "disk"
+	p.shard(c)
+	shards := float64(p.Shards)
+	peak, mean := d.traffic(p.PeakPerSecond/shards), d.traffic(p.MeanPerSecond/shards)
+	busiest := c.usage(peak, c.blocks(peak))
+	cores := func(micros float64) float64 { return shards * micros / 1e6 / d.Use }
+	p.ReplicaCores = cores(busiest.ReplicaMicros / peak.replicas)
+	p.EndorserCores = cores(busiest.EndorserMicros / peak.endorsers)
+	p.GatewayCores = cores(busiest.GatewayMicros)
+	p.BlocksPerSecond = busiest.Blocks
+	p.RecordsPerYear = shards * c.keptPerYear(mean)
+	p.WrittenPerDay = shards * secondsPerDay * c.usage(mean, c.blocks(mean)).WrittenBytes / mean.replicas
+	p.AnsweredSeconds = answerSeconds + crossings*d.Delay.Seconds()
+	if busiest.Blocks > 0 && busiest.Blocks < peak.rate {
+		p.AnsweredSeconds += 1 / busiest.Blocks / 2 // the wait for the next block
 	}
+	p.OnTheWay = p.PeakPerSecond * p.AnsweredSeconds
+	asked := peak.endorsements / peak.endorsers // share of the samples that an endorser sees
 	bits := func(bytes float64) float64 { return p.PeakPerSecond * bytes * 8 }
 	block, sample := c.WireBytes+raw, c.HeaderBytes+raw
 	p.ReplicaIn = bits(block)
@@ -209,4 +246,38 @@ func (d Demand) Make(c Constants) (*Plan, error) {
 	p.GatewayIn = bits(sample)
 	p.GatewayOut = bits(float64(d.Endorsements)*sample + block + c.ReceiptBytes)
 	return p, nil
+}
+
+// traffic returns the load on one ledger at a rate. Endorsers have machines like the replicas'.
+func (d Demand) traffic(rate float64) traffic {
+	return traffic{
+		rate: rate, interval: pace.Interval(d.BlockInterval), replicas: float64(d.Network.Replicas),
+		endorsers: float64(d.Network.Endorsers), endorsements: float64(d.Endorsements),
+		gateways: float64(max(d.Gateways, 1)), endorserCores: float64(d.Cores),
+	}
+}
+
+// keptPerYear returns the bytes of records, index and blocks that a replica gains in a year.
+func (c Constants) keptPerYear(mean traffic) float64 {
+	return (mean.rate*c.RecordBytes + c.blocks(mean)*c.BlockBytes) * secondsPerDay * daysPerYear
+}
+
+// shard sets the capacity of one ledger and the number of ledgers.
+func (p *Plan) shard(c Constants) {
+	// A ledger at its limit has full batches, which share the cost of their blocks.
+	perBlock := (c.Replica.BlockMicros + c.Replica.BatchMicros) / record.MaxClaims
+	byCores := max(float64(p.Cores)*p.Use*1e6-c.Replica.IdleMicros, 1) / (c.ReplicaMicros + perBlock)
+	inTurn := p.Use * 1e6 / (c.SerialMicros + perBlock)
+	p.LedgerPerSecond, p.Limit = byCores, "cores"
+	if inTurn < byCores {
+		p.LedgerPerSecond, p.Limit = inTurn, "one block after the other"
+	}
+	byRate := math.Ceil(p.PeakPerSecond / p.LedgerPerSecond)
+	byDisk := math.Ceil((c.keptPerYear(p.traffic(p.MeanPerSecond)) + p.RawHot) / p.Disk)
+	// Each further ledger has blocks of its own, which may need yet more ledgers.
+	byDisk = math.Ceil((byDisk*c.keptPerYear(p.traffic(p.MeanPerSecond/byDisk)) + p.RawHot) / p.Disk)
+	p.Shards, p.ShardsFor = int(max(byRate, byDisk)), "rate"
+	if byDisk > byRate {
+		p.ShardsFor = "disk"
+	}
 }

@@ -121,3 +121,56 @@ func TestScenariosOnOtherMachines(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanCountsBlocksAndIdling(t *testing.T) {
+	c := Constants{ReplicaMicros: 100, SerialMicros: 20, RepeatMicros: 1000, RecordBytes: 500, WrittenBytes: 4000,
+		Replica:    Overhead{IdleMicros: 10_000, BlockMicros: 2000, BatchMicros: 500},
+		Gateway:    Overhead{IdleMicros: 1000, BatchMicros: 3000},
+		BlockBytes: 2000, BlockWrittenBytes: 50_000, MaxBlocks: 130}
+	for _, w := range []struct {
+		rate            float64
+		gateways        int
+		interval        time.Duration
+		blocks, batches float64
+	}{
+		{2, 4, 0, 2, 2}, {170, 1, 0, 5, 5}, {170, 4, 0, 5, 20}, {170, 1, 500 * time.Millisecond, 2, 2},
+		{800, 1, 0, 6.25, 6.25}, {800, 4, 0, 5, 20}, {170, 1, -1, 130, 130},
+	} {
+		d := Scenarios()[0]
+		d.Meters, d.PerDay, d.Peak, d.Use, d.Cores = 1, w.rate*secondsPerDay, 1, 1, 2
+		d.Gateways, d.BlockInterval = w.gateways, w.interval
+		p, err := d.Make(c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for name, pair := range map[string][2]float64{
+			"blocks":         {p.BlocksPerSecond, w.blocks},
+			"replica cores":  {p.ReplicaCores, (10_000 + 2000*w.blocks + 500*w.batches + 100*w.rate) / 1e6},
+			"gateway cores":  {p.GatewayCores, (1000*float64(w.gateways) + 3000*w.batches) / 1e6},
+			"endorser cores": {p.EndorserCores, min(w.rate*2/3/1000, 0.1)},
+			"kept":           {p.RecordsPerYear, (500*w.rate + 2000*w.blocks) * secondsPerDay * daysPerYear},
+			"written":        {p.WrittenPerDay, (4000*w.rate + 50_000*w.blocks) * secondsPerDay},
+		} {
+			if math.Abs(pair[0]-pair[1]) > 1e-9*pair[1] {
+				t.Errorf("%+v: %s: %g, want %g", w, name, pair[0], pair[1])
+			}
+		}
+	}
+}
+
+// A machine that is twice as slow doubles the costs, whether it was measured at a city's load or at its peak.
+func TestConstantsOfAReportAtAnyLoad(t *testing.T) {
+	builtIn := DefaultConstants()
+	for _, rate := range []float64{170, 5000} {
+		r := &Report{Verified: 10, Measurements: 10, RatePerSecond: rate, BlocksPerSecond: 7, Configuration: Defaults()}
+		r.Configuration.Network.Replicas, r.Configuration.Network.Endorsers, r.Configuration.Endorsements = 1, 1, 1
+		u := builtIn.usage(trafficOf(r), r.BlocksPerSecond)
+		r.Processes = []Process{{Program: "lacre-ledger", CPUMicros: 2 * u.ReplicaMicros / rate},
+			{Program: "lacre-compute", CPUMicros: 1}, {Program: "lacre-ingest", CPUMicros: 1}}
+		c, err := ConstantsOf(r)
+		if err != nil || math.Abs(c.ReplicaMicros-2*builtIn.ReplicaMicros) > 1e-6 ||
+			math.Abs(c.Replica.BlockMicros-2*builtIn.Replica.BlockMicros) > 1e-6 {
+			t.Errorf("at %g/s: %+v, %v", rate, c, err)
+		}
+	}
+}

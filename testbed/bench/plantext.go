@@ -30,18 +30,20 @@ func PlanText(plans []*Plan) string {
 		return fmt.Sprintf("%d, %s", p.Shards, p.ShardsFor)
 	})
 	row("capacity of one ledger, measurements/s", number("%.0f", func(p *Plan) float64 { return p.LedgerPerSecond }))
+	row("blocks/s of one ledger, busiest hour", number("%.1f", func(p *Plan) float64 { return p.BlocksPerSecond }))
 	row("half are answered within, ms", number("%.0f", func(p *Plan) float64 { return 1000 * p.AnsweredSeconds }))
-	row("on their way at once, busiest hour", number("%.0f", func(p *Plan) float64 { return p.OnTheWay }))
+	row("in flight at once, busiest hour", number("%.0f", func(p *Plan) float64 { return p.OnTheWay }))
 	b.WriteString("\neach organisation, all shards, busiest hour\n")
-	row("cores for replicas", number("%.1f", func(p *Plan) float64 { return p.ReplicaCores }))
-	row("cores for endorsers", number("%.1f", func(p *Plan) float64 { return p.EndorserCores }))
-	row("cores for all gateways", number("%.1f", func(p *Plan) float64 { return p.GatewayCores }))
+	row("cores for replicas", number("%.2f", func(p *Plan) float64 { return p.ReplicaCores }))
+	row("cores for endorsers", number("%.2f", func(p *Plan) float64 { return p.EndorserCores }))
+	row("cores for all gateways", number("%.2f", func(p *Plan) float64 { return p.GatewayCores }))
 	row("network: leader out", func(p *Plan) string { return bitRate(p.LeaderOut) })
 	row("network: other replicas in", func(p *Plan) string { return bitRate(p.ReplicaIn) })
 	row("network: endorser in", func(p *Plan) string { return bitRate(p.EndorserIn) })
 	row("network: gateways in, from meters", func(p *Plan) string { return bitRate(p.GatewayIn) })
 	row("network: gateways out", func(p *Plan) string { return bitRate(p.GatewayOut) })
 	b.WriteString("\neach organisation's replicas, on disk\n")
+	row("written, a day", func(p *Plan) string { return byteSize(p.WrittenPerDay) })
 	row("records and index, a year", func(p *Plan) string { return byteSize(p.RecordsPerYear) })
 	row("raw vectors on its disks (hot)",
 		func(p *Plan) string { return fmt.Sprintf("%s, %g d", byteSize(p.RawHot), p.HotDays) })
@@ -58,6 +60,8 @@ func PlanText(plans []*Plan) string {
 		fmt.Fprintf(&b,
 			"            replica %.0f us (%.0f of it serial), endorser %.0f, gateway %.0f; record %.0f B at rest, raw vector %.0f\n",
 			c.ReplicaMicros, c.SerialMicros, c.EndorserMicros, c.GatewayMicros, c.RecordBytes, c.RawBytes)
+		fmt.Fprintf(&b, "            a replica's block %.0f us and %.0f B at rest, its idle second %.0f us\n",
+			c.Replica.BlockMicros, c.BlockBytes, c.Replica.IdleMicros)
 		fmt.Fprintf(&b,
 			"planned     %d replicas of %d cores at %.0f %% load, with disks of %s; %d endorsers, %d asked\n",
 			p.Network.Replicas, p.Cores, 100*p.Use, byteSize(p.Disk), p.Network.Endorsers, p.Endorsements)

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 
@@ -14,19 +15,28 @@ func newBenchPlan(a *app) *cobra.Command {
 	d := stick.Scenarios()[0]
 	d.Name, d.Meters = "planned", 0
 	var from string
+	var check bool
+	run := stick.Defaults()
 	disk := d.Disk / 1e12
 	c := a.reading(&cobra.Command{
 		Use:   "plan",
 		Short: "Predict cores, disk and network from measured costs",
 		Long: `Predicts what a number of meters needs: independent ledgers (shards), and each
-organisation's cores, disk and network. The prediction uses measured costs:
-built-in ones, or those of your own machine from a report of "lacre bench
---json" (--report).
+organisation's cores, disk and network. The prediction uses the measured costs
+of a measurement, a block and an idle second: built-in ones, or those of your
+own machine from a report of "lacre bench --json" (--report).
+
+With --check, the command runs one ledger on this machine at the load of the
+busiest hour (the city's, without --meters), and prints the predicted blocks,
+CPU and disk writes beside the measured ones.
 
 Without --meters, the command shows three examples: a city, a country, and a
 smart grid of ten million meters. docs/performance.md explains the model and its
-limits.`,
+limits.
+
+Exit code: 0 done; 1 with --check, a measurement was lost, refused or wrong.`,
 		Example: `  lacre bench plan
+  lacre bench plan --check
   lacre bench plan --meters 3000 --per-day 12000 --delay 10ms
   lacre bench --clients 600 --json >report.json && lacre bench plan --report report.json
   lacre bench plan --meters 10000000 --per-day 96 --peak 1.2 --raw-bytes 120 --json`,
@@ -40,6 +50,9 @@ limits.`,
 			case changed("per-day"), changed("peak"), changed("raw-bytes"):
 				return usage("--per-day, --peak and --raw-bytes need --meters: the three examples have their own values")
 			}
+			if !check && c.Flags().Changed("duration") {
+				return usage("--duration needs --check")
+			}
 			constants, err := planConstants(from)
 			if err != nil {
 				return err
@@ -51,6 +64,9 @@ limits.`,
 					return usage("%w", err)
 				}
 				plans = append(plans, p)
+			}
+			if check {
+				return comparePlan(c.Context(), a, plans[0], run)
 			}
 			return a.print(plans, stick.PlanText(plans))
 		},
@@ -65,6 +81,11 @@ limits.`,
 	f.IntVar(&d.Network.Replicas, "replicas", d.Network.Replicas,
 		"number of organisations that run a replica of each ledger")
 	f.IntVar(&d.Network.Endorsers, "endorsers", d.Network.Endorsers, "number of organisations that run endorsers")
+	f.IntVar(&d.Gateways, "gateways", d.Gateways, "number of gateways of each ledger")
+	durationVar(f, &d.BlockInterval, "block-interval", d.BlockInterval,
+		"time between blocks while the network is busy, up to 500ms; a negative value turns pacing off")
+	f.BoolVar(&check, "check", false, "run the planned load on this machine, and compare it with the prediction")
+	durationVar(f, &run.Duration, "duration", run.Duration, "with --check: length of the measured window")
 	f.IntVar(&d.Endorsements, "endorsements", d.Endorsements, "how many of them must endorse a measurement")
 	durationVar(f, &d.Delay, "delay", 0, "how long bytes take from one organisation's nodes to another's, such as 10ms")
 	f.IntVar(&d.Cores, "cores", d.Cores, "cores of each replica's machine")
@@ -78,6 +99,19 @@ limits.`,
 	f.BoolVar(&d.KeepsForever, "keep-raw", false,
 		"never delete raw signals; the prediction shows the cold storage for one year")
 	return c
+}
+
+// comparePlan runs a plan's load and prints the comparison.
+func comparePlan(ctx context.Context, a *app, p *stick.Plan, o stick.Options) error {
+	o.Progress = a.err
+	compared, err := p.Compare(ctx, o)
+	if err != nil {
+		return err
+	}
+	if err := a.print(compared, compared.Text()); err != nil {
+		return err
+	}
+	return failed(compared.Report.Failed(), "%d verified, %+v", compared.Report.Verified, compared.Report.Losses)
 }
 
 func planConstants(from string) (stick.Constants, error) {

@@ -8,6 +8,8 @@
 //	sound FILE [KEY=VALUE...]   want a report with measurements and without any
 //	                            loss, and these values in it (* is any, and of a
 //	                            list its length counts)
+//	planned FILE BLOCKS         want a comparison that predicts so many blocks a
+//	                            second, of a run that made at most twice as many
 package bench
 
 import (
@@ -76,8 +78,21 @@ func TestBench(t *testing.T) {
 		Dir:                 "testdata",
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
-		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"sound": sound},
+		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"sound": sound, "planned": planned},
 	})
+}
+
+func planned(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 {
+		ts.Fatalf("usage: planned FILE BLOCKS")
+	}
+	var c benchmark.Comparison
+	ts.Check(json.Unmarshal([]byte(ts.ReadFile(args[0])), &c))
+	// A slow machine makes fewer blocks, never more.
+	if fmt.Sprint(c.Predicted.Blocks) != args[1] || c.Measured.Blocks > 2*c.Predicted.Blocks || c.Report.Failed() {
+		ts.Fatalf("%g blocks/s are predicted and %g measured, want %s; %+v", c.Predicted.Blocks, c.Measured.Blocks,
+			args[1], c.Report.Losses)
+	}
 }
 
 func sound(ts *testscript.TestScript, neg bool, args []string) {
