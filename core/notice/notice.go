@@ -46,8 +46,17 @@ type Code struct {
 // alphabet is Crockford's: no I, L, O and U.
 var alphabet = base32.NewEncoding("0123456789ABCDEFGHJKMNPQRSTVWXYZ").WithPadding(base32.NoPadding)
 
-// similar are the characters that people write for others of the alphabet.
-var similar = strings.NewReplacer("O", "0", "I", "1", "L", "1", "-", "", " ", "")
+// checkLetters is the length of a check as text.
+const checkLetters = CheckBytes * 8 / 5
+
+// separators are the characters that people type between the parts of a code.
+const separators = "/\\- \t"
+
+// lookalikes replaces the letters that people type for digits.
+var lookalikes = strings.NewReplacer("O", "0", "I", "1", "L", "1")
+
+// punctuation removes the characters that only group others.
+var punctuation = strings.NewReplacer("-", "", " ", "", ".", "")
 
 // typographic are the signs that word processors put in the place of hyphens and blanks.
 var typographic = strings.NewReplacer("\u2010", "-", "\u2011", "-", "\u2012", "-", "\u2013", "-", "\u2014", "-",
@@ -70,8 +79,9 @@ func (c Code) String() string {
 		"-" + text[12:]
 }
 
-// Parse reads a code as people type it: in any case, with or without hyphens and
-// blanks, O for 0, I or L for 1.
+// Parse reads a code as people type it: in any case, with or without hyphens and blanks, with hyphens or blanks for
+// the slashes, and with O for 0 and I or L for 1 in the counter and the check. In a meter's id those letters may be
+// meant, so Parse keeps them; see Code.MayName.
 func Parse(text string) (Code, error) {
 	refuse := func(what string) (Code, error) {
 		return Code{}, reason.New(reason.Malformed,
@@ -80,7 +90,7 @@ func Parse(text string) (Code, error) {
 	if len(text) > maxText {
 		return refuse("it is too long")
 	}
-	parts := strings.Split(typographic.Replace(text), "/")
+	parts := split(typographic.Replace(text))
 	if len(parts) != 3 {
 		return refuse("it does not have three parts separated by slashes")
 	}
@@ -89,14 +99,48 @@ func Parse(text string) (Code, error) {
 		return refuse("the first part is not the id of a meter")
 	}
 	var err error
-	if c.Counter, err = strconv.ParseUint(strings.TrimSpace(parts[1]), 10, 64); err != nil || c.Counter == 0 {
+	counter := lookalikes.Replace(strings.ToUpper(strings.TrimSpace(parts[1])))
+	if c.Counter, err = strconv.ParseUint(counter, 10, 64); err != nil || c.Counter == 0 {
 		return refuse("the second part is not a meter's counter")
 	}
-	letters := similar.Replace(strings.ToUpper(strings.TrimSpace(parts[2])))
+	letters := fold(parts[2])
 	check, err := alphabet.DecodeString(letters)
-	if err != nil || len(letters) != alphabet.EncodedLen(CheckBytes) {
+	if err != nil || len(letters) != checkLetters {
 		return refuse("the last part does not have 16 letters and digits")
 	}
 	c.Check = Check(check)
 	return c, nil
+}
+
+// split returns a code's meter, counter and check, or nil. Without the two slashes it reads from the end, because the
+// check has a fixed length and an id may contain hyphens and digits.
+func split(text string) []string {
+	if parts := strings.Split(text, "/"); len(parts) == 3 {
+		return parts
+	}
+	rest := strings.TrimSpace(text)
+	lastGroup := func() string {
+		at := strings.LastIndexAny(rest, separators) + 1
+		group := rest[at:]
+		rest = strings.TrimRight(rest[:at], separators)
+		return group
+	}
+	check := ""
+	for len(check) < checkLetters && rest != "" {
+		check = lastGroup() + check
+	}
+	counter := lastGroup()
+	if rest == "" {
+		return nil
+	}
+	return []string{strings.Join(strings.Fields(rest), "-"), counter, check}
+}
+
+// MayName reports whether a person who read a meter's id could have typed the code's MeterID for it, as in sp-oo1 or
+// sp001 for sp-001. Only the check shows whether that meter was meant.
+func (c Code) MayName(meterID string) bool { return fold(c.MeterID) == fold(meterID) }
+
+// fold maps texts that look alike to the same text.
+func fold(text string) string {
+	return lookalikes.Replace(punctuation.Replace(strings.ToUpper(strings.TrimSpace(text))))
 }

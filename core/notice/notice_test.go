@@ -32,6 +32,35 @@ func TestParseTakesACodeAsPeopleTypeIt(t *testing.T) {
 	}
 }
 
+func TestParseFindsThePartsWithoutSlashes(t *testing.T) {
+	want, err := notice.Parse("sp-001/4/941M-R04G-407J-3HAV")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, typed := range []string{
+		"sp-001 4 941m r04g 407j 3hav", "sp-001-4-941M-R04G-407J-3HAV", "SP 001 4 941MRO4G4O7J3HAV",
+		"sp-001/4 941M-R04G-407J-3HAV", `sp-001\4\941M-R04G-407J-3HAV`, "sp-001/4/941M/R04G/407J/3HAV",
+		"sp-001/o4/941M.R04G.407J.3HAV",
+	} {
+		if got, err := notice.Parse(typed); err != nil || got != want {
+			t.Errorf("%q is %v (%v), want %v", typed, got, err, want)
+		}
+	}
+	for _, typed := range []string{"sp 4 941m r04g 407j 3havv", "4 941m r04g 407j 3hav", "sp 941m r04g 407j 3hav"} {
+		if got, err := notice.Parse(typed); err == nil {
+			t.Errorf("%q is %v, want an error", typed, got)
+		}
+	}
+}
+
+func TestMayNameMatchesLookalikes(t *testing.T) {
+	for typed, want := range map[string]bool{"sp-oo1": true, "sp-00l": true, "sp001": true, "sp-002": false} {
+		if got := (notice.Code{MeterID: typed}).MayName("sp-001"); got != want {
+			t.Errorf("%s may name sp-001: %t, want %t", typed, got, want)
+		}
+	}
+}
+
 func TestParseRefusesWhatIsNoCode(t *testing.T) {
 	good := example.String()
 	for _, text := range []string{
@@ -56,6 +85,7 @@ func TestCheckMatchesItselfAlone(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	f.Add(example.String())
 	f.Add("north/41/7QX3-M2PK-9ZRT-H4WD")
+	f.Add("sp-001 4 941m r04g 407j 3hav")
 	f.Add("a/1/oooo iiii llll 0000")
 	f.Fuzz(func(t *testing.T, text string) {
 		c, err := notice.Parse(text)

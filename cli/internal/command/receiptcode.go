@@ -14,9 +14,10 @@ import (
 
 // oneMeasurement takes METER COUNTER, or a notice code alone.
 func oneMeasurement(c *cobra.Command, args []string) error {
-	if len(args) == 1 && strings.Contains(args[0], "/") {
-		_, _, err := measurementKey(args)
-		return err
+	if len(args) == 1 {
+		if _, _, err := measurementKey(args); err == nil || strings.Contains(args[0], "/") {
+			return err
+		}
 	}
 	return exactly(2)(c, args)
 }

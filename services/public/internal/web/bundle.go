@@ -4,11 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"slices"
 
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/core/notice"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
 
@@ -28,7 +30,7 @@ func (s *Server) routesBundle(mux *http.ServeMux) {
 		if err != nil {
 			return nil, err
 		}
-		answer, err := s.bundle(r.Context(), code, question.Register)
+		answer, err := s.bundleAsTyped(r.Context(), code, question.Register)
 		if err != nil {
 			return nil, err
 		}
@@ -44,6 +46,35 @@ func (s *Server) routesBundle(mux *http.ServeMux) {
 type bundleFiles struct {
 	Bundle   []byte `json:"bundle"`
 	Register []byte `json:"register,omitempty"`
+}
+
+// maxLookalikes is how many other meters are tried for one code.
+const maxLookalikes = 3
+
+// bundleAsTyped is like bundle. If the code finds nothing, it tries the meters whose ids look like the one typed.
+func (s *Server) bundleAsTyped(ctx context.Context, code notice.Code, register bool) (*ledgerv1.GetBundleResponse,
+	error) {
+	answer, err := s.bundle(ctx, code, register)
+	if !foundNothing(err) {
+		return answer, err
+	}
+	var ids []string
+	if ledger, err := s.ledger.Snapshot(); err == nil {
+		ids = slices.DeleteFunc(ledger.IDs(state.PrefixMeter), func(id string) bool {
+			return id == code.MeterID || !code.MayName(id)
+		})
+	}
+	for _, code.MeterID = range ids[:min(len(ids), maxLookalikes)] {
+		if answer, err := s.bundle(ctx, code, register); !foundNothing(err) {
+			return answer, err
+		}
+	}
+	return nil, err
+}
+
+func foundNothing(err error) bool {
+	why := reason.Of(err)
+	return why == reason.NotFound || why == reason.UnknownMeter || why == reason.PermissionDenied
 }
 
 // bundle asks for a measurement with all that was said of it since; without its raw vector if that has expired.
