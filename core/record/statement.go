@@ -35,6 +35,8 @@ const (
 	TypeRawVectorExpiry   = "application/vnd.lacre.raw-vector-expiry.v1+protobuf"
 	TypeCorrection        = "application/vnd.lacre.correction.v1+protobuf"
 	TypeDoubt             = "application/vnd.lacre.doubt.v1+protobuf"
+	// TypeMeterReverification exists from record version 5.
+	TypeMeterReverification = "application/vnd.lacre.meter-reverification.v1+protobuf"
 	// TypeRecoveryLock is a surviving replica's word (rule C8): no record of its
 	// own, it stands in a recovery.
 	TypeRecoveryLock = "application/vnd.lacre.recovery-lock.v1+protobuf"
@@ -115,6 +117,8 @@ var messages = map[string]func() proto.Message{
 	TypeRawVectorExpiry:   func() proto.Message { return new(recordv1.RawVectorExpiry) },
 	TypeCorrection:        func() proto.Message { return new(recordv1.Correction) },
 	TypeDoubt:             func() proto.Message { return new(recordv1.Doubt) },
+
+	TypeMeterReverification: func() proto.Message { return new(recordv1.MeterReverification) },
 }
 
 // types are the payload types by the full name of the message.

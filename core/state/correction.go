@@ -70,6 +70,8 @@ func (c correction) wrong() (*envelope.Envelope, headed, error) {
 		m = new(recordv1.MeterParameters)
 	case record.TypeMeterStatus:
 		m = new(recordv1.MeterStatus)
+	case record.TypeMeterReverification:
+		m = new(recordv1.MeterReverification)
 	default:
 		return nil, nil, reason.New(reason.InvalidStatement,
 			"a statement of type %.80q cannot be corrected; a meter's registration, parameters and status can", e.PayloadType)
@@ -206,7 +208,11 @@ func (c correction) after(old *statev1.Meter, _ *statement, ref *statev1.Stateme
 		GetVerification() *recordv1.Verification
 	})
 	status, isStatus := wrong.(*recordv1.MeterStatus)
+	_, isReverification := wrong.(*recordv1.MeterReverification)
 	switch _, isFirst := wrong.(*recordv1.MeterRegistration); {
+	case isReverification && c.GetVerification() == nil:
+		return nil, reason.New(reason.InvalidStatement,
+			"only the verification of a re-verification can be corrected; to bar the meter again, report its seal broken")
 	case len(c.GetParameters()) > 0 && (isStatus || c.GetVerification() != nil):
 		return nil, reason.New(reason.InvalidStatement,
 			"parameters are right in place of parameters, and alone; correct a verification by itself")
@@ -299,14 +305,17 @@ func undoOnce(value *statev1.Meter, statement digest.Digest, ref *statev1.Statem
 	return nil
 }
 
-// undoStatus takes back what a status did. A meter is barred by one statement at a
-// time, and decommissioned once, so it is this one's doing.
+// undoStatus takes back what a status did. A meter is decommissioned once, and has at most one uncorrected report of a
+// broken seal since its newest re-verification.
 func undoStatus(value *statev1.Meter, m *recordv1.MeterStatus) error {
 	spans, at := value.GetSuspensions(), m.GetEffectiveAtUnixNano()
 	last := len(spans) - 1
 	switch m.GetAction() {
 	case recordv1.MeterAction_METER_ACTION_SEAL_BROKEN:
-		value.Barred = value.GetKeyCompromised()
+		// A report from before a re-verification is about another seal, and must not lift a newer bar.
+		if m.GetHeader().GetSequence() > newestReverification(value).GetStatement().GetSequence() {
+			value.Barred = value.GetKeyCompromised()
+		}
 	case recordv1.MeterAction_METER_ACTION_DECOMMISSION:
 		value.DecommissionedAtUnixNano = 0
 	case recordv1.MeterAction_METER_ACTION_SUSPEND:
@@ -322,7 +331,7 @@ func undoStatus(value *statev1.Meter, m *recordv1.MeterStatus) error {
 		}
 		spans[last] = &statev1.Span{FromUnixNano: spans[last].GetFromUnixNano()}
 	default:
-		return reason.New(reason.InvalidStatement, "a compromised key cannot be corrected: give the meter a new registration")
+		return reason.New(reason.InvalidStatement, "a compromised key cannot be corrected: re-verify the meter with a new key")
 	}
 	return nil
 }

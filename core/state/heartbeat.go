@@ -92,7 +92,8 @@ func (b *Block) judgePulse(it *item) error {
 	if err != nil {
 		return err
 	}
-	if last != nil {
+	// A heartbeat from before a re-verification may name counters that were lost with the old seal, or forged.
+	if last != nil && last.GetIndex() > newestReverification(meter).GetStatement().GetIndex() {
 		if err := b.afterPulse(it, last); err != nil {
 			return err
 		}
@@ -121,6 +122,9 @@ func (b *Block) judgePulse(it *item) error {
 			p.NewestCounter, p.MeterID, p.NewestSample.Short(), shortOf(chain.GetNewestSample()))
 	}
 	if err := b.checkTime(p.KnownHeight, p.KnownBlock, p.AtUnixNano); err != nil {
+		return err
+	}
+	if err := checkReverified(meter, p.MeterID, p.KnownHeight, p.nextCounter(meter)); err != nil {
 		return err
 	}
 	key, _ := MeterKeyAt(meter, p.nextCounter(meter))

@@ -123,6 +123,9 @@ func (b *Block) judgeMeasurement(m *measurement, v *verdict, raw RawVector) (*st
 	if err := checkStanding(meter.state.Meter, v.algorithm, s); err != nil {
 		return nil, err
 	}
+	if err := checkReverified(meter.state.Meter, s.MeterID, s.KnownHeight, s.Counter); err != nil {
+		return nil, err
+	}
 	key, ok := meter.state.KeyAt(s.Counter)
 	if !ok || s.Counter > maxCounter {
 		return nil, reason.New(reason.CounterOutOfRange, "counter %d, meter %s counts from %d", s.Counter, s.MeterID,

@@ -150,7 +150,9 @@ func (m meterStatus) check(st *statement) error {
 	case recordv1.MeterAction_METER_ACTION_SUSPEND, recordv1.MeterAction_METER_ACTION_RESUME,
 		recordv1.MeterAction_METER_ACTION_DECOMMISSION:
 		atCapture = true
-	case recordv1.MeterAction_METER_ACTION_SEAL_BROKEN, recordv1.MeterAction_METER_ACTION_KEY_COMPROMISED:
+	case recordv1.MeterAction_METER_ACTION_SEAL_BROKEN:
+		atCapture = m.statesIntact()
+	case recordv1.MeterAction_METER_ACTION_KEY_COMPROMISED:
 	case recordv1.MeterAction_METER_ACTION_VERIFIED:
 		verified = true
 	default:
@@ -184,14 +186,19 @@ func (m meterStatus) apply(b *Block, st *statement, ref *statev1.StatementRef) e
 	}
 	if old.GetBarred() && m.GetAction() == recordv1.MeterAction_METER_ACTION_KEY_COMPROMISED &&
 		b.recordVersion(st) < correctionsSince { // a bar is for ever there, so a second one says nothing
-		return endedForEver(m.GetMeterId())
+		return outOfService(m.GetMeterId(), old)
+	}
+	bound := b.config.Message.GetLimits().GetFutureBoundNano()
+	if at := m.GetEffectiveAtUnixNano(); m.statesIntact() && at-b.blockTimeUnixNano > bound {
+		return reason.New(reason.InvalidStatement, "the seal was last seen intact at %s, which is after the block time %s",
+			moment(at), moment(b.blockTimeUnixNano))
 	}
 	return b.changeMeter(m.GetMeterId(), m, st, ref)
 }
 
 func (m meterStatus) after(old *statev1.Meter, _ *statement, ref *statev1.StatementRef) (*statev1.Meter, error) {
 	value, err := next(old, ref), error(nil)
-	// What ended a meter stays; it can only be ended in the other way too.
+	// A barred or decommissioned meter accepts only a status that ends its service in another way too.
 	ended := old.GetBarred() || old.GetDecommissionedAtUnixNano() != 0
 	switch action := m.GetAction(); action {
 	case recordv1.MeterAction_METER_ACTION_SEAL_BROKEN:
@@ -209,7 +216,7 @@ func (m meterStatus) after(old *statev1.Meter, _ *statement, ref *statev1.Statem
 		value.Verifications, err = replaceFrom(old.GetVerifications(), spanOf(m.GetVerification()))
 	}
 	if ended {
-		return nil, endedForEver(m.GetMeterId())
+		return nil, outOfService(m.GetMeterId(), old)
 	}
 	return value, err
 }
@@ -275,21 +282,39 @@ func (m meterKeyRollover) after(old *statev1.Meter, _ *statement, ref *statev1.S
 	last := old.GetKeys()[len(old.GetKeys())-1]
 	switch {
 	case isEnded(old):
-		return nil, endedForEver(m.GetMeterId())
+		return nil, outOfService(m.GetMeterId(), old)
 	case m.GetFirstCounter() <= last.GetFirstCounter():
 		return nil, invalid("new key from counter %d, the one in force is from %d", m.GetFirstCounter(),
 			last.GetFirstCounter())
-	case len(old.GetKeys()) > MaxRollovers:
-		return nil, invalid("meter %s already had %d rollovers, which is the limit", m.GetMeterId(), MaxRollovers)
-	}
-	for _, k := range old.GetKeys() {
-		if bytes.Equal(k.GetKey(), m.GetKey()) {
-			return nil, reason.New(reason.KeyInUse, "meter %s had this key before", m.GetMeterId())
-		}
 	}
 	value := next(old, ref)
+	if err := addKey(value, m, ref); err != nil {
+		return nil, err
+	}
+	return value, nil
+}
+
+// newKey is a statement that gives a meter a new key.
+type newKey interface {
+	GetMeterId() string
+	GetKey() []byte
+	GetFirstCounter() uint64
+	GetTlsSpki() []byte
+}
+
+// addKey appends a key that the meter never had.
+func addKey(value *statev1.Meter, m newKey, ref *statev1.StatementRef) error {
+	if len(value.GetKeys()) > MaxRollovers {
+		return reason.New(reason.InvalidStatement, "meter %s already had %d rollovers, which is the limit", m.GetMeterId(),
+			MaxRollovers)
+	}
+	for _, k := range value.GetKeys() {
+		if bytes.Equal(k.GetKey(), m.GetKey()) {
+			return reason.New(reason.KeyInUse, "meter %s had this key before", m.GetMeterId())
+		}
+	}
 	value.Keys = append(value.Keys, &statev1.MeterKey{Key: m.GetKey(), FirstCounter: m.GetFirstCounter(),
 		Index: ref.GetIndex()})
 	value.TlsSpki = m.GetTlsSpki()
-	return value, nil
+	return nil
 }

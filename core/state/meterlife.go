@@ -76,8 +76,14 @@ func isEnded(meter *statev1.Meter) bool {
 	return meter.GetBarred() || meter.GetDecommissionedAtUnixNano() != 0
 }
 
-func endedForEver(id string) error {
-	return reason.New(reason.InvalidStatement, "meter %s is permanently barred or decommissioned", id)
+// outOfService refuses a statement on a meter that is barred or decommissioned.
+func outOfService(id string, meter *statev1.Meter) error {
+	if meter.GetDecommissionedAtUnixNano() != 0 {
+		return reason.New(reason.InvalidStatement, "meter %s is decommissioned", id)
+	}
+	return reason.New(reason.InvalidStatement,
+		"meter %s is barred by a broken seal or a compromised key; it needs a re-verification first (record version %d)", id,
+		reverificationSince)
 }
 
 // MeterAfter is a meter after the next statement on it, as the transition makes

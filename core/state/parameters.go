@@ -125,7 +125,7 @@ func (m meterParameters) after(old *statev1.Meter, st *statement, ref *statev1.S
 	invalid := func(format string, args ...any) error { return reason.New(reason.InvalidStatement, format, args...) }
 	switch count := len(versions); {
 	case isEnded(old):
-		return nil, endedForEver(id)
+		return nil, outOfService(id, old)
 	case m.GetVersion() != NextVersion(old):
 		return nil, invalid("version %d of the parameters of meter %s, the next is %d", m.GetVersion(), id, NextVersion(old))
 	case count >= maxVersions:
@@ -162,16 +162,24 @@ func VersionAt(versions []*statev1.Version, unixNano int64) *statev1.Version {
 // ParametersAt are the parameters in force at a capture of a meter: what every
 // endorser computes with, the transition compares and every audit repeats.
 func ParametersAt(meter *statev1.Meter, capturedAtUnixNano int64) (*claim.Parameters, error) {
-	return decodeParameters(meter, VersionAt(meter.GetParameters(), capturedAtUnixNano))
+	p, err := decodeParameters(meter, VersionAt(meter.GetParameters(), capturedAtUnixNano))
+	if err != nil {
+		return nil, err
+	}
+	return withSealAt(p, meter, capturedAtUnixNano), nil
 }
 
 // GetParameters is ParametersAt of a meter of this view.
 func GetParameters(view View, meter *Enrolled, capturedAtUnixNano int64) (*claim.Parameters, error) {
-	return lookup(view).enrolledParameters(meter, capturedAtUnixNano)
+	p, err := lookup(view).enrolledParameters(meter, capturedAtUnixNano)
+	if err != nil {
+		return nil, err
+	}
+	return withSealAt(p, meter.Meter, capturedAtUnixNano), nil
 }
 
 // parametersAt is ParametersAt that decodes each version once: it is known by
-// its statement's digest, and none ever changes.
+// its statement's digest, and none ever changes. The seal is that of the version, even after a re-verification.
 func (r *reader) parametersAt(meter *statev1.Meter, capturedAtUnixNano int64) (*claim.Parameters, error) {
 	version := VersionAt(meter.GetParameters(), capturedAtUnixNano)
 	statement := meter.GetRegistration()

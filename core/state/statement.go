@@ -137,6 +137,10 @@ var protobufStatements = map[string]func() (headed, statementBody){
 		m := new(recordv1.MeterKeyRollover)
 		return m, meterKeyRollover{m}
 	},
+	record.TypeMeterReverification: func() (headed, statementBody) {
+		m := new(recordv1.MeterReverification)
+		return m, meterReverification{m}
+	},
 	record.TypeEvidenceErasure: func() (headed, statementBody) {
 		m := new(recordv1.EvidenceErasure)
 		return m, evidenceErasure{m}
@@ -300,6 +304,9 @@ func (b *Block) judgeStatement(st *statement, ref *statev1.StatementRef) error {
 	}
 	needed, err := b.authorise(st.envelope, groups)
 	if err != nil {
+		return err
+	}
+	if err := st.checkIntact(b.recordVersion(st)); err != nil {
 		return err
 	}
 	if err := st.body.check(st); err != nil {

@@ -110,7 +110,11 @@ func (st *statement) checkForm(inForce uint32) error {
 	if st.needs() <= inForce {
 		return nil
 	}
-	return reason.New(reason.NotCanonical, "statement %d on %.80q has a form of record version %d; the network is at version %d (lacre network change draft --record-version)",
+	code := reason.NotCanonical
+	if _, ok := st.body.(meterReverification); ok {
+		code = reason.Malformed // as for any unknown payload type
+	}
+	return reason.New(code, "statement %d on %.80q has a form of record version %d; the network is at version %d (lacre network change draft --record-version)",
 		st.sequence, st.subject, st.needs(), inForce)
 }
 
@@ -121,7 +125,10 @@ func CheckForm(m proto.Message, inForce uint32) error {
 	if err != nil {
 		return err
 	}
-	return st.checkForm(inForce)
+	if err := st.checkForm(inForce); err != nil {
+		return err
+	}
+	return st.checkIntact(inForce)
 }
 
 // recordVersion is the version in force for the block's next record; that of a

@@ -96,7 +96,8 @@ type Bundle struct {
 	Receipt []byte `protobuf:"bytes,2,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	// endorsement_set is the record that the measurement names.
 	EndorsementSet *ProvenRecord `protobuf:"bytes,3,opt,name=endorsement_set,json=endorsementSet,proto3" json:"endorsement_set,omitempty"`
-	// registration is the meter's.
+	// registration is the meter's. If history has a MeterReverification, the registration is the first item of history
+	// instead, so that verifiers that do not know that statement answer "undecidable".
 	Registration *ProvenRecord `protobuf:"bytes,4,opt,name=registration,proto3" json:"registration,omitempty"`
 	// approval is the algorithm's.
 	Approval *ProvenRecord `protobuf:"bytes,5,opt,name=approval,proto3" json:"approval,omitempty"`

@@ -260,9 +260,9 @@ const (
 	MeterAction_METER_ACTION_SUSPEND MeterAction = 1
 	// METER_ACTION_RESUME ends a suspension at effective_at.
 	MeterAction_METER_ACTION_RESUME MeterAction = 2
-	// METER_ACTION_SEAL_BROKEN bars every later block.
+	// METER_ACTION_SEAL_BROKEN bars the meter until a MeterReverification.
 	MeterAction_METER_ACTION_SEAL_BROKEN MeterAction = 3
-	// METER_ACTION_KEY_COMPROMISED bars every later block.
+	// METER_ACTION_KEY_COMPROMISED bars the meter until a MeterReverification with a new key.
 	MeterAction_METER_ACTION_KEY_COMPROMISED MeterAction = 4
 	// METER_ACTION_VERIFIED replaces the verification in force.
 	MeterAction_METER_ACTION_VERIFIED MeterAction = 5
@@ -2173,6 +2173,7 @@ type MeterStatus struct {
 	// action is what happens to it.
 	Action MeterAction `protobuf:"varint,3,opt,name=action,proto3,enum=lacre.record.v1.MeterAction" json:"action,omitempty"`
 	// effective_at_unix_nano is the capture time from which it counts, where the action is judged at capture.
+	// From record version 5, METER_ACTION_SEAL_BROKEN may give the time at which the seal was last seen intact.
 	EffectiveAtUnixNano int64 `protobuf:"varint,4,opt,name=effective_at_unix_nano,json=effectiveAtUnixNano,proto3" json:"effective_at_unix_nano,omitempty"`
 	// verification is the new certificate, for METER_ACTION_VERIFIED.
 	Verification *Verification `protobuf:"bytes,5,opt,name=verification,proto3" json:"verification,omitempty"`
@@ -2336,6 +2337,126 @@ func (x *MeterKeyRollover) GetTlsSpki() []byte {
 	return nil
 }
 
+// MeterReverification returns a barred meter to service under a new seal; a notified body signs. The ledger then
+// accepts only samples that name its block or a later one (rule S9). From record version 5.
+type MeterReverification struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// header has the subject "meter/ID".
+	Header *StatementHeader `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	// meter_id names the meter.
+	MeterId string `protobuf:"bytes,2,opt,name=meter_id,json=meterId,proto3" json:"meter_id,omitempty"`
+	// seal is the number on the new physical seal.
+	Seal string `protobuf:"bytes,3,opt,name=seal,proto3" json:"seal,omitempty"`
+	// verification is the new certificate.
+	Verification *Verification `protobuf:"bytes,4,opt,name=verification,proto3" json:"verification,omitempty"`
+	// key replaces all earlier keys (tagged public key); empty if the meter keeps its key.
+	Key []byte `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`
+	// first_counter is the first that the new key signs: the one after the newest on the ledger. 0 without a new key.
+	FirstCounter uint64 `protobuf:"varint,6,opt,name=first_counter,json=firstCounter,proto3" json:"first_counter,omitempty"`
+	// tls_spki replaces the registration's if there is a new key.
+	TlsSpki []byte `protobuf:"bytes,7,opt,name=tls_spki,json=tlsSpki,proto3" json:"tls_spki,omitempty"`
+	// reports show that a key that is kept was not reported compromised. They are the exact MeterStatus messages from the
+	// report of the broken seal to this statement's predecessor. Empty with a new key.
+	Reports [][]byte `protobuf:"bytes,8,rep,name=reports,proto3" json:"reports,omitempty"`
+	// reason is for people, at most 256 bytes.
+	Reason        string `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MeterReverification) Reset() {
+	*x = MeterReverification{}
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MeterReverification) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MeterReverification) ProtoMessage() {}
+
+func (x *MeterReverification) ProtoReflect() protoreflect.Message {
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MeterReverification.ProtoReflect.Descriptor instead.
+func (*MeterReverification) Descriptor() ([]byte, []int) {
+	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *MeterReverification) GetHeader() *StatementHeader {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *MeterReverification) GetMeterId() string {
+	if x != nil {
+		return x.MeterId
+	}
+	return ""
+}
+
+func (x *MeterReverification) GetSeal() string {
+	if x != nil {
+		return x.Seal
+	}
+	return ""
+}
+
+func (x *MeterReverification) GetVerification() *Verification {
+	if x != nil {
+		return x.Verification
+	}
+	return nil
+}
+
+func (x *MeterReverification) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *MeterReverification) GetFirstCounter() uint64 {
+	if x != nil {
+		return x.FirstCounter
+	}
+	return 0
+}
+
+func (x *MeterReverification) GetTlsSpki() []byte {
+	if x != nil {
+		return x.TlsSpki
+	}
+	return nil
+}
+
+func (x *MeterReverification) GetReports() [][]byte {
+	if x != nil {
+		return x.Reports
+	}
+	return nil
+}
+
+func (x *MeterReverification) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 // ErrorBand is the maximum permissible error up to a value: exactly one of absolute and relative_ppm is given.
 type ErrorBand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2351,7 +2472,7 @@ type ErrorBand struct {
 
 func (x *ErrorBand) Reset() {
 	*x = ErrorBand{}
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[21]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2363,7 +2484,7 @@ func (x *ErrorBand) String() string {
 func (*ErrorBand) ProtoMessage() {}
 
 func (x *ErrorBand) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[21]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2376,7 +2497,7 @@ func (x *ErrorBand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorBand.ProtoReflect.Descriptor instead.
 func (*ErrorBand) Descriptor() ([]byte, []int) {
-	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{21}
+	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ErrorBand) GetUpTo() int64 {
@@ -2438,7 +2559,7 @@ type NationalTable struct {
 
 func (x *NationalTable) Reset() {
 	*x = NationalTable{}
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[22]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2450,7 +2571,7 @@ func (x *NationalTable) String() string {
 func (*NationalTable) ProtoMessage() {}
 
 func (x *NationalTable) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[22]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2463,7 +2584,7 @@ func (x *NationalTable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NationalTable.ProtoReflect.Descriptor instead.
 func (*NationalTable) Descriptor() ([]byte, []int) {
-	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{22}
+	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *NationalTable) GetHeader() *StatementHeader {
@@ -2577,7 +2698,7 @@ type EvidenceErasure struct {
 
 func (x *EvidenceErasure) Reset() {
 	*x = EvidenceErasure{}
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[23]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2589,7 +2710,7 @@ func (x *EvidenceErasure) String() string {
 func (*EvidenceErasure) ProtoMessage() {}
 
 func (x *EvidenceErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[23]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2602,7 +2723,7 @@ func (x *EvidenceErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EvidenceErasure.ProtoReflect.Descriptor instead.
 func (*EvidenceErasure) Descriptor() ([]byte, []int) {
-	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{23}
+	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *EvidenceErasure) GetHeader() *StatementHeader {
@@ -2658,7 +2779,7 @@ type RawVectorExpiry struct {
 
 func (x *RawVectorExpiry) Reset() {
 	*x = RawVectorExpiry{}
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[24]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2670,7 +2791,7 @@ func (x *RawVectorExpiry) String() string {
 func (*RawVectorExpiry) ProtoMessage() {}
 
 func (x *RawVectorExpiry) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[24]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2683,7 +2804,7 @@ func (x *RawVectorExpiry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RawVectorExpiry.ProtoReflect.Descriptor instead.
 func (*RawVectorExpiry) Descriptor() ([]byte, []int) {
-	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{24}
+	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RawVectorExpiry) GetHeader() *StatementHeader {
@@ -2731,7 +2852,7 @@ type CanaryCommitment struct {
 
 func (x *CanaryCommitment) Reset() {
 	*x = CanaryCommitment{}
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[25]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2743,7 +2864,7 @@ func (x *CanaryCommitment) String() string {
 func (*CanaryCommitment) ProtoMessage() {}
 
 func (x *CanaryCommitment) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[25]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2756,7 +2877,7 @@ func (x *CanaryCommitment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanaryCommitment.ProtoReflect.Descriptor instead.
 func (*CanaryCommitment) Descriptor() ([]byte, []int) {
-	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{25}
+	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *CanaryCommitment) GetHeader() *StatementHeader {
@@ -2804,7 +2925,7 @@ type CanaryVector struct {
 
 func (x *CanaryVector) Reset() {
 	*x = CanaryVector{}
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[26]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2816,7 +2937,7 @@ func (x *CanaryVector) String() string {
 func (*CanaryVector) ProtoMessage() {}
 
 func (x *CanaryVector) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[26]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2829,7 +2950,7 @@ func (x *CanaryVector) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanaryVector.ProtoReflect.Descriptor instead.
 func (*CanaryVector) Descriptor() ([]byte, []int) {
-	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{26}
+	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *CanaryVector) GetMeterId() string {
@@ -2873,7 +2994,7 @@ type CanaryExpectation struct {
 
 func (x *CanaryExpectation) Reset() {
 	*x = CanaryExpectation{}
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[27]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2885,7 +3006,7 @@ func (x *CanaryExpectation) String() string {
 func (*CanaryExpectation) ProtoMessage() {}
 
 func (x *CanaryExpectation) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[27]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2898,7 +3019,7 @@ func (x *CanaryExpectation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanaryExpectation.ProtoReflect.Descriptor instead.
 func (*CanaryExpectation) Descriptor() ([]byte, []int) {
-	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{27}
+	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *CanaryExpectation) GetSalt() []byte {
@@ -2934,7 +3055,7 @@ type CanaryReveal struct {
 
 func (x *CanaryReveal) Reset() {
 	*x = CanaryReveal{}
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[28]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2946,7 +3067,7 @@ func (x *CanaryReveal) String() string {
 func (*CanaryReveal) ProtoMessage() {}
 
 func (x *CanaryReveal) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[28]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2959,7 +3080,7 @@ func (x *CanaryReveal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanaryReveal.ProtoReflect.Descriptor instead.
 func (*CanaryReveal) Descriptor() ([]byte, []int) {
-	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{28}
+	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *CanaryReveal) GetHeader() *StatementHeader {
@@ -3007,7 +3128,8 @@ type Correction struct {
 	// meter_id names the meter.
 	MeterId string `protobuf:"bytes,2,opt,name=meter_id,json=meterId,proto3" json:"meter_id,omitempty"`
 	// corrected is the wrong statement, with its inclusion proof to the tree that ends with the block at height: a
-	// MeterRegistration, MeterParameters or MeterStatus. A compromised key and a rollover cannot be corrected.
+	// MeterRegistration, MeterParameters or MeterStatus, or a MeterReverification, of which only the verification can be
+	// corrected. A compromised key and a rollover cannot be corrected.
 	Corrected *ProvenRecord `protobuf:"bytes,3,opt,name=corrected,proto3" json:"corrected,omitempty"`
 	// height is that of a block after the wrong statement.
 	Height uint64 `protobuf:"varint,4,opt,name=height,proto3" json:"height,omitempty"`
@@ -3025,7 +3147,7 @@ type Correction struct {
 
 func (x *Correction) Reset() {
 	*x = Correction{}
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[29]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3037,7 +3159,7 @@ func (x *Correction) String() string {
 func (*Correction) ProtoMessage() {}
 
 func (x *Correction) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[29]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3050,7 +3172,7 @@ func (x *Correction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Correction.ProtoReflect.Descriptor instead.
 func (*Correction) Descriptor() ([]byte, []int) {
-	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{29}
+	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Correction) GetHeader() *StatementHeader {
@@ -3115,7 +3237,7 @@ type CaptureSpan struct {
 
 func (x *CaptureSpan) Reset() {
 	*x = CaptureSpan{}
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[30]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3127,7 +3249,7 @@ func (x *CaptureSpan) String() string {
 func (*CaptureSpan) ProtoMessage() {}
 
 func (x *CaptureSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[30]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3140,7 +3262,7 @@ func (x *CaptureSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaptureSpan.ProtoReflect.Descriptor instead.
 func (*CaptureSpan) Descriptor() ([]byte, []int) {
-	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{30}
+	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *CaptureSpan) GetFromUnixNano() int64 {
@@ -3177,7 +3299,7 @@ type Doubt struct {
 
 func (x *Doubt) Reset() {
 	*x = Doubt{}
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[31]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3189,7 +3311,7 @@ func (x *Doubt) String() string {
 func (*Doubt) ProtoMessage() {}
 
 func (x *Doubt) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_record_v1_statement_proto_msgTypes[31]
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3202,7 +3324,7 @@ func (x *Doubt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Doubt.ProtoReflect.Descriptor instead.
 func (*Doubt) Descriptor() ([]byte, []int) {
-	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{31}
+	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Doubt) GetHeader() *StatementHeader {
@@ -3392,7 +3514,17 @@ const file_lacre_record_v1_statement_proto_rawDesc = "" +
 	"\bmeter_id\x18\x02 \x01(\tR\ameterId\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\fR\x03key\x12#\n" +
 	"\rfirst_counter\x18\x04 \x01(\x04R\ffirstCounter\x12\x19\n" +
-	"\btls_spki\x18\x05 \x01(\fR\atlsSpki\"_\n" +
+	"\btls_spki\x18\x05 \x01(\fR\atlsSpki\"\xc5\x02\n" +
+	"\x13MeterReverification\x128\n" +
+	"\x06header\x18\x01 \x01(\v2 .lacre.record.v1.StatementHeaderR\x06header\x12\x19\n" +
+	"\bmeter_id\x18\x02 \x01(\tR\ameterId\x12\x12\n" +
+	"\x04seal\x18\x03 \x01(\tR\x04seal\x12A\n" +
+	"\fverification\x18\x04 \x01(\v2\x1d.lacre.record.v1.VerificationR\fverification\x12\x10\n" +
+	"\x03key\x18\x05 \x01(\fR\x03key\x12#\n" +
+	"\rfirst_counter\x18\x06 \x01(\x04R\ffirstCounter\x12\x19\n" +
+	"\btls_spki\x18\a \x01(\fR\atlsSpki\x12\x18\n" +
+	"\areports\x18\b \x03(\fR\areports\x12\x16\n" +
+	"\x06reason\x18\t \x01(\tR\x06reason\"_\n" +
 	"\tErrorBand\x12\x13\n" +
 	"\x05up_to\x18\x01 \x01(\x12R\x04upTo\x12\x1a\n" +
 	"\babsolute\x18\x02 \x01(\x12R\babsolute\x12!\n" +
@@ -3522,50 +3654,51 @@ func file_lacre_record_v1_statement_proto_rawDescGZIP() []byte {
 }
 
 var file_lacre_record_v1_statement_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_lacre_record_v1_statement_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_lacre_record_v1_statement_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
 var file_lacre_record_v1_statement_proto_goTypes = []any{
-	(Audience)(0),             // 0: lacre.record.v1.Audience
-	(Ordering)(0),             // 1: lacre.record.v1.Ordering
-	(Role)(0),                 // 2: lacre.record.v1.Role
-	(AlgorithmAction)(0),      // 3: lacre.record.v1.AlgorithmAction
-	(MeterAction)(0),          // 4: lacre.record.v1.MeterAction
-	(Rounding)(0),             // 5: lacre.record.v1.Rounding
-	(SourceStatus)(0),         // 6: lacre.record.v1.SourceStatus
-	(CanaryVerdict)(0),        // 7: lacre.record.v1.CanaryVerdict
-	(*StatementHeader)(nil),   // 8: lacre.record.v1.StatementHeader
-	(*Organisation)(nil),      // 9: lacre.record.v1.Organisation
-	(*Replica)(nil),           // 10: lacre.record.v1.Replica
-	(*NotifiedBody)(nil),      // 11: lacre.record.v1.NotifiedBody
-	(*Limits)(nil),            // 12: lacre.record.v1.Limits
-	(*Observer)(nil),          // 13: lacre.record.v1.Observer
-	(*Visibility)(nil),        // 14: lacre.record.v1.Visibility
-	(*KeptNode)(nil),          // 15: lacre.record.v1.KeptNode
-	(*NetworkConfig)(nil),     // 16: lacre.record.v1.NetworkConfig
-	(*Recovery)(nil),          // 17: lacre.record.v1.Recovery
-	(*RecoveryLock)(nil),      // 18: lacre.record.v1.RecoveryLock
-	(*RecoveryPoint)(nil),     // 19: lacre.record.v1.RecoveryPoint
-	(*NodeRegistration)(nil),  // 20: lacre.record.v1.NodeRegistration
-	(*NodeRevocation)(nil),    // 21: lacre.record.v1.NodeRevocation
-	(*AlgorithmStatus)(nil),   // 22: lacre.record.v1.AlgorithmStatus
-	(*Site)(nil),              // 23: lacre.record.v1.Site
-	(*Verification)(nil),      // 24: lacre.record.v1.Verification
-	(*MeterRegistration)(nil), // 25: lacre.record.v1.MeterRegistration
-	(*MeterParameters)(nil),   // 26: lacre.record.v1.MeterParameters
-	(*MeterStatus)(nil),       // 27: lacre.record.v1.MeterStatus
-	(*MeterKeyRollover)(nil),  // 28: lacre.record.v1.MeterKeyRollover
-	(*ErrorBand)(nil),         // 29: lacre.record.v1.ErrorBand
-	(*NationalTable)(nil),     // 30: lacre.record.v1.NationalTable
-	(*EvidenceErasure)(nil),   // 31: lacre.record.v1.EvidenceErasure
-	(*RawVectorExpiry)(nil),   // 32: lacre.record.v1.RawVectorExpiry
-	(*CanaryCommitment)(nil),  // 33: lacre.record.v1.CanaryCommitment
-	(*CanaryVector)(nil),      // 34: lacre.record.v1.CanaryVector
-	(*CanaryExpectation)(nil), // 35: lacre.record.v1.CanaryExpectation
-	(*CanaryReveal)(nil),      // 36: lacre.record.v1.CanaryReveal
-	(*Correction)(nil),        // 37: lacre.record.v1.Correction
-	(*CaptureSpan)(nil),       // 38: lacre.record.v1.CaptureSpan
-	(*Doubt)(nil),             // 39: lacre.record.v1.Doubt
-	(*Envelope)(nil),          // 40: lacre.record.v1.Envelope
-	(*ProvenRecord)(nil),      // 41: lacre.record.v1.ProvenRecord
+	(Audience)(0),               // 0: lacre.record.v1.Audience
+	(Ordering)(0),               // 1: lacre.record.v1.Ordering
+	(Role)(0),                   // 2: lacre.record.v1.Role
+	(AlgorithmAction)(0),        // 3: lacre.record.v1.AlgorithmAction
+	(MeterAction)(0),            // 4: lacre.record.v1.MeterAction
+	(Rounding)(0),               // 5: lacre.record.v1.Rounding
+	(SourceStatus)(0),           // 6: lacre.record.v1.SourceStatus
+	(CanaryVerdict)(0),          // 7: lacre.record.v1.CanaryVerdict
+	(*StatementHeader)(nil),     // 8: lacre.record.v1.StatementHeader
+	(*Organisation)(nil),        // 9: lacre.record.v1.Organisation
+	(*Replica)(nil),             // 10: lacre.record.v1.Replica
+	(*NotifiedBody)(nil),        // 11: lacre.record.v1.NotifiedBody
+	(*Limits)(nil),              // 12: lacre.record.v1.Limits
+	(*Observer)(nil),            // 13: lacre.record.v1.Observer
+	(*Visibility)(nil),          // 14: lacre.record.v1.Visibility
+	(*KeptNode)(nil),            // 15: lacre.record.v1.KeptNode
+	(*NetworkConfig)(nil),       // 16: lacre.record.v1.NetworkConfig
+	(*Recovery)(nil),            // 17: lacre.record.v1.Recovery
+	(*RecoveryLock)(nil),        // 18: lacre.record.v1.RecoveryLock
+	(*RecoveryPoint)(nil),       // 19: lacre.record.v1.RecoveryPoint
+	(*NodeRegistration)(nil),    // 20: lacre.record.v1.NodeRegistration
+	(*NodeRevocation)(nil),      // 21: lacre.record.v1.NodeRevocation
+	(*AlgorithmStatus)(nil),     // 22: lacre.record.v1.AlgorithmStatus
+	(*Site)(nil),                // 23: lacre.record.v1.Site
+	(*Verification)(nil),        // 24: lacre.record.v1.Verification
+	(*MeterRegistration)(nil),   // 25: lacre.record.v1.MeterRegistration
+	(*MeterParameters)(nil),     // 26: lacre.record.v1.MeterParameters
+	(*MeterStatus)(nil),         // 27: lacre.record.v1.MeterStatus
+	(*MeterKeyRollover)(nil),    // 28: lacre.record.v1.MeterKeyRollover
+	(*MeterReverification)(nil), // 29: lacre.record.v1.MeterReverification
+	(*ErrorBand)(nil),           // 30: lacre.record.v1.ErrorBand
+	(*NationalTable)(nil),       // 31: lacre.record.v1.NationalTable
+	(*EvidenceErasure)(nil),     // 32: lacre.record.v1.EvidenceErasure
+	(*RawVectorExpiry)(nil),     // 33: lacre.record.v1.RawVectorExpiry
+	(*CanaryCommitment)(nil),    // 34: lacre.record.v1.CanaryCommitment
+	(*CanaryVector)(nil),        // 35: lacre.record.v1.CanaryVector
+	(*CanaryExpectation)(nil),   // 36: lacre.record.v1.CanaryExpectation
+	(*CanaryReveal)(nil),        // 37: lacre.record.v1.CanaryReveal
+	(*Correction)(nil),          // 38: lacre.record.v1.Correction
+	(*CaptureSpan)(nil),         // 39: lacre.record.v1.CaptureSpan
+	(*Doubt)(nil),               // 40: lacre.record.v1.Doubt
+	(*Envelope)(nil),            // 41: lacre.record.v1.Envelope
+	(*ProvenRecord)(nil),        // 42: lacre.record.v1.ProvenRecord
 }
 var file_lacre_record_v1_statement_proto_depIdxs = []int32{
 	0,  // 0: lacre.record.v1.Visibility.audience:type_name -> lacre.record.v1.Audience
@@ -3579,7 +3712,7 @@ var file_lacre_record_v1_statement_proto_depIdxs = []int32{
 	13, // 8: lacre.record.v1.NetworkConfig.observers:type_name -> lacre.record.v1.Observer
 	15, // 9: lacre.record.v1.NetworkConfig.kept_nodes:type_name -> lacre.record.v1.KeptNode
 	1,  // 10: lacre.record.v1.NetworkConfig.ordering:type_name -> lacre.record.v1.Ordering
-	40, // 11: lacre.record.v1.Recovery.locks:type_name -> lacre.record.v1.Envelope
+	41, // 11: lacre.record.v1.Recovery.locks:type_name -> lacre.record.v1.Envelope
 	19, // 12: lacre.record.v1.RecoveryLock.locked:type_name -> lacre.record.v1.RecoveryPoint
 	19, // 13: lacre.record.v1.RecoveryLock.certified:type_name -> lacre.record.v1.RecoveryPoint
 	19, // 14: lacre.record.v1.RecoveryLock.head:type_name -> lacre.record.v1.RecoveryPoint
@@ -3597,26 +3730,28 @@ var file_lacre_record_v1_statement_proto_depIdxs = []int32{
 	4,  // 26: lacre.record.v1.MeterStatus.action:type_name -> lacre.record.v1.MeterAction
 	24, // 27: lacre.record.v1.MeterStatus.verification:type_name -> lacre.record.v1.Verification
 	8,  // 28: lacre.record.v1.MeterKeyRollover.header:type_name -> lacre.record.v1.StatementHeader
-	8,  // 29: lacre.record.v1.NationalTable.header:type_name -> lacre.record.v1.StatementHeader
-	29, // 30: lacre.record.v1.NationalTable.bands:type_name -> lacre.record.v1.ErrorBand
-	5,  // 31: lacre.record.v1.NationalTable.rounding:type_name -> lacre.record.v1.Rounding
-	6,  // 32: lacre.record.v1.NationalTable.source_status:type_name -> lacre.record.v1.SourceStatus
-	8,  // 33: lacre.record.v1.EvidenceErasure.header:type_name -> lacre.record.v1.StatementHeader
-	8,  // 34: lacre.record.v1.RawVectorExpiry.header:type_name -> lacre.record.v1.StatementHeader
-	8,  // 35: lacre.record.v1.CanaryCommitment.header:type_name -> lacre.record.v1.StatementHeader
-	34, // 36: lacre.record.v1.CanaryExpectation.vectors:type_name -> lacre.record.v1.CanaryVector
-	8,  // 37: lacre.record.v1.CanaryReveal.header:type_name -> lacre.record.v1.StatementHeader
-	7,  // 38: lacre.record.v1.CanaryReveal.verdicts:type_name -> lacre.record.v1.CanaryVerdict
-	8,  // 39: lacre.record.v1.Correction.header:type_name -> lacre.record.v1.StatementHeader
-	41, // 40: lacre.record.v1.Correction.corrected:type_name -> lacre.record.v1.ProvenRecord
-	24, // 41: lacre.record.v1.Correction.verification:type_name -> lacre.record.v1.Verification
-	8,  // 42: lacre.record.v1.Doubt.header:type_name -> lacre.record.v1.StatementHeader
-	38, // 43: lacre.record.v1.Doubt.spans:type_name -> lacre.record.v1.CaptureSpan
-	44, // [44:44] is the sub-list for method output_type
-	44, // [44:44] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	8,  // 29: lacre.record.v1.MeterReverification.header:type_name -> lacre.record.v1.StatementHeader
+	24, // 30: lacre.record.v1.MeterReverification.verification:type_name -> lacre.record.v1.Verification
+	8,  // 31: lacre.record.v1.NationalTable.header:type_name -> lacre.record.v1.StatementHeader
+	30, // 32: lacre.record.v1.NationalTable.bands:type_name -> lacre.record.v1.ErrorBand
+	5,  // 33: lacre.record.v1.NationalTable.rounding:type_name -> lacre.record.v1.Rounding
+	6,  // 34: lacre.record.v1.NationalTable.source_status:type_name -> lacre.record.v1.SourceStatus
+	8,  // 35: lacre.record.v1.EvidenceErasure.header:type_name -> lacre.record.v1.StatementHeader
+	8,  // 36: lacre.record.v1.RawVectorExpiry.header:type_name -> lacre.record.v1.StatementHeader
+	8,  // 37: lacre.record.v1.CanaryCommitment.header:type_name -> lacre.record.v1.StatementHeader
+	35, // 38: lacre.record.v1.CanaryExpectation.vectors:type_name -> lacre.record.v1.CanaryVector
+	8,  // 39: lacre.record.v1.CanaryReveal.header:type_name -> lacre.record.v1.StatementHeader
+	7,  // 40: lacre.record.v1.CanaryReveal.verdicts:type_name -> lacre.record.v1.CanaryVerdict
+	8,  // 41: lacre.record.v1.Correction.header:type_name -> lacre.record.v1.StatementHeader
+	42, // 42: lacre.record.v1.Correction.corrected:type_name -> lacre.record.v1.ProvenRecord
+	24, // 43: lacre.record.v1.Correction.verification:type_name -> lacre.record.v1.Verification
+	8,  // 44: lacre.record.v1.Doubt.header:type_name -> lacre.record.v1.StatementHeader
+	39, // 45: lacre.record.v1.Doubt.spans:type_name -> lacre.record.v1.CaptureSpan
+	46, // [46:46] is the sub-list for method output_type
+	46, // [46:46] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_lacre_record_v1_statement_proto_init() }
@@ -3632,7 +3767,7 @@ func file_lacre_record_v1_statement_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lacre_record_v1_statement_proto_rawDesc), len(file_lacre_record_v1_statement_proto_rawDesc)),
 			NumEnums:      8,
-			NumMessages:   32,
+			NumMessages:   33,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

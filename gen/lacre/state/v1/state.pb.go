@@ -739,7 +739,7 @@ type Meter struct {
 	RegistrationPayload []byte `protobuf:"bytes,3,opt,name=registration_payload,json=registrationPayload,proto3" json:"registration_payload,omitempty"`
 	// registration_index is where the registration lies in the log.
 	RegistrationIndex uint64 `protobuf:"varint,4,opt,name=registration_index,json=registrationIndex,proto3" json:"registration_index,omitempty"`
-	// keys are in order of first_counter.
+	// keys are in the order of their statements. A counter is signed by the last key whose first_counter is not above it.
 	Keys []*MeterKey `protobuf:"bytes,5,rep,name=keys,proto3" json:"keys,omitempty"`
 	// tls_spki identifies its connections.
 	TlsSpki []byte `protobuf:"bytes,6,opt,name=tls_spki,json=tlsSpki,proto3" json:"tls_spki,omitempty"`
@@ -763,8 +763,10 @@ type Meter struct {
 	DroppedParameters uint32 `protobuf:"varint,15,opt,name=dropped_parameters,json=droppedParameters,proto3" json:"dropped_parameters,omitempty"`
 	// key_compromised: the key was reported compromised while a broken seal barred the meter. From record version 3.
 	KeyCompromised bool `protobuf:"varint,16,opt,name=key_compromised,json=keyCompromised,proto3" json:"key_compromised,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// reverifications are the statements that returned it to service, in order. From record version 5.
+	Reverifications []*Reverification `protobuf:"bytes,17,rep,name=reverifications,proto3" json:"reverifications,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Meter) Reset() {
@@ -909,6 +911,95 @@ func (x *Meter) GetKeyCompromised() bool {
 	return false
 }
 
+func (x *Meter) GetReverifications() []*Reverification {
+	if x != nil {
+		return x.Reverifications
+	}
+	return nil
+}
+
+// Reverification is a barred meter's return to service.
+type Reverification struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// statement is the MeterReverification.
+	Statement *StatementRef `protobuf:"bytes,1,opt,name=statement,proto3" json:"statement,omitempty"`
+	// height is that of its block, the oldest that a sample may name.
+	Height uint64 `protobuf:"varint,2,opt,name=height,proto3" json:"height,omitempty"`
+	// from_unix_nano is the first capture time under the new seal.
+	FromUnixNano int64 `protobuf:"varint,3,opt,name=from_unix_nano,json=fromUnixNano,proto3" json:"from_unix_nano,omitempty"`
+	// seal is the number on the new seal.
+	Seal string `protobuf:"bytes,4,opt,name=seal,proto3" json:"seal,omitempty"`
+	// lowest_counter is the first counter of the newest key that a re-verification gave; 0 if none gave one.
+	LowestCounter uint64 `protobuf:"varint,5,opt,name=lowest_counter,json=lowestCounter,proto3" json:"lowest_counter,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Reverification) Reset() {
+	*x = Reverification{}
+	mi := &file_lacre_state_v1_state_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Reverification) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Reverification) ProtoMessage() {}
+
+func (x *Reverification) ProtoReflect() protoreflect.Message {
+	mi := &file_lacre_state_v1_state_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Reverification.ProtoReflect.Descriptor instead.
+func (*Reverification) Descriptor() ([]byte, []int) {
+	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *Reverification) GetStatement() *StatementRef {
+	if x != nil {
+		return x.Statement
+	}
+	return nil
+}
+
+func (x *Reverification) GetHeight() uint64 {
+	if x != nil {
+		return x.Height
+	}
+	return 0
+}
+
+func (x *Reverification) GetFromUnixNano() int64 {
+	if x != nil {
+		return x.FromUnixNano
+	}
+	return 0
+}
+
+func (x *Reverification) GetSeal() string {
+	if x != nil {
+		return x.Seal
+	}
+	return ""
+}
+
+func (x *Reverification) GetLowestCounter() uint64 {
+	if x != nil {
+		return x.LowestCounter
+	}
+	return 0
+}
+
 // Corrected is a statement on a meter that was corrected.
 type Corrected struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -924,7 +1015,7 @@ type Corrected struct {
 
 func (x *Corrected) Reset() {
 	*x = Corrected{}
-	mi := &file_lacre_state_v1_state_proto_msgTypes[10]
+	mi := &file_lacre_state_v1_state_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -936,7 +1027,7 @@ func (x *Corrected) String() string {
 func (*Corrected) ProtoMessage() {}
 
 func (x *Corrected) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_state_v1_state_proto_msgTypes[10]
+	mi := &file_lacre_state_v1_state_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -949,7 +1040,7 @@ func (x *Corrected) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Corrected.ProtoReflect.Descriptor instead.
 func (*Corrected) Descriptor() ([]byte, []int) {
-	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{10}
+	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Corrected) GetStatement() []byte {
@@ -989,7 +1080,7 @@ type Doubts struct {
 
 func (x *Doubts) Reset() {
 	*x = Doubts{}
-	mi := &file_lacre_state_v1_state_proto_msgTypes[11]
+	mi := &file_lacre_state_v1_state_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1001,7 +1092,7 @@ func (x *Doubts) String() string {
 func (*Doubts) ProtoMessage() {}
 
 func (x *Doubts) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_state_v1_state_proto_msgTypes[11]
+	mi := &file_lacre_state_v1_state_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1014,7 +1105,7 @@ func (x *Doubts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Doubts.ProtoReflect.Descriptor instead.
 func (*Doubts) Descriptor() ([]byte, []int) {
-	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{11}
+	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Doubts) GetLast() *StatementRef {
@@ -1051,7 +1142,7 @@ type BodyDoubts struct {
 
 func (x *BodyDoubts) Reset() {
 	*x = BodyDoubts{}
-	mi := &file_lacre_state_v1_state_proto_msgTypes[12]
+	mi := &file_lacre_state_v1_state_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1063,7 +1154,7 @@ func (x *BodyDoubts) String() string {
 func (*BodyDoubts) ProtoMessage() {}
 
 func (x *BodyDoubts) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_state_v1_state_proto_msgTypes[12]
+	mi := &file_lacre_state_v1_state_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1076,7 +1167,7 @@ func (x *BodyDoubts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BodyDoubts.ProtoReflect.Descriptor instead.
 func (*BodyDoubts) Descriptor() ([]byte, []int) {
-	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{12}
+	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *BodyDoubts) GetNotifiedBody() string {
@@ -1108,7 +1199,7 @@ type MeterPulse struct {
 
 func (x *MeterPulse) Reset() {
 	*x = MeterPulse{}
-	mi := &file_lacre_state_v1_state_proto_msgTypes[13]
+	mi := &file_lacre_state_v1_state_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1120,7 +1211,7 @@ func (x *MeterPulse) String() string {
 func (*MeterPulse) ProtoMessage() {}
 
 func (x *MeterPulse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_state_v1_state_proto_msgTypes[13]
+	mi := &file_lacre_state_v1_state_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1133,7 +1224,7 @@ func (x *MeterPulse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeterPulse.ProtoReflect.Descriptor instead.
 func (*MeterPulse) Descriptor() ([]byte, []int) {
-	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{13}
+	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *MeterPulse) GetAtUnixNano() int64 {
@@ -1170,7 +1261,7 @@ type Table struct {
 
 func (x *Table) Reset() {
 	*x = Table{}
-	mi := &file_lacre_state_v1_state_proto_msgTypes[14]
+	mi := &file_lacre_state_v1_state_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1182,7 +1273,7 @@ func (x *Table) String() string {
 func (*Table) ProtoMessage() {}
 
 func (x *Table) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_state_v1_state_proto_msgTypes[14]
+	mi := &file_lacre_state_v1_state_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1195,7 +1286,7 @@ func (x *Table) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Table.ProtoReflect.Descriptor instead.
 func (*Table) Descriptor() ([]byte, []int) {
-	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{14}
+	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Table) GetLast() *StatementRef {
@@ -1229,7 +1320,7 @@ type Canary struct {
 
 func (x *Canary) Reset() {
 	*x = Canary{}
-	mi := &file_lacre_state_v1_state_proto_msgTypes[15]
+	mi := &file_lacre_state_v1_state_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1241,7 +1332,7 @@ func (x *Canary) String() string {
 func (*Canary) ProtoMessage() {}
 
 func (x *Canary) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_state_v1_state_proto_msgTypes[15]
+	mi := &file_lacre_state_v1_state_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1254,7 +1345,7 @@ func (x *Canary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Canary.ProtoReflect.Descriptor instead.
 func (*Canary) Descriptor() ([]byte, []int) {
-	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{15}
+	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Canary) GetLast() *StatementRef {
@@ -1298,7 +1389,7 @@ type ErasedEvidence struct {
 
 func (x *ErasedEvidence) Reset() {
 	*x = ErasedEvidence{}
-	mi := &file_lacre_state_v1_state_proto_msgTypes[16]
+	mi := &file_lacre_state_v1_state_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1310,7 +1401,7 @@ func (x *ErasedEvidence) String() string {
 func (*ErasedEvidence) ProtoMessage() {}
 
 func (x *ErasedEvidence) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_state_v1_state_proto_msgTypes[16]
+	mi := &file_lacre_state_v1_state_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1323,7 +1414,7 @@ func (x *ErasedEvidence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedEvidence.ProtoReflect.Descriptor instead.
 func (*ErasedEvidence) Descriptor() ([]byte, []int) {
-	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{16}
+	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ErasedEvidence) GetLast() *StatementRef {
@@ -1359,7 +1450,7 @@ type RawExpiry struct {
 
 func (x *RawExpiry) Reset() {
 	*x = RawExpiry{}
-	mi := &file_lacre_state_v1_state_proto_msgTypes[17]
+	mi := &file_lacre_state_v1_state_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1371,7 +1462,7 @@ func (x *RawExpiry) String() string {
 func (*RawExpiry) ProtoMessage() {}
 
 func (x *RawExpiry) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_state_v1_state_proto_msgTypes[17]
+	mi := &file_lacre_state_v1_state_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1384,7 +1475,7 @@ func (x *RawExpiry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RawExpiry.ProtoReflect.Descriptor instead.
 func (*RawExpiry) Descriptor() ([]byte, []int) {
-	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{17}
+	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RawExpiry) GetLast() *StatementRef {
@@ -1439,7 +1530,7 @@ type MeterChain struct {
 
 func (x *MeterChain) Reset() {
 	*x = MeterChain{}
-	mi := &file_lacre_state_v1_state_proto_msgTypes[18]
+	mi := &file_lacre_state_v1_state_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1451,7 +1542,7 @@ func (x *MeterChain) String() string {
 func (*MeterChain) ProtoMessage() {}
 
 func (x *MeterChain) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_state_v1_state_proto_msgTypes[18]
+	mi := &file_lacre_state_v1_state_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1464,7 +1555,7 @@ func (x *MeterChain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeterChain.ProtoReflect.Descriptor instead.
 func (*MeterChain) Descriptor() ([]byte, []int) {
-	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{18}
+	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *MeterChain) GetNewestCounter() uint64 {
@@ -1506,7 +1597,7 @@ type CounterPage struct {
 
 func (x *CounterPage) Reset() {
 	*x = CounterPage{}
-	mi := &file_lacre_state_v1_state_proto_msgTypes[19]
+	mi := &file_lacre_state_v1_state_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1518,7 +1609,7 @@ func (x *CounterPage) String() string {
 func (*CounterPage) ProtoMessage() {}
 
 func (x *CounterPage) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_state_v1_state_proto_msgTypes[19]
+	mi := &file_lacre_state_v1_state_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1531,7 +1622,7 @@ func (x *CounterPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CounterPage.ProtoReflect.Descriptor instead.
 func (*CounterPage) Descriptor() ([]byte, []int) {
-	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{19}
+	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CounterPage) GetIndexPlusOne() []uint64 {
@@ -1596,7 +1687,7 @@ const file_lacre_state_v1_state_proto_rawDesc = "" +
 	"\x0efrom_unix_nano\x18\x01 \x01(\x03R\ffromUnixNano\x12\x1c\n" +
 	"\tstatement\x18\x02 \x01(\fR\tstatement\x12\x18\n" +
 	"\apayload\x18\x03 \x01(\fR\apayload\x12\x14\n" +
-	"\x05index\x18\x04 \x01(\x04R\x05index\"\x84\x06\n" +
+	"\x05index\x18\x04 \x01(\x04R\x05index\"\xce\x06\n" +
 	"\x05Meter\x120\n" +
 	"\x04last\x18\x01 \x01(\v2\x1c.lacre.state.v1.StatementRefR\x04last\x12\"\n" +
 	"\fregistration\x18\x02 \x01(\fR\fregistration\x121\n" +
@@ -1618,7 +1709,14 @@ const file_lacre_state_v1_state_proto_rawDesc = "" +
 	"\x0flast_correction\x18\r \x01(\v2\x1c.lacre.state.v1.StatementRefR\x0elastCorrection\x127\n" +
 	"\tcorrected\x18\x0e \x03(\v2\x19.lacre.state.v1.CorrectedR\tcorrected\x12-\n" +
 	"\x12dropped_parameters\x18\x0f \x01(\rR\x11droppedParameters\x12'\n" +
-	"\x0fkey_compromised\x18\x10 \x01(\bR\x0ekeyCompromised\"y\n" +
+	"\x0fkey_compromised\x18\x10 \x01(\bR\x0ekeyCompromised\x12H\n" +
+	"\x0freverifications\x18\x11 \x03(\v2\x1e.lacre.state.v1.ReverificationR\x0freverifications\"\xc5\x01\n" +
+	"\x0eReverification\x12:\n" +
+	"\tstatement\x18\x01 \x01(\v2\x1c.lacre.state.v1.StatementRefR\tstatement\x12\x16\n" +
+	"\x06height\x18\x02 \x01(\x04R\x06height\x12$\n" +
+	"\x0efrom_unix_nano\x18\x03 \x01(\x03R\ffromUnixNano\x12\x12\n" +
+	"\x04seal\x18\x04 \x01(\tR\x04seal\x12%\n" +
+	"\x0elowest_counter\x18\x05 \x01(\x04R\rlowestCounter\"y\n" +
 	"\tCorrected\x12\x1c\n" +
 	"\tstatement\x18\x01 \x01(\fR\tstatement\x128\n" +
 	"\fverification\x18\x02 \x01(\v2\x14.lacre.state.v1.SpanR\fverification\x12\x14\n" +
@@ -1677,7 +1775,7 @@ func file_lacre_state_v1_state_proto_rawDescGZIP() []byte {
 	return file_lacre_state_v1_state_proto_rawDescData
 }
 
-var file_lacre_state_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_lacre_state_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_lacre_state_v1_state_proto_goTypes = []any{
 	(*StatementRef)(nil),   // 0: lacre.state.v1.StatementRef
 	(*Config)(nil),         // 1: lacre.state.v1.Config
@@ -1689,16 +1787,17 @@ var file_lacre_state_v1_state_proto_goTypes = []any{
 	(*MissingRange)(nil),   // 7: lacre.state.v1.MissingRange
 	(*Version)(nil),        // 8: lacre.state.v1.Version
 	(*Meter)(nil),          // 9: lacre.state.v1.Meter
-	(*Corrected)(nil),      // 10: lacre.state.v1.Corrected
-	(*Doubts)(nil),         // 11: lacre.state.v1.Doubts
-	(*BodyDoubts)(nil),     // 12: lacre.state.v1.BodyDoubts
-	(*MeterPulse)(nil),     // 13: lacre.state.v1.MeterPulse
-	(*Table)(nil),          // 14: lacre.state.v1.Table
-	(*Canary)(nil),         // 15: lacre.state.v1.Canary
-	(*ErasedEvidence)(nil), // 16: lacre.state.v1.ErasedEvidence
-	(*RawExpiry)(nil),      // 17: lacre.state.v1.RawExpiry
-	(*MeterChain)(nil),     // 18: lacre.state.v1.MeterChain
-	(*CounterPage)(nil),    // 19: lacre.state.v1.CounterPage
+	(*Reverification)(nil), // 10: lacre.state.v1.Reverification
+	(*Corrected)(nil),      // 11: lacre.state.v1.Corrected
+	(*Doubts)(nil),         // 12: lacre.state.v1.Doubts
+	(*BodyDoubts)(nil),     // 13: lacre.state.v1.BodyDoubts
+	(*MeterPulse)(nil),     // 14: lacre.state.v1.MeterPulse
+	(*Table)(nil),          // 15: lacre.state.v1.Table
+	(*Canary)(nil),         // 16: lacre.state.v1.Canary
+	(*ErasedEvidence)(nil), // 17: lacre.state.v1.ErasedEvidence
+	(*RawExpiry)(nil),      // 18: lacre.state.v1.RawExpiry
+	(*MeterChain)(nil),     // 19: lacre.state.v1.MeterChain
+	(*CounterPage)(nil),    // 20: lacre.state.v1.CounterPage
 }
 var file_lacre_state_v1_state_proto_depIdxs = []int32{
 	0,  // 0: lacre.state.v1.Config.last:type_name -> lacre.state.v1.StatementRef
@@ -1712,23 +1811,25 @@ var file_lacre_state_v1_state_proto_depIdxs = []int32{
 	4,  // 8: lacre.state.v1.Meter.suspensions:type_name -> lacre.state.v1.Span
 	8,  // 9: lacre.state.v1.Meter.parameters:type_name -> lacre.state.v1.Version
 	0,  // 10: lacre.state.v1.Meter.last_correction:type_name -> lacre.state.v1.StatementRef
-	10, // 11: lacre.state.v1.Meter.corrected:type_name -> lacre.state.v1.Corrected
-	4,  // 12: lacre.state.v1.Corrected.verification:type_name -> lacre.state.v1.Span
-	0,  // 13: lacre.state.v1.Doubts.last:type_name -> lacre.state.v1.StatementRef
-	4,  // 14: lacre.state.v1.Doubts.spans:type_name -> lacre.state.v1.Span
-	12, // 15: lacre.state.v1.Doubts.by_body:type_name -> lacre.state.v1.BodyDoubts
-	4,  // 16: lacre.state.v1.BodyDoubts.spans:type_name -> lacre.state.v1.Span
-	0,  // 17: lacre.state.v1.Table.last:type_name -> lacre.state.v1.StatementRef
-	8,  // 18: lacre.state.v1.Table.versions:type_name -> lacre.state.v1.Version
-	0,  // 19: lacre.state.v1.Canary.last:type_name -> lacre.state.v1.StatementRef
-	0,  // 20: lacre.state.v1.ErasedEvidence.last:type_name -> lacre.state.v1.StatementRef
-	0,  // 21: lacre.state.v1.RawExpiry.last:type_name -> lacre.state.v1.StatementRef
-	7,  // 22: lacre.state.v1.MeterChain.missing:type_name -> lacre.state.v1.MissingRange
-	23, // [23:23] is the sub-list for method output_type
-	23, // [23:23] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	11, // 11: lacre.state.v1.Meter.corrected:type_name -> lacre.state.v1.Corrected
+	10, // 12: lacre.state.v1.Meter.reverifications:type_name -> lacre.state.v1.Reverification
+	0,  // 13: lacre.state.v1.Reverification.statement:type_name -> lacre.state.v1.StatementRef
+	4,  // 14: lacre.state.v1.Corrected.verification:type_name -> lacre.state.v1.Span
+	0,  // 15: lacre.state.v1.Doubts.last:type_name -> lacre.state.v1.StatementRef
+	4,  // 16: lacre.state.v1.Doubts.spans:type_name -> lacre.state.v1.Span
+	13, // 17: lacre.state.v1.Doubts.by_body:type_name -> lacre.state.v1.BodyDoubts
+	4,  // 18: lacre.state.v1.BodyDoubts.spans:type_name -> lacre.state.v1.Span
+	0,  // 19: lacre.state.v1.Table.last:type_name -> lacre.state.v1.StatementRef
+	8,  // 20: lacre.state.v1.Table.versions:type_name -> lacre.state.v1.Version
+	0,  // 21: lacre.state.v1.Canary.last:type_name -> lacre.state.v1.StatementRef
+	0,  // 22: lacre.state.v1.ErasedEvidence.last:type_name -> lacre.state.v1.StatementRef
+	0,  // 23: lacre.state.v1.RawExpiry.last:type_name -> lacre.state.v1.StatementRef
+	7,  // 24: lacre.state.v1.MeterChain.missing:type_name -> lacre.state.v1.MissingRange
+	25, // [25:25] is the sub-list for method output_type
+	25, // [25:25] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_lacre_state_v1_state_proto_init() }
@@ -1742,7 +1843,7 @@ func file_lacre_state_v1_state_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lacre_state_v1_state_proto_rawDesc), len(file_lacre_state_v1_state_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   20,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
