@@ -1,6 +1,10 @@
 package receipt
 
 import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -50,6 +54,12 @@ func BuildBundle(b *recordv1.Bundle) ([]byte, error) {
 	if err := checkBundle(b); err != nil {
 		return nil, err
 	}
+	if b.GetRegistration() != nil && slices.ContainsFunc(b.GetHistory(), isReverification) {
+		// Verifiers that do not know re-verifications refute a history that has one. Without a registration they
+		// examine neither the history nor the meter's signature, and answer "undecidable".
+		b = proto.CloneOf(b)
+		b.Registration, b.History = nil, slices.Insert(b.History, 0, b.Registration)
+	}
 	encoded, err := wire.Encode(b)
 	if err != nil {
 		return nil, reason.New(reason.NotCanonical, "%v", err)
@@ -58,16 +68,39 @@ func BuildBundle(b *recordv1.Bundle) ([]byte, error) {
 }
 
 // ParseBundle reads what BuildBundle writes, and nothing else. It proves form
-// only. Errors are *reason.Error: TooLarge, NotCanonical or Malformed.
+// only. The registration is always returned in its own field.
+// Errors are *reason.Error: TooLarge, NotCanonical or Malformed.
 func ParseBundle(encoded []byte) (*recordv1.Bundle, error) {
 	b := new(recordv1.Bundle)
 	if err := record.Decode(encoded, MaxBundleBytes, b); err != nil {
 		return nil, err
 	}
+	if slices.ContainsFunc(b.GetHistory(), isReverification) {
+		if b.GetRegistration() != nil {
+			return nil, reason.New(reason.NotCanonical,
+				"bundle has a re-verification, so its registration must be the first item of its history")
+		}
+		if first := b.GetHistory()[0]; payloadType(first) == record.TypeMeterRegistration {
+			b.Registration, b.History = first, b.GetHistory()[1:]
+		}
+	}
 	if err := checkBundle(b); err != nil {
 		return nil, err
 	}
 	return b, nil
+}
+
+// payloadType returns the type of the statement in an item, or "" for another record. It verifies nothing.
+func payloadType(p *recordv1.ProvenRecord) string {
+	r, err := record.Parse(p.GetRecord())
+	if err != nil {
+		return ""
+	}
+	return r.GetStatement().GetPayloadType()
+}
+
+func isReverification(p *recordv1.ProvenRecord) bool {
+	return payloadType(p) == record.TypeMeterReverification
 }
 
 func versionOf(b *recordv1.Bundle) uint32 {

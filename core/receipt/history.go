@@ -35,7 +35,7 @@ type MeterStatement struct {
 }
 
 // StatementOnMeter is a MeterRegistration, MeterParameters, MeterStatus,
-// MeterKeyRollover, or the Correction of one of these.
+// MeterKeyRollover, MeterReverification, or the Correction of one of these.
 type StatementOnMeter interface {
 	proto.Message
 	GetHeader() *recordv1.StatementHeader
@@ -161,11 +161,28 @@ func (c *checker) history() (string, error) {
 		return detail + fmt.Sprintf("; by these alone the ledger would not accept such a meter, so one of them was corrected and this bundle does not tell how, or it is forged: %v",
 			err), nil
 	}
+	if err := c.sealInForce(); err != nil {
+		return "", err
+	}
 	c.contents.Lives = &Lives{KnownUnixNano: certifiedAt(c.receipt), Corrections: corrections}
 	for _, st := range statements {
 		c.contents.Lives.Meter = append(c.contents.Lives.Meter, Stated{Index: st.Index, Envelope: st.envelope})
 	}
 	return detail, nil
+}
+
+// sealInForce replaces the seal in the bundle's parameters if a re-verification before the measurement gave a new one.
+func (c *checker) sealInForce() error {
+	meter := c.contents.History.AtMeasurement
+	if len(meter.GetReverifications()) == 0 {
+		return nil
+	}
+	p, err := state.ParametersAt(meter, c.receipt.Sample.CapturedAtUnixNano)
+	if err != nil {
+		return err
+	}
+	c.contents.Parameters.Seal = p.Seal
+	return nil
 }
 
 // inForce wants the claim to name the parameters that were in force at the capture. A
@@ -302,7 +319,7 @@ func DecodeOnMeter(e *envelope.Envelope) (StatementOnMeter, error) {
 func meterMessage(payloadType string) StatementOnMeter {
 	for _, m := range []StatementOnMeter{
 		new(recordv1.MeterRegistration), new(recordv1.MeterParameters), new(recordv1.MeterStatus),
-		new(recordv1.MeterKeyRollover),
+		new(recordv1.MeterKeyRollover), new(recordv1.MeterReverification),
 	} {
 		if record.TypeOf(m) == payloadType {
 			return m

@@ -18,7 +18,13 @@ func (c *checker) meterKeys(reg *recordv1.MeterRegistration) (*statev1.Meter, er
 	meter := &statev1.Meter{Keys: []*statev1.MeterKey{{
 		Key: reg.GetKey(), FirstCounter: reg.GetFirstCounter(), Index: c.bundle.GetRegistration().GetIndex(),
 	}}}
+	history := c.bundle.GetHistory()
 	for i, p := range c.bundle.GetRollovers() {
+		for ; len(history) > 0 && history[0].GetIndex() < p.GetIndex(); history = history[1:] {
+			if err := c.reverifiedKey(meter, history[0]); err != nil {
+				return nil, err
+			}
+		}
 		what := fmt.Sprintf("rollover %d", i)
 		rollover := new(recordv1.MeterKeyRollover)
 		e, err := openMessage(p, what, rollover, c.checkpoint)
@@ -47,6 +53,11 @@ func (c *checker) meterKeys(reg *recordv1.MeterRegistration) (*statev1.Meter, er
 		meter.Keys = append(meter.Keys, &statev1.MeterKey{Key: rollover.GetKey(), FirstCounter: rollover.GetFirstCounter(),
 			Index: p.GetIndex()})
 	}
+	for _, p := range history {
+		if err := c.reverifiedKey(meter, p); err != nil {
+			return nil, err
+		}
+	}
 	for _, k := range meter.Keys {
 		key, err := signature.ParseKey(k.GetKey())
 		if err == nil {
@@ -57,6 +68,31 @@ func (c *checker) meterKeys(reg *recordv1.MeterRegistration) (*statev1.Meter, er
 		}
 	}
 	return meter, nil
+}
+
+// reverifiedKey adds the key of a history item that is a re-verification with a new key. The old key does not sign it.
+func (c *checker) reverifiedKey(meter *statev1.Meter, p *recordv1.ProvenRecord) error {
+	if !isReverification(p) {
+		return nil
+	}
+	what, m := fmt.Sprintf("re-verification at index %d", p.GetIndex()), new(recordv1.MeterReverification)
+	e, err := openMessage(p, what, m, c.checkpoint)
+	if err != nil || len(m.GetKey()) == 0 {
+		return err
+	}
+	s := c.receipt.Sample
+	if err := checkHeader(m.GetHeader(), s.NetworkID, record.SubjectMeter(s.MeterID)); err != nil {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	if last := meter.Keys[len(meter.Keys)-1]; p.GetIndex() <= last.GetIndex() {
+		return fmt.Errorf("%s follows the key of record %d: want ascending ones", what, last.GetIndex())
+	}
+	if err := c.accepted(e, p.GetIndex()); err != nil {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	meter.Keys = append(meter.Keys, &statev1.MeterKey{Key: m.GetKey(), FirstCounter: m.GetFirstCounter(),
+		Index: p.GetIndex()})
+	return nil
 }
 
 // meterKeyAt is the key that signs a counter.

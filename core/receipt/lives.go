@@ -50,10 +50,7 @@ func StandingOf(m *Measurement, index uint64, lives *Lives) (*Standing, error) {
 	v.module = moduleName(m.Claim.Algorithm, lives.Algorithm)
 	onMeter := slices.Concat(lives.Meter, correctionsOf(lives.Corrections))
 	slices.SortStableFunc(onMeter, func(a, b Stated) int { return cmp.Compare(a.Index, b.Index) })
-	meter, err := follow(v, onMeter, state.MeterAfter, func(meter *statev1.Meter, at int64) (string, bool) {
-		standing := state.MeterStandingAt(meter, at)
-		return string(standing), standing == state.MeterBarred
-	}, v.onMeter)
+	meter, err := v.meter(onMeter)
 	if err != nil {
 		return nil, err
 	}
@@ -112,6 +109,7 @@ type view struct {
 // course is how one thing's standing went.
 type course[S any] struct {
 	before   S           // the thing by the statements before the measurement
+	after    S           // by all statements
 	recorded string      // for the capture, by these
 	capture  string      // for the capture, by all, but for what is judged now (rule S2)
 	now      string      // for a capture at the newest time known
@@ -150,6 +148,7 @@ func follow[S any](v *view, statements []Stated, after func(S, *envelope.Envelop
 	if last == "" {
 		return c, errors.New("there are no statements")
 	}
+	c.after = value
 	c.now, _ = standing(value, v.knownUnixNano)
 	return c, nil
 }

@@ -144,6 +144,10 @@ func (v *view) onMeter(st Stated) (Objection, error) {
 		o.ID, o.Why = MeterCorrected, c.GetReason()
 		what = "a statement about meter " + c.GetMeterId() + " was corrected"
 	}
+	if r, ok := m.(*recordv1.MeterReverification); ok {
+		o.ID, o.Of, o.Why = VerificationReplaced, r.GetVerification().GetCertificate(), r.GetReason()
+		what = "the verification that covered the capture was replaced by " + o.Of
+	}
 	if status, ok := m.(*recordv1.MeterStatus); ok {
 		from, o.Why = status.GetEffectiveAtUnixNano(), status.GetReason()
 		switch status.GetAction() {
@@ -153,6 +157,10 @@ func (v *view) onMeter(st Stated) (Objection, error) {
 			o.ID, what = MeterDecommissioned, "meter "+meter+" was decommissioned"
 		case recordv1.MeterAction_METER_ACTION_SEAL_BROKEN:
 			o.ID, what = MeterSealBroken, "the seal of meter "+meter+" was reported broken"
+			if from != 0 {
+				o.From, from = timeText(from), 0
+				what = fmt.Sprintf("the seal of meter %s, last seen intact at %s, was reported broken", meter, o.From)
+			}
 		case recordv1.MeterAction_METER_ACTION_KEY_COMPROMISED:
 			o.ID, what = MeterKeyCompromised, "the key of meter "+meter+" was reported compromised"
 		case recordv1.MeterAction_METER_ACTION_VERIFIED:
@@ -266,9 +274,18 @@ func SayMeter(statement StatementOnMeter) string {
 		return sayMark(m)
 	case *recordv1.MeterKeyRollover:
 		return fmt.Sprintf("new key from counter %d", m.GetFirstCounter())
+	case *recordv1.MeterReverification:
+		v, key := m.GetVerification(), ""
+		if len(m.GetKey()) > 0 {
+			key = fmt.Sprintf(", new key from counter %d", m.GetFirstCounter())
+		}
+		return fmt.Sprintf("re-verified from %s until %s by %s, new seal %s%s%s", timeText(v.GetValidFromUnixNano()),
+			timeText(v.GetValidUntilUnixNano()), v.GetCertificate(), m.GetSeal(), key, because(m.GetReason()))
 	case *recordv1.MeterStatus:
 		text := words(m.GetAction().String(), "METER_ACTION_")
-		if at := m.GetEffectiveAtUnixNano(); at != 0 {
+		if at := m.GetEffectiveAtUnixNano(); at != 0 && m.GetAction() == recordv1.MeterAction_METER_ACTION_SEAL_BROKEN {
+			text += ", last seen intact at " + timeText(at)
+		} else if at != 0 {
 			text += " from " + timeText(at)
 		}
 		if v := m.GetVerification(); v != nil {

@@ -2,6 +2,7 @@ package state_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -50,8 +51,10 @@ func try(t testing.TB, n *statetest.Network, records, raw [][]byte) []state.Outc
 	if err != nil {
 		t.Fatal(err)
 	}
-	if accepted == 0 && len(sealed.Writes) != 0 {
-		t.Errorf("nothing was accepted and %d values were written", len(sealed.Writes))
+	for _, w := range sealed.Writes { // every block of record version 5 records the register's root
+		if accepted == 0 && !strings.HasPrefix(string(w.Key), state.PrefixTree) {
+			t.Errorf("nothing was accepted and %q was written", w.Key)
+		}
 	}
 	return outcomes
 }

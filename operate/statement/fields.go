@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/lacre-metrology/lacre/core/approval"
@@ -62,12 +63,17 @@ type writer struct {
 	meter      string    // whose revealed result is written
 }
 
-// expectation is what a notified body reveals of a hidden test; nil for other fields, and for bytes that are none.
-func expectation(f protoreflect.FieldDescriptor, v protoreflect.Value) protoreflect.Message {
-	if f.FullName() != "lacre.record.v1.CanaryReveal.expectation" {
+// embedded returns the message that a bytes field encodes. It returns nil for other fields and for invalid bytes.
+func embedded(f protoreflect.FieldDescriptor, v protoreflect.Value) protoreflect.Message {
+	var e proto.Message
+	switch f.FullName() {
+	case "lacre.record.v1.CanaryReveal.expectation":
+		e = new(recordv1.CanaryExpectation)
+	case "lacre.record.v1.MeterReverification.reports":
+		e = new(recordv1.MeterStatus)
+	default:
 		return nil
 	}
-	e := new(recordv1.CanaryExpectation)
 	if record.Decode(v.Bytes(), record.MaxBytes, e) != nil {
 		return nil
 	}
@@ -113,6 +119,8 @@ func (w *writer) message(m protoreflect.Message, indent string) {
 			for _, line := range w.parameters {
 				fmt.Fprintf(w.b, "%s%s\n", indent, line)
 			}
+		case f.Name() == "effective_at_unix_nano" && isBrokenSeal(m.Interface()):
+			fmt.Fprintf(w.b, "%slast seen intact: %s\n", indent, notation.Moment(m.Get(f).Int()))
 		case f.IsList():
 			list := m.Get(f).List()
 			for j := range list.Len() {
@@ -144,9 +152,9 @@ func (w *writer) field(f protoreflect.FieldDescriptor, v protoreflect.Value, ind
 		fmt.Fprintf(w.b, "%s%s:\n", indent, spaced(short))
 		w.message(v.Message(), indent+"  ")
 		return
-	case f.Kind() == protoreflect.BytesKind && expectation(f, v) != nil:
+	case f.Kind() == protoreflect.BytesKind && embedded(f, v) != nil:
 		fmt.Fprintf(w.b, "%s%s:\n", indent, spaced(short))
-		w.message(expectation(f, v), indent+"  ")
+		w.message(embedded(f, v), indent+"  ")
 		return
 	case f.FullName() == "lacre.record.v1.CanaryVector.result":
 		text = w.result(v.Bytes())

@@ -51,7 +51,11 @@ func OddTimes(m proto.Message, now time.Time) (questions []Question) {
 	}
 	if e, ok := m.(interface{ GetEffectiveAtUnixNano() int64 }); ok && e.GetEffectiveAtUnixNano() != 0 {
 		if at := time.Unix(0, e.GetEffectiveAtUnixNano()); at.Sub(now).Abs() > farAway {
-			ask("does it count from %s on, more than a year from today?", notation.Time(at))
+			text := "does it count from %s on, more than a year from today?"
+			if isBrokenSeal(m) {
+				text = "was the seal last seen intact on %s, more than a year from today?"
+			}
+			ask(text, notation.Time(at))
 		}
 	}
 	return questions

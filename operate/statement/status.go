@@ -1,6 +1,8 @@
 package statement
 
 import (
+	"google.golang.org/protobuf/proto"
+
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
@@ -39,4 +41,11 @@ func ChosenMeterBegin(a recordv1.MeterAction) bool {
 	default:
 		return false
 	}
+}
+
+// isBrokenSeal reports whether a statement reports a broken seal. Its effective time, if it has one, is when the seal
+// was last seen intact.
+func isBrokenSeal(m proto.Message) bool {
+	status, ok := m.(*recordv1.MeterStatus)
+	return ok && status.GetAction() == recordv1.MeterAction_METER_ACTION_SEAL_BROKEN
 }

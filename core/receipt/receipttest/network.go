@@ -121,6 +121,18 @@ func (n *Network) RollOver(id string) {
 	m.Key = key
 }
 
+// Reseal re-verifies a barred meter from the next second on, with a new key if newKey is set.
+func (n *Network) Reseal(id string, newKey bool) uint64 {
+	n.TB.Helper()
+	n.NowUnix++
+	m := n.meters[id]
+	if !newKey {
+		return n.Accept(n.Sign(n.Reverification(id, nil), statetest.Body()))
+	}
+	m.Key = statetest.Key(fmt.Sprintf("meter/%s after record %d", id, len(n.Store.Leaves)))
+	return n.Accept(n.Sign(n.Reverification(id, m.Key), statetest.Body()))
+}
+
 // LayAnew gives a meter its next verification and, from the next second on, the
 // next version of its parameters (these, if any are given), and goes on to that
 // second.

@@ -22,6 +22,9 @@ func (s *Script) statement(leaf []byte) {
 // that may not.
 func (s *Script) meterStatus(m *Meter) []byte {
 	choice := s.next()
+	if leaf := s.reseal(m, choice); leaf != nil {
+		return leaf
+	}
 	if choice >= 232 && choice < 248 { // new parameters: about now, and so sometimes too early
 		from := s.n.NowUnix + int64(choice%3) - 1
 		return s.n.Sign(s.n.Parameters(m.ID, from*Second), Body())
