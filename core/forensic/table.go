@@ -1,6 +1,8 @@
 package forensic
 
 import (
+	"strings"
+
 	"github.com/lacre-metrology/lacre/core/reason"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
@@ -50,6 +52,45 @@ func CheckTable(t *recordv1.NationalTable) error {
 	return nil
 }
 
+// Subject returns the name of the schema's value that a table is about, and how the table rounds that value to its
+// step before it applies the permissible error: down for "floor(NAME)", half up for "round(NAME)", and not at all
+// (ROUNDING_UNSPECIFIED) for a plain name.
+//
+// The rounding is part of the name because bundles carry the table, and verifiers in the field refute a table with an
+// unknown field. Such a verifier finds no value of this name, so it verifies the bundle and shows no considered value.
+func Subject(t *recordv1.NationalTable) (name string, first recordv1.Rounding) {
+	function, argument, _ := strings.Cut(t.GetValue(), "(")
+	if name, closed := strings.CutSuffix(argument, ")"); closed && name != "" {
+		switch function {
+		case "floor":
+			return name, recordv1.Rounding_ROUNDING_DOWN
+		case "round":
+			return name, recordv1.Rounding_ROUNDING_HALF_UP
+		}
+	}
+	return t.GetValue(), recordv1.Rounding_ROUNDING_UNSPECIFIED
+}
+
+// Displayed returns the value to which a table applies the permissible error: the measured value, rounded as Subject
+// reports. The table must pass CheckTable, and the value must be 0 to MaxNumber.
+func Displayed(t *recordv1.NationalTable, measured int64) int64 {
+	if _, first := Subject(t); first != recordv1.Rounding_ROUNDING_UNSPECIFIED {
+		return roundMillionths(measured*million, t.GetStep(), first)
+	}
+	return measured
+}
+
+// roundMillionths rounds a number of millionths to a multiple of step.
+func roundMillionths(exact, step int64, rounding recordv1.Rounding) int64 {
+	switch rounding {
+	case recordv1.Rounding_ROUNDING_HALF_UP:
+		exact += step * million / 2
+	case recordv1.Rounding_ROUNDING_UP:
+		exact += step*million - 1
+	}
+	return exact / (step * million) * step
+}
+
 // Considered is a measured value under a table. Numbers are in the table's unit
 // and scale.
 type Considered struct {
@@ -62,7 +103,7 @@ type Considered struct {
 
 const million = 1_000_000
 
-// Consider is measured minus the maximum permissible error, rounded to the
+// Consider is the Displayed value minus the maximum permissible error, rounded to the
 // table's step. Where that were negative it is 0; where rounding would lift it
 // above the measured value, it is rounded down. In a table by which the error is
 // only stated, it is the measured value, rounded. Errors are *reason.Error,
@@ -75,20 +116,15 @@ func Consider(t *recordv1.NationalTable, measured int64) (Considered, error) {
 		return Considered{}, reason.New(reason.InvalidStatement, "measured value %d, a table holds for 0 to %d", measured,
 			int64(MaxNumber))
 	}
-	c := Considered{Measured: measured, ErrorMillionths: permissible(t, measured)}
-	// All of these are at most 10^18, and the sums below at most 2 * 10^18, far
-	// from 2^63: measured, absolute and step are at most 10^12, ppm 10^6.
-	exact, step := max(0, measured*million-c.ErrorMillionths), t.GetStep()*million
-	if t.GetErrorOnlyStated() {
-		exact = measured * million
+	// Nothing overflows: measured, absolute and step are at most 10^12 and ppm 10^6. So displayed is at most
+	// 1.5 * 10^12, and the sums of millionths are at most 2.5 * 10^18.
+	displayed := Displayed(t, measured)
+	c := Considered{Measured: measured, ErrorMillionths: permissible(t, displayed)}
+	exact := displayed * million
+	if !t.GetErrorOnlyStated() {
+		exact = max(0, exact-c.ErrorMillionths)
 	}
-	switch t.GetRounding() {
-	case recordv1.Rounding_ROUNDING_HALF_UP:
-		exact += step / 2
-	case recordv1.Rounding_ROUNDING_UP:
-		exact += step - 1
-	}
-	c.Value = exact / step * t.GetStep()
+	c.Value = roundMillionths(exact, t.GetStep(), t.GetRounding())
 	if c.Value > measured && !t.GetErrorOnlyStated() {
 		c.Value -= t.GetStep()
 	}

@@ -37,6 +37,13 @@ func billed(r recordv1.Rounding, step int64) *recordv1.NationalTable {
 	return t
 }
 
+// first returns a table in whole km/h that is about value, such as "floor(speed)".
+func first(value string) *recordv1.NationalTable {
+	t := rounded(recordv1.Rounding_ROUNDING_HALF_UP, 1000)
+	t.Value = value
+	return t
+}
+
 func TestConsiderIsMeasuredMinusPermissibleError(t *testing.T) {
 	down, half, up := recordv1.Rounding_ROUNDING_DOWN, recordv1.Rounding_ROUNDING_HALF_UP, recordv1.Rounding_ROUNDING_UP
 	for _, c := range []struct {
@@ -59,6 +66,11 @@ func TestConsiderIsMeasuredMinusPermissibleError(t *testing.T) {
 		{"up, when it is whole", rounded(up, 1000), 80_000, 7_000_000_000, 73_000},
 		{"never above the measured value", rounded(up, 1_000_000), 150_000, 10_500_000_000, 0},
 		{"on a bill only rounded", billed(half, 1000), 149_500, 10_465_000_000, 150_000},
+		{"not rounded first", first("speed"), 108_900, 7_623_000_000, 101_000},
+		{"rounded down first", first("floor(speed)"), 108_900, 7_560_000_000, 100_000},
+		{"the band is the rounded value's", first("floor(speed)"), 100_999, 7_000_000_000, 93_000},
+		{"rounded half up first", first("round(speed)"), 149_500, 10_500_000_000, 140_000},
+		{"an unknown function is a name", first("ceil(speed)"), 149_500, 10_465_000_000, 139_000},
 		{"the largest", inService(), forensic.MaxNumber, 70_000_000_000_000_000, 930_000_000_000},
 		{"the largest, rounded by the largest step", rounded(up, forensic.MaxNumber), forensic.MaxNumber,
 			70_000_000_000_000_000, forensic.MaxNumber},
@@ -191,6 +203,7 @@ func TestConsideredVectors(t *testing.T) {
 		Bands           []*recordv1.ErrorBand `json:"bands"`
 		Rounding        string                `json:"rounding"`
 		Step            int64                 `json:"step"`
+		Value           string                `json:"value,omitempty"`
 		ErrorOnlyStated bool                  `json:"error_only_stated,omitempty"`
 		Measured        int64                 `json:"measured"`
 		ErrorMillionths int64                 `json:"errorMillionths"`
@@ -211,6 +224,7 @@ func TestConsideredVectors(t *testing.T) {
 	for rounding := recordv1.Rounding_ROUNDING_DOWN; rounding <= recordv1.Rounding_ROUNDING_UP; rounding++ {
 		tables = append(tables, billed(rounding, 1000))
 	}
+	tables = append(tables, first("floor(speed)"), first("round(speed)"))
 	for _, table := range tables {
 		for _, measured := range []int64{0, 6_999, 7_500, 99_999, 100_000, 100_001, 149_999, 150_000, forensic.MaxNumber} {
 			c, err := forensic.Consider(table, measured)
@@ -218,8 +232,7 @@ func TestConsideredVectors(t *testing.T) {
 				t.Fatal(err)
 			}
 			list = append(list, vector{table.GetBands(), table.GetRounding().String(), table.GetStep(),
-				table.GetErrorOnlyStated(), measured,
-				c.ErrorMillionths, c.Value})
+				table.GetValue(), table.GetErrorOnlyStated(), measured, c.ErrorMillionths, c.Value})
 		}
 	}
 	golden.JSON(t, "considered.json", list)

@@ -67,6 +67,8 @@ type Considered struct {
 	Considered       string `json:"considered,omitempty"`
 	Table            *Table `json:"table,omitempty"`
 	Why              string `json:"none,omitempty"` // why there is no considered value
+	// Displayed is the measured value as the table rounds it before it applies the error; empty if it does not.
+	Displayed string `json:"displayed,omitempty"`
 	// Spread is the largest difference among the values that the algorithm found
 	// in independent ways, where the schema has them.
 	Spread string `json:"spread,omitempty"`
@@ -95,7 +97,8 @@ type Table struct {
 // of a bare receipt, nor of what is no valid measurement in time.
 func considered(r *Measurement, c *Contents) (out Considered) {
 	if t := c.Table; t != nil {
-		out.Name, out.Unit = t.GetValue(), t.GetUnit()
+		out.Name, _ = forensic.Subject(t)
+		out.Unit = t.GetUnit()
 		out.Table = &Table{
 			ID: t.GetTableId(), Version: t.GetVersion(), ValidFrom: timeText(t.GetValidFromUnixNano()),
 			Source: t.GetSource(), Status: words(t.GetSourceStatus().String(), "SOURCE_STATUS_"),
@@ -129,25 +132,29 @@ func (out *Considered) fill(result abi.Output, schema *approval.Schema, t *recor
 		}
 		return 0, false
 	}
-	measured, ok := value(t.GetValue())
+	name, _ := forensic.Subject(t)
+	measured, ok := value(name)
 	if !ok {
-		out.Why = fmt.Sprintf("the algorithm gives no %s in %s times 10^%d, which the table is about", t.GetValue(),
+		out.Why = fmt.Sprintf("the algorithm gives no %s in %s times 10^%d, which the table is about", name,
 			t.GetUnit(), scale)
 		return
 	}
 	out.Measured = approval.Decimal(measured, scale)
-	if u, ok := value(t.GetValue() + approval.UncertaintySuffix); ok {
+	if u, ok := value(name + approval.UncertaintySuffix); ok {
 		out.Uncertainty = approval.Decimal(u, scale)
 	}
-	out.Spread = spread(value, t.GetValue(), scale)
+	out.Spread = spread(value, name, scale)
 	c, err := forensic.Consider(t, measured)
 	if err != nil {
 		out.Why = err.Error()
 		return
 	}
+	if name != t.GetValue() {
+		out.Displayed = approval.Decimal(forensic.Displayed(t, measured), scale)
+	}
 	out.ErrorOnlyStated = t.GetErrorOnlyStated()
 	out.PermissibleError = ShortDecimal(c.ErrorMillionths, scale-6)
-	considered := approval.Field{Name: t.GetValue(), Unit: t.GetUnit(), Scale: scale}.Value(c.Value)
+	considered := approval.Field{Name: name, Unit: t.GetUnit(), Scale: scale}.Value(c.Value)
 	out.Considered, out.value = considered.Text, &considered
 }
 
@@ -181,6 +188,9 @@ func (out *Considered) String() string {
 	text := fmt.Sprintf("%s: considered %s%s, measured %s%s", out.Name, out.Considered, unit, out.Measured, unit)
 	if out.Uncertainty != "" {
 		text += fmt.Sprintf(" (U %s%s, k = 2)", out.Uncertainty, unit)
+	}
+	if out.Displayed != "" {
+		text += fmt.Sprintf(", rounded to %s%s", out.Displayed, unit)
 	}
 	text += fmt.Sprintf(", permissible error %s%s", out.PermissibleError, unit)
 	if out.ErrorOnlyStated {

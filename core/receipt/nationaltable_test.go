@@ -84,6 +84,23 @@ func TestS2_ConsideredUnderTheVersionInForceAtTheCapture(t *testing.T) {
 	}
 }
 
+func TestATableRoundsTheMeasuredValueFirst(t *testing.T) {
+	n := receipttest.Found(t, algorithm())
+	table := sumTable(n.Network, "br")
+	table.Value, table.Step, table.Rounding = "floor(sum)", 1000, recordv1.Rounding_ROUNDING_HALF_UP
+	n.Accept(n.Sign(table, statetest.Body()))
+	n.NowUnix += 60
+	n.NationalTable = "br"
+	n.Register("m-1")
+	index := n.Measure([]int{0, 1}, receipttest.Capture{Meter: "m-1", Samples: receipttest.Pulse(900, 5)})[0]
+	contents, report := verify(t, n, n.Bundle(index), nil)
+	c := receipt.Describe(contents.Receipt, contents).Considered
+	if report.Verdict != receipt.Verified || c.Name != "sum" || c.Measured != "28.567" || c.Displayed != "28.000" ||
+		c.Considered != "21.000" {
+		t.Errorf("got %+v, want 28.567 rounded to 28 and considered as 21\n%s", c, report.String())
+	}
+}
+
 func TestShortDecimal(t *testing.T) {
 	for _, c := range []struct {
 		number int64

@@ -8,6 +8,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/forensic"
 	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
@@ -70,7 +71,8 @@ func (v Verifier) recalculate(c *Contents, lives *Lives) (*Recalculated, error) 
 	case c.Table == nil:
 		r.Considered.Why = "no national table applies, or none is verified here"
 	default:
-		r.Considered.Name, r.Considered.Unit = c.Table.GetValue(), c.Table.GetUnit()
+		r.Considered.Name, _ = forensic.Subject(c.Table)
+		r.Considered.Unit = c.Table.GetUnit()
 		r.Considered.fill(result, schema, c.Table)
 	}
 	return r, nil

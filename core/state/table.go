@@ -97,7 +97,8 @@ func (t nationalTable) apply(b *Block, st *statement, ref *statev1.StatementRef)
 		switch {
 		case err != nil:
 			return err
-		case t.GetValue() != before.GetValue() || t.GetUnit() != before.GetUnit() || t.GetScale() != before.GetScale():
+		case !sameValue(t.NationalTable, before, b.recordVersion(st)) ||
+			t.GetUnit() != before.GetUnit() || t.GetScale() != before.GetScale():
 			return reason.New(reason.InvalidStatement,
 				"version %d is about %s in %s times 10^%d, table %s about %s in %s times 10^%d; that never changes",
 				t.GetVersion(), t.GetValue(), t.GetUnit(), t.GetScale(), t.GetTableId(), before.GetValue(), before.GetUnit(),
@@ -114,6 +115,19 @@ func (t nationalTable) apply(b *Block, st *statement, ref *statev1.StatementRef)
 	})
 	b.putMessage(TableKey(t.GetTableId()), value)
 	return nil
+}
+
+// roundFirstSince is the record version from which a table's versions may differ in how they round the measured value.
+const roundFirstSince = 5
+
+// sameValue reports whether two versions of a table are about the same value.
+func sameValue(a, b *recordv1.NationalTable, recordVersion uint32) bool {
+	if recordVersion < roundFirstSince {
+		return a.GetValue() == b.GetValue()
+	}
+	nameA, _ := forensic.Subject(a)
+	nameB, _ := forensic.Subject(b)
+	return nameA == nameB
 }
 
 func tableOf(v *statev1.Version) (*recordv1.NationalTable, error) {

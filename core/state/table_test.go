@@ -79,6 +79,19 @@ func TestS4_Tables(t *testing.T) {
 	})
 }
 
+func TestS4_ATableCanStartToRoundFirstFromRecordVersion5(t *testing.T) {
+	for version, want := range map[uint32]reason.Reason{4: reason.InvalidStatement, 5: ""} {
+		n := statetest.New(t, statetest.Options{RecordVersion: version})
+		n.Accept(n.Sign(n.Table("br"), statetest.Body()))
+		n.NowUnix += 3600
+		next := n.Table("br")
+		next.Value = "floor(length)"
+		refuseStatement(t, n, n.Sign(next, statetest.Body()), reason.InvalidStatement)
+		next.Value = "floor(speed)"
+		refuseStatement(t, n, n.Sign(next, statetest.Body()), want)
+	}
+}
+
 // No version covers a capture that was taken before it was recorded: what a
 // measurement is considered as never changes.
 func TestS2_ATableChangesNoMeasurementOnTheLedger(t *testing.T) {

@@ -1,4 +1,6 @@
 """The considered value of a measured one under a national table (docs/formats.md, "National tables")."""
+import re
+
 from wire import need
 
 MILLION, LARGEST = 10**6, 10**12
@@ -15,13 +17,22 @@ def check(bands, rounding, step):
         need(0 <= band["absolute"] <= LARGEST and band["relative_ppm"] <= MILLION, "an error beyond its bound")
 
 
-def considered(bands, rounding, step, measured, error_only_stated=False):
+def displayed(value, step, measured):
+    """Returns the measured value as a table rounds it first, if its `value` is floor(NAME) or round(NAME)."""
+    form = re.fullmatch(r"(floor|round)\(.+\)", value, re.DOTALL)
+    if not form:
+        return measured
+    return (2 * measured + (step if form[1] == "round" else 0)) // (2 * step) * step
+
+
+def considered(bands, rounding, step, measured, error_only_stated=False, value=""):
     """The permissible error in millionths, and the considered value, both in the table's unit and scale."""
     check(bands, rounding, step)
     need(0 <= measured <= LARGEST, "a table holds for 0 to 10^12, not for %d" % measured)
-    band = next((band for band in bands[:-1] if measured <= band["up_to"]), bands[-1])
-    error = band["absolute"] * MILLION or measured * band["relative_ppm"]
+    shown = displayed(value, step, measured)
+    band = next((band for band in bands[:-1] if shown <= band["up_to"]), bands[-1])
+    error = band["absolute"] * MILLION or shown * band["relative_ppm"]
     add = {DOWN: 0, HALF_UP: step * MILLION // 2, UP: step * MILLION - 1}[rounding]
-    exact = measured * MILLION if error_only_stated else max(0, measured * MILLION - error)
-    value = (exact + add) // (step * MILLION) * step
-    return error, value - step if value > measured and not error_only_stated else value
+    exact = shown * MILLION if error_only_stated else max(0, shown * MILLION - error)
+    result = (exact + add) // (step * MILLION) * step
+    return error, result - step if result > measured and not error_only_stated else result

@@ -60,7 +60,8 @@ class Vectors(unittest.TestCase):
         for v in load("considered.json"):
             bands = [{name: band.get(name, 0) for name in ("up_to", "absolute", "relative_ppm")} for band in v["bands"]]
             rounding = {"ROUNDING_DOWN": table.DOWN, "ROUNDING_HALF_UP": table.HALF_UP, "ROUNDING_UP": table.UP}[v["rounding"]]
-            got = table.considered(bands, rounding, v["step"], v["measured"], v.get("error_only_stated", False))
+            got = table.considered(bands, rounding, v["step"], v["measured"], v.get("error_only_stated", False),
+                                   v.get("value", ""))
             self.assertEqual(got, (v["errorMillionths"], v["considered"]), v)
 
     def test_completeness(self):

@@ -15,6 +15,7 @@ import (
 // Considered is what a table makes of a measured value.
 type Considered struct {
 	Measured         string `json:"measured"`
+	Displayed        string `json:"displayed,omitempty"` // Measured, if the table rounds it first
 	PermissibleError string `json:"permissibleError"`
 	Considered       string `json:"considered"`
 	Unit             string `json:"unit"`
@@ -24,7 +25,11 @@ type Considered struct {
 
 // String is the result for people, with its units.
 func (c *Considered) String() string {
-	return fmt.Sprintf("measured %s %s, permissible error %s %s, considered %s %s\n%s (%s)\n", c.Measured, c.Unit,
+	measured := c.Measured + " " + c.Unit
+	if c.Displayed != "" && c.Displayed != c.Measured {
+		measured += ", rounded to " + c.Displayed + " " + c.Unit
+	}
+	return fmt.Sprintf("measured %s, permissible error %s %s, considered %s %s\n%s (%s)\n", measured,
 		c.PermissibleError, c.Unit, c.Considered, c.Unit, c.Source,
 		statement.Word(recordv1.SourceStatus(recordv1.SourceStatus_value[c.SourceStatus])))
 }
@@ -36,7 +41,8 @@ var ErrValue = errors.New("not a value")
 // error about the text is ErrValue.
 func Consider(t *recordv1.NationalTable, value string) (*Considered, error) {
 	scale := int(t.GetScale())
-	field := approval.Field{Name: t.GetValue(), Unit: t.GetUnit(), Scale: scale}
+	name, _ := forensic.Subject(t)
+	field := approval.Field{Name: name, Unit: t.GetUnit(), Scale: scale}
 	if strings.TrimRight(value, "+-0123456789. ") == "" { // without a unit it is in the table's
 		value += " " + t.GetUnit()
 	}
@@ -51,8 +57,12 @@ func Consider(t *recordv1.NationalTable, value string) (*Considered, error) {
 	if err != nil {
 		return nil, err
 	}
+	displayed := ""
+	if name != t.GetValue() {
+		displayed = receipt.Decimal(forensic.Displayed(t, measured), scale)
+	}
 	return &Considered{
-		Measured: receipt.Decimal(measured, scale), Considered: receipt.Decimal(c.Value, scale),
+		Measured: receipt.Decimal(measured, scale), Considered: receipt.Decimal(c.Value, scale), Displayed: displayed,
 		PermissibleError: receipt.ShortDecimal(c.ErrorMillionths, scale-6), Unit: t.GetUnit(),
 		Source: t.GetSource(), SourceStatus: t.GetSourceStatus().String(),
 	}, nil

@@ -102,7 +102,11 @@ func bandsText(m *recordv1.NationalTable) string {
 	if m.GetErrorOnlyStated() {
 		taken = "only stated"
 	}
-	return fmt.Sprintf("%s: %s, %s; rounded %s to multiples of %s", m.GetValue(), strings.Join(parts, ", "), taken,
+	name, first := forensic.Subject(m)
+	if first != recordv1.Rounding_ROUNDING_UNSPECIFIED {
+		name += ", first rounded " + statement.Word(first)
+	}
+	return fmt.Sprintf("%s: %s, %s; rounded %s to multiples of %s", name, strings.Join(parts, ", "), taken,
 		statement.Word(m.GetRounding()), field.Value(m.GetStep()).Readable())
 }
 
@@ -134,8 +138,9 @@ func Unmeasured(t *recordv1.NationalTable, values []approval.Field) (why string,
 	inUnits := func(name, unit string, scale int) string {
 		return fmt.Sprintf("%q in steps of %s", name, approval.Field{Unit: unit, Scale: scale}.Step())
 	}
+	name, _ := forensic.Subject(t)
 	same := func(f approval.Field) bool {
-		return f.Name == t.GetValue() && f.Unit == t.GetUnit() && f.Scale == int(t.GetScale())
+		return f.Name == name && f.Unit == t.GetUnit() && f.Scale == int(t.GetScale())
 	}
 	if slices.ContainsFunc(values, same) {
 		return "", false
@@ -145,11 +150,11 @@ func Unmeasured(t *recordv1.NationalTable, values []approval.Field) (why string,
 		names[i] = f.Name
 	}
 	hint := ""
-	if i := slices.Index(names, nearest.Name(t.GetValue(), names)); i >= 0 {
+	if i := slices.Index(names, nearest.Name(name, names)); i >= 0 {
 		hint = ", but " + inUnits(values[i].Name, values[i].Unit, values[i].Scale)
 	}
 	return fmt.Sprintf("%s, which the national table %s is about%s; the table will not apply to any measurement",
-		inUnits(t.GetValue(), t.GetUnit(), int(t.GetScale())), t.GetTableId(), hint), hint != ""
+		inUnits(name, t.GetUnit(), int(t.GetScale())), t.GetTableId(), hint), hint != ""
 }
 
 // Newest is the newest version of a table on a ledger; nil without one.

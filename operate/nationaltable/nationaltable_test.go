@@ -13,7 +13,6 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/speed"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/forensic"
-	"github.com/lacre-metrology/lacre/core/receipt"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/platform/userfile/userfiletest"
 )
@@ -38,7 +37,7 @@ func TestValuesToConsider(t *testing.T) {
 		}
 	}
 	got, err := Consider(br, "150")
-	if want := "measured 150.000 km/h, permissible error 10.5 km/h, considered 139.500 km/h\n"; err != nil ||
+	if want := "measured 150.000 km/h, permissible error 10.5 km/h, considered 140.000 km/h\n"; err != nil ||
 		!strings.HasPrefix(got.String(), want) || !strings.HasSuffix(got.String(), " (secondary)\n") {
 		t.Errorf("%v, %v; want %s", got, err, want)
 	}
@@ -56,8 +55,9 @@ func TestExampleTablesFitTheirModules(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		name, _ := forensic.Subject(table)
 		if !slices.ContainsFunc(slices.Concat(speed.Schema().Values, energy.Schema().Values), func(f schema.Field) bool {
-			return table.GetValue() == f.Name && table.GetUnit() == f.Unit && int(table.GetScale()) == f.Scale
+			return name == f.Name && table.GetUnit() == f.Unit && int(table.GetScale()) == f.Scale
 		}) {
 			t.Errorf("%s is about %s in %s times 10^%d, which no module gives", file, table.GetValue(), table.GetUnit(),
 				table.GetScale())
@@ -74,9 +74,12 @@ func TestExampleTablesFitTheirModules(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := forensic.Consider(br, 150_000)
-	if err != nil || receipt.Decimal(c.Value, -3) != "139.500" {
-		t.Errorf("150 km/h is considered as %d, %v", c.Value, err)
+	for measured, want := range map[int64]int64{71: 64, 104: 97, 107: 100, 108: 100, 109: 101, 120: 112, 150: 140} {
+		for _, fraction := range []int64{0, 499, 999} {
+			if c, err := forensic.Consider(br, 1000*measured+fraction); err != nil || c.Value != 1000*want {
+				t.Errorf("%d.%03d km/h is considered as %d, %v; want %d km/h", measured, fraction, c.Value, err, want)
+			}
+		}
 	}
 }
 
@@ -153,7 +156,7 @@ func TestTablesAsPeopleSaveThem(t *testing.T) {
 		"numbers unquoted": strings.ReplaceAll(plain, `"100000"`, "100000"),
 	} {
 		table, err := Read(saved(t, text))
-		if err != nil || table.GetBands()[0].GetUpTo() != 100_000 || table.GetValue() != "speed" {
+		if err != nil || table.GetBands()[0].GetUpTo() != 100_000 || table.GetValue() != "floor(speed)" {
 			t.Errorf("%s: %v, %v", name, table, err)
 		}
 	}
