@@ -40,6 +40,13 @@ type ImportOptions struct {
 	// RateHz is how many rows were taken in a second, if that is known: a column of
 	// times must say the same.
 	RateHz float64
+
+	// TimeColumns are the columns that have times or row numbers, counted from 1 as in the file. All others are
+	// channels. If it is nil, ReadRecording finds them; if it is empty but not nil, there are none.
+	TimeColumns []int
+	// NoRamps is set if no channel of the instrument changes by even steps over a whole recording. A column that does
+	// is then taken for times, whatever its name.
+	NoRamps bool
 }
 
 // autoPeak is where the automatic scale puts the largest deviation.
@@ -100,7 +107,7 @@ func ReadRecording(r io.Reader, options ImportOptions) (*Recording, error) {
 	if err != nil {
 		return nil, err
 	}
-	channels, remarks, whole, err := withoutTimes(table, options.RateHz)
+	channels, remarks, whole, err := withoutTimes(table, options)
 	if err != nil {
 		return nil, err
 	}

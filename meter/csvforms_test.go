@@ -2,7 +2,9 @@ package meter
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"math"
 	"reflect"
 	"regexp"
 	"strings"
@@ -179,6 +181,49 @@ func TestCoarseTimesAreRemarkedOn(t *testing.T) {
 	if got, err := ReadRecording(strings.NewReader(text), ImportOptions{RateHz: 1000}); err == nil ||
 		!strings.Contains(err.Error(), "line 2: it is empty") {
 		t.Errorf("an empty line: %+v, %v", got, err)
+	}
+}
+
+// A channel that changes by even steps is kept, or the file is refused. It is never dropped as times.
+func TestAGuessOfTimesNeverCostsAChannel(t *testing.T) {
+	file := func(head, format string, step float64) string {
+		var b strings.Builder
+		for i := range 60 {
+			fmt.Fprintf(&b, format, i*i%7, 20+math.Floor(float64(i)*step))
+		}
+		return head + b.String()
+	}
+	const second, first = "%[1]v,%[2]v\n", "%[2]v,%[1]v\n"
+	none, both := ImportOptions{TimeColumns: []int{}}, ImportOptions{Scales: []float64{1, 1}}
+	for name, c := range map[string]struct {
+		text     string
+		options  ImportOptions
+		channels int // 0: refused with ErrTimeColumn
+	}{
+		"a slow rise":               {file("pulses,temperature\n", second, 0.3), ImportOptions{}, 2},
+		"a slow rise without names": {file("", second, 0.3), ImportOptions{}, 2},
+		"T with a unit":             {file("pulses,T (°C)\n", second, 0.3), ImportOptions{}, 2},
+		"T above a unit":            {file("pulses,T\ncount,K\n", second, 0.3), ImportOptions{}, 2},
+		"steps of row numbers":      {file("pulses,temperature\n", second, 1), ImportOptions{}, 0},
+		"a rise in the first":       {file("temperature,pulses\n", first, 0.3), ImportOptions{}, 0},
+		"a scale for each":          {file("temperature,pulses\n", first, 1), both, 2},
+		"no times, by option":       {file("time,pulses\n", first, 1), none, 2},
+		"times, by option":          {file("pulses,czas\n", second, 1), ImportOptions{TimeColumns: []int{2}}, 1},
+		"an instrument's signals":   {file("loop,czas\n", second, 1), ImportOptions{NoRamps: true}, 1},
+		"row numbers":               {file("Sample No.,pulses\n", first, 1), ImportOptions{}, 1},
+		"a bare T that falls":       {file("pulses,T\n", second, -1), ImportOptions{}, 0},
+	} {
+		c.options.RateHz = 10
+		got, err := ReadRecording(strings.NewReader(c.text), c.options)
+		if c.channels == 0 && !errors.Is(err, ErrTimeColumn) || c.channels > 0 && (err != nil || len(got.Channels) != c.channels) {
+			t.Errorf("%s: %+v, %v; want %d channels", name, got, err, c.channels)
+		}
+	}
+	for _, columns := range [][]int{{3}, {1}} {
+		text := file("pulses,time\n", second, 1)
+		if _, err := ReadRecording(strings.NewReader(text), ImportOptions{RateHz: 10, TimeColumns: columns}); err == nil {
+			t.Errorf("column %d is accepted as times", columns[0])
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package meter
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"regexp"
@@ -21,30 +22,96 @@ var timeNames = regexp.MustCompile(`(?i)^(t|time|date|date *(and|/|&)? *time|tim
 	`zeit|datum|uhrzeit|zeitstempel|tempo|hora|tiempo|fecha|temps|heure)` +
 	`[ _]*(s|sec|seconds|ms|µs|us|ns)?\s*([\[(/].*)?$`)
 
+// temperature matches a "T" whose unit shows that it is not a time.
+var temperature = regexp.MustCompile(`(?i)^t[ _]*[\[(/]\s*([°º]|deg|[mc]?[KCF]\b)`)
+
+// indexNames match names that suggest times or row numbers. They count only for a column with even steps.
+var indexNames = regexp.MustCompile(`(?i)time|zeit|elapsed|unnamed|^(col(umn)?|v|var|field)?[ _]*\d*$|(^|\PL)` +
+	`(t|x|i|n|no|nr|num|number|id|idx|index|row|line|scan|seq|samples?|ticks?|amostra|tempo|s|secs?|seconds|ms|[uµμ]s|ns)` +
+	`($|\PL)`)
+
+// ErrTimeColumn is wrapped by the errors about a column that was taken for times, or that may have times.
+// ImportOptions.TimeColumns overrides the guess.
+var ErrTimeColumn = errors.New("the column of times was guessed")
+
+// guessError is an error that wraps ErrTimeColumn without adding to its text.
+type guessError struct{ error }
+
+func (e guessError) Unwrap() []error { return []error{e.error, ErrTimeColumn} }
+
+// timeColumns reports for each column whether it has times or row numbers.
+func timeColumns(table *tabular.Numbers, options ImportOptions) ([]bool, error) {
+	if options.TimeColumns == nil {
+		return guessTimeColumns(table, options)
+	}
+	times := make([]bool, len(table.Columns))
+	for _, number := range options.TimeColumns {
+		at := slices.IndexFunc(table.Columns, func(c tabular.Column) bool { return c.Number == number })
+		if at < 0 {
+			return nil, &LineError{Line: table.Lines[0], Reason: fmt.Sprintf("there is no column %d for the times", number)}
+		}
+		times[at] = true
+	}
+	for i, c := range table.Columns {
+		if c.Clock && !times[i] {
+			return nil, &LineError{Line: table.Lines[0], Column: c.Number,
+				Reason: "dates and times of day cannot be a channel: add the column to those with times"}
+		}
+	}
+	return times, nil
+}
+
+// guessTimeColumns finds times by their form, their name or their even steps. It refuses a column with even steps
+// that could also be a channel.
+func guessTimeColumns(table *tabular.Numbers, options ImportOptions) ([]bool, error) {
+	times, even := make([]bool, len(table.Columns)), make([]bool, len(table.Columns))
+	others, uneven := 0, false
+	for i, c := range table.Columns {
+		if times[i] = named(c); !times[i] {
+			even[i] = evenly(c)
+			others, uneven = others+1, uneven || !even[i]
+		}
+	}
+	if !uneven || others == len(options.Scales) { // even steps are no sign, or each column has a scale
+		return times, nil
+	}
+	for i, c := range table.Columns {
+		if !even[i] {
+			continue
+		}
+		leading := !slices.Contains(times[:i], false) // no channel precedes it
+		labelled := slices.ContainsFunc(c.Names, func(name string) bool { return name != "" })
+		index := slices.ContainsFunc(c.Names, func(name string) bool { return name != "" && indexNames.MatchString(name) })
+		switch {
+		case options.NoRamps, leading && (index || !labelled), len(options.Scales) > 0 && index:
+			times[i] = true
+		case leading || stepOf(c, steps(c), options.RateHz) > 0:
+			return nil, guessError{&LineError{Line: table.Lines[0], Column: c.Number,
+				Reason: "the column changes by even steps, so it can be times or a channel"}}
+		}
+	}
+	return times, nil
+}
+
 // withoutTimes takes the columns that say when a row was taken out of a table, after
 // it has checked that no row is missing; whole says that one is fine enough to show it.
-func withoutTimes(table *tabular.Numbers, rateHz float64) (
+func withoutTimes(table *tabular.Numbers, options ImportOptions) (
 	channels []tabular.Column, remarks []string, whole bool, err error,
 ) {
-	var even []bool // of the columns that no name and no colon gives away
-	for _, c := range table.Columns {
-		if !named(c) {
-			even = append(even, evenly(c))
-		}
+	times, err := timeColumns(table, options)
+	if err != nil {
+		return nil, nil, false, err
 	}
-	if !slices.Contains(even, false) {
-		clear(even) // where every column changes evenly, that says nothing
-	}
-	for _, c := range table.Columns {
-		time := named(c)
-		if !time {
-			time, even = even[0], even[1:]
-		}
-		if !time {
+	rateHz := options.RateHz
+	for i, c := range table.Columns {
+		if !times[i] {
 			channels = append(channels, c)
 			continue
 		}
 		if err := checkTimes(c, table.Lines, rateHz); err != nil {
+			if options.TimeColumns == nil && !c.Clock {
+				err = guessError{err}
+			}
 			return nil, nil, false, err
 		}
 		whole = whole || !coarse(c, rateHz)
@@ -65,7 +132,10 @@ func coarse(c tabular.Column, rateHz float64) bool {
 }
 
 func named(c tabular.Column) bool {
-	return c.Clock || slices.ContainsFunc(c.Names, timeNames.MatchString)
+	above := slices.Clone(c.Names)
+	slices.Reverse(above) // a unit may be in the row below its name
+	return c.Clock || slices.ContainsFunc(c.Names, timeNames.MatchString) &&
+		!temperature.MatchString(strings.Join(above, "/")) && !slices.ContainsFunc(c.Names, temperature.MatchString)
 }
 
 // steps are the differences of adjacent rows; a day begins at midnight.

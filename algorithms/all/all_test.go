@@ -98,3 +98,42 @@ func TestWhichMetersMayStandAtHome(t *testing.T) {
 		}
 	}
 }
+
+// A module calls its input malformed exactly when a parameter or the rate is outside the ranges that it states.
+func TestRangesAreThoseOfTheModules(t *testing.T) {
+	const malformed = 1
+	for _, i := range instrument.All() {
+		for _, m := range i.Modules {
+			if m.Ranges == nil || m.Twin == nil {
+				continue
+			}
+			check := func(rate int64, parameters []int64) {
+				want := rate < m.Rates.Least || rate > m.Rates.Most
+				for at, r := range m.Ranges(parameters) {
+					want = want || parameters[at] < r.Least || parameters[at] > r.Most
+				}
+				silence := make([]int16, max(rate/1000+1, 1000))
+				input, err := abi.EncodeInput(abi.Input{SampleRateMillihertz: uint64(rate), Parameters: parameters,
+					Samples: [][]int16{silence, silence}})
+				if err != nil {
+					t.Fatal(err)
+				}
+				out, err := abi.DecodeOutput(m.Twin(input))
+				if err != nil || (out.Code == malformed) != want {
+					t.Errorf("%s %s at %d mHz with %v: code %d, %v", m.Name, m.Version, rate, parameters, out.Code, err)
+				}
+			}
+			edges := func(r instrument.Range) []int64 { return []int64{r.Least - 1, r.Least, r.Most, r.Most + 1} }
+			for _, rate := range edges(m.Rates) {
+				check(rate, m.Typical)
+			}
+			for at, r := range m.Ranges(m.Typical) {
+				for _, value := range edges(r) {
+					parameters := slices.Clone(m.Typical)
+					parameters[at] = value
+					check(int64(i.SampleRateMillihertz), parameters)
+				}
+			}
+		}
+	}
+}

@@ -74,12 +74,21 @@ type Module struct {
 	Typical  []int64
 	PerMeter []string
 
+	// Ranges returns the values that the module accepts for each parameter, which may depend on the others. Rates are
+	// the sample rates that it accepts, in mHz. Outside them the module refuses every recording. Both are unset if the
+	// module states none.
+	Ranges func(parameters []int64) []Range
+	Rates  Range
+
 	// HistogramWidth is that of the parts in which statistics count the measured value, in steps of its scale: 1000 for
 	// 1 km/h where the value is in thousandths. 0 puts values together that begin with the same two digits.
 	HistogramWidth int64
 
 	Digest [sha256.Size]byte // of Bytes; Register fills it in
 }
+
+// Range is an inclusive range of a parameter, in steps of its field.
+type Range struct{ Least, Most int64 }
 
 // Current is the module that new approvals are for.
 func (i *Instrument) Current() *Module { return &i.Modules[0] }

@@ -10,7 +10,13 @@ import (
 )
 
 // quantity is a number as people write it, and its unit.
-var quantity = regexp.MustCompile(`^([-+]?)(\d+)(?:\.(\d+))?(?:\s*([^\s\d.,].*))?$`)
+var quantity = regexp.MustCompile(`^([-+]?)(\d+)(?:\.(\d+))?(?:[eE]([-+]?\d{1,3}))?(?:\s*([^\s\d.,].*)|\s+(1\s*/.+))?$`)
+
+// typography replaces characters that word processors and spreadsheets write.
+var typography = strings.NewReplacer("−", "-", "\u00a0", " ", "\u202f", " ", "\u2009", " ")
+
+// reciprocal matches "1/K" as people also write it: "/K", "K-1", "K^-1" and "K⁻¹".
+var reciprocal = regexp.MustCompile(`^(?:1?\s*/\s*(.+)|(\pL+)(?:\^?-1|⁻¹))$`)
 
 // readable are units that are a power of ten of another without a prefix.
 var readable = map[string]struct {
@@ -39,23 +45,24 @@ func (f Field) Parse(text string) (int64, error) {
 		}
 		return int64(number), nil
 	}
-	part := quantity.FindStringSubmatch(strings.TrimSpace(text))
+	part := quantity.FindStringSubmatch(strings.TrimSpace(typography.Replace(text)))
 	if part == nil {
 		return 0, fmt.Errorf("%s: %.80q is not a number with a unit: write it as in \"%s\", with a point before the fraction "+
 			"and nothing between thousands", f.Name, text, f.example())
 	}
-	unit := part[4]
+	unit := part[5] + part[6]
 	if unit == "" {
 		unit = "1"
 	}
 	power, known := convert(unit, f.Unit)
 	if !known {
-		if part[4] == "" {
+		if unit == "1" {
 			return 0, fmt.Errorf("%s: %.80q has no unit: write it as in \"%s\"", f.Name, text, f.example())
 		}
 		return 0, fmt.Errorf("%s: the unit of %.80q is not one for %s: write it as in \"%s\"", f.Name, text, f.Unit, f.example())
 	}
-	digits, power := part[1]+part[2]+part[3], power-len(part[3])-f.Scale
+	exponent, _ := strconv.Atoi(part[4]) // 0 without one
+	digits, power := part[1]+part[2]+part[3], power+exponent-len(part[3])-f.Scale
 	if len(digits) > 40 || power > 40 || power < -60 {
 		return 0, fmt.Errorf("%s: %.80q is out of range", f.Name, text)
 	}
@@ -88,6 +95,9 @@ func convert(from, to string) (power int, known bool) {
 func base(unit string) (of string, power int) {
 	if r, ok := readable[unit]; ok {
 		return r.of, r.power
+	}
+	if part := reciprocal.FindStringSubmatch(unit); part != nil {
+		return "1/" + part[1] + part[2], 0
 	}
 	if above, below, ok := strings.Cut(unit, "/"); ok {
 		of, power = base(above)

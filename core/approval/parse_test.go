@@ -11,6 +11,7 @@ func TestQuantitiesAreReadExactly(t *testing.T) {
 	spacing := approval.Field{Name: "channel_spacing", Unit: "um"}
 	ratio := approval.Field{Name: "min_signal_to_noise", Unit: "1", Scale: -2}
 	threshold := approval.Field{Name: "threshold_rise", Unit: "permille"}
+	expansion := approval.Field{Name: "expansion", Unit: "1/K", Scale: -6}
 	for _, c := range []struct {
 		field approval.Field
 		text  string
@@ -18,6 +19,10 @@ func TestQuantitiesAreReadExactly(t *testing.T) {
 	}{
 		{spacing, "2.5 m", 2_500_000}, {spacing, " 2500mm ", 2_500_000}, {spacing, "2500000 um", 2_500_000},
 		{spacing, "250 cm", 2_500_000}, {spacing, "-6 µm", -6}, {ratio, "40", 4000}, {ratio, "40.25", 4025},
+		{spacing, "2.5E+03 mm", 2_500_000}, {spacing, "25e-1m", 2_500_000}, {spacing, "−6\u00a0um", -6},
+		{expansion, "0.00095 1/K", 950}, {expansion, "9.5e-4/K", 950}, {expansion, "950 ppm/K", 950},
+		{expansion, "0.00095 K⁻¹", 950}, {expansion, expansion.Value(-950).Readable(), -950},
+		{approval.Field{Name: "expansion", Unit: "ppm/K"}, "0.00095 1/K", 950},
 		{threshold, "25 %", 250}, {threshold, "250 permille", 250},
 		{approval.Field{Name: "mass", Unit: "kg", Scale: -3}, "1.5 t", 1_500_000},
 		{approval.Field{Name: "volume", Unit: "m3", Scale: -4}, "0.0012 m3", 12},
@@ -40,6 +45,8 @@ func TestQuantitiesAreReadExactly(t *testing.T) {
 		{spacing, "2,500 mm", "nothing between thousands"}, {spacing, "2500", "has no unit"}, {spacing, "", "not a number"},
 		{approval.Field{Name: "flow", Unit: "L/min"}, "1 L/h", "is not one for L/min"},
 		{approval.Field{Name: "limit", Unit: "ppm"}, "0.5", "has no unit"}, {spacing, "2.5 kg", "is not one for um"},
+		{expansion, "0.00095", "has no unit"}, {expansion, "1 1/s", "is not one for 1/K"}, {spacing, "2 1 m", "not a number"},
+		{spacing, "1e999 m", "out of range"}, {spacing, "2.5E+03", "has no unit"},
 		{spacing, "0.1 um", "finer than the steps of 1 um"},
 		{threshold, "0.25", "has no unit"}, {ratio, "40.251", "finer than the steps of 0.01"},
 		{spacing, "99999999999999999 m", "out of range"}, {spacing, strings.Repeat("9", 400) + " m", "out of range"},

@@ -77,7 +77,7 @@ func DigestFlag(into *string) *Flag[string] {
 // say.
 func KeyFlag(into *string) *Flag[string] {
 	return TextFlag(into, KindKey, func(text string) (string, error) {
-		plain := digest.Typed(text)
+		plain := Key(text)
 		if _, err := hex.DecodeString(plain); err != nil {
 			return "", fmt.Errorf("%.140q is not a public key in hexadecimal: %w", text, err)
 		}

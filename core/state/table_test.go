@@ -84,11 +84,17 @@ func TestS4_ATableCanStartToRoundFirstFromRecordVersion5(t *testing.T) {
 		n := statetest.New(t, statetest.Options{RecordVersion: version})
 		n.Accept(n.Sign(n.Table("br"), statetest.Body()))
 		n.NowUnix += 3600
-		next := n.Table("br")
-		next.Value = "floor(length)"
-		refuseStatement(t, n, n.Sign(next, statetest.Body()), reason.InvalidStatement)
-		next.Value = "floor(speed)"
-		refuseStatement(t, n, n.Sign(next, statetest.Body()), want)
+		submit := func(value string) reason.Reason {
+			next := n.Table("br")
+			next.Value = value
+			return n.Submit([][]byte{n.Sign(next, statetest.Body())}, nil)[0].Reason
+		}
+		if got := submit("floor(length)"); got != reason.InvalidStatement {
+			t.Errorf("record version %d: a table about another value gets %q", version, got)
+		}
+		if got := submit("floor(speed)"); got != want {
+			t.Errorf("record version %d: got %q, want %q", version, got, want)
+		}
 	}
 }
 

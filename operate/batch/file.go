@@ -63,7 +63,7 @@ func fromWorkbook(file []byte, wanted string) (t *Table, remark string, err erro
 		return nil, "", fmt.Errorf("the workbook has %d bytes, want at most %d MiB: save the sheet alone, or as CSV", len(file),
 			workbook.MaxFileBytes>>20)
 	}
-	sheets, err := workbook.Read(file, maxRows)
+	sheets, err := workbook.ReadLeniently(file, maxRows)
 	if err != nil {
 		return nil, "", err
 	}
@@ -104,17 +104,30 @@ func fromWorkbook(file []byte, wanted string) (t *Table, remark string, err erro
 		}
 		remark += fmt.Sprintf("hides %d rows, such as by a filter: they count too", s.Hidden)
 	}
+	if s.Stale > 0 {
+		if remark != "" {
+			remark += ". It "
+		}
+		remark += fmt.Sprintf("asks for its %d formulas to be recalculated, and their stored results were read: "+
+			"check them, or open and save the workbook", s.Stale)
+	}
 	return fromSheet(s), remark, nil
 }
 
 func fromSheet(s *workbook.Sheet) *Table {
-	t := &Table{rows: make([]tabular.Row, len(s.Rows)), numbers: make(map[[2]int]bool)}
+	t := &Table{rows: make([]tabular.Row, len(s.Rows)), numbers: make(map[[2]int]bool),
+		unreadable: make(map[[2]int]string), covered: make(map[[2]int]bool)}
 	for i, r := range s.Rows {
 		t.rows[i] = tabular.Row{Line: r.Number, Cells: make([]string, len(r.Cells))}
 		for c, cell := range r.Cells {
 			t.rows[i].Cells[c] = strings.TrimSpace(cell.Text)
-			if cell.Number {
-				t.numbers[[2]int{r.Number, c + 1}] = true
+			switch at := [2]int{r.Number, c + 1}; {
+			case cell.Number:
+				t.numbers[at] = true
+			case cell.Covered:
+				t.covered[at] = true
+			case cell.Fault != "":
+				t.unreadable[at] = cell.Fault
 			}
 		}
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -233,7 +234,7 @@ func (d *Drafting) verification(l *line) *recordv1.Verification {
 
 // module is the one that a line names, or else the one given; false after a fault.
 func (d *Drafting) module(l *line, otherwise string) (typeapproval.Module, bool) {
-	text := l.text("module")
+	text := l.moduleText(d.Modules)
 	if text == "" {
 		text = otherwise
 	}
@@ -254,6 +255,9 @@ func (l *line) values(schema *approval.Schema, before []approval.Value) []int64 
 	for _, f := range schema.Parameters {
 		if l.has(f.Name) {
 			given[f.Name] = l.quantity(f.Name, "")
+			if _, err := f.Parse(given[f.Name]); err != nil && given[f.Name] != "" {
+				l.fault(f.Name, "%v", err)
+			}
 		}
 	}
 	if len(*l.faults) > faults {
@@ -295,7 +299,7 @@ func (l *line) keys(m *statement.Meter, made func(string) (crypto.PublicKey, ide
 			l.fault("public-key", "%v", err)
 			return false
 		}
-	} else if key, err := founding.ParsePublicKey(digest.Typed(l.text("public-key"))); err != nil {
+	} else if key, err := founding.ParsePublicKey(notation.Key(l.text("public-key"))); err != nil {
 		l.fault("public-key", "%v", err)
 	} else if m.Public, err = public(key.Key); err != nil {
 		l.fault("public-key", "%v", err)

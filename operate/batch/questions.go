@@ -47,6 +47,7 @@ func (b Batch) Questions(known *Known, now time.Time, noCertificate ...string) (
 	var questions []statement.Question
 	first := make(map[string]string) // the meter of each certificate
 	recorded := known.certificates()
+	schemas := remembered(known.Schemas(statement.BuiltIn))
 	for i, e := range b {
 		if e.PayloadType == record.TypeApproval {
 			terms, err := approval.Parse(e.Payload)
@@ -68,7 +69,7 @@ func (b Batch) Questions(known *Known, now time.Time, noCertificate ...string) (
 		if err != nil {
 			return nil, err
 		}
-		asked := statement.OddTimes(m, now)
+		asked := append(statement.OddTimes(m, now), statement.OddParameters(m, schemas)...)
 		if c := certifiedBy(m, before); c != nil && c.certificate != "" && !slices.Contains(noCertificate, c.certificate) {
 			asked = append(asked, c.seen()...)
 			asked = append(asked, c.shared(first, recorded)...)

@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -50,8 +51,8 @@ var names = map[string][]string{
 	"seal":          {"seal number", "seal no", "seal no."},
 	"table":         {"national table"},
 	"certificate":   {"certificate number", "certificate no", "certificate no.", "verification certificate"},
-	"from":          {"valid from", "verified on", "verification date", "date of verification"},
-	"until":         {"valid until", "valid to"},
+	"from":          {"valid from", "verified from", "verified on", "verification date", "date of verification"},
+	"until":         {"valid until", "valid to", "verified until"},
 	"at":            {"effective from", "effective at"},
 	"reason":        {"why"},
 	"public-key":    {"key"},
@@ -99,6 +100,10 @@ type Table struct {
 	// numbers are the cells, by line and column, that a workbook has as numbers: their point is a
 	// decimal one.
 	numbers map[[2]int]bool
+	// unreadable has the reason for each cell of a workbook that has no value, and covered the cells that are merged
+	// with the one to their left. Both are faults only in a column that is used.
+	unreadable map[[2]int]string
+	covered    map[[2]int]bool
 }
 
 const (
@@ -119,21 +124,102 @@ func ParseTable(text string) (*Table, error) {
 			return &Table{}, fmt.Errorf("it has %d cells, want at most %d: delete the unused columns", n, maxSeparators)
 		}
 	}
-	rows, err := tabular.Texts(text, maxRows)
+	rows, err := tabular.Paragraphs(text, maxRows)
 	if at := (*tabular.Error)(nil); errors.As(err, &at) && at.Line > maxRows {
 		err = fmt.Errorf("%w: %w", err, errTooMany)
 	}
 	return &Table{rows: rows}, err
 }
 
-// head is the row that names the columns; -1 without one.
+// head is the row that names the columns; -1 without one. Of names that are merged over several rows, it is the last.
 func (t *Table) head() int {
-	return slices.IndexFunc(t.rows[:min(len(t.rows), maxTitles)], func(r tabular.Row) bool {
-		return slices.ContainsFunc(r.Cells, func(c string) bool {
-			name, _ := spell(c, []string{"meter"})
-			return name == "meter"
+	for i, r := range t.rows[:min(len(t.rows), maxTitles)] {
+		at := slices.IndexFunc(r.Cells, func(c string) bool {
+			_, is := spell(c, []string{"meter"})
+			return is
 		})
-	})
+		if at < 0 {
+			continue
+		}
+		for i+1 < len(t.rows) && at < len(t.rows[i+1].Cells) && t.rows[i+1].Cells[at] == r.Cells[at] {
+			i++
+		}
+		return i
+	}
+	return -1
+}
+
+// tidy returns one form of a text, however it was typed.
+func tidy(text string) string { return norm.NFC.String(strings.Join(strings.Fields(text), " ")) }
+
+// splitUnit splits a column's name from the unit behind it.
+func splitUnit(name string) (bare, unit string) {
+	part := unitBehind.FindStringSubmatch(name)
+	if part == nil {
+		return name, ""
+	}
+	if i := slices.IndexFunc(written, func(u string) bool { return strings.EqualFold(u, part[2]) }); i >= 0 {
+		return part[1], written[i]
+	}
+	return part[1], part[2]
+}
+
+// ignored returns the columns that ignore names, by index. A name that no column has exactly may lack the unit, or be
+// another name of the same column.
+func ignored(head, ignore []string) map[int]bool {
+	columns := make(map[int]bool)
+	for _, name := range ignore {
+		same := func(column string) bool { return strings.EqualFold(tidy(column), tidy(name)) }
+		exact := slices.ContainsFunc(head, same)
+		for i, column := range head {
+			bare, _ := splitUnit(tidy(column))
+			if _, similar := spell(bare, []string{tidy(name)}); same(column) || similar && !exact {
+				columns[i] = true
+			}
+		}
+	}
+	return columns
+}
+
+// layout is what a table's columns mean.
+type layout struct {
+	columns []cell       // text is the name; empty for a column that is not used
+	ignored map[int]bool // by index
+	listing bool         // the table comes from "lacre meter list --csv"
+	unused  []string     // the columns of a listing that the change cannot set
+}
+
+// layout reads the row that names the columns.
+func (t *Table) layout(head tabular.Row, wanted, ignore []string, faults *FaultsError) layout {
+	out := layout{columns: make([]cell, len(head.Cells)), ignored: ignored(head.Cells, ignore),
+		listing: isListing(head.Cells)}
+	accepted := wanted
+	if out.listing {
+		accepted = listingColumns(wanted)
+	}
+	for i, name := range head.Cells {
+		fault := func(format string, args ...any) {
+			*faults = append(*faults, &tabular.Error{Line: head.Line, Column: i + 1, Reason: fmt.Sprintf(format, args...)})
+		}
+		bare, unit := splitUnit(tidy(name))
+		known, ok := spell(bare, accepted)
+		_, isListed := spell(bare, listed)
+		switch reason := t.unreadable[[2]int{head.Line, i + 1}]; {
+		case reason != "":
+			fault("%s", reason)
+		case name == "" || out.ignored[i]:
+		case !ok && out.listing && isListed:
+			out.unused = append(out.unused, name)
+		case !ok:
+			fault("no statement says %q: rename the column to one of %s, or leave it out with --ignore %q", name,
+				strings.Join(wanted, ", "), tidy(name))
+		case slices.ContainsFunc(out.columns, func(c cell) bool { return c.text == known }):
+			fault("%q is a second column for %s: leave one out with --ignore", name, known)
+		default:
+			out.columns[i] = cell{text: known, unit: unit, column: i + 1}
+		}
+	}
+	return out
 }
 
 // read finds the row that names the columns, below any titles, and the lines below it. What is
@@ -148,32 +234,7 @@ func (t *Table) read(wanted, ignore []string, all map[string]string) ([]*line, e
 		return nil, fmt.Errorf("%d lines follow the names of the columns: %w", n, errTooMany)
 	}
 	var faults FaultsError
-	columns := make([]cell, len(rows[head].Cells)) // text is the name
-	for i, name := range rows[head].Cells {
-		bare, unit := name, ""
-		if part := unitBehind.FindStringSubmatch(name); part != nil {
-			bare, unit = part[1], part[2]
-			if i := slices.IndexFunc(written, func(u string) bool { return strings.EqualFold(u, unit) }); i >= 0 {
-				unit = written[i]
-			}
-		}
-		if name == "" || slices.ContainsFunc(ignore, func(s string) bool { return strings.EqualFold(s, name) }) {
-			continue
-		}
-		known, ok := spell(bare, wanted)
-		fault := func(format string, args ...any) {
-			faults = append(faults, &tabular.Error{Line: rows[head].Line, Column: i + 1, Reason: fmt.Sprintf(format, args...)})
-		}
-		switch {
-		case !ok:
-			fault("no statement says %q: rename the column to one of %s, or leave it out with --ignore %q", name,
-				strings.Join(wanted, ", "), name)
-		case slices.ContainsFunc(columns, func(c cell) bool { return c.text == known }):
-			fault("%q is a second column for %s: leave one out with --ignore", name, known)
-		default:
-			columns[i] = cell{text: known, unit: unit, column: i + 1}
-		}
-	}
+	layout := t.layout(rows[head], wanted, ignore, &faults)
 	for name := range all {
 		if !slices.Contains(wanted, name) {
 			return nil, fmt.Errorf("no statement says %q for all meters: want one of %s", name, strings.Join(wanted[1:], ", "))
@@ -188,24 +249,58 @@ func (t *Table) read(wanted, ignore []string, all map[string]string) ([]*line, e
 		for name, text := range all {
 			l.cells[name] = cell{text: text}
 		}
-		for i, text := range row.Cells {
-			text = norm.NFC.String(strings.Join(strings.Fields(text), " ")) // one name, however it was typed
-			if i >= len(columns) {
-				faults = append(faults, &tabular.Error{Line: row.Line, Column: i + 1,
-					Reason: fmt.Sprintf("%.40q stands in a column without a name", text)})
-			} else if text != "" && columns[i].text != "" {
-				l.cells[columns[i].text] = cell{text, columns[i].unit, columns[i].column, t.numbers[[2]int{row.Line, i + 1}]}
-			}
+		if t.fill(l, row, &layout) {
+			l.expandParameters(wanted)
+			lines = append(lines, l)
 		}
-		lines = append(lines, l)
-	}
-	if len(lines) == 0 {
-		return nil, fmt.Errorf("no line follows the names of the columns in line %d", rows[head].Line)
 	}
 	if len(faults) > 0 {
 		return lines, faults
 	}
+	if len(lines) == 0 {
+		return nil, fmt.Errorf("no line follows the names of the columns in line %d", rows[head].Line)
+	}
 	return lines, nil
+}
+
+// fill puts a row's cells into its line. It reports whether the line is to be drafted, which it is not if a used cell
+// has no value, or if the row is empty outside the ignored columns.
+func (t *Table) fill(l *line, row tabular.Row, layout *layout) bool {
+	filled, readable := false, true
+	for i, raw := range row.Cells {
+		at, text := [2]int{row.Line, i + 1}, tidy(raw)
+		fault := func(reason string) {
+			*l.faults = append(*l.faults, &tabular.Error{Line: row.Line, Column: i + 1, Reason: reason})
+		}
+		reason := cmp.Or(t.unreadable[at], t.textFault(raw))
+		filled = filled || !layout.ignored[i] && text+reason != ""
+		switch {
+		case i >= len(layout.columns) && text+reason != "":
+			fault(cmp.Or(reason, fmt.Sprintf("%.40q stands in a column without a name", text)))
+		case i >= len(layout.columns) || layout.columns[i].text == "":
+		case reason != "" || t.covered[at]:
+			fault(cmp.Or(reason, "the cell is merged with the one to its left: unmerge them, and give each column its value"))
+			readable = false
+		case text != "":
+			if layout.listing {
+				text = unquote(text)
+			}
+			c := layout.columns[i]
+			l.cells[c.text] = cell{text, c.unit, c.column, t.numbers[at]}
+		}
+	}
+	return filled && readable
+}
+
+// textFault returns why a cell's text is not a value, or "".
+func (t *Table) textFault(text string) string {
+	switch {
+	case tabular.ErrorValue(text):
+		return fmt.Sprintf("%.40q is a spreadsheet's error, not a value: correct the cell", text)
+	case t.numbers == nil: // in CSV, a line break may come from a stray quotation mark
+		return tabular.OneLine(text)
+	}
+	return ""
 }
 
 func (l *line) fault(name, format string, args ...any) {
@@ -228,11 +323,17 @@ func (l *line) needs(name string) string {
 // rewritten is a number on a plate or a paper after a program took it for a quantity: 4711 became "4711.0".
 var rewritten = regexp.MustCompile(`^(\d+)\.0+$`)
 
+// shortened is a long number after a spreadsheet cut it to a few digits, such as "4.71E+12".
+var shortened = regexp.MustCompile(`^\d([.,]\d+)?E\+\d\d$`)
+
 // label is a text that may consist of digits, such as the number of a seal.
 func (l *line) label(name string) string {
 	text := l.text(name)
 	if m := rewritten.FindStringSubmatch(text); m != nil {
 		l.fault(name, "%q was written as a quantity by the program that saved the table: write %s", text, m[1])
+	}
+	if shortened.MatchString(text) {
+		l.fault(name, "%q has lost digits: format the column as text, and write the number again", text)
 	}
 	return text
 }
@@ -264,7 +365,7 @@ func (l *line) quantity(name, usual string) string {
 		return ""
 	}
 	text := strings.ReplaceAll(c.text, ",", ".")
-	if last := text[len(text)-1]; last < '0' || last > '9' {
+	if last := text[len(text)-1]; last < '0' || last > '9' || strings.Trim(text, "0123456789.+-−eE ") != "" {
 		return text
 	}
 	if c.unit != "" {

@@ -73,7 +73,8 @@ func TestNumbersThatCanBeTwoAreRefused(t *testing.T) {
 
 // A program that took a seal's number for a quantity wrote another number.
 func TestNumbersOfSealsAreNoQuantities(t *testing.T) {
-	for text, want := range map[string]string{"4711": "", "4711.0": "write 4711", "12.5": "", "B-4711.0": ""} {
+	for text, want := range map[string]string{"4711": "", "4711.0": "write 4711", "12.5": "", "B-4711.0": "",
+		"4,71E+12": "has lost digits"} {
 		var faults FaultsError
 		l := &line{1, map[string]cell{"seal": {text: text, column: 1}}, &faults}
 		if got := l.label("seal"); got != text || (want == "") != (len(faults) == 0) ||

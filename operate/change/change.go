@@ -105,7 +105,7 @@ func organisations(c *recordv1.NetworkConfig, o Order) error {
 			return fmt.Errorf("root key %.80q: want ORGANISATION=KEY of an organisation of the network, the key as \"lacre key "+
 				"show\" prints it", text)
 		}
-		key, err := founding.ParsePublicKey(digest.Typed(typed))
+		key, err := founding.ParsePublicKey(notation.Key(typed))
 		if err != nil {
 			return fmt.Errorf("root key of %s: %w", id, err)
 		}

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/notation"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
@@ -32,7 +32,7 @@ func ParseBody(text string) (Body, error) {
 	list, needed, counted := strings.Cut(rest, ":")
 	b := Body{ID: id, Threshold: 1, Organisation: organisation}
 	for _, key := range strings.Split(list, ",") {
-		public, err := ParsePublicKey(digest.Typed(key))
+		public, err := ParsePublicKey(notation.Key(key))
 		if err != nil {
 			return Body{}, err
 		}

@@ -179,6 +179,9 @@ func (w *writer) field(f protoreflect.FieldDescriptor, v protoreflect.Value, ind
 		}
 	}
 	fmt.Fprintf(w.b, "%s%s: %s\n", indent, spaced(short), text)
+	if f.Name() == "valid_until_unix_nano" {
+		fmt.Fprintf(w.b, "%slast valid day: %s\n", indent, lastValidDay(time.Unix(0, v.Int())))
+	}
 }
 
 // whole is a number of any kind; no field with a unit is near 2^63.

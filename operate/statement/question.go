@@ -7,6 +7,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
@@ -34,6 +37,8 @@ const (
 	OddDates          Answer = "odd-dates"
 	SharedCertificate Answer = "shared-certificate"
 	Unseen            Answer = "unseen"
+	// OddNumbers has no flag: it is a question at a terminal, and a warning in a script.
+	OddNumbers Answer = "odd-numbers"
 )
 
 // farAway is how far from today a change hardly begins.
@@ -59,4 +64,48 @@ func OddTimes(m proto.Message, now time.Time) (questions []Question) {
 		}
 	}
 	return questions
+}
+
+// OddParameters asks about the sample rate and the parameters of a statement that are outside the ranges of a built-in
+// instrument. A module that is not built in has the ranges of one with the same parameters and measured value.
+func OddParameters(m proto.Message, schemas Schemas) []Question {
+	given, ok := m.(interface {
+		parametrised
+		GetSampleRateMillihertz() uint64
+	})
+	if !ok {
+		return nil
+	}
+	sum, err := digest.FromBytes(given.GetAlgorithm())
+	if err != nil {
+		return nil
+	}
+	_, module := instrument.ByModule(sum)
+	if module == nil {
+		if schema, _ := schemas(sum); schema != nil {
+			_, module = instrument.Like(schema.Definition())
+		}
+	}
+	parameters := given.GetParameters()
+	if module == nil || module.Ranges == nil || len(parameters) != len(module.Parameters) {
+		return nil
+	}
+	var doubts []string
+	check := func(f approval.Field, value int64, r instrument.Range) {
+		if value < r.Least || value > r.Most {
+			doubts = append(doubts, fmt.Sprintf("%s is %s, outside %s to %s", f.Name, f.Value(value).Readable(),
+				f.Value(r.Least).Readable(), f.Value(r.Most).Readable()))
+		}
+	}
+	for i, r := range module.Ranges(parameters) {
+		f := module.Parameters[i]
+		check(approval.Field{Name: f.Name, Unit: f.Unit, Scale: f.Scale}, parameters[i], r)
+	}
+	check(approval.Field{Name: "the sample rate", Unit: "Hz", Scale: -3}, int64(given.GetSampleRateMillihertz()),
+		module.Rates)
+	if len(doubts) == 0 {
+		return nil
+	}
+	return []Question{{Answer: OddNumbers, Text: fmt.Sprintf("%s: are the units right? Module %s %s refuses every "+
+		"recording with such parameters", strings.Join(doubts, "; "), module.Name, module.Version)}}
 }

@@ -82,6 +82,7 @@ func writeApproval(b *strings.Builder, a *approval.Approval) {
 	row("notified body", "%s", a.NotifiedBody)
 	row("valid from", "%s", seconds(a.NotBeforeUnix))
 	row("valid until", "%s (captures from then on are not covered)", seconds(a.NotAfterUnix))
+	row("last valid day", "%s", lastValidDay(time.Unix(a.NotAfterUnix, 0)))
 	row("endorsement policy", "%s", a.Policy)
 	if n := a.Policy.Fewest(); n == 1 {
 		row("", "one organisation alone could endorse a wrong result")
@@ -113,6 +114,14 @@ func writeApproval(b *strings.Builder, a *approval.Approval) {
 		row("predecessor", "%s", a.Predecessor)
 	}
 	row("issued at", "%s (by the signer's clock; for information only)", seconds(a.IssuedAtUnix))
+}
+
+// lastValidDay returns the last day of a validity with an exclusive end, and when it ends if not at midnight.
+func lastValidDay(end time.Time) string {
+	if end = end.UTC(); end.Equal(end.Truncate(24 * time.Hour)) {
+		return end.AddDate(0, 0, -1).Format(time.DateOnly) + " UTC"
+	}
+	return end.Format("2006-01-02, until 15:04:05 UTC")
 }
 
 func seconds(unix int64) string { return time.Unix(unix, 0).UTC().Format(time.RFC3339) }

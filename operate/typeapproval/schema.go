@@ -1,9 +1,11 @@
 package typeapproval
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -38,4 +40,28 @@ func ReadSchema(file string) (s approval.Schema, err error) {
 		err = errors.New(wrong.Detail) // no sender's fault, as its reason would say
 	}
 	return s, err
+}
+
+// Unscaled asks about the fields of a schema's file that have no "scale". ReadSchema gives them the scale 0, which is
+// wrong by a power of ten if the author forgot it. Unscaled returns nil for a file that ReadSchema refuses.
+func Unscaled(file string) []statement.Question {
+	type field struct {
+		Name, Unit string
+		Scale      *int
+	}
+	var s struct{ Parameters, Values []field }
+	if text, err := userfile.ReadText(file); err != nil || json.Unmarshal(text, &s) != nil {
+		return nil
+	}
+	var steps []string
+	for _, f := range slices.Concat(s.Parameters, s.Values) {
+		if f.Scale == nil {
+			steps = append(steps, fmt.Sprintf("%q in steps of %s", f.Name, approval.Field{Unit: f.Unit}.Step()))
+		}
+	}
+	if len(steps) == 0 {
+		return nil
+	}
+	return []statement.Question{{Answer: statement.OddNumbers, About: file, Text: fmt.Sprintf(`"scale" is missing: does `+
+		`the module count %s? If so, write "scale": 0`, strings.Join(steps, ", "))}}
 }

@@ -173,6 +173,27 @@ func setAside(text string, separator rune) (string, []Row) {
 // empty, without empty cells at their ends. What separates the cells is what stands
 // first in the lines, and must be the same in all.
 func Texts(text string, maxRows int) ([]Row, error) {
+	rows, err := Paragraphs(text, maxRows)
+	for _, r := range rows {
+		for c, cell := range r.Cells {
+			if reason := OneLine(cell); reason != "" {
+				return nil, &Error{r.Line, c + 1, reason}
+			}
+		}
+	}
+	return rows, err
+}
+
+// OneLine returns why a cell is refused if it has a line break, and otherwise "".
+func OneLine(cell string) (reason string) {
+	if !strings.Contains(cell, "\n") {
+		return ""
+	}
+	return fmt.Sprintf("%.40q goes over several lines; write it in one", cell)
+}
+
+// Paragraphs is like Texts, but accepts quoted cells with line breaks.
+func Paragraphs(text string, maxRows int) ([]Row, error) {
 	text, separator, err := lines(text)
 	if err != nil {
 		return nil, err
@@ -188,11 +209,6 @@ func Texts(text string, maxRows int) ([]Row, error) {
 	}
 	rows = slices.DeleteFunc(rows, func(r Row) bool { return r.width() == 0 })
 	for i, r := range rows {
-		for c, cell := range r.Cells {
-			if strings.Contains(cell, "\n") {
-				return nil, &Error{r.Line, c + 1, fmt.Sprintf("%.40q goes over several lines; write it in one", cell)}
-			}
-		}
 		rows[i].Cells = r.Cells[:r.width()]
 	}
 	return rows, nil

@@ -2,6 +2,7 @@ package workbook
 
 import (
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,6 +26,12 @@ type format struct {
 	date, clock bool
 	share       bool   // in per cent
 	mask        []rune // places for digits, as 0 or #, and other characters between them, of a whole number
+
+	before, after string // the text around the number, such as a unit
+	thousands     int    // how often the number is divided by 1,000 for display
+	// If applies is not nil and returns false for a number, the format otherwise shows it.
+	applies   func(v float64) bool
+	otherwise *format
 }
 
 // builtIn are the formats that a workbook names by number alone and that are dates, times or shares.
@@ -48,15 +55,41 @@ const (
 	optional = '\x01' // a digit, if the number has one there
 )
 
-// parseFormat reads a format's code, of which the first section is for positive numbers.
-func parseFormat(code string) format {
-	if code == "@" || strings.Contains(strings.ToLower(code), "general") {
-		return format{}
+// condition is the part of a format's section that limits it to some numbers, such as [>=1000].
+var condition = regexp.MustCompile(`\[([<>=]{1,2})\s*(-?[\d.]+)\]`)
+
+// maxSections is how many sections of a format's code can be for numbers.
+const maxSections = 3
+
+// parseFormat reads a format's code. Its first section is for all numbers, unless it has a condition.
+func parseFormat(code string) format { return parseSections(code, maxSections) }
+
+func parseSections(code string, sections int) format {
+	f, rest := parseSection(code)
+	part := condition.FindStringSubmatch(code[:len(code)-len(rest)])
+	if part == nil || sections == 1 {
+		return f
 	}
-	var f format
+	limit, _ := strconv.ParseFloat(part[2], 64) // 0 if it is malformed
+	f.applies = func(v float64) bool {
+		return v < limit && strings.Contains(part[1], "<") || v > limit && strings.Contains(part[1], ">") ||
+			v == limit && strings.Contains(part[1], "=")
+	}
+	f.otherwise = new(parseSections(rest, sections-1))
+	return f
+}
+
+// parseSection reads the first section of a format's code, and returns the others.
+func parseSection(code string) (f format, rest string) {
 	plain := false // it says how many digits are shown, which does not matter here
-	r := []rune(code)
-	for i := 0; i < len(r) && r[i] != ';'; i++ {
+	minutes := strings.ContainsAny(code, "hsHS")
+	r, i := []rune(strings.ToValidUTF8(code, "")), 0
+	for ; i < len(r) && r[i] != ';'; i++ {
+		if n := digitsOnlySyntax(r[i:]); n > 0 {
+			f.mask, plain = append(f.mask, optional), true
+			i += n - 1
+			continue
+		}
 		switch c := r[i]; c {
 		case '"':
 			for i++; i < len(r) && r[i] != '"'; i++ {
@@ -69,16 +102,20 @@ func parseFormat(code string) format {
 		case '[': // a colour, a condition, a locale; or hours beyond a day
 			end := i + slices.Index(r[i:], ']')
 			if end < i {
-				return format{}
+				return format{}, ""
+			}
+			if symbol, ok := strings.CutPrefix(string(r[i+1:end]), "$"); ok { // [$m-416]: a symbol and a locale
+				symbol, _, _ = strings.Cut(symbol, "-")
+				f.mask, plain = append(f.mask, []rune(meaningful(symbol))...), plain || symbol != ""
 			}
 			f.clock = f.clock || slices.Contains([]string{"h", "hh", "m", "mm", "s", "ss"}, strings.ToLower(string(r[i+1:end])))
 			i = end
 		case '_', '*': // room for the next character, and filling with it
 			i++
 		case '0':
-			f.mask = append(f.mask, zero)
+			f.mask, f.thousands = append(f.mask, zero), 0
 		case '#', '?':
-			f.mask = append(f.mask, optional)
+			f.mask, f.thousands = append(f.mask, optional), 0
 		case '%':
 			f.share = true
 		case 'y', 'Y', 'd', 'D', 'e', 'b', 'B':
@@ -86,17 +123,43 @@ func parseFormat(code string) format {
 		case 'h', 'H', 's', 'S':
 			f.clock = true
 		case 'm', 'M':
-			f.date = f.date || !strings.ContainsAny(strings.ToLower(code), "hs") // else they may be minutes
-		case '.', ',', '/', 'E':
+			f.date = f.date || !minutes
+		case ',':
+			f.thousands, plain = f.thousands+1, true
+		case '.', 'E':
 			plain = true
+		case '/':
+			f.mask, plain = append(f.mask, c), true
 		default:
 			f.mask = append(f.mask, c)
 		}
 	}
+	f.findAffixes()
 	if plain || f.share || f.date || f.clock || !slices.ContainsFunc(f.mask, isPlace) {
 		f.mask = nil
 	}
-	return f
+	return f, string(r[min(i+1, len(r)):])
+}
+
+// digitsSyntax matches the parts of a format's code that stand for digits without being places: the word General, an
+// exponent's mark, and a fraction's denominator.
+var digitsSyntax = regexp.MustCompile(`^(?i:general|e[-+]|/[1-9]\d*)`)
+
+// digitsOnlySyntax returns the length of the digitsSyntax with which a code begins, or 0.
+func digitsOnlySyntax(code []rune) int {
+	return len(digitsSyntax.FindString(string(code[:min(len(code), len("general"))])))
+}
+
+// findAffixes sets before and after from the mask.
+func (f *format) findAffixes() {
+	first, last := slices.IndexFunc(f.mask, isPlace), len(f.mask)-1
+	if first < 0 {
+		return
+	}
+	for !isPlace(f.mask[last]) {
+		last--
+	}
+	f.before, f.after = meaningful(string(f.mask[:first])), meaningful(string(f.mask[last+1:]))
 }
 
 func isPlace(r rune) bool { return r == zero || r == optional }
@@ -105,6 +168,8 @@ func isPlace(r rune) bool { return r == zero || r == optional }
 func (f format) show(v float64, epoch time.Time) Cell {
 	text := decimal(v)
 	switch {
+	case f.applies != nil && !f.applies(v):
+		return f.otherwise.show(v, epoch)
 	case f.date || f.clock:
 		return Cell{Text: f.moment(v, epoch)}
 	case f.share:
@@ -112,6 +177,8 @@ func (f format) show(v float64, epoch time.Time) Cell {
 	case len(f.mask) > 1 && !strings.ContainsAny(text, ".-"):
 		shown := f.masked(text)
 		return Cell{Text: shown, Number: shown == text}
+	case f.before+f.after != "":
+		return withUnit(f.before, v/math.Pow(1000, float64(f.thousands)), f.after)
 	}
 	return Cell{Text: text, Number: true}
 }

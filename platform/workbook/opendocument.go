@@ -31,6 +31,9 @@ func (p *pack) openDocument() ([]Sheet, error) {
 			if err := p.table(&s, d); err != nil {
 				return err
 			}
+			if err := p.unmerge(&s); err != nil {
+				return err
+			}
 			if sheets = append(sheets, s); len(sheets) > maxSheets {
 				return fmt.Errorf("there are more than %d sheets", maxSheets)
 			}
@@ -96,16 +99,21 @@ func (p *pack) row(s *Sheet, d *xml.Decoder, e xml.StartElement, number int) err
 		if !begins {
 			continue
 		}
-		cell, reason, err := openCell(d, c)
+		cell, err := openCell(d, c)
 		if err != nil {
 			return err
 		}
-		if reason != "" {
-			return &CellError{s.Name, number, column, reason}
-		}
+		rows, columns := times(c, "number-rows-spanned"), times(c, "number-columns-spanned")
 		repeated := times(c, "number-columns-repeated")
-		for i := 0; cell.Text != "" && i < repeated && !s.More; i++ {
+		for i := 0; cell != (Cell{}) && i < repeated && !s.More; i++ {
 			if err := p.put(s, number, column+i, cell); err != nil {
+				return err
+			}
+			if rows == 1 && columns == 1 {
+				continue
+			}
+			bottom := number + max(rows, times(e, "number-rows-repeated")) - 1
+			if err := p.addMerge(s, merge{number, column + i, bottom, column + i + columns - 1}); err != nil {
 				return err
 			}
 		}
@@ -130,39 +138,44 @@ func (p *pack) row(s *Sheet, d *xml.Decoder, e xml.StartElement, number int) err
 	return nil
 }
 
-// openCell reads a cell to its end; reason says why it has no text.
-func openCell(d *xml.Decoder, e xml.StartElement) (cell Cell, reason string, err error) {
-	shown, err := paragraphs(d)
+// openCell reads a cell to its end.
+func openCell(d *xml.Decoder, e xml.StartElement) (cell Cell, err error) {
+	shown, displayed, err := paragraphs(d)
 	if err != nil {
-		return cell, "", err
+		return cell, err
 	}
-	value := attribute(e, "value")
+	value, formula := attribute(e, "value"), attribute(e, "formula") != ""
+	if !displayed {
+		shown = attribute(e, "string-value")
+	}
 	switch kind := attribute(e, "value-type"); {
 	case e.Name.Local == "covered-table-cell": // beneath a merged one
-		return cell, "", nil
-	case strings.HasPrefix(shown, "#") && attribute(e, "formula") != "" && (value == "" || value == "0") ||
+		return cell, nil
+	case strings.HasPrefix(shown, "#") && formula && (value == "" || value == "0") ||
 		strings.HasPrefix(shown, "Err:"):
-		return cell, fmt.Sprintf("the formula fails: %.40q; correct it, or write the value", shown), nil
+		return failed(shown), nil
+	case formula && !displayed && shown == "" && (value == "" || value == "0") && attribute(e, "date-value") == "":
+		return Cell{Fault: noResult}, nil
 	case kind == "date":
 		at := attribute(e, "date-value")
 		if whole, fraction, ok := strings.Cut(at, "."); ok && strings.Trim(fraction, "0123456789") == "" {
 			at = whole
 		}
-		return Cell{Text: strings.TrimSuffix(at, "T00:00:00")}, "", nil
+		return Cell{Text: strings.TrimSuffix(at, "T00:00:00")}, nil
 	case kind == "float" || kind == "currency" || kind == "percentage":
 		v, err := strconv.ParseFloat(value, 64)
 		if err != nil {
-			return cell, "", fmt.Errorf("%.40q is not a number: %w", value, err)
+			return cell, fmt.Errorf("%.40q is not a number: %w", value, err)
 		}
 		if kind == "percentage" {
-			return Cell{Text: decimal(100*v) + "%"}, "", nil
+			return Cell{Text: decimal(100*v) + "%"}, nil
 		}
-		if text := decimal(v); !decorated(shown, text) {
-			return Cell{Text: text, Number: true}, "", nil
+		if kind == "currency" {
+			return Cell{Text: decimal(v), Number: true}, nil
 		}
-		return Cell{Text: shown}, "", nil
+		return openNumber(v, shown), nil
 	}
-	return Cell{Text: shown}, "", nil
+	return Cell{Text: shown}, nil
 }
 
 // decorated says that a whole number is shown with zeros before it or characters beside its digits
@@ -171,12 +184,7 @@ func decorated(shown, number string) bool {
 	if shown == number || strings.ContainsAny(number, ".-") {
 		return false
 	}
-	only := strings.Map(func(r rune) rune {
-		if r >= '0' && r <= '9' {
-			return r
-		}
-		return -1
-	}, shown)
+	only := onlyDigits(shown)
 	zeros := strings.TrimLeft(only, "0")
 	if zeros != strings.TrimLeft(number, "0") { // rounded, in thousands, with decimals
 		return false
@@ -186,24 +194,25 @@ func decorated(shown, number string) bool {
 	})
 }
 
-// paragraphs is a cell's text, without its comment.
-func paragraphs(d *xml.Decoder) (string, error) {
+// paragraphs returns a cell's text, without its comment, and whether it has a paragraph at all.
+func paragraphs(d *xml.Decoder) (_ string, found bool, _ error) {
 	var text strings.Builder
 	inside := 0 // depth of the paragraph
 	for depth := 1; depth > 0; {
 		token, err := d.Token()
 		if err != nil {
-			return "", err
+			return "", false, err
 		}
 		switch token := token.(type) {
 		case xml.StartElement:
 			switch token.Name.Local {
 			case "annotation", "frame", "custom-shape":
 				if err := d.Skip(); err != nil {
-					return "", err
+					return "", false, err
 				}
 				continue
 			case "p":
+				found = true
 				if text.Len() > 0 && inside == 0 {
 					text.WriteByte('\n')
 				}
@@ -227,5 +236,5 @@ func paragraphs(d *xml.Decoder) (string, error) {
 			}
 		}
 	}
-	return text.String(), nil
+	return text.String(), found, nil
 }

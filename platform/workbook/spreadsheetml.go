@@ -27,13 +27,15 @@ func (p *pack) spreadsheetML() ([]Sheet, error) {
 		book = "xl/workbook.xml"
 	}
 	var list []listed
-	epoch := epoch1900
+	r := &cellReader{epoch: epoch1900}
 	err = p.walk(book, func(_ *xml.Decoder, e xml.StartElement) error {
 		switch e.Name.Local {
 		case "workbookPr":
-			if on := attribute(e, "date1904"); on == "1" || on == "true" {
-				epoch = time.Date(1904, 1, 1, 0, 0, 0, 0, time.UTC)
+			if isSet(e, "date1904") {
+				r.epoch = time.Date(1904, 1, 1, 0, 0, 0, 0, time.UTC)
 			}
+		case "calcPr":
+			r.recalculate = isSet(e, "fullCalcOnLoad")
 		case "sheet":
 			if state := attribute(e, "state"); state != "" && state != "visible" {
 				return nil
@@ -51,7 +53,6 @@ func (p *pack) spreadsheetML() ([]Sheet, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &cellReader{epoch: epoch}
 	if r.texts, err = p.sharedTexts(parts["sharedStrings"]); err != nil {
 		return nil, err
 	}
@@ -68,9 +69,18 @@ func (p *pack) spreadsheetML() ([]Sheet, error) {
 		if err := p.worksheet(part, &s, r); err != nil {
 			return nil, err
 		}
+		if err := p.unmerge(&s); err != nil {
+			return nil, err
+		}
 		sheets = append(sheets, s)
 	}
 	return sheets, nil
+}
+
+// isSet reports whether a boolean attribute is true.
+func isSet(e xml.StartElement, name string) bool {
+	on := attribute(e, name)
+	return on == "1" || on == "true"
 }
 
 // relations are the parts that a part names, by their id and, of those that there are once, by the
@@ -84,7 +94,7 @@ func (p *pack) relations(name, folder string) (map[string]string, error) {
 		if e.Name.Local != "Relationship" || attribute(e, "TargetMode") == "External" || len(parts) > 8*maxSheets {
 			return nil
 		}
-		target := attribute(e, "Target")
+		target := strings.ReplaceAll(attribute(e, "Target"), `\`, "/")
 		if !strings.HasPrefix(target, "/") {
 			target = path.Join("/", folder, target)
 		}
@@ -190,6 +200,9 @@ type cellReader struct {
 	epoch   time.Time
 	texts   []string
 	formats []format
+	// recalculate is set if the workbook asks for its formulas to be calculated when it is opened. Libraries that
+	// cannot calculate do that, and store 0 as each result.
+	recalculate bool
 }
 
 // worksheet reads the cells of a sheet.
@@ -202,19 +215,15 @@ func (p *pack) worksheet(name string, s *Sheet, r *cellReader) error {
 			if n, err := strconv.Atoi(attribute(e, "r")); err == nil && n >= row {
 				row = n
 			}
-			on := attribute(e, "hidden")
-			hidden = on == "1" || on == "true"
+			hidden = isSet(e, "hidden")
 		case "c":
 			column++
 			if n := columnOf(attribute(e, "r")); n >= column {
 				column = n
 			}
-			cell, reason, err := r.cell(d, e)
+			cell, err := r.cell(d, e, s)
 			if err != nil {
 				return err
-			}
-			if reason != "" {
-				return &CellError{s.Name, row, column, reason}
 			}
 			before := len(s.Rows)
 			if err := p.put(s, row, column, cell); err != nil {
@@ -226,6 +235,10 @@ func (p *pack) worksheet(name string, s *Sheet, r *cellReader) error {
 			if len(s.Rows) > p.maxRows {
 				s.Rows, s.More = s.Rows[:p.maxRows], true
 				return errStop
+			}
+		case "mergeCell":
+			if m, ok := parseMerge(attribute(e, "ref")); ok {
+				return p.addMerge(s, m)
 			}
 		case "conditionalFormatting", "dataValidations", "extLst":
 			return d.Skip()
@@ -245,14 +258,14 @@ func columnOf(reference string) (n int) {
 	return n
 }
 
-// cell reads a cell to its end; reason says why it has no text.
-func (r *cellReader) cell(d *xml.Decoder, e xml.StartElement) (cell Cell, reason string, err error) {
+// cell reads a cell of a sheet to its end.
+func (r *cellReader) cell(d *xml.Decoder, e xml.StartElement, s *Sheet) (cell Cell, err error) {
 	var value strings.Builder
-	formula, inValue := false, false
+	formula, stored, inValue := false, false, false
 	for depth := 1; depth > 0; {
 		token, err := d.Token()
 		if err != nil {
-			return cell, "", err
+			return cell, err
 		}
 		switch token := token.(type) {
 		case xml.StartElement:
@@ -260,15 +273,17 @@ func (r *cellReader) cell(d *xml.Decoder, e xml.StartElement) (cell Cell, reason
 			case "is":
 				text, err := runs(d)
 				if err != nil {
-					return cell, "", err
+					return cell, err
 				}
 				value.WriteString(text)
+				stored = true
 				continue // runs read its end
 			case "f":
 				formula = true
 			}
 			depth++
 			inValue = token.Name.Local == "v"
+			stored = stored || inValue
 		case xml.EndElement:
 			depth--
 			inValue = false
@@ -278,34 +293,43 @@ func (r *cellReader) cell(d *xml.Decoder, e xml.StartElement) (cell Cell, reason
 			}
 		}
 	}
-	text := value.String()
-	switch kind := attribute(e, "t"); {
-	case text == "" && formula && kind != "str":
-		return cell, "the formula has no result: open the workbook in a spreadsheet program and save it again", nil
+	text, kind := value.String(), attribute(e, "t")
+	if formula && (!stored || text == "" && (kind != "str" || r.recalculate) || text == "0" && r.recalculate) {
+		return Cell{Fault: noResult}, nil
+	}
+	if formula && r.recalculate {
+		s.Stale++
+	}
+	return r.value(text, kind, attribute(e, "s"))
+}
+
+// value returns the cell that a stored text of a kind and a style stands for.
+func (r *cellReader) value(text, kind, style string) (cell Cell, err error) {
+	switch {
 	case text == "":
-		return cell, "", nil
+		return cell, nil
 	case kind == "s":
 		i, err := strconv.Atoi(strings.TrimSpace(text))
 		if err != nil || i < 0 || i >= len(r.texts) {
-			return cell, "", fmt.Errorf("text %.20q is missing", text)
+			return cell, fmt.Errorf("text %.20q is missing", text)
 		}
-		return Cell{Text: r.texts[i]}, "", nil
+		return Cell{Text: r.texts[i]}, nil
 	case kind == "e":
-		return cell, fmt.Sprintf("the formula fails: %.40q; correct it, or write the value", text), nil
+		return failed(text), nil
 	case kind == "b":
-		return Cell{Text: map[bool]string{true: "TRUE", false: "FALSE"}[strings.TrimSpace(text) == "1"]}, "", nil
+		return Cell{Text: map[bool]string{true: "TRUE", false: "FALSE"}[strings.TrimSpace(text) == "1"]}, nil
 	case kind == "str" || kind == "inlineStr":
-		return Cell{Text: text}, "", nil
+		return Cell{Text: text}, nil
 	case kind == "d": // ISO 8601
-		return Cell{Text: strings.TrimSuffix(text, "T00:00:00")}, "", nil
+		return Cell{Text: strings.TrimSuffix(text, "T00:00:00")}, nil
 	}
 	v, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
 	if err != nil {
-		return cell, "", fmt.Errorf("%.40q is not a number: %w", text, err)
+		return cell, fmt.Errorf("%.40q is not a number: %w", text, err)
 	}
 	var shown format
-	if style, plain := strconv.Atoi(attribute(e, "s")); plain == nil && style >= 0 && style < len(r.formats) {
+	if style, plain := strconv.Atoi(style); plain == nil && style >= 0 && style < len(r.formats) {
 		shown = r.formats[style]
 	}
-	return shown.show(v, r.epoch), "", nil
+	return shown.show(v, r.epoch), nil
 }

@@ -4,7 +4,8 @@
 //
 // Invariants:
 //   - A cell is what its reader sees in the sheet: a date is a date, 00471 keeps its zeros, and a
-//     number has all its digits, a decimal point and nothing between thousands.
+//     number has all its digits, a decimal point, nothing between thousands, and the unit of its format.
+//   - A cell that is merged over several rows counts in each of them.
 //   - A formula counts by its result. One without a result, or with an error, is refused with its
 //     cell, never taken for an empty cell.
 //   - File, parts, sheets, rows, cells and texts are bounded, also what a small file unpacks to.
@@ -37,6 +38,10 @@ const (
 type Cell struct {
 	Text   string
 	Number bool // in the sheet it is a number and no text
+	// Covered is set for an empty cell that is merged with the value to its left.
+	Covered bool
+	// Fault is why the cell has no value, such as a formula without a result. Only ReadLeniently returns such cells.
+	Fault string
 }
 
 // Row is a row that is not empty, without the empty cells at its end.
@@ -53,6 +58,8 @@ type Sheet struct {
 	// Hidden counts the rows among them that the sheet does not show, such as those that a filter
 	// leaves out.
 	Hidden int
+	// Stale counts the formulas whose stored result is used although the workbook asks to recalculate it.
+	Stale int
 }
 
 // Is says whether a file's bytes begin as those of a workbook, or of any other archive.
@@ -60,6 +67,22 @@ func Is(file []byte) bool { return bytes.HasPrefix(file, []byte("PK\x03\x04")) }
 
 // Read reads all sheets that are not hidden, and of each at most so many rows.
 func Read(file []byte, maxRows int) ([]Sheet, error) {
+	sheets, err := ReadLeniently(file, maxRows)
+	for _, s := range sheets {
+		for _, r := range s.Rows {
+			for i, c := range r.Cells {
+				if c.Fault != "" {
+					return nil, &CellError{s.Name, r.Number, i + 1, c.Fault}
+				}
+			}
+		}
+	}
+	return sheets, err
+}
+
+// ReadLeniently is like Read, but returns a cell without a value with its Fault. The caller must refuse each such
+// cell that it uses.
+func ReadLeniently(file []byte, maxRows int) ([]Sheet, error) {
 	archive, err := zip.NewReader(bytes.NewReader(file), int64(len(file)))
 	if err != nil {
 		return nil, fmt.Errorf("the workbook is damaged: %w; copy the file again", err)
@@ -80,12 +103,14 @@ type pack struct {
 	left    int64 // bytes that may still be unpacked
 	room    int   // cells that may still be kept
 	maxRows int
+	merges  []merge // of the sheet that is being read
 }
 
 func (p *pack) find(name string) *zip.File {
 	name = strings.TrimPrefix(name, "/")
 	for _, f := range p.archive.File {
-		if strings.EqualFold(f.Name, name) { // ECMA-376 part 2: names are compared so
+		// ECMA-376 part 2 ignores case. Some Windows programs write backslashes.
+		if strings.EqualFold(strings.TrimPrefix(strings.ReplaceAll(f.Name, `\`, "/"), "/"), name) {
 			return f
 		}
 	}
@@ -205,7 +230,7 @@ func (e *CellError) Error() string {
 
 // put writes a cell of the sheet's last row, which is begun if it is another.
 func (p *pack) put(s *Sheet, row, column int, c Cell) error {
-	if c.Text == "" {
+	if c == (Cell{}) {
 		return nil
 	}
 	if column < 1 || column > maxColumns {
@@ -215,14 +240,26 @@ func (p *pack) put(s *Sheet, row, column int, c Cell) error {
 		s.Rows = append(s.Rows, Row{Number: row})
 	}
 	last := &s.Rows[len(s.Rows)-1]
-	if more := column - len(last.Cells); more > 0 {
-		if err := p.spend(s, row, column, more); err != nil {
-			return err
-		}
-		last.Cells = append(last.Cells, make([]Cell, more)...)
+	if err := p.widen(s, last, column); err != nil {
+		return err
 	}
 	last.Cells[column-1] = c
 	return nil
+}
+
+// widen adds empty cells to a row until it has the column.
+func (p *pack) widen(s *Sheet, r *Row, column int) error {
+	more := max(column-len(r.Cells), 0)
+	r.Cells = append(r.Cells, make([]Cell, more)...)
+	return p.spend(s, r.Number, column, more)
+}
+
+// noResult is the Fault of a formula that no program has calculated.
+const noResult = "the formula has no result: open the workbook in a spreadsheet program, recalculate it and save it again"
+
+// failed returns the cell of a formula whose result is an error, such as #N/A.
+func failed(shown string) Cell {
+	return Cell{Fault: fmt.Sprintf("the formula fails: %.40q; correct it, or write the value", shown)}
 }
 
 // spend counts cells against the bound on all sheets.

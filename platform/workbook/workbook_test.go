@@ -153,6 +153,106 @@ func TestOpenDocumentsAreTheSame(t *testing.T) {
 	}
 }
 
+func TestUnitsOfFormatsAreKept(t *testing.T) {
+	for _, c := range []struct {
+		code  string
+		value float64
+		want  string
+	}{
+		{`0.0 "m"`, 2.5, "2.5 m"}, {`0" m"`, 2.125, "2.125 m"}, {`0.00\ \m`, 2, "2 m"}, {`General" m"`, 2.5, "2.5 m"},
+		{`#,##0 "mm"`, 2500, "2500 mm"}, {`0.0," m"`, 2500, "2.5 m"}, {`0.0,`, 2500, "2500"}, {`"km "0.0`, 12.5, "km 12.5"},
+		{`0.0 "m"/"s"`, -1.5, "-1.5 m/s"}, {`0.0E+00 "1/K"`, 0.00095, "0.00095 1/K"}, {`0.0e+00`, 2500, "2500"},
+		{`0.0\ [$m-416]`, 2.5, "2.5 m"}, {`[$R$-416]\ 0.00`, 2.5, "2.5"}, {`# ?/4 "m"`, 2.5, "2.5 m"},
+		{`_(0.0_);(0.0)`, 2.5, "2.5"}, {`0.0 "m";[Red]-0.0 "m"`, 2.5, "2.5 m"}, {`d/m/yyyy`, 46082, "2026-03-01"},
+		{`[>=1000]0.0," m";0" mm"`, 2500, "2.5 m"}, {`[>=1000]0.0," m";0" mm"`, 900, "900 mm"},
+	} {
+		if got := parseFormat(c.code).show(c.value, epoch1900); got.Text != c.want {
+			t.Errorf("%v in the format %s is %q, want %q", c.value, c.code, got.Text, c.want)
+		}
+	}
+	for _, c := range []struct {
+		shown string
+		value float64
+		want  string // empty for a fault
+	}{
+		{"2,5 m", 2.5, "2.5 m"}, {"2.1 m", 2.125, "2.125 m"}, {"2,0 m", 2, "2 m"}, {"2.500 mm", 2500, "2500 mm"},
+		{"0,00095 1/K", 0.00095, "0.00095 1/K"}, {"2 500 mm", 2500, "2500 mm"},
+		{"3 m", 2.5, "2.5 m"}, {"-1,5 m/s", -1.5, "-1.5 m/s"}, {"9,5E-04 1/K", 0.00095, "0.00095 1/K"},
+		{"2,50E+03", 2500, "2500"}, {"2 1/2", 2.5, "2.5"}, {"R$ 2,50", 2.5, "2.5"}, {"2,5 m", 2500, ""},
+	} {
+		if got := openNumber(c.value, c.shown); got.Text != c.want || (got.Fault != "") != (c.want == "") {
+			t.Errorf("%v shown as %q is %+v, want %q", c.value, c.shown, got, c.want)
+		}
+	}
+}
+
+func TestMergedCellsCountInEachRow(t *testing.T) {
+	parts := sheetML("")
+	parts["xl/worksheets/sheet1.xml"] = `<worksheet><sheetData><row r="1"><c><v>1</v></c><c><v>7</v></c></row>` +
+		`<row r="2"><c><v>2</v></c><c><v>99</v></c></row><row r="3"><c r="B3"><v>99</v></c></row>` +
+		`<row r="4"><c><v>4</v></c></row><row r="5"><c><v>5</v></c></row></sheetData>` +
+		`<mergeCells><mergeCell ref="B1:C4"/></mergeCells></worksheet>`
+	number := func(n, attributes string) string {
+		return `<table:table-cell office:value-type="float" office:value="` + n + `" ` + attributes + `/>`
+	}
+	row := func(cells string) string { return `<table:table-row>` + cells + `</table:table-row>` }
+	ods := openSheet(row(number("1", "")+number("7", `table:number-rows-spanned="4" table:number-columns-spanned="2"`)) +
+		row(number("2", "")+`<table:covered-table-cell office:value-type="float" office:value="99"/>`) + row("") +
+		row(number("4", "")) + row(number("5", "")))
+	for name, parts := range map[string]map[string]string{"xlsx": parts, "ods": {"content.xml": string(ods)}} {
+		if got, want := only(t, archive(t, parts)), "1:1#|7#|\n2:2#|7#|\n4:4#|7#|\n5:5#\n"; got != want {
+			t.Errorf("%s: got\n%swant\n%s", name, got, want)
+		}
+	}
+	parts["xl/worksheets/sheet1.xml"] = `<worksheet>` + strings.Repeat(`<row><c><v>1</v></c></row>`, 100) +
+		strings.Repeat(`<mergeCell ref="B1:XFD1048576"/>`, 100) + `</worksheet>`
+	if _, err := Read(archive(t, parts), 100); err == nil || !strings.Contains(err.Error(), "unmerge") {
+		t.Errorf("overlapping ranges: %v", err)
+	}
+}
+
+func TestFormulasThatWereNeverCalculatedHaveNoResult(t *testing.T) {
+	xlsx := func(cell, calculation string) map[string]string {
+		parts := sheetML(`<row>` + cell + `</row>`)
+		parts["xl/workbook.xml"] = strings.Replace(parts["xl/workbook.xml"], "</sheets>", "</sheets>"+calculation, 1)
+		return parts
+	}
+	ods := func(cell string) map[string]string {
+		return map[string]string{"content.xml": string(openSheet(`<table:table-row>` + cell + `</table:table-row>`))}
+	}
+	const onLoad = `<calcPr fullCalcOnLoad="1"/>`
+	for name, c := range map[string]struct {
+		parts   map[string]string
+		refused bool
+		stale   int
+	}{
+		"a placeholder":        {xlsx(`<c><f>1+1</f><v>0</v></c>`, onLoad), true, 0},
+		"a stored result":      {xlsx(`<c><f>1+1</f><v>2</v></c>`, onLoad), false, 1},
+		"the result 0":         {xlsx(`<c><f>1-1</f><v>0</v></c>`, ""), false, 0},
+		"the number 0":         {xlsx(`<c><v>0</v></c>`, onLoad), false, 0},
+		"no text":              {xlsx(`<c t="str"><f>A2</f></c>`, ""), true, 0},
+		"an empty text":        {xlsx(`<c t="str"><f>""</f><v></v></c>`, ""), false, 0},
+		"ods, no result":       {ods(`<table:table-cell table:formula="of:=1+1"/>`), true, 0},
+		"ods, an empty result": {ods(`<table:table-cell table:formula="of:=T(1)"><text:p/></table:table-cell>`), false, 0},
+	} {
+		sheets, err := Read(archive(t, c.parts), 10)
+		if c.refused != (err != nil) || err != nil && !strings.Contains(err.Error(), "line 1, column 1: "+noResult) ||
+			err == nil && sheets[0].Stale != c.stale {
+			t.Errorf("%s: %+v, %v", name, sheets, err)
+		}
+	}
+}
+
+func TestPartsMayBeNamedWithBackslashes(t *testing.T) {
+	parts := make(map[string]string)
+	for name, text := range sheetML(`<row><c t="s"><v>0</v></c></row>`) {
+		parts[strings.ReplaceAll(name, "/", `\`)] = text
+	}
+	if got := only(t, archive(t, parts)); got != "1:Meter\n" {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestSheetsAreBounded(t *testing.T) {
 	full := archive(t, map[string]string{"content.xml": string(openSheet(`<table:table-row table:number-rows-repeated="99999">` +
 		`<table:table-cell office:value-type="string"><text:p>x</text:p></table:table-cell></table:table-row>`))})
@@ -201,6 +301,8 @@ func FuzzSheet(f *testing.F) {
 		[]byte(``), []byte(`<styleSheet><numFmt numFmtId="0" formatCode="[h]&quot;a&quot;00"/><cellXfs><xf numFmtId="0"/></cellXfs></styleSheet>`))
 	f.Add(openSheet(`<table:table-row table:number-rows-repeated="3"><table:table-cell office:value-type="float" office:value="1" `+
 		`table:number-columns-repeated="3"><text:p>01</text:p></table:table-cell></table:table-row>`), []byte(nil), []byte(nil))
+	f.Add([]byte(`<worksheet><row><c><v>1</v></c></row><row><c r="C2"><v>2</v></c></row><mergeCell ref="A1:B2"/></worksheet>`),
+		[]byte(``), []byte(`<styleSheet><numFmt numFmtId="0" formatCode="[>1]0.0,\m;General"/><cellXfs><xf numFmtId="0"/></cellXfs></styleSheet>`))
 	f.Fuzz(func(t *testing.T, sheet, texts, styles []byte) {
 		parts := sheetML("")
 		parts["xl/worksheets/sheet1.xml"], parts["xl/sharedStrings.xml"], parts["xl/styles.xml"] = string(sheet), string(texts), string(styles)

@@ -21,6 +21,7 @@ func init() {
 			Definition: energy.Schema(), Bytes: energy.Module, FuelLimit: energy.FuelLimit, Twin: energy.Measure,
 			Explain: energy.Explain,
 			Typical: energy.TypicalParameters(),
+			Ranges:  ranges, Rates: instrument.Range{Least: 2_000_000, Most: 100_000_000},
 		}},
 		Channels: 2, SampleRateMillihertz: 4_000_000, Scale: energy.CountsPerUnit, Joined: true,
 		Model: "simulated electricity meter", Site: "simulated charging station",
@@ -31,6 +32,20 @@ func init() {
 		},
 		TypeTest: typeTest,
 	})
+}
+
+func ranges(p []int64) []instrument.Range {
+	fullScale := p[energy.ParameterVoltageFullScale]
+	return []instrument.Range{
+		energy.ParameterVoltageFullScale:        {Least: 50_000, Most: 1_000_000},
+		energy.ParameterCurrentFullScale:        {Least: 1000, Most: 1_000_000},
+		energy.ParameterPowerUncertainty:        {Most: 20_000},
+		energy.ParameterCurrentDelay:            {Least: -50_000, Most: 50_000},
+		energy.ParameterCurrentDelayUncertainty: {Most: 50_000},
+		energy.ParameterNominalVoltage:          {Least: fullScale / 10, Most: fullScale * 7 / 10},
+		energy.ParameterNominalFrequency:        {Least: 40_000, Most: 70_000},
+		energy.ParameterStartingCurrent:         {Least: 1, Most: p[energy.ParameterCurrentFullScale] / 100},
+	}
 }
 
 func faults() []string {

@@ -40,7 +40,22 @@ func module(d schema.Definition, file func() []byte, twin func([]byte) []byte) i
 		Definition: d, Bytes: file, FuelLimit: speed.FuelLimit, Twin: twin, Explain: speed.Explain,
 		Typical:        speed.DefaultParameters(typicalSpacing),
 		PerMeter:       []string{d.Parameters[speed.ParameterSpacingMicrometres].Name},
+		Ranges:         ranges,
+		Rates:          instrument.Range{Least: 50_000, Most: 100_000_000},
 		HistogramWidth: 1000, // 1 km/h
+	}
+}
+
+func ranges(p []int64) []instrument.Range {
+	return []instrument.Range{
+		speed.ParameterSpacingMicrometres:            {Least: 100_000, Most: 20_000_000},
+		speed.ParameterSpacingUncertaintyMicrometres: {Most: p[speed.ParameterSpacingMicrometres] / 10},
+		speed.ParameterLoopLengthMicrometres:         {Least: 100_000, Most: 20_000_000},
+		speed.ParameterRisePermille:                  {Least: 100, Most: 900},
+		speed.ParameterFallPermille:                  {Least: 100, Most: p[speed.ParameterRisePermille]},
+		speed.ParameterMinSignalToNoise:              {Least: 1000, Most: 1_000_000},
+		speed.ParameterMinSpeed:                      {Least: 100, Most: 200_000},
+		speed.ParameterMaxSpeed:                      {Least: p[speed.ParameterMinSpeed], Most: 200_000},
 	}
 }
 

@@ -204,6 +204,9 @@ func (d *approvalDraft) first(ctx context.Context, a *app, now time.Time) (*appr
 		if err := d.describe(draft); err != nil {
 			return nil, err
 		}
+		if err := a.put(typeapproval.Unscaled(d.schema), &answered{}); err != nil {
+			return nil, err
+		}
 	}
 	draft.FuelLimit = cmp.Or(d.fuelLimit, draft.FuelLimit)
 	module, err := readModule(d.module)

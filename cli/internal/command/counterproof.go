@@ -69,7 +69,7 @@ func (a *app) runCounterproof(ctx context.Context, r *counterproofRun, name stri
 	}
 	o := counterproof.Options{Module: module, Name: name, FuelLimit: r.fuel, Meter: r.meter, FromUnixNano: r.from,
 		UntilUnixNano: r.until}
-	if o.Schema, err = schemaOf(module, r.schema); err != nil {
+	if o.Schema, err = a.schemaOf(module, r.schema); err != nil {
 		return err
 	}
 	if _, known := instrument.ByModule(digest.Plain(module)); known != nil {

@@ -50,6 +50,7 @@ The columns have the names of the flags of "lacre meter register", "parameters" 
 or of the module's parameters; a unit may follow the name:
   meter, seal, site, lane, certificate, valid from, valid until, spacing (mm), rate (Hz)
 In a table of new parameters, an empty cell keeps the value that the ledger has.
+The output of "lacre meter list --csv" is such a table.
 
 The command prints what changes, OLD -> NEW. If anything is wrong, it names every fault with
 its line and column, and writes nothing. If something looks like a mistake, such as one
@@ -103,6 +104,9 @@ func (a *app) runMeterBatch(ctx context.Context, m *meterBatch, change, table st
 	}
 	d.Ledger, d.NetworkID = ledger, ledger.Config().NetworkID
 	d.Load = func(meters []string) error { return loadMeters(ctx, ledger, meters) }
+	if unused := d.Unused(rows); len(unused) > 0 {
+		a.say("%s is a list of meters; %q does not use its columns %s", table, change, strings.Join(unused, ", "))
+	}
 	messages, err := d.Draft(rows)
 	if err != nil {
 		return fmt.Errorf("%s: %w", table, err)

@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/parameters"
+	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
 // meterParameters is the command line of `meter parameters`.
@@ -90,6 +91,9 @@ func (a *app) runMeterParameters(ctx context.Context, p *meterParameters, id str
 		return err
 	}
 	a.sayMeasuring(known.Meters[id].GetNewestCapturedAtUnixNano(), at)
+	if err := a.put(statement.OddParameters(m, known.Schemas(statement.BuiltIn)), &answered{}); err != nil {
+		return err
+	}
 	return a.writeNoted(ctx, &p.target, p.out, known, m)
 }
 

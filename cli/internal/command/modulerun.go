@@ -60,10 +60,18 @@ of its unit, which is "1" for a plain number:
    "values":[{"name":"speed","unit":"km/h","scale":-3}],
    "refusals":[{"code":1,"name":"LOW_SIGNAL"}]}`
 
+// readSchema reads a schema's file for a command that signs nothing, and warns of fields without a scale.
+func (a *app) readSchema(file string) (approval.Schema, error) {
+	for _, question := range typeapproval.Unscaled(file) {
+		a.say("warning: %s", question)
+	}
+	return typeapproval.ReadSchema(file)
+}
+
 // schemaOf is a module's, from its file or because it is built in.
-func schemaOf(module []byte, file string) (*approval.Schema, error) {
+func (a *app) schemaOf(module []byte, file string) (*approval.Schema, error) {
 	if file != "" {
-		schema, err := typeapproval.ReadSchema(file)
+		schema, err := a.readSchema(file)
 		if err != nil {
 			return nil, fmt.Errorf("schema %s: %w", file, err)
 		}
@@ -84,7 +92,7 @@ func (a *app) runModule(ctx context.Context, r *moduleRun, file string) error {
 	if err != nil {
 		return err
 	}
-	schema, err := schemaOf(module, r.schema)
+	schema, err := a.schemaOf(module, r.schema)
 	if err != nil {
 		return err
 	}

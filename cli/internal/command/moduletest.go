@@ -11,7 +11,6 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/operate/typeapproval"
 	"github.com/lacre-metrology/lacre/operate/typetest"
 	"github.com/lacre-metrology/lacre/platform/version"
 )
@@ -165,7 +164,7 @@ func (a *app) runModuleTest(ctx context.Context, m *moduleTest, module []byte) (
 // compareSchema runs the module for its schema. It is all of the test unless the
 // schema fits and is that of an instrument, whose type test then follows.
 func (a *app) compareSchema(ctx context.Context, m *moduleTest, module []byte) (done bool, err error) {
-	schema, err := typeapproval.ReadSchema(m.schema)
+	schema, err := a.readSchema(m.schema)
 	if err != nil {
 		return true, fmt.Errorf("schema %s: %w", m.schema, err)
 	}

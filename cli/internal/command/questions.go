@@ -45,10 +45,15 @@ func (a *app) ask(b batch.Batch, known *batch.Known, q *answered) error {
 	if err != nil {
 		return err
 	}
+	return a.put(questions, q)
+}
+
+// put is ask for given questions.
+func (a *app) put(questions []statement.Question, q *answered) error {
 	var open, flags []string
 	warnings := make(map[statement.Answer]int)
 	for _, question := range questions {
-		if q.given(question.Answer) {
+		if q.given(question.Answer) || question.Answer == statement.OddNumbers && !a.onTerminal() {
 			if warnings[question.Answer]++; warnings[question.Answer] <= mostWarnings {
 				a.say("warning: %s", question)
 			}
@@ -61,7 +66,7 @@ func (a *app) ask(b batch.Batch, known *batch.Known, q *answered) error {
 	}
 	for _, answer := range slices.Sorted(maps.Keys(warnings)) {
 		if more := warnings[answer] - mostWarnings; more > 0 {
-			a.say("warning: and %d more of the kind --%s", more, answer)
+			a.say("warning: and %d more of the kind %s", more, answer)
 		}
 	}
 	if len(open) == 0 {

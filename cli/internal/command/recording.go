@@ -1,9 +1,12 @@
 package command
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
+	"strconv"
+	"strings"
 
 	"github.com/spf13/pflag"
 
@@ -18,14 +21,15 @@ const recordingForms = `A recording is a text file with one column for each chan
 moment. Commas, semicolons, tabs or spaces separate the columns; decimal points
 and decimal commas both work, and so do UTF-8 and UTF-16. Titles, names and
 units may precede the numbers. A line that begins with # and has a single cell
-is a comment. A column of times is checked and then ignored. If a cell is not a
-number, or is missing, or could be read in two ways, the command names the line
-and signs nothing.`
+is a comment. A column of times is checked and then ignored; --time-column says
+which one that is. If a cell is not a number, or is missing, or could be read in
+two ways, the command names the line and signs nothing.`
 
 // recordingFlags say which recordings are meant and how they are written.
 type recordingFlags struct {
 	files     []string
 	separator string
+	times     string
 	options   meter.ImportOptions
 	// Without --scale: counts for one volt or one ampere of a channel, where the instrument has units, and whether
 	// nobody knows if the module needs more than the shape of its signals.
@@ -43,6 +47,8 @@ func (r *recordingFlags) flags(f *pflag.FlagSet, files, rate string) {
 	f.Float64Var(&r.options.Offset, "offset", 0, "with --scale: value that becomes sample 0")
 	f.StringVar(&r.separator, "separator", "",
 		"character between the columns, or \"tab\" or \"space\" (default: from the file)")
+	f.StringVar(&r.times, "time-column", "",
+		"columns with times or row numbers, as in 1 or 1,2, or \"none\" (default: from the file)")
 	f.BoolVar(&r.options.DecimalComma, "decimal-comma", false, "numbers are written as 0,25 (default: from the file)")
 }
 
@@ -57,6 +63,9 @@ func (r *recordingFlags) read(a *app) ([][][]int16, error) {
 		r.options.Comma = runes[0]
 	case len(runes) > 1:
 		return nil, usage("--separator is %q; want one character, \"tab\" or \"space\"", r.separator)
+	}
+	if err := r.timeColumns(); err != nil {
+		return nil, err
 	}
 	if r.valued && r.unknown && len(r.options.Scales) == 0 {
 		return nil, usage("give --scale: this program does not know the module, so it cannot tell how many counts of the " +
@@ -80,6 +89,25 @@ func (r *recordingFlags) read(a *app) ([][][]int16, error) {
 		list[i] = recording.Channels
 	}
 	return list, nil
+}
+
+// timeColumns sets the options that --time-column gives.
+func (r *recordingFlags) timeColumns() error {
+	if r.times == "" {
+		return nil
+	}
+	r.options.TimeColumns = []int{}
+	if strings.EqualFold(r.times, "none") {
+		return nil
+	}
+	for text := range strings.SplitSeq(r.times, ",") {
+		number, err := strconv.Atoi(strings.TrimSpace(text))
+		if err != nil || number < 1 {
+			return usage("--time-column is %q; want the numbers of columns, counted from 1, or \"none\"", r.times)
+		}
+		r.options.TimeColumns = append(r.options.TimeColumns, number)
+	}
+	return nil
 }
 
 // scaled reads a recording again where the largest deviation in the file does not decide the scale.
@@ -124,7 +152,7 @@ func (r *recordingFlags) scaledFor(m *meter.Registration) {
 
 // scaledBy does so for any parameters of an instrument, which is nil for one that is not built in.
 func (r *recordingFlags) scaledBy(i *instrument.Instrument, parameters []int64) {
-	r.unknown = i == nil
+	r.unknown, r.options.NoRamps = i == nil, i != nil
 	if i != nil && i.Scale != nil {
 		r.scaleOf = func(channel int) float64 { return i.Scale(parameters, channel) }
 	}
@@ -144,6 +172,10 @@ func importFile(file string, options meter.ImportOptions) (*meter.Recording, err
 		return nil, err
 	}
 	recording, err := meter.ReadRecording(f, options)
+	if errors.Is(err, meter.ErrTimeColumn) {
+		return nil, fmt.Errorf("%s: %w; to choose the column of times, give --time-column NUMBER or --time-column none",
+			file, err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}

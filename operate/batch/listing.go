@@ -1,0 +1,97 @@
+package batch
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/operate/statement"
+	"github.com/lacre-metrology/lacre/operate/typeapproval"
+)
+
+// The columns of "lacre meter list --csv", as spell accepts them. No statement sets those of listedOnly, so one of
+// them identifies such a listing.
+var (
+	listedOnly = []string{"standing", "module-standing", "last-measurement", "newest-counter", "doubted"}
+	listed     = slices.Concat(listedOnly, []string{"certificate", "from", "until", "seal", "site", "lane", "model",
+		"type-approval", "module", "algorithm", "parameters"})
+)
+
+// isListing reports whether a row names the columns of "lacre meter list --csv", or some of them.
+func isListing(head []string) bool {
+	return slices.ContainsFunc(head, func(name string) bool {
+		_, only := spell(name, listedOnly)
+		return only || name == "verified_from" || name == "verified_until"
+	})
+}
+
+// Unused returns the columns of a table from "lacre meter list --csv" that the change cannot set, and that Draft
+// therefore skips.
+func (d *Drafting) Unused(t *Table) []string {
+	wanted, err := d.columns()
+	head := t.head()
+	if err != nil || head < 0 {
+		return nil
+	}
+	return t.layout(t.rows[head], wanted, d.Ignore, new(FaultsError)).unused
+}
+
+// listingColumns adds the columns that only a listing has to those of a change. A listing names a module twice, so
+// "algorithm" comes first: otherwise spell takes it for another name of "module".
+func listingColumns(wanted []string) []string {
+	if !slices.Contains(wanted, "module") {
+		return wanted
+	}
+	return slices.Concat([]string{"algorithm", "parameters"}, wanted)
+}
+
+// unquote removes the apostrophe that tabular.TextCell puts before what looks like a formula.
+func unquote(text string) string {
+	if rest, ok := strings.CutPrefix(text, "'"); ok && strings.IndexAny(rest, "=+-@") == 0 {
+		return rest
+	}
+	return text
+}
+
+// expandParameters makes a cell of each item of a listing's column "parameters", such as "channel_spacing: 2.5 m". A
+// parameter's own column takes precedence.
+func (l *line) expandParameters(wanted []string) {
+	all := l.cells["parameters"]
+	if all.text == "" {
+		return
+	}
+	for item := range strings.SplitSeq(all.text, ";") {
+		name, text, _ := strings.Cut(item, ":")
+		name, text = strings.TrimSpace(name), strings.TrimSpace(text)
+		switch {
+		case name == "" && text == "":
+		case text == "" || !slices.Contains(wanted, name):
+			l.fault("parameters", "%.60q is not NAME: VALUE with a parameter of an approved module", item)
+		case !l.has(name) && (name != statement.Spacing || !l.has("spacing")):
+			// A listing has decimal points and no zeros at the end of a fraction. "2.500" was typed, and is ambiguous.
+			number, _, _ := strings.Cut(text, " ")
+			l.cells[name] = cell{text: text, column: all.column,
+				number: !strings.Contains(number, ",") && !strings.HasSuffix(number, "0")}
+		}
+	}
+}
+
+// moduleText returns what names a line's module. A listing has both its name and its digest, which must agree.
+func (l *line) moduleText(modules []typeapproval.Module) string {
+	name, sum := l.text("module"), l.text("algorithm")
+	if name == "" {
+		return sum
+	}
+	if sum == "" {
+		return name
+	}
+	for _, m := range modules {
+		if m.Digest.String() == digest.Typed(sum) && m.Name+" "+m.Version == name {
+			return sum
+		}
+	}
+	if _, err := typeapproval.Choose(modules, name); err == nil {
+		l.fault("algorithm", "%.16q is not the digest of %s: correct one of them, or use --ignore algorithm", sum, name)
+	}
+	return name
+}
