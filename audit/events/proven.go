@@ -18,8 +18,10 @@ import (
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
-// atOnce is the most events in one request.
-const atOnce = 1000
+const (
+	atOnce         = 1000    // events in one request
+	fewEventsBytes = 4 << 10 // proof of the register that lists about 80 events
+)
 
 // Proven lists the events without a replay. The certified register has the index and the hash of every event, so none
 // can be missing or changed. A caller who may not read measurements gets a list that is marked Unverified: it is
@@ -108,15 +110,9 @@ func (p *proving) admitted(ctx context.Context) error {
 	return nil
 }
 
-// registered returns the events that the register has for the requested period.
+// registered returns the events that the register has for the requested period, and possibly others.
 func (p *proving) registered(ctx context.Context) (list []registered, err error) {
-	keys := state.WithPrefix(state.PrefixEvent)
-	if p.FromUnixNano != 0 {
-		keys.From, err = p.keyAt(ctx, p.FromUnixNano)
-	}
-	if p.UntilUnixNano != 0 && err == nil {
-		keys.Until, err = p.keyAt(ctx, p.UntilUnixNano)
-	}
+	keys, err := p.period(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -129,6 +125,27 @@ func (p *proving) registered(ctx context.Context) (list []registered, err error)
 		return nil
 	})
 	return list, err
+}
+
+// period returns a range of keys that contains the events of the requested period. Finding a block by its time takes
+// many round trips, so the range has all events if they are few.
+func (p *proving) period(ctx context.Context) (state.KeyRange, error) {
+	keys := state.WithPrefix(state.PrefixEvent)
+	if p.FromUnixNano == 0 && p.UntilUnixNano == 0 {
+		return keys, nil
+	}
+	all, err := p.client.GetRegisterProof(ctx, &ledgerv1.GetRegisterProofRequest{Height: new(p.tree.Head.Height),
+		Ranges: []*ledgerv1.KeyRange{{From: []byte(keys.From), Until: []byte(keys.Until)}}, ProofOnly: true})
+	if err != nil || len(all.GetProof()) < fewEventsBytes {
+		return keys, err
+	}
+	if p.FromUnixNano != 0 {
+		keys.From, err = p.keyAt(ctx, p.FromUnixNano)
+	}
+	if p.UntilUnixNano != 0 && err == nil {
+		keys.Until, err = p.keyAt(ctx, p.UntilUnixNano)
+	}
+	return keys, err
 }
 
 // keyAt returns the lowest key that an event can have whose block is not before a time.
@@ -172,8 +189,9 @@ func (p *proving) take(want registered, listed *ledgerv1.ListedEvent, headers bl
 	if withheld {
 		e.Evidence = int(listed.GetEvidence())
 	}
-	e.Index, e.Height, e.BlockTime = want.index, block.Height, notation.Moment(block.BlockTimeUnixNano)
-	if p.wanted(e) {
+	at := block.BlockTimeUnixNano
+	e.Index, e.Height, e.BlockTime = want.index, block.Height, notation.Moment(at)
+	if at >= p.FromUnixNano && (p.UntilUnixNano == 0 || at < p.UntilUnixNano) && p.wanted(e) {
 		p.list.Events = append(p.list.Events, e)
 	}
 	return nil

@@ -102,15 +102,27 @@ func connect(t *testing.T, l *ledgertest.Ledger, closed bool) *lister {
 }
 
 func TestProvenEventsAreThoseOfAReplay(t *testing.T) {
-	l, n := reported(t, 5, nil)
+	const many = 120
+	few, small := reported(t, 5, nil)
+	l, n := reported(t, 5, func(n *statetest.Network) {
+		n.NowUnix += 86_400
+		for i := range uint64(many) {
+			leaf, err := record.SignEvent(n.Gateway.Key, signature.Ed25519ZIP215, &recordv1.EventReport{Counter: i,
+				NetworkId: n.ID.Bytes(), Reporter: n.Gateway.ID, Kind: recordv1.EventKind_EVENT_KIND_ENDORSERS_DISAGREE})
+			if err != nil {
+				t.Fatal(err)
+			}
+			n.Accept(leaf)
+		}
+	})
 	day := func(d int64) int64 { return (statetest.GenesisUnix + d*86_400) * statetest.Second }
 	for name, c := range map[string]struct {
 		options         events.Options
 		listed, fetched int
 	}{
-		"all":       {events.Options{}, 4, 3},
-		"one kind":  {events.Options{Kinds: []string{"METER_EQUIVOCATION"}}, 1, 3},
-		"nodes":     {events.Options{Subject: "node"}, 1, 3},
+		"all":       {events.Options{}, 4 + many, 3 + many},
+		"one kind":  {events.Options{Kinds: []string{"METER_EQUIVOCATION"}}, 1, 3 + many},
+		"nodes":     {events.Options{Subject: "node"}, 1, 3 + many},
 		"one day":   {events.Options{FromUnixNano: day(2), UntilUnixNano: day(3)}, 1, 1},
 		"the start": {events.Options{UntilUnixNano: day(1)}, 0, 0},
 		"later":     {events.Options{FromUnixNano: day(9)}, 0, 0},
@@ -126,8 +138,14 @@ func TestProvenEventsAreThoseOfAReplay(t *testing.T) {
 			t.Errorf("%s: blocks were streamed", name)
 		}
 	}
+	client := connect(t, few, false)
+	got, err := events.Proven(t.Context(), client, events.Options{Trust: small.Trust(), FromUnixNano: day(2),
+		UntilUnixNano: day(3)})
+	if err != nil || len(got.Events) != 1 || client.streams > 0 {
+		t.Errorf("one day of few events took %d streams: %v, %v", client.streams, got, err)
+	}
 	l, n = reported(t, 4, nil)
-	_, err := events.Proven(t.Context(), connect(t, l, false), events.Options{Trust: n.Trust()})
+	_, err = events.Proven(t.Context(), connect(t, l, false), events.Options{Trust: n.Trust()})
 	if !errors.Is(err, follower.ErrNoRegister) {
 		t.Errorf("at record version 4: %v", err)
 	}

@@ -42,9 +42,8 @@ type proving struct {
 func (c *Chronicle) prove(ctx context.Context, client ledgerv1.LedgerServiceClient, ledger *follower.Snapshot) error {
 	p := &proving{Chronicle: c, client: client, ledger: ledger, tree: blocks.At(client, ledger.Head()),
 		asked: map[string]bool{}}
-	p.ofMeters = slices.Contains(c.subjects, doubtsOfStatements) && slices.ContainsFunc(c.subjects, func(s string) bool {
-		return strings.HasPrefix(s, allMeters) && s != allMeters
-	})
+	oneMeter := func(s string) bool { return strings.HasPrefix(s, allMeters) && s != allMeters }
+	p.ofMeters = slices.Contains(c.subjects, doubtsOfStatements) && slices.ContainsFunc(c.subjects, oneMeter)
 	clear(c.blocks)
 	subjects, err := p.expand(ctx)
 	if err != nil {

@@ -199,8 +199,8 @@ func (x *examination) evidence(ctx context.Context, contacts, replicas []*contac
 			"%d pieces of evidence are recorded; %d gateways answered and %d did not%s", total, asked, silent, part)
 	case len(left) > 0:
 		x.add(networkNode, "evidence", Warn, "`lacre evidence list METER` lists them: a meter that still has a piece sends it when it is connected; restore lost pieces from a backup of the store",
-			"%d of %d pieces of evidence of certified measurements are missing without an order to erase them, such as that "+
-				"of counter %d of meter %s%s", len(left), total, left[0].counter, left[0].meter, part)
+			"%d of %d pieces of evidence of certified measurements are missing without an order to erase them, "+
+				"such as that of counter %d of meter %s%s", len(left), total, left[0].counter, left[0].meter, part)
 	default:
 		x.add(networkNode, "evidence", OK, "",
 			"all %d pieces of evidence of certified measurements are there, or were erased by order%s", total, part)

@@ -33,7 +33,8 @@ func TestRecentEvidenceReadsOnlyTheNewestBlocks(t *testing.T) {
 	replica := l.Serve(t, "replica", func(r *ledgertest.Replica) {
 		r.OnBlock = func(*ledgerv1.StreamBlocksResponse) error { streamed.Add(1); return nil }
 	})
-	c := &contact{Node: founding.Node{Address: replica.Address, SPKI: replica.SPKI}, status: &ledgerv1.GetStatusResponse{}}
+	c := &contact{Node: founding.Node{Address: replica.Address, SPKI: replica.SPKI},
+		status: &ledgerv1.GetStatusResponse{}}
 	c.connect()
 	defer c.connection.Close()
 	for recent, want := range map[bool]int{false: measurements, true: recentRecords/perBlock + 1} {
