@@ -9,14 +9,17 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit"
+	"github.com/lacre-metrology/lacre/audit/internal/period"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/trust"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
@@ -37,14 +40,25 @@ type Options struct {
 	Modules  func(module digest.Digest) ([]byte, bool)
 	Runner   receipt.Runner
 	Progress func(audit.Progress)
+	// Replica, if set, serves the same ledger as the source. From record version 5, the canaries are then found in its
+	// register, unless Resume is set. No block is replayed, so the quorum vouches for the verdicts.
+	Replica ledgerv1.LedgerServiceClient
+	// SinceUnixNano lets a list from Replica leave out the canaries that were revealed before this block time.
+	SinceUnixNano int64
 }
 
-// Of lists all canaries of a ledger: it replays all of it, or what came after
-// Options.Resume, which judges each revealed verdict again, and compares it with
-// its certificates. The list is nil
-// when the audit finds that something does not hold; the report then says what.
-// An error means that it could not go on.
+// Of lists the canaries of a ledger. It proves them from Options.Replica if it can. Otherwise it replays the source,
+// which judges each revealed verdict again. The list is nil if a check fails; the report then says which. An error
+// means that the reading could not continue.
 func Of(ctx context.Context, source audit.Source, o Options) (*List, *audit.Report, error) {
+	if o.Resume != nil {
+		o.Replica = nil
+	}
+	return period.Answer(ctx, o.Replica, o.Trust, NewCollector(ctx, source, o).prove,
+		func() (*List, *audit.Report, error) { return replay(ctx, source, o) })
+}
+
+func replay(ctx context.Context, source audit.Source, o Options) (*List, *audit.Report, error) {
 	c := NewCollector(ctx, source, o)
 	report, err := audit.Visit(ctx, source, audit.Options{Trust: o.Trust, Resume: o.Resume, Progress: o.Progress},
 		c.Block)
@@ -101,24 +115,36 @@ func (c *Collector) Block(b *audit.Block, after state.View) {
 			continue // it replayed, so there is none
 		}
 		at := ref.FirstIndex + uint64(i)
-		switch {
-		case r.GetStatement().GetPayloadType() == record.TypeCanaryCommitment:
-			m := new(recordv1.CanaryCommitment)
-			if record.Decode(r.GetStatement().GetPayload(), record.MaxBytes, m) == nil {
-				c.commitments = append(c.commitments, stated[*recordv1.CanaryCommitment]{m, at, ref})
-			}
-		case r.GetStatement().GetPayloadType() == record.TypeCanaryReveal:
-			m := new(recordv1.CanaryReveal)
-			if record.Decode(r.GetStatement().GetPayload(), record.MaxBytes, m) == nil {
-				c.reveals = append(c.reveals, stated[*recordv1.CanaryReveal]{m, at, ref})
-			}
-		case r.GetSecurityEvent() != nil:
+		if r.GetStatement() != nil {
+			c.statement(record.ToEnvelope(r.GetStatement()), at, ref)
+		} else if r.GetSecurityEvent() != nil {
 			if report := disagreement(r.GetSecurityEvent()); report != nil {
-				key := vectorKey{strings.TrimPrefix(report.GetSubject(), "meter/"), report.GetCounter()}
-				c.reports[key] = append(c.reports[key], at)
+				c.disagreed(report.GetSubject(), report.GetCounter(), at)
 			}
 		}
 	}
+}
+
+// statement keeps a commitment or a reveal.
+func (c *Collector) statement(e *envelope.Envelope, index uint64, ref state.BlockRef) {
+	switch e.PayloadType {
+	case record.TypeCanaryCommitment:
+		m := new(recordv1.CanaryCommitment)
+		if record.Decode(e.Payload, record.MaxBytes, m) == nil {
+			c.commitments = append(c.commitments, stated[*recordv1.CanaryCommitment]{m, index, ref})
+		}
+	case record.TypeCanaryReveal:
+		m := new(recordv1.CanaryReveal)
+		if record.Decode(e.Payload, record.MaxBytes, m) == nil {
+			c.reveals = append(c.reveals, stated[*recordv1.CanaryReveal]{m, index, ref})
+		}
+	}
+}
+
+// disagreed keeps the index of an event in which endorsers disagree on a sample.
+func (c *Collector) disagreed(subject string, counter, index uint64) {
+	key := vectorKey{strings.TrimPrefix(subject, record.SubjectMeter("")), counter}
+	c.reports[key] = append(c.reports[key], index)
 }
 
 // disagreement is the report of endorsers that disagree; nil for other events.

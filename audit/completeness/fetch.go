@@ -88,8 +88,8 @@ func (c *collector) list(l *period.Ledger, firstCounter uint64) error {
 	return c.scan(l, c.FromUnixNano, c.UntilUnixNano)
 }
 
-// searchMissing proves that the counters which the replica did not list are not on the ledger. They can arrive LATE, so
-// it reads every block since the sample before the first of them.
+// searchMissing proves that the counters which the replica did not list are not on the ledger. They can arrive LATE,
+// so it reads every block since the sample before the first of them.
 func (c *collector) searchMissing(l *period.Ledger) error {
 	missing, last, counters, err := c.span(l.Head.Size)
 	if err != nil {

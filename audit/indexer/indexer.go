@@ -4,8 +4,8 @@
 //
 // Invariants:
 //   - Every byte that is counted is a leaf of a tree that the quorum certified, in the network whose genesis the
-//     trust bundle pins. That the quorum judged the records rightly is its word: signatures of meters and endorsers are
-//     not verified again, which `lacre audit` does.
+//     trust bundle pins. That the quorum judged the records rightly is its word: signatures of meters and endorsers
+//     are not verified again, which `lacre audit` does.
 //   - Nothing is handed out of blocks that no certificate covers.
 //   - Memory is bounded by meters times the days that can still change, not by measurements.
 //   - Cores and their number do not show in the files. The clock is read only to space provisional days.

@@ -106,8 +106,8 @@ func (e *UnknownError) Error() string {
 }
 
 // Of lists what the keys signed. It reads the period from Options.Replica if it can, and otherwise replays the source.
-// It returns nil if a check fails or nothing is certified. The report then says which, and the caller must discard what
-// Each received.
+// It returns nil if a check fails or nothing is certified. The report then says which, and the caller must discard
+// what Each received.
 func Of(ctx context.Context, source audit.Source, o Options) (*Keys, *audit.Report, error) {
 	if o.Resume != nil || o.SinceUnixNano == 0 {
 		o.Replica = nil

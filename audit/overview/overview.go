@@ -23,6 +23,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/canary"
 	"github.com/lacre-metrology/lacre/audit/events"
 	"github.com/lacre-metrology/lacre/audit/internal/period"
+	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/audit/silence"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -56,7 +57,7 @@ func Of(ctx context.Context, source audit.Source, o Options) (*Report, *audit.Re
 		o.Replica = nil
 	}
 	r, checked, err := period.Answer(ctx, o.Replica, o.Audit.Trust,
-		func(l *period.Ledger) (*Report, error) { return newCollector(ctx, source, &o).read(ctx, l) },
+		func(l *period.Ledger) (*Report, error) { return newCollector(ctx, source, &o).read(ctx, l, source) },
 		func() (*Report, *audit.Report, error) { return replay(ctx, source, o) })
 	if r == nil && err == nil { // the replica was refuted
 		r, err = newCollector(ctx, source, &o).report(checked)
@@ -90,11 +91,14 @@ type collector struct {
 	pauses   *silence.Pauses
 	meters   map[string]*meter
 	failed   error
-	// newest has the newest signs of all meters if only a period is read, and is nil in a replay.
-	newest period.Heard
 
 	statements map[string]uint64 // of the period, by payload type
 	objections []Objection       // of the period
+
+	// These are set only if a period is read without a replay.
+	newest period.Heard                     // of all meters
+	seen   map[string]measurements.Counters // by meter: counters that were read, and all up to the newest before
+	tested *canary.List                     // in place of canaries
 }
 
 func newCollector(ctx context.Context, source audit.Source, o *Options) *collector {

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/lacre-metrology/lacre/audit"
+	"github.com/lacre-metrology/lacre/audit/canary"
 	"github.com/lacre-metrology/lacre/audit/internal/period"
+	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/audit/silence"
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/notation"
@@ -21,7 +21,7 @@ import (
 )
 
 // read makes the report from the blocks of the period, and from those around it that the answers depend on.
-func (c *collector) read(ctx context.Context, l *period.Ledger) (*Report, error) {
+func (c *collector) read(ctx context.Context, l *period.Ledger, source audit.Source) (*Report, error) {
 	r, err := l.Captured(c.FromUnixNano, c.UntilUnixNano)
 	if err != nil {
 		return nil, err
@@ -38,12 +38,12 @@ func (c *collector) read(ctx context.Context, l *period.Ledger) (*Report, error)
 	if r.Until = max(r.Until, r.From+1); open {
 		r.Until = l.Head.Height + 1
 	}
-	c.view, c.newest, l.Progress = l, period.Heard{}, c.Audit.Progress
+	c.view, c.newest, c.seen, l.Progress = l, period.Heard{}, map[string]measurements.Counters{}, c.Audit.Progress
 	before, err := c.begin(l, r.From, meters)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.earlierCanaries(ctx, l, r); err != nil {
+	if c.tested, err = c.tests(ctx, l, source); err != nil {
 		return nil, err
 	}
 	if err := l.Visit(r, blocks.Records, func(b *audit.Block, after state.View) error {
@@ -58,7 +58,6 @@ func (c *collector) read(ctx context.Context, l *period.Ledger) (*Report, error)
 		}
 		c.accounts.Block(b, l)
 		c.events.Block(b, after)
-		c.canaries.Block(b, l)
 		return c.signs(b, l)
 	}); err != nil {
 		return nil, err
@@ -66,7 +65,7 @@ func (c *collector) read(ctx context.Context, l *period.Ledger) (*Report, error)
 	if r.Until, err = c.endPauses(l, r.Until, meters, before); err != nil {
 		return nil, err
 	}
-	if err := c.fillGaps(l, r.Until); err != nil {
+	if err := c.followCounters(l, r.Until, meters); err != nil {
 		return nil, err
 	}
 	for _, m := range meters {
@@ -74,15 +73,21 @@ func (c *collector) read(ctx context.Context, l *period.Ledger) (*Report, error)
 	}
 	checked := l.Report()
 	checked.FromHeight = r.From
-	checked.Conclusion = fmt.Sprintf("blocks %s to %s of %s cover the period, and a quorum certified them; they were not "+
-		"replayed, and of other blocks this replica named the records that matter", notation.Grouped(r.From),
+	checked.Conclusion = fmt.Sprintf("blocks %s to %s of %s cover the period, and a quorum certified them; they were "+
+		"not replayed, and earlier or later samples are as this replica lists them", notation.Grouped(r.From),
 		notation.Grouped(r.Until-1), notation.Grouped(l.Head.Height+1))
 	return c.report(checked)
 }
 
 // signs notes the counters and the signs of life in a block.
 func (c *collector) signs(b *audit.Block, after state.View) error {
-	return cmp.Or(c.pauses.Block(b, after), c.measurements(b), c.newest.Add(b, after))
+	return cmp.Or(c.pauses.Block(b, after), c.measurements(b), period.EachSign(b, after,
+		func(id string, s period.Signs) {
+			c.newest[id] = c.newest[id].With(s)
+			if counter := s.Measurement.Counter; counter > 0 {
+				c.seen[id] = c.seen[id].With(measurements.Span{First: counter, Last: counter})
+			}
+		}))
 }
 
 // begin sets each meter's counter and last sign of life to what they were before the block at a height, and returns
@@ -94,6 +99,7 @@ func (c *collector) begin(l *period.Ledger, height uint64, meters []period.Meter
 	}
 	for i, m := range meters {
 		if newest[i] > 0 {
+			c.seen[m.ID] = measurements.Counters{{First: 1, Last: newest[i]}}
 			c.meters[m.ID] = &meter{codes: map[refusal]uint64{}, counters: counters{newest: newest[i], begun: newest[i]}}
 		}
 	}
@@ -104,52 +110,16 @@ func (c *collector) begin(l *period.Ledger, height uint64, meters []period.Meter
 	return before, err
 }
 
-// earlierCanaries reads the commitments that were open when a range began. For a canary that is revealed within the
-// range, it also reads the blocks since its commitment, which have its measurements.
-func (c *collector) earlierCanaries(ctx context.Context, l *period.Ledger, r period.Range) error {
-	first, _, err := l.Block(r.From)
-	if err != nil {
-		return err
+// tests lists the canaries that concern the period.
+func (c *collector) tests(ctx context.Context, l *period.Ledger, source audit.Source) (*canary.List, error) {
+	o := c.canaries.Options
+	o.Trust, o.Replica, o.SinceUnixNano = c.Audit.Trust, c.Replica, c.FromUnixNano
+	o.AtUnixNano = cmp.Or(o.AtUnixNano, l.Head.BlockTimeUnixNano)
+	list, checked, err := canary.Of(ctx, source, o)
+	if list == nil && err == nil {
+		err = fmt.Errorf("%w: %s", blocks.ErrRefuted, checked.Conclusion)
 	}
-	last, _, err := l.Block(r.Until - 1)
-	if err != nil {
-		return err
-	}
-	var open []uint64
-	since := first.FirstIndex
-	if err := l.Each(state.PrefixCanary, func(_ string, value []byte) error {
-		known := new(statev1.Canary)
-		if err := proto.Unmarshal(value, known); err != nil {
-			return err
-		}
-		switch committed, revealed := known.GetCommitmentIndex(), known.GetLast().GetIndex(); {
-		case revealed == committed || revealed >= last.Size:
-			open = append(open, committed)
-		case revealed >= first.FirstIndex:
-			since = min(since, committed)
-		}
-		return nil
-	}); err != nil {
-		return err
-	}
-	if since < first.FirstIndex {
-		if first, err = l.BlockOf(ctx, since); err != nil {
-			return err
-		}
-	}
-	ranges, err := l.BlocksOf(slices.DeleteFunc(open, func(index uint64) bool { return index >= first.FirstIndex }))
-	if err != nil {
-		return err
-	}
-	for _, some := range append(ranges, period.Range{From: first.Height, Until: r.From}) {
-		if err := l.Visit(some, blocks.Records, func(b *audit.Block, _ state.View) error {
-			c.canaries.Block(b, l)
-			return nil
-		}); err != nil {
-			return err
-		}
-	}
-	return nil
+	return list, err
 }
 
 // endPauses reads on from a height while a meter that was silent at the end of the period has a later sign of life.
@@ -193,23 +163,40 @@ func (c *collector) endPauses(l *period.Ledger, height uint64, meters []period.M
 	return height, nil
 }
 
-// fillGaps asks for the counters that are still missing: they can arrive LATE in any block from a height on.
-func (c *collector) fillGaps(l *period.Ledger, height uint64) error {
+// followCounters asks for the measurements that the blocks before a height lack, because they can arrive LATE in any
+// later block. They fill gaps and shorten pauses.
+func (c *collector) followCounters(l *period.Ledger, height uint64, meters []period.Meter) error {
 	if height > l.Head.Height {
 		return nil
 	}
-	for id, m := range c.meters {
-		for _, gap := range slices.Clone(m.counters.missing) {
-			for s, err := range l.Listed(period.Selection{Meter: id, First: gap.First, Last: gap.Last}) {
+	late := make([][]period.Sign, len(meters))
+	if err := period.Concurrently(len(meters), func(i int) error {
+		id, newest := meters[i].ID, meters[i].Newest.Measurement.Counter
+		for _, gap := range (measurements.Counters{}).With(measurements.Span{First: 1, Last: newest}).Without(c.seen[id]) {
+			selected := period.Selection{Meter: id, First: gap.First, Last: gap.Last}
+			if gap.Last == newest { // all that came later
+				selected.UntilUnixNano = c.UntilUnixNano
+			}
+			for s, err := range l.Listed(selected) {
 				if err == nil {
 					_, _, err = l.Prove(id, s)
 				}
 				if err != nil {
 					return err
 				}
-				m.counters.take(1, s.Counter, false)
-				c.pauses.Hear(id, silence.Heard{AtUnixNano: s.AtUnixNano, Record: s.Index})
+				late[i] = append(late[i], s)
 			}
+		}
+		return nil
+	}); err != nil {
+		return err
+	}
+	for i, m := range meters {
+		for _, s := range late[i] {
+			if counted := c.meters[m.ID]; counted != nil {
+				counted.counters.take(1, s.Counter, false)
+			}
+			c.pauses.Hear(m.ID, silence.Heard{AtUnixNano: s.AtUnixNano, Record: s.Index})
 		}
 	}
 	return nil

@@ -157,8 +157,10 @@ func (c *collector) report(replayed *audit.Report) (*Report, error) {
 	slices.SortStableFunc(r.Objections, func(a, b Objection) int {
 		return cmp.Compare(of(a), of(b))
 	})
-	if r.Canaries, err = c.canaries.List(replayed); err != nil {
-		return nil, err
+	if r.Canaries = c.tested; r.Canaries == nil {
+		if r.Canaries, err = c.canaries.List(replayed); err != nil {
+			return nil, err
+		}
 	}
 	for _, id := range c.ids(replayed) {
 		m, err := c.row(id, end)

@@ -184,7 +184,8 @@ func TestHoldingIsBoundedByTheProtocol(t *testing.T) {
 	r := &blockstest.Replica{Network: ahead(t), Every: 1 << 20}
 	head := r.Network.Store.Head()
 	next := uint64(0)
-	for run, err := range blocks.Runs(blocks.Stream(t.Context(), r, &ledgerv1.StreamBlocksRequest{View: blocks.Records})) {
+	served := blocks.Stream(t.Context(), r, &ledgerv1.StreamBlocksRequest{View: blocks.Records})
+	for run, err := range blocks.Runs(served) {
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -98,7 +98,7 @@ func runs(served iter.Seq2[*Served, error], rest bool) iter.Seq2[[]*Served, erro
 	}
 }
 
-// Bounded yields every served block. Like [Runs] it takes certificates from headers where it must, so that no more than
+// Bounded yields every served block. Like [Runs] it takes certificates from headers where it must, so that at most
 // [MaxUncertified] blocks in a row come without one. It is for a reader that applies blocks before their certificate.
 func Bounded(served iter.Seq2[*Served, error]) iter.Seq2[*Served, error] {
 	return func(yield func(*Served, error) bool) {

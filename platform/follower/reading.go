@@ -38,7 +38,8 @@ func OpenChain(kept []byte, networkID digest.Digest) (*Chain, error) {
 
 // ChainAt begins after the block of a snapshot from Prove or At, given that block's certificate. It fetches the whole
 // register.
-func ChainAt(ctx context.Context, client ledgerv1.LedgerServiceClient, at *Snapshot, certificate []byte) (*Chain, error) {
+func ChainAt(ctx context.Context, client ledgerv1.LedgerServiceClient, at *Snapshot,
+	certificate []byte) (*Chain, error) {
 	c := NewChain(at.config.NetworkID)
 	s := &Snapshot{head: at.head, refs: []state.BlockRef{at.head}, config: at.config, leaf: at.leaf, header: at.header,
 		values: map[string][]byte{}, memory: c.chain.memory}

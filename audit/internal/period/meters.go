@@ -358,11 +358,11 @@ func (l *Ledger) Late(s Selection, height uint64) ([]Range, error) {
 	}); err != nil {
 		return nil, err
 	}
-	return l.BlocksOf(slices.Concat(indices...))
+	return l.blocksOf(slices.Concat(indices...))
 }
 
-// BlocksOf returns the blocks that have the records at some indices, ascending.
-func (l *Ledger) BlocksOf(indices []uint64) (ranges []Range, err error) {
+// blocksOf returns the blocks that have the records at some indices, ascending.
+func (l *Ledger) blocksOf(indices []uint64) (ranges []Range, err error) {
 	var ref state.BlockRef
 	for _, index := range slices.Sorted(slices.Values(indices)) {
 		if index < ref.Size {

@@ -141,7 +141,7 @@ func aged(t *testing.T, version5 int) *ledger {
 		case 52:
 			leaf, err := record.SignEvent(n.Gateway.Key, signature.Ed25519ZIP215, &recordv1.EventReport{
 				NetworkId: n.ID.Bytes(), Reporter: n.Gateway.ID, Kind: recordv1.EventKind_EVENT_KIND_ENDORSERS_DISAGREE,
-				Subject: "meter/busy", Counter: 4, Detail: "two results"})
+				Subject: "meter/busy", Counter: 42, Detail: "two results"})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -262,6 +262,17 @@ func reportOn(from, until int64) question {
 	}
 }
 
+func canariesAt(at int64) question {
+	return func(t *testing.T, l *ledger, replica ledgerv1.LedgerServiceClient) (any, *audit.Report, error) {
+		list, report, err := canary.Of(t.Context(), l.source, canary.Options{Trust: l.trust, Replica: replica,
+			AtUnixNano: at, Overdue: 72 * time.Hour})
+		if list != nil && at == 0 && len(list.Canaries[1].Vectors[0].Disagreements) != 1 {
+			t.Errorf("the disagreement is missing in %+v", list)
+		}
+		return answered(list, report, err)
+	}
+}
+
 func completenessOf(o completeness.Options) question {
 	return func(t *testing.T, l *ledger, replica ledgerv1.LedgerServiceClient) (any, *audit.Report, error) {
 		o.Trust, o.Replica = l.trust, replica
@@ -317,21 +328,23 @@ var questions = map[string]struct {
 	from, until float64
 	searches    int64
 }{
-	"account by organisation": {accountBy(account.Organisation, at(12), at(14)), 12, 14, 2},
-	"account by site":         {accountBy(account.Site, at(12), at(15)), 12, 15, 3},
-	"account by day":          {accountBy(account.Period, at(22), 0), 22, 99, 1},
-	"account until":           {accountBy(account.Meter, 0, at(2)), 0, 2, 1},
-	"account of no block":     {accountBy(account.Meter, at(50), 0), 0, 0, 0},
-	"uses by a meter":         {usesOf("busy", at(22)), 21.7, 99, 2},
-	"uses by an old key":      {usesOf(busyKey, at(12)), 11.7, 99, 2},
-	"uses by an organisation": {usesOf("organisation/org-01", at(12)), 11.7, 99, 2},
-	"uses by a replica":       {usesOf("replica-00", at(23)), 22.7, 99, 2},
-	"silence now":             {silenceOf(nil), 23.5, 99, 4},
-	"silence since":           {silenceOf(new(at(21))), 18, 99, 8},
-	"silence of long ago":     {silenceOf(new(at(12))), 6, 99, 10},
-	"report on recent days":   {reportOn(at(22), 0), 19, 99, 10},
-	"report on earlier days":  {reportOn(at(12), at(14)), 6, 19, 16},
-	"report on the first day": {reportOn(0, at(1)), 0, 3, 5},
+	"account by organisation":    {accountBy(account.Organisation, at(12), at(14)), 12, 14, 2},
+	"account by site":            {accountBy(account.Site, at(12), at(15)), 12, 15, 3},
+	"account by day":             {accountBy(account.Period, at(22), 0), 22, 99, 1},
+	"account until":              {accountBy(account.Meter, 0, at(2)), 0, 2, 1},
+	"account of no block":        {accountBy(account.Meter, at(50), 0), 0, 0, 0},
+	"uses by a meter":            {usesOf("busy", at(22)), 21.7, 99, 2},
+	"uses by an old key":         {usesOf(busyKey, at(12)), 11.7, 99, 2},
+	"uses by an organisation":    {usesOf("organisation/org-01", at(12)), 11.7, 99, 2},
+	"uses by a replica":          {usesOf("replica-00", at(23)), 22.7, 99, 2},
+	"silence now":                {silenceOf(nil), 23.5, 99, 4},
+	"silence since":              {silenceOf(new(at(21))), 18, 99, 8},
+	"silence of long ago":        {silenceOf(new(at(12))), 6, 99, 10},
+	"report on recent days":      {reportOn(at(22), 0), 19, 99, 10},
+	"report on earlier days":     {reportOn(at(12), at(14)), 6, 19, 16},
+	"report on the first day":    {reportOn(0, at(1)), 0, 3, 5},
+	"canaries":                   {canariesAt(0), 0, 0, 0},
+	"canaries on an earlier day": {canariesAt(at(11)), 0, 0, 1},
 	"completeness by counters": {completenessOf(completeness.Options{Meter: "backlog", First: 40, Last: 52}),
 		0, 0, 0},
 	"completeness with a gap": {completenessOf(completeness.Options{Meter: "backlog", First: 40, Last: 60}), 13, 99, 1},
@@ -384,7 +397,7 @@ func TestAPeriodGivesTheAnswerOfAReplayFromItsOwnBlocks(t *testing.T) {
 }
 
 func TestEarlierVersionsAndBuildsGiveTheSameAnswers(t *testing.T) {
-	for name, version5 := range map[string]int{"raised within the period": 13, "never raised": 99, "an earlier build": 0} {
+	for name, version5 := range map[string]int{"raised in the period": 13, "never raised": 99, "an earlier build": 0} {
 		t.Run(name, func(t *testing.T) {
 			l := aged(t, version5)
 			l.Earlier = version5 == 0

@@ -25,13 +25,14 @@ func newCanaryList(a *app) *cobra.Command {
 	c := a.reading(&cobra.Command{
 		Use:   "list",
 		Short: "List all canaries of a ledger: revealed, open and overdue",
-		Long: `Replays and checks the ledger as "lacre audit" does, and lists every commitment:
+		Long: `Proves from the ledger that no canary is left out, and lists every commitment:
 its age, whether it was revealed, the result of each signal, and the
 organisations that endorsed it. If a result is not the expected one, the module
 runs again, which shows whether the endorsers or the notified body were wrong. A
 commitment that was not revealed within --overdue is marked. So a notified body
 that reveals only the tests that it likes is noticed. All times are block times.
 
+Below record version 5, and with --state or --resume, it replays the ledger.
 --state keeps the state of the replay in a file, and --resume replays only newer
 blocks. Use a separate file for this command: an account that resumes from it
 would miss the blocks that were already replayed.
@@ -82,7 +83,7 @@ func (a *app) runCanaryList(ctx context.Context, r *canaryList) error {
 	o.Runner = engine
 	list, report, err := replayed(ctx, a, &r.replayRun, "no list",
 		func(s, full audit.Source, progress func(audit.Progress)) (*canary.List, *audit.Report, error) {
-			o.Raw, o.Progress = full, progress
+			o.Raw, o.Replica, o.Progress = full, r.seeker, progress
 			return canary.Of(ctx, s, o)
 		})
 	if err != nil {

@@ -49,6 +49,12 @@ func (r *Replica) ListStatements(ctx context.Context, q *ledgerv1.ListStatements
 	return r.server.ListStatements(ctx, q)
 }
 
+// ListEvents lists events by their indices.
+func (r *Replica) ListEvents(ctx context.Context, q *ledgerv1.ListEventsRequest,
+	_ ...grpc.CallOption) (*ledgerv1.ListEventsResponse, error) {
+	return r.server.ListEvents(ctx, q)
+}
+
 // ListConfigurations proves every configuration.
 func (r *Replica) ListConfigurations(ctx context.Context, _ *ledgerv1.ListConfigurationsRequest,
 	_ ...grpc.CallOption) (*ledgerv1.ListConfigurationsResponse, error) {
