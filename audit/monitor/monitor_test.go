@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/fstest"
 	"time"
@@ -28,6 +29,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/wire"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/platform/admin/admintest"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
@@ -339,6 +341,30 @@ func TestReplicasThatFallBehind(t *testing.T) {
 	w.late = 0
 	if got := w.look(); !slices.Equal(got, []string{"ends STALE_CHECKPOINT " + first}) {
 		t.Errorf("%q", got)
+	}
+}
+
+func TestMonitorWaitsForACertificateAsLongAsTheProtocolAllows(t *testing.T) {
+	var first, last atomic.Uint64 // heights without a certificate
+	w := watch(t, func(l *ledgertest.Ledger) []*ledgertest.Replica {
+		return []*ledgertest.Replica{l.Serve(t, "replica", func(r *ledgertest.Replica) {
+			r.OnBlock = func(b *ledgerv1.StreamBlocksResponse) error {
+				if b.GetHeight() > first.Load() && b.GetHeight() <= last.Load() {
+					b.Certificate = nil
+				}
+				return nil
+			}
+		})}
+	})
+	first.Store(w.ledger.Height())
+	last.Store(first.Load() + blocks.MaxUncertified)
+	w.ledger.Do(func(n *statetest.Network) {
+		for range blocks.MaxUncertified + 1 {
+			n.Apply(n.Begin())
+		}
+	})
+	if found := w.look(); len(found) != 0 {
+		t.Errorf("%q", found)
 	}
 }
 
