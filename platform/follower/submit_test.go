@@ -289,6 +289,28 @@ func TestSubmitBelievesNoSingleReplicaOverBFT(t *testing.T) {
 	}
 }
 
+// Replicas must agree on every statement of a request, not only on the first.
+func TestSubmitBelievesNoSingleReplicaAboutSeveralStatements(t *testing.T) {
+	for _, engine := range []recordv1.Ordering{recordv1.Ordering_ORDERING_UNSPECIFIED, recordv1.Ordering_ORDERING_BFT} {
+		for name, lie := range map[string]func(*ledgerv1.SubmitResponse){
+			"refuses one": func(a *ledgerv1.SubmitResponse) {
+				a.Outcomes[1] = &ledgerv1.RecordOutcome{Reason: string(reason.BadSignature)}
+			},
+			"omits one": func(a *ledgerv1.SubmitResponse) { a.Outcomes = a.Outcomes[:1] },
+		} {
+			f, l, leaf := ordered(t, engine, func(r *ledgertest.Replica) {
+				r.OnAnswer = func(a *ledgerv1.SubmitResponse) error { lie(a); return nil }
+			})
+			before := l.Height()
+			response, err := f.Submit(within(t), &ledgerv1.SubmitRequest{Statements: [][]byte{leaf[1:], leaf}})
+			if o := response.GetOutcomes(); err != nil || len(o) != 2 || outcome.Stands(o[0]) || !outcome.Stands(o[1]) ||
+				l.Height() != before+1 {
+				t.Errorf("%v, a replica %s: %v, %v, in %d blocks", engine, name, response, err, l.Height()-before)
+			}
+		}
+	}
+}
+
 // Of four replicas one may lie, also where fewer are configured. Only a single one has to be believed, which is said.
 func TestAsManyMayLieWhereFewerAreConfigured(t *testing.T) {
 	l := ledgertest.New(t, statetest.Options{})
