@@ -237,7 +237,8 @@ func TestABatchIsSubmittedInFewCalls(t *testing.T) {
 
 func TestACallIsBounded(t *testing.T) {
 	small := signedSuspensions(t, "a")[0]
-	large := &envelope.Envelope{PayloadType: small.PayloadType, Payload: make([]byte, 48_000), Signatures: small.Signatures}
+	large := &envelope.Envelope{PayloadType: small.PayloadType, Payload: make([]byte, 48_000),
+		Signatures: small.Signatures}
 	configuration := &envelope.Envelope{PayloadType: record.TypeNetworkConfig, Payload: small.Payload,
 		Signatures: small.Signatures}
 	for name, c := range map[string]struct {

@@ -102,8 +102,8 @@ func (c *certified) seen() []statement.Question {
 		"is not known here: did you see it yourself?", c.certificate, strings.Join(missing, " and "))}}
 }
 
-// MetersOf returns the meters that statements are about, and the verification certificates that they give, except those
-// in noCertificate. Known.Meters needs only the meters that have one of these ids or certificates.
+// MetersOf returns the meters that statements are about, and the verification certificates that they give, except
+// those in noCertificate. Known.Meters needs only the meters that have one of these ids or certificates.
 func MetersOf(messages []proto.Message, noCertificate ...string) (ids, certificates []string) {
 	for _, m := range messages {
 		if about, ok := m.(interface{ GetMeterId() string }); ok && record.CheckID(about.GetMeterId()) == nil {

@@ -82,9 +82,9 @@ func (b Batch) Check(ctx context.Context, client approvalv1.ApprovalServiceClien
 	return b.each(ctx, client, true)
 }
 
-// Submit checks all statements, and then submits them in order, up to 1,000 in a block. It stops after a block in which
-// one is refused. A statement that is already on the ledger is reported with its place, so calling Submit again resumes
-// an interrupted batch. An approval service or ledger that predates batches gets one statement at a time.
+// Submit checks all statements, and then submits them in order, up to 1,000 in a block. It stops after a block in
+// which one is refused. A statement that is already on the ledger is reported with its place, so calling Submit again
+// resumes an interrupted batch. An approval service or ledger that predates batches gets one statement at a time.
 func (b Batch) Submit(ctx context.Context, client approvalv1.ApprovalServiceClient) ([]Placed, error) {
 	if _, err := b.Check(ctx, client); err != nil {
 		return nil, err

@@ -20,8 +20,8 @@ const (
 	maxSearched     = 10_000 // meters for one page
 )
 
-// withCertificates returns the ids of at most size meters, from a state key on, whose verification at a time has one of
-// the certificates. next is the id at which the search continues, or "" at the end.
+// withCertificates returns the ids of at most size meters, from a state key on, whose verification at a time has one
+// of the certificates. next is the id at which the search continues, or "" at the end.
 func (s *Server) withCertificates(ctx context.Context, certificates []string, from string, size int,
 	atUnixNano int64) (ids []string, next string, err error) {
 	if len(certificates) > maxCertificates {

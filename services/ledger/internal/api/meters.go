@@ -106,7 +106,7 @@ func (s *Server) listMeters(ctx context.Context, ids []string, atUnixNano int64)
 	return response, nil
 }
 
-// approvals holds parsed approvals by payload, for the meters of one answer. Parsing costs more than the rest of a row.
+// approvals holds parsed approvals by payload, for the meters of one answer. Parsing is most of a row's cost.
 type approvals map[string]*approval.Approval
 
 func (a approvals) parse(payload []byte) (terms *approval.Approval, err error) {

@@ -107,9 +107,7 @@ func (s *Server) lead(ctx context.Context, request *ledgerv1.SubmitRequest) (*le
 	}
 	outcomes, height, hopeless := s.refuses(ctx, parsed...)
 	if !hopeless {
-		for i := range submissions {
-			defer s.Machine.Expect(submissions[i], parsed[i])()
-		}
+		defer s.expect(submissions, parsed)()
 		result, err := s.order(ctx, submissions, configuration)
 		if err != nil {
 			return nil, err
@@ -130,6 +128,19 @@ func (s *Server) lead(ctx context.Context, request *ledgerv1.SubmitRequest) (*le
 		s.reportEquivocations(ctx, equivocal)
 	}
 	return response, fault.Around(fault.Reply, func() error { return nil })
+}
+
+// expect keeps the parsed submissions until forget is called, so that applying them does not parse them again.
+func (s *Server) expect(submissions []*replicav1.Submission, parsed []*state.Submission) (forget func()) {
+	each := make([]func(), len(submissions))
+	for i := range submissions {
+		each[i] = s.Machine.Expect(submissions[i], parsed[i])
+	}
+	return func() {
+		for _, f := range each {
+			f()
+		}
+	}
 }
 
 // respond waits until a block is certified, and says what became of each record by then; fresh says that the block was
@@ -243,8 +254,8 @@ func (m *receiptMaker) of(index uint64) ([]byte, error) {
 // to lead, or leads no more and has not heard of it, may be behind, and would refuse for
 // ever what the others accept. So a refusal counts once a majority has confirmed that
 // this replica leads, and nothing was left to apply; else the real transition decides.
-func (s *Server) refuses(ctx context.Context, submissions ...*state.Submission) (outcomes []state.Outcome, height uint64,
-	hopeless bool) {
+func (s *Server) refuses(ctx context.Context, submissions ...*state.Submission) (outcomes []state.Outcome,
+	height uint64, hopeless bool) {
 	outcomes, height, hopeless = s.rehearse(submissions...)
 	if !hopeless || s.Order.Barrier(ctx) != nil || s.Machine.Visible() != height {
 		return nil, 0, false
