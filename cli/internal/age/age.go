@@ -25,9 +25,11 @@ import (
 
 // Options are the settings of a run.
 type Options struct {
-	Blocks        int            // with a measurement, in the young ledger
-	Meters        int            // in the young ledger
-	Times         int            // how many times the blocks, meters and days the old ledger has
+	Blocks     int  // with a measurement, in the young ledger
+	Meters     int  // in the young ledger
+	Times      int  // how many times the blocks, meters and days the old ledger has
+	SameMeters bool // the old ledger has only the young one's meters, so they excuse no growth; only
+	// the commands that may grow are measured
 	Register      int            // meters to draft, sign and submit; 0 leaves that out
 	RecordVersion uint32         // of the networks
 	Programs      string         // directory of the lacre and the services to measure
@@ -90,6 +92,9 @@ func Run(ctx context.Context, o Options) (_ *Report, err error) {
 		return nil, fmt.Errorf("the old ledger: %w", err)
 	}
 	for i, row := range young {
+		if o.SameMeters && (row.mayGrow == everyone || row.mayGrow == holdsAll) {
+			row.mayGrow = ""
+		}
 		report.Rows = append(report.Rows, compare(row, old[i]))
 	}
 	if o.Register > 0 {
@@ -109,13 +114,17 @@ type measured struct {
 // measure builds a ledger of so many times the young one's size, starts its nodes and runs the steps.
 func (o Options) measure(ctx context.Context, name string, times int, ledger *Ledger) (rows []measured, err error) {
 	dir := filepath.Join(o.Dir, name)
-	o.say("building the %s ledger: %d blocks, %d meters", name, o.Blocks*times, o.Meters*times)
+	if !o.SameMeters {
+		o.Meters *= times
+	}
+	o.Blocks *= times
+	o.say("building the %s ledger: %d blocks, %d meters", name, o.Blocks, o.Meters)
 	begun := time.Now()
-	h, err := build(ctx, o, filepath.Join(dir, networkDir), times)
+	h, err := build(ctx, o, filepath.Join(dir, networkDir), youngDays*times)
 	if err != nil {
 		return nil, err
 	}
-	*ledger = Ledger{Blocks: h.height + 1, Meters: o.Meters * times, Days: youngDays * times,
+	*ledger = Ledger{Blocks: h.height + 1, Meters: o.Meters, Days: youngDays * times,
 		BuildSeconds: time.Since(begun).Seconds()}
 
 	o.say("measuring the %s ledger", name)
@@ -127,14 +136,19 @@ func (o Options) measure(ctx context.Context, name string, times int, ledger *Le
 			return nil, err
 		}
 		if role != recordv1.Role_ROLE_REPLICA {
-			rows = append(rows, measured{step{line: "a new " + devnet.Program(role) + " is ready"}, cost})
+			start := step{line: "a new " + devnet.Program(role) + " is ready"}
+			if role == recordv1.Role_ROLE_APPROVAL {
+				start.mayGrow = holdsAll
+			}
+			rows = append(rows, measured{start, cost})
 		}
 	}
 	if err := s.prepare(h); err != nil {
 		return nil, err
 	}
 	for _, step := range steps {
-		selected := !step.setup && (o.Only == nil || o.Only.MatchString(step.line))
+		selected := !step.setup && (o.Only == nil || o.Only.MatchString(step.line)) &&
+			(!o.SameMeters || step.mayGrow != "")
 		if !selected && !step.setup && !step.needed {
 			continue
 		}
@@ -158,7 +172,7 @@ func (o Options) measure(ctx context.Context, name string, times int, ledger *Le
 	return rows, err
 }
 
-// standing returns the size and the completeness of the standing file of the ledger's first measurement.
+// standing returns the size and the completeness of the files beside the receipt of the first measurement.
 func (s *stage) standing(ctx context.Context) (Standing, error) {
 	if cost := s.run(ctx, step{line: "receipt verify first.tlog --json" + trust, into: "verified"}); cost.Failure != "" {
 		return Standing{}, fmt.Errorf("the receipt of the first measurement: %s", cost.Failure)
@@ -169,10 +183,19 @@ func (s *stage) standing(ctx context.Context) (Standing, error) {
 	if err := json.NewDecoder(strings.NewReader(s.values["verified"])).Decode(&verified); err != nil {
 		return Standing{}, fmt.Errorf("the output of receipt verify: %w", err)
 	}
-	file, err := os.Stat(filepath.Join(s.dir, "first.tlog.standing"))
+	standing := Standing{Complete: verified.Summary.Standing != nil && verified.Summary.Standing.Whole}
+	files, err := os.ReadDir(s.dir)
 	if err != nil {
 		return Standing{}, err
 	}
-	standing := verified.Summary.Standing
-	return Standing{Bytes: file.Size(), Complete: standing != nil && standing.Whole}, nil
+	for _, file := range files {
+		if strings.HasPrefix(file.Name(), "first.tlog.") {
+			info, err := file.Info()
+			if err != nil {
+				return Standing{}, err
+			}
+			standing.Bytes += info.Size()
+		}
+	}
+	return standing, nil
 }

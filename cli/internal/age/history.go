@@ -78,9 +78,8 @@ type sensor struct {
 	previous   digest.Digest
 }
 
-// build founds a network in dir and writes a history of so many times the young ledger's, which ends last midnight.
-func build(ctx context.Context, o Options, dir string, times int) (_ *history, err error) {
-	days := youngDays * times
+// build founds a network in dir and writes a history of so many days, which ends last midnight.
+func build(ctx context.Context, o Options, dir string, days int) (_ *history, err error) {
 	h := &history{founded: time.Now().UTC().Truncate(day).AddDate(0, 0, -days)}
 	h.period = h.founded.AddDate(0, 0, days/2-1)
 	h.clock.Store(h.founded.UnixNano())
@@ -106,7 +105,7 @@ func build(ctx context.Context, o Options, dir string, times int) (_ *history, e
 	if h.endorser, err = identity.ReadKey(filepath.Join(h.network.NodeDir(h.endorserNode().ID), "signing.pem")); err != nil {
 		return nil, err
 	}
-	return h, h.withReplica(ctx, func() error { return h.write(ctx, o.Blocks*times, o.Meters*times, days) })
+	return h, h.withReplica(ctx, func() error { return h.write(ctx, o.Blocks, o.Meters, days) })
 }
 
 func (h *history) now() time.Time { return time.Unix(0, h.clock.Load()) }

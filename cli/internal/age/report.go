@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 	"text/tabwriter"
+
+	"github.com/lacre-metrology/lacre/core/receipt"
 )
 
 // Report is the result of a run.
@@ -25,7 +27,7 @@ type Ledger struct {
 	Standing     Standing `json:"standing"`
 }
 
-// Standing describes the standing file of the measurement that precedes the registrations of all other meters.
+// Standing describes the standing of the measurement that precedes the registrations of all other meters.
 type Standing struct {
 	Bytes    int64 `json:"bytes"`
 	Complete bool  `json:"complete"` // it proves every statement about the meter up to the newest checkpoint
@@ -84,7 +86,7 @@ func (r *Report) Faults() (faults []string) {
 				row.Command, row.Old.Bytes, row.Young.Bytes))
 		}
 	}
-	if s := r.Old.Standing; !s.Complete || s.Bytes > maxStandingBytes {
+	if s := r.Old.Standing; !s.Complete || r.Old.Meters > receipt.MaxOthers && s.Bytes > maxStandingBytes {
 		faults = append(faults, fmt.Sprintf("the standing on the old ledger is %s, want it complete in at most %s", s,
 			size(maxStandingBytes)))
 	}
@@ -94,6 +96,8 @@ func (r *Report) Faults() (faults []string) {
 	return faults
 }
 
+// maxStandingBytes bounds a standing. Up to receipt.MaxOthers statements about other meters come on top, for older
+// verifiers; where there are more, none does.
 const maxStandingBytes = 30_000
 
 func (s Standing) String() string {

@@ -33,6 +33,7 @@ const (
 	period   = " --from $from --until $until" // one day in the middle of the ledger
 	whole    = "it checks the whole history"
 	everyone = "its answer covers every meter"
+	holdsAll = "it holds every meter, to list them"
 	stored   = "it reads every stored byte"
 )
 
@@ -45,7 +46,7 @@ var steps = []step{
 
 	// The present.
 	{line: "status --fail-on stop"},
-	{line: "doctor", exit: 1},
+	{line: "doctor", exit: 1, mayGrow: "it looks for the evidence of every measurement"},
 	{line: "network learn --network " + networkDir},
 	{line: "trust show"},
 	{line: "trust update"},
@@ -54,7 +55,7 @@ var steps = []step{
 	{line: "approval list"},
 	{line: "approval history speed"},
 	{line: "approval export speed --out exported.json"},
-	{line: "approval verify approval.dsse --module speed --test-report tested --online"},
+	{line: "approval verify approval.dsse --module speed --test-report tested --online", exit: 2},
 	{line: "network expire list"},
 	{line: "meter history first"},
 	{line: "meter list --csv", mayGrow: everyone},

@@ -54,6 +54,8 @@ Exit code: 0 done; 1 a command failed, or its bytes grow without a reason.`,
 	f.IntVar(&o.Blocks, "blocks", o.Blocks, "blocks of measurements in the young ledger")
 	f.IntVar(&o.Meters, "meters", o.Meters, "meters in the young ledger")
 	f.IntVar(&o.Times, "times", o.Times, "how many times the blocks, meters and days the old ledger has")
+	f.BoolVar(&o.SameMeters, "same-meters", false,
+		"give the old ledger only the young one's meters, and measure only the commands that may grow")
 	f.IntVar(&o.Register, "register", o.Register, "meters to draft, sign and submit from one table; 0: none")
 	f.Uint32Var(&o.RecordVersion, "record-version", o.RecordVersion, "record version of the networks")
 	f.StringVar(&o.Programs, "programs", "", "directory of the lacre and services to measure (default: this one's)")

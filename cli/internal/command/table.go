@@ -102,7 +102,7 @@ func newTableList(a *app) *cobra.Command {
 	c := a.reading(&cobra.Command{
 		Use:   "list",
 		Short: "List the national tables, with all versions",
-		Long: `Lists the national tables of the certified ledger, and verifies that none is missing.`,
+		Long:  `Lists the national tables of the certified ledger, and verifies that none is missing.`,
 		Example: `  lacre table list
   lacre table list --server 127.0.0.1:7401 --spki HEX --network-id HEX --json`,
 		Args: exactly(0),
