@@ -31,6 +31,8 @@ SLOWEST := ./services/ledger ./services/ledger/internal/... ./cli/tests # begun 
 ONLY ?=
 SHOTS ?= # a folder for the pictures that `make browser` takes
 PREVIOUS ?= fe70dd0
+RELEASED ?= fd5ee854
+AGE ?= # flags for `lacre bench age`
 DURATION ?= 60s
 MEASUREMENTS ?= 1000000
 SEED ?=
@@ -115,6 +117,12 @@ rolling: build ## upgrade from the commit PREVIOUS, restart and expire certifica
 	deploy/previous.sh '$(PREVIOUS)' bin/previous
 	deploy/rolling.sh bin $$([ -x bin/previous/lacre ] && echo bin/previous)
 
+.PHONY: upgrade
+upgrade: build ## the commit RELEASED makes the same blocks, and its network is raised to the newest record version under load
+	tools/same-blocks.sh '$(RELEASED)'
+	deploy/previous.sh '$(RELEASED)' bin/released
+	deploy/upgrade.sh bin bin/released
+
 .PHONY: changes
 changes: build ## change a running network in every way by the commands of docs/operate/changes, and lose or copy each of its keys once
 	deploy/changes.sh bin
@@ -197,6 +205,10 @@ benchstat: bin/benchstat ## compare the benchmarks that match BENCH of PACKAGES 
 .PHONY: measure
 measure: build ## measure rate, latency and cost on this machine into MEASURE (/tmp/lacre-measure), about 20 minutes
 	tools/measure.sh bin/lacre '$(MEASURE)'
+
+.PHONY: age
+age: build ## time every reading command on a young ledger and on one 100 times its size, about five minutes
+	bin/lacre bench age $(AGE)
 
 .PHONY: lint
 lint: bin/golangci-lint ## lint everything, the tools too
