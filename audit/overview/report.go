@@ -44,7 +44,7 @@ type Report struct {
 	Canaries   *canary.List   `json:"canaries"`
 	Ledger     *audit.Report  `json:"ledger"`
 
-	endsEarly bool // before the period did
+	endsEarly  bool // before the period did
 	onlyPeriod bool // the rest of the ledger was not read
 }
 
