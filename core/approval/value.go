@@ -3,6 +3,7 @@ package approval
 import (
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -154,11 +155,13 @@ func ShortDecimal(number int64, scale int) string {
 	return text
 }
 
-// prefixed are units of one quantity, the largest first, with their powers of ten.
-var prefixed = [][]struct {
+type prefixedUnit struct {
 	unit  string
 	power int
-}{
+}
+
+// prefixed are units of one quantity, the largest first, with their powers of ten.
+var prefixed = [][]prefixedUnit{
 	{{"m", 0}, {"mm", -3}, {"um", -6}},
 	{{"s", 0}, {"ms", -3}, {"us", -6}, {"ns", -9}},
 	{{"m/s", 0}, {"mm/s", -3}},
@@ -186,4 +189,21 @@ func (v Value) Readable() string {
 	}
 	v.Text = ShortDecimal(v.Number, v.Scale)
 	return v.Quantity()
+}
+
+// Scaled returns a decimal number and its unit as people read them: 47162.000 Wh become 47.162 kWh. It chooses the
+// largest unit of which there is at least one, and never rounds. Other quantities keep all their digits.
+func Scaled(decimal, unit string) (scaledDecimal, scaledUnit string) {
+	whole, fraction, _ := strings.Cut(decimal, ".")
+	number, err := strconv.ParseInt(whole+fraction, 10, 64)
+	if err != nil {
+		return decimal, unit
+	}
+	scaledDecimal, scaledUnit, _ = strings.Cut(Field{Unit: unit, Scale: -len(fraction)}.Value(number).Readable(), " ")
+	if scaledUnit == unit || !slices.ContainsFunc(prefixed, func(units []prefixedUnit) bool {
+		return slices.ContainsFunc(units, func(u prefixedUnit) bool { return u.unit == unit })
+	}) {
+		return decimal, unit
+	}
+	return scaledDecimal, scaledUnit
 }
