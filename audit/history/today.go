@@ -20,6 +20,8 @@ type Today struct {
 	CertifiedHeight uint64           `json:"certified_height"`
 	AsOf            string           `json:"as_of"` // median time of that block's certificate
 	Later           []MeterStatement `json:"later"` // Chronicle.About the meter, after the receipt's checkpoint
+
+	Lives *receipt.Lives `json:"-"` // the statements that the measurement's standing was derived from
 }
 
 // BehindError says that a replica's ledger ends before a receipt's checkpoint.
@@ -73,11 +75,12 @@ func Since(ledger *follower.Snapshot, c *Chronicle, r *receipt.Receipt,
 		}
 	}
 	marks := c.OnAny(head.Height, receipt.SubjectsOfMarks(r.Sample.MeterID, r.Claim.Algorithm)...)
-	standing, err := receipt.StandingOf(r.Measurement, r.Proof.Index, &receipt.Lives{
+	t.Lives = &receipt.Lives{
 		RecordedUnixNano: c.Recorded(), KnownUnixNano: asOf, Whole: true,
 		Meter: onMeter, Algorithm: c.On(record.SubjectAlgorithm(r.Claim.Algorithm), head.Height),
 		Corrections: c.withoutOthers(r.Sample.MeterID, head.Height, marks),
-	})
+	}
+	standing, err := receipt.StandingOf(r.Measurement, r.Proof.Index, t.Lives)
 	return t, standing, err
 }
 

@@ -145,7 +145,7 @@ func Verify(file File, o Options) (*Verified, error) {
 		}
 	}
 	v.Unused = cmp.Or(v.Unused, register.problem(source))
-	v.Summary.Recalculated = verifier.Recalculate(contents, lives)
+	v.Recalculate(verifier.Runner, lives)
 	if contents == nil || contents.Approval == nil {
 		err = v.name(o)
 	}

@@ -42,6 +42,9 @@ func TestWitnessedReceiptIsNotRefuted(t *testing.T) {
 	}{
 		{"a receipt", plain, receipt.Verified},
 		{"a witnessed one", s.Behind(plain), receipt.Undecidable},
+		{"one saved as Windows-1252", bytes.ReplaceAll(plain, []byte("\u2014"), []byte{0x97}), receipt.Undecidable},
+		{"one saved as ASCII", bytes.ReplaceAll(plain, []byte("\u2014"), []byte("?")), receipt.Undecidable},
+		{"a forged one saved as Windows-1252", bytes.ReplaceAll(forged, []byte("\u2014"), []byte{0x97}), receipt.Refuted},
 		{"a forged one", s.Behind(forged), receipt.Refuted},
 	} {
 		v, err := Verify(File{Name: c.name, Content: c.content}, Options{Trust: n.Trust()})

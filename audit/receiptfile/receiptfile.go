@@ -62,6 +62,20 @@ func Verify(ctx context.Context, file string, o Options) (*Verified, error) {
 	}, o)
 }
 
+// Learn updates a verified file with the newest statements on its meter and module, and recalculates its value if they
+// correct its parameters.
+func Learn(ctx context.Context, v *Verified, standing *receipt.Standing, lives *receipt.Lives) error {
+	if v.Learn(standing); !v.Bundle {
+		return nil // a receipt has nothing to run
+	}
+	engine, err := runner.New(ctx)
+	if err != nil {
+		return err
+	}
+	v.Recalculate(engine, lives)
+	return engine.Close()
+}
+
 // optional returns a function that reads a file which need not exist.
 func optional(name string, limit int64) func() (string, []byte, error) {
 	return func() (string, []byte, error) {

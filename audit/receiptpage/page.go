@@ -11,10 +11,12 @@ package receiptpage
 
 import (
 	"bytes"
+	"cmp"
 	_ "embed"
 	"encoding/hex"
 	"html/template"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 
@@ -32,6 +34,8 @@ type Examination struct {
 	Module string        // file or name of the module that was run again; empty: the one in the bundle, if any
 	Trust  *trust.Bundle // nil if none was given
 	Made   time.Time     // when the page was made
+	// Zone is the time zone that is shown before UTC; nil for UTC alone.
+	Zone *time.Location
 }
 
 //go:embed english.html.tmpl
@@ -44,7 +48,6 @@ var style string
 func Style() template.CSS { return template.CSS(style) } //nolint:gosec // it is ours
 
 var page = template.Must(template.New("page").Funcs(template.FuncMap{
-	"moment": moment,
 	"spaced": func(name string) string { return strings.ReplaceAll(name, "_", " ") },
 	"join":   func(list []string) string { return strings.Join(list, ", ") },
 	"inc":    func(i int) int { return i + 1 },
@@ -60,11 +63,14 @@ type view struct {
 	SHA256   string
 	Program  string // version
 	Verified bool
-	Refuted  bool
-	Failed   []receipt.Step // refuted ones
-	Against  []string
-	Values   []quantity
-	Signals  *signals // nil without the verified raw vector
+	// Assessment decides the top of the page. Use and Show are its values, and Replaced is a certified value that was
+	// corrected; each may be nil.
+	Assessment          receipt.Assessment
+	Use, Show, Replaced *receipt.Figure
+	Failed              []receipt.Step // refuted ones
+	Against             []string
+	Values              []quantity
+	Signals             *signals // nil without the verified raw vector
 	// Certifiers is nil where nobody can say how many there are.
 	Certifiers *receiptcheck.Certifiers
 	Repeat     string // the command that repeats the check
@@ -82,8 +88,13 @@ func HTML(v *receiptfile.Verified, e Examination) ([]byte, error) {
 		Style:   Style(),
 		Outcome: v, Summary: v.Summary, Examination: e,
 		Name: filepath.Base(e.File), SHA256: hex.EncodeToString(v.SHA256[:]), Program: version.String(),
-		Verified: v.Verdict == receipt.Verified, Refuted: v.Verdict == receipt.Refuted, Against: v.Against(),
+		Verified: v.Verdict == receipt.Verified, Assessment: v.Assessment(), Against: v.Against(),
 		Repeat: e.command(),
+	}
+	shown.Zone = cmp.Or(e.Zone, time.UTC)
+	shown.Use, shown.Show = v.Summary.Figure(shown.Assessment.Use), v.Summary.Figure(shown.Assessment.Show)
+	if shown.Assessment.Applies(receipt.OutcomeCorrected) {
+		shown.Replaced = v.Summary.Figure(receipt.CertifiedValue)
 	}
 	for _, s := range v.Steps {
 		if s.Verdict == receipt.Refuted {
@@ -149,11 +160,29 @@ func quoted(name string) string {
 	return "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 }
 
-// moment is a time in the form of summaries as people read it; another text stays.
-func moment(text string) string {
+// Line returns the headline of an outcome.
+func (v *view) Line(o receipt.Outcome) string {
+	return strings.TrimSuffix(v.Assessment.Line(o, v.Zone), ".") + "."
+}
+
+// Moment returns a time in RFC 3339 as people read it: in the page's zone first, then in UTC. Other text is unchanged.
+func (v *view) Moment(text string) string {
 	t, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil {
 		return text
 	}
-	return t.UTC().Format("2006-01-02 15:04:05.999 UTC")
+	const layout = "2006-01-02 15:04:05.999 MST"
+	local, utc := t.In(v.Zone), t.UTC()
+	switch _, offset := local.Zone(); {
+	case offset == 0:
+		return utc.Format(layout)
+	case local.Day() == utc.Day():
+		return local.Format(layout) + utc.Format(" (15:04:05 MST)")
+	}
+	return local.Format(layout) + utc.Format(" (2006-01-02 15:04:05 MST)")
 }
+
+var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z`)
+
+// Moments applies Moment to every time in a sentence.
+func (v *view) Moments(text string) string { return timestamp.ReplaceAllStringFunc(text, v.Moment) }

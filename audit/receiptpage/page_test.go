@@ -66,18 +66,19 @@ func TestPagesSayWhatIsKnown(t *testing.T) {
 	}{
 		"receipt": {read(t, "measurement.receipt"), receipt.Verified,
 			[]string{"The record is genuine", "value 0", "not known here", "3 of 4 replicas certified it"},
-			[]string{"<svg", "Refuted", "no real measurement"}},
+			[]string{"<svg", "not genuine", "development network"}},
 		"bundle": {read(t, "measurement.bundle"), receipt.Verified,
 			[]string{"The record is genuine", "22.168 km/h", "15.168 km/h", "offset: 8", "next certificate", "km 41", "<svg",
 				"channel 2: 0 to 700", "org-00 (endorser-00)", "3 of 4 organisations certified it", "the key that the notified body registered",
 				"approved type: the registration says", "lacre receipt verify bundle --trust trust --pin "},
-			[]string{"speaks against the value:", "Refuted"}},
+			[]string{"Contested", "not genuine", "(latitude"}},
 		"standing": {read(t, "standing.bundle"), receipt.Verified,
-			[]string{"speaks against the value:", "was withdrawn on", "was suspended from", "not before block 12 of 2026-",
-				"no finding that the value is right", "How much a defect", "recorded after 2026-"},
-			[]string{"recorded after this checkpoint"}},
+			[]string{"<strong>Contested: ", "For information only: considered", "was withdrawn on", "was suspended from", "not before block 12 of 2026-",
+				"does not mean that the value is correct", "How much a defect", "recorded after 2026-"},
+			[]string{"recorded after this checkpoint", `class="figures"`}},
 		"broken": {broken, receipt.Refuted,
-			[]string{"Refuted: do not rely on this file", "What failed: "}, []string{"What is established", "genuine", "<svg"}},
+			[]string{"This record is not genuine", "What failed: "},
+			[]string{"What the record contains", "is genuine", "<svg", `class="figures"`}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			v, e := verified(t, name, c.content)
@@ -111,5 +112,13 @@ func TestTextsOfUsersStayTexts(t *testing.T) {
 	}
 	if !strings.Contains(html, "verify &#39;it&#39;\\&#39;&#39;s &lt;img&gt; &amp; co&#39; --trust") {
 		t.Error("the command does not quote the file's name")
+	}
+}
+
+func TestLocalTimeComesFirst(t *testing.T) {
+	v := &view{Examination: Examination{Zone: time.FixedZone("-03", -3*3600)}}
+	const want = "from 2026-03-01 09:00:00.5 -03 (12:00:00 UTC) until 2026-03-01 22:00:00 -03 (2026-03-02 01:00:00 UTC)"
+	if got := v.Moments("from 2026-03-01T12:00:00.5Z until 2026-03-02T01:00:00Z"); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

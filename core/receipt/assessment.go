@@ -117,9 +117,9 @@ func assessGenuine(f Facts) Assessment {
 	var contesting, correcting []Objection
 	for _, o := range f.Objections {
 		switch {
-		case o.ID == ParametersCorrected:
+		case o.ID == ParametersCorrected && !o.SameValue:
 			correcting = append(correcting, o)
-		case o.ID != RegistrationCorrected:
+		case o.ID != RegistrationCorrected && o.ID != ParametersCorrected:
 			contesting = append(contesting, o)
 		case !slices.Contains(a.Caveats, CaveatRegistrationCorrected): // it changes no value
 			a.Caveats = append(a.Caveats, CaveatRegistrationCorrected)

@@ -158,8 +158,8 @@ func (c *checker) history() (string, error) {
 	all := slices.Concat(statements, corrected.Statements)
 	slices.SortStableFunc(all, byPlace)
 	if c.contents.History, err = fold(all, c.receipt.Proof.Index); err != nil {
-		return detail + fmt.Sprintf("; by these alone the ledger would not accept such a meter, so one of them was corrected and this bundle does not tell how, or it is forged: %v",
-			err), nil
+		// Each statement is proven to be on the ledger, which accepted them in this order only after a correction.
+		return detail + "; one of them was corrected, and only the standing file or a replica has that correction", nil //nolint:nilerr // the chain itself is verified.
 	}
 	if err := c.sealInForce(); err != nil {
 		return "", err

@@ -70,6 +70,13 @@ func StandingOf(m *Measurement, index uint64, lives *Lives) (*Standing, error) {
 	for _, mark := range s.Marks {
 		s.object(mark.objection())
 	}
+	site, err := CorrectedSite(m, lives.Meter, lives.Corrections)
+	if err != nil {
+		return nil, err
+	}
+	if site != nil {
+		s.CorrectedSite = siteOf(site).Place()
+	}
 	s.Subjects = []SubjectStanding{
 		{Of: "module", Name: v.module, AtCapture: algorithm.capture, Now: algorithm.since(string(state.InForce),
 			lives.Whole)},
@@ -95,6 +102,7 @@ func StandingOf(m *Measurement, index uint64, lives *Lives) (*Standing, error) {
 			s.Statements = append(s.Statements, l)
 		}
 	}
+	slices.SortStableFunc(s.Statements, func(a, b ListedStanding) int { return cmp.Compare(a.Index, b.Index) })
 	return s, nil
 }
 
@@ -247,7 +255,11 @@ func (v *view) certificate(s *Standing, statements []Stated) error {
 			now = "corrected: " + sayRight(c)
 		}
 	}
-	s.Subjects = append(s.Subjects, SubjectStanding{Of: "certificate", Name: at.GetCertificate(), AtCapture: valid,
+	atCapture := valid
+	if h.Certificate(v.capturedUnixNano, ^uint64(0)) == nil {
+		atCapture = "not valid, according to a later statement"
+	}
+	s.Subjects = append(s.Subjects, SubjectStanding{Of: "certificate", Name: at.GetCertificate(), AtCapture: atCapture,
 		Now: now})
 	return nil
 }

@@ -53,6 +53,14 @@ func Marks(m *Measurement, index uint64, onMeter, corrections []Stated) ([]Mark,
 	// By what stood when it was recorded, and by all: a doubt about either counts.
 	certificate, _ := h.certificate(m.Sample.CapturedAtUnixNano, index)
 	corrected, _ := h.certificate(m.Sample.CapturedAtUnixNano, ^uint64(0))
+	right, err := correctedParameters(m, onMeter, corrections)
+	if err != nil {
+		return nil, err
+	}
+	sameValue, err := keepsValue(m, onMeter, right)
+	if err != nil {
+		return nil, err
+	}
 	var marks []Mark
 	newest := map[string]int{} // of the doubts about one thing, in marks; -1: none that covers the capture
 	for _, st := range corrections {
@@ -66,7 +74,7 @@ func Marks(m *Measurement, index uint64, onMeter, corrections []Stated) ([]Mark,
 		case *recordv1.Correction:
 			if wrong := wrongStatement(c); len(c.GetParameters()) > 0 && wrong == m.Claim.Registration {
 				mark.Kind, mark.Says = MarkCorrected, "the parameters that this was computed with were corrected"+because(c.GetReason())
-				mark.parts = Objection{ID: ParametersCorrected, Why: c.GetReason()}
+				mark.parts = Objection{ID: ParametersCorrected, Why: c.GetReason(), SameValue: sameValue}
 				marks = append(marks, mark)
 			} else if onlyWords(c) {
 				mark.Kind, mark.Says = MarkCorrected, "what the meter's registration says was corrected"+because(c.GetReason())

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -96,6 +97,10 @@ func TestS6_CorrectionsAndDoubtsMarkAMeasurement(t *testing.T) {
 			if got := receipt.Describe(contents.Receipt, contents).Standing.Against; !slices.Equal(got, c.says) {
 				t.Errorf("against the value:\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(c.says, "\n"))
 			}
+			subjects := receipt.Describe(contents.Receipt, contents).Standing.Subjects
+			if meter, certificate := subjects[1], subjects[2]; (meter.AtCapture == "in service") != (certificate.AtCapture == "valid") {
+				t.Errorf("the meter is %s, and its certificate is %s", meter.AtCapture, certificate.AtCapture)
+			}
 		})
 	}
 }
@@ -133,6 +138,29 @@ func TestS6_WrongParametersAreRecalculated(t *testing.T) {
 	summary := receipt.Describe(contents.Receipt, contents)
 	if len(summary.Standing.Marks) != 1 || summary.Standing.Marks[0].Kind != receipt.MarkCorrected {
 		t.Errorf("marks: %+v", summary.Standing.Marks)
+	}
+}
+
+func TestACorrectedSiteKeepsTheValue(t *testing.T) {
+	n, index, _ := marked(t)
+	n.NowUnix++
+	n.Verify("m-1", "next certificate")
+	p := n.Parameters("m-1", n.NowUnix*statetest.Second)
+	p.Site = &recordv1.Site{Name: "km 14"}
+	right, err := digest.Parse(digestAt(t, n, n.Accept(n.Sign(p, statetest.Body()))))
+	if err != nil {
+		t.Fatal(err)
+	}
+	k := n.Correction("m-1", statementsOf(t, n, "m-1")[0])
+	k.Parameters = right.Bytes()
+	n.Accept(n.Sign(k, statetest.Body()))
+	n.Apply(n.Begin())
+	contents, report := verify(t, n, n.BundleWithStanding(index), nil)
+	summary := receipt.Describe(contents.Receipt, contents)
+	a := receipt.Assess(receipt.FactsOf(&report, &summary))
+	if summary.Standing.CorrectedSite != "km 14" || a.Outcome != receipt.OutcomeUnchallenged ||
+		!slices.Contains(a.Caveats, receipt.CaveatRegistrationCorrected) {
+		t.Errorf("site %q, assessment %+v", summary.Standing.CorrectedSite, a)
 	}
 }
 

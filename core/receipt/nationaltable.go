@@ -8,6 +8,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/forensic"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
@@ -91,6 +92,8 @@ type Table struct {
 	ValidFrom string `json:"validFrom"`
 	Source    string `json:"source"`
 	Status    string `json:"sourceStatus"` // read, secondary or example
+	// ReplacedFrom is the first capture time of the next version. It is empty if there is none, and without a register proof.
+	ReplacedFrom string `json:"replacedFrom,omitempty"`
 }
 
 // considered says what the law makes of a measurement. There is nothing to say
@@ -102,6 +105,7 @@ func considered(r *Measurement, c *Contents) (out Considered) {
 		out.Table = &Table{
 			ID: t.GetTableId(), Version: t.GetVersion(), ValidFrom: timeText(t.GetValidFromUnixNano()),
 			Source: t.GetSource(), Status: words(t.GetSourceStatus().String(), "SOURCE_STATUS_"),
+			ReplacedFrom: replacedFrom(c.Register, t),
 		}
 	}
 	switch {
@@ -119,6 +123,18 @@ func considered(r *Measurement, c *Contents) (out Considered) {
 		out.fill(r.Result, &c.Approval.Schema, c.Table)
 	}
 	return out
+}
+
+// replacedFrom returns the start of the version after t, or "" if the register shows none.
+func replacedFrom(register *state.Register, t *recordv1.NationalTable) string {
+	if register == nil {
+		return ""
+	}
+	table, err := state.GetTable(register, t.GetTableId())
+	if versions := table.GetVersions(); err == nil && int(t.GetVersion()) < len(versions) { // the first is version 1
+		return timeText(versions[t.GetVersion()].GetFromUnixNano())
+	}
+	return ""
 }
 
 // fill computes; the schema may lack what the table is about.

@@ -13,6 +13,8 @@ type Objection struct {
 	Recorded string `json:"recorded,omitempty"` // of the measurement's own block
 	Record   uint64 `json:"record"`             // of the statement, in the log
 	Why      string `json:"why,omitempty"`      // in the words of who stated it
+	// SameValue is set for corrected parameters that differ only in site or seal, so that the value stands.
+	SameValue bool `json:"sameValue,omitempty"`
 }
 
 // ObjectionID says what was stated. The names never change.

@@ -7,9 +7,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
-	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/forensic"
-	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
@@ -44,7 +42,7 @@ func (v Verifier) recalculate(c *Contents, lives *Lives) (*Recalculated, error) 
 		v.Runner == nil {
 		return nil, nil
 	}
-	p, err := rightParameters(c, lives)
+	p, err := correctedParameters(c.Receipt.Measurement, lives.Meter, lives.Corrections)
 	if err != nil || p == nil || p.Algorithm != c.Receipt.Claim.Algorithm {
 		return nil, err
 	}
@@ -68,7 +66,9 @@ func (v Verifier) recalculate(c *Contents, lives *Lives) (*Recalculated, error) 
 	switch {
 	case result.Code != abi.CodeValid:
 		r.Considered.Why = "the algorithm refuses to measure: " + r.CodeName
-	case c.Table == nil:
+	case c.Receipt.Message.GetDisposition() != recordv1.Disposition_DISPOSITION_ON_TIME:
+		r.Considered.Why = "recorded beyond the lateness bound, no legal result"
+	case c.Table == nil || p.NationalTable != c.Table.GetTableId():
 		r.Considered.Why = "no national table applies, or none is verified here"
 	default:
 		r.Considered.Name, _ = forensic.Subject(c.Table)
@@ -76,35 +76,6 @@ func (v Verifier) recalculate(c *Contents, lives *Lives) (*Recalculated, error) 
 		r.Considered.fill(result, schema, c.Table)
 	}
 	return r, nil
-}
-
-// rightParameters are those that the newest correction puts in the place of the claim's.
-func rightParameters(c *Contents, lives *Lives) (*claim.Parameters, error) {
-	var right digest.Digest
-	for _, st := range correctionsOf(lives.Corrections) {
-		m, err := decodeMark(st.Envelope)
-		if err != nil {
-			return nil, err
-		}
-		k, ok := m.(*recordv1.Correction)
-		if !ok || len(k.GetParameters()) == 0 || wrongStatement(k) != c.Receipt.Claim.Registration {
-			continue
-		}
-		if right, err = record.Digest32("parameters", k.GetParameters()); err != nil {
-			return nil, err
-		}
-	}
-	for _, st := range lives.Meter {
-		if st.Envelope.PayloadType != record.TypeMeterParameters || st.Envelope.Digest() != right {
-			continue
-		}
-		m := new(recordv1.MeterParameters)
-		if err := record.Decode(st.Envelope.Payload, record.MaxBytes, m); err != nil {
-			return nil, err
-		}
-		return claim.LaterParameters(c.Registration, m, right)
-	}
-	return nil, nil
 }
 
 // lines are the recalculation for people.

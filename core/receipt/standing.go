@@ -36,6 +36,8 @@ type Standing struct {
 	Whole      bool             `json:"whole"`
 	Statements []ListedStanding `json:"statements"`
 	Limit      string           `json:"limit"` // what is not known
+	// CorrectedSite is where the meter stood according to a later correction; empty without one.
+	CorrectedSite string `json:"correctedSite,omitempty"`
 }
 
 // SubjectStanding is the standing of one thing that a measurement rests on.
@@ -110,6 +112,9 @@ func (s *Standing) lines(line func(name, format string, args ...any)) {
 	}
 	for _, text := range s.Against {
 		line("against", "%s", text)
+	}
+	if s.CorrectedSite != "" {
+		line("site", "%s, according to the correction", s.CorrectedSite)
 	}
 	if s.Certificate != "" {
 		line("verification", "%s, from %s until %s", s.Certificate, s.VerifiedFrom, s.VerifiedUntil)

@@ -164,14 +164,8 @@ func Describe(r *Receipt, contents *Contents) Summary {
 			"Once the bundle is verified: the endorsers named here signed exactly this result of the approved module.")
 	}
 	if reg, p := contents.Registration, contents.Parameters; reg != nil && p != nil {
-		summary.Site = &Site{
-			Name: p.Site.GetName(), Lane: p.Site.GetLane(), Seal: p.Seal, Model: reg.GetModel(),
-			TypeApproval: reg.GetTypeApproval(),
-		}
-		if north, east := p.Site.GetLatitudeE7(), p.Site.GetLongitudeE7(); north != 0 || east != 0 {
-			summary.Site.Latitude, summary.Site.Longitude = approval.Decimal(int64(north), -7),
-				approval.Decimal(int64(east), -7)
-		}
+		summary.Site = siteOf(p.Site)
+		summary.Site.Seal, summary.Site.Model, summary.Site.TypeApproval = p.Seal, reg.GetModel(), reg.GetTypeApproval()
 	}
 	summary.Bounds = bounds(r, contents)
 	if a := contents.Approval; a != nil {
@@ -186,6 +180,14 @@ func Describe(r *Receipt, contents *Contents) Summary {
 	summary.Standing = standing(r, contents)
 	summary.imported()
 	return summary
+}
+
+func siteOf(place *recordv1.Site) *Site {
+	s := &Site{Name: place.GetName(), Lane: place.GetLane()}
+	if north, east := place.GetLatitudeE7(), place.GetLongitudeE7(); north != 0 || east != 0 {
+		s.Latitude, s.Longitude = approval.Decimal(int64(north), -7), approval.Decimal(int64(east), -7)
+	}
+	return s
 }
 
 // imported says who checked the signature of a record of which the ledger has an extract alone.

@@ -32,7 +32,7 @@ func (s Summary) String() string {
 		line("status", "the meter reports error flags %#x", s.StatusFlags)
 	}
 	if s.Site != nil {
-		line("site", "%s; model %s, type approval %s, seal %s", s.Site.place(), s.Site.Model, s.Site.TypeApproval, s.Site.Seal)
+		line("site", "%s; model %s, type approval %s, seal %s", s.Site.Place(), s.Site.Model, s.Site.TypeApproval, s.Site.Seal)
 	}
 	if a := s.Approved; a != nil {
 		line("approved", "%s %s of %s, by %s from %s until %s", a.Name, a.Version, a.Manufacturer, a.NotifiedBody,
@@ -59,6 +59,9 @@ func (s Summary) String() string {
 	line("considered", "%v", &s.Considered)
 	if t := s.Considered.Table; t != nil {
 		line("table", "%s version %d, valid from %s; %s (%s)", t.ID, t.Version, t.ValidFrom, t.Source, t.Status)
+		if t.ReplacedFrom != "" {
+			line("table", "a later version applies to captures from %s, and not to this one", t.ReplacedFrom)
+		}
 	}
 	if s.Considered.Spread != "" {
 		line("spread", "%s %s among independent values", s.Considered.Spread, s.Considered.Unit)
@@ -94,8 +97,8 @@ func (s Summary) String() string {
 	return b.String()
 }
 
-// place is the site in words, with what is known of it: not every instrument stands on a road.
-func (s *Site) place() string {
+// Place returns the site's name, with its lane and coordinates if it has any.
+func (s *Site) Place() string {
 	place := cmp.Or(s.Name, "not named")
 	if s.Lane != 0 {
 		place += fmt.Sprintf(", lane %d", s.Lane)

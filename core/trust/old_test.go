@@ -56,9 +56,16 @@ func TestMayBeOld(t *testing.T) {
 		certificate *tlog.Certificate
 		may         bool
 	}{
-		"one replica more":    {b, signedBy(t, 300, "0.b", "1.b", "4.b"), true},
-		"with its log key":    {b, signedBy(t, 300, "4.b", "0.b", "1.b"), true},
-		"all others":          {b, signedBy(t, 300, "0.c", "1.c", "2.c"), true},
+		"one replica more": {b, signedBy(t, 300, "0.b", "1.b", "4.b"), true},
+		"with its log key": {b, signedBy(t, 300, "4.b", "0.b", "1.b"), true},
+		"all others":       {b, signedBy(t, 300, "0.c", "1.c", "2.c"), true},
+		"new keys under the old names, as after a recovery": {b, alter(func(c *tlog.Certificate) {
+			recovered := signedBy(t, 300, "0.c", "1.c", "2.c")
+			for i := range c.Cosignatures {
+				recovered.Cosignatures[i].Name = c.Cosignatures[i].Name
+			}
+			*c = *recovered
+		}), true},
 		"a smaller quorum":    {b, signedBy(t, 300, "0.b", "1.b"), true},
 		"a larger quorum":     {b, signedBy(t, 300, "0.b", "1.b", "2.b", "3.b"), true},
 		"one replica alone":   {b, signedBy(t, 300, "0.b"), false},

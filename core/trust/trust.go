@@ -185,7 +185,8 @@ func strangers(policy *tlog.Policy, v signature.Verifier, c *tlog.Certificate) (
 		strangers = append(strangers, "a log key")
 	}
 	for _, s := range c.Cosignatures {
-		if w, ok := policy.Witness(s.Name); ok {
+		// A recovery gives replicas new keys under their old names, so only name and key ID together are known.
+		if w, ok := policy.Witness(s.Name); ok && s.KeyID == w.Key.ID() {
 			if s.Verify(v, w.Key, c.Checkpoint) != nil {
 				return nil, false
 			}

@@ -56,6 +56,18 @@ type Form struct {
 	Words map[string]int
 }
 
+// dash begins each signature line of a signed note. It is the only character of such a file outside ASCII.
+const dash = "\u2014"
+
+// encodings lists what programs make of the dash when they save a file in another encoding.
+var encodings = []struct{ dash, changed string }{
+	{"\x97", "it was saved as Windows-1252 instead of UTF-8"},
+	{"\xd1", "it was saved as Mac Roman instead of UTF-8"},
+	{"\u00e2\u20ac\u201d", "it was read as Windows-1252 and saved as UTF-8"},
+	{"?", "it was saved in an encoding other than UTF-8"},
+	{"-", "it was saved in an encoding other than UTF-8"},
+}
+
 // Restore finds out what an editor, a mail program or a transfer in text mode did to a
 // file of which every byte counts. The bytes that its form accepts come back, and what
 // was changed for people; b itself and "" if it is in its form, or if none of these
@@ -63,6 +75,15 @@ type Form struct {
 func (f Form) Restore(b []byte) (restored []byte, changed string) {
 	if f.Accepts(b) {
 		return b, ""
+	}
+	for _, e := range encodings {
+		if f.Words == nil || bytes.Contains(b, []byte(dash)) || !bytes.Contains(b, []byte("\n"+e.dash+" ")) {
+			continue
+		}
+		text, also := f.Restore(bytes.ReplaceAll(b, []byte("\n"+e.dash+" "), []byte("\n"+dash+" ")))
+		if f.Accepts(text) {
+			return text, strings.TrimSuffix(e.changed+", "+also, ", ")
+		}
 	}
 	if text, changed, err := Lines(b); err == nil {
 		if changed != "" && f.Accepts(text) {

@@ -29,6 +29,8 @@ type receiptRun struct {
 	trust            trustFlags
 	today            todayFlags
 	module, approval string
+	zone             zoneFlag
+	unchallenged     bool
 }
 
 func (r *receiptRun) flags(c *cobra.Command) {
@@ -37,6 +39,9 @@ func (r *receiptRun) flags(c *cobra.Command) {
 	c.Flags().StringVar(&r.module, "module", "",
 		"file of the module to run again, or "+moduleNames()+" (bundles only)")
 	approvalFlag(c.Flags(), &r.approval)
+	r.zone.register(c.Flags(), "in which to show the outcome's date and a report's times (default: this computer's)")
+	c.Flags().BoolVar(&r.unchallenged, "require-unchallenged", false,
+		"for scripts: exit with 2 if later objections could not be checked, and with 1 for any other outcome but unchallenged")
 }
 
 func newReceiptVerify(a *app) *cobra.Command {
@@ -49,8 +54,8 @@ the trust bundle. A receipt proves that the measurement is certified. A bundle a
 that endorsers signed its result. A bundle with the module also proves that the module gives
 this result.
 
-The verdict is about the measurement itself. If a later statement speaks against its value,
-such as a withdrawal of the module, it is shown above the verdict. Later statements are read
+The first line says whether the value may be used, and why not. The verdict and the exit code
+are only about whether the record is genuine; see --require-unchallenged. Later statements are read
 from FILE.standing, and FILE.register proves that none is missing. "receipt get" and "bundle
 get" write both beside FILE: keep the three together. With --today the command also reads the
 newest statements from a replica and verifies them; without it no connection is opened.
@@ -98,6 +103,8 @@ Exit code: 0 verified, 1 refuted, 2 undecidable.`,
 type verdict struct {
 	File string `json:"file"`
 	Kind string `json:"kind"` // receipt or bundle
+	// Assessment says whether the value may be used.
+	Assessment receipt.Assessment `json:"assessment"`
 	// Against is what was stated since and speaks against the value, though all that was checked may be verified.
 	Against []string `json:"against,omitempty"`
 	// Development says in words that the file is of a development network.
@@ -112,6 +119,7 @@ type examined struct {
 	verdict
 	checked *receiptfile.Verified
 	trust   *trust.Bundle
+	strict  bool  // only an unchallenged value is a success
 	unasked error // why --today got no answer
 }
 
@@ -123,7 +131,7 @@ func (a *app) runVerify(ctx context.Context, file string, r *receiptRun, steps b
 	if !steps {
 		x.Steps = []receipt.Step{}
 	}
-	if err := a.print(x.verdict, x.text()); err != nil {
+	if err := a.print(x.verdict, x.checked.Lead(r.zone.display())+"\n"+x.text()); err != nil {
 		return err
 	}
 	return a.concluded(ctx, x)
@@ -160,17 +168,19 @@ func (a *app) examine(ctx context.Context, file string, r *receiptRun) (x *exami
 		a.say("%s", checked.Unused)
 	}
 	x = &examined{verdict: verdict{File: file, Kind: "receipt", Report: checked.Report, Summary: checked.Summary},
-		checked: checked, trust: o.Trust}
+		checked: checked, trust: o.Trust, strict: r.unchallenged}
 	if checked.Bundle {
 		x.Kind = "bundle"
 	}
 	if r.today.ask && x.Verdict == receipt.Verified {
 		var standing *receipt.Standing
 		if x.Today, standing, x.unasked = r.today.of(ctx, checked.Receipt); x.unasked == nil {
-			checked.Learn(standing)
+			if err := receiptfile.Learn(ctx, checked, standing, x.Today.Lives); err != nil {
+				return nil, err
+			}
 		}
 	}
-	x.Against, x.Development = checked.Against(), checked.Development
+	x.Against, x.Development, x.Assessment = checked.Against(), checked.Development, checked.Assessment()
 	return x, nil
 }
 
@@ -188,7 +198,13 @@ func (a *app) concluded(ctx context.Context, x *examined) error {
 	if x.trust == nil {
 		a.say("give --trust FILE: the trust bundle says who certifies; \"lacre trust show\" prints its digest, to compare")
 	}
-	return exit(exitOf(x.Verdict))
+	switch outcome := x.Assessment.Outcome; {
+	case !x.strict, x.Verdict != receipt.Verified, outcome == receipt.OutcomeUnchallenged:
+		return exit(exitOf(x.Verdict))
+	case outcome == receipt.OutcomeUnknown:
+		return exit(ExitUndecidable)
+	}
+	return exit(ExitRefuted)
 }
 
 func exitOf(v receipt.Verdict) int {

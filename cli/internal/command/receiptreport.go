@@ -12,9 +12,9 @@ func newReceiptReport(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "report FILE",
 		Short: "Write a page about a measurement that a court can read and print",
-		Long: `Verifies a receipt or bundle as "receipt verify" does, and writes one HTML page: what was
-examined, what is established, what speaks against the value, what the record cannot say, and
-how anybody repeats the check. It needs no other file and no connection, and a browser prints
+		Long: `Verifies a receipt or bundle as "receipt verify" does, and writes one HTML page. It begins with
+the outcome, the value to use and the reason. Then follow what was examined, what the record
+contains, the objections, what the record cannot say, and how to repeat the check. It needs no other file and no connection, and a browser prints
 it on A4. A bundle tells more than a receipt. A refuted file gets a page too, which says so
 first.
 
@@ -28,7 +28,7 @@ Exit code: that of "receipt verify": 0 verified, 1 refuted, 2 undecidable.`,
 				return err
 			}
 			page, err := receiptpage.HTML(x.checked, receiptpage.Examination{File: args[0], Module: r.module,
-				Trust: x.trust, Made: now()})
+				Trust: x.trust, Made: now(), Zone: r.zone.display()})
 			if err != nil {
 				return err
 			}

@@ -1,0 +1,48 @@
+package receiptcheck
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/core/receipt"
+)
+
+// Assessment returns whether the file's value may be used, and why not.
+func (v *Verified) Assessment() receipt.Assessment {
+	return receipt.Assess(receipt.FactsOf(&v.Report, v.Summary))
+}
+
+// Lead returns the lines that open a command's output. The first has the outcome, the reason and the value to use.
+func (v *Verified) Lead(zone *time.Location) string {
+	a := v.Assessment()
+	var b strings.Builder
+	b.WriteString(strings.TrimSuffix(a.HeadlineIn(zone), ".") + ".")
+	if f := v.Summary.Figure(a.Use); a.Use == receipt.RecalculatedValue {
+		fmt.Fprintf(&b, " Value to use, recalculated here and not endorsed: %s.", f)
+	} else if f != nil {
+		fmt.Fprintf(&b, " Value to use: %s.", f)
+	}
+	b.WriteString("\n")
+	for _, outcome := range a.Also {
+		fmt.Fprintf(&b, "Also: %s.\n", a.Line(outcome, zone))
+	}
+	for _, caveat := range a.Caveats {
+		fmt.Fprintf(&b, "Note: %s\n", caveat.Text())
+	}
+	return b.String()
+}
+
+// Recalculate runs the module again with the parameters that a correction in lives names, if there is one. It needs a
+// bundle with its raw vector, and uses the built-in module if the bundle has none.
+func (v *Verified) Recalculate(runner receipt.Runner, lives *receipt.Lives) {
+	if v.Summary.Recalculated = nil; v.Contents == nil {
+		return
+	}
+	contents := *v.Contents
+	if _, builtIn := instrument.ByModule(v.Receipt.Claim.Algorithm); contents.Module == nil && builtIn != nil {
+		contents.Module = builtIn.Bytes()
+	}
+	v.Summary.Recalculated = receipt.Verifier{Runner: runner}.Recalculate(&contents, lives)
+}

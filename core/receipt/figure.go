@@ -1,0 +1,60 @@
+package receipt
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/lacre-metrology/lacre/core/approval"
+)
+
+// Figure is one result as people read it. Each quantity is exact, with its unit.
+type Figure struct {
+	Name        string // of the measured value; empty if no approval names it
+	Measured    string
+	Uncertainty string // expanded, k = 2; empty if none is stated
+	Considered  string // empty if no table applies
+}
+
+// Figure returns the certified or the recalculated result. It returns nil for NoValue and if there is no such result.
+func (s *Summary) Figure(kind ValueKind) *Figure {
+	switch {
+	case s == nil:
+	case kind == CertifiedValue && !s.Refused:
+		return figureOf(s.Measured, &s.Considered)
+	case kind == RecalculatedValue && s.Recalculated != nil:
+		return figureOf(s.Recalculated.Measured, &s.Recalculated.Considered)
+	}
+	return nil
+}
+
+func figureOf(values []Value, c *Considered) *Figure {
+	if c.Considered != "" {
+		return &Figure{Name: c.Name, Measured: quantity(c.Measured, c.Unit), Uncertainty: quantity(c.Uncertainty, c.Unit),
+			Considered: quantity(c.Considered, c.Unit)}
+	}
+	if len(values) == 0 {
+		return nil
+	}
+	f := &Figure{Name: values[0].Name, Measured: quantity(values[0].Text, values[0].Unit)}
+	if u, ok := approval.Uncertainty(values, values[0]); ok && f.Name != "" {
+		f.Uncertainty = quantity(u.Text, u.Unit)
+	}
+	return f
+}
+
+func quantity(decimal, unit string) string {
+	if decimal == "" || unit == "" || unit == "1" {
+		return decimal
+	}
+	decimal, unit = approval.Scaled(decimal, unit)
+	return decimal + " " + unit
+}
+
+// String returns the considered value if there is one, and otherwise the measured value.
+func (f *Figure) String() string {
+	name := strings.ReplaceAll(cmp.Or(f.Name, "value"), "_", " ")
+	if f.Considered == "" {
+		return "measured " + name + " " + f.Measured
+	}
+	return "considered " + name + " " + f.Considered + " (measured " + f.Measured + ")"
+}
