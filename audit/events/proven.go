@@ -44,7 +44,10 @@ func Proven(ctx context.Context, client ledgerv1.LedgerServiceClient, o Options)
 	} else if err != nil {
 		return nil, err
 	}
-	return l, l.Administrative(seen.All(head.Height), ledger, o)
+	if err := l.Administrative(seen.All(head.Height), ledger, o); err != nil {
+		return nil, err
+	}
+	return l, nil
 }
 
 // proving adds the reported events to a list.
