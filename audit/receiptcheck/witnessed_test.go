@@ -35,6 +35,14 @@ func TestWitnessedReceiptIsNotRefuted(t *testing.T) {
 	}
 	plain := n.Receipt(index)
 	forged := bytes.Replace(plain, []byte("\nindex "), []byte("\nindex 1"), 1)
+	for _, dash := range []string{"\x97", "?", "\u00e2\u20ac\u201d"} { // nor does an editor's encoding
+		for want, content := range map[receipt.Verdict][]byte{receipt.Undecidable: plain, receipt.Refuted: forged} {
+			saved := bytes.ReplaceAll(content, []byte("\u2014"), []byte(dash))
+			if v, err := Verify(File{Content: saved}, Options{Trust: n.Trust()}); err != nil || v.Verdict != want {
+				t.Errorf("with %q for the dash: %+v, %v; want %s", dash, v, err, want)
+			}
+		}
+	}
 	for _, c := range []struct {
 		name    string
 		content []byte
@@ -42,9 +50,6 @@ func TestWitnessedReceiptIsNotRefuted(t *testing.T) {
 	}{
 		{"a receipt", plain, receipt.Verified},
 		{"a witnessed one", s.Behind(plain), receipt.Undecidable},
-		{"one saved as Windows-1252", bytes.ReplaceAll(plain, []byte("\u2014"), []byte{0x97}), receipt.Undecidable},
-		{"one saved as ASCII", bytes.ReplaceAll(plain, []byte("\u2014"), []byte("?")), receipt.Undecidable},
-		{"a forged one saved as Windows-1252", bytes.ReplaceAll(forged, []byte("\u2014"), []byte{0x97}), receipt.Refuted},
 		{"a forged one", s.Behind(forged), receipt.Refuted},
 	} {
 		v, err := Verify(File{Name: c.name, Content: c.content}, Options{Trust: n.Trust()})

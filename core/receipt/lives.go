@@ -83,7 +83,7 @@ func StandingOf(m *Measurement, index uint64, lives *Lives) (*Standing, error) {
 		{Of: "meter", Name: m.Sample.MeterID, AtCapture: meter.capture, Now: meter.since(string(state.MeterInService),
 			lives.Whole)},
 	}
-	if err := v.certificate(s, onMeter); err != nil {
+	if err := v.certificate(s, onMeter, meter.after); err != nil {
 		return nil, err
 	}
 	for _, list := range []struct {
@@ -227,7 +227,7 @@ func (v *view) parameters(s *Standing, meter *statev1.Meter) error {
 }
 
 // certificate: the verification that covered the capture, and what became of it.
-func (v *view) certificate(s *Standing, statements []Stated) error {
+func (v *view) certificate(s *Standing, statements []Stated, meter *statev1.Meter) error {
 	h, err := historyOf(statements)
 	if err != nil {
 		return err
@@ -256,7 +256,7 @@ func (v *view) certificate(s *Standing, statements []Stated) error {
 		}
 	}
 	atCapture := valid
-	if h.Certificate(v.capturedUnixNano, ^uint64(0)) == nil {
+	if !state.Covers(meter.GetVerifications(), v.capturedUnixNano) {
 		atCapture = "not valid, according to a later statement"
 	}
 	s.Subjects = append(s.Subjects, SubjectStanding{Of: "certificate", Name: at.GetCertificate(), AtCapture: atCapture,
