@@ -300,11 +300,21 @@ func (r *cellReader) cell(d *xml.Decoder, e xml.StartElement, s *Sheet) (cell Ce
 	if formula && r.recalculate {
 		s.Stale++
 	}
-	return r.value(text, kind, attribute(e, "s"))
+	var shown format
+	if style, plain := strconv.Atoi(attribute(e, "s")); plain == nil && style >= 0 && style < len(r.formats) {
+		shown = r.formats[style]
+	}
+	cell, err = r.value(text, kind, shown)
+	if unit := strings.TrimSpace(shown.after); unit != "" && kind != "" && kind != "n" &&
+		bareNumber.MatchString(cell.Text) {
+		cell = Cell{Fault: fmt.Sprintf("%.40q is text, so the unit %.20q of its format does not apply: "+
+			"write it as a number, or with its unit", cell.Text, unit)}
+	}
+	return cell, err
 }
 
-// value returns the cell that a stored text of a kind and a style stands for.
-func (r *cellReader) value(text, kind, style string) (cell Cell, err error) {
+// value returns the cell that a stored text of a kind and a format stands for.
+func (r *cellReader) value(text, kind string, shown format) (cell Cell, err error) {
 	switch {
 	case text == "":
 		return cell, nil
@@ -326,10 +336,6 @@ func (r *cellReader) value(text, kind, style string) (cell Cell, err error) {
 	v, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
 	if err != nil {
 		return cell, fmt.Errorf("%.40q is not a number: %w", text, err)
-	}
-	var shown format
-	if style, plain := strconv.Atoi(style); plain == nil && style >= 0 && style < len(r.formats) {
-		shown = r.formats[style]
 	}
 	return shown.show(v, r.epoch), nil
 }

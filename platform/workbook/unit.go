@@ -25,6 +25,9 @@ func withUnit(before string, v float64, after string) Cell {
 	return Cell{Text: strings.TrimSpace(before + decimal(v) + after), Number: true}
 }
 
+// bareNumber matches a number without a unit.
+var bareNumber = regexp.MustCompile(`^\s*[-+]?\d[\d.,]*\s*$`)
+
 // shownNumber splits the text of a numeric OpenDocument cell into what precedes the number, its digits, its exponent
 // and what follows.
 var shownNumber = regexp.MustCompile(`^(\D*?)[-−]?([.,]?\d(?:[.,']?\d|\pZ\d{3})*)([eE][-+]?\d+)?(\D.*)?$`)

@@ -186,6 +186,16 @@ func TestUnitsOfFormatsAreKept(t *testing.T) {
 	}
 }
 
+func TestANumberAsTextDoesNotLoseItsFormatsUnit(t *testing.T) {
+	for text, refused := range map[string]bool{"2,5": true, "2,5 m": false} {
+		parts := sheetML(`<row><c s="3" t="inlineStr"><is><t>` + text + `</t></is></c></row>`)
+		parts["xl/styles.xml"] = strings.Replace(parts["xl/styles.xml"], `"00000"`, `"0.0\ \m"`, 1)
+		if _, err := Read(archive(t, parts), 10); (err != nil) != refused {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
 func TestMergedCellsCountInEachRow(t *testing.T) {
 	parts := sheetML("")
 	parts["xl/worksheets/sheet1.xml"] = `<worksheet><sheetData><row r="1"><c><v>1</v></c><c><v>7</v></c></row>` +

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/forensic"
 	"github.com/lacre-metrology/lacre/core/policy"
 	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -31,7 +32,8 @@ func (a *app) warnOfNames(basis *signers.Basis, e *envelope.Envelope) error {
 			return err
 		}
 		if basis == nil || basis.Certified == nil {
-			a.say("not checked whether an approved module measures %q: --online asks the ledger", m.GetValue())
+			name, _ := forensic.Subject(m)
+			a.say("not checked whether an approved module measures %q: --online asks the ledger", name)
 			return nil
 		}
 		values, err := typeapproval.ValuesOn(basis.Certified)
