@@ -215,7 +215,8 @@ func TestAGuessOfTimesNeverCostsAChannel(t *testing.T) {
 	} {
 		c.options.RateHz = 10
 		got, err := ReadRecording(strings.NewReader(c.text), c.options)
-		if c.channels == 0 && !errors.Is(err, ErrTimeColumn) || c.channels > 0 && (err != nil || len(got.Channels) != c.channels) {
+		if c.channels == 0 && !errors.Is(err, ErrTimeColumn) ||
+			c.channels > 0 && (err != nil || len(got.Channels) != c.channels) {
 			t.Errorf("%s: %+v, %v; want %d channels", name, got, err, c.channels)
 		}
 	}

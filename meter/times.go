@@ -27,8 +27,8 @@ var temperature = regexp.MustCompile(`(?i)^t[ _]*[\[(/]\s*([°º]|deg|[mc]?[KCF]
 
 // indexNames match names that suggest times or row numbers. They count only for a column with even steps.
 var indexNames = regexp.MustCompile(`(?i)time|zeit|elapsed|unnamed|^(col(umn)?|v|var|field)?[ _]*\d*$|(^|\PL)` +
-	`(t|x|i|n|no|nr|num|number|id|idx|index|row|line|scan|seq|samples?|ticks?|amostra|tempo|s|secs?|seconds|ms|[uµμ]s|ns)` +
-	`($|\PL)`)
+	`(t|x|i|n|no|nr|num|number|id|idx|index|row|line|scan|seq|samples?|ticks?|amostra|tempo|` +
+	`s|secs?|seconds|ms|[uµμ]s|ns)($|\PL)`)
 
 // ErrTimeColumn is wrapped by the errors about a column that was taken for times, or that may have times.
 // ImportOptions.TimeColumns overrides the guess.

@@ -55,7 +55,8 @@ func TestOnlyUsedCellsMustHaveAValue(t *testing.T) {
 		"a,\"1\nb,2\",\n":      "line 2, column 2: \"1\\nb,2\" goes over several lines",
 	} {
 		lines, err := read(head+text, wanted, []string{"remarks"}, nil)
-		if want == "" && (err != nil || len(lines) != 1) || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+		if want == "" && (err != nil || len(lines) != 1) ||
+			want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%q: %d lines, %v; want %q", text, len(lines), err, want)
 		}
 	}

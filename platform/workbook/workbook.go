@@ -255,7 +255,8 @@ func (p *pack) widen(s *Sheet, r *Row, column int) error {
 }
 
 // noResult is the Fault of a formula that no program has calculated.
-const noResult = "the formula has no result: open the workbook in a spreadsheet program, recalculate it and save it again"
+const noResult = "the formula has no result: open the workbook in a spreadsheet program, " +
+	"recalculate it and save it again"
 
 // failed returns the cell of a formula whose result is an error, such as #N/A.
 func failed(shown string) Cell {

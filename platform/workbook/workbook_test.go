@@ -311,8 +311,10 @@ func FuzzSheet(f *testing.F) {
 		[]byte(``), []byte(`<styleSheet><numFmt numFmtId="0" formatCode="[h]&quot;a&quot;00"/><cellXfs><xf numFmtId="0"/></cellXfs></styleSheet>`))
 	f.Add(openSheet(`<table:table-row table:number-rows-repeated="3"><table:table-cell office:value-type="float" office:value="1" `+
 		`table:number-columns-repeated="3"><text:p>01</text:p></table:table-cell></table:table-row>`), []byte(nil), []byte(nil))
-	f.Add([]byte(`<worksheet><row><c><v>1</v></c></row><row><c r="C2"><v>2</v></c></row><mergeCell ref="A1:B2"/></worksheet>`),
-		[]byte(``), []byte(`<styleSheet><numFmt numFmtId="0" formatCode="[>1]0.0,\m;General"/><cellXfs><xf numFmtId="0"/></cellXfs></styleSheet>`))
+	f.Add([]byte(`<worksheet><row><c><v>1</v></c></row><row><c r="C2"><v>2</v></c></row>`+
+		`<mergeCell ref="A1:B2"/></worksheet>`),
+		[]byte(``), []byte(`<styleSheet><numFmt numFmtId="0" formatCode="[>1]0.0,\m;General"/>`+
+			`<cellXfs><xf numFmtId="0"/></cellXfs></styleSheet>`))
 	f.Fuzz(func(t *testing.T, sheet, texts, styles []byte) {
 		parts := sheetML("")
 		parts["xl/worksheets/sheet1.xml"], parts["xl/sharedStrings.xml"], parts["xl/styles.xml"] = string(sheet), string(texts), string(styles)
