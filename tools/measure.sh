@@ -17,6 +17,12 @@ measure() { # measure NAME FLAGS...
   reports+=("$dir/$name.json")
 }
 
+measure city --per-second 170 --clients 200
+measure city-bft --per-second 170 --clients 200 --ordering bft
+measure city-gateways4 --per-second 170 --clients 200 --gateways 4
+measure city-bft-gateways4 --per-second 170 --clients 200 --gateways 4 --ordering bft
+measure city-unpaced --per-second 170 --clients 200 --block-interval -1s
+measure quiet --per-second 2
 measure ed25519-1 --clients 1
 measure ed25519-50 --clients 50
 measure ed25519-200 --clients 200
@@ -25,9 +31,7 @@ measure ed25519-1200 --clients 1200
 measure p256-50 --clients 50 --kind p256
 measure p256-600 --clients 600 --kind p256
 measure endorsements1-600 --clients 600 --endorsements 1
-measure open-100 --per-second 100 --clients 100
-measure open-300 --per-second 300 --clients 300
-measure open-800 --per-second 800 --clients 800
+measure open-800 --per-second 800 --clients 200
 
 measure backlog-600 --clients 600 --kind mixed --backlog 0.1
 measure replicas1-600 --clients 600 --replicas 1
@@ -46,6 +50,7 @@ rm -rf "$dir/fed" # of an earlier run
 alone feed feed --measurements "${FEED:-1000000}" --network "$dir/fed" --keep
 alone audit audit "$dir/fed" --cross-check budgeted --profile "$dir/audit.pprof"
 rm -rf "$dir/fed"
+alone plan-check plan --check --duration "$duration"
 alone plan plan --report "$dir/ed25519-600.json"
 
 "$lacre" bench table "${reports[@]}" | tee "$dir/table.md"
