@@ -21,7 +21,7 @@ var mayImport = map[string][]string{
 	"sandbox":        {"gen", "core", "algorithms/abi", "algorithms"},
 	"meter":          {"gen", "core", "platform", "algorithms/abi", "algorithms"},
 	"services/*": {"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit/daily",
-		"audit/receiptcheck", "internal/pace"},
+		"audit/receiptcheck", "internal/pace", "internal/blocks"},
 	// the iterator over certified blocks
 	"internal/blocks": {"gen", "core"},
 	// the block interval of gateways and replicas
