@@ -28,9 +28,12 @@ func (s *Summary) Figure(kind ValueKind) *Figure {
 }
 
 func figureOf(values []Value, c *Considered) *Figure {
-	if c.Considered != "" {
+	if considered := c.Considered; considered != "" {
+		if strings.Contains(considered, ".") { // a table that rounds to whole units gives 57, not 57.000
+			considered = strings.TrimSuffix(strings.TrimRight(considered, "0"), ".")
+		}
 		return &Figure{Name: c.Name, Measured: quantity(c.Measured, c.Unit), Uncertainty: quantity(c.Uncertainty, c.Unit),
-			Considered: quantity(c.Considered, c.Unit)}
+			Considered: quantity(considered, c.Unit)}
 	}
 	if len(values) == 0 {
 		return nil

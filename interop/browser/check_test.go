@@ -17,6 +17,9 @@ import (
 
 const golden = "../../core/testdata/receipts/" // of another network
 
+// unknown is the headline for a genuine file that is checked without its standing file.
+const unknown = "Genuine. Later objections could not be checked"
+
 // bundle gets a measurement's bundle from the network, as the command line saves it.
 func bundle(t *testing.T, site *browser.Site, meter, counter string) (file string) {
 	t.Helper()
@@ -78,13 +81,13 @@ func TestCheckSaysWhatAFileIsWorth(t *testing.T) {
 		name, file, title string
 		says              []string
 	}{
-		{"bundle", road, "This measurement is genuine", []string{"km/h", "got exactly the recorded result", "loop 1", "÷",
+		{"bundle", road, unknown, []string{"km/h", "got exactly the recorded result", "loop 1", "÷",
 			"This browser computed the same result", "What this does not prove"}},
-		{"receipt", receipt, "This measurement is genuine", []string{"A receipt has no raw signals"}},
-		{"flipped", write("flipped.bundle", flipped), "This file is not genuine", []string{"Do not rely on it"}},
-		{"foreign", golden + "measurement.bundle", "This file is not genuine", []string{"Independent organisations certified"}},
-		{"energy", bundle(t, site, "charger-1", "1"), "This measurement is genuine", []string{"Wh", "voltage 1", "×"}},
-		{"windows", write("windows.tlog", bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n"))), "This cannot be decided here",
+		{"receipt", receipt, unknown, []string{"A receipt has no raw signals"}},
+		{"flipped", write("flipped.bundle", flipped), "This record is not genuine", []string{"Do not rely on it"}},
+		{"foreign", golden + "measurement.bundle", "This record is not genuine", []string{"Independent organisations certified"}},
+		{"energy", bundle(t, site, "charger-1", "1"), unknown, []string{"Wh", "voltage 1", "×"}},
+		{"windows", write("windows.tlog", bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n"))), "This record cannot be checked",
 			[]string{"A program changed this file"}},
 		{"other", write("notes.txt", []byte("nothing")), "This file cannot be checked", nil},
 	} {
@@ -116,10 +119,10 @@ func TestCheckSaysWhyThereIsNoValue(t *testing.T) {
 	file := bundle(t, site, "quay-8", "1")
 	for name, size := range map[string]browser.Size{"desk": browser.Desk, "phone": browser.Phone} {
 		page := browser.Open(t, site.URL+"check/?lang=en", size)
-		if title := choose(t, page, file); title != "This record is genuine, and says that no value could be measured" {
+		if title := choose(t, page, file); title != "No value: the signal was too strong for the meter" {
 			t.Errorf("the verdict is %q", title)
 		}
-		has(t, page, "the signal was too strong for the meter", "Quay [U+202E]<b>8</b>, lane 1")
+		has(t, page, "Quay [U+202E]<b>8</b>, lane 1")
 		page.Fits()
 		page.Shot("check-refused-" + name)
 	}
@@ -135,7 +138,7 @@ func TestCheckTakesACode(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := browser.Open(t, site.URL+"check/?lang=pt-BR#code="+told.Code, browser.Phone)
-	if title := page.Text(".verdict h2"); title != "Esta medição é autêntica" {
+	if title := page.Text(".verdict h2"); !strings.HasPrefix(title, "Medição autêntica, sem contestação até ") {
 		t.Errorf("the verdict is %q", title)
 	}
 	has(t, page, "km/h", "Faça a conta", "O que foi conferido", "Que nada foi declarado desde")
@@ -182,7 +185,7 @@ func TestCheckWorksOffline(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := browser.Open(t, "file://"+file+"?lang=en", browser.Desk)
-	if title := choose(t, page, bundle(t, site, "meter-01", "3")); title != "This measurement is genuine" {
+	if title := choose(t, page, bundle(t, site, "meter-01", "3")); title != unknown {
 		t.Errorf("the verdict is %q", title)
 	}
 	has(t, page, "got exactly the recorded result", "This file does not tell")
@@ -201,11 +204,11 @@ func TestCheckSaysWhatWasStatedSince(t *testing.T) {
 		t.Errorf("a trust bundle gives %q", title)
 	}
 	title := choose(t, page, golden+"standing.bundle")
-	if title != "Este registro é autêntico, mas há algo contra o valor" { //nolint:misspell // Portuguese.
+	if !strings.HasPrefix(title, "Medição contestada: ") {
 		t.Errorf("the verdict is %q", title)
 	}
 	//nolint:misspell // Portuguese.
-	has(t, page, "O medidor m-1 foi suspenso.", "foi revogada", "nas palavras de quem o declarou: a test")
+	has(t, page, "O medidor m-1 foi suspenso.", "foi revogada", "Motivo declarado: a test")
 	page.Shot("check-against-pt")
 	page.Print("check-print")
 }

@@ -51,7 +51,7 @@ func TestAMeterIsFoundByItsPlace(t *testing.T) {
 
 			page.Do(chromedp.Evaluate[chromedp.Void](`document.querySelector("input[type=date]").value = "2020-01-01"`),
 				chromedp.Click(chromedp.CSS(".verdict .button")), chromedp.WaitVisible(chromedp.CSS(".verdict.bad")))
-			if got := page.Text(".verdict"); !strings.Contains(got, "does not count") ||
+			if got := page.Text(".verdict"); !strings.Contains(got, "accepts no measurement") ||
 				!strings.Contains(got, "No verification covers") {
 				t.Errorf("before its first verification: %s", got)
 			}

@@ -85,6 +85,14 @@ func Open(t testing.TB, address string, size Size) *Page {
 	return p
 }
 
+// In sets the reader's time zone, by its IANA name. It applies to what the page draws afterwards.
+func (p *Page) In(zone string) {
+	p.t.Helper()
+	Get(p, func(ctx context.Context, t *chromedp.Target) (cdp.Empty, error) {
+		return cdp.Call(ctx, t, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: zone})
+	})
+}
+
 // hear keeps the console's errors and exceptions.
 func (p *Page) hear(event any) {
 	said := ""
@@ -199,11 +207,22 @@ func (p *Page) Fits() {
 // Shot keeps a picture of the whole page, NAME.png.
 func (p *Page) Shot(name string) {
 	p.t.Helper()
+	p.keep(name, chromedp.FullScreenshot(100))
+}
+
+// Screen is like Shot for the part of the page that the window shows.
+func (p *Page) Screen(name string) {
+	p.t.Helper()
+	p.keep(name, chromedp.CaptureScreenshot())
+}
+
+func (p *Page) keep(name string, take chromedp.Action[[]byte]) {
+	p.t.Helper()
 	folder, err := shotsFolder()
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	picture, err := chromedp.Run(p.ctx, chromedp.FullScreenshot(100))
+	picture, err := chromedp.Run(p.ctx, take)
 	if err != nil {
 		p.t.Errorf("no picture %s: %v", name, err)
 		return

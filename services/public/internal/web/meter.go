@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/approval"
-	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
@@ -27,6 +26,7 @@ type meterPage struct {
 	Counter     string           `json:"newest_counter"`
 	Missing     []counterSpan    `json:"missing"`
 	Statements  []statementFacts `json:"statements"`
+	Periods     []period         `json:"periods"` // of the span from, until in the query; else of the instant At
 }
 
 // quantity is a value with its name and unit, as its approval has them.
@@ -55,9 +55,13 @@ func (s *Server) meter(r *http.Request) (any, error) {
 	at := time.Now()
 	if text := r.URL.Query().Get("at"); text != "" {
 		var err error
-		if at, err = time.Parse(time.RFC3339, text); err != nil || at.Year() < 1971 || at.Year() > 2200 {
-			return nil, reason.New(reason.Malformed, "%.40q is not a time; want one such as 2026-12-24T12:00:00Z", text)
+		if at, err = parseTime(text); err != nil {
+			return nil, err
 		}
+	}
+	from, until, err := parseSpan(r.URL.Query(), at)
+	if err != nil {
+		return nil, err
 	}
 	register, err := s.register(at)
 	if err != nil {
@@ -71,6 +75,7 @@ func (s *Server) meter(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	judged.flag(s.flagged([]*registered{m})[m.id])
 	rows, err := s.meterRows(r.Context(), register, []*registered{m}, map[string]judgement{m.id: judged})
 	if err != nil {
 		return nil, err
@@ -89,6 +94,9 @@ func (s *Server) meter(r *http.Request) (any, error) {
 	}
 	stated, err := s.statementsOn(r.Context(), register.ledger, m)
 	if err != nil {
+		return nil, err
+	}
+	if page.Periods, err = s.periods(r.Context(), register.ledger, m, stated, from, until); err != nil {
 		return nil, err
 	}
 	certificate, err := receipt.CertificateAt(stated, register.atUnixNano)

@@ -17,6 +17,7 @@ func (s *Server) routesMeters(mux *http.ServeMux) {
 	mux.Handle("GET /api/meters", s.answers(freshFor, s.meters))
 	mux.Handle("GET /api/meters/{id}", s.answers(freshFor, s.meter))
 	mux.Handle("GET /api/meters/{id}/days", s.answers(freshFor, s.days))
+	mux.Handle("GET /api/days/{day}/challenged", s.answers(freshFor, s.challenged))
 	mux.Handle("GET /api/sites", s.answers(freshFor, s.sites))
 }
 
@@ -84,7 +85,7 @@ func (s *Server) meters(r *http.Request) (any, error) {
 		return nil, err
 	}
 	only, found := light(r.URL.Query().Get("light")), []*registered{}
-	verdicts, counts := map[string]judgement{}, map[light]int{}
+	verdicts, counts, flagged := map[string]judgement{}, map[light]int{}, s.flagged(all)
 	for _, m := range all {
 		if !m.matches(q.words) {
 			continue
@@ -93,6 +94,7 @@ func (s *Server) meters(r *http.Request) (any, error) {
 		if err != nil {
 			return nil, err
 		}
+		v.flag(flagged[m.id])
 		verdicts[m.id] = v
 		counts[v.Light]++
 		if only == "" || only == v.Light {

@@ -38,6 +38,7 @@ type registered struct {
 
 // module is the software that computes a meter's results.
 type module struct {
+	value    *statev1.Algorithm
 	terms    *approval.Approval
 	standing state.Standing
 }
@@ -47,6 +48,7 @@ type register struct {
 	ledger     *follower.Snapshot
 	atUnixNano int64
 	modules    map[digest.Digest]*module
+	doubts     []string // see doubtedStatements
 }
 
 func (s *Server) register(at time.Time) (*register, error) {
@@ -104,7 +106,7 @@ func (r *register) moduleOf(algorithm digest.Digest) (*module, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &module{terms: terms, standing: state.AlgorithmStanding(value, terms, r.atUnixNano)}
+	m := &module{value: value, terms: terms, standing: state.AlgorithmStanding(value, terms, r.atUnixNano)}
 	r.modules[algorithm] = m
 	return m, nil
 }
@@ -225,6 +227,15 @@ type judgement struct {
 	Light    light `json:"light"`
 	Doubted  bool  `json:"doubted,omitempty"`   // a notified body doubts captures of that time
 	EndsSoon bool  `json:"ends_soon,omitempty"` // the verification that covers it
+	// StandsOut is the newest day on which the statistics flag the meter, if that is a recent one.
+	StandsOut string `json:"stands_out,omitempty"`
+}
+
+// flag turns a green light amber if the statistics flag the meter on a day, which is empty if they do not.
+func (v *judgement) flag(day string) {
+	if v.StandsOut = day; day != "" && v.Light == good {
+		v.Light = doubt
+	}
 }
 
 // judge is green for a meter whose captures count, amber where somebody should look, and red where they do not count.

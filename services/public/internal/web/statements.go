@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -25,10 +26,25 @@ import (
 // them; the followed ledger has the newest of each chain, and each names the one before it, so none can be forged or
 // left
 // out.
-func (s *Server) statementsOn(ctx context.Context, ledger *follower.Snapshot, m *registered) (list []receipt.Stated,
-	err error) {
+func (s *Server) statementsOn(ctx context.Context, ledger *follower.Snapshot, m *registered) ([]receipt.Stated, error) {
+	return s.listStatements(ctx, record.SubjectMeter(m.id), func(list []receipt.Stated) ([]receipt.Stated, error) {
+		return whole(ledger, m.id, list)
+	})
+}
+
+// statementsOnModule is like statementsOn for a module and the doubts about it.
+func (s *Server) statementsOnModule(ctx context.Context, ledger *follower.Snapshot,
+	module digest.Digest) ([]receipt.Stated, error) {
+	return s.listStatements(ctx, record.SubjectAlgorithm(module), func(list []receipt.Stated) ([]receipt.Stated, error) {
+		return wholeModule(ledger, module, list)
+	})
+}
+
+// listStatements asks replicas for the statements on a subject until check accepts an answer.
+func (s *Server) listStatements(ctx context.Context, subject string,
+	check func([]receipt.Stated) ([]receipt.Stated, error)) (list []receipt.Stated, err error) {
 	err = s.ask(ctx, func(ctx context.Context, replica ledgerv1.LedgerServiceClient) error {
-		request := &ledgerv1.ListStatementsRequest{Subject: record.SubjectMeter(m.id), WithMarks: true}
+		request := &ledgerv1.ListStatementsRequest{Subject: subject, WithMarks: true}
 		list = nil
 		for {
 			page, err := replica.ListStatements(ctx, request)
@@ -44,7 +60,7 @@ func (s *Server) statementsOn(ctx context.Context, ledger *follower.Snapshot, m 
 					BlockTimeUnixNano: listed.GetBlockTimeUnixNano(), Envelope: record.ToEnvelope(r.GetStatement())})
 			}
 			if request.PageToken = page.GetNextPageToken(); request.PageToken == "" {
-				list, err = whole(ledger, m.id, list)
+				list, err = check(list)
 				return err
 			}
 		}
@@ -54,14 +70,46 @@ func (s *Server) statementsOn(ctx context.Context, ledger *follower.Snapshot, m 
 
 // whole compares the chains of statements with the newest ones that the ledger has, and leaves out what came after
 // these.
-func whole(ledger *follower.Snapshot, meter string, list []receipt.Stated) (known []receipt.Stated, err error) {
+func whole(ledger *follower.Snapshot, meter string, list []receipt.Stated) ([]receipt.Stated, error) {
+	return wholeChains(ledger, list, record.SubjectMeter(meter), record.SubjectCorrection(meter),
+		record.SubjectDoubt(record.SubjectMeter(meter)))
+}
+
+// wholeModule is like whole for a module. The result has the doubts last.
+func wholeModule(ledger *follower.Snapshot, module digest.Digest, list []receipt.Stated) ([]receipt.Stated, error) {
+	subject := record.SubjectAlgorithm(module)
+	next, newest, err := state.NextStatement(ledger, subject)
+	if err != nil {
+		return nil, err
+	}
+	var value *statev1.Algorithm
+	var known, doubts []receipt.Stated
+	for _, st := range list {
+		if st.Envelope.PayloadType == record.TypeDoubt {
+			doubts = append(doubts, st)
+		} else if uint64(len(known)) < next-1 { // the replica may be ahead
+			if value, err = state.AlgorithmAfter(value, st.Envelope, st.Index); err != nil { // it checks the links
+				return nil, reason.New(reason.DataLoss, "record %d: %v", st.Index, err)
+			}
+			known = append(known, st)
+		}
+	}
+	if !bytes.Equal(value.GetLast().GetDigest(), newest[:]) {
+		return nil, reason.New(reason.DataLoss, "a replica's statements on %s are not the %d certified ones", subject, next-1)
+	}
+	doubts, err = wholeChains(ledger, doubts, record.SubjectDoubt(subject))
+	return append(known, doubts...), err
+}
+
+// wholeChains checks that list has every certified statement on the wanted subjects, and on the doubts about each
+// statement on the first subject.
+func wholeChains(ledger *follower.Snapshot, list []receipt.Stated, wanted ...string) (known []receipt.Stated,
+	err error) {
 	type place struct {
 		sequence uint64
 		digest   digest.Digest
 	}
 	newest := map[string]place{} // of what is known, by subject
-	wanted := []string{record.SubjectMeter(meter), record.SubjectCorrection(meter),
-		record.SubjectDoubt(record.SubjectMeter(meter))}
 	ends := func(subject string) (place, error) {
 		next, last, err := state.NextStatement(ledger, subject)
 		return place{next - 1, last}, err

@@ -39,6 +39,12 @@ type Answer struct {
 	// Unused says in English why a companion file does not count, or what it proves to be missing.
 	Unused string `json:"unused,omitempty"`
 
+	// Assessment is what the page renders. It is nil if the file is neither a receipt nor a bundle.
+	Assessment *receipt.Assessment `json:"assessment,omitempty"`
+	Shown      *receipt.Figure     `json:"shown,omitempty"`    // the value that Assessment.Show selects
+	Replaced   *receipt.Figure     `json:"replaced,omitempty"` // the certified value, if its parameters were corrected
+	Session    *Session            `json:"session,omitempty"`
+
 	Report      *receipt.Report          `json:"report,omitempty"`
 	Summary     *receipt.Summary         `json:"summary,omitempty"` // a claim unless the verdict is verified
 	Against     []receipt.Objection      `json:"against,omitempty"`
@@ -93,15 +99,21 @@ func Files(name string, content, standing, register, trusted []byte, runner rece
 	}
 	a.SHA256, a.Report, a.Summary, a.Against = v.SHA256[:], &v.Report, v.Summary, v.Objections()
 	a.Development, a.Unused = v.Development != "", v.Unused
+	assessment := v.Assessment()
+	a.Assessment = &assessment
 	if v.Receipt == nil {
 		return a
 	}
+	a.values(v.Summary)
 	if known, _ := instrument.ByModule(v.Receipt.Claim.Algorithm); known != nil {
 		a.Instrument = known.Name
 	}
 	if v.Verdict != receipt.Refuted {
 		a.Certifiers = receiptcheck.CertifiersOf(v, o.Trust)
 		a.Signals = signalsOf(v)
+	}
+	if a.Signals != nil && a.Signals.Explanation != nil && assessment.Show != receipt.CertifiedValue {
+		a.Signals.ByHand = nil // the arithmetic would suggest a value that must not be used
 	}
 	return a
 }

@@ -113,6 +113,7 @@ func TestPagesHaveWordsForWhatIsFinite(t *testing.T) {
 		return string(text)
 	}
 	refusals, against := words("shared/refusals.js"), words("check/against.js")
+	headlines := words("shared/assessment.js")
 	for _, i := range instrument.All() {
 		for _, refusal := range i.Current().Refusals {
 			if strings.Count(refusals, "\n    "+refusal.Name+": ") != 2 {
@@ -123,6 +124,13 @@ func TestPagesHaveWordsForWhatIsFinite(t *testing.T) {
 	for _, id := range receipt.ObjectionIDs {
 		if strings.Count(against, "\n    "+string(id)+": ") != 2 {
 			t.Errorf("no words for %s", id)
+		}
+		a := receipt.Assess(receipt.Facts{Verdict: receipt.Verified, Objections: []receipt.Objection{{ID: id}}})
+		reason, contests := strings.CutPrefix(a.Headline, "Contested: ")
+		english := strings.ReplaceAll(headlines, "{device}", "meter")
+		if contests && (strings.Count(headlines, "\n    "+string(id)+": ") != 2 ||
+			!strings.Contains(english, string(id)+`: "`+reason+`"`)) {
+			t.Errorf("the pages lack the headline of %s in both languages, in English %q", id, reason)
 		}
 	}
 }

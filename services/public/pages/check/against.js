@@ -1,5 +1,5 @@
 "use strict";
-// What was stated after the recording and speaks against the value, by the ids of core/receipt (objection.go).
+// Objections: later statements that concern a measurement, by the ids of core/receipt (objection.go).
 
 var lacre = lacre || {};
 
@@ -14,12 +14,13 @@ var lacre = lacre || {};
  * @property {string} [recorded]
  * @property {number} record
  * @property {string} [why]
+ * @property {boolean} [sameValue] corrected parameters differ only in site or seal
  */
 
 lacre.againstWords = lacre.words({
   en: {
     meterSuspended: "Meter {of} was suspended.",
-    meterDecommissioned: "Meter {of} was taken out of service for good.",
+    meterDecommissioned: "Meter {of} was permanently taken out of service.",
     meterSealBroken: "The seal of meter {of} was reported broken.",
     meterKeyCompromised: "Somebody else may have had the key with which meter {of} signs.",
     meterCorrected: "What the ledger said of meter {of} was corrected.",
@@ -40,7 +41,7 @@ lacre.againstWords = lacre.words({
     fromUntil: "This holds from {time} until {until}.",
     stated: "It was stated on {time}, after the measurement was recorded.",
     statedIn: "It was stated in record {record} of the ledger, after the measurement was recorded.",
-    why: "The reason, in the words of who stated it: ",
+    why: "Stated reason: ",
   },
   "pt-BR": {
     meterSuspended: "O medidor {of} foi suspenso.",
@@ -63,9 +64,9 @@ lacre.againstWords = lacre.words({
     verificationDoubted: "Há dúvida sobre as medições feitas sob esta verificação do medidor.",
     from: "Isso vale a partir de {time}.",
     fromUntil: "Isso vale de {time} até {until}.",
-    stated: "Foi declarado em {time}, depois do registro da medição.",
-    statedIn: "Foi declarado no item {record} do registro, depois do registro da medição.",
-    why: "O motivo, nas palavras de quem o declarou: ",
+    stated: "Declarado em {time}, depois que a medição foi registrada.",
+    statedIn: "Declarado no registro {record}, depois que a medição foi registrada.",
+    why: "Motivo declarado: ",
   },
 });
 
@@ -77,8 +78,9 @@ lacre.againstWords = lacre.words({
 lacre.objection = (o) => {
   const { el, againstWords: t } = lacre;
   const time = lacre.time(o.from || ""), until = lacre.time(o.until || "");
+  const id = o.sameValue ? "registrationCorrected" : o.id;
   return el("li", null,
-    el("strong", null, lacre.said(t(/** @type {any} */ (o.id), { of: o.of || "" }))), " ",
+    el("strong", null, lacre.said(t(/** @type {any} */ (id), { of: o.of || "" }))), " ",
     o.from && t(o.until ? "fromUntil" : "from", { time, until }) + " ",
     o.stated ? t("stated", { time: lacre.time(o.stated) }) : t("statedIn", { record: lacre.number(o.record) }),
     o.why && [" ", t("why"), lacre.said(o.why)]);

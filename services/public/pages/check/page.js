@@ -40,7 +40,8 @@
     const said = now.busy ? t(now.busy) : now.failure || (now.answer ? result.verdict(now.answer).title : "");
     setTimeout(() => { spoken.textContent = said; });
     if (now.answer || now.failure) {
-      document.querySelector("h2")?.focus();
+      document.querySelector("h2")?.focus({ preventScroll: true });
+      scrollTo(0, 0);
     }
   };
 
@@ -194,24 +195,18 @@
     if (!a) {
       return [];
     }
-    const { state, title, why } = result.verdict(a), proved = a.report?.verdict === "verified";
-    return [
-      el("section", { class: "card verdict " + state, id: "verdict" },
-        el("h2", { tabindex: "-1" }, title),
-        a.development && el("p", null, lacre.badge("doubt", t("development"))),
-        a.summary && proved && result.values(a.summary),
-        el("p", { class: "why" }, why),
-        [a.why, a.unused].map((text) =>
-          text && el("p", { class: "quiet" }, t("technical"), el("span", { lang: "en" }, lacre.said(text)))),
-        a.summary && proved && result.circumstances(a.summary)),
-      ...result.details(a),
-      a.report ? court(a) : null,
-    ];
+    return [result.card(a), ...result.details(a), a.report ? court(a) : null];
+  };
+
+  /** Puts a result before the form, so that it is on the first screen of a phone. */
+  const content = () => {
+    const [first, ...rest] = shown();
+    return first ? [first, ask(), ...rest] : [el("p", { class: "lead" }, t("lead")), ask()];
   };
 
   lacre.page({
     name: "check", title: () => t("title"), draw: () => [
-      el("h1", null, t("title")), el("p", { class: "lead" }, t("lead")), spoken, ask(), ...shown(),
+      el("h1", { class: Boolean(now.answer) && "spoken" }, t("title")), spoken, ...content(),
       lacre.root && el("p", { class: "quiet screen" },
         el("a", { href: lacre.root + "check.html", download: "check.html" }, t("offline")),
         " (", t("offlineText"), "). ", t("offlineSum"), " ", sum),

@@ -11,9 +11,8 @@ lacre.result = (() => {
   /** @param {Texts} texts */
   const say = (texts) => texts[lacre.language] || texts.en;
 
-  /** @param {string} text @param {string} [unit] @param {number} [decimals] */
-  const quantity = (text, unit, decimals) =>
-    lacre.number(text, decimals) + (unit && unit !== "1" ? "\u00a0" + unit : "");
+  /** @param {string} text @param {string} [unit] */
+  const quantity = (text, unit) => lacre.number(text) + (unit && unit !== "1" ? "\u00a0" + unit : "");
 
   /**
    * A step's key among the words: "re-execution" is reExecution.
@@ -56,7 +55,29 @@ lacre.result = (() => {
   const decisive = (a) => a.report?.steps.find((step) => step.verdict === a.report?.verdict && !step.optional);
 
   /**
-   * Title and reason of an answer, and its state.
+   * Returns the sentence under the headline.
+   * @param {Answer} a
+   * @param {Assessment} found
+   */
+  const explanation = (a, found) => {
+    const step = decisive(a), name = step ? t(key(step.name)) : "";
+    switch (found.outcome) {
+      case "forged":
+        return t("badWhy", { step: name });
+      case "uncheckable":
+        return step?.name === "canonical form" ? t("changed") : !a.trust ? t("noTrust") :
+          step?.name === "certificate" ? t("oldTrust") : t("doubtWhy", { step: name });
+      case "corrected":
+        return t(found.use === "recalculated" ? "correctedWhy" : "correctedNoValueWhy");
+      case "unchallenged":
+        return "";
+      default:
+        return t(`${found.outcome}Why`);
+    }
+  };
+
+  /**
+   * Returns the colour, the headline and the explanation of an answer.
    * @param {Answer} a
    * @returns {{state: "good" | "doubt" | "bad", title: string, why: string}}
    */
@@ -64,65 +85,111 @@ lacre.result = (() => {
     if (a.kind === "trust" && a.trust) {
       return { state: "good", title: t("trustTitle"), why: t("trustUsed") };
     }
-    const { report, summary } = a, step = decisive(a);
-    if (!report) {
+    const found = a.assessment;
+    if (!found) {
       return { state: "doubt", title: t("unknownTitle"), why: a.kind === "unknown" ? t("unknown") : t("changed") };
     }
-    if (report.verdict === "refuted") {
-      return { state: "bad", title: t("bad"), why: t("badWhy", { step: step ? t(key(step.name)) : "" }) };
-    }
-    if (report.verdict === "undecidable") {
-      const changed = step?.name === "canonical form";
-      return { state: "doubt", title: t("doubt"), why: changed ? t("changed") : !a.trust ? t("noTrust") :
-        t("doubtWhy", { step: step ? t(key(step.name)) : "" }) };
-    }
-    const again = report.steps.find((one) => one.name === "re-execution")?.verdict === "verified";
-    const endorsed = report.steps.find((one) => one.name === "endorsements")?.verdict === "verified";
-    let why = t(again ? "computed" : endorsed ? "endorsed" : "certified", facts(a));
-    if (summary.refused) {
-      const reason = el("span", null, lacre.refusalText(summary.codeName)).textContent || "";
-      why = t("refusedWhy", { reason }) + " " + why;
-    }
-    return a.against?.length ? { state: "doubt", title: t("goodAgainst"), why } :
-      { state: "good", title: t(summary.refused ? "goodRefused" : "good"), why };
+    return { state: lacre.assessment.colour(found), title: lacre.assessment.line(found, a.instrument),
+      why: explanation(a, found) };
   };
 
   /**
-   * The big numbers.
-   * @param {any} s the summary
+   * Says how a genuine record was checked.
+   * @param {Answer} a
    */
-  const values = (s) => {
-    const c = s.considered || {}, first = s.refused ? undefined : s.measured?.[0];
-    if (!first) {
-      return null;
-    }
-    const unit = c.unit || first.unit;
-    const doubt = c.expandedUncertainty || s.measured.find((/** @type {Value} */ v) =>
-      v.name === first.name + "_expanded_uncertainty")?.text;
-    // a speed as signs and notices write it, anything else to the second digit of its uncertainty
-    const decimals = unit === "km/h" ? 1 :
-      Number(doubt) > 0 ? Math.min(20, Math.max(0, 1 - Math.floor(Math.log10(Number(doubt))))) : undefined;
-    /** @param {string} label @param {string} text @param {Child} note @param {number} [digits] */
-    const big = (label, text, note, digits) => el("div", null, el("dt", null, label),
-      el("dd", null, el("strong", null, lacre.number(text, digits), el("small", null, " " + (unit || ""))), note));
-    const allowed = c.permissibleError && quantity(c.permissibleError, unit);
-    return el("dl", { class: "values" },
-      big(t("measured"), c.measured || first.text,
-        doubt && t("uncertainty", { value: quantity(doubt, unit, decimals) }), decimals),
-      c.considered && big(t("counts"), c.considered,
-        allowed && (c.errorOnlyStated ? t("rounded") : t("less", { value: allowed })),
-        unit === "km/h" ? decimals : undefined));
+  const method = (a) => {
+    /** @param {string} name */
+    const passed = (name) => a.report?.steps.find((step) => step.name === name)?.verdict === "verified";
+    return t(passed("re-execution") ? "computed" : passed("endorsements") ? "endorsed" : "certified", facts(a));
   };
 
-  /** @param {any} s the summary */
-  const circumstances = (s) => el("dl", { class: "facts" },
-    s.site && fact(t("where"), lacre.said(s.site.name), s.site.lane && t("lane", { lane: s.site.lane })),
-    fact(t("when"), lacre.time(s.capturedAt), ", ", t("clock")),
-    fact(t("meter"), t("number", { meter: s.meter, counter: s.counter })),
+  /**
+   * Writes a quantity of a Figure in the reader's language. No digit changes.
+   * @param {string} text
+   */
+  const amount = (text) => quantity(text.split(" ")[0], text.split(" ").slice(1).join(" "));
+
+  /**
+   * The value to use, in large type.
+   * @param {Figure} f
+   * @param {Figure | undefined} replaced the certified value, if f is recalculated
+   * @param {any} table what the national table made of the measured value (core/receipt, Considered)
+   */
+  const large = (f, replaced, table) => {
+    const [number, ...unit] = (f.Considered || f.Measured).split(" ");
+    const old = replaced && (f.Considered && replaced.Considered || replaced.Measured);
+    const label = f.Considered ? (replaced ? "countsRecalculated" : "counts") :
+      (replaced ? "measuredRecalculated" : "measured");
+    return el("dl", { class: "values" },
+      el("div", null, el("dt", null, t(label)), el("dd", null,
+        el("strong", null, lacre.number(number), el("small", null, " " + unit.join(" "))),
+        replaced && el("p", null, lacre.badge("doubt", t("notEndorsed"))),
+        old && el("p", null, t("replaced"), " ", el("del", null, amount(old))))),
+      (f.Considered || f.Uncertainty) && el("div", null,
+        f.Considered && el("dt", null, t(replaced ? "measuredRecalculated" : "measured")),
+        el("dd", null, f.Considered && el("b", null, amount(f.Measured) + " "),
+          f.Uncertainty && t("uncertainty", { value: amount(f.Uncertainty) }),
+          f.Considered && !replaced && !table.errorOnlyStated && el("p", { class: "quiet" },
+            t("less", { value: quantity(table.permissibleError, table.unit) })))));
+  };
+
+  /**
+   * A value that may be shown but not used, in normal type.
+   * @param {Figure} f
+   * @param {Figure} [replaced] as for large
+   */
+  const small = (f, replaced) => el("p", { class: "unusable" },
+    t(replaced ? "onlyRecalculated" : "onlyRecorded"), " ", t("measured"), " ", amount(f.Measured),
+    f.Considered && ["; ", t("counts").toLowerCase(), " ", amount(f.Considered)].join(""), ".");
+
+  /**
+   * Returns the value to use, or null.
+   * @param {Answer} a
+   */
+  const usable = (a) => a.shown && a.assessment?.use !== "none" ?
+    large(a.shown, a.replaced, a.summary.considered) : null;
+
+  /**
+   * Returns the values that must not be used, or null.
+   * @param {Answer} a
+   */
+  const unusable = (a) => {
+    if (a.assessment?.use !== "none") {
+      return null;
+    }
+    return a.shown ? small(a.shown, a.replaced) : a.replaced &&
+      el("p", null, t("replaced"), " ", el("del", null, amount(a.replaced.Considered || a.replaced.Measured)));
+  };
+
+  /** @param {Answer} a */
+  const circumstances = ({ summary: s, session, instrument }) => el("dl", { class: "facts" },
+    session ? [fact(t("sessionBegun"), lacre.time(session.begun), ", ", t("stationClock")),
+      fact(t("sessionEnded"), lacre.time(session.ended)), fact(t("imported"), lacre.time(s.capturedAt))].flat() :
+      fact(t(instrument === "ocmf" ? "imported" : "when"), lacre.time(s.capturedAt),
+        instrument !== "ocmf" && ", " + t("clock", { device: lacre.assessment.device(instrument) })),
+    s.standing?.correctedSite ? fact(t("whereCorrected"), lacre.said(s.standing.correctedSite)) :
+      s.site?.name && fact(t("where"), lacre.said(s.site.name), s.site.lane && t("lane", { lane: s.site.lane })),
+    fact(t(instrument === "speed" ? "speedMeter" : "meter"), t("number", { meter: s.meter, counter: s.counter })),
     s.standing?.certificate && fact(t("verification"),
-      t("until", { certificate: s.standing.certificate, time: lacre.time(s.standing.verifiedUntil, { day: true }) })),
+      t("until", { certificate: s.standing.certificate, time: lacre.limit(s.standing.verifiedUntil) })),
     s.approved && fact(t("software"),
       lacre.said(`${s.approved.name} ${s.approved.version}`), ", ", lacre.said(s.approved.manufacturer)));
+
+  /**
+   * The card that comes first: the outcome, the value to use and the reason.
+   * @param {Answer} a
+   */
+  const card = (a) => {
+    const { state, title, why } = verdict(a), found = a.assessment, proved = a.report?.verdict === "verified";
+    return el("section", { class: "card verdict " + state, id: "verdict", "data-outcome": found?.outcome },
+      el("h2", { tabindex: "-1" }, title),
+      el("div", { class: "answer" },
+        usable(a), found && lacre.assessment.reasons(found, a.instrument), why && el("p", { class: "why" }, why),
+        unusable(a), found && lacre.assessment.caveats(found, a.instrument)),
+      [a.why, a.unused].map((text) =>
+        text && el("p", { class: "quiet" }, t("technical"), el("span", { lang: "en" }, lacre.said(text)))),
+      proved && [circumstances(a), el("p", { class: "quiet" }, method(a))]);
+  };
 
   /** @param {Signals} g */
   const signals = (g) => {
@@ -181,5 +248,5 @@ lacre.result = (() => {
       s && sound ? limits(a) : null,
     ];
   };
-  return { verdict, values, circumstances, details, facts, fact };
+  return { verdict, card, details, facts, fact };
 })();

@@ -6,6 +6,7 @@ var lacre = lacre || {};
 
 /** @typedef {{standing?: Uint8Array, register?: Uint8Array}} Beside the files that accompany a receipt or bundle */
 /** @typedef {{text: string, unit: string}} Quantity */
+/** @typedef {{Measured: string, Uncertainty: string, Considered: string}} Figure core/receipt; each has its unit */
 /** @typedef {Record<string, string>} Texts in each language */
 /** @typedef {{name?: string, unit?: string, text: string}} Value */
 /** @typedef {{name: string, verdict: "verified" | "refuted" | "undecidable", detail: string,
@@ -19,6 +20,11 @@ var lacre = lacre || {};
  * @property {string} [unused]
  * @property {{verdict: Step["verdict"], conclusion: string, steps: Step[]}} [report]
  * @property {any} [summary] core/receipt, Summary
+ * @property {Assessment} [assessment]
+ * @property {Figure} [shown] the value that the assessment shows
+ * @property {Figure} [replaced] the certified value, if a correction replaced it
+ * @property {{begun: string, ended: string}} [session]
+ * @property {string} [instrument]
  * @property {Objection[]} [against]
  * @property {{signed: number, all: number, names: string[], organisations: boolean}} [certifiers]
  * @property {boolean} [development]

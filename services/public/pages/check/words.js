@@ -27,11 +27,6 @@ lacre.checkWords = lacre.words({
     trustTitle: "Your trust bundle is used now",
     trustUsed: "Everything that you check on this page is judged by the keys in your file, " +
       "and not by those of the server.",
-    good: "This measurement is genuine",
-    goodRefused: "This record is genuine, and says that no value could be measured",
-    goodAgainst: "This record is genuine, but something speaks against its value",
-    bad: "This file is not genuine",
-    doubt: "This cannot be decided here",
     computed: "Your browser ran the approved software on the meter's own signals " +
       "and got exactly the recorded result. {signed} of {all} organisations certified the record.",
     endorsed: "Independent organisations computed this value, and {signed} of {all} certified the record. " +
@@ -44,18 +39,16 @@ lacre.checkWords = lacre.words({
       "This stays open: “{step}”.",
     changed: "A program changed this file on its way, such as its line ends. " +
       "Get it again, or have it sent in an archive.",
-    refusedWhy: "The approved software refused to state a value: {reason}.",
-    development: "This comes from a network for development: it is no real measurement.",
-    claims: "What the file claims, unproved",
-    measured: "Measured",
-    counts: "Counts in law",
-    uncertainty: "± {value}, with a probability of about 95 %",
-    less: "the measured value less the permissible error of {value}",
-    rounded: "the measured value, rounded",
+    refusedWhy: "The record is genuine. The approved software refused to state a value, so there is none to use.",
+    measured: "Measured value",
+    counts: "Considered value",
+    uncertainty: "± {value} (95 % probability)",
+    less: "The national table deducts a permissible error of {value} and rounds.",
     where: "Where",
+    whereCorrected: "Where, as corrected",
     lane: ", lane {lane}",
     when: "When",
-    clock: "by the meter's clock",
+    clock: "by the {device}'s clock",
     meter: "Meter",
     number: "{meter}, measurement {counter}",
     verification: "Verified",
@@ -69,9 +62,9 @@ lacre.checkWords = lacre.words({
     channel: "channel {number}",
     ms: "time in ms",
     counts16: "signal in counts",
-    against: "What speaks against the value",
-    againstNote: "The measurement itself was not altered. " +
-      "The competent authority decides whether its value still counts; tell it what stands here.",
+    against: "Objections and corrections",
+    againstNote: "The measurement itself was not altered. The competent authority decides whether its value still " +
+      "counts.",
     steps: "What was checked",
     verified: "right",
     refuted: "wrong",
@@ -136,6 +129,28 @@ lacre.checkWords = lacre.words({
     meterHistoryOk: "Every earlier statement on it is here, and links to the one before.",
     standingSince: "Later statements are known",
     standingSinceOk: "Up to {time}.",
+    lateWhy: "The record is genuine, but it reached the ledger too late to count.",
+    contestedWhy: "The record is genuine. The competent authority decides whether its value still counts: show it " +
+      "this page.",
+    correctedWhy: "Your browser recalculated the value with the correct parameters. The competent authority " +
+      "decides what counts: show it this page.",
+    correctedNoValueWhy: "The value was computed with wrong parameters, and this file gives no new one. Enter the " +
+      "code on your notice to have it recalculated.",
+    unknownWhy: "This file does not show whether the value was later contested or corrected. Enter the code on " +
+      "your notice to find out.",
+    oldTrust: "The trust bundle does not have the keys that certified this record. It may be older than the " +
+      "record: use a current one.",
+    countsRecalculated: "Considered value, recalculated",
+    measuredRecalculated: "Measured value, recalculated",
+    notEndorsed: "Not endorsed by the network",
+    replaced: "Certified value, not to be used:",
+    onlyRecorded: "For information only.",
+    onlyRecalculated: "For information only; recalculated and not endorsed.",
+    speedMeter: "Meter",
+    sessionBegun: "Charging began",
+    sessionEnded: "Charging ended",
+    imported: "Imported",
+    stationClock: "by the station's clock",
   },
   "pt-BR": {
     title: "Conferir uma medição",
@@ -161,11 +176,6 @@ lacre.checkWords = lacre.words({
     trustTitle: "Seu pacote de confiança passa a valer",
     trustUsed: "Tudo o que você conferir nesta página será julgado pelas chaves do seu arquivo, " +
       "e não pelas do servidor.",
-    good: "Esta medição é autêntica",
-    goodRefused: "Este registro é autêntico e diz que nenhum valor pôde ser medido",
-    goodAgainst: "Este registro é autêntico, mas há algo contra o valor",
-    bad: "Este arquivo não é autêntico",
-    doubt: "Não é possível decidir aqui",
     computed: "Seu navegador executou o software aprovado sobre os sinais do próprio medidor " +
       "e obteve exatamente o resultado registrado. {signed} de {all} organizações certificaram o registro.",
     endorsed: "Organizações independentes calcularam este valor, e {signed} de {all} certificaram o registro. " +
@@ -173,23 +183,21 @@ lacre.checkWords = lacre.words({
     certified: "{signed} de {all} certificaram o registro. " +
       "Um recibo não traz os sinais brutos; por isso o valor não foi recalculado aqui. " +
       "O código da notificação mostra mais.",
-    badWhy: "Ele foi alterado ou pertence a outra rede. Não confie nele. Isto não se confirmou: “{step}”.",
-    doubtWhy: "Falta algo de que a conferência precisa; o arquivo não está provado nem refutado. " +
-      "Isto fica em aberto: “{step}”.",
+    badWhy: "O arquivo foi alterado ou pertence a outra rede. Não confie nele. Falhou esta conferência: “{step}”.",
+    doubtWhy: "Faltam dados para a conferência; não dá para dizer se o arquivo é autêntico ou falso. Ficou " +
+      "pendente: “{step}”.",
     changed: "Um programa alterou este arquivo no caminho, por exemplo as quebras de linha. " +
       "Obtenha-o de novo ou peça-o compactado.",
-    refusedWhy: "O software aprovado recusou-se a indicar um valor: {reason}.",
-    development: "Isto vem de uma rede de desenvolvimento: não é uma medição real.",
-    claims: "O que o arquivo afirma, sem prova",
+    refusedWhy: "O registro é autêntico. O software aprovado descartou a medição, por isso não há valor a usar.",
     measured: "Valor medido",
     counts: "Valor considerado",
-    uncertainty: "± {value}, com probabilidade de cerca de 95 %",
-    less: "o valor medido menos o erro máximo admissível de {value}",
-    rounded: "o valor medido, arredondado",
+    uncertainty: "± {value} (95 % de probabilidade)",
+    less: "A tabela nacional desconta a tolerância de {value} e arredonda.",
     where: "Onde",
+    whereCorrected: "Onde (local corrigido)",
     lane: ", faixa {lane}",
     when: "Quando",
-    clock: "pelo relógio do medidor",
+    clock: "pelo relógio do {device}",
     meter: "Medidor",
     number: "{meter}, medição {counter}",
     verification: "Verificação",
@@ -203,9 +211,9 @@ lacre.checkWords = lacre.words({
     channel: "canal {number}",
     ms: "tempo em ms",
     counts16: "sinal em contagens",
-    against: "O que há contra o valor",
-    againstNote: "A medição em si não foi alterada. " +
-      "A autoridade competente decide se o valor ainda conta; informe a ela o que consta aqui.",
+    against: "Contestações e correções",
+    againstNote: "A medição em si não foi alterada. Cabe à autoridade competente decidir se o valor continua " +
+      "valendo.",
     steps: "O que foi conferido",
     verified: "certo",
     refuted: "errado",
@@ -213,7 +221,8 @@ lacre.checkWords = lacre.words({
     technical: "Detalhe técnico, em inglês: ",
     provesNot: "O que isto não prova",
     sensor: "Que os sinais vieram do seu veículo ou da sua carga. Peça a imagem ou o local do medidor.",
-    time: "Que o relógio do medidor estava certo. A captura apenas fica entre dois blocos do registro.",
+    time: "Que o relógio do medidor estava certo. Só se sabe que a captura ocorreu entre dois blocos do livro de " +
+      "registros.",
     freshness: "Que nada foi declarado desde {time}, como a retirada da aprovação do software.",
     freshnessUnknown: "Que nada foi declarado depois da medição, como a retirada da aprovação do software. " +
       "Este arquivo não informa isso: confira também o código da notificação.",
@@ -224,12 +233,12 @@ lacre.checkWords = lacre.words({
     court: "Para um tribunal ou perito",
     file: "Arquivo",
     digest: "SHA-256 do arquivo",
-    trust: "Julgado pelo pacote de confiança",
+    trust: "Pacote de confiança usado",
     ownTrust: "o seu",
     trustHint: "Compare este resumo com um que você tenha de outra fonte. " +
       "Para usar seu próprio pacote de confiança, solte o arquivo acima.",
-    record: "Lugar no registro",
-    recordText: "item {index} de {size}, {origin}",
+    record: "Posição no livro de registros",
+    recordText: "registro {index} de {size}, {origin}",
     repeat: "A mesma conferência sem esta página",
     print: "Imprimir",
     save: "Salvar o arquivo",
@@ -241,11 +250,11 @@ lacre.checkWords = lacre.words({
     offlineSum: "O SHA-256 dela segundo este servidor, para comparar com o que outras organizações publicam:",
     canonicalForm: "O arquivo está íntegro",
     canonicalFormOk: "Nenhum de seus {bytes} bytes pode mudar sem que se note.",
-    inclusion: "A medição consta do registro",
-    inclusionOk: "É o item {index} de {size} e leva à raiz certificada de todos os itens.",
-    certificate: "Organizações independentes certificaram esse registro",
+    inclusion: "A medição consta do livro de registros",
+    inclusionOk: "É o registro {index} de {size} e leva à raiz certificada de todos os registros.",
+    certificate: "Organizações independentes certificaram o livro de registros",
     certificateOk: "Assinado por {names}, como exige o pacote de confiança.",
-    recordForm: "O item é uma medição completa",
+    recordForm: "O registro é uma medição completa",
     recordFormOk: "Medição {counter} do medidor {meter}.",
     meterSignature: "O medidor assinou seus sinais",
     meterSignatureOk: "Com a chave registrada para o medidor {meter}.",
@@ -270,5 +279,27 @@ lacre.checkWords = lacre.words({
     meterHistoryOk: "Todas as declarações anteriores estão aqui, cada uma ligada à que a precede.",
     standingSince: "As declarações posteriores são conhecidas",
     standingSinceOk: "Até {time}.",
+    lateWhy: "O registro é autêntico, mas chegou tarde demais para valer.",
+    contestedWhy: "O registro é autêntico. Cabe à autoridade competente decidir se o valor continua valendo: " +
+      "apresente esta página a ela.",
+    correctedWhy: "Seu navegador refez o cálculo com os parâmetros corretos. A decisão cabe à autoridade " +
+      "competente: apresente esta página a ela.",
+    correctedNoValueWhy: "O valor foi calculado com parâmetros errados, e este arquivo não fornece outro. Digite " +
+      "o código da notificação para refazer o cálculo.",
+    unknownWhy: "Este arquivo não mostra se o valor foi contestado ou corrigido depois. Digite o código da " +
+      "notificação para saber.",
+    oldTrust: "O pacote de confiança não tem as chaves que certificaram este registro. Ele pode estar " +
+      "desatualizado: use um mais recente.",
+    countsRecalculated: "Valor considerado, recalculado",
+    measuredRecalculated: "Valor medido, recalculado",
+    notEndorsed: "Não validado pela rede",
+    replaced: "Valor certificado (não usar):",
+    onlyRecorded: "Apenas para informação.",
+    onlyRecalculated: "Apenas para informação; recalculado e não validado pela rede.",
+    speedMeter: "Radar",
+    sessionBegun: "Início da recarga",
+    sessionEnded: "Fim da recarga",
+    imported: "Importação",
+    stationClock: "pelo relógio da estação",
   },
 });

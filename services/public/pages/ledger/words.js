@@ -88,27 +88,27 @@ lacre.ledgerWords = lacre.words({
     measurements: "Measurements",
   },
   "pt-BR": {
-    title: "O registro",
-    lead: "Toda medição e toda autorização fica em um só registro. Várias organizações guardam uma cópia " +
-      "cada uma. Elas não precisam confiar umas nas outras: ninguém altera um lançamento sem que as outras " +
+    title: "O livro de registros",
+    lead: "Todas as medições e autorizações ficam em um só livro de registros. Várias organizações guardam uma " +
+      "cópia dele. Elas não precisam confiar umas nas outras: ninguém altera um registro sem que as outras " +
       "percebam.",
     loading: "Consultando cada organização …",
-    question: "O registro é o mesmo em toda parte?",
+    question: "O livro de registros é o mesmo em toda parte?",
     same: "Sim",
     sameWhy: "De {asked} {asked|organização|organizações} que este site consulta, {same} " +
-      "{same|mostra|mostram} o mesmo registro. Ele tem {records} lançamentos, e o estado mais recente foi " +
+      "{same|mostra|mostram} o mesmo livro. Ele tem {records} registros, e o estado mais recente foi " +
       "assinado {age}.",
     silent: "Nem todas respondem",
-    silentWhy: "{same} de {asked} organizações mostram o mesmo registro; as outras não responderam agora. " +
+    silentWhy: "{same} de {asked} organizações mostram o mesmo livro; as outras não responderam agora. " +
       "Isso acontece durante manutenções; confira de novo mais tarde.",
     different: "Não",
-    differentWhy: "Pelo menos uma organização mostra outro registro, ou um que poucas organizações " +
+    differentWhy: "Pelo menos uma organização mostra outro livro, ou um que poucas organizações " +
       "assinaram. Alguém deve examinar isso: a tabela diz qual.",
     again: "Conferir de novo",
     copies: "O que cada organização mostra",
     organisation: "Organização",
-    agrees: "Mesmo registro?",
-    entries: "Lançamentos",
+    agrees: "Mesmo livro?",
+    entries: "Registros",
     newest: "Estado mais recente assinado",
     signatures: "Assinado por",
     root: "Impressão digital",
@@ -117,18 +117,18 @@ lacre.ledgerWords = lacre.words({
     stateSilent: "sem resposta",
     stateNotAsked: "não consultada aqui",
     signers: "{count} {count|organização|organizações}",
-    rootNote: "A impressão digital (hash raiz) representa todos os lançamentos de uma vez. Cópias que " +
-      "diferem em alguns lançamentos têm impressões diferentes; cada uma então prova que só acrescentou " +
-      "lançamentos ao mesmo começo.",
+    rootNote: "A impressão digital (hash raiz) representa todos os registros de uma vez. Cópias que " +
+      "diferem em alguns registros têm impressões diferentes; cada uma então prova que só acrescentou " +
+      "registros ao mesmo começo.",
     certificates: "Quem assinou o estado mais recente",
     certificatesNote: "{quorum} de {replicas} organizações precisam assinar para que algo tenha valor.",
-    raft: "A ordem dos lançamentos é dada por Raft: uma organização que mente pode parar o registro, mas não " +
+    raft: "A ordem dos registros é dada por Raft: uma organização que mente pode parar o livro, mas não " +
       "falsificá-lo.",
-    bft: "A ordem dos lançamentos é dada por BFT (experimental): uma organização que mente não pode parar o " +
-      "registro nem falsificá-lo.",
+    bft: "A ordem dos registros é dada por BFT (experimental): uma organização que mente não pode parar o " +
+      "livro nem falsificá-lo.",
     witnesses: "Testemunhas externas",
-    witnessed: "{entries} lançamentos, {time}",
-    witnessesNone: "Nenhuma assinou ainda. Uma testemunha não faz parte da rede e confirma que o registro só " +
+    witnessed: "{entries} registros, {time}",
+    witnessesNone: "Nenhuma assinou ainda. Uma testemunha não faz parte da rede e confirma que o livro só " +
       "cresce.",
     signedAt: "Assinado",
     who: "Quem",

@@ -35,8 +35,7 @@ lacre.meterHistory = (() => {
     if (s.first_counter) {
       return t("fromCounter", { counter: lacre.number(s.first_counter) });
     }
-    const from = s.effective && lacre.time(s.effective, { day: true }), until = s.until &&
-      lacre.time(s.until, { day: true });
+    const from = s.effective && lacre.limit(s.effective), until = s.until && lacre.limit(s.until);
     return from && until ? t("fromUntil", { from, until }) : from ? t("from", { from }) : "";
   };
 
@@ -63,7 +62,7 @@ lacre.meterHistory = (() => {
 
   /** @param {StatementFacts} s */
   const item = (s) => el("li", { id: "record-" + s.index, class: s.corrected_by ? "wrong" : null },
-    el("div", { class: "when" }, el("time", { datetime: s.recorded }, lacre.time(s.recorded, { day: true }))),
+    el("div", { class: "when" }, el("time", { datetime: s.recorded }, lacre.day(s.recorded))),
     el("div", null,
       el("h3", null, t(kinds[/** @type {keyof typeof kinds} */ (s.kind)] || "changed"), s.corrected_by && [" ",
         lacre.badge("doubt", t("correctedBy", { index: s.corrected_by }))]),

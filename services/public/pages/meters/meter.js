@@ -9,7 +9,7 @@ var lacre = lacre || {};
  *   parameters: {name: string, text: string}[], newest_counter: string, missing: {first: string, last: string}[],
  *   module: {name: string, version: string, digest: string, manufacturer: string, notified_body: string, from: string,
  * until: string},
- *   statements: StatementFacts[], days?: DayFacts[] | null}} MeterFacts as /api/meters/ID gives it; days
+ *   periods: Period[], statements: StatementFacts[], days?: DayFacts[] | null}} MeterFacts as /api/meters/ID gives it; days
  *   come later, and are null where the network publishes none
  */
 /**
@@ -24,17 +24,13 @@ lacre.meterPage = (() => {
   const facts = (rows) => el("dl", { class: "facts" }, rows.filter(([, value]) => value).flatMap(([name, value]) =>
     [el("dt", null, name), el("dd", null, value)]));
 
-  /** @param {MeterFacts} m @returns {string} why its measurements of that time count or not */
-  const why = (m) => {
-    const until = m.verified_until ? lacre.time(m.verified_until, { day: true }) : "";
-    if (m.light === "bad") {
-      const words = /** @type {const} */ ({
-        "suspended": "whySuspended", "out of verification": "whyUnverified", "barred": "whyBarred",
-        "decommissioned": "whyDecommissioned", "in service": "whyModule",
-      });
-      return t(words[/** @type {keyof typeof words} */ (m.standing)]);
-    }
-    return t(m.ends_soon ? "whyEndsSoon" : "whyInService", { until }) + (m.doubted ? " " + t("whyDoubted") : "");
+  /** @param {string | undefined} standing @returns {string} why the ledger accepts no measurement */
+  const notAccepted = (standing) => {
+    const words = /** @type {const} */ ({
+      "suspended": "whySuspended", "out of verification": "whyUnverified", "barred": "whyBarred",
+      "decommissioned": "whyDecommissioned", "in service": "whyModule",
+    });
+    return t(words[/** @type {keyof typeof words} */ (standing)]);
   };
 
   /**
@@ -60,27 +56,62 @@ lacre.meterPage = (() => {
       found.reason && [": “", lacre.said(found.reason), "”"]);
   };
 
-  /** @param {MeterFacts} m */
-  const verdict = (m) => {
-    const chosen = lacre.meters.asked().get("at"), counts = m.light !== "bad";
-    const day = lacre.time(m.at, { day: true });
-    const date = el("input", { type: "date", value: chosen ? m.at.slice(0, 10) : "", required: true,
-      max: new Date().toISOString().slice(0, 10) });
+  /**
+   * The form in which the reader chooses a day.
+   * @param {MeterFacts} m
+   */
+  const chooseDay = (m) => {
+    const chosen = lacre.meters.chosenDay();
+    const date = el("input", { type: "date", value: chosen, required: true, max: lacre.meters.localDay(new Date()) });
+    return [el("h3", { class: "screen" }, t("otherDay")), el("form", {
+      class: "field screen", submit: (event) => {
+        event.preventDefault();
+        lacre.meters.go({ id: m.meter, day: date.value });
+      },
+    }, el("label", null, t("dayOf"), date), el("button", { class: "button second" }, t("show")),
+    chosen && el("button", { type: "button", class: "button second", click: () => lacre.meters.go({ id: m.meter }) },
+      t("today"))), el("p", { class: "quiet" }, t("asOf", { ago: lacre.ago(m.as_of) }))];
+  };
+
+  /**
+   * What holds for a measurement that the meter takes now.
+   * @param {MeterFacts} m
+   */
+  const present = (m) => {
+    const [{ assessment: a, standing }] = m.periods;
+    const until = m.verified_until ? lacre.limit(m.verified_until) : "";
     return el("section", { class: "card verdict " + m.light },
       el("p", null, lacre.meters.state(m)),
-      el("h2", null, chosen ? t(counts ? "countsThen" : "countsNotThen",
-        { day }) : t(counts ? "countsNow" : "countsNotNow")),
-      el("p", null, why(m)), cause(m),
-      el("p", { class: "quiet" }, t("asOf", { ago: lacre.ago(m.as_of) })),
-      el("h3", { class: "screen" }, t("otherDay")),
-      el("form", {
-        class: "field screen", submit: (event) => {
-          event.preventDefault();
-          lacre.meters.go({ id: m.meter, at: date.value + "T12:00:00Z" });
-        },
-      }, el("label", null, t("dayOf"), date), el("button", { class: "button second" }, t("show")),
-      chosen && el("button", { type: "button", class: "button second", click: () => lacre.meters.go({ id: m.meter }) },
-        t("today"))));
+      el("h2", null, !a ? t("countsNotNow") : a.outcome === "unchallenged" ? t("countsNow") :
+        lacre.assessment.periodLine(a, m.instrument)),
+      el("p", null, a ? t(m.ends_soon ? "whyEndsSoon" : "whyInService", { until }) : notAccepted(standing)), cause(m),
+      m.stands_out && el("p", null, el("a", {
+        href: lacre.root + "statistics/?" + new URLSearchParams({ day: m.stands_out, site: m.meter }),
+      }, t("whyStandsOut", { day: lacre.meters.day(m.stands_out) }))),
+      el("p", null, t("earlierMayDiffer")), chooseDay(m));
+  };
+
+  /**
+   * What holds for the measurements of the chosen day. Parts of the day without measurements give no headline.
+   * @param {MeterFacts} m
+   */
+  const past = (m) => {
+    const { assessment } = lacre, day = lacre.day(m.periods[0].from);
+    const found = m.periods.flatMap((period) => period.assessment || []);
+    const lines = new Set(found.map((a) => assessment.periodLine(a, m.instrument)));
+    const only = lines.size === 1 ? found[0] : undefined;
+    /** @param {Period} period */
+    const item = ({ assessment: a, ...period }) => el("li",
+      { "data-from": period.from, "data-until": period.until, "data-outcome": a?.outcome },
+      el("div", { class: "quiet" }, assessment.hours(period)),
+      ...(a ? [lacre.badge(assessment.colour(a), assessment.periodLine(a, m.instrument)),
+        ...(only ? [] : assessment.reasons(a, m.instrument))] : [t("noneAccepted"), " ", notAccepted(period.standing)]));
+    return el("section", { class: "card verdict " + (only ? assessment.colour(only) : lines.size ? "doubt" : "bad") },
+      el("p", { class: "quiet" }, t("measuredOn", { day })),
+      el("h2", null, only ? [...lines][0] : t(lines.size ? "dependsOnTime" : "countsNotThen")),
+      only && [...assessment.reasons(only, m.instrument), assessment.caveats(only, m.instrument)],
+      el("ul", { class: "plain periods" }, m.periods.map(item)),
+      lines.size > 0 && el("p", null, el("a", { href: lacre.root + "check/" }, t("checkYours"))), chooseDay(m));
   };
 
   /** @param {MeterFacts} m */
@@ -92,7 +123,7 @@ lacre.meterPage = (() => {
         lacre.number(site.latitude, 5) + "°, " + lacre.number(site.longitude, 5) + "°"],
       [t("seal"), m.seal && lacre.said(m.seal)],
       [t("certificate"), m.certificate && lacre.said(m.certificate)],
-      [t("validUntil"), m.verified_until && lacre.time(m.verified_until, { day: true })],
+      [t("validUntil"), m.verified_until && lacre.limit(m.verified_until)],
       [t("model"), m.model && lacre.said(m.model)],
       [t("typeApproval"), m.type_approval && lacre.said(m.type_approval)],
     ]));
@@ -110,8 +141,8 @@ lacre.meterPage = (() => {
           t(words[/** @type {keyof typeof words} */ (m.module_standing)]))),
       facts([
         [t("approvedBy"), lacre.said(module.notified_body)],
-        [t("approvedFor"), lacre.time(module.from, { day: true }) + " " + t("until") + " " +
-          lacre.time(module.until, { day: true })],
+        [t("approvedFor"), lacre.limit(module.from) + " " + t("until") + " " +
+          lacre.limit(module.until)],
         [t("maker"), lacre.said(module.manufacturer)],
         [t("digest"), el("code", null, module.digest)],
         [t("parameters"), m.parameters.length > 0 && el("ul", { class: "plain" }, m.parameters.map((p) =>
@@ -211,7 +242,7 @@ lacre.meterPage = (() => {
   return (m) => [
     el("h1", null, m.meter),
     m.site && m.site.name && el("p", { class: "lead" }, lacre.meters.place(m.site)),
-    verdict(m),
+    lacre.meters.chosenDay() ? past(m) : present(m),
     el("div", { class: "cards" }, el("div", null, standing(m), completeness(m)), software(m)),
     daily(m), lacre.meterHistory(m),
   ];

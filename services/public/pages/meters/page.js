@@ -19,7 +19,15 @@
     failure = undefined;
     try {
       const wanted = new URLSearchParams();
-      for (const name of id ? ["at"] : ["q", "light", "page"]) {
+      const day = lacre.meters.chosenDay();
+      if (id && day) {
+        const [year, month, date] = day.split("-").map(Number);
+        const from = new Date(year, month - 1, date), until = new Date(year, month - 1, date + 1);
+        wanted.set("from", from.toISOString());
+        wanted.set("until", until.toISOString());
+        wanted.set("at", new Date(Math.min(until.getTime() - 1, Date.now())).toISOString());
+      }
+      for (const name of id ? [] : ["q", "light", "page"]) {
         const value = query.get(name);
         if (value) {
           wanted.set(name, value);
@@ -77,7 +85,7 @@
           { title: t("measures"), cell: (row) => lacre.instrument(row.instrument),
             sort: (row) => lacre.instrument(row.instrument) },
           { title: t("verified"), cell: (row) => row.verified_until ? el("span", { class: "whole" },
-            lacre.meters.day(row.verified_until)) : t("never"),
+            lacre.limit(row.verified_until)) : t("never"),
             sort: (row) => row.verified_until || "" },
           { title: t("seen"), cell: (row) => row.alive ? lacre.ago(row.alive) : t("never"), sort: (row) => row.alive ||
             "" },

@@ -11,6 +11,7 @@ var lacre = lacre || {};
  * @property {Light} light
  * @property {boolean} [doubted]
  * @property {boolean} [ends_soon]
+ * @property {string} [stands_out] a day of the statistics
  * @property {string} standing
  * @property {Place} [site]
  * @property {boolean} [hidden]
@@ -37,7 +38,8 @@ lacre.meters = {
     const t = lacre.metersWords;
     let word = t(lacre.meters.standings[/** @type {keyof typeof lacre.meters.standings} */ (row.standing)]);
     if (row.standing === "in service" && row.light !== "good") {
-      word = t(row.light === "bad" ? "moduleEnded" : row.doubted ? "doubted" : "endsSoon");
+      word = t(row.light === "bad" ? "moduleEnded" : row.doubted ? "doubted" :
+        row.ends_soon ? "endsSoon" : "standsOut");
     }
     return lacre.badge(row.light, word);
   },
@@ -81,6 +83,16 @@ lacre.meters = {
 
   /** What the address asks for. */
   asked: () => new URLSearchParams(location.search),
+
+  /** @param {Date} time @returns {string} its date in the reader's zone, such as 2026-12-24 */
+  localDay: (time) => new Date(time.getTime() - time.getTimezoneOffset() * 60000).toISOString().slice(0, 10),
+
+  /** Returns the day in the reader's zone that the address asks for, or "". Older links name a time instead. */
+  chosenDay() {
+    const query = lacre.meters.asked(), day = query.get("day");
+    const time = new Date(day ? day + "T12:00:00" : query.get("at") || "");
+    return isNaN(time.getTime()) ? "" : lacre.meters.localDay(time);
+  },
 
   /**
    * Changes the address, so that a page can be linked to and the browser's back button works.

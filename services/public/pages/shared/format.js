@@ -33,27 +33,55 @@ lacre.numbers = (text) => text.replace(/[\w.-]+/g,
   .replace(" permille", " ‰").replace(/ us$/, " µs");
 
 /**
- * A time of RFC 3339 in UTC, and in the reader's own zone if that is another. With day only the date in UTC.
+ * Formats a time of RFC 3339. Any other text is returned as it is.
+ * @param {string} rfc3339
+ * @param {Intl.DateTimeFormatOptions} how
+ * @returns {string}
+ */
+lacre.formatTime = (rfc3339, how) => {
+  const time = new Date(rfc3339);
+  return isNaN(time.getTime()) ? rfc3339 : new Intl.DateTimeFormat(lacre.locale(), how).format(time);
+};
+
+/**
+ * A time in the reader's zone, followed by UTC if that differs. With day, the name of a UTC day, as daily files have.
  * @param {string} rfc3339
  * @param {{day?: boolean}} [options]
  * @returns {string}
  */
 lacre.time = (rfc3339, options = {}) => {
-  const time = new Date(rfc3339);
-  if (isNaN(time.getTime())) {
-    return rfc3339;
-  }
-  /** @param {Intl.DateTimeFormatOptions} how */
-  const format = (how) => new Intl.DateTimeFormat(lacre.locale(), how).format(time);
   if (options.day) {
-    return format({ dateStyle: "long", timeZone: "UTC" });
+    return lacre.formatTime(rfc3339, { dateStyle: "long", timeZone: "UTC" });
   }
-  const utc = format({ dateStyle: "medium", timeStyle: "medium", timeZone: "UTC" }) + " UTC";
-  if (time.getTimezoneOffset() === 0) {
-    return utc;
+  const time = new Date(rfc3339), local = lacre.formatTime(rfc3339, { dateStyle: "medium", timeStyle: "long" });
+  if (!time.getTimezoneOffset()) {
+    return local;
   }
-  return utc + " (" + format({ hour: "2-digit", minute: "2-digit", timeZoneName: "short" }) + ")";
+  const dateStyle = time.getDate() === time.getUTCDate() ? undefined : "medium";
+  return `${local} (${lacre.formatTime(rfc3339, { dateStyle, timeStyle: "short", timeZone: "UTC" })} UTC)`;
 };
+
+/**
+ * The date of a time in the reader's zone.
+ * @param {string} rfc3339
+ * @returns {string}
+ */
+lacre.day = (rfc3339) => lacre.formatTime(rfc3339, { dateStyle: "long" });
+
+/**
+ * The start or end of a validity in the reader's zone. It has the hour, because a date alone would seem included.
+ * @param {string} rfc3339
+ * @returns {string}
+ */
+lacre.limit = (rfc3339) => lacre.formatTime(rfc3339, { dateStyle: "medium", timeStyle: "short" });
+
+/**
+ * The time of day in the reader's zone.
+ * @param {string} rfc3339
+ * @param {boolean} [zone] whether to name the zone
+ * @returns {string}
+ */
+lacre.clock = (rfc3339, zone) => lacre.formatTime(rfc3339, { timeStyle: zone ? "long" : "medium" });
 
 /**
  * How long ago a time was, in one unit: "3 minutes ago".

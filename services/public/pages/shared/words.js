@@ -86,7 +86,7 @@ lacre.sharedWords = lacre.words({
     meters: "Medidores",
     sites: "Locais",
     statistics: "Estatísticas",
-    ledger: "Registro",
+    ledger: "Livro de registros",
     foot: "Esta página só consulta o servidor de onde veio e não guarda nada sobre você. Quem mantém o " +
       "servidor poderia mostrar uma página falsa: compare com a de outra organização ou confira o recibo com " +
       "um programa seu.",
@@ -96,9 +96,9 @@ lacre.sharedWords = lacre.words({
     unreachable: "O servidor não responde. Este computador está conectado? Tente de novo daqui a pouco.",
     unreadable: "Não é possível ler a resposta do servidor. Tente de novo; se continuar, avise quem mantém " +
       "esta página.",
-    unavailable: "No momento não é possível ler o registro. Tente de novo em um minuto.",
+    unavailable: "No momento não é possível ler o livro de registros. Tente de novo em um minuto.",
     refused: "O servidor não aceitou esta consulta.",
-    notFound: "Não há nada com esse nome no registro.",
+    notFound: "Não há nada com esse nome no livro de registros.",
     notAllowed: "Isto não é aberto a todos: as regras da rede o reservam a quem diz respeito.",
     busy: "Muitas pessoas estão consultando agora. Tente de novo em alguns segundos.",
     sortBy: "Ordenar por {column}",

@@ -38,14 +38,14 @@ lacre.startWords = lacre.words({
     file: "Você recebeu um arquivo? ",
     fileLink: "Confira o arquivo",
     steps: "Por que você não precisa acreditar em ninguém",
-    stepMeter: "O medidor assina",
+    stepMeter: "O radar ou medidor assina",
     stepMeterText: "O instrumento na via assina seus sinais brutos. Quem os alterar depois será descoberto.",
     stepCompute: "Outros calculam",
     stepComputeText: "Organizações independentes calculam o valor, cada uma por si, com um programa aprovado " +
       "por uma autoridade.",
     stepKeep: "Qualquer pessoa confere",
-    stepKeepText: "O resultado fica em um registro mantido por várias organizações. Seu próprio navegador o " +
-      "calcula de novo.",
+    stepKeepText: "O resultado fica em um livro de registros mantido por várias organizações. Seu próprio " +
+      "navegador refaz o cálculo.",
     more: "Veja também",
     metersText: "Que instrumentos existem, onde, e estão com a verificação em dia?",
     sitesText: "O que mede em um lugar que você conhece?",

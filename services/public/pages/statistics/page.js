@@ -22,6 +22,7 @@
   /** @typedef {{kind: string, meter?: string, site?: string, instrument?: string,
    *   figures: Record<string, string>}} Outlier */
   /** @typedef {{compared: Span[], outliers: Outlier[]}} Outliers */
+  /** @typedef {{meters: {meter: string, periods: Period[]}[], unexamined: string[]}} Challenged */
   /** @typedef {{spans: Span[], provisional?: string[]}} Index */
   /** @typedef {{days: ({day: string} & Totals)[]}} Month */
 
@@ -35,6 +36,8 @@
   let summary;
   /** @type {Outliers | undefined} */
   let outliers;
+  /** @type {Challenged | null | undefined} null if the server could not tell */
+  let challenged;
   /** @type {Meter | undefined} */
   let meter;
   /** @type {Month["days"]} */
@@ -82,6 +85,13 @@
         [summary, outliers] = [newSummary, newOutliers];
         month = totals.flatMap((of) => /** @type {Month} */ (of).days)
           .filter((of) => of.day > shifted(day, -28) && of.day <= day);
+        challenged = undefined;
+        lacre.get("/api/days/" + day + "/challenged").catch(() => null).then((found) => {
+          if (own === question) {
+            challenged = found;
+            lacre.redraw();
+          }
+        });
         await only();
       }
     } catch (error) {
@@ -141,13 +151,37 @@
   };
 
   /**
-   * What was stated against what is chosen; a module's concerns every meter that it computed for.
+   * Returns the day's objections to the chosen meters. An objection to a module concerns all meters that use it.
    * @param {Summary} of
    */
   const objections = (of) => {
     const kinds = of.meters.filter(chosen).map((row) => row.instrument);
-    return lacre.objections.section(of.objections && of.objections.filter((o) =>
-      o.meter ? chosen(o) : kinds.includes(o.instrument || "")), lacre.redraw);
+    return of.objections?.filter((o) => o.meter ? chosen(o) : kinds.includes(o.instrument || ""));
+  };
+
+  /**
+   * Returns the section on the chosen meters' contested and corrected measurements, by today's ledger. It is null only
+   * if there are known to be none.
+   * @param {Summary} of
+   */
+  const challenges = (of) => {
+    if (!challenged) {
+      return el("p", { class: "quiet" }, t(challenged === null ? "challengedUnknown" : "challengedLoading"));
+    }
+    const { assessment } = lacre, rows = new Map(of.meters.filter(chosen).map((row) => [row.meter, row]));
+    const list = challenged.meters.filter((one) => rows.has(one.meter));
+    const more = challenged.unexamined.filter((id) => rows.has(id));
+    /** @param {Challenged["meters"][0]} one */
+    const cards = ({ meter: id, periods }) => periods.map(({ assessment: a, ...period }) => a &&
+      el("article", { class: "card verdict outlier " + assessment.colour(a), "data-outcome": a.outcome },
+        el("h3", null, assessment.periodLine(a, rows.get(id)?.instrument)),
+        el("p", null, lacre.meterLink(id), " · ",
+          t("fromUntil", { from: lacre.limit(period.from), until: lacre.limit(period.until) })),
+        assessment.reasons(a, rows.get(id)?.instrument)));
+    return list.length + more.length === 0 ? null : el("section", { id: "challenged" }, el("h2", null, t("challenged")),
+      el("div", { class: "cards two" }, list.flatMap(cards)),
+      more.length > 0 && el("p", null, t("challengedMore", { count: lacre.number(more.length) }), " ",
+        more.slice(0, rowsAtFirst).flatMap((id) => [lacre.meterLink(id), " "])));
   };
 
   /** @param {Summary} of */
@@ -213,13 +247,14 @@
     document.getElementById("values")?.focus({ preventScroll: true });
   };
 
-  /** @param {Outliers} of */
-  const standsOut = (of) => {
+  /** @param {Outliers} of @param {boolean} clear whether the page shows no objection or correction */
+  const standsOut = (of, clear) => {
     const list = of.outliers.filter(chosen), { first, last } = of.compared[0] || { first: "", last: "" };
     const shown = list.slice(0, allOutliers ? list.length : shownAtFirst);
     const days = first ? Math.round((Date.parse(last) - Date.parse(first)) / 86400000) + 1 : 0;
     return el("section", { "aria-labelledby": "outliers" }, el("h2", { id: "outliers" }, t("outliers")),
-      list.length === 0 && el("p", { class: "card verdict good" }, lacre.badge("good", t("outliersNone"))),
+      list.length === 0 && (clear ? el("p", { class: "card verdict good" }, lacre.badge("good", t("outliersNone"))) :
+        el("p", { class: "quiet" }, t("outliersNoOther"))),
       list.length > 0 && el("div", { class: "cards two" }, shown.map((o) => {
         const { title, text, innocent } = told(o);
         return el("article", { class: "card verdict doubt outlier" }, el("h3", null, title),
@@ -259,11 +294,15 @@
     return bars.map((count, i) => ({ from: edge(i), to: edge(i + 1), count: Math.round(count) }));
   };
 
-  /** @param {{values?: Values, quantiles?: Quantiles, hidden?: boolean}} of @param {string} [who] */
-  const distribution = ({ values, quantiles, hidden }, who) => {
+  /**
+   * @param {{values?: Values, quantiles?: Quantiles, hidden?: boolean, measured: number}} of
+   * @param {string} [who]
+   */
+  const distribution = ({ values, quantiles, hidden, measured }, who) => {
     if (!values || !quantiles) {
       const later = !values && summary?.provisional;
-      return el("p", { class: "quiet" }, t(hidden ? "valuesHidden" : later ? "valuesLater" : "valuesFew"));
+      return el("p", { class: "quiet" },
+        t(measured === 0 ? "valuesNone" : hidden ? "valuesHidden" : later ? "valuesLater" : "valuesFew"));
     }
     const { unit } = values;
     const title = (who ? who + " · " : "") + t("valuesOf", { day: dateText(day), unit });
@@ -300,15 +339,22 @@
   const drawn = (of) => {
     if (meter) {
       return [distribution(meter, meter.meter), el("p", { class: "screen" }, el("button", {
-        type: "button", class: "button second", click: () => { meter = undefined; lacre.redraw(); },
+        type: "button", class: "button second", click: () => { [meter, site] = [undefined, ""]; remember(); lacre.redraw(); },
       }, t("whole"))), el("h3", null, t("why")), reasons(meter.refusals, meter.measured + meter.refused)];
+    }
+    if (site) { // the day's summary has values and reasons only for all meters together
+      return [el("p", { class: "quiet" }, t("valuesChoose")), el("p", { class: "screen" },
+        of.meters.filter(chosen).slice(0, rowsAtFirst).flatMap((row) => [el("button", {
+          type: "button", class: "button second", click: () => showMeter(row.meter),
+        }, row.meter), " "]))];
     }
     const several = of.instruments.length > 1;
     const busiest = [...of.instruments].sort((a, b) => b.totals.measured - a.totals.measured);
     return busiest.filter((one) => !instrument || one.name === instrument).flatMap((one) => {
-      const hidden = !one.values && one.totals.measured > 0 && !of.provisional;
+      const { measured } = one.totals;
+      const hidden = of.meters.every((row) => row.instrument !== one.name || row.hidden);
       return [
-        several && el("h3", null, lacre.instrument(one.name)), distribution({ ...one, hidden }),
+        several && el("h3", null, lacre.instrument(one.name)), distribution({ ...one, hidden, measured }),
         el(several ? "h4" : "h3", null, t("why")), reasons(one.refusals, one.totals.measured + one.totals.refused),
       ].flat();
     });
@@ -374,19 +420,19 @@
       if (summary.meters.length === 0) {
         return [...head, choice(), el("p", { class: "card" }, t("noMeters"))];
       }
-      const open = summary.provisional;
+      const open = summary.provisional, objected = objections(summary), later = challenges(summary);
       return [...head, choice(),
         el("p", { class: "standing" }, el("strong", null, dateText(day)), " ",
           lacre.badge(open ? "doubt" : "good", open ? t("open") : t("closed")), " ",
           el("span", { class: "quiet" }, open ? t("openWhy") : t("closedWhy"))),
         !summary.meters.some(chosen) && el("p", { class: "card" }, t("noneChosen"), " ",
           el("a", { href: lacre.root + "meters/?q=" + encodeURIComponent(site) }, t("amongAll"))),
-        objections(summary), standsOut(outliers), figures(summary),
+        later, lacre.objections.section(objected, lacre.redraw),
+        standsOut(outliers, !later && !objected?.length), figures(summary),
         el("section", { class: "card", id: "values", tabindex: "-1" },
-          el("h2", null, t("values")), !meter && site && el("p", { class: "quiet" }, t("valuesOfAll")),
-          drawn(summary).flat()),
-        refusalsByDay(), meters(summary),
-        !site && el("section", { class: "card" }, el("h2", null, t("computed")), lacre.table({ // for all meters
+          el("h2", null, t("values")), drawn(summary).flat()),
+        !site && !instrument && refusalsByDay(), meters(summary),
+        !site && !instrument && el("section", { class: "card" }, el("h2", null, t("computed")), lacre.table({
           caption: t("computedCaption"), rows: summary.computed, columns: [
             { title: t("organisation"), cell: (row) => lacre.said(row.organisation), sort: (row) => row.organisation },
             { title: t("count"), cell: (row) => lacre.number(row.measurements),

@@ -1,0 +1,181 @@
+"use strict";
+// Renders an assessment (core/receipt, Assessment) in the reader's language. Nothing is decided here.
+
+var lacre = lacre || {};
+
+/** @typedef {"forged" | "uncheckable" | "refused" | "late" | "contested" | "corrected" | "unknown" | "unchallenged"}
+ *   Outcome */
+/** @typedef {"none" | "certified" | "recalculated"} ValueKind */
+/**
+ * @typedef {object} Assessment
+ * @property {Outcome} outcome
+ * @property {Outcome[]} [also]
+ * @property {ValueKind} use
+ * @property {ValueKind} show
+ * @property {string} [problem] in English
+ * @property {string} [refusal]
+ * @property {Objection[]} [objections]
+ * @property {string} [asOf]
+ * @property {string[]} [caveats]
+ */
+/** @typedef {{from: string, until: string, assessment?: Assessment, standing?: string}} Period of captures */
+
+lacre.assessmentWords = lacre.words({
+  en: {
+    forged: "This record is not genuine",
+    uncheckable: "This record cannot be checked",
+    refused: "No value: {reason}",
+    late: "No legal effect: the measurement arrived after the deadline",
+    contested: "Contested: {reason}",
+    corrected: "Corrected: the {device}'s parameters were wrong",
+    correctedNoValue: "Corrected: do not use the certified value",
+    unknown: "Genuine. Later objections could not be checked",
+    alsoUnknown: "Later objections could not be checked completely",
+    unchallenged: "Genuine, and unchallenged as of {day}",
+    periodUnchallenged: "Unchallenged as of {day}",
+    device: "meter",
+    speedDevice: "meter",
+    fromUntil: "{from} to {until}",
+
+    meterSuspended: "the {device} was later suspended for the time of this measurement",
+    meterDecommissioned: "the {device} was later declared out of service for the time of this measurement",
+    meterSealBroken: "the seal was later found broken",
+    meterKeyCompromised: "the {device}'s key was later reported compromised",
+    meterCorrected: "after a correction, the {device} was not in service at the time",
+    meterChanged: "the {device}'s data were later changed",
+    verificationReplaced: "the {device}'s verification no longer covers the time of this measurement",
+    moduleSuspended: "the software's approval was later suspended for the time of this measurement",
+    moduleWithdrawn: "the software's approval was later withdrawn",
+    moduleSuperseded: "the software was later declared superseded for the time of this measurement",
+    moduleValidityChanged: "the software's approval no longer covers the time of this measurement",
+    moduleChanged: "the software's approval was later changed",
+    meterDoubted: "a notified body doubts this {device}'s measurements at that time",
+    moduleDoubted: "a notified body doubts this software's results at that time",
+    parametersDoubted: "a notified body doubts the {device}'s parameters",
+    verificationDoubted: "a notified body doubts the {device}'s verification",
+
+    developmentNetwork: "Development network: no legal effect",
+    clockNotSynchronised: "The {device}'s clock was not synchronised",
+    statusFlags: "The {device} reported error flags",
+    importerOnly: "Only the importer checked the charging station's signature",
+    registrationCorrected: "The {device}'s description, such as its site, was corrected later",
+    why: "Stated reason: ",
+  },
+  "pt-BR": {
+    forged: "Este registro não é autêntico",
+    uncheckable: "Não é possível conferir este registro",
+    refused: "Sem valor medido: {reason}",
+    late: "Sem efeito legal: a medição chegou fora do prazo",
+    contested: "Medição contestada: {reason}",
+    corrected: "Medição corrigida: os parâmetros do {device} estavam errados",
+    correctedNoValue: "Medição corrigida: não use o valor certificado",
+    unknown: "Medição autêntica. Não foi possível conferir se houve contestação",
+    alsoUnknown: "Não foi possível conferir se há outras contestações",
+    unchallenged: "Medição autêntica, sem contestação até {day}",
+    periodUnchallenged: "Sem contestação até {day}",
+    device: "medidor",
+    speedDevice: "radar",
+    fromUntil: "Das {from} às {until}",
+
+    meterSuspended: "o {device} foi suspenso com efeito retroativo",
+    meterDecommissioned: "o {device} foi desativado com efeito retroativo",
+    meterSealBroken: "constatou-se depois que o lacre estava rompido",
+    meterKeyCompromised: "a chave do {device} foi declarada comprometida",
+    meterCorrected: "segundo uma correção, o {device} não estava em serviço na ocasião",
+    meterChanged: "os dados do {device} foram alterados depois",
+    verificationReplaced: "a verificação do {device} deixou de cobrir essa data",
+    moduleSuspended: "a aprovação do software foi suspensa com efeito retroativo",
+    moduleWithdrawn: "a aprovação do software foi revogada",
+    moduleSuperseded: "o software foi substituído com efeito retroativo",
+    moduleValidityChanged: "a aprovação do software deixou de cobrir essa data",
+    moduleChanged: "a aprovação do software foi alterada depois",
+    meterDoubted: "um órgão metrológico questiona as medições do {device} nesse período",
+    moduleDoubted: "um órgão metrológico questiona os resultados do software nesse período",
+    parametersDoubted: "um órgão metrológico questiona os parâmetros do {device}",
+    verificationDoubted: "um órgão metrológico questiona a verificação do {device}",
+
+    developmentNetwork: "Rede de testes: sem efeito legal",
+    clockNotSynchronised: "O relógio do {device} não estava sincronizado",
+    statusFlags: "O {device} sinalizou erros",
+    importerOnly: "Só quem importou os dados conferiu a assinatura da estação de recarga",
+    registrationCorrected: "A descrição do {device}, como o local, foi corrigida depois",
+    why: "Motivo declarado: ",
+  },
+});
+
+lacre.assessment = (() => {
+  const { el, assessmentWords: t } = lacre;
+
+  /** @type {Record<Outcome, "good" | "doubt" | "bad">} */
+  const colours = {
+    forged: "bad", uncheckable: "doubt", refused: "doubt", late: "bad", contested: "bad", corrected: "doubt",
+    unknown: "doubt", unchallenged: "good",
+  };
+
+  /**
+   * Returns the word for a meter of an instrument.
+   * @param {string} [instrument]
+   */
+  const device = (instrument) => t(instrument === "speed" ? "speedDevice" : "device");
+
+  /**
+   * Returns the words for an id from Go. An id of a later release is shown as it is.
+   * @param {string} id
+   * @param {string} [instrument]
+   */
+  const named = (id, instrument) => {
+    try {
+      return t(/** @type {any} */ (id), { device: device(instrument) });
+    } catch {
+      return lacre.plain(id);
+    }
+  };
+
+  /**
+   * Returns the line for one of the outcomes that apply.
+   * @param {Assessment} a
+   * @param {string} [instrument]
+   * @param {Outcome} [outcome]
+   */
+  const line = (a, instrument, outcome = a.outcome) => {
+    switch (outcome) {
+      case "refused":
+        return t(outcome, { reason: el("span", null, lacre.refusalText(a.refusal || "")).textContent || "" });
+      case "contested":
+        return t(outcome, { reason: named(a.objections?.[0].id || "", instrument) });
+      case "corrected":
+        return named(a.show === "recalculated" ? outcome : "correctedNoValue", instrument);
+      case "unknown":
+        return t(outcome === a.outcome ? outcome : "alsoUnknown");
+      default:
+        return t(outcome, { day: lacre.day(a.asOf || "") });
+    }
+  };
+
+  /**
+   * Returns the signer's reason for the first objection, and the other outcomes that apply.
+   * @param {Assessment} a
+   * @param {string} [instrument]
+   */
+  const reasons = (a, instrument) => [
+    a.objections?.[0].why ? el("p", null, t("why"), "“", lacre.said(a.objections[0].why), "”") : null,
+    ...(a.also || []).map((outcome) => el("p", null, el("strong", null, line(a, instrument, outcome) + "."))),
+  ];
+
+  /** @param {Assessment} a @param {string} [instrument] */
+  const caveats = (a, instrument) => a.caveats?.length ?
+    el("ul", { class: "caveats" }, a.caveats.map((id) => el("li", null, named(id, instrument) + "."))) : null;
+
+  /**
+   * Like line for a period. No record was checked, so it does not say "genuine".
+   * @param {Assessment} a
+   * @param {string} [instrument]
+   */
+  const periodLine = (a, instrument) => a.outcome === "unchallenged" ?
+    t("periodUnchallenged", { day: lacre.day(a.asOf || "") }) : line(a, instrument);
+
+  /** @param {Period} period */
+  const hours = (period) => t("fromUntil", { from: lacre.clock(period.from), until: lacre.clock(period.until, true) });
+
+  return { colour: (/** @type {Assessment} */ a) => colours[a.outcome], device, line, reasons, caveats, periodLine, hours };
+})();
