@@ -21,6 +21,7 @@ type Options struct {
 	Owners map[string]string // by meter; nil: no list
 	// Progress is told how many parts were read, or of a single one how many counters; it may be nil.
 	Progress func(done, of int)
+	Start    measurements.Start // tells counters in flight from missing ones
 }
 
 // Total is what was read, and whether it is all.
@@ -38,6 +39,11 @@ type Total struct {
 	Open            []Gap    `json:"open"`              // what else there may be
 	Coming          int      `json:"coming"`            // meters that may have measured more, of which nothing is on the ledger yet
 	Unowned         []string `json:"unowned,omitempty"` // meters that the list of owners does not name
+	// InFlight are counters that were still being delivered or certified. They leave the list complete.
+	InFlight []Gap                 `json:"inFlight,omitempty"`
+	Outcomes measurements.Outcomes `json:"outcomes,omitempty"` // of Measurements
+	// Stale are the rows that a file had already and shows as usable, although they no longer are.
+	Stale []measurements.Stale `json:"stale,omitempty"`
 
 	first, last int64
 }
@@ -55,8 +61,9 @@ type Reader struct {
 	scope  *Scope
 	client ledgerv1.LedgerServiceClient
 	Options
-	have []measurements.Counters // of each part
-	of   map[string][]int        // a meter's parts
+	have   []measurements.Counters // of each part
+	usable [][]measurements.Place  // of each part: those of have that show a usable value
+	of     map[string][]int        // a meter's parts
 
 	meter string // of the part that is given out
 }
@@ -64,7 +71,7 @@ type Reader struct {
 // Reader prepares to read the measurements.
 func (s *Scope) Reader(client ledgerv1.LedgerServiceClient, o Options) *Reader {
 	r := &Reader{scope: s, client: client, Options: o, have: make([]measurements.Counters, len(s.Parts)),
-		of:    map[string][]int{},
+		of: map[string][]int{}, usable: make([][]measurements.Place, len(s.Parts)),
 		Total: Total{CertifiedHeight: s.CertifiedHeight, AsOf: s.AsOf, Missing: []Gap{}, Open: []Gap{}}}
 	for i, part := range s.Parts {
 		r.of[part.Meter] = append(r.of[part.Meter], i)
@@ -82,6 +89,9 @@ func (r *Reader) Have(p measurements.Place) error {
 	for _, i := range r.of[p.Meter] {
 		if part := &r.scope.Parts[i]; at >= part.FromUnixNano && (part.UntilUnixNano == 0 || at < part.UntilUnixNano) {
 			r.have[i] = r.have[i].With(measurements.Span{First: p.Counter, Last: p.Counter})
+			if p.Usable {
+				r.usable[i] = append(r.usable[i], p)
+			}
 			return nil
 		}
 	}
@@ -96,6 +106,7 @@ type found struct {
 	row   *measurements.Row
 	err   error
 	whole *measurements.Whole
+	stale []measurements.Stale // with whole
 }
 
 // Rows are the measurements, by meter and then by counter, each verified. Errors are those of measurements.Reader.
@@ -141,7 +152,7 @@ func (r *Reader) read(ctx context.Context, i int, out chan<- found) {
 	}
 	part := &r.scope.Parts[i]
 	o := measurements.Options{Trust: r.Trust, Meter: part.Meter, FromUnixNano: part.FromUnixNano,
-		UntilUnixNano: part.UntilUnixNano, Have: r.have[i]}
+		UntilUnixNano: part.UntilUnixNano, Have: r.have[i], Start: r.Start}
 	if r.Progress != nil && len(r.scope.Parts) == 1 {
 		o.Progress = func(counter, newest uint64) { r.Progress(int(counter), int(newest)) }
 	}
@@ -152,7 +163,12 @@ func (r *Reader) read(ctx context.Context, i int, out chan<- found) {
 		}
 	}
 	whole, err := reader.Whole(ctx)
-	send(found{whole: whole, err: err})
+	if err != nil {
+		send(found{err: err})
+		return
+	}
+	stale, err := reader.Recheck(ctx, r.usable[i])
+	send(found{whole: whole, stale: stale, err: err})
 }
 
 // part gives out the rows of a meter for some time; false when the reading ended.
@@ -172,6 +188,7 @@ func (r *Reader) part(part *Part, rows <-chan found, yield func(*measurements.Ro
 			return false
 		case f.whole != nil:
 			r.Total.conclude(part.Meter, f.whole)
+			r.Total.Stale = append(r.Total.Stale, f.stale...)
 			return true
 		case f.row.Basis == nil:
 			continue
@@ -201,6 +218,7 @@ func (r *Reader) owner(meter string) string {
 
 func (t *Total) add(r *measurements.Row) {
 	t.Measurements++
+	t.Outcomes.Add(r.Assessment.Outcome)
 	if r.Refused {
 		t.Refused++
 	}
@@ -221,6 +239,9 @@ func (t *Total) conclude(meter string, w *measurements.Whole) {
 	}
 	for _, why := range w.Open {
 		t.Open = append(t.Open, Gap{meter, why})
+	}
+	for _, span := range w.InFlight {
+		t.InFlight = append(t.InFlight, Gap{meter, span.String()})
 	}
 	if w.Coming != "" {
 		t.Coming++
@@ -243,13 +264,22 @@ func (t *Total) String() string {
 		fmt.Fprintf(&b, "; captured from %s to %s", t.FirstAt, t.LastAt)
 	}
 	fmt.Fprintf(&b, "\nthe meters are all that the ledger's statements name, up to block %d of %s\n", t.CertifiedHeight, t.AsOf)
+	if t.Measurements > 0 {
+		fmt.Fprintf(&b, "assessment: %s\n", &t.Outcomes)
+	}
+	for _, gap := range t.InFlight {
+		fmt.Fprintf(&b, "in flight, not listed yet: meter %s, %s\n", gap.Meter, gap.Why)
+	}
 	for _, gap := range t.Missing {
 		fmt.Fprintf(&b, "missing: meter %s, %s\n", gap.Meter, gap.Why)
 	}
 	for _, gap := range t.Open {
 		fmt.Fprintf(&b, "not known to be complete: meter %s: %s\n", gap.Meter, gap.Why)
 	}
-	if t.Complete {
+	switch {
+	case t.Complete && len(t.Stale) > 0:
+		b.WriteString("complete: no counter of these meters is missing, but earlier rows of the file are out of date\n")
+	case t.Complete:
 		b.WriteString("complete: no counter of these meters is missing\n")
 	}
 	if t.Coming > 0 {

@@ -4,7 +4,7 @@
 // Sources: proto/lacre/ledger/v1, ListMeasurements; proto/lacre/evidence/v1, Stat.
 //
 // Invariants:
-//   - Nothing is verified: the list is a replica's word, and the standings are a gateway's.
+//   - Only assessments are verified: the list is a replica's word, and the standings are a gateway's.
 //   - A piece that was erased by an order on the ledger is not absent.
 package evidence
 
@@ -28,6 +28,8 @@ type Piece struct {
 	Standing  string        `json:"standing"` // kept, absent or erased; empty before Ask
 	// Against is what was stated since and speaks against the measurement's value, as the replica says.
 	Against []string `json:"against,omitempty"`
+	// Assessment is that of the verified measurement; nil before Assess.
+	Assessment *receipt.Assessment `json:"assessment,omitempty"`
 }
 
 // Named is what the measurements of a meter name, as a replica lists them; unknown says that it does not

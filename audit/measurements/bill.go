@@ -10,6 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
 
@@ -35,8 +36,12 @@ type Bill struct {
 	Complete     bool       `json:"complete"`          // none of these
 	// Extracts are how many windows rest on a signature that only their importer has checked.
 	Extracts uint64 `json:"extracts,omitempty"`
+	// Assessment is the gravest among the billed windows. If none is billed, it is that of the first window.
+	Assessment *receipt.Assessment `json:"assessment,omitempty"`
+	Outcomes   Outcomes            `json:"outcomes,omitempty"` // of all windows of the period
 
-	sessions bool // the windows are sessions, with times and pages of their own
+	zone     *time.Location // of String; nil means UTC
+	sessions bool           // the windows are sessions, with times and pages of their own
 }
 
 // Register is a sum since the meter's first window. The numbers are exact, in the unit.
@@ -73,7 +78,7 @@ func (e *NoRegisterError) Error() string {
 // ReadBill reads the bill of a period; the options' beginning and end may be open. Values are the names of what is
 // billed; none means all energies. Errors are those of Reader.Rows, or a *NoRegisterError.
 func ReadBill(ctx context.Context, client ledgerv1.LedgerServiceClient, o Options, values []string) (*Bill, error) {
-	d := draft{bill: Bill{Meter: o.Meter}, from: o.FromUnixNano, until: o.UntilUnixNano, values: values}
+	d := draft{bill: Bill{Meter: o.Meter, zone: o.Zone}, from: o.FromUnixNano, until: o.UntilUnixNano, values: values}
 	o.FromUnixNano = 0 // the registers have all that came before
 	if first, of, err := firstOf(ctx, client, o); of != nil || err != nil {
 		if err != nil {
@@ -128,10 +133,10 @@ func (d *draft) add(r *Row) error {
 	}
 	d.last = r
 	why := ""
-	switch {
-	case r.Refused:
-		why = "refused: " + r.CodeName
-	case r.Late:
+	switch a := &r.Assessment; {
+	case a.Applies(receipt.OutcomeRefused):
+		why = "refused: " + a.Refusal
+	case a.Applies(receipt.OutcomeLate):
 		why = "recorded too late to count"
 	default:
 		if err := d.count(r, within); err != nil {
@@ -141,6 +146,7 @@ func (d *draft) add(r *Row) error {
 	if !within {
 		return nil
 	}
+	d.bill.assess(r)
 	if why != "" {
 		d.miss(r.CapturedAtUnixNano, r.EndsAtUnixNano, r.Counter, r.Counter, why)
 	} else {
@@ -150,6 +156,17 @@ func (d *draft) add(r *Row) error {
 		d.against(against)
 	}
 	return nil
+}
+
+// assess takes a window of the period into the bill's assessment, before it is counted in Windows.
+func (b *Bill) assess(r *Row) {
+	b.Outcomes.Add(r.Assessment.Outcome)
+	switch {
+	case b.Assessment == nil, r.summed() && b.Windows == 0:
+		b.Assessment = &r.Assessment
+	case r.summed():
+		b.Assessment = graver(b.Assessment, r)
+	}
 }
 
 func (d *draft) against(text string) {

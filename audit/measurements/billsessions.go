@@ -108,7 +108,7 @@ func (d *draft) between(before, after session) {
 
 func (d *draft) session(s session) {
 	b := &d.bill
-	if s.Refused || s.Late {
+	if b.assess(s.Row); !s.summed() {
 		b.Missing = append(b.Missing, Missing{From: moment(s.BegunAt), Until: moment(s.EndedAt), FirstCounter: s.Counter,
 			LastCounter: s.Counter, Why: "refused or late: " + s.CodeName})
 		return

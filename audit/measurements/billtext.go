@@ -1,13 +1,16 @@
 package measurements
 
 import (
+	"cmp"
 	"encoding/csv"
 	"fmt"
 	"io"
 	"strconv"
 	"strings"
 	"text/tabwriter"
+	"time"
 
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/platform/tabular"
 )
 
@@ -18,10 +21,22 @@ func (b *Bill) String() string {
 	if b.sessions {
 		windows, whole = "sessions", "no page is missing, and the register counted nothing between sessions"
 	}
-	fmt.Fprintf(&out, "meter %s, %s until %s: %d %s, counters %d to %d, each verified\n", b.Meter, b.From, b.Until,
-		b.Windows, windows, b.FirstCounter, b.LastCounter)
+	billed := "in this period"
+	if a := b.Assessment; a != nil {
+		if fmt.Fprintln(&out, a.HeadlineIn(cmp.Or(b.zone, time.UTC))); a.Use == receipt.NoValue {
+			fmt.Fprintf(&out, "DO NOT USE this bill; its %s are: %s\n", windows, &b.Outcomes)
+			billed = "not to be used"
+		}
+		for _, caveat := range a.Caveats {
+			if caveat != receipt.CaveatImporterOnly { // Extracts counts these below
+				fmt.Fprintln(&out, caveat.Text())
+			}
+		}
+	}
+	fmt.Fprintf(&out, "meter %s, %s until %s: %d %s, counters %d to %d, each verified\n", b.Meter,
+		local(b.From, b.zone), local(b.Until, b.zone), b.Windows, windows, b.FirstCounter, b.LastCounter)
 	table := tabwriter.NewWriter(&out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintln(table, "\topening\tclosing\tin this period\tU (k = 2)\t") // a strings.Builder never fails
+	_, _ = fmt.Fprintln(table, "\topening\tclosing\t"+billed+"\tU (k = 2)\t") // a strings.Builder never fails
 	for _, r := range b.Registers {
 		text := func(number int64) string { return r.field.Value(number).Readable() }
 		uncertainty := text(r.expanded)
@@ -33,7 +48,8 @@ func (b *Bill) String() string {
 	}
 	_ = table.Flush()
 	for _, m := range b.Missing {
-		fmt.Fprintf(&out, "incomplete: %s until %s%s: %s\n", m.From, m.Until, m.counters(), m.Why)
+		fmt.Fprintf(&out, "incomplete: %s until %s%s: %s\n", local(m.From, b.zone), local(m.Until, b.zone),
+			m.counters(), m.Why)
 	}
 	for _, open := range b.Open {
 		fmt.Fprintf(&out, "not known to be complete: %s\n", open)
@@ -65,11 +81,12 @@ func (m Missing) counters() string {
 // WriteCSV writes one line for each register.
 func (b *Bill) WriteCSV(w io.Writer) error {
 	lines := [][]string{{"meter", "from", "until", "register", "unit", "opening", "closing", "difference",
-		"expanded_uncertainty", "windows", "missing", "complete"}}
+		"expanded_uncertainty", "windows", "missing", "complete", "assessment", "use"}}
+	a := cmp.Or(b.Assessment, new(receipt.Assessment))
 	for _, r := range b.Registers {
 		lines = append(lines, []string{b.Meter, b.From, b.Until, tabular.TextCell(r.Name), tabular.TextCell(r.Unit),
 			r.Opening, r.Closing, r.Difference, r.U, strconv.FormatUint(b.Windows, 10), strconv.Itoa(len(b.Missing)),
-			strconv.FormatBool(b.Complete)})
+			strconv.FormatBool(b.Complete), string(a.Outcome), string(a.Use)})
 	}
 	return csv.NewWriter(w).WriteAll(lines)
 }

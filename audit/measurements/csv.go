@@ -20,7 +20,10 @@ var (
 	basis    = []string{"owner", "site", "module", "algorithm", "parameters", "certificate"} // of many meters
 )
 
-// development is the last column of rows of a development network.
+// assessed are the last columns. Files of earlier releases lack them, and are continued without them.
+var assessed = []string{"assessment", "use", "caveats"}
+
+// development is a column of rows of a development network.
 const development = "development_network"
 
 // CSV writes rows as RFC 4180 does, but lines end in LF. The first line names the columns, each value with its
@@ -33,6 +36,7 @@ type CSV struct {
 
 	fields   []approval.Field // that the header has; nil: those of the first row
 	trailing []string
+	assessed []string // nil in a file of an earlier release
 	header   []string
 	dropped  []string
 }
@@ -67,7 +71,7 @@ func (c *CSV) begin(first *Row) {
 			c.header = append(c.header, name)
 		}
 	}
-	c.header = append(c.header, c.trailing...)
+	c.header, c.assessed = slices.Concat(c.header, c.trailing, assessed), assessed
 }
 
 // Write writes a row.
@@ -79,7 +83,8 @@ func (c *CSV) Write(r *Row) error {
 		}
 	}
 	cells := make([]string, len(c.header))
-	values := c.header[len(leading) : len(c.header)-len(c.trailing)]
+	end := len(c.header) - len(c.assessed)
+	values := c.header[len(leading) : end-len(c.trailing)]
 	for i, f := range r.Fields {
 		name := column(f.Name, f.Unit)
 		at := slices.Index(values, name)
@@ -95,7 +100,12 @@ func (c *CSV) Write(r *Row) error {
 	}
 	copy(cells, []string{r.Meter, strconv.FormatUint(r.Counter, 10), r.CapturedAt, r.CertifiedAt,
 		tabular.TextCell(r.CodeName), r.disposition()})
-	copy(cells[len(cells)-len(c.trailing):], r.trailing())
+	copy(cells[end-len(c.trailing):end], r.trailing())
+	caveats := make([]string, len(r.Assessment.Caveats))
+	for i, caveat := range r.Assessment.Caveats {
+		caveats[i] = string(caveat)
+	}
+	copy(cells[end:], []string{string(r.Assessment.Outcome), string(r.Assessment.Use), strings.Join(caveats, " ")})
 	return c.out.Write(cells)
 }
 
@@ -128,11 +138,13 @@ func (r *Row) disposition() string {
 	return "on time"
 }
 
+const standingUnknown = "the replica does not tell all that was stated since"
+
 // against is what speaks against the values, in one text.
 func (r *Row) against() string {
 	list := r.Against
 	if r.StandingUnknown {
-		list = append(slices.Clone(list), "the replica does not tell all that was stated since")
+		list = append(slices.Clone(list), standingUnknown)
 	}
 	return strings.Join(list, "; ")
 }

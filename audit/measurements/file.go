@@ -15,6 +15,7 @@ import (
 	"syscall"
 
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/receipt"
 )
 
 // Writer takes rows. Flush hands on what it holds back.
@@ -28,6 +29,8 @@ type Writer interface {
 type File struct {
 	Writer
 	Have Counters
+	// Usable are the rows that show a usable value; see Reader.Recheck. OpenMany leaves it nil.
+	Usable []Place
 
 	file   *os.File
 	buffer *bufio.Writer
@@ -45,6 +48,8 @@ type Place struct {
 	Meter      string
 	Counter    uint64
 	CapturedAt string // RFC 3339
+	Record     uint64
+	Usable     bool // the row shows a value without an objection
 }
 
 // Open opens a file of a meter's rows, or begins one.
@@ -55,6 +60,9 @@ func Open(path, meter string, asJSON bool) (*File, error) {
 			return fmt.Errorf("is of meter %.80s", p.Meter)
 		}
 		f.Have = f.Have.With(Span{p.Counter, p.Counter})
+		if p.Usable {
+			f.Usable = append(f.Usable, p)
+		}
 		return nil
 	})
 	if err != nil {
@@ -151,11 +159,15 @@ func (c *CSV) again(line []byte) (*Place, error) {
 		return nil, err
 	}
 	if c.header == nil {
-		if cells[len(cells)-1] == development {
+		end := len(cells)
+		if end > len(assessed) && slices.Equal(cells[end-len(assessed):], assessed) {
+			c.assessed, end = assessed, end-len(assessed)
+		}
+		if cells[end-1] == development {
 			c.trailing = append(slices.Clone(c.trailing), development)
 		}
-		n := len(cells) - len(c.trailing)
-		if n < len(leading) || !slices.Equal(cells[:len(leading)], leading) || !slices.Equal(cells[n:], c.trailing) {
+		n := end - len(c.trailing)
+		if n < len(leading) || !slices.Equal(cells[:len(leading)], leading) || !slices.Equal(cells[n:end], c.trailing) {
 			return nil, errors.New("its columns are others")
 		}
 		c.header = cells
@@ -164,14 +176,32 @@ func (c *CSV) again(line []byte) (*Place, error) {
 	if len(cells) != len(c.header) {
 		return nil, fmt.Errorf("%d cells under %d headings", len(cells), len(c.header))
 	}
-	counter, err := strconv.ParseUint(cells[1], 10, 64)
-	return &Place{cells[0], counter, cells[2]}, err
+	end := len(cells) - len(c.assessed)
+	cell := func(name string) string { return cells[end-len(c.trailing)+slices.Index(c.trailing, name)] }
+	counter, badCounter := strconv.ParseUint(cells[1], 10, 64)
+	record, badRecord := strconv.ParseUint(cell("record"), 10, 64)
+	usable := cells[4] == "VALID" && cells[5] != "late" && (cell("against") == "" || cell("against") == standingUnknown)
+	if c.assessed != nil {
+		usable = cells[end+slices.Index(assessed, "use")] != string(receipt.NoValue)
+	}
+	// The clones let go of the line.
+	return &Place{Meter: strings.Clone(cells[0]), Counter: counter, CapturedAt: strings.Clone(cells[2]), Record: record,
+		Usable: usable}, errors.Join(badCounter, badRecord)
 }
 
 func againJSON(line []byte) (*Place, error) {
-	var place Place
-	if err := json.Unmarshal(line, &place); err != nil {
+	var row struct {
+		Place
+		Refused, Late bool
+		Against       []string
+		Assessment    *struct{ Use receipt.ValueKind } // earlier releases wrote none
+	}
+	if err := json.Unmarshal(line, &row); err != nil {
 		return nil, err
+	}
+	place := row.Place
+	if place.Usable = !row.Refused && !row.Late && len(row.Against) == 0; row.Assessment != nil {
+		place.Usable = row.Assessment.Use != receipt.NoValue
 	}
 	if place.Meter == "" {
 		return nil, errors.New("it names no meter")

@@ -44,6 +44,10 @@ type Options struct {
 	Have                        Counters
 	// Progress is told the counter that was read last and the meter's newest; it may be nil.
 	Progress func(counter, newest uint64)
+	// Zone is the time zone of a bill's text; nil means UTC.
+	Zone *time.Location
+	// Start is when the caller began to read. Whole uses it to tell counters in flight from missing ones.
+	Start Start
 }
 
 // Row is one measurement. Its value is certified.

@@ -64,7 +64,7 @@ func table(t *testing.T, rows []*measurements.Row) []string {
 	for line := range strings.Lines(b.String()) {
 		line = strings.TrimSuffix(line, "\n")
 		cells := strings.Split(line, ",")
-		lines = append(lines, strings.Join(append(cells[:2:2], cells[4:len(cells)-1]...), ","))
+		lines = append(lines, strings.Join(append(cells[:2:2], slices.Delete(cells, len(cells)-4, len(cells)-3)[4:]...), ","))
 	}
 	return lines
 }
@@ -77,11 +77,11 @@ func TestRowsHaveNamesUnitsAndConsideredValues(t *testing.T) {
 	}
 	want := []string{
 		"meter,counter,result,disposition,mass (kg),mass_expanded_uncertainty (kg),axles," +
-			"considered,considered_of,permissible_error,no_considered_value,against",
-		"m-1,1,VALID,on time,28.567,0.020,2,21.567,mass (kg),7,,",
-		"m-1,2,TOO_LIGHT,on time,,,,,,,the algorithm refused to measure: TOO_LIGHT,",
-		"m-1,3,VALID,on time,22.167,0.020,2,15.167,mass (kg),7,,",
-		"m-1,4,VALID,on time,25.367,0.020,2,18.367,mass (kg),7,,",
+			"considered,considered_of,permissible_error,no_considered_value,against,assessment,use,caveats",
+		"m-1,1,VALID,on time,28.567,0.020,2,21.567,mass (kg),7,,,unchallenged,certified,",
+		"m-1,2,TOO_LIGHT,on time,,,,,,,the algorithm refused to measure: TOO_LIGHT,,refused,none,",
+		"m-1,3,VALID,on time,22.167,0.020,2,15.167,mass (kg),7,,,unchallenged,certified,",
+		"m-1,4,VALID,on time,25.367,0.020,2,18.367,mass (kg),7,,,unchallenged,certified,",
 	}
 	if got := table(t, rows); !slices.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
@@ -97,8 +97,8 @@ func TestRowsHaveNamesUnitsAndConsideredValues(t *testing.T) {
 		}
 	}
 	for _, part := range []string{"      mass (kg)  considered\n", " 28.567 ± 0.020  21.567 kg\n",
-		"              -  none [1]\n" +
-			"         [1] no considered value: the algorithm refused to measure: TOO_LIGHT\n"} {
+		"              -  REFUSED [1]\n" +
+			"         [1] " + rows[1].Assessment.Headline + "\n"} {
 		if !strings.Contains(text.String(), part) {
 			t.Errorf("%q is not in\n%s", part, text.String())
 		}

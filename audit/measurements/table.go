@@ -1,20 +1,25 @@
 package measurements
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/receipt"
 )
 
 // Table writes rows for people: of the values those whose uncertainty the module states, or all where it states
 // none. What is said of many rows is written once, below the first, and numbered.
 type Table struct {
+	Zone *time.Location // of the capture times; nil means UTC
+
 	out     io.Writer
 	columns []string // headings of the values
 	widths  []int
@@ -25,11 +30,15 @@ type Table struct {
 // NewTable writes a heading with the first row, and in a list of many meters with the first of each.
 func NewTable(w io.Writer) *Table { return &Table{out: w, notes: map[string]int{}} }
 
-const rowHead = "%10s  %-30s  "
+const rowHead = "%10s  %-*s  "
 
 // Write writes a row.
 func (t *Table) Write(r *Row) error {
 	var b strings.Builder
+	timeWidth := len("2006-01-02T15:04:05.999999999Z")
+	if t.Zone != nil {
+		timeWidth = len(time.RFC3339Nano)
+	}
 	if t.columns == nil && r.Development != "" {
 		fmt.Fprintf(&b, "NO REAL MEASUREMENTS: %s\n", r.Development)
 	}
@@ -43,7 +52,7 @@ func (t *Table) Write(r *Row) error {
 	}
 	if t.columns == nil {
 		t.columns = shown(r)
-		fmt.Fprintf(&b, rowHead, "counter", "captured")
+		fmt.Fprintf(&b, rowHead, "counter", timeWidth, "captured")
 		for _, c := range t.columns {
 			width := max(utf8.RuneCountInString(c), 15)
 			t.widths = append(t.widths, width)
@@ -51,44 +60,14 @@ func (t *Table) Write(r *Row) error {
 		}
 		b.WriteString("considered\n")
 	}
-	fmt.Fprintf(&b, rowHead, fmt.Sprint(r.Counter), r.CapturedAt)
-	cells := map[string]string{}
-	for _, v := range r.Measured {
-		if r.Refused {
-			break
-		}
-		text := v.Text
-		if v.Unit == schema.UnixTime {
-			text = v.Quantity()
-		}
-		if v.Uncertainty != "" {
-			text += " ± " + v.Uncertainty
-		}
-		cells[heading(v.Name, v.Unit)] = text
-	}
+	fmt.Fprintf(&b, rowHead, fmt.Sprint(r.Counter), timeWidth, local(r.CapturedAt, t.Zone))
+	cells := r.cells()
 	for i, c := range t.columns {
-		cell := cells[c]
-		if cell == "" {
-			cell = "-"
-		}
-		fmt.Fprintf(&b, "%*s  ", t.widths[i], cell)
+		fmt.Fprintf(&b, "%*s  ", t.widths[i], cmp.Or(cells[c], "-"))
 	}
-	considered := &r.Considered
-	var notes []string
-	if considered.Considered != "" {
-		b.WriteString(approval.Value{Text: considered.Considered, Unit: considered.Unit}.Quantity())
-	} else {
-		b.WriteString("none")
-		notes = append(notes, "no considered value: "+considered.Why)
-	}
-	if r.Late {
-		notes = append(notes, "late: recorded beyond the lateness bound, no legal result")
-	}
-	if against := r.against(); against != "" {
-		notes = append(notes, "AGAINST THE VALUE: "+against)
-	}
+	b.WriteString(r.consideredCell())
 	fresh := ""
-	for _, note := range notes {
+	for _, note := range r.notes() {
 		n, known := t.notes[note]
 		if !known {
 			n = len(t.notes) + 1
@@ -100,6 +79,71 @@ func (t *Table) Write(r *Row) error {
 	_, err := io.WriteString(t.out, b.String()+"\n"+fresh)
 	return err
 }
+
+// cells returns the values that the assessment shows, by heading. Those that must not be used are in parentheses.
+func (r *Row) cells() map[string]string {
+	cells := map[string]string{}
+	if r.Assessment.Show == receipt.NoValue {
+		return cells
+	}
+	for _, v := range r.Measured {
+		text, uncertainty := v.Text, v.Uncertainty
+		if unitInCell(v.Unit) {
+			text, uncertainty = quantity(text, v.Unit), quantity(uncertainty, v.Unit)
+		}
+		if v.Unit == schema.UnixTime {
+			text = v.Quantity()
+		}
+		if v.Uncertainty != "" {
+			text += " ± " + uncertainty
+		}
+		if r.Assessment.Use == receipt.NoValue {
+			text = "(" + text + ")"
+		}
+		cells[heading(v.Name, v.Unit)] = text
+	}
+	return cells
+}
+
+// consideredCell returns the considered value, or the outcome if there is no value to use.
+func (r *Row) consideredCell() string {
+	a, c := &r.Assessment, &r.Considered
+	outcome := strings.ToUpper(string(a.Outcome))
+	switch {
+	case a.Use == receipt.NoValue && (a.Show == receipt.NoValue || c.Considered == ""):
+		return outcome
+	case a.Use == receipt.NoValue:
+		return outcome + " (" + quantity(c.Considered, c.Unit) + ")"
+	case c.Considered == "":
+		return "none"
+	}
+	return quantity(c.Considered, c.Unit)
+}
+
+// notes returns the footnotes of a row, the headline first.
+func (r *Row) notes() (notes []string) {
+	a := &r.Assessment
+	for _, outcome := range append([]receipt.Outcome{a.Outcome}, a.Also...) {
+		if outcome != receipt.OutcomeUnchallenged {
+			notes = append(notes, a.Line(outcome, time.UTC))
+		}
+	}
+	if len(a.Objections) > 0 {
+		notes = append(notes, "AGAINST THE VALUE: "+strings.Join(r.Against, "; "))
+	}
+	if a.Use != receipt.NoValue && r.Considered.Considered == "" {
+		notes = append(notes, "no considered value: "+r.Considered.Why)
+	}
+	for _, caveat := range a.Caveats {
+		if caveat != receipt.CaveatDevelopment { // the table's first line has it
+			notes = append(notes, caveat.Text())
+		}
+	}
+	return notes
+}
+
+// unitInCell reports whether each value has its own scaled unit. Energies span too many magnitudes for one.
+func unitInCell(unit string) bool { return strings.HasSuffix(unit, "Wh") }
 
 // String is what rows of one meter have in common, mostly.
 func (b *Basis) String() string {
@@ -115,7 +159,7 @@ func (t *Table) Flush() error { return nil }
 
 // heading is a column's; a time needs no unit.
 func heading(name, unit string) string {
-	if unit == schema.UnixTime {
+	if unit == schema.UnixTime || unitInCell(unit) {
 		return column(name, "")
 	}
 	return column(name, unit)

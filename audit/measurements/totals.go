@@ -1,12 +1,14 @@
 package measurements
 
 import (
+	"cmp"
 	"fmt"
 	"math/big"
 	"slices"
 	"strings"
+	"time"
 
-	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/receipt"
 )
 
 // Totals count what was read, and sum values. Refused and late measurements are counted, and not summed: they
@@ -26,6 +28,10 @@ type Totals struct {
 	Complete     bool     `json:"complete"`       // nothing is missing or open
 	Sums         []Sum    `json:"sums,omitempty"`
 	Development  string   `json:"development,omitempty"` // as in a Row
+	Outcomes     Outcomes `json:"outcomes,omitempty"`
+	// Assessment is the gravest among the summed measurements; nil if there are none.
+	Assessment *receipt.Assessment `json:"assessment,omitempty"`
+	Zone       *time.Location      `json:"-"` // of String; nil means UTC
 
 	first, last *Row
 	counters    Counters
@@ -80,6 +86,9 @@ func (t *Totals) Add(r *Row) error {
 	if r.Late {
 		t.Late++
 	}
+	if t.Outcomes.Add(r.Assessment.Outcome); r.summed() {
+		t.Assessment = graver(t.Assessment, r)
+	}
 	for i := range t.Sums {
 		if err := t.Sums[i].add(r); err != nil {
 			return err
@@ -99,7 +108,7 @@ func (s *Sum) add(r *Row) error {
 				r.Counter, s.Unit)
 		}
 		s.Unit, s.decimals = f.Unit, max(s.decimals, -f.Scale)
-		if r.Refused || r.Late {
+		if !r.summed() {
 			return nil
 		}
 		value, ok := new(big.Rat).SetString(r.Measured[i].Text)
@@ -140,16 +149,21 @@ const shownGaps = 10
 // String is the totals for people.
 func (t *Totals) String() string {
 	var b strings.Builder
+	if a := t.Assessment; a != nil && len(t.Sums) > 0 {
+		fmt.Fprintln(&b, a.HeadlineIn(cmp.Or(t.Zone, time.UTC)))
+		if a.Use == receipt.NoValue {
+			b.WriteString("DO NOT USE these sums: they include contested or corrected values\n")
+		}
+	}
+	firstAt, lastAt := local(t.FirstAt, t.Zone), local(t.LastAt, t.Zone)
 	for _, s := range t.Sums {
-		quantity := func(text string) string { return approval.Value{Text: text, Unit: s.Unit}.Quantity() }
 		fmt.Fprintf(&b, "%s: the sum is %s over %d measurements, without refused and late ones; last less first is %s\n",
-			s.Name, quantity(s.Sum), s.Count, quantity(s.Rise))
+			s.Name, quantity(s.Sum, s.Unit), s.Count, quantity(s.Rise, s.Unit))
 	}
 	if t.FirstCounter == t.LastCounter {
-		fmt.Fprintf(&b, "meter %s, counter %d (%s): ", t.Meter, t.FirstCounter, t.FirstAt)
+		fmt.Fprintf(&b, "meter %s, counter %d (%s): ", t.Meter, t.FirstCounter, firstAt)
 	} else {
-		fmt.Fprintf(&b, "meter %s, counters %d (%s) to %d (%s): ", t.Meter, t.FirstCounter, t.FirstAt, t.LastCounter,
-			t.LastAt)
+		fmt.Fprintf(&b, "meter %s, counters %d (%s) to %d (%s): ", t.Meter, t.FirstCounter, firstAt, t.LastCounter, lastAt)
 	}
 	measurements := "measurements"
 	if t.Measurements == 1 {
@@ -157,6 +171,7 @@ func (t *Totals) String() string {
 	}
 	fmt.Fprintf(&b, "%d %s verified, %d refused, %d late, %d missing\n", t.Measurements, measurements, t.Refused, t.Late,
 		t.Missing)
+	fmt.Fprintf(&b, "assessment: %s\n", &t.Outcomes)
 	for i, gap := range t.Gaps {
 		if i == shownGaps {
 			fmt.Fprintf(&b, "missing: others too, %d gaps in all; --sum with --json lists them\n", len(t.Gaps))

@@ -3,6 +3,7 @@ package receipt
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/core/approval"
@@ -22,7 +23,10 @@ type Reading struct {
 	Against []string `json:"against,omitempty"`
 	// StandingUnknown says that there may be more than Against.
 	StandingUnknown bool `json:"standingUnknown,omitempty"`
+	// Assessment has no recalculation, which needs the raw vector.
+	Assessment Assessment `json:"assessment"`
 
+	Lives  *Lives           `json:"-"` // the statements that were assessed; nil if the replica sent none
 	Fields []approval.Field `json:"-"` // what the approval says that the values are, also where a refusal has none
 }
 
@@ -89,14 +93,33 @@ func (r *Reader) Read(ctx context.Context, m *Measurement, index uint64, table u
 	if c.Lives == nil || !c.Lives.Whole || r.BundleWithRegister != nil && c.LacksRegister() {
 		reading.StandingUnknown = true
 	}
-	if c.Lives != nil && (len(c.Lives.Corrections) > 0 || c.Lives.after(index)) {
-		s, err := StandingOf(m, index, c.Lives)
-		if err != nil {
-			return nil, err
-		}
-		reading.Against = s.Against
+	standing, err := c.Lives.Objections(m, index)
+	if err != nil {
+		return nil, err
 	}
+	standing.Whole = !reading.StandingUnknown
+	s := &Summary{Refused: reading.Refused, CodeName: reading.CodeName, Measured: measured, Standing: standing,
+		Disposition: strings.TrimPrefix(m.Message.GetDisposition().String(), "DISPOSITION_"),
+		ClockSync:   words(m.Sample.ClockSync.String(), "CLOCK_SYNC_"), StatusFlags: m.Sample.StatusFlags}
+	s.Ledger.Origin = c.Receipt.Proof.Certificate.Checkpoint.Origin
+	report := &Report{Verdict: Verified}
+	if r.Verifier.Trust == nil {
+		report = &Report{Verdict: Undecidable, Conclusion: "no trust bundle was given"}
+	}
+	reading.Against, reading.Lives, reading.Assessment = standing.Against, c.Lives, Assess(FactsOf(report, s))
 	return reading, nil
+}
+
+// Objections is like StandingOf for lists of many measurements. If no statement can concern the measurement, it
+// returns at once with only Checkpoint set. l may be nil.
+func (l *Lives) Objections(m *Measurement, index uint64) (*Standing, error) {
+	switch {
+	case l == nil:
+		return new(Standing), nil
+	case len(l.Corrections) == 0 && !l.after(index):
+		return &Standing{Checkpoint: timeText(l.KnownUnixNano)}, nil
+	}
+	return StandingOf(m, index, l)
 }
 
 func (r *Reader) contents(ctx context.Context, m *Measurement, table uint32) (*Contents, error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -41,13 +42,14 @@ At the end the command says whether the list is complete, and names missing coun
 The ledger does not record who owns a meter: --owners FILE, with lines of METER,OWNER, adds it.
 
 --csv and --json (one object per line) have all values. --out FILE adds to FILE: after an
-interruption, or a week later, run the same command again, and it continues.
+interruption, or a week later, run the same command again, and it continues. Rows in FILE
+are never changed; the command names those that have since been contested or corrected.
 
 --ledger is a replica's data directory, or HOST:PORT of a running replica. Without it the
 first replica of the network that answers is asked.
 
 Exit code: 0 complete, 1 a row is refuted, 2 something may be missing, or the trust bundle is
-too old to tell.`,
+too old to tell. A counter that is still in flight is named, but is not missing.`,
 		Example: `  lacre affected --module "speed 1.2.0" --from 2026-01-01 --until 2026-02-01
   lacre affected --module 1565914d --owners owners.csv --csv --out affected.csv
   lacre affected --meter my-meter --from 2026-01-31T08:00:00Z --json
@@ -111,6 +113,7 @@ func (a *app) runAffected(ctx context.Context, r *affectedRun) error {
 		if err != nil {
 			return err
 		}
+		r.options.Start = measurements.Start{UnixNano: time.Now().UnixNano(), TreeSize: newest.GetTreeSize()}
 		of := int(newest.GetHeight()) + 1
 		bar := progress.New(a.err, "blocks")
 		replica := present(client)
@@ -142,6 +145,7 @@ func (a *app) runAffected(ctx context.Context, r *affectedRun) error {
 		a.say("warning: %s does not name the owner of %d meters: %s", r.owners, n, strings.Join(total.Unowned[:min(n, 20)],
 			", "))
 	}
+	a.sayStale(r.out, total.Stale)
 	a.say("%s", strings.TrimSuffix(total.String(), "\n"))
 	if !total.Complete {
 		return exit(ExitUndecidable)

@@ -8,8 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/audit/evidence"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/operate/change"
 )
 
 func newEvidenceList(a *app) *cobra.Command {
@@ -28,7 +30,7 @@ Exit code: 0 nothing is absent; 1 something is.`,
 		Example: `  lacre evidence list my-meter`,
 		Args:    exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			list, unknown, err := namedEvidence(c.Context(), &t, args[0])
+			list, unknown, err := a.namedEvidence(c.Context(), &t, args[0])
 			if err != nil {
 				return err
 			}
@@ -43,6 +45,9 @@ Exit code: 0 nothing is absent; 1 something is.`,
 			var b strings.Builder
 			for _, e := range list {
 				fmt.Fprintf(&b, "%8d  %s  %-7s %9d  %s\n", e.Counter, e.Digest, e.Standing, e.Size, e.MediaType)
+				if e.Assessment != nil && e.Assessment.Use == receipt.NoValue {
+					fmt.Fprintf(&b, "          %s\n", e.Assessment.Headline)
+				}
 				for _, text := range e.Against {
 					fmt.Fprintf(&b, "          AGAINST THE VALUE: %s\n", text)
 				}
@@ -63,14 +68,24 @@ Exit code: 0 nothing is absent; 1 something is.`,
 
 // namedEvidence asks a replica what the measurements of a meter name; unknown says that it does not
 // tell what speaks against their values.
-func namedEvidence(ctx context.Context, t *target, meter string) (list []evidence.Piece, unknown bool, err error) {
+func (a *app) namedEvidence(ctx context.Context, t *target, meter string) (list []evidence.Piece, unknown bool,
+	err error) {
 	if _, err := t.required(); err != nil {
 		return nil, false, err // it asks a replica and a gateway, and --server names one node
 	}
 	replica := &target{dir: t.dir, as: t.as, patience: t.patience}
 	err = replica.replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
-		list, unknown, err = evidence.Named(ctx, client, meter)
-		return err
+		if list, unknown, err = evidence.Named(ctx, client, meter); err != nil {
+			return err
+		}
+		bundle, err := new(trustFlags).required(replica)
+		if err == nil {
+			err = evidence.Assess(ctx, client, change.Newer(ctx, client, bundle), meter, list)
+		}
+		if err != nil { // the exit code is about the evidence alone
+			a.say("warning: not all measurements could be assessed: %v", err)
+		}
+		return nil
 	})
 	return list, unknown, err
 }

@@ -28,6 +28,8 @@ type measurementsRun struct {
 	csv, follow bool
 	out         string
 	sum         []string
+
+	usable []measurements.Place // rows that the file shows as usable, until they are rechecked
 }
 
 func newMeterMeasurements(a *app) *cobra.Command {
@@ -116,7 +118,7 @@ func (a *app) rowsTo(r *measurementsRun, o *measurements.Options) (out measureme
 		if c, ok := file.Writer.(*measurements.CSV); ok {
 			c.Dropped = dropped
 		}
-		o.Have = file.Have
+		o.Have, r.usable = file.Have, file.Usable
 		return file, file.Close, nil
 	case a.json:
 		out = measurements.NewJSON(a.out)
@@ -182,6 +184,22 @@ func (a *app) runMeasurements(ctx context.Context, r *measurementsRun, meter str
 	return nil
 }
 
+// sayStale warns of rows that a continued file shows as usable although they no longer are.
+func (a *app) sayStale(path string, stale []measurements.Stale) {
+	var rows uint64
+	for _, s := range stale {
+		rows += s.Counters.Count()
+	}
+	if rows == 0 {
+		return
+	}
+	a.say("warning: %d of the rows already in %s have since been contested or corrected, and the file does not show "+
+		"it; write a new file to update them", rows, path)
+	for _, s := range stale {
+		a.say("  %s", s)
+	}
+}
+
 // anyReplica is the replica that is asked at the moment.
 type anyReplica struct{ grpc.ClientConnInterface }
 
@@ -202,7 +220,12 @@ func (a *app) writeRows(ctx context.Context, r *measurementsRun, o measurements.
 					}
 					return err
 				}
-				if !r.follow {
+				stale, err := reader.Recheck(ctx, r.usable)
+				if err != nil {
+					return err
+				}
+				a.sayStale(r.out, stale)
+				if r.usable = nil; !r.follow {
 					return reader.Conclude(ctx, totals)
 				}
 				if lost {
