@@ -20,6 +20,7 @@ package account
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/audit/internal/period"
@@ -52,7 +53,8 @@ type Options struct {
 	// not included, and 0 is open.
 	FromUnixNano, UntilUnixNano int64
 	By                          By
-	Period                      string            // day, month or year, in UTC; for Period
+	Period                      string            // day, month or year; for Period
+	Zone                        *time.Location    // of the periods; nil means UTC
 	Owners                      map[string]string // by meter; for Owner
 	// Resume counts only the blocks after an earlier account's, or audit's. It is
 	// not changed.

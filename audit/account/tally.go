@@ -1,6 +1,7 @@
 package account
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -146,7 +147,7 @@ func (t *Tally) key(m *receipt.Measurement, at int64) string {
 		t.unowned[m.Sample.MeterID] = true
 		return Unlisted
 	}
-	return time.Unix(0, at).UTC().Format(layouts[t.Period])
+	return time.Unix(0, at).In(cmp.Or(t.Zone, time.UTC)).Format(layouts[t.Period])
 }
 
 // site is where the meter stood at the capture. The claim names the statement

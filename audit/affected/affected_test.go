@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -327,5 +328,117 @@ func TestScopeIsFoundWithoutReadingABlock(t *testing.T) {
 			got.Parts[0].FromUnixNano != want.Parts[0].FromUnixNano || got.AsOf != want.AsOf) {
 			t.Errorf("%+v: %+v (%v), want %+v (%v)", q, got, gotErr, want, wantErr)
 		}
+	}
+}
+
+// A continued file, also one of an earlier release, is told which of its rows have since been contested.
+func TestRowsOfAFileAreRechecked(t *testing.T) {
+	for _, form := range []string{"csv", "json", "earlier csv"} {
+		r := relaid(t)
+		path := filepath.Join(t.TempDir(), "rows")
+		var rows []*measurements.Row
+		write := func() affected.Total {
+			scope, err := find(t, r, affected.Question{Module: "test"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			reader := scope.Reader(r, affected.Options{Trust: r.N.Trust()})
+			file, err := measurements.OpenMany(path, form == "json", scope.Fields, reader.Have)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for row, err := range reader.Rows(t.Context()) {
+				if rows = append(rows, row); err != nil || file.Write(row) != nil {
+					t.Fatal(err)
+				}
+			}
+			if err := file.Close(); err != nil {
+				t.Fatal(err)
+			}
+			return reader.Total
+		}
+		write()
+		if form == "earlier csv" {
+			text, err := os.ReadFile(path)
+			if err == nil {
+				err = os.WriteFile(path, regexp.MustCompile(`(,\w*){3}\n`).ReplaceAll(text, []byte("\n")), 0o600)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		if total := write(); len(total.Stale) != 0 {
+			t.Errorf("%s, before any objection: %v", form, total.Stale)
+		}
+		r.N.Accept(r.N.Sign(r.N.Doubt("meter/m-1", &recordv1.CaptureSpan{FromUnixNano: rows[1].CapturedAtUnixNano,
+			UntilUnixNano: rows[5].CapturedAtUnixNano}), statetest.Body()))
+		r.N.Measure([]int{0, 1}, receipttest.Capture{Meter: "m-1", Samples: receipttest.Pulse(600, 5)})
+		for range 2 { // the second run reads the row that the first one added
+			total := write()
+			if len(total.Stale) != 1 || total.Stale[0].Outcome != receipt.OutcomeContested ||
+				!slices.Equal(total.Stale[0].Counters, measurements.Counters{{First: 3, Last: 5}}) || // 2 is a refusal
+				!strings.Contains(total.String(), "out of date") {
+				t.Errorf("%s: %v\n%s", form, total.Stale, &total)
+			}
+		}
+	}
+}
+
+func TestACounterInFlightIsNotMissing(t *testing.T) {
+	r := relaid(t)
+	now, size := r.N.NowUnix*statetest.Second, uint64(len(r.N.Store.Leaves))
+	index, _ := r.Index("m-1", 6)
+	hideLast := func(page []*ledgerv1.MeasuredValues) []*ledgerv1.MeasuredValues {
+		return slices.DeleteFunc(page, func(m *ledgerv1.MeasuredValues) bool { return m.GetCounter() == 6 })
+	}
+	gap := []*ledgerv1.CounterRange{{First: 5, Last: 5}}
+	for name, c := range map[string]struct {
+		start    measurements.Start
+		missing  []*ledgerv1.CounterRange
+		inFlight bool
+	}{
+		"certified after the start":  {measurements.Start{UnixNano: now, TreeSize: index}, nil, true},
+		"left out by the replica":    {measurements.Start{UnixNano: now, TreeSize: size}, nil, false},
+		"gap after a recent capture": {measurements.Start{UnixNano: now - 330*statetest.Second, TreeSize: size}, gap, true},
+		"gap after an old capture":   {measurements.Start{UnixNano: now, TreeSize: size}, gap, false},
+	} {
+		if r.Missing, r.Lie = c.missing, nil; c.missing == nil {
+			r.Lie = hideLast
+		}
+		_, total := list(t, r, affected.Question{Meter: "m-1"}, affected.Options{Start: c.start})
+		if total.Complete != c.inFlight || (len(total.InFlight) == 1) != c.inFlight {
+			t.Errorf("%s: %s", name, &total)
+		}
+	}
+}
+
+func TestACorrectedSiteHasItsNewName(t *testing.T) {
+	r := measurementstest.Scales(t)
+	r.N.NowUnix++
+	r.N.Verify("m-2", "next certificate")
+	p := r.N.Parameters("m-2", r.N.NowUnix*statetest.Second)
+	p.Site = &recordv1.Site{Name: "km 14"}
+	r.N.Accept(r.N.Sign(p, statetest.Body()))
+	register, err := history.ReadRegister(r.Blocks(), r.N.Trust())
+	if err != nil {
+		t.Fatal(err)
+	}
+	stated := register.Meters["m-2"]
+	k := r.N.Correction("m-2", stated[0].Index)
+	k.Parameters = stated[len(stated)-1].Envelope.Digest().Bytes()
+	r.N.Accept(r.N.Sign(k, statetest.Body()))
+	scope, err := find(t, r, affected.Question{Meter: "m-2"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for row, err := range scope.Reader(r, affected.Options{Trust: r.N.Trust()}).Rows(t.Context()) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		got = append(got, row.Site, string(row.Assessment.Outcome))
+	}
+	if !slices.Equal(got, []string{"km 14", "unchallenged"}) {
+		t.Errorf("site and outcome are %q", got)
 	}
 }

@@ -1,6 +1,7 @@
 package affected
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -44,6 +45,7 @@ type Total struct {
 	Outcomes measurements.Outcomes `json:"outcomes,omitempty"` // of Measurements
 	// Stale are the rows that a file had already and shows as usable, although they no longer are.
 	Stale []measurements.Stale `json:"stale,omitempty"`
+	Zone  *time.Location       `json:"-"` // of String; nil means UTC
 
 	first, last int64
 }
@@ -261,7 +263,8 @@ func (t *Total) String() string {
 	fmt.Fprintf(&b, "%s of %s verified, %d refused, %d late", many(t.Measurements, "measurement"),
 		many(uint64(t.Meters), "meter"), t.Refused, t.Late)
 	if t.FirstAt != "" {
-		fmt.Fprintf(&b, "; captured from %s to %s", t.FirstAt, t.LastAt)
+		local := func(at int64) string { return time.Unix(0, at).In(cmp.Or(t.Zone, time.UTC)).Format(time.RFC3339Nano) }
+		fmt.Fprintf(&b, "; captured from %s to %s", local(t.first), local(t.last))
 	}
 	fmt.Fprintf(&b, "\nthe meters are all that the ledger's statements name, up to block %d of %s\n", t.CertifiedHeight, t.AsOf)
 	if t.Measurements > 0 {

@@ -264,6 +264,13 @@ func (p *Part) basis(s *Scope, r *measurements.Row, owner string) (*measurements
 	}
 	b := &measurements.Basis{Owner: owner, Site: parameters.Site.GetName(), Algorithm: parameters.Algorithm.String(),
 		Parameters: fmt.Sprintf("%s/%d", p.Meter, parameters.Version), Certificate: certificate}
+	if l := r.Lives; l != nil {
+		site, err := receipt.CorrectedSite(r.Measurement, l.Meter, l.Corrections)
+		if err != nil {
+			return nil, err
+		}
+		b.Site = cmp.Or(site.GetName(), b.Site)
+	}
 	if terms := s.modules[parameters.Algorithm]; terms != nil {
 		b.Module = terms.ModuleName + " " + terms.ModuleVersion
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/canary"
 	"github.com/lacre-metrology/lacre/audit/events"
+	"github.com/lacre-metrology/lacre/audit/silence"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -49,7 +50,7 @@ func (r *Report) whole() Answer {
 		}
 		if r.endsEarly {
 			a.State = Doubt
-			a.Answer += "; but its newest block is of " + short(r.Until) + ", and nothing shows what came in the rest of the period: " +
+			a.Answer += "; but its newest block is of " + r.short(r.Until) + ", and nothing shows what came in the rest of the period: " +
 				"ask another replica for a newer one"
 		}
 	}
@@ -67,11 +68,19 @@ func of(list []string) string {
 
 func (r *Report) delivered() Answer {
 	a := Answer{Topic: "missing samples", Question: "Did every meter deliver everything?", State: Good, Evidence: []string{}}
-	var said []string
+	var said, late, unheard []string
 	var measured uint64
 	for i := range r.Meters {
 		m := &r.Meters[i]
 		measured += m.Measured + m.Refused + m.Late
+		if m.Late+m.LateAfter > 0 {
+			if late = append(late, m.late()); len(a.Evidence) < named {
+				a.Evidence = append(a.Evidence, "lacre meter measurements "+m.Meter)
+			}
+		}
+		if slices.ContainsFunc(m.Pauses, func(p silence.Pause) bool { return p.Until == "" }) {
+			unheard = append(unheard, m.Meter)
+		}
 		if m.Missing+m.Undelivered == 0 {
 			continue
 		}
@@ -89,13 +98,38 @@ func (r *Report) delivered() Answer {
 		}
 		said = append(said, m.Meter+" "+strings.Join(parts, " and "))
 	}
-	if len(said) == 0 {
-		a.Answer = fmt.Sprintf("no counter is missing: %s measurements of %s", notation.Grouped(measured), count(len(r.Meters), "meter"))
-		a.Evidence = append(a.Evidence, "lacre meter silence")
-		return a
+	a.Answer = fmt.Sprintf("no counter is missing: %s measurements of %s, up to each meter's newest sample or heartbeat",
+		notation.Grouped(measured), count(len(r.Meters), "meter"))
+	switch {
+	case len(said) > 0:
+		a.State, a.Answer = Bad, "samples are missing of "+count(len(said), "meter")+": "+of(said)
+	case len(unheard) > 0:
+		a.State = Doubt
+		a.Answer += "; what a meter that is still silent has measured is unknown: " + of(unheard)
+	case r.endsEarly:
+		a.State = Doubt
+		a.Answer += "; the rest of the period is unknown"
 	}
-	a.State, a.Answer = Bad, "samples are missing of "+count(len(said), "meter")+": "+of(said)
+	if len(late) > 0 {
+		if len(said) == 0 {
+			a.Topic = "late samples"
+		}
+		a.State = Bad
+		a.Answer = "samples arrived after the deadline and have no legal effect: " + of(late) + ". Besides, " + a.Answer
+	}
+	if len(a.Evidence) == 0 {
+		a.Evidence = append(a.Evidence, "lacre meter silence")
+	}
 	return a
+}
+
+// late describes a meter's late samples.
+func (m *Meter) late() string {
+	text := m.Meter + " " + count(m.Late+m.LateAfter, "sample")
+	if m.LateAfter > 0 {
+		text += " (" + notation.Grouped(m.LateAfter) + " recorded after the period, and not counted in it)"
+	}
+	return text
 }
 
 func span(first, last uint64) string {
@@ -122,7 +156,7 @@ func (r *Report) silence() Answer {
 	said := make([]string, len(silent))
 	for i, m := range silent {
 		p := m.Pauses[0]
-		said[i] = fmt.Sprintf("%s for %s from %s", m.Meter, length(p.Seconds), short(p.From))
+		said[i] = fmt.Sprintf("%s for %s from %s", m.Meter, length(p.Seconds), r.short(p.From))
 		if p.Until == "" {
 			said[i] += ", and still"
 		}
@@ -142,7 +176,7 @@ func (r *Report) refusals() Answer {
 	var said []string
 	for i := range r.Meters {
 		m := &r.Meters[i]
-		all.Measured, all.Refused = all.Measured+m.Measured, all.Refused+m.Refused
+		all.Measured, all.Refused, all.Late = all.Measured+m.Measured, all.Refused+m.Refused, all.Late+m.Late
 		for _, c := range m.Refusals {
 			codes[c.Name] += c.Count
 		}
@@ -159,6 +193,11 @@ func (r *Report) refusals() Answer {
 	}
 	a.Answer = fmt.Sprintf("%s of %s measurements were refused (%s)", notation.Grouped(all.Refused), notation.Grouped(all.Measured+all.Refused),
 		percent(max(0, all.RefusedPermille())))
+	if all.Late > 0 {
+		a.Answer = fmt.Sprintf("of %s measurements, %s were late; of the other %s, %s were refused (%s)",
+			notation.Grouped(all.Measured+all.Refused+all.Late), notation.Grouped(all.Late),
+			notation.Grouped(all.Measured+all.Refused), notation.Grouped(all.Refused), percent(max(0, all.RefusedPermille())))
+	}
 	if len(codes) > 0 {
 		a.Answer += ": " + shares(codes)
 	}
@@ -344,11 +383,19 @@ func length(seconds int64) string {
 	return notation.Duration(d)
 }
 
-// short is a time without its fraction of a second; another text stays.
-func short(text string) string {
+// short returns an RFC 3339 time to the minute, local time first. Any other text is returned unchanged.
+func (r *Report) short(text string) string {
 	t, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil {
 		return text
+	}
+	local := t.In(cmp.Or(r.zone, time.UTC))
+	if _, offset := local.Zone(); offset != 0 {
+		utc := "15:04 UTC"
+		if local.Day() != t.UTC().Day() {
+			utc = "2006-01-02 15:04 UTC"
+		}
+		return local.Format("2006-01-02 15:04 -07:00") + " (" + t.UTC().Format(utc) + ")"
 	}
 	return strings.TrimSuffix(t.UTC().Format("2006-01-02 15:04 UTC"), " 00:00 UTC")
 }

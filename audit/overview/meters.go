@@ -23,6 +23,7 @@ import (
 // meter is what is counted of one meter.
 type meter struct {
 	measured, refused, late uint64
+	lateAfter               uint64
 	codes                   map[refusal]uint64
 	counters                counters
 	first, last             uint64 // records of the period; last is 0 without one
@@ -156,6 +157,7 @@ func (c *collector) measurement(m *receipt.Measurement, index uint64, within boo
 	}
 	one.counters.take(1, m.Sample.Counter, within)
 	if !within {
+		c.lateAfter(m)
 		return nil
 	}
 	if one.last == 0 {
@@ -174,6 +176,18 @@ func (c *collector) measurement(m *receipt.Measurement, index uint64, within boo
 	return nil
 }
 
+// lateAfter counts a measurement from outside the period's blocks if it is late and was captured in the period.
+func (c *collector) lateAfter(m *receipt.Measurement) {
+	if m.Message.GetDisposition() != recordv1.Disposition_DISPOSITION_LATE || !c.within(m.Sample.CapturedAtUnixNano) {
+		return
+	}
+	id := m.Sample.MeterID
+	if c.meters[id] == nil {
+		c.meters[id] = new(meter)
+	}
+	c.meters[id].lateAfter++
+}
+
 // Meter is a row of the report.
 type Meter struct {
 	Meter      string `json:"meter"`
@@ -182,10 +196,12 @@ type Meter struct {
 	Standing   string `json:"standing"`   // at the end of the period
 	Owner      string `json:"owner,omitempty"`
 
-	Measured uint64          `json:"measured"` // with a value
-	Refused  uint64          `json:"refused"`  // the module stated no value
-	Late     uint64          `json:"late"`     // beyond the lateness bound: without a legal result
-	Refusals []daily.Refusal `json:"refusals"` // most frequent first
+	Measured uint64 `json:"measured"` // with a value
+	Refused  uint64 `json:"refused"`  // the module stated no value
+	Late     uint64 `json:"late"`     // beyond the lateness bound: without a legal result
+	// LateAfter counts late samples that were captured in the period and recorded after it. Late does not.
+	LateAfter uint64          `json:"late_after_period,omitempty"`
+	Refusals  []daily.Refusal `json:"refusals"` // most frequent first
 	// Neighbours is the share of refusals of the nearest meters of the same instrument, in per mille; -1 without any.
 	Neighbours int `json:"neighbours_refused_permille"`
 	// StandsOut says how refusals do, in words; empty if they do not.
@@ -243,6 +259,7 @@ func (c *collector) row(id string, end int64) (*Meter, error) {
 		return m, nil
 	}
 	m.Measured, m.Refused, m.Late, m.FirstRecord, m.LastRecord = one.measured, one.refused, one.late, one.first, one.last
+	m.LateAfter = one.lateAfter
 	m.Missing = one.counters.missing.Count() + one.counters.older
 	for _, s := range one.counters.missing[max(0, len(one.counters.missing)-daily.MaxListed):] {
 		m.Spans = append(m.Spans, daily.CounterSpan{First: s.First, Last: s.Last})

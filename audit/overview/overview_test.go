@@ -277,3 +277,40 @@ func TestADamagedLedgerIsTheAnswer(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestLateSamplesAreNamedAndCounted(t *testing.T) {
+	n := statetest.New(t, statetest.Options{})
+	n.Approve()
+	m := n.Register("road")
+	n.AcceptCaptures(m.Capture(), m.Capture())
+	late := m.Capture()
+	end := (n.NowUnix + 60) * statetest.Second
+	n.NowUnix += 25 * 3600
+	b := n.Batch(late)
+	b.Measurements[0].Disposition = recordv1.Disposition_DISPOSITION_LATE
+	n.Submit(b.Records(), b.Raw)
+	for until, wants := range map[int64][]string{
+		0:   {"no legal effect: road 1 sample.", "3 measurements of 1 meter", "of 3 measurements, 1 were late; of the other 2"},
+		end: {"road 1 sample (1 recorded after the period", "2 measurements of 1 meter", "0 of 2 measurements"},
+	} {
+		r, _ := of(t, n, copyOf(n), overview.Options{UntilUnixNano: until})
+		for _, want := range wants {
+			if answers(r)["Did every meter deliver everything?"].State != overview.Bad || !strings.Contains(r.String(), want) {
+				t.Errorf("%q is not in\n%s", want, r)
+			}
+		}
+	}
+}
+
+func TestThePageShowsLocalTimeFirst(t *testing.T) {
+	n, _ := year(t)
+	r, _ := of(t, n, copyOf(n), overview.Options{})
+	page, err := r.In(time.FixedZone("", -3*3600)).HTML(time.Unix(3600, 0))
+	if err != nil || !bytes.Contains(page, []byte("Made 1969-12-31 22:00 -03:00 (1970-01-01 01:00 UTC)")) ||
+		bytes.Count(page, []byte(" UTC")) != bytes.Count(page, []byte(" -03:00 (")) {
+		t.Errorf("%v\n%s", err, page)
+	}
+	if strings.Contains(r.String(), "-03:00") {
+		t.Errorf("the original report was changed:\n%s", r)
+	}
+}

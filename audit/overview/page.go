@@ -16,7 +16,7 @@ import (
 var english string
 
 var page = template.Must(template.New("page").Funcs(template.FuncMap{
-	"moment": short, "grouped": notation.Grouped, "length": length, "word": func(s State) string { return words[s] },
+	"grouped": notation.Grouped, "length": length, "word": func(s State) string { return words[s] },
 	"inc": func(i int) int { return i + 1 },
 	"share": func(permille int) string {
 		if permille < 0 {
@@ -57,11 +57,11 @@ func (r *Report) HTML(made time.Time) ([]byte, error) {
 		*Report
 		Style                  template.CSS
 		Made                   string
+		Moment                 func(string) string
 		Program                string
 		Striking               []Meter
 		MoreMeters, MoreEvents int
-	}{r, receiptpage.Style(), made.UTC().Format("2006-01-02 15:04 UTC"), version.String(), striking[:min(maxRows,
-		len(striking))],
+	}{r, receiptpage.Style(), r.short(notation.Time(made)), r.short, version.String(), striking[:min(maxRows, len(striking))],
 		max(0, len(striking)-maxRows), max(0, len(events)-maxRows)}
 	copied := *r
 	copied.Events = events[:min(maxRows, len(events))]

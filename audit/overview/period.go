@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/audit/canary"
@@ -15,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/silence"
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
@@ -170,6 +172,7 @@ func (c *collector) followCounters(l *period.Ledger, height uint64, meters []per
 		return nil
 	}
 	late := make([][]period.Sign, len(meters))
+	var counting sync.Mutex
 	if err := period.Concurrently(len(meters), func(i int) error {
 		id, newest := meters[i].ID, meters[i].Newest.Measurement.Counter
 		for _, gap := range (measurements.Counters{}).With(measurements.Span{First: 1, Last: newest}).Without(c.seen[id]) {
@@ -178,12 +181,20 @@ func (c *collector) followCounters(l *period.Ledger, height uint64, meters []per
 				selected.UntilUnixNano = c.UntilUnixNano
 			}
 			for s, err := range l.Listed(selected) {
-				if err == nil {
-					_, _, err = l.Prove(id, s)
-				}
 				if err != nil {
 					return err
 				}
+				leaf, _, err := l.Prove(id, s)
+				if err != nil {
+					return err
+				}
+				m, err := receipt.ParseMeasurement(leaf)
+				if err != nil {
+					return err
+				}
+				counting.Lock()
+				c.lateAfter(m)
+				counting.Unlock()
 				late[i] = append(late[i], s)
 			}
 		}

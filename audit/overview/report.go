@@ -44,8 +44,9 @@ type Report struct {
 	Canaries   *canary.List   `json:"canaries"`
 	Ledger     *audit.Report  `json:"ledger"`
 
-	endsEarly  bool // before the period did
-	onlyPeriod bool // the rest of the ledger was not read
+	endsEarly  bool           // before the period did
+	onlyPeriod bool           // the rest of the ledger was not read
+	zone       *time.Location // in which times are shown first; nil means UTC
 }
 
 // Computations counts what an organisation computed, or what was computed for an owner.
@@ -173,10 +174,23 @@ func (c *collector) report(replayed *audit.Report) (*Report, error) {
 	compareNeighbours(r.Meters)
 	r.standOut()
 	r.account(counted, len(c.Owners) > 0)
+	r.answer()
+	return r, nil
+}
+
+func (r *Report) answer() {
 	r.Answers = []Answer{r.whole(), r.delivered(), r.silence(), r.refusals(), r.computed(), r.attempts(), r.tested(),
 		r.changes()}
 	r.conclude()
-	return r, nil
+}
+
+// In returns a copy of the report whose text and page show times in a zone first. A nil zone means UTC.
+func (r *Report) In(zone *time.Location) *Report {
+	local := *r
+	if local.zone = zone; r.Canaries != nil { // otherwise the ledger is invalid, and its one answer has no times
+		local.answer()
+	}
+	return &local
 }
 
 // odd names who signed another result than most.
@@ -244,6 +258,10 @@ func (r *Report) conclude() {
 			objections[len(objections)-1])
 	case doubts:
 		r.Verdict, r.Conclusion = receipt.Undecidable, "no objection, but not everything could be decided"
+	case len(r.Objections) > 0:
+		r.Verdict = receipt.Verified
+		r.Conclusion = count(len(r.Objections), "statement") + " of the period may contest or correct measurements: " +
+			`see "What changed?". Every other answer is as it should be`
 	case r.onlyPeriod:
 		r.Verdict, r.Conclusion = receipt.Verified, "the period is certified, and every answer is as it should be"
 	default:

@@ -41,6 +41,9 @@ func (r *Report) String() string {
 func (r *Report) Heading() string {
 	switch r.Verdict {
 	case receipt.Verified:
+		if len(r.Objections) > 0 {
+			return "The ledger is in order, but measurements may be contested"
+		}
 		return "Nothing to object to"
 	case receipt.Refuted:
 		return "There are objections"
@@ -57,7 +60,7 @@ func (r *Report) Title() string {
 	if r.From == "" {
 		return "Audit report on " + name
 	}
-	return fmt.Sprintf("Audit report on %s, %s to %s", name, short(r.From), short(r.Until))
+	return fmt.Sprintf("Audit report on %s, %s to %s", name, r.short(r.From), r.short(r.Until))
 }
 
 // CSV has a row for each meter (RFC 4180, but lines end in LF). What a spreadsheet would take for a formula has an
@@ -73,6 +76,7 @@ func (r *Report) CSV() string {
 	for _, o := range r.Organisations {
 		organisations, heading = append(organisations, o.Name), append(heading, "computed_by_"+o.Name)
 	}
+	heading = append(heading, "late_after_period")
 	_ = w.Write(heading) // a strings.Builder takes everything
 	number := func(n uint64) string { return strconv.FormatUint(n, 10) }
 	share := func(permille int) string {
@@ -104,7 +108,7 @@ func (r *Report) CSV() string {
 		for _, o := range organisations {
 			row = append(row, number(m.Computations[o]))
 		}
-		_ = w.Write(row)
+		_ = w.Write(append(row, number(m.LateAfter)))
 	}
 	w.Flush()
 	return b.String()
@@ -124,7 +128,7 @@ func (r *Report) Striking() []Meter {
 
 // weight counts what is conspicuous.
 func (m *Meter) weight() (n int) {
-	for _, is := range []bool{m.Missing+m.Undelivered > 0, len(m.Pauses) > 0, m.StandsOut != ""} {
+	for _, is := range []bool{m.Missing+m.Undelivered+m.Late+m.LateAfter > 0, len(m.Pauses) > 0, m.StandsOut != ""} {
 		if is {
 			n++
 		}

@@ -28,7 +28,8 @@ func newAccount(a *app) *cobra.Command {
 		Long: `Verifies the ledger's blocks with their certificates, and counts the measurements: each
 once for every organisation that endorsed it. Refused and late measurements count too,
 because they cost the same work. Blocks without a certificate do not count; the account
-shows up to which block it counts. Times are block times, in UTC.
+shows up to which block it counts. Times are block times. Days, months and years are those
+of UTC, or of --zone.
 
 --by organisation counts computations; the others show one column for each organisation.
 The ledger does not record who owns a meter: --by owner needs --owners FILE with lines of
@@ -102,6 +103,7 @@ func (a *app) runAccount(ctx context.Context, r *accountRun) error {
 	if err != nil {
 		return err
 	}
+	options.Zone = a.zone.given
 	if a.json && r.csv {
 		return usage("give --json or --csv, not both")
 	}

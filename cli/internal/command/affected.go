@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
 
@@ -32,8 +33,8 @@ func newAffected(a *app) *cobra.Command {
 		Use:   "affected",
 		Short: "List the measurements that rest on a module, a meter, its parameters or a certificate",
 		Long: `Lists every measurement that a defect, a broken seal or a wrong certificate puts in doubt,
-with its considered value and what speaks against it. Several flags narrow the list. Times
-are capture times, in UTC.
+with its considered value and its assessment. Several flags narrow the list. Times
+are capture times, in UTC or in --zone.
 
 Which meters there are, and when each was under the module, is read from all statements on
 them, so a replica can hide none. Each row is verified as in "lacre meter measurements".
@@ -113,7 +114,10 @@ func (a *app) runAffected(ctx context.Context, r *affectedRun) error {
 		if err != nil {
 			return err
 		}
-		r.options.Start = measurements.Start{UnixNano: time.Now().UnixNano(), TreeSize: newest.GetTreeSize()}
+		r.options.Start.UnixNano = time.Now().UnixNano()
+		if certificate, err := tlog.ParseCertificate(newest.GetCertificate()); err == nil { // Read verifies the ledger
+			r.options.Start.TreeSize = certificate.Checkpoint.Size
+		}
 		of := int(newest.GetHeight()) + 1
 		bar := progress.New(a.err, "blocks")
 		replica := present(client)
@@ -145,6 +149,7 @@ func (a *app) runAffected(ctx context.Context, r *affectedRun) error {
 		a.say("warning: %s does not name the owner of %d meters: %s", r.owners, n, strings.Join(total.Unowned[:min(n, 20)],
 			", "))
 	}
+	total.Zone = a.zone.given
 	a.sayStale(r.out, total.Stale)
 	a.say("%s", strings.TrimSuffix(total.String(), "\n"))
 	if !total.Complete {
@@ -179,7 +184,7 @@ func (a *app) listAffected(ctx context.Context, r *affectedRun, scope *affected.
 	case r.csv:
 		out = measurements.NewCSVOfMany(&plainWriter{out: a.out}, scope.Fields)
 	default:
-		out = measurements.NewTable(&plainWriter{out: a.out})
+		out = a.rowTable()
 	}
 	for row, err := range reader.Rows(ctx) {
 		if err == nil {

@@ -43,7 +43,8 @@ anybody try to cheat, and did the endorsers pass the hidden tests? Each answer n
 records that show it, or a command that does.
 
 --html FILE writes the report as one page that needs no other file, --csv FILE a row for each
-meter. The times of the period are block times, in UTC. The ledger does not record who owns a meter:
+meter. The times of the period are block times. The page shows local time first: that of --zone,
+or else of this computer. The ledger does not record who owns a meter:
 --owners FILE has lines of METER,OWNER, as for "lacre account".
 
 By default no result is computed again: "lacre audit" does that, or --sample 1% here.
@@ -150,11 +151,11 @@ func (a *app) runAuditReport(ctx context.Context, r *auditReport) error {
 }
 
 func (a *app) showAuditReport(r *auditReport, made *overview.Report, replayed *audit.Report) error {
-	page, err := made.HTML(time.Now())
+	page, err := made.In(a.zone.display()).HTML(time.Now())
 	if err != nil {
 		return err
 	}
-	if err := a.print(made, plain(made.String())); err != nil {
+	if err := a.print(made, plain(made.In(a.zone.given).String())); err != nil {
 		return err
 	}
 	for path, content := range map[string][]byte{r.html: page, r.table: []byte(made.CSV())} {

@@ -31,7 +31,8 @@ import (
 type app struct {
 	in       io.Reader
 	out, err io.Writer
-	json     bool // --json of the command that runs
+	json     bool     // --json of the command that runs
+	zone     zoneFlag // --zone of a command that takes a time
 }
 
 // Main runs the command line until it ends or SIGINT or SIGTERM comes, and
@@ -83,8 +84,12 @@ replicated ledger keeps the record. Anyone can check a measurement offline.`,
 		}
 	}
 	completeMeters(root)
+	a.addZones(root)
 	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
 		if err := resolveAliases(c); err != nil {
+			return err
+		}
+		if err := resolveDates(c); err != nil {
 			return err
 		}
 		return checkGiven(c)

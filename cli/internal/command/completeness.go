@@ -69,6 +69,7 @@ ledger is certified.`,
 type bound struct {
 	counter  uint64
 	unixNano int64
+	bareDate
 }
 
 // Set implements pflag.Value.
@@ -76,6 +77,7 @@ func (b *bound) Set(text string) (err error) {
 	if b.counter, err = strconv.ParseUint(text, 10, 64); err == nil {
 		return nil
 	}
+	b.bareDate = bareDate(text)
 	b.unixNano, err = notation.ParseMoment(text)
 	return err
 }

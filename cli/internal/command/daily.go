@@ -58,7 +58,8 @@ with what needs attention. Run it again to add newer days: it continues where it
 
 A day is closed once no late sample can be added to it any more; its files then never
 change, and anybody who may read the measurements gets the same bytes. Days that can
-still change are written too, and are marked as provisional.
+still change are written too, and are marked as provisional. Days are UTC days; with
+--zone, --from and --until select all that overlap the local period.
 
 Every block must be certified. The signatures of meters and endorsers are not verified
 again; "lacre audit" does that.
@@ -84,14 +85,17 @@ func (r *dailyRun) dailyFlags(c *cobra.Command) {
 	momentVar(f, &r.until, "until", "day after the last")
 }
 
-func (r *dailyRun) options(ctx context.Context) (o indexer.Options, err error) {
+func (r *dailyRun) options(ctx context.Context, zone *time.Location) (o indexer.Options, err error) {
+	if err := checkPeriod(r.from, r.until); err != nil {
+		return o, err
+	}
+	if day := int64(24 * time.Hour); zone != nil { // the files keep UTC days: take all that overlap the period
+		r.from, r.until = r.from/day*day, (r.until+day-1)/day*day
+	}
 	for name, at := range map[string]int64{"from": r.from, "until": r.until} {
 		if at%int64(24*time.Hour) != 0 {
 			return o, usage("--%s is within a day; days begin at midnight UTC, so write a date alone", name)
 		}
-	}
-	if err := checkPeriod(r.from, r.until); err != nil {
-		return o, err
 	}
 	if r.from != 0 {
 		o.From = time.Unix(0, r.from).UTC()
@@ -107,7 +111,7 @@ func (a *app) runDailyWrite(ctx context.Context, r *dailyRun, dir string) (err e
 	if r.follow && r.every <= 0 {
 		return usage("--every is %v; want more than 0", r.every)
 	}
-	o, err := r.options(ctx)
+	o, err := r.options(ctx, a.zone.given)
 	if err != nil {
 		return err
 	}
@@ -197,7 +201,7 @@ type dailyCheck struct {
 }
 
 func (a *app) runDailyCheck(ctx context.Context, r *dailyRun, dir string) error {
-	o, err := r.options(ctx)
+	o, err := r.options(ctx, a.zone.given)
 	if err != nil {
 		return err
 	}

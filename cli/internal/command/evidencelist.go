@@ -30,7 +30,7 @@ Exit code: 0 nothing is absent; 1 something is.`,
 		Example: `  lacre evidence list my-meter`,
 		Args:    exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			list, unknown, err := a.namedEvidence(c.Context(), &t, args[0])
+			list, unknown, err := namedEvidence(c.Context(), &t, args[0])
 			if err != nil {
 				return err
 			}
@@ -40,6 +40,9 @@ Exit code: 0 nothing is absent; 1 something is.`,
 				})
 			if err != nil {
 				return err
+			}
+			if err := assessEvidence(c.Context(), &t, args[0], list); err != nil { // the exit code is about the evidence
+				a.say("warning: not all measurements could be assessed: %v", err)
 			}
 			absent := evidence.Absent(list)
 			var b strings.Builder
@@ -68,24 +71,26 @@ Exit code: 0 nothing is absent; 1 something is.`,
 
 // namedEvidence asks a replica what the measurements of a meter name; unknown says that it does not
 // tell what speaks against their values.
-func (a *app) namedEvidence(ctx context.Context, t *target, meter string) (list []evidence.Piece, unknown bool,
-	err error) {
+func namedEvidence(ctx context.Context, t *target, meter string) (list []evidence.Piece, unknown bool, err error) {
 	if _, err := t.required(); err != nil {
 		return nil, false, err // it asks a replica and a gateway, and --server names one node
 	}
 	replica := &target{dir: t.dir, as: t.as, patience: t.patience}
 	err = replica.replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
-		if list, unknown, err = evidence.Named(ctx, client, meter); err != nil {
-			return err
-		}
-		bundle, err := new(trustFlags).required(replica)
-		if err == nil {
-			err = evidence.Assess(ctx, client, change.Newer(ctx, client, bundle), meter, list)
-		}
-		if err != nil { // the exit code is about the evidence alone
-			a.say("warning: not all measurements could be assessed: %v", err)
-		}
-		return nil
+		list, unknown, err = evidence.Named(ctx, client, meter)
+		return err
 	})
 	return list, unknown, err
+}
+
+// assessEvidence gives the pieces of a list the assessment of their measurements.
+func assessEvidence(ctx context.Context, t *target, meter string, list []evidence.Piece) error {
+	replica := &target{dir: t.dir, as: t.as, patience: t.patience}
+	bundle, err := new(trustFlags).required(replica)
+	if err != nil {
+		return err
+	}
+	return replica.replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
+		return evidence.Assess(ctx, client, change.Newer(ctx, client, bundle), meter, list)
+	})
 }

@@ -38,11 +38,13 @@ func newMeterMeasurements(a *app) *cobra.Command {
 		Use:   "measurements METER",
 		Short: "List a meter's certified measurements as a table, CSV or JSON",
 		Long: `Lists what a meter measured, with names and units: values and their uncertainties, the
-considered value where a national table applies, refusals, and what speaks against a value.
+considered value where a national table applies, refusals, and the assessment: whether
+the value may be used. A late or contested value is in parentheses; a corrected one is left out.
 
 Every row is verified before it is printed: its receipt by the trust bundle, and names, units
 and considered value by the statements on the ledger. The command stops at the first row that
-is not the certified one. Times are those of the meter's clock, in UTC.
+is not the certified one. Times are those of the meter's clock, in UTC; --zone changes the
+table for people, but not CSV and JSON.
 
 --csv and --json (one object per line) have all values; the table has those with an
 uncertainty. --out FILE adds to FILE: run the same command again, after an interruption or
@@ -78,6 +80,7 @@ Exit code: 0 all rows are verified, 1 a row is refuted, 2 the trust bundle is to
 func (a *app) measurementsOptions(ctx context.Context, r *measurementsRun,
 	meter string) (o measurements.Options, err error) {
 	o.Meter, o.FromUnixNano, o.UntilUnixNano = meter, r.from, r.until
+	o.Zone = a.zone.given
 	if err := checkPeriod(r.from, r.until); err != nil {
 		return o, err
 	}
@@ -127,9 +130,16 @@ func (a *app) rowsTo(r *measurementsRun, o *measurements.Options) (out measureme
 		c.Dropped = dropped
 		out = c
 	default:
-		out = measurements.NewTable(&plainWriter{out: a.out})
+		out = a.rowTable()
 	}
 	return out, out.Flush, nil
+}
+
+// rowTable returns a table for people on stdout.
+func (a *app) rowTable() *measurements.Table {
+	t := measurements.NewTable(&plainWriter{out: a.out})
+	t.Zone = a.zone.given
+	return t
 }
 
 // plainWriter writes whole lines as plain does.
@@ -161,6 +171,7 @@ func (a *app) runMeasurements(ctx context.Context, r *measurementsRun, meter str
 		o.Progress = func(counter, newest uint64) { bar.Set(int(counter), int(newest)) }
 	}
 	totals := measurements.NewTotals(meter, r.sum, o.Have)
+	totals.Zone = o.Zone
 	err = a.writeRows(ctx, r, o, totals, out)
 	bar.Stop()
 	// A quiet day is a table without rows, not a failure of the job that asks every night.

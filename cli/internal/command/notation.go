@@ -21,12 +21,12 @@ import (
 
 // timeVar makes a flag for a time; the zero time stays if it is not given.
 func timeVar(f *pflag.FlagSet, into *time.Time, name, usage string) {
-	f.Var(notation.TimeFlag(into), name, usage)
+	f.Var(&datedValue{Value: notation.TimeFlag(into)}, name, usage)
 }
 
 // momentVar is timeVar for a time on the ledger, in nanoseconds since 1970; 0 stays if it is not given.
 func momentVar(f *pflag.FlagSet, intoUnixNano *int64, name, usage string) {
-	f.Var(notation.MomentFlag(intoUnixNano), name, usage)
+	f.Var(&datedValue{Value: notation.MomentFlag(intoUnixNano)}, name, usage)
 }
 
 func durationVar(f *pflag.FlagSet, into *time.Duration, name string, byDefault time.Duration, usage string) {
@@ -162,8 +162,8 @@ func newNotation() *cobra.Command {
 		fmt.Fprintf(&b, "\n  %-9s %s\n            %s\n", f.Kind, f.Means, strings.Join(f.Examples, "   "))
 	}
 	b.WriteString(`
-The end of a period is not included: --from 2026-01-01 --until 2026-02-01 is January. Times are
-printed in UTC.
+The end of a period is not included: --from 2026-01-01 --until 2026-02-01 is January. With
+--zone America/Sao_Paulo a date is the start of that day there. CSV and JSON have UTC.
 `)
 	return &cobra.Command{Use: "notation", Short: "How times, durations, sizes and addresses are written", Long: b.String()}
 }
