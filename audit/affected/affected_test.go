@@ -386,26 +386,26 @@ func TestRowsOfAFileAreRechecked(t *testing.T) {
 
 func TestACounterInFlightIsNotMissing(t *testing.T) {
 	r := relaid(t)
-	now, size := r.N.NowUnix*statetest.Second, uint64(len(r.N.Store.Leaves))
-	index, _ := r.Index("m-1", 6)
-	hideLast := func(page []*ledgerv1.MeasuredValues) []*ledgerv1.MeasuredValues {
-		return slices.DeleteFunc(page, func(m *ledgerv1.MeasuredValues) bool { return m.GetCounter() == 6 })
-	}
-	gap := []*ledgerv1.CounterRange{{First: 5, Last: 5}}
+	size := uint64(len(r.N.Store.Leaves))
+	fifth, _ := r.Index("m-1", 5)
 	for name, c := range map[string]struct {
-		start    measurements.Start
-		missing  []*ledgerv1.CounterRange
-		inFlight bool
+		unlisted, treeSize uint64
+		lost, inFlight     bool
 	}{
-		"certified after the start":  {measurements.Start{UnixNano: now, TreeSize: index}, nil, true},
-		"left out by the replica":    {measurements.Start{UnixNano: now, TreeSize: size}, nil, false},
-		"gap after a recent capture": {measurements.Start{UnixNano: now - 330*statetest.Second, TreeSize: size}, gap, true},
-		"gap after an old capture":   {measurements.Start{UnixNano: now, TreeSize: size}, gap, false},
+		"the newest came meanwhile":  {unlisted: 6, treeSize: fifth, inFlight: true},
+		"a gap was filled meanwhile": {unlisted: 5, treeSize: fifth, inFlight: true},
+		"the newest was left out":    {unlisted: 6, treeSize: size},
+		"another was left out":       {unlisted: 5, treeSize: size},
+		"a gap stays open":           {unlisted: 5, treeSize: fifth, lost: true},
 	} {
-		if r.Missing, r.Lie = c.missing, nil; c.missing == nil {
-			r.Lie = hideLast
+		if r.Missing = nil; c.lost {
+			r.Missing = []*ledgerv1.CounterRange{{First: c.unlisted, Last: c.unlisted}}
 		}
-		_, total := list(t, r, affected.Question{Meter: "m-1"}, affected.Options{Start: c.start})
+		r.Lie = func(page []*ledgerv1.MeasuredValues) []*ledgerv1.MeasuredValues {
+			return slices.DeleteFunc(page, func(m *ledgerv1.MeasuredValues) bool { return m.GetCounter() == c.unlisted })
+		}
+		_, total := list(t, r, affected.Question{Meter: "m-1"},
+			affected.Options{Start: measurements.Start{TreeSize: c.treeSize}})
 		if total.Complete != c.inFlight || (len(total.InFlight) == 1) != c.inFlight {
 			t.Errorf("%s: %s", name, &total)
 		}

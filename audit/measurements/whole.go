@@ -3,8 +3,6 @@ package measurements
 import (
 	"context"
 	"fmt"
-	"slices"
-	"time"
 
 	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -18,52 +16,6 @@ type Whole struct {
 	Coming  string   // why the meter may have measured more of which nothing is on the ledger yet; empty if it did not
 	// InFlight are counters that were still being delivered or certified when the reading began. They are not Missing.
 	InFlight Counters
-}
-
-// Start is the moment at which a reading began. With the zero value no counter is in flight.
-type Start struct {
-	UnixNano int64
-	TreeSize uint64 // of the newest certified checkpoint
-}
-
-// inFlightFor is how long after its capture a sample that is not on the ledger counts as in flight.
-const inFlightFor = time.Minute
-
-// recent reports whether all counters after a measurement may be in flight. They were not captured before it (rule S3).
-func (s Start) recent(m *receipt.Receipt) bool {
-	return s.UnixNano != 0 && m != nil && m.Sample.CapturedAtUnixNano > s.UnixNano-int64(inFlightFor)
-}
-
-// pending reports whether a counter was certified after the start, or is recorded and awaits its certificate.
-func (r *Reader) pending(ctx context.Context, counter uint64) (bool, error) {
-	if r.options.Start.TreeSize == 0 {
-		return false, nil
-	}
-	meter, err := r.client.GetMeter(ctx, &ledgerv1.GetMeterRequest{MeterId: r.options.Meter})
-	if err != nil {
-		return false, err
-	}
-	m, err := r.receipt(ctx, counter)
-	if m != nil || err != nil {
-		return err == nil && m.Proof.Index >= r.options.Start.TreeSize, err
-	}
-	return counter <= meter.GetNewestCounter() &&
-		!slices.ContainsFunc(meter.GetMissing(), func(gap *ledgerv1.CounterRange) bool {
-			return gap.GetFirst() <= counter && counter <= gap.GetLast()
-		}), nil
-}
-
-// separateInFlight moves the newest gaps to InFlight as long as they follow a recent measurement.
-func (r *Reader) separateInFlight(ctx context.Context, w *Whole) error {
-	for n := len(w.Missing); n > 0 && r.options.Start.UnixNano != 0; n-- {
-		gap := w.Missing[n-1]
-		before, err := r.receipt(ctx, gap.First-1)
-		if err != nil || !r.options.Start.recent(before) {
-			return err
-		}
-		w.Missing, w.InFlight = w.Missing[:n-1], w.InFlight.With(gap)
-	}
-	return nil
 }
 
 // Whole looks at the measurements before and after the span, as Conclude does, and also where the span has none.
@@ -113,23 +65,10 @@ func (r *Reader) closed(ctx context.Context, w *Whole, newest *receipt.Receipt) 
 		return err
 	case coming:
 		w.Coming = why
-	case r.options.Start.recent(newest):
-		w.InFlight = w.InFlight.With(Span{next, next})
 	default:
-		return r.unlisted(ctx, w, next, why)
+		return r.unlisted(ctx, w, next, newest, why)
 	}
 	return nil
-}
-
-// unlisted notes a counter of the span that was not read as in flight or else as open.
-func (r *Reader) unlisted(ctx context.Context, w *Whole, counter uint64, why string) error {
-	pending, err := r.pending(ctx, counter)
-	if pending {
-		w.InFlight = w.InFlight.With(Span{counter, counter})
-	} else {
-		w.open(why)
-	}
-	return err
 }
 
 func (w *Whole) open(why string) {
@@ -172,9 +111,6 @@ func (r *Reader) empty(ctx context.Context, w *Whole) error {
 	return r.beforeSpan(ctx, w, meter.GetNewestCounter())
 }
 
-// maxInFlight bounds the search of beforeSpan.
-const maxInFlight = 64
-
 // beforeSpan looks for a measurement before an empty span, going back from the newest over those in flight.
 func (r *Reader) beforeSpan(ctx context.Context, w *Whole, newest uint64) error {
 	for counter := newest; counter > 0; counter-- {
@@ -192,7 +128,7 @@ func (r *Reader) beforeSpan(ctx context.Context, w *Whole, newest uint64) error 
 			w.open(why)
 			return nil
 		}
-		if err := r.unlisted(ctx, w, counter, why); err != nil || !w.InFlight.Has(counter) {
+		if err := r.unlisted(ctx, w, counter, nil, why); err != nil || !w.InFlight.Has(counter) {
 			return err
 		}
 	}

@@ -17,6 +17,9 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
 
+// inFlightPatience is how long `affected` waits for a counter that may be in flight.
+const inFlightPatience = 3 * time.Second
+
 // affectedRun is the command line of `affected`.
 type affectedRun struct {
 	target
@@ -114,7 +117,7 @@ func (a *app) runAffected(ctx context.Context, r *affectedRun) error {
 		if err != nil {
 			return err
 		}
-		r.options.Start.UnixNano = time.Now().UnixNano()
+		r.options.Start = measurements.Start{UnixNano: time.Now().UnixNano(), Patience: inFlightPatience}
 		if certificate, err := tlog.ParseCertificate(newest.GetCertificate()); err == nil { // Read verifies the ledger
 			r.options.Start.TreeSize = certificate.Checkpoint.Size
 		}
