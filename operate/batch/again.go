@@ -44,7 +44,7 @@ var errOther = map[string]string{
 	record.TypeNodeRegistration: "lacre node register", record.TypeNodeRevocation: "lacre node revoke",
 	record.TypeMeterKeyRollover: "lacre meter rollover", record.TypeCanaryCommitment: "lacre canary prepare",
 	record.TypeCanaryReveal: "lacre canary reveal", record.TypeRawVectorExpiry: "lacre network expire draft",
-	record.TypeEvidenceErasure: "lacre evidence erase",
+	record.TypeEvidenceErasure: "lacre evidence erase", record.TypeMeterReverification: "lacre meter status resealed",
 }
 
 // Draft leaves out what is on the ledger already. The payloads are in the order of the batch.
@@ -121,7 +121,7 @@ func (a *Again) renew(m proto.Message, subject string, place statement.Place) er
 			return errors.New("the meter is registered already: change it with \"lacre meter parameters\" or \"lacre meter status\"")
 		}
 	case *recordv1.MeterStatus:
-		if a.AtUnixNano != 0 && m.GetEffectiveAtUnixNano() != 0 {
+		if a.AtUnixNano != 0 && statement.ChosenMeterBegin(m.GetAction()) {
 			m.EffectiveAtUnixNano = a.AtUnixNano
 		}
 	case *recordv1.AlgorithmStatus:

@@ -96,6 +96,8 @@ func (k *Known) before(number int, m proto.Message) (*Before, error) {
 		b, err = k.parameters(m)
 	case *recordv1.MeterStatus:
 		b, err = k.status(m)
+	case *recordv1.MeterReverification:
+		b, err = k.reverification(m)
 	case *recordv1.NationalTable:
 		b, err = k.table(m)
 	default:

@@ -23,6 +23,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
@@ -32,7 +33,7 @@ import (
 
 // Drafting makes a statement of each line of an office's table.
 type Drafting struct {
-	Change    string // Register, Parameters, or one of statement.MeterActions
+	Change    string // Register, Parameters, Resealed, or one of statement.MeterActions
 	Ledger    state.View
 	NetworkID digest.Digest
 	Now       time.Time
@@ -43,17 +44,20 @@ type Drafting struct {
 	Ignore []string          // columns to leave out
 	// Load, if not nil, is called once with the table's meters before any is looked up in Ledger.
 	Load func(meters []string) error
+	// Complete is CompleteReverification with a replica. Only Resealed needs it.
+	Complete func(*statev1.Meter, *recordv1.MeterReverification) error
 }
 
 // The changes that are no statement.MeterActions.
 const (
 	Register   = "register"
 	Parameters = "parameters"
+	Resealed   = "resealed"
 )
 
 // Changes are what a table can say of its meters.
 func Changes() []string {
-	return append([]string{Register, Parameters}, slices.Sorted(maps.Keys(statement.MeterActions))...)
+	return append([]string{Register, Parameters, Resealed}, slices.Sorted(maps.Keys(statement.MeterActions))...)
 }
 
 var sited = []string{"module", "rate", "spacing", "site", "latitude", "longitude", "lane", "seal", "table"}
@@ -71,6 +75,10 @@ func (d *Drafting) columns() ([]string, error) {
 			"public-key", "tls-spki"}, sited, parameters(schemas)), nil
 	case d.Change == Parameters:
 		return slices.Concat([]string{"meter", "at", "reason"}, sited, parameters(schemas)), nil
+	case d.Change == Resealed:
+		return []string{"meter", "seal", "certificate", "from", "until", "public-key", "tls-spki", "reason"}, nil
+	case action == recordv1.MeterAction_METER_ACTION_SEAL_BROKEN:
+		return []string{"meter", "last-intact", "reason"}, nil
 	case !isStatus:
 		return nil, fmt.Errorf("unknown change %q: want one of %s", d.Change, strings.Join(Changes(), ", "))
 	case action == recordv1.MeterAction_METER_ACTION_VERIFIED:
@@ -153,7 +161,10 @@ func (d *Drafting) load(lines []*line) error {
 // distinctKeys reports a key that an earlier line has too. The ledger would refuse the second registration only after
 // it has recorded the first.
 func (l *line) distinctKeys(m proto.Message, lines map[string]int) {
-	r, ok := m.(*recordv1.MeterRegistration)
+	r, ok := m.(interface {
+		GetKey() []byte
+		GetTlsSpki() []byte
+	})
 	if !ok {
 		return
 	}
@@ -205,11 +216,15 @@ func (d *Drafting) message(l *line, id string) (proto.Message, error) {
 		return nil, nil
 	case d.Change == Parameters:
 		return d.parameters(l, id, place)
+	case d.Change == Resealed:
+		return d.reverification(l, id, place)
 	}
 	action := statement.MeterActions[d.Change]
 	m := &recordv1.MeterStatus{Header: place.Header(subject, d.Now), MeterId: id, Action: action, Reason: l.text("reason")}
 	if action == recordv1.MeterAction_METER_ACTION_VERIFIED {
 		m.Verification = d.verification(l)
+	} else if action == recordv1.MeterAction_METER_ACTION_SEAL_BROKEN {
+		m.EffectiveAtUnixNano = l.moment("last-intact", 0)
 	} else if statement.ChosenMeterBegin(action) {
 		m.EffectiveAtUnixNano = l.moment("at", d.Now.UnixNano())
 	}

@@ -28,6 +28,12 @@ func certifiedBy(m proto.Message, before *Before) *certified {
 	switch m := m.(type) {
 	case *recordv1.MeterRegistration:
 		return &certified{m.GetMeterId(), m.GetVerification().GetCertificate(), m.GetSite().GetName(), m.GetSeal()}
+	case *recordv1.MeterReverification:
+		c := &certified{meter: m.GetMeterId(), certificate: m.GetVerification().GetCertificate(), seal: m.GetSeal()}
+		if before != nil {
+			c.site = before.Site
+		}
+		return c
 	case *recordv1.MeterStatus:
 		if m.GetVerification() == nil {
 			return nil

@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -40,7 +41,7 @@ type meterBatch struct {
 func newMeterBatch(a *app) *cobra.Command {
 	var m meterBatch
 	c := &cobra.Command{
-		Use:   "batch register|parameters|verified|suspend|resume|seal-broken|key-compromised|decommission TABLE",
+		Use:   "batch register|parameters|verified|suspend|resume|seal-broken|resealed|key-compromised|decommission TABLE",
 		Short: "Draft a statement about each meter of a table, all in one file",
 		Long: `Reads a table (.xlsx, .ods or CSV) with a line for each of up to 100,000 meters, and
 writes one file with a statement about each. "lacre approval sign" shows it as a list and
@@ -107,6 +108,7 @@ func (a *app) runMeterBatch(ctx context.Context, m *meterBatch, change, table st
 	if unused := d.Unused(rows); len(unused) > 0 {
 		a.say("%s is a list of meters; %q does not use its columns %s", table, change, strings.Join(unused, ", "))
 	}
+	d.Complete = func(meter *statev1.Meter, r *recordv1.MeterReverification) error { return m.complete(ctx, meter, r) }
 	messages, err := d.Draft(rows)
 	if err != nil {
 		return fmt.Errorf("%s: %w", table, err)
@@ -119,6 +121,9 @@ func (a *app) writeBatch(ctx context.Context, m *meterBatch, ledger *follower.Sn
 	messages []proto.Message) error {
 	known, err := m.onLedger(ctx, a, ledger, messages...)
 	if err != nil {
+		return err
+	}
+	if err := checkDrafts(ctx, ledger, known, messages...); err != nil {
 		return err
 	}
 	file, b, err := m.noted(ctx, a, known, messages)

@@ -36,8 +36,8 @@ number in "lacre meter history".
                            without them, it should not have been recorded. The
                            one before still ends where this one began; the command
                            says how to restate it
-  a broken seal, a         nothing else is needed: the meter serves again
-  suspension, its end,
+  a broken seal, a         nothing else is needed: the meter serves again,
+  suspension, its end,     unless a newer report bars it
   a decommissioning
   parameters that are not  nothing else is needed: they never come into force
   in force yet
@@ -47,7 +47,8 @@ number in "lacre meter history".
   the registration's       --reason says what is right
   words, such as its model
 
-A compromised key cannot be corrected: register the meter again under another id.`,
+A compromised key cannot be corrected, and a seal that really broke must not be:
+use "lacre meter status resealed".`,
 		Example: `  lacre meter correct my-meter --statement 3 --reason "the seal of another meter was broken" --out correction.json
   lacre meter correct my-meter --statement 2 --certificate 2026/417 --from 2026-03-01 --until 2027-03-01 --reason "mistyped" --out correction.json
   lacre meter correct my-meter --statement 1 --right 4 --reason "the loops are 2,000 mm apart" --out correction.json`,

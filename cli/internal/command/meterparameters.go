@@ -90,6 +90,9 @@ func (a *app) runMeterParameters(ctx context.Context, p *meterParameters, id str
 	if err != nil {
 		return err
 	}
+	if err := checkDrafts(ctx, l.snapshot, known, m); err != nil {
+		return err
+	}
 	a.sayMeasuring(known.Meters[id].GetNewestCapturedAtUnixNano(), at)
 	if err := a.put(statement.OddParameters(m, known.Schemas(statement.BuiltIn)), &answered{}); err != nil {
 		return err

@@ -151,6 +151,11 @@ func (a *app) runRegister(ctx context.Context, r *registration, id string, given
 	if err != nil {
 		return err
 	}
+	if r.draft != "" { // otherwise the ledger answers at once
+		if err := r.checkDraft(ctx, a, known, draft); err != nil {
+			return err
+		}
+	}
 	if err := os.MkdirAll(dir, 0o700); err != nil { // of a meter whose keys are elsewhere
 		return err
 	}

@@ -31,26 +31,18 @@ and tls.pem, which "lacre meter keygen" makes.`,
 			if dir == "" || first == 0 {
 				return usage("give --new DIR (the new key) and --first-counter N (the first counter that it signs)")
 			}
-			signer, err := statement.ReadKey(filepath.Join(dir, "key.pem"))
+			key, spki, err := readMeterKeys(dir)
 			if err != nil {
 				return err
 			}
-			kind, err := sample.KindOf(signer.Public())
-			if err != nil {
-				return err
-			}
-			key, err := signature.KeyOf(kind, signer.Public())
-			if err != nil {
-				return err
-			}
-			tls, err := identity.Load(filepath.Join(dir, "tls.pem"))
-			if err != nil {
-				return err
-			}
-			spki := tls.SPKI()
-			m := &recordv1.MeterKeyRollover{MeterId: args[0], Key: key.Bytes(), FirstCounter: first, TlsSpki: spki[:]}
+			m := &recordv1.MeterKeyRollover{MeterId: args[0], Key: key, FirstCounter: first, TlsSpki: spki}
 			if m.Header, err = d.header(c.Context(), args[0]); err != nil {
 				return err
+			}
+			if d.networkID == "" {
+				if err := d.checkDraft(c.Context(), a, d.listed(c.Context(), a, m), m); err != nil {
+					return err
+				}
 			}
 			return a.writeDraft(d.out, m)
 		},
@@ -59,4 +51,26 @@ and tls.pem, which "lacre meter keygen" makes.`,
 	c.Flags().StringVar(&dir, "new", "", "directory with the new key.pem and tls.pem")
 	c.Flags().Uint64Var(&first, "first-counter", 0, "the first counter that the new key signs")
 	return c
+}
+
+// readMeterKeys returns the tagged public key and the TLS key's digest from a directory of "lacre meter keygen".
+func readMeterKeys(dir string) (tagged, tlsSPKI []byte, err error) {
+	signer, err := statement.ReadKey(filepath.Join(dir, "key.pem"))
+	if err != nil {
+		return nil, nil, err
+	}
+	kind, err := sample.KindOf(signer.Public())
+	if err != nil {
+		return nil, nil, err
+	}
+	key, err := signature.KeyOf(kind, signer.Public())
+	if err != nil {
+		return nil, nil, err
+	}
+	tls, err := identity.Load(filepath.Join(dir, "tls.pem"))
+	if err != nil {
+		return nil, nil, err
+	}
+	spki := tls.SPKI()
+	return key.Bytes(), spki[:], nil
 }

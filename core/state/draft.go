@@ -1,0 +1,61 @@
+package state
+
+import (
+	"math"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/wire"
+	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+)
+
+// CheckMeterDraft returns the error with which the ledger would refuse a statement on a meter at a time, if the right
+// keys signed it. It runs the transition itself and writes nothing. chain holds the meter's newest counter and capture
+// time, which a follower's view lacks; if it is nil, the rules about them are not checked.
+func CheckMeterDraft(view View, m proto.Message, chain *statev1.MeterChain, nowUnixNano int64) error {
+	st, err := unsigned(m)
+	if err != nil {
+		return err
+	}
+	b := newBlock(view, Options{Administrative: chain == nil})
+	if b.config, err = GetConfig(view); err != nil {
+		return err
+	}
+	b.blockTimeUnixNano = nowUnixNano
+	if chain == nil {
+		chain = &statev1.MeterChain{}
+	}
+	b.putMessage(ChainKey(strings.TrimPrefix(st.subject, record.SubjectMeter(""))), chain)
+	if st.envelope, err = record.SignStatement(record.TypeOf(m), wire.MustEncode(m)); err != nil {
+		return err
+	}
+	st.digest = st.envelope.Digest()
+	if err := CheckForm(m, b.recordVersion(st)); err != nil {
+		return err
+	}
+	if err := st.body.check(st); err != nil {
+		return err
+	}
+	if _, err := st.body.authority(b.reader, b.config); err != nil {
+		return err
+	}
+	return st.body.apply(b, st, &statev1.StatementRef{Sequence: st.sequence, Digest: st.digest.Bytes(),
+		Index: math.MaxInt64})
+}
+
+// MeterDraftRanges returns the keys outside ResidentRanges that CheckMeterDraft reads for a statement, so that a
+// follower can fetch those of many statements together.
+func MeterDraftRanges(m proto.Message) (ranges []KeyRange) {
+	if about, ok := m.(interface{ GetMeterId() string }); ok {
+		ranges = append(ranges, OneKey(MeterKey(about.GetMeterId())))
+	}
+	if k, ok := m.(newKey); ok && len(k.GetKey()) > 0 {
+		ranges = append(ranges, OneKey(signedByKey(k.GetKey())))
+		if len(k.GetTlsSpki()) > 0 {
+			ranges = append(ranges, OneKey(tlsKey(k.GetTlsSpki())))
+		}
+	}
+	return ranges
+}
