@@ -148,7 +148,7 @@ func (c *collector) wants(counter uint64, capturedAtUnixNano int64) bool {
 	return true
 }
 
-// statement keeps the meter's registration and rollovers.
+// statement keeps the meter's registration and the statements that give it a new key.
 func (c *collector) statement(e *recordv1.Envelope, at item) {
 	switch e.GetPayloadType() {
 	case record.TypeMeterRegistration:
@@ -161,7 +161,31 @@ func (c *collector) statement(e *recordv1.Envelope, at item) {
 		if record.Decode(e.GetPayload(), record.MaxBytes, m) == nil && m.GetMeterId() == c.Meter {
 			c.rollovers = append(c.rollovers, at)
 		}
+	case record.TypeMeterReverification:
+		if m := reverification(e); m.GetMeterId() == c.Meter && len(m.GetKey()) > 0 {
+			c.rollovers = append(c.rollovers, at)
+		}
 	}
+}
+
+// reverification decodes a statement of that type, and returns nil for any other.
+func reverification(e *recordv1.Envelope) *recordv1.MeterReverification {
+	m := new(recordv1.MeterReverification)
+	if e.GetPayloadType() != record.TypeMeterReverification || record.Decode(e.GetPayload(), record.MaxBytes, m) != nil {
+		return nil
+	}
+	return m
+}
+
+// keysUpTo omits the statements from the first re-verification on whose key signs only counters above last. Verifiers
+// that do not know re-verifications can then still check a file.
+func keysUpTo(statements []*recordv1.ProvenRecord, last uint64) []*recordv1.ProvenRecord {
+	for i, p := range statements {
+		if r, err := record.Parse(p.GetRecord()); err == nil && reverification(r.GetStatement()).GetFirstCounter() > last {
+			return statements[:i]
+		}
+	}
+	return statements
 }
 
 // check judges the certificate of a block that was read again, which no audit did.
@@ -229,8 +253,8 @@ func (c *collector) build(tree certified, prove func(item) (*recordv1.ProvenReco
 	var files [][]byte
 	for ; first <= last; first += completeness.MaxMeasurements {
 		f := &recordv1.Completeness{Certificate: tree.text, FirstCounter: first,
-			LastCounter: min(last, first+completeness.MaxMeasurements-1), Registration: statements[0],
-			Rollovers: statements[1:]}
+			LastCounter: min(last, first+completeness.MaxMeasurements-1), Registration: statements[0]}
+		f.Rollovers = keysUpTo(statements[1:], f.GetLastCounter())
 		var items []item
 		for ; len(counters) > 0 && counters[0] <= f.GetLastCounter(); counters = counters[1:] {
 			items = append(items, c.measurements[counters[0]])

@@ -90,14 +90,7 @@ func (o *objector) meter(id string, row *daily.Meter) error {
 			return c.GetVerification() == nil && digest.Digest(c.GetStatement()) == one.statement
 		})
 	})
-	if meter.GetBarred() {
-		for i := range said {
-			if kind := said[i].kind; (kind == daily.SealBroken || kind == daily.KeyCompromised) &&
-				(row != nil || said[i].from > end-barredShown) {
-				o.object(about, kind, &statev1.Span{FromUnixNano: said[i].from}, &said[i])
-			}
-		}
-	}
+	o.bars(about, meter, said, row != nil)
 	if row == nil {
 		return nil
 	}
@@ -119,6 +112,27 @@ func (o *objector) meter(id string, row *daily.Meter) error {
 	}
 	o.unverified(about, meter)
 	return o.doubts(about, meter, said)
+}
+
+// bars lists the uncorrected reports of a broken seal or a compromised key. A report that a re-verification ended is
+// listed until the day of that re-verification.
+func (o *objector) bars(about daily.Objection, meter *statev1.Meter, said []stated, measured bool) {
+	for i, one := range said {
+		if one.kind != daily.SealBroken && one.kind != daily.KeyCompromised {
+			continue
+		}
+		span := &statev1.Span{FromUnixNano: one.from}
+		listed := meter.GetBarred() && (measured || one.from >= o.day.GetUntilUnixNano()-barredShown)
+		for _, r := range meter.GetReverifications() {
+			if r.GetStatement().GetIndex() > one.index {
+				span.UntilUnixNano, listed = r.GetFromUnixNano(), r.GetFromUnixNano() > o.day.GetFromUnixNano()
+				break
+			}
+		}
+		if listed {
+			o.object(about, one.kind, span, &said[i])
+		}
+	}
 }
 
 // newest is the last statement of a kind that counts from a time on, 0 for any; nil for none.

@@ -180,3 +180,25 @@ func TestDoubtedParametersAreNamedWhileTheyCount(t *testing.T) {
 		}
 	}
 }
+
+func TestS9_ABrokenSealIsListedUntilTheReverification(t *testing.T) {
+	l := foundUnder(t, 5)
+	begin := l.NowUnix
+	for day := range int64(5) {
+		l.NowUnix = begin + day*secondsOfDay + 3600
+		l.Measure([]int{0, 1}, pulses("m-1", 500)...)
+		if l.NowUnix += 60; day == 1 {
+			l.Accept(l.Sign(l.BrokenSeal("m-1", (begin+secondsOfDay)*statetest.Second), statetest.Body()))
+			l.Reseal("m-1", true)
+		}
+		l.Measure([]int{0, 1}, pulses("m-1", 500)...)
+	}
+	days := read(t, &client{n: l}, Options{})
+	if got := days[1].Summary.Objections; len(got) != 1 || got[0].Kind != daily.SealBroken ||
+		!strings.HasPrefix(got[0].From, "2026-01-02T00:00:00") || !strings.HasPrefix(got[0].Until, "2026-01-02T01:01:01") {
+		t.Errorf("the day of the broken seal has the objections %+v", got)
+	}
+	if got := days[2].Summary.Objections; len(got) != 0 {
+		t.Errorf("the next day has the objections %+v", got)
+	}
+}

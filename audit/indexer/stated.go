@@ -148,6 +148,13 @@ func statedBy(payloadType string, payload []byte, recordedUnixNano int64) (*stat
 		}
 		return &stated{subject: record.SubjectMeter(m.GetMeterId()), kind: verified,
 			from: m.GetVerification().GetValidFromUnixNano()}, nil
+	case record.TypeMeterReverification:
+		m := new(recordv1.MeterReverification)
+		if err := wire.Decode(payload, m); err != nil {
+			return nil, err
+		}
+		return &stated{subject: record.SubjectMeter(m.GetMeterId()), kind: verified,
+			from: m.GetVerification().GetValidFromUnixNano()}, nil
 	case record.TypeMeterStatus:
 		m := new(recordv1.MeterStatus)
 		if err := wire.Decode(payload, m); err != nil {

@@ -212,6 +212,10 @@ func (c *collector) read(e *envelope.Envelope) (what string, err error) {
 		c.meter(m.GetMeterId(), m.GetKey(), m.GetFirstCounter())
 	case *recordv1.MeterKeyRollover:
 		c.meter(m.GetMeterId(), m.GetKey(), m.GetFirstCounter())
+	case *recordv1.MeterReverification:
+		if len(m.GetKey()) > 0 {
+			c.meter(m.GetMeterId(), m.GetKey(), m.GetFirstCounter())
+		}
 	case *recordv1.AlgorithmStatus:
 		return words(m.GetAction().String(), "ALGORITHM_ACTION_") + ": " + m.GetReason(), nil
 	}

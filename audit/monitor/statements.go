@@ -22,7 +22,7 @@ import (
 var kindOf = map[string]Kind{
 	record.TypeApproval: Approval, record.TypeAlgorithmStatus: Approval, record.TypeMeterRegistration: Meter,
 	record.TypeMeterStatus: Meter, record.TypeMeterKeyRollover: Meter, record.TypeMeterParameters: Parameters,
-	record.TypeCorrection: Correction, record.TypeDoubt: Doubt,
+	record.TypeCorrection: Correction, record.TypeDoubt: Doubt, record.TypeMeterReverification: Meter,
 }
 
 // statements tells what the records of a replayed block say.

@@ -74,6 +74,7 @@ var stated = []struct{ payload, what string }{
 	{record.TypeApproval, "approvals"}, {record.TypeAlgorithmStatus, "changes of approvals"},
 	{record.TypeMeterRegistration, "registrations of meters"}, {record.TypeMeterStatus, "changes of meters' standing"},
 	{record.TypeMeterParameters, "parameters or seals"}, {record.TypeMeterKeyRollover, "new keys of meters"},
+	{record.TypeMeterReverification, "re-verifications under a new seal"},
 	{record.TypeCorrection, "corrections"}, {record.TypeDoubt, "doubts"}, {record.TypeNationalTable, "national tables"},
 }
 

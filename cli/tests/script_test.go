@@ -92,7 +92,7 @@ func TestScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exits, "awaits": awaits, "dropper": dropper, "wrongclock": wrongclock, "start": start, "stop": stop,
-			"flip": flip, "public": public, "replace": replace,
+			"flip": flip, "public": public, "replace": replace, "moment": moment,
 		},
 	})
 }
@@ -229,4 +229,14 @@ func public(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("%s holds no 64 hexadecimal digits", args[1])
 	}
 	ts.Setenv(args[0], found)
+}
+
+// moment sets an environment variable to the time after a duration from now, in RFC 3339.
+func moment(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 {
+		ts.Fatalf("usage: moment NAME DURATION")
+	}
+	d, err := time.ParseDuration(args[1])
+	ts.Check(err)
+	ts.Setenv(args[0], time.Now().Add(d).UTC().Format(time.RFC3339Nano))
 }

@@ -182,6 +182,24 @@ func (v *verifier) statement(p *recordv1.ProvenRecord, what string, m proto.Mess
 	return nil
 }
 
+// keyStatement is a statement that gives a meter a new key.
+type keyStatement interface {
+	proto.Message
+	GetMeterId() string
+	GetKey() []byte
+	GetFirstCounter() uint64
+}
+
+// keyStatementOf returns an empty message for an item of rollovers. replaces is true for a re-verification, whose key
+// also replaces earlier keys that never signed.
+func keyStatementOf(p *recordv1.ProvenRecord) (m keyStatement, replaces bool) {
+	r, err := record.Parse(p.GetRecord())
+	if err == nil && r.GetStatement().GetPayloadType() == record.TypeMeterReverification {
+		return new(recordv1.MeterReverification), true
+	}
+	return new(recordv1.MeterKeyRollover), false
+}
+
 // meter takes the meter's identity and keys from registration and rollovers.
 func (v *verifier) meter() error {
 	reg := new(recordv1.MeterRegistration)
@@ -204,7 +222,8 @@ func (v *verifier) meter() error {
 	v.keys.Keys = []*statev1.MeterKey{{Key: reg.GetKey(), FirstCounter: reg.GetFirstCounter(),
 		Index: v.file.GetRegistration().GetIndex()}}
 	for i, p := range v.file.GetRollovers() {
-		what, rollover := fmt.Sprintf("rollover %d", i), new(recordv1.MeterKeyRollover)
+		what := fmt.Sprintf("rollover %d", i)
+		rollover, replaces := keyStatementOf(p)
 		if err := v.statement(p, what, rollover); err != nil {
 			return err
 		}
@@ -212,7 +231,7 @@ func (v *verifier) meter() error {
 		switch {
 		case rollover.GetMeterId() != reg.GetMeterId():
 			return fmt.Errorf("%s is of meter %q, the registration of %q", what, rollover.GetMeterId(), reg.GetMeterId())
-		case p.GetIndex() <= last.GetIndex() || rollover.GetFirstCounter() <= last.GetFirstCounter():
+		case p.GetIndex() <= last.GetIndex() || !replaces && rollover.GetFirstCounter() <= last.GetFirstCounter():
 			return fmt.Errorf("%s is record %d, for counters from %d, the key before it record %d, from %d: want ascending ones",
 				what, p.GetIndex(), rollover.GetFirstCounter(), last.GetIndex(), last.GetFirstCounter())
 		}

@@ -245,6 +245,15 @@ submit correction.dsse
 lacre meter list --network network --csv | grep '^br-7,in service'
 refused 'was corrected already' lacre meter correct br-7 --statement 2 --reason again --network network
 
+lacre meter status seal-broken br-17 --last-intact "$today" --reason 'found open' --network network --out broken-17.json
+sign broken-17.json broken-17.dsse "${body[@]}"
+submit broken-17.dsse
+lacre meter status resealed br-17 --seal 5017 --certificate 2026/517 --until "$(date -u -d '+1 year' +%Y-%m-%d)" \
+  --network network --out resealed.json
+sign resealed.json resealed.dsse "${body[@]}"
+submit resealed.dsse
+lacre meter list --network network --csv | grep '^br-17,in service'
+
 lacre meter keygen br-101 --network network
 lacre meter register br-101 --network network --spacing 2000 --draft register-101.json
 sign register-101.json register-101.dsse "${body[@]}"

@@ -54,8 +54,10 @@ def _judge(data, trust):
     need(c["first_counter"] >= registration["first_counter"], "the span begins before the meter's first counter")
     keys = [(registration["first_counter"], c["registration"]["index"], registration["key"])]
     for item in c["rollovers"]:
-        r = Statement(opened(item), verify.STATEMENT % "meter-key-rollover").body
-        need(r["meter_id"] == meter and item["index"] > keys[-1][1] and r["first_counter"] > keys[-1][0], "rollovers do not fit")
+        replaces = verify.payload_type(item) == verify.REVERIFICATION
+        r = Statement(opened(item), verify.REVERIFICATION if replaces else verify.STATEMENT % "meter-key-rollover").body
+        need(r["meter_id"] == meter and item["index"] > keys[-1][1], "rollovers do not fit")
+        need(replaces or r["first_counter"] > keys[-1][0], "rollovers do not fit")
         keys.append((r["first_counter"], item["index"], r["key"]))
     for _, _, key in keys:
         crypto.check_key(key, crypto.ED25519, crypto.ZIP215, crypto.P256)

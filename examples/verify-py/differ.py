@@ -125,6 +125,10 @@ def main():
     proven = verify.read(os.path.join(RECEIPTS, "register.bundle"))
     cases = [("bundle with a register proof", proven), *since(wire.decode("Bundle", proven))]
     found += compare(given.judge, "register.trust", cases, count, "register.bundle")
+    for number in (1, 2, 3):
+        resealed = verify.read(os.path.join(RECEIPTS, "resealed-%d.bundle" % number))
+        cases = [("bundle of a re-sealed meter", resealed), *since(wire.decode("Bundle", resealed))]
+        found += compare(given.judge, "resealed.trust", cases, count)
     print("%d inputs: %s; %d differences" % (sum(count.values()), ", ".join("%d %s" % (n, v) for v, n in sorted(count.items())), found))
     return 1 if found or set(count) != set(verify.EXIT) else 0
 

@@ -47,7 +47,7 @@ def correct(meter, body):
         return
     action, at = wrong.body["action"], wrong.body["effective_at_unix_nano"]
     if action == 3:
-        meter.always = meter.compromised
+        meter.withdrawn.add(wrong.digest)
     elif action == 6:
         meter.ended = None
     elif action == 1:

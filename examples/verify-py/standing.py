@@ -1,6 +1,6 @@
 """What became of a measurement since (docs/formats.md, "What became of it"): the statements on its meter and its module, applied
 one by one, and those after which the ledger would not take the capture any more."""
-from typing import Any, Optional
+from typing import Any, Iterator, Optional
 
 import crypto
 import marks
@@ -30,7 +30,7 @@ class Thing:
 
     def __init__(self):
         self.always, self.ended, self.suspensions, self.valid = False, None, [], []
-        self.compromised = False  # a correction of a broken seal leaves that
+        self.withdrawn = set()  # digests of the reports of a broken seal that were corrected
         self.corrected = {}  # by the digest of a statement, the verification that counts in place of its own
 
     def covered(self, spans, at):
@@ -56,25 +56,42 @@ class Meter(Thing):
             if self.valid and v["valid_from_unix_nano"] < self.valid[-1][1]:
                 self.valid[-1] = (self.valid[-1][0], v["valid_from_unix_nano"])
             self.valid.append((v["valid_from_unix_nano"], v["valid_until_unix_nano"]))
+        if "reports" in body:
+            replaced = "the verification that covered the capture was replaced by "
+            return replaced + body["verification"]["certificate"], 0, body["reason"]
         if not action:
             return said
         at, texts = body["effective_at_unix_nano"], {
-            1: name + " was suspended", 3: "the seal of %s was reported broken" % name, 4: "the key of %s was reported compromised" % name,
+            1: name + " was suspended",
             5: "the verification that covered the capture was replaced by " + (body["verification"] or {"certificate": ""})["certificate"],
             6: name + " was decommissioned"}
         self.suspend(action, at)
-        self.always, self.compromised = self.always or action in (3, 4), self.compromised or action == 4
         self.ended = at if action == 6 else self.ended
         return texts.get(action, said[0]), at, body["reason"]
 
     def standing(self, at):
-        if self.always:
-            return "barred"
+        """The standing of a capture, apart from bars."""
         if self.ended is not None and at >= self.ended:
             return "decommissioned"
         if self.covered(self.suspensions, at):
             return "suspended"
         return "in service" if self.covered(self.valid, at) else "out of verification"
+
+    def bars(self, later: list[Stated], captured: int) -> Iterator[tuple[Stated, str]]:
+        """Yields each report among the statements after a measurement that contests it, with what to say of it."""
+        same_seal = same_key = True
+        for stated in later:
+            body = stated.statement.body
+            name, action, intact = "meter " + body["meter_id"], body.get("action"), body.get("effective_at_unix_nano")
+            if "reports" in body:
+                same_seal, same_key = False, same_key and not body["key"]
+            elif action == 3 and stated.statement.digest not in self.withdrawn:
+                if captured > intact if intact else same_seal:
+                    seen = ", last seen intact at %s," % date(intact) if intact else ""
+                    yield stated, "the seal of %s%s was reported broken" % (name, seen)
+            elif action == 4 and same_key:
+                same_key = False
+                yield stated, "the key of %s was reported compromised" % name
 
 
 class Module(Thing):
@@ -106,6 +123,14 @@ class Module(Thing):
 
 def against(on_meter, on_module, index, captured_at_unix_nano, recorded_unix_nano):
     """One sentence for each statement after the measurement, record `index`, that speaks against its value."""
+    def sentence(stated: Stated, what: str, since: int, why: str) -> tuple[int, str]:
+        when = "on " + date(stated.block_time_unix_nano) if stated.block_time_unix_nano else "in record %d" % stated.index
+        if since:
+            when = "from %s, as stated %s" % (date(since), when)
+        recorded = " on " + date(recorded_unix_nano) if recorded_unix_nano else ""
+        why = ": " + " ".join(why.split()) if why else ""
+        return stated.index, "%s %s, after this measurement was recorded%s%s" % (what, when, recorded, why)
+
     out = []
     for thing, list_of in ((Meter(), on_meter), (Module(), on_module)):
         recorded = last = None
@@ -118,13 +143,12 @@ def against(on_meter, on_module, index, captured_at_unix_nano, recorded_unix_nan
             elif now == recorded:
                 found = []
             elif now != last:
-                when = "on " + date(stated.block_time_unix_nano) if stated.block_time_unix_nano else "in record %d" % stated.index
-                if since:
-                    when = "from %s, as stated %s" % (date(since), when)
-                found.append("%s %s, after this measurement was recorded%s%s" % (
-                    what, when, " on " + date(recorded_unix_nano) if recorded_unix_nano else "", ": " + " ".join(why.split()) if why else ""))
+                found.append(sentence(stated, what, since, why))
             last = now
-        out += found
+        if isinstance(thing, Meter):
+            bars = thing.bars([stated for stated in list_of if stated.index > index], captured_at_unix_nano)
+            found += [sentence(stated, what, 0, stated.statement.body["reason"]) for stated, what in bars]
+        out += [text for _, text in sorted(found)]
     return out
 
 

@@ -16,9 +16,11 @@ TYPES = {STATEMENT % name: message for name, message in (
     ("network-config", "NetworkConfig"), ("node-registration", "NodeRegistration"),
     ("meter-registration", "MeterRegistration"), ("meter-key-rollover", "MeterKeyRollover"),
     ("meter-parameters", "MeterParameters"), ("meter-status", "MeterStatus"),
+    ("meter-reverification", "MeterReverification"),
     ("national-table", "NationalTable"), ("algorithm-status", "AlgorithmStatus"),
     ("correction", "Correction"), ("doubt", "Doubt"))}
 MAX_RECORD = 60000
+REVERIFICATION = STATEMENT % "meter-reverification"
 
 
 class Missing(Exception):
@@ -290,3 +292,11 @@ def parse_approval(data):
     need(nanoseconds(p["validity"]["notBefore"]) < nanoseconds(p["validity"]["notAfter"]), "validity ends before it begins")
     p["algorithm"] = bytes.fromhex(v["subject"][0]["digest"]["sha256"])
     return p
+
+
+def payload_type(item: dict) -> str:
+    """Returns the type of the statement in a ProvenRecord, or "" for another record. It verifies nothing."""
+    try:
+        return parse_record(item["record"], "statement")["payload_type"]
+    except Refused:
+        return ""

@@ -355,6 +355,16 @@ class Vectors(unittest.TestCase):
             report = verify.Verifier(wire.encode("Bundle", bundle), trust, proof).run()
             self.assertEqual((report["verdict"], report["steps"][-1]["verdict"]), (case["verdict"], case["standing"]))
 
+    def test_resealed(self) -> None:
+        trust = tlog.TrustBundle(read("receipts/resealed.trust"))
+        for number, against in enumerate(load("receipts/resealed.json")["against"], 1):
+            data = read("receipts/resealed-%d.bundle" % number)
+            report = verify.Verifier(data, trust).run()
+            self.assertEqual((report["verdict"], report["whole"], report["against"]), ("verified", True, against))
+            bundle = wire.decode("Bundle", data)
+            bundle["registration"] = bundle["history"].pop(0)
+            self.assertEqual(verify.Verifier(wire.encode("Bundle", bundle), trust).run()["verdict"], "refuted")
+
     def test_ledgers_of_earlier_builds(self):
         for name in ("released/any-records-2.json.gz", "released/lives-of-meters-2.json.gz",
                      "released/corrected-parameters-3.json.gz", "released/corrected-verifications-3.json.gz",

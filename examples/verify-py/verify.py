@@ -22,8 +22,9 @@ import standing
 import table
 import tlog
 import wire
-from statements import (APPROVAL, MAX_RECORD, STATEMENT, Missing, Statement, nanoseconds, notified_bodies, parse_endorsement_set,
-                        parse_measurement, parse_record, satisfied)
+from statements import (APPROVAL, MAX_RECORD, REVERIFICATION, STATEMENT, Missing, Statement, nanoseconds,
+                        notified_bodies, parse_endorsement_set, parse_measurement, parse_record, payload_type,
+                        satisfied)
 from wire import Refused, need
 
 VERIFIED, REFUTED, UNDECIDABLE = "verified", "refuted", "undecidable"
@@ -39,6 +40,10 @@ OPTIONAL = {"raw vector", "module", "re-execution", "national table", SINCE}
 def parse_bundle(data):
     need(len(data) <= 10485760, "bundle of %d bytes" % len(data))
     b = wire.decode("Bundle", data)
+    if any(payload_type(item) == REVERIFICATION for item in b["history"]):
+        need(b["registration"] is None, "with a re-verification, the registration is the first item of the history")
+        if payload_type(b["history"][0]) == STATEMENT % "meter-registration":
+            b["registration"] = b["history"].pop(0)
     since = b["standing"] or {"algorithm": [], "blocks": [], "others": [], "corrections": []}
     need(b["version"] == (1 if b["standing"] is None else 3 if since["corrections"] else 2), "bundle of version %d" % b["version"])
     limits = {"algorithm": 256, "blocks": 512, "others": 256, "corrections": 512}
@@ -215,13 +220,18 @@ class Verifier(standing.Since):
             raise Missing("the meter's registration is not in a receipt; a bundle has it")
         self.have("meter")
         h, keys = self.header, [(self.meter["first_counter"], self.bundle["registration"]["index"], self.meter["key"])]
+        waiting = [item for item in self.bundle["history"] if payload_type(item) == REVERIFICATION]
         for item in self.bundle["rollovers"]:
+            while waiting and waiting[0]["index"] < item["index"]:
+                self.reverified_key(keys, waiting.pop(0))
             s, (counter, index, old) = self.statement(item, STATEMENT % "meter-key-rollover"), keys[-1]
             s.check_place(h["network_id"], "meter/" + h["meter_id"])
             need(item["index"] > index and s.body["first_counter"] > counter, "rollovers do not ascend")
             self.accepted(s, item["index"])
             need(s.signed_by(bytes([crypto.ED25519]) + old[1:] if old[:1] == b"\2" else old), "no signature by the old key")
             keys.append((s.body["first_counter"], item["index"], s.body["key"]))
+        for item in waiting:
+            self.reverified_key(keys, item)
         for _, _, key in keys:
             crypto.check_key(key, crypto.ED25519, crypto.ZIP215, crypto.P256)
         in_force = [key for counter, _, key in keys if counter <= h["counter"]]
@@ -229,6 +239,15 @@ class Verifier(standing.Since):
         signed = crypto.pae(crypto.SAMPLE_HEADER, self.measurement["header"])
         need(crypto.verify(in_force[-1], signed, self.measurement["signature"]), "the meter's signature does not verify")
         return "signed by key %s.." % crypto.key_id(in_force[-1])[:8]
+
+    def reverified_key(self, keys: list, item: dict) -> None:
+        """Appends the key of a re-verification, if it gives one. The old key does not sign it."""
+        s = self.statement(item, REVERIFICATION)
+        if s.body["key"]:
+            s.check_place(self.header["network_id"], "meter/" + self.header["meter_id"])
+            need(item["index"] > keys[-1][1], "keys do not ascend")
+            self.accepted(s, item["index"])
+            keys.append((s.body["first_counter"], item["index"], s.body["key"]))
 
     def approval(self):
         self.have("bundle", "measurement")
@@ -320,7 +339,8 @@ class Verifier(standing.Since):
     def meter_history(self):
         self.have("bundle", "meter")
         b, h = self.bundle, self.header
-        single, kinds = [b["registration"]] + b["rollovers"], {STATEMENT % name for name in ("meter-parameters", "meter-status")}
+        single = [b["registration"]] + b["rollovers"]
+        kinds = {STATEMENT % "meter-parameters", STATEMENT % "meter-status", REVERIFICATION}
         statements = [(r, STATEMENT % name) for r, name in zip(single, ["meter-registration"] + ["meter-key-rollover"] * len(single))]
         for item in b["history"]:
             kind = parse_record(self.proven(item, "history"), "statement")["payload_type"]

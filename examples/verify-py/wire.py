@@ -87,6 +87,8 @@ MeterStatus: 1 header StatementHeader, 2 meter_id string, 3 action MeterAction,
     4 effective_at_unix_nano int64, 5 verification Verification, 6 reason string
 MeterKeyRollover: 1 header StatementHeader, 2 meter_id string, 3 key bytes, 4 first_counter uint64,
     5 tls_spki bytes
+MeterReverification: 1 header StatementHeader, 2 meter_id string, 3 seal string, 4 verification Verification,
+    5 key bytes, 6 first_counter uint64, 7 tls_spki bytes, 8 reports bytes*, 9 reason string
 ErrorBand: 1 up_to sint64, 2 absolute sint64, 3 relative_ppm uint32
 NationalTable: 1 header StatementHeader, 2 table_id string, 3 version uint32, 4 valid_from_unix_nano int64,
     5 value string, 6 unit string, 7 scale sint32, 8 bands ErrorBand*, 9 rounding Rounding, 10 step sint64,

@@ -728,7 +728,7 @@ type Meter struct {
 	MeterId string `protobuf:"bytes,1,opt,name=meter_id,json=meterId,proto3" json:"meter_id,omitempty"`
 	// registration is the exact MeterRegistration. Its site, seal, module and parameters may have been replaced since.
 	Registration []byte `protobuf:"bytes,2,opt,name=registration,proto3" json:"registration,omitempty"`
-	// in_service is false while suspended, and forever after it was barred or decommissioned.
+	// in_service is false while it is suspended or barred, and after it was decommissioned.
 	InService bool `protobuf:"varint,3,opt,name=in_service,json=inService,proto3" json:"in_service,omitempty"`
 	// site is where the meter stands for a capture at this node's present, corrections included, as are all that follow.
 	Site *v11.Site `protobuf:"bytes,4,opt,name=site,proto3" json:"site,omitempty"`

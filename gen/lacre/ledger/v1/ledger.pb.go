@@ -1650,7 +1650,7 @@ type GetMeterResponse struct {
 	NewestSample []byte `protobuf:"bytes,6,opt,name=newest_sample,json=newestSample,proto3" json:"newest_sample,omitempty"`
 	// missing are the gaps below it.
 	Missing []*CounterRange `protobuf:"bytes,7,rep,name=missing,proto3" json:"missing,omitempty"`
-	// in_service is false once barred or decommissioned.
+	// in_service is false while barred, and once decommissioned.
 	InService bool `protobuf:"varint,8,opt,name=in_service,json=inService,proto3" json:"in_service,omitempty"`
 	// certified_height is where the answer was true.
 	CertifiedHeight uint64 `protobuf:"varint,9,opt,name=certified_height,json=certifiedHeight,proto3" json:"certified_height,omitempty"`
@@ -2052,7 +2052,7 @@ type ListedMeter struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// meter_id names it.
 	MeterId string `protobuf:"bytes,1,opt,name=meter_id,json=meterId,proto3" json:"meter_id,omitempty"`
-	// in_service is false once barred or decommissioned.
+	// in_service is false while barred, and once decommissioned.
 	InService bool `protobuf:"varint,2,opt,name=in_service,json=inService,proto3" json:"in_service,omitempty"`
 	// newest_counter is the highest accepted counter; 0 before the first.
 	NewestCounter uint64 `protobuf:"varint,3,opt,name=newest_counter,json=newestCounter,proto3" json:"newest_counter,omitempty"`

@@ -35,7 +35,7 @@ type Completeness struct {
 	LastCounter uint64 `protobuf:"varint,4,opt,name=last_counter,json=lastCounter,proto3" json:"last_counter,omitempty"`
 	// registration is the meter's.
 	Registration *ProvenRecord `protobuf:"bytes,5,opt,name=registration,proto3" json:"registration,omitempty"`
-	// rollovers are the meter's key rollovers, in order, if any.
+	// rollovers are the meter's key rollovers and re-verifications with a new key, in order, if any.
 	Rollovers []*ProvenRecord `protobuf:"bytes,6,rep,name=rollovers,proto3" json:"rollovers,omitempty"`
 	// measurements are those of the span, ascending by counter; a counter that the ledger has not is left out; at most 1,024.
 	Measurements  []*ProvenRecord `protobuf:"bytes,7,rep,name=measurements,proto3" json:"measurements,omitempty"`

@@ -150,14 +150,17 @@ func wholeChains(ledger *follower.Snapshot, list []receipt.Stated, wanted ...str
 
 // statementFacts is a statement as a page words it.
 type statementFacts struct {
-	Index     string `json:"index"`
-	Recorded  string `json:"recorded"`
-	Digest    string `json:"digest"`
-	Kind      string `json:"kind"` // registration, parameters, rollover, correction, doubt, or an action such as suspend
-	Signers   []hand `json:"signers"`
-	Effective string `json:"effective,omitempty"`
-	Until     string `json:"until,omitempty"`
-	Reason    string `json:"reason,omitempty"` // the signer's words
+	Index    string `json:"index"`
+	Recorded string `json:"recorded"`
+	Digest   string `json:"digest"`
+	// Kind is registration, parameters, rollover, resealed, correction, doubt, or an action such as suspend.
+	Kind string `json:"kind"`
+	// LastIntact is when a broken seal was last seen intact, if the report states that.
+	LastIntact string `json:"last_intact,omitempty"`
+	Signers    []hand `json:"signers"`
+	Effective  string `json:"effective,omitempty"`
+	Until      string `json:"until,omitempty"`
+	Reason     string `json:"reason,omitempty"` // the signer's words
 	// Certificate is that of a verification, which is valid from Effective until Until.
 	Certificate string   `json:"certificate,omitempty"`
 	Counter     string   `json:"first_counter,omitempty"` // of a new key
@@ -233,7 +236,18 @@ func (t *teller) fill(facts *statementFacts, statement receipt.StatementOnMeter,
 	case *recordv1.MeterStatus:
 		facts.Kind = strings.ToLower(strings.TrimPrefix(m.GetAction().String(), "METER_ACTION_"))
 		facts.Reason, facts.Effective = m.GetReason(), moment(m.GetEffectiveAtUnixNano())
+		if m.GetAction() == recordv1.MeterAction_METER_ACTION_SEAL_BROKEN {
+			facts.LastIntact, facts.Effective = facts.Effective, ""
+		}
 		verified(m.GetVerification())
+	case *recordv1.MeterReverification:
+		facts.Kind, facts.Reason = "resealed", m.GetReason()
+		verified(m.GetVerification())
+		if len(m.GetKey()) > 0 {
+			facts.Counter = strconv.FormatUint(m.GetFirstCounter(), 10)
+		}
+		resealed := *t.before // the registration comes first
+		resealed.Seal, next = m.GetSeal(), &resealed
 	case *recordv1.MeterKeyRollover:
 		facts.Kind, facts.Counter = "rollover", strconv.FormatUint(m.GetFirstCounter(), 10)
 	case *recordv1.Correction:

@@ -12,6 +12,7 @@ var lacre = lacre || {};
  * @property {{notified_body?: string, key: string}[]} signers
  * @property {string} [effective]
  * @property {string} [until]
+ * @property {string} [last_intact]
  * @property {string} [reason]
  * @property {string} [certificate]
  * @property {string} [first_counter]
@@ -27,12 +28,15 @@ lacre.meterHistory = (() => {
     registration: "registration", parameters: "changed", rollover: "rollover", correction: "correction",
       doubt: "doubtStated",
     doubt_lifted: "doubtLifted", suspend: "suspend", resume: "resume", seal_broken: "sealBroken",
-    key_compromised: "keyCompromised", decommission: "decommission", verified: "verifiedAgain",
+    key_compromised: "keyCompromised", decommission: "decommission", verified: "verifiedAgain", resealed: "resealed",
   });
 
   /** @param {StatementFacts} s @returns {string} when it is for */
   const time = (s) => {
-    if (s.first_counter) {
+    if (s.last_intact) {
+      return t("lastIntact", { time: lacre.time(s.last_intact) });
+    }
+    if (s.kind === "rollover" && s.first_counter) {
       return t("fromCounter", { counter: lacre.number(s.first_counter) });
     }
     const from = s.effective && lacre.limit(s.effective), until = s.until && lacre.limit(s.until);
@@ -69,6 +73,8 @@ lacre.meterHistory = (() => {
       s.corrects && el("p", null, el("a", { href: "#record-" + s.corrects }, t("corrects", { index: s.corrects }))),
       (s.certificate || time(s)) && el("p", null, s.certificate &&
         [t("certificate"), " ", lacre.said(s.certificate), " "], time(s)),
+      s.kind === "resealed" && s.first_counter &&
+        el("p", null, t("rollover"), " ", t("fromCounter", { counter: lacre.number(s.first_counter) })),
       s.reason && el("p", null, "“", lacre.said(s.reason), "”"),
       changes(s),
       el("p", { class: "quiet" }, t("signedBy", { who: hands(s) }), " · ",
