@@ -195,7 +195,7 @@ func TestS9_ABrokenSealIsListedUntilTheReverification(t *testing.T) {
 	}
 	days := read(t, &client{n: l}, Options{})
 	if got := days[1].Summary.Objections; len(got) != 1 || got[0].Kind != daily.SealBroken ||
-		!strings.HasPrefix(got[0].From, "2026-01-02T00:00:00") || !strings.HasPrefix(got[0].Until, "2026-01-02T01:01:01") {
+		!strings.HasPrefix(got[0].From, "2026-01-02T01:01:00") || !strings.HasPrefix(got[0].Until, "2026-01-02T01:01:01") {
 		t.Errorf("the day of the broken seal has the objections %+v", got)
 	}
 	if got := days[2].Summary.Objections; len(got) != 0 {

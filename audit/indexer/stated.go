@@ -168,6 +168,8 @@ func statedBy(payloadType string, payload []byte, recordedUnixNano int64) (*stat
 			from: from(m.GetEffectiveAtUnixNano())}
 		if kind == verified {
 			one.from = m.GetVerification().GetValidFromUnixNano()
+		} else if kind == daily.SealBroken {
+			one.from = recordedUnixNano // its effective time is when the seal was last seen intact
 		}
 		return one, nil
 	case record.TypeAlgorithmStatus:

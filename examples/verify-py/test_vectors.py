@@ -357,8 +357,8 @@ class Vectors(unittest.TestCase):
 
     def test_resealed(self) -> None:
         trust = tlog.TrustBundle(read("receipts/resealed.trust"))
-        for number, against in enumerate(load("receipts/resealed.json")["against"], 1):
-            data = read("receipts/resealed-%d.bundle" % number)
+        bundles = ("receipts/resealed-1.bundle", "receipts/resealed-2.bundle", "receipts/resealed-3.bundle")
+        for data, against in zip(map(read, bundles), load("receipts/resealed.json")["against"]):
             report = verify.Verifier(data, trust).run()
             self.assertEqual((report["verdict"], report["whole"], report["against"]), ("verified", True, against))
             bundle = wire.decode("Bundle", data)
