@@ -3,6 +3,8 @@ package receipt
 import (
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -63,10 +65,14 @@ func keepsValue(m *Measurement, onMeter []Stated, right *claim.Parameters) (bool
 		slices.Equal(wrong.Values, right.Values) && wrong.NationalTable == right.NationalTable, nil
 }
 
-// CorrectedSite returns the site that a correction gives to a measurement, or nil if none does.
+// CorrectedSite returns the site that a correction gives to a measurement, or nil if none changes it.
 func CorrectedSite(m *Measurement, onMeter, corrections []Stated) (*recordv1.Site, error) {
 	right, err := correctedParameters(m, onMeter, corrections)
 	if err != nil || right == nil {
+		return nil, err
+	}
+	wrong, err := parametersIn(onMeter, m.Claim.Registration)
+	if err != nil || wrong != nil && proto.Equal(wrong.Site, right.Site) {
 		return nil, err
 	}
 	return right.Site, nil

@@ -1,7 +1,9 @@
 package browser_test
 
 import (
+	"encoding/json"
 	"html"
+	"slices"
 	"strings"
 	"time"
 )
@@ -37,7 +39,8 @@ func (s stage) fileCommands(c situation) shown {
 	}
 	out, _ := run("show", "--json")
 	want := decode[shown](s.T, out)
-	if got := want.Assessment; got.Outcome != c.outcome || got.Use != c.use || c.use != "none" && want.considered(c.use) == "" {
+	if got := want.Assessment; got.Outcome != c.outcome || got.Use != c.use ||
+		c.use != "none" && want.considered(c.use) == "" {
 		s.Fatalf("receipt show: got %+v, want %s with the value %s", want, c.outcome, c.use)
 	}
 	out, code := run("verify", "--json", "--require-unchallenged")
@@ -62,4 +65,58 @@ func (s stage) fileCommands(c situation) shown {
 		s.Errorf("receipt report: want %q and the value %q:\n%s", want.Assessment.Headline, want.considered(c.use), opening)
 	}
 	return want
+}
+
+// listCommands checks the commands that read the ledger.
+func (s stage) listCommands(c situation, want shown) {
+	captured := want.Summary.CapturedAt
+	only := []string{"--json", "--network", s.site.Dir, "--from", captured.Format(time.RFC3339Nano),
+		"--until", captured.Add(1).Format(time.RFC3339Nano)}
+	for _, command := range [][]string{
+		{"meter", "measurements", c.meter}, {"affected", "--meter", c.meter}, {"meter", "bill", c.meter, "--sum", "speed"},
+	} {
+		out, complaints, _ := s.try(append(command, only...)...)
+		var got struct{ Assessment assessment } // the only row, or the bill
+		if err := json.NewDecoder(strings.NewReader(out)).Decode(&got); err != nil {
+			s.Errorf("%s: %v\n%s", command, err, complaints)
+			continue
+		}
+		if a, b := got.Assessment, want.Assessment; a.Outcome != b.Outcome || a.Use != b.Use || a.Show != b.Show ||
+			a.Headline != b.Headline && (a.Outcome != "unchallenged" || lead(a.Headline) != lead(b.Headline)) {
+			s.Errorf("%s: got %+v; receipt show has %+v", command, a, b)
+		}
+	}
+}
+
+// auditReport is what "audit report --json" prints. It counts measurements, and lists statements against meters.
+type auditReport struct {
+	Meters []struct {
+		Meter         string
+		Refused, Late int
+	}
+	Objections []struct{ Of string }
+}
+
+func (s stage) auditReport() auditReport {
+	out, _, _ := s.try("audit", "report", "--json", "--network", s.site.Dir)
+	return decode[auditReport](s.T, out)
+}
+
+// outcome returns the gravest outcome that the report shows for any measurement of a meter, or "" if it omits the
+// meter. It does not tell a correction from another objection.
+func (r auditReport) outcome(meter string) string {
+	for _, m := range r.Meters {
+		switch {
+		case m.Meter != meter:
+		case m.Refused > 0:
+			return "refused"
+		case m.Late > 0:
+			return "late"
+		case slices.ContainsFunc(r.Objections, func(o struct{ Of string }) bool { return o.Of == meter }):
+			return "contested or corrected"
+		default:
+			return "unchallenged"
+		}
+	}
+	return ""
 }

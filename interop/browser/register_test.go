@@ -56,6 +56,7 @@ func TestCheckSavesFilesThatVerifyOffline(t *testing.T) {
 	}
 	page := browser.Open(t, site.URL+"check/?lang=en#code="+told.Code, browser.Desk)
 	page.Text(".verdict h2")
+	page.Shot("check-code")
 	var saved map[string][]byte
 	if err := json.Unmarshal([]byte(browser.Value[string](page, saveAll)), &saved); err != nil {
 		t.Fatal(err)

@@ -45,7 +45,8 @@ func (s stage) file(name string) string { return filepath.Join(s.dir, name) }
 func (s stage) try(arguments ...string) (out, complaints string, code int) {
 	s.Helper()
 	var stderr strings.Builder
-	command := exec.CommandContext(s.Context(), filepath.Join(browser.Bin, "lacre"), arguments...) //nolint:gosec // under test.
+	//nolint:gosec // the program under test.
+	command := exec.CommandContext(s.Context(), filepath.Join(browser.Bin, "lacre"), arguments...)
 	command.Stderr = &stderr
 	stdout, err := command.Output()
 	if command.ProcessState == nil {
@@ -200,7 +201,8 @@ func (s stage) situations(inForce time.Time) []situation {
 func (s stage) session() []string {
 	browser.Lacre(s, "ocmf", "simulate", s.file("records"), "--sessions", "1")
 	browser.Lacre(s, "module", "test", "ocmf", "--out", s.file("report.json"))
-	s.state([]string{"example-manufacturer"}, "approval", "draft", "--module", "ocmf", "--test-report", s.file("report.json"))
+	s.state([]string{"example-manufacturer"}, "approval", "draft", "--module", "ocmf",
+		"--test-report", s.file("report.json"))
 	s.lacre("module", "install", "ocmf")
 	key := strings.Fields(browser.Lacre(s, "ocmf", "key", s.file("records/T1.xml")))
 	s.register("station-7", append(key, "--module", "ocmf")...)

@@ -32,6 +32,7 @@ func TestStatistics(t *testing.T) {
 	if text := page.Text(".standing"); !strings.Contains(text, "Not final") {
 		t.Errorf("%s stands as %q", day, text)
 	}
+	page.Text("#challenged, .verdict.good") // the ledger was asked for later statements
 	if text := page.Text("main"); !strings.Contains(text, "Nothing stands out") || !strings.Contains(text, "road") {
 		t.Errorf("the page says %q", text)
 	}
@@ -50,6 +51,12 @@ func TestStatistics(t *testing.T) {
 	own := browser.Open(t, site.URL+"statistics/?lang=en&site=meter-01&day="+day, browser.Phone)
 	if text := own.Text("#values .chart figcaption"); !strings.HasPrefix(text, "meter-01 · ") {
 		t.Errorf("the values of one meter are told as %q", text)
+	}
+
+	// a filter that matches several meters shows no figures of the whole network
+	own.Do(chromedp.Navigate(site.URL + "statistics/?lang=en&site=meter-0&day=" + day))
+	if text := own.Text("#values"); !strings.Contains(text, "Choose one meter") || strings.Contains(text, "were refused") {
+		t.Errorf("for two meters the page shows %q", text)
 	}
 
 	none := browser.Open(t, site.URL+"statistics/?lang=pt-BR&day=2020-01-01", browser.Phone)

@@ -36,11 +36,16 @@ func TestEverySurfaceGivesTheSameAssessment(t *testing.T) {
 			s.checkPage(check, c, want[c.name])
 		})
 	}
+	audit := s.auditReport()
 	for _, c := range all {
 		// The other situations arise from the files that a person has, which the ledger knows nothing about.
 		if found, ok := want[c.name]; ok && c.outcome == c.ledger && c.use != "recalculated" {
 			t.Run("ledger/"+c.name, func(t *testing.T) {
 				s := stage{t, s.site, s.dir}
+				s.listCommands(c, found)
+				if got := audit.outcome(c.meter); !strings.Contains(got, c.ledger) {
+					t.Errorf("audit report: got %q, want %s", got, c.ledger)
+				}
 				s.meterPage(other, c, found)
 				s.statisticsPage(other, c, found)
 			})
@@ -222,8 +227,8 @@ func (s stage) chargingSession(page *browser.Page) {
 		s.Errorf("the energy is %q, want kWh", got.Large)
 	}
 	facts := strings.Join(strings.Fields(page.Text("#verdict .facts")), " ")
-	if !regexp.MustCompile(`^Charging began [^(]+ (?:GMT-3|BRT) \([^)]+ UTC\), by the station's clock Charging ended .* Imported `).
-		MatchString(facts) {
+	const began = `^Charging began [^(]+ (?:GMT-3|BRT) \([^)]+ UTC\), by the station's clock `
+	if !regexp.MustCompile(began + `Charging ended .* Imported `).MatchString(facts) {
 		s.Errorf("the page does not give the session's own times, local time first: %s", facts)
 	}
 }

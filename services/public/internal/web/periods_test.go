@@ -122,7 +122,8 @@ func TestAReplicaCannotOmitAStatementOnAModule(t *testing.T) {
 		t.Fatalf("got %d statements, %v; want 3", len(known), err)
 	}
 	for i := range list {
-		if _, err := wholeModule(a.ledger, module, slices.Delete(slices.Clone(list), i, i+1)); reason.Of(err) != reason.DataLoss {
+		_, err := wholeModule(a.ledger, module, slices.Delete(slices.Clone(list), i, i+1))
+		if reason.Of(err) != reason.DataLoss {
 			t.Errorf("without statement %d: %v", i, err)
 		}
 	}

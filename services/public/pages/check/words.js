@@ -136,8 +136,8 @@ lacre.checkWords = lacre.words({
       "decides what counts: show it this page.",
     correctedNoValueWhy: "The value was computed with wrong parameters, and this file gives no new one. Enter the " +
       "code on your notice to have it recalculated.",
-    unknownWhy: "This file does not show whether the value was later contested or corrected. Enter the code on " +
-      "your notice to find out.",
+    unknownWhy: "This file does not show whether the value was later contested or corrected. " +
+      "A check with the code on your notice usually does.",
     oldTrust: "The trust bundle does not have the keys that certified this record. It may be older than the " +
       "record: use a current one.",
     countsRecalculated: "Considered value, recalculated",
@@ -286,8 +286,8 @@ lacre.checkWords = lacre.words({
       "competente: apresente esta página a ela.",
     correctedNoValueWhy: "O valor foi calculado com parâmetros errados, e este arquivo não fornece outro. Digite " +
       "o código da notificação para refazer o cálculo.",
-    unknownWhy: "Este arquivo não mostra se o valor foi contestado ou corrigido depois. Digite o código da " +
-      "notificação para saber.",
+    unknownWhy: "Este arquivo não mostra se o valor foi contestado ou corrigido depois. " +
+      "A consulta pelo código da notificação costuma mostrar.",
     oldTrust: "O pacote de confiança não tem as chaves que certificaram este registro. Ele pode estar " +
       "desatualizado: use um mais recente.",
     countsRecalculated: "Valor considerado, recalculado",

@@ -92,20 +92,22 @@ lacre.meterPage = (() => {
   };
 
   /**
-   * What holds for the measurements of the chosen day. Parts of the day without measurements give no headline.
+   * What holds for the measurements of the chosen day. The card is green only if the whole day is.
    * @param {MeterFacts} m
    */
   const past = (m) => {
     const { assessment } = lacre, day = lacre.day(m.periods[0].from);
     const found = m.periods.flatMap((period) => period.assessment || []);
     const lines = new Set(found.map((a) => assessment.periodLine(a, m.instrument)));
-    const only = lines.size === 1 ? found[0] : undefined;
+    const partly = found.length < m.periods.length && found[0]?.outcome === "unchallenged";
+    const only = lines.size === 1 && !partly ? found[0] : undefined;
     /** @param {Period} period */
     const item = ({ assessment: a, ...period }) => el("li",
       { "data-from": period.from, "data-until": period.until, "data-outcome": a?.outcome },
       el("div", { class: "quiet" }, assessment.hours(period)),
       ...(a ? [lacre.badge(assessment.colour(a), assessment.periodLine(a, m.instrument)),
-        ...(only ? [] : assessment.reasons(a, m.instrument))] : [t("noneAccepted"), " ", notAccepted(period.standing)]));
+        ...(only ? [] : assessment.reasons(a, m.instrument))] : [t("noneAccepted"), " ",
+        notAccepted(period.standing)]));
     return el("section", { class: "card verdict " + (only ? assessment.colour(only) : lines.size ? "doubt" : "bad") },
       el("p", { class: "quiet" }, t("measuredOn", { day })),
       el("h2", null, only ? [...lines][0] : t(lines.size ? "dependsOnTime" : "countsNotThen")),

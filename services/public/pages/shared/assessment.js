@@ -177,5 +177,8 @@ lacre.assessment = (() => {
   /** @param {Period} period */
   const hours = (period) => t("fromUntil", { from: lacre.clock(period.from), until: lacre.clock(period.until, true) });
 
-  return { colour: (/** @type {Assessment} */ a) => colours[a.outcome], device, line, reasons, caveats, periodLine, hours };
+  /** @param {Assessment} a */
+  const colour = (a) => colours[a.outcome];
+
+  return { colour, device, line, reasons, caveats, periodLine, hours };
 })();

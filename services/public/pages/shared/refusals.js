@@ -31,7 +31,7 @@ lacre.refusalWords = lacre.words({
   },
   "pt-BR": {
     MALFORMED_INPUT: "a gravação não corresponde ao cadastro do medidor",
-    SATURATION: "o sinal foi forte demais para o medidor",
+    SATURATION: "o sinal estava forte demais",
     CLIPPING: "o topo do sinal está cortado",
     MISSING_EDGE: "o veículo não foi gravado de ponta a ponta",
     TWO_VEHICLES: "mais de um veículo ao mesmo tempo",
