@@ -108,9 +108,12 @@ func TestWhatAGatewayDoesNotHold(t *testing.T) {
 		}
 	}
 	for name, load := range map[string]func(*pacedBatcher){
-		"two samples a second":                 func(b *pacedBatcher) { b.openLoop(2, 50, 60) },
-		"a burst":                              func(b *pacedBatcher) { b.openLoop(pace.Burst-1, 50, 1) },
-		"pacing is off":                        func(b *pacedBatcher) { b.pacer.bucket.Interval = 0; b.openLoop(170, 500, 2) },
+		"two samples a second": func(b *pacedBatcher) { b.openLoop(2, 50, 60) },
+		"a burst":              func(b *pacedBatcher) { b.openLoop(pace.Burst-1, 50, 1) },
+		"pacing is off": func(b *pacedBatcher) {
+			b.pacer.bucket.Interval = 0
+			b.openLoop(170, 500, 2)
+		},
 		"one meter that waits for each answer": func(b *pacedBatcher) { sequentially(b, 0) },
 		"fifty such meters": func(b *pacedBatcher) {
 			b.from = time.Now().Add(pace.Default + time.Millisecond) // their first samples are more than a burst
