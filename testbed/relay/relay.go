@@ -12,11 +12,14 @@ import (
 // Listen carries every connection that comes to its address on to the target; bytes arrive by the delay later, either
 // way. Closing it ends no connection: each ends with one of its ends.
 func Listen(target string, delay time.Duration) (net.Listener, error) {
-	return listen(target, delay, new(atomic.Int64))
+	return listen(target, delay, func() *atomic.Int64 { return new(atomic.Int64) })
 }
 
-// Count is like Listen without a delay, and adds the bytes that the target sends to count before it forwards them.
-func Count(target string, count *atomic.Int64) (net.Listener, error) { return listen(target, 0, count) }
+// Count is like Listen without a delay, and adds the bytes that the target sends to a counter before it forwards them.
+// It calls counter once for each connection, when it accepts it.
+func Count(target string, counter func() *atomic.Int64) (net.Listener, error) {
+	return listen(target, 0, counter)
+}
 
 // counted is a connection that counts the bytes written to it.
 type counted struct {
@@ -29,7 +32,7 @@ func (c counted) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-func listen(target string, delay time.Duration, count *atomic.Int64) (net.Listener, error) {
+func listen(target string, delay time.Duration, counter func() *atomic.Int64) (net.Listener, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0") //nolint:noctx // binding a local address does not block.
 	if err != nil {
 		return nil, err
@@ -40,6 +43,7 @@ func listen(target string, delay time.Duration, count *atomic.Int64) (net.Listen
 			if err != nil {
 				return // closed
 			}
+			count := counter()
 			go func() {
 				far, err := net.DialTimeout("tcp", target, 5*time.Second) //nolint:noctx // bounded by its time-out.
 				if err != nil {

@@ -102,7 +102,8 @@ func build(ctx context.Context, o Options, dir string, days int) (_ *history, er
 	if h.body, err = statement.ReadKey(h.network.KeyPath(devnet.NotifiedBody)); err != nil {
 		return nil, err
 	}
-	if h.endorser, err = identity.ReadKey(filepath.Join(h.network.NodeDir(h.endorserNode().ID), "signing.pem")); err != nil {
+	signing := filepath.Join(h.network.NodeDir(h.endorserNode().ID), "signing.pem")
+	if h.endorser, err = identity.ReadKey(signing); err != nil {
 		return nil, err
 	}
 	return h, h.withReplica(ctx, func() error { return h.write(ctx, o.Blocks, o.Meters, days) })

@@ -75,13 +75,15 @@ func (s *stage) startApproved(ctx context.Context) error {
 		return err
 	}
 	defer connection.Close() //nolint:errcheck // everything was answered.
-	_, _, err = s.network.ApproveModule(ctx, approvalv1.NewApprovalServiceClient(connection), instrument.Default(), 2)
+	client := approvalv1.NewApprovalServiceClient(connection)
+	_, _, err = s.network.ApproveModule(ctx, client, instrument.Default(), 2)
 	return err
 }
 
 // writeMeters writes a table of new meters for "lacre meter batch register".
 func writeMeters(path string, count int) error {
-	table := bytes.NewBufferString("meter,spacing (mm),rate (Hz),site,seal,certificate,valid from,valid until,public key\n")
+	table := bytes.NewBufferString(
+		"meter,spacing (mm),rate (Hz),site,seal,certificate,valid from,valid until,public key\n")
 	from, until := time.Now().UTC().Format(time.DateOnly), time.Now().UTC().AddDate(1, 0, 0).Format(time.DateOnly)
 	for i := range count {
 		public, _, err := ed25519.GenerateKey(nil)

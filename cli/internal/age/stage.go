@@ -33,11 +33,13 @@ type stage struct {
 	starter  child.Starter
 	nodes    []func() error // each stops a node; in the order of starting
 	relays   []net.Listener
-	received atomic.Int64 // bytes that commands got from nodes
+	received atomic.Pointer[atomic.Int64] // bytes that the running command got from nodes
 }
 
 func newStage(o Options, dir string, network *devnet.Network) *stage {
-	return &stage{Options: o, dir: dir, network: network, values: make(map[string]string)}
+	s := &stage{Options: o, dir: dir, network: network, values: make(map[string]string)}
+	s.received.Store(new(atomic.Int64))
+	return s
 }
 
 // findPrograms returns the absolute directory of the programs: dir, or that of this executable.
@@ -62,8 +64,8 @@ func findPrograms(dir string) (string, error) {
 }
 
 // countThrough rewrites a file so that its reader reaches the nodes other than own through relays, which add the bytes
-// that these nodes send to count.
-func (s *stage) countThrough(path, own string, count *atomic.Int64) error {
+// that these nodes send to a counter.
+func (s *stage) countThrough(path, own string, counter func() *atomic.Int64) error {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return err
@@ -73,20 +75,22 @@ func (s *stage) countThrough(path, own string, count *atomic.Int64) error {
 		if node.ID == own {
 			continue
 		}
-		listener, err := relay.Count(node.Address, count)
+		listener, err := relay.Count(node.Address, counter)
 		if err != nil {
 			return err
 		}
 		s.relays = append(s.relays, listener)
 		replace = append(replace, node.Address, listener.Addr().String())
 	}
-	return os.WriteFile(path, []byte(strings.NewReplacer(replace...).Replace(string(text))), 0o600) //nolint:gosec // a file of our own network.
+	text = []byte(strings.NewReplacer(replace...).Replace(string(text)))
+	return os.WriteFile(path, text, 0o600) //nolint:gosec // a file of our own network.
 }
 
 // startCounted starts a node and returns what it took until the node was ready.
 func (s *stage) startCounted(ctx context.Context, node devnet.Node) (Cost, error) {
 	var received atomic.Int64
-	if err := s.countThrough(founding.ConfigPath(s.network.Dir, node.ID), node.ID, &received); err != nil {
+	counter := func() *atomic.Int64 { return &received }
+	if err := s.countThrough(founding.ConfigPath(s.network.Dir, node.ID), node.ID, counter); err != nil {
 		return Cost{}, err
 	}
 	begun := time.Now()
@@ -103,9 +107,9 @@ func (s *stage) start(ctx context.Context, node devnet.Node) (ready func() error
 	if err != nil {
 		return nil, err
 	}
-	defer log.Close()                                                                        //nolint:errcheck // the process has its own descriptor.
-	command := exec.Command(filepath.Join(s.Programs, devnet.Program(node.Role)), "-config", //nolint:gosec,noctx // stop ends it.
-		founding.ConfigPath(s.network.Dir, node.ID))
+	defer log.Close() //nolint:errcheck // the process has its own descriptor.
+	program, config := filepath.Join(s.Programs, devnet.Program(node.Role)), founding.ConfigPath(s.network.Dir, node.ID)
+	command := exec.Command(program, "-config", config) //nolint:gosec // the program to measure.
 	command.Stderr = log
 	if err := s.starter.Start(command); err != nil {
 		return nil, err
@@ -169,18 +173,20 @@ func (s *stage) run(ctx context.Context, st step) Cost {
 		defer cancel()
 	}
 	args := strings.Fields(os.Expand(st.line, func(name string) string { return s.values[name] }))
-	command := exec.CommandContext(ctx, filepath.Join(s.Programs, "lacre"), args...) //nolint:gosec // the program to measure.
+	program := filepath.Join(s.Programs, "lacre")
+	command := exec.CommandContext(ctx, program, args...) //nolint:gosec // the program to measure.
 	var stdout, stderr bytes.Buffer
 	command.Dir, command.Stderr = s.dir, &stderr
 	if st.into != "" {
 		command.Stdout = &stdout
 	}
 	command.Env = append(os.Environ(), "HOME="+cache, "XDG_CACHE_HOME="+cache)
-	before, begun := s.received.Load(), time.Now()
+	received, begun := new(atomic.Int64), time.Now()
+	s.received.Store(received)
 	if err = s.starter.Start(command); err == nil {
 		err = command.Wait()
 	}
-	cost := Cost{Seconds: time.Since(begun).Seconds(), Bytes: s.received.Load() - before}
+	cost := Cost{Seconds: time.Since(begun).Seconds(), Bytes: received.Load()}
 	switch {
 	case err != nil && ctx.Err() != nil:
 		cost.Stopped = true

@@ -34,6 +34,7 @@ const (
 	whole    = "it checks the whole history"
 	everyone = "its answer covers every meter"
 	holdsAll = "it holds every meter, to list them"
+	ahead    = "its answer covers every meter, and it receives blocks ahead until it ends its stream"
 	stored   = "it reads every stored byte"
 )
 
@@ -78,8 +79,8 @@ var steps = []step{
 	{line: "key uses road --from $yesterday"},
 	{line: "counterproof speed" + period, mayGrow: everyone},
 	{line: "completeness prove road --out road.complete" + period},
-	{line: "daily write daily" + period, mayGrow: everyone},
-	{line: "daily check daily" + period, mayGrow: everyone},
+	{line: "daily write daily" + period, mayGrow: ahead},
+	{line: "daily check daily" + period, mayGrow: ahead},
 	{line: "audit report" + period, exit: 1, mayGrow: everyone},
 	{line: "meter silence --silent 24h --from $yesterday", exit: 1, mayGrow: everyone},
 
@@ -212,5 +213,5 @@ func (s *stage) prepare(h *history) error {
 	return errors.Join(write("recording.csv", recording.String()), write("renewals.csv", renewals),
 		write("approval.dsse", string(approval)), write("tested", testReport),
 		write("table.json", table), writeMeters(filepath.Join(s.dir, "meters.csv"), 10),
-		s.countThrough(filepath.Join(s.network.Dir, founding.BookFile), "", &s.received))
+		s.countThrough(filepath.Join(s.network.Dir, founding.BookFile), "", s.received.Load))
 }
