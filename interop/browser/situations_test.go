@@ -124,7 +124,9 @@ func (s stage) measureLate(meter string) {
 	if err != nil {
 		s.Fatal(err)
 	}
-	for _, node := range decode[struct{ Nodes []struct{ ID, Address string } }](s.T, string(content)).Nodes {
+	for _, node := range decode[struct {
+		Nodes []struct{ ID, Address string }
+	}](s.T, string(content)).Nodes {
 		if node.ID == "approval" { // it accepts no samples, so the sample waits in the outbox until the timeout
 			s.try("meter", "simulate", meter, "--passes", "1", "--value", "80", "--seed", "1", "--network", s.site.Dir,
 				"--server", node.Address, "--timeout", "1100ms")

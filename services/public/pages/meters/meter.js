@@ -9,8 +9,8 @@ var lacre = lacre || {};
  *   parameters: {name: string, text: string}[], newest_counter: string, missing: {first: string, last: string}[],
  *   module: {name: string, version: string, digest: string, manufacturer: string, notified_body: string, from: string,
  * until: string},
- *   periods: Period[], statements: StatementFacts[], days?: DayFacts[] | null}} MeterFacts as /api/meters/ID gives it; days
- *   come later, and are null where the network publishes none
+ *   periods: Period[], statements: StatementFacts[], days?: DayFacts[] | null}} MeterFacts as
+ *   /api/meters/ID gives it; days come later, and are null where the network publishes none
  */
 /**
  * @typedef {{day: string, provisional?: boolean, measured: number, refused: number, late: number, missing: number,

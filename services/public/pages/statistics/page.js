@@ -313,7 +313,8 @@
       p05: rough(quantiles.p05), p95: rough(quantiles.p95) });
     const all = parts(values);
     return [lacre.chart.bars({
-      title, description: text, histogram: true, x: { title: unit }, y: { title: t("count") }, bars: all.map(({ from, to, count }) => ({
+      title, description: text, histogram: true, x: { title: unit }, y: { title: t("count") },
+      bars: all.map(({ from, to, count }) => ({
         label: lacre.number(from), value: count,
         hint: lacre.number(from) + "–" + lacre.number(to) + " " + unit + ": " + lacre.number(count),
       })),
@@ -339,7 +340,8 @@
   const drawn = (of) => {
     if (meter) {
       return [distribution(meter, meter.meter), el("p", { class: "screen" }, el("button", {
-        type: "button", class: "button second", click: () => { [meter, site] = [undefined, ""]; remember(); lacre.redraw(); },
+        type: "button", class: "button second",
+        click: () => { [meter, site] = [undefined, ""]; remember(); lacre.redraw(); },
       }, t("whole"))), el("h3", null, t("why")), reasons(meter.refusals, meter.measured + meter.refused)];
     }
     if (site) { // the day's summary has values and reasons only for all meters together
