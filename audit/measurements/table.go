@@ -24,6 +24,7 @@ type Table struct {
 	columns []string // headings of the values
 	widths  []int
 	notes   map[string]int
+	caveats string // of the newest row
 	meter   string // of the newest row that has a Basis
 }
 
@@ -46,7 +47,7 @@ func (t *Table) Write(r *Row) error {
 		if t.columns != nil {
 			b.WriteByte('\n')
 		}
-		t.meter, t.columns, t.widths = r.Meter, nil, nil
+		t.meter, t.columns, t.widths, t.caveats = r.Meter, nil, nil, ""
 		fmt.Fprintf(&b, "meter %s, %s", r.Meter, r.Basis)
 		b.WriteByte('\n')
 	}
@@ -59,6 +60,10 @@ func (t *Table) Write(r *Row) error {
 			fmt.Fprintf(&b, "%*s  ", width, c)
 		}
 		b.WriteString("considered\n")
+	}
+	if caveats := r.caveats(); caveats != t.caveats {
+		t.caveats = caveats
+		fmt.Fprintf(&b, "%12s From here on: %s\n", "", cmp.Or(caveats, "No caveat applies."))
 	}
 	fmt.Fprintf(&b, rowHead, fmt.Sprint(r.Counter), timeWidth, local(r.CapturedAt, t.Zone))
 	cells := r.cells()
@@ -134,12 +139,18 @@ func (r *Row) notes() (notes []string) {
 	if a.Use != receipt.NoValue && r.Considered.Considered == "" {
 		notes = append(notes, "no considered value: "+r.Considered.Why)
 	}
-	for _, caveat := range a.Caveats {
+	return notes
+}
+
+// caveats returns the caveats of a row as sentences.
+func (r *Row) caveats() string {
+	var texts []string
+	for _, caveat := range r.Assessment.Caveats {
 		if caveat != receipt.CaveatDevelopment { // the table's first line has it
-			notes = append(notes, caveat.Text())
+			texts = append(texts, caveat.Text())
 		}
 	}
-	return notes
+	return strings.Join(texts, " ")
 }
 
 // unitInCell reports whether each value has its own scaled unit. Energies span too many magnitudes for one.
