@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
 )
 
@@ -125,6 +126,14 @@ func (s *Sum) add(r *Row) error {
 	return &UnknownValueError{s.Name, names}
 }
 
+// quantity returns a number in the unit that a Table shows the value in.
+func (s *Sum) quantity(decimal string) string {
+	if unitInCell(s.Unit) {
+		return quantity(decimal, s.Unit)
+	}
+	return approval.Value{Text: decimal, Unit: s.Unit}.Quantity()
+}
+
 // conclude writes the figures.
 func (t *Totals) conclude() {
 	if t.first != nil {
@@ -158,7 +167,7 @@ func (t *Totals) String() string {
 	firstAt, lastAt := local(t.FirstAt, t.Zone), local(t.LastAt, t.Zone)
 	for _, s := range t.Sums {
 		fmt.Fprintf(&b, "%s: the sum is %s over %d measurements, without refused and late ones; last less first is %s\n",
-			s.Name, quantity(s.Sum, s.Unit), s.Count, quantity(s.Rise, s.Unit))
+			s.Name, s.quantity(s.Sum), s.Count, s.quantity(s.Rise))
 	}
 	if t.FirstCounter == t.LastCounter {
 		fmt.Fprintf(&b, "meter %s, counter %d (%s): ", t.Meter, t.FirstCounter, firstAt)

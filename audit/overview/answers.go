@@ -50,8 +50,8 @@ func (r *Report) whole() Answer {
 		}
 		if r.endsEarly {
 			a.State = Doubt
-			a.Answer += "; but its newest block is of " + r.short(r.Until) + ", and nothing shows what came in the rest of the period: " +
-				"ask another replica for a newer one"
+			a.Answer += "; but its newest block is of " + r.short(r.Until) +
+				", and nothing shows what came in the rest of the period: ask another replica for a newer one"
 		}
 	}
 	return a

@@ -290,7 +290,8 @@ func TestLateSamplesAreNamedAndCounted(t *testing.T) {
 	b.Measurements[0].Disposition = recordv1.Disposition_DISPOSITION_LATE
 	n.Submit(b.Records(), b.Raw)
 	for until, wants := range map[int64][]string{
-		0:   {"no legal effect: road 1 sample.", "3 measurements of 1 meter", "of 3 measurements, 1 were late; of the other 2"},
+		0: {"no legal effect: road 1 sample.", "3 measurements of 1 meter",
+			"of 3 measurements, 1 were late; of the other 2"},
 		end: {"road 1 sample (1 recorded after the period", "2 measurements of 1 meter", "0 of 2 measurements"},
 	} {
 		r, _ := of(t, n, copyOf(n), overview.Options{UntilUnixNano: until})

@@ -61,7 +61,8 @@ func (r *Report) HTML(made time.Time) ([]byte, error) {
 		Program                string
 		Striking               []Meter
 		MoreMeters, MoreEvents int
-	}{r, receiptpage.Style(), r.short(notation.Time(made)), r.short, version.String(), striking[:min(maxRows, len(striking))],
+	}{r, receiptpage.Style(), r.short(notation.Time(made)), r.short, version.String(),
+		striking[:min(maxRows, len(striking))],
 		max(0, len(striking)-maxRows), max(0, len(events)-maxRows)}
 	copied := *r
 	copied.Events = events[:min(maxRows, len(events))]
