@@ -166,9 +166,10 @@ func statedBy(payloadType string, payload []byte, recordedUnixNano int64) (*stat
 		}
 		one := &stated{subject: record.SubjectMeter(m.GetMeterId()), kind: kind, why: m.GetReason(),
 			from: from(m.GetEffectiveAtUnixNano())}
-		if kind == verified {
+		switch kind {
+		case verified:
 			one.from = m.GetVerification().GetValidFromUnixNano()
-		} else if kind == daily.SealBroken {
+		case daily.SealBroken:
 			one.from = recordedUnixNano // its effective time is when the seal was last seen intact
 		}
 		return one, nil

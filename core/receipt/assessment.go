@@ -113,7 +113,8 @@ func Assess(f Facts) Assessment {
 }
 
 func assessGenuine(f Facts) Assessment {
-	a := Assessment{Use: NoValue, Show: CertifiedValue, Refusal: f.Refusal, AsOf: f.AsOf, Caveats: slices.Clone(f.Caveats)}
+	a := Assessment{Use: NoValue, Show: CertifiedValue, Refusal: f.Refusal, AsOf: f.AsOf,
+		Caveats: slices.Clone(f.Caveats)}
 	var contesting, correcting []Objection
 	for _, o := range f.Objections {
 		switch {

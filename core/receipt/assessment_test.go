@@ -16,7 +16,8 @@ func TestAssess(t *testing.T) {
 		}
 		return list
 	}
-	corrected, both := objections(receipt.ParametersCorrected), objections(receipt.ParametersCorrected, receipt.MeterSealBroken)
+	corrected := objections(receipt.ParametersCorrected)
+	both := objections(receipt.ParametersCorrected, receipt.MeterSealBroken)
 	const none, certified, recalculated = receipt.NoValue, receipt.CertifiedValue, receipt.RecalculatedValue
 	for _, c := range []struct {
 		facts     receipt.Facts

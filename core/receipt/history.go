@@ -159,7 +159,8 @@ func (c *checker) history() (string, error) {
 	slices.SortStableFunc(all, byPlace)
 	if c.contents.History, err = fold(all, c.receipt.Proof.Index); err != nil {
 		// Each statement is proven to be on the ledger, which accepted them in this order only after a correction.
-		return detail + "; one of them was corrected, and only the standing file or a replica has that correction", nil //nolint:nilerr // the chain itself is verified.
+		detail += "; one of them was corrected, and only the standing file or a replica has that correction"
+		return detail, nil //nolint:nilerr // the chain itself is verified.
 	}
 	if err := c.sealInForce(); err != nil {
 		return "", err

@@ -98,7 +98,8 @@ func TestS6_CorrectionsAndDoubtsMarkAMeasurement(t *testing.T) {
 				t.Errorf("against the value:\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(c.says, "\n"))
 			}
 			subjects := receipt.Describe(contents.Receipt, contents).Standing.Subjects
-			if meter, certificate := subjects[1], subjects[2]; (meter.AtCapture == "in service") != (certificate.AtCapture == "valid") {
+			meter, certificate := subjects[1], subjects[2]
+			if (meter.AtCapture == "in service") != (certificate.AtCapture == "valid") {
 				t.Errorf("the meter is %s, and its certificate is %s", meter.AtCapture, certificate.AtCapture)
 			}
 		})

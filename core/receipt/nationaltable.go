@@ -92,7 +92,7 @@ type Table struct {
 	ValidFrom string `json:"validFrom"`
 	Source    string `json:"source"`
 	Status    string `json:"sourceStatus"` // read, secondary or example
-	// ReplacedFrom is the first capture time of the next version. It is empty if there is none, and without a register proof.
+	// ReplacedFrom is the first capture time of the next version. It is empty unless a register proof shows one.
 	ReplacedFrom string `json:"replacedFrom,omitempty"`
 }
 

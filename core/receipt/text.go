@@ -32,7 +32,8 @@ func (s Summary) String() string {
 		line("status", "the meter reports error flags %#x", s.StatusFlags)
 	}
 	if s.Site != nil {
-		line("site", "%s; model %s, type approval %s, seal %s", s.Site.Place(), s.Site.Model, s.Site.TypeApproval, s.Site.Seal)
+		line("site", "%s; model %s, type approval %s, seal %s", s.Site.Place(), s.Site.Model, s.Site.TypeApproval,
+			s.Site.Seal)
 	}
 	if a := s.Approved; a != nil {
 		line("approved", "%s %s of %s, by %s from %s until %s", a.Name, a.Version, a.Manufacturer, a.NotifiedBody,

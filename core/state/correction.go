@@ -331,7 +331,8 @@ func undoStatus(value *statev1.Meter, m *recordv1.MeterStatus) error {
 		}
 		spans[last] = &statev1.Span{FromUnixNano: spans[last].GetFromUnixNano()}
 	default:
-		return reason.New(reason.InvalidStatement, "a compromised key cannot be corrected: re-verify the meter with a new key")
+		return reason.New(reason.InvalidStatement,
+			"a compromised key cannot be corrected: re-verify the meter with a new key")
 	}
 	return nil
 }

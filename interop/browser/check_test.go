@@ -85,9 +85,11 @@ func TestCheckSaysWhatAFileIsWorth(t *testing.T) {
 			"This browser computed the same result", "What this does not prove"}},
 		{"receipt", receipt, unknown, []string{"A receipt has no raw signals"}},
 		{"flipped", write("flipped.bundle", flipped), "This record is not genuine", []string{"Do not rely on it"}},
-		{"foreign", golden + "measurement.bundle", "This record is not genuine", []string{"Independent organisations certified"}},
+		{"foreign", golden + "measurement.bundle", "This record is not genuine",
+			[]string{"Independent organisations certified"}},
 		{"energy", bundle(t, site, "charger-1", "1"), unknown, []string{"Wh", "voltage 1", "×"}},
-		{"windows", write("windows.tlog", bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n"))), "This record cannot be checked",
+		{"windows", write("windows.tlog", bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n"))),
+			"This record cannot be checked",
 			[]string{"A program changed this file"}},
 		{"other", write("notes.txt", []byte("nothing")), "This file cannot be checked", nil},
 	} {

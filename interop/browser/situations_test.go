@@ -45,7 +45,6 @@ func (s stage) file(name string) string { return filepath.Join(s.dir, name) }
 func (s stage) try(arguments ...string) (out, complaints string, code int) {
 	s.Helper()
 	var stderr strings.Builder
-	//nolint:gosec // the program under test.
 	command := exec.CommandContext(s.Context(), filepath.Join(browser.Bin, "lacre"), arguments...)
 	command.Stderr = &stderr
 	stdout, err := command.Output()

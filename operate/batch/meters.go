@@ -221,11 +221,12 @@ func (d *Drafting) message(l *line, id string) (proto.Message, error) {
 	}
 	action := statement.MeterActions[d.Change]
 	m := &recordv1.MeterStatus{Header: place.Header(subject, d.Now), MeterId: id, Action: action, Reason: l.text("reason")}
-	if action == recordv1.MeterAction_METER_ACTION_VERIFIED {
+	switch {
+	case action == recordv1.MeterAction_METER_ACTION_VERIFIED:
 		m.Verification = d.verification(l)
-	} else if action == recordv1.MeterAction_METER_ACTION_SEAL_BROKEN {
+	case action == recordv1.MeterAction_METER_ACTION_SEAL_BROKEN:
 		m.EffectiveAtUnixNano = l.moment("last-intact", 0)
-	} else if statement.ChosenMeterBegin(action) {
+	case statement.ChosenMeterBegin(action):
 		m.EffectiveAtUnixNano = l.moment("at", d.Now.UnixNano())
 	}
 	return m, nil
@@ -288,7 +289,7 @@ func (l *line) values(schema *approval.Schema, before []approval.Value) []int64 
 var rate = approval.Field{Name: "rate", Unit: "Hz", Scale: -3}
 
 func (d *Drafting) registration(l *line, id string, place statement.Place) (proto.Message, error) {
-	m := statement.Meter{ID: id, Model: l.text("model"), TypeApproval: l.text("type-approval"), Seal: l.label("seal"),
+	m := statement.Meter{ID: id, Model: l.text("model"), TypeApproval: l.text("type-approval"), Seal: l.seal(),
 		NationalTable: l.text("table"), Site: &recordv1.Site{}, Verification: d.verification(l)}
 	l.site(m.Site)
 	if l.needs("rate") != "" {
@@ -373,7 +374,7 @@ func (d *Drafting) parameters(l *line, id string, place statement.Place) (proto.
 		m.SampleRateMillihertz = uint64(max(l.number("rate", rate), 0))
 	}
 	if l.has("seal") {
-		m.Seal = l.label("seal")
+		m.Seal = l.seal()
 	}
 	if l.has("table") {
 		m.NationalTable = l.text("table")

@@ -55,7 +55,7 @@ func (d *Drafting) reverification(l *line, id string, place statement.Place) (*r
 	before := len(*l.faults)
 	l.needs("seal")
 	m := &recordv1.MeterReverification{Header: place.Header(record.SubjectMeter(id), d.Now), MeterId: id,
-		Seal: l.label("seal"), Verification: d.verification(l), Reason: l.text("reason")}
+		Seal: l.seal(), Verification: d.verification(l), Reason: l.text("reason")}
 	var keys statement.Meter
 	switch {
 	case l.has("public-key") != l.has("tls-spki"):

@@ -326,8 +326,9 @@ var rewritten = regexp.MustCompile(`^(\d+)\.0+$`)
 // shortened is a long number after a spreadsheet cut it to a few digits, such as "4.71E+12".
 var shortened = regexp.MustCompile(`^\d([.,]\d+)?E\+\d\d$`)
 
-// label is a text that may consist of digits, such as the number of a seal.
-func (l *line) label(name string) string {
+// seal returns the number of the seal: text that may consist of digits, which spreadsheets tend to rewrite.
+func (l *line) seal() string {
+	const name = "seal"
 	text := l.text(name)
 	if m := rewritten.FindStringSubmatch(text); m != nil {
 		l.fault(name, "%q was written as a quantity by the program that saved the table: write %s", text, m[1])

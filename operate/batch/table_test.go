@@ -77,7 +77,7 @@ func TestNumbersOfSealsAreNoQuantities(t *testing.T) {
 		"4,71E+12": "has lost digits"} {
 		var faults FaultsError
 		l := &line{1, map[string]cell{"seal": {text: text, column: 1}}, &faults}
-		if got := l.label("seal"); got != text || (want == "") != (len(faults) == 0) ||
+		if got := l.seal(); got != text || (want == "") != (len(faults) == 0) ||
 			want != "" && !strings.Contains(faults.Error(), want) {
 			t.Errorf("%q is %q with %v, want %q", text, got, faults, want)
 		}

@@ -97,9 +97,11 @@ var calls = map[string]call{
 	ledger + "GetReceipt":          {at: "replica-authority", request: first, answer: "receipt"},
 	ledger + "GetBundle":           {at: "replica-authority", request: first, answer: "bundle"},
 	ledger + "GetConsistencyProof": {at: "replica-authority", request: `{"from_size":1,"to_size":2}`, answer: "proof"},
-	ledger + "GetRegisterProof":    {at: "replica-authority", request: `{"ranges":[{"from":"bS8=","until":"bTA="}]}`, answer: "proof"},
-	ledger + "GetMeter":            {at: "replica-authority", request: mine, answer: "newestCounter"},
-	ledger + "ListMeters":          {at: "replica-authority", request: "{}", answer: "my-meter"},
+	ledger + "GetRegisterProof": {
+		at: "replica-authority", request: `{"ranges":[{"from":"bS8=","until":"bTA="}]}`, answer: "proof",
+	},
+	ledger + "GetMeter":   {at: "replica-authority", request: mine, answer: "newestCounter"},
+	ledger + "ListMeters": {at: "replica-authority", request: "{}", answer: "my-meter"},
 	ledger + "ListStatements": {
 		at: "replica-authority", request: `{"subject":"meter/my-meter","with_marks":true}`, answer: "blockTimeUnixNano",
 	},

@@ -240,5 +240,6 @@ func isResident(keys state.KeyRange) bool {
 
 // staysResident reports whether a snapshot that fetches on demand holds an entry.
 func staysResident(key string, value []byte) bool {
-	return isResident(state.OneKey(key)) || ownerKeys.Contains(key) && bytes.HasPrefix(value, []byte(record.SubjectNode("")))
+	return isResident(state.OneKey(key)) ||
+		ownerKeys.Contains(key) && bytes.HasPrefix(value, []byte(record.SubjectNode("")))
 }

@@ -157,20 +157,22 @@ func (r *remote) cachedPages(head *state.BlockRef, keys state.KeyRange) (pages [
 func (r *remote) keys(head *state.BlockRef, prefix string) (keys []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	add := func(key string, value []byte) error {
-		if value != nil && strings.HasPrefix(key, prefix) {
+	add := func(key string) {
+		if strings.HasPrefix(key, prefix) {
 			keys = append(keys, key)
 		}
-		return nil
 	}
 	for key, v := range r.values.All() {
-		if v.validAt(head) {
-			_ = add(key, v.value)
+		if v.value != nil && v.validAt(head) {
+			add(key)
 		}
 	}
 	for _, p := range r.pages {
 		if p.validAt(head) && overlap(p.keys, state.WithPrefix(prefix)) {
-			_ = p.proof.Each(p.keys, add) // the proof covers the page, and add does not fail
+			_ = p.proof.Each(p.keys, func(key string, _ []byte) error { // the proof covers the page
+				add(key)
+				return nil
+			})
 		}
 	}
 	return keys

@@ -98,7 +98,8 @@ func TestMetersAreFoundByCertificate(t *testing.T) {
 		Action:       recordv1.MeterAction_METER_ACTION_VERIFIED,
 		Verification: &recordv1.Verification{Certificate: "renewed", ValidFromUnixNano: from, ValidUntilUnixNano: 2 * from},
 	}, statetest.Body())}, nil)
-	for certificate, want := range map[string]string{"sp 2026/1 ": "ac", "Renewed": "d", "unknown": ""} {
+	const typed = "sp 2026/1" + " " // another case and a trailing blank
+	for certificate, want := range map[string]string{typed: "ac", "Renewed": "d", "unknown": ""} {
 		request := &ledgerv1.ListMetersRequest{Certificates: []string{certificate}, PageSize: 1, AtUnixNano: from}
 		found := ""
 		for more := true; more; more = request.GetPageToken() != "" {

@@ -106,7 +106,8 @@ func build(ctx context.Context, o Options, dir string, days int) (_ *history, er
 	if h.endorser, err = identity.ReadKey(signing); err != nil {
 		return nil, err
 	}
-	return h, h.withReplica(ctx, func() error { return h.write(ctx, o.Blocks, o.Meters, days) })
+	err = h.withReplica(ctx, func() error { return h.write(ctx, o.Blocks, o.Meters, days) })
+	return h, err
 }
 
 func (h *history) now() time.Time { return time.Unix(0, h.clock.Load()) }

@@ -41,7 +41,7 @@ func (r *receiptRun) flags(c *cobra.Command) {
 	approvalFlag(c.Flags(), &r.approval)
 	r.zone.register(c.Flags(), "in which to show the outcome's date and a report's times (default: this computer's)")
 	c.Flags().BoolVar(&r.unchallenged, "require-unchallenged", false,
-		"for scripts: exit with 2 if later objections could not be checked, and with 1 for any other outcome but unchallenged")
+		"exit with 2 if later objections could not be checked, and with 1 for any other outcome but unchallenged")
 }
 
 func newReceiptVerify(a *app) *cobra.Command {

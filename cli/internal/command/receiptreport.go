@@ -14,9 +14,9 @@ func newReceiptReport(a *app) *cobra.Command {
 		Short: "Write a page about a measurement that a court can read and print",
 		Long: `Verifies a receipt or bundle as "receipt verify" does, and writes one HTML page. It begins with
 the outcome, the value to use and the reason. Then follow what was examined, what the record
-contains, the objections, what the record cannot say, and how to repeat the check. It needs no other file and no connection, and a browser prints
-it on A4. A bundle tells more than a receipt. A refuted file gets a page too, which says so
-first.
+contains, the objections, what the record cannot say, and how to repeat the check. It needs no
+other file and no connection, and a browser prints it on A4. A bundle tells more than a
+receipt. A refuted file gets a page too.
 
 Exit code: that of "receipt verify": 0 verified, 1 refuted, 2 undecidable.`,
 		Example: `  lacre receipt report bundle --trust trust --module speed --out report.html

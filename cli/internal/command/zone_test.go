@@ -14,7 +14,7 @@ import (
 func TestDaysBeginInTheirZone(t *testing.T) {
 	for _, c := range []struct {
 		args, from string
-		hours      time.Duration
+		hours      int
 	}{
 		{"--from 2026-03-29 --until 2026-03-30", "2026-03-29T00:00:00Z", 24},
 		{"--from 2026-03-29 --until 2026-03-30 --zone Europe/Berlin", "2026-03-28T23:00:00Z", 23},
@@ -38,7 +38,7 @@ func TestDaysBeginInTheirZone(t *testing.T) {
 		}
 		start, err := notation.ParseTime(c.from)
 		from, until := command.Flag("from").Value.String(), command.Flag("until").Value.String()
-		if err != nil || from != c.from || until != notation.Time(start.Add(c.hours*time.Hour)) {
+		if err != nil || from != c.from || until != notation.Time(start.Add(time.Duration(c.hours)*time.Hour)) {
 			t.Errorf("%s: %s to %s, want %d hours from %s (%v)", c.args, from, until, c.hours, c.from, err)
 		}
 	}

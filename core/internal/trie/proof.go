@@ -17,8 +17,8 @@ func (r Range) endsAfter(key string) bool { return r.Until == "" || key < r.Unti
 // Contains reports whether key is in the range.
 func (r Range) Contains(key string) bool { return key >= r.From && r.endsAfter(key) }
 
-// Normalize returns the same keys as sorted, disjoint, non-empty ranges.
-func Normalize(ranges []Range) []Range {
+// disjoint returns the same keys as sorted, disjoint, non-empty ranges.
+func disjoint(ranges []Range) []Range {
 	sorted := slices.SortedFunc(slices.Values(ranges), func(a, b Range) int { return cmp.Compare(a.From, b.From) })
 	var out []Range
 	for _, r := range sorted {
@@ -50,7 +50,7 @@ func firstOverlap(ranges []Range, r Range) (Range, bool) {
 // the beginning of the ranges, and Proven.Missing returns the rest.
 func Prove(proof []byte, store Store, root Ref, ranges []Range, maxBytes int,
 	value func(Entry) ([]byte, error)) ([]byte, error) {
-	p := prover{reader: newReader(store), out: proof, ranges: Normalize(ranges), maxBytes: maxBytes, value: value}
+	p := prover{reader: newReader(store), out: proof, ranges: disjoint(ranges), maxBytes: maxBytes, value: value}
 	if err := p.walk(root, Range{}, 0); err != nil {
 		return nil, err
 	}

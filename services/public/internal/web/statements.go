@@ -95,7 +95,8 @@ func wholeModule(ledger *follower.Snapshot, module digest.Digest, list []receipt
 		}
 	}
 	if !bytes.Equal(value.GetLast().GetDigest(), newest[:]) {
-		return nil, reason.New(reason.DataLoss, "a replica's statements on %s are not the %d certified ones", subject, next-1)
+		return nil, reason.New(reason.DataLoss, "a replica's statements on %s are not the %d certified ones", subject,
+			next-1)
 	}
 	doubts, err = wholeChains(ledger, doubts, record.SubjectDoubt(subject))
 	return append(known, doubts...), err
