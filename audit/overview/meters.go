@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/audit/daily"
+	"github.com/lacre-metrology/lacre/audit/internal/outcome"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/audit/silence"
 	"github.com/lacre-metrology/lacre/core/approval"
@@ -22,11 +22,11 @@ import (
 
 // meter is what is counted of one meter.
 type meter struct {
-	measured, refused, late uint64
-	lateAfter               uint64
-	codes                   map[refusal]uint64
-	counters                counters
-	first, last             uint64 // records of the period; last is 0 without one
+	tally       outcome.Tally // of the period
+	runs        []outcome.Run // the tally, assessed
+	lateAfter   uint64
+	counters    counters
+	first, last uint64 // records of the period; last is 0 without one
 }
 
 type refusal struct {
@@ -124,6 +124,12 @@ func (c *collector) measurements(b *audit.Block) error {
 		if err != nil {
 			return err
 		}
+		if r.GetStatement() != nil {
+			if err := c.known.Add(receipt.Stated{Index: ref.FirstIndex + uint64(i),
+				BlockTimeUnixNano: ref.BlockTimeUnixNano, Envelope: record.ToEnvelope(r.GetStatement())}); err != nil {
+				return err
+			}
+		}
 		if within && b.Height > 0 && r.GetStatement() != nil {
 			c.statements[r.GetStatement().GetPayloadType()]++
 			if err := c.objection(record.ToEnvelope(r.GetStatement()), ref.FirstIndex+uint64(i)); err != nil {
@@ -147,7 +153,7 @@ func (c *collector) measurements(b *audit.Block) error {
 func (c *collector) measurement(m *receipt.Measurement, index uint64, within bool) error {
 	one := c.meters[m.Sample.MeterID]
 	if one == nil {
-		one = &meter{codes: make(map[refusal]uint64)}
+		one = new(meter)
 		c.meters[m.Sample.MeterID] = one
 		known, err := state.GetMeter(c.view, m.Sample.MeterID)
 		if err != nil {
@@ -165,15 +171,7 @@ func (c *collector) measurement(m *receipt.Measurement, index uint64, within boo
 		one.first = index
 	}
 	one.last = index
-	switch {
-	case m.Message.GetDisposition() == recordv1.Disposition_DISPOSITION_LATE:
-		one.late++
-	case m.Result.Code != abi.CodeValid:
-		one.refused++
-		one.codes[refusal{m.Claim.Algorithm, m.Result.Code}]++
-	default:
-		one.measured++
-	}
+	c.tally(m, index)
 	return nil
 }
 
@@ -196,6 +194,10 @@ type Meter struct {
 	Instrument string `json:"instrument"` // name of its module, such as "speed"
 	Standing   string `json:"standing"`   // at the end of the period
 	Owner      string `json:"owner,omitempty"`
+
+	// Outcomes counts each measurement once, by its assessment. The sum is that of Measured, Refused and Late, but a
+	// late refusal is refused here and Late there.
+	Outcomes measurements.Outcomes `json:"outcomes"`
 
 	Measured uint64 `json:"measured"` // with a value
 	Refused  uint64 `json:"refused"`  // the module stated no value
@@ -242,10 +244,13 @@ func (c *collector) row(id string, end int64) (*Meter, error) {
 	if err != nil {
 		return nil, err
 	}
-	site := parameters.Site
+	site, err := c.known.Site(id, parameters)
+	if err != nil {
+		return nil, err
+	}
 	m := &Meter{Meter: id, Site: site.GetName(), Instrument: instrument, Owner: c.Owners[id], Neighbours: -1,
 		Standing: string(state.MeterStandingAt(known, end)), Refusals: []daily.Refusal{}, Computations: map[string]uint64{},
-		latitude: site.GetLatitudeE7(), longitude: site.GetLongitudeE7()}
+		latitude: site.GetLatitudeE7(), longitude: site.GetLongitudeE7(), Outcomes: measurements.Outcomes{}}
 	pauses, more, err := c.pauses.Of(c.view, id, end)
 	if err != nil {
 		return nil, err
@@ -259,13 +264,12 @@ func (c *collector) row(id string, end int64) (*Meter, error) {
 	if one == nil {
 		return m, nil
 	}
-	m.Measured, m.Refused, m.Late, m.FirstRecord, m.LastRecord = one.measured, one.refused, one.late, one.first, one.last
-	m.LateAfter = one.lateAfter
+	m.FirstRecord, m.LastRecord, m.LateAfter = one.first, one.last, one.lateAfter
 	m.Missing = one.counters.missing.Count() + one.counters.older
 	for _, s := range one.counters.missing[max(0, len(one.counters.missing)-daily.MaxListed):] {
 		m.Spans = append(m.Spans, daily.CounterSpan{First: s.First, Last: s.Last})
 	}
-	for of, n := range one.codes {
+	for of, n := range m.count(one.runs) {
 		name, err := c.reason(of)
 		if err != nil {
 			return nil, err

@@ -10,7 +10,8 @@
 //   - Each thing is decided where it is decided for the command of its own: silence, events, canaries, accounts. This
 //     package puts them side by side, from one replay.
 //   - A period is one of block times, which a quorum certifies. Silence is dated by the meters' clocks.
-//   - Memory grows with meters, events and canaries, and by a reference for each block; not with measurements.
+//   - Memory grows with meters, statements, events and canaries, and by a reference for each block; not with
+//     measurements.
 package overview
 
 import (
@@ -22,6 +23,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/account"
 	"github.com/lacre-metrology/lacre/audit/canary"
 	"github.com/lacre-metrology/lacre/audit/events"
+	"github.com/lacre-metrology/lacre/audit/internal/outcome"
 	"github.com/lacre-metrology/lacre/audit/internal/period"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/audit/silence"
@@ -77,6 +79,9 @@ func replay(ctx context.Context, source audit.Source, o Options) (*Report, *audi
 	if err := cmp.Or(err, c.failed); err != nil {
 		return nil, replayed, err
 	}
+	if err := c.assessReplayed(ctx, source, replayed); err != nil {
+		return nil, replayed, err
+	}
 	r, err := c.report(replayed)
 	return r, replayed, err
 }
@@ -90,6 +95,7 @@ type collector struct {
 	canaries *canary.Collector
 	pauses   *silence.Pauses
 	meters   map[string]*meter
+	known    outcome.Statements // of the whole ledger
 	failed   error
 
 	statements map[string]uint64 // of the period, by payload type

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/audit/canary"
+	"github.com/lacre-metrology/lacre/audit/internal/outcome"
 	"github.com/lacre-metrology/lacre/audit/internal/period"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/audit/silence"
@@ -45,6 +46,13 @@ func (c *collector) read(ctx context.Context, l *period.Ledger, source audit.Sou
 	if err != nil {
 		return nil, err
 	}
+	statements, err := l.Statements(l.Head.Height, outcome.Subjects()...)
+	if err != nil {
+		return nil, err
+	}
+	if c.known, err = outcome.Of(statements); err != nil {
+		return nil, err
+	}
 	if c.tested, err = c.tests(ctx, l, source); err != nil {
 		return nil, err
 	}
@@ -72,6 +80,9 @@ func (c *collector) read(ctx context.Context, l *period.Ledger, source audit.Sou
 	}
 	for _, m := range meters {
 		c.newest[m.ID] = c.newest[m.ID].With(m.Newest)
+	}
+	if _, err := c.assess(l.Head.Height); err != nil { // no run is mixed: the statements were read first
+		return nil, err
 	}
 	checked := l.Report()
 	checked.FromHeight = r.From
@@ -102,7 +113,7 @@ func (c *collector) begin(l *period.Ledger, height uint64, meters []period.Meter
 	for i, m := range meters {
 		if newest[i] > 0 {
 			c.seen[m.ID] = measurements.Counters{{First: 1, Last: newest[i]}}
-			c.meters[m.ID] = &meter{codes: map[refusal]uint64{}, counters: counters{newest: newest[i], begun: newest[i]}}
+			c.meters[m.ID] = &meter{counters: counters{newest: newest[i], begun: newest[i]}}
 		}
 	}
 	before, err := l.Before(height, meters, c.Silent)

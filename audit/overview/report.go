@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/account"
 	"github.com/lacre-metrology/lacre/audit/canary"
 	"github.com/lacre-metrology/lacre/audit/events"
+	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -30,6 +31,9 @@ type Report struct {
 	Until      string           `json:"until"`              // not included; the newest certified block's time if that is earlier
 	Silent     string           `json:"silent_after"`
 	Answers    []Answer         `json:"answers"`
+
+	// Outcomes counts the period's measurements by their assessment as of the ledger's end.
+	Outcomes measurements.Outcomes `json:"outcomes"`
 
 	Meters        []Meter        `json:"meters"`        // by id: all that were ever registered
 	Organisations []Computations `json:"organisations"` // by name
@@ -107,7 +111,7 @@ func (c *collector) report(replayed *audit.Report) (*Report, error) {
 	r := &Report{Network: replayed.Network.String(), Ledger: replayed, Silent: length(int64(c.Silent / time.Second)),
 		Meters:        []Meter{},
 		Organisations: []Computations{}, Statements: []Statements{}, Objections: []Objection{},
-		Events: []events.Event{}}
+		Events: []events.Event{}, Outcomes: measurements.Outcomes{}}
 	if replayed.Findings == nil {
 		replayed.Findings = []audit.Finding{}
 	}
@@ -169,6 +173,9 @@ func (c *collector) report(replayed *audit.Report) (*Report, error) {
 			return nil, err
 		}
 		r.Meters = append(r.Meters, *m)
+		for o, n := range m.Outcomes {
+			r.Outcomes[o] += n
+		}
 	}
 	r.onlyPeriod = c.newest != nil
 	compareNeighbours(r.Meters)
@@ -180,7 +187,7 @@ func (c *collector) report(replayed *audit.Report) (*Report, error) {
 
 func (r *Report) answer() {
 	r.Answers = []Answer{r.whole(), r.delivered(), r.silence(), r.refusals(), r.computed(), r.attempts(), r.tested(),
-		r.changes()}
+		r.changes(), r.outcomes()}
 	r.conclude()
 }
 
@@ -262,6 +269,10 @@ func (r *Report) conclude() {
 		r.Verdict = receipt.Verified
 		r.Conclusion = count(len(r.Objections), "statement") + " of the period may contest or correct measurements: " +
 			`see "What changed?". Every other answer is as it should be`
+	case challenged(r.Outcomes) > 0:
+		r.Verdict = receipt.Verified
+		r.Conclusion = "later statements contest or correct " + count(challenged(r.Outcomes), "measurement") +
+			`: see "Which measurements may be used?". Every other answer is as it should be`
 	case r.onlyPeriod:
 		r.Verdict, r.Conclusion = receipt.Verified, "the period is certified, and every answer is as it should be"
 	default:

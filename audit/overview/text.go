@@ -41,7 +41,7 @@ func (r *Report) String() string {
 func (r *Report) Heading() string {
 	switch r.Verdict {
 	case receipt.Verified:
-		if len(r.Objections) > 0 {
+		if len(r.Objections) > 0 || challenged(r.Outcomes) > 0 {
 			return "The ledger is in order, but measurements may be contested"
 		}
 		return "Nothing to object to"

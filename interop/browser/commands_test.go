@@ -3,7 +3,6 @@ package browser_test
 import (
 	"encoding/json"
 	"html"
-	"slices"
 	"strings"
 	"time"
 )
@@ -88,13 +87,12 @@ func (s stage) listCommands(c situation, want shown) {
 	}
 }
 
-// auditReport is what "audit report --json" prints. It counts measurements, and lists statements against meters.
+// auditReport is what "audit report --json" prints. It counts measurements by outcome.
 type auditReport struct {
 	Meters []struct {
-		Meter         string
-		Refused, Late int
+		Meter    string
+		Outcomes map[string]int
 	}
-	Objections []struct{ Of string }
 }
 
 func (s stage) auditReport() auditReport {
@@ -103,19 +101,13 @@ func (s stage) auditReport() auditReport {
 }
 
 // outcome returns the gravest outcome that the report shows for any measurement of a meter, or "" if it omits the
-// meter. It does not tell a correction from another objection.
+// meter.
 func (r auditReport) outcome(meter string) string {
 	for _, m := range r.Meters {
-		switch {
-		case m.Meter != meter:
-		case m.Refused > 0:
-			return "refused"
-		case m.Late > 0:
-			return "late"
-		case slices.ContainsFunc(r.Objections, func(o struct{ Of string }) bool { return o.Of == meter }):
-			return "contested or corrected"
-		default:
-			return "unchallenged"
+		for _, outcome := range []string{"refused", "late", "contested", "corrected", "unchallenged"} {
+			if m.Meter == meter && m.Outcomes[outcome] > 0 {
+				return outcome
+			}
 		}
 	}
 	return ""

@@ -43,7 +43,7 @@ func TestEverySurfaceGivesTheSameAssessment(t *testing.T) {
 			t.Run("ledger/"+c.name, func(t *testing.T) {
 				s := stage{t, s.site, s.dir}
 				s.listCommands(c, found)
-				if got := audit.outcome(c.meter); !strings.Contains(got, c.ledger) {
+				if got := audit.outcome(c.meter); got != c.ledger {
 					t.Errorf("audit report: got %q, want %s", got, c.ledger)
 				}
 				s.meterPage(other, c, found)

@@ -146,6 +146,17 @@ func aged(t *testing.T, version5 int) *ledger {
 				t.Fatal(err)
 			}
 			n.Accept(leaf)
+		case 88: // of some captures of day 12, long after them
+			n.Accept(n.Sign(n.Doubt(record.SubjectMeter("busy"), &recordv1.CaptureSpan{FromUnixNano: at(12.4),
+				UntilUnixNano: at(12.9)}), statetest.Body()))
+		case 89:
+			first, err := state.GetMeter(n.Store, "busy")
+			if err != nil {
+				t.Fatal(err)
+			}
+			k := n.Correction("busy", first.GetRegistrationIndex())
+			k.Parameters = first.GetParameters()[0].GetStatement()
+			n.Accept(n.Sign(k, statetest.Body()))
 		case 54:
 			p := n.Parameters("busy", (n.NowUnix+hour)*statetest.Second)
 			p.Site.Name = "km 42"
@@ -393,6 +404,18 @@ func TestAPeriodGivesTheAnswerOfAReplayFromItsOwnBlocks(t *testing.T) {
 			}
 			compare(t, got, encoded(t, l, q.ask, nil))
 		})
+	}
+}
+
+func TestAReportOnAPeriodKnowsLaterStatements(t *testing.T) {
+	l := aged(t, 0)
+	answer, _, err := reportOn(at(12), at(13))(t, &ledger{l.Replica, l.trust, new(audittest.Source)}, l)
+	if err != nil {
+		t.Fatal(err)
+	}
+	busy := answer.([]any)[0].(*overview.Report).Meters[1]
+	if got := busy.Outcomes.String(); got != "2 contested, 2 unchallenged" || busy.Site != "km 42" {
+		t.Errorf("meter %s at %q has %s", busy.Meter, busy.Site, got)
 	}
 }
 

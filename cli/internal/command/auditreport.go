@@ -39,8 +39,9 @@ func newAuditReport(a *app) *cobra.Command {
 		Long: `Reads and verifies the ledger once. The report begins with the verdict, and then answers:
 Is the ledger complete and valid? Did every meter deliver everything, and was any of them
 silent? Did every meter refuse about as often as its neighbours? Who computed how much? Did
-anybody try to cheat, and did the endorsers pass the hidden tests? Each answer names the
-records that show it, or a command that does.
+anybody try to cheat, and did the endorsers pass the hidden tests? How many measurements
+are unchallenged, corrected, contested, late or refused? Each answer names the records that show
+it, or a command that does.
 
 --html FILE writes the report as one page that needs no other file, --csv FILE a row for each
 meter. The times of the period are block times. The page shows local time first: that of --zone,

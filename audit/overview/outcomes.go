@@ -1,0 +1,130 @@
+package overview
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lacre-metrology/lacre/audit"
+	"github.com/lacre-metrology/lacre/audit/internal/outcome"
+	"github.com/lacre-metrology/lacre/audit/measurements"
+	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/record"
+)
+
+// assess assesses every meter's measurements by the statements up to a height. It reports whether a statement divides
+// measurements that were counted together before it was read.
+func (c *collector) assess(height uint64) (mixed bool, err error) {
+	newest, _, err := c.view.Block(height)
+	if err != nil {
+		return false, err
+	}
+	for id, one := range c.meters {
+		if one.runs, err = one.tally.Assess(&c.known, id, newest.BlockTimeUnixNano); err != nil {
+			return false, err
+		}
+		mixed = mixed || slices.ContainsFunc(one.runs, func(r outcome.Run) bool { return r.Mixed() })
+	}
+	return mixed, nil
+}
+
+// assessReplayed is assess after a replay. If necessary it reads the blocks again, now that all statements are known.
+func (c *collector) assessReplayed(ctx context.Context, source audit.Source, replayed *audit.Report) error {
+	if replayed.Verdict == receipt.Refuted || !replayed.Certified {
+		return nil
+	}
+	if mixed, err := c.assess(replayed.CertifiedHeight); err != nil || !mixed || replayed.State == nil {
+		return err
+	}
+	for _, one := range c.meters {
+		one.tally = outcome.Tally{}
+	}
+	var failed error
+	err := replayed.State.Again(ctx, source, func(b *audit.Block) { failed = cmp.Or(failed, c.recount(b)) })
+	if err := cmp.Or(err, failed); err != nil {
+		return err
+	}
+	_, err = c.assess(replayed.CertifiedHeight)
+	return err
+}
+
+func (c *collector) recount(b *audit.Block) error {
+	ref, _, err := c.view.Block(b.Height)
+	if err != nil || !c.within(ref.BlockTimeUnixNano) {
+		return err
+	}
+	for i, leaf := range b.Leaves {
+		if record.Kind(leaf) != record.KindMeasurement {
+			continue
+		}
+		m, err := receipt.ParseMeasurement(leaf)
+		if err != nil {
+			return err
+		}
+		c.tally(m, ref.FirstIndex+uint64(i))
+	}
+	return nil
+}
+
+func (c *collector) tally(m *receipt.Measurement, index uint64) {
+	id := m.Sample.MeterID
+	c.meters[id].tally.Add(&c.known, id, outcome.KindOf(m), index, m.Sample.CapturedAtUnixNano)
+}
+
+// count fills in a meter's counts, and returns its refusals.
+func (m *Meter) count(runs []outcome.Run) map[refusal]uint64 {
+	codes := map[refusal]uint64{}
+	for _, run := range runs {
+		a := &run.Parts[0].Assessment
+		if run.Mixed() { // the replay ended early, and its blocks cannot be read again
+			m.Outcomes[receipt.OutcomeUnknown] += run.Count
+		} else {
+			m.Outcomes[a.Outcome] += run.Count
+		}
+		switch {
+		case a.Applies(receipt.OutcomeLate):
+			m.Late += run.Count
+		case a.Applies(receipt.OutcomeRefused):
+			m.Refused += run.Count
+			codes[refusal{run.Module, run.Code}] += run.Count
+		default:
+			m.Measured += run.Count
+		}
+	}
+	return codes
+}
+
+// challenged counts the contested and the corrected measurements.
+func challenged(o measurements.Outcomes) uint64 {
+	return o[receipt.OutcomeContested] + o[receipt.OutcomeCorrected]
+}
+
+func (r *Report) outcomes() Answer {
+	a := Answer{Topic: "outcomes", Question: "Which measurements may be used?", State: Plain, Evidence: []string{}}
+	var total uint64
+	var counts, said []string
+	for _, o := range []receipt.Outcome{receipt.OutcomeUnchallenged, receipt.OutcomeCorrected, receipt.OutcomeContested,
+		receipt.OutcomeLate, receipt.OutcomeRefused} {
+		total, counts = total+r.Outcomes[o], append(counts, notation.Grouped(r.Outcomes[o])+" "+string(o))
+	}
+	if n := r.Outcomes[receipt.OutcomeUnknown]; n > 0 {
+		total, counts = total+n, append(counts, notation.Grouped(n)+" unknown")
+	}
+	a.Answer = count(total, "measurement") + ": " + strings.Join(counts, ", ")
+	for i := range r.Meters {
+		m := &r.Meters[i]
+		if challenged(m.Outcomes) == 0 {
+			continue
+		}
+		if said = append(said, fmt.Sprintf("%s (%s)", m.Meter, &m.Outcomes)); len(said) <= named {
+			a.Evidence = append(a.Evidence, "lacre meter measurements "+m.Meter)
+		}
+	}
+	if len(said) > 0 {
+		a.Answer += ". Later statements concern " + count(len(said), "meter") + ": " + of(said)
+	}
+	return a
+}
