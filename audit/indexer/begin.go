@@ -5,8 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/lacre-metrology/lacre/audit/history"
+	"github.com/lacre-metrology/lacre/audit/internal/outcome"
 	"github.com/lacre-metrology/lacre/audit/internal/period"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -83,7 +84,15 @@ func (r *run) skip(ctx context.Context, l *period.Ledger) error {
 	if err != nil {
 		return err
 	}
-	stated, err := statedUpTo(l, start.Height)
+	all, err := l.Statements(start.Height, outcome.Subjects()...)
+	if err != nil {
+		return err
+	}
+	known, err := outcome.Of(all)
+	if err != nil {
+		return err
+	}
+	stated, err := statedIn(l, all)
 	if err != nil {
 		return err
 	}
@@ -91,16 +100,12 @@ func (r *run) skip(ctx context.Context, l *period.Ledger) error {
 	if err != nil {
 		return err
 	}
-	r.chain, r.stated, r.closed = chain, stated, closed
+	r.chain, r.stated, r.known, r.closed = chain, stated, known, closed
 	return nil
 }
 
-// statedUpTo returns the statements up to a height that may object to measurements.
-func statedUpTo(l *period.Ledger, height uint64) (s statements, err error) {
-	all, err := l.Statements(height, record.SubjectMeter(""), history.AllModules, record.SubjectDoubt(""))
-	if err != nil {
-		return nil, err
-	}
+// statedIn returns the statements of a list that may object to measurements.
+func statedIn(l *period.Ledger, all []receipt.Stated) (s statements, err error) {
 	configurations := l.Configurations
 	for _, one := range all {
 		for len(configurations) > 1 && configurations[1].Index < one.Index {

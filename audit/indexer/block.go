@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/audit/internal/outcome"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/heartbeat"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -32,15 +33,14 @@ type block struct {
 type dispute struct{ meter, detail string }
 
 type measurement struct {
-	meter     string
-	counter   uint64
-	captured  int64
-	late      bool
-	approval  digest.Digest
-	algorithm digest.Digest
-	code      uint32
-	value     int64 // the measured one; 0 of a refusal
-	set       int   // in sets
+	meter    string
+	counter  uint64
+	captured int64
+	leaf     int // position in its block
+	approval digest.Digest
+	outcome.Kind
+	value int64 // the measured one; 0 of a refusal
+	set   int   // in sets
 }
 
 // sign is a sign of life that is no measurement.
@@ -65,7 +65,7 @@ func decode(response *blocks.Served, view ledgerv1.StreamView) (*block, error) {
 			continue
 		}
 		leaves[i] = state.Leaf{Hash: tlog.LeafHash(leaf.Record)}
-		if err := b.record(leaf.Record); err != nil {
+		if err := b.record(leaf.Record, i); err != nil {
 			return nil, fmt.Errorf("block %d: leaf %d: %w", b.height, i, err)
 		}
 	}
@@ -80,7 +80,7 @@ func decode(response *blocks.Served, view ledgerv1.StreamView) (*block, error) {
 const eventPrefix = "meter/"
 
 // record takes one that is no statement. Whether the ledger was right to take it the quorum judged.
-func (b *block) record(leaf []byte) error {
+func (b *block) record(leaf []byte, position int) error {
 	if record.Kind(leaf) == record.KindMeasurement {
 		m, err := receipt.ParseMeasurement(leaf)
 		if err != nil {
@@ -91,8 +91,7 @@ func (b *block) record(leaf []byte) error {
 		}
 		one := measurement{
 			meter: m.Sample.MeterID, counter: m.Sample.Counter, captured: m.Sample.CapturedAtUnixNano,
-			late:     m.Message.GetDisposition() == recordv1.Disposition_DISPOSITION_LATE,
-			approval: m.Approval, algorithm: m.Claim.Algorithm, code: m.Result.Code, set: len(b.sets) - 1,
+			leaf: position, approval: m.Approval, Kind: outcome.KindOf(m), set: len(b.sets) - 1,
 		}
 		if len(m.Result.Values) > 0 {
 			one.value = m.Result.Values[0]

@@ -6,6 +6,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/audit/daily"
+	"github.com/lacre-metrology/lacre/audit/internal/outcome"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 )
@@ -79,6 +80,7 @@ type meterDay struct {
 	disputed                uint64
 	odd                     map[string]uint64 // of these, by the organisation that signed another result than most
 	counters                spans
+	tally                   outcome.Tally
 	hours                   [24]daily.Hour
 	taken                   minutes // with a measurement
 	alive                   minutes // with a heartbeat or a measurement
@@ -115,12 +117,12 @@ func (m *meterDay) take(one *measurement, by *module, organisations []string) {
 	}
 	hour := &m.hours[at/int64(time.Hour)]
 	switch {
-	case one.late:
+	case one.Late:
 		m.late++
-	case one.code != abi.CodeValid:
+	case one.Code != abi.CodeValid:
 		m.refused++
 		hour.Refused++
-		ran.refusals[one.code]++
+		ran.refusals[one.Code]++
 	default:
 		m.measured++
 		hour.Measured++

@@ -113,6 +113,9 @@ func (d *Directory) Write(day *Day) error {
 				return err
 			}
 		}
+		if err := d.writeAssessments(day.Assessments); err != nil {
+			return err
+		}
 		if !slices.Contains(d.index.Provisional, s.Day) {
 			d.index.Provisional = append(d.index.Provisional, s.Day)
 			slices.Sort(d.index.Provisional)
@@ -120,6 +123,9 @@ func (d *Directory) Write(day *Day) error {
 		return d.writeIndex()
 	}
 	if err := d.close(s.Day, files); err != nil {
+		return err
+	}
+	if err := d.writeAssessments(day.Assessments); err != nil {
 		return err
 	}
 	if err := d.addTotal(daily.DayTotal{Day: s.Day, Totals: s.Totals, Outliers: outliers}); err != nil {
@@ -298,7 +304,15 @@ func (d *Directory) Compare(day *Day) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return d.different(day.Summary.Day, files)
+	names, err := d.different(day.Summary.Day, files)
+	if err != nil {
+		return nil, err
+	}
+	other, err := d.otherAssessments(day.Assessments)
+	if other {
+		names = append(names, daily.AssessmentsPath(day.Summary.Day, false))
+	}
+	return names, err
 }
 
 func (d *Directory) replace(name string, content []byte) error {

@@ -24,7 +24,7 @@ func (r *run) module(view state.View, m *measurement) (*module, error) {
 	if known := r.modules[m.approval]; known != nil {
 		return known, nil
 	}
-	found, approved, err := approvedModule(view, m.algorithm)
+	found, approved, err := approvedModule(view, m.Module)
 	if err == nil && approved == m.approval { // and not one that came later in the same block
 		r.modules[m.approval] = found
 	}
@@ -91,6 +91,9 @@ func (r *run) finish(d *day, provisional bool) (*Day, error) {
 		s.Instruments = append(s.Instruments, groups[name].made())
 	}
 	var err error
+	if out.Assessments, err = r.assess(d, head); err != nil {
+		return nil, err
+	}
 	s.Objections, err = against.all()
 	return out, err
 }

@@ -21,6 +21,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/daily"
 	"github.com/lacre-metrology/lacre/audit/events"
+	"github.com/lacre-metrology/lacre/audit/internal/outcome"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/trust"
@@ -54,6 +55,8 @@ type Day struct {
 	Summary *daily.Summary
 	Meters  []*daily.Meter // those of Summary, in its order
 	Kept    []byte         // from which the next day can be read; nil of a provisional one
+
+	Assessments *daily.Assessments
 }
 
 // Read hands out each wanted day once it is closed, in their order, and then the days that can still change. It ends
@@ -115,6 +118,7 @@ type run struct {
 	waiting []closedDay               // for a certificate
 	modules map[digest.Digest]*module // by approval
 	stated  statements                // that may speak against measurements
+	known   outcome.Statements        // for assessments
 	read    uint64                    // measurements
 	told    uint64                    // height of the newest provisional days
 }
@@ -161,12 +165,12 @@ func (r *run) approach(ctx context.Context) error {
 }
 
 // add verifies a block, and notes which days it closes.
-func (r *run) add(b *block) (err error) {
+func (r *run) add(b *block) error {
 	first := r.size()
 	if err := r.chain.Add(b.height, b.leaves, b.certificate); err != nil {
 		return fmt.Errorf("the replica does not serve the certified ledger of network %s: %w", r.network.Short(), err)
 	}
-	if r.stated, err = r.stated.with(r.chain.Newest().Config(), first, b); err != nil {
+	if err := r.statements(first, b); err != nil {
 		return fmt.Errorf("block %d: %w", b.height, err)
 	}
 	if r.Progress != nil {
@@ -219,7 +223,7 @@ func (r *run) count(b *block) error {
 		}
 	}
 	r.day(today).grow(b.blockTime, r.size())
-	if err := r.measurements(b, today); err != nil {
+	if err := r.measurements(b, before, today); err != nil {
 		return err
 	}
 	for closing := r.closing(b); r.closed < closing; {
@@ -280,8 +284,8 @@ func (r *run) provisional() error {
 	return nil
 }
 
-// measurements counts those of a block, and its signs of life.
-func (r *run) measurements(b *block, today int64) error {
+// measurements counts those of a block, and its signs of life. first is the index of its first record.
+func (r *run) measurements(b *block, first uint64, today int64) error {
 	view := r.chain.Newest()
 	organisations := make([][]string, len(b.sets))
 	for i, nodes := range b.sets {
@@ -306,7 +310,9 @@ func (r *run) measurements(b *block, today int64) error {
 			if err != nil {
 				return err
 			}
-			r.day(number).meter(m.meter).take(m, by, organisations[m.set])
+			counted := r.day(number).meter(m.meter)
+			counted.take(m, by, organisations[m.set])
+			counted.tally.Add(&r.known, m.meter, m.Kind, first+uint64(m.leaf), m.captured)
 		}
 	}
 	for _, s := range b.signs {

@@ -1,14 +1,17 @@
 package indexer
 
 import (
+	"github.com/lacre-metrology/lacre/audit/internal/outcome"
+	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/kept"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
 // keptMagic names the form of what Day.Kept has: a day, the last closed day plus 1, the chain before the first block
-// that may have measurements of the day, and the statements up to there. Version 1 had no statements: where it was
-// kept, the ledger is read from its beginning.
-const keptMagic = "lacre/indexer-state/v2\n"
+// that may have measurements of the day, and the statements up to there. Earlier versions lack statements: where one
+// was kept, the reading begins as if there were none.
+const keptMagic = "lacre/indexer-state/v3\n"
 
 // keep is the reading as it stands, for who goes on with a day.
 func (r *run) keep(day int64) []byte {
@@ -21,6 +24,14 @@ func (r *run) keep(day int64) []byte {
 		size = certified.Head().Size
 	}
 	r.stated.keep(w, size)
+	known := r.known.Below(size)
+	w.Number(uint64(len(known)))
+	for _, st := range known { // an assessment needs no signatures
+		w.Number(st.Index)
+		w.Number(uint64(st.BlockTimeUnixNano))
+		w.Field([]byte(st.Envelope.PayloadType))
+		w.Field(st.Envelope.Payload)
+	}
 	return w.Bytes()
 }
 
@@ -33,6 +44,11 @@ func (r *run) resume() *follower.Chain {
 	}
 	day, closed, chain := int64(k.Number()), int64(k.Number())-1, k.Field()
 	stated := openStatements(k)
+	var all []receipt.Stated
+	for range k.Count(4) { // each of the four fields takes at least a byte
+		all = append(all, receipt.Stated{Index: k.Number(), BlockTimeUnixNano: int64(k.Number()),
+			Envelope: &envelope.Envelope{PayloadType: string(k.Field()), Payload: k.Field()}})
+	}
 	if k.End() != nil || day > r.from || len(chain) == 0 {
 		return nil
 	}
@@ -40,6 +56,10 @@ func (r *run) resume() *follower.Chain {
 	if err != nil {
 		return nil
 	}
-	r.closed, r.stated = closed, stated
+	known, err := outcome.Of(all)
+	if err != nil {
+		return nil
+	}
+	r.closed, r.stated, r.known = closed, stated, known
 	return c
 }

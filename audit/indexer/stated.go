@@ -10,7 +10,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
-	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
@@ -69,26 +68,32 @@ func (s statements) below(size uint64) statements {
 	return s[:end]
 }
 
-// with takes up those of a block whose first record has an index. The configuration is the one they were judged by.
-func (s statements) with(config *state.Config, index uint64, b *block) (statements, error) {
-	s = s.below(index) // a block that no certificate covered may have come before
+// statements takes up those of the newest block, whose first record has an index.
+func (r *run) statements(index uint64, b *block) error {
+	r.stated = r.stated.below(index) // a block that no certificate covered may have come before
+	if err := r.known.Truncate(index); err != nil {
+		return err
+	}
 	for _, leaf := range b.leaves {
 		at := index
 		index += 1 << leaf.Level
 		if !blocks.IsStatement(leaf.Record) {
 			continue
 		}
-		r, err := record.Parse(leaf.Record)
+		parsed, err := record.Parse(leaf.Record)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		s, err = s.add(config.Message, receipt.Stated{Index: at, BlockTimeUnixNano: b.blockTime,
-			Envelope: record.ToEnvelope(r.GetStatement())})
-		if err != nil {
-			return nil, err
+		st := receipt.Stated{Index: at, BlockTimeUnixNano: b.blockTime,
+			Envelope: record.ToEnvelope(parsed.GetStatement())}
+		if r.stated, err = r.stated.add(r.chain.Newest().Config().Message, st); err != nil {
+			return err
+		}
+		if err := r.known.Add(st); err != nil {
+			return err
 		}
 	}
-	return s, nil
+	return nil
 }
 
 // add appends a statement if it matters. config is the configuration that judged it.

@@ -46,8 +46,22 @@ func Of(list []receipt.Stated) (s Statements, err error) {
 	return s, nil
 }
 
-// All returns the statements that Add kept, in order.
-func (s *Statements) All() []receipt.Stated { return s.all }
+// Below returns the statements that Add kept among the first records of the log, in order.
+func (s *Statements) Below(size uint64) []receipt.Stated {
+	end := len(s.all)
+	for end > 0 && s.all[end-1].Index >= size {
+		end--
+	}
+	return s.all[:end]
+}
+
+// Truncate forgets the statements that are not among the first records of the log.
+func (s *Statements) Truncate(size uint64) (err error) {
+	if below := s.Below(size); len(below) < len(s.all) {
+		*s, err = Of(below)
+	}
+	return err
+}
 
 // Add takes the next statement of a ledger. It ignores statements on other subjects, and those that are not newer than
 // the last one.

@@ -198,6 +198,8 @@ type dailyCheck struct {
 	Different []string `json:"different"` // files
 	// Older days do not say what speaks against measurements: an older release wrote them.
 	Older []string `json:"older,omitempty"`
+	// Unassessed days have no file that lists contested and corrected measurements.
+	Unassessed []string `json:"unassessed,omitempty"`
 }
 
 func (a *app) runDailyCheck(ctx context.Context, r *dailyRun, dir string) error {
@@ -246,6 +248,13 @@ func (a *app) runDailyCheck(ctx context.Context, r *dailyRun, dir string) error 
 	}
 	if result.Older, err = d.Older(); err != nil {
 		return err
+	}
+	if result.Unassessed, err = d.Unassessed(); err != nil {
+		return err
+	}
+	if n := len(result.Unassessed); n > 0 {
+		a.say("%d days do not list contested and corrected measurements; \"lacre daily write --from %s\" adds that",
+			n, result.Unassessed[0])
 	}
 	var b strings.Builder
 	if n := len(result.Older); n > 0 {

@@ -1,0 +1,54 @@
+package daily
+
+import (
+	"errors"
+	"io/fs"
+	"path"
+)
+
+// AssessmentsFormat is the format of Assessments.
+const AssessmentsFormat = "lacre/daily-assessments/v1"
+
+// Assessments lists the measurements of a day that are contested or corrected, as of the day's checkpoint. Every other
+// measurement that the day counts as measured was unchallenged then.
+type Assessments struct {
+	Head
+	Ranges []AssessedRange `json:"ranges"` // ascending by meter, then by From
+}
+
+// AssessedRange is a span of capture times in which a meter's measured values have the same assessment.
+type AssessedRange struct {
+	Meter   string   `json:"meter"`
+	From    string   `json:"from"`    // RFC 3339
+	Until   string   `json:"until"`   // not included
+	Outcome string   `json:"outcome"` // contested or corrected, as in receipt.Assessment
+	Reasons []Reason `json:"reasons"`
+}
+
+// Reason is a statement that contests or corrects measurements.
+type Reason struct {
+	ID     string `json:"id"`     // a receipt.ObjectionID
+	Record uint64 `json:"record"` // index in the log
+}
+
+// AssessmentsPath returns the file of a day's assessments. That of a closed day is outside the day's folder, in which
+// earlier releases accept no further file.
+func AssessmentsPath(day string, provisional bool) string {
+	if provisional {
+		return path.Join(Folder(day, true), "assessments.json")
+	}
+	return "assessments/" + day + ".json"
+}
+
+// Assessments returns those of a day. For a day that an earlier release wrote, the error is fs.ErrNotExist.
+func (d Directory) Assessments(day string) (*Assessments, error) {
+	if _, err := ParseDay(day); err != nil {
+		return nil, err
+	}
+	a := new(Assessments)
+	err := d.read(AssessmentsPath(day, false), AssessmentsFormat, &a.Format, a)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = d.read(AssessmentsPath(day, true), AssessmentsFormat, &a.Format, a)
+	}
+	return a, err
+}
