@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -30,7 +31,7 @@ Exit code: 0 nothing is absent; 1 something is.`,
 		Example: `  lacre evidence list my-meter`,
 		Args:    exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			list, unknown, err := namedEvidence(c.Context(), &t, args[0])
+			list, err := namedEvidence(c.Context(), &t, args[0])
 			if err != nil {
 				return err
 			}
@@ -56,7 +57,9 @@ Exit code: 0 nothing is absent; 1 something is.`,
 				}
 			}
 			fmt.Fprintf(&b, "%d pieces named, %d absent\n", len(list), absent)
-			if unknown {
+			if slices.ContainsFunc(list, func(e evidence.Piece) bool {
+				return e.Assessment == nil || e.Assessment.Applies(receipt.OutcomeUnknown)
+			}) {
 				a.say("this replica does not tell whether later statements question the values")
 			}
 			if err := a.print(list, b.String()); err != nil || absent == 0 {
@@ -69,18 +72,17 @@ Exit code: 0 nothing is absent; 1 something is.`,
 	return c
 }
 
-// namedEvidence asks a replica what the measurements of a meter name; unknown says that it does not
-// tell what speaks against their values.
-func namedEvidence(ctx context.Context, t *target, meter string) (list []evidence.Piece, unknown bool, err error) {
+// namedEvidence asks a replica what the measurements of a meter name.
+func namedEvidence(ctx context.Context, t *target, meter string) (list []evidence.Piece, err error) {
 	if _, err := t.required(); err != nil {
-		return nil, false, err // it asks a replica and a gateway, and --server names one node
+		return nil, err // it asks a replica and a gateway, and --server names one node
 	}
 	replica := &target{dir: t.dir, as: t.as, patience: t.patience}
 	err = replica.replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
-		list, unknown, err = evidence.Named(ctx, client, meter)
+		list, _, err = evidence.Named(ctx, client, meter)
 		return err
 	})
-	return list, unknown, err
+	return list, err
 }
 
 // assessEvidence gives the pieces of a list the assessment of their measurements.
