@@ -19,7 +19,7 @@ import (
 // and otherwise at the kept state or the genesis block.
 func (r *run) begin(ctx context.Context) (err error) {
 	var l *period.Ledger
-	if r.from > 0 {
+	if r.from > 0 || !r.Until.IsZero() {
 		if l, err = period.Open(ctx, r.client, r.Trust); err != nil && !errors.Is(err, period.ErrReplay) {
 			return err
 		}
@@ -35,6 +35,19 @@ func (r *run) begin(ctx context.Context) (err error) {
 	if l == nil {
 		return nil
 	}
+	if !r.Until.IsZero() {
+		lateness := l.Configurations[len(l.Configurations)-1].Message.GetLimits().GetLatenessBoundNano()
+		if r.until <= dayOf(l.Head.BlockTimeUnixNano-lateness) { // the last wanted day is closed
+			closing, err := l.Search(ctx, r.until*dayNano+lateness)
+			if err != nil {
+				return err
+			}
+			r.followEnd = closing + 1
+		}
+	}
+	if r.from == 0 {
+		return nil
+	}
 	if err := r.skip(ctx, l); !errors.Is(err, period.ErrReplay) {
 		return err
 	}
@@ -45,7 +58,7 @@ func (r *run) begin(ctx context.Context) (err error) {
 // run is then in the same state as after reading every block up to there.
 func (r *run) skip(ctx context.Context, l *period.Ledger) error {
 	wanted, err := l.Captured(r.from*dayNano, 0)
-	if err != nil || wanted.From <= r.chain.Next() {
+	if r.approachEnd = wanted.From + 1; err != nil || wanted.From <= r.chain.Next() {
 		return err
 	}
 	before, _, err := l.Block(wanted.From - 1)

@@ -112,6 +112,8 @@ type run struct {
 	newest      uint64
 	chain       *follower.Chain
 
+	approachEnd, followEnd uint64 // heights before which approach and follow probably stop; 0 if unknown
+
 	closed  int64                     // up to this day nothing can be added
 	days    map[int64]*day            // that can still change
 	starts  map[int64][]byte          // the chain before the first block that may have measurements of a day
@@ -141,7 +143,7 @@ func (r *run) approach(ctx context.Context) error {
 	if r.from == 0 {
 		return nil
 	}
-	for b, err := range r.blocks(ctx, ledgerv1.StreamView_STREAM_VIEW_ADMINISTRATIVE) {
+	for b, err := range r.blocks(ctx, ledgerv1.StreamView_STREAM_VIEW_ADMINISTRATIVE, r.approachEnd) {
 		if err != nil {
 			return err
 		}
@@ -187,7 +189,7 @@ func (r *run) closing(b *block) int64 {
 
 // follow counts measurements up to the ledger's end. It is done when no wanted day can follow.
 func (r *run) follow(ctx context.Context) (done bool, err error) {
-	for b, err := range r.blocks(ctx, ledgerv1.StreamView_STREAM_VIEW_RECORDS) {
+	for b, err := range r.blocks(ctx, ledgerv1.StreamView_STREAM_VIEW_RECORDS, r.followEnd) {
 		if err != nil {
 			return false, err
 		}

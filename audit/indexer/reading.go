@@ -17,19 +17,27 @@ type job struct {
 	done     chan struct{}
 }
 
-// blocks reads what is certified by now, and decodes on all cores, in order.
-func (r *run) blocks(ctx context.Context, view ledgerv1.StreamView) iter.Seq2[*block, error] {
+// blocks reads what is certified by now, and decodes on all cores, in order. end is the height before which the caller
+// expects to stop, or 0 if that is unknown. Later blocks are requested only if the caller goes on.
+func (r *run) blocks(ctx context.Context, view ledgerv1.StreamView, end uint64) iter.Seq2[*block, error] {
 	return func(yield func(*block, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		served := blocks.Stream(ctx, r.client, &ledgerv1.StreamBlocksRequest{FromHeight: r.chain.Next(), View: view,
-			StopAtHead: true, Subtrees: true})
-		for j := range decoded(ctx, view, blocks.Bounded(served)) {
-			<-j.done
-			if !yield(j.block, j.err) || j.err != nil {
-				return
+		read := func(limit uint64) bool {
+			served := blocks.Stream(ctx, r.client, &ledgerv1.StreamBlocksRequest{FromHeight: r.chain.Next(), View: view,
+				StopAtHead: true, Subtrees: true, Limit: limit})
+			for j := range decoded(ctx, view, blocks.Bounded(served)) {
+				<-j.done
+				if !yield(j.block, j.err) || j.err != nil {
+					return false
+				}
 			}
+			return true
 		}
+		if next := r.chain.Next(); end > next && (!read(end-next) || r.chain.Next() < end) {
+			return
+		}
+		read(0)
 	}
 }
 

@@ -3,6 +3,7 @@ package period_test
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"crypto/ed25519"
 	"encoding/hex"
 	"encoding/json"
@@ -10,12 +11,13 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"os"
-	"runtime"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/audit"
@@ -395,9 +397,6 @@ func TestAPeriodGivesTheAnswerOfAReplayFromItsOwnBlocks(t *testing.T) {
 			l.Sent.Store(0)
 			got := encoded(t, &ledger{l.Replica, l.trust, new(audittest.Source)}, q.ask, l) // with nothing to replay
 			sent, limit := l.Sent.Load(), l.between(q.from, q.until)+q.searches*search
-			if name == "daily files" {
-				limit += int64(2 * (4*runtime.GOMAXPROCS(0) + 2)) // it decodes ahead on every core
-			}
 			t.Logf("%s: read %d of %d blocks", name, sent, len(l.source.All))
 			if sent > limit {
 				t.Errorf("read %d blocks, want at most %d", sent, limit)
@@ -416,6 +415,28 @@ func TestAReportOnAPeriodKnowsLaterStatements(t *testing.T) {
 	busy := answer.([]any)[0].(*overview.Report).Meters[1]
 	if got := busy.Outcomes.String(); got != "2 contested, 2 unchallenged" || busy.Site != "km 42" {
 		t.Errorf("meter %s at %q has %s", busy.Meter, busy.Site, got)
+	}
+}
+
+// limited counts the requests for blocks that have no limit.
+type limited struct {
+	ledgerv1.LedgerServiceClient
+	open atomic.Int64
+}
+
+func (c *limited) StreamBlocks(ctx context.Context, q *ledgerv1.StreamBlocksRequest,
+	o ...grpc.CallOption) (grpc.ServerStreamingClient[ledgerv1.StreamBlocksResponse], error) {
+	if q.GetLimit() == 0 {
+		c.open.Add(1)
+	}
+	return c.LedgerServiceClient.StreamBlocks(ctx, q, o...)
+}
+
+func TestClosedDaysAreReadWithALimit(t *testing.T) {
+	l := aged(t, 0)
+	c := &limited{LedgerServiceClient: l}
+	if encoded(t, l, dailyFiles(15, 17), c); c.open.Load() > 0 {
+		t.Errorf("%d requests for blocks had no limit", c.open.Load())
 	}
 }
 

@@ -34,7 +34,6 @@ const (
 	whole    = "it checks the whole history"
 	everyone = "its answer covers every meter"
 	holdsAll = "it holds every meter, to list them"
-	ahead    = "its answer covers every meter, and it receives blocks ahead until it ends its stream"
 	stored   = "it reads every stored byte"
 )
 
@@ -79,8 +78,8 @@ var steps = []step{
 	{line: "key uses road --from $yesterday"},
 	{line: "counterproof speed" + period, mayGrow: everyone},
 	{line: "completeness prove road --out road.complete" + period},
-	{line: "daily write daily" + period, mayGrow: ahead},
-	{line: "daily check daily" + period, mayGrow: ahead},
+	{line: "daily write daily" + period, mayGrow: everyone},
+	{line: "daily check daily" + period, mayGrow: everyone},
 	{line: "audit report" + period, exit: 1, mayGrow: everyone},
 	{line: "meter silence --silent 24h --from $yesterday", exit: 1, mayGrow: everyone},
 
