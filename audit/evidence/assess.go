@@ -9,8 +9,8 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
 
-// Assess verifies the measurements of a list from Named, and sets Assessment and Against of their pieces. The pieces
-// of a measurement that is not certified yet, or that names other evidence, get none.
+// Assess verifies the measurements of a list from Named, and sets the assessment of their pieces. The pieces of a
+// measurement that is not certified yet, or that names other evidence, get none.
 func Assess(ctx context.Context, client ledgerv1.LedgerServiceClient, bundle *trust.Bundle, meter string,
 	list []Piece) error {
 	pieces := map[uint64][]*Piece{}
@@ -32,7 +32,7 @@ func Assess(ctx context.Context, client ledgerv1.LedgerServiceClient, bundle *tr
 		for _, p := range pieces[row.Counter] {
 			for _, e := range row.Measurement.Sample.Evidence {
 				if e.Digest == p.Digest {
-					p.Assessment, p.Against = &row.Assessment, row.Against
+					p.Assessment = &row.Assessment
 				}
 			}
 		}

@@ -26,17 +26,18 @@ type Piece struct {
 	Size      uint64        `json:"size"`
 	MediaType string        `json:"media_type"`
 	Standing  string        `json:"standing"` // kept, absent or erased; empty before Ask
-	// Against lists the later statements that object to the verified measurement's value; nil before Assess.
+	// Against is what was stated since and speaks against the measurement's value, as the replica says.
 	Against []string `json:"against,omitempty"`
 	// Assessment is that of the verified measurement; nil before Assess.
 	Assessment *receipt.Assessment `json:"assessment,omitempty"`
 }
 
-// Named returns the evidence that a meter's measurements name, as a replica lists them. unknown reports that objections
-// to their values are not known, which is so for every list that is not empty: call Assess for them.
+// Named is what the measurements of a meter name, as a replica lists them; unknown says that it does not
+// tell what speaks against their values.
 func Named(ctx context.Context, client ledgerv1.LedgerServiceClient, meter string) (list []Piece, unknown bool,
 	err error) {
 	list = []Piece{} // an empty list in JSON
+	objections := newObjections(client)
 	request := &ledgerv1.ListMeasurementsRequest{MeterId: meter, PageSize: 1000}
 	for {
 		page, err := client.ListMeasurements(ctx, request)
@@ -49,12 +50,20 @@ func Named(ctx context.Context, client ledgerv1.LedgerServiceClient, meter strin
 				return nil, false, err
 			}
 			s := measured.Sample
+			if len(s.Evidence) == 0 {
+				continue
+			}
+			against, err := objections.against(ctx, measured, m.GetIndex())
+			if err != nil {
+				return nil, false, err
+			}
 			for _, e := range s.Evidence {
-				list = append(list, Piece{Counter: s.Counter, Digest: e.Digest, Size: e.Size, MediaType: e.MediaType})
+				list = append(list, Piece{Counter: s.Counter, Digest: e.Digest, Size: e.Size,
+					MediaType: e.MediaType, Against: against})
 			}
 		}
 		if request.PageToken = page.GetNextPageToken(); request.GetPageToken() == "" {
-			return list, len(list) > 0, nil
+			return list, objections.unknown, nil
 		}
 	}
 }

@@ -11,9 +11,9 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/audit/evidence"
-	"github.com/lacre-metrology/lacre/audit/measurements/measurementstest"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -44,32 +44,22 @@ func (r *replica) ListMeasurements(_ context.Context, request *ledgerv1.ListMeas
 	return response, nil
 }
 
-func (r *replica) GetBundle(ctx context.Context, request *ledgerv1.GetBundleRequest, _ ...grpc.CallOption,
+func (r *replica) GetBundle(_ context.Context, request *ledgerv1.GetBundleRequest, _ ...grpc.CallOption,
 ) (*ledgerv1.GetBundleResponse, error) {
-	response, err := r.LedgerServiceClient.GetBundle(ctx, request)
-	if err != nil || !r.older {
-		return response, err
+	for _, index := range r.at {
+		m, err := receipt.ParseMeasurement(r.network.Store.Leaves[index])
+		if err != nil || m.Sample.Counter != request.GetMeasurement().GetCounter() {
+			continue
+		}
+		b := r.network.BundleWithStanding(index)
+		b.RawVector = nil
+		if r.older {
+			b.Standing = nil
+		}
+		text, err := receipt.BuildBundle(b)
+		return &ledgerv1.GetBundleResponse{Bundle: text}, err
 	}
-	b, err := receipt.ParseBundle(response.GetBundle())
-	if err != nil {
-		return nil, err
-	}
-	b.Standing = nil
-	text, err := receipt.BuildBundle(b)
-	return &ledgerv1.GetBundleResponse{Bundle: text}, err
-}
-
-// assessed lists and assesses the evidence of the replica's meter.
-func (r *replica) assessed(t *testing.T) []evidence.Piece {
-	t.Helper()
-	list, unknown, err := evidence.Named(t.Context(), r, "m-1")
-	if err != nil || !unknown || len(list) != 3 || list[0].Against != nil {
-		t.Fatalf("%+v, unknown %v, %v; want 3 pieces without objections", list, unknown, err)
-	}
-	if err := evidence.Assess(t.Context(), r, r.network.Trust(), "m-1", list); err != nil {
-		t.Fatal(err)
-	}
-	return list
+	return nil, reason.New(reason.NotReady, "no such measurement")
 }
 
 func measured(t *testing.T) *replica {
@@ -84,7 +74,7 @@ func measured(t *testing.T) *replica {
 	capture := func(change func(*sample.Header)) receipttest.Capture {
 		return receipttest.Capture{Meter: "m-1", Samples: receipttest.Pulse(100, 4), Header: change}
 	}
-	return &replica{LedgerServiceClient: &measurementstest.Replica{N: n}, network: n, at: slices.Concat(
+	return &replica{network: n, at: slices.Concat(
 		n.Measure([]int{0, 1}, capture(nil)),
 		n.Measure([]int{0, 1}, capture(func(h *sample.Header) { h.Evidence = nil })),
 		n.Measure([]int{0, 1}, capture(func(h *sample.Header) {
@@ -97,7 +87,10 @@ func measured(t *testing.T) *replica {
 // Every page counts, a measurement without evidence names none, and a withdrawn module speaks against all.
 func TestNamedListsWhatMeasurementsName(t *testing.T) {
 	r := measured(t)
-	list := r.assessed(t)
+	list, unknown, err := evidence.Named(t.Context(), r, "m-1")
+	if err != nil || unknown || len(list) != 3 {
+		t.Fatalf("%+v, unknown %v, %v; want 3 pieces", list, unknown, err)
+	}
 	if p := list[2]; p.Counter != list[0].Counter+2 || p.Size != 7 || p.MediaType != "video/mp4" || p.Against != nil {
 		t.Errorf("%+v after %+v", p, list[0])
 	}
@@ -106,16 +99,19 @@ func TestNamedListsWhatMeasurementsName(t *testing.T) {
 	n.Accept(n.Sign(&recordv1.AlgorithmStatus{Header: n.Header(record.SubjectAlgorithm(n.Algorithm)),
 		Algorithm: n.Algorithm.Bytes(), Action: recordv1.AlgorithmAction_ALGORITHM_ACTION_WITHDRAW, Reason: "a fault",
 	}, statetest.Body()))
-	for _, p := range r.assessed(t) {
-		if !strings.Contains(strings.Join(p.Against, "; "), "withdrawn") ||
-			p.Assessment.Outcome != receipt.OutcomeContested {
+	list, unknown, err = evidence.Named(t.Context(), r, "m-1")
+	if err != nil || unknown {
+		t.Fatalf("unknown %v, %v", unknown, err)
+	}
+	for _, p := range list {
+		if !strings.Contains(strings.Join(p.Against, "; "), "withdrawn") {
 			t.Errorf("the module is withdrawn, and against the value of counter %d stands %q", p.Counter, p.Against)
 		}
 	}
 
 	r.older = true
-	if a := r.assessed(t)[0].Assessment; !a.Applies(receipt.OutcomeUnknown) {
-		t.Errorf("an older replica: got %+v, want unknown", a)
+	if list, unknown, err := evidence.Named(t.Context(), r, "m-1"); err != nil || !unknown || len(list) != 3 {
+		t.Errorf("an older replica: %d pieces, unknown %v, %v", len(list), unknown, err)
 	}
 }
 

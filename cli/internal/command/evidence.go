@@ -62,7 +62,7 @@ func (p *pieceFlags) piece(ctx context.Context, text string) (digest.Digest, err
 	if p.meter == "" {
 		return id, usage("%w", err)
 	}
-	list, failed := namedEvidence(ctx, &p.target, p.meter)
+	list, _, failed := namedEvidence(ctx, &p.target, p.meter)
 	if failed != nil {
 		return id, failed
 	}

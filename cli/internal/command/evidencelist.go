@@ -3,7 +3,6 @@ package command
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -31,7 +30,7 @@ Exit code: 0 nothing is absent; 1 something is.`,
 		Example: `  lacre evidence list my-meter`,
 		Args:    exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			list, err := namedEvidence(c.Context(), &t, args[0])
+			list, unknown, err := namedEvidence(c.Context(), &t, args[0])
 			if err != nil {
 				return err
 			}
@@ -57,9 +56,7 @@ Exit code: 0 nothing is absent; 1 something is.`,
 				}
 			}
 			fmt.Fprintf(&b, "%d pieces named, %d absent\n", len(list), absent)
-			if slices.ContainsFunc(list, func(e evidence.Piece) bool {
-				return e.Assessment == nil || e.Assessment.Applies(receipt.OutcomeUnknown)
-			}) {
+			if unknown {
 				a.say("this replica does not tell whether later statements question the values")
 			}
 			if err := a.print(list, b.String()); err != nil || absent == 0 {
@@ -72,17 +69,18 @@ Exit code: 0 nothing is absent; 1 something is.`,
 	return c
 }
 
-// namedEvidence asks a replica what the measurements of a meter name.
-func namedEvidence(ctx context.Context, t *target, meter string) (list []evidence.Piece, err error) {
+// namedEvidence asks a replica what the measurements of a meter name; unknown says that it does not
+// tell what speaks against their values.
+func namedEvidence(ctx context.Context, t *target, meter string) (list []evidence.Piece, unknown bool, err error) {
 	if _, err := t.required(); err != nil {
-		return nil, err // it asks a replica and a gateway, and --server names one node
+		return nil, false, err // it asks a replica and a gateway, and --server names one node
 	}
 	replica := &target{dir: t.dir, as: t.as, patience: t.patience}
 	err = replica.replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
-		list, _, err = evidence.Named(ctx, client, meter)
+		list, unknown, err = evidence.Named(ctx, client, meter)
 		return err
 	})
-	return list, err
+	return list, unknown, err
 }
 
 // assessEvidence gives the pieces of a list the assessment of their measurements.

@@ -1,0 +1,60 @@
+package evidence
+
+import (
+	"context"
+
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+)
+
+// objections tells what was stated since and speaks against the values of a meter's
+// measurements, as a replica says. The bundle of one measurement has the statements on
+// the meter and its module, which serve for all under that module.
+type objections struct {
+	client  ledgerv1.LedgerServiceClient
+	lives   map[digest.Digest]*receipt.Lives // by module; nil where the replica does not tell
+	unknown bool                             // of some measurement
+}
+
+func newObjections(client ledgerv1.LedgerServiceClient) *objections {
+	return &objections{client: client, lives: map[digest.Digest]*receipt.Lives{}}
+}
+
+// against is what speaks against the measurement at an index.
+func (o *objections) against(ctx context.Context, m *receipt.Measurement, index uint64) ([]string, error) {
+	lives, asked := o.lives[m.Claim.Algorithm]
+	if !asked {
+		lives = o.ask(ctx, m)
+		o.lives[m.Claim.Algorithm] = lives
+	}
+	if lives == nil {
+		o.unknown = true
+		return nil, nil
+	}
+	s, err := receipt.StandingOf(m, index, lives)
+	if err != nil {
+		return nil, err
+	}
+	return s.Against, nil
+}
+
+func (o *objections) ask(ctx context.Context, m *receipt.Measurement) *receipt.Lives {
+	response, err := o.client.GetBundle(ctx, &ledgerv1.GetBundleRequest{
+		Measurement:      &ledgerv1.MeasurementKey{MeterId: m.Sample.MeterID, Counter: m.Sample.Counter},
+		WithoutRawVector: true, WithStanding: true, WithCorrections: true, WithRegisterProof: true,
+	})
+	if err != nil {
+		return nil
+	}
+	contents, _ := receipt.Verifier{}.BundleWithRegister(response.GetBundle(), response.GetRegisterProof())
+	if contents == nil || contents.Lives == nil || contents.Lives.Algorithm == nil {
+		return nil
+	}
+	if contents.RegisterError != nil || contents.LacksRegister() {
+		o.unknown = true
+	}
+	lives := *contents.Lives
+	lives.RecordedUnixNano = 0 // of this measurement alone
+	return &lives
+}
