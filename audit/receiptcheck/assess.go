@@ -19,9 +19,13 @@ func (v *Verified) Lead(zone *time.Location) string {
 	a := v.Assessment()
 	var b strings.Builder
 	b.WriteString(strings.TrimSuffix(a.HeadlineIn(zone), ".") + ".")
-	if f := v.Summary.Figure(a.Use); a.Use == receipt.RecalculatedValue {
+	switch f := v.Summary.Figure(a.Use); {
+	case f == nil:
+	case a.Use == receipt.RecalculatedValue:
 		fmt.Fprintf(&b, " Value to use, recalculated here and not endorsed: %s.", f)
-	} else if f != nil {
+	case a.Outcome == receipt.OutcomeUnknown:
+		fmt.Fprintf(&b, " Certified value, which may have been corrected or contested since: %s.", f)
+	default:
 		fmt.Fprintf(&b, " Value to use: %s.", f)
 	}
 	b.WriteString("\n")
