@@ -158,7 +158,7 @@ func (s stage) meterPage(page *browser.Page, c situation, want shown) {
 	}
 }
 
-// listed waits until a day's summary has counted a meter's measurement, and returns the meter's row.
+// listed waits until a day's summary has counted a meter's measurements up to a counter, and returns the meter's row.
 const listed = `(async () => {
 	for (;;) {
 		const index = await (await fetch("../daily/index.json")).json();
@@ -166,7 +166,7 @@ const listed = `(async () => {
 		const known = folder === "provisional/" || index.spans.some(({ last }) => last >= %[1]q);
 		const summary = known && await (await fetch("../daily/" + folder + %[1]q + "/summary.json")).json();
 		const row = summary?.meters?.find((row) => row.meter === %[2]q);
-		if (row && row.measured + row.refused + row.late > 0) {
+		if (row && row.measured + row.refused + row.late >= %[3]d) {
 			return { Measured: row.measured, Refused: row.refused, Late: row.late };
 		}
 		await new Promise((wait) => setTimeout(wait, 200));
@@ -176,7 +176,7 @@ const listed = `(async () => {
 // statisticsPage checks the daily files, and the page that shows them.
 func (s stage) statisticsPage(page *browser.Page, c situation, want shown) {
 	day := want.Summary.CapturedAt.UTC().Format(time.DateOnly)
-	row := browser.Value[struct{ Measured, Refused, Late int }](page, fmt.Sprintf(listed, day, c.meter))
+	row := browser.Value[struct{ Measured, Refused, Late int }](page, fmt.Sprintf(listed, day, c.meter, c.counter))
 	if (row.Refused > 0) != (c.ledger == "refused") || (row.Late > 0) != (c.ledger == "late") {
 		s.Errorf("the daily file counts %+v, want a measurement that is %s", row, c.ledger)
 	}
