@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"flag"
@@ -70,7 +71,8 @@ var overBFT = flag.Bool("bft", false, "order by the BFT engine")
 func newCluster(t *testing.T, options statetest.Options, waiting ...statetest.Replica) *cluster {
 	t.Helper()
 	if *overBFT {
-		options.Ordering, options.RecordVersion = recordv1.Ordering_ORDERING_BFT, state.RecordVersion
+		options.Ordering = recordv1.Ordering_ORDERING_BFT
+		options.RecordVersion = max(cmp.Or(options.RecordVersion, state.RecordVersion), 4) // the first with BFT
 	}
 	c := &cluster{t: t, mirror: statetest.New(t, options), nodes: map[string]*node{}, began: time.Now()}
 	dir := t.TempDir()

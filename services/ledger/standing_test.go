@@ -60,8 +60,11 @@ func TestS6_ABundleTellsOfAWithdrawal(t *testing.T) {
 // S8: a measurement from before the upgrade has a complete standing after more statements than a bundle can list.
 func TestS8_AStandingIsCompleteAfterManyStatements(t *testing.T) {
 	t.Parallel()
-	c, m := running(t)
+	c := newCluster(t, statetest.Options{RecordVersion: state.RegisterSince - 1})
+	c.start(four...)
 	via := c.leader(four...)
+	c.approve(via)
+	m := c.register(via, "meter-1")
 	c.measure(via, m, 1)
 	client, n := c.public(via), c.mirror
 	var others [][]byte
