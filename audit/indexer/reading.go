@@ -26,13 +26,14 @@ func (r *run) blocks(ctx context.Context, view ledgerv1.StreamView, end uint64) 
 		read := func(limit uint64) bool {
 			served := blocks.Stream(ctx, r.client, &ledgerv1.StreamBlocksRequest{FromHeight: r.chain.Next(), View: view,
 				StopAtHead: true, Subtrees: true, Limit: limit})
-			for j := range decoded(ctx, view, blocks.Bounded(served)) {
-				<-j.done
-				if !yield(j.block, j.err) || j.err != nil {
-					return false
+			goOn := true
+			for j := range decoded(ctx, view, blocks.Bounded(served)) { // to its end, so that no reader outlives the call
+				if <-j.done; goOn && (!yield(j.block, j.err) || j.err != nil) {
+					goOn = false
+					cancel()
 				}
 			}
-			return true
+			return goOn
 		}
 		if next := r.chain.Next(); end > next && (!read(end-next) || r.chain.Next() < end) {
 			return
