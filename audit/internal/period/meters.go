@@ -213,7 +213,7 @@ const pageSize = 1000
 func (l *Ledger) Listed(s Selection) iter.Seq2[Sign, error] {
 	return func(yield func(Sign, error) bool) {
 		next, last := max(s.First, 1), cmp.Or(s.Last, math.MaxInt64)
-		for size := uint64(1); next <= last; size = min(32*size, pageSize) { // many callers want only the first
+		for size := uint64(1); next <= last; size = min(8*size, pageSize) { // many callers stop early
 			page, err := l.client.ListMeasurements(l.ctx, &ledgerv1.ListMeasurementsRequest{MeterId: s.Meter,
 				FromCounter: next, PageSize: uint32(min(last-next+1, size)),
 				FromCapturedAtUnixNano: s.FromUnixNano, UntilCapturedAtUnixNano: s.UntilUnixNano})

@@ -34,6 +34,7 @@ type stage struct {
 	nodes    []func() error // each stops a node; in the order of starting
 	relays   []net.Listener
 	received atomic.Pointer[atomic.Int64] // bytes that the running command got from nodes
+	cut      bool                         // the time limit stopped the last command
 }
 
 func newStage(o Options, dir string, network *devnet.Network) *stage {
@@ -163,6 +164,9 @@ func (s *stage) close() error {
 
 // run runs a step's command with an empty cache.
 func (s *stage) run(ctx context.Context, st step) Cost {
+	if st.follows && s.cut {
+		return Cost{Stopped: true}
+	}
 	cache, err := os.MkdirTemp(s.dir, "cache-")
 	if err != nil {
 		return Cost{Failure: err.Error()}
@@ -194,7 +198,7 @@ func (s *stage) run(ctx context.Context, st step) Cost {
 		text := strings.TrimSpace(stderr.String())
 		cost.Failure = fmt.Sprintf("%v: %s", err, text[max(0, len(text)-400):])
 	}
-	s.values[st.into] = stdout.String()
+	s.cut, s.values[st.into] = cost.Stopped, stdout.String()
 	if words := strings.Fields(stdout.String()); st.word > 0 && st.word <= len(words) {
 		s.values[st.into] = words[st.word-1]
 	}

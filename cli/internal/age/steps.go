@@ -22,6 +22,7 @@ type step struct {
 	exit    int    // an exit code other than 0 that is no failure
 	needed  bool   // later steps need it: it runs even if it is not selected, and without a time limit
 	setup   bool   // like needed, but it is not reported
+	follows bool   // it reads the result of the step before it, and counts as stopped if that one was
 	stopped bool   // the nodes stop before it
 }
 
@@ -79,7 +80,7 @@ var steps = []step{
 	{line: "counterproof speed" + period, mayGrow: everyone},
 	{line: "completeness prove road --out road.complete" + period},
 	{line: "daily write daily" + period, mayGrow: everyone},
-	{line: "daily check daily" + period, mayGrow: everyone},
+	{line: "daily check daily" + period, mayGrow: everyone, follows: true},
 	{line: "audit report" + period, exit: 1, mayGrow: everyone},
 	{line: "meter silence --silent 24h --from $yesterday", exit: 1, mayGrow: everyone},
 
