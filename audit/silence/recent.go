@@ -73,7 +73,7 @@ func recent(ctx context.Context, l *period.Ledger, o Options) (*Answer, error) {
 	})
 }
 
-// window is what the blocks that were read show. They have every record that was captured from a time on.
+// window summarises the blocks that were read. They contain every record that was captured from a given time on.
 type window struct {
 	from     int64
 	heard    period.Heard

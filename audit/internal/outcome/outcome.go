@@ -17,7 +17,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
-// Kind is what an assessment needs of a measurement, apart from its meter, capture time and index.
+// Kind holds the facts of a measurement that an assessment needs, apart from its meter, capture time and index.
 type Kind struct {
 	Module, Parameters digest.Digest
 	Code               uint32

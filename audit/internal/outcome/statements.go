@@ -20,7 +20,7 @@ func Subjects() []string {
 	return []string{record.SubjectMeter(""), history.AllModules, record.SubjectCorrection(""), record.SubjectDoubt("")}
 }
 
-// life is what was stated on one meter or module.
+// life holds the statements on one meter or module.
 type life struct {
 	chain   []receipt.Stated
 	marks   []receipt.Stated // corrections and doubts
