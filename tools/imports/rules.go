@@ -49,6 +49,8 @@ var mayImport = map[string][]string{
 	"internal/comparison": {"gen", "core", "platform", "algorithms/abi", "algorithms", "audit", "operate"},
 	// seeded keys; every test may import it
 	"internal/testrand": {"core"},
+	// waiting for a condition; every test may import it
+	"internal/testwait": {},
 	"audit": {
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit/daily", "audit/receiptcheck",
 		"audit/charging", "internal/blocks", "internal/edges",
@@ -102,7 +104,7 @@ func check(packages []listed) []string {
 		allowed := mayImport[rule(from)]
 		faults = append(faults, against(p.ImportPath, from, p.Imports, allowed)...)
 		tests := slices.Concat(p.TestImports, p.XTestImports)
-		allowed = slices.Concat(allowed, testsMayAlso[rule(from)], []string{"internal/testrand"})
+		allowed = slices.Concat(allowed, testsMayAlso[rule(from)], []string{"internal/testrand", "internal/testwait"})
 		faults = append(faults, against(p.ImportPath, from, tests, allowed)...)
 		if from == "core" {
 			faults = append(faults, reached(p)...)
