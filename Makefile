@@ -29,7 +29,7 @@ MEASURE ?= /tmp/lacre-measure
 ARCHS ?= # package architectures (amd64, arm64); empty means this machine's
 SLOWEST := ./services/ledger ./services/ledger/internal/... ./cli/tests # started first, so that no core is idle at the end
 ONLY ?=
-INCIDENTS ?= # names of files in deploy/links, without .sh
+INCIDENTS ?= # names of files in testbed/drills/links, without .sh
 SHOTS ?= # directory for the screenshots of `make browser`
 PREVIOUS ?= fe70dd0
 RELEASED ?= fd5ee854
@@ -97,46 +97,46 @@ compile-tests: # fills the build cache for `test` and for `race` of PACKAGES, wh
 
 .PHONY: compose
 compose: images ## test a partition and a lost replica with four organisations in nine containers (needs a container engine and docker-compose)
-	deploy/container/check.sh bin '$(VERSION)'
+	testbed/drills/compose.sh bin '$(VERSION)'
 
 .PHONY: units
 units: build ## run every systemd unit under a real systemd in separate namespaces (needs root and systemd)
-	deploy/systemd/check.sh bin
+	testbed/drills/units.sh bin
 
 .PHONY: packages-check
 packages-check: packages bin/debian.tar ## install, upgrade and remove the .deb on a fresh Debian system running a network (needs root, mmdebstrap and lintian)
-	deploy/packages/check.sh dist bin/debian.tar
+	testbed/drills/packages.sh dist bin/debian.tar
 
 bin/debian.tar: # about 150 MB, built once; delete it to get a newer one
 	mkdir -p bin && mmdebstrap --quiet --variant=minbase --include=systemd,dbus trixie $@
 
 .PHONY: disk
 disk: build ## check that a replica reports a full or read-only disk and resumes afterwards (needs root and loop devices)
-	deploy/disk.sh bin
+	testbed/drills/disk.sh bin
 
 .PHONY: machines
 machines: packages ## follow docs/operate/deploy.md on four empty machines, then lose one of them (needs root and systemd)
-	deploy/machines.sh dist
+	testbed/drills/machines.sh dist
 
 .PHONY: rolling
 rolling: build ## upgrade from commit PREVIOUS, restart nodes and expire certificates under load; no submission may fail
-	deploy/previous.sh '$(PREVIOUS)' bin/previous
-	deploy/rolling.sh bin $$([ -x bin/previous/lacre ] && echo bin/previous)
+	testbed/drills/previous.sh '$(PREVIOUS)' bin/previous
+	testbed/drills/rolling.sh bin $$([ -x bin/previous/lacre ] && echo bin/previous)
 
 .PHONY: upgrade
 upgrade: build ## check that commit RELEASED produces the same blocks, and upgrade its network to the newest record version under load
 	tools/same-blocks.sh '$(RELEASED)'
-	deploy/previous.sh '$(RELEASED)' bin/released
-	deploy/upgrade.sh bin bin/released
+	testbed/drills/previous.sh '$(RELEASED)' bin/released
+	testbed/drills/upgrade.sh bin bin/released
 
 .PHONY: changes
 changes: build ## apply every change in docs/operate/changes to a running network, and rehearse the loss or theft of each key
-	deploy/changes.sh bin
-	deploy/keys.sh bin
+	testbed/drills/changes.sh bin
+	testbed/drills/keys.sh bin
 
 .PHONY: links
 links: build ## run INCIDENTS (default: all) with packet loss and delay while meters submit samples (needs root, nftables and TUN)
-	deploy/links.sh bin $(INCIDENTS)
+	testbed/drills/links.sh bin $(INCIDENTS)
 
 .PHONY: monitoring
 monitoring: ## check and test the alert rules, and parse the dashboard's queries (needs promtool)

@@ -1,5 +1,5 @@
 # The nodes of the four organisations in docs/operate/deploy.md. Each organisation has a separate network, and a
-# backbone connects them. check.sh (`make compose`) tests founding, measuring, a partition and the loss of a node. To
+# backbone connects them. `make compose` tests founding, measuring, a partition and the loss of a node. To
 # deploy, an organisation copies its services and its network from this file, and replaces the backbone with its real
 # connection to the others.
 #

@@ -1,5 +1,5 @@
-# Source this file to run four organisations' nodes as nine processes on loopback ports. founding.sh,
-# deploy/rolling.sh and deploy/changes.sh share it. LACRE_PORTS may list 22 free ports; otherwise it finds free ones.
+# Source this file to run four organisations' nodes as nine processes on loopback ports. founding.sh
+# and the scripts in testbed/drills share it. LACRE_PORTS may list 22 free ports; otherwise it finds free ones.
 
 organisations=(authority institute operator university)
 declare -A roles=([authority]="replica approval" [institute]="replica endorser" [operator]="replica endorser gateway" [university]="replica endorser")

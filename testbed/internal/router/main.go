@@ -1,5 +1,5 @@
 // Router forwards IPv4 packets between TUN devices and applies delay, loss, rate limits and blackholes. It needs no
-// queueing discipline in the kernel. deploy/links.sh moves each device into a network namespace.
+// queueing discipline in the kernel. testbed/drills/links.sh moves each device into a network namespace.
 //
 //	router SOCKET SEED                        serve until killed
 //	router SOCKET add HOST ADDRESS            create the device HOST for an address

@@ -5,7 +5,7 @@
 # replica must resume in the same process. On failure, the script prints the failing line. See docs/reference/ports.md
 # and services/ledger/DESIGN.md.
 #
-#   deploy/disk.sh DIR    # directory of the binaries. Needs root, loop devices, e2fsprogs and curl
+#   testbed/drills/disk.sh DIR    # directory of the binaries. Needs root, loop devices, e2fsprogs and curl
 set -euo pipefail
 
 if [ -z "${IN_NAMESPACE:-}" ]; then

@@ -1,4 +1,4 @@
-# To be sourced after machine.sh: a network of one organisation on a machine with lacre's programs and units.
+# To be sourced after machine.bash: a network of one organisation on a machine with lacre's programs and units.
 #
 #   found NAME     # founds it in /var/lib/lacre, offline
 #   measure NAME   # approves the algorithm, registers a meter and lets five vehicles pass

@@ -4,14 +4,14 @@
 # submission may fail: each vehicle must get its receipt, although the meter may have to resend. On failure, the
 # script prints the failing line. See docs/operate/change.md and docs/operate/deploy.md#certificates.
 #
-#   deploy/rolling.sh DIR [OLD]    # directories of the binaries; without OLD the upgrade is left out. Needs openssl
+#   testbed/drills/rolling.sh DIR [OLD]    # directories of the binaries; OLD is upgraded from. Needs openssl
 set -euo pipefail
 
 new=$(realpath "$1")
 old=${2:+$(realpath "$2")}
 lacre=$new/lacre
 work=$(mktemp -d)
-. "$(dirname "$(realpath "$0")")/../docs/tutorials/processes.sh" # which processes, at which ports
+. "$(dirname "$(realpath "$0")")/../../docs/tutorials/processes.sh" # which processes, at which ports
 say() { printf '\n== %s (%d s)\n' "$*" "$SECONDS"; }
 
 finish() {

@@ -3,7 +3,7 @@
 # measure throughout and are never restarted, one of each build. No submission may fail, and the released build must
 # keep verifying receipts, also after a later change of the replicas. docs/operate/upgrade.md.
 #
-#   deploy/upgrade.sh NEW OLD    # directories of the binaries; ORDERING=bft chooses the engine
+#   testbed/drills/upgrade.sh NEW OLD    # directories of the binaries; ORDERING=bft chooses the engine
 set -euo pipefail
 
 new=$(realpath "$1")
@@ -14,7 +14,7 @@ if [ ! -x "$old/lacre" ]; then
 fi
 version=5
 work=$(mktemp -d)
-. "$(dirname "$(realpath "$0")")/../docs/tutorials/processes.sh" # which processes, at which ports
+. "$(dirname "$(realpath "$0")")/../../docs/tutorials/processes.sh" # which processes, at which ports
 say() { printf '\n== %s (%d s)\n' "$*" "$SECONDS"; }
 fail() { echo "$*" >&2; exit 1; }
 

@@ -1,11 +1,11 @@
-# The functions that incidents use. deploy/links.sh sources this file and then one incident, in private namespaces and
+# The functions that incidents use. ../links.sh sources this file and then one incident, in private namespaces and
 # with $bin (the programs), $router and $work (the current directory) set.
 #
 # A host is a network namespace whose only link leads to the router. found_network creates one host per organisation and
 # the host "gateway" for gateway-operator. The incident's shell runs on the host "desk", so a plain `lacre`
 # command also crosses the router. Nodes listen on their default ports and log to NODE.log.
 set -Eeuo pipefail
-repository=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
+repository=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../../..")
 . "$repository/docs/tutorials/processes.sh" # nodes, roles, quietly, soon, agree, equip
 ORDERING=${ORDERING:-bft}
 cd "$work"
@@ -13,7 +13,7 @@ cd "$work"
 say() { printf '== %s (%d s)\n' "$*" "$SECONDS"; }
 fail() { echo "$*" >&2; exit 1; }
 lacre() { "$bin/lacre" "$@"; }
-completed=false # deploy/links.sh sets it after the incident's last line
+completed=false # ../links.sh sets it after the incident's last line
 finish() {
   local status=$?
   trap - EXIT ERR

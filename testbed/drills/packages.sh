@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Installs the .deb on a fresh Debian that runs systemd in namespaces (../systemd/machine.sh). It then founds a
+# Installs the .deb on a fresh Debian that runs systemd in namespaces (machine.bash). It then founds a
 # network, measures, upgrades, measures again, removes the package, reads the ledger with the programs from the
 # .tar.gz, and reinstalls. Needs root, systemd, util-linux and dpkg. It does not change the host, and removes
 # everything at the end.
 #
-#   deploy/packages/check.sh DIST DEBIAN.tar    # DIST holds the packages, DEBIAN.tar a system's files (make
+#   testbed/drills/packages.sh DIST DEBIAN.tar    # DIST holds the packages, DEBIAN.tar a system's files (make
 #   packages-check)
 set -euo pipefail
 
@@ -28,8 +28,8 @@ finish() {
 trap 'echo "line $LINENO: $BASH_COMMAND" >&2' ERR
 trap finish EXIT
 trap 'exit 130' INT TERM
-. "$here/../systemd/machine.sh"
-. "$here/../systemd/network.sh"
+. "$here/machine.bash"
+. "$here/network.bash"
 inside() { on solo "$@"; }
 dpkg_says() { inside dpkg "$@" >"$work/said" 2>&1 || { cat "$work/said" >&2; return 1; }; }
 told() { grep -q -F -e "$1" "$work/said" || fail "dpkg does not say: $1"; }

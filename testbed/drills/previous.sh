@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the binaries of another commit: deploy/previous.sh COMMIT DIR. If a shallow clone lacks the commit, the
+# Builds the binaries of another commit: previous.sh COMMIT DIR. If a shallow clone lacks the commit, the
 # script reports that and leaves DIR empty.
 set -euo pipefail
 

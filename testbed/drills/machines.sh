@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
 # Turns four empty machines into a network, measures, and survives the loss of one machine with its disk. The script
 # takes its commands from docs/operate/deploy.md and change.md, and only adds the copying of files between machines. A
-# machine is a set of namespaces with a separate systemd (deploy/systemd/machine.sh), connected to the others by a
+# machine is a set of namespaces with a separate systemd (machine.bash), connected to the others by a
 # bridge in another namespace. Needs root, systemd, util-linux, iproute2 and dpkg. It does not change the host, and
 # removes everything at the end.
 #
-#   deploy/machines.sh DIR    # DIR holds the .deb (make packages)
+#   testbed/drills/machines.sh DIR    # DIR holds the .deb (make packages)
 set -euo pipefail
 
 dist=$(realpath "$1")
 here=$(realpath "$(dirname "$0")")
-pages=("$here"/../docs/operate/{deploy,change}.md)
+pages=("$here"/../../docs/operate/{deploy,change}.md)
 [ "$(id -u)" -eq 0 ] || { echo "running systemd in namespaces requires root" >&2; exit 1; }
 [ -x /usr/lib/systemd/systemd ] || { echo "no systemd is installed" >&2; exit 1; }
 work=$(mktemp -d)
@@ -35,7 +35,7 @@ finish() {
 trap 'echo "line $LINENO: $BASH_COMMAND" >&2' ERR
 trap finish EXIT
 trap 'exit 130' INT TERM
-. "$here/systemd/machine.sh"
+. "$here/machine.bash"
 
 # The switch: a bridge in a separate network namespace.
 unshare --net sleep infinity &

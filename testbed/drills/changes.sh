@@ -4,13 +4,13 @@
 # network.json is lost. Each organisation's machine is a local directory, and its services are processes on loopback.
 # On failure, the script prints the failing line.
 #
-#   deploy/changes.sh [directory of the binaries, default bin]
+#   testbed/drills/changes.sh [directory of the binaries, default bin]
 set -euo pipefail
 
 bin=$(realpath "${1:-bin}")
-pages=$(realpath "$(dirname "$0")/../docs/operate")
+pages=$(realpath "$(dirname "$0")/../../docs/operate")
 work=$(mktemp -d)
-. "$(dirname "$(realpath "$0")")/../docs/tutorials/processes.sh" # which processes, at which ports
+. "$(dirname "$(realpath "$0")")/../../docs/tutorials/processes.sh" # which processes, at which ports
 say() { printf '\n== %s (%d s)\n' "$*" "$SECONDS"; }
 
 finish() {

@@ -6,11 +6,12 @@
 # not restarted, and that all stop cleanly. Needs root, systemd, util-linux and iproute2. It does not change the host,
 # and removes everything at the end.
 #
-#   deploy/systemd/check.sh DIR    # DIR holds the static binaries (make build)
+#   testbed/drills/units.sh DIR    # DIR holds the static binaries (make build)
 set -euo pipefail
 
 bin=$(realpath "$1")
 here=$(realpath "$(dirname "$0")")
+systemd=$here/../../deploy/systemd
 [ "$(id -u)" -eq 0 ] || { echo "running systemd in namespaces requires root" >&2; exit 1; }
 [ -x /usr/lib/systemd/systemd ] || { echo "no systemd is installed" >&2; exit 1; }
 work=$(mktemp -d)
@@ -29,8 +30,8 @@ trap 'echo "line $LINENO: $BASH_COMMAND" >&2' ERR
 trap finish EXIT
 trap 'exit 130' INT TERM
 
-. "$here/machine.sh"
-. "$here/network.sh"
+. "$here/machine.bash"
+. "$here/network.bash"
 inside() { on solo "$@"; }
 
 say "1. systemd boots"
@@ -39,10 +40,10 @@ for program in "$bin"/lacre "$bin"/lacre-*; do inside install -m 0755 /dev/stdin
 inside systemctl --version | sed -n 1p
 
 say "2. users and units are installed and checked"
-inside tee /etc/sysusers.d/lacre.conf <"$here/lacre.sysusers" >/dev/null
+inside tee /etc/sysusers.d/lacre.conf <"$systemd/lacre.sysusers" >/dev/null
 inside systemd-sysusers 2>"$work/said"
 inside install -d -m 0755 /var/lib/lacre
-for unit in "$here"/*.service; do inside tee "/etc/systemd/system/$(basename "$unit")" <"$unit" >/dev/null; done
+for unit in "$systemd"/*.service; do inside tee "/etc/systemd/system/$(basename "$unit")" <"$unit" >/dev/null; done
 inside systemctl daemon-reload
 for unit in "${units[@]}"; do
   file=/etc/systemd/system/${unit%@*}@.service

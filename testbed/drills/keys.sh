@@ -3,7 +3,7 @@
 # docs/operate/keys.md. First it runs an organisation's key ceremony with two in-memory media. Needs root or user
 # namespaces, iproute2 and openssl. Everything listens on a private loopback interface and is removed at the end.
 #
-#   deploy/keys.sh DIR    # directory of the programs
+#   testbed/drills/keys.sh DIR    # directory of the programs
 set -euo pipefail
 
 if [ -z "${LACRE_DRILL:-}" ]; then # private mounts and ports
@@ -62,7 +62,7 @@ export LACRE_PASSPHRASE_FILE=$work/passphrase
 say "the ceremony"
 mkdir media media/{a,b,c}
 for medium in a b c; do mount -t tmpfs none "media/$medium"; done
-quietly "$here/ceremony.sh" county county media/a media/b --endorser 127.0.0.1:17411
+quietly "$here/../../deploy/ceremony.sh" county county media/a media/b --endorser 127.0.0.1:17411
 [ ! -e county/keys/county.pem ] && [ ! -e county/ca/county.pem ] && [ -e county/nodes/endorser-county/signing.pem ]
 if grep -rl 'BEGIN PRIVATE KEY' media; then echo "a medium contains an unencrypted key" >&2; exit 1; fi
 grep -q "^root key *$(public media/a/keys/county.pem)$" county/ceremony.txt

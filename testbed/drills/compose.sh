@@ -4,7 +4,7 @@
 # lost permanently. Every receipt must verify at the end. On failure, the script prints the failing line. It always
 # removes everything that it started.
 #
-#   deploy/container/check.sh DIR [TAG, default latest]    # DIR holds the program lacre; images.sh builds the images
+#   testbed/drills/compose.sh DIR [TAG, default latest]    # DIR holds the program lacre; images.sh builds the images
 set -euo pipefail
 
 lacre=$(realpath "$1")/lacre
@@ -14,7 +14,7 @@ LACRE_DIR=$(mktemp -d)
 export LACRE_DIR
 project=lacre-check-$$
 if docker compose version >/dev/null 2>&1; then compose=(docker compose); else compose=(docker-compose); fi
-compose+=(--project-name "$project" --file "$here/compose.yaml")
+compose+=(--project-name "$project" --file "$here/../../deploy/container/compose.yaml")
 cd "$LACRE_DIR"
 chmod 0755 .
 export LACRE_USER=65532:65532

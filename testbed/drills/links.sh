@@ -2,7 +2,9 @@
 # Runs incidents on networks with real packet loss and delay, and prints what reported each incident and how long meters
 # took to measure again. See docs/testing.md, "Bad links".
 #
-#   deploy/links.sh BIN [INCIDENT...]    # default: every deploy/links/*.sh. Needs root, Go, iproute2, nftables and TUN
+#   testbed/drills/links.sh BIN [INCIDENT...]    # default: every links/*.sh
+#
+# It needs root, Go, iproute2, nftables and TUN.
 #
 # JOBS (3) incidents run at a time, each on a separate network. LACRE_SEED repeats the routers' random choices, ORDERING
 # (bft) selects the engine, and KEEP=1 keeps the files of a run that passed.
@@ -35,7 +37,7 @@ trap 'exit 130' INT TERM
 
 export LACRE_SEED=${LACRE_SEED:-$SRANDOM}
 echo "seed $LACRE_SEED, files in $all"
-go build -C "$here/.." -o "$all/router" ./testbed/internal/router
+go build -C "$here/../.." -o "$all/router" ./testbed/internal/router
 
 collect() { # waits for one incident and prints its output
   local pid status=0
