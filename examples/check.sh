@@ -9,6 +9,7 @@ set -euo pipefail
 bin=$(realpath "${1:-bin}")
 src=$(realpath "$(dirname "$0")/..")
 page=$src/docs/tutorials/your-own-meter.md
+. "$src/testbed/drills/soon.bash"
 work=$(mktemp -d)
 export src PATH=$bin:$PATH
 mkdir "$work/my meters" # a name with a space, to test quoting
@@ -33,10 +34,7 @@ trap finish EXIT
 
 lacre dev --ready --every 0 >dev.out 2>dev.log &
 dev=$!
-until grep -q '^ready' dev.out; do
-  kill -0 "$dev" # it has exited: nothing to wait for
-  sleep 0.2
-done
+dev_ready "$dev" dev.out
 set -a # the lines that the page tells the reader to paste
 . <(grep -E '^  (network_id|gateway|spki)=' dev.out)
 set +a

@@ -3,6 +3,7 @@
 # server reflection. Usage: tools/curl.sh LACRE BUF
 set -euo pipefail
 page=$(realpath "$(dirname "$0")/../docs/reference/api.md")
+. "$(dirname "$0")/../testbed/drills/soon.bash"
 dir=$(mktemp -d)
 mkdir "$dir/bin" && ln -s "$(realpath "$1")" "$dir/bin/lacre" && ln -s "$(realpath "$2")" "$dir/bin/buf"
 PATH=$dir/bin:$PATH
@@ -17,16 +18,13 @@ finish() {
 trap finish EXIT
 
 count=0
-check() { # check COMMAND EXPECTED: within a minute, because one replica certifies a block a moment after the others
-  local end=$((SECONDS + 60))
-  until { eval "$1" >answer 2>&1 || true; } && grep -qF -- "$2" answer; do # a refusal is an answer too
-    if [ "$SECONDS" -ge "$end" ]; then
-      printf '%s\nanswered without %s:\n' "$1" "$2" >&2
-      cat answer >&2
-      exit 1
-    fi
-    sleep 0.5
-  done
+answers() { # answers COMMAND EXPECTED
+  eval "$1" >answer 2>&1 || true # a refusal is an answer too
+  cat answer
+  grep -qF -- "$2" answer
+}
+check() { # check COMMAND EXPECTED: retries, because one replica certifies a block a moment after the others
+  soon answers "$1" "$2"
   echo "ok: $1"
   count=$((count + 1))
 }

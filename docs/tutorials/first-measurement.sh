@@ -7,6 +7,7 @@ set -euo pipefail
 
 lacre=$(realpath "${1:-bin/lacre}")
 recording=$(realpath "$(dirname "$0")/../../meter/testdata/example.csv")
+. "$(dirname "$0")/../../testbed/drills/soon.bash"
 work=$(mktemp -d)
 dev=
 say() { printf '\n== %s\n' "$*"; }
@@ -37,10 +38,7 @@ cd "$work"
 say "1. a network that measures"
 "$lacre" dev --ready --every 1s --network network >dev.out 2>dev.log &
 dev=$!
-until grep -q '^ready' dev.out; do
-  kill -0 "$dev" # it has exited: nothing to wait for
-  sleep 0.2
-done
+dev_ready "$dev" dev.out
 digest=$("$lacre" trust show --trust network/trust | awk '$1 == "digest" {print $2}')
 echo "trust bundle $digest"
 

@@ -7,6 +7,7 @@ set -euo pipefail
 
 lacre=$(realpath "${1:-bin/lacre}")
 tables=$(realpath "$(dirname "$0")/../../examples/tables")
+. "$(dirname "$0")/../../testbed/drills/soon.bash"
 work=$(mktemp -d)
 dev=
 say() { printf '\n== %s\n' "$*"; }
@@ -56,10 +57,7 @@ today=$(date -u +%Y-%m-%d) # the day may end while this runs
 say "1. a network, and its keys"
 "$lacre" dev --network network >dev.out 2>dev.log &
 dev=$!
-until grep -q '^ready' dev.out; do
-  kill -0 "$dev" # it has exited: nothing to wait for
-  sleep 0.2
-done
+dev_ready "$dev" dev.out
 maker=network/keys/example-manufacturer.pem
 
 say "2. the notified body's three keys, two of which must sign from now on"
@@ -98,12 +96,8 @@ lacre module install speed --network network
 cp speed.wasm other.wasm
 printf '\0' >>other.wasm
 refused UNKNOWN_ALGORITHM lacre module install other.wasm --network network
-end=$((SECONDS + 300))
-until lacre events --network network --kind REFUSED_INSTALLATION >events.txt 2>/dev/null &&
-  grep -q '^1 events' events.txt; do
-  [ "$SECONDS" -lt "$end" ] || { echo "the refusal is not recorded" >&2; exit 1; }
-  sleep 0.2
-done
+recorded() { lacre events --network network --kind REFUSED_INSTALLATION >events.txt && grep '^1 events' events.txt; }
+soon --while "$dev" recorded
 cat events.txt
 
 say "5. the national table"

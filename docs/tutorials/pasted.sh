@@ -8,6 +8,7 @@ set -euo pipefail
 lacre=$(realpath "${1:-bin/lacre}")
 buf=${2:+$(realpath "$2")}
 readme=$(realpath "$(dirname "$0")/../../README.md")
+. "$(dirname "$0")/../../testbed/drills/soon.bash"
 work=$(mktemp -d)
 dev=
 
@@ -45,10 +46,7 @@ for flags in "" "--ready --every 1s"; do
   # shellcheck disable=SC2086 # the flags are words
   "$lacre" dev $flags >dev.out 2>dev.log &
   dev=$!
-  until grep -q '^ready' dev.out; do
-    kill -0 "$dev" # it has exited: nothing to wait for
-    sleep 0.2
-  done
+  dev_ready "$dev" dev.out
   block "try, in another terminal" | paste
   if [ -n "$flags" ]; then
     block "try, in another terminal" | sed 's/^  //' >printed

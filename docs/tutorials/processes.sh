@@ -1,6 +1,8 @@
 # Source this file to run four organisations' nodes as nine processes on loopback ports. founding.sh
 # and the scripts in testbed/drills share it. LACRE_PORTS may list 22 free ports; otherwise it finds free ones.
 
+. "$(dirname "${BASH_SOURCE[0]}")/../../testbed/drills/soon.bash"
+
 organisations=(authority institute operator university)
 declare -A roles=([authority]="replica approval" [institute]="replica endorser" [operator]="replica endorser gateway" [university]="replica endorser")
 nodes=(replica-authority replica-institute replica-operator replica-university
@@ -48,13 +50,6 @@ tell_logs() { # why: the last lines of every node's log
 }
 
 quietly() { "$@" >said 2>&1 || { cat said >&2; return 1; }; }
-soon() { # soon COMMAND...: retries until the command succeeds, for five minutes, to allow for a busy machine
-  local end=$((SECONDS + 300))
-  until "$@" >said 2>&1; do
-    [ "$SECONDS" -lt "$end" ] || { cat said >&2; echo "not within 300 s: $*" >&2; return 1; }
-    sleep 0.2
-  done
-}
 
 agree() { # agree LACRE: the organisations sign the draft of their member files; writes network/, sets $id and $pin
   local o

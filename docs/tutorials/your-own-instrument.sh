@@ -14,6 +14,7 @@ if ! command -v clang-19 >/dev/null || ! command -v wasm-ld-19 >/dev/null; then
   [ -z "${REQUIRE_CLANG:-}" ]
   exit
 fi
+. "$(dirname "$0")/../../testbed/drills/soon.bash"
 work=$(mktemp -d)
 export src PATH=$bin:$PATH
 cd "$work"
@@ -44,10 +45,7 @@ block sh >commands.sh
 
 lacre dev >dev.out 2>dev.log &
 dev=$!
-until grep -q '^ready' dev.out; do
-  kill -0 "$dev" # it has exited: nothing to wait for
-  sleep 0.2
-done
+dev_ready "$dev" dev.out
 bash -euo pipefail -c 'trap "echo \"FAILED: \$BASH_COMMAND\" >&2" ERR; . ./commands.sh' 2>&1 | tee commands.out
 
 # Check the output that the page promises, and the module used by the commands' tests.

@@ -114,13 +114,7 @@ cp operator/trust founding.trust # the meter never gets another one
 meter=$!
 receipts() { (find operator/meters/north/outbox/receipts -name "*.receipt" 2>/dev/null || true) | wc -l; }
 measures() { # checks that the long-running meter gets receipts for new measurements
-  local before begin=$SECONDS
-  before=$(receipts)
-  until [ "$(receipts)" -gt $((before + 10)) ]; do
-    kill -0 "$meter"
-    [ $((SECONDS - begin)) -lt 300 ] || { echo "no receipts any more" >&2; return 1; }
-    sleep 0.2
-  done
+  soon --while "$meter" exceeds $(($(receipts) + 10)) receipts
   echo "$(receipts) vehicles have their receipts"
 }
 measures
@@ -158,11 +152,7 @@ say "5. a gateway is replaced; the running meter accepts the new one"
 host[ingest.operator.example]=${address[gateway-operator]}
 known=$(stat -c %s operator/meters/north/outbox/network.json)
 run changes/replace-a-node.md 1
-begin=$SECONDS
-until [ "$(stat -c %s operator/meters/north/outbox/network.json)" -gt "$known" ]; do
-  [ $((SECONDS - begin)) -lt 300 ] || { echo "the meter learns of no other gateway" >&2; exit 1; }
-  sleep 0.5
-done
+soon --while "$meter" exceeds "$known" stat -c %s operator/meters/north/outbox/network.json # it learns of the gateway
 run changes/replace-a-node.md 2
 measures
 

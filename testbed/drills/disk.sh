@@ -15,6 +15,7 @@ fi
 
 bin=$(realpath "$1")
 lacre=$bin/lacre
+. "$(dirname "$0")/soon.bash"
 work=$(mktemp -d)
 declare -A process # node -> process id: only what this script started
 say() { printf '\n== %s (%d s)\n' "$*" "$SECONDS"; }
@@ -39,20 +40,15 @@ trap 'echo "line $LINENO: $BASH_COMMAND" >&2' ERR
 trap finish EXIT
 cd "$work"
 quietly() { "$@" >said 2>&1 || { tail -n 20 said >&2; return 1; }; }
-until_holds() { # until_holds WHAT COMMAND...: retries until the command succeeds, for five minutes
-  local what=$1 end=$((SECONDS + 300))
-  shift
-  until "$@" >said 2>&1; do
-    [ "$SECONDS" -lt "$end" ] || { tail -n 20 said >&2; echo "$what: not within 300 s" >&2; return 1; }
-    read -rt 0.2 <> <(:) || true
-  done
-  echo "$what"
+expect() { # expect WHAT COMMAND...: waits until the command succeeds, then prints WHAT
+  soon "${@:2}"
+  echo "$1"
 }
 
 say "1. a network, each node a process"
 "$lacre" dev --network net >dev.log 2>&1 &
 process[dev]=$!
-until_holds "founded" grep -q '^ready' dev.log
+dev_ready "${process[dev]}" dev.log
 kill -TERM "${process[dev]}"
 wait "${process[dev]}"
 unset 'process[dev]'
@@ -93,17 +89,17 @@ pass() { # pass NUMBER: vehicles pass, and each gets its receipt
 says() { ! "$lacre" status --network net >status.said && grep -Eq "$1" status.said; } # expects a problem and a failing exit code
 notices() { pass 60 && says '^fail +replica-university +ready +its disk cannot be written'; } # also fills preallocated blocks
 waits() { # waits CAUSE: lacre status and the log report the cause, and the process keeps running
-  until_holds "lacre status names the replica" notices
-  until_holds "its log gives a remedy" grep -Eq "the disk is not writable.*$1.*remedy" replica-university.log
+  expect "lacre status names the replica" notices
+  expect "its log gives a remedy" grep -Eq "the disk is not writable.*$1.*remedy" replica-university.log
   for _ in 1 2; do pass 3; done
   echo "the others continue: 6 more vehicles have their receipts"
   kill -0 "${process[replica-university]}"
 }
 returns() {
-  until_holds "it is ready again, in the same process" "$lacre" network wait net replica-university --timeout 20s
+  expect "it is ready again, in the same process" "$lacre" network wait net replica-university --timeout 20s
   kill -0 "${process[replica-university]}"
   pass 3
-  until_holds "lacre status reports no problem" "$lacre" status --network net
+  expect "lacre status reports no problem" "$lacre" status --network net
 }
 pass 3
 
@@ -120,7 +116,7 @@ returns
 say "4. its file system turns read-only, as ext4 does after an error"
 mount -o remount,abort "$disk"
 waits 'read-only file system'
-until_holds "it holds nothing open while it waits" umount "$disk"
+expect "it holds nothing open while it waits" umount "$disk"
 e2fsck -fy image >said 2>&1 || [ $? -eq 1 ] # 1: errors were corrected
 mount -o loop image "$disk"
 returns
@@ -138,7 +134,7 @@ level() { # the other three replicas suffice for a receipt, so this one may stil
     [[ $node != replica-* ]] || [ "$(height "$node" applied)" = "$own" ] || return 1
   done
 }
-until_holds "it has the certificate of the newest block" level
+expect "it has the certificate of the newest block" level
 kill -TERM "${process[replica-university]}"
 wait "${process[replica-university]}"
 unset 'process[replica-university]'

@@ -13,6 +13,7 @@ fi
 ip link set lo up
 bin=$(realpath "$1")
 here=$(realpath "$(dirname "$0")")
+. "$here/soon.bash"
 PATH=$bin:$PATH
 work=$(mktemp -d)
 cd "$work"
@@ -77,10 +78,7 @@ refused 'only copy' lacre key backup media/b --out media/c --remove
 say "a network, for all other drills"
 lacre dev --network net --ready --every 0 >dev.log 2>&1 &
 network=$!
-until grep -q '^ready' dev.log; do
-  kill -0 "$network" || { cat dev.log >&2; exit 1; }
-  sleep 0.1
-done
+dev_ready "$network" dev.log
 roots=(net/keys/authority.pem net/keys/institute.pem net/keys/operator.pem)
 
 # One meter runs through all drills, with the founding trust bundle and without a restart.
@@ -89,12 +87,7 @@ lacre meter simulate road --network net --trust founding.trust --passes 100000 -
 meter=$!
 receipts() { (find net/meters/road/outbox/receipts -name '*.receipt' 2>/dev/null || true) | wc -l; }
 measures() { # it gets more receipts than were in flight
-  local before begin=$SECONDS
-  before=$(receipts)
-  until [ "$(receipts)" -gt $((before + 2)) ]; do
-    kill -0 "$meter" && [ $((SECONDS - begin)) -lt 300 ] || { cp meter.log said; return 1; }
-    sleep 0.2
-  done
+  soon --while "$meter" exceeds $(($(receipts) + 2)) receipts || { cp meter.log said; return 1; }
 }
 measures
 
@@ -170,15 +163,10 @@ openssl req -new -key $node/tls-p256.pem -subj /CN=replica-authority -addext sub
   openssl x509 -req -CA ca.crt -CAkey ca.pem -days 365 -copy_extensions copy -out tls.crt 2>said
 cp tls.crt $node/tls-p256.crt
 address=$(awk -F'"' '/"id": "replica-authority"/ {found = 1} found && $2 == "address" {print $4; exit}' net/network.json)
-begin=$SECONDS
-until openssl s_client -connect "$address" -CAfile ca.crt -sigalgs ECDSA+SHA256 -alpn h2 -verify_return_error </dev/null >said 2>&1; do
-  kill -0 "$network"
-  [ $((SECONDS - begin)) -lt 300 ]
-  sleep 0.5 # a node checks every ten seconds
-done
+# A node checks its certificate files every ten seconds.
+soon --while "$network" \
+  openssl s_client -connect "$address" -CAfile ca.crt -sigalgs ECDSA+SHA256 -alpn h2 -verify_return_error </dev/null
 
 say "no organisation lost its replica"
-begin=$SECONDS
-until { quietly lacre status --network net || true; } && [ "$(grep -c '^replica-.* s ago' said)" -eq 4 ]; do
-  [ $((SECONDS - begin)) -lt 300 ] # a busy replica may not answer the first time
-done
+four_replicas() { quietly lacre status --network net || true; [ "$(grep -c '^replica-.* s ago' said)" -eq 4 ]; }
+soon --while "$network" four_replicas # a busy replica may not answer the first time

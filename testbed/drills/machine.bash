@@ -54,21 +54,22 @@ pivot_root . old # not chroot: in one, PrivateUsers= is refused
 exec /usr/bin/env -i container=lacre /usr/lib/systemd/systemd --unit=multi-user.target
 BOOT
 mkdir "$work/root"
+. "$(dirname "${BASH_SOURCE[0]}")/soon.bash"
 
 boot() { # boot NAME [ROOT]
   unshare --mount bash -c 'mount --make-rprivate / && mount -t cgroup2 none "$1" && mkdir -p "$1/$2" && echo $$ >"$1/$2/cgroup.procs" &&
     umount "$1" && exec unshare --mount --pid --fork --net --uts --ipc --cgroup --kill-child bash "$3" "$1" "$4" "$5"' \
     - "$work/root" "lacre-$$-$1" "$work/boot" "$1" "${2:-}" </dev/null >"$work/console-$1" 2>&1 &
   machine_booted[$1]=$!
-  local init begin=$SECONDS
-  until init=$(pgrep -P "${machine_booted[$1]}" -x systemd) && machine_init[$1]=$init &&
-    on "$1" systemctl is-system-running --wait >"$work/state-$1" 2>/dev/null || grep -q degraded "$work/state-$1" 2>/dev/null; do
-    if ! kill -0 "${machine_booted[$1]}" 2>/dev/null || [ $((SECONDS - begin)) -ge 300 ]; then
-      cat "$work/console-$1" >&2
-      return 1
-    fi
-    sleep 0.2
-  done
+  soon --while "${machine_booted[$1]}" booted "$1" || { cat "$work/console-$1" >&2; return 1; }
+}
+booted() { # booted NAME
+  local init state
+  init=$(pgrep -P "${machine_booted[$1]}" -x systemd) || return 1
+  machine_init[$1]=$init
+  state=$(on "$1" systemctl is-system-running --wait) || true
+  echo "$state"
+  [ "$state" = running ] || [ "$state" = degraded ]
 }
 
 on() { # on NAME COMMAND...

@@ -41,7 +41,7 @@ trap 'exit 130' INT TERM
 unshare --net sleep infinity &
 switch=$!
 disown
-until [ "$(readlink "/proc/$switch/ns/net")" != "$(readlink /proc/self/ns/net)" ]; do sleep 0.05; done
+soon --while "$switch" test ! "/proc/$switch/ns/net" -ef /proc/self/ns/net
 in_switch() { nsenter --target "$switch" --net "$@"; }
 in_switch ip link add lan type bridge
 in_switch ip link set lan up
@@ -147,14 +147,11 @@ on operator cp /var/lib/lacre/trust /run/founding.trust
 on operator systemd-run --quiet --unit meter-north lacre meter simulate north --network /var/lib/lacre \
   --trust /run/founding.trust --passes 100000 --every 500ms
 receipts() { on operator find /var/lib/lacre/meters/north/outbox/receipts -name '*.receipt' | wc -l; }
+settled() { exceeds "$1" receipts || ! on operator systemctl is-active meter-north; }
 measures() { # it gets more receipts than were in flight
-  local before begin=$SECONDS
-  before=$(receipts)
-  until [ "$(receipts)" -gt $((before + 4)) ]; do
-    on operator systemctl is-active --quiet meter-north
-    [ $((SECONDS - begin)) -lt 300 ] || { echo "the meter gets no more receipts" >&2; return 1; }
-    sleep 0.5
-  done
+  local want=$(($(receipts) + 4))
+  soon settled "$want"
+  exceeds "$want" receipts >/dev/null || { echo "the meter has ended" >&2; return 1; }
   echo "$(receipts) vehicles have their receipts ($SECONDS s)"
 }
 measures

@@ -99,7 +99,7 @@ cat said
 quietly "$lacre" receipt get "$code" "${replica[@]}" --out with-code.tlog
 quietly "$lacre" receipt verify with-code.tlog --trust network/trust --pin "$pin"
 before=$(cat passed)
-until [ "$(cat passed)" -gt $((before + 1)) ] || ! kill -0 "$traffic" 2>/dev/null; do sleep 0.2; done
+soon --while "$traffic" exceeds $((before + 1)) cat passed
 echo "the holder of the notice code $code reads that measurement, and vehicles pass"
 
 say "5. a rolling restart"
@@ -109,15 +109,10 @@ say "6. every certificate expires, and is renewed; nothing is restarted"
 trusted() { # trusted NODE: an ordinary TLS client accepts its certificate under the CA
   openssl s_client -connect "${address[$1]}" -verify_return_error -CAfile "$(home "$1")/ca/$(home "$1").crt" -alpn h2 </dev/null >/dev/null 2>&1
 }
+untrusted() { ! trusted "$1"; }
 shows() { # shows NODE yes|no: retries, because a node checks only every ten seconds
-  local begin=$SECONDS
-  until if trusted "$1"; then [ "$2" = yes ]; else [ "$2" = no ]; fi; do
-    if [ $((SECONDS - begin)) -ge 300 ]; then
-      echo "$1 is trusted by an ordinary TLS client: want $2" >&2
-      exit 1
-    fi
-    sleep 0.5
-  done
+  if [ "$2" = yes ]; then set -- trusted "$1"; else set -- untrusted "$1"; fi
+  soon --while "${process[$2]}" "$@"
 }
 soon trusted replica-institute
 for node in "${nodes[@]}"; do quietly "$lacre" certificate issue "$(home "$node")" "$node" --until 2024-01-01T00:00:00Z; done
@@ -132,7 +127,7 @@ if "$lacre" doctor --network institute >said 2>&1; then
 fi
 grep -A 1 -E '^fail +replica-institute +certificate' said
 before=$(cat passed)
-until [ "$(cat passed)" -gt $((before + 1)) ] || ! kill -0 "$traffic" 2>/dev/null; do sleep 0.2; done
+soon --while "$traffic" exceeds $((before + 1)) cat passed
 for node in "${nodes[@]}"; do quietly "$lacre" certificate issue "$(home "$node")" "$node" --days 365; done
 for node in "${nodes[@]}"; do shows "$node" yes; done
 soon "$lacre" doctor --network institute
@@ -153,11 +148,9 @@ renew() { # renew NODE
   quietly "$lacre" statement sign "$1.json" --key "$o/keys/$o.pem" --key "$o/nodes/$1/signing.pem" --digest "$("$lacre" statement show "$1.json" --digest)" --out "$1.dsse"
   quietly "$lacre" statement submit "$1.dsse" --network operator
   if [ "${1%%-*}" = replica ]; then # it still presents the old key, and keeps calling the others
-    local begin=$SECONDS
-    until grep -qE "(PermissionDenied|Unauthenticated).*${old:0:16}|${old:0:16}.*(PermissionDenied|Unauthenticated)" replica-*.log; do
-      [ $((SECONDS - begin)) -lt 300 ] || { echo "no node refuses the old TLS key of $1, $old" >&2; exit 1; }
-      sleep 0.2
-    done
+    local refusal='(PermissionDenied|Unauthenticated)'
+    logged() { grep -qE "$1" replica-*.log; }
+    soon logged "$refusal.*${old:0:16}|${old:0:16}.*$refusal"
     echo "$1: the old key ${old:0:16}.. is refused"
   fi
   mv "$1.pem" "$o/nodes/$1/tls.pem"
@@ -173,7 +166,7 @@ wait "${process[gateway-operator]}"
 start gateway-operator "$new"
 quietly "$lacre" network wait operator
 before=$(cat passed)
-until [ "$(cat passed)" -gt $((before + 1)) ] || ! kill -0 "$traffic" 2>/dev/null; do sleep 0.2; done
+soon --while "$traffic" exceeds $((before + 1)) cat passed
 soon "$lacre" doctor --network operator
 
 say "8. every vehicle has its receipt, which verifies"

@@ -72,15 +72,11 @@ for port in 7401 7402 7411 7421 7431 7441; do
 done
 
 shown() { inside systemctl show --property "$2" --value "$1"; } # shown UNIT PROPERTY
-until_shown() { # until_shown UNIT PROPERTY VALUE
-  local begin=$SECONDS
-  until [ "$(shown "$1" "$2")" = "$3" ]; do
-    if [ $((SECONDS - begin)) -ge 300 ]; then
-      echo "$1: $2 is $(shown "$1" "$2"), want $3" >&2
-      exit 1
-    fi
-    sleep 0.2
-  done
+shows() { # shows UNIT PROPERTY VALUE
+  local value
+  value=$(shown "$1" "$2")
+  echo "$value"
+  [ "$value" = "$3" ]
 }
 
 say "5. units without a node: the feeder of witnesses, the monitor, the daily files and a mirror"
@@ -109,24 +105,17 @@ for unit in "${followers[@]}"; do
   inside systemd-analyze security --offline=true --threshold=20 --no-pager "$file" | tail -n 1
 done
 inside systemctl start "${followers[@]}"
-until_true() { # until_true COMMAND...: on the machine
-  local begin=$SECONDS
-  until inside "$@" >/dev/null 2>&1; do
-    [ $((SECONDS - begin)) -lt 300 ] || { echo "not within 300 s: $*" >&2; exit 1; }
-    sleep 0.2
-  done
-}
-answers() { until_true bash -c 'exec 3<>"/dev/tcp/127.0.0.1/$0" && printf "GET $1 HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n" >&3 && grep -q "$2" <&3' "$@"; }
+answers() { soon inside bash -c 'exec 3<>"/dev/tcp/127.0.0.1/$0" && printf "GET $1 HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n" >&3 && grep -q "$2" <&3' "$@"; }
 answers 7451 /witnesses '^quorum w'
 answers 7499 /metrics '^lacre_monitor_blocks [1-9]'
 answers 7463 /metrics '^lacre_mirror_measurements_total{action="stored"} 5'
-until_true setpriv --reuid lacre-public --regid lacre-public --clear-groups grep -q provisional /var/lib/lacre/daily/index.json # the site reads them
+soon inside setpriv --reuid lacre-public --regid lacre-public --clear-groups grep -q provisional /var/lib/lacre/daily/index.json # the site reads them
 inside systemctl stop "${followers[@]}"
-for unit in "${followers[@]}"; do until_shown "$unit" Result success; until_shown "$unit" NRestarts 0; done
+for unit in "${followers[@]}"; do soon shows "$unit" Result success; soon shows "$unit" NRestarts 0; done
 
 say "6. the replica is killed, and restarted by systemd"
 inside systemctl kill --signal SIGKILL lacre-ledger@replica-solo
-until_shown lacre-ledger@replica-solo NRestarts 1
+soon shows lacre-ledger@replica-solo NRestarts 1
 inside lacre network wait /var/lib/lacre
 inside lacre meter simulate north --network /var/lib/lacre --passes 3 --seed 9 >"$work/said" 2>&1 || { cat "$work/said" >&2; exit 1; }
 
@@ -134,9 +123,9 @@ say "7. a wrong configuration: exit code 2, not restarted"
 config=/var/lib/lacre/nodes/approval-solo/config.yaml
 inside bash -c "echo 'nonsense: 1' >>$config"
 inside systemctl restart lacre-approval@approval-solo || true # the unit is up when the program runs
-until_shown lacre-approval@approval-solo ActiveState failed
-until_shown lacre-approval@approval-solo ExecMainStatus 2
-until_shown lacre-approval@approval-solo NRestarts 0
+soon shows lacre-approval@approval-solo ActiveState failed
+soon shows lacre-approval@approval-solo ExecMainStatus 2
+soon shows lacre-approval@approval-solo NRestarts 0
 inside sed -i '$d' "$config"
 inside systemctl start lacre-approval@approval-solo
 inside lacre network wait /var/lib/lacre
@@ -151,7 +140,7 @@ answers 443 /api/trust lacre/trust/v1
 
 say "8. all stop cleanly"
 inside systemctl stop "${units[@]}"
-for unit in "${units[@]}"; do until_shown "$unit" Result success; until_shown "$unit" ExecMainStatus 0; done
+for unit in "${units[@]}"; do soon shows "$unit" Result success; soon shows "$unit" ExecMainStatus 0; done
 
 say "9. exit code 5, a newer build is needed: no unit is restarted"
 for unit in "${units[@]}"; do
@@ -164,9 +153,9 @@ done
 inside systemctl daemon-reload
 inside systemctl start "${units[@]}" || true
 for unit in "${units[@]}"; do
-  until_shown "$unit" ActiveState failed
-  until_shown "$unit" ExecMainStatus 5
-  until_shown "$unit" NRestarts 0
+  soon shows "$unit" ActiveState failed
+  soon shows "$unit" ExecMainStatus 5
+  soon shows "$unit" NRestarts 0
 done
 inside bash -c 'rm /run/systemd/system/lacre-*/old.conf'
 inside systemctl daemon-reload
@@ -174,6 +163,6 @@ inside systemctl daemon-reload
 say "10. a damaged replica: exit code 4, not restarted"
 inside bash -c 'printf damaged | dd of="$(ls /var/lib/lacre/nodes/replica-solo/data/store/segments/* | head -n 1)" bs=1 seek=200 conv=notrunc status=none'
 inside systemctl start lacre-ledger@replica-solo || true
-until_shown lacre-ledger@replica-solo ActiveState failed
-until_shown lacre-ledger@replica-solo ExecMainStatus 4
-until_shown lacre-ledger@replica-solo NRestarts 0
+soon shows lacre-ledger@replica-solo ActiveState failed
+soon shows lacre-ledger@replica-solo ExecMainStatus 4
+soon shows lacre-ledger@replica-solo NRestarts 0

@@ -55,14 +55,9 @@ switch() { # switch BINARIES NODE...: restarts one node after the other with the
 }
 receipts() { (find "operator/meters/$1/outbox/receipts" -name '*.receipt' 2>/dev/null || true) | wc -l; }
 measures() { # both meters get receipts for vehicles that pass from now on
-  local meter want end=$((SECONDS + 300))
+  local meter
   for meter in north south; do
-    want=$(($(receipts "$meter") + 5))
-    until [ "$(receipts "$meter")" -ge "$want" ]; do
-      kill -0 "${process[$meter]}" 2>/dev/null || fail "the meter $meter ended"
-      [ "$SECONDS" -lt "$end" ] || fail "the meter $meter gets no receipts"
-      sleep 0.2
-    done
+    soon --while "${process[$meter]}" exceeds $(($(receipts "$meter") + 4)) receipts "$meter"
   done
   echo "$*: $(receipts north) receipts for the old meter, $(receipts south) for the new one"
 }

@@ -156,7 +156,7 @@ measures() { # measures METER...: waits until each has the receipt of a sample t
   for meter; do soon has_receipt_after "$meter" "${newest[$meter]:-0}"; done
 }
 
-# Results. `soon COMMAND...` retries a command for five minutes and leaves its output in the file "said".
+# Results. `soon COMMAND...` (../soon.bash) retries a command and leaves its output in the file "said".
 
 prints() { # prints PATTERN COMMAND...: the command's output matches an extended regular expression, whatever its status
   local output

@@ -64,10 +64,6 @@ runbook() { # runbook N: runs the Nth block; the last command's output is left i
     on { print; any = 1 }
     END { if (!any) print "false # there is no such block" }' "$repository/docs/operate/incidents.md")
 }
-patiently() { # like soon, for commands that write the file "said" themselves
-  local end=$((SECONDS + 300))
-  until "$@" 2>/dev/null; do [ "$SECONDS" -lt "$end" ] || fail "$(cat said)"; done
-}
 declare -A counted=() # line of the page -> how many machines ran it
 ignores_ended() {     # the last output counts no lost node, and gives no advice about one
   if grep -Ev ' ended ' said | grep -E '(replica|endorser|approval)-(authority|university)($|[^-])'; then
@@ -112,7 +108,7 @@ ignores_ended
 say "they fetch the ledger"
 runbook 5
 caught_up() { runbook 6 || true; [ "$(grep -c 'is joining' "$work/said")" -eq 2 ]; }
-patiently caught_up
+soon caught_up
 grep '2 of 2 replicas answer and follow' said
 ignores_ended
 
@@ -120,7 +116,7 @@ say "both join the quorum"
 runbook 7
 measures north south
 soon prints 'Yes: 4 of 4' at operator status
-patiently runbook 8
+soon runbook 8
 ignores_ended
 for o in "${organisations[@]}"; do quietly on "$o" "$bin/lacre" network wait "$work/$o"; done
 soon at authority doctor
