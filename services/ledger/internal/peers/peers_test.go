@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/certify"
 )
@@ -138,9 +139,13 @@ func TestASilentPeerIsNotWaitedForOnceThereIsEnough(t *testing.T) {
 	if err != nil || len(answers) != 1 || answers["replica-01"].GetAppliedHeight() != 7 {
 		t.Errorf("answers %v (%v), want the one of replica-01", answers, err)
 	}
-	for p.RoundTrip() == 0 { // a measurement may time out on a busy machine
-		p.Measure(t.Context(), maps.Keys(answers))
-	}
+	// A measurement may time out on a busy machine.
+	testwait.Until(t, "the round trip is measured", func() error {
+		if p.RoundTrip() == 0 {
+			p.Measure(t.Context(), maps.Keys(answers))
+		}
+		return testwait.Want(p.RoundTrip() != 0, "the measurement of replica-01 gave no round trip")
+	})
 	if got := p.RoundTrip(); got != p.all()["replica-01"].roundTrip.Get() {
 		t.Errorf("the round trip is %v, want that of the peer that answered", got)
 	}

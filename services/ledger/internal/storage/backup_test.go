@@ -6,10 +6,11 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"runtime"
 	"testing"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/lacre-metrology/lacre/internal/testwait"
 )
 
 // copyTo is a backup in a directory, file by file.
@@ -129,6 +130,11 @@ func TestCommitsGoOnWhileABackupIsHeldOpen(t *testing.T) {
 	}
 }
 
+// background reports a failed wait outside the test's goroutine, where Fatalf must not be called.
+type background struct{ t *testing.T }
+
+func (b background) Fatalf(format string, args ...any) { b.t.Errorf(format, args...) }
+
 // A copy for which a commit waits gives way, and the commit is made.
 func TestACopyGivesWayToACommit(t *testing.T) {
 	s := mustOpen(t, t.TempDir(), Options{MapBytes: 32 << 10, CopyPatience: 1})
@@ -139,9 +145,9 @@ func TestACopyGivesWayToACommit(t *testing.T) {
 		ended <- s.reading(copying, func(*bbolt.Tx) error {
 			close(begun)
 			c := dbCopy{ctx: t.Context(), copying: copying}
-			for !copying.waited.Load() {
-				runtime.Gosched() // as between two pieces of the copy
-			}
+			testwait.Until(background{t}, "a commit waits for the copy", func() error {
+				return testwait.Want(copying.waited.Load(), "no commit has marked the open copy as waited for")
+			})
 			_, err := c.Write(nil)
 			return err
 		})

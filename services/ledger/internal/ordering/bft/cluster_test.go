@@ -18,12 +18,13 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/signature"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/link"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/link/linktest"
 )
 
-// patience limits every wait. The test fails when it is reached.
+// patience limits every wait on a channel or a context. The test fails when it is reached.
 const patience = 2 * time.Minute
 
 // state is an Applier that survives its engine, as a disk would.
@@ -279,28 +280,30 @@ func (c *cluster) until(id, data string) []ordering.Entry {
 func (c *cluster) leader(ids ...string) string {
 	c.t.Helper()
 	var leader string
-	c.eventually("they agree on a leader", func() (agreed bool) {
-		leader, agreed = c.nodes[ids[0]].engine.Leader()
-		for _, id := range ids[1:] {
-			other, led := c.nodes[id].engine.Leader()
-			agreed = agreed && led && other == leader
+	testwait.Until(c.t, "the nodes agree on a leader", func() error {
+		for i, id := range ids {
+			named, led := c.nodes[id].engine.Leader()
+			if !led {
+				return fmt.Errorf("%s has no leader", id)
+			}
+			if i > 0 && named != leader {
+				return fmt.Errorf("%s follows %s, and %s follows %s", ids[0], leader, id, named)
+			}
+			leader = named
 		}
-		return agreed
+		return nil
 	})
 	return leader
 }
 
-// eventually waits until a condition is true.
-func (c *cluster) eventually(what string, holds func() bool) {
+// successor waits until the given nodes agree on a leader other than old, and returns it.
+func (c *cluster) successor(old string, ids ...string) (leader string) {
 	c.t.Helper()
-	late := time.After(patience)
-	for !holds() {
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-late:
-			c.t.Fatalf("not within %v: %s", patience, what)
-		}
-	}
+	testwait.Until(c.t, "another node leads", func() error {
+		leader = c.leader(ids...)
+		return testwait.Want(leader != old, "%v still follow %s", ids, old)
+	})
+	return leader
 }
 
 // others returns all nodes except the given ones.
@@ -313,8 +316,35 @@ func (c *cluster) others(but ...string) (ids []string) {
 	return ids
 }
 
-// runs reports whether the library is running, even if no other replica is reachable.
-func (e *Engine) runs() bool {
+// running returns nil if the library is running, even if no other replica is reachable.
+func (e *Engine) running() error {
 	s := e.sessions.present.Load()
-	return s != nil && s.leader() != 0
+	if s == nil {
+		return errors.New("the engine has no session")
+	}
+	return testwait.Want(s.leader() != 0, "the session has no leader after %d restarts", e.sessions.restarts.Load())
+}
+
+// accepting returns nil if the engine accepts entries.
+func (e *Engine) accepting() error {
+	if e.Accepts() {
+		return nil
+	}
+	if err := e.running(); err != nil {
+		return err
+	}
+	return errors.New("the library has a leader, but its session has ended or no quorum is heard")
+}
+
+// pooled returns nil if a session later than old is running with n requests in its pool.
+func (e *Engine) pooled(old *session, n int) error {
+	s := e.sessions.present.Load()
+	if s == old {
+		return errors.New("the old session has not been replaced")
+	}
+	if s.leader() == 0 {
+		return errors.New("the new session has no leader")
+	}
+	size := s.consensus.Pool.Size()
+	return testwait.Want(size == n, "the pool has %d requests, want %d", size, n)
 }

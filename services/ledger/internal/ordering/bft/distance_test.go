@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/link"
 )
 
@@ -42,12 +43,13 @@ func TestTimeoutsFollowTheRoundTrip(t *testing.T) {
 	}
 	c.start(c.ids...)
 	for _, n := range c.nodes {
-		c.eventually("the library runs", n.engine.runs)
+		testwait.Until(t, "the library runs", n.engine.running)
 	}
 	measured.Store(int64(far))
 	for _, n := range c.nodes {
-		c.eventually("the library has longer timeouts", func() bool {
-			return n.engine.sessions.present.Load().consensus.Config.LeaderHeartbeatTimeout > Usual().Heartbeat
+		testwait.Until(t, "the library has longer timeouts", func() error {
+			timeout := n.engine.sessions.present.Load().consensus.Config.LeaderHeartbeatTimeout
+			return testwait.Want(timeout > Usual().Heartbeat, "the heartbeat timeout of %s is %v", n.id, timeout)
 		})
 	}
 	c.submit("a", "from afar")

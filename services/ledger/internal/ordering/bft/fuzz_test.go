@@ -8,6 +8,7 @@ import (
 	protos "github.com/hyperledger-labs/SmartBFT/smartbftprotos"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 )
 
@@ -17,7 +18,7 @@ func FuzzMessage(f *testing.F) {
 	c := newCluster(f, "a", "b", "c", "d")
 	c.start("a")
 	e := c.nodes["a"].engine
-	c.eventually("the library runs", func() bool { s := e.sessions.present.Load(); return s != nil && s.leader() != 0 })
+	testwait.Until(f, "the library runs", e.running)
 	place, err := proto.Marshal(&protos.ViewMetadata{LatestSequence: 1})
 	if err != nil {
 		f.Fatal(err)

@@ -8,6 +8,8 @@ import (
 	"github.com/hyperledger-labs/SmartBFT/pkg/types"
 	protos "github.com/hyperledger-labs/SmartBFT/smartbftprotos"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/lacre-metrology/lacre/internal/testwait"
 )
 
 // altered returns a parcel with its library message replaced by m.
@@ -89,7 +91,9 @@ func TestARequestThatWasLostTwiceIsSentAgain(t *testing.T) {
 	follower := c.others(c.leader(c.ids...))[0]
 	cut.Store(true)
 	c.nodes[follower].engine.Submit(t.Context(), []byte("after"))
-	c.eventually("it was lost on its way to the leader, and to all", func() bool { return lost.Load() >= 4 })
+	testwait.Until(t, "the request was lost to the leader, and then to all", func() error {
+		return testwait.Want(lost.Load() >= 4, "%d messages were lost, want 4", lost.Load())
+	})
 	cut.Store(false)
 	c.same("after", c.ids...)
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 )
 
@@ -67,7 +68,7 @@ func TestMembersAreAddedReplacedAndRemovedWhileEntriesAreOrdered(t *testing.T) {
 			c.follow(test.next, "a", "b", "c", "d", "e")
 			ordering.Wait()
 			for _, id := range test.next {
-				c.eventually(id+" orders", func() bool { return c.nodes[id].engine.Accepts() })
+				testwait.Until(t, id+" orders", c.nodes[id].engine.accepting)
 			}
 			c.stop(test.stop)
 			rest := slices.DeleteFunc(slices.Clone(test.next), func(id string) bool { return id == test.stop })
@@ -102,7 +103,9 @@ func TestARemovedReplicaTakesNoPartAnyMore(t *testing.T) {
 	c.submit("a", "before")
 	c.follow([]string{"a", "b", "c"}, c.ids...)
 	d := c.nodes["d"].engine
-	c.eventually("d knows", func() bool { return !d.Includes("d") })
+	testwait.Until(t, "d knows of its removal", func() error {
+		return testwait.Want(!d.Includes("d"), "its members are %v", d.order.members.Load().ids)
+	})
 	removed.Store(true)
 	restarts := d.sessions.restarts.Load()
 	if _, err := d.Submit(t.Context(), []byte("refused")).Wait(t.Context()); !errors.Is(err, ordering.ErrNotLeader) {
@@ -143,7 +146,7 @@ func TestAReplicaThatWasAwayDuringAChangeIsBroughtLevel(t *testing.T) {
 			c.start("d")
 			c.until("d", fmt.Sprintf("missed %d", missed-1))
 			for _, id := range []string{"d", "e"} {
-				c.eventually(id+" orders", func() bool { return c.nodes[id].engine.Accepts() })
+				testwait.Until(t, id+" orders", c.nodes[id].engine.accepting)
 			}
 			c.stop("b")
 			c.submit("d", "with the votes of both")
@@ -169,7 +172,7 @@ func TestAReplicaWithAnEmptyLogJoinsLate(t *testing.T) {
 		t.Error("no state transfer was needed, so the test proves nothing")
 	}
 	c.follow([]string{"b", "c", "d", "e"}, c.ids...)
-	c.eventually("it orders", func() bool { return c.nodes["e"].engine.Accepts() })
+	testwait.Until(t, "e orders", c.nodes["e"].engine.accepting)
 	c.stop("b")
 	c.submit("e", "with its vote")
 	c.same("with its vote", "c", "d", "e")
@@ -203,7 +206,7 @@ func TestC6_ALeaderAloneChangesNoMembers(t *testing.T) {
 	done := make(chan error)
 	three := ordering.Roster{Replicas: c.replicas(c.others(leader)...), Certified: true}
 	go func() { done <- c.nodes[leader].engine.Follow(ctx, three) }()
-	c.eventually("another leads", func() bool { return c.leader(c.ids...) != leader })
+	c.successor(leader, c.ids...)
 	cancel()
 	if err := <-done; !errors.Is(err, context.Canceled) {
 		t.Errorf("the change: %v", err)
@@ -266,7 +269,7 @@ func TestAChangeThatTheLibraryForgotIsHandedInAgain(t *testing.T) {
 	c := newCluster(t, "a", "b", "c", "d")
 	c.start("a")
 	e := c.nodes["a"].engine
-	c.eventually("it runs", e.runs)
+	testwait.Until(t, "the library runs", e.running)
 	over, cancel := context.WithCancel(t.Context())
 	cancel()
 	three := ordering.Roster{Replicas: c.replicas("a", "b", "c"), Certified: true}
@@ -278,8 +281,5 @@ func TestAChangeThatTheLibraryForgotIsHandedInAgain(t *testing.T) {
 		t.Error("the dropped change is not detected")
 	}
 	s.breaks("as if it had been noticed")
-	c.eventually("it is handed in again", func() bool {
-		next := e.sessions.present.Load()
-		return next != s && next.leader() != 0 && next.consensus.Pool.Size() == 1
-	})
+	testwait.Until(t, "the change is resubmitted", func() error { return e.pooled(s, 1) })
 }

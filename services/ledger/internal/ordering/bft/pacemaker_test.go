@@ -11,6 +11,7 @@ import (
 
 	protos "github.com/hyperledger-labs/SmartBFT/smartbftprotos"
 
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 )
 
@@ -32,14 +33,13 @@ func (c *cluster) drop(lost func(from, to string, m *protos.Message) bool) {
 }
 
 // replaceLeader makes the given nodes complain until they agree on another leader, and returns that leader.
-func (c *cluster) replaceLeader(ids ...string) (leader string) {
+func (c *cluster) replaceLeader(ids ...string) string {
 	c.t.Helper()
 	old := c.leader(ids...)
 	for _, id := range ids {
 		c.nodes[id].engine.complain()
 	}
-	c.eventually("another leads", func() bool { leader = c.leader(ids...); return leader != old })
-	return leader
+	return c.successor(old, ids...)
 }
 
 // slowApplier runs a function before it applies entries.
@@ -75,7 +75,11 @@ func TestAViewChangeSurvivesASlowDelivery(t *testing.T) {
 	c.start(c.ids...)
 	c.nodes["a"].engine.Submit(t.Context(), []byte("prepared"))
 	c.same("prepared", c.ids...)
-	c.eventually("a later view begins", begun.Load) // no request is pending, so the watchdog cannot help
+	// No request is pending, so the watchdog cannot help.
+	testwait.Until(t, "a later view begins", func() error {
+		return testwait.Want(begun.Load(), "no heartbeat has a later view; a new view was announced: %v",
+			announced.Load())
+	})
 	c.submit("a", "after")
 	c.same("after", c.ids...)
 }
@@ -103,18 +107,19 @@ func TestARestartedReplicaRemembersAViewWithoutDecisions(t *testing.T) {
 	leader := c.replaceLeader(c.ids...)
 	cut.Store(true)
 	c.nodes[leader].engine.Submit(t.Context(), []byte("open"))
-	c.eventually("the proposal has replaced the view change in the log", func() bool {
+	testwait.Until(t, "the proposal has replaced the view change in the log", func() error {
 		e := c.nodes[leader].engine
 		logged, _ := e.order.log.open(e.sessions.present.Load())
-		return slices.ContainsFunc(logged, func(b []byte) bool {
+		found := slices.ContainsFunc(logged, func(b []byte) bool {
 			requests, _ := votedFor(b)
 			return len(requests) > 0 && slices.Contains(e.requests.all(), requests[0])
 		})
+		return testwait.Want(found, "none of the %d logged votes is for a pending request", len(logged))
 	})
 	c.stop(c.ids...)
 	c.start(leader)
 	e := c.nodes[leader].engine
-	c.eventually("the library runs", e.runs)
+	testwait.Until(t, "the library runs", e.running)
 	if got := e.sessions.present.Load().leader(); got != e.number {
 		t.Errorf("after the restart %s leads, want %s", e.order.members.Load().ids[got], leader)
 	}
@@ -133,17 +138,13 @@ func TestARequestLeavesThePoolAfterARestart(t *testing.T) {
 	follower := c.others(c.leader(c.ids...))[0]
 	e := c.nodes[follower].engine
 	e.Submit(t.Context(), []byte("resumed"))
-	c.eventually("it has voted to commit", func() bool { return c.votes(follower) == 2 })
+	c.voted(2, follower) // to commit
 	old := e.sessions.present.Load()
 	old.breaks("a test")
-	pooled := func(n int) bool {
-		s := e.sessions.present.Load()
-		return s != old && s.leader() != 0 && s.consensus.Pool.Size() == n
-	}
-	c.eventually("the next session has the request", func() bool { return pooled(1) })
+	testwait.Until(t, "the next session has the request", func() error { return e.pooled(old, 1) })
 	cut.Store(false)
 	c.same("resumed", c.ids...)
-	c.eventually("the pool is empty", func() bool { return pooled(0) })
+	testwait.Until(t, "the pool is empty", func() error { return e.pooled(old, 0) })
 }
 
 func TestAReplicaThatComplainedAloneVotesAgain(t *testing.T) {
@@ -162,7 +163,9 @@ func TestAReplicaThatComplainedAloneVotesAgain(t *testing.T) {
 	leader := c.leader(c.ids...)
 	followers := c.others(leader)
 	c.nodes[followers[0]].engine.complain()
-	c.eventually("it has complained", complained.Load)
+	testwait.Until(t, followers[0]+" has complained", func() error {
+		return testwait.Want(complained.Load(), "no replica has sent a view change")
+	})
 	c.stop(followers[1])
 	c.submit(leader, "with its vote")
 }
@@ -187,7 +190,7 @@ func TestAReplicaFindsTheViewOfAnIdleNetwork(t *testing.T) {
 	c.same("before", c.ids...)
 	old := c.leader(c.ids...)
 	c.replaceLeader(c.others(late)...)
-	c.eventually("all know the new leader", func() bool { return c.leader(c.ids...) != old })
+	c.successor(old, c.ids...)
 }
 
 func TestAReplicaSkipsTheViewChangesThatItMissed(t *testing.T) {
@@ -203,7 +206,9 @@ func TestAReplicaSkipsTheViewChangesThatItMissed(t *testing.T) {
 		return missed || !joined.Load() && (m.GetViewData() != nil || m.GetHeartBeat() != nil)
 	})
 	c.start(c.ids...)
-	c.eventually("the last replica joins a view change", joined.Load)
+	testwait.Until(t, "the last replica joins a view change", func() error {
+		return testwait.Want(joined.Load(), "%s has sent no view data", turn[3])
+	})
 	c.submit(turn[3], "after")
 	c.same("after", c.ids...)
 }

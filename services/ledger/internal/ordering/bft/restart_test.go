@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+
+	"github.com/lacre-metrology/lacre/internal/testwait"
 )
 
 // A view change needs the exact bytes of the last decision.
@@ -45,6 +47,17 @@ func (c *cluster) votes(id string) int {
 	return len(l.votes)
 }
 
+// voted waits until each of the given nodes has logged exactly n votes since its last decision.
+func (c *cluster) voted(n int, ids ...string) {
+	c.t.Helper()
+	for _, id := range ids {
+		testwait.Until(c.t, id+" has voted", func() error {
+			got := c.votes(id)
+			return testwait.Want(got == n, "its log has %d votes, want %d", got, n)
+		})
+	}
+}
+
 // onlyWhenTold keeps a busy machine from causing complaints about requests or view change timeouts.
 func onlyWhenTold(config *Config) {
 	config.Timing.Complain, config.Timing.ViewChange = patience, patience
@@ -68,16 +81,12 @@ func preparedSurvives(t *testing.T, changing bool) {
 	c.same("before", c.ids...)
 	cut.Store(true)
 	c.nodes["a"].engine.Submit(t.Context(), []byte("prepared"))
-	for _, id := range c.ids {
-		c.eventually("each has voted to commit", func() bool { return c.votes(id) == 2 })
-	}
+	c.voted(2, c.ids...) // to commit
 	if changing {
 		for _, id := range c.ids {
 			c.nodes[id].engine.complain()
 		}
-		for _, id := range c.ids {
-			c.eventually("each has joined the view change", func() bool { return c.votes(id) == 3 })
-		}
+		c.voted(3, c.ids...) // for the view change
 	}
 	c.stop(c.ids...)
 	cut.Store(false)
@@ -105,14 +114,12 @@ func TestAReplicaThatLacksTheLastEntryNotices(t *testing.T) {
 	c.same("before", c.ids...)
 	cut.Store(true)
 	c.nodes["a"].engine.Submit(t.Context(), []byte("last"))
-	for _, id := range c.ids {
-		c.eventually("each has voted to commit", func() bool { return c.votes(id) == 2 })
-	}
+	c.voted(2, c.ids...) // to commit
 	c.stop(c.ids...)
 	cut.Store(false)
 	c.tune = nil
 	c.start("d")
-	c.eventually("it runs", c.nodes["d"].engine.runs)
+	testwait.Until(t, "the library runs", c.nodes["d"].engine.running)
 	c.start("a", "b", "c")
 	c.same("last", c.ids...)
 }
@@ -163,9 +170,7 @@ func TestLostVotesAreSentAgain(t *testing.T) {
 	c.same("before", c.ids...)
 	cut.Store(true)
 	c.nodes["a"].engine.Submit(t.Context(), []byte("after"))
-	for _, id := range c.ids {
-		c.eventually("each has voted to commit", func() bool { return c.votes(id) == 2 })
-	}
+	c.voted(2, c.ids...) // to commit
 	cut.Store(false)
 	c.same("after", c.ids...)
 }

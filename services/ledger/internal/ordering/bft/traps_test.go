@@ -14,6 +14,7 @@ import (
 	protos "github.com/hyperledger-labs/SmartBFT/smartbftprotos"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/link"
 )
 
@@ -119,7 +120,11 @@ func TestALibraryThatStandsStillIsStartedAgain(t *testing.T) {
 	late = follower
 	mu.Unlock()
 	c.submit(leader, "crossed")
-	c.eventually("the library is started again", func() bool { return c.nodes[follower].engine.sessions.restarts.Load() > 0 })
+	testwait.Until(t, "the library restarts", func() error {
+		n := c.nodes[follower]
+		return testwait.Want(n.engine.sessions.restarts.Load() > 0, "%s is in its first session, at index %d",
+			follower, n.state.AppliedIndex())
+	})
 	mu.Lock()
 	late = ""
 	mu.Unlock()
@@ -191,7 +196,10 @@ func TestWhatWasOrderedMeanwhileIsNotComplainedAbout(t *testing.T) {
 	c.until(follower, "meanwhile")
 	<-proposal.Done()
 	pool := c.nodes[follower].engine.sessions.present.Load().consensus.Pool
-	c.eventually("the pool is empty", func() bool { return pool.Size() == 0 })
+	testwait.Until(t, "the pool is empty", func() error {
+		size := pool.Size()
+		return testwait.Want(size == 0, "it has %d requests", size)
+	})
 }
 
 // One complaint has no effect. A leader that censors a replica's requests is replaced only if the other replicas wait
@@ -316,7 +324,7 @@ func TestALeaderFallsWhenAQuorumComplains(t *testing.T) {
 	for _, id := range c.others(leader) {
 		c.nodes[id].engine.complain()
 	}
-	c.eventually("another leads", func() bool { return c.leader(c.ids...) != leader })
+	c.successor(leader, c.ids...)
 	c.submit(leader, "after")
 	c.same("after", c.ids...)
 }

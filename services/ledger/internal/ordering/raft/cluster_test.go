@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -14,11 +15,12 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/link/linktest"
 )
 
-// patience bounds every wait; reaching it fails the test.
+// patience bounds every wait on a channel or a context; reaching it fails the test.
 const patience = 2 * time.Minute
 
 func testContext(t testing.TB) context.Context {
@@ -205,15 +207,15 @@ func (c *cluster) leader(ids ...string) *node {
 func (c *cluster) propose(data string, ids ...string) ordering.Applied {
 	c.t.Helper()
 	ctx := testContext(c.t)
-	for {
-		applied, err := c.leader(ids...).engine.Submit(ctx, []byte(data)).Wait(ctx)
-		if err == nil {
-			return applied
+	var applied ordering.Applied
+	testwait.Until(c.t, fmt.Sprintf("%.20q is applied", data), func() error {
+		var err error
+		if applied, err = c.leader(ids...).engine.Submit(ctx, []byte(data)).Wait(ctx); ctx.Err() != nil {
+			return testwait.Final(err)
 		}
-		if ctx.Err() != nil {
-			c.t.Fatalf("propose %.20q: %v", data, err)
-		}
-	}
+		return err
+	})
+	return applied
 }
 
 // same waits until the nodes have applied up to index and compares them.

@@ -4,6 +4,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/lacre-metrology/lacre/internal/testwait"
 )
 
 func TestTimeoutsFollowTheRoundTrip(t *testing.T) {
@@ -16,15 +18,12 @@ func TestTimeoutsFollowTheRoundTrip(t *testing.T) {
 		config.RoundTrip = func() time.Duration { return time.Duration(measured.Load()) }
 	}, "a")
 	c.start("a")
-	engine, ctx := c.leader("a").engine, testContext(t)
+	engine := c.leader("a").engine
 	for _, step := range [][2]time.Duration{{300 * time.Millisecond, 1500 * time.Millisecond}, {0, LAN().Heartbeat}} {
 		measured.Store(int64(step[0]))
-		for engine.raft.ReloadableConfig().HeartbeatTimeout != step[1] {
-			select {
-			case <-time.After(10 * time.Millisecond):
-			case <-ctx.Done():
-				t.Fatalf("at %v the timeouts are %+v, want %v", step[0], engine.raft.ReloadableConfig(), step[1])
-			}
-		}
+		testwait.Until(t, "the timeouts follow the round trip", func() error {
+			got := engine.raft.ReloadableConfig()
+			return testwait.Want(got.HeartbeatTimeout == step[1], "at %v they are %+v, want %v", step[0], got, step[1])
+		})
 	}
 }

@@ -2,12 +2,15 @@ package raft
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
+
+	"github.com/lacre-metrology/lacre/internal/testwait"
 )
 
 // eager is the transport without rule R1: the library's handler for heartbeats is
@@ -96,15 +99,16 @@ func provoke695(t *testing.T, wrapped bool) (diverged bool) {
 	}
 	c.start(ids...)
 	c.propose("first", ids...)
-	ctx := testContext(t)
-	for leader := c.leader(ids...); leader != old; leader = c.leader(ids...) {
+	testwait.Until(t, "a leads", func() error {
+		leader := c.leader(ids...)
+		if leader == old {
+			return nil
+		}
 		if err := leader.engine.raft.LeadershipTransferToServer("a", "a").Error(); err != nil {
-			t.Log("hand over:", err) // whoever leads now is asked again
+			return fmt.Errorf("%s does not hand over: %w", leader.id, err)
 		}
-		if ctx.Err() != nil {
-			t.Fatal("a does not lead")
-		}
-	}
+		return fmt.Errorf("%s led, and has handed over", leader.id)
+	})
 	c.propose("second", ids...)
 
 	alone.Store(true)
@@ -118,13 +122,10 @@ func provoke695(t *testing.T, wrapped bool) (diverged bool) {
 		t.Fatal("a has stepped down by itself: the test shows nothing")
 	}
 	c.network.Isolate()
-	for old.engine.raft.CurrentTerm() < term { // until the heartbeat has come
-		select {
-		case <-time.After(time.Millisecond):
-		case <-ctx.Done():
-			t.Fatal("the successor's heartbeat does not come")
-		}
-	}
+	testwait.Until(t, "the successor's heartbeat arrives", func() error {
+		got := old.engine.raft.CurrentTerm()
+		return testwait.Want(got >= term, "a is in term %d, want %d", got, term)
+	})
 	stale := old.engine.raft.Apply([]byte("stale"), 0)
 	if err := stale.Error(); err == nil && wrapped {
 		t.Error("a proposal to a node that leads no more was applied")
@@ -132,19 +133,10 @@ func provoke695(t *testing.T, wrapped bool) (diverged bool) {
 	alone.Store(false)
 	c.network.Silence("")
 	last := c.propose("healed", rest...)
-	c.until695(old, last.Index)
+	testwait.Until(t, "a has caught up", func() error {
+		got := old.state.AppliedIndex()
+		return testwait.Want(got >= last.Index, "it has applied %d, want %d", got, last.Index)
+	})
 	t.Logf("a's state is %q, its successor's %q", old.state.texts(), successor.state.texts())
 	return !slices.Equal(old.state.texts(), successor.state.texts())
-}
-
-// until695 waits until a node has applied an index.
-func (c *cluster) until695(n *node, index uint64) {
-	ctx := testContext(c.t)
-	for n.state.AppliedIndex() < index {
-		select {
-		case <-time.After(5 * time.Millisecond):
-		case <-ctx.Done():
-			c.t.Fatalf("%s has applied %d, want %d", n.id, n.state.AppliedIndex(), index)
-		}
-	}
 }

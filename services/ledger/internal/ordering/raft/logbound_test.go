@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/lacre-metrology/lacre/internal/testwait"
 )
 
 // Large entries are removed long before there are TrailingLogs of them. A replica that missed them catches up from a
@@ -39,15 +40,13 @@ func TestLogIsBoundedInBytes(t *testing.T) {
 	for i := range entries {
 		c.propose(fmt.Sprint(strings.Repeat("x", entryBytes), i), rest...)
 	}
-	ctx := testContext(t)
 	for _, id := range rest {
 		log := c.nodes[id].engine.log
-		for logBytes(log.dir) > limit+limit/logSegments+entryBytes {
-			if ctx.Err() != nil {
-				t.Fatalf("the log of %s has %d bytes, want about %d", id, logBytes(log.dir), limit)
-			}
-			time.Sleep(10 * time.Millisecond) //nolint:forbidigo // polls the files of the log.
-		}
+		testwait.Until(t, "the log of "+id+" is shortened", func() error {
+			size := logBytes(log.dir)
+			return testwait.Want(size <= limit+limit/logSegments+entryBytes, "it has %d bytes, want about %d", size,
+				limit)
+		})
 		if kept := logBytes(log.dir); kept < limit/2 {
 			t.Errorf("the log of %s has only %d bytes, want about %d", id, kept, limit)
 		}

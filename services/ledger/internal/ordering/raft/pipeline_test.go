@@ -2,6 +2,7 @@ package raft
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"strings"
 	"sync/atomic"
@@ -10,6 +11,8 @@ import (
 	"time"
 
 	hraft "github.com/hashicorp/raft"
+
+	"github.com/lacre-metrology/lacre/internal/testwait"
 )
 
 // outlet is the library's pipeline: it keeps what leaves, and the test makes the
@@ -259,12 +262,13 @@ func TestFollowersHearOfACommitAtOnce(t *testing.T) {
 		n.seams.network = func(tr *transport) hraft.Transport { tr.beat = 3 * patience; return tr }
 	}
 	c.start(ids...)
-	for ctx := testContext(t); opened.Load() < 2; { // the two followers of whoever leads
-		c.propose("before", ids...)
-		if ctx.Err() != nil {
-			t.Fatalf("%d pipelines are open, want 2", opened.Load())
+	testwait.Until(t, "the leader has a pipeline to each follower", func() error {
+		if opened.Load() >= 2 {
+			return nil
 		}
-	}
+		c.propose("before", ids...)
+		return fmt.Errorf("%d pipelines are open, want 2", opened.Load())
+	})
 	for _, data := range []string{"one", "two", "three"} {
 		c.same(c.propose(data, ids...).Index, ids...)
 	}

@@ -13,6 +13,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 )
 
@@ -251,15 +252,13 @@ func TestSetMembers(t *testing.T) {
 	}
 	set := func(wanted []Member, among ...string) {
 		t.Helper()
-		for {
+		testwait.Until(t, "the members are set", func() error {
 			err := c.leader(among...).engine.SetMembers(ctx, wanted)
-			if err == nil {
-				return
+			if errors.Is(err, ordering.ErrNotLeader) && ctx.Err() == nil {
+				return err
 			}
-			if !errors.Is(err, ordering.ErrNotLeader) || ctx.Err() != nil {
-				t.Fatal(err)
-			}
-		}
+			return testwait.Final(err)
+		})
 	}
 	set(members("a", "b", "c", "d"), ids...)
 	all := []string{"a", "b", "c", "d"}
