@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -29,6 +30,7 @@ import (
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
@@ -311,13 +313,17 @@ func TestBadInput(t *testing.T) {
 // awaitHeight returns when the endorser follows the newest block.
 func (b *bench) awaitHeight() {
 	b.t.Helper()
-	for b.ctx.Err() == nil {
+	testwait.Until(b.t, "the endorser has caught up", func() error {
 		response, err := b.endorse(b.capture())
-		if err == nil && response.GetCertifiedHeight() >= b.ledger.Height() {
-			return
+		if err != nil {
+			if b.ctx.Err() != nil || rpcerror.IsPermanent(err) {
+				return testwait.Final(err)
+			}
+			return err
 		}
-	}
-	b.t.Fatal("the endorser does not catch up")
+		got, want := response.GetCertifiedHeight(), b.ledger.Height()
+		return testwait.Want(got >= want, "it is at height %d, want %d", got, want)
+	})
 }
 
 // minimal.wasm gives no value, and its approval defines three: the ledger would
@@ -374,16 +380,17 @@ func TestWithdrawnAlgorithmIsRunNoMore(t *testing.T) {
 				Algorithm: n.Algorithm.Bytes(),
 				Action:    recordv1.AlgorithmAction_ALGORITHM_ACTION_WITHDRAW}, statetest.Body()))
 	})
-	for b.ctx.Err() == nil {
-		_, err := b.endorse(b.capture())
-		if reason.Of(err) == reason.AlgorithmNotInForce {
-			return
+	testwait.Until(t, "the withdrawn algorithm is refused", func() error {
+		response, err := b.endorse(b.capture())
+		switch {
+		case reason.Of(err) == reason.AlgorithmNotInForce:
+			return nil
+		case err != nil:
+			return testwait.Final(err)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	t.Error("a withdrawn algorithm still runs")
+		got, head := response.GetCertifiedHeight(), b.ledger.Height()
+		return fmt.Errorf("it still runs at height %d of %d", got, head)
+	})
 }
 
 // The paper's attack 2: a module that no approval names is refused, and the

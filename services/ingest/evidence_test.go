@@ -3,10 +3,10 @@ package ingest_test
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -21,6 +21,7 @@ import (
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
@@ -42,21 +43,33 @@ func (b *bench) follows(t *testing.T) {
 	b.accept(b.capture())
 	var header uint64 // of the newest block
 	b.do(func(n *statetest.Network) { header = n.Store.Head().Size - 1 })
-	for b.ctx.Err() == nil { // a receipt comes from the ledger, and may be here before the block
+	// A receipt comes from the ledger, and may be here before the block.
+	testwait.Until(t, "the gateway has caught up", func() error {
 		head, err := b.client.GetHead(b.ctx, &ingestv1.GetHeadRequest{})
 		if err != nil {
-			t.Fatal(err)
+			return testwait.Final(err)
 		}
 		proof, err := tlog.ParseProof(head.GetProof())
 		if err != nil {
-			t.Fatal(err)
+			return testwait.Final(err)
 		}
-		if proof.Index >= header {
-			return
+		return testwait.Want(proof.Index >= header, "its head is record %d, want %d", proof.Index, header)
+	})
+}
+
+// swept waits until the sweep, which follows the ledger, has removed a piece from the disk.
+func (b *bench) swept(piece digest.Digest) {
+	b.t.Helper()
+	testwait.Until(b.t, "the erased piece is removed", func() error {
+		info, err := os.Stat(filepath.Join(b.evidenceDir, piece.String()))
+		switch {
+		case errors.Is(err, os.ErrNotExist):
+			return nil
+		case err != nil:
+			return err
 		}
-		runtime.Gosched()
-	}
-	t.Fatal("the gateway does not follow")
+		return fmt.Errorf("%s is still on disk with %d bytes", info.Name(), info.Size())
+	})
 }
 
 func sealed(t *testing.T, content []byte, organisation string) ([]byte, sample.Evidence) {
@@ -235,13 +248,7 @@ func TestErasedEvidenceIsGone(t *testing.T) {
 	if _, _, err := get(b, reader, piece.Digest, "case 17"); reason.Of(err) != reason.EvidenceErased {
 		t.Errorf("read after the erasure: %v", err)
 	}
-	for b.ctx.Err() == nil { // the sweep follows the ledger
-		if _, err := os.Stat(filepath.Join(b.evidenceDir, piece.Digest.String())); errors.Is(err, os.ErrNotExist) {
-			return
-		}
-		runtime.Gosched()
-	}
-	t.Error("the erased piece is still on disk")
+	b.swept(piece.Digest)
 }
 
 // The order of an organisation to which a piece is not sealed removes nothing, and
@@ -278,13 +285,7 @@ func TestErasureIsOrderedByWhomThePieceIsSealedTo(t *testing.T) {
 	if _, err := put(t, b, meter, piece.Digest, len(kept), kept); reason.Of(err) != reason.EvidenceErased {
 		t.Errorf("put after the owner's order: %v", err)
 	}
-	for b.ctx.Err() == nil { // the sweep follows the ledger
-		if _, err := os.Stat(filepath.Join(b.evidenceDir, piece.Digest.String())); errors.Is(err, os.ErrNotExist) {
-			return
-		}
-		runtime.Gosched()
-	}
-	t.Error("the piece is still on disk")
+	b.swept(piece.Digest)
 }
 
 // A piece that was damaged where it lies is not given out, nor is its reading recorded.

@@ -26,6 +26,7 @@ import (
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
 	"github.com/lacre-metrology/lacre/services/ingest"
 )
@@ -577,18 +578,21 @@ func TestStopAnswersWhatWasTaken(t *testing.T) {
 	// As soon as it stops, new samples are refused with a reason. A poll that
 	// comes before waits for the held sample's answer, so it has a deadline of
 	// its own, below the time that the gateway takes to stop.
-	for stopping := false; !stopping; {
+	testwait.Until(t, "the gateway reports that it is stopping", func() error {
 		poll, cancel := context.WithTimeout(b.ctx, time.Second)
+		defer cancel()
 		r, err := b.client.Submit(poll, request(c))
-		stopping = err != nil && poll.Err() == nil || reason.Reason(r.GetRefusal().GetReason()) == reason.NotReady
-		cancel()
-		if r.GetReceipt() != nil {
-			t.Fatal("nothing holds the sample")
+		switch {
+		case r.GetReceipt() != nil:
+			return testwait.Final(errors.New("the sample has a receipt, so nothing holds it"))
+		case b.ctx.Err() != nil:
+			return testwait.Final(errors.Join(b.ctx.Err(), err))
+		case err != nil && poll.Err() != nil:
+			return err
 		}
-		if b.ctx.Err() != nil {
-			t.Fatal("the gateway never said that it stops")
-		}
-	}
+		refused := err != nil || reason.Reason(r.GetRefusal().GetReason()) == reason.NotReady
+		return testwait.Want(refused, "it answers %v", r)
+	})
 	close(release)
 	r, err := stream.Recv()
 	if err != nil || r.GetSubmit().GetReceipt() == nil {

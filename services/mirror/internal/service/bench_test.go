@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/services/mirror/internal/dbtest"
 	"github.com/lacre-metrology/lacre/services/mirror/internal/ranges"
 )
@@ -80,15 +81,12 @@ func BenchmarkCatchUp(b *testing.B) {
 				run.config.Database = run.db.Config
 				b.StartTimer()
 				child := run.spawn()
-				for run.blocks() <= w.Height() {
-					<-time.After(50 * time.Millisecond)
-				}
+				child.stores(w.Height())
 				status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", child.Process.Pid))
 				run.must(err)
 				kB, err := strconv.Atoi(string(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindSubmatch(status)[1]))
 				run.must(err)
-				run.must(child.Process.Kill())
-				_ = child.Wait()
+				child.kill()
 				cpu, peakKB = cpu+child.ProcessState.UserTime()+child.ProcessState.SystemTime(), max(peakKB, kB)
 				run.db.Want("SELECT count(*) FROM changes", fmt.Sprint(*benchLedger/fleet*fleet))
 			}
@@ -106,13 +104,16 @@ func BenchmarkLag(b *testing.B) {
 	for _, kind := range dbtest.Kinds() {
 		b.Run(kind, func(b *testing.B) {
 			w := newFleet(b, dbtest.New(b, kind))
-			w.start().sync()
+			m := w.start().sync()
 			w.db.SetMaxIdleConns(1)
 			var lags []time.Duration
 			for b.Loop() {
 				w.traffic()
 				certified := time.Now()
-				until(b, "the block is stored", func() bool { return w.blocks() > w.Height() })
+				testwait.Until(b, "the block is stored", func() error {
+					got, height := w.blocks(), w.Height()
+					return m.want(got > height, "the database has %d blocks, want %d", got, height+1)
+				})
 				lags = append(lags, time.Since(certified))
 			}
 			slices.Sort(lags)

@@ -23,6 +23,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks/blockstest"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
@@ -57,11 +58,11 @@ func consume(t *testing.T, db *dbtest.Database) func(n int) []string {
 		}
 	})
 	return func(n int) (all []string) {
-		until(t, "the consumer has read everything", func() bool {
+		testwait.Until(t, "the consumer has read everything", func() error {
 			mu.Lock()
 			defer mu.Unlock()
 			all = slices.Clone(seen)
-			return len(all) >= n
+			return testwait.Want(len(all) >= n, "it has read %d rows, want %d", len(all), n)
 		})
 		return all
 	}
@@ -85,13 +86,12 @@ func TestKilled(t *testing.T) {
 		for range 6 {
 			child, before := w.spawn(), w.blocks()
 			w.pass(1, 80, fleet...)
-			until(t, "the process has written", func() bool { return w.blocks() > before })
+			child.stores(before)
 			for range 1 + random.IntN(3) { // it dies while it handles these
 				w.pass(1, 80, fleet...)
 			}
 			<-time.After(time.Duration(random.IntN(5000)) * time.Microsecond)
-			w.must(child.Process.Kill())
-			_ = child.Wait()
+			child.kill()
 			// One query, because a commit that the process had sent may still complete.
 			var blocks, rows, changes uint64
 			w.must(db.QueryRow(`SELECT blocks, (SELECT count(*) FROM measurements), (SELECT count(*) FROM changes)
@@ -125,12 +125,18 @@ func TestDatabaseFails(t *testing.T) {
 				id, failures := fmt.Sprint("new-", round), m.database.failures.Load()
 				w.register("km 42", id)
 				w.pass(1, 80, "a", id)
-				until(t, "the mirror has failed twice", func() bool { return m.database.failures.Load() >= failures+2 })
+				testwait.Until(t, "the mirror has failed twice", func() error {
+					got := m.database.failures.Load() - failures
+					return m.want(got >= 2, "it has failed %d times", got)
+				})
 				m.says("database: ")
 			})
 			m.sync()
 		}
-		until(t, "the mirror is ready", func() bool { return len(m.why()) == 0 })
+		testwait.Until(t, "the mirror is ready", func() error {
+			why := m.why()
+			return m.want(len(why) == 0, "it reports %q", why)
+		})
 		w.wantConsumed(seen)
 	})
 }
@@ -264,8 +270,11 @@ func TestClosedNetwork(t *testing.T) {
 	w.must(os.WriteFile(w.config.TLSKey, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), 0o600))
 	observer, err := identity.Load(w.config.TLSKey)
 	w.must(err)
-	w.start()
-	until(t, "the replica is shown the observer's key", func() bool { return *shown.Load() == observer.SPKI() })
+	m = w.start()
+	testwait.Until(t, "the replica is shown the observer's key", func() error {
+		got := *shown.Load()
+		return m.want(got == observer.SPKI(), "it was shown %v, want %v", got, observer.SPKI())
+	})
 }
 
 // Three of the four replicas are replaced, one while the mirror runs and two while it does not. It has only the

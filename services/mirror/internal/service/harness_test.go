@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -25,6 +26,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/internal/mirror"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
@@ -193,27 +195,36 @@ func (w *world) start(adjust ...func(*Service)) *running {
 	return r
 }
 
-// until polls a condition.
-func until(tb testing.TB, what string, condition func() bool) {
-	tb.Helper()
-	for deadline := time.Now().Add(4 * time.Minute); !condition(); <-time.After(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			tb.Fatalf("still waiting until %s", what)
+// want is like testwait.Want, but the state is final if the mirror has ended.
+func (r *running) want(ok bool, format string, args ...any) error {
+	state := testwait.Want(ok, format, args...)
+	select {
+	case <-r.ended:
+		if state != nil {
+			return testwait.Final(errors.Join(fmt.Errorf("%w; the mirror has ended", state), r.err))
 		}
+	default:
 	}
+	return state
 }
 
 // sync waits until the database has the whole ledger.
 func (r *running) sync() *running {
 	r.w.tb.Helper()
-	until(r.w.tb, "the mirror has caught up", func() bool {
+	testwait.Until(r.w.tb, "the mirror has caught up", func() error {
 		select {
 		case <-r.ended:
-			r.w.tb.Fatalf("the mirror ended: %v", r.err)
+			return testwait.Final(errors.Join(errors.New("the mirror has ended"), r.err))
 		default:
 		}
-		at := r.position.Load()
-		return at != nil && at.Blocks == r.w.Height()+1
+		at, want := r.position.Load(), r.w.Height()+1
+		if at == nil {
+			return fmt.Errorf("it has no position, and reports %q", r.why())
+		}
+		if at.Blocks != want {
+			return fmt.Errorf("it has %d blocks, want %d, and reports %q", at.Blocks, want, r.why())
+		}
+		return nil
 	})
 	return r
 }
@@ -223,7 +234,7 @@ func (r *running) refuses(text string) {
 	r.w.tb.Helper()
 	select {
 	case <-r.ended:
-	case <-time.After(4 * time.Minute):
+	case <-time.After(testwait.Patience):
 	}
 	if r.stop(); r.err == nil || !strings.Contains(r.err.Error(), text) {
 		r.w.tb.Fatalf("the mirror ended with %v, want %q", r.err, text)
@@ -233,14 +244,21 @@ func (r *running) refuses(text string) {
 // says waits until a reason for not being ready contains a text.
 func (r *running) says(text string) {
 	r.w.tb.Helper()
-	until(r.w.tb, "the mirror reports "+text, func() bool {
-		return strings.Contains(strings.Join(r.why(), "\n"),
-			text)
+	testwait.Until(r.w.tb, "the mirror reports "+text, func() error {
+		why := r.why()
+		return r.want(strings.Contains(strings.Join(why, "\n"), text), "it reports %q", why)
 	})
 }
 
+// process is a mirror in a separate process.
+type process struct {
+	*exec.Cmd
+	w     *world
+	ended chan struct{}
+}
+
 // spawn starts a mirror in a separate process.
-func (w *world) spawn() *exec.Cmd {
+func (w *world) spawn() *process {
 	w.tb.Helper()
 	text, err := config.Example(&w.config)
 	w.must(err)
@@ -254,8 +272,34 @@ func (w *world) spawn() *exec.Cmd {
 		c.Stderr = w.tb.Output()
 	}
 	w.must(c.Start())
-	w.tb.Cleanup(func() { _ = c.Wait() })
-	return c
+	p := &process{Cmd: c, w: w, ended: make(chan struct{})}
+	go func() {
+		defer close(p.ended)
+		_ = c.Wait() // ProcessState has the result
+	}()
+	w.tb.Cleanup(func() { <-p.ended })
+	return p
+}
+
+// stores waits until the database has more than n blocks.
+func (p *process) stores(n uint64) {
+	p.w.tb.Helper()
+	testwait.Until(p.w.tb, "the process has written", func() error {
+		select {
+		case <-p.ended:
+			return testwait.Final(fmt.Errorf("it has ended with %v at %d blocks", p.ProcessState, p.w.blocks()))
+		default:
+		}
+		got := p.w.blocks()
+		return testwait.Want(got > n, "the database has %d blocks, want more than %d", got, n)
+	})
+}
+
+// kill kills the process and waits for it to end.
+func (p *process) kill() {
+	p.w.tb.Helper()
+	p.w.must(p.Process.Kill())
+	<-p.ended
 }
 
 // blocks returns the number of blocks in the database, which is 0 until it has a schema.

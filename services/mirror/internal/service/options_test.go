@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/wire"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
 	"github.com/lacre-metrology/lacre/services/mirror/internal/dbtest"
 )
@@ -176,8 +177,9 @@ func TestKeep(t *testing.T) {
 		dropping := func(n uint64) {
 			w.start().sync().stop()
 			m := w.start() // it deletes when it starts
-			until(t, "old rows are deleted", func() bool {
-				return slices.Equal(db.Rows("SELECT count(*) FROM measurements"), lines(n))
+			testwait.Until(t, "old rows are deleted", func() error {
+				got := db.Rows("SELECT count(*) FROM measurements")
+				return m.want(slices.Equal(got, lines(n)), "%v rows are left, want %d", got, n)
 			})
 			m.stop()
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/services/mirror/internal/dbtest"
 )
 
@@ -24,16 +25,19 @@ func TestMigrations(t *testing.T) {
 			if second != "" {
 				files["migrations/0002.sql"] = &fstest.MapFile{Data: []byte(second)}
 			}
-			for {
-				s, err := Open(t.Context(), Options{Database: db.Config, Network: digest.Plain(nil),
-					migrations: files})
-				if err == nil {
-					return s.Close()
-				}
-				if !errors.Is(err, ErrLocked) { // PostgreSQL ends a closed session in its own time
+			var s *Store
+			// PostgreSQL ends a closed session in its own time.
+			testwait.Until(t, "the database is unlocked", func() error {
+				s, err = Open(t.Context(), Options{Database: db.Config, Network: digest.Plain(nil), migrations: files})
+				if errors.Is(err, ErrLocked) {
 					return err
 				}
+				return nil
+			})
+			if err != nil {
+				return err
 			}
+			return s.Close()
 		}
 		if err := open(""); err != nil {
 			t.Fatal(err)
