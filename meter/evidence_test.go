@@ -21,24 +21,23 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/sample"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 )
 
 // vault keeps what it is sent; or it answers with the errors that it was given, in order.
 type vault struct {
 	evidencev1.UnimplementedEvidenceServiceServer
-	mu     sync.Mutex
-	kept   map[digest.Digest][]byte
-	errs   []error
-	called chan struct{}
-	parts  *parts // nil for an older gateway, which knows only Put
+	mu    sync.Mutex
+	kept  map[digest.Digest][]byte
+	errs  []error
+	parts *parts // nil for an older gateway, which knows only Put
 }
 
 func newVault() *vault {
-	return &vault{kept: map[digest.Digest][]byte{}, called: make(chan struct{}, 64)}
+	return &vault{kept: map[digest.Digest][]byte{}}
 }
 
 func (v *vault) Put(stream grpc.ClientStreamingServer[evidencev1.PutRequest, evidencev1.PutResponse]) error {
-	defer func() { v.called <- struct{}{} }()
 	var content []byte
 	for {
 		r, err := stream.Recv()
@@ -61,22 +60,14 @@ func (v *vault) Put(stream grpc.ClientStreamingServer[evidencev1.PutRequest, evi
 	return stream.SendAndClose(&evidencev1.PutResponse{})
 }
 
-// awaitGone waits until no evidence waits any more.
-func awaitGone(t *testing.T, m *Meter, v *vault) {
-	t.Helper()
-	for {
+// noEvidencePending returns a check that passes when the meter has no pending evidence.
+func noEvidencePending(m *Meter) func() error {
+	return func() error {
 		list, err := m.PendingEvidence()
-		must(t, err)
-		if len(list) == 0 {
-			return
+		if err != nil {
+			return testwait.Final(err)
 		}
-		select {
-		case <-v.called:
-		default:
-			if t.Context().Err() != nil {
-				t.Fatal("evidence still waits")
-			}
-		}
+		return testwait.Want(len(list) == 0, "%d pieces are pending: %v", len(list), list)
 	}
 }
 
@@ -115,7 +106,7 @@ func TestEvidenceIsSealedKeptAndSent(t *testing.T) {
 
 	c.Endpoints = []string{g.address}
 	m = openMeter(t, c)
-	awaitGone(t, m, g.vault)
+	testwait.Until(t, "the evidence is delivered", noEvidencePending(m))
 	g.vault.mu.Lock()
 	defer g.vault.mu.Unlock()
 	var out bytes.Buffer
@@ -152,7 +143,7 @@ func TestN2_RefusedEvidenceIsKept(t *testing.T) {
 	piece, err := m.AddEvidence("image/jpeg", strings.NewReader("plate"))
 	must(t, err)
 	raised.await(t, AlarmRefused, 1)
-	awaitGone(t, m, g.vault)
+	testwait.Until(t, "the evidence is set aside", noEvidencePending(m))
 	b, err := os.ReadFile(filepath.Join(c.Dir, evidenceRefusedDir, piece.Digest.String()))
 	must(t, err)
 	if digest.Of(digest.Evidence, b) != piece.Digest {

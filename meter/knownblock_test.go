@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/meter/internal/outbox"
 )
 
@@ -174,9 +175,10 @@ func TestUnknownBlockIsDropped(t *testing.T) {
 	once.head = time.Hour
 	m := openMeter(t, c, once)
 	var refused error
-	for refused == nil { // until a sample names the head
+	testwait.Until(t, "a sample names the head", func() error {
 		_, refused = m.Wait(t.Context(), recordAll(t, m, 1)[0])
-	}
+		return testwait.Want(refused != nil, "the last sample named the configured block, and has a receipt")
+	})
 	if reason.Of(refused) != reason.UnknownBlock {
 		t.Fatalf("a sample that names the head: %v", refused)
 	}

@@ -25,6 +25,7 @@ import (
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/meter/internal/outbox"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
@@ -184,7 +185,7 @@ func TestAnUploadResumesAfterARestart(t *testing.T) {
 	p.mu.Lock()
 	p.stopAt = 0
 	p.mu.Unlock()
-	awaitGone(t, openMeter(t, c), g.vault)
+	testwait.Until(t, "the evidence is delivered", noEvidencePending(openMeter(t, c)))
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if digest.Of(digest.Evidence, p.content) != piece.Digest || uint64(p.received) != piece.Size {

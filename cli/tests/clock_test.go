@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -56,11 +57,15 @@ func wrongclock(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(m.Close())
 
 	// A gateway tells the time once it has seen the ledger's go on.
-	for client, told := ingestv1.NewIngestServiceClient(gateway), false; !told; {
+	client := ingestv1.NewIngestServiceClient(gateway)
+	testwait.Until(ts, "the gateway reports the time", func() error {
 		head, err := client.GetHead(ctx, &ingestv1.GetHeadRequest{MeterId: args[1]})
-		ts.Check(err)
-		told = len(head.GetPlace().GetCheckpoint()) > 0
-	}
+		if err != nil {
+			return testwait.Final(err)
+		}
+		return testwait.Want(len(head.GetPlace().GetCheckpoint()) > 0, "its head has no checkpoint in the place {%v}",
+			head.GetPlace())
+	})
 	m, err = meter.Open(ctx, config)
 	ts.Check(err)
 	defer m.Close()

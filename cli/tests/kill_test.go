@@ -12,6 +12,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/lacre-metrology/lacre/core/testseed"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 )
 
 // kills returns the script command of that name; see the package's comment. It fails unless a kill ends some run.
@@ -40,9 +41,10 @@ func kills(t *testing.T) func(*testscript.TestScript, bool, []string) {
 			ts.Check(c.Start())
 			ended := make(chan error, 1)
 			go func() { ended <- c.Wait() }()
-			for len(ended) == 0 && matches() < wanted {
-				time.Sleep(time.Millisecond) //nolint:forbidigo // polls the files of another process.
-			}
+			testwait.Until(ts, "the command has written its files or ended", func() error {
+				got := matches()
+				return testwait.Want(len(ended) > 0 || got >= wanted, "%d files match, want %d", got, wanted)
+			})
 			time.Sleep(after) //nolint:forbidigo // chooses the point of the kill; any point is valid.
 			c.Process.Kill()
 			if err := <-ended; c.ProcessState.ExitCode() < 0 {

@@ -44,6 +44,7 @@ import (
 	_ "github.com/lacre-metrology/lacre/cli/tests/scale" // the one line that an instrument needs beside its folder
 	"github.com/lacre-metrology/lacre/core/digest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
@@ -137,12 +138,10 @@ func awaits(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: awaits CODE COMMAND ARGS...")
 	}
-	for {
-		if got, want := exitCode(ts, args); got == want {
-			return
-		}
-		<-time.After(100 * time.Millisecond) // leaves the cores to the processes that are awaited
-	}
+	testwait.Until(ts, strings.Join(args[1:], " ")+" exits with "+args[0], func() error {
+		got, want := exitCode(ts, args)
+		return testwait.Want(got == want, "exit code %d, stderr:\n%s", got, ts.ReadFile("stderr"))
+	})
 }
 
 type key int

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/operate/doctor"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
@@ -18,15 +19,20 @@ func TestDoctorExaminesTheWebSite(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	err := n.WithSite(ctx, slog.New(slog.DiscardHandler), func(ctx context.Context, _ string) error {
-		for {
-			report := examine(t, doctor.Options{Dir: n.Dir})
-			if !strings.Contains(report.Text(), "not ready: ledger") || ctx.Err() != nil {
-				sound(t, report, doctor.Sound)
-				named(t, report, devnet.Site, "config", doctor.OK, "configuration of public")
-				named(t, report, devnet.Site, "ready", doctor.OK, "it is serving requests")
-				return nil //nolint:nilerr // the test has failed if the time is over.
+		var report *doctor.Report
+		testwait.Until(t, "the site follows the ledger", func() error {
+			report = examine(t, doctor.Options{Dir: n.Dir})
+			text := report.Text()
+			state := testwait.Want(!strings.Contains(text, "not ready: ledger"), "the doctor reports\n%s", text)
+			if ctx.Err() != nil { // the site has stopped
+				return testwait.Final(state)
 			}
-		}
+			return state
+		})
+		sound(t, report, doctor.Sound)
+		named(t, report, devnet.Site, "config", doctor.OK, "configuration of public")
+		named(t, report, devnet.Site, "ready", doctor.OK, "it is serving requests")
+		return nil
 	})
 	if err != nil {
 		t.Error(err)

@@ -3,6 +3,7 @@ package admin_test
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/admin"
 )
 
@@ -138,10 +140,16 @@ func TestStopEndsProfiles(t *testing.T) {
 		status, body := do(t, "GET", base+"/debug/pprof/trace?seconds=90", "")
 		traced <- result{status, body}
 	}()
-	for running := false; !running && t.Context().Err() == nil; {
-		_, goroutines := do(t, "GET", base+"/debug/pprof/goroutine?debug=1", "")
-		running = strings.Contains(goroutines, "net/http/pprof.Trace")
-	}
+	testwait.Until(t, "the trace is running", func() error {
+		select {
+		case got := <-traced:
+			return testwait.Final(fmt.Errorf("it has ended with %d %.100q", got.status, got.body))
+		default:
+		}
+		status, goroutines := do(t, "GET", base+"/debug/pprof/goroutine?debug=1", "")
+		return testwait.Want(strings.Contains(goroutines, "net/http/pprof.Trace"),
+			"the goroutine profile (status %d) is\n%s", status, goroutines)
+	})
 	if err := stop(); err != nil {
 		t.Errorf("stop: %v", err)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
 	"github.com/lacre-metrology/lacre/platform/outcome"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
@@ -384,11 +385,15 @@ func TestSubmitRemembersWhoIsGone(t *testing.T) {
 	}
 	back.Store(true)
 	elected.Store(false)
-	for i := 0; submit(fmt.Sprint(i)) != nil; i++ { // it is found again while submissions come
+	submissions := 0 // the replica is found again while they come
+	testwait.Until(t, "the replica that is back is asked again", func() error {
+		submissions++
+		err := submit(fmt.Sprint(submissions))
 		if ctx.Err() != nil {
-			t.Fatal("the replica that is back was not asked again")
+			return testwait.Final(err)
 		}
-	}
+		return err
+	})
 }
 
 // While an election is on, and the old leader's machine is gone, nobody can tell:

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
@@ -46,9 +47,8 @@ func TestN1_ANewKeyIsShownByStandingConnections(t *testing.T) {
 	if err := caller.Reread(t.Context(), slog.New(slog.DiscardHandler)); err != nil {
 		t.Fatal(err)
 	}
-	for ask() != "endorser e1" { // until the connection that showed the old key has ended
-		if t.Context().Err() != nil {
-			t.Fatal("the server still sees the old key")
-		}
-	}
+	testwait.Until(t, "the connection that showed the old key has ended", func() error {
+		got := ask()
+		return testwait.Want(got == "endorser e1", "the server sees %q", got)
+	})
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/meter"
 )
 
@@ -86,14 +87,17 @@ func streamTest(t *testing.T, g *streamGateway, f func(t *testing.T, ask func(n 
 	})
 }
 
-// insist asks again for a minute, as a sender does.
-func insist(t *testing.T, ask func(byte, int) (int, error), n byte) error {
+// insist asks until it gets an answer, which must come within a minute of the bubble's time.
+func insist(t *testing.T, ask func(byte, int) (int, error), n byte) {
 	t.Helper()
-	for start := time.Now(); ; <-time.After(reconnectDelay) {
-		if _, err := ask(n, 1); err == nil || time.Since(start) > time.Minute {
-			return err
+	start := time.Now()
+	testwait.Until(t, "the gateway answers", func() error {
+		_, err := ask(n, 1)
+		if time.Since(start) > time.Minute {
+			return testwait.Final(err)
 		}
-	}
+		return err
+	})
 }
 
 // echo answers a sample with a receipt as long as its vector, behind an answer to another.
@@ -176,9 +180,7 @@ func TestStreamTellsHowTheStreamEnded(t *testing.T) {
 			t.Errorf("the stream ended with %v, want %v", err, refusal)
 		}
 		for n := range byte(2) { // the second stream ends well after an answer
-			if err := insist(t, ask, 1+n); err != nil {
-				t.Error(err)
-			}
+			insist(t, ask, 1+n)
 		}
 		if n := g.streams.Load(); n != 3 {
 			t.Errorf("%d streams were opened, want one for each sample", n)
@@ -210,9 +212,7 @@ func TestStreamOutlivesAGateway(t *testing.T) {
 			t.Error("a gateway that had stopped answered")
 		}
 		g.listen(t)
-		if err := insist(t, ask, 2); err != nil {
-			t.Error(err)
-		}
+		insist(t, ask, 2)
 	})
 }
 

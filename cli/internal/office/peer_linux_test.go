@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/lacre-metrology/lacre/internal/testwait"
 )
 
 func loopbackListener(t *testing.T) net.Listener {
@@ -35,10 +37,14 @@ func TestOwnerOfASocket(t *testing.T) {
 	for name, owner := range map[string]ownerFunc{"chosen": chosen.(*userListener).owner, "/proc": procOwner} {
 		conn := dial(t, l.Addr().String())
 		local, remote := addrPort(conn.LocalAddr()), addrPort(conn.RemoteAddr())
-		uid, err := owner(local, remote)
-		for errors.Is(err, errNoSocket) && name == "/proc" && t.Context().Err() == nil {
-			uid, err = owner(local, remote) // the list can skip a line while other sockets close
-		}
+		var uid int
+		var err error
+		testwait.Until(t, "the socket is listed", func() error {
+			if uid, err = owner(local, remote); errors.Is(err, errNoSocket) && name == "/proc" {
+				return err // the list can skip a line while other sockets close
+			}
+			return nil
+		})
 		if err != nil || uid != os.Geteuid() {
 			t.Errorf("%s: the owner is %d, want %d: %v", name, uid, os.Geteuid(), err)
 		}
