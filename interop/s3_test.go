@@ -5,16 +5,18 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
@@ -49,8 +51,8 @@ func (o operator) run(args ...string) string {
 	return out
 }
 
-// start runs the network until the returned function is called.
-func (o operator) start() (stop func()) {
+// start runs the network until the caller passes it to stop.
+func (o operator) start() *process {
 	o.t.Helper()
 	dev := exec.CommandContext(o.t.Context(), lacre, "dev", "--network", o.dir, "--ready", "--every", "0")
 	var complaints bytes.Buffer
@@ -64,12 +66,19 @@ func (o operator) start() (stop func()) {
 		}
 	}
 	go func() { _, _ = io.Copy(io.Discard, out) }()
-	return func() {
-		o.t.Helper()
-		o.must(dev.Process.Signal(os.Interrupt))
-		if err := dev.Wait(); err != nil {
-			o.t.Fatalf("lacre dev ends with %v\n%s", err, complaints.String())
-		}
+	return watch(dev, &complaints)
+}
+
+// stop interrupts the network, which must end without an error.
+func (o operator) stop(dev *process) {
+	o.t.Helper()
+	err := dev.Process.Signal(os.Interrupt)
+	if err != nil && !errors.Is(err, os.ErrProcessDone) {
+		o.t.Fatal(err)
+	}
+	<-dev.ended
+	if err := errors.Join(err, dev.err); err != nil {
+		o.t.Fatalf("lacre dev ends with %v\n%s", err, dev.stderr)
 	}
 }
 
@@ -86,19 +95,6 @@ func (o operator) configure(old, text string) {
 		}
 		own := strings.ReplaceAll(text, "ID", filepath.Base(filepath.Dir(path)))
 		o.must(os.WriteFile(path, bytes.Replace(content, []byte(old), []byte(own), 1), 0o600))
-	}
-}
-
-func (o operator) until(what string, holds func() bool) {
-	o.t.Helper()
-	ticker, limit := time.NewTicker(100*time.Millisecond), time.After(patience)
-	defer ticker.Stop()
-	for !holds() {
-		select {
-		case <-ticker.C:
-		case <-limit:
-			o.t.Fatalf("timed out waiting until %s", what)
-		}
 	}
 }
 
@@ -135,37 +131,37 @@ func TestRecordsMoveToAThirdPartyS3Server(t *testing.T) {
 	}
 	at, trust := "--network="+o.dir, filepath.Join(o.dir, "trust")
 
-	o.start()()
+	o.stop(o.start())
 	o.configure("segment_bytes: 0", "segment_bytes: 65536")
-	stop := o.start()
-	for range 24 {
-		o.run("meter", "simulate", "my-meter", at, "--passes", "50")
+	dev := o.start()
+	for i := range 24 {
+		o.run("meter", "simulate", "my-meter", at, "--passes", "50", "--seed", strconv.Itoa(1+i))
 	}
-	stop()
+	o.stop(dev)
 
 	o.configure(`  store: ""`, "  records: true\n  store: "+store+"ID/")
 	o.configure("  after: 0s", "  after: 1ns")
-	stop = o.start()
-	o.until("every replica has moved three objects", func() bool {
+	dev = o.start()
+	dev.until(t, "every replica has moved three objects", func() error {
 		paths, err := filepath.Glob(filepath.Join(o.dir, "nodes", "replica-*"))
 		o.must(err)
 		for _, path := range paths {
-			if len(objects(filepath.Base(path))) < 4 { // the newest may not be committed yet
-				return false
+			if n := len(objects(filepath.Base(path))); n < 4 { // the newest may not be committed yet
+				return fmt.Errorf("%s has %d objects, want 4", filepath.Base(path), n)
 			}
 		}
-		return true
+		return nil
 	})
-	stop()
+	o.stop(dev)
 
 	down.Store(true) // the whole network starts and certifies without the bucket
-	stop = o.start()
-	o.run("meter", "simulate", "my-meter", at, "--passes", "5")
+	dev = o.start()
+	o.run("meter", "simulate", "my-meter", at, "--passes", "5", "--seed", "25")
 	down.Store(false)
 	bundle := filepath.Join(t.TempDir(), "bundle")
 	o.run("bundle", "get", "my-meter", "300", at, "--out", bundle)
 	o.run("receipt", "verify", bundle, "--trust", trust, "--module", "speed")
-	stop()
+	o.stop(dev)
 
 	data, own := filepath.Join(o.dir, "nodes", replica, "data"), store+replica+"/"
 	o.run("ledger", "verify", data, "--cold", own)
@@ -175,13 +171,16 @@ func TestRecordsMoveToAThirdPartyS3Server(t *testing.T) {
 	if out, err := o.try("ledger", "verify", data, "--cold", own); err == nil || !strings.Contains(out, lost) {
 		t.Fatalf("%s is missing, and verify ends with %v:\n%s", lost, err, out)
 	}
-	stop = o.start()
-	o.until("the replica serves every block again", func() bool {
-		_, err := o.try("audit", at, "--ledger", o.address(replica), "--module", "speed", "--sample", "1%",
+	dev = o.start()
+	dev.until(t, "the replica serves every block again", func() error {
+		out, err := o.try("audit", at, "--ledger", o.address(replica), "--module", "speed", "--sample", "1%",
 			"--state", filepath.Join(t.TempDir(), "state"))
-		return err == nil
+		if err != nil {
+			return fmt.Errorf("lacre audit: %w\n%s", err, out)
+		}
+		return nil
 	})
-	stop()
+	o.stop(dev)
 
 	archive := filepath.Join(t.TempDir(), "archive")
 	o.run("ledger", "backup", "--ledger", data, "--out", archive, "--cold", own)
