@@ -1,6 +1,7 @@
 package measurements_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,7 +47,7 @@ func ExampleReader_Rows() {
 	if err := errors.Join(err, os.RemoveAll(dir)); err != nil {
 		log.Fatal(err)
 	}
-	// Output: road 1 speed unchallenged
+	// Output: road, from counter 1: speed unchallenged
 }
 
 func printFirst(ctx context.Context, network *devnet.Network, replica string) error {
@@ -65,14 +66,16 @@ func printFirst(ctx context.Context, network *devnet.Network, replica string) er
 	defer connection.Close()
 	reader := measurements.New(ledgerv1.NewLedgerServiceClient(connection),
 		measurements.Options{Trust: trusted, Meter: devnet.RoadMeter})
+	var first uint64
 	for row, err := range reader.Rows(ctx) {
 		if err != nil {
 			return err
 		}
-		if row.Counter == 1 {
-			fmt.Println(row.Meter, row.Counter, row.Measured[0].Name, row.Assessment.Outcome)
+		first = cmp.Or(first, row.Counter)
+		if !row.Refused { // the module may refuse any vehicle, which then has no value
+			fmt.Printf("%s, from counter %d: %s %s\n", row.Meter, first, row.Measured[0].Name, row.Assessment.Outcome)
 			return nil
 		}
 	}
-	return fmt.Errorf("%s has no first measurement", replica)
+	return fmt.Errorf("%s has no measurement with a value", replica)
 }

@@ -40,7 +40,8 @@ func TestQRCodeOfANoticeOpensTheVerdict(t *testing.T) {
 	notice := decode[struct {
 		Code         string `json:"notice_code"`
 		Link, Folder string
-	}](t, browser.Lacre(t, "notice", "road", "1", "--network", site.Dir, "--url", site.URL, "--out", out, "--json"))
+	}](t, browser.Lacre(t, "notice", "meter-01", "2", "--network", site.Dir, "--url", site.URL, "--out", out,
+		"--json"))
 	read := func(name string) []byte {
 		content, err := os.ReadFile(filepath.Join(out, notice.Folder, name))
 		if err != nil {

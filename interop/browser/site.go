@@ -107,7 +107,8 @@ func start() (*Site, error) {
 		}
 	}
 	dir := filepath.Join(folder, "network")
-	// The demonstration leaves measurements of vehicles and of a charging car on the ledger.
+	// The demonstration leaves measurements of vehicles and of a charging car on the ledger. Its seed is fixed, so a
+	// test that needs a value uses meter-01. The vehicles at the meter "road" are random, and any one may be refused.
 	//nolint:gosec // the program under test.
 	if out, err := exec.Command(filepath.Join(Bin, "lacre"), "demo", "--dir", dir, "--meters", "2",
 		"--passes", "60").CombinedOutput(); err != nil {

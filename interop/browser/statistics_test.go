@@ -32,11 +32,12 @@ func TestStatistics(t *testing.T) {
 	if text := page.Text(".standing"); !strings.Contains(text, "Not final") {
 		t.Errorf("%s stands as %q", day, text)
 	}
-	// About a tenth of the simulated traffic is refused, which is the threshold for an outlier. So the meter "road" may
-	// stand out once it has enough recordings.
+	// Every tenth vehicle at the meter "road" is faulty, which is the threshold for an outlier. So that meter stands
+	// out, for its refusals only, if the module also refuses one of its random good vehicles.
 	verdict := page.Text(".verdict")
+	refusals := strings.Contains(verdict, "simulated road") && strings.Contains(verdict, "The meter refused")
 	if text := page.Text("main"); !strings.Contains(text, "road") ||
-		!strings.Contains(verdict, "Nothing stands out") && !strings.Contains(verdict, "simulated road") {
+		!strings.Contains(verdict, "Nothing stands out") && !refusals {
 		t.Errorf("the page says %q", text)
 	}
 	files := 0
