@@ -47,7 +47,7 @@ say "2. what was measured"
 
 say "3. vehicles of your own"
 "$lacre" meter simulate my-meter --network network --passes 20 --seed 1
-"$lacre" meter simulate my-meter --network network --passes 1 --fault "two vehicles"
+"$lacre" meter simulate my-meter --network network --passes 1 --seed 2 --fault "two vehicles"
 
 say "4. a receipt, verified offline"
 "$lacre" receipt get my-meter 1 --network network --out receipt.tlog

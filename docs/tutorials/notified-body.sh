@@ -125,7 +125,8 @@ lacre evidence reader reader --organisation authority --key network/keys/authori
 lacre meter simulate km-41 --network network --passes 3 --value 80 --seed 1 --evidence plate --evidence-key "$authority"
 
 say "8. a test that the endorsers do not know to be one"
-lacre canary prepare km-41 --network network --id test-1 --passes 3 --out secret.json --draft commitment.json
+# The seed makes this script repeatable. A real test omits it, so that the endorsers cannot predict the signals.
+lacre canary prepare km-41 --network network --id test-1 --passes 3 --seed 6 --out secret.json --draft commitment.json
 sign commitment.json commitment.dsse "${body[@]}"
 submit commitment.dsse
 lacre canary send km-41 --network network --secret secret.json

@@ -117,7 +117,8 @@ func TestCheckSaysWhyThereIsNoValue(t *testing.T) {
 	browser.Lacre(t, "meter", "keygen", "quay-8", "--network", site.Dir)
 	browser.Lacre(t, "meter", "register", "quay-8", "--network", site.Dir, "--key",
 		filepath.Join(site.Dir, "keys", "notified-body.pem"), "--site", "Quay \u202e<b>8</b>")
-	browser.Lacre(t, "meter", "simulate", "quay-8", "--network", site.Dir, "--passes", "1", "--fault", "saturation")
+	browser.Lacre(t, "meter", "simulate", "quay-8", "--network", site.Dir, "--passes", "1", "--seed", "1",
+		"--fault", "saturation")
 	file := bundle(t, site, "quay-8", "1")
 	for name, size := range map[string]browser.Size{"desk": browser.Desk, "phone": browser.Phone} {
 		page := browser.Open(t, site.URL+"check/?lang=en", size)

@@ -25,7 +25,7 @@ func TestCheckShowsIntervalsAndWhatIsTrusted(t *testing.T) {
 	lacre("module", "install", "interval")
 	lacre("meter", "keygen", "home-46")
 	lacre("meter", "register", "home-46", "--module", "interval", "--key", body)
-	lacre("meter", "simulate", "home-46", "--passes", "1", "--value", "900")
+	lacre("meter", "simulate", "home-46", "--passes", "1", "--value", "900", "--seed", "1")
 	file := bundle(t, site, "home-46", "1")
 	for language, texts := range map[string][]string{
 		"en": {"kWh", "Measured until", "The meter is trusted to have counted correctly", "What the meter counted",

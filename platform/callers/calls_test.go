@@ -67,7 +67,7 @@ var calls = map[string]call{
 	compute + "ListAlgorithms":   {at: "endorser-institute", request: "{}", answer: "speed"},
 
 	ingest + "Submit":          {at: "gateway", request: "{}", as: "gateway", answer: "refusal"},
-	ingest + "SubmitStream":    {command: "lacre meter simulate my-meter --passes 1", answer: "measured"},
+	ingest + "SubmitStream":    {command: "lacre meter simulate my-meter --passes 1 --seed 2", answer: "measured"},
 	ingest + "SubmitHeartbeat": {command: "lacre meter heartbeat my-meter", answer: "heartbeat of my-meter"},
 	ingest + "GetHead":         {at: "gateway", request: mine, as: "gateway", answer: "told"},
 	ingest + "GetNetwork":      {at: "gateway", request: "{}", as: "gateway", answer: "configurations"},
