@@ -5,6 +5,8 @@
 //
 //	go run examples/meter-c/differ.go KEY.pem [SEED]
 //
+// SEED defaults to LACRE_SEED, or else to a random number.
+//
 // It belongs to no module, like examples/verify-py/judge.go.
 package main
 
@@ -18,10 +20,10 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"time"
 
 	"encoding/json"
 
+	"github.com/lacre-metrology/lacre/core/testseed"
 	"github.com/lacre-metrology/lacre/meter/conformance"
 )
 
@@ -38,9 +40,11 @@ func main() {
 }
 
 func run(args []string) (err error) {
-	seed := uint64(time.Now().UnixNano())
+	seed := rand.Uint64()
 	if len(args) == 2 {
 		seed, err = strconv.ParseUint(args[1], 10, 64)
+	} else if text := os.Getenv(testseed.Variable); text != "" {
+		seed, err = strconv.ParseUint(text, 10, 64)
 	}
 	if len(args) < 1 || len(args) > 2 || err != nil {
 		return errors.New("usage: differ KEY.pem [SEED]")
@@ -68,7 +72,7 @@ func run(args []string) (err error) {
 	answer.Stderr = os.Stderr
 	out, err := answer.Output()
 	if err != nil {
-		return fmt.Errorf("%v: %w", answer, err)
+		return fmt.Errorf("seed %d: %v: %w", seed, answer, err)
 	}
 	made, err := conformance.Parse(out)
 	if err != nil {

@@ -5,6 +5,7 @@ usage: differ.py JUDGE [--all] [--seed N] [--count N]
 
 JUDGE is the program of judge.go. --all flips every bit of the receipt and of the bundle; without it a seeded sample of
 --count bits of each. Exchanged, missing and repeated items of a bundle, and cut and lengthened files, are always all tried.
+--seed defaults to LACRE_SEED, or else to a random number.
 Prints what was compared; exit code 1 and the differences when there are any.
 """
 import argparse
@@ -103,7 +104,7 @@ def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("judge")
     parser.add_argument("--all", action="store_true")
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 32))
+    parser.add_argument("--seed", type=int, default=os.environ.get("LACRE_SEED") or random.randrange(1 << 32))
     parser.add_argument("--count", type=int, default=400)
     given = parser.parse_args()
     print("seed %d" % given.seed)
