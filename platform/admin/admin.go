@@ -35,6 +35,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/lacre-metrology/lacre/internal/sockets"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/version"
 )
@@ -134,7 +135,7 @@ func New(config Config, options Options) (*Server, error) {
 		return s, nil
 	}
 	var err error
-	if s.listener, err = net.Listen("tcp", config.Listen); err != nil { //nolint:noctx // binding a local address does not block.
+	if s.listener, err = sockets.Listen(net.ListenConfig{}, config.Listen); err != nil {
 		return nil, fmt.Errorf("admin: %w", err)
 	}
 	return s, nil

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 
+	"github.com/lacre-metrology/lacre/internal/sockets"
 	"github.com/lacre-metrology/lacre/platform/cause"
 )
 
@@ -23,7 +24,7 @@ func (p *Path) dial(ctx context.Context, address string) (net.Conn, error) {
 		}
 	}
 	p.at(cause.Dialling, nil)
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", first)
+	conn, err := sockets.Dial(ctx, net.Dialer{}, first)
 	if err != nil {
 		p.at(cause.Dialling, err)
 		return nil, err

@@ -32,6 +32,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/reflection"
 
+	"github.com/lacre-metrology/lacre/internal/sockets"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/tracing"
@@ -141,7 +142,7 @@ func New(config Config, options Options) (*Server, error) {
 	if options.MobileClients {
 		listen.KeepAlive = -1
 	}
-	listener, err := listen.Listen(context.Background(), "tcp", config.Listen)
+	listener, err := sockets.Listen(listen, config.Listen)
 	if err != nil {
 		return nil, fmt.Errorf("rpc server: %w", err)
 	}

@@ -24,8 +24,9 @@ const blocksAfter = 12
 
 // A stopped replica's directory is read whole; a raw vector that is damaged
 // among older blocks is missing and nothing else, and is named.
-func TestArchiveReadsWhatIsSound(t *testing.T) {
-	t.Parallel()
+func TestArchiveReadsWhatIsSound(t *testing.T) { simulate(t, testArchiveReadsWhatIsSound) }
+
+func testArchiveReadsWhatIsSound(t *testing.T) {
 	c, m := running(t)
 	via := c.leader(four...)
 	c.measure(via, m, 2)
@@ -120,7 +121,10 @@ func TestArchiveReadsWhatIsSound(t *testing.T) {
 // Damage in the newest blocks, which a replica re-hashes before it starts, does
 // not keep an auditor from the others: it is named, and all else is read.
 func TestArchiveNamesDamageInTheNewestBlocks(t *testing.T) {
-	t.Parallel()
+	simulate(t, testArchiveNamesDamageInTheNewestBlocks)
+}
+
+func testArchiveNamesDamageInTheNewestBlocks(t *testing.T) {
 	c, m := running(t)
 	via := c.leader(four...)
 	for range 3 {
@@ -215,8 +219,9 @@ func flipIn(t *testing.T, dir string, stored []byte) {
 }
 
 // A stopped replica's directory answers as the replica did, with receipts that verify, and says what it cannot.
-func TestArchiveAnswersQuestions(t *testing.T) {
-	t.Parallel()
+func TestArchiveAnswersQuestions(t *testing.T) { simulate(t, testArchiveAnswersQuestions) }
+
+func testArchiveAnswersQuestions(t *testing.T) {
 	c, m := running(t)
 	via := c.leader(four...)
 	c.measure(via, m, 2)

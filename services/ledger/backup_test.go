@@ -39,7 +39,7 @@ func (c *cluster) backUp(id, dir string) *backup.Manifest {
 	}
 	request, err := http.NewRequestWithContext(c.context(), http.MethodGet, url, nil)
 	c.must(err)
-	response, err := http.DefaultClient.Do(request)
+	response, err := web.Do(request)
 	c.must(err)
 	if response.StatusCode != http.StatusOK {
 		text, err := io.ReadAll(response.Body)
@@ -68,10 +68,13 @@ func verified(t *testing.T, dir string) uint64 {
 // and it comes back from the backup. It signs nothing up to what it may have
 // signed.
 func TestC7_ReplicaFromABackupKeepsQuiet(t *testing.T) {
-	t.Parallel()
+	simulate(t, testC7_ReplicaFromABackupKeepsQuiet)
+}
+
+func testC7_ReplicaFromABackupKeepsQuiet(t *testing.T) {
 	c := newCluster(t, statetest.Options{})
 	for _, id := range four {
-		c.nodes[id].config.Admin.Listen = "127.0.0.1:0"
+		c.nodes[id].config.Admin.Listen = c.address()
 	}
 	c.start(four...)
 	via := c.leader(four...)
@@ -164,8 +167,9 @@ func TestC7_ReplicaFromABackupKeepsQuiet(t *testing.T) {
 }
 
 // What breaks off, or is something else, leaves the earlier backup as it was.
-func TestBrokenBackupIsRefused(t *testing.T) {
-	t.Parallel()
+func TestBrokenBackupIsRefused(t *testing.T) { simulate(t, testBrokenBackupIsRefused) }
+
+func testBrokenBackupIsRefused(t *testing.T) {
 	c, m := running(t)
 	via := c.leader(four...)
 	c.measure(via, m, 3)
@@ -206,11 +210,14 @@ func TestBrokenBackupIsRefused(t *testing.T) {
 
 // Who asks for a backup that cannot be made is told why, and what helps.
 func TestABackupThatCannotBeMadeSaysWhy(t *testing.T) {
-	t.Parallel()
+	simulate(t, testABackupThatCannotBeMadeSaysWhy)
+}
+
+func testABackupThatCannotBeMadeSaysWhy(t *testing.T) {
 	c := newCluster(t, statetest.Options{})
 	id := four[0]
 	n := c.nodes[id]
-	n.config.Admin.Listen = "127.0.0.1:0"
+	n.config.Admin.Listen = c.address()
 	c.start(four...)
 	c.leader(four...)
 	head, _ := n.service.ledger.store.Head()
@@ -218,7 +225,7 @@ func TestABackupThatCannotBeMadeSaysWhy(t *testing.T) {
 	request, err := http.NewRequestWithContext(c.context(), http.MethodGet,
 		"http://"+n.service.AdminAddr().String()+backup.Path, nil)
 	c.must(err)
-	response, err := http.DefaultClient.Do(request)
+	response, err := web.Do(request)
 	c.must(err)
 	text, err := io.ReadAll(response.Body)
 	c.must(errors.Join(err, response.Body.Close()))
@@ -233,7 +240,7 @@ func (c *cluster) readyz(id string) string {
 	request, err := http.NewRequestWithContext(c.context(), http.MethodGet,
 		"http://"+c.nodes[id].service.AdminAddr().String()+"/readyz", nil)
 	c.must(err)
-	response, err := http.DefaultClient.Do(request)
+	response, err := web.Do(request)
 	c.must(err)
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)

@@ -15,8 +15,9 @@ import (
 )
 
 // The statements of a request make one block, through a replica that forwards too, and a repetition records nothing.
-func TestStatementsShareABlock(t *testing.T) {
-	t.Parallel()
+func TestStatementsShareABlock(t *testing.T) { simulate(t, testStatementsShareABlock) }
+
+func testStatementsShareABlock(t *testing.T) {
 	c := newCluster(t, statetest.Options{})
 	c.start(four...)
 	c.approve(c.leader(four...))
@@ -81,8 +82,9 @@ func TestStatementsShareABlock(t *testing.T) {
 	}
 }
 
-func TestMetersAreFoundByCertificate(t *testing.T) {
-	t.Parallel()
+func TestMetersAreFoundByCertificate(t *testing.T) { simulate(t, testMetersAreFoundByCertificate) }
+
+func testMetersAreFoundByCertificate(t *testing.T) {
 	c := newCluster(t, statetest.Options{})
 	c.start(four...)
 	via := c.leader(four...)

@@ -19,13 +19,16 @@ import (
 // are read, audited, backed up and given to a replica that lacks the blocks. An
 // offline check reports what is gone there.
 func TestReplicasMoveOldRawVectorsToColdStorage(t *testing.T) {
-	t.Parallel()
+	simulate(t, testReplicasMoveOldRawVectorsToColdStorage)
+}
+
+func testReplicasMoveOldRawVectorsToColdStorage(t *testing.T) {
 	c := newCluster(t, statetest.Options{})
 	dir := t.TempDir()
 	for _, id := range four {
 		n := c.nodes[id]
 		n.config.SegmentBytes = segmentBytes
-		n.config.Admin.Listen = "127.0.0.1:0"
+		n.config.Admin.Listen = c.address()
 		n.config.Cold = ColdConfig{Store: filepath.Join(dir, id), After: time.Nanosecond}
 	}
 	late, three := four[3], four[:3]

@@ -58,7 +58,10 @@ func (c *cluster) store(id string) *storage.Store { return c.nodes[id].service.l
 // Moved records serve receipts and a late replica. Lost objects are repaired from the other replicas, and a backup
 // with its own copy of the objects restores a replica that lost both its disk and its cold storage.
 func TestRecordsInColdStorageAreServedRepairedAndRestored(t *testing.T) {
-	t.Parallel()
+	simulate(t, testRecordsInColdStorageAreServedRepairedAndRestored)
+}
+
+func testRecordsInColdStorageAreServedRepairedAndRestored(t *testing.T) {
 	c, m, request, want := coldCluster(t)
 	id := four[0]
 	n := c.nodes[id]
@@ -148,7 +151,10 @@ func TestRecordsInColdStorageAreServedRepairedAndRestored(t *testing.T) {
 // when it returns. An empty store that an operator has claimed gets its records back from the other replicas, and the
 // raw vectors that it lacks do not stop the replica.
 func TestUnmountedColdDirectoryIsUnreachable(t *testing.T) {
-	t.Parallel()
+	simulate(t, testUnmountedColdDirectoryIsUnreachable)
+}
+
+func testUnmountedColdDirectoryIsUnreachable(t *testing.T) {
 	c, m, request, _ := coldCluster(t)
 	id, three := four[0], four[:3]
 	n := c.nodes[id]
@@ -240,7 +246,10 @@ func TestReplicasStartAndCertifyWhileTheirBucketsHang(t *testing.T) {
 
 // A replica takes a snapshot and the history from replicas whose records have moved, and moves its own.
 func TestSnapshotJoinWithRecordsInColdStorage(t *testing.T) {
-	t.Parallel()
+	simulate(t, testSnapshotJoinWithRecordsInColdStorage)
+}
+
+func testSnapshotJoinWithRecordsInColdStorage(t *testing.T) {
 	c, m, request, _ := coldCluster(t)
 	id := four[3]
 	c.must(joining.Dir{Config: &c.nodes[id].config}.Request())
@@ -270,7 +279,10 @@ func TestSnapshotJoinWithRecordsInColdStorage(t *testing.T) {
 
 // Below record version 5 the transition reads old records, so they stay.
 func TestRecordsStayBelowRecordVersion5(t *testing.T) {
-	t.Parallel()
+	simulate(t, testRecordsStayBelowRecordVersion5)
+}
+
+func testRecordsStayBelowRecordVersion5(t *testing.T) {
 	c := newCluster(t, statetest.Options{RecordVersion: 4})
 	three := four[:3]
 	for _, id := range three {

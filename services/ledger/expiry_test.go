@@ -24,7 +24,7 @@ func dropsExpired(t *testing.T) (c *cluster, m *statetest.Meter, before []byte) 
 	dir := t.TempDir()
 	for i, id := range four {
 		n := c.nodes[id]
-		n.config.SegmentBytes, n.config.Admin.Listen = segmentBytes, "127.0.0.1:0"
+		n.config.SegmentBytes, n.config.Admin.Listen = segmentBytes, c.address()
 		n.config.Expiry.Drop = i != 2
 		if i == 1 {
 			n.config.Cold = ColdConfig{Store: filepath.Join(dir, id), After: time.Nanosecond}
@@ -68,8 +68,9 @@ func key(counter uint64) *ledgerv1.MeasurementKey {
 // Where raw vectors expired, everything else is served as before, and what is gone
 // says by which decision; where they are kept, nothing changed. A replica that joins
 // where nobody has them any more takes part all the same.
-func TestS4_ReplicasDropWhatExpired(t *testing.T) {
-	t.Parallel()
+func TestS4_ReplicasDropWhatExpired(t *testing.T) { simulate(t, testS4_ReplicasDropWhatExpired) }
+
+func testS4_ReplicasDropWhatExpired(t *testing.T) {
 	c, m, before := dropsExpired(t)
 	drops, cold, keeps, late := four[0], four[1], four[2], four[3]
 	gone := func(id string) {

@@ -39,8 +39,9 @@ func TestLeaderDiesAndTheOthersGoOn(t *testing.T) {
 	c.same(four...)
 }
 
-func TestStopAllStartAll(t *testing.T) {
-	t.Parallel()
+func TestStopAllStartAll(t *testing.T) { simulate(t, testStopAllStartAll) }
+
+func testStopAllStartAll(t *testing.T) {
 	c, m := running(t)
 	c.measure(four[0], m, 3)
 	c.same(four...)
@@ -62,7 +63,10 @@ func TestStopAllStartAll(t *testing.T) {
 // The ordering log is so short that a replica which was away gets a pointer: it
 // fetches the blocks.
 func TestR0_ReplicaThatLacksBlocksFetchesThem(t *testing.T) {
-	t.Parallel()
+	simulate(t, testR0_ReplicaThatLacksBlocksFetchesThem)
+}
+
+func testR0_ReplicaThatLacksBlocksFetchesThem(t *testing.T) {
 	c := newCluster(t, statetest.Options{})
 	for _, id := range four {
 		c.nodes[id].tune = func(r *raft.Config) {
@@ -119,8 +123,9 @@ func TestR0_ReplicaThatLacksBlocksFetchesThem(t *testing.T) {
 
 // The leader orders what it was never given, past all its own checks: no replica
 // makes a leaf of it, and all stay alike.
-func TestForgingLeaderIsNotFollowed(t *testing.T) {
-	t.Parallel()
+func TestForgingLeaderIsNotFollowed(t *testing.T) { simulate(t, testForgingLeaderIsNotFollowed) }
+
+func testForgingLeaderIsNotFollowed(t *testing.T) {
 	c, m := running(t)
 	leader := c.leader(four...)
 	order := &c.nodes[leader].service.orderer.engine
@@ -174,7 +179,10 @@ func TestForgingLeaderIsNotFollowed(t *testing.T) {
 }
 
 func TestS3_EquivocationLeadsToOneEvent(t *testing.T) {
-	t.Parallel()
+	simulate(t, testS3_EquivocationLeadsToOneEvent)
+}
+
+func testS3_EquivocationLeadsToOneEvent(t *testing.T) {
 	c, m := running(t)
 	via := c.follower(four...)
 	c.measure(via, m, 1)
@@ -223,8 +231,9 @@ func TestS3_EquivocationLeadsToOneEvent(t *testing.T) {
 
 // Damage that a read finds ends the replica, and it does not start again. The
 // others are not concerned.
-func TestDamagedReplicaStopsServing(t *testing.T) {
-	t.Parallel()
+func TestDamagedReplicaStopsServing(t *testing.T) { simulate(t, testDamagedReplicaStopsServing) }
+
+func testDamagedReplicaStopsServing(t *testing.T) {
 	c, m := running(t)
 	c.measure(four[0], m, 2)
 	c.same(four...)
@@ -297,8 +306,9 @@ func damageVector(t *testing.T, dir string, leaf []byte) {
 }
 
 // One replica alone: it serves what it has, leads nothing and is not ready.
-func TestAloneNobodyLeads(t *testing.T) {
-	t.Parallel()
+func TestAloneNobodyLeads(t *testing.T) { simulate(t, testAloneNobodyLeads) }
+
+func testAloneNobodyLeads(t *testing.T) {
 	c := newCluster(t, statetest.Options{})
 	c.start(four[0])
 	client := c.client(four[0], c.gateway)
@@ -321,8 +331,9 @@ func TestAloneNobodyLeads(t *testing.T) {
 }
 
 // A stopping replica ends its streams and takes nothing in any more.
-func TestStoppingReplicaLetsGo(t *testing.T) {
-	t.Parallel()
+func TestStoppingReplicaLetsGo(t *testing.T) { simulate(t, testStoppingReplicaLetsGo) }
+
+func testStoppingReplicaLetsGo(t *testing.T) {
 	c, m := running(t)
 	stopping := c.leader(four...)
 	stream, err := c.public(stopping).StreamBlocks(c.context(),
@@ -352,7 +363,10 @@ func TestStoppingReplicaLetsGo(t *testing.T) {
 
 // Every refusal names its reason, and nothing of it is stored.
 func TestBadInputIsRefusedWithItsReason(t *testing.T) {
-	t.Parallel()
+	simulate(t, testBadInputIsRefusedWithItsReason)
+}
+
+func testBadInputIsRefusedWithItsReason(t *testing.T) {
 	c, m := running(t)
 	via := c.leader(four...)
 	c.measure(via, m, 1)

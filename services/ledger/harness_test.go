@@ -4,11 +4,16 @@ import (
 	"cmp"
 	"context"
 	"crypto/ed25519"
+	"errors"
 	"flag"
+	"fmt"
 	"log/slog"
+	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -19,6 +24,9 @@ import (
 	"github.com/lacre-metrology/lacre/core/wire"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/sockets"
+	"github.com/lacre-metrology/lacre/internal/sockets/socketstest"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/loopback"
 	"github.com/lacre-metrology/lacre/platform/rpcclient"
@@ -30,15 +38,23 @@ import (
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/raft"
 )
 
-// patience bounds what a test waits for; nothing is asserted about how long it took.
-const patience = 2 * time.Minute
+// simulate runs a parallel cluster test on a simulated clock and network. The BFT engine needs the real clock; the
+// cluster type in its tests gives the reason.
+func simulate(t *testing.T, test func(*testing.T)) {
+	if *overBFT {
+		t.Parallel()
+		test(t)
+		return
+	}
+	socketstest.Simulate(t, test)
+}
 
 // segmentBytes is the least that a configuration may name.
 const segmentBytes = 64 << 10
 
-// cluster is a network of real replicas on loopback, each with its own
-// directory, and a mirror: the same ledger in memory, which replays every block
-// and knows how to make statements and measurements for it.
+// cluster is a network of real replicas, each with its own directory, and a mirror: the same ledger in memory, which
+// replays every block and can make statements and measurements for it. Inside simulate, the replicas connect in
+// memory; elsewhere they use loopback sockets.
 type cluster struct {
 	t       *testing.T
 	mirror  *statetest.Network
@@ -62,6 +78,7 @@ type node struct {
 	service         *Service // of the newest start
 	stop            context.CancelFunc
 	ended           chan error
+	endedWith       atomic.Pointer[error] // nil while the newest start runs
 }
 
 // overBFT has all networks of these tests ordered by the engine that goes on although a replica lies.
@@ -81,12 +98,15 @@ func newCluster(t *testing.T, options statetest.Options, waiting ...statetest.Re
 	c.gateway = c.identity(c.mirror.Gateway.ID)
 	c.found()
 	replicas := append(slices.Clone(c.mirror.Replicas), waiting...)
-	addresses := c.addresses(2 * len(replicas))
+	var addresses []string
+	for range 2 * len(replicas) {
+		addresses = append(addresses, c.address())
+	}
 	for i, r := range replicas {
 		n := &node{cluster: c, log: logger(), config: Config{
 			NodeID: r.ID, DataDir: filepath.Join(dir, r.ID, "data"), Genesis: c.genesis,
 			Server: rpcserver.Config{Listen: addresses[2*i]}, RaftListen: addresses[2*i+1], Loopback: true,
-			Tiles: Tiles{Listen: "127.0.0.1:0"},
+			Tiles: Tiles{Listen: c.address()},
 		}}
 		n.config.TLSKey = c.key(dir, r.ID, "tls", tlsKey(r.ID))
 		n.config.SigningKey = c.key(dir, r.ID, "signing", r.Key)
@@ -135,12 +155,23 @@ func (c *cluster) key(dir, id, name string, key ed25519.PrivateKey) string {
 	return path
 }
 
-// addresses are free loopback ones: a node keeps its own over restarts.
-func (c *cluster) addresses(count int) []string {
-	list, err := loopback.Addresses(count)
+// address returns an unused address, which a node can keep across restarts.
+func (c *cluster) address() string {
+	if address, simulated := socketstest.Address(c.t); simulated {
+		return address
+	}
+	list, err := loopback.Addresses(1)
 	c.must(err)
-	return list
+	return list[0]
 }
+
+// web reaches the HTTP ports of any cluster. It keeps no connections, which would outlive their bubble.
+var web = &http.Client{Transport: &http.Transport{
+	DisableKeepAlives: true,
+	DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+		return sockets.Dial(ctx, net.Dialer{}, address)
+	},
+}}
 
 // found writes the genesis file: package statetest's, with real TLS keys.
 func (c *cluster) found() {
@@ -236,7 +267,12 @@ func (c *cluster) start(ids ...string) {
 			n.prepare(service)
 		}
 		n.service, n.stop, n.ended = service, stop, make(chan error, 1)
-		go func() { n.ended <- service.Run(ctx) }()
+		n.endedWith.Store(nil)
+		go func() {
+			err := service.Run(ctx)
+			n.endedWith.Store(&err)
+			n.ended <- err
+		}()
 	}
 }
 
@@ -269,24 +305,47 @@ func (c *cluster) kill(id string) {
 }
 
 func (c *cluster) context() context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testwait.Patience)
 	c.t.Cleanup(cancel)
 	return ctx
 }
 
-// until waits for a condition that nothing announces.
+// until waits for a condition that nothing announces. A failure prints the state of every replica.
 func (c *cluster) until(what string, holds func() bool) {
 	c.t.Helper()
-	ctx := c.context()
-	ticker := time.NewTicker(5 * time.Millisecond)
-	defer ticker.Stop()
-	for !holds() {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			c.t.Fatalf("waited in vain until %s", what)
+	testwait.Until(c.t, what, func() error {
+		if holds() {
+			return nil
+		}
+		return c.state()
+	})
+}
+
+// state describes the replicas. The state is final if a replica has failed and the test has not collected its error.
+func (c *cluster) state() error {
+	var text strings.Builder
+	failed := false
+	for _, id := range c.ids() {
+		n := c.nodes[id]
+		fmt.Fprintf(&text, "\n%s: ", id)
+		switch err := n.endedWith.Load(); {
+		case n.stop == nil:
+			text.WriteString("stopped")
+		case err != nil:
+			fmt.Fprintf(&text, "ended with %v", *err)
+			failed = failed || !errors.Is(*err, ErrRemoved) && !errors.Is(*err, errReopen) &&
+				!errors.Is(*err, errLeftBehind)
+		default:
+			l := n.service.ledger
+			leader, _ := n.service.orderer.engine.Leader()
+			fmt.Fprintf(&text, "applied block %d, certified %d, leader %q, not ready because %q",
+				l.machine.Head().Block.Height, l.collector.Newest().Block.Height, leader, n.service.readiness.why.get())
 		}
 	}
+	if failed {
+		return testwait.Final(errors.New(text.String()))
+	}
+	return errors.New(text.String())
 }
 
 // leader waits until some replica leads.

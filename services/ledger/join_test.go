@@ -14,7 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
-	"github.com/lacre-metrology/lacre/platform/loopback"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/raft"
 )
@@ -108,7 +108,10 @@ func (c *cluster) replace(via, old string, by statetest.Replica) {
 // is interrupted, goes on, follows without a vote, and gets its vote with the
 // configuration that names it. The one that it replaces ends, and ends again.
 func TestC6_ReplicaJoinsAndReplacesAnother(t *testing.T) {
-	t.Parallel()
+	simulate(t, testC6_ReplicaJoinsAndReplacesAnother)
+}
+
+func testC6_ReplicaJoinsAndReplacesAnother(t *testing.T) {
 	joining := statetest.NewReplica("replica-04", "org-03")
 	c := newCluster(t, statetest.Options{}, joining)
 	c.start(four...)
@@ -174,7 +177,10 @@ func TestC6_ReplicaJoinsAndReplacesAnother(t *testing.T) {
 // A replica is away while it is removed. When it comes back it learns of that, and
 // ends without ever standing for election where it counts.
 func TestC6_ReplicaThatWasAwayLearnsOfItsRemoval(t *testing.T) {
-	t.Parallel()
+	simulate(t, testC6_ReplicaThatWasAwayLearnsOfItsRemoval)
+}
+
+func testC6_ReplicaThatWasAwayLearnsOfItsRemoval(t *testing.T) {
 	joining := statetest.NewReplica("replica-04", "org-03")
 	c := newCluster(t, statetest.Options{}, joining)
 	c.start(append(slices.Clone(four), joining.ID)...)
@@ -229,7 +235,10 @@ func (c *cluster) leftBehind(id string) bool {
 // A replica is away while another joins, which leads when it comes back: it refuses
 // the messages of a leader whose registration it does not have, until it has fetched.
 func TestC6_ReplicaThatWasAwayFollowsALeaderThatJoined(t *testing.T) {
-	t.Parallel()
+	simulate(t, testC6_ReplicaThatWasAwayFollowsALeaderThatJoined)
+}
+
+func testC6_ReplicaThatWasAwayFollowsALeaderThatJoined(t *testing.T) {
 	joining := statetest.NewReplica("replica-04", "org-03")
 	c := newCluster(t, statetest.Options{}, joining)
 	away, rest := four[3], four[:3]
@@ -254,7 +263,9 @@ func TestC6_ReplicaThatWasAwayFollowsALeaderThatJoined(t *testing.T) {
 	// Begun again, the others leave it to the new one to stand for election first.
 	c.halt(rest...)
 	for _, id := range rest {
-		c.nodes[id].tune = func(config *raft.Config) { config.Timing.Heartbeat, config.Timing.Election = patience, patience }
+		c.nodes[id].tune = func(config *raft.Config) {
+			config.Timing.Heartbeat, config.Timing.Election = testwait.Patience, testwait.Patience
+		}
 	}
 	c.start(rest...)
 	c.measure(c.leader(joining.ID), m, 1)
@@ -277,19 +288,19 @@ func TestC6_ReplicaThatWasAwayFollowsALeaderThatJoined(t *testing.T) {
 // A replica runs, and the ordering does not reach it. It begins again and fetches
 // what it lacks; when it was removed meanwhile, it learns that so, and ends.
 func TestC6_ReplicaThatTheOthersGoOnWithoutFetches(t *testing.T) {
-	t.Parallel()
+	simulate(t, testC6_ReplicaThatTheOthersGoOnWithoutFetches)
+}
+
+func testC6_ReplicaThatTheOthersGoOnWithoutFetches(t *testing.T) {
 	joining := statetest.NewReplica("replica-04", "org-03")
 	c := newCluster(t, statetest.Options{}, joining)
 	cut := four[3]
-	nobody, err := loopback.Addresses(1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	unused := c.address()
 	c.nodes[cut].leaderlessBound = time.Millisecond
 	for id, n := range c.nodes {
 		for i, p := range n.config.Peers {
 			if id == cut || p.NodeID == cut {
-				n.config.Peers[i].RaftAddress = nobody[0]
+				n.config.Peers[i].RaftAddress = unused
 			}
 		}
 	}
@@ -373,8 +384,9 @@ func TestLeaderless(t *testing.T) {
 
 // Addresses are read again while a replica runs; only with one does a registered
 // replica get its place.
-func TestPeersAreSetWhileRunning(t *testing.T) {
-	t.Parallel()
+func TestPeersAreSetWhileRunning(t *testing.T) { simulate(t, testPeersAreSetWhileRunning) }
+
+func testPeersAreSetWhileRunning(t *testing.T) {
 	joining := statetest.NewReplica("replica-04", "org-03")
 	c := newCluster(t, statetest.Options{}, joining)
 	all := map[string][]Peer{}
@@ -439,8 +451,9 @@ func TestLacking(t *testing.T) {
 }
 
 // A replica joins only with a peer to fetch the ledger from, and only the network that its operator expects.
-func TestJoinChecksBeforeItBegins(t *testing.T) {
-	t.Parallel()
+func TestJoinChecksBeforeItBegins(t *testing.T) { simulate(t, testJoinChecksBeforeItBegins) }
+
+func testJoinChecksBeforeItBegins(t *testing.T) {
 	c := newCluster(t, statetest.Options{})
 	config := c.nodes[four[0]].config
 	config.DataDir = t.TempDir()

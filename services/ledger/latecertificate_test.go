@@ -7,31 +7,30 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
-	"github.com/lacre-metrology/lacre/platform/loopback"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fsm"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 )
 
-// pausable is a state machine that applies nothing while the test holds the mutex.
+// pausable is a state machine that applies nothing while the test holds the token. Waiting for a mutex
+// would stop the bubble's clock.
 type pausable struct {
 	*fsm.Machine
-	paused *sync.Mutex
+	paused chan struct{} // holds one token
 }
 
 func (p pausable) ApplyBatch(entries []ordering.Entry) ([]any, error) {
-	p.paused.Lock()
-	defer p.paused.Unlock()
+	p.paused <- struct{}{}
+	defer func() { <-p.paused }()
 	return p.Machine.ApplyBatch(entries)
 }
 
 // misroute makes replicas lose their calls to another, cosignatures included. Ordering is not affected.
 func (c *cluster) misroute(to string, from ...string) {
 	c.t.Helper()
-	unused, err := loopback.Addresses(1)
-	c.must(err)
+	unused := c.address()
 	for _, id := range from {
 		list := slices.Clone(c.nodes[id].config.Peers)
-		list[slices.IndexFunc(list, func(p Peer) bool { return p.NodeID == to })].Address = unused[0]
+		list[slices.IndexFunc(list, func(p Peer) bool { return p.NodeID == to })].Address = unused
 		c.must(c.nodes[id].service.SetPeers(list))
 	}
 }
@@ -41,58 +40,59 @@ func (c *cluster) misroute(to string, from ...string) {
 func TestC6_ReplicaThatAppliesAChangeLateFetchesItsCertificate(t *testing.T) {
 	t.Parallel()
 	for name, partial := range map[string]bool{"full store": false, "snapshot": true} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			added := statetest.NewReplica("replica-04", "org-03")
-			c := newCluster(t, statetest.Options{RecordVersion: state.RegisterSince}, added)
-			c.start(four...)
-			via := c.leader(four...)
-			c.approve(via)
-			m := c.register(via, "meter-1")
-			n := c.nodes[added.ID]
-			if partial {
-				c.enlist(added, four...)
-				c.start(added.ID)
-				c.awaitsReopening(added.ID)
-			} else {
-				c.accept(via, [][]byte{c.registration(added.Node)}, nil)
-			}
-			var paused sync.Mutex
-			n.prepare = func(s *Service) {
-				s.joiner.peers = testPeers{Peers: s.joiner.peers, stallAt: 2} // a partial store stays partial
-				s.orderer.config.Applier = pausable{s.ledger.machine, &paused}
-			}
-			c.start(added.ID)
-			c.until("the new engine runs", func() bool { return n.service.orderer.engine.running.Load() != nil })
-			c.measure(c.leader(four...), m, 1)
-			c.same(c.ids()...)
+		t.Run(name, func(t *testing.T) { simulate(t, func(t *testing.T) { testLateChange(t, partial) }) })
+	}
+}
 
-			paused.Lock()
-			resume := sync.OnceFunc(paused.Unlock)
-			defer resume()
-			// The leader stays, so that it does not transfer the leadership to the paused replica.
-			via = c.leader(four...)
-			others := slices.DeleteFunc(slices.Clone(four), func(id string) bool { return id == via })
-			stays, stopped, removed := others[0], others[1], others[2]
-			c.misroute(added.ID, stopped, removed)
-			c.replace(via, removed, added)
-			c.gone(removed)
-			c.same(via, stays, stopped)
-			c.members("the members follow the configuration", []string{via, stays, stopped},
-				voters(via, stays, stopped, added.ID)...)
-			c.halt(stopped)
-			resume()
+func testLateChange(t *testing.T, partial bool) {
+	added := statetest.NewReplica("replica-04", "org-03")
+	c := newCluster(t, statetest.Options{RecordVersion: state.RegisterSince}, added)
+	c.start(four...)
+	via := c.leader(four...)
+	c.approve(via)
+	m := c.register(via, "meter-1")
+	n := c.nodes[added.ID]
+	if partial {
+		c.enlist(added, four...)
+		c.start(added.ID)
+		c.awaitsReopening(added.ID)
+	} else {
+		c.accept(via, [][]byte{c.registration(added.Node)}, nil)
+	}
+	paused := make(chan struct{}, 1)
+	n.prepare = func(s *Service) {
+		s.joiner.peers = testPeers{Peers: s.joiner.peers, stallAt: 2} // a partial store stays partial
+		s.orderer.config.Applier = pausable{s.ledger.machine, paused}
+	}
+	c.start(added.ID)
+	c.until("the new engine runs", func() bool { return n.service.orderer.engine.running.Load() != nil })
+	c.measure(c.leader(four...), m, 1)
+	c.same(c.ids()...)
 
-			now := []string{via, stays, added.ID} // each of them must sign
-			c.same(now...)
-			c.measure(c.leader(now...), m, 1)
-			c.same(now...)
-			if got := n.service.ledger.partial(); got != partial {
-				t.Errorf("its store is partial: %v, want %v", got, partial)
-			}
-			if !partial {
-				c.everyReceipt(added.ID, m.ID, []uint64{1, 2}, 2)
-			}
-		})
+	paused <- struct{}{}
+	resume := sync.OnceFunc(func() { <-paused })
+	defer resume()
+	// The leader stays, so that it does not transfer the leadership to the paused replica.
+	via = c.leader(four...)
+	others := slices.DeleteFunc(slices.Clone(four), func(id string) bool { return id == via })
+	stays, stopped, removed := others[0], others[1], others[2]
+	c.misroute(added.ID, stopped, removed)
+	c.replace(via, removed, added)
+	c.gone(removed)
+	c.same(via, stays, stopped)
+	c.members("the members follow the configuration", []string{via, stays, stopped},
+		voters(via, stays, stopped, added.ID)...)
+	c.halt(stopped)
+	resume()
+
+	now := []string{via, stays, added.ID} // each of them must sign
+	c.same(now...)
+	c.measure(c.leader(now...), m, 1)
+	c.same(now...)
+	if got := n.service.ledger.partial(); got != partial {
+		t.Errorf("its store is partial: %v, want %v", got, partial)
+	}
+	if !partial {
+		c.everyReceipt(added.ID, m.ID, []uint64{1, 2}, 2)
 	}
 }

@@ -46,7 +46,7 @@ type Service struct {
 // New opens the replica's store and its ports. Call Run to serve.
 func New(c Config, log *slog.Logger) (*Service, error) { return open(c, fault.Clock(time.Now), log) }
 
-// NewAt is like New but cosigns with the given clock instead of the machine's, to simulate a ledger's past.
+// NewAt is like New but uses the given clock instead of the machine's, to simulate a ledger's past.
 func NewAt(c Config, clock func() time.Time, log *slog.Logger) (*Service, error) {
 	return open(c, clock, log)
 }
@@ -105,7 +105,7 @@ func open(c Config, clock func() time.Time, log *slog.Logger) (_ *Service, err e
 	}
 	s.orderer.startup.snapshot = s.joiner.takeSnapshot
 	s.opened = append(s.opened, s.orderer.config.Links.Listener.Close)
-	if err := s.openServers(&c, meters, metrics); err != nil {
+	if err := s.openServers(&c, clock, meters, metrics); err != nil {
 		return nil, err
 	}
 	s.readiness = &readiness{

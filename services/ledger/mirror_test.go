@@ -11,27 +11,25 @@ import (
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 )
 
-// submit hands in through one replica, again while nobody leads.
+// submit submits through one replica, and retries while no replica leads.
 func (c *cluster) submit(via string, records, raw [][]byte) *ledgerv1.SubmitResponse {
 	c.t.Helper()
 	client := c.client(via, c.gateway)
 	var response *ledgerv1.SubmitResponse
-	c.until("a submission is answered", func() bool {
-		var err error
+	testwait.Until(c.t, "a submission is answered", func() (err error) {
 		response, err = client.Submit(c.context(), &ledgerv1.SubmitRequest{Records: records, RawVectors: raw})
-		switch reason.Of(err) {
-		case reason.NotLeader, reason.NotReady, reason.NotCertified:
-			return false
+		switch r := reason.Of(err); {
+		case err == nil:
+			return nil
+		case r == reason.NotLeader, r == reason.NotReady, r == reason.NotCertified,
+			r == "", errors.Is(err, context.DeadlineExceeded): // the transport: the replica is starting or ending
+			return errors.Join(err, c.state())
+		default:
+			return testwait.Final(err)
 		}
-		if errors.Is(err, context.DeadlineExceeded) || err != nil && reason.Of(err) == "" {
-			return false // the transport: the replica is starting or ending
-		}
-		if err != nil {
-			c.t.Fatalf("submit: %v", err)
-		}
-		return true
 	})
 	return response
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/pace"
+	"github.com/lacre-metrology/lacre/internal/sockets"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/registry"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
@@ -45,7 +46,7 @@ func newOrderer(
 			Raised: head.Raised, Unsupported: head.Unsupported}
 	}, log)
 	o.cutter.Pace(pace.Interval(c.BlockInterval), func(ctx context.Context) string { return rpcserver.PeerFrom(ctx).ID })
-	listener, err := net.Listen("tcp", c.RaftListen) //nolint:noctx // binding a local address does not block.
+	listener, err := sockets.Listen(net.ListenConfig{}, c.RaftListen)
 	if err != nil {
 		return nil, fmt.Errorf("ordering transport: %w", err)
 	}

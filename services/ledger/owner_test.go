@@ -35,8 +35,9 @@ func contents(t *testing.T, dir string) map[string]digest.Digest {
 // A replica refuses the directory of another one, of its network or of another, and
 // leaves it as it is; so it does when an earlier build made it, which named nobody.
 // That directory's own replica has it named from its next start on.
-func TestADirectoryBelongsToOneReplica(t *testing.T) {
-	t.Parallel()
+func TestADirectoryBelongsToOneReplica(t *testing.T) { simulate(t, testADirectoryBelongsToOneReplica) }
+
+func testADirectoryBelongsToOneReplica(t *testing.T) {
 	c, _ := running(t)
 	c.same(four...)
 	c.halt(four...)

@@ -11,11 +11,14 @@ import (
 // Replicas pack what is full while they work: reads, backups and replicas that
 // lack the blocks go on from packed segments.
 func TestReplicasPackFullSegmentsBehind(t *testing.T) {
-	t.Parallel()
+	simulate(t, testReplicasPackFullSegmentsBehind)
+}
+
+func testReplicasPackFullSegmentsBehind(t *testing.T) {
 	c := newCluster(t, statetest.Options{})
 	for _, id := range four {
 		c.nodes[id].config.SegmentBytes = segmentBytes
-		c.nodes[id].config.Admin.Listen = "127.0.0.1:0"
+		c.nodes[id].config.Admin.Listen = c.address()
 	}
 	late, three := four[3], four[:3]
 	c.start(three...)

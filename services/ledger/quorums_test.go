@@ -13,7 +13,10 @@ import (
 // knows configurations that came long after: the quorum of a height stays that of
 // its own configuration, or its receipts would not verify.
 func TestC6_QuorumOfAHeightIsThatOfItsConfiguration(t *testing.T) {
-	t.Parallel()
+	simulate(t, testC6_QuorumOfAHeightIsThatOfItsConfiguration)
+}
+
+func testC6_QuorumOfAHeightIsThatOfItsConfiguration(t *testing.T) {
 	joining := statetest.NewReplica("replica-04", "org-03")
 	c := newCluster(t, statetest.Options{}, joining)
 	all := append([]string{joining.ID}, four...)

@@ -500,7 +500,10 @@ func (r *reader) block(t *testing.T, height uint64, view ledgerv1.StreamView, bl
 // The receipts of a large answer are made on every core: each is of the record
 // that its outcome names, and verifies.
 func TestEachOutcomeOfALargeSubmissionHasItsOwnReceipt(t *testing.T) {
-	t.Parallel()
+	simulate(t, testEachOutcomeOfALargeSubmissionHasItsOwnReceipt)
+}
+
+func testEachOutcomeOfALargeSubmissionHasItsOwnReceipt(t *testing.T) {
 	c, m := running(t)
 	const count = 300
 	outcomes := c.measure(c.leader(four...), m, count).GetOutcomes()[1:] // the set comes first

@@ -87,8 +87,9 @@ func (c *cluster) recovered(ids ...string) {
 // C8: three of four disks are gone. The survivor is continued by the root keys'
 // word with everything that was acknowledged, measures on, and old and new
 // receipts verify from the bundle pinned before.
-func TestC8_TheSurvivorOfFourGoesOn(t *testing.T) {
-	t.Parallel()
+func TestC8_TheSurvivorOfFourGoesOn(t *testing.T) { simulate(t, testC8_TheSurvivorOfFourGoesOn) }
+
+func testC8_TheSurvivorOfFourGoesOn(t *testing.T) {
 	c, m := running(t)
 	via := c.leader(four...)
 	c.measure(via, m, 3)
@@ -129,7 +130,10 @@ func TestC8_TheSurvivorOfFourGoesOn(t *testing.T) {
 // C8: a recovery that half of the root keys signed, or of another block, changes
 // nothing; nor does an ordinary configuration.
 func TestC8_RecoverRefusesAndChangesNothing(t *testing.T) {
-	t.Parallel()
+	simulate(t, testC8_RecoverRefusesAndChangesNothing)
+}
+
+func testC8_RecoverRefusesAndChangesNothing(t *testing.T) {
 	c, m := running(t)
 	c.measure(c.leader(four...), m, 1)
 	c.same(four...)
@@ -177,7 +181,10 @@ func keyID(t *testing.T, key ed25519.PrivateKey) string {
 // that is continued. It is refused, begins anew with its new keys, keeps what it
 // held, and is of the ledger again.
 func TestC8_ASurvivorThatIsNotContinuedBeginsAnew(t *testing.T) {
-	t.Parallel()
+	simulate(t, testC8_ASurvivorThatIsNotContinuedBeginsAnew)
+}
+
+func testC8_ASurvivorThatIsNotContinuedBeginsAnew(t *testing.T) {
 	c, m := running(t)
 	c.measure(c.leader(four...), m, 2)
 	c.same(four...)

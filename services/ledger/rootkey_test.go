@@ -15,7 +15,10 @@ import (
 // is kept, goes on; its endorser is a stranger everywhere; and each registration is
 // counted for whoever watches.
 func TestN1_AReplicaGoesOnUnderANewRootKey(t *testing.T) {
-	t.Parallel()
+	simulate(t, testN1_AReplicaGoesOnUnderANewRootKey)
+}
+
+func testN1_AReplicaGoesOnUnderANewRootKey(t *testing.T) {
 	c := newCluster(t, statetest.Options{RecordVersion: 2})
 	c.start(four...)
 	via := c.leader(four...)

@@ -29,7 +29,10 @@ import (
 
 // Two of four replicas stop cosigning: ordering goes on, certification does not.
 func TestC3_AnswersWaitForTheCertificate(t *testing.T) {
-	t.Parallel()
+	simulate(t, testC3_AnswersWaitForTheCertificate)
+}
+
+func testC3_AnswersWaitForTheCertificate(t *testing.T) {
 	c, m := running(t)
 	leader := c.leader(four...)
 	first := c.measure(leader, m, 1)
@@ -113,8 +116,9 @@ func TestC3_AnswersWaitForTheCertificate(t *testing.T) {
 	}
 }
 
-func TestC4_AFastLeaderCannotSpeedTime(t *testing.T) {
-	t.Parallel()
+func TestC4_AFastLeaderCannotSpeedTime(t *testing.T) { simulate(t, testC4_AFastLeaderCannotSpeedTime) }
+
+func testC4_AFastLeaderCannotSpeedTime(t *testing.T) {
 	c := newCluster(t, statetest.Options{})
 	c.nodes[four[0]].skew = 24 * time.Hour
 	c.start(four...)
@@ -142,8 +146,9 @@ func (c *cluster) signConfig(m *recordv1.NetworkConfig, newKeys ...crypto.Signer
 		statetest.Root("org-02")}, newKeys...)...)
 }
 
-func TestC6_ChangedLimitsTakeEffect(t *testing.T) {
-	t.Parallel()
+func TestC6_ChangedLimitsTakeEffect(t *testing.T) { simulate(t, testC6_ChangedLimitsTakeEffect) }
+
+func testC6_ChangedLimitsTakeEffect(t *testing.T) {
 	c, m := running(t)
 	via := c.leader(four...)
 	c.measure(via, m, 1)
@@ -173,7 +178,10 @@ func TestC6_ChangedLimitsTakeEffect(t *testing.T) {
 // is certified like any other; then every replica ends, and starts no more. A
 // later build goes on from there. Nobody ends before the slowest has the block.
 func TestC5_ALaterRecordVersionEndsTheReplicas(t *testing.T) {
-	t.Parallel()
+	simulate(t, testC5_ALaterRecordVersionEndsTheReplicas)
+}
+
+func testC5_ALaterRecordVersionEndsTheReplicas(t *testing.T) {
 	c, m := running(t)
 	via := c.leader(four...)
 	c.measure(via, m, 1)
@@ -274,7 +282,10 @@ func (c *cluster) everyReceipt(id, meter string, counters []uint64, epochs int) 
 // one too, so that the new set cannot certify the change: nothing follows until
 // the new one is there. It has the block before it has a vote, and cosigns it.
 func TestC6_ReplacedReplicaNeedsBothQuorums(t *testing.T) {
-	t.Parallel()
+	simulate(t, testC6_ReplacedReplicaNeedsBothQuorums)
+}
+
+func testC6_ReplacedReplicaNeedsBothQuorums(t *testing.T) {
 	joining := statetest.NewReplica("replica-04", "org-03")
 	c := newCluster(t, statetest.Options{}, joining)
 	c.start(four...)
@@ -360,7 +371,10 @@ func copyDir(t *testing.T, from, to string) {
 }
 
 func TestC7_RestoredDiskKeepsQuietPastTheBound(t *testing.T) {
-	t.Parallel()
+	simulate(t, testC7_RestoredDiskKeepsQuietPastTheBound)
+}
+
+func testC7_RestoredDiskKeepsQuietPastTheBound(t *testing.T) {
 	c, m := running(t)
 	c.same(four...)
 	old := c.follower(four...)

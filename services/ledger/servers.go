@@ -35,7 +35,7 @@ type servers struct {
 }
 
 // openServers binds the ports for clients and for the other replicas.
-func (s *Service) openServers(c *Config, m *meters, metrics *prometheus.Registry) error {
+func (s *Service) openServers(c *Config, clock func() time.Time, m *meters, metrics *prometheus.Registry) error {
 	signing, err := identity.ReadKey(c.SigningKey)
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func (s *Service) openServers(c *Config, m *meters, metrics *prometheus.Registry
 		Unreachable: func(id string) bool {
 			return s.orderer.probes.of(id) == ledgerv1.Participation_PARTICIPATION_UNREACHABLE
 		},
-		Fatal: s.damage.report, Log: s.log, Traces: s.traces,
+		Fatal: s.damage.report, Log: s.log, Clock: clock, Traces: s.traces,
 	})
 	api.Register(s.servers.grpc, s.servers.api, replicas)
 	s.servers.serve(serving{certification: true, ordering: true})

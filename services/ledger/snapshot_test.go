@@ -159,7 +159,10 @@ func (c *cluster) crashAtEachStep(id string, partial bool, leastSteps int) {
 // A replica takes a snapshot of a ledger that keeps growing. It is needed for the quorum before it has the history,
 // says what it lacks, resumes the fetch after a restart, and ends as a full copy.
 func TestC2_ReplicaSignsFromASnapshotAndThenFetchesTheHistory(t *testing.T) {
-	t.Parallel()
+	simulate(t, testC2_ReplicaSignsFromASnapshotAndThenFetchesTheHistory)
+}
+
+func testC2_ReplicaSignsFromASnapshotAndThenFetchesTheHistory(t *testing.T) {
 	added := statetest.NewReplica("replica-04", "org-03")
 	c := newCluster(t, statetest.Options{RecordVersion: state.RegisterSince}, added)
 	c.start(four...)
@@ -263,7 +266,10 @@ func TestC2_ReplicaSignsFromASnapshotAndThenFetchesTheHistory(t *testing.T) {
 // A founder that lost its disk gets no right to sign from a snapshot. Once its promise has ended, it signs a tree that
 // extends the genesis block, which it has cosigned again, although it does not have the blocks in between.
 func TestC7_ReplicaThatLostItsDiskKeepsQuietAfterASnapshot(t *testing.T) {
-	t.Parallel()
+	simulate(t, testC7_ReplicaThatLostItsDiskKeepsQuietAfterASnapshot)
+}
+
+func testC7_ReplicaThatLostItsDiskKeepsQuietAfterASnapshot(t *testing.T) {
 	c := newCluster(t, statetest.Options{RecordVersion: state.RegisterSince})
 	c.start(four...)
 	via := c.leader(four...)
@@ -445,8 +451,9 @@ func liars(lie lying, ids ...string) testPeers {
 	}}
 }
 
-func TestSnapshotsOfLyingPeers(t *testing.T) {
-	t.Parallel()
+func TestSnapshotsOfLyingPeers(t *testing.T) { simulate(t, testSnapshotsOfLyingPeers) }
+
+func testSnapshotsOfLyingPeers(t *testing.T) {
 	added := statetest.NewReplica("replica-04", "org-03")
 	c := newCluster(t, statetest.Options{RecordVersion: state.RegisterSince}, added)
 	c.start(four...)
@@ -538,21 +545,24 @@ func TestJoiningFallsBackToAFullReplay(t *testing.T) {
 		"busy peers":       {version: state.RegisterSince, peers: refusing(reason.New(reason.NotReady, "busy"))},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			added := statetest.NewReplica("replica-01", "org-00")
-			c := newCluster(t, statetest.Options{Organisations: 1, RecordVersion: test.version}, added)
-			c.start(four[0])
-			n, log := c.enlist(added, four[0]), new(told)
-			n.log = slog.New(slog.NewTextHandler(log, nil))
-			n.prepare = func(s *Service) {
-				test.peers.Peers = s.joiner.peers
-				s.joiner.peers, s.joiner.pause = test.peers, time.Microsecond
-			}
-			c.start(added.ID)
-			c.same(added.ID)
-			if n.service.ledger.partial() || n.service.joiner.dir.Requested() || len(log.lines("replaying the whole")) != 1 {
-				t.Errorf("it did not give up the snapshot: %q", log.lines(""))
-			}
+			simulate(t, func(t *testing.T) { testFullReplay(t, test.version, test.peers) })
 		})
+	}
+}
+
+func testFullReplay(t *testing.T, version uint32, peers testPeers) {
+	added := statetest.NewReplica("replica-01", "org-00")
+	c := newCluster(t, statetest.Options{Organisations: 1, RecordVersion: version}, added)
+	c.start(four[0])
+	n, log := c.enlist(added, four[0]), new(told)
+	n.log = slog.New(slog.NewTextHandler(log, nil))
+	n.prepare = func(s *Service) {
+		peers.Peers = s.joiner.peers
+		s.joiner.peers, s.joiner.pause = peers, time.Microsecond
+	}
+	c.start(added.ID)
+	c.same(added.ID)
+	if n.service.ledger.partial() || n.service.joiner.dir.Requested() || len(log.lines("replaying the whole")) != 1 {
+		t.Errorf("it did not give up the snapshot: %q", log.lines(""))
 	}
 }

@@ -17,8 +17,9 @@ import (
 // S6: a bundle that is asked for with standing tells of a withdrawal that came after
 // the measurement, whenever the replica was asked before; one that is asked for as
 // ever has today's form.
-func TestS6_ABundleTellsOfAWithdrawal(t *testing.T) {
-	t.Parallel()
+func TestS6_ABundleTellsOfAWithdrawal(t *testing.T) { simulate(t, testS6_ABundleTellsOfAWithdrawal) }
+
+func testS6_ABundleTellsOfAWithdrawal(t *testing.T) {
 	c, m := running(t)
 	via := c.follower(four...)
 	c.measure(via, m, 1)
@@ -59,7 +60,10 @@ func TestS6_ABundleTellsOfAWithdrawal(t *testing.T) {
 
 // S8: a measurement from before the upgrade has a complete standing after more statements than a bundle can list.
 func TestS8_AStandingIsCompleteAfterManyStatements(t *testing.T) {
-	t.Parallel()
+	simulate(t, testS8_AStandingIsCompleteAfterManyStatements)
+}
+
+func testS8_AStandingIsCompleteAfterManyStatements(t *testing.T) {
 	c := newCluster(t, statetest.Options{RecordVersion: state.RegisterSince - 1})
 	c.start(four...)
 	via := c.leader(four...)

@@ -35,7 +35,10 @@ func TestC7_FromWhichHeightAReplicaSigns(t *testing.T) {
 // A disk is rolled back while all others restart: they tell it all the same. Then all
 // restart again and have forgotten: it keeps its promise, and no longer than it must.
 func TestC7_ThePromiseOutlivesEverybodysRestart(t *testing.T) {
-	t.Parallel()
+	simulate(t, testC7_ThePromiseOutlivesEverybodysRestart)
+}
+
+func testC7_ThePromiseOutlivesEverybodysRestart(t *testing.T) {
 	c, m := running(t)
 	c.same(four...)
 	old := c.follower(four...)

@@ -47,8 +47,9 @@ func stated(t *testing.T, c *cluster, client ledgerv1.LedgerServiceClient, reque
 // What a replica says of a meter is what holds today, and whoever asks gets the statements that made it so, also from
 // a
 // replica that has just started and from a stopped one's directory.
-func TestWhatHoldsTodayAndWhy(t *testing.T) {
-	t.Parallel()
+func TestWhatHoldsTodayAndWhy(t *testing.T) { simulate(t, testWhatHoldsTodayAndWhy) }
+
+func testWhatHoldsTodayAndWhy(t *testing.T) {
 	c := newCluster(t, statetest.Options{RecordVersion: 3})
 	c.start(four...)
 	via := c.leader(four...)

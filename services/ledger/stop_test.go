@@ -3,17 +3,22 @@ package ledger
 import (
 	"slices"
 	"testing"
+
+	"github.com/lacre-metrology/lacre/internal/testwait"
 )
 
 // A replica that is stopped between applying a block and receiving its cosignatures still gets the certificate.
 func TestAStoppingReplicaWaitsForItsLastCertificate(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAStoppingReplicaWaitsForItsLastCertificate)
+}
+
+func testAStoppingReplicaWaitsForItsLastCertificate(t *testing.T) {
 	c, m := running(t)
 	c.same(four...)
 	id := c.follower(four...)
 	others := slices.DeleteFunc(slices.Clone(four), func(other string) bool { return other == id })
 	ledger := c.nodes[id].service.ledger
-	ledger.stopTimeout = patience
+	ledger.stopTimeout = testwait.Patience
 
 	// The others order with the replica, but send its cosignatures to an address that has another key.
 	for _, other := range others {

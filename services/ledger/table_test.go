@@ -14,7 +14,10 @@ import (
 // A bundle carries the version of the national table that was in force at the
 // capture, whatever was recorded since; none before the first.
 func TestS2_BundleCarriesTheTableInForceAtTheCapture(t *testing.T) {
-	t.Parallel()
+	simulate(t, testS2_BundleCarriesTheTableInForceAtTheCapture)
+}
+
+func testS2_BundleCarriesTheTableInForceAtTheCapture(t *testing.T) {
 	c := newCluster(t, statetest.Options{})
 	c.start(four...)
 	via := c.leader(four...)

@@ -33,7 +33,7 @@ func (c *cluster) tile(id, path string) (status int, body []byte) {
 	request, err := http.NewRequestWithContext(c.context(), http.MethodGet,
 		"http://"+c.nodes[id].service.TilesAddr().String()+path, http.NoBody)
 	c.must(err)
-	response, err := http.DefaultClient.Do(request)
+	response, err := web.Do(request)
 	c.must(err)
 	defer response.Body.Close()
 	body, err = io.ReadAll(response.Body)
@@ -43,8 +43,9 @@ func (c *cluster) tile(id, path string) (status int, body []byte) {
 
 // Every replica serves the same certified tree, under a checkpoint that a trust
 // bundle accepts.
-func TestEveryReplicaServesTiles(t *testing.T) {
-	t.Parallel()
+func TestEveryReplicaServesTiles(t *testing.T) { simulate(t, testEveryReplicaServesTiles) }
+
+func testEveryReplicaServesTiles(t *testing.T) {
 	c, m := running(t)
 	c.measure(four[0], m, 3)
 	c.same(four...)
@@ -80,8 +81,9 @@ func TestEveryReplicaServesTiles(t *testing.T) {
 
 // Two of four replicas stop cosigning: what is applied and not certified is in
 // no tile, and the checkpoint stays.
-func TestC3_TilesWaitForTheCertificate(t *testing.T) {
-	t.Parallel()
+func TestC3_TilesWaitForTheCertificate(t *testing.T) { simulate(t, testC3_TilesWaitForTheCertificate) }
+
+func testC3_TilesWaitForTheCertificate(t *testing.T) {
 	c, m := running(t)
 	leader := c.leader(four...)
 	c.measure(leader, m, 1)
@@ -127,8 +129,9 @@ func TestC3_TilesWaitForTheCertificate(t *testing.T) {
 
 // Damage that any read finds ends the tiles too: nothing of that disk is to be
 // trusted. What tiles themselves find is in package tiles.
-func TestDamagedReplicaServesNoTiles(t *testing.T) {
-	t.Parallel()
+func TestDamagedReplicaServesNoTiles(t *testing.T) { simulate(t, testDamagedReplicaServesNoTiles) }
+
+func testDamagedReplicaServesNoTiles(t *testing.T) {
 	c, m := running(t)
 	c.measure(four[0], m, 2)
 	c.same(four...)

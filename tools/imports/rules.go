@@ -18,13 +18,15 @@ var mayImport = map[string][]string{
 	"algorithms/abi": {},
 	"algorithms":     {"algorithms/abi"},
 	"core":           {"gen", "algorithms/abi"},
-	"platform":       {"gen", "core", "algorithms/abi", "internal/blocks", "internal/refusal", "internal/roundtrip"},
-	"sandbox":        {"gen", "core", "algorithms/abi", "algorithms"},
-	"meter":          {"gen", "core", "platform", "algorithms/abi", "algorithms"},
+	"platform": {
+		"gen", "core", "algorithms/abi", "internal/blocks", "internal/refusal", "internal/roundtrip", "internal/sockets",
+	},
+	"sandbox": {"gen", "core", "algorithms/abi", "algorithms"},
+	"meter":   {"gen", "core", "platform", "algorithms/abi", "algorithms"},
 	"services/*": {"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit/daily",
 		"audit/receiptcheck", "audit/charging", "internal/pace", "internal/blocks", "internal/mounted",
 		"internal/mirror", "internal/refusal", "internal/roundtrip", "internal/testrand",
-		"internal/edges", "audit/history"}, // the last is one package of audit, not a folder with a row
+		"internal/edges", "internal/sockets", "audit/history"}, // the last is one package of audit, not a folder with a row
 	// the capture times that a statement names
 	"internal/edges": {"gen", "core"},
 	// bills in steps, of several meters and of all meters
@@ -43,6 +45,8 @@ var mayImport = map[string][]string{
 	"internal/drafting": {
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit", "operate",
 	},
+	// listening and dialling, and a network in memory for tests
+	"internal/sockets": {},
 	// the distance to another node
 	"internal/roundtrip": {},
 	// verification against a reference

@@ -71,6 +71,7 @@ type Config struct {
 	StandsStill  func() bool   // reports whether certification has stopped
 	Fatal        func(error)   // stops the node when its disk is damaged
 	Log          *slog.Logger
+	Clock        func() time.Time // decides what is in force today; nil means time.Now
 
 	// Participation returns this replica's assessment of a peer. Unreachable reports whether this replica fails to
 	// connect to the peer's ordering port. Both may be nil.
@@ -109,6 +110,9 @@ type Replica struct {
 
 // New returns both servers.
 func New(c Config) (*Server, *Replica) {
+	if c.Clock == nil {
+		c.Clock = time.Now
+	}
 	s := &Server{Config: c, guard: newGuard(c.Fatal), statements: newStatements(), census: newCensus(),
 		history: c.Store, historyLog: rate.Sometimes{Interval: historyLogEvery}}
 	return s, &Replica{server: s}

@@ -44,7 +44,7 @@ func (s *Server) CountMeters(ctx context.Context) error {
 			counted = admin
 			// The guard reports damage. Any other error is returned later to a caller that asks for the counts.
 			_ = s.Guard(ctx, func(ctx context.Context) error {
-				_, err := s.countMeters(ctx, time.Now().UnixNano())
+				_, err := s.countMeters(ctx, s.Clock().UnixNano())
 				return err
 			})
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/binary"
-	"time"
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -30,7 +29,7 @@ func (s *Server) GetMeter(ctx context.Context, request *ledgerv1.GetMeterRequest
 	if err != nil {
 		return nil, err
 	}
-	current, err := s.registered(request.GetMeterId(), time.Now().UnixNano(), approvals{})
+	current, err := s.registered(request.GetMeterId(), s.Clock().UnixNano(), approvals{})
 	if err != nil {
 		return nil, err
 	}

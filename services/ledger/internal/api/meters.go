@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -25,7 +24,7 @@ import (
 func (s *Server) ListMeters(ctx context.Context, request *ledgerv1.ListMetersRequest) (*ledgerv1.ListMetersResponse,
 	error) {
 	if request.GetCount() {
-		return s.countMeters(ctx, time.Now().UnixNano())
+		return s.countMeters(ctx, s.Clock().UnixNano())
 	}
 	size := int(request.GetPageSize())
 	if size == 0 {
@@ -36,7 +35,7 @@ func (s *Server) ListMeters(ctx context.Context, request *ledgerv1.ListMetersReq
 	}
 	at := request.GetAtUnixNano()
 	if at == 0 {
-		at = time.Now().UnixNano()
+		at = s.Clock().UnixNano()
 	}
 	if wanted := request.GetMeterIds(); len(wanted) > 0 {
 		return s.listMeters(ctx, wanted, at)

@@ -40,6 +40,7 @@ import (
 	"golang.org/x/net/netutil"
 
 	"github.com/lacre-metrology/lacre/core/tlog"
+	"github.com/lacre-metrology/lacre/internal/sockets"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
 )
 
@@ -79,7 +80,7 @@ type Server struct {
 
 // Listen binds an address of the form host:port. Port 0 picks a free port.
 func Listen(address string, c Config) (*Server, error) {
-	listener, err := net.Listen("tcp", address) //nolint:noctx // binding a local address does not block.
+	listener, err := sockets.Listen(net.ListenConfig{}, address)
 	if err != nil {
 		return nil, fmt.Errorf("tiles: %w", err)
 	}

@@ -29,6 +29,7 @@ func BenchmarkOrder(b *testing.B) {
 }
 
 func TestAllReplicasApplyTheSame(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.start(c.ids...)
 	last := ""

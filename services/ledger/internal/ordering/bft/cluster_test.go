@@ -117,7 +117,8 @@ func (s *state) all() ([]ordering.Entry, <-chan struct{}) {
 	return s.entries[:len(s.entries):len(s.entries)], s.changed
 }
 
-// cluster is a set of replicas in this process, over real TLS and real files.
+// cluster is a set of replicas in this process, over real TLS and real files. It cannot run in a synctest bubble:
+// during a view change, SmartBFT holds a mutex while it waits for a ticker, which stops the bubble's clock.
 type cluster struct {
 	t        testing.TB
 	ids      []string

@@ -28,6 +28,7 @@ func unhurried(config *Config) {
 }
 
 func TestTimeoutsFollowTheRoundTrip(t *testing.T) {
+	t.Parallel()
 	const far = 300 * time.Millisecond // longer than Usual().Dial
 	c := newCluster(t, "a", "b", "c", "d")
 	var measured atomic.Int64
@@ -94,6 +95,7 @@ func (c *cluster) askPlaces(from, to string, times int) {
 }
 
 func TestQuestionsShareAConnection(t *testing.T) {
+	t.Parallel()
 	const questions = 100
 	c := newCluster(t, "a", "b")
 	c.tune = unhurried
@@ -112,6 +114,7 @@ func TestQuestionsShareAConnection(t *testing.T) {
 
 // Released builds close the connection after one answer.
 func TestAReplicaThatAnswersOncePerConnection(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b")
 	c.tune = unhurried
 	c.impersonate("b", func(conn net.Conn) {
@@ -125,6 +128,7 @@ func TestAReplicaThatAnswersOncePerConnection(t *testing.T) {
 
 // Two silent replicas of seven use up the whole deadline for fetching if they are always asked first.
 func TestTwoSilentReplicasDoNotPreventCatchingUp(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d", "e", "f", "g")
 	ids := slices.SortedFunc(slices.Values(c.ids), func(a, b string) int { return cmp.Compare(numberOf(a), numberOf(b)) })
 	late := ids[6]
@@ -158,6 +162,7 @@ func TestALargeEntryIsWrittenOnce(t *testing.T) {
 }
 
 func TestLibrariesThatDecideNothingAreRestarted(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.tune = func(config *Config) { config.Timing.ViewChange = 500 * time.Millisecond }
 	for _, n := range c.nodes {

@@ -27,6 +27,7 @@ func altered(parcel []part, m *protos.Message) (other []part) {
 // A replica complains if a proposal that it voted for stays undecided, even if it has no pending requests. The leader
 // may have sent each replica a different proposal.
 func TestALeaderThatGivesEachAnotherProposalFalls(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	var liar atomic.Value
 	liar.Store("")
@@ -51,6 +52,7 @@ func TestALeaderThatGivesEachAnotherProposalFalls(t *testing.T) {
 
 // The library can keep voting while it is blocked on the previous decision.
 func TestAVoteShowsNotThatADecisionWasMade(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.start(c.ids...)
 	c.submit("a", "before")
@@ -74,6 +76,7 @@ func TestAVoteShowsNotThatADecisionWasMade(t *testing.T) {
 // The library sends a request once to the leader and once to all replicas. If both are lost, no other replica would
 // ever complain.
 func TestARequestThatWasLostTwiceIsSentAgain(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	var lost atomic.Int32
 	var cut atomic.Bool

@@ -13,9 +13,11 @@ import (
 
 // Entries submitted to honest replicas are ordered, whatever the leader does.
 func TestTheOrderGoesOnWhileTheLeaderLies(t *testing.T) {
+	t.Parallel()
 	for _, lie := range []fault.Lie{fault.Equivocate, fault.Idle, fault.Censor, fault.Duplicate, fault.BadVote,
 		fault.HigherTerm} {
 		t.Run(string(lie), func(t *testing.T) {
+			t.Parallel()
 			c := newCluster(t, "a", "b", "c", "d")
 			liar := slices.MinFunc(c.ids, func(a, b string) int { // it leads first
 				if numberOf(a) < numberOf(b) {

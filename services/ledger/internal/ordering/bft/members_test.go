@@ -38,6 +38,7 @@ func (c *cluster) follow(replicas []string, ids ...string) {
 }
 
 func TestMembersAreAddedReplacedAndRemovedWhileEntriesAreOrdered(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		next []string
 		stop string // the remaining nodes are a quorum only of the new members
@@ -47,6 +48,7 @@ func TestMembersAreAddedReplacedAndRemovedWhileEntriesAreOrdered(t *testing.T) {
 		"removed":  {[]string{"a", "b", "c"}, "c"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			c := newCluster(t, "a", "b", "c", "d")
 			c.add("e")
 			c.start("a", "b", "c", "d", "e")
@@ -82,6 +84,7 @@ func TestMembersAreAddedReplacedAndRemovedWhileEntriesAreOrdered(t *testing.T) {
 }
 
 func TestARemovedReplicaTakesNoPartAnyMore(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	var started, wentOn, removed, spoke atomic.Bool
 	for _, n := range c.nodes {
@@ -129,8 +132,10 @@ func TestARemovedReplicaTakesNoPartAnyMore(t *testing.T) {
 
 // A replica that missed a change learns of it from the decisions or from a landmark.
 func TestAReplicaThatWasAwayDuringAChangeIsBroughtLevel(t *testing.T) {
+	t.Parallel()
 	for name, missed := range map[string]int{"in the logs": 5, "beyond the logs": 4 * keptDecisions} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			c := newCluster(t, "a", "b", "c", "d")
 			c.add("e")
 			c.tune = func(config *Config) { config.LogBytes = 4000 }
@@ -159,6 +164,7 @@ func TestAReplicaThatWasAwayDuringAChangeIsBroughtLevel(t *testing.T) {
 }
 
 func TestAReplicaWithAnEmptyLogJoinsLate(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.add("e")
 	c.tune = func(config *Config) { config.LogBytes = 4000 }
@@ -181,6 +187,7 @@ func TestAReplicaWithAnEmptyLogJoinsLate(t *testing.T) {
 // The library requires the new quorum's signatures on the last decision, which the old members made. So it could not
 // replace a leader that fails right after a change.
 func TestALeaderFallsRightAfterAChange(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	for _, id := range []string{"e", "f", "g"} {
 		c.add(id)
@@ -198,6 +205,7 @@ func TestALeaderFallsRightAfterAChange(t *testing.T) {
 
 // Rule C6: the certified configuration determines the members, not the leader.
 func TestC6_ALeaderAloneChangesNoMembers(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.start(c.ids...)
 	c.submit("a", "before")
@@ -221,6 +229,7 @@ func TestC6_ALeaderAloneChangesNoMembers(t *testing.T) {
 }
 
 func TestAChangeSurvivesACrashOfAll(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.start(c.ids...)
 	c.submit("a", "before")
@@ -251,6 +260,7 @@ func TestAChangeSurvivesACrashOfAll(t *testing.T) {
 }
 
 func TestARosterThatIsNotCertifiedChangesNothing(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.start(c.ids...)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -266,6 +276,7 @@ func TestARosterThatIsNotCertifiedChangesNothing(t *testing.T) {
 
 // The library drops a request that is pending for some minutes, and does not accept it again.
 func TestAChangeThatTheLibraryForgotIsHandedInAgain(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.start("a")
 	e := c.nodes["a"].engine

@@ -55,6 +55,7 @@ func (a slowApplier) ApplyBatch(entries []ordering.Entry) ([]any, error) {
 
 // The library's view changer deadlocks if its timeout expires while it delivers a proposal of the previous view.
 func TestAViewChangeSurvivesASlowDelivery(t *testing.T) {
+	t.Parallel()
 	const timeout = time.Second
 	c := newCluster(t, "a", "b", "c", "d")
 	// With a long Stuck, a slow replica is not restarted for being behind.
@@ -85,6 +86,7 @@ func TestAViewChangeSurvivesASlowDelivery(t *testing.T) {
 }
 
 func TestARequestThatReachedOnlyOneFollowerIsOrdered(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.tune = onlyWhenTold
 	c.start(c.ids...)
@@ -97,6 +99,7 @@ func TestARequestThatReachedOnlyOneFollowerIsOrdered(t *testing.T) {
 }
 
 func TestARestartedReplicaRemembersAViewWithoutDecisions(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.tune = func(config *Config) { onlyWhenTold(config); config.Timing.Heartbeat = 10 * time.Second }
 	var cut atomic.Bool
@@ -127,6 +130,7 @@ func TestARestartedReplicaRemembersAViewWithoutDecisions(t *testing.T) {
 
 // The library removes decided requests from its pool only if the same session has verified their proposal.
 func TestARequestLeavesThePoolAfterARestart(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.tune = onlyWhenTold
 	var cut atomic.Bool
@@ -148,6 +152,7 @@ func TestARequestLeavesThePoolAfterARestart(t *testing.T) {
 }
 
 func TestAReplicaThatComplainedAloneVotesAgain(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.tune = onlyWhenTold
 	var complained atomic.Bool
@@ -171,6 +176,7 @@ func TestAReplicaThatComplainedAloneVotesAgain(t *testing.T) {
 }
 
 func TestTheLeaderAfterNextTakesOver(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d", "e", "f", "g")
 	c.tune = func(config *Config) { config.Timing.ViewChange = time.Second }
 	running := c.inTurn()[2:]
@@ -180,6 +186,7 @@ func TestTheLeaderAfterNextTakesOver(t *testing.T) {
 }
 
 func TestAReplicaFindsTheViewOfAnIdleNetwork(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	late := c.inTurn()[3]
 	c.drop(func(_, to string, m *protos.Message) bool {
@@ -194,6 +201,7 @@ func TestAReplicaFindsTheViewOfAnIdleNetwork(t *testing.T) {
 }
 
 func TestAReplicaSkipsTheViewChangesThatItMissed(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.tune = func(config *Config) { config.Timing.ViewChange = time.Second }
 	turn := c.inTurn()

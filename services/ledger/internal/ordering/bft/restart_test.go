@@ -10,6 +10,7 @@ import (
 
 // A view change needs the exact bytes of the last decision.
 func TestAViewChangesAfterAllHaveStoppedAtOnce(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.start(c.ids...)
 	c.submit("a", "before")
@@ -31,8 +32,12 @@ func TestAViewChangesAfterAllHaveStoppedAtOnce(t *testing.T) {
 
 // A proposal that a quorum has prepared must be decided after a restart, with its entries.
 func TestAnEntryThatWasPreparedSurvivesACrashOfAll(t *testing.T) {
+	t.Parallel()
 	for name, changing := range map[string]bool{"in a view": false, "in a view change": true} {
-		t.Run(name, func(t *testing.T) { preparedSurvives(t, changing) })
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			preparedSurvives(t, changing)
+		})
 	}
 }
 
@@ -97,6 +102,7 @@ func preparedSurvives(t *testing.T, changing bool) {
 
 // A library that restarts with a proposal in flight does not notice that the others have decided it.
 func TestAReplicaThatLacksTheLastEntryNotices(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	var cut atomic.Bool
 	for _, n := range c.nodes {
@@ -127,6 +133,7 @@ func TestAReplicaThatLacksTheLastEntryNotices(t *testing.T) {
 // A replica that is further behind than the others' logs reach fetches the state at a landmark that F+1 replicas
 // report.
 func TestAReplicaThatWasAwayForLongIsBroughtLevel(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.tune = func(config *Config) { config.LogBytes = 4000 }
 	c.start(c.ids...)
@@ -154,6 +161,7 @@ func TestAReplicaThatWasAwayForLongIsBroughtLevel(t *testing.T) {
 
 // The library sends each vote only once.
 func TestLostVotesAreSentAgain(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	var cut atomic.Bool
 	for _, n := range c.nodes {

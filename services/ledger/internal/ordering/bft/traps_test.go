@@ -39,6 +39,7 @@ func kept(parcel []part, without byte) (rest []part) {
 }
 
 func TestTheOthersGoOnWithoutTheLeader(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.start(c.ids...)
 	c.submit("a", "before")
@@ -52,6 +53,7 @@ func TestTheOthersGoOnWithoutTheLeader(t *testing.T) {
 }
 
 func TestALeaderThatOrdersNothingFalls(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	var liar atomic.Value
 	liar.Store("")
@@ -74,6 +76,7 @@ func TestALeaderThatOrdersNothingFalls(t *testing.T) {
 
 // The library deadlocks if its view is aborted just as it decides.
 func TestALibraryThatStandsStillIsStartedAgain(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	var mu sync.Mutex
 	late := "" // the node whose commits are delayed
@@ -134,6 +137,7 @@ func TestALibraryThatStandsStillIsStartedAgain(t *testing.T) {
 
 // A panic of the library stops neither the process nor the replica's voting.
 func TestAPanicOfTheLibraryStartsItAgain(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.start(c.ids...)
 	c.submit("a", "before")
@@ -152,6 +156,7 @@ func TestAPanicOfTheLibraryStartsItAgain(t *testing.T) {
 
 // A peer that is asked first and never answers must not keep a replica from catching up.
 func TestASilentReplicaHoldsNobodyUp(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.start(c.ids...)
 	c.submit("a", "before")
@@ -165,6 +170,7 @@ func TestASilentReplicaHoldsNobodyUp(t *testing.T) {
 	config.Listener = c.network.Listen(t, "a")
 	silent := link.New(config, func(_ string, conn net.Conn) { <-t.Context().Done(); _ = conn.Close() })
 	silent.Serve()
+	t.Cleanup(silent.Close)
 	c.start("d")
 	c.submit("b", "after") // needs the votes of all three
 	c.same("after", "b", "c", "d")
@@ -172,6 +178,7 @@ func TestASilentReplicaHoldsNobodyUp(t *testing.T) {
 
 // A request that was ordered while its replica was behind leaves the pool.
 func TestWhatWasOrderedMeanwhileIsNotComplainedAbout(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	var deaf atomic.Value
 	deaf.Store("")
@@ -205,6 +212,7 @@ func TestWhatWasOrderedMeanwhileIsNotComplainedAbout(t *testing.T) {
 // One complaint has no effect. A leader that censors a replica's requests is replaced only if the other replicas wait
 // for those requests too.
 func TestALeaderThatPassesOneReplicaOverFalls(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	var censor atomic.Value
 	censor.Store("")
@@ -230,6 +238,7 @@ func TestALeaderThatPassesOneReplicaOverFalls(t *testing.T) {
 // An honest replica may vote for two entries at one sequence, so a vote must not be valid as any other signature of
 // the same key.
 func TestAVoteIsNoOtherSignature(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.start("a")
 	n := c.nodes["a"]
@@ -253,6 +262,7 @@ func TestAVoteIsNoOtherSignature(t *testing.T) {
 
 // A replica whose disk was rolled back could vote a second time (rule C7).
 func TestC7_AReplicaWithAnOldDiskVotesForNothingThatItMayHaveVotedFor(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	d := c.nodes["d"]
 	var silent, early atomic.Bool
@@ -280,6 +290,7 @@ func TestC7_AReplicaWithAnOldDiskVotesForNothingThatItMayHaveVotedFor(t *testing
 
 // A replica fetches a missing entry, because a quorum may need its vote.
 func TestMissingBytesAreFetched(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.start("a", "b", "c")
 	c.submit("a", "before")
@@ -300,6 +311,7 @@ func TestMissingBytesAreFetched(t *testing.T) {
 }
 
 func TestABarrierComesAfterWhatWasOrdered(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.start(c.ids...)
 	c.submit("a", "ordered")
@@ -317,6 +329,7 @@ func TestABarrierComesAfterWhatWasOrdered(t *testing.T) {
 func (e *Engine) complain() { e.sessions.present.Load().consensus.Complain(math.MaxUint64, true) }
 
 func TestALeaderFallsWhenAQuorumComplains(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.start(c.ids...)
 	c.submit("a", "before")

@@ -17,6 +17,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/lacre-metrology/lacre/internal/sockets"
 )
 
 const (
@@ -96,7 +98,7 @@ func (c *peerConn) Close() error {
 func New(config Config, accepted func(peer string, conn net.Conn)) *Links {
 	if config.Dial == nil {
 		config.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-			return (&net.Dialer{Control: setUserTimeout}).DialContext(ctx, "tcp", address)
+			return sockets.Dial(ctx, net.Dialer{Control: setUserTimeout}, address)
 		}
 	}
 	server := config.TLS.ServerConfig.Clone()

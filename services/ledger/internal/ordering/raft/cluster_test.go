@@ -15,6 +15,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
+	"github.com/lacre-metrology/lacre/internal/sockets/socketstest"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/link/linktest"
@@ -38,6 +39,9 @@ func testLogger(id string) *slog.Logger {
 	}
 	return slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: slog.LevelDebug})).With("node", id)
 }
+
+// simulate runs a cluster test on a simulated clock and network.
+var simulate = socketstest.Simulate
 
 // cluster is a set of nodes in this process, over real TLS and raft-wal.
 type cluster struct {

@@ -8,7 +8,9 @@ import (
 	"github.com/lacre-metrology/lacre/internal/testwait"
 )
 
-func TestTimeoutsFollowTheRoundTrip(t *testing.T) {
+func TestTimeoutsFollowTheRoundTrip(t *testing.T) { simulate(t, testTimeoutsFollowTheRoundTrip) }
+
+func testTimeoutsFollowTheRoundTrip(t *testing.T) {
 	if got := LAN().at(100 * time.Millisecond); got != LAN() {
 		t.Errorf("at 100 ms the timing is %+v, want %+v", got, LAN())
 	}

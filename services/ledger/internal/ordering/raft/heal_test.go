@@ -22,6 +22,10 @@ import (
 // goroutine, the heartbeat would raise the term under the leader, which would
 // then append what it has queued as if it led in its successor's term.
 func TestR1_AHeartbeatWaitsForTheLogWrite(t *testing.T) {
+	simulate(t, testR1_AHeartbeatWaitsForTheLogWrite)
+}
+
+func testR1_AHeartbeatWaitsForTheLogWrite(t *testing.T) {
 	ids := []string{"a", "b", "c"}
 	c := newCluster(t, nil, ids...)
 	gates := make(map[string]*gate)
@@ -97,6 +101,7 @@ func TestR1_AHeartbeatWaitsForTheLogWrite(t *testing.T) {
 // same, and everything that was acknowledged. LACRE_HEAL_ROUNDS sets how many
 // partitions.
 func TestR1_PartitionsHealWithoutDivergence(t *testing.T) {
+	t.Parallel() // not simulated: the clients never pause, so a bubble's clock would not advance
 	seed := testseed.New(t)
 	rounds := 2
 	if s := os.Getenv("LACRE_HEAL_ROUNDS"); s != "" {

@@ -64,10 +64,12 @@ func TestR1_ALeaderThatIsBackWritesNothingInItsSuccessorsTerm(t *testing.T) {
 		"without rule R1 (#695)": {diverges: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			diverged := provoke695(t, c.wrapped)
-			if diverged != c.diverges {
-				t.Errorf("the logs differ: %v, want %v", diverged, c.diverges)
-			}
+			simulate(t, func(t *testing.T) {
+				diverged := provoke695(t, c.wrapped)
+				if diverged != c.diverges {
+					t.Errorf("the logs differ: %v, want %v", diverged, c.diverges)
+				}
+			})
 		})
 	}
 }

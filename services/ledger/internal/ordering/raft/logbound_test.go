@@ -13,7 +13,9 @@ import (
 
 // Large entries are removed long before there are TrailingLogs of them. A replica that missed them catches up from a
 // pointer, and every replica restarts from its shortened log.
-func TestLogIsBoundedInBytes(t *testing.T) {
+func TestLogIsBoundedInBytes(t *testing.T) { simulate(t, testLogIsBoundedInBytes) }
+
+func testLogIsBoundedInBytes(t *testing.T) {
 	const limit, entryBytes, entries = 1 << 20, 50_000, 80
 	ids := []string{"a", "b", "c"}
 	c := newCluster(t, func(config *Config) { config.LogBytes = limit }, ids...)

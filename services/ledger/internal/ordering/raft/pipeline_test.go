@@ -251,7 +251,9 @@ func TestASenderIsLetGo(t *testing.T) {
 
 // In a cluster whose library would say nothing for longer than the test waits, new
 // entries leave and followers apply what the leader has committed.
-func TestFollowersHearOfACommitAtOnce(t *testing.T) {
+func TestFollowersHearOfACommitAtOnce(t *testing.T) { simulate(t, testFollowersHearOfACommitAtOnce) }
+
+func testFollowersHearOfACommitAtOnce(t *testing.T) {
 	ids := []string{"a", "b", "c"}
 	var opened atomic.Int64
 	c := newCluster(t, func(config *Config) {

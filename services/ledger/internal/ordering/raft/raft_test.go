@@ -18,6 +18,10 @@ import (
 )
 
 func TestEntriesApplyEquallyOnAllReplicas(t *testing.T) {
+	simulate(t, testEntriesApplyEquallyOnAllReplicas)
+}
+
+func testEntriesApplyEquallyOnAllReplicas(t *testing.T) {
 	ids := []string{"a", "b", "c"}
 	c := newCluster(t, func(config *Config) { // the leader must keep its lease while a busy machine sends 3 MiB
 		config.Timing.Heartbeat, config.Timing.Election = 3*time.Second, 3*time.Second
@@ -60,6 +64,7 @@ func TestEntriesApplyEquallyOnAllReplicas(t *testing.T) {
 }
 
 func TestNothingIsLostWhenTheLeaderDies(t *testing.T) {
+	t.Parallel()
 	ids := []string{"a", "b", "c"}
 	c := newCluster(t, nil, ids...)
 	c.start(ids...)
@@ -86,6 +91,10 @@ func TestNothingIsLostWhenTheLeaderDies(t *testing.T) {
 }
 
 func TestAProposalsFateIsUnknownWhenTheLeadIsLost(t *testing.T) {
+	simulate(t, testAProposalsFateIsUnknownWhenTheLeadIsLost)
+}
+
+func testAProposalsFateIsUnknownWhenTheLeadIsLost(t *testing.T) {
 	ids := []string{"a", "b", "c"}
 	c := newCluster(t, nil, ids...)
 	c.start(ids...)
@@ -106,7 +115,9 @@ func TestAProposalsFateIsUnknownWhenTheLeadIsLost(t *testing.T) {
 }
 
 // Who is past a barrier has applied all before it, and led the others meanwhile.
-func TestBarrier(t *testing.T) {
+func TestBarrier(t *testing.T) { simulate(t, testBarrier) }
+
+func testBarrier(t *testing.T) {
 	ids := []string{"a", "b", "c"}
 	c := newCluster(t, nil, ids...)
 	c.start(ids...)
@@ -137,7 +148,9 @@ func TestBarrier(t *testing.T) {
 	}
 }
 
-func TestRunHandsTheLeadOver(t *testing.T) {
+func TestRunHandsTheLeadOver(t *testing.T) { simulate(t, testRunHandsTheLeadOver) }
+
+func testRunHandsTheLeadOver(t *testing.T) {
 	ids := []string{"a", "b", "c"}
 	c := newCluster(t, nil, ids...)
 	handed := make(chan string, 100)
@@ -167,7 +180,9 @@ func TestRunHandsTheLeadOver(t *testing.T) {
 	c.propose("y", slices.DeleteFunc(ids, func(id string) bool { return id == old.id })...)
 }
 
-func TestTransferLeadership(t *testing.T) {
+func TestTransferLeadership(t *testing.T) { simulate(t, testTransferLeadership) }
+
+func testTransferLeadership(t *testing.T) {
 	ids := []string{"a", "b", "c"}
 	c := newCluster(t, nil, ids...)
 	c.start(ids...)
@@ -187,7 +202,9 @@ func TestTransferLeadership(t *testing.T) {
 	}
 }
 
-func TestRestartSkipsAppliedEntries(t *testing.T) {
+func TestRestartSkipsAppliedEntries(t *testing.T) { simulate(t, testRestartSkipsAppliedEntries) }
+
+func testRestartSkipsAppliedEntries(t *testing.T) {
 	c := newCluster(t, nil, "a")
 	var want []string
 	for life := range 3 {
@@ -208,7 +225,9 @@ func TestRestartSkipsAppliedEntries(t *testing.T) {
 	}
 }
 
-func TestBootstrapIsExplicitAndOnce(t *testing.T) {
+func TestBootstrapIsExplicitAndOnce(t *testing.T) { simulate(t, testBootstrapIsExplicitAndOnce) }
+
+func testBootstrapIsExplicitAndOnce(t *testing.T) {
 	c := newCluster(t, nil, "a")
 	n := c.nodes["a"]
 	if err := Bootstrap(n.dir, []string{"a"}, testLogger("a")); !errors.Is(err, ordering.ErrNotEmpty) {
@@ -234,7 +253,9 @@ func TestConfigReportsAllErrorsAtOnce(t *testing.T) {
 	}
 }
 
-func TestSetMembers(t *testing.T) {
+func TestSetMembers(t *testing.T) { simulate(t, testSetMembers) }
+
+func testSetMembers(t *testing.T) {
 	ids := []string{"a", "b", "c"}
 	c := newCluster(t, nil, ids...)
 	c.start(ids...)
@@ -307,7 +328,9 @@ func TestNextChange(t *testing.T) {
 	}
 }
 
-func TestSnapshotIsAPointer(t *testing.T) {
+func TestSnapshotIsAPointer(t *testing.T) { simulate(t, testSnapshotIsAPointer) }
+
+func testSnapshotIsAPointer(t *testing.T) {
 	ids := []string{"a", "b", "c"}
 	c := newCluster(t, func(config *Config) {
 		config.TrailingLogs = NoTrailingLogs
@@ -402,6 +425,10 @@ func (a *toldOf) ApplyBatch(entries []ordering.Entry) ([]any, error) {
 
 // Leader and followers are told of each entry before they are given the very same slice.
 func TestAnEntryIsToldOfBeforeItIsApplied(t *testing.T) {
+	simulate(t, testAnEntryIsToldOfBeforeItIsApplied)
+}
+
+func testAnEntryIsToldOfBeforeItIsApplied(t *testing.T) {
 	ids := []string{"a", "b", "c"}
 	all := make(map[string]*toldOf)
 	c := newCluster(t, func(config *Config) {

@@ -142,6 +142,10 @@ func TestR2_TheLogKnowsTheSnapshotsLastEntry(t *testing.T) {
 }
 
 func TestR2_AnotherEntryAtAnAppliedIndexStopsTheNode(t *testing.T) {
+	simulate(t, testR2_AnotherEntryAtAnAppliedIndexStopsTheNode)
+}
+
+func testR2_AnotherEntryAtAnAppliedIndexStopsTheNode(t *testing.T) {
 	c := newCluster(t, nil, "a")
 	c.prepare("b")
 	c.start("a")
@@ -169,6 +173,7 @@ func TestR2_AnotherEntryAtAnAppliedIndexStopsTheNode(t *testing.T) {
 }
 
 func TestR2_AStartComparesLogAndState(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		name   string
 		change func(t *testing.T, n *node)
@@ -196,33 +201,39 @@ func TestR2_AStartComparesLogAndState(t *testing.T) {
 		}, true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			c := newCluster(t, nil, "a")
-			c.start("a")
-			for i := range 3 {
-				c.propose(fmt.Sprint(i), "a")
-			}
-			n := c.nodes["a"]
-			c.kill("a")
-			test.change(t, n)
-			if test.later {
+			simulate(t, func(t *testing.T) {
+				c := newCluster(t, nil, "a")
 				c.start("a")
-				if err := n.end(t); reason.Of(err) != reason.DataLoss {
-					t.Fatalf("Run: %v, want DATA_LOSS", err)
+				for i := range 3 {
+					c.propose(fmt.Sprint(i), "a")
 				}
-				return
-			}
-			engine, err := Open(testContext(t), c.config(n))
-			if err == nil {
-				_ = engine.Close()
-			}
-			if reason.Of(err) != reason.DataLoss {
-				t.Fatalf("Open: %v, want DATA_LOSS", err)
-			}
+				n := c.nodes["a"]
+				c.kill("a")
+				test.change(t, n)
+				if test.later {
+					c.start("a")
+					if err := n.end(t); reason.Of(err) != reason.DataLoss {
+						t.Fatalf("Run: %v, want DATA_LOSS", err)
+					}
+					return
+				}
+				engine, err := Open(testContext(t), c.config(n))
+				if err == nil {
+					_ = engine.Close()
+				}
+				if reason.Of(err) != reason.DataLoss {
+					t.Fatalf("Open: %v, want DATA_LOSS", err)
+				}
+			})
 		})
 	}
 }
 
 func TestR3_AHangingWriteEndsTheProcess(t *testing.T) {
+	simulate(t, testR3_AHangingWriteEndsTheProcess)
+}
+
+func testR3_AHangingWriteEndsTheProcess(t *testing.T) {
 	c := newCluster(t, func(config *Config) { config.LogWriteDeadline = 100 * time.Millisecond }, "a")
 	n := c.nodes["a"]
 	g := gated(n)
@@ -238,7 +249,9 @@ func TestR3_AHangingWriteEndsTheProcess(t *testing.T) {
 	}
 }
 
-func TestR3_AFailedWriteStopsTheNode(t *testing.T) {
+func TestR3_AFailedWriteStopsTheNode(t *testing.T) { simulate(t, testR3_AFailedWriteStopsTheNode) }
+
+func testR3_AFailedWriteStopsTheNode(t *testing.T) {
 	c := newCluster(t, nil, "a")
 	g := gated(c.nodes["a"])
 	c.start("a")
@@ -268,50 +281,56 @@ func (f failingTerms) SetUint64(key []byte, value uint64) error {
 // The library panics when it cannot write its term: on a full disk the process
 // would crash at each start, and say nothing that an operator can read.
 func TestR3_ATermThatCannotBeWrittenStopsTheNodeWithoutAPanic(t *testing.T) {
+	t.Parallel()
 	for name, left := range map[string]int64{"at the start": 0, "at the election": 1} {
 		t.Run(name, func(t *testing.T) {
-			c := newCluster(t, nil, "a")
-			n := c.nodes["a"]
-			terms := new(atomic.Int64)
-			terms.Store(left)
-			n.seams.log = func(store logStore) logStore { return failingTerms{store, terms} }
-			engine, err := open(testContext(t), c.config(n), n.seams)
-			if err == nil {
-				err = engine.Run(testContext(t))
-			}
-			if !errors.Is(err, errDisk) {
-				t.Errorf("the node stops with %v, want %v", err, errDisk)
-			}
+			simulate(t, func(t *testing.T) {
+				c := newCluster(t, nil, "a")
+				n := c.nodes["a"]
+				terms := new(atomic.Int64)
+				terms.Store(left)
+				n.seams.log = func(store logStore) logStore { return failingTerms{store, terms} }
+				engine, err := open(testContext(t), c.config(n), n.seams)
+				if err == nil {
+					err = engine.Run(testContext(t))
+				}
+				if !errors.Is(err, errDisk) {
+					t.Errorf("the node stops with %v, want %v", err, errDisk)
+				}
+			})
 		})
 	}
 }
 
 func TestR4_AFailedBatchStopsTheNodeAndIsAppliedOnce(t *testing.T) {
+	t.Parallel()
 	for name, arm := range map[string]func(*memory){
 		"lost":                            func(m *memory) { m.failBefore = errDisk },
 		"persisted, but the answer is no": func(m *memory) { m.failAfter = errDisk },
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newCluster(t, nil, "a")
-			c.start("a")
-			c.propose("0", "a")
-			n := c.nodes["a"]
-			n.state.mu.Lock()
-			arm(n.state)
-			n.state.mu.Unlock()
-			ctx := testContext(t)
-			_, err := n.engine.Submit(ctx, []byte("1")).Wait(ctx)
-			if err == nil {
-				t.Fatal("the proposal succeeded")
-			}
-			if err := n.end(t); !errors.Is(err, errDisk) {
-				t.Fatalf("Run: %v, want %v", err, errDisk)
-			}
-			c.start("a")
-			c.propose("2", "a")
-			if got, want := n.state.texts(), []string{"0", "1", "2"}; !slices.Equal(got, want) {
-				t.Fatalf("applied %q, want %q", got, want)
-			}
+			simulate(t, func(t *testing.T) {
+				c := newCluster(t, nil, "a")
+				c.start("a")
+				c.propose("0", "a")
+				n := c.nodes["a"]
+				n.state.mu.Lock()
+				arm(n.state)
+				n.state.mu.Unlock()
+				ctx := testContext(t)
+				_, err := n.engine.Submit(ctx, []byte("1")).Wait(ctx)
+				if err == nil {
+					t.Fatal("the proposal succeeded")
+				}
+				if err := n.end(t); !errors.Is(err, errDisk) {
+					t.Fatalf("Run: %v, want %v", err, errDisk)
+				}
+				c.start("a")
+				c.propose("2", "a")
+				if got, want := n.state.texts(), []string{"0", "1", "2"}; !slices.Equal(got, want) {
+					t.Fatalf("applied %q, want %q", got, want)
+				}
+			})
 		})
 	}
 }

@@ -48,6 +48,10 @@ func receiver(t testing.TB, c *cluster, id string) (tr *transport, arrived func(
 }
 
 func TestR0_AMessageNamesTheCertificatesNode(t *testing.T) {
+	simulate(t, testR0_AMessageNamesTheCertificatesNode)
+}
+
+func testR0_AMessageNamesTheCertificatesNode(t *testing.T) {
 	c := newCluster(t, nil, "a", "b", "c")
 	_, arrived := receiver(t, c, "a")
 	b := c.stranger("b")
@@ -157,6 +161,10 @@ func install(c *cluster, from, to string, term, index uint64, b []byte) error {
 }
 
 func TestR0_ASnapshotNeverDiscardsBlocks(t *testing.T) {
+	simulate(t, testR0_ASnapshotNeverDiscardsBlocks)
+}
+
+func testR0_ASnapshotNeverDiscardsBlocks(t *testing.T) {
 	c := newCluster(t, nil, "a")
 	c.prepare("b")
 	c.start("a")
@@ -202,6 +210,10 @@ func TestR0_ASnapshotNeverDiscardsBlocks(t *testing.T) {
 }
 
 func TestR1_HeartbeatsTakeTheOrdinaryWay(t *testing.T) {
+	simulate(t, testR1_HeartbeatsTakeTheOrdinaryWay)
+}
+
+func testR1_HeartbeatsTakeTheOrdinaryWay(t *testing.T) {
 	c := newCluster(t, nil, "a", "b")
 	a, arrived := receiver(t, c, "a")
 	a.SetHeartbeatHandler(func(rpc hraft.RPC) {
@@ -283,6 +295,10 @@ func TestR5_OnlyRegisteredReplicasConnect(t *testing.T) {
 }
 
 func TestR5_ADialledReplicaIsTheOneWanted(t *testing.T) {
+	simulate(t, testR5_ADialledReplicaIsTheOneWanted)
+}
+
+func testR5_ADialledReplicaIsTheOneWanted(t *testing.T) {
 	c := newCluster(t, nil, "a", "b", "c")
 	receiver(t, c, "c")
 	b := c.stranger("b")
@@ -295,6 +311,10 @@ func TestR5_ADialledReplicaIsTheOneWanted(t *testing.T) {
 }
 
 func TestR5_RecheckClosesConnectionsOfRevokedReplicas(t *testing.T) {
+	simulate(t, testR5_RecheckClosesConnectionsOfRevokedReplicas)
+}
+
+func testR5_RecheckClosesConnectionsOfRevokedReplicas(t *testing.T) {
 	c := newCluster(t, nil, "a", "b", "c")
 	a, _ := receiver(t, c, "a")
 	send := func(from *transport, id string) error {

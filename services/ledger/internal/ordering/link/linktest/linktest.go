@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lacre-metrology/lacre/internal/sockets"
+	"github.com/lacre-metrology/lacre/internal/sockets/socketstest"
 	"github.com/lacre-metrology/lacre/internal/testrand"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/link"
 )
@@ -85,7 +87,8 @@ func NewNetwork() *Network {
 // Listen opens a dedicated port for a node.
 func (n *Network) Listen(t testing.TB, id string) net.Listener {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0") //nolint:noctx // binding a local address does not block.
+	address, _ := socketstest.Address(t)
+	listener, err := sockets.Listen(net.ListenConfig{}, address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -131,7 +134,7 @@ func (n *Network) Resolve(id string) (string, error) {
 // Dialler returns the link.Config.Dial function for a node.
 func (n *Network) Dialler(from string) func(context.Context, string) (net.Conn, error) {
 	return func(ctx context.Context, address string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+		conn, err := sockets.Dial(ctx, net.Dialer{}, address)
 		if err != nil {
 			return nil, err
 		}

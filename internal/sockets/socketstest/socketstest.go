@@ -1,0 +1,145 @@
+// Package socketstest provides a TCP network in memory, on which whole nodes can run inside a synctest bubble.
+//
+// Source: docs/testing.md, "Simulated time".
+//
+// Invariants:
+//   - Every wait is durable in the sense of package synctest.
+//   - Writes never block. A blocked write would hold the mutex of a TLS connection, which stops a bubble's clock.
+package socketstest
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"net"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+
+	"github.com/lacre-metrology/lacre/internal/sockets"
+)
+
+// backlog is the number of connections that can wait for Accept.
+const backlog = 4096
+
+var onSockets = flag.Bool("sockets", false, "run simulated tests on real sockets and the real clock")
+
+var (
+	created atomic.Uint32 // the number of hosts in this process
+	hosts   sync.Map      // the *testing.T of a bubble -> *host
+)
+
+// Simulate runs a parallel test in a synctest bubble, whose clock advances only while every goroutine waits. A busy
+// machine or a slow disk therefore cannot cause an election or a timeout, and waiting takes no time. With the flag
+// -sockets, the test runs outside a bubble.
+func Simulate(t *testing.T, test func(*testing.T)) {
+	t.Parallel()
+	if *onSockets {
+		test(t)
+		return
+	}
+	synctest.Test(t, func(t *testing.T) {
+		n := created.Add(1)
+		h := &host{
+			ip:        netip.AddrFrom4([4]byte{127, 128 | byte(n>>16), byte(n >> 8), byte(n)}),
+			listeners: make(map[netip.AddrPort]*listener),
+		}
+		t.Cleanup(sockets.Attach(h.ip.String(), h))
+		hosts.Store(t, h)
+		t.Cleanup(func() { hosts.Delete(t) })
+		test(t)
+	})
+}
+
+// Address returns an unused address for the functions of package sockets. Inside Simulate, its port exists only in
+// memory and simulated is true. Elsewhere it is port 0 of the loopback interface.
+func Address(t testing.TB) (address string, simulated bool) {
+	value, _ := hosts.Load(t)
+	if h, ok := value.(*host); ok {
+		return h.unused().String(), true
+	}
+	return "127.0.0.1:0", false
+}
+
+// host is a loopback address whose ports exist only in memory.
+type host struct {
+	ip netip.Addr
+
+	mu        sync.Mutex
+	lastPort  uint16
+	listeners map[netip.AddrPort]*listener
+}
+
+func (h *host) unused() netip.AddrPort {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.lastPort = max(h.lastPort+1, 1024)
+	return netip.AddrPortFrom(h.ip, h.lastPort)
+}
+
+// Listen implements sockets.Network.
+func (h *host) Listen(address string) (net.Listener, error) {
+	at, err := netip.ParseAddrPort(address)
+	if err != nil {
+		return nil, err
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.listeners[at] != nil {
+		return nil, fmt.Errorf("listen %s: %w", at, syscall.EADDRINUSE)
+	}
+	h.listeners[at] = &listener{host: h, at: at, pending: make(chan *conn, backlog)}
+	return h.listeners[at], nil
+}
+
+// Dial implements sockets.Network. As with TCP, it succeeds before the listener accepts the connection.
+func (h *host) Dial(ctx context.Context, address string) (net.Conn, error) {
+	to, err := netip.ParseAddrPort(address)
+	if err != nil {
+		return nil, err
+	}
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	near, far := pair(net.TCPAddrFromAddrPort(h.unused()), net.TCPAddrFromAddrPort(to))
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	l := h.listeners[to]
+	if l == nil || len(l.pending) == backlog {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Addr: far.local, Err: syscall.ECONNREFUSED}
+	}
+	l.pending <- far
+	return near, nil
+}
+
+type listener struct {
+	host    *host
+	at      netip.AddrPort
+	pending chan *conn // closed by Close
+}
+
+func (l *listener) Accept() (net.Conn, error) {
+	if c, ok := <-l.pending; ok {
+		return c, nil
+	}
+	return nil, net.ErrClosed
+}
+
+func (l *listener) Close() error {
+	l.host.mu.Lock()
+	defer l.host.mu.Unlock()
+	if l.host.listeners[l.at] != l {
+		return net.ErrClosed
+	}
+	delete(l.host.listeners, l.at)
+	close(l.pending)
+	for c := range l.pending {
+		_ = c.Close() // the first Close never fails
+	}
+	return nil
+}
+
+func (l *listener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.at) }
