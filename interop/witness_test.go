@@ -21,7 +21,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"filippo.io/torchwood"
 	cosignature "github.com/transparency-dev/formats/note"
@@ -173,32 +172,20 @@ func lite(t *testing.T, name, origin, logKey string) others {
 	if err := server.Start(); err != nil {
 		t.Fatal(err)
 	}
-	ended := make(chan struct{})
-	go func() {
-		_ = server.Wait() // it is interrupted
-		close(ended)
-	}()
+	running := watch(server, &says)
 	t.Cleanup(func() {
-		<-ended
+		<-running.ended // it is interrupted
 		if t.Failed() {
 			t.Logf("litewitness says\n%s", says.String())
 		}
 	})
-	late := time.After(5 * time.Minute)
-	for tick := time.NewTicker(20 * time.Millisecond); ; {
+	running.until(t, "litewitness listens", func() error {
 		connection, err := net.Dial("tcp", address)
-		if err == nil {
-			connection.Close()
-			break
+		if err != nil {
+			return err
 		}
-		select {
-		case <-tick.C:
-		case <-ended:
-			t.Fatalf("litewitness has ended: %v", err)
-		case <-late:
-			t.Fatalf("litewitness does not listen: %v", err)
-		}
-	}
+		return connection.Close()
+	})
 	signer, err := torchwood.NewCosignatureSigner(name, private)
 	if err != nil {
 		t.Fatal(err)
@@ -305,12 +292,12 @@ func TestOthersWitnessTheNetwork(t *testing.T) {
 	tool(t, lacre, "meter", "register", "witnessed", "--network", dir, "--key",
 		filepath.Join(dir, "keys", "notified-body.pem"),
 		"--spacing", "2000", "--rate", "1000")
-	for range 2 {
+	for i := range 2 {
 		if err := json.Unmarshal(tool(t, lacre, feed...), &round); err != nil {
 			t.Fatal(err)
 		}
 		sizes[round.Size] = true
-		tool(t, lacre, "meter", "simulate", "witnessed", "--passes", "3", "--network", dir)
+		tool(t, lacre, "meter", "simulate", "witnessed", "--passes", "3", "--seed", strconv.Itoa(1+i), "--network", dir)
 	}
 	if len(sizes) != 2 {
 		t.Errorf("the ledger did not grow: %v", sizes)
