@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"os"
 	"runtime/debug"
+	"strings"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -34,6 +36,10 @@ func hugePages() {
 //
 //go:noinline
 func adviseHeap() {
-	piece := make([]byte, hugeHeapBytes)
-	_ = unix.Madvise(piece, unix.MADV_HUGEPAGE) // small pages work too
+	// make would clear the whole piece if Go had used any of its pages before. A Builder does not clear its buffer.
+	var b strings.Builder
+	b.Grow(hugeHeapBytes)
+	b.WriteByte(0)
+	piece := unsafe.Slice(unsafe.StringData(b.String()), hugeHeapBytes) //nolint:gosec // only its address is used.
+	_ = unix.Madvise(piece, unix.MADV_HUGEPAGE)                         // small pages work too
 }

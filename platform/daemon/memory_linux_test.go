@@ -2,11 +2,16 @@ package daemon
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
+	"runtime"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // What is allocated after hugePages lies where the system gives huge pages: on memory
@@ -54,4 +59,21 @@ func flagsOf(t *testing.T, address uintptr) string {
 func span(line string) (from, to uintptr, ok bool) {
 	n, err := fmt.Sscanf(line, "%x-%x ", &from, &to)
 	return from, to, n == 2 && err == nil
+}
+
+// Go clears a whole allocation if any of its pages was used before, as happens after a collection during start-up.
+func TestAdvisingTheHeapDoesNotTouchIt(t *testing.T) {
+	runtime.GC() // so that the next collection allocates nothing behind the garbage
+	runtime.KeepAlive(bytes.Repeat([]byte{1}, hugeHeapBytes/8))
+	runtime.GC()
+	var before, after unix.Rusage
+	err := unix.Getrusage(unix.RUSAGE_SELF, &before)
+	adviseHeap()
+	if err := errors.Join(err, unix.Getrusage(unix.RUSAGE_SELF, &after)); err != nil {
+		t.Fatal(err)
+	}
+	debug.FreeOSMemory()
+	if grownBytes := int64(after.Maxrss-before.Maxrss) << 10; grownBytes > hugeHeapBytes/2 {
+		t.Errorf("the process has grown by %d MiB", grownBytes>>20)
+	}
 }
