@@ -11,7 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -86,6 +88,7 @@ type feed struct {
 	approval digest.Digest
 	config   digest.Digest
 
+	pace    *rate.Limiter // of submitted bytes; see awaitMoves
 	moves   sync.Mutex    // held by awaitMoves; guards the next two fields
 	backlog int64         // bytes of local segments above which submissions wait
 	waited  time.Duration // for how long they have waited
@@ -122,7 +125,7 @@ func Feed(ctx context.Context, o FeedOptions) (report *FeedReport, err error) {
 	o.segmentBytes = segmentBytesFor(o.Measurements, o.Batch*o.InFlight)
 	err = within(ctx, o.Options, func(ctx context.Context, r *run) error {
 		o.Options = r.Options // now includes the recordings' channel and sample counts
-		f := &feed{run: r, options: o, backlog: backlogBytes}
+		f := &feed{run: r, options: o, backlog: backlogBytes, pace: segmentPace(r.segmentBytes)}
 		connection, err := f.prepare(ctx)
 		if err != nil {
 			return err
@@ -267,9 +270,6 @@ func (f *feed) feed(ctx context.Context, total int64) error {
 			if begin >= end {
 				return nil
 			}
-			if err := f.awaitMoves(ctx); err != nil {
-				return err
-			}
 			if err := f.submit(ctx, int(begin), int(end)); err != nil {
 				return err
 			}
@@ -280,12 +280,18 @@ func (f *feed) feed(ctx context.Context, total int64) error {
 
 // awaitMoves holds back submissions while the replica has more than backlogBytes to move to cold storage. Otherwise
 // the index would grow to the size of the backlog, and its free pages would count as local bytes of old measurements.
-func (f *feed) awaitMoves(ctx context.Context) error {
+// It also keeps to the pace of segmentPace.
+func (f *feed) awaitMoves(ctx context.Context, requestBytes int) error {
 	if !f.options.Cold {
 		return nil
 	}
 	f.moves.Lock()
 	defer f.moves.Unlock()
+	early := f.pace.ReserveN(time.Now(), min(requestBytes, f.pace.Burst())).Delay()
+	f.waited += early
+	if err := devnet.Pause(ctx, early); err != nil {
+		return err
+	}
 	segments := filepath.Join(f.run.network.NodeDir(f.replica.ID), "data", "store", "segments")
 	waited, err := awaitBacklog(ctx, segments, f.backlog, restTimeout)
 	f.waited += waited
@@ -301,6 +307,9 @@ func (f *feed) awaitMoves(ctx context.Context) error {
 func (f *feed) submit(ctx context.Context, begin, end int) error {
 	request, ids, err := f.batch(begin, end)
 	if err != nil {
+		return err
+	}
+	if err := f.awaitMoves(ctx, proto.Size(request)); err != nil {
 		return err
 	}
 	response, err := f.ledger.Submit(ctx, request, grpc.WaitForReady(true)) // it may have just restarted

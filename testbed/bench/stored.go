@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
@@ -125,6 +127,13 @@ func awaitBacklog(ctx context.Context, dir string, limit int64, patience time.Du
 			return waited, err
 		}
 	}
+}
+
+// segmentPace limits submitted bytes to four segments a second. On a fast machine, a small run would otherwise end
+// within one second of ledger time, so that none of its blocks would become old enough to move to cold storage.
+func segmentPace(segmentBytes int64) *rate.Limiter {
+	size := cmp.Or(segmentBytes, 64<<20)
+	return rate.NewLimiter(rate.Limit(4*size), int(size))
 }
 
 // moved reports whether a replica has moved all that it can to cold storage, given for how long its files have not
