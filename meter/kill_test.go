@@ -12,6 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/core/signature"
+	"github.com/lacre-metrology/lacre/internal/testshort"
 	"github.com/lacre-metrology/lacre/meter/internal/outbox"
 )
 
@@ -19,6 +20,7 @@ import (
 // again, and looks at what the outbox says afterwards: every counter that the
 // process reported is there, chained, and none is there twice.
 func TestKillAndRestart(t *testing.T) {
+	testshort.StartsProcesses(t)
 	if dir := os.Getenv("METER_KILL_DIR"); dir != "" {
 		recordUntilKilled(t, dir)
 		return

@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/internal/testshort"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
 	w "github.com/lacre-metrology/lacre/sandbox/wasmtest"
 )
@@ -117,6 +118,7 @@ func FuzzCallSequences(f *testing.F) {
 // TestLoadAllocationIsBounded: what a module makes the engines allocate is
 // bounded by a multiple of its size, hostile modules included.
 func TestLoadAllocationIsBounded(t *testing.T) {
+	testshort.Slow(t)
 	locals := make([]byte, profile.MaxLocals-1)
 	for i := range locals {
 		locals[i] = w.I64

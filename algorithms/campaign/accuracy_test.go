@@ -6,6 +6,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/sim"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
+	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
 // run runs a campaign on the twin.
@@ -21,11 +22,15 @@ func run(t *testing.T, c Config) Report {
 // TestAccuracy is the acceptance of the built-in algorithm on simulated passes:
 // all families, the held-out one included, under the test seed. The bounds are
 // part of the specification and are not to be moved.
-func TestAccuracy(t *testing.T) { holdsAccuracy(t, sim.Families) }
+func TestAccuracy(t *testing.T) {
+	testshort.Slow(t)
+	holdsAccuracy(t, sim.Families)
+}
 
 // TestAccuracyOnTheHeldOutFamily asks the same of the one family of shapes that
 // was written after the algorithm was finished.
 func TestAccuracyOnTheHeldOutFamily(t *testing.T) {
+	testshort.Slow(t)
 	holdsAccuracy(t, []sim.Family{sim.Rectangle})
 }
 
@@ -54,6 +59,7 @@ func holdsAccuracy(t *testing.T, families []sim.Family) {
 // that overlap, 1 m apart. From 2.4 % on, two and a half times what the module
 // tolerates, it must be seen in every pass, whatever the speed's error.
 func TestNoCrosstalkIsAcceptedAboveTheLimit(t *testing.T) {
+	testshort.Slow(t)
 	for _, channels := range []int{2, 3} {
 		r := run(t, Config{
 			Seed: TestSeed, Families: sim.Families, CheckOneIn: 1,
@@ -78,6 +84,7 @@ func TestNoCrosstalkIsAcceptedAboveTheLimit(t *testing.T) {
 
 // TestNoFaultyPassIsAcceptedAboveTheLimit runs every fault at every severity.
 func TestNoFaultyPassIsAcceptedAboveTheLimit(t *testing.T) {
+	testshort.Slow(t)
 	c := TypeTest(1)
 	c.Grids = c.Grids[1:]
 	g := run(t, c).Grids[0]

@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/energy"
 	"github.com/lacre-metrology/lacre/algorithms/energy/sim"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
 // module runs the module on wazero's compiler, the shortest way: the sandbox has its own, with fuel and a validator.
@@ -56,6 +57,7 @@ func encode(t testing.TB, rateHz float64, parameters []int64, samples [][]int16)
 // TestTwinGivesTheSameBytes compares module and twin on 10,000 inputs: loads of all kinds with and without faults,
 // parameters anywhere between their bounds and a little beyond, noise up to full scale, and damaged headers.
 func TestTwinGivesTheSameBytes(t *testing.T) {
+	testshort.Slow(t)
 	const seed, inputs = 11, 10_000
 	t.Logf("seed %d", seed)
 	run, codes := module(t), map[uint32]int{}

@@ -9,6 +9,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/sim"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
+	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
 const twinSeed = 77_001
@@ -16,6 +17,7 @@ const twinSeed = 77_001
 // TestTwinIsBitIdentical compares the module with its Go twin over simulated
 // passes, good and faulty, and over adversarial inputs of several kinds.
 func TestTwinIsBitIdentical(t *testing.T) {
+	testshort.Slow(t)
 	t.Logf("seed %d", twinSeed)
 	r := newRunner(t)
 	codes := map[uint32]int{}

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
 // laneRow returns the row of a meter whose speeds have the given median and a standard deviation of 12 %.
@@ -197,6 +199,7 @@ func (r road) falseFlags(bias float64) string {
 
 // TestLaneTables reproduces the tables in the documentation. Its seeds are fixed, because the figures are published.
 func TestLaneTables(t *testing.T) {
+	testshort.Slow(t)
 	page, err := os.ReadFile("../../docs/operate/statistics.md")
 	if err != nil {
 		t.Fatal(err)

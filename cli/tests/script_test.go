@@ -44,6 +44,7 @@ import (
 	_ "github.com/lacre-metrology/lacre/cli/tests/scale" // the one line that an instrument needs beside its folder
 	"github.com/lacre-metrology/lacre/core/digest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testshort"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
@@ -58,6 +59,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestScripts(t *testing.T) {
+	testshort.StartsProcesses(t)
 	golden, err := filepath.Abs("../../core/testdata/receipts")
 	if err != nil {
 		t.Fatal(err)

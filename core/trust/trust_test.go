@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
+	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
 const origin = "ledger.example/0011223344556677"
@@ -208,6 +209,7 @@ func TestB2_BundleHasOneForm(t *testing.T) {
 }
 
 func TestB2_EveryFlippedBitShowsInTheDigest(t *testing.T) {
+	testshort.Slow(t)
 	b, err := trust.New(trust.Epoch{Policy: policy(t, origin, "a")})
 	if err != nil {
 		t.Fatal(err)

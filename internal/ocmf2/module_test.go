@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/ocmf2"
 	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 	"github.com/lacre-metrology/lacre/internal/ocmf2/sim"
+	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
 // compiled runs the module on wazero's compiler, without the sandbox's fuel.
@@ -147,6 +148,7 @@ func oddPayloads(rng *rand.Rand) []string {
 
 // The inputs are sessions on every curve, signed and as extracts, with faults, odd members and damage anywhere.
 func TestTwinReturnsTheSameBytes(t *testing.T) {
+	testshort.Slow(t)
 	const seed, inputs = 38, 3000
 	t.Logf("seed %d", seed)
 	var keys []*curve.Simulated

@@ -16,6 +16,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/internal/ocmf2"
 	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
+	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
 // signedPayload returns a valid session. Its length varies with n, to cover the cases of SHA-256's padding.
@@ -75,6 +76,7 @@ func (o *oracle) check(name string, key *curve.Key, payload string, r, s *big.In
 }
 
 func TestAgainstOpenSSL(t *testing.T) {
+	testshort.StartsProcesses(t)
 	if _, err := exec.LookPath("openssl"); err != nil {
 		if os.Getenv("REQUIRE_OPENSSL") != "" {
 			t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/internal/testshort"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
@@ -42,6 +43,7 @@ func TestKeyFile(t *testing.T) {
 }
 
 func TestEncryptedKeyFile(t *testing.T) {
+	testshort.Slow(t)
 	path := filepath.Join(t.TempDir(), "key.age")
 	const secret = "a long enough secret"
 	if _, err := Generate(path, "short"); !errors.Is(err, statement.ErrPassphrase) {

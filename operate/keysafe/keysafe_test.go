@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/internal/testshort"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
@@ -34,6 +35,7 @@ func organisation(t *testing.T) string {
 
 // One stick is copied to another.
 func TestCopyOfAStick(t *testing.T) {
+	testshort.Slow(t)
 	medium := t.TempDir()
 	list, err := Copy(organisation(t), []string{medium}, passphrases, false)
 	if err != nil || len(list) != 1 || list[0].Plain || list[0].Removed {
@@ -46,6 +48,7 @@ func TestCopyOfAStick(t *testing.T) {
 
 // A directory without its stick gets no copy when the originals are to go: it is on the machine's own disk.
 func TestRemoveWantsMedia(t *testing.T) {
+	testshort.Slow(t)
 	dir, medium := organisation(t), t.TempDir()
 	for _, medium := range []string{medium, filepath.Join(medium, "gone")} {
 		if _, err := Copy(dir, []string{medium}, passphrases, true); !errors.Is(err, ErrUnsafe) {

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/core/signature"
+	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
 const passphrase = "correct horse battery"
@@ -20,6 +21,7 @@ const passphrase = "correct horse battery"
 // A key file is encrypted at rest: nothing of the key is in it, it opens under
 // its passphrase alone, and no bit of it can be changed.
 func TestEncryptedKeyOpensUnderItsPassphraseAlone(t *testing.T) {
+	testshort.Slow(t)
 	path := filepath.Join(t.TempDir(), "key")
 	key, err := GenerateEncryptedKey(path, P256, passphrase)
 	if err != nil {

@@ -8,12 +8,15 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
 // TestKilledRunLeavesNoProcess: a run that gets SIGKILL takes its nodes along.
 // The run is this test again, in a process of its own; its node says that it is
 // up, waits for a line, and would then say that it is alive.
 func TestKilledRunLeavesNoProcess(t *testing.T) {
+	testshort.StartsProcesses(t)
 	const variable = "LACRE_BENCH_PIPES"
 	if os.Getenv(variable) != "" {
 		started(t, `exec 3>"$`+variable+`/out"; echo up >&3; read line <"$`+variable+`/in"; echo alive >&3`)

@@ -9,11 +9,14 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
 // Every thread of a process is scheduled as deploy/systemd schedules services, and its
 // nice value stays.
 func TestProcessesAreScheduledInBatches(t *testing.T) {
+	testshort.StartsProcesses(t)
 	var starter Starter
 	defer starter.Close()
 	command := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestWaits$")

@@ -9,12 +9,15 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
 // Somebody else's TLS library that cannot check Ed25519 connects to every kind of node, and trusts one file of the
 // node's organisation for it. One that can sees the registered key, as our own clients do, which have it pinned, and
 // trusts the same file.
 func TestAnyTLSLibraryConnects(t *testing.T) {
+	testshort.StartsProcesses(t)
 	openssl, err := exec.LookPath("openssl")
 	if err != nil {
 		if os.Getenv("REQUIRE_OPENSSL") != "" {

@@ -53,8 +53,9 @@ var mayImport = map[string][]string{
 	"internal/comparison": {"gen", "core", "platform", "algorithms/abi", "algorithms", "audit", "operate"},
 	// seeded keys; every test may import it
 	"internal/testrand": {"core"},
-	// waiting for a condition; every test may import it
-	"internal/testwait": {},
+	// waiting for a condition, and skipping with -short; every test may import them
+	"internal/testwait":  {},
+	"internal/testshort": {},
 	"audit": {
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit/daily", "audit/receiptcheck",
 		"audit/charging", "internal/blocks", "internal/edges",
@@ -90,6 +91,9 @@ var mayImport = map[string][]string{
 // testsMayAlso lists imports that only a folder's tests may use, such as a network to test a tool against.
 var testsMayAlso = map[string][]string{"operate": {"testbed"}, "audit": {"testbed"}}
 
+// everyTestMay lists the helpers that the tests of any folder may import.
+var everyTestMay = []string{"internal/testrand", "internal/testshort", "internal/testwait"}
+
 // impure lists the network, storage and engine packages that core must not import, even indirectly. Each entry
 // includes its subpackages.
 var impure = []string{
@@ -108,7 +112,7 @@ func check(packages []listed) []string {
 		allowed := mayImport[rule(from)]
 		faults = append(faults, against(p.ImportPath, from, p.Imports, allowed)...)
 		tests := slices.Concat(p.TestImports, p.XTestImports)
-		allowed = slices.Concat(allowed, testsMayAlso[rule(from)], []string{"internal/testrand", "internal/testwait"})
+		allowed = slices.Concat(allowed, testsMayAlso[rule(from)], everyTestMay)
 		faults = append(faults, against(p.ImportPath, from, tests, allowed)...)
 		if from == "core" {
 			faults = append(faults, reached(p)...)

@@ -6,11 +6,13 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/energy"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
 // TestAccuracy is the acceptance of the module on simulated windows, in short. The bounds are part of the
 // specification and are not to be moved.
 func TestAccuracy(t *testing.T) {
+	testshort.Slow(t)
 	c := TypeTest(4)
 	r, err := Run(t.Context(), c, instrument.Twin(energy.Measure), Options{})
 	if err != nil {

@@ -9,9 +9,11 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/campaign"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 	"github.com/lacre-metrology/lacre/internal/ocmf2"
+	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
 func TestTypeTestOfVersion2(t *testing.T) {
+	testshort.Slow(t)
 	test, o := campaign.Version2(), instrument.TestOptions{Passes: 1}
 	found, err := test.Run(t.Context(), o, instrument.Twin(ocmf2.Measure))
 	if err != nil || !found.Held() {

@@ -43,6 +43,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/internal/blocks/blockstest"
+	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
 const (
@@ -391,6 +392,7 @@ func compare(t *testing.T, got, want string) {
 }
 
 func TestAPeriodGivesTheAnswerOfAReplayFromItsOwnBlocks(t *testing.T) {
+	testshort.Slow(t)
 	l := aged(t, 0)
 	for name, q := range questions {
 		t.Run(name, func(t *testing.T) {
@@ -441,6 +443,7 @@ func TestClosedDaysAreReadWithALimit(t *testing.T) {
 }
 
 func TestEarlierVersionsAndBuildsGiveTheSameAnswers(t *testing.T) {
+	testshort.Slow(t)
 	for name, version5 := range map[string]int{"raised in the period": 13, "never raised": 99, "an earlier build": 0} {
 		t.Run(name, func(t *testing.T) {
 			l := aged(t, version5)

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/internal/testshort"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 )
 
@@ -90,6 +91,7 @@ func TestConnectionsOfOtherUsersAreClosed(t *testing.T) {
 // Only root can start a process of another user. Without root, the test shows that a second process of the same user
 // can enter.
 func TestAnotherUserCannotOpenTheLink(t *testing.T) {
+	testshort.StartsProcesses(t)
 	e := start(t, t.TempDir())
 	const get = `exec 3<>"/dev/tcp/${1/://}" && echo connected &&
 		printf 'GET %s HTTP/1.0\r\nHost: %s\r\n\r\n' "$2" "$1" >&3 && cat <&3`

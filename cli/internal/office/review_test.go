@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/internal/drafting"
+	"github.com/lacre-metrology/lacre/internal/testshort"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
@@ -122,6 +123,7 @@ func TestHoldSurvivesAFault(t *testing.T) {
 }
 
 func TestPassphraseIsAskedEachTimeAndNeverKept(t *testing.T) {
+	testshort.Slow(t)
 	const passphrase = "correct horse battery"
 	n := network(t)
 	if _, err := KeyFile(n.KeyPath(devnet.NotifiedBody), false); err == nil {

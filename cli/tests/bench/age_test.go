@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/cli/internal/age"
+	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
 // On a ledger with 20 times the blocks, meters and days, only the commands with a reason in cli/internal/age/steps.go
 // receive more bytes.
 func TestCommandsDoNotGrowWithTheLedger(t *testing.T) {
+	testshort.StartsProcesses(t)
 	o := small(t)
 	o.Register = 20
 	// The ledgers must differ enough to reveal a command that reads every block, or every meter.
@@ -20,6 +22,7 @@ func TestCommandsDoNotGrowWithTheLedger(t *testing.T) {
 
 // A command whose answer covers every meter may grow with the meters, but not with the blocks.
 func TestCommandsAboutAllMetersDoNotGrowWithTheBlocks(t *testing.T) {
+	testshort.StartsProcesses(t)
 	o := small(t)
 	o.SameMeters = true
 	compare(t, o, "audit --cross-check budgeted")

@@ -25,6 +25,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/lacre-metrology/lacre/cli/internal/command"
+	"github.com/lacre-metrology/lacre/internal/testshort"
 	"github.com/lacre-metrology/lacre/platform/daemon"
 	"github.com/lacre-metrology/lacre/services/approval"
 	"github.com/lacre-metrology/lacre/services/compute"
@@ -74,6 +75,7 @@ func service[C any](name string, open func(context.Context, C, *slog.Logger) (ru
 }
 
 func TestBench(t *testing.T) {
+	testshort.StartsProcesses(t)
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata",
 		RequireExplicitExec: true,

@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
+	"github.com/lacre-metrology/lacre/internal/testshort"
 	"go.etcd.io/bbolt"
 )
 
@@ -501,6 +502,7 @@ func (f *countedFile) ReadAt(b []byte, offset int64) (int, error) {
 // The pages that moves free are reused, so the disk grows by a few bytes for each measurement. The check at a start
 // reads almost none of them.
 func TestOldMeasurementsTakeLittleDiskAndStartTime(t *testing.T) {
+	testshort.Slow(t)
 	const perBlock, early, more = 64, 150, 750
 	o := recordOptions(newShelf())
 	o.SegmentBytes, o.MapBytes = 200_000, 1<<26

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
 var errBroken = errors.New("injected failure")
@@ -273,6 +275,7 @@ func reference(t *testing.T) (dumps []string, writes int) {
 // with its block), C2 (a locked block's raw vectors are all on disk), R4 (the
 // applied index is that of the blocks): the dump shows all three.
 func TestC1_C2_R4_EachWriteBrokenTwice(t *testing.T) {
+	testshort.Slow(t)
 	dumps, writes := reference(t)
 	if writes < 25 {
 		t.Fatalf("the script has %d writes", writes)

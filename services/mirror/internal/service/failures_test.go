@@ -23,6 +23,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks/blockstest"
+	"github.com/lacre-metrology/lacre/internal/testshort"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
@@ -77,6 +78,7 @@ func (w *world) wantConsumed(seen func(int) []string) {
 }
 
 func TestKilled(t *testing.T) {
+	testshort.StartsProcesses(t)
 	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
 		w := newWorld(t, db, statetest.Options{})
 		w.register("km 41", "a", "b")

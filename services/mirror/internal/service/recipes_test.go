@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/notice"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
+	"github.com/lacre-metrology/lacre/internal/testshort"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/admin/admintest"
 	"github.com/lacre-metrology/lacre/services/mirror/internal/dbtest"
@@ -126,6 +127,7 @@ func TestRecipes(t *testing.T) {
 
 // If a statement of the ticket job fails, the page's sqlite3 command must not commit the cursor.
 func TestShellStopsAtAnError(t *testing.T) {
+	testshort.StartsProcesses(t)
 	t.Parallel()
 	if _, err := exec.LookPath("sqlite3"); err != nil {
 		if os.Getenv("REQUIRE_SQLITE3") != "" {
