@@ -27,17 +27,32 @@ OLD ?= main
 PACKAGES ?= ./...
 MEASURE ?= /tmp/lacre-measure
 ARCHS ?= # package architectures (amd64, arm64); empty means this machine's
-SLOWEST := ./services/ledger ./services/ledger/internal/... ./cli/tests # started first, so that no core is idle at the end
+# `make test` starts these packages first, so that no core is idle at the end.
+SLOWEST := ./cli/tests ./cli/tests/bench ./services/ledger ./services/ledger/internal/...
 ONLY ?=
 INCIDENTS ?= # names of files in testbed/drills/links, without .sh
 SHOTS ?= # directory for the screenshots of `make browser`
+# Releases: the oldest, the newest with an earlier record version, and the newest.
 PREVIOUS ?= fe70dd0
 RELEASED ?= fd5ee854
+NEWEST ?= 1162b4fe
 AGE ?= # flags for `lacre bench age`
 DURATION ?= 60s
 MEASUREMENTS ?= 1000000
-SEED ?=
+SEED ?= $(LACRE_SEED)
 ROBUSTNESS ?= # more flags for the robustness suite, such as -v or -dir
+
+# Many tests wait, so twice as many packages and tests run at once as there are cores. go vet runs in `make lint`.
+AT_ONCE := $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
+GO_TEST := go test -vet=off -p $(AT_ONCE) -parallel $(AT_ONCE)
+
+# Unless TMPDIR is set, tests keep their files in /dev/shm, if it has 4 GiB free and allows programs. Flushing a disk
+# takes much of their time otherwise.
+IN_MEMORY := $(if $(TMPDIR),,$(shell findmnt -nbo AVAIL,OPTIONS /dev/shm 2>/dev/null | \
+	awk '$$1 >= 2 ^ 32 && $$2 !~ /noexec/ {print "TMPDIR=/dev/shm"; exit}'))
+
+# The race detector's reports need no DWARF, which takes a tenth of the compiler's time.
+RACE := -race -gcflags=all=-dwarf=false
 
 COMMANDS := $(wildcard services/*/cmd/*) $(wildcard cli/cmd/lacre)
 BASELINE := proto/baseline.binpb
@@ -59,10 +74,13 @@ demo: ## run an end-to-end demonstration: four organisations, ten meters, 1,000 
 	go build -ldflags '$(LDFLAGS)' -o bin/ ./cli/cmd/lacre
 	bin/lacre demo
 
-.PHONY: tutorial
-tutorial: build ## run the commands in the tutorials
+.PHONY: tutorial-short
+tutorial-short: build ## run the commands in the README and in the first tutorial
 	docs/tutorials/first-measurement.sh bin/lacre
 	docs/tutorials/pasted.sh bin/lacre $(wildcard bin/buf)
+
+.PHONY: tutorial
+tutorial: tutorial-short ## run the commands in all tutorials
 	docs/tutorials/founding.sh bin
 	docs/tutorials/notified-body.sh bin/lacre
 	docs/tutorials/your-own-instrument.sh bin/lacre
@@ -82,18 +100,28 @@ packages: bin/nfpm ## build .deb, .rpm and .tar.gz packages into dist/, for this
 ##@ Test
 
 .PHONY: test
-test: ## run all tests (go vet runs in make lint)
-	go test -vet=off -timeout 30m $(TESTFLAGS) $(SLOWEST) ./...
-	go test -vet=off -timeout 30m $(TESTFLAGS) ./services/ledger -bft
+test: ## run all tests, and replay the fuzz corpora
+	$(IN_MEMORY) $(GO_TEST) -timeout 30m $(TESTFLAGS) $(SLOWEST) ./...
+	$(IN_MEMORY) $(GO_TEST) -timeout 30m $(TESTFLAGS) ./services/ledger -bft
+
+.PHONY: test-short
+test-short: ## run the tests of PACKAGES (default: all), except those that start processes or compute for seconds
+	$(IN_MEMORY) $(GO_TEST) -short $(TESTFLAGS) $(PACKAGES)
+
+.PHONY: test-sockets
+test-sockets: ## run the ledger's tests on real sockets, the real clock and the disk
+	$(GO_TEST) -timeout 30m $(TESTFLAGS) ./services/ledger ./services/ledger/internal/ordering/raft -sockets
+	$(GO_TEST) -timeout 30m $(TESTFLAGS) ./services/ledger/internal/storage
 
 .PHONY: race
 race: ## run the tests of PACKAGES (default: all) with the race detector (needs gcc)
-	CGO_ENABLED=1 go test -race -vet=off -timeout 45m $(TESTFLAGS) $(PACKAGES)
+	CGO_ENABLED=1 $(IN_MEMORY) go test -vet=off $(RACE) -timeout 45m $(TESTFLAGS) $(PACKAGES)
 
-.PHONY: compile-tests
-compile-tests: # fills the build cache for `test` and for `race` of PACKAGES, while CI waits for other stages
+.PHONY: warm-cache
+warm-cache: # compiles what `test`, `verify`, `lint` and `race` of PACKAGES need, but writes only Go's cache
 	go list -export -deps -test ./... >/dev/null
-	CGO_ENABLED=1 go list -race -export -deps -test $(PACKAGES) >/dev/null
+	for module in tools/buf tools/lint; do GOWORK=off go list -C $$module -export -deps tool >/dev/null; done
+	CGO_ENABLED=1 go list $(RACE) -export -deps -test $(PACKAGES) >/dev/null
 
 .PHONY: compose
 compose: images ## test a partition and a lost replica with four organisations in nine containers (needs a container engine and docker-compose)
@@ -122,6 +150,10 @@ machines: packages ## follow docs/operate/deploy.md on four empty machines, then
 rolling: build ## upgrade from commit PREVIOUS, restart nodes and expire certificates under load; no submission may fail
 	testbed/drills/previous.sh '$(PREVIOUS)' bin/previous
 	testbed/drills/rolling.sh bin $$([ -x bin/previous/lacre ] && echo bin/previous)
+
+.PHONY: same-blocks
+same-blocks: ## check that commit NEWEST produces the same blocks
+	tools/same-blocks.sh '$(NEWEST)'
 
 .PHONY: upgrade
 upgrade: build ## check that commit RELEASED produces the same blocks, and upgrade its network to the newest record version under load
@@ -156,7 +188,7 @@ interop-py: ## test the Python verifier and meter against the test vectors and t
 
 .PHONY: browser
 browser: build ## test the web site in real browsers (needs chromium, firefox-esr and openssl)
-	cd interop/browser && GOWORK=off go test -count=1 -timeout 40m ./... $(addprefix -shots ,$(abspath $(SHOTS)))
+	cd interop/browser && GOWORK=off go test -vet=off -count=1 -timeout 40m $(TESTFLAGS) ./... $(addprefix -shots ,$(abspath $(SHOTS)))
 
 .PHONY: hsm
 hsm: build ## sign an approval with keys in a PKCS#11 token (needs softhsm2 and opensc)
@@ -164,11 +196,11 @@ hsm: build ## sign an approval with keys in a PKCS#11 token (needs softhsm2 and 
 
 .PHONY: interop
 interop: build ## check that third-party libraries can read checkpoints, cosignatures, proofs, tiles and approvals
-	cd interop && GOWORK=off go test -count=1 -timeout 30m ./...
+	cd interop && GOWORK=off go test -vet=off -count=1 -timeout 30m ./...
 
 .PHONY: mirror
 mirror: ## run the mirror's tests and recipes against PostgreSQL as well as SQLite (needs postgresql and sqlite3)
-	LACRE_POSTGRES=1 REQUIRE_SQLITE3=1 go test -count=1 -timeout 30m ./services/mirror/...
+	LACRE_POSTGRES=1 REQUIRE_SQLITE3=1 $(IN_MEMORY) $(GO_TEST) -count=1 -timeout 30m ./services/mirror/...
 
 .PHONY: outside
 outside: ## install this commit and import its SDK from a plain git URL, outside the checkout
@@ -195,9 +227,12 @@ tamper: ## flip every bit of receipts, bundles, a small ledger and its Raft log 
 join: ## join a replica to a ledger of MEASUREMENTS (default: a million), by replay and from a snapshot; takes several minutes
 	LACRE_JOIN='$(MEASUREMENTS)' go test -v -count=1 -timeout 4h -run TestJoiningALargeLedger ./services/ledger
 
-.PHONY: robustness
-robustness: ## kill, pause and partition nodes for DURATION (default: 60s) using SEED (default: random), then check the ledger
+.PHONY: robustness-programs
+robustness-programs: # the programs with failpoints, and the suite itself
 	go build -tags robustness -o bin/robustness/ $(addprefix ./,$(wildcard services/*/cmd/*)) ./testbed/robustness ./cli/cmd/lacre
+
+.PHONY: robustness
+robustness: robustness-programs ## kill, pause and partition nodes for DURATION (default: 60s) using SEED (default: random), then check the ledger
 	go test -tags robustness -count=1 -run WhileTheLeaderLies ./services/ledger/internal/ordering/bft
 	bin/robustness/robustness -bin bin/robustness -duration $(DURATION) $(addprefix -seed ,$(SEED)) $(ROBUSTNESS)
 
@@ -310,7 +345,7 @@ verify-docs: bin/docs ## check that links, decision records, make targets and te
 
 .PHONY: verify-deploy
 verify-deploy: ## check the example configurations, and the metrics and runbooks that alerts and the dashboard refer to
-	go test -count=1 -run "TestDeployExamples|TestAlerts|TestDashboard" ./operate/serviceconfig
+	go test -vet=off -count=1 -run "TestDeployExamples|TestAlerts|TestDashboard" ./operate/serviceconfig
 
 ##@ Tools (pinned in tools/, outside the workspace)
 
