@@ -188,7 +188,8 @@ interop-py: ## test the Python verifier and meter against the test vectors and t
 
 .PHONY: browser
 browser: build ## test the web site in real browsers (needs chromium, firefox-esr and openssl)
-	cd interop/browser && GOWORK=off go test -vet=off -count=1 -timeout 40m $(TESTFLAGS) ./... $(addprefix -shots ,$(abspath $(SHOTS)))
+	cd interop/browser && GOWORK=off go test -vet=off -count=1 -timeout 40m $(TESTFLAGS) ./... \
+		$(addprefix -shots ,$(abspath $(SHOTS)))
 
 .PHONY: hsm
 hsm: build ## sign an approval with keys in a PKCS#11 token (needs softhsm2 and opensc)
@@ -232,7 +233,7 @@ robustness-programs: # the programs with failpoints, and the suite itself
 	go build -tags robustness -o bin/robustness/ $(addprefix ./,$(wildcard services/*/cmd/*)) ./testbed/robustness ./cli/cmd/lacre
 
 .PHONY: robustness
-robustness: robustness-programs ## kill, pause and partition nodes for DURATION (default: 60s) using SEED (default: random), then check the ledger
+robustness: robustness-programs ## inject faults for DURATION (default: 60s) using SEED (default: random)
 	go test -tags robustness -count=1 -run WhileTheLeaderLies ./services/ledger/internal/ordering/bft
 	bin/robustness/robustness -bin bin/robustness -duration $(DURATION) $(addprefix -seed ,$(SEED)) $(ROBUSTNESS)
 

@@ -73,7 +73,7 @@ func TestAdvisingTheHeapDoesNotTouchIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	debug.FreeOSMemory()
-	if grownBytes := int64(after.Maxrss-before.Maxrss) << 10; grownBytes > hugeHeapBytes/2 {
-		t.Errorf("the process has grown by %d MiB", grownBytes>>20)
+	if grownKiB := after.Maxrss - before.Maxrss; grownKiB > hugeHeapBytes/2>>10 {
+		t.Errorf("the process has grown by %d MiB", grownKiB>>10)
 	}
 }

@@ -105,11 +105,15 @@ for unit in "${followers[@]}"; do
   inside systemd-analyze security --offline=true --threshold=20 --no-pager "$file" | tail -n 1
 done
 inside systemctl start "${followers[@]}"
-answers() { soon inside bash -c 'exec 3<>"/dev/tcp/127.0.0.1/$0" && printf "GET $1 HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n" >&3 && grep -q "$2" <&3' "$@"; }
+answers() { # answers PORT PATH PATTERN
+  soon inside bash -c 'exec 3<>"/dev/tcp/127.0.0.1/$0" &&
+    printf "GET $1 HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n" >&3 && grep -q "$2" <&3' "$@"
+}
 answers 7451 /witnesses '^quorum w'
 answers 7499 /metrics '^lacre_monitor_blocks [1-9]'
 answers 7463 /metrics '^lacre_mirror_measurements_total{action="stored"} 5'
-soon inside setpriv --reuid lacre-public --regid lacre-public --clear-groups grep -q provisional /var/lib/lacre/daily/index.json # the site reads them
+soon inside setpriv --reuid lacre-public --regid lacre-public --clear-groups \
+  grep -q provisional /var/lib/lacre/daily/index.json # the site reads them
 inside systemctl stop "${followers[@]}"
 for unit in "${followers[@]}"; do soon shows "$unit" Result success; soon shows "$unit" NRestarts 0; done
 

@@ -19,14 +19,16 @@ var mayImport = map[string][]string{
 	"algorithms":     {"algorithms/abi"},
 	"core":           {"gen", "algorithms/abi"},
 	"platform": {
-		"gen", "core", "algorithms/abi", "internal/blocks", "internal/refusal", "internal/roundtrip", "internal/sockets",
+		"gen", "core", "algorithms/abi", "internal/blocks", "internal/refusal", "internal/roundtrip",
+		"internal/sockets",
 	},
 	"sandbox": {"gen", "core", "algorithms/abi", "algorithms"},
 	"meter":   {"gen", "core", "platform", "algorithms/abi", "algorithms"},
 	"services/*": {"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit/daily",
 		"audit/receiptcheck", "audit/charging", "internal/pace", "internal/blocks", "internal/mounted",
 		"internal/mirror", "internal/refusal", "internal/roundtrip", "internal/testrand",
-		"internal/edges", "internal/sockets", "audit/history"}, // the last is one package of audit, not a folder with a row
+		"internal/edges", "internal/sockets",
+		"audit/history"}, // the last is one package of audit, not a folder with a row
 	// the capture times that a statement names
 	"internal/edges": {"gen", "core"},
 	// bills in steps, of several meters and of all meters

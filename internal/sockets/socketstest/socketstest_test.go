@@ -61,7 +61,8 @@ func exchange(t *testing.T) {
 func TestAcceptDoesNotStopTheClock(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		address, simulated := Address(t)
-		if _, err := sockets.Dial(t.Context(), net.Dialer{}, address); !simulated || !errors.Is(err, syscall.ECONNREFUSED) {
+		_, err := sockets.Dial(t.Context(), net.Dialer{}, address)
+		if !simulated || !errors.Is(err, syscall.ECONNREFUSED) {
 			t.Fatalf("%v, want %v from a simulated address", err, syscall.ECONNREFUSED)
 		}
 		listener, err := sockets.Listen(net.ListenConfig{}, address)

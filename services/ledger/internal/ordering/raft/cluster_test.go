@@ -214,7 +214,8 @@ func (c *cluster) propose(data string, ids ...string) ordering.Applied {
 	var applied ordering.Applied
 	testwait.Until(c.t, fmt.Sprintf("%.20q is applied", data), func() error {
 		var err error
-		if applied, err = c.leader(ids...).engine.Submit(ctx, []byte(data)).Wait(ctx); ctx.Err() != nil {
+		applied, err = c.leader(ids...).engine.Submit(ctx, []byte(data)).Wait(ctx)
+		if ctx.Err() != nil {
 			return testwait.Final(err)
 		}
 		return err
