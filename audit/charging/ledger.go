@@ -207,6 +207,11 @@ func (p *planner) place(r *run) {
 		p.add(p.measurement(r))
 		return
 	}
+	// If a session's begin is new, all of its pages wait. After a counter restart with an unset clock, a later page can
+	// resemble one that is on the ledger.
+	if r.first().begins && slices.Contains(unmeasured, r.first()) {
+		unmeasured = r.pages
+	}
 	p.Waiting = append(p.Waiting, (&run{pages: unmeasured}).records()...)
 }
 

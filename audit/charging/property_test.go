@@ -173,6 +173,12 @@ func TestCompleteMeansThatTheArithmeticCloses(t *testing.T) {
 	}
 }
 
+// In these stations, a session after a counter restart arrives in parts that resemble pages from before the restart.
+func TestASessionKeepsItsPagesWhileItWaits(t *testing.T) {
+	checkStation(t, rand.New(rand.NewPCG(1, 855)), true)
+	checkStation(t, rand.New(rand.NewPCG(4, 894)), true)
+}
+
 func checkStation(t *testing.T, rng *rand.Rand, faulty bool) {
 	t.Helper()
 	registers := rng.IntN(4)
