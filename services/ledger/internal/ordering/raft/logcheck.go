@@ -306,4 +306,10 @@ func looksLikeCommit(b []byte) bool {
 }
 
 // lastNonZero returns the offset of the last non-zero byte, or -1.
-func lastNonZero(b []byte) int { return len(bytes.TrimRight(b, "\x00")) - 1 }
+func lastNonZero(b []byte) int {
+	var zeros [4096]byte // most of a new segment is zero, and blocks compare much faster than bytes
+	for bytes.HasSuffix(b, zeros[:]) {
+		b = b[:len(b)-len(zeros)]
+	}
+	return len(bytes.TrimRight(b, "\x00")) - 1
+}
