@@ -46,10 +46,10 @@ ROBUSTNESS ?= # more flags for the robustness suite, such as -v or -dir
 AT_ONCE := $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 GO_TEST := go test -vet=off -p $(AT_ONCE) -parallel $(AT_ONCE)
 
-# Unless TMPDIR is set, tests keep their files in /dev/shm, if it has 4 GiB free and allows programs. Flushing a disk
+# Unless TMPDIR is set, tests keep their files in /dev/shm, if it has 8 GiB free and allows programs. Flushing a disk
 # takes much of their time otherwise.
 IN_MEMORY := $(if $(TMPDIR),,$(shell findmnt -nbo AVAIL,OPTIONS /dev/shm 2>/dev/null | \
-	awk '$$1 >= 2 ^ 32 && $$2 !~ /noexec/ {print "TMPDIR=/dev/shm"; exit}'))
+	awk '$$1 >= 2 ^ 33 && $$2 !~ /noexec/ {print "TMPDIR=/dev/shm"; exit}'))
 
 # The race detector's reports need no DWARF, which takes a tenth of the compiler's time.
 RACE := -race -gcflags=all=-dwarf=false
