@@ -71,11 +71,12 @@ type node struct {
 	skew    time.Duration // of its clock
 	tune    func(*raft.Config)
 	prepare func(*Service) // called before each start, if set
-	// leaderlessBound is in the place of the constant; 0 leaves it.
+	// leaderlessBound replaces the constant, unless it is 0.
 	leaderlessBound time.Duration
 	wasLeftBehind   bool // what Serve hands to the next start
 	log             *slog.Logger
-	service         *Service // of the newest start
+	service         *Service        // of the newest start
+	running         context.Context // ends when the newest start stops
 	stop            context.CancelFunc
 	ended           chan error
 	endedWith       atomic.Pointer[error] // nil while the newest start runs
@@ -262,15 +263,19 @@ func (c *cluster) start(ids ...string) {
 		service.orderer.startup.leftBehind = n.wasLeftBehind
 		if n.leaderlessBound > 0 {
 			service.orderer.members.leaderless.bound = n.leaderlessBound
+		} else if _, simulated := socketstest.Address(c.t); !simulated {
+			// On the real clock, a busy machine must not make a replica stop in order to be reopened.
+			service.orderer.members.leaderless.bound = testwait.Patience
 		}
 		if n.prepare != nil {
 			n.prepare(service)
 		}
-		n.service, n.stop, n.ended = service, stop, make(chan error, 1)
+		n.service, n.running, n.stop, n.ended = service, ctx, stop, make(chan error, 1)
 		n.endedWith.Store(nil)
 		go func() {
 			err := service.Run(ctx)
 			n.endedWith.Store(&err)
+			stop()
 			n.ended <- err
 		}()
 	}

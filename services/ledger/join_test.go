@@ -271,9 +271,11 @@ func testC6_ReplicaThatWasAwayFollowsALeaderThatJoined(t *testing.T) {
 	c.measure(c.leader(joining.ID), m, 1)
 	c.same(now...)
 
-	c.nodes[away].leaderlessBound = time.Millisecond
+	if !*overBFT { // over BFT, the others report the change, so the replica needs no restart
+		c.nodes[away].leaderlessBound = time.Millisecond
+	}
 	c.start(away)
-	if !*overBFT && !c.leftBehind(away) { // who orders by BFT is told of the change by the others
+	if !*overBFT && !c.leftBehind(away) {
 		t.Fatal("it is of the configuration, and ends as removed")
 	}
 	c.same(away)

@@ -90,9 +90,11 @@ func (c *cluster) same(ids ...string) {
 	head := c.mirror.Store.Head()
 	for _, id := range ids {
 		service := c.nodes[id].service
-		_, err := service.ledger.collector.Wait(c.context(), head.Height)
+		ctx, cancel := context.WithTimeout(c.nodes[id].running, testwait.Patience)
+		_, err := service.ledger.collector.Wait(ctx, head.Height)
+		cancel()
 		if err != nil {
-			c.t.Fatalf("%s: %v", id, err)
+			c.t.Fatalf("%s: %v%v", id, err, c.state())
 		}
 		for height, want := range c.mirror.Store.Blocks {
 			if got, _, err := service.ledger.store.Block(uint64(height)); err != nil || got != want {
