@@ -15,6 +15,8 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/lacre-metrology/lacre/core/reason"
+	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
@@ -147,5 +149,48 @@ func TestAConnectionThatIsRefusedSaysWhy(t *testing.T) {
 			}
 			checkBlocked(t, err, c.address, "", c.words...)
 		})
+	}
+}
+
+// deadlines reports whether each stream of samples has a deadline.
+type deadlines struct {
+	ingestv1.UnimplementedIngestServiceServer
+	has chan bool
+}
+
+func (d deadlines) SubmitStream(stream ingestv1.IngestService_SubmitStreamServer) error {
+	_, has := stream.Context().Deadline()
+	select {
+	case d.has <- has:
+	case <-stream.Context().Done():
+	}
+	return nil
+}
+
+// A gateway that knew the deadline could end the stream first, which would look like a refusal.
+func TestAGatewayDoesNotLearnTheMetersDeadline(t *testing.T) {
+	node, err := identity.Generate(filepath.Join(t.TempDir(), "tls.pem"))
+	must(t, err)
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	server, gateway := grpc.NewServer(grpc.Creds(credentials.NewTLS(node.ServerTLS()))), deadlines{has: make(chan bool)}
+	ingestv1.RegisterIngestServiceServer(server, gateway)
+	go server.Serve(listener)
+	defer server.Stop()
+
+	ctx, cancel := context.WithTimeout(t.Context(), testwait.Patience)
+	defer cancel()
+	config := configOf(t, newNotary(t))
+	config.Endpoints, config.TLS = []string{listener.Addr().String()}, node.ClientTLS(identity.Pin(node.SPKI()))
+	m, err := Open(ctx, config)
+	must(t, err)
+	defer m.Close()
+	select {
+	case has := <-gateway.has:
+		if has {
+			t.Error("the stream has a deadline")
+		}
+	case <-ctx.Done():
+		t.Fatal("the meter opens no stream")
 	}
 }

@@ -109,7 +109,7 @@ func open(ctx context.Context, config Config, t timing) (*Meter, error) {
 	if err := m.recover(); err != nil {
 		return nil, errors.Join(err, dir.Close())
 	}
-	ctx, m.stop = context.WithCancel(ctx)
+	ctx, m.stop = context.WithCancel(hiddenDeadline{ctx})
 	m.starting, m.started = context.WithTimeout(ctx, t.start)
 	m.sender = newSender(m, t)
 	m.sender.beatEvery = beatEvery

@@ -95,6 +95,12 @@ func (s *sender) run(ctx context.Context) {
 	}
 }
 
+// hiddenDeadline is a context that still ends at its deadline, but does not report it. gRPC would send the deadline to
+// the gateway, which could then end the stream a moment early. The meter would report that as the gateway's fault.
+type hiddenDeadline struct{ context.Context }
+
+func (hiddenDeadline) Deadline() (time.Time, bool) { return time.Time{}, false }
+
 // endpoints returns the configured gateways, followed by those that the meter has learnt.
 func (s *sender) endpoints() []string {
 	list := slices.Clip(s.meter.config.Endpoints)
