@@ -37,6 +37,7 @@ const (
 // endorserHealth monitors the health of the contracted endorsers, even while no meter sends. It reports when a module
 // has no spare endorser, and when it has too few. It does not affect which endorsers are asked for a batch.
 type endorserHealth struct {
+	clock     func() time.Time // decides which approvals are in force; tests override it
 	log       *slog.Logger
 	ledger    func() (*follower.Snapshot, error)
 	endorsers func() []*endorser
@@ -67,7 +68,7 @@ func newEndorserHealth(ledger func() (*follower.Snapshot, error), replicas func(
 	endorsers func() []*endorser, serve func(enough, certification bool), log *slog.Logger) *endorserHealth {
 	serve(false, false) // not ready until the first poll, whose result applies immediately
 	return &endorserHealth{log: log, ledger: ledger, replicas: replicas, endorsers: endorsers, serve: serve,
-		streak: debouncePolls - 1, seen: make(map[string]*moduleHealth)}
+		clock: time.Now, streak: debouncePolls - 1, seen: make(map[string]*moduleHealth)}
 }
 
 func (a *endorserHealth) run(ctx context.Context) error {
@@ -99,7 +100,7 @@ func (a *endorserHealth) pollOnce(ctx context.Context) error {
 	a.serve(a.enough, !a.stalled.Load())
 	age, changed := time.Since(a.read), snapshot.Head().Admin != a.admin
 	if age >= rereadInterval || changed && age >= rereadAfterChange {
-		if a.wanted, err = endorsing.Approvals(snapshot.Held(state.PrefixMeter), time.Now()); err != nil {
+		if a.wanted, err = endorsing.Approvals(snapshot.Held(state.PrefixMeter), a.clock()); err != nil {
 			return err
 		}
 		a.admin, a.read = snapshot.Head().Admin, time.Now()

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 
@@ -47,6 +48,9 @@ func (s *standing) GetStatus(context.Context, *ledgerv1.GetStatusRequest,
 	...grpc.CallOption) (*ledgerv1.GetStatusResponse, error) {
 	return &ledgerv1.GetStatusResponse{StandsStill: s.stalled}, nil
 }
+
+// atGenesis is a clock at which the test network's approvals are in force.
+func atGenesis() time.Time { return time.Unix(statetest.GenesisUnix, 0) }
 
 // follow has a gateway's copy of a ledger.
 func follow(t *testing.T, ledger *ledgertest.Ledger, id string) *follower.Follower {
@@ -91,6 +95,7 @@ func TestAttendanceTellsWhoIsMissing(t *testing.T) {
 	replicas := func() []ledgerv1.LedgerServiceClient { return []ledgerv1.LedgerServiceClient{stands} }
 	a := newEndorserHealth(f.Snapshot, replicas, func() []*endorser { return endorsers },
 		func(e, c bool) { enough, certified = e, c }, slog.New(slog.NewTextHandler(&logged, nil)))
+	a.clock = atGenesis
 	for _, c := range []struct {
 		name   string
 		change func()
@@ -147,6 +152,7 @@ func TestAttendanceJudgesItsOwnModules(t *testing.T) {
 		a := newEndorserHealth(f.Snapshot, func() []ledgerv1.LedgerServiceClient {
 			return []ledgerv1.LedgerServiceClient{new(standing)}
 		}, func() []*endorser { return endorsers }, func(e, _ bool) { enough = e }, slog.New(slog.DiscardHandler))
+		a.clock = atGenesis
 		if enough {
 			t.Error("it is ready before it asked anybody")
 		}
