@@ -115,13 +115,13 @@ func (e *Engine) change(ctx context.Context, next change) error {
 	switch next.what {
 	case addNonvoter:
 		e.transport.forget(next.id)
-		err = e.await(ctx, func() error { return e.raft.AddNonvoter(id, address, 0, timeout).Error() })
+		err = e.await(ctx, func() hraft.Future { return e.raft.AddNonvoter(id, address, 0, timeout) })
 	case promote:
 		if err = e.caughtUp(ctx, next.id); err == nil {
-			err = e.await(ctx, func() error { return e.raft.AddVoter(id, address, 0, timeout).Error() })
+			err = e.await(ctx, func() hraft.Future { return e.raft.AddVoter(id, address, 0, timeout) })
 		}
 	case remove:
-		err = e.await(ctx, func() error { return e.raft.RemoveServer(id, 0, timeout).Error() })
+		err = e.await(ctx, func() hraft.Future { return e.raft.RemoveServer(id, 0, timeout) })
 	case handOver:
 		if err = e.TransferLeadership(ctx); err == nil {
 			return e.notLeader()
@@ -157,7 +157,7 @@ func (e *Engine) caughtUp(ctx context.Context, id string) error {
 		case <-leader:
 		case <-ctx.Done():
 			return fmt.Errorf("%w; it has entries up to %d, and the commit index is %d", ctx.Err(), reached, committed)
-		case <-e.stopped.Done():
+		case <-e.stopped:
 			return hraft.ErrRaftShutdown
 		}
 	}

@@ -31,15 +31,7 @@ func (e *Engine) Submit(ctx context.Context, entry []byte) ordering.Proposal {
 		return p
 	}
 	future := e.raft.Apply(entry, wait)
-	// The library forgets entries that are in its queues when it shuts down.
-	release := context.AfterFunc(e.stopped, func() {
-		p.Resolve(ordering.Applied{}, fmt.Errorf("%w: the engine stopped", ordering.ErrLost))
-	})
-	go func() {
-		err := future.Error()
-		release()
-		p.Resolve(e.outcome(future, err))
-	}()
+	go func() { p.Resolve(e.outcome(future, e.result(future))) }()
 	return p
 }
 
@@ -49,20 +41,14 @@ func (e *Engine) Barrier(ctx context.Context) error {
 	if e.closing.Err() != nil || !e.IsLeader() {
 		return e.notLeader()
 	}
-	future := e.raft.Barrier(maxEnqueue)
-	done := make(chan error, 1)
-	go func() { done <- future.Error() }()
-	select {
-	case err := <-done:
-		if err == nil && e.machine.failed.Load() { // the library also passes entries that were not applied
-			err = errNotApplied
-		}
-		return e.translated(err)
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-e.stopped.Done(): // the library forgets entries that are in its queues when it shuts down
-		return fmt.Errorf("%w: the engine stopped", ordering.ErrLost)
+	err := e.await(ctx, func() hraft.Future { return e.raft.Barrier(maxEnqueue) })
+	switch {
+	case ctx.Err() != nil && errors.Is(err, ctx.Err()):
+		return err
+	case err == nil && e.machine.failed.Load(): // the library also passes entries that were not applied
+		err = errNotApplied
 	}
+	return e.translated(err)
 }
 
 // outcome translates the library's result. Any error that does not guarantee that the entry stayed out of the log
@@ -86,6 +72,8 @@ func (e *Engine) translated(err error) error {
 		return e.notLeader()
 	case errors.Is(err, hraft.ErrEnqueueTimeout):
 		return ordering.ErrBusy
+	case errors.Is(err, hraft.ErrRaftShutdown):
+		return fmt.Errorf("%w: the engine stopped", ordering.ErrLost)
 	default:
 		return fmt.Errorf("%w: %w", ordering.ErrLost, err)
 	}

@@ -61,12 +61,11 @@ type Engine struct {
 	failure  error         // valid once the channel (failed) is closed
 	failOnce sync.Once
 
-	closing   context.Context // ends when Close begins
-	beginStop context.CancelFunc
-	stopped   context.Context // ends when no more entries will be applied
-	endStop   context.CancelFunc
-	closeOnce sync.Once
-	closeErr  error
+	closing     context.Context // ends when Close begins
+	beginStop   context.CancelFunc
+	closeCalled atomic.Bool
+	stopped     chan struct{} // closed when Close ends; no more entries will be applied
+	closeErr    error         // valid once stopped is closed
 }
 
 var _ ordering.Orderer = (*Engine)(nil)
@@ -95,9 +94,8 @@ func open(ctx context.Context, config Config, seams seams) (_ *Engine, err error
 	if err != nil {
 		return nil, err
 	}
-	e := &Engine{config: config, failed: make(chan struct{})}
+	e := &Engine{config: config, failed: make(chan struct{}), stopped: make(chan struct{})}
 	e.closing, e.beginStop = context.WithCancel(context.Background())
-	e.stopped, e.endStop = context.WithCancel(context.Background())
 
 	var snapshots *pointerStore
 	if e.log, snapshots, err = openStores(config.Dir, config.Logger, int(config.LogBytes/logSegments)); err != nil {
@@ -293,26 +291,11 @@ func (e *Engine) TransferLeadership(ctx context.Context) error {
 	e.transferring.Store(true) // the library waits for its senders, so they must not be blocked
 	defer e.transferring.Store(false)
 	e.news.announce()
-	err := e.await(ctx, e.raft.LeadershipTransfer().Error)
+	err := e.await(ctx, e.raft.LeadershipTransfer)
 	if err == nil || !e.IsLeader() {
 		return nil
 	}
 	return fmt.Errorf("raft: transfer leadership: %w", err)
-}
-
-// await runs a blocking library call, which takes no context, until the call returns, ctx ends or the engine stops.
-// An abandoned call ends with the engine or with the process.
-func (e *Engine) await(ctx context.Context, call func() error) error {
-	result := make(chan error, 1)
-	go func() { result <- call() }()
-	select {
-	case err := <-result:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-e.stopped.Done():
-		return hraft.ErrRaftShutdown
-	}
 }
 
 // Run implements ordering.Orderer.
@@ -344,20 +327,22 @@ func (e *Engine) Run(ctx context.Context) error {
 // Close implements ordering.Orderer. It refuses new work, closes the connections, waits for the goroutines
 // (including a batch that is being applied), and finally closes the log.
 func (e *Engine) Close() error {
-	e.closeOnce.Do(func() {
-		e.beginStop()
-		switch {
-		case e.raft != nil:
-			shutdown := e.raft.Shutdown()
-			_ = e.transport.Close() // before waiting, because goroutines block on connections
-			e.closeErr = shutdown.Error()
-		case e.transport != nil:
-			_ = e.transport.Close()
-		default:
-			_ = e.config.Listener.Close()
-		}
-		e.endStop()
-		e.closeErr = errors.Join(e.closeErr, e.log.Close())
-	})
+	if e.closeCalled.Swap(true) {
+		<-e.stopped // sync.Once would wait for a mutex, which stops a simulated clock
+		return e.closeErr
+	}
+	defer close(e.stopped)
+	e.beginStop()
+	switch {
+	case e.raft != nil:
+		shutdown := e.raft.Shutdown()
+		_ = e.transport.Close() // before waiting, because goroutines block on connections
+		e.closeErr = shutdown.Error()
+	case e.transport != nil:
+		_ = e.transport.Close()
+	default:
+		_ = e.config.Listener.Close()
+	}
+	e.closeErr = errors.Join(e.closeErr, e.log.Close())
 	return e.closeErr
 }

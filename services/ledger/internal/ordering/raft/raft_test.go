@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -115,6 +116,48 @@ func testAProposalsFateIsUnknownWhenTheLeadIsLost(t *testing.T) {
 }
 
 // Who is past a barrier has applied all before it, and led the others meanwhile.
+// The library never answers the calls that are in its queues when it shuts down. The bubble fails this test if a
+// goroutine still waits for one of them.
+func TestCloseEndsQueuedCalls(t *testing.T) { simulate(t, testCloseEndsQueuedCalls) }
+
+func testCloseEndsQueuedCalls(t *testing.T) {
+	ids := []string{"a", "b", "c"}
+	c := newCluster(t, nil, ids...)
+	gates := make(map[string]*gate)
+	for _, id := range ids {
+		gates[id] = gated(c.nodes[id])
+	}
+	c.start(ids...)
+	c.propose("first", ids...)
+	leader := c.leader(ids...)
+	ctx, engine := testContext(t), leader.engine
+
+	h := gates[leader.id].hold(t)
+	engine.Submit(ctx, []byte("blocks the main goroutine"))
+	select {
+	case <-h.entered:
+	case <-ctx.Done():
+		t.Fatal("the leader does not write its log")
+	}
+	queued := engine.Submit(ctx, []byte("queued"))
+	abandoned, cancel := context.WithCancel(ctx)
+	cancel()
+	for _, call := range []func(context.Context) error{engine.Barrier, engine.TransferLeadership} {
+		if err := call(abandoned); !errors.Is(err, context.Canceled) {
+			t.Errorf("abandoned call: %v, want context.Canceled", err)
+		}
+	}
+	go func() { _ = engine.Close() }() // it waits for the write; kill checks its result
+	testwait.Until(t, "the library shuts down", func() error {
+		return testwait.Want(engine.raft.State() == hraft.Shutdown, "it is %s", engine.raft.State())
+	})
+	h.open()
+	c.kill(leader.id)
+	if _, err := queued.Wait(ctx); !errors.Is(err, ordering.ErrLost) {
+		t.Errorf("queued proposal: %v, want ErrLost", err)
+	}
+}
+
 func TestBarrier(t *testing.T) { simulate(t, testBarrier) }
 
 func testBarrier(t *testing.T) {
