@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/lacre-metrology/lacre/internal/sockets"
 )
@@ -50,6 +51,9 @@ func Simulate(t *testing.T, test func(*testing.T)) {
 		t.Cleanup(sockets.Attach(h.ip.String(), h))
 		hosts.Store(t, h)
 		t.Cleanup(func() { hosts.Delete(t) })
+		// The clock stops when the test ends, and any remaining goroutine then fails it. One that waits for a timer
+		// before it exits, as gRPC's do, has not leaked.
+		t.Cleanup(func() { <-time.After(time.Minute) })
 		test(t)
 	})
 }

@@ -75,3 +75,18 @@ func TestAcceptDoesNotStopTheClock(t *testing.T) {
 		}
 	})
 }
+
+func TestSimulateLetsGoroutinesFinish(t *testing.T) {
+	finished := false
+	t.Cleanup(func() {
+		if !finished {
+			t.Error("the bubble ended before the goroutine did")
+		}
+	})
+	Simulate(t, func(*testing.T) {
+		go func() {
+			<-time.After(time.Second)
+			finished = true
+		}()
+	})
+}
