@@ -480,15 +480,13 @@ func testAnEntryIsToldOfBeforeItIsApplied(t *testing.T) {
 	}, ids...)
 	c.start(ids...)
 	leader := c.leader(ids...)
-	last := uint64(0)
 	for i := range 10 {
 		applied, err := leader.engine.Submit(testContext(t), fmt.Appendf(nil, "entry %d", i)).Wait(testContext(t))
 		if err != nil {
 			t.Fatal(err)
 		}
-		last = applied.Index
+		c.same(applied.Index, ids...) // a follower that lags by more than its cache reads entries back from disk
 	}
-	c.same(last, ids...)
 	for id, a := range all {
 		if a.mu.Lock(); a.news > 0 || len(a.told) < 10 {
 			t.Errorf("%s: %d of 10 entries were not told of, %d were", id, a.news, len(a.told))
