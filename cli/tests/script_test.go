@@ -8,6 +8,8 @@
 //	exits CODE lacre ARGS...   run a command and want its exit code
 //	awaits CODE lacre ARGS...  run it again and again until it has that exit code, for
 //	                           what comes with time alone
+//	steady CODE lacre ARGS...  like exits, but repeat the command while it reports an election;
+//	                           for `status` and `doctor` on a running network
 //	start DIR [FLAGS...]       run `lacre dev --network DIR` and wait until it is ready;
 //	                           sets $REPLICA and $SPKI to the first replica's
 //	stop                       interrupt it, and want a clean end
@@ -108,7 +110,7 @@ func TestScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exits, "awaits": awaits, "dropper": dropper, "wrongclock": wrongclock, "start": start, "stop": stop,
-			"flip": flip, "public": public, "replace": replace, "moment": moment, "kills": kills(t),
+			"flip": flip, "public": public, "replace": replace, "moment": moment, "kills": kills(t), "steady": steady,
 		},
 	})
 }
@@ -144,6 +146,24 @@ func awaits(ts *testscript.TestScript, neg bool, args []string) {
 		got, want := exitCode(ts, args)
 		return testwait.Want(got == want, "exit code %d, stderr:\n%s", got, ts.ReadFile("stderr"))
 	})
+}
+
+// election matches the reports of a leader change. A busy machine can cause one at any time.
+var election = regexp.MustCompile(`no leader|choosing a leader|different leaders`)
+
+func steady(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) < 2 {
+		ts.Fatalf("usage: steady CODE COMMAND ARGS...")
+	}
+	var got, want int
+	testwait.Until(ts, "the replicas agree on a leader", func() error {
+		got, want = exitCode(ts, args)
+		stdout := ts.ReadFile("stdout")
+		return testwait.Want(!election.MatchString(stdout), "stdout:\n%s", stdout)
+	})
+	if got != want {
+		ts.Fatalf("exit code %d, want %d", got, want)
+	}
 }
 
 type key int

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +17,7 @@ import (
 
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/operate/doctor"
 	"github.com/lacre-metrology/lacre/operate/health"
 	"github.com/lacre-metrology/lacre/platform/bucket/buckettest"
@@ -271,18 +273,35 @@ func start(t *testing.T, n *devnet.Network) {
 	}
 }
 
+// examine returns a report that was not made during an election, which a busy machine can cause at any time.
 func examine(t *testing.T, o doctor.Options) *doctor.Report {
 	t.Helper()
-	report, err := doctor.Run(t.Context(), o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	var report *doctor.Report
+	testwait.Until(t, "the replicas agree on a leader", func() (err error) {
+		if report, err = doctor.Run(t.Context(), o); err != nil {
+			return testwait.Final(err)
+		}
+		return testwait.Want(!electing(report), "%s", report.Text())
+	})
 	for _, i := range report.Items {
 		if (i.Level == doctor.Warn || i.Level == doctor.Fail) && i.Remedy == "" {
 			t.Errorf("%+v comes without a remedy", i)
 		}
 	}
 	return report
+}
+
+// electing reports whether the replicas disagree on a leader, although enough of the four answer to elect one.
+func electing(report *doctor.Report) bool {
+	answering := 0
+	for _, r := range report.Replicas {
+		if r.Answers {
+			answering++
+		}
+	}
+	return answering >= 3 && slices.ContainsFunc(report.Items, func(i doctor.Item) bool {
+		return i.Check == "leader" && i.Level != doctor.OK
+	})
 }
 
 func sound(t *testing.T, report *doctor.Report, want doctor.Verdict) {
