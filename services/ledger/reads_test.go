@@ -32,8 +32,9 @@ type reader struct {
 }
 
 // A small ledger, and every question to a replica that does not lead.
-func TestReadsVerify(t *testing.T) {
-	t.Parallel()
+func TestReadsVerify(t *testing.T) { simulate(t, testReadsVerify) }
+
+func testReadsVerify(t *testing.T) {
 	c, m := running(t)
 	via := c.follower(four...) // which forwards
 	c.measure(via, m, 3)
@@ -53,19 +54,19 @@ func TestReadsVerify(t *testing.T) {
 	c.same(four...)
 
 	r := reader{cluster: c, client: c.public(via), trust: c.trust()}
-	t.Run("status", r.status)
-	t.Run("trust", r.trustBundle)
-	t.Run("checkpoint", r.checkpoint)
-	t.Run("record", r.record)
-	t.Run("receipt and bundle", r.receipts)
-	t.Run("consistency", r.consistency)
-	t.Run("meter", r.meter)
-	t.Run("measurements", r.measurements)
-	t.Run("measured values", r.values)
-	t.Run("stream", r.stream)
-	t.Run("what a follower gets", r.paced)
-	t.Run("subtrees", r.subtrees)
-	t.Run("follower", r.follow)
+	r.status(t)
+	r.trustBundle(t)
+	r.checkpoint(t)
+	r.record(t)
+	r.receipts(t)
+	r.consistency(t)
+	r.meter(t)
+	r.measurements(t)
+	r.values(t)
+	r.stream(t)
+	r.paced(t)
+	r.subtrees(t)
+	r.follow(t)
 }
 
 // rekey registers an endorser again with another TLS key.

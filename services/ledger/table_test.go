@@ -34,8 +34,10 @@ func testS2_BundleCarriesTheTableInForceAtTheCapture(t *testing.T) {
 	c.measure(via, meter, 1) // counter 1: no table is there
 	for range 2 {            // counters 2 and 3: the first version, the second
 		c.tick()
-		c.accept(via, [][]byte{n.Sign(n.Table("br"), statetest.Body())}, nil)
-		c.advance(time.Minute, four...)
+		table := n.Table("br")
+		table.ValidFromUnixNano += int64(time.Hour) // on the real clock, the block may be late
+		c.accept(via, [][]byte{n.Sign(table, statetest.Body())}, nil)
+		c.advance(time.Hour+time.Minute, four...)
 		c.measure(via, meter, 1)
 	}
 	client := c.public(via)
