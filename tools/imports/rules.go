@@ -27,7 +27,7 @@ var mayImport = map[string][]string{
 	"services/*": {"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit/daily",
 		"audit/receiptcheck", "audit/charging", "internal/pace", "internal/blocks", "internal/mounted",
 		"internal/mirror", "internal/refusal", "internal/roundtrip", "internal/testrand",
-		"internal/edges", "internal/sockets",
+		"internal/edges", "internal/sockets", "internal/election",
 		"audit/history"}, // the last is one package of audit, not a folder with a row
 	// the capture times that a statement names
 	"internal/edges": {"gen", "core"},
@@ -49,6 +49,8 @@ var mayImport = map[string][]string{
 	},
 	// listening and dialling, and a network in memory for tests
 	"internal/sockets": {},
+	// submitting across a leader change
+	"internal/election": {"core"},
 	// the distance to another node
 	"internal/roundtrip": {},
 	// verification against a reference

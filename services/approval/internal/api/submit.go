@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/election"
 	"github.com/lacre-metrology/lacre/platform/outcome"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
@@ -27,9 +28,6 @@ const (
 	maxSubmitting = 64
 	maxBatches    = 4
 	retryDelay    = 500 * time.Millisecond
-	// electionBound is how long a statement waits for a leader. An election takes less, so callers do not notice an
-	// election.
-	electionBound = 5 * time.Second
 )
 
 // SubmitStatement checks a signed statement and submits it to the ledger. For a statement that is already recorded,
@@ -159,37 +157,15 @@ func refusal(o *ledgerv1.RecordOutcome) *reason.Error {
 // submit sends a request to the ledger. If a statement is recorded, it waits until this service has read the block
 // that contains it, so that the caller's next query sees the statement.
 func (s *Server) submit(ctx context.Context, request *ledgerv1.SubmitRequest) (*ledgerv1.SubmitResponse, error) {
-	response, err := s.submitToLeader(ctx, request)
+	// Over BFT an outcome needs a second replica's confirmation. A change of replicas restarts the ordering right after
+	// its own block, so the confirmation of that change may find no leader, or a replica that is stopping.
+	response, err := election.Retry(ctx, func() (*ledgerv1.SubmitResponse, error) {
+		return s.ledger.Submit(ctx, request)
+	})
 	if err == nil && slices.ContainsFunc(response.GetOutcomes(), outcome.Stands) {
 		_, err = s.ledger.Wait(ctx, response.GetCertifiedHeight())
 	}
 	return response, err
-}
-
-// submitToLeader retries while there is no leader or the outcome is unknown. A statement is recorded once, however
-// often it is sent (rule S4).
-//
-// Over BFT an outcome needs a second replica's confirmation. A change of replicas restarts the ordering right after
-// its own block, so the confirmation of that change may find no leader, or a replica that is stopping.
-func (s *Server) submitToLeader(ctx context.Context,
-	request *ledgerv1.SubmitRequest) (*ledgerv1.SubmitResponse, error) {
-	var election <-chan time.Time // starts at the first failure
-	for {
-		response, err := s.ledger.Submit(ctx, request)
-		if why := reason.Of(err); why != reason.NotLeader && why != reason.NotCertified {
-			return response, err
-		}
-		if election == nil {
-			election = time.After(electionBound)
-		}
-		select {
-		case <-time.After(retryDelay):
-		case <-election:
-			return nil, err
-		case <-ctx.Done():
-			return nil, err
-		}
-	}
 }
 
 // rehearse applies statements to the certified state in a block that it then discards, and answers as the ledger would

@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/election"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
@@ -192,14 +193,22 @@ func (k *Keeper) Get(ctx context.Context, caller identity.Peer, piece digest.Dig
 	if err != nil {
 		return nil, 0, err
 	}
-	index, err = k.recorder.Record(ctx, &recordv1.EventReport{
+	report := &recordv1.EventReport{
 		NetworkId: snapshot.Config().NetworkID.Bytes(), Reporter: k.nodeID,
 		Kind:    recordv1.EventKind_EVENT_KIND_EVIDENCE_READ,
 		Subject: record.SubjectEvidence(piece),
 		// The time makes each access a distinct event.
 		Detail: caller.ID + " of " + caller.Organisation + " at " + k.now().UTC().Format(time.RFC3339Nano) + ": " +
 			purpose,
+	}
+	attempts := 0
+	index, err = election.Retry(ctx, func() (uint64, error) {
+		attempts++
+		return k.recorder.Record(ctx, report)
 	})
+	if attempts > 1 && reason.Of(err) == reason.AlreadyReported { // by an earlier attempt
+		err = nil
+	}
 	if err != nil {
 		return nil, 0, errors.Join(err, body.Close())
 	}

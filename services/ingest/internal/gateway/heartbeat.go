@@ -8,11 +8,12 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/election"
 )
 
 // Heartbeat submits a meter's heartbeat to the ledger, which checks it, and returns its index in the log.
 // Heartbeats need no endorsement and are rare (at most one per meter in 10 s), so each is submitted separately. A
-// failed heartbeat is not retried, because the meter signs a new one.
+// heartbeat is retried only during an election, because the meter signs a new one.
 func (g *Gateway) Heartbeat(ctx context.Context, source Source, leaf []byte) (index uint64, err error) {
 	if g.drain.accepting.Err() != nil {
 		return 0, stopping()
@@ -47,7 +48,9 @@ func (g *Gateway) Heartbeat(ctx context.Context, source Source, leaf []byte) (in
 	if err := g.limits.take(source, h.MeterID); err != nil {
 		return 0, err
 	}
-	response, err := g.ledger.Submit(ctx, &ledgerv1.SubmitRequest{Records: [][]byte{leaf}})
+	response, err := election.Retry(ctx, func() (*ledgerv1.SubmitResponse, error) {
+		return g.ledger.Submit(ctx, &ledgerv1.SubmitRequest{Records: [][]byte{leaf}})
+	})
 	if err != nil {
 		return 0, err
 	}
