@@ -22,15 +22,21 @@ import (
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fsm"
 )
 
-// backUp takes a running replica's backup from its admin port.
-func (c *cluster) backUp(id, dir string) *backup.Manifest {
+// orders waits until a replica takes part in ordering. One that started late fetches its first blocks from the others,
+// and refuses backups until then.
+func (c *cluster) orders(id string) {
 	c.t.Helper()
-	// A replica that started late fetches its first blocks from the others, and refuses backups until it orders.
 	c.until(id+" takes part in ordering", func() bool {
 		applied := c.nodes[id].service.ledger.store.AppliedIndex()
 		fetching, err := fsm.Unfinished(c.nodes[id].config.DataDir, applied)
 		return err == nil && applied > 0 && !fetching
 	})
+}
+
+// backUp takes a running replica's backup from its admin port.
+func (c *cluster) backUp(id, dir string) *backup.Manifest {
+	c.t.Helper()
+	c.orders(id)
 	held, err := backup.Held(dir)
 	c.must(err)
 	url := "http://" + c.nodes[id].service.AdminAddr().String() + backup.Path
@@ -174,6 +180,9 @@ func testBrokenBackupIsRefused(t *testing.T) {
 	via := c.leader(four...)
 	c.measure(via, m, 3)
 	c.same(four...)
+	for _, id := range four {
+		c.orders(id)
+	}
 	c.halt(four...)
 	take := func(id string) []byte {
 		var b bytes.Buffer

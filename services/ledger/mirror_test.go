@@ -3,6 +3,7 @@ package ledger
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -37,7 +38,15 @@ func (c *cluster) submit(via string, records, raw [][]byte) *ledgerv1.SubmitResp
 // accept records through one replica and brings the mirror up to date.
 func (c *cluster) accept(via string, records, raw [][]byte) *ledgerv1.SubmitResponse {
 	c.t.Helper()
-	response := c.submit(via, records, raw)
+	var response *ledgerv1.SubmitResponse
+	// Block time lags after a restart, until the replicas have exchanged new time stamps. A gateway would retry too.
+	testwait.Until(c.t, "block time has reached the captures", func() error {
+		response = c.submit(via, records, raw)
+		early := slices.ContainsFunc(response.GetOutcomes(), func(o *ledgerv1.RecordOutcome) bool {
+			return reason.Reason(o.GetReason()) == reason.FutureDated
+		})
+		return testwait.Want(!early, "%v", response.GetOutcomes())
+	})
 	for i, o := range response.GetOutcomes() {
 		if !o.GetAccepted() && reason.Reason(o.GetReason()) != reason.Duplicate &&
 			reason.Reason(o.GetReason()) != reason.OutOfSequence {
