@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/signature"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/election"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
@@ -146,7 +147,9 @@ var stolenNodeKey = Scenario{
 		if err != nil {
 			return "", err
 		}
-		if _, err := client.Submit(ctx, &ledgerv1.SubmitRequest{Records: [][]byte{before}}); err != nil {
+		if _, err := election.Retry(ctx, func() (*ledgerv1.SubmitResponse, error) {
+			return client.Submit(ctx, &ledgerv1.SubmitRequest{Records: [][]byte{before}})
+		}); err != nil {
 			return "", fmt.Errorf("the node cannot act before it is revoked: %w", err)
 		}
 		if _, err := s.state(ctx, record.SubjectNode(id), func(h *recordv1.StatementHeader) proto.Message {

@@ -16,6 +16,7 @@ import (
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/election"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
@@ -27,7 +28,9 @@ func (s *stage) submit(ctx context.Context, request *ledgerv1.SubmitRequest) ([]
 	if err != nil {
 		return nil, err
 	}
-	response, err := client.Submit(ctx, request)
+	response, err := election.Retry(ctx, func() (*ledgerv1.SubmitResponse, error) {
+		return client.Submit(ctx, request)
+	})
 	if err != nil {
 		return nil, err
 	}

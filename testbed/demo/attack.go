@@ -15,6 +15,7 @@ import (
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/election"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
@@ -123,7 +124,9 @@ func (d *demo) replayedSample(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		response, err := ledgerv1.NewLedgerServiceClient(connection).Submit(ctx, request)
+		response, err := election.Retry(ctx, func() (*ledgerv1.SubmitResponse, error) {
+			return ledgerv1.NewLedgerServiceClient(connection).Submit(ctx, request)
+		})
 		if err := errors.Join(err, connection.Close()); err != nil {
 			return err
 		}

@@ -81,12 +81,13 @@ var mayImport = map[string][]string{
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit", "audit/daily",
 		"audit/receiptcheck", "audit/charging", "audit/source",
 		"services/*", "meter", "operate", "internal/blocks", "internal/pace", "internal/mirror", "internal/billing",
+		"internal/election",
 	},
 	"cli": {
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit", "audit/daily",
 		"audit/receiptcheck", "audit/charging", "audit/source",
 		"services/*", "meter", "operate", "testbed", "internal/blocks", "internal/comparison", "internal/drafting",
-		"internal/billing",
+		"internal/billing", "internal/election",
 	},
 	"examples":      {"gen", "core", "platform", "meter"}, // what a third-party program would import
 	"sandbox/audit": {"audit"},                            // a deprecated forwarder

@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/election"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -115,7 +116,9 @@ func submitAsNode(ctx context.Context, t *base.Target, e *envelope.Envelope) (in
 		return 0, err
 	}
 	err = t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-		response, err := client.Submit(ctx, &ledgerv1.SubmitRequest{Records: [][]byte{leaf}})
+		response, err := election.Retry(ctx, func() (*ledgerv1.SubmitResponse, error) {
+			return client.Submit(ctx, &ledgerv1.SubmitRequest{Records: [][]byte{leaf}})
+		})
 		if err != nil {
 			return err
 		}
