@@ -134,7 +134,9 @@ func TestRecordsMoveToAThirdPartyS3Server(t *testing.T) {
 	o.stop(o.start())
 	o.configure("segment_bytes: 0", "segment_bytes: 65536")
 	dev := o.start()
-	for i := range 24 {
+	// Four tiles must move, and a replica keeps its newest eight blocks. The first 21 runs fill the tiles. Each later run
+	// adds at least one block, however fast the machine is.
+	for i := range 21 + 9 {
 		o.run("meter", "simulate", "my-meter", at, "--passes", "50", "--seed", strconv.Itoa(1+i))
 	}
 	o.stop(dev)
