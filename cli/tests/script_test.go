@@ -12,7 +12,7 @@
 //	                           for `status` and `doctor` on a running network
 //	start DIR [FLAGS...]       run `lacre dev --network DIR` and wait until it is ready;
 //	                           sets $REPLICA and $SPKI to the first replica's
-//	stop                       interrupt it, and want a clean end
+//	halt                       interrupt it, and want a clean end
 //	dropper DIR METER          run a gateway that passes heartbeats on and drops samples;
 //	                           sets $DROPPER and $DROPPERSPKI
 //	wrongclock DIR METER RECORDING
@@ -20,8 +20,10 @@
 //	                           then with the right time, which must get a receipt
 //	kills N GLOB lacre ARGS... run a command N times, and kill it each time at a random point:
 //	                           early, or when more files match GLOB
+//	decoded BUNDLE|DIR         print the raw vectors of a bundle or a stopped replica, uncompressed
 //	keysigner FILE [wrong]     a program for `--signer`, with that key; exec'd by lacre
 //	public NAME FILE           set $NAME to the first 64 hexadecimal digits in FILE
+//	capture NAME REGEXP        set $NAME to what the expression's one group matches in stdout
 //	replace FILE OLD NEW       replace the one place in a file where a text stands
 //	flip FILE BYTE             flip one bit of a byte; from the end if negative
 package tests
@@ -40,6 +42,7 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/rogpeppe/go-internal/txtar"
 
 	"github.com/lacre-metrology/lacre/algorithms/speed"
 	"github.com/lacre-metrology/lacre/cli/internal/command"
@@ -109,10 +112,32 @@ func TestScripts(t *testing.T) {
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"exits": exits, "awaits": awaits, "dropper": dropper, "wrongclock": wrongclock, "start": start, "stop": stop,
+			"exits": exits, "awaits": awaits, "dropper": dropper, "wrongclock": wrongclock, "start": start, "halt": halt,
 			"flip": flip, "public": public, "replace": replace, "moment": moment, "kills": kills(t), "steady": steady,
+			"decoded": decoded, "capture": capture,
 		},
 	})
+}
+
+// TestScriptsRunToTheirEnd forbids testscript's stop and skip, which end a script without failing it. They take
+// precedence over a custom command of the same name.
+func TestScriptsRunToTheirEnd(t *testing.T) {
+	endsEarly := regexp.MustCompile(`(?m)^[ \t]*(\[.*\][ \t]*)*(stop|skip)\b.*`)
+	for _, dir := range []string{"testdata/script", "bench/testdata"} {
+		paths, err := filepath.Glob(filepath.Join(dir, "*.txtar"))
+		if err != nil || len(paths) == 0 {
+			t.Fatalf("%s has no scripts: %v", dir, err)
+		}
+		for _, path := range paths {
+			script, err := txtar.ParseFile(path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, line := range endsEarly.FindAll(script.Comment, -1) {
+				t.Errorf("%s: %q skips the rest of the script; use halt to stop the network", path, line)
+			}
+		}
+	}
 }
 
 func exits(ts *testscript.TestScript, neg bool, args []string) {
@@ -189,7 +214,7 @@ func start(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(c.Start())
 	p.command = c
 	ts.Defer(func() {
-		if p.command == c { // the script failed, or forgot to stop it
+		if p.command == c { // the script failed, or forgot to halt it
 			c.Process.Kill()
 			c.Wait()
 		}
@@ -210,9 +235,9 @@ func start(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Setenv("SPKI", replica.SPKI)
 }
 
-func stop(ts *testscript.TestScript, neg bool, args []string) {
+func halt(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 0 {
-		ts.Fatalf("usage: stop")
+		ts.Fatalf("usage: halt")
 	}
 	p := ts.Value(running).(*process)
 	if p.command == nil {
@@ -264,6 +289,19 @@ func public(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("%s holds no 64 hexadecimal digits", args[1])
 	}
 	ts.Setenv(args[0], found)
+}
+
+func capture(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 {
+		ts.Fatalf("usage: capture NAME REGEXP")
+	}
+	pattern, err := regexp.Compile(args[1])
+	ts.Check(err)
+	found := pattern.FindStringSubmatch(ts.ReadFile("stdout"))
+	if len(found) != 2 {
+		ts.Fatalf("stdout has no match with one group for %#q", args[1])
+	}
+	ts.Setenv(args[0], found[1])
 }
 
 // moment sets an environment variable to the time after a duration from now, in RFC 3339.
