@@ -131,10 +131,14 @@ func (r *Register) Missing(keys KeyRange) (rest KeyRange, ok bool) {
 }
 
 // Each calls the callback for every entry in a range, in key order, until the callback returns an error. It returns an
-// error that wraps ErrNotProven, and visits nothing, unless the proof covers the whole range.
+// error that wraps ErrNotProven, and visits nothing, unless the proof covers the whole range. It does the same for a
+// range in which no key belongs to the register, because the proof says nothing about other keys.
 func (r *Register) Each(keys KeyRange, visit func(key string, value []byte) error) error {
 	if rest, ok := r.Missing(keys); ok {
 		return fmt.Errorf("%w %q", ErrNotProven, rest.From)
+	}
+	if keys.Contains(keys.From) && !InRegister(keys.From) && !slices.ContainsFunc(registerPrefixes, keys.Contains) {
+		return fmt.Errorf("%w %q", ErrNotProven, keys.From)
 	}
 	return r.proven.Each(trie.Range(keys), visit)
 }

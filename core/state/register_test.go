@@ -115,6 +115,11 @@ func TestS8_AProofShowsPresenceAbsenceOrNothing(t *testing.T) {
 	if _, err := state.GetMeterChain(all, "m-1"); !errors.Is(err, state.ErrNotProven) {
 		t.Errorf("a key outside the register: %v", err)
 	}
+	for _, outside := range []state.KeyRange{state.OneKey(state.ChainKey("m-1")), state.WithPrefix(state.PrefixChain)} {
+		if err := all.Each(outside, nil); !errors.Is(err, state.ErrNotProven) {
+			t.Errorf("the range from %q, which is outside the register: %v", outside.From, err)
+		}
+	}
 	stale, err := state.ProveRegister(n.Store, height-1, ranges, 1<<20)
 	if err != nil {
 		t.Fatal(err)
