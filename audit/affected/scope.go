@@ -35,7 +35,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/trust"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
 )
 
 // Question selects measurements by what they depend on. Names are given as a user would type them. All
@@ -71,12 +71,10 @@ type Part struct {
 
 // timeline is a meter's history, derived from its statements.
 type timeline struct {
-	stated     []receipt.Stated                    // in order, including corrections
+	index      *objections.Index
 	parameters map[digest.Digest]*claim.Parameters // by the statement that a claim names
 	versions   []*claim.Parameters                 // ascending
 	given      []given                             // verifications, in the order of the statements
-	bounds     []int64                             // start and end times of the verifications, ascending
-	covering   map[[2]int]string                   // cache for the certificate method
 }
 
 // given is a verification with the digests of the statements that identify it. For a correction, these are the
@@ -120,7 +118,7 @@ func Find(register *history.Register, q Question) (*Scope, error) {
 	ids := slices.Sorted(maps.Keys(register.Meters))
 	for _, id := range ids {
 		var err error
-		if timelines[id], err = timelineOf(register.Meters[id]); err != nil {
+		if timelines[id], err = timelineOf(id, register.Meters[id]); err != nil {
 			return nil, fmt.Errorf("meter %s: %w", id, err)
 		}
 	}
@@ -150,15 +148,15 @@ func Find(register *history.Register, q Question) (*Scope, error) {
 	return s, nil
 }
 
-func timelineOf(stated []receipt.Stated) (*timeline, error) {
-	l := &timeline{stated: stated, parameters: map[digest.Digest]*claim.Parameters{}, covering: map[[2]int]string{}}
-	var meter *statev1.Meter
+func timelineOf(id string, stated []receipt.Stated) (*timeline, error) {
+	index, err := objections.Of(stated)
+	if err != nil {
+		return nil, err
+	}
+	l := &timeline{index: index, parameters: map[digest.Digest]*claim.Parameters{}}
 	for _, st := range stated {
 		m, err := receipt.DecodeOnMeter(st.Envelope)
 		if err != nil {
-			return nil, err
-		}
-		if meter, err = state.MeterAfter(meter, st.Envelope, st.Index); err != nil {
 			return nil, err
 		}
 		if gives, ok := m.(interface {
@@ -173,10 +171,12 @@ func timelineOf(stated []receipt.Stated) (*timeline, error) {
 				v.by = append(v.by, record.ToEnvelope(wrong.GetStatement()).Digest())
 			}
 			l.given = append(l.given, v)
-			l.bounds = append(l.bounds, v.GetValidFromUnixNano(), v.GetValidUntilUnixNano())
 		}
 	}
-	slices.Sort(l.bounds)
+	meter, err := index.Meter(id)
+	if err != nil {
+		return nil, err
+	}
 	from := []int64{0}
 	for _, v := range meter.GetParameters() {
 		from = append(from, v.GetFromUnixNano())
@@ -189,22 +189,6 @@ func timelineOf(stated []receipt.Stated) (*timeline, error) {
 		l.versions, l.parameters[p.Statement] = append(l.versions, p), p
 	}
 	return l, nil
-}
-
-// certificate returns the certificate of the verification that covered a capture, considering only statements with an
-// index less than the given limit. The result is constant between two bounds and is cached.
-func (l *timeline) certificate(capturedAtUnixNano int64, below uint64) (string, error) {
-	known, _ := slices.BinarySearchFunc(l.stated, below, func(st receipt.Stated, below uint64) int {
-		return cmp.Compare(st.Index, below)
-	})
-	at, _ := slices.BinarySearch(l.bounds, capturedAtUnixNano+1)
-	key := [2]int{known, at}
-	if name, ok := l.covering[key]; ok {
-		return name, nil
-	}
-	v, err := receipt.CertificateAt(l.stated[:known], capturedAtUnixNano)
-	l.covering[key] = v.GetCertificate()
-	return v.GetCertificate(), err
 }
 
 // span is a half-open time interval.
@@ -250,12 +234,12 @@ func (w *wanted) parts(l *timeline) (parts []Part) {
 // basis returns what a row depends on, or nil if the requested certificate does not cover the
 // row.
 func (p *Part) basis(s *Scope, r *measurements.Row, owner string) (*measurements.Basis, error) {
-	certificate, err := p.timeline.certificate(r.CapturedAtUnixNano, r.Record)
+	certificate, err := p.timeline.index.Certificate(p.Meter, r.CapturedAtUnixNano, r.Record)
 	if err != nil {
 		return nil, err
 	}
 	if p.certificate != nil && !slices.Contains(p.certificate, certificate) {
-		corrected, err := p.timeline.certificate(r.CapturedAtUnixNano, math.MaxUint64)
+		corrected, err := p.timeline.index.Certificate(p.Meter, r.CapturedAtUnixNano, math.MaxUint64)
 		if err != nil || !slices.Contains(p.certificate, corrected) {
 			return nil, err
 		}

@@ -6,11 +6,15 @@ import (
 	"path"
 )
 
-// AssessmentsFormat is the format of Assessments.
-const AssessmentsFormat = "lacre/daily-assessments/v1"
+// The formats of Assessments, which have the same fields. Version 1 ignores periods, canaries and chains of
+// corrections. A new file has version 2 only if that makes a difference.
+const (
+	AssessmentsFormat  = "lacre/daily-assessments/v1"
+	AssessmentsFormat2 = "lacre/daily-assessments/v2"
+)
 
-// Assessments lists the measurements of a day that are contested or corrected, as of the day's checkpoint. Every other
-// measurement that the day counts as measured was unchallenged then.
+// Assessments lists the measurements of a day that are contested, corrected or canaries, as of the day's checkpoint.
+// Every other measurement that the day counts as measured was unchallenged then.
 type Assessments struct {
 	Head
 	Ranges []AssessedRange `json:"ranges"` // ascending by meter, then by From
@@ -21,7 +25,7 @@ type AssessedRange struct {
 	Meter   string   `json:"meter"`
 	From    string   `json:"from"`    // RFC 3339
 	Until   string   `json:"until"`   // exclusive
-	Outcome string   `json:"outcome"` // contested or corrected, as in receipt.Assessment
+	Outcome string   `json:"outcome"` // canary, contested or corrected, as in receipt.Assessment
 	Reasons []Reason `json:"reasons"`
 }
 

@@ -44,6 +44,11 @@ func (r *replica) ListMeasurements(_ context.Context, request *ledgerv1.ListMeas
 	return response, nil
 }
 
+func (r *replica) GetMeter(context.Context, *ledgerv1.GetMeterRequest, ...grpc.CallOption) (*ledgerv1.GetMeterResponse,
+	error) {
+	return new(ledgerv1.GetMeterResponse), nil
+}
+
 func (r *replica) GetBundle(_ context.Context, request *ledgerv1.GetBundleRequest, _ ...grpc.CallOption,
 ) (*ledgerv1.GetBundleResponse, error) {
 	for _, index := range r.at {

@@ -1,7 +1,9 @@
 package evidence
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -10,10 +12,11 @@ import (
 
 // objections looks up later objections to a meter's measurements, as reported by a
 // replica. It fetches one bundle per module, because the statements in a bundle apply
-// to all of the meter's measurements under that module.
+// to all of the meter's measurements under that module. A counter that a canary test names needs its own bundle.
 type objections struct {
 	client  ledgerv1.LedgerServiceClient
 	lives   map[digest.Digest]*receipt.Lives // by module; nil if the replica did not supply them
+	meter   *ledgerv1.GetMeterResponse       // nil until it is needed
 	unknown bool                             // objections to some measurement are unknown
 }
 
@@ -23,8 +26,14 @@ func newObjections(client ledgerv1.LedgerServiceClient) *objections {
 
 // against returns the objections to the measurement at an index.
 func (o *objections) against(ctx context.Context, m *receipt.Measurement, index uint64) ([]string, error) {
+	if o.meter == nil {
+		meter, err := o.client.GetMeter(ctx, &ledgerv1.GetMeterRequest{MeterId: m.Sample.MeterID, WithCanaries: true})
+		o.meter, o.unknown = cmp.Or(meter, new(ledgerv1.GetMeterResponse)), o.unknown || err != nil
+	}
 	lives, asked := o.lives[m.Claim.Algorithm]
-	if !asked {
+	if !asked || slices.ContainsFunc(o.meter.GetCanaryCounters(), func(r *ledgerv1.CounterRange) bool {
+		return r.GetFirst() <= m.Sample.Counter && m.Sample.Counter <= r.GetLast()
+	}) {
 		lives = o.ask(ctx, m)
 		o.lives[m.Claim.Algorithm] = lives
 	}

@@ -39,6 +39,9 @@ var AllNodes = record.SubjectNode("")
 // allMeters is the subject prefix that matches all meters.
 var allMeters = record.SubjectMeter("")
 
+// allCanaries is the subject prefix that matches all canary tests.
+var allCanaries = record.SubjectCanary("")
+
 // AllModules is the subject prefix that matches all modules.
 var AllModules = strings.TrimSuffix(record.SubjectAlgorithm(digest.Zero), digest.Zero.String())
 
@@ -127,6 +130,13 @@ func (c *Chronicle) OnAny(height uint64, subjects ...string) []receipt.Stated {
 }
 
 func byIndex(a, b receipt.Stated) int { return cmp.Compare(a.Index, b.Index) }
+
+// reveals returns the reveals of canary tests up to a height, in order.
+func (c *Chronicle) reveals(height uint64) []receipt.Stated {
+	return slices.DeleteFunc(c.OnAny(height, allCanaries), func(st receipt.Stated) bool {
+		return st.Envelope.PayloadType != record.TypeCanaryReveal
+	})
+}
 
 // doubtsOfStatements is the subject prefix of doubts about individual
 // statements.

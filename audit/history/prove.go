@@ -35,18 +35,21 @@ type proving struct {
 	tree   *blocks.Ledger
 	// ofMeters limits the doubts about single statements to those that About returns.
 	ofMeters bool
-	asked    map[string]bool // subjects that were already requested
+	// canariesLater is set until the canary tests are listed. That waits for the next proof, to save a round trip.
+	canariesLater bool
+	asked         map[string]bool // subjects that were already requested
 }
 
 // prove fills the chronicle up to the head of a snapshot from follower.Prove. It takes two round trips, and two more if
-// a statement about one of its meters is in doubt.
+// a statement about one of its meters is in doubt or there are canary tests.
 func (c *Chronicle) prove(ctx context.Context, client ledgerv1.LedgerServiceClient, ledger *follower.Snapshot) error {
 	p := &proving{Chronicle: c, client: client, ledger: ledger, tree: blocks.At(client, ledger.Head()),
 		asked: map[string]bool{}}
 	oneMeter := func(s string) bool { return strings.HasPrefix(s, allMeters) && s != allMeters }
 	p.ofMeters = slices.Contains(c.subjects, doubtsOfStatements) && slices.ContainsFunc(c.subjects, oneMeter)
+	p.canariesLater = p.ofMeters && slices.Contains(c.subjects, allCanaries)
 	clear(c.blocks)
-	subjects, err := p.expand(ctx)
+	subjects, err := p.expand(ctx, c.subjects...)
 	if err != nil {
 		return err
 	}
@@ -77,9 +80,9 @@ func (c *Chronicle) prove(ctx context.Context, client ledgerv1.LedgerServiceClie
 	return nil
 }
 
-// expand returns the chronicle's subjects. It replaces each prefix by the subjects that the register has.
-func (p *proving) expand(ctx context.Context) (subjects []string, err error) {
-	for _, s := range p.subjects {
+// expand replaces each prefix among the wanted subjects by the subjects that the register has.
+func (p *proving) expand(ctx context.Context, wanted ...string) (subjects []string, err error) {
+	for _, s := range wanted {
 		if !strings.HasSuffix(s, "/") {
 			if _, ok := keyOf(s); ok {
 				subjects = append(subjects, s)
@@ -88,7 +91,7 @@ func (p *proving) expand(ctx context.Context) (subjects []string, err error) {
 		}
 		kind, rest, _ := strings.Cut(s, "/")
 		prefix, ok := kinds[kind+"/"]
-		if !ok || s == doubtsOfStatements && p.ofMeters {
+		if !ok || s == doubtsOfStatements && p.ofMeters || s == allCanaries && p.canariesLater {
 			continue
 		}
 		if err := p.ledger.Load(ctx, state.WithPrefix(prefix+rest)); err != nil {
@@ -195,12 +198,13 @@ func (p *proving) take(listed *ledgerv1.ListedStatement, headers blocks.Headers)
 }
 
 // complete uses the register to check that no statement on the subjects is missing. It returns the subjects of the
-// doubts about these statements, if the chronicle needs them.
+// doubts about these statements and of the canary tests, if the chronicle needs them.
 func (p *proving) complete(ctx context.Context, subjects []string, chains map[string][]receipt.Stated) ([]string,
 	error) {
 	var doubts []string
 	for _, subject := range subjects {
-		if !p.ofMeters || subject == record.SubjectNetwork || strings.Contains(subject, AllModules) {
+		if !p.ofMeters || subject == record.SubjectNetwork || strings.Contains(subject, AllModules) ||
+			strings.HasPrefix(subject, allCanaries) {
 			continue
 		}
 		for _, s := range chains[subject] {
@@ -211,6 +215,9 @@ func (p *proving) complete(ctx context.Context, subjects []string, chains map[st
 	for _, subject := range slices.Concat(subjects, doubts) {
 		key, _ := keyOf(subject)
 		keys = append(keys, state.OneKey(key))
+	}
+	if p.canariesLater {
+		keys = append(keys, state.WithPrefix(state.PrefixCanary))
 	}
 	if err := p.ledger.Load(ctx, keys...); err != nil {
 		return nil, err
@@ -225,7 +232,13 @@ func (p *proving) complete(ctx context.Context, subjects []string, chains map[st
 				subject, last.GetSequence())
 		}
 	}
-	return p.stated(doubts)
+	doubts, err := p.stated(doubts)
+	if err != nil || !p.canariesLater {
+		return doubts, err
+	}
+	p.canariesLater = false
+	tests, err := p.expand(ctx, allCanaries)
+	return append(doubts, tests...), err
 }
 
 // keyOf returns the key of the register that has the newest statement on a subject. It returns false for a string that

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -121,6 +122,19 @@ func (r Replica) Register(ctx context.Context, bundle *trust.Bundle, meters ...s
 // the error is follower.ErrNoRegister if the replica cannot prove the register.
 func (r Replica) Prove(ctx context.Context, bundle *trust.Bundle, c *Chronicle) (*follower.Snapshot, error) {
 	return r.open(ctx, bundle, func(id digest.Digest) (*follower.Snapshot, error) { return r.prove(ctx, id, c) })
+}
+
+// Reveals returns all reveals of canary tests, in order. The register proves that none is missing. If the replica
+// cannot prove the register, Reveals returns nothing, because it would have to replay the ledger.
+func (r Replica) Reveals(ctx context.Context, bundle *trust.Bundle) ([]receipt.Stated, error) {
+	c := NewChronicle(NoRecord, allCanaries)
+	ledger, err := r.Prove(ctx, bundle, c)
+	if errors.Is(err, follower.ErrNoRegister) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	return c.reveals(ledger.Head().Height), nil
 }
 
 // trusted is like Current for the network of a trust bundle, which must accept the newest certificate.

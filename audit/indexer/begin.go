@@ -3,15 +3,13 @@ package indexer
 import (
 	"context"
 	"errors"
-	"fmt"
 
-	"github.com/lacre-metrology/lacre/audit/internal/outcome"
 	"github.com/lacre-metrology/lacre/audit/internal/period"
-	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -97,15 +95,7 @@ func (r *run) skip(ctx context.Context, l *period.Ledger) error {
 	if err != nil {
 		return err
 	}
-	all, err := l.Statements(start.Height, outcome.Subjects()...)
-	if err != nil {
-		return err
-	}
-	known, err := outcome.Of(all)
-	if err != nil {
-		return err
-	}
-	stated, err := statedIn(l, all)
+	all, err := l.Statements(start.Height, objections.Subjects()...)
 	if err != nil {
 		return err
 	}
@@ -113,22 +103,17 @@ func (r *run) skip(ctx context.Context, l *period.Ledger) error {
 	if err != nil {
 		return err
 	}
-	r.chain, r.stated, r.known, r.closed = chain, stated, known, closed
-	return nil
-}
-
-// statedIn returns those of the given statements that can give rise to objections.
-func statedIn(l *period.Ledger, all []receipt.Stated) (s statements, err error) {
+	r.chain, r.known, r.closed = chain, new(objections.Index), closed
 	configurations := l.Configurations
-	for _, one := range all {
-		for len(configurations) > 1 && configurations[1].Index < one.Index {
+	for _, st := range all {
+		for len(configurations) > 1 && configurations[1].Index < st.Index {
 			configurations = configurations[1:]
 		}
-		if s, err = s.add(configurations[0].Message, one); err != nil {
-			return nil, fmt.Errorf("record %d: %w", one.Index, err)
+		if err := r.learn(configurations[0].Message, st); err != nil {
+			return err
 		}
 	}
-	return s, nil
+	return nil
 }
 
 // closedUpTo returns the last day that is closed as of the given block. A day stays closed when a later configuration

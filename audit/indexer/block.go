@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/audit/internal/outcome"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/heartbeat"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -14,6 +13,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/objections"
 )
 
 // block holds the decoded parts of a block that the daily files need.
@@ -36,9 +36,11 @@ type measurement struct {
 	meter    string
 	counter  uint64
 	captured int64
+	raw      digest.Digest
+	values   []int64
 	leaf     int // position in its block
 	approval digest.Digest
-	outcome.Kind
+	objections.Kind
 	value int64 // the measured value; 0 for a refusal
 	set   int   // index into sets
 }
@@ -92,7 +94,8 @@ func (b *block) record(leaf []byte, position int) error {
 		}
 		one := measurement{
 			meter: m.Sample.MeterID, counter: m.Sample.Counter, captured: m.Sample.CapturedAtUnixNano,
-			leaf: position, approval: m.Approval, Kind: outcome.KindOf(m), set: len(b.sets) - 1,
+			raw: m.Sample.RawDigest, values: m.Result.Values,
+			leaf: position, approval: m.Approval, Kind: objections.KindOf(m), set: len(b.sets) - 1,
 		}
 		if len(m.Result.Values) > 0 {
 			one.value = m.Result.Values[0]

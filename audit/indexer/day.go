@@ -6,9 +6,9 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/audit/daily"
-	"github.com/lacre-metrology/lacre/audit/internal/outcome"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/objections"
 )
 
 const (
@@ -81,7 +81,8 @@ type meterDay struct {
 	disputed                uint64
 	odd                     map[string]uint64 // disputes, by outvoted organisation
 	counters                spans
-	tally                   outcome.Tally
+	tally                   objections.Tally
+	singles                 []single // may have duplicates
 	hours                   [24]daily.Hour
 	taken                   minutes // minutes with a measurement
 	alive                   minutes // minutes with a heartbeat or a measurement
@@ -162,6 +163,11 @@ func (m *minutes) longest(from, until int) int {
 
 // spans is a set of counters, as ascending, non-adjacent ranges.
 type spans []daily.CounterSpan
+
+func (s spans) has(counter uint64) bool {
+	at := sort.Search(len(s), func(i int) bool { return s[i].Last >= counter })
+	return at < len(s) && s[at].First <= counter
+}
 
 // with adds a counter.
 func (s spans) with(counter uint64) spans {

@@ -93,7 +93,7 @@ func (r *run) finish(d *day, provisional bool) (*Day, error) {
 		s.Instruments = append(s.Instruments, groups[name].made())
 	}
 	var err error
-	if out.Assessments, err = r.assess(d, head); err != nil {
+	if out.Assessments, out.released, err = r.assess(d, head); err != nil {
 		return nil, err
 	}
 	if out.inspection, err = r.inspect(view, d, s); err != nil {

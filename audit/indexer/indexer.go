@@ -8,7 +8,7 @@
 //     signatures of meters and endorsers.
 //   - No output is derived from uncertified blocks.
 //   - Memory use is proportional to the number of meters times the number of provisional days, not to the number of
-//     measurements.
+//     measurements. The exception is a charging session or a sample of intervals, which takes about 100 bytes.
 //   - The files do not depend on the number of cores. The clock is used only to pace provisional days.
 package indexer
 
@@ -20,13 +20,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/audit/daily"
 	"github.com/lacre-metrology/lacre/audit/events"
-	"github.com/lacre-metrology/lacre/audit/internal/outcome"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -59,6 +61,7 @@ type Day struct {
 	Kept    []byte         // resume state for the next day; nil for a provisional day
 
 	Assessments *daily.Assessments
+	released    *daily.Assessments // as an earlier release wrote them
 	inspection  *inspectionInput
 }
 
@@ -71,7 +74,8 @@ func Read(ctx context.Context, client ledgerv1.LedgerServiceClient, o Options, t
 		return err
 	}
 	r := &run{Options: o, client: client, take: take, newest: newest.GetHeight(), closed: -1, until: math.MaxInt64,
-		days: map[int64]*day{}, starts: map[int64][]byte{}, modules: map[digest.Digest]*module{}}
+		days: map[int64]*day{}, starts: map[int64][]byte{}, modules: map[digest.Digest]*module{},
+		known: new(objections.Index), signers: map[uint64]string{}}
 	if !o.From.IsZero() {
 		r.from = dayOf(o.From.UnixNano())
 	}
@@ -124,10 +128,10 @@ type run struct {
 	starts  map[int64][]byte          // the chain before the first block that may have measurements of a day
 	waiting []closedDay               // closed days that await a certificate
 	modules map[digest.Digest]*module // by approval
-	stated  statements                // statements needed for objections
-	known   outcome.Statements        // statements needed for assessments
-	read    uint64                    // number of measurements read
-	told    uint64                    // 1 + height at which provisional days were last emitted
+	known   *objections.Index
+	signers map[uint64]string // the notified bodies that signed each known statement, separated by commas
+	read    uint64            // number of measurements read
+	told    uint64            // 1 + height at which provisional days were last emitted
 }
 
 type closedDay struct {
@@ -203,6 +207,9 @@ func (r *run) follow(ctx context.Context) (done bool, err error) {
 		}
 		if r.from == 0 { // the ledger's first day
 			r.from = dayOf(b.blockTime)
+		}
+		if err := r.fetchTested(ctx, b); err != nil {
+			return false, err
 		}
 		if err := r.count(b); err != nil {
 			return false, &refusedError{err}
@@ -324,7 +331,14 @@ func (r *run) measurements(b *block, first uint64, today int64) error {
 			}
 			counted := r.day(number).meter(m.meter)
 			counted.take(m, by, organisations[m.set])
-			counted.tally.Add(&r.known, m.meter, m.Kind, first+uint64(m.leaf), m.captured)
+			c := receipt.Case{Index: first + uint64(m.leaf), Captured: m.captured}
+			if err := counted.tally.Add(r.known, m.meter, m.Kind, c); err != nil {
+				return err
+			}
+			c.Period, _ = receipt.PeriodOf(r.known.Values(m.approval), abi.Output{Code: m.Code, Values: m.values}, m.captured)
+			if c.Counter, c.RawDigest = m.counter, m.raw; !c.Period.Empty() || r.known.Tested(m.meter, m.counter) {
+				counted.single(m.Kind, c)
+			}
 		}
 	}
 	for _, s := range b.signs {

@@ -1,17 +1,17 @@
 package indexer
 
 import (
-	"github.com/lacre-metrology/lacre/audit/internal/outcome"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/kept"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
 // keptMagic identifies the format of Day.Kept: a day, the last closed day plus 1, the chain before the first block
-// that may have measurements of the day, and the statements up to that block. Earlier versions lack the statements
-// and are ignored.
-const keptMagic = "lacre/indexer-state/v3\n"
+// that may have measurements of the day, and the statements up to that block. Earlier versions lack some of
+// those, and are ignored.
+const keptMagic = "lacre/indexer-state/v4\n"
 
 // keep encodes the current state, from which reading can resume at day.
 func (r *run) keep(day int64) []byte {
@@ -23,7 +23,6 @@ func (r *run) keep(day int64) []byte {
 	if certified := r.chain.Certified(); certified != nil {
 		size = certified.Head().Size
 	}
-	r.stated.keep(w, size)
 	known := r.known.Below(size)
 	w.Number(uint64(len(known)))
 	for _, st := range known { // an assessment needs no signatures
@@ -31,6 +30,7 @@ func (r *run) keep(day int64) []byte {
 		w.Number(uint64(st.BlockTimeUnixNano))
 		w.Field([]byte(st.Envelope.PayloadType))
 		w.Field(st.Envelope.Payload)
+		w.Field([]byte(r.signers[st.Index]))
 	}
 	return w.Bytes()
 }
@@ -43,11 +43,12 @@ func (r *run) resume() *follower.Chain {
 		return nil
 	}
 	day, closed, chain := int64(k.Number()), int64(k.Number())-1, k.Field()
-	stated := openStatements(k)
+	signers := map[uint64]string{}
 	var all []receipt.Stated
-	for range k.Count(4) { // each of the four fields takes at least a byte
+	for range k.Count(5) { // each of the five fields takes at least a byte
 		all = append(all, receipt.Stated{Index: k.Number(), BlockTimeUnixNano: int64(k.Number()),
 			Envelope: &envelope.Envelope{PayloadType: string(k.Field()), Payload: k.Field()}})
+		signers[all[len(all)-1].Index] = string(k.Field())
 	}
 	if k.End() != nil || day > r.from || len(chain) == 0 {
 		return nil
@@ -56,10 +57,10 @@ func (r *run) resume() *follower.Chain {
 	if err != nil {
 		return nil
 	}
-	known, err := outcome.Of(all)
+	known, err := objections.Of(all)
 	if err != nil {
 		return nil
 	}
-	r.closed, r.stated, r.known = closed, stated, known
+	r.closed, r.signers, r.known = closed, signers, known
 	return c
 }

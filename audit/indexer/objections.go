@@ -20,22 +20,20 @@ import (
 // barredShown is how long a meter with a broken seal is still listed after it stops measuring.
 const barredShown = 30 * dayNano
 
-// objector collects the objections to a day's measurements.
+// objector lists what the register has against a day's meters and modules. The list is part of the published summary,
+// so its form is fixed. It describes statements, and decides no measurement's outcome: see assessments.go for that.
 type objector struct {
+	run      *run
 	view     *follower.Snapshot
-	said     map[string][]stated // by subject
+	said     map[string][]stated // about the current meter or module, by subject
 	day      *statev1.Span       // the day's capture times
 	modules  map[digest.Digest]bool
 	objected []daily.Objection
 }
 
 func (r *run) objector(view *follower.Snapshot, from, until int64) *objector {
-	o := &objector{view: view, said: map[string][]stated{}, day: &statev1.Span{FromUnixNano: from, UntilUnixNano: until},
+	return &objector{run: r, view: view, day: &statev1.Span{FromUnixNano: from, UntilUnixNano: until},
 		modules: map[digest.Digest]bool{}, objected: []daily.Objection{}}
-	for _, one := range r.stated {
-		o.said[one.subject] = append(o.said[one.subject], one)
-	}
-	return o
 }
 
 // overlap returns the intersection of two spans, or nil if it is empty.
@@ -87,10 +85,11 @@ func (o *objector) meter(id string, row *daily.Meter) error {
 		o.view.Config().Audience(of.name) == recordv1.Audience_AUDIENCE_EVERYBODY) {
 		about.Site = ""
 	}
+	if o.said, err = o.run.said(id, digest.Zero); err != nil {
+		return err
+	}
 	said := slices.DeleteFunc(slices.Clone(o.said[record.SubjectMeter(id)]), func(one stated) bool {
-		return slices.ContainsFunc(meter.GetCorrected(), func(c *statev1.Corrected) bool {
-			return c.GetVerification() == nil && digest.Digest(c.GetStatement()) == one.statement
-		})
+		return isCorrected(meter, one.statement)
 	})
 	o.bars(about, meter, said, row != nil)
 	if row == nil {
@@ -114,6 +113,13 @@ func (o *objector) meter(id string, row *daily.Meter) error {
 	}
 	o.unverified(about, meter)
 	return o.doubts(about, meter, said)
+}
+
+// isCorrected reports whether a correction declares that a statement should not have been made.
+func isCorrected(meter *statev1.Meter, statement digest.Digest) bool {
+	return slices.ContainsFunc(meter.GetCorrected(), func(c *statev1.Corrected) bool {
+		return c.GetVerification() == nil && digest.Digest(c.GetStatement()) == statement
+	})
 }
 
 // bars lists the uncorrected reports of a broken seal or a compromised key. A report that a re-verification ended is
@@ -230,6 +236,9 @@ func (o *objector) module(algorithm digest.Digest) error {
 	}
 	terms, err := approval.ParseAccepted(value.GetApprovalPayload())
 	if err != nil {
+		return err
+	}
+	if o.said, err = o.run.said("", algorithm); err != nil {
 		return err
 	}
 	subject := record.SubjectAlgorithm(algorithm)

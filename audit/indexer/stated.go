@@ -1,12 +1,12 @@
 package indexer
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/audit/daily"
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/core/kept"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
@@ -30,48 +30,9 @@ type stated struct {
 // verified is the kind of a statement that provides a verification.
 const verified daily.ObjectionKind = ""
 
-// statements is sorted by index.
-type statements []stated
-
-// statedSize is the minimum encoded size of a stated, in bytes.
-const statedSize = 6 + digest.Size
-
-// keep encodes the statements with an index less than size.
-func (s statements) keep(w *kept.Writer, size uint64) {
-	s = s.below(size)
-	w.Number(uint64(len(s)))
-	for _, one := range s {
-		w.Field([]byte(one.subject))
-		w.Field([]byte(one.kind))
-		w.Number(one.index)
-		w.Number(uint64(one.from))
-		w.Field([]byte(one.by))
-		w.Field([]byte(one.why))
-		w.Digest(one.statement)
-	}
-}
-
-func openStatements(k *kept.Reader) (s statements) {
-	for range k.Count(statedSize) {
-		s = append(s, stated{subject: string(k.Field()), kind: daily.ObjectionKind(k.Field()), index: k.Number(),
-			from: int64(k.Number()), by: string(k.Field()), why: string(k.Field()), statement: k.Digest()})
-	}
-	return s
-}
-
-// below returns the statements with an index less than size.
-func (s statements) below(size uint64) statements {
-	end := len(s)
-	for end > 0 && s[end-1].index >= size {
-		end--
-	}
-	return s[:end]
-}
-
 // statements collects the statements of the newest block. It takes the index of the block's first record.
 func (r *run) statements(index uint64, b *block) error {
-	r.stated = r.stated.below(index) // drop those of a replaced, uncertified block
-	if err := r.known.Truncate(index); err != nil {
+	if err := r.known.Truncate(index); err != nil { // drop those of a replaced, uncertified block
 		return err
 	}
 	for _, leaf := range b.leaves {
@@ -86,31 +47,23 @@ func (r *run) statements(index uint64, b *block) error {
 		}
 		st := receipt.Stated{Index: at, BlockTimeUnixNano: b.blockTime,
 			Envelope: record.ToEnvelope(parsed.GetStatement())}
-		if r.stated, err = r.stated.add(r.chain.Newest().Config().Message, st); err != nil {
-			return err
-		}
-		if err := r.known.Add(st); err != nil {
+		if err := r.learn(r.chain.Newest().Config().Message, st); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// add appends a statement if it is relevant. config is the configuration under which
-// it was accepted.
-func (s statements) add(config *recordv1.NetworkConfig, st receipt.Stated) (statements, error) {
+// learn adds a statement to the index, and notes who signed it. config is the configuration under which it was
+// accepted.
+func (r *run) learn(config *recordv1.NetworkConfig, st receipt.Stated) error {
 	e := st.Envelope
-	one, err := statedBy(e.PayloadType, e.Payload, st.BlockTimeUnixNano)
-	if err != nil || one == nil {
-		return s, err
-	}
-	one.index, one.statement = st.Index, e.Digest()
 	var by []string
 	for _, body := range config.GetNotifiedBodies() {
 		for _, tagged := range body.GetKeys() {
 			key, err := signature.ParseKey(tagged)
 			if err != nil {
-				return nil, err
+				return err
 			}
 			for _, signed := range e.Signatures {
 				if signed.KeyID == key.ID() && !slices.Contains(by, body.GetId()) {
@@ -119,8 +72,26 @@ func (s statements) add(config *recordv1.NetworkConfig, st receipt.Stated) (stat
 			}
 		}
 	}
-	one.by = strings.Join(by, ",")
-	return append(s, *one), nil
+	r.signers[st.Index] = strings.Join(by, ",")
+	return r.known.Add(st)
+}
+
+// said returns the relevant statements on a meter or a module, and the doubts about them, by subject.
+func (r *run) said(meter string, module digest.Digest) (map[string][]stated, error) {
+	said, lives := map[string][]stated{}, r.known.Lives(meter, module)
+	all := slices.Concat(lives.Meter, lives.Algorithm, lives.Corrections)
+	slices.SortFunc(all, func(a, b receipt.Stated) int { return cmp.Compare(a.Index, b.Index) })
+	for _, st := range all {
+		one, err := statedBy(st.Envelope.PayloadType, st.Envelope.Payload, st.BlockTimeUnixNano)
+		if err != nil {
+			return nil, err
+		}
+		if one != nil {
+			one.index, one.statement, one.by = st.Index, st.Envelope.Digest(), r.signers[st.Index]
+			said[one.subject] = append(said[one.subject], *one)
+		}
+	}
+	return said, nil
 }
 
 var (

@@ -2,6 +2,7 @@ package indexer
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -14,8 +15,9 @@ import (
 // A supplement is a file of a day that earlier releases did not write. For a closed day it is stored outside the day's
 // folder. It may be absent and can be added later, but it never changes.
 type supplement struct {
-	name    string
-	content []byte
+	name     string
+	content  []byte
+	released []byte // what an earlier release wrote instead, which is accepted too; may be nil
 }
 
 // supplements returns a day's assessments and inspections.
@@ -26,14 +28,18 @@ func (d *Directory) supplements(day *Day) (list []supplement, err error) {
 		if err != nil {
 			return nil, err
 		}
-		list = append(list, supplement{daily.AssessmentsPath(s.Day, s.Provisional), content})
+		released, err := daily.Encode(cmp.Or(day.released, day.Assessments))
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, supplement{daily.AssessmentsPath(s.Day, s.Provisional), content, released})
 	}
 	inspections, err := d.inspections(day)
 	if err != nil || inspections == nil {
 		return list, err
 	}
 	content, err := daily.Encode(inspections)
-	return append(list, supplement{daily.InspectionsPath(s.Day, s.Provisional), content}), err
+	return append(list, supplement{daily.InspectionsPath(s.Day, s.Provisional), content, nil}), err
 }
 
 // writeSupplements stores a day's supplements. It fails if a closed day already has different ones.
@@ -42,29 +48,33 @@ func (d *Directory) writeSupplements(day *Day) error {
 	if err != nil {
 		return err
 	}
-	write := d.writeOnce
-	if day.Summary.Provisional {
-		write = d.replace
-	}
 	for _, s := range list {
-		if err := write(s.name, s.content); err != nil {
+		if day.Summary.Provisional {
+			err = d.replace(s.name, s.content)
+		} else {
+			err = d.writeOnce(s)
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (d *Directory) writeOnce(name string, content []byte) error {
-	if differs, err := d.differs(name, content); err != nil {
+func (d *Directory) writeOnce(s supplement) error {
+	if differs, err := d.differs(s); err != nil {
 		return err
 	} else if differs {
-		return &OtherFileError{name}
+		return &OtherFileError{s.name}
 	}
-	to := filepath.Join(d.dir, filepath.FromSlash(name))
+	to := filepath.Join(d.dir, filepath.FromSlash(s.name))
+	if _, err := os.Stat(to); err == nil {
+		return nil
+	}
 	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil { //nolint:gosec // the files are public.
 		return err
 	}
-	return durable.WriteFile(to, content, 0o644)
+	return durable.WriteFile(to, s.content, 0o644)
 }
 
 // differentSupplements lists the supplements of a closed day that exist and differ from the ledger's.
@@ -74,7 +84,7 @@ func (d *Directory) differentSupplements(day *Day) (names []string, err error) {
 		return nil, err
 	}
 	for _, s := range list {
-		if differs, err := d.differs(s.name, s.content); err != nil {
+		if differs, err := d.differs(s); err != nil {
 			return nil, err
 		} else if differs {
 			names = append(names, s.name)
@@ -84,12 +94,12 @@ func (d *Directory) differentSupplements(day *Day) (names []string, err error) {
 }
 
 // differs reports whether a file exists and has different content.
-func (d *Directory) differs(name string, content []byte) (bool, error) {
-	found, err := os.ReadFile(filepath.Join(d.dir, filepath.FromSlash(name)))
+func (d *Directory) differs(s supplement) (bool, error) {
+	found, err := os.ReadFile(filepath.Join(d.dir, filepath.FromSlash(s.name)))
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
-	return err == nil && !bytes.Equal(found, content), err
+	return err == nil && !bytes.Equal(found, s.content) && (s.released == nil || !bytes.Equal(found, s.released)), err
 }
 
 // without lists the closed days that lack the supplement with the given path.

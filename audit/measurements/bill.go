@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,10 +31,11 @@ type Bill struct {
 	FirstCounter uint64     `json:"firstCounter"`
 	LastCounter  uint64     `json:"lastCounter"`
 	Registers    []Register `json:"registers"`
-	Missing      []Missing  `json:"missing,omitempty"` // times without a measurement, in order
-	Open         []string   `json:"open,omitempty"`    // reasons why windows may be missing at the ends
-	Against      []string   `json:"against,omitempty"` // later objections to windows
-	Complete     bool       `json:"complete"`          // Missing, Open and Against are empty
+	Missing      []Missing  `json:"missing,omitempty"`    // times without a measurement, in order
+	Open         []string   `json:"open,omitempty"`       // reasons why windows may be missing at the ends
+	Against      []string   `json:"against,omitempty"`    // later objections to windows
+	Challenged   Challenged `json:"challenged,omitempty"` // the windows that Against concerns
+	Complete     bool       `json:"complete"`             // Missing, Open and Against are empty
 	// Extracts counts the windows whose signature only the importer has checked.
 	Extracts uint64 `json:"extracts,omitempty"`
 	// Assessment is the most serious assessment of a billed window. If none is billed, it is that of the
@@ -152,6 +154,8 @@ func (d *draft) add(r *Row) error {
 		why = "refused: " + a.Refusal
 	case a.Applies(receipt.OutcomeLate):
 		why = "recorded too late to count"
+	case a.Applies(receipt.OutcomeCanary):
+		why = "a test signal"
 	default:
 		if err := d.count(r, within); err != nil {
 			return err
@@ -165,9 +169,9 @@ func (d *draft) add(r *Row) error {
 		d.miss(r.CapturedAtUnixNano, r.EndsAtUnixNano, r.Counter, r.Counter, why)
 	} else {
 		d.bill.Windows++
-	}
-	for _, against := range r.Against {
-		d.against(against)
+		d.challenge(r, r.CapturedAtUnixNano, r.EndsAtUnixNano, func(f approval.Field) int64 {
+			return r.Measured[slices.IndexFunc(r.Measured, func(v receipt.Measured) bool { return v.Name == f.Name })].Number
+		})
 	}
 	return nil
 }
@@ -184,13 +188,23 @@ func (b *Bill) assess(r *Row) {
 	}
 }
 
-func (d *draft) against(text string) {
-	for _, known := range d.bill.Against {
-		if known == text {
-			return
+// challenge records the objections to a billed window. The callback returns what the window adds to a register.
+func (d *draft) challenge(r *Row, from, until int64, amount func(approval.Field) int64) {
+	if len(r.Assessment.Objections) == 0 {
+		return
+	}
+	b := &d.bill
+	for _, o := range r.Assessment.Objections {
+		if !slices.Contains(b.Against, o.Text) {
+			b.Against = append(b.Against, o.Text)
 		}
 	}
-	d.bill.Against = append(d.bill.Against, text)
+	var fields []approval.Field
+	var amounts []int64
+	for _, register := range b.Registers {
+		fields, amounts = append(fields, register.field), append(amounts, amount(register.field))
+	}
+	b.Challenged.Add(r, from, until, fields, amounts)
 }
 
 // tolerance allows a window to begin early or late by 1/tolerance of the previous window's length, because a meter's

@@ -43,10 +43,13 @@ func readSessions(ctx context.Context, client ledgerv1.LedgerServiceClient, o Op
 		if err != nil {
 			return nil, err
 		}
+		if row.Assessment.Applies(receipt.OutcomeCanary) { // it is not one of the station's sessions
+			continue
+		}
 		entries = append(entries, account.Row{Entry: account.EntryOf(row.Measurement.Result),
 			ImportedAt: row.CapturedAtUnixNano / int64(time.Second), Late: row.Assessment.Applies(receipt.OutcomeLate)})
-		rows = append(rows, &Row{Counter: row.Counter, // omit the receipt, to keep the whole history small
-			Reading: receipt.Reading{Assessment: row.Assessment, Against: row.Against}})
+		rows = append(rows, &Row{Meter: row.Meter, Counter: row.Counter, // omit the receipt, to keep the history small
+			Reading: receipt.Reading{Assessment: row.Assessment}})
 	}
 	s := account.Close(entries, seconds(d.from), seconds(d.until))
 	if s.Outside {
@@ -74,9 +77,14 @@ func readSessions(ctx context.Context, client ledgerv1.LedgerServiceClient, o Op
 		}
 		billed, b.Windows = billed[1:], b.Windows+1
 		b.FirstCounter, b.LastCounter = min(b.FirstCounter, row.Counter), max(b.LastCounter, row.Counter)
-		for _, against := range row.Against {
-			d.against(against)
-		}
+		values := &entries[i].Values
+		at := func(value int) int64 { return min(values[value], entries[i].ImportedAt) * int64(time.Second) }
+		d.challenge(row, at(ocmf2.ValueBegunAt), at(ocmf2.ValueEndedAt), func(f approval.Field) int64 {
+			if f.Name == ocmf2.Schema().Values[ocmf2.ValueEnergy].Name {
+				return values[ocmf2.ValueEnergy]
+			}
+			return values[ocmf2.ValueExportEnergy]
+		})
 	}
 	for _, issue := range s.Issues {
 		m := Missing{From: moment(issue.From), Until: moment(issue.Until), Why: issue.Why}

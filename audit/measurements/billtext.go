@@ -70,6 +70,9 @@ func (b *Bill) String() string {
 	for _, open := range b.Open {
 		fmt.Fprintf(&out, "not known to be complete: %s\n", open)
 	}
+	for _, line := range b.Challenged.Lines(b.zone) {
+		fmt.Fprintln(&out, line)
+	}
 	for _, against := range b.Against {
 		fmt.Fprintf(&out, "AGAINST THE VALUES: %s\n", against)
 	}

@@ -14,7 +14,7 @@
 // Known limitations: a replica can omit rows. They appear as missing counters, like samples that never reached the
 // ledger, and only a replay of the ledger distinguishes the two (package audit/completeness). A replica can also
 // serve an older certified ledger. If it sends no register proof, it can name an older version of the national table,
-// which a receipt cannot reveal either (rule S6).
+// which a receipt cannot reveal either (rule S6). It can omit the reveal of a canary test, unless Options has it.
 package measurements
 
 import (
@@ -49,6 +49,9 @@ type Options struct {
 	// Start is when the caller began to read. Whole uses it to distinguish in-flight counters from
 	// missing ones.
 	Start Start
+	// Reveals holds verified reveals of canary tests, such as those from history.Replica.Reveals. Without them, a
+	// canary is recognised only if the replica mentions its reveal.
+	Reveals []receipt.Stated
 }
 
 // Row is one measurement. Its value is certified.
@@ -127,7 +130,8 @@ func (r *Reader) Extend(bundle *trust.Bundle) {
 // the replica's.
 func (r *Reader) Rows(ctx context.Context) iter.Seq2[*Row, error] {
 	return func(yield func(*Row, error) bool) {
-		meter, err := r.client.GetMeter(ctx, &ledgerv1.GetMeterRequest{MeterId: r.options.Meter})
+		// The meter's module or parameters may have changed since the last call.
+		meter, figures, err := r.figures(ctx)
 		if err != nil {
 			yield(nil, err)
 			return
@@ -136,8 +140,6 @@ func (r *Reader) Rows(ctx context.Context) iter.Seq2[*Row, error] {
 		for _, gap := range meter.GetMissing() {
 			all = all.Without(Counters{{gap.GetFirst(), gap.GetLast()}})
 		}
-		// The meter's module or parameters may have changed since the last call.
-		figures := &receipt.Reader{Verifier: r.verifier, BundleWithRegister: r.bundle}
 		for _, span := range all.Without(r.have) {
 			if !r.span(ctx, span, meter.GetNewestCounter(), figures, yield) {
 				return
@@ -145,6 +147,17 @@ func (r *Reader) Rows(ctx context.Context) iter.Seq2[*Row, error] {
 			r.have = r.have.With(span)
 		}
 	}
+}
+
+// figures returns the meter's counters, and a new interpreter of its measurements.
+func (r *Reader) figures(ctx context.Context) (*ledgerv1.GetMeterResponse, *receipt.Reader, error) {
+	meter, err := r.client.GetMeter(ctx, &ledgerv1.GetMeterRequest{MeterId: r.options.Meter, WithCanaries: true})
+	var tested Counters
+	for _, span := range meter.GetCanaryCounters() {
+		tested = tested.With(Span{span.GetFirst(), span.GetLast()})
+	}
+	return meter, &receipt.Reader{Verifier: r.verifier, BundleWithRegister: r.bundle, Reveals: r.options.Reveals,
+		MayBeCanary: func(counter uint64) bool { return Counters{{counter, counter}}.Without(tested).Count() == 0 }}, err
 }
 
 // span yields the rows in a range of counters. It returns false if iteration

@@ -12,8 +12,8 @@ import (
 
 // precedence lists the outcomes that a verified row can have, the most serious
 // first.
-var precedence = []receipt.Outcome{receipt.OutcomeRefused, receipt.OutcomeLate, receipt.OutcomeContested,
-	receipt.OutcomeCorrected, receipt.OutcomeUnknown, receipt.OutcomeUnchallenged}
+var precedence = []receipt.Outcome{receipt.OutcomeRefused, receipt.OutcomeLate, receipt.OutcomeCanary,
+	receipt.OutcomeContested, receipt.OutcomeCorrected, receipt.OutcomeUnknown, receipt.OutcomeUnchallenged}
 
 // Outcomes counts rows by the outcome of their assessment.
 type Outcomes map[receipt.Outcome]uint64
@@ -40,7 +40,8 @@ func (o *Outcomes) String() string {
 // summed reports whether sums and bills include the row. A sum that includes a contested or corrected value has that
 // value's assessment.
 func (r *Row) summed() bool {
-	return !r.Assessment.Applies(receipt.OutcomeRefused) && !r.Assessment.Applies(receipt.OutcomeLate)
+	return !slices.ContainsFunc([]receipt.Outcome{receipt.OutcomeRefused, receipt.OutcomeLate, receipt.OutcomeCanary},
+		r.Assessment.Applies)
 }
 
 // moreSerious returns the assessment of a sum after a row was added to it. The sum's assessment may be nil.

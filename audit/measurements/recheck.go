@@ -24,24 +24,31 @@ func (s Stale) String() string {
 		Span{s.Counters[0].First, s.Counters[len(s.Counters)-1].Last}, s.Counters.Count(), s.Headline)
 }
 
-// Recheck reassesses the rows that a file shows as usable, and returns those that no longer are. It fetches only a
-// few rows, to learn the parameters and statements, and takes the rest from the file.
+// Recheck reassesses the rows that a file shows as usable, and returns those that no longer are. It fetches a few
+// rows, to learn the parameters and statements, and those whose assessment depends on more than the file shows.
 func (r *Reader) Recheck(ctx context.Context, places []Place) ([]Stale, error) {
 	slices.SortFunc(places, func(a, b Place) int { return cmp.Compare(a.Counter, b.Counter) })
 	whole := New(r.client, Options{Trust: r.options.Trust, Meter: r.options.Meter}) // the file may exceed the period
-	figures := &receipt.Reader{Verifier: r.verifier, BundleWithRegister: r.bundle}
+	if len(places) == 0 {
+		return nil, nil
+	}
+	_, figures, err := r.figures(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var stale []Stale
 	for len(places) > 0 {
 		first, n, err := whole.sameParameters(ctx, places, figures)
 		if err != nil {
 			return nil, err
 		}
+		assessments, err := whole.reassess(ctx, first, places[:n], figures)
+		if err != nil {
+			return nil, err
+		}
 		for _, p := range places[:n] {
-			a, err := first.assessLike(p)
-			if err != nil {
-				return nil, err
-			}
-			if a.Use != receipt.NoValue {
+			a, ok := assessments[p.Counter]
+			if !ok {
 				continue
 			}
 			at := slices.IndexFunc(stale, func(s Stale) bool { return s.Headline == a.Headline })
@@ -84,22 +91,59 @@ func (r *Reader) one(ctx context.Context, counter uint64, figures *receipt.Reade
 		return false
 	})
 	if row == nil && err == nil {
-		err = &RowError{counter, receipt.Undecidable, "the file has it, but this replica does not; ask another replica"}
+		err = notListed(counter)
 	}
 	return row, err
 }
 
-// assessLike assesses a row of a file that has a value and was computed with the same parameters as r.
-func (r *Row) assessLike(p Place) (receipt.Assessment, error) {
-	captured, err := time.Parse(time.RFC3339Nano, p.CapturedAt)
+// reassess returns the assessments, by counter, of a file's rows that have a value and were computed with the same
+// parameters as the given row. It omits those that are still usable.
+func (r *Reader) reassess(ctx context.Context, like *Row, places []Place,
+	figures *receipt.Reader) (found map[uint64]receipt.Assessment, err error) {
+	m := like.Measurement
+	set, err := receipt.NewObjectionSet(m.Sample.MeterID, m.Claim.Algorithm, cmp.Or(like.Lives, new(receipt.Lives)))
 	if err != nil {
-		return receipt.Assessment{}, fmt.Errorf("counter %d in the file: %w", p.Counter, err)
+		return nil, err
 	}
-	m, signed := *r.Measurement, *r.Measurement.Sample
-	signed.Counter, signed.CapturedAtUnixNano, m.Sample = p.Counter, captured.UnixNano(), &signed
-	standing, err := r.Lives.Objections(&m, p.Record)
-	if err != nil {
-		return receipt.Assessment{}, err
+	found = map[uint64]receipt.Assessment{}
+	note := func(counter uint64, a receipt.Assessment) {
+		if a.Use == receipt.NoValue {
+			found[counter] = a
+		}
 	}
-	return receipt.Assess(receipt.Facts{Verdict: receipt.Verified, Objections: standing.Objections}), nil
+	_, periods := receipt.PeriodOf(like.Fields, m.Result, like.CapturedAtUnixNano)
+	var again Counters // the file has neither their periods nor their raw digests
+	for _, p := range places {
+		captured, err := time.Parse(time.RFC3339Nano, p.CapturedAt)
+		switch {
+		case err != nil:
+			return nil, fmt.Errorf("counter %d in the file: %w", p.Counter, err)
+		case periods || figures.MayBeCanary(p.Counter):
+			again = again.With(Span{p.Counter, p.Counter})
+		default:
+			note(p.Counter, receipt.Assess(receipt.Facts{Verdict: receipt.Verified,
+				Objections: set.To(receipt.Case{Index: p.Record, Captured: captured.UnixNano()})}))
+		}
+	}
+	for _, span := range again {
+		missing := Counters{span}
+		r.span(ctx, span, span.Last, figures, func(row *Row, failed error) bool {
+			if err = failed; err == nil {
+				note(row.Counter, row.Assessment)
+				missing = missing.Without(Counters{{row.Counter, row.Counter}})
+			}
+			return err == nil
+		})
+		if err == nil && len(missing) > 0 {
+			err = notListed(missing[0].First)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return found, nil
+}
+
+func notListed(counter uint64) error {
+	return &RowError{counter, receipt.Undecidable, "the file has it, but this replica does not; ask another replica"}
 }

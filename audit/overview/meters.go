@@ -8,7 +8,6 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/audit/daily"
-	"github.com/lacre-metrology/lacre/audit/internal/outcome"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/audit/silence"
 	"github.com/lacre-metrology/lacre/core/approval"
@@ -18,12 +17,13 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
 )
 
 // meter holds the counts for one meter.
 type meter struct {
-	tally       outcome.Tally // measurements of the period
-	runs        []outcome.Run // the tally, with assessments
+	tally       objections.Tally // measurements of the period
+	runs        []objections.Run // the tally, with assessments
 	lateAfter   uint64
 	counters    counters
 	first, last uint64 // indexes of the period's first and last record; last is 0 if there is none
@@ -171,8 +171,7 @@ func (c *collector) measurement(m *receipt.Measurement, index uint64, within boo
 		one.first = index
 	}
 	one.last = index
-	c.tally(m, index)
-	return nil
+	return c.tally(m, index)
 }
 
 // lateAfter counts a measurement from outside the period's blocks if it is late and was captured in the period.

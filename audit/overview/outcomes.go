@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/audit"
-	"github.com/lacre-metrology/lacre/audit/internal/outcome"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/internal/objections"
 )
 
 // assess assesses every meter's measurements, using the statements up to a height. It reports whether a statement
@@ -26,7 +26,7 @@ func (c *collector) assess(height uint64) (mixed bool, err error) {
 		if one.runs, err = one.tally.Assess(&c.known, id, newest.BlockTimeUnixNano); err != nil {
 			return false, err
 		}
-		mixed = mixed || slices.ContainsFunc(one.runs, func(r outcome.Run) bool { return r.Mixed() })
+		mixed = mixed || slices.ContainsFunc(one.runs, func(r objections.Run) bool { return r.Mixed() })
 	}
 	return mixed, nil
 }
@@ -41,7 +41,7 @@ func (c *collector) assessReplayed(ctx context.Context, source audit.Source, rep
 		return err
 	}
 	for _, one := range c.meters {
-		one.tally = outcome.Tally{}
+		one.tally = objections.Tally{}
 	}
 	var failed error
 	err := replayed.State.Again(ctx, source, func(b *audit.Block) { failed = cmp.Or(failed, c.recount(b)) })
@@ -65,18 +65,21 @@ func (c *collector) recount(b *audit.Block) error {
 		if err != nil {
 			return err
 		}
-		c.tally(m, ref.FirstIndex+uint64(i))
+		if err := c.tally(m, ref.FirstIndex+uint64(i)); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-func (c *collector) tally(m *receipt.Measurement, index uint64) {
+func (c *collector) tally(m *receipt.Measurement, index uint64) error {
 	id := m.Sample.MeterID
-	c.meters[id].tally.Add(&c.known, id, outcome.KindOf(m), index, m.Sample.CapturedAtUnixNano)
+	return c.meters[id].tally.Add(&c.known, id, objections.KindOf(m),
+		receipt.CaseOf(m, index, c.known.Values(m.Approval)))
 }
 
 // count fills in a meter's counts, and returns its refusals.
-func (m *Meter) count(runs []outcome.Run) map[refusal]uint64 {
+func (m *Meter) count(runs []objections.Run) map[refusal]uint64 {
 	codes := map[refusal]uint64{}
 	for _, run := range runs {
 		a := &run.Parts[0].Assessment
@@ -111,8 +114,10 @@ func (r *Report) outcomes() Answer {
 		receipt.OutcomeLate, receipt.OutcomeRefused} {
 		total, counts = total+r.Outcomes[o], append(counts, notation.Grouped(r.Outcomes[o])+" "+string(o))
 	}
-	if n := r.Outcomes[receipt.OutcomeUnknown]; n > 0 {
-		total, counts = total+n, append(counts, notation.Grouped(n)+" unknown")
+	for _, o := range []receipt.Outcome{receipt.OutcomeCanary, receipt.OutcomeUnknown} {
+		if n := r.Outcomes[o]; n > 0 {
+			total, counts = total+n, append(counts, notation.Grouped(n)+" "+string(o))
+		}
 	}
 	a.Answer = count(total, "measurement") + ": " + strings.Join(counts, ", ")
 	for i := range r.Meters {

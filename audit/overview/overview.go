@@ -24,13 +24,13 @@ import (
 	"github.com/lacre-metrology/lacre/audit/account"
 	"github.com/lacre-metrology/lacre/audit/canary"
 	"github.com/lacre-metrology/lacre/audit/events"
-	"github.com/lacre-metrology/lacre/audit/internal/outcome"
 	"github.com/lacre-metrology/lacre/audit/internal/period"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/audit/silence"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
 )
 
 // Options configures a report. Audit.Trust is required.
@@ -97,7 +97,7 @@ type collector struct {
 	canaries *canary.Collector
 	pauses   *silence.Pauses
 	meters   map[string]*meter
-	known    outcome.Statements // statements of the whole ledger
+	known    objections.Index // statements of the whole ledger
 	failed   error
 
 	statements map[string]uint64 // number of statements in the period, by payload type

@@ -11,7 +11,6 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/audit/canary"
-	"github.com/lacre-metrology/lacre/audit/internal/outcome"
 	"github.com/lacre-metrology/lacre/audit/internal/period"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/audit/silence"
@@ -21,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/objections"
 )
 
 // read builds the report from the period's blocks, and from the adjacent blocks that the answers depend on.
@@ -46,12 +46,14 @@ func (c *collector) read(ctx context.Context, l *period.Ledger, source audit.Sou
 	if err != nil {
 		return nil, err
 	}
-	statements, err := l.Statements(l.Head.Height, outcome.Subjects()...)
+	statements, err := l.Statements(l.Head.Height, objections.Subjects()...)
 	if err != nil {
 		return nil, err
 	}
-	if c.known, err = outcome.Of(statements); err != nil {
-		return nil, err
+	for _, st := range statements {
+		if err := c.known.Add(st); err != nil {
+			return nil, err
+		}
 	}
 	if c.tested, err = c.tests(ctx, l, source); err != nil {
 		return nil, err

@@ -19,7 +19,8 @@ const (
 	OutcomeUncheckable  Outcome = "uncheckable"  // an input that a check needs is missing
 	OutcomeRefused      Outcome = "refused"      // the module gave no value
 	OutcomeLate         Outcome = "late"         // recorded after the lateness bound
-	OutcomeContested    Outcome = "contested"    // a later statement objects to the value
+	OutcomeCanary       Outcome = "canary"       // a notified body has revealed it as a test signal
+	OutcomeContested    Outcome = "contested"    // a statement objects to the value
 	OutcomeCorrected    Outcome = "corrected"    // the value was computed with parameters that were later corrected
 	OutcomeUnknown      Outcome = "unknown"      // genuine, but some later statements may be missing
 	OutcomeUnchallenged Outcome = "unchallenged" // genuine, and no statement objects to the value
@@ -46,6 +47,8 @@ const (
 	CaveatImporterOnly          Caveat = "importerOnly"
 	CaveatCountsOnly            Caveat = "countsOnly"
 	CaveatRegistrationCorrected Caveat = "registrationCorrected"
+	CaveatPeriodUnknown         Caveat = "periodUnknown"
+	CaveatLedgerUnconfirmed     Caveat = "ledgerUnconfirmed"
 )
 
 var caveatTexts = map[Caveat]string{
@@ -54,6 +57,9 @@ var caveatTexts = map[Caveat]string{
 	CaveatStatusFlags:           "The meter reported error flags.",
 	CaveatImporterOnly:          "Only the importer has checked the charging station's signature.",
 	CaveatRegistrationCorrected: "The meter's description, such as its site, was corrected later.",
+	CaveatLedgerUnconfirmed:     "It could not be confirmed that today's ledger contains this record.",
+	CaveatPeriodUnknown: "The times in the record are unusable, so objections were checked only for the time of " +
+		"signing.",
 	CaveatCountsOnly: "Only the conversion of counts to energy can be recomputed. The meter is trusted to have " +
 		"counted correctly, and to have dated its intervals.",
 }
@@ -71,7 +77,7 @@ type Facts struct {
 	Refusal string // name of the module's refusal code; empty if the module gave a value
 	Late    bool
 
-	// Objections are the known later statements that concern the measurement.
+	// Objections are the known statements that concern the measurement.
 	Objections []Objection
 	// AsOf is the time up to which all later statements are known, in RFC 3339; empty if some may be missing.
 	AsOf string
@@ -98,7 +104,7 @@ type Assessment struct {
 
 	Problem string `json:"problem,omitempty"` // why the record is forged or uncheckable
 	Refusal string `json:"refusal,omitempty"` // name of the refusal code
-	// objections that contest the value, followed by the corrections
+	// objections that contest the value, then the reveals of canary tests, then the corrections
 	Objections []Objection `json:"objections,omitempty"`
 	AsOf       string      `json:"asOf,omitempty"` // see Facts
 	Caveats    []Caveat    `json:"caveats,omitempty"`
@@ -121,9 +127,11 @@ func Assess(f Facts) Assessment {
 func assessGenuine(f Facts) Assessment {
 	a := Assessment{Use: NoValue, Show: CertifiedValue, Refusal: f.Refusal, AsOf: f.AsOf,
 		Caveats: slices.Clone(f.Caveats)}
-	var contesting, correcting []Objection
+	var contesting, revealing, correcting []Objection
 	for _, o := range f.Objections {
 		switch {
+		case o.ID == CanaryRevealed:
+			revealing = append(revealing, o)
 		case o.ID == ParametersCorrected && !o.SameValue:
 			correcting = append(correcting, o)
 		case o.ID != RegistrationCorrected && o.ID != ParametersCorrected:
@@ -133,7 +141,7 @@ func assessGenuine(f Facts) Assessment {
 		}
 	}
 	slices.Reverse(correcting) // the newest correction takes precedence
-	a.Objections = slices.Concat(contesting, correcting)
+	a.Objections = slices.Concat(contesting, revealing, correcting)
 
 	var outcomes []Outcome
 	for _, rule := range []struct {
@@ -142,6 +150,7 @@ func assessGenuine(f Facts) Assessment {
 	}{
 		{OutcomeRefused, f.Refusal != ""},
 		{OutcomeLate, f.Late},
+		{OutcomeCanary, len(revealing) > 0},
 		{OutcomeContested, len(contesting) > 0},
 		{OutcomeCorrected, len(correcting) > 0},
 		{OutcomeUnknown, f.AsOf == ""},
@@ -155,7 +164,7 @@ func assessGenuine(f Facts) Assessment {
 	}
 
 	switch {
-	case f.Refusal != "", len(correcting) > 0 && !f.Recalculated:
+	case f.Refusal != "", len(revealing) > 0, len(correcting) > 0 && !f.Recalculated:
 		a.Show = NoValue
 	case len(correcting) > 0:
 		a.Show = RecalculatedValue
@@ -184,6 +193,8 @@ func (a *Assessment) Line(o Outcome, zone *time.Location) string {
 		return "No value: the software refused to measure (" + words(a.Refusal, "") + ")"
 	case OutcomeLate:
 		return "No legal effect: the measurement arrived after the deadline"
+	case OutcomeCanary:
+		return "Test signal: this is not a real measurement"
 	case OutcomeContested:
 		return "Contested: " + a.Objections[0].ID.reason()
 	case OutcomeCorrected:
@@ -206,12 +217,13 @@ func (a *Assessment) Line(o Outcome, zone *time.Location) string {
 }
 
 var objectionReasons = map[ObjectionID]string{
-	MeterSuspended:        "the meter was later suspended for the time of this measurement",
+	MeterSuspended:        "the meter was suspended for the time of this measurement",
 	MeterDecommissioned:   "the meter was later declared out of service for the time of this measurement",
 	MeterSealBroken:       "the seal was later found broken",
 	MeterKeyCompromised:   "the meter's key was later reported compromised",
 	MeterCorrected:        "after a correction, the meter was not in service at the time",
 	VerificationReplaced:  "the meter's verification no longer covers the time of this measurement",
+	MeterUnverified:       "the meter was not verified for the whole time of this measurement",
 	ModuleSuspended:       "the software's approval was later suspended for the time of this measurement",
 	ModuleWithdrawn:       "the software's approval was later withdrawn",
 	ModuleSuperseded:      "the software was later declared superseded for the time of this measurement",
@@ -240,8 +252,10 @@ func FactsOf(report *Report, s *Summary) Facts {
 	if s.Refused {
 		f.Refusal = s.CodeName
 	}
+	current := report.Step(StepCurrentLedger)
+	unconfirmed := current.Name != "" && current.Verdict != Verified
 	if s.Standing != nil {
-		if f.Objections = s.Standing.Objections; s.Standing.Whole {
+		if f.Objections = s.Standing.Objections; s.Standing.Whole && !unconfirmed {
 			f.AsOf = s.Standing.Checkpoint
 		}
 	}
@@ -261,6 +275,8 @@ func FactsOf(report *Report, s *Summary) Facts {
 		{CaveatStatusFlags, s.StatusFlags != 0},
 		{CaveatImporterOnly, importerOnly},
 		{CaveatCountsOnly, countsOnly},
+		{CaveatPeriodUnknown, s.Period != nil && s.Period.From == ""},
+		{CaveatLedgerUnconfirmed, unconfirmed},
 	} {
 		if c.applies {
 			f.Caveats = append(f.Caveats, c.caveat)

@@ -2,89 +2,68 @@ package receipt
 
 import (
 	"bytes"
-	"cmp"
 	"slices"
 
-	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
 
-// reverified is the value of SubjectStanding.Now for a meter that is back in service after a bar that contests the
-// measurement. A meter is barred when its seal is reported broken or its key is reported compromised.
-const reverified = "re-verified"
-
-// meter replays the statements on the meter. It evaluates bars separately from the rest of the meter's standing, for
-// two reasons. A bar does not contest every measurement. Also, a re-verification ends a bar, but the measurements
-// that the bar contested remain contested.
-func (v *view) meter(statements []Stated) (timeline[*statev1.Meter], error) {
-	c, err := follow(v, statements, state.MeterAfter, func(meter *statev1.Meter, at int64) (string, bool) {
-		unbarred := &statev1.Meter{Verifications: meter.GetVerifications(), Suspensions: meter.GetSuspensions(),
-			DecommissionedAtUnixNano: meter.GetDecommissionedAtUnixNano()}
-		return string(state.MeterStandingAt(unbarred, at)), false
-	}, v.onMeter)
-	if err != nil {
-		return c, err
-	}
-	bars, err := v.bars(statements, c.after)
-	if err != nil {
-		return c, err
-	}
-	c.against = append(c.against, bars...)
-	slices.SortStableFunc(c.against, func(a, b Objection) int { return cmp.Compare(a.Record, b.Record) })
-	if c.before.GetBarred() {
-		c.recorded = string(state.MeterBarred)
-	}
-	if c.after.GetBarred() {
-		c.now = string(state.MeterBarred)
-	} else if len(bars) > 0 && c.now == string(state.MeterInService) {
-		c.now = reverified
-	}
-	return c, nil
-}
-
-// bars returns an objection for each uncorrected report that contests the measurement (rule S9). A broken seal
-// contests the captures made after the seal was last seen intact. If the report does not give that time, it contests
-// all captures since the last re-verification. A compromised key contests all captures since the last re-verification
-// that gave the meter a new key.
-func (v *view) bars(statements []Stated, meter *statev1.Meter) ([]Objection, error) {
-	var objections []Objection
-	sameSeal, sameKey := true, true // whether the meter still has the seal and the key that it had for the measurement
+// bars adds the objections from uncorrected reports of a broken seal or a compromised key (rule S9). They outlast the
+// re-verification that returns the meter to service.
+//
+// A broken seal contests the captures made after the seal was last seen intact. If the report does not give that time,
+// it contests all captures since the last re-verification. It also contests a later measurement whose period began
+// before the next re-verification. A compromised key contests all captures since the last re-verification that gave
+// the meter a new key.
+func (b *rangeBuilder) bars(statements []Stated, meter *statev1.Meter) error {
+	var seal, key int64 // the records since which the meter has had its seal, and a key that was not reported
+	var sealed int64    // the time since which it has had its seal
+	var broken []Range  // the reports about that seal, each with the time from which it may have been broken
 	for _, st := range statements {
-		if st.Index < v.index || isCorrected(meter, st) {
+		if isCorrected(meter, st) {
 			continue
 		}
 		m, err := DecodeOnMeter(st.Envelope)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		contests := false
-		switch m := m.(type) {
-		case *recordv1.MeterReverification:
-			sameSeal, sameKey = false, sameKey && len(m.GetKey()) == 0
-		case *recordv1.MeterStatus:
-			if m.GetAction() == recordv1.MeterAction_METER_ACTION_SEAL_BROKEN {
-				intact := m.GetEffectiveAtUnixNano()
-				contests = intact == 0 && sameSeal || intact != 0 && v.capturedUnixNano > intact
-			} else if m.GetAction() == recordv1.MeterAction_METER_ACTION_KEY_COMPROMISED {
-				contests, sameKey = sameKey, false // a second report adds nothing
+		index := int64(st.Index)
+		if m, ok := m.(*recordv1.MeterReverification); ok {
+			if seal, sealed = index, m.GetVerification().GetValidFromUnixNano(); len(m.GetKey()) > 0 {
+				key = index
 			}
+			for _, r := range broken {
+				b.addPeriod(r, onwards(index), always, Span{r.Period.From, sealed})
+			}
+			broken = nil
 		}
-		if contests {
-			o, err := v.onMeter(st)
-			if err != nil {
-				return nil, err
-			}
-			objections = append(objections, o)
+		status, ok := m.(*recordv1.MeterStatus)
+		if !ok {
+			continue
+		}
+		r, err := b.meterRange(st)
+		switch intact := status.GetEffectiveAtUnixNano(); {
+		case err != nil:
+			return err
+		case r.ID == MeterKeyCompromised:
+			b.add(r, Span{key, index}, always)
+			key = always.Until // a second report adds nothing
+		case r.ID == MeterSealBroken && intact == 0:
+			b.add(r, Span{seal, index}, always)
+			r.Period.From = sealed
+			broken = append(broken, r)
+		case r.ID == MeterSealBroken:
+			b.add(r, before(st), onwards(intact+1))
+			r.Period.From = intact + 1
+			broken = append(broken, r)
 		}
 	}
-	return objections, nil
+	return nil
 }
 
 // isCorrected reports whether a correction declares that the statement should not have been made.
 func isCorrected(meter *statev1.Meter, st Stated) bool {
-	statement := st.Envelope.Digest()
 	return slices.ContainsFunc(meter.GetCorrected(), func(c *statev1.Corrected) bool {
-		return c.GetVerification() == nil && bytes.Equal(c.GetStatement(), statement[:])
+		return c.GetVerification() == nil && bytes.Equal(c.GetStatement(), st.Envelope.Digest().Bytes())
 	})
 }

@@ -9,30 +9,69 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
 
-// correctedParameters returns the parameters that the newest correction substitutes for the measurement's parameters,
-// or nil if there is no such correction.
-func correctedParameters(m *Measurement, onMeter, corrections []Stated) (*claim.Parameters, error) {
-	var right []byte
-	for _, st := range correctionsOf(corrections) {
-		mark, err := decodeMark(st.Envelope)
+// A version is a version of a meter's parameters, with the corrections that concern it.
+type version struct {
+	*claim.Parameters
+	captures    Span // the times at which it is in force
+	corrections []correction
+	// right holds the correct parameters, which equal the version's own if there is no correction. It is nil if the
+	// parameters that a correction named were themselves dropped.
+	right *claim.Parameters
+}
+
+type correction struct {
+	Stated
+	*recordv1.Correction
+}
+
+// versionsOf returns the versions of a meter's parameters in order. The ledger lets no statement change the version of
+// a recorded capture, so a capture time identifies its version.
+func versionsOf(meter *statev1.Meter, lives *Lives) (versions []version, err error) {
+	if meter == nil {
+		return nil, nil
+	}
+	statement, from := digest.Digest(meter.GetRegistration()), int64(0)
+	for _, next := range append(slices.Clone(meter.GetParameters()), &statev1.Version{FromUnixNano: always.Until}) {
+		v, err := correctedVersion(statement, lives.Meter, lives.Corrections)
 		if err != nil {
 			return nil, err
 		}
-		if k, ok := mark.(*recordv1.Correction); ok && len(k.GetParameters()) > 0 &&
-			wrongStatement(k) == m.Claim.Registration {
-			right = k.GetParameters()
+		v.captures, from = Span{from, next.GetFromUnixNano()}, next.GetFromUnixNano()
+		versions = append(versions, v)
+		copy(statement[:], next.GetStatement())
+	}
+	return versions, nil
+}
+
+// correctedVersion returns the version that a statement set, without its times. It follows the corrections in order: a
+// correction counts if it is about that statement, or about the statement that the previous correction named.
+func correctedVersion(statement digest.Digest, onMeter, corrections []Stated) (v version, err error) {
+	right := statement
+	for _, st := range correctionsOf(corrections) {
+		c := new(recordv1.Correction)
+		if err := record.Decode(st.Envelope.Payload, record.MaxBytes, c); err != nil {
+			return v, err
 		}
+		switch wrong := wrongStatement(c); {
+		case len(c.GetParameters()) > 0 && (wrong == statement || wrong == right):
+			if right, err = record.Digest32("parameters", c.GetParameters()); err != nil {
+				return v, err
+			}
+		case wrong == right && right != statement:
+			right = digest.Zero
+		default:
+			continue
+		}
+		v.corrections = append(v.corrections, correction{st, c})
 	}
-	if right == nil {
-		return nil, nil
+	if v.Parameters, err = parametersIn(onMeter, statement); err != nil {
+		return v, err
 	}
-	statement, err := record.Digest32("parameters", right)
-	if err != nil {
-		return nil, err
-	}
-	return parametersIn(onMeter, statement)
+	v.right, err = parametersIn(onMeter, right)
+	return v, err
 }
 
 // parametersIn returns the parameters that the given statement sets, or nil if the statement is not in onMeter. The
@@ -55,25 +94,20 @@ func parametersIn(onMeter []Stated, statement digest.Digest) (*claim.Parameters,
 	return claim.LaterParameters(registration, later, statement)
 }
 
-// keepsValue reports whether corrected parameters differ from those of a measurement only in site or seal.
-func keepsValue(m *Measurement, onMeter []Stated, right *claim.Parameters) (bool, error) {
-	wrong, err := parametersIn(onMeter, m.Claim.Registration)
-	if err != nil || wrong == nil || right == nil {
-		return false, err
-	}
-	return wrong.Algorithm == right.Algorithm && wrong.SampleRateMillihertz == right.SampleRateMillihertz &&
-		slices.Equal(wrong.Values, right.Values) && wrong.NationalTable == right.NationalTable, nil
+// keepsValue reports whether the correct parameters differ from the version's own only in site or seal.
+func (v *version) keepsValue() bool {
+	return v.right != nil && v.Algorithm == v.right.Algorithm && v.SampleRateMillihertz == v.right.SampleRateMillihertz &&
+		slices.Equal(v.Values, v.right.Values) && v.NationalTable == v.right.NationalTable
 }
 
 // CorrectedSite returns the site that a correction gives to a measurement, or nil if no correction changes the site.
 func CorrectedSite(m *Measurement, onMeter, corrections []Stated) (*recordv1.Site, error) {
-	right, err := correctedParameters(m, onMeter, corrections)
-	if err != nil || right == nil {
+	if len(corrections) == 0 {
+		return nil, nil
+	}
+	v, err := correctedVersion(m.Claim.Registration, onMeter, corrections)
+	if err != nil || v.right == nil || v.Parameters != nil && proto.Equal(v.Site, v.right.Site) {
 		return nil, err
 	}
-	wrong, err := parametersIn(onMeter, m.Claim.Registration)
-	if err != nil || wrong != nil && proto.Equal(wrong.Site, right.Site) {
-		return nil, err
-	}
-	return right.Site, nil
+	return v.right.Site, nil
 }

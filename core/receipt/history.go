@@ -49,11 +49,24 @@ func (h *MeterHistory) Certificate(capturedAtUnixNano int64, below uint64) *reco
 
 // certificate is like Certificate but also returns the digest of the statement that issued the verification.
 func (h *MeterHistory) certificate(capturedAtUnixNano int64, below uint64) (digest.Digest, *recordv1.Verification) {
-	type given struct {
-		by digest.Digest
-		v  *recordv1.Verification
+	for _, g := range h.verifications(below) {
+		if g.covers.Contains(capturedAtUnixNano) {
+			return g.by, g.Verification
+		}
 	}
-	var all []given
+	return digest.Zero, nil
+}
+
+// given is a verification, as corrected.
+type given struct {
+	*recordv1.Verification
+	by     digest.Digest // the statement that issued it
+	covers Span
+}
+
+// verifications returns the verifications according to the statements below an index. As in the state, a verification
+// ends where the next one begins, and stays ended if that one is removed or postponed.
+func (h *MeterHistory) verifications(below uint64) (all []given) {
 	for _, s := range h.Statements {
 		holder, ok := s.Message.(interface {
 			GetVerification() *recordv1.Verification
@@ -61,27 +74,24 @@ func (h *MeterHistory) certificate(capturedAtUnixNano int64, below uint64) (dige
 		if !ok || s.Index >= below {
 			continue
 		}
+		v := holder.GetVerification()
+		next := given{v, s.envelope.Digest(), Span{v.GetValidFromUnixNano(), v.GetValidUntilUnixNano()}}
 		if c, ok := s.Message.(*recordv1.Correction); ok {
-			wrong := wrongStatement(c)
-			for i := range all {
-				if all[i].by == wrong && len(c.GetParameters()) == 0 && (c.GetVerification() != nil || i > 0) {
-					all[i].v = c.GetVerification()
-				}
+			next.by = wrongStatement(c)
+			switch i := slices.IndexFunc(all, func(g given) bool { return g.by == next.by }); {
+			case i >= 0 && v != nil:
+				all[i] = next
+			case i > 0 && len(c.GetParameters()) == 0: // the first verification cannot be removed
+				all = slices.Delete(all, i, i+1)
 			}
-			continue
+		} else if v != nil {
+			all = append(all, next)
 		}
-		all = append(all, given{s.envelope.Digest(), holder.GetVerification()})
-	}
-	var found given
-	for _, g := range all { // a certificate ends the previous one when it begins
-		if g.v != nil && g.v.GetValidFromUnixNano() <= capturedAtUnixNano {
-			found = g
+		for i := 1; i < len(all); i++ {
+			all[i-1].covers.Until = min(all[i-1].covers.Until, all[i].covers.From)
 		}
 	}
-	if found.v == nil || capturedAtUnixNano >= found.v.GetValidUntilUnixNano() {
-		return digest.Zero, nil
-	}
-	return found.by, found.v
+	return all
 }
 
 // parameters returns the parameters that the claim names: those of the registration, or a later version.

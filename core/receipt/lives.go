@@ -24,6 +24,26 @@ type Lives struct {
 	Algorithm        []Stated // statements on the module, in order, starting with the first approval; nil if unknown
 	// Corrections holds the corrections of statements on the meter, and the doubts (see Marks), in order.
 	Corrections []Stated
+	// Reveals holds reveals of canary tests, in order. Whole does not cover them.
+	Reveals []Stated
+}
+
+// onMeter returns the statements on the meter and their corrections, in order.
+func (l *Lives) onMeter() []Stated {
+	list := slices.Concat(l.Meter, correctionsOf(l.Corrections))
+	slices.SortStableFunc(list, func(a, b Stated) int { return cmp.Compare(a.Index, b.Index) })
+	return list
+}
+
+// approvalOf returns the approval that a measurement names, or nil if l does not have it.
+func (l *Lives) approvalOf(m *Measurement) *approval.Approval {
+	for _, st := range l.Algorithm {
+		if st.Envelope.Digest() == m.Approval {
+			terms, _ := approval.ParseAccepted(st.Envelope.Payload) // NewObjectionSet reports the error
+			return terms
+		}
+	}
+	return nil
 }
 
 // Stated is a statement on the ledger.
@@ -36,10 +56,14 @@ type Stated struct {
 // StandingOf returns the standing of the measurement at index. It returns an error if no ledger would have accepted
 // the statements.
 func StandingOf(m *Measurement, index uint64, lives *Lives) (*Standing, error) {
+	return standingOf(m, index, lives, lives.approvalOf(m))
+}
+
+// standingOf is like StandingOf. The approval, which may be nil, names the values that give the measurement's period.
+func standingOf(m *Measurement, index uint64, lives *Lives, terms *approval.Approval) (*Standing, error) {
 	captured := m.Sample.CapturedAtUnixNano
 	known := max(lives.KnownUnixNano, captured) // a meter's clock may run ahead of the blocks
-	v := &view{measurement: m, index: index, capturedUnixNano: captured, knownUnixNano: known,
-		recordedUnixNano: lives.RecordedUnixNano}
+	v := &view{index: index, capturedUnixNano: captured, knownUnixNano: known}
 	s := &Standing{Checkpoint: timeText(lives.KnownUnixNano), Whole: lives.Whole, Limit: limit}
 	if lives.Whole {
 		s.Limit = fmt.Sprintf("No other statement on module or meter was made between the recording of this measurement and %s.", s.Checkpoint)
@@ -47,28 +71,25 @@ func StandingOf(m *Measurement, index uint64, lives *Lives) (*Standing, error) {
 	if at := lives.RecordedUnixNano; at != 0 {
 		s.Recorded = timeText(at)
 	}
-	v.module = moduleName(m.Claim.Algorithm, lives.Algorithm)
-	onMeter := slices.Concat(lives.Meter, correctionsOf(lives.Corrections))
-	slices.SortStableFunc(onMeter, func(a, b Stated) int { return cmp.Compare(a.Index, b.Index) })
-	meter, err := v.meter(onMeter)
+	set, err := NewObjectionSet(m.Sample.MeterID, m.Claim.Algorithm, lives)
+	if err != nil {
+		return nil, err
+	}
+	var objections []Objection
+	objections, s.Marks = set.to(CaseOf(m, index, fieldsOf(terms)))
+	s.object(objections...)
+	onMeter := lives.onMeter()
+	meter, err := v.meter(onMeter, objections)
 	if err != nil {
 		return nil, err
 	}
 	s.AtMeasurement, s.AtCheckpoint = meter.recorded, meter.now
-	s.object(meter.against...)
 	if err := v.parameters(s, meter.before); err != nil {
 		return nil, err
 	}
 	algorithm, err := v.algorithm(lives.Algorithm)
 	if err != nil {
 		return nil, err
-	}
-	s.object(algorithm.against...)
-	if s.Marks, err = Marks(m, index, lives.Meter, lives.Corrections); err != nil {
-		return nil, err
-	}
-	for _, mark := range s.Marks {
-		s.object(mark.objection())
 	}
 	site, err := CorrectedSite(m, lives.Meter, lives.Corrections)
 	if err != nil {
@@ -78,8 +99,8 @@ func StandingOf(m *Measurement, index uint64, lives *Lives) (*Standing, error) {
 		s.CorrectedSite = siteOf(site).Place()
 	}
 	s.Subjects = []SubjectStanding{
-		{Of: "module", Name: v.module, AtCapture: algorithm.capture, Now: algorithm.since(string(state.InForce),
-			lives.Whole)},
+		{Of: "module", Name: moduleName(m.Claim.Algorithm, lives.Algorithm), AtCapture: algorithm.capture,
+			Now: algorithm.since(string(state.InForce), lives.Whole)},
 		{Of: "meter", Name: m.Sample.MeterID, AtCapture: meter.capture, Now: meter.since(string(state.MeterInService),
 			lives.Whole)},
 	}
@@ -108,10 +129,8 @@ func StandingOf(m *Measurement, index uint64, lives *Lives) (*Standing, error) {
 
 // view is a measurement and the times for which its standing is evaluated.
 type view struct {
-	measurement                                       *Measurement
-	index                                             uint64 // log index of the measurement's record
-	capturedUnixNano, knownUnixNano, recordedUnixNano int64
-	module                                            string // display name of the module
+	index                           uint64 // log index of the measurement's record
+	capturedUnixNano, knownUnixNano int64
 }
 
 // timeline describes how the standing of a meter or module changed over time.
@@ -122,18 +141,15 @@ type timeline[S any] struct {
 	// standing at the capture time, according to the after field; ignores statements that apply to all capture times
 	// (rule S2)
 	capture string
-	now     string      // standing for a capture at the latest known time
-	against []Objection // objections from statements that would now make the ledger reject this capture
+	now     string // standing for a capture at the latest known time
 }
 
 // follow applies the statements as the ledger did. The second callback (standing) returns the standing at a capture
-// time, and reports whether that standing applies to all capture times. The third callback (object) describes a
-// statement that changed the standing.
+// time, and reports whether that standing applies to all capture times.
 func follow[S any](v *view, statements []Stated, after func(S, *envelope.Envelope, uint64) (S, error),
-	standing func(S, int64) (is string, always bool), object func(Stated) (Objection, error),
+	standing func(S, int64) (is string, always bool),
 ) (c timeline[S], err error) {
 	var value S
-	last := ""
 	for _, st := range statements {
 		if value, err = after(value, st.Envelope, st.Index); err != nil {
 			return c, fmt.Errorf("statement at index %d: %w", st.Index, err)
@@ -142,26 +158,41 @@ func follow[S any](v *view, statements []Stated, after func(S, *envelope.Envelop
 		if !always || c.capture == "" {
 			c.capture = is
 		}
-		switch {
-		case st.Index < v.index:
+		if st.Index < v.index {
 			c.before, c.recorded = value, is
-		case is == c.recorded: // restored, or never changed
-			c.against = nil
-		case is != last:
-			objection, err := object(st)
-			if err != nil {
-				return c, err
-			}
-			c.against = append(c.against, objection)
 		}
-		last = is
 	}
-	if last == "" {
+	if len(statements) == 0 {
 		return c, errors.New("there are no statements")
 	}
 	c.after = value
 	c.now, _ = standing(value, v.knownUnixNano)
 	return c, nil
+}
+
+// reverified is the value of SubjectStanding.Now for a meter that is back in service after a bar that contests the
+// measurement. A meter is barred when its seal is reported broken or its key is reported compromised.
+const reverified = "re-verified"
+
+// meter replays the statements on the meter. A bar does not contest every measurement, so it is left out of the
+// standing at the capture time.
+func (v *view) meter(statements []Stated, objections []Objection) (timeline[*statev1.Meter], error) {
+	c, err := follow(v, statements, state.MeterAfter, func(meter *statev1.Meter, at int64) (string, bool) {
+		unbarred := &statev1.Meter{Verifications: meter.GetVerifications(), Suspensions: meter.GetSuspensions(),
+			DecommissionedAtUnixNano: meter.GetDecommissionedAtUnixNano()}
+		return string(state.MeterStandingAt(unbarred, at)), false
+	})
+	if c.before.GetBarred() {
+		c.recorded = string(state.MeterBarred)
+	}
+	if c.after.GetBarred() {
+		c.now = string(state.MeterBarred)
+	} else if c.now == string(state.MeterInService) && slices.ContainsFunc(objections, func(o Objection) bool {
+		return o.ID == MeterSealBroken || o.ID == MeterKeyCompromised
+	}) {
+		c.now = reverified
+	}
+	return c, err
 }
 
 // Values of SubjectStanding.Now when no statement changes the standing.
@@ -198,7 +229,7 @@ func (v *view) algorithm(statements []Stated) (timeline[*statev1.Algorithm], err
 		}
 		standing := state.AlgorithmStanding(a, terms, at)
 		return string(standing), standing == state.Withdrawn
-	}, v.onAlgorithm)
+	})
 	return c, errors.Join(err, failed)
 }
 

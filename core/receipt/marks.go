@@ -3,6 +3,7 @@ package receipt
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
 
 // Corrections and doubts annotate a measurement but never change it. The certified record remains, and is displayed
@@ -22,8 +24,6 @@ type Mark struct {
 	Index  uint64 `json:"index"`            // log index of the statement
 	Stated string `json:"stated,omitempty"` // time of the statement's block, if known
 	Says   string `json:"says"`
-
-	parts Objection // the Says field in structured form
 }
 
 // The kinds of marks.
@@ -42,90 +42,126 @@ func SubjectsOfMarks(meter string, module digest.Digest) []string {
 	}
 }
 
-// Marks returns the corrections and doubts that concern the measurement at index. onMeter holds all statements on the
-// meter, and the second list holds the doubts and the corrections of those statements. Both lists are in log order.
-// Statements about other subjects are ignored.
+// Marks returns the corrections and doubts that concern the capture of the measurement at index. onMeter holds all
+// statements on the meter, and the second list holds the doubts and the corrections of those statements. Both lists
+// are in log order. Doubts about other subjects are ignored.
 func Marks(m *Measurement, index uint64, onMeter, corrections []Stated) ([]Mark, error) {
-	h, err := historyOf(slices.Concat(onMeter, correctionsOf(corrections)))
+	set, err := NewObjectionSet(m.Sample.MeterID, m.Claim.Algorithm, &Lives{Meter: onMeter, Corrections: corrections})
 	if err != nil {
 		return nil, err
 	}
-	// Find the verification that covers the capture twice: as of the time of recording, and after all statements. A
-	// doubt about either result applies.
-	certificate, _ := h.certificate(m.Sample.CapturedAtUnixNano, index)
-	corrected, _ := h.certificate(m.Sample.CapturedAtUnixNano, ^uint64(0))
-	right, err := correctedParameters(m, onMeter, corrections)
-	if err != nil {
-		return nil, err
-	}
-	sameValue, err := keepsValue(m, onMeter, right)
-	if err != nil {
-		return nil, err
-	}
-	var marks []Mark
-	newest := map[string]int{} // index in marks of each subject's newest doubt; -1 if it does not cover the capture
-	for _, st := range corrections {
-		mark := Mark{Index: st.Index}
-		if st.BlockTimeUnixNano != 0 {
-			mark.Stated = timeText(st.BlockTimeUnixNano)
-		}
-		switch message, err := decodeMark(st.Envelope); c := message.(type) {
-		case nil:
-			return nil, err
-		case *recordv1.Correction:
-			if wrong := wrongStatement(c); len(c.GetParameters()) > 0 && wrong == m.Claim.Registration {
-				mark.Kind, mark.Says = MarkCorrected, "the parameters used for this measurement were "+
-					"corrected"+because(c.GetReason())
-				mark.parts = Objection{ID: ParametersCorrected, Why: c.GetReason(), SameValue: sameValue}
-				marks = append(marks, mark)
-			} else if textOnly(c) {
-				mark.Kind, mark.Says = MarkCorrected, "the meter's registration was corrected"+because(c.GetReason())
-				mark.parts = Objection{ID: RegistrationCorrected, Why: c.GetReason()}
-				marks = append(marks, mark)
-			}
-		case *recordv1.Doubt:
-			about := c.GetAbout()
-			var what string
-			parts := Objection{Why: c.GetReason()}
-			switch about {
-			case record.SubjectMeter(m.Sample.MeterID):
-				what, parts.ID, parts.Of = "captures of meter "+m.Sample.MeterID, MeterDoubted, m.Sample.MeterID
-			case record.SubjectAlgorithm(m.Claim.Algorithm):
-				parts.ID, parts.Of = ModuleDoubted, m.Claim.Algorithm.Short()
-				what = "captures measured with module " + parts.Of
-			case record.SubjectStatement(m.Claim.Registration):
-				what, parts.ID = "captures measured with these parameters", ParametersDoubted
-			case record.SubjectStatement(certificate), record.SubjectStatement(corrected):
-				what, parts.ID = "captures under this verification", VerificationDoubted
-			default:
-				continue
-			}
-			if at, ok := newest[about]; ok && at >= 0 { // each doubt replaces the previous one
-				marks[at].Says = ""
-			}
-			newest[about] = -1
-			for _, span := range c.GetSpans() {
-				if from, until := span.GetFromUnixNano(), span.GetUntilUnixNano(); m.Sample.CapturedAtUnixNano >= from &&
-					(until == 0 || m.Sample.CapturedAtUnixNano < until) {
-					mark.Kind, newest[about] = MarkDoubtful, len(marks)
-					mark.Says = fmt.Sprintf("%s from %s %s are in doubt%s", what, timeText(from), untilText(until), because(c.GetReason()))
-					mark.parts, mark.parts.From = parts, timeText(from)
-					if until != 0 {
-						mark.parts.Until = timeText(until)
-					}
-					marks = append(marks, mark)
-				}
-			}
-		}
-	}
-	return slices.DeleteFunc(marks, func(m Mark) bool { return m.Says == "" }), nil
+	_, marks := set.to(CaseOf(m, index, nil))
+	return marks, nil
 }
 
-func untilText(unixNano int64) string {
-	if unixNano == 0 {
+// marks adds the objections from corrections and doubts. meter is the state after all statements.
+func (b *rangeBuilder) marks(meter *statev1.Meter, lives *Lives) error {
+	if len(lives.Corrections) == 0 {
+		return nil
+	}
+	h, err := historyOf(lives.onMeter())
+	if err != nil {
+		return err
+	}
+	versions, err := versionsOf(meter, lives)
+	if err != nil {
+		return err
+	}
+	first := len(b.ranges)
+	for _, v := range versions {
+		for _, c := range v.corrections {
+			b.add(markRange(c.Stated, MarkCorrected, "the parameters used for this measurement were corrected",
+				Objection{ID: ParametersCorrected, Why: c.GetReason(), SameValue: v.keepsValue()}), always, v.captures)
+		}
+	}
+	replaced := map[string]bool{} // each doubt replaces the previous one about its subject
+	for _, st := range slices.Backward(lives.Corrections) {
+		switch message, err := decodeMark(st.Envelope); m := message.(type) {
+		case nil:
+			return err
+		case *recordv1.Correction:
+			if textOnly(m) {
+				b.add(markRange(st, MarkCorrected, "the meter's registration was corrected",
+					Objection{ID: RegistrationCorrected, Why: m.GetReason()}), always, always)
+			}
+		case *recordv1.Doubt:
+			for _, span := range m.GetSpans() {
+				if !replaced[m.GetAbout()] {
+					b.doubt(st, m, spanOf(span), h, versions)
+				}
+			}
+			replaced[m.GetAbout()] = true
+		}
+	}
+	b.sortFrom(first)
+	return nil
+}
+
+// doubt adds the objections from one span of a doubt. They apply to a capture or a period that touches the span.
+func (b *rangeBuilder) doubt(st Stated, d *recordv1.Doubt, span Span, h *MeterHistory, versions []version) {
+	// add doubts the given times within the span, for measurements with the given records and capture times.
+	add := func(id ObjectionID, of, what string, records, captures, times Span) {
+		o := Objection{ID: id, Of: of, From: timeText(span.From), Why: d.GetReason()}
+		if span.Until != always.Until {
+			o.Until = timeText(span.Until)
+		}
+		r := markRange(st, MarkDoubtful, fmt.Sprintf("%s from %s %s are in doubt", what, o.From, untilText(span)), o)
+		b.add(r, records, captures.And(times.And(span)))
+		b.addPeriod(r, records, captures, times.And(span))
+	}
+	about, module := d.GetAbout(), b.module.Short()
+	switch about {
+	case record.SubjectMeter(b.meter):
+		add(MeterDoubted, b.meter, "captures of meter "+b.meter, always, always, always)
+		return
+	case record.SubjectAlgorithm(b.module):
+		add(ModuleDoubted, module, "captures measured with module "+module, always, always, always)
+		return
+	}
+	// A recalculated value depends on the corrected parameters, so a doubt about those applies too.
+	var doubted []Span
+	for _, v := range versions {
+		if about == record.SubjectStatement(v.Statement) ||
+			v.right != nil && about == record.SubjectStatement(v.right.Statement) {
+			doubted = append(doubted, v.captures)
+			add(ParametersDoubted, "", "captures measured with these parameters", always, v.captures, always)
+		}
+	}
+	// A verification concerns the times that it covers now, and those that it covered when a measurement was recorded.
+	covers := func(below uint64) Span {
+		for _, g := range h.verifications(below) {
+			if about == record.SubjectStatement(g.by) {
+				return g.covers
+			}
+		}
+		return Span{}
+	}
+	const what = "captures under this verification"
+	now := covers(math.MaxUint64)
+	for _, captures := range always.without(doubted...) { // a registration has both, and is objected to only once
+		add(VerificationDoubted, "", what, always, captures, now)
+		for i := 1; i < len(h.Statements); i++ {
+			stage := Span{int64(h.Statements[i-1].Index), int64(h.Statements[i].Index)}
+			for _, then := range covers(h.Statements[i].Index).without(now) {
+				add(VerificationDoubted, "", what, stage, captures, then)
+			}
+		}
+	}
+}
+
+// markRange returns a range for a correction or a doubt.
+func markRange(st Stated, kind, says string, o Objection) Range {
+	o = st.objection(o)
+	mark := &Mark{Kind: kind, Index: st.Index, Stated: o.Stated, Says: says + because(o.Why)}
+	o.Text = mark.Text()
+	return Range{Objection: o, mark: mark}
+}
+
+func untilText(s Span) string {
+	if s.Until == always.Until {
 		return "on"
 	}
-	return "until " + timeText(unixNano)
+	return "until " + timeText(s.Until)
 }
 
 // Text returns the mark as one human-readable line.
@@ -135,12 +171,6 @@ func (m *Mark) Text() string {
 		when = m.Stated
 	}
 	return fmt.Sprintf("%s, as stated on %s", m.Says, when)
-}
-
-func (m *Mark) objection() Objection {
-	o := m.parts
-	o.Text, o.Stated, o.Record = m.Text(), m.Stated, m.Index
-	return o
 }
 
 // wrongStatement returns the digest of the statement that c corrects, or zero if c holds no statement.
@@ -208,7 +238,7 @@ func describeMark(m StatementOnMeter) string {
 		}
 		var spans []string
 		for _, s := range m.GetSpans() {
-			spans = append(spans, "from "+timeText(s.GetFromUnixNano())+" "+untilText(s.GetUntilUnixNano()))
+			spans = append(spans, "from "+timeText(s.GetFromUnixNano())+" "+untilText(spanOf(s)))
 		}
 		return "captures of " + m.GetAbout() + " " + strings.Join(spans, " and ") + " are in doubt" + because(m.GetReason())
 	}

@@ -1,11 +1,11 @@
 package receipt
 
-// Objection is a statement, made after a measurement was recorded, that contests its value. It has a line of
-// English text, and also structured fields with a stable ID so that a page can show it in the reader's language.
+// Objection is a statement that contests or corrects a measurement's value. It has a line of English text, and also
+// structured fields with a stable ID so that a page can show it in the reader's language.
 type Objection struct {
 	ID   ObjectionID `json:"id"`
 	Text string      `json:"text"`
-	Of   string      `json:"of,omitempty"` // the meter, the module, or the certificate that replaces another
+	Of   string      `json:"of,omitempty"` // the meter, the module, the canary test, or a new certificate
 	// The times are in RFC 3339, or empty if absent.
 	From     string `json:"from,omitempty"`
 	Until    string `json:"until,omitempty"`
@@ -40,6 +40,8 @@ const (
 	ModuleDoubted         ObjectionID = "moduleDoubted"
 	ParametersDoubted     ObjectionID = "parametersDoubted"
 	VerificationDoubted   ObjectionID = "verificationDoubted"
+	MeterUnverified       ObjectionID = "meterUnverified" // during part of the period; Record is the registration
+	CanaryRevealed        ObjectionID = "canaryRevealed"
 )
 
 // ObjectionIDs lists every ObjectionID.
@@ -47,6 +49,7 @@ var ObjectionIDs = []ObjectionID{
 	MeterSuspended, MeterDecommissioned, MeterSealBroken, MeterKeyCompromised, MeterCorrected, MeterChanged,
 	VerificationReplaced, ModuleSuspended, ModuleWithdrawn, ModuleSuperseded, ModuleValidityChanged, ModuleChanged,
 	ParametersCorrected, RegistrationCorrected, MeterDoubted, ModuleDoubted, ParametersDoubted, VerificationDoubted,
+	MeterUnverified, CanaryRevealed,
 }
 
 // object adds objections to s.Objections and their texts to s.Against.

@@ -1,8 +1,10 @@
 package receipt
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
@@ -19,8 +21,7 @@ type Reading struct {
 	Late       bool       `json:"late"`       // recorded after the lateness bound, so not a legal result
 	Measured   []Measured `json:"measured"`   // measured values; only diagnostic values if Refused is set
 	Considered Considered `json:"considered"` // always shown with the measured values
-	// Against lists the objections to the values. It includes only objections made after the measurement was
-	// recorded.
+	// Against lists the objections to the values, and the corrections that change no value.
 	Against []string `json:"against,omitempty"`
 	// StandingUnknown reports that Against may be incomplete.
 	StandingUnknown bool `json:"standingUnknown,omitempty"`
@@ -49,8 +50,19 @@ type Reader struct {
 	// BundleWithRegister, if set, is called instead of Bundle. It also returns the register proof, which may be
 	// empty.
 	BundleWithRegister func(context.Context, *Measurement) (bundle, registerProof []byte, err error)
+	// MayBeCanary, if set, reports whether a revealed canary test names a counter. A bundle has only the reveals
+	// of its own measurement, so the Reader fetches one for each such counter.
+	MayBeCanary func(counter uint64) bool
+	// Reveals holds verified reveals that the caller has from another source. It may be nil.
+	Reveals []Stated
 
-	known map[terms]*Contents
+	known map[terms]*read
+}
+
+// read is a verified bundle with the objections that follow from its statements.
+type read struct {
+	*Contents
+	objections *ObjectionSet
 }
 
 // terms identifies the statements needed to interpret a measurement.
@@ -82,7 +94,7 @@ func (r *Reader) Read(ctx context.Context, m *Measurement, index uint64, table u
 	reading := &Reading{
 		Code: m.Result.Code, CodeName: c.Approval.Schema.CodeName(m.Result.Code), Refused: m.Result.Code != abi.CodeValid,
 		Late:     m.Message.GetDisposition() == recordv1.Disposition_DISPOSITION_LATE,
-		Measured: make([]Measured, len(measured)), Considered: considered(m, c), Fields: c.Approval.Schema.Values,
+		Measured: make([]Measured, len(measured)), Considered: considered(m, c.Contents), Fields: c.Approval.Schema.Values,
 	}
 	for i, v := range measured {
 		reading.Measured[i].Value = v
@@ -93,12 +105,13 @@ func (r *Reader) Read(ctx context.Context, m *Measurement, index uint64, table u
 	if c.Lives == nil || !c.Lives.Whole || r.BundleWithRegister != nil && c.LacksRegister() {
 		reading.StandingUnknown = true
 	}
-	standing, err := c.Lives.Objections(m, index)
-	if err != nil {
-		return nil, err
+	standing := &Standing{Whole: !reading.StandingUnknown}
+	if c.Lives != nil {
+		standing.Checkpoint = timeText(c.Lives.KnownUnixNano)
+		standing.object(c.objections.To(CaseOf(m, index, reading.Fields))...)
 	}
-	standing.Whole = !reading.StandingUnknown
 	s := &Summary{Refused: reading.Refused, CodeName: reading.CodeName, Measured: measured, Standing: standing,
+		Period:      describePeriod(m, &c.Approval.Schema),
 		Disposition: strings.TrimPrefix(m.Message.GetDisposition().String(), "DISPOSITION_"),
 		ClockSync:   words(m.Sample.ClockSync.String(), "CLOCK_SYNC_"), StatusFlags: m.Sample.StatusFlags}
 	s.Ledger.Origin = c.Receipt.Proof.Certificate.Checkpoint.Origin
@@ -110,22 +123,20 @@ func (r *Reader) Read(ctx context.Context, m *Measurement, index uint64, table u
 	return reading, nil
 }
 
-// Objections is like StandingOf for lists of many measurements. If no statement can concern the measurement, it
-// returns at once with only Checkpoint set. l may be nil.
+// Objections is like StandingOf, but l may be nil.
+//
+// Deprecated: Use [ObjectionSet], which reads the statements once for any number of measurements.
 func (l *Lives) Objections(m *Measurement, index uint64) (*Standing, error) {
-	switch {
-	case l == nil:
+	if l == nil {
 		return new(Standing), nil
-	case len(l.Corrections) == 0 && !l.after(index):
-		return &Standing{Checkpoint: timeText(l.KnownUnixNano)}, nil
 	}
 	return StandingOf(m, index, l)
 }
 
-func (r *Reader) contents(ctx context.Context, m *Measurement, table uint32) (*Contents, error) {
+func (r *Reader) contents(ctx context.Context, m *Measurement, table uint32) (*read, error) {
 	named := terms{m.Claim.Registration, m.Approval, table}
 	c := r.known[named]
-	if c == nil {
+	if c == nil || r.MayBeCanary != nil && r.MayBeCanary(m.Sample.Counter) {
 		bundle, registerProof, err := r.fetch(ctx, m)
 		if err != nil {
 			return nil, err
@@ -134,11 +145,11 @@ func (r *Reader) contents(ctx context.Context, m *Measurement, table uint32) (*C
 			return nil, err
 		}
 		if r.known == nil {
-			r.known = map[terms]*Contents{}
+			r.known = map[terms]*read{}
 		}
 		r.known[named] = c
 	}
-	return c, r.covers(m, c, table)
+	return c, r.covers(m, c.Contents, table)
 }
 
 func (r *Reader) fetch(ctx context.Context, m *Measurement) (bundle, registerProof []byte, err error) {
@@ -150,7 +161,7 @@ func (r *Reader) fetch(ctx context.Context, m *Measurement) (bundle, registerPro
 }
 
 // open verifies a bundle and returns its contents.
-func (r *Reader) open(bundle, registerProof []byte, m *Measurement) (*Contents, error) {
+func (r *Reader) open(bundle, registerProof []byte, m *Measurement) (*read, error) {
 	c, report := r.Verifier.BundleWithRegister(bundle, registerProof)
 	fail := func(verdict Verdict, why string) error { return &BundleError{m.Sample.Counter, verdict, why} }
 	switch {
@@ -159,15 +170,19 @@ func (r *Reader) open(bundle, registerProof []byte, m *Measurement) (*Contents, 
 	case c.Receipt.Sample.Digest != m.Sample.Digest:
 		return nil, fail(Refuted, fmt.Sprintf("it is for counter %d of meter %s", c.Receipt.Sample.Counter,
 			c.Receipt.Sample.MeterID))
+	case !bytes.Equal(c.Receipt.Record, m.Record):
+		return nil, fail(Refuted, "it has another record for the same sample")
 	case c.Parameters == nil || c.Approval == nil:
 		return nil, fail(Undecidable, "it does not show the approval and the meter's parameters")
 	}
-	if c.Lives != nil {
-		lives := *c.Lives
-		lives.RecordedUnixNano = 0 // applies to this measurement only
-		c.Lives = &lives
+	if c.Lives == nil {
+		return &read{Contents: c}, nil
 	}
-	return c, nil
+	lives := *c.Lives
+	lives.RecordedUnixNano, c.Lives = 0, &lives // that time applies to this measurement only
+	lives.Reveals = slices.Concat(lives.Reveals, r.Reveals)
+	objections, err := NewObjectionSet(m.Sample.MeterID, m.Claim.Algorithm, &lives)
+	return &read{c, objections}, err
 }
 
 // covers checks, as far as the reader's data allow, that the national table is the one in force at the capture.
@@ -199,14 +214,4 @@ func (r *Reader) covers(m *Measurement, c *Contents, table uint32) error {
 		}
 	}
 	return nil
-}
-
-// after reports whether any statement on the meter or the module follows index.
-func (l *Lives) after(index uint64) bool {
-	for _, list := range [][]Stated{l.Meter, l.Algorithm} {
-		if n := len(list); n > 0 && list[n-1].Index > index {
-			return true
-		}
-	}
-	return false
 }

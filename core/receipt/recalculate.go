@@ -41,8 +41,9 @@ func (v Verifier) recalculate(c *Contents, lives *Lives) (*Recalculated, error) 
 		v.Runner == nil {
 		return nil, nil
 	}
-	p, err := correctedParameters(c.Receipt.Measurement, lives.Meter, lives.Corrections)
-	if err != nil || p == nil || p.Algorithm != c.Receipt.Claim.Algorithm {
+	used, err := correctedVersion(c.Receipt.Claim.Registration, lives.Meter, lives.Corrections)
+	p := used.right
+	if err != nil || len(used.corrections) == 0 || p == nil || p.Algorithm != c.Receipt.Claim.Algorithm {
 		return nil, err
 	}
 	input, err := claim.Input(p, c.Receipt.Sample, c.RawVector)

@@ -60,6 +60,8 @@ const (
 	StepNationalTable = "national table"
 	// StepStanding appears only in the report of a bundle that has a standing part.
 	StepStanding = "standing since"
+	// StepCurrentLedger appears only if the verifier was asked to compare the file with today's ledger.
+	StepCurrentLedger = "current ledger"
 )
 
 // Step is one check, with its verdict and a description of what was compared.

@@ -32,6 +32,7 @@ func (c *checker) standing() (string, error) {
 	if err != nil {
 		return "", err
 	}
+	var reveals []Stated
 	var hidden error // set if the bundle lists a statement on the meter or module as unrelated
 	for i, p := range given.GetOthers() {
 		if err := c.ascending(given.GetOthers(), i); err != nil {
@@ -40,6 +41,9 @@ func (c *checker) standing() (string, error) {
 		e, err := openEnvelope(p, fmt.Sprintf("statement at index %d", p.GetIndex()), c.checkpoint)
 		if err != nil {
 			return "", err
+		}
+		if e.PayloadType == record.TypeCanaryReveal {
+			reveals = append(reveals, Stated{Index: p.GetIndex(), Envelope: e})
 		}
 		if subject, err := state.SubjectOf(e); err == nil && c.concerned(subject) {
 			hidden = lack("the statement at index %d, on %s, is listed among the statements on other subjects",
@@ -56,8 +60,8 @@ func (c *checker) standing() (string, error) {
 			return "", lack("the ledger would not accept a module with these statements: %v", err)
 		}
 	}
-	lives.Algorithm, lives.RecordedUnixNano = algorithm, blocks.time(c.receipt.Proof.Index)
-	for _, list := range [][]Stated{lives.Meter, lives.Algorithm, lives.Corrections} {
+	lives.Algorithm, lives.Reveals, lives.RecordedUnixNano = algorithm, reveals, blocks.time(c.receipt.Proof.Index)
+	for _, list := range [][]Stated{lives.Meter, lives.Algorithm, lives.Corrections, lives.Reveals} {
 		for i := range list {
 			list[i].BlockTimeUnixNano = blocks.time(list[i].Index)
 		}

@@ -16,7 +16,7 @@ import (
 // Standing is a measurement's status according to the statements on its module and meter. It gives the status at the
 // time of recording and the status after all known statements.
 type Standing struct {
-	// Against lists the objections to the value. It includes only objections made after the measurement was recorded.
+	// Against lists the objections to the value.
 	Against    []string    `json:"against,omitempty"`
 	Objections []Objection `json:"-"`                  // the Against field in structured form, for pages
 	Marks      []Mark      `json:"marks,omitempty"`    // the corrections and doubts among the objections
@@ -92,7 +92,7 @@ func standing(r *Receipt, c *Contents) *Standing {
 	if c.Lives == nil {
 		return nil
 	}
-	s, err := StandingOf(r.Measurement, r.Proof.Index, c.Lives)
+	s, err := standingOf(r.Measurement, r.Proof.Index, c.Lives, c.Approval)
 	if err != nil {
 		return nil
 	}
@@ -140,93 +140,6 @@ func (s *Standing) lines(line func(name, format string, args ...any)) {
 		line("statement", "%d on the %s, record %d%s: %s", l.Number, l.Of, l.Index, when, l.Says)
 	}
 	line("standing", "%s", s.Limit)
-}
-
-// onMeter returns the objection for a statement after which the ledger would reject the capture.
-func (v *view) onMeter(st Stated) (Objection, error) {
-	m, err := DecodeOnMeter(st.Envelope)
-	if err != nil {
-		return Objection{}, err
-	}
-	meter := v.measurement.Sample.MeterID
-	o := Objection{ID: MeterChanged, Of: meter}
-	what, from := "the data of meter "+meter+" were changed", int64(0)
-	if c, ok := m.(*recordv1.Correction); ok {
-		o.ID, o.Why = MeterCorrected, c.GetReason()
-		what = "a statement about meter " + c.GetMeterId() + " was corrected"
-	}
-	if r, ok := m.(*recordv1.MeterReverification); ok {
-		o.ID, o.Of, o.Why = VerificationReplaced, r.GetVerification().GetCertificate(), r.GetReason()
-		what = "the verification that covered the capture was replaced by " + o.Of
-	}
-	if status, ok := m.(*recordv1.MeterStatus); ok {
-		from, o.Why = status.GetEffectiveAtUnixNano(), status.GetReason()
-		switch status.GetAction() {
-		case recordv1.MeterAction_METER_ACTION_SUSPEND:
-			o.ID, what = MeterSuspended, "meter "+meter+" was suspended"
-		case recordv1.MeterAction_METER_ACTION_DECOMMISSION:
-			o.ID, what = MeterDecommissioned, "meter "+meter+" was decommissioned"
-		case recordv1.MeterAction_METER_ACTION_SEAL_BROKEN:
-			o.ID, what = MeterSealBroken, "the seal of meter "+meter+" was reported broken"
-			if from != 0 {
-				o.From, from = timeText(from), 0
-				what = fmt.Sprintf("the seal of meter %s, last seen intact at %s, was reported broken", meter, o.From)
-			}
-		case recordv1.MeterAction_METER_ACTION_KEY_COMPROMISED:
-			o.ID, what = MeterKeyCompromised, "the key of meter "+meter+" was reported compromised"
-		case recordv1.MeterAction_METER_ACTION_VERIFIED:
-			o.ID, o.Of = VerificationReplaced, status.GetVerification().GetCertificate()
-			what = "the verification that covered the capture was replaced by " + o.Of
-		}
-	}
-	return v.object(st, o, what, from), nil
-}
-
-// onAlgorithm is like onMeter for a statement on the module.
-func (v *view) onAlgorithm(st Stated) (Objection, error) {
-	if st.Envelope.PayloadType != record.TypeAlgorithmStatus {
-		return v.object(st, Objection{ID: ModuleValidityChanged, Of: v.module},
-			"the approval of module "+v.module+" was given another validity", 0), nil
-	}
-	m := new(recordv1.AlgorithmStatus)
-	if err := wire.Decode(st.Envelope.Payload, m); err != nil {
-		return Objection{}, err
-	}
-	o := Objection{ID: ModuleChanged, Of: v.module, Why: m.GetReason()}
-	what := "the approval of module " + v.module
-	switch m.GetAction() {
-	case recordv1.AlgorithmAction_ALGORITHM_ACTION_SUSPEND:
-		o.ID, what = ModuleSuspended, what+" was suspended"
-	case recordv1.AlgorithmAction_ALGORITHM_ACTION_WITHDRAW:
-		o.ID, what = ModuleWithdrawn, what+" was withdrawn"
-	case recordv1.AlgorithmAction_ALGORITHM_ACTION_SUPERSEDE:
-		o.ID = ModuleSuperseded
-		what = fmt.Sprintf("module %s was superseded by module %s", v.module, shortDigest(m.GetSuccessor()))
-	default:
-		what += " was changed"
-	}
-	return v.object(st, o, what, m.GetEffectiveAtUnixNano()), nil
-}
-
-// object completes an objection. Its text gives the action, its effective time, the time of the statement, and the
-// fact that the measurement was recorded earlier.
-func (v *view) object(st Stated, o Objection, what string, fromUnixNano int64) Objection {
-	o.Record = st.Index
-	stated, recorded := fmt.Sprintf("in record %d", st.Index), ""
-	if st.BlockTimeUnixNano != 0 {
-		o.Stated = timeText(st.BlockTimeUnixNano)
-		stated = "on " + o.Stated
-	}
-	if v.recordedUnixNano != 0 {
-		o.Recorded = timeText(v.recordedUnixNano)
-		recorded = " on " + o.Recorded
-	}
-	if fromUnixNano != 0 {
-		o.From = timeText(fromUnixNano)
-		stated = fmt.Sprintf("from %s, as stated %s", o.From, stated)
-	}
-	o.Text = fmt.Sprintf("%s %s, after this measurement was recorded%s%s", what, stated, recorded, because(o.Why))
-	return o
 }
 
 // Say returns a short description of a statement on a meter or a module.

@@ -15,8 +15,9 @@ import (
 type Summary struct {
 	Meter       string  `json:"meter"`
 	Counter     uint64  `json:"counter"`
-	CapturedAt  string  `json:"capturedAt"` // RFC 3339, UTC, by the meter's clock
-	ClockSync   string  `json:"clockSync"`  // "synchronised", "holdover" or "not synchronised"
+	CapturedAt  string  `json:"capturedAt"`       // RFC 3339, UTC, by the meter's clock
+	Period      *Period `json:"period,omitempty"` // set for a charging session or a sample of intervals
+	ClockSync   string  `json:"clockSync"`        // "synchronised", "holdover" or "not synchronised"
 	StatusFlags uint32  `json:"statusFlags"`
 	Bounds      Bounds  `json:"bounds"`
 	Site        *Site   `json:"site,omitempty"` // set if the registration was verified
@@ -125,7 +126,7 @@ func Describe(r *Receipt, contents *Contents) Summary {
 		Meter: s.MeterID, Counter: s.Counter, CapturedAt: timeText(s.CapturedAtUnixNano),
 		ClockSync: words(s.ClockSync.String(), "CLOCK_SYNC_"), StatusFlags: s.StatusFlags,
 		Code: r.Result.Code, CodeName: names.CodeName(r.Result.Code), Refused: r.Result.Code != abi.CodeValid,
-		Measured: names.Measured(r.Result),
+		Measured: names.Measured(r.Result), Period: describePeriod(r.Measurement, names),
 		Ledger: Position{
 			Origin: checkpoint.Origin, Index: r.Proof.Index, TreeSize: checkpoint.Size, Root: checkpoint.Root,
 			Cosigned: timeText(int64(min(r.Proof.Certificate.MedianTime(), 1<<33)) * second),
@@ -219,6 +220,7 @@ func bounds(r *Receipt, c *Contents) Bounds {
 // describes the source of the schema. It is empty if the schema comes from the approval that the record names.
 func (s *Summary) Name(r *Receipt, names *approval.Schema, from string) {
 	s.Measured, s.CodeName, s.NamesFrom = names.Measured(r.Result), names.CodeName(r.Result.Code), from
+	s.Period = describePeriod(r.Measurement, names)
 	s.Considered = considered(r.Measurement, &Contents{Approval: &approval.Approval{Schema: *names}})
 	s.imported()
 }
@@ -229,6 +231,14 @@ func schemaOf(a *approval.Approval) *approval.Schema {
 		return nil
 	}
 	return &a.Schema
+}
+
+// fieldsOf returns the approval's description of the values, or nil if a is nil.
+func fieldsOf(a *approval.Approval) []approval.Field {
+	if a == nil {
+		return nil
+	}
+	return a.Schema.Values
 }
 
 // words turns an enum's name into words: CLOCK_SYNC_HOLDOVER into "holdover".

@@ -24,6 +24,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -58,7 +59,8 @@ func (l Ledger) All(ctx context.Context, o Options, visit func(*Bill) error) (Su
 	if o.FromUnixNano == 0 || o.UntilUnixNano <= o.FromUnixNano || o.Every != 0 {
 		return Summary{}, errors.New("the bills of all meters need a period with both ends, and have no steps")
 	}
-	register, err := history.Replica{Client: l.Client}.Prove(ctx, l.Trust, history.NewChronicle(history.NoRecord))
+	canaries := history.NewChronicle(history.NoRecord, record.SubjectCanary(""))
+	register, err := history.Replica{Client: l.Client}.Prove(ctx, l.Trust, canaries)
 	if errors.Is(err, follower.ErrNoRegister) {
 		return Summary{}, fmt.Errorf("billing all meters needs record version 5; until then, bill each meter by its "+
 			"name: %w", err)
@@ -66,8 +68,12 @@ func (l Ledger) All(ctx context.Context, o Options, visit func(*Bill) error) (Su
 	if err != nil {
 		return Summary{}, err
 	}
+	if l.Reveals, err = objections.Of(canaries.On(record.SubjectCanary(""), register.Head().Height)); err != nil {
+		return Summary{}, err
+	}
 	p := &pass{Ledger: l, tally: newTally(o, nil), register: register, modules: map[digest.Digest]*module{},
-		meters: map[string]*passed{}, doubts: map[string][]*statev1.Span{}}
+		meters: map[string]*passed{}}
+	p.filter = objections.Filter{Doubts: map[string]*statev1.Doubts{}, Module: p.approved}
 	p.AsOf = utc(register.Head().BlockTimeUnixNano)
 	if err := register.Walk(ctx, state.WithPrefix(state.PrefixDoubt), p.doubt); err != nil {
 		return p.Summary, err
@@ -101,29 +107,26 @@ type pass struct {
 	Ledger
 	*tally
 	Summary
-	register *follower.Snapshot
-	modules  map[digest.Digest]*module // nil for a module that is not billed
-	meters   map[string]*passed
-	doubts   map[string][]*statev1.Span // by subject
-	// statementsDoubted reports whether any doubt is about a single statement.
-	statementsDoubted bool
-	laterBlocks       bool // the ledger continues after the blocks that were read
+	register    *follower.Snapshot
+	modules     map[digest.Digest]*module // nil for a module that is not billed
+	meters      map[string]*passed
+	filter      objections.Filter
+	laterBlocks bool // the ledger continues after the blocks that were read
 }
 
 // A module is a built-in module whose results add up.
 type module struct {
 	*layout
-	subject string
-	state   *statev1.Algorithm
-	terms   *approval.Approval
+	state *statev1.Algorithm
+	terms *approval.Approval
 }
 
 // passed summarises one meter in the blocks read so far.
 type passed struct {
 	meter
-	module     *module
-	firstIndex uint64 // log index of its first billed measurement; 0 if there is none
-	reread     bool   // the meter field is not valid
+	module  *module
+	covered receipt.Span // contains the periods and capture times of its billed measurements
+	reread  bool         // the meter field is not valid
 	// unsynchronised and flagged report that a billed sample has such a clock, or status flags.
 	unsynchronised, flagged bool
 }
@@ -159,8 +162,7 @@ func (p *pass) doubt(key string, value []byte) error {
 		return fmt.Errorf("doubt about %s: %w", about, err)
 	}
 	if len(d.GetSpans()) > 0 {
-		p.doubts[about] = d.GetSpans()
-		p.statementsDoubted = p.statementsDoubted || strings.HasPrefix(about, "statement/")
+		p.filter.Doubts[about] = d
 	}
 	return nil
 }
@@ -175,15 +177,12 @@ func (p *pass) module(id digest.Digest) (*module, error) {
 		p.modules[id] = nil
 		return nil, nil
 	}
-	m := &module{subject: record.SubjectAlgorithm(id)}
+	m := new(module)
 	var err error
 	if m.layout, err = layoutOf(approval.SchemaOf(built.Definition).Values, of, p.Values); err != nil {
 		return nil, err
 	}
-	if m.state, err = state.GetAlgorithm(p.register, id); err != nil {
-		return nil, err
-	}
-	if m.terms, err = approval.ParseAccepted(m.state.GetApprovalPayload()); err != nil {
+	if m.state, m.terms, err = p.approved(id); err != nil {
 		return nil, fmt.Errorf("approval of module %s: %w", id.Short(), err)
 	}
 	p.modules[id] = m
@@ -211,9 +210,8 @@ func (p *pass) readBlocks(ctx context.Context) error {
 			if record.Kind(leaf.Record) != record.KindMeasurement {
 				continue
 			}
-			index := b.FirstIndex + uint64(i)
-			if err := p.measurement(leaf.Record, index, &s); err != nil {
-				return fmt.Errorf("record %d: %w", index, err)
+			if err := p.measurement(leaf.Record, &s); err != nil {
+				return fmt.Errorf("record %d: %w", b.FirstIndex+uint64(i), err)
 			}
 		}
 		if p.Blocks++; p.Progress != nil {
@@ -224,7 +222,7 @@ func (p *pass) readBlocks(ctx context.Context) error {
 }
 
 // measurement adds a measurement to its meter. s is scratch space.
-func (p *pass) measurement(leaf []byte, index uint64, s *sample) error {
+func (p *pass) measurement(leaf []byte, s *sample) error {
 	found, err := receipt.ParseMeasurement(leaf)
 	if err != nil {
 		return err
@@ -250,13 +248,12 @@ func (p *pass) measurement(leaf []byte, index uint64, s *sample) error {
 		return err
 	}
 	if billed {
-		m.firstIndex = cmp.Or(m.firstIndex, index)
+		m.covered = receipt.Span{From: min(cmp.Or(m.covered.From, s.from), s.from),
+			Until: max(m.covered.Until, found.Sample.CapturedAtUnixNano+1)}
 		m.observe(found)
 	}
-	captured := found.Sample.CapturedAtUnixNano
-	challenged := billed && (state.Covers(p.doubts[module.subject], captured) ||
-		state.AlgorithmStanding(module.state, module.terms, captured) != state.InForce)
-	if challenged || module != m.module || len(m.runs) > maxRuns || len(m.counters) > maxRuns {
+	if p.Reveals.Tested(found.Sample.MeterID, s.counter) || module != m.module ||
+		len(m.runs) > maxRuns || len(m.counters) > maxRuns {
 		m.reread, m.meter = true, meter{}
 	}
 	return nil
@@ -287,8 +284,15 @@ func (p *pass) bill(ctx context.Context, id string, value []byte) (*Bill, error)
 		return nil, nil
 	}
 	p.fields = m.module.fields
-	if !m.reread && (m.firstIndex == 0 || !p.questioned(id, registered, m.firstIndex)) {
-		b, err := p.close([]named{{id: id, meter: &m.meter, registered: registered}})
+	if !m.reread && !m.covered.Empty() {
+		may, err := p.filter.MayObject(id, registered, m.covered, true)
+		if err != nil {
+			return nil, err
+		}
+		m.reread = may || registered.GetLastCorrection() != nil // any correction may give a caveat
+	}
+	if !m.reread {
+		b, err := p.close([]named{{id: id, meter: &m.meter}})
 		if err != nil {
 			return nil, err
 		}
@@ -315,19 +319,15 @@ func (p *pass) installed(m *statev1.Meter) bool {
 		func(v *statev1.Span) bool { return v.GetFromUnixNano() < p.UntilUnixNano })
 }
 
-// questioned reports whether a statement may object to a meter's measurements from the given log index onwards. Only
-// package receipt decides whether it does.
-func (p *pass) questioned(id string, m *statev1.Meter, index uint64) bool {
-	if m.GetLast().GetIndex() > index || m.GetLastCorrection() != nil || p.doubts[record.SubjectMeter(id)] != nil {
-		return true
+// approved returns a module's entry in the register, and its approval.
+func (p *pass) approved(id digest.Digest) (*statev1.Algorithm, *approval.Approval, error) {
+	if m := p.modules[id]; m != nil {
+		return m.state, m.terms, nil
 	}
-	if !p.statementsDoubted {
-		return false
+	value, err := state.GetAlgorithm(p.register, id)
+	if err != nil {
+		return nil, nil, err
 	}
-	doubted := func(statement []byte) bool {
-		d, err := digest.FromBytes(statement)
-		return err != nil || p.doubts[record.SubjectStatement(d)] != nil
-	}
-	// The register names only the first and the last statement.
-	return m.GetLast().GetSequence() > 2 || doubted(m.GetRegistration()) || doubted(m.GetLast().GetDigest())
+	terms, err := approval.ParseAccepted(value.GetApprovalPayload())
+	return value, terms, err
 }

@@ -30,7 +30,9 @@ type Bill struct {
 	Steps   []Step    `json:"steps,omitempty"`
 	Missing []Missing `json:"missing,omitempty"` // gaps and overlaps, in order
 	Against []string  `json:"against,omitempty"` // later objections to billed values
-	Notes   []string  `json:"notes,omitempty"`   // remarks that do not make the bill incomplete
+	// Challenged lists the energy that those objections concern.
+	Challenged measurements.Challenged `json:"challenged,omitempty"`
+	Notes      []string                `json:"notes,omitempty"` // remarks that do not make the bill incomplete
 	// Complete reports that an interval was billed, and that Missing and Against are empty.
 	Complete bool `json:"complete"`
 	// Assessment is the most serious assessment of a billed sample, with the caveats of all. It is nil if no sample

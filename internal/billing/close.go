@@ -12,7 +12,6 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/core/approval"
-	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
 
 // errNothing indicates that a period with an open end has no measurement, so that its end is unknown.
@@ -23,8 +22,6 @@ type named struct {
 	id string
 	*meter
 	before *pair // for a meter without its own readings: the sum of its earlier windows, if they were read
-	// registered is the meter's entry in the register, or nil if it is unknown.
-	registered *statev1.Meter
 }
 
 // owned is a run with its meter's id.
@@ -68,7 +65,6 @@ func (t *tally) close(meters []named) (*Bill, error) {
 	}
 	for _, m := range meters {
 		c.checkOpening(m)
-		c.noteUnverified(m)
 	}
 	c.sweep()
 	if c.Complete = len(c.Missing) == 0; c.Complete && c.Windows == 0 {

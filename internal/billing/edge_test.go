@@ -15,7 +15,6 @@ import (
 	header "github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/internal/interval"
 )
 
@@ -60,28 +59,6 @@ func TestRegistersMustContinueFromThePreviousPeriod(t *testing.T) {
 	}
 }
 
-func TestUnverifiedIntervalsAreNoted(t *testing.T) {
-	span := func(from, until time.Duration) []*statev1.Span {
-		return []*statev1.Span{{FromUnixNano: at(from), UntilUnixNano: at(until)}}
-	}
-	const hour = time.Hour
-	for want, registered := range map[string]*statev1.Meter{
-		"":                {Verifications: span(0, 3*hour), Suspensions: span(3*hour, 4*hour)},
-		"00:00 and 00:15": {Verifications: span(quarter, 9*hour)},
-		"01:00 and 02:00": {Verifications: append(span(-hour, hour), span(2*hour, 9*hour)...)},
-		"00:30 and 00:45": {Verifications: span(-hour, 9*hour), Suspensions: span(2*quarter, 3*quarter)},
-	} {
-		c := &closing{Bill: &Bill{zone: time.UTC}}
-		c.noteUnverified(named{id: "a", registered: registered,
-			meter: &meter{readings: true, windows: 12, runs: []run{{from: at(0), until: at(3 * hour)}}}})
-		got := strings.NewReplacer("meter a was unverified or suspended during intervals between ", "",
-			"; they are billed", "", "2026-01-31T", "", ":00Z", "").Replace(strings.Join(c.Notes, "|"))
-		if got != want {
-			t.Errorf("got the notes %q, want %q", c.Notes, want)
-		}
-	}
-}
-
 func TestReceiptsAndThePassGiveTheSameWarnings(t *testing.T) {
 	var result abi.Output
 	n := receipttest.FoundUnder(t, receipttest.Algorithm{Module: instrument.ModuleNamed("interval").Bytes(),
@@ -111,8 +88,8 @@ func TestReceiptsAndThePassGiveTheSameWarnings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !b.Complete || len(b.Notes) != 1 || !strings.Contains(b.Notes[0], "unverified") {
-		t.Errorf("want a complete bill with a note about the verification from %v:\n%s", verified, b)
+	if b.Complete || len(b.Challenged) != 1 || b.Assessment.Objections[0].ID != receipt.MeterUnverified {
+		t.Errorf("want a bill that is contested, because the verification begins at %v:\n%s", verified, b)
 	}
 	found, err := receipt.ParseMeasurement(n.Store.Leaves[index])
 	if err != nil {

@@ -13,12 +13,15 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
 )
 
 // Ledger is an untrusted replica, and the trust bundle that its answers are verified against.
 type Ledger struct {
 	Client ledgerv1.LedgerServiceClient
 	Trust  *trust.Bundle
+	// Reveals holds the reveals of canary tests. All reads them itself. It may be nil.
+	Reveals *objections.Index
 	// Progress, if set, is called with the number of counters or blocks that were read, and their total.
 	Progress func(done, total uint64)
 }
@@ -82,6 +85,7 @@ type reading struct {
 	*tally
 	meters     []named
 	against    []string
+	challenged measurements.Challenged
 	assessment *receipt.Assessment
 	caveats    []receipt.Caveat
 }
@@ -93,10 +97,12 @@ func (r *reading) read(ctx context.Context, id string, fromFirst bool) error {
 	// An interval can be signed at any later time, so there is no upper bound. A window is captured when it begins.
 	o := measurements.Options{Trust: r.Trust, Meter: id, FromUnixNano: max(0, r.FromUnixNano-lookBack),
 		Progress: r.Progress}
+	if r.Reveals != nil {
+		o.Reveals = r.Reveals.Reveals(id)
+	}
 	if fromFirst {
 		o.FromUnixNano, m.before = 0, new(pair)
 	}
-	var lives *receipt.Lives               // of the last billed interval
 	layouts := map[digest.Digest]*layout{} // by approval
 	var s sample
 	for row, err := range measurements.New(r.Client, o).Rows(ctx) {
@@ -119,26 +125,27 @@ func (r *reading) read(ctx context.Context, id string, fromFirst bool) error {
 		if err := l.read(row.Measurement, row.CodeName, &s); err != nil {
 			return err
 		}
+		if s.why == "" && row.Assessment.Applies(receipt.OutcomeCanary) {
+			s.why, s.amounts, s.opening = "a test signal", nil, pair{}
+		}
 		if fromFirst && s.why == "" && s.from < r.FromUnixNano {
 			if err := m.before.add(s.amounts[0]); err != nil {
 				return err
 			}
 		}
-		billed, err := r.add(m.meter, &s, len(row.Against) > 0)
+		before := m.sum
+		billed, err := r.add(m.meter, &s, len(row.Assessment.Objections) > 0)
 		if err != nil {
 			return err
 		}
 		if billed {
 			r.assess(row)
-		}
-		if billed && l.intervals {
-			lives = row.Lives
+			r.challenged.Add(row, max(s.from, r.FromUnixNano), min(s.until, r.end()), r.fields,
+				[]int64{m.sum[0] - before[0], m.sum[1] - before[1]})
 		}
 	}
-	var err error
-	m.registered, err = replay(lives)
 	r.meters = append(r.meters, m)
-	return err
+	return nil
 }
 
 // seriousness orders the outcomes that a billed measurement can have.
@@ -150,7 +157,10 @@ func (r *reading) assess(row *measurements.Row) {
 		slices.Index(seriousness, a.Outcome) > slices.Index(seriousness, r.assessment.Outcome) {
 		r.assessment = &a
 	}
-	r.against, r.caveats = union(r.against, row.Against), union(r.caveats, row.Assessment.Caveats)
+	for _, o := range row.Assessment.Objections {
+		r.against = union(r.against, []string{o.Text})
+	}
+	r.caveats = union(r.caveats, row.Assessment.Caveats)
 }
 
 func union[T comparable](list, more []T) []T {
@@ -170,6 +180,6 @@ func (r *reading) bill() (*Bill, error) {
 	if b.Assessment = r.assessment; b.Assessment != nil {
 		b.Assessment.Caveats = r.caveats
 	}
-	b.Against, b.Complete = r.against, b.Complete && len(r.against) == 0
+	b.Against, b.Challenged, b.Complete = r.against, r.challenged, b.Complete && len(r.against) == 0
 	return b, nil
 }

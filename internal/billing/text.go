@@ -78,7 +78,7 @@ func (b *Bill) Problems() (lines []string) {
 	for _, against := range b.Against {
 		lines = append(lines, "AGAINST THE VALUES: "+against)
 	}
-	return lines
+	return append(lines, b.Challenged.Lines(b.zone)...)
 }
 
 func (s *Sum) count() string {

@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -130,6 +131,9 @@ func (d *Desk) registration(ctx context.Context,
 		}
 	}
 	d.fillTypical(&m, &module.Schema, r)
+	if r.Simulated && r.Certificate.FromUnixNano == 0 && slices.ContainsFunc(module.Schema.Values, isTime) {
+		m.Verification.ValidFromUnixNano = time.Unix(schema.Earliest, 0).UnixNano() // simulated periods are in the past
+	}
 	values := map[string]string{}
 	if hasSpacing(&module.Schema) {
 		values[statement.Spacing] = fmt.Sprintf("%d mm", r.SpacingMillimetres)
@@ -142,6 +146,8 @@ func (d *Desk) registration(ctx context.Context,
 	draft, err := statement.Registration(place, now, m)
 	return draft, module, err
 }
+
+func isTime(f approval.Field) bool { return f.Unit == schema.UnixTime }
 
 // fillTypical fills in the fields that the user left out, from the instrument that has such a module.
 func (d *Desk) fillTypical(m *statement.Meter, schema *approval.Schema, r Registration) {

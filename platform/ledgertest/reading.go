@@ -2,8 +2,11 @@ package ledgertest
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
@@ -55,4 +58,23 @@ func (r *Replica) GetMeter(_ context.Context, request *ledgerv1.GetMeterRequest)
 		response.Missing = append(response.Missing, &ledgerv1.CounterRange{First: gap.GetFirst(), Last: gap.GetLast()})
 	}
 	return response, nil
+}
+
+// ListMeasurements returns a meter's measurements from a counter on, on one page. It ignores the other filters.
+func (r *Replica) ListMeasurements(_ context.Context,
+	request *ledgerv1.ListMeasurementsRequest) (*ledgerv1.ListMeasurementsResponse, error) {
+	l := r.ledger
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	byCounter, page := map[uint64]*ledgerv1.ListedMeasurement{}, new(ledgerv1.ListMeasurementsResponse)
+	for index, leaf := range l.network.Store.Leaves {
+		m, err := receipt.ParseMeasurement(leaf)
+		if err == nil && m.Sample.MeterID == request.GetMeterId() && m.Sample.Counter >= request.GetFromCounter() {
+			byCounter[m.Sample.Counter] = &ledgerv1.ListedMeasurement{Index: uint64(index), Record: leaf}
+		}
+	}
+	for _, counter := range slices.Sorted(maps.Keys(byCounter)) {
+		page.Measurements = append(page.Measurements, byCounter[counter])
+	}
+	return page, nil
 }

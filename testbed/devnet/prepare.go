@@ -9,8 +9,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
+	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -210,12 +212,16 @@ func Simulated(id string, key crypto.PublicKey, tls *identity.Node) statement.Me
 // SimulatedAs returns the registration of a simulated meter of an instrument.
 func SimulatedAs(of *instrument.Instrument, id string, key crypto.PublicKey, tls *identity.Node) statement.Meter {
 	now := time.Now()
+	from := now.Add(-time.Hour)
+	if slices.ContainsFunc(of.Current().Values, func(f schema.Field) bool { return f.Unit == schema.UnixTime }) {
+		from = time.Unix(schema.Earliest, 0) // simulated periods are in the past
+	}
 	return statement.Meter{
 		ID: id, Public: key, TLS: tls.SPKI(), Model: of.Model, TypeApproval: SimulatedNone, Seal: SimulatedNone,
 		Site:   &recordv1.Site{Name: of.Site},
 		Module: of.Current().Digest, Channels: uint32(of.Channels), SampleRateMillihertz: of.SampleRateMillihertz,
 		Verification: &recordv1.Verification{Certificate: SimulatedCertificate,
-			ValidFromUnixNano: now.Add(-time.Hour).UnixNano(), ValidUntilUnixNano: now.AddDate(1, 0, 0).UnixNano()},
+			ValidFromUnixNano: from.UnixNano(), ValidUntilUnixNano: now.AddDate(1, 0, 0).UnixNano()},
 	}
 }
 

@@ -27,12 +27,14 @@ var mayImport = map[string][]string{
 	"services/*": {"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit/daily",
 		"audit/receiptcheck", "audit/charging", "internal/pace", "internal/blocks", "internal/mounted",
 		"internal/mirror", "internal/refusal", "internal/roundtrip", "internal/testrand",
-		"internal/edges", "internal/sockets", "internal/election",
+		"internal/objections", "internal/sockets", "internal/election",
 		"audit/history"}, // the last is one package of audit, not a folder with a row
-	// the capture times that a statement names
-	"internal/edges": {"gen", "core"},
+	// the index of the statements that object to measurements
+	"internal/objections": {"gen", "core", "algorithms/abi", "internal/blocks"},
 	// bills in steps, of several meters and of all meters
-	"internal/billing": {"gen", "core", "platform", "algorithms/abi", "algorithms", "audit", "internal/blocks"},
+	"internal/billing": {
+		"gen", "core", "platform", "algorithms/abi", "algorithms", "audit", "internal/blocks", "internal/objections",
+	},
 	// the configuration of lacre-mirror
 	"internal/mirror": {"core", "platform"},
 	// detects an evidence disk that is not mounted
@@ -62,7 +64,7 @@ var mayImport = map[string][]string{
 	"internal/testshort": {},
 	"audit": {
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit/daily", "audit/receiptcheck",
-		"audit/charging", "internal/blocks", "internal/edges",
+		"audit/charging", "internal/blocks", "internal/objections",
 	},
 	// files that the public service serves
 	"audit/daily": {"core"},
@@ -87,7 +89,7 @@ var mayImport = map[string][]string{
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit", "audit/daily",
 		"audit/receiptcheck", "audit/charging", "audit/source",
 		"services/*", "meter", "operate", "testbed", "internal/blocks", "internal/comparison", "internal/drafting",
-		"internal/billing", "internal/election",
+		"internal/billing", "internal/election", "internal/objections",
 	},
 	"examples":      {"gen", "core", "platform", "meter"}, // what a third-party program would import
 	"sandbox/audit": {"audit"},                            // a deprecated forwarder

@@ -21,6 +21,18 @@ const SignaturesChecked = "signatures_checked"
 // Such a module sees no voltage or current, so recomputing its result does not check the chip's own computation.
 const Intervals = "counted_intervals"
 
+// These name the values that give the period that a result covers, in the unit UnixTime. A charging session has the
+// first pair, and a sample of intervals has the second.
+const (
+	BegunAt  = "begun_at"
+	EndedAt  = "ended_at"
+	StartsAt = "starts_at"
+	EndsAt   = "ends_at"
+)
+
+// Earliest is 2010-01-01, in the unit UnixTime. An earlier time in a result comes from a clock that was never set.
+const Earliest = 1_262_304_000
+
 // Field is a parameter or a value: a whole number of Unit times ten to the power of Scale.
 type Field struct {
 	Name        string

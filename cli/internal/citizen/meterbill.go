@@ -20,6 +20,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/billing"
 	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/objections"
 )
 
 // NewMeterBill returns the command "lacre meter bill".
@@ -129,6 +130,12 @@ func runBill(ctx context.Context, a *base.App, r *billRun, meters []string) erro
 		ledger := billing.Ledger{Client: client, Trust: o.Trust, Progress: o.Progress}
 		if r.all {
 			complete, err = r.printAll(ctx, a, ledger, period, bar.Stop)
+			return err
+		}
+		if o.Reveals, err = base.Present(client).Reveals(ctx, o.Trust); err != nil {
+			return err
+		}
+		if ledger.Reveals, err = objections.Of(o.Reveals); err != nil {
 			return err
 		}
 		if len(meters) == 1 && period.Every == 0 {

@@ -113,7 +113,7 @@ func (l *language) count(n int) string {
 // tones maps good and bad terms to the CSS classes that colour them. All other terms get the class "doubt".
 var tones = map[string]string{"in service": "good", "in force": "good", "pass": "good", "complete": "good",
 	"unchallenged": "good", "recorded": "good", "ready": "good", "barred": "bad", "withdrawn": "bad", "fail": "bad",
-	"contested": "bad", "forged": "bad", "passed": "bad", "unsignable": "bad"}
+	"contested": "bad", "canary": "bad", "forged": "bad", "passed": "bad", "unsignable": "bad"}
 
 // A request is one admitted request with the means to answer it. It is the drafting.User of its desk: it collects
 // what the desk presents.

@@ -19,6 +19,7 @@ import (
 	"slices"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
+	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/internal/ocmf2"
 )
 
@@ -126,9 +127,6 @@ func pages(context rune, first, last int64) string {
 	return fmt.Sprintf("%c%d to %c%d", context, first, context, last)
 }
 
-// earliest is 2010-01-01. No station signed records before that, so an earlier time comes from an unset clock.
-const earliest = 1_262_304_000
-
 // Point is the place of a reading in a station's history. A field is 0 if it is unknown.
 type Point struct {
 	Total, Time int64
@@ -148,7 +146,7 @@ func (e *Entry) point(total, at int) Point {
 	if at == ocmf2.ValueEndedAt && ended != relative {
 		p.Loose = ended == unsynchronised
 	}
-	if e.Values[at] >= earliest && e.Values[ocmf2.ValueTimeError] == 0 {
+	if e.Values[at] >= schema.Earliest && e.Values[ocmf2.ValueTimeError] == 0 {
 		p.Time = e.Values[at]
 	}
 	return p

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/internal/ocmf2"
 )
 
@@ -86,7 +87,7 @@ func (e *Entry) replaces(old *Entry) bool {
 		return false
 	}
 	same := func(at, register int) bool {
-		return e.agrees(old, at) && (e.Values[at] >= earliest || e.agrees(old, register))
+		return e.agrees(old, at) && (e.Values[at] >= schema.Earliest || e.agrees(old, register))
 	}
 	return same(ocmf2.ValueBegunAt, ocmf2.ValueRegisterBegin) || same(ocmf2.ValueEndedAt, ocmf2.ValueRegisterEnd) ||
 		old.Code != ocmf2.Valid && old.Values[ocmf2.ValueEndedAt] == 0 && e.Code != ocmf2.Valid
@@ -251,7 +252,7 @@ func date(items []*item) {
 			low = it.time()
 		}
 		it.low, it.at = low, low
-		if own := it.Values[ocmf2.ValueEndedAt]; own >= max(low, earliest) && own <= it.high &&
+		if own := it.Values[ocmf2.ValueEndedAt]; own >= max(low, schema.Earliest) && own <= it.high &&
 			(it.ImportedAt == 0 || own < it.ImportedAt+ahead) {
 			it.at = own
 		} else if low == 0 && it.high != math.MaxInt64 {

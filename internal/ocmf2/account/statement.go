@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/internal/ocmf2"
 )
 
@@ -129,7 +130,8 @@ func (c *closer) about(it *item, format string, args ...any) {
 
 // begun returns when the item began. If the item's own time is unusable, it returns the estimated end time.
 func (it *item) begun() int64 {
-	if at := it.Values[ocmf2.ValueBegunAt]; at >= earliest && at <= it.at && it.at == it.Values[ocmf2.ValueEndedAt] {
+	if at := it.Values[ocmf2.ValueBegunAt]; at >= schema.Earliest && at <= it.at &&
+		it.at == it.Values[ocmf2.ValueEndedAt] {
 		return at
 	}
 	return it.at
@@ -275,7 +277,7 @@ func (c *closer) bill(it *item) {
 	if doubtful && v[ocmf2.ValueEnergy]+v[ocmf2.ValueExportEnergy] > 0 {
 		inside := it.low >= c.from && (it.high < c.until || c.until == math.MaxInt64)
 		switch {
-		case !inside && c.touches(it, it), own >= earliest && c.within(own) && !c.within(it.at):
+		case !inside && c.touches(it, it), own >= schema.Earliest && c.within(own) && !c.within(it.at):
 			c.Issues = append(c.Issues, Issue{it.low, it.at, it.index, fmt.Sprintf(
 				"%s has no usable time, so its %s may belong to another period", it.Pages(), energy(v[ocmf2.ValueEnergy]))})
 		case inside:

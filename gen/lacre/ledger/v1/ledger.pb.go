@@ -1698,7 +1698,9 @@ func (x *GetRegisterProofResponse) GetCertifiedHeight() uint64 {
 type GetMeterRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// meter_id identifies the meter.
-	MeterId       string `protobuf:"bytes,1,opt,name=meter_id,json=meterId,proto3" json:"meter_id,omitempty"`
+	MeterId string `protobuf:"bytes,1,opt,name=meter_id,json=meterId,proto3" json:"meter_id,omitempty"`
+	// with_canaries requests canary_counters.
+	WithCanaries  bool `protobuf:"varint,2,opt,name=with_canaries,json=withCanaries,proto3" json:"with_canaries,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1740,6 +1742,13 @@ func (x *GetMeterRequest) GetMeterId() string {
 	return ""
 }
 
+func (x *GetMeterRequest) GetWithCanaries() bool {
+	if x != nil {
+		return x.WithCanaries
+	}
+	return false
+}
+
 // GetMeterResponse is a meter's status at a certified height.
 type GetMeterResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1768,9 +1777,12 @@ type GetMeterResponse struct {
 	// heartbeat_index is that heartbeat's index in the log.
 	HeartbeatIndex uint64 `protobuf:"varint,11,opt,name=heartbeat_index,json=heartbeatIndex,proto3" json:"heartbeat_index,omitempty"`
 	// current describes the meter for a capture at the replica's current time, with corrections applied.
-	Current       *ListedMeter `protobuf:"bytes,12,opt,name=current,proto3" json:"current,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Current *ListedMeter `protobuf:"bytes,12,opt,name=current,proto3" json:"current,omitempty"`
+	// canary_counters lists the counters that revealed canary tests name. The standing part of a measurement's bundle
+	// shows whether it is a canary.
+	CanaryCounters []*CounterRange `protobuf:"bytes,13,rep,name=canary_counters,json=canaryCounters,proto3" json:"canary_counters,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *GetMeterResponse) Reset() {
@@ -1883,6 +1895,13 @@ func (x *GetMeterResponse) GetHeartbeatIndex() uint64 {
 func (x *GetMeterResponse) GetCurrent() *ListedMeter {
 	if x != nil {
 		return x.Current
+	}
+	return nil
+}
+
+func (x *GetMeterResponse) GetCanaryCounters() []*CounterRange {
+	if x != nil {
+		return x.CanaryCounters
 	}
 	return nil
 }
@@ -4067,9 +4086,10 @@ const file_lacre_ledger_v1_ledger_proto_rawDesc = "" +
 	"\x05proof\x18\x02 \x01(\fR\x05proof\x125\n" +
 	"\x06header\x18\x03 \x01(\v2\x1d.lacre.record.v1.ProvenRecordR\x06header\x12 \n" +
 	"\vcertificate\x18\x04 \x01(\fR\vcertificate\x12)\n" +
-	"\x10certified_height\x18\x05 \x01(\x04R\x0fcertifiedHeight\",\n" +
+	"\x10certified_height\x18\x05 \x01(\x04R\x0fcertifiedHeight\"Q\n" +
 	"\x0fGetMeterRequest\x12\x19\n" +
-	"\bmeter_id\x18\x01 \x01(\tR\ameterId\"\x87\x04\n" +
+	"\bmeter_id\x18\x01 \x01(\tR\ameterId\x12#\n" +
+	"\rwith_canaries\x18\x02 \x01(\bR\fwithCanaries\"\xcf\x04\n" +
 	"\x10GetMeterResponse\x12\"\n" +
 	"\fregistration\x18\x01 \x01(\fR\fregistration\x12/\n" +
 	"\x13registration_digest\x18\x02 \x01(\fR\x12registrationDigest\x12\x1a\n" +
@@ -4084,7 +4104,8 @@ const file_lacre_ledger_v1_ledger_proto_rawDesc = "" +
 	"\x11heartbeat_counter\x18\n" +
 	" \x01(\x04R\x10heartbeatCounter\x12'\n" +
 	"\x0fheartbeat_index\x18\v \x01(\x04R\x0eheartbeatIndex\x126\n" +
-	"\acurrent\x18\f \x01(\v2\x1c.lacre.ledger.v1.ListedMeterR\acurrent\"\xc8\x01\n" +
+	"\acurrent\x18\f \x01(\v2\x1c.lacre.ledger.v1.ListedMeterR\acurrent\x12F\n" +
+	"\x0fcanary_counters\x18\r \x03(\v2\x1d.lacre.ledger.v1.CounterRangeR\x0ecanaryCounters\"\xc8\x01\n" +
 	"\x11ListMetersRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\rR\bpageSize\x12\x1d\n" +
 	"\n" +
@@ -4378,65 +4399,66 @@ var file_lacre_ledger_v1_ledger_proto_depIdxs = []int32{
 	53, // 7: lacre.ledger.v1.GetRegisterProofResponse.header:type_name -> lacre.record.v1.ProvenRecord
 	39, // 8: lacre.ledger.v1.GetMeterResponse.missing:type_name -> lacre.ledger.v1.CounterRange
 	32, // 9: lacre.ledger.v1.GetMeterResponse.current:type_name -> lacre.ledger.v1.ListedMeter
-	32, // 10: lacre.ledger.v1.ListMetersResponse.meters:type_name -> lacre.ledger.v1.ListedMeter
-	30, // 11: lacre.ledger.v1.ListMetersResponse.counts:type_name -> lacre.ledger.v1.MeterCounts
-	31, // 12: lacre.ledger.v1.MeterCounts.modules:type_name -> lacre.ledger.v1.ModuleCount
-	54, // 13: lacre.ledger.v1.ListedMeter.site:type_name -> lacre.record.v1.Site
-	55, // 14: lacre.ledger.v1.ListedMeter.verification:type_name -> lacre.record.v1.Verification
-	46, // 15: lacre.ledger.v1.ListedMeter.parameters:type_name -> lacre.ledger.v1.MeasuredValue
-	35, // 16: lacre.ledger.v1.ListStatementsResponse.statements:type_name -> lacre.ledger.v1.ListedStatement
-	53, // 17: lacre.ledger.v1.ListStatementsResponse.headers:type_name -> lacre.record.v1.ProvenRecord
-	53, // 18: lacre.ledger.v1.ListedStatement.record:type_name -> lacre.record.v1.ProvenRecord
-	38, // 19: lacre.ledger.v1.ListEventsResponse.events:type_name -> lacre.ledger.v1.ListedEvent
-	53, // 20: lacre.ledger.v1.ListEventsResponse.headers:type_name -> lacre.record.v1.ProvenRecord
-	42, // 21: lacre.ledger.v1.ListMeasurementsResponse.measurements:type_name -> lacre.ledger.v1.ListedMeasurement
-	45, // 22: lacre.ledger.v1.ListMeasuredValuesResponse.measurements:type_name -> lacre.ledger.v1.MeasuredValues
-	56, // 23: lacre.ledger.v1.MeasuredValues.disposition:type_name -> lacre.record.v1.Disposition
-	46, // 24: lacre.ledger.v1.MeasuredValues.values:type_name -> lacre.ledger.v1.MeasuredValue
-	47, // 25: lacre.ledger.v1.MeasuredValues.considered:type_name -> lacre.ledger.v1.ConsideredValue
-	46, // 26: lacre.ledger.v1.ConsideredValue.value:type_name -> lacre.ledger.v1.MeasuredValue
-	1,  // 27: lacre.ledger.v1.StreamBlocksRequest.view:type_name -> lacre.ledger.v1.StreamView
-	50, // 28: lacre.ledger.v1.Leaf.subtree:type_name -> lacre.ledger.v1.Subtree
-	49, // 29: lacre.ledger.v1.StreamBlocksResponse.leaves:type_name -> lacre.ledger.v1.Leaf
-	2,  // 30: lacre.ledger.v1.LedgerService.Submit:input_type -> lacre.ledger.v1.SubmitRequest
-	5,  // 31: lacre.ledger.v1.LedgerService.GetStatus:input_type -> lacre.ledger.v1.GetStatusRequest
-	8,  // 32: lacre.ledger.v1.LedgerService.GetCheckpoint:input_type -> lacre.ledger.v1.GetCheckpointRequest
-	10, // 33: lacre.ledger.v1.LedgerService.GetTrust:input_type -> lacre.ledger.v1.GetTrustRequest
-	12, // 34: lacre.ledger.v1.LedgerService.ListConfigurations:input_type -> lacre.ledger.v1.ListConfigurationsRequest
-	14, // 35: lacre.ledger.v1.LedgerService.GetRecord:input_type -> lacre.ledger.v1.GetRecordRequest
-	17, // 36: lacre.ledger.v1.LedgerService.GetReceipt:input_type -> lacre.ledger.v1.GetReceiptRequest
-	19, // 37: lacre.ledger.v1.LedgerService.GetBundle:input_type -> lacre.ledger.v1.GetBundleRequest
-	21, // 38: lacre.ledger.v1.LedgerService.GetConsistencyProof:input_type -> lacre.ledger.v1.GetConsistencyProofRequest
-	24, // 39: lacre.ledger.v1.LedgerService.GetRegisterProof:input_type -> lacre.ledger.v1.GetRegisterProofRequest
-	26, // 40: lacre.ledger.v1.LedgerService.GetMeter:input_type -> lacre.ledger.v1.GetMeterRequest
-	28, // 41: lacre.ledger.v1.LedgerService.ListMeters:input_type -> lacre.ledger.v1.ListMetersRequest
-	33, // 42: lacre.ledger.v1.LedgerService.ListStatements:input_type -> lacre.ledger.v1.ListStatementsRequest
-	40, // 43: lacre.ledger.v1.LedgerService.ListMeasurements:input_type -> lacre.ledger.v1.ListMeasurementsRequest
-	43, // 44: lacre.ledger.v1.LedgerService.ListMeasuredValues:input_type -> lacre.ledger.v1.ListMeasuredValuesRequest
-	36, // 45: lacre.ledger.v1.LedgerService.ListEvents:input_type -> lacre.ledger.v1.ListEventsRequest
-	48, // 46: lacre.ledger.v1.LedgerService.StreamBlocks:input_type -> lacre.ledger.v1.StreamBlocksRequest
-	4,  // 47: lacre.ledger.v1.LedgerService.Submit:output_type -> lacre.ledger.v1.SubmitResponse
-	6,  // 48: lacre.ledger.v1.LedgerService.GetStatus:output_type -> lacre.ledger.v1.GetStatusResponse
-	9,  // 49: lacre.ledger.v1.LedgerService.GetCheckpoint:output_type -> lacre.ledger.v1.GetCheckpointResponse
-	11, // 50: lacre.ledger.v1.LedgerService.GetTrust:output_type -> lacre.ledger.v1.GetTrustResponse
-	13, // 51: lacre.ledger.v1.LedgerService.ListConfigurations:output_type -> lacre.ledger.v1.ListConfigurationsResponse
-	15, // 52: lacre.ledger.v1.LedgerService.GetRecord:output_type -> lacre.ledger.v1.GetRecordResponse
-	18, // 53: lacre.ledger.v1.LedgerService.GetReceipt:output_type -> lacre.ledger.v1.GetReceiptResponse
-	20, // 54: lacre.ledger.v1.LedgerService.GetBundle:output_type -> lacre.ledger.v1.GetBundleResponse
-	22, // 55: lacre.ledger.v1.LedgerService.GetConsistencyProof:output_type -> lacre.ledger.v1.GetConsistencyProofResponse
-	25, // 56: lacre.ledger.v1.LedgerService.GetRegisterProof:output_type -> lacre.ledger.v1.GetRegisterProofResponse
-	27, // 57: lacre.ledger.v1.LedgerService.GetMeter:output_type -> lacre.ledger.v1.GetMeterResponse
-	29, // 58: lacre.ledger.v1.LedgerService.ListMeters:output_type -> lacre.ledger.v1.ListMetersResponse
-	34, // 59: lacre.ledger.v1.LedgerService.ListStatements:output_type -> lacre.ledger.v1.ListStatementsResponse
-	41, // 60: lacre.ledger.v1.LedgerService.ListMeasurements:output_type -> lacre.ledger.v1.ListMeasurementsResponse
-	44, // 61: lacre.ledger.v1.LedgerService.ListMeasuredValues:output_type -> lacre.ledger.v1.ListMeasuredValuesResponse
-	37, // 62: lacre.ledger.v1.LedgerService.ListEvents:output_type -> lacre.ledger.v1.ListEventsResponse
-	51, // 63: lacre.ledger.v1.LedgerService.StreamBlocks:output_type -> lacre.ledger.v1.StreamBlocksResponse
-	47, // [47:64] is the sub-list for method output_type
-	30, // [30:47] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	39, // 10: lacre.ledger.v1.GetMeterResponse.canary_counters:type_name -> lacre.ledger.v1.CounterRange
+	32, // 11: lacre.ledger.v1.ListMetersResponse.meters:type_name -> lacre.ledger.v1.ListedMeter
+	30, // 12: lacre.ledger.v1.ListMetersResponse.counts:type_name -> lacre.ledger.v1.MeterCounts
+	31, // 13: lacre.ledger.v1.MeterCounts.modules:type_name -> lacre.ledger.v1.ModuleCount
+	54, // 14: lacre.ledger.v1.ListedMeter.site:type_name -> lacre.record.v1.Site
+	55, // 15: lacre.ledger.v1.ListedMeter.verification:type_name -> lacre.record.v1.Verification
+	46, // 16: lacre.ledger.v1.ListedMeter.parameters:type_name -> lacre.ledger.v1.MeasuredValue
+	35, // 17: lacre.ledger.v1.ListStatementsResponse.statements:type_name -> lacre.ledger.v1.ListedStatement
+	53, // 18: lacre.ledger.v1.ListStatementsResponse.headers:type_name -> lacre.record.v1.ProvenRecord
+	53, // 19: lacre.ledger.v1.ListedStatement.record:type_name -> lacre.record.v1.ProvenRecord
+	38, // 20: lacre.ledger.v1.ListEventsResponse.events:type_name -> lacre.ledger.v1.ListedEvent
+	53, // 21: lacre.ledger.v1.ListEventsResponse.headers:type_name -> lacre.record.v1.ProvenRecord
+	42, // 22: lacre.ledger.v1.ListMeasurementsResponse.measurements:type_name -> lacre.ledger.v1.ListedMeasurement
+	45, // 23: lacre.ledger.v1.ListMeasuredValuesResponse.measurements:type_name -> lacre.ledger.v1.MeasuredValues
+	56, // 24: lacre.ledger.v1.MeasuredValues.disposition:type_name -> lacre.record.v1.Disposition
+	46, // 25: lacre.ledger.v1.MeasuredValues.values:type_name -> lacre.ledger.v1.MeasuredValue
+	47, // 26: lacre.ledger.v1.MeasuredValues.considered:type_name -> lacre.ledger.v1.ConsideredValue
+	46, // 27: lacre.ledger.v1.ConsideredValue.value:type_name -> lacre.ledger.v1.MeasuredValue
+	1,  // 28: lacre.ledger.v1.StreamBlocksRequest.view:type_name -> lacre.ledger.v1.StreamView
+	50, // 29: lacre.ledger.v1.Leaf.subtree:type_name -> lacre.ledger.v1.Subtree
+	49, // 30: lacre.ledger.v1.StreamBlocksResponse.leaves:type_name -> lacre.ledger.v1.Leaf
+	2,  // 31: lacre.ledger.v1.LedgerService.Submit:input_type -> lacre.ledger.v1.SubmitRequest
+	5,  // 32: lacre.ledger.v1.LedgerService.GetStatus:input_type -> lacre.ledger.v1.GetStatusRequest
+	8,  // 33: lacre.ledger.v1.LedgerService.GetCheckpoint:input_type -> lacre.ledger.v1.GetCheckpointRequest
+	10, // 34: lacre.ledger.v1.LedgerService.GetTrust:input_type -> lacre.ledger.v1.GetTrustRequest
+	12, // 35: lacre.ledger.v1.LedgerService.ListConfigurations:input_type -> lacre.ledger.v1.ListConfigurationsRequest
+	14, // 36: lacre.ledger.v1.LedgerService.GetRecord:input_type -> lacre.ledger.v1.GetRecordRequest
+	17, // 37: lacre.ledger.v1.LedgerService.GetReceipt:input_type -> lacre.ledger.v1.GetReceiptRequest
+	19, // 38: lacre.ledger.v1.LedgerService.GetBundle:input_type -> lacre.ledger.v1.GetBundleRequest
+	21, // 39: lacre.ledger.v1.LedgerService.GetConsistencyProof:input_type -> lacre.ledger.v1.GetConsistencyProofRequest
+	24, // 40: lacre.ledger.v1.LedgerService.GetRegisterProof:input_type -> lacre.ledger.v1.GetRegisterProofRequest
+	26, // 41: lacre.ledger.v1.LedgerService.GetMeter:input_type -> lacre.ledger.v1.GetMeterRequest
+	28, // 42: lacre.ledger.v1.LedgerService.ListMeters:input_type -> lacre.ledger.v1.ListMetersRequest
+	33, // 43: lacre.ledger.v1.LedgerService.ListStatements:input_type -> lacre.ledger.v1.ListStatementsRequest
+	40, // 44: lacre.ledger.v1.LedgerService.ListMeasurements:input_type -> lacre.ledger.v1.ListMeasurementsRequest
+	43, // 45: lacre.ledger.v1.LedgerService.ListMeasuredValues:input_type -> lacre.ledger.v1.ListMeasuredValuesRequest
+	36, // 46: lacre.ledger.v1.LedgerService.ListEvents:input_type -> lacre.ledger.v1.ListEventsRequest
+	48, // 47: lacre.ledger.v1.LedgerService.StreamBlocks:input_type -> lacre.ledger.v1.StreamBlocksRequest
+	4,  // 48: lacre.ledger.v1.LedgerService.Submit:output_type -> lacre.ledger.v1.SubmitResponse
+	6,  // 49: lacre.ledger.v1.LedgerService.GetStatus:output_type -> lacre.ledger.v1.GetStatusResponse
+	9,  // 50: lacre.ledger.v1.LedgerService.GetCheckpoint:output_type -> lacre.ledger.v1.GetCheckpointResponse
+	11, // 51: lacre.ledger.v1.LedgerService.GetTrust:output_type -> lacre.ledger.v1.GetTrustResponse
+	13, // 52: lacre.ledger.v1.LedgerService.ListConfigurations:output_type -> lacre.ledger.v1.ListConfigurationsResponse
+	15, // 53: lacre.ledger.v1.LedgerService.GetRecord:output_type -> lacre.ledger.v1.GetRecordResponse
+	18, // 54: lacre.ledger.v1.LedgerService.GetReceipt:output_type -> lacre.ledger.v1.GetReceiptResponse
+	20, // 55: lacre.ledger.v1.LedgerService.GetBundle:output_type -> lacre.ledger.v1.GetBundleResponse
+	22, // 56: lacre.ledger.v1.LedgerService.GetConsistencyProof:output_type -> lacre.ledger.v1.GetConsistencyProofResponse
+	25, // 57: lacre.ledger.v1.LedgerService.GetRegisterProof:output_type -> lacre.ledger.v1.GetRegisterProofResponse
+	27, // 58: lacre.ledger.v1.LedgerService.GetMeter:output_type -> lacre.ledger.v1.GetMeterResponse
+	29, // 59: lacre.ledger.v1.LedgerService.ListMeters:output_type -> lacre.ledger.v1.ListMetersResponse
+	34, // 60: lacre.ledger.v1.LedgerService.ListStatements:output_type -> lacre.ledger.v1.ListStatementsResponse
+	41, // 61: lacre.ledger.v1.LedgerService.ListMeasurements:output_type -> lacre.ledger.v1.ListMeasurementsResponse
+	44, // 62: lacre.ledger.v1.LedgerService.ListMeasuredValues:output_type -> lacre.ledger.v1.ListMeasuredValuesResponse
+	37, // 63: lacre.ledger.v1.LedgerService.ListEvents:output_type -> lacre.ledger.v1.ListEventsResponse
+	51, // 64: lacre.ledger.v1.LedgerService.StreamBlocks:output_type -> lacre.ledger.v1.StreamBlocksResponse
+	48, // [48:65] is the sub-list for method output_type
+	31, // [31:48] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_lacre_ledger_v1_ledger_proto_init() }

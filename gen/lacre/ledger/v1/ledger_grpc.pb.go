@@ -75,8 +75,8 @@ type LedgerServiceClient interface {
 	// GetRegisterProof proves keys and ranges of the register, or their absence, as of a certified block. The block must
 	// be of record version 5 or later. Refusals: TOO_LARGE, NOT_CERTIFIED, UNSUPPORTED_VERSION.
 	GetRegisterProof(ctx context.Context, in *GetRegisterProofRequest, opts ...grpc.CallOption) (*GetRegisterProofResponse, error)
-	// GetMeter returns a meter's registration, current status and counters. Refusals: MALFORMED, NOT_FOUND,
-	// NOT_CERTIFIED.
+	// GetMeter returns a meter's registration, current status and counters. With with_canaries, it also lists the
+	// counters that revealed canary tests name. Refusals: MALFORMED, NOT_FOUND, NOT_CERTIFIED.
 	GetMeter(ctx context.Context, in *GetMeterRequest, opts ...grpc.CallOption) (*GetMeterResponse, error)
 	// ListMeters lists the registered meters with their status and latest activity, or only counts them if requested.
 	// Refusals: MALFORMED, NOT_CERTIFIED, UNSUPPORTED_VERSION.
@@ -322,8 +322,8 @@ type LedgerServiceServer interface {
 	// GetRegisterProof proves keys and ranges of the register, or their absence, as of a certified block. The block must
 	// be of record version 5 or later. Refusals: TOO_LARGE, NOT_CERTIFIED, UNSUPPORTED_VERSION.
 	GetRegisterProof(context.Context, *GetRegisterProofRequest) (*GetRegisterProofResponse, error)
-	// GetMeter returns a meter's registration, current status and counters. Refusals: MALFORMED, NOT_FOUND,
-	// NOT_CERTIFIED.
+	// GetMeter returns a meter's registration, current status and counters. With with_canaries, it also lists the
+	// counters that revealed canary tests name. Refusals: MALFORMED, NOT_FOUND, NOT_CERTIFIED.
 	GetMeter(context.Context, *GetMeterRequest) (*GetMeterResponse, error)
 	// ListMeters lists the registered meters with their status and latest activity, or only counts them if requested.
 	// Refusals: MALFORMED, NOT_CERTIFIED, UNSUPPORTED_VERSION.

@@ -263,7 +263,8 @@ type BundleStanding struct {
 	Blocks []*ProvenRecord `protobuf:"bytes,2,rep,name=blocks,proto3" json:"blocks,omitempty"`
 	// others has, in order, the statements from the measurement's block on that appear nowhere else in the bundle. A
 	// verifier uses them to recompute the running digests in the headers, which proves that no statement is missing.
-	// They are omitted if there are too many.
+	// They are omitted if there are too many. The reveal of a canary test that has the measurement's signal is always
+	// here, even if it precedes the measurement.
 	Others []*ProvenRecord `protobuf:"bytes,3,rep,name=others,proto3" json:"others,omitempty"`
 	// corrections are the Corrections of statements on the meter and the Doubts about the meter, its statements and the
 	// module, in order, up to the checkpoint. None of them is in others.

@@ -97,6 +97,7 @@ type Server struct {
 	Config
 	guard      *guard
 	statements *statements
+	reveals    reveals
 	census     *census
 	history    history        // Store; tests replace it
 	historyLog rate.Sometimes // limits the warnings about failed reads of the history

@@ -48,7 +48,17 @@ func (s *Server) GetMeter(ctx context.Context, request *ledgerv1.GetMeterRequest
 	for _, m := range chain.GetMissing() {
 		response.Missing = append(response.Missing, &ledgerv1.CounterRange{First: m.GetFirst(), Last: m.GetLast()})
 	}
-	return response, nil
+	if !request.GetWithCanaries() {
+		return response, nil
+	}
+	tested, err := s.testedCounters(request.GetMeterId())
+	for i, counter := range tested {
+		if i == 0 || counter > tested[i-1]+1 {
+			response.CanaryCounters = append(response.CanaryCounters, &ledgerv1.CounterRange{First: counter})
+		}
+		response.CanaryCounters[len(response.CanaryCounters)-1].Last = counter
+	}
+	return response, err
 }
 
 func (s *Server) meter(id string) (*statev1.Meter, *statev1.MeterChain, error) {

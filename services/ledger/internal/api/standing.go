@@ -89,6 +89,10 @@ func (g *bundleBuilder) standing(ctx context.Context, b *recordv1.Bundle, withOt
 			here[index] = true
 		}
 	}
+	reveals, err := g.revealing(last)
+	if err != nil {
+		return nil, err
+	}
 	// without all marks, the list of other statements would falsely look complete
 	told := len(marks) == len(s.Corrections)
 	if told && withOthers {
@@ -96,7 +100,8 @@ func (g *bundleBuilder) standing(ctx context.Context, b *recordv1.Bundle, withOt
 		if err != nil {
 			return nil, err
 		}
-		if since = missing(since); len(since) <= receipt.MaxOthers {
+		since = slices.Compact(slices.Sorted(slices.Values(append(missing(since), reveals...))))
+		if len(since) <= receipt.MaxOthers {
 			if s.Others, err = g.proveAll(since); err != nil {
 				return nil, err
 			}
@@ -105,7 +110,12 @@ func (g *bundleBuilder) standing(ctx context.Context, b *recordv1.Bundle, withOt
 			s.Others = nil
 		}
 	}
-	s.Blocks, err = g.headers([]uint64{g.measurement.Sample.KnownHeight, own - 1, own, last}, known)
+	if s.Others == nil {
+		if s.Others, err = g.proveAll(reveals); err != nil {
+			return nil, err
+		}
+	}
+	s.Blocks, err = g.headers([]uint64{g.measurement.Sample.KnownHeight, own - 1, own, last}, append(known, reveals...))
 	return s, err
 }
 

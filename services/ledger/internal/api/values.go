@@ -21,6 +21,14 @@ func (s *Server) ListMeasuredValues(ctx context.Context,
 	}
 	v := values{server: s, receipts: request.GetWithReceipts()}
 	v.reader.BundleWithRegister = v.bundle
+	tested, err := s.testedCounters(request.GetMeterId())
+	if err != nil {
+		return nil, err
+	}
+	v.reader.MayBeCanary = func(counter uint64) bool {
+		_, found := slices.BinarySearch(tested, counter)
+		return found
+	}
 	response := &ledgerv1.ListMeasuredValuesResponse{NextPageToken: token}
 	for _, found := range list {
 		m, err := v.of(ctx, found)

@@ -3,6 +3,7 @@ package service
 import (
 	"flag"
 	"fmt"
+	"math"
 	"os"
 	"regexp"
 	"slices"
@@ -22,7 +23,6 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/services/mirror/internal/dbtest"
-	"github.com/lacre-metrology/lacre/services/mirror/internal/ranges"
 )
 
 var (
@@ -141,13 +141,13 @@ func generate(w *world, rows int) {
 				SELECT CAST(%d AS BIGINT) UNION ALL SELECT minute + 1 FROM minutes WHERE minute + 1 < %d)
 			INSERT INTO measurement_rows SELECT 1000 * (minute + 1) + record, parameters, approval, minute + 2, %[3]s,
 				%[4]s * 1000000000, %[3]s, late, refusal, caveats, numbers, unit, scale, considered, considered_text,
-				measured_text
+				measured_text, period_from_ns, period_until_ns
 			FROM minutes CROSS JOIN example %[5]s`, first, min(first+atOnce, rows/fleet), at, seconds, order))
 	}
 	for i := range int64(5) {
 		from := (statetest.GenesisUnix + (1+6*i)*day + 12*hour) * second
 		w.db.Do(`INSERT INTO objections SELECT record, meter, NULL, 'meterDoubted', 'contested', '', 0, $1, $2, $3
-			FROM parameters`, int64(ranges.Open), from, from+hour*second)
+			FROM parameters`, int64(math.MaxInt64), from, from+hour*second)
 	}
 	w.db.Do(`INSERT INTO objections SELECT 1, NULL, max(module), 'moduleSuspended', 'contested', '', 0, 9, 0, 9
 		FROM parameters`)

@@ -28,6 +28,10 @@ type batch struct {
 	blocks       []store.Block
 	ledgerBlocks uint64
 	skipped      int64 // if not 0, captures before this time may be missing
+
+	// reassessAt, if not 0, is the last record of a migrated database. The batch then has reveals instead of blocks.
+	reassessAt uint64
+	reveals    []store.Entry
 }
 
 // mirror opens the database and writes to it, and starts over whenever the database fails. Each attempt reads its
@@ -84,10 +88,16 @@ func (s *Service) session(ctx context.Context) error {
 	s.log.InfoContext(ctx, "the database is open", "blocks", db.Blocks,
 		"complete_from", notation.Moment(db.CompleteUnixNano))
 	s.position.Store(new(db.Position))
-	s.database.problem.Store(nil)
+	if s.database.problem.Store(nil); db.Reassessing {
+		s.database.problem.Store(new("the measurements are being assessed again after a migration"))
+	}
 
 	batches := make(chan batch)
 	r := &reader{Service: s, next: db.Blocks, root: db.Root, batches: batches, patience: s.patience}
+	if db.Reassessing {
+		s.log.InfoContext(ctx, "the database was migrated, and its measurements will be assessed again")
+		r.reassess, r.reveals = true, db.Reveals()
+	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return r.run(ctx) })
 	group.Go(func() error { return s.write(ctx, db, batches) })
@@ -104,6 +114,13 @@ func (s *Service) write(ctx context.Context, db *store.Store, batches <-chan bat
 		case <-ctx.Done():
 			return ctx.Err()
 		case b := <-batches:
+			if b.reassessAt != 0 {
+				if err := db.Reassess(ctx, b.reveals, b.reassessAt); err != nil {
+					return fmt.Errorf("assess the measurements again: %w", err)
+				}
+				s.database.problem.Store(nil)
+				continue
+			}
 			if b.skipped != 0 {
 				if err := db.Skip(ctx, b.skipped); err != nil {
 					return err

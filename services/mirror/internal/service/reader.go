@@ -10,10 +10,12 @@ import (
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/services/mirror/internal/store"
 )
@@ -45,6 +47,8 @@ type reader struct {
 	full     uint64              // height of the first block whose measurements are read
 	located  bool                // whether the field full has its final value
 	skipped  int64               // see batch.skipped
+	reassess bool                // whether the writer still needs the measurements that the reveals name
+	reveals  []receipt.Stated    // those in a migrated database
 	replica  int
 	patience time.Duration
 }
@@ -162,6 +166,24 @@ func (r *reader) ask(ctx context.Context, client ledgerv1.LedgerServiceClient, h
 	if err := r.resume(asking, l); err != nil {
 		return err
 	}
+	alive := func() { watchdog.Reset(r.patience) }
+	if r.reassess {
+		migrated := batch{reassessAt: r.at.Last.Size - 1}
+		for _, st := range r.reveals {
+			migrated.reveals = append(migrated.reveals, store.Entry{Index: r.at.Last.Size, Statement: &st})
+		}
+		if err := findTested(asking, client, head, migrated.reveals, alive); err != nil {
+			return err
+		}
+		watchdog.Stop()
+		select {
+		case r.batches <- migrated:
+			r.reassess = false
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		alive()
+	}
 	for _, part := range []struct {
 		until uint64
 		view  ledgerv1.StreamView
@@ -170,8 +192,11 @@ func (r *reader) ask(ctx context.Context, client ledgerv1.LedgerServiceClient, h
 			if err != nil {
 				return err
 			}
-			watchdog.Reset(r.patience)
+			alive()
 			block, err := store.Decode(proven)
+			if err == nil && part.view == blocks.Records {
+				err = findTested(asking, client, head, block.Entries, alive)
+			}
 			if err != nil {
 				return err
 			}
@@ -179,6 +204,31 @@ func (r *reader) ask(ctx context.Context, client ledgerv1.LedgerServiceClient, h
 			if entries += 1 + len(block.Entries); entries >= batchEntries || time.Since(began) > batchAge {
 				r.ledger.problem.Store(nil)
 				send()
+			}
+		}
+	}
+	return nil
+}
+
+// findTested gives each reveal among the entries the measurements before that entry whose counters it names. It calls
+// alive after each answer.
+func findTested(ctx context.Context, client ledgerv1.LedgerServiceClient, head state.BlockRef, entries []store.Entry,
+	alive func()) error {
+	for i, e := range entries {
+		if e.Statement == nil {
+			continue
+		}
+		signals, err := objections.SignalsOf(*e.Statement)
+		if err != nil {
+			return err
+		}
+		for _, s := range signals {
+			m, index, err := s.Fetch(ctx, client, head)
+			if err != nil {
+				return err
+			}
+			if alive(); m != nil && index < e.Index {
+				entries[i].Tested = append(entries[i].Tested, store.Entry{Index: index, Measurement: m})
 			}
 		}
 	}
@@ -251,7 +301,8 @@ func (r *reader) statements(ctx context.Context, client ledgerv1.LedgerServiceCl
 		return nil, nil
 	}
 	c := history.NewChronicle(history.NoRecord, record.SubjectNetwork, history.AllNodes, history.AllModules,
-		record.SubjectTable(""), record.SubjectMeter(""), record.SubjectCorrection(""), record.SubjectDoubt(""))
+		record.SubjectTable(""), record.SubjectMeter(""), record.SubjectCorrection(""), record.SubjectDoubt(""),
+		record.SubjectCanary(""))
 	proven, err := history.Replica{Client: client}.Prove(ctx, r.history.Trust, c)
 	if errors.Is(err, follower.ErrNoRegister) {
 		return nil, nil

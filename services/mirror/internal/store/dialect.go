@@ -39,6 +39,7 @@ type dialect struct {
 var sqlite = &dialect{
 	words: strings.NewReplacer("{key}", "INTEGER PRIMARY KEY", "{time}", "TEXT", "{blob}", "BLOB", "{list}", "TEXT",
 		"{clustered}", "WITHOUT ROWID", "{number}", "json_extract(m.numbers, '$[' || (f.place - 1) || ']')",
+		"{sqlite only}", "", "{or replace}", "",
 		// The table is in ledger order, so one meter's rows are scattered over many pages. With these columns in the
 		// index of capture times, a query gets the outcome and the considered value without reading those pages.
 		"{covered}", ", captured_ns, record, counter, approval, late, refusal, scale, considered"),
@@ -82,6 +83,7 @@ var sqlite = &dialect{
 var postgres = &dialect{
 	words: strings.NewReplacer("{key}", "BIGINT PRIMARY KEY", "{time}", "TIMESTAMPTZ", "{blob}", "BYTEA",
 		"{list}", "BIGINT[]", "{clustered}", "", "{number}", "m.numbers[f.place]",
+		"{sqlite only}", "--", "{or replace}", "OR REPLACE",
 		"{covered}", ""), // in PostgreSQL, a covering index costs much space and saves little time
 	begin:   "BEGIN",
 	exists:  "SELECT count(*) FROM pg_tables WHERE tablename = 'mirror' AND schemaname = current_schema()",

@@ -21,8 +21,10 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/internal/mirror"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
@@ -61,6 +63,8 @@ type Store struct {
 	// CompleteUnixNano is the time from which the data is complete: no measurement captured at or after it was
 	// skipped or deleted because of its age.
 	CompleteUnixNano int64
+	// Reassessing is set from a migration until Reassess has succeeded. The caller must not append before then.
+	Reassessing bool
 
 	options Options
 	dialect *dialect
@@ -69,6 +73,7 @@ type Store struct {
 	lock    *durable.Lock // nil for PostgreSQL
 
 	droppedThrough int64 // newest record that Drop deleted
+	reveals        *objections.Index
 	terms          terms
 	pending        pending
 }
@@ -160,10 +165,18 @@ func (s *Store) migrate(ctx context.Context) error {
 // load reads the position, and refuses options that would leave a gap in the stored measurements.
 func (s *Store) load(ctx context.Context) error {
 	var from int64
-	err := s.conn.QueryRowContext(ctx, "SELECT blocks, root, as_of_ns, from_ns, complete_ns, dropped_through FROM mirror").
-		Scan(&s.Blocks, &s.Root, &s.AsOfUnixNano, &from, &s.CompleteUnixNano, &s.droppedThrough)
+	err := s.conn.QueryRowContext(ctx, `SELECT blocks, root, as_of_ns, from_ns, complete_ns, dropped_through, reassessing
+		FROM mirror`).Scan(&s.Blocks, &s.Root, &s.AsOfUnixNano, &from, &s.CompleteUnixNano, &s.droppedThrough,
+		&s.Reassessing)
 	if err != nil {
 		return err
+	}
+	reveals, err := s.life(ctx, "payload_type", record.TypeCanaryReveal)
+	if err != nil {
+		return err
+	}
+	if s.reveals, err = objections.Of(reveals); err != nil {
+		return &RefusedError{err}
 	}
 	if from != s.options.FromUnixNano {
 		return refused("the database was created with from: %s, but the configuration has from: %s; restore that "+

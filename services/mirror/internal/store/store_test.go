@@ -2,6 +2,9 @@ package store
 
 import (
 	"errors"
+	"fmt"
+	"io/fs"
+	"path"
 	"regexp"
 	"strings"
 	"testing"
@@ -16,14 +19,21 @@ import (
 
 func TestMigrations(t *testing.T) {
 	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
-		open := func(second string) error {
-			first, err := embedded.ReadFile("migrations/0001.sql")
-			if err != nil {
-				t.Fatal(err)
+		released, err := fs.Glob(embedded, "migrations/*")
+		if err != nil {
+			t.Fatal(err)
+		}
+		next := fmt.Sprintf("migrations/%04d.sql", len(released)+1)
+		open := func(later string) (err error) {
+			files := fstest.MapFS{}
+			for _, name := range released {
+				files[name] = new(fstest.MapFile)
+				if files[name].Data, err = embedded.ReadFile(name); err != nil {
+					t.Fatal(err)
+				}
 			}
-			files := fstest.MapFS{"migrations/0001.sql": {Data: first}}
-			if second != "" {
-				files["migrations/0002.sql"] = &fstest.MapFile{Data: []byte(second)}
+			if later != "" {
+				files[next] = &fstest.MapFile{Data: []byte(later)}
 			}
 			var s *Store
 			// PostgreSQL ends a closed session in its own time.
@@ -42,17 +52,17 @@ func TestMigrations(t *testing.T) {
 		if err := open(""); err != nil {
 			t.Fatal(err)
 		}
-		const second = "CREATE TABLE later (record {key})"
-		if err := open(second + "; nonsense"); err == nil || !strings.Contains(err.Error(), "0002.sql") {
+		const later = "CREATE TABLE later (record {key})"
+		if err := open(later + "; nonsense"); err == nil || !strings.Contains(err.Error(), path.Base(next)) {
 			t.Errorf("a migration that fails: %v", err)
 		}
-		db.Want("SELECT schema_version FROM mirror", "1")
+		db.Want("SELECT schema_version FROM mirror", fmt.Sprint(len(released)))
 		for range 2 {
-			if err := open(second); err != nil {
+			if err := open(later); err != nil {
 				t.Fatal(err)
 			}
 		}
-		db.Want("SELECT schema_version, (SELECT count(*) FROM later) FROM mirror", "2|0")
+		db.Want("SELECT schema_version, (SELECT count(*) FROM later) FROM mirror", fmt.Sprint(len(released)+1, "|0"))
 		if err := open(""); reason.Of(err) != reason.UnsupportedVersion {
 			t.Errorf("an older build: %v", err)
 		}

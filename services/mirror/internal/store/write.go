@@ -33,6 +33,10 @@ type Entry struct {
 	Measurement *receipt.Measurement
 	Statement   *receipt.Stated
 	Event       *recordv1.EventReport
+
+	// Tested holds the earlier measurements whose counters a reveal names. The caller sets it, because the database
+	// has no raw digests.
+	Tested []Entry
 }
 
 // Decode parses the measurements, statements and security events of a proven block.
@@ -108,9 +112,9 @@ func (s *Store) Append(ctx context.Context, list []Block, ledgerBlocks uint64) (
 func (s *Store) entry(ctx context.Context, e Entry, recorded any) error {
 	switch {
 	case e.Measurement != nil:
-		return s.measurement(ctx, e.Index, e.Measurement, recorded)
+		return s.measurement(ctx, e, recorded)
 	case e.Statement != nil:
-		return s.statement(ctx, *e.Statement)
+		return s.statement(ctx, e)
 	}
 	var counter any
 	if n := e.Event.GetCounter(); n > 0 && n <= math.MaxInt64 {
@@ -130,9 +134,10 @@ type pending struct {
 
 var measurementColumns = []string{"record", "parameters", "approval", "counter", "captured_at", "captured_ns",
 	"recorded_at", "late", "refusal", "caveats", "numbers", "unit", "scale", "considered", "considered_text",
-	"measured_text"}
+	"measured_text", "period_from_ns", "period_until_ns"}
 
-func (s *Store) measurement(ctx context.Context, index uint64, m *receipt.Measurement, recorded any) error {
+func (s *Store) measurement(ctx context.Context, e Entry, recorded any) error {
+	m, row := e.Measurement, int64(e.Index)
 	id, captured := m.Sample.MeterID, m.Sample.CapturedAtUnixNano
 	if _, isFiltered := s.terms.filtered.Get(id); captured < s.options.FromUnixNano || isFiltered {
 		return nil
@@ -145,7 +150,7 @@ func (s *Store) measurement(ctx context.Context, index uint64, m *receipt.Measur
 		s.terms.filtered.Put(id, true)
 		return s.exec(ctx, "UPDATE meters SET filtered = TRUE WHERE meter = $1", id)
 	}
-	if err := s.widenStage(ctx, id, captured); err != nil {
+	if _, err := s.markCanary(ctx, s.reveals, e); err != nil { // a signal can arrive after its reveal
 		return err
 	}
 	a, err := s.approval(ctx, m.Approval)
@@ -171,11 +176,14 @@ func (s *Store) measurement(ctx context.Context, index uint64, m *receipt.Measur
 		v := summary.Measured[0]
 		unit, scale, measured = text(v.Unit), int64(v.Scale), v.Text
 	}
-	row := int64(index)
+	var from, until any
+	if span, _ := receipt.PeriodOf(a.Schema.Values, m.Result, captured); !span.Empty() {
+		from, until = span.From, span.Until
+	}
 	s.pending.measurements = append(s.pending.measurements, []any{row, p.record, a.record, int64(m.Sample.Counter),
 		s.dialect.time(captured), captured, recorded, facts.Late, optional(facts.Refusal),
 		optional(strings.Join(caveats, ",")), s.dialect.list(m.Result.Values), unit, scale, considered,
-		optional(summary.Considered.Considered), measured})
+		optional(summary.Considered.Considered), measured, from, until})
 	for i, e := range m.Sample.Evidence {
 		s.pending.evidence = append(s.pending.evidence,
 			[]any{row, int64(i + 1), e.Digest.String(), int64(e.Size), text(e.MediaType)})
@@ -220,7 +228,6 @@ type terms struct {
 	approvals  map[digest.Digest]*approved
 	tables     map[string][]*recordv1.NationalTable // oldest version first
 	filtered   cache.Recent[string, bool]           // meters for which at least one measurement was skipped
-	oldest     cache.Recent[string, int64]          // by meter: a capture time already in its newest stage
 }
 
 type parameters struct {
@@ -240,7 +247,7 @@ const metersKept = 1 << 16
 
 func newTerms() terms {
 	t := terms{approvals: map[digest.Digest]*approved{}, tables: map[string][]*recordv1.NationalTable{}}
-	t.parameters.Limit, t.filtered.Limit, t.oldest.Limit = metersKept, metersKept, metersKept
+	t.parameters.Limit, t.filtered.Limit = metersKept, metersKept
 	return t
 }
 

@@ -5,15 +5,14 @@ import (
 	"io/fs"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/lacre-metrology/lacre/audit/daily"
+	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/core/record"
-	"github.com/lacre-metrology/lacre/core/state"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
 )
 
 // challengedDay lists the meters whose measurements of one day are contested or corrected in the current ledger. A
@@ -53,7 +52,7 @@ func (s *Server) challenged(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	day := &statev1.Span{FromUnixNano: from.UnixNano(), UntilUnixNano: from.AddDate(0, 0, 1).UnixNano()}
+	day := receipt.Span{From: from.UnixNano(), Until: from.AddDate(0, 0, 1).UnixNano()}
 	examined := 0
 	answer := challengedDay{Meters: []challengedMeter{}, Unexamined: []string{}}
 	var ids []string
@@ -65,8 +64,16 @@ func (s *Server) challenged(r *http.Request) (any, error) {
 	if err := register.loadDoubts(r.Context()); err != nil {
 		return nil, err
 	}
+	filter := objections.Filter{Doubts: register.doubts,
+		Module: func(id digest.Digest) (*statev1.Algorithm, *approval.Approval, error) {
+			of, err := register.moduleOf(id)
+			if err != nil {
+				return nil, nil, err
+			}
+			return of.value, of.terms, nil
+		}}
 	err = register.each(r.Context(), ids, func(m *registered) error {
-		if may, err := register.mayBeChallenged(m, day); err != nil || !may {
+		if may, err := filter.MayObject(m.id, m.meter, day, false); err != nil || !may {
 			return err
 		}
 		if examined++; examined > maxExamined {
@@ -82,67 +89,16 @@ func (s *Server) challenged(r *http.Request) (any, error) {
 	return answer, err
 }
 
-func (s *Server) challengedPeriods(r *http.Request, register *register, m *registered, day *statev1.Span) ([]period,
+func (s *Server) challengedPeriods(r *http.Request, register *register, m *registered, day receipt.Span) ([]period,
 	error) {
 	stated, err := s.statementsOn(r.Context(), register.ledger, m)
 	if err != nil {
 		return nil, err
 	}
-	periods, err := s.periods(r.Context(), register.ledger, m, stated, day.GetFromUnixNano(), day.GetUntilUnixNano())
+	periods, err := s.periods(r.Context(), register.ledger, m, stated, day.From, day.Until)
 	return slices.DeleteFunc(periods, func(p period) bool {
 		return p.Assessment == nil || p.Assessment.Outcome == receipt.OutcomeUnchallenged
 	}), err
-}
-
-// mayBeChallenged is a filter that needs no replica. It reports false only if no statement can concern the meter's
-// captures in the span. The register must have loaded the doubts.
-func (r *register) mayBeChallenged(m *registered, span *statev1.Span) (bool, error) {
-	from, last := span.GetFromUnixNano(), span.GetUntilUnixNano()-1
-	overlaps := func(s *statev1.Span) bool {
-		return s.GetFromUnixNano() <= last && (s.GetUntilUnixNano() == 0 || s.GetUntilUnixNano() > from)
-	}
-	coversAll := func(s *statev1.Span) bool { return s.GetFromUnixNano() <= from && s.GetUntilUnixNano() > last }
-	later := func(v *statev1.Reverification) bool { return v.GetFromUnixNano() > from }
-	changed := len(m.meter.GetStatements()) > 1 || m.meter.GetLastCorrection() != nil
-	if changed && (state.MeterStandingAt(m.meter, last) != state.MeterInService ||
-		!slices.ContainsFunc(m.meter.GetVerifications(), coversAll) ||
-		slices.ContainsFunc(m.meter.GetSuspensions(), overlaps) ||
-		slices.ContainsFunc(m.meter.GetReverifications(), later)) {
-		return true, nil
-	}
-	if m.meter.GetLastCorrection() != nil && len(m.meter.GetParameters()) > 0 {
-		return true, nil // the state does not record which parameters a correction names
-	}
-	versions, err := parametersDuring(m.meter, from, last+1)
-	if err != nil {
-		return false, err
-	}
-	subjects := []string{record.SubjectMeter(m.id)}
-	for _, p := range versions {
-		of, err := r.moduleOf(p.Algorithm)
-		if err != nil {
-			return false, err
-		}
-		if of.value.GetLast().GetSequence() > 1 && (state.AlgorithmStanding(of.value, of.terms, from) != state.InForce ||
-			state.AlgorithmStanding(of.value, of.terms, last) != state.InForce ||
-			slices.ContainsFunc(of.value.GetSuspensions(), overlaps)) {
-			return true, nil
-		}
-		subjects = append(subjects, record.SubjectAlgorithm(p.Algorithm))
-	}
-	// The state does not list a meter's verifications by digest. So if the meter has statements other than its
-	// registration, assume that a doubt about any statement may concern it.
-	subjects = append(subjects, record.SubjectStatement(digest.Digest(m.meter.GetRegistration())))
-	if changed {
-		for about := range r.doubts {
-			if strings.HasPrefix(about, "statement/") {
-				subjects = append(subjects, about)
-			}
-		}
-	}
-	return slices.ContainsFunc(subjects, func(about string) bool {
-		return slices.ContainsFunc(r.doubts[about].GetSpans(), overlaps)
-	}), nil
 }
 
 // flagged returns the meters that the statistics flag on or after the newest closed day, each with the newest day on

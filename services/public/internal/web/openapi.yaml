@@ -152,7 +152,7 @@ paths:
   /api/days/{day}/challenged:
     get:
       operationId: listChallenged
-      summary: A day's contested and corrected measurements
+      summary: A day's canaries, and its contested and corrected measurements
       description: "Unlike the daily files, this includes statements that were recorded after the day became final."
       parameters:
         - $ref: "#/components/parameters/day"
@@ -232,6 +232,21 @@ paths:
           content:
             application/octet-stream: {}
             application/json: {schema: {$ref: "#/components/schemas/BundleFiles"}}
+        "429": {$ref: "#/components/responses/TooManyRequests"}
+        default: {$ref: "#/components/responses/Error"}
+  /api/current:
+    post:
+      operationId: proveCurrent
+      summary: The proof of how today's ledger begins
+      description: A size that the ledger has not reached gets no prefix.
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/CurrentRequest"}}}
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/Current"}}
         "429": {$ref: "#/components/responses/TooManyRequests"}
         default: {$ref: "#/components/responses/Error"}
   /api/station:
@@ -319,7 +334,7 @@ paths:
   /daily/assessments/{day}.json:
     get:
       operationId: getAssessments
-      summary: A final day's contested and corrected measurements
+      summary: A final day's canaries, and its contested and corrected measurements
       description: A day that an earlier release wrote may lack this file.
       parameters:
         - $ref: "#/components/parameters/day"
@@ -333,7 +348,7 @@ paths:
   /daily/provisional/{day}/assessments.json:
     get:
       operationId: getProvisionalAssessments
-      summary: A provisional day's contested and corrected measurements
+      summary: A provisional day's canaries, and its contested and corrected measurements
       parameters:
         - $ref: "#/components/parameters/day"
       responses:
@@ -492,7 +507,9 @@ components:
       description: >-
         A measurement taken now is valid (good), is valid but the meter needs attention (doubt), or is invalid (bad).
     Standing: {type: string, enum: [in service, barred, decommissioned, suspended, out of verification]}
-    Outcome: {type: string, enum: [forged, uncheckable, refused, late, contested, corrected, unknown, unchallenged]}
+    Outcome:
+      type: string
+      enum: [forged, uncheckable, refused, late, canary, contested, corrected, unknown, unchallenged]
     Error:
       type: object
       required: [reason, detail]
@@ -877,6 +894,24 @@ components:
       properties:
         bundle: {type: string, contentEncoding: base64}
         register: {type: string, contentEncoding: base64}
+    CurrentRequest:
+      type: object
+      required: [sizes]
+      properties:
+        sizes: {type: array, items: {type: integer}, description: One or two tree sizes.}
+    Current:
+      type: object
+      required: [certificate, prefixes]
+      properties:
+        certificate: {type: string, contentEncoding: base64}
+        prefixes: {type: array, items: {$ref: "#/components/schemas/Prefix"}}
+    Prefix:
+      type: object
+      required: [size, root]
+      properties:
+        size: {type: integer}
+        root: {type: string, description: "The root of the ledger's first records, in hexadecimal."}
+        proof: {type: array, items: {type: string}, description: "The consistency proof, in hexadecimal."}
     StationRequest:
       type: object
       required: [key]
@@ -1152,7 +1187,7 @@ components:
         meter: {type: string}
         from: {type: string, format: date-time}
         until: {type: string, format: date-time}
-        outcome: {type: string, enum: [contested, corrected]}
+        outcome: {type: string, enum: [canary, contested, corrected]}
         reasons: {type: array, items: {$ref: "#/components/schemas/Reason"}}
     Reason:
       type: object

@@ -1,36 +1,23 @@
 package web
 
 import (
-	"cmp"
 	"context"
 	"net/url"
-	"reflect"
 	"slices"
 	"time"
 
-	"github.com/lacre-metrology/lacre/core/approval"
-	"github.com/lacre-metrology/lacre/core/claim"
-	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/core/record"
-	"github.com/lacre-metrology/lacre/core/sample"
-	"github.com/lacre-metrology/lacre/core/state"
-	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
-// period is a span of capture times in which all of a meter's measurements have the same assessment.
+// period is an objections.Period as the API returns it.
 type period struct {
-	From  string `json:"from"`
-	Until string `json:"until"` // exclusive
-	// Assessment applies to a measurement that has a value and was delivered immediately. It is nil if the ledger
-	// accepts no measurement from this period.
+	From       string              `json:"from"`
+	Until      string              `json:"until"` // exclusive
 	Assessment *receipt.Assessment `json:"assessment,omitempty"`
-	// Standing is the meter's state.MeterStanding if there is no assessment. The value "in service" means that the
-	// module, not the meter, is the reason why no measurement is accepted.
-	Standing string `json:"standing,omitempty"`
+	Standing   string              `json:"standing,omitempty"`
 }
 
 // maxSpan is the longest span that a request may ask about. A local day has up to 25 hours.
@@ -67,196 +54,31 @@ func parseTime(text string) (time.Time, error) {
 // periods assesses the captures of a meter between two times. The given list holds the statements on the meter.
 func (s *Server) periods(ctx context.Context, ledger *follower.Snapshot, m *registered, stated []receipt.Stated,
 	from, until int64) ([]period, error) {
-	a := &assessor{ledger: ledger, meter: m, stated: stated, modules: map[digest.Digest][]receipt.Stated{}}
-	versions, err := parametersDuring(m.meter, from, until)
+	span, lists := receipt.Span{From: from, Until: until}, [][]receipt.Stated{stated}
+	versions, err := objections.VersionsDuring(m.meter, span)
 	if err != nil {
 		return nil, err
 	}
-	for _, p := range versions {
-		if a.modules[p.Algorithm] == nil {
-			if a.modules[p.Algorithm], err = s.statementsOnModule(ctx, ledger, p.Algorithm); err != nil {
-				return nil, err
-			}
+	for i, v := range versions {
+		if slices.ContainsFunc(versions[:i], func(earlier objections.Version) bool { return earlier.Module == v.Module }) {
+			continue
 		}
-	}
-	return a.periods(from, until)
-}
-
-// parametersDuring returns the versions of a meter's parameters that are in force at some time in a span.
-func parametersDuring(meter *statev1.Meter, from, until int64) ([]*claim.Parameters, error) {
-	starts := []int64{from}
-	for _, v := range meter.GetParameters() {
-		if at := v.GetFromUnixNano(); from < at && at < until {
-			starts = append(starts, at)
-		}
-	}
-	versions := make([]*claim.Parameters, len(starts))
-	for i, at := range starts {
-		var err error
-		if versions[i], err = state.ParametersAt(meter, at); err != nil {
-			return nil, err
-		}
-	}
-	return versions, nil
-}
-
-// assessor assesses the measurements that one meter may have taken. It uses the same code that assesses a bundle.
-type assessor struct {
-	ledger  *follower.Snapshot
-	meter   *registered
-	stated  []receipt.Stated                   // statements on the meter, with corrections and doubts
-	modules map[digest.Digest][]receipt.Stated // statements on each module, with doubts
-}
-
-func (a *assessor) periods(from, until int64) ([]period, error) {
-	starts, err := a.boundaries()
-	if err != nil {
-		return nil, err
-	}
-	starts = append(slices.DeleteFunc(starts, func(at int64) bool { return at <= from || at >= until }), from)
-	slices.Sort(starts)
-	var list []period
-	for _, at := range slices.Compact(starts) {
-		p, err := a.at(at)
+		onModule, err := s.statementsOnModule(ctx, ledger, v.Module)
 		if err != nil {
 			return nil, err
 		}
-		p.From, p.Until = instant(at), instant(until)
-		if len(list) > 0 {
-			last := &list[len(list)-1]
-			if last.Standing == p.Standing && reflect.DeepEqual(last.Assessment, p.Assessment) {
-				continue
-			}
-			last.Until = p.From
-		}
-		list = append(list, p)
+		lists = append(lists, onModule)
 	}
-	return list, nil
+	index, err := objections.Of(lists...)
+	if err != nil {
+		return nil, err
+	}
+	found, err := index.Periods(m.id, span, ledger.Head().BlockTimeUnixNano)
+	var list []period
+	for _, p := range found {
+		list = append(list, period{instant(p.From), instant(p.Until), p.Assessment, string(p.Standing)})
+	}
+	return list, err
 }
 
 func instant(unixNano int64) string { return time.Unix(0, unixNano).UTC().Format(time.RFC3339Nano) }
-
-// boundaries returns every capture time at which the assessment may change, in no particular order.
-func (a *assessor) boundaries() ([]int64, error) {
-	var times []int64
-	lists := [][]receipt.Stated{a.stated}
-	for _, list := range a.modules {
-		lists = append(lists, list)
-	}
-	for _, st := range slices.Concat(lists...) {
-		named, err := timesIn(st)
-		if err != nil {
-			return nil, err
-		}
-		times = append(append(times, st.BlockTimeUnixNano, recordedBy(st)), named...)
-	}
-	return times, nil
-}
-
-// at assesses a measurement that was captured at the given time.
-func (a *assessor) at(captured int64) (period, error) {
-	parameters, err := state.ParametersAt(a.meter.meter, captured)
-	if err != nil {
-		return period{}, err
-	}
-	all := slices.Concat(a.stated, a.modules[parameters.Algorithm])
-	slices.SortFunc(all, func(a, b receipt.Stated) int { return cmp.Compare(a.Index, b.Index) })
-	index, standing, err := acceptedAt(all, captured)
-	if err != nil || index == 0 {
-		return period{Standing: string(standing)}, err
-	}
-	lives := &receipt.Lives{KnownUnixNano: a.ledger.Head().BlockTimeUnixNano, Whole: true}
-	for _, st := range all {
-		switch st.Envelope.PayloadType {
-		case record.TypeCorrection, record.TypeDoubt:
-			lives.Corrections = append(lives.Corrections, st)
-		case record.TypeApproval, record.TypeAlgorithmStatus:
-			lives.Algorithm = append(lives.Algorithm, st)
-		default:
-			lives.Meter = append(lives.Meter, st)
-		}
-	}
-	found, err := receipt.StandingOf(&receipt.Measurement{
-		Sample: &sample.Sample{Header: sample.Header{MeterID: a.meter.id, CapturedAtUnixNano: captured}},
-		Claim:  &claim.Claim{Algorithm: parameters.Algorithm, Registration: parameters.Statement},
-	}, index, lives)
-	if err != nil {
-		return period{}, err
-	}
-	assessment := receipt.Assess(receipt.Facts{Verdict: receipt.Verified, Objections: found.Objections,
-		AsOf: found.Checkpoint})
-	return period{Assessment: &assessment}, nil
-}
-
-// acceptedAt returns the first index in the log at which the ledger would have accepted a capture. If there is none,
-// it returns 0 and the meter's standing at the capture. The given list holds the statements on the meter and the
-// module, in order.
-func acceptedAt(all []receipt.Stated, captured int64) (index uint64, standing state.MeterStanding, err error) {
-	var meter *statev1.Meter
-	var module *statev1.Algorithm
-	for i, st := range all {
-		wasBarred := meter.GetBarred()
-		switch st.Envelope.PayloadType {
-		case record.TypeDoubt:
-		case record.TypeApproval, record.TypeAlgorithmStatus:
-			module, err = state.AlgorithmAfter(module, st.Envelope, st.Index)
-		default:
-			meter, err = state.MeterAfter(meter, st.Envelope, st.Index)
-		}
-		if err != nil {
-			return 0, "", err
-		}
-		if wasBarred && !meter.GetBarred() && st.Envelope.PayloadType != record.TypeCorrection &&
-			st.BlockTimeUnixNano > captured {
-			break // a re-verification admits no earlier capture
-		}
-		if meter == nil || module == nil || i+1 < len(all) && recordedBy(all[i+1]) <= captured {
-			continue
-		}
-		terms, err := approval.ParseAccepted(module.GetApprovalPayload())
-		if err != nil {
-			return 0, "", err
-		}
-		now := state.MeterStandingAt(meter, captured)
-		if now == state.MeterInService && state.AlgorithmStanding(module, terms, captured) == state.InForce {
-			return st.Index + 1, now, nil
-		}
-		standing = cmp.Or(standing, now)
-	}
-	return 0, cmp.Or(standing, state.MeterUnverified), nil
-}
-
-// recordedBy returns a time at which a statement was certainly on the ledger. Block times are rounded down to seconds.
-func recordedBy(st receipt.Stated) int64 { return st.BlockTimeUnixNano + int64(time.Second) }
-
-// timesIn returns the capture times that a statement names.
-func timesIn(st receipt.Stated) ([]int64, error) {
-	var message any
-	switch st.Envelope.PayloadType {
-	case record.TypeApproval:
-		terms, err := approval.ParseAccepted(st.Envelope.Payload)
-		if err != nil {
-			return nil, err
-		}
-		return []int64{terms.NotBeforeUnix * int64(time.Second), terms.NotAfterUnix * int64(time.Second)}, nil
-	case record.TypeAlgorithmStatus:
-		status := new(recordv1.AlgorithmStatus)
-		err := record.Decode(st.Envelope.Payload, record.MaxBytes, status)
-		return []int64{status.GetEffectiveAtUnixNano()}, err
-	}
-	message, err := receipt.DecodeOnMeter(st.Envelope)
-	var times []int64
-	if m, ok := message.(interface{ GetEffectiveAtUnixNano() int64 }); ok {
-		// A broken seal contests the captures after the time that it names, but not a capture at exactly that time.
-		times = append(times, m.GetEffectiveAtUnixNano(), m.GetEffectiveAtUnixNano()+1)
-	}
-	if m, ok := message.(interface{ GetVerification() *recordv1.Verification }); ok {
-		times = append(times, m.GetVerification().GetValidFromUnixNano(), m.GetVerification().GetValidUntilUnixNano())
-	}
-	if m, ok := message.(*recordv1.Doubt); ok {
-		for _, span := range m.GetSpans() {
-			times = append(times, span.GetFromUnixNano(), span.GetUntilUnixNano())
-		}
-	}
-	return times, err
-}

@@ -14,12 +14,19 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
 )
 
-// assessorOf follows a ledger, and returns an assessor for its meter road-1 with that meter's module.
-func assessorOf(t *testing.T, l *ledgertest.Ledger) (*assessor, digest.Digest) {
+// followed is a ledger with the statements on its meter road-1 and on that meter's module.
+type followed struct {
+	ledger            *follower.Snapshot
+	module            digest.Digest
+	onMeter, onModule []receipt.Stated
+}
+
+func follow(t *testing.T, l *ledgertest.Ledger) followed {
 	t.Helper()
 	var id digest.Digest
 	l.Do(func(n *statetest.Network) { id = n.ID })
@@ -51,9 +58,7 @@ func assessorOf(t *testing.T, l *ledgertest.Ledger) (*assessor, digest.Digest) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	module := m.parameters.Algorithm
-	return &assessor{ledger: chain.Certified(), meter: m, stated: onMeter,
-		modules: map[digest.Digest][]receipt.Stated{module: onModule}}, module
+	return followed{chain.Certified(), m.parameters.Algorithm, onMeter, onModule}
 }
 
 func TestPeriodsFollowTheTimeOfDay(t *testing.T) {
@@ -89,11 +94,16 @@ func TestPeriodsFollowTheTimeOfDay(t *testing.T) {
 			n.NowUnix += 3 * 60 * 60
 			c.state(n, start)
 		})
-		a, _ := assessorOf(t, l)
-		periods, err := a.periods(start, start+6*hour)
+		f := follow(t, l)
+		index, err := objections.Of(f.onMeter, f.onModule)
+		if err != nil {
+			t.Fatal(err)
+		}
+		periods, err := index.Periods("road-1", receipt.Span{From: start, Until: start + 6*hour},
+			f.ledger.Head().BlockTimeUnixNano)
 		var got []string
 		for _, p := range periods {
-			if got = append(got, p.Standing); p.Assessment != nil {
+			if got = append(got, string(p.Standing)); p.Assessment != nil {
 				got[len(got)-1] = string(p.Assessment.Outcome)
 			}
 		}
@@ -109,15 +119,15 @@ func TestAReplicaCannotOmitAStatementOnAModule(t *testing.T) {
 		n.Approve()
 		n.Register("road-1")
 	})
-	_, module := assessorOf(t, l)
+	module := follow(t, l).module
 	l.Do(func(n *statetest.Network) {
 		subject := record.SubjectAlgorithm(module)
 		n.Accept(n.Sign(n.Doubt(subject, &recordv1.CaptureSpan{FromUnixNano: 1}), statetest.Body()))
 		n.Accept(n.Sign(&recordv1.AlgorithmStatus{Header: n.Header(subject), Algorithm: module[:],
 			Action: recordv1.AlgorithmAction_ALGORITHM_ACTION_WITHDRAW}, statetest.Body()))
 	})
-	a, _ := assessorOf(t, l)
-	list := a.modules[module]
+	a := follow(t, l)
+	list := a.onModule
 	if known, err := wholeModule(a.ledger, module, list); err != nil || len(known) != 3 {
 		t.Fatalf("got %d statements, %v; want 3", len(known), err)
 	}

@@ -1,5 +1,5 @@
 "use strict";
-// Objections: later statements that concern a measurement, by the ids of core/receipt (objection.go).
+// Objections: statements that concern a measurement, by the ids of core/receipt (objection.go).
 
 var lacre = lacre || {};
 
@@ -37,10 +37,12 @@ lacre.againstWords = lacre.words({
     moduleDoubted: "The measurements that the software {of} computed are in doubt.",
     parametersDoubted: "The measurements with these parameters of the meter are in doubt.",
     verificationDoubted: "The measurements under this verification of the meter are in doubt.",
+    meterUnverified: "Meter {of} was not verified for the whole time of this measurement.",
+    canaryRevealed: "This is a signal of test {of}, and not a real measurement.",
     from: "This applies from {time}.",
     fromUntil: "This applies from {time} until {until}.",
-    stated: "It was stated on {time}, after the measurement was recorded.",
-    statedIn: "It was stated in record {record} of the ledger, after the measurement was recorded.",
+    stated: "It was stated on {time}.",
+    statedIn: "It was stated in record {record} of the ledger.",
     why: "Stated reason: ",
   },
   "pt-BR": {
@@ -62,10 +64,12 @@ lacre.againstWords = lacre.words({
     moduleDoubted: "Há dúvida sobre as medições calculadas pelo software {of}.",
     parametersDoubted: "Há dúvida sobre as medições feitas com estes parâmetros do medidor.",
     verificationDoubted: "Há dúvida sobre as medições feitas sob esta verificação do medidor.",
+    meterUnverified: "O medidor {of} não tinha verificação válida durante todo o período desta medição.",
+    canaryRevealed: "Este é um sinal do teste {of}, e não uma medição real.",
     from: "Isso vale a partir de {time}.",
     fromUntil: "Isso vale de {time} até {until}.",
-    stated: "Declarado em {time}, depois que a medição foi registrada.",
-    statedIn: "Declarado no registro {record}, depois que a medição foi registrada.",
+    stated: "Declarado em {time}.",
+    statedIn: "Declarado no registro {record}.",
     why: "Motivo declarado: ",
   },
 });

@@ -133,6 +133,14 @@ lacre.checkWords = lacre.words({
     meterHistoryOk: "Every earlier statement about the meter is included, and each links to the previous one.",
     standingSince: "Later statements are known",
     standingSinceOk: "Up to {time}.",
+    currentLedger: "Today's ledger contains this record",
+    currentLedgerOk: "The organisations' current keys certified a ledger that begins with the one in this file.",
+    notInLedger: "Today's certified ledger differs from the one in this file. Do not rely on the file.",
+    unconfirmedWhy: "The server gave no valid proof. Try again later, or use another organisation's site.",
+    compare: "Compare with today's ledger",
+    compareWhy: "Keys that are no longer in use could have signed this file. A comparison with today's ledger rules " +
+      "that out. The server learns only how long the ledger was when the file was made.",
+    canaryWhy: "A notified body sent this signal to test the system. It must not be used for a fine or a bill.",
     lateWhy: "The record is genuine, but it reached the ledger too late to count.",
     contestedWhy: "The record is genuine. The competent authority decides whether its value still counts: show it " +
       "this page.",
@@ -290,6 +298,14 @@ lacre.checkWords = lacre.words({
     meterHistoryOk: "Todas as declarações anteriores estão aqui, cada uma ligada à que a precede.",
     standingSince: "As declarações posteriores são conhecidas",
     standingSinceOk: "Até {time}.",
+    currentLedger: "O livro de registros de hoje contém este registro",
+    currentLedgerOk: "As chaves atuais das organizações certificaram um livro que começa com o deste arquivo.",
+    notInLedger: "O livro de registros certificado de hoje é diferente do que está neste arquivo. Não confie nele.",
+    unconfirmedWhy: "O servidor não forneceu uma prova válida. Tente mais tarde ou use o site de outra organização.",
+    compare: "Comparar com o livro de registros de hoje",
+    compareWhy: "Chaves que já saíram de uso poderiam ter assinado este arquivo. A comparação com o livro de hoje " +
+      "descarta essa possibilidade. O servidor só fica sabendo o tamanho do livro quando o arquivo foi gerado.",
+    canaryWhy: "Um órgão metrológico enviou este sinal para testar o sistema. Ele não pode gerar multa nem cobrança.",
     lateWhy: "O registro é autêntico, mas chegou tarde demais para valer.",
     contestedWhy: "O registro é autêntico. Cabe à autoridade competente decidir se o valor continua valendo: " +
       "apresente esta página a ela.",

@@ -3,8 +3,8 @@
 
 var lacre = lacre || {};
 
-/** @typedef {"forged" | "uncheckable" | "refused" | "late" | "contested" | "corrected" | "unknown" | "unchallenged"}
- *   Outcome */
+/** @typedef {"forged" | "uncheckable" | "refused" | "late" | "canary" | "contested" | "corrected" | "unknown" |
+ *   "unchallenged"} Outcome */
 /** @typedef {"none" | "certified" | "recalculated"} ValueKind */
 /**
  * @typedef {object} Assessment
@@ -26,6 +26,7 @@ lacre.assessmentWords = lacre.words({
     uncheckable: "This record cannot be checked",
     refused: "No value: {reason}",
     late: "No legal effect: the measurement arrived after the deadline",
+    canary: "Test signal: this is not a real measurement",
     contested: "Contested: {reason}",
     corrected: "Corrected: the {device}'s parameters were wrong",
     correctedNoValue: "Corrected: do not use the certified value",
@@ -37,13 +38,14 @@ lacre.assessmentWords = lacre.words({
     speedDevice: "meter",
     fromUntil: "{from} to {until}",
 
-    meterSuspended: "the {device} was later suspended for the time of this measurement",
+    meterSuspended: "the {device} was suspended for the time of this measurement",
     meterDecommissioned: "the {device} was later declared out of service for the time of this measurement",
     meterSealBroken: "the seal was later found broken",
     meterKeyCompromised: "the {device}'s key was later reported compromised",
     meterCorrected: "after a correction, the {device} was not in service at the time",
     meterChanged: "the {device}'s data were later changed",
     verificationReplaced: "the {device}'s verification no longer covers the time of this measurement",
+    meterUnverified: "the {device} was not verified for the whole time of this measurement",
     moduleSuspended: "the software's approval was later suspended for the time of this measurement",
     moduleWithdrawn: "the software's approval was later withdrawn",
     moduleSuperseded: "the software was later declared superseded for the time of this measurement",
@@ -61,6 +63,8 @@ lacre.assessmentWords = lacre.words({
     countsOnly: "Only the conversion of counts to energy can be recomputed. The meter is trusted to have counted " +
       "correctly, and to have dated its intervals",
     registrationCorrected: "The {device}'s description, such as its site, was corrected later",
+    periodUnknown: "The times in the record are unusable, so objections were checked only for the time of signing",
+    ledgerUnconfirmed: "It could not be confirmed that today's ledger contains this record",
     why: "Stated reason: ",
   },
   "pt-BR": {
@@ -68,6 +72,7 @@ lacre.assessmentWords = lacre.words({
     uncheckable: "Não é possível conferir este registro",
     refused: "Sem valor medido: {reason}",
     late: "Sem efeito legal: a medição chegou fora do prazo",
+    canary: "Sinal de teste: não é uma medição real",
     contested: "Medição contestada: {reason}",
     corrected: "Medição corrigida: os parâmetros do {device} estavam errados",
     correctedNoValue: "Medição corrigida: não use o valor certificado",
@@ -79,13 +84,14 @@ lacre.assessmentWords = lacre.words({
     speedDevice: "radar",
     fromUntil: "Das {from} às {until}",
 
-    meterSuspended: "o {device} foi suspenso com efeito retroativo",
+    meterSuspended: "o {device} foi suspenso para o período desta medição",
     meterDecommissioned: "o {device} foi desativado com efeito retroativo",
     meterSealBroken: "constatou-se depois que o lacre estava rompido",
     meterKeyCompromised: "a chave do {device} foi declarada comprometida",
     meterCorrected: "segundo uma correção, o {device} não estava em serviço na ocasião",
     meterChanged: "os dados do {device} foram alterados depois",
     verificationReplaced: "a verificação do {device} deixou de cobrir essa data",
+    meterUnverified: "o {device} não tinha verificação válida durante todo o período desta medição",
     moduleSuspended: "a aprovação do software foi suspensa com efeito retroativo",
     moduleWithdrawn: "a aprovação do software foi revogada",
     moduleSuperseded: "o software foi substituído com efeito retroativo",
@@ -103,6 +109,9 @@ lacre.assessmentWords = lacre.words({
     countsOnly: "Só a conversão de pulsos em energia pode ser recalculada. A contagem dos pulsos e os horários dos " +
       "intervalos dependem da confiança no medidor",
     registrationCorrected: "A descrição do {device}, como o local, foi corrigida depois",
+    periodUnknown: "Os horários do registro não são confiáveis, por isso só se conferiu se há contestação para o " +
+      "momento da assinatura",
+    ledgerUnconfirmed: "Não foi possível confirmar que o livro de registros de hoje contém este registro",
     why: "Motivo declarado: ",
   },
 });
@@ -112,8 +121,8 @@ lacre.assessment = (() => {
 
   /** @type {Record<Outcome, "good" | "doubt" | "bad">} */
   const colours = {
-    forged: "bad", uncheckable: "doubt", refused: "doubt", late: "bad", contested: "bad", corrected: "doubt",
-    unknown: "doubt", unchallenged: "good",
+    forged: "bad", uncheckable: "doubt", refused: "doubt", late: "bad", canary: "bad", contested: "bad",
+    corrected: "doubt", unknown: "doubt", unchallenged: "good",
   };
 
   /**

@@ -1,0 +1,104 @@
+package receipt
+
+import (
+	"math"
+
+	"github.com/lacre-metrology/lacre/algorithms/abi"
+	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
+	"github.com/lacre-metrology/lacre/core/approval"
+)
+
+// Span is a half-open range of Unix nanoseconds or of log indices. A span without an end has Until math.MaxInt64.
+type Span struct{ From, Until int64 }
+
+var always = Span{0, math.MaxInt64}
+
+// Empty reports whether s contains nothing.
+func (s Span) Empty() bool { return s.From >= s.Until }
+
+// Contains reports whether n is in s.
+func (s Span) Contains(n int64) bool { return s.From <= n && n < s.Until }
+
+// And returns the intersection of two spans.
+func (s Span) And(other Span) Span { return Span{max(s.From, other.From), min(s.Until, other.Until)} }
+
+// without returns the parts of s that are in none of the other spans.
+func (s Span) without(others ...Span) (rest []Span) {
+	if !s.Empty() {
+		rest = []Span{s}
+	}
+	for _, other := range others {
+		var next []Span
+		for _, r := range rest {
+			parts := []Span{r}
+			if !r.And(other).Empty() {
+				parts = []Span{{r.From, other.From}, {other.Until, r.Until}}
+			}
+			for _, part := range parts {
+				if !part.Empty() {
+					next = append(next, part)
+				}
+			}
+		}
+		rest = next
+	}
+	return rest
+}
+
+// spanOf converts a span of the state or of a statement, in which an end of 0 means no end.
+func spanOf(s interface {
+	GetFromUnixNano() int64
+	GetUntilUnixNano() int64
+}) Span {
+	if s.GetUntilUnixNano() == 0 {
+		return Span{s.GetFromUnixNano(), always.Until}
+	}
+	return Span{s.GetFromUnixNano(), s.GetUntilUnixNano()}
+}
+
+// Period describes the time that a charging session or a sample of intervals covers.
+type Period struct {
+	From  string `json:"from,omitempty"` // RFC 3339; both are empty if the result's times are unusable
+	Until string `json:"until,omitempty"`
+}
+
+// PeriodOf returns the time that a measurement covers, up to its capture. The fields describe the module's values. The
+// second result reports whether the measurement has a period at all. If it has one but the span is empty, the times
+// are unusable.
+func PeriodOf(fields []approval.Field, result abi.Output, capturedAtUnixNano int64) (period Span, has bool) {
+	if result.Code != abi.CodeValid {
+		return Span{}, false
+	}
+	var from, until int64
+	times, usable := 0, true
+	for i, f := range fields[:min(len(fields), len(result.Values))] {
+		switch v, isTime := result.Values[i], f.Unit == schema.UnixTime && f.Scale == 0; {
+		case isTime && (f.Name == schema.BegunAt || f.Name == schema.StartsAt):
+			from, times = v, times|1
+		case isTime && (f.Name == schema.EndedAt || f.Name == schema.EndsAt):
+			until, times = v, times|2
+		case f.Name == "time_error" && v != 0, (f.Name == "begun_clock" || f.Name == "ended_clock") && v == 1:
+			usable = false // a clock in state 1 was not synchronised
+		}
+	}
+	captured := capturedAtUnixNano / second
+	if times != 3 || !usable || from < schema.Earliest || until < from || from > captured {
+		return Span{}, times == 3
+	}
+	return Span{from * second, max(from*second+1, min(min(until, captured+1)*second, capturedAtUnixNano))}, true
+}
+
+// describePeriod returns a measurement's period, or nil if it has none. The schema may be nil.
+func describePeriod(m *Measurement, names *approval.Schema) *Period {
+	if names == nil {
+		return nil
+	}
+	switch period, has := PeriodOf(names.Values, m.Result, m.Sample.CapturedAtUnixNano); {
+	case !has:
+		return nil
+	case period.Empty():
+		return new(Period)
+	default:
+		return &Period{timeText(period.From), timeText(period.Until)}
+	}
+}
