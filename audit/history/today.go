@@ -1,15 +1,19 @@
 package history
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"time"
 
+	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -39,7 +43,7 @@ func (e *BehindError) Error() string {
 func ForReceipt(r *receipt.Receipt) *Chronicle {
 	return NewChronicle(r.Proof.Index, append(receipt.SubjectsOfMarks(r.Sample.MeterID, r.Claim.Algorithm),
 		record.SubjectMeter(r.Sample.MeterID), record.SubjectAlgorithm(r.Claim.Algorithm),
-		record.SubjectNetwork)...)
+		record.SubjectNetwork, allCanaries)...)
 }
 
 // Since returns the current status of a verified receipt: the status of its meter for a
@@ -82,10 +86,25 @@ func Since(ledger *follower.Snapshot, c *Chronicle, r *receipt.Receipt,
 	t.Lives = &receipt.Lives{
 		RecordedUnixNano: c.Recorded(), KnownUnixNano: asOf, Whole: true,
 		Meter: onMeter, Algorithm: c.On(record.SubjectAlgorithm(r.Claim.Algorithm), head.Height),
-		Corrections: c.withoutOthers(r.Sample.MeterID, head.Height, marks),
+		Corrections: c.withoutOthers(r.Sample.MeterID, head.Height, marks), Reveals: c.reveals(head.Height),
 	}
 	standing, err := receipt.StandingOf(r.Measurement, r.Proof.Index, t.Lives)
 	return t, standing, err
+}
+
+// Current returns the proof of how a ledger begins at the given sizes. It omits sizes beyond its end.
+func Current(ctx context.Context, client ledgerv1.LedgerServiceClient, ledger *follower.Snapshot,
+	sizes []uint64) (current receiptcheck.Current, err error) {
+	current = receiptcheck.Current{Certificate: ledger.Certificate(), Prefixes: []receiptcheck.Prefix{}}
+	for _, size := range sizes {
+		if p := (receiptcheck.Prefix{Size: size}); size <= ledger.Head().Size {
+			if p.Root, p.Proof, err = blocks.At(client, ledger.Head()).RootAt(ctx, size); err != nil {
+				return current, err
+			}
+			current.Prefixes = append(current.Prefixes, p)
+		}
+	}
+	return current, nil
 }
 
 func (t *Today) String() string {

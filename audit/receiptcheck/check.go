@@ -12,7 +12,6 @@
 package receiptcheck
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"errors"
@@ -70,6 +69,8 @@ type Verified struct {
 	// Unused explains why the accompanying standing file or register file was ignored, or which statements the
 	// register file proves to be missing. It is empty if there is nothing to report.
 	Unused string
+
+	trees []tlog.Checkpoint // of the file and, if it is used, of the standing file
 }
 
 // ErrNoRawVector indicates that re-execution was requested for a receipt. Only a bundle
@@ -123,7 +124,7 @@ func Verify(file File, o Options) (*Verified, error) {
 		return v, nil
 	}
 	s := receipt.Describe(v.Receipt, contents)
-	v.Summary, v.Contents = &s, contents
+	v.Summary, v.Contents, v.trees = &s, contents, []tlog.Checkpoint{v.Receipt.Proof.Certificate.Checkpoint}
 	var lives *receipt.Lives
 	if contents != nil {
 		lives = contents.Lives
@@ -136,11 +137,11 @@ func Verify(file File, o Options) (*Verified, error) {
 		if also, v.Unused = beside(file, register.proof, verifier, v.Receipt, v.Verdict); also != nil {
 			told := receipt.Describe(also.Receipt, also)
 			v.Summary.Standing, v.Summary.Bounds = told.Standing, told.Bounds
-			lives, source = also.Lives, also
+			lives, source, v.trees = also.Lives, also, append(v.trees, also.Receipt.Proof.Certificate.Checkpoint)
 			if also.Register != nil { // it proves which version of the national table was in force
 				v.Summary.Considered = told.Considered
 			}
-			if contents == nil && bytes.Equal(also.Receipt.Record, v.Receipt.Record) {
+			if contents == nil {
 				v.Contents, *v.Summary = also, receipt.Describe(v.Receipt, also)
 			}
 		}

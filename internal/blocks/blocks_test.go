@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -84,6 +85,27 @@ func TestRecordIsProvenUnderEveryHead(t *testing.T) {
 			if want, _ := tlog.InclusionProof(nodes, index, head.Size); err != nil || !slices.Equal(path, want) {
 				t.Fatalf("record %d of %d: %v", index, head.Size, err)
 			}
+		}
+	}
+}
+
+func TestRootAtIsProvenForEverySize(t *testing.T) {
+	r, _ := aged(t, 20)
+	store := r.Network.Store
+	var leaves []digest.Digest
+	for _, leaf := range store.Leaves {
+		leaves = append(leaves, tlog.LeafHash(leaf))
+	}
+	for _, head := range store.Blocks {
+		for size := range head.Size + 2 {
+			root, _, err := blocks.At(r, head).RootAt(t.Context(), size)
+			if exists := size > 0 && size <= head.Size; exists != (err == nil) || exists && root != tlog.RootOf(leaves[:size]) {
+				t.Fatalf("%d of %d records: root %s, %v", size, head.Size, root.Short(), err)
+			}
+		}
+		head.Root[0]++
+		if _, _, err := blocks.At(r, head).RootAt(t.Context(), 3); !errors.Is(err, blocks.ErrRefuted) {
+			t.Fatalf("another tree of %d records: %v", head.Size, err)
 		}
 	}
 }

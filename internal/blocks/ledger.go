@@ -115,6 +115,44 @@ func (l *Ledger) Record(ctx context.Context, index uint64) (leaf []byte, path []
 	return leaf, path, nil
 }
 
+// RootAt returns the root of the first size leaves, with the verified proof that the tree of Head begins with them.
+func (l *Ledger) RootAt(ctx context.Context, size uint64) (root digest.Digest, proof []digest.Digest, err error) {
+	if size == 0 || size > l.Head.Size {
+		return root, nil, fmt.Errorf("the certified tree has %d records, not %d", l.Head.Size, size)
+	}
+	if proof, err = l.consistency(ctx, size); err != nil {
+		return root, nil, err
+	}
+	// The root is that of the subtrees to the left of the next leaf. A consistency proof has them, except if there is
+	// only one. Then take it from the inclusion proof of the next leaf.
+	var subtrees, path []digest.Digest
+	switch level := bits.TrailingZeros64(size); {
+	case size == l.Head.Size:
+		subtrees = []digest.Digest{l.Head.Root}
+	case size != 1<<level && len(proof) > 0:
+		subtrees = slices.Concat(proof[:1], leftSiblings(proof[1:], (size-1)>>level, (l.Head.Size-1)>>level+1))
+	case size == 1 || size+1 == l.Head.Size: // a record that anyone may read: part of the genesis block, or a header
+		_, path, err = l.Record(ctx, size)
+		subtrees = leftSiblings(path, size, l.Head.Size)
+	default:
+		path, err = l.consistency(ctx, size+1) // the hash of that leaf, followed by its inclusion proof
+		subtrees = leftSiblings(path[min(1, len(path)):], size, l.Head.Size)
+	}
+	if err != nil {
+		return root, nil, err
+	}
+	for i, hash := range subtrees {
+		if i > 0 {
+			hash = tlog.NodeHash(hash, root)
+		}
+		root = hash
+	}
+	if err := tlog.VerifyConsistency(size, l.Head.Size, proof, root, l.Head.Root); err != nil {
+		return root, nil, refuted("the first %d records: %w", size, err)
+	}
+	return root, proof, nil
+}
+
 // leftSiblings returns the hashes of an inclusion proof that are to the left of its leaf, smallest subtree first.
 func leftSiblings(path []digest.Digest, index, size uint64) (left []digest.Digest) {
 	inner := bits.Len64(index ^ (size - 1)) // above this level the path follows the tree's right border

@@ -144,7 +144,8 @@ func TestCheckTakesACode(t *testing.T) {
 	if title := page.Text(".verdict h2"); !strings.HasPrefix(title, "Medição autêntica, sem contestação até ") {
 		t.Errorf("the verdict is %q", title)
 	}
-	has(t, page, "km/h", "Faça a conta", "O que foi conferido", "Que não houve contestação depois de ")
+	has(t, page, "km/h", "Faça a conta", "O que foi conferido", "Que não houve contestação depois de ",
+		"As chaves atuais das organizações certificaram um livro que começa com o deste arquivo")
 	page.Fits()
 	page.Shot("check-code-phone-pt")
 	check := told.Code[strings.LastIndex(told.Code, "/")+1:]
@@ -176,6 +177,34 @@ func TestCheckTakesACode(t *testing.T) {
 		t.Errorf("a screen reader hears %q", heard)
 	}
 	page.Shot("check-wrong-code")
+}
+
+func TestCheckComparesAFileWithTodaysLedgerAfterAClick(t *testing.T) {
+	site := browser.Network(t)
+	page := browser.Open(t, site.URL+"check/?lang=en", browser.Phone)
+	asked := func() (n int) {
+		for _, address := range page.Requests() {
+			n += strings.Count(address, "/api/current")
+		}
+		return n
+	}
+	if choose(t, page, bundle(t, site, "meter-01", "1")); asked() != 0 {
+		t.Errorf("the page asked before the click: %v", page.Requests())
+	}
+	page.Fits()
+	page.Shot("check-compare-offer")
+	page.Do(chromedp.Click(chromedp.CSS("#compare")), chromedp.WaitNotPresent(chromedp.CSS("#compare")),
+		chromedp.WaitReady(chromedp.CSS("#verdict")))
+	has(t, page, "certified a ledger that begins with the one in this file", "--today")
+
+	// This server cannot prove anything about another network, and that does not discredit the file.
+	choose(t, page, golden+"trust.bundle")
+	choose(t, page, golden+"measurement.bundle")
+	page.Do(chromedp.Click(chromedp.CSS("#compare")), chromedp.WaitReady(chromedp.CSS(".caveats")))
+	has(t, page, unknown, "The server gave no valid proof", "It could not be confirmed that today's ledger")
+	if page.Shot("check-compare-unknown"); asked() != 2 {
+		t.Errorf("%d requests for a proof, want 2", asked())
+	}
 }
 
 // The page as one file needs no server: its browser reaches none.

@@ -63,11 +63,12 @@ unless you give --require-unchallenged.
 
 Later statements are read from FILE.standing, and FILE.register proves that none
 is missing. "lacre receipt get" and "lacre bundle get" write both files beside
-FILE; keep the three together. With --today, the command also fetches and
-verifies the newest statements from a replica. Otherwise it opens no connection.
+FILE; keep the three together. With --today, a replica must also prove that
+today's ledger has the record, and supplies the newest statements. This detects
+a file made with retired replica keys. Otherwise no connection is opened.
 
 Exit code: 0 if verified; 1 if refuted; 2 if undecidable, for example because
-the trust bundle may be older than the certificate, no replica answered --today,
+the trust bundle may be older than the certificate, no replica proved --today,
 or a program changed the file's line endings.`,
 		Example: `  lacre receipt verify receipt.tlog --trust trust
   lacre receipt verify bundle --trust trust --module speed.wasm
@@ -183,11 +184,8 @@ func examineReceipt(ctx context.Context, a *base.App, file string, r *receiptRun
 		x.Kind = "bundle"
 	}
 	if r.today.ask && x.Verdict == receipt.Verified {
-		var standing *receipt.Standing
-		if x.Today, standing, x.unasked = r.today.of(ctx, checked.Receipt); x.unasked == nil {
-			if err := receiptfile.Learn(ctx, checked, standing, x.Today.Lives); err != nil {
-				return nil, err
-			}
+		if err := r.today.consult(ctx, x); err != nil {
+			return nil, err
 		}
 	}
 	x.Against, x.Development, x.Assessment = checked.Against(), checked.Development, checked.Assessment()
@@ -197,7 +195,7 @@ func examineReceipt(ctx context.Context, a *base.App, file string, r *receiptRun
 // concludeReceipt prints hints on how to check more, and returns the exit status for the verdict.
 func concludeReceipt(ctx context.Context, a *base.App, x *examined) error {
 	if x.unasked != nil {
-		return base.Undecided(ctx, fmt.Errorf("the receipt is verified, but the meter's status today is unknown: %w",
+		return base.Undecided(ctx, fmt.Errorf("the receipt is verified, but its status today is unknown: %w",
 			x.unasked))
 	}
 	if x.Verdict == receipt.Verified && (x.Summary.Standing == nil || !x.Summary.Standing.Whole) {

@@ -365,6 +365,10 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 	check("/api/bundle", fmt.Sprintf(`{"code":%q,"register":true}`, code), http.StatusOK)
 	check("/api/station", fmt.Sprintf(`{"key":%q}`, state.StationKeyDigest([]int64{7})), http.StatusOK)
 	check("/api/station", "{}", http.StatusBadRequest)
+	check("/api/current", `{"sizes":[1,3]}`, http.StatusOK)
+	for _, sizes := range []string{"[]", "[0]", "[-1]", "[1,2,3]"} {
+		check("/api/current", `{"sizes":`+sizes+"}", http.StatusBadRequest)
+	}
 	check("/api/meters/absent", "", http.StatusNotFound)
 	check("/daily/days/2020-01-01/summary.json", "", http.StatusNotFound)
 	if err := fs.WalkDir(s.daily, ".", func(name string, entry fs.DirEntry, err error) error {

@@ -9,6 +9,7 @@ func areas(s *Server) []func(*http.ServeMux) {
 		s.routesMeters,
 		s.routesTrust,
 		s.routesBundle,
+		s.routesCurrent,
 		s.routesStation,
 		s.routesVerifier,
 		s.routesDaily,

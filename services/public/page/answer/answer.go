@@ -9,6 +9,7 @@
 package answer
 
 import (
+	"encoding/json"
 	"errors"
 
 	_ "github.com/lacre-metrology/lacre/algorithms/all" // fills the registry of instruments
@@ -38,6 +39,9 @@ type Answer struct {
 	Why string `json:"why,omitempty"`
 	// Unused explains in English why a companion file was ignored, or which data is missing according to that file.
 	Unused string `json:"unused,omitempty"`
+
+	// Sizes lists the trees that Today compares with the ledger. It is empty if that is done or impossible.
+	Sizes []uint64 `json:"sizes,omitempty"`
 
 	// Assessment is what the page renders. It is nil if the file is neither a receipt nor a bundle.
 	Assessment *receipt.Assessment `json:"assessment,omitempty"`
@@ -71,6 +75,12 @@ func File(name string, content, trusted []byte, runner receipt.Runner) Answer {
 
 // Files is like File, with the contents of the standing file and the register file. Each may be nil.
 func Files(name string, content, standing, register, trusted []byte, runner receipt.Runner) Answer {
+	return Today(name, content, standing, register, trusted, nil, runner)
+}
+
+// Today is like Files, and also compares the file with today's ledger unless current is nil. current is the server's
+// response for Answer.Sizes: a receiptcheck.Current in JSON. It is empty if the server did not respond.
+func Today(name string, content, standing, register, trusted, current []byte, runner receipt.Runner) Answer {
 	a := Answer{Kind: KindUnknown, Bytes: len(content)}
 	if bundle, err := parseTrust(content); bundle != nil || err != nil {
 		a.Kind = KindTrust
@@ -95,6 +105,15 @@ func Files(name string, content, standing, register, trusted []byte, runner rece
 	if err != nil {
 		a.Why = err.Error()
 		return a
+	}
+	if current == nil {
+		a.Sizes = v.Sizes()
+	} else {
+		var proof receiptcheck.Current
+		if json.Unmarshal(current, &proof) != nil {
+			err = errors.New("the server sent no proof")
+		}
+		_ = v.Confirm(o.Trust, proof, err) // the report has the failure
 	}
 	if a.Kind = KindReceipt; v.Bundle {
 		a.Kind = KindBundle

@@ -1,8 +1,8 @@
 //go:build js
 
 // Command verifier verifies receipts and bundles in a browser. It runs in a worker (pages/check/worker.js), which
-// calls lacreVerify(name, content, trust, standing, register) with Uint8Arrays and receives an answer.Answer as
-// JSON.
+// calls lacreVerify(name, content, trust, standing, register, key, current) with Uint8Arrays and receives an
+// answer.Answer as JSON. The key is for the verifier of charging records.
 package main
 
 import (
@@ -14,8 +14,8 @@ import (
 
 func main() {
 	js.Global().Set("lacreVerify", js.FuncOf(func(_ js.Value, arguments []js.Value) any {
-		found := answer.Files(arguments[0].String(), fromJS(arguments[1]), fromJS(arguments[3]), fromJS(arguments[4]),
-			fromJS(arguments[2]), engine{})
+		found := answer.Today(arguments[0].String(), fromJS(arguments[1]), fromJS(arguments[3]), fromJS(arguments[4]),
+			fromJS(arguments[2]), fromJS(arguments[6]), engine{})
 		text, err := json.Marshal(found)
 		if err != nil {
 			text = []byte(`{"kind":"unknown","why":"the answer is no JSON"}`)

@@ -7,7 +7,7 @@
   const registerMagic = "lacre/register-proof/v1\n"; // the first line of a register file
 
   /** @type {{busy: "" | "loading" | "fetching" | "checking", failure: string, name: string,
-   *   content?: Uint8Array, beside: Beside, answer?: Answer}} */
+   *   content?: Uint8Array, beside: Beside, today?: boolean, answer?: Answer}} */
   let now = { busy: "", failure: "", name: "", beside: {} };
   /**
    * The reader's own trust bundle.
@@ -48,12 +48,29 @@
     }
   };
 
-  /** @param {string} name @param {Uint8Array} content @param {Beside} beside */
-  const judge = async (name, content, beside) => {
-    show({ busy: "loading", failure: "", answer: undefined, name, content, beside });
+  /**
+   * Returns the server's proof of how today's ledger begins. It is empty if the server gives none.
+   * @param {number[]} sizes
+   */
+  const fetchCurrent = (sizes) => lacre.fetch("/api/current", { sizes }).then((answer) => answer.arrayBuffer())
+    .then((bytes) => new Uint8Array(bytes), () => new Uint8Array());
+
+  /**
+   * @param {string} name
+   * @param {Uint8Array} content
+   * @param {Beside} beside
+   * @param {boolean} [today] also compare the file with today's ledger
+   */
+  const judge = async (name, content, beside, today = false) => {
+    show({ busy: "loading", failure: "", answer: undefined, name, content, beside, today });
     try {
       const trusted = own || await network;
-      const answer = await verifier.judge(name, content, trusted, beside);
+      let answer = await verifier.judge(name, content, trusted, beside);
+      if (today && answer.sizes) {
+        show({ busy: "checking" });
+        const current = await fetchCurrent(answer.sizes);
+        answer = await verifier.judge(name, content, trusted, { ...beside, current });
+      }
       if (answer.kind === "trust" && answer.trust) {
         own = content;
       }
@@ -123,7 +140,7 @@
         throw new lacre.Refusal(lacre.sharedWords("unreachable"), "", ""); // the connection broke meanwhile
       });
       await judge(code.replace(/[^\w.-]+/g, "-") + ".bundle", verifier.bytes(files.bundle),
-        { register: files.register ? verifier.bytes(files.register) : undefined });
+        { register: files.register ? verifier.bytes(files.register) : undefined }, true);
     } catch (error) {
       const refusal = /** @type {InstanceType<typeof lacre.Refusal>} */ (error);
       const wrong = ["MALFORMED", "NOT_FOUND", "UNKNOWN_METER", "PERMISSION_DENIED"].includes(refusal.reason);
@@ -195,7 +212,7 @@
         a.trust && result.fact(t("trust") + (own ? ` (${t("ownTrust")})` : ""), el("code", null, a.trust.digest)),
         a.summary && result.fact(t("record"), t("recordText", result.facts(a))),
         result.fact(t("repeat"), el("code", null, `lacre receipt verify ${name} --trust trust`,
-          a.trust && ` --pin ${a.trust.digest}`))),
+          a.trust && ` --pin ${a.trust.digest}`, now.today && " --today"))),
       el("p", { class: "quiet" }, t("trustHint")),
       el("p", { class: "actions screen" },
         el("button", { class: "button", type: "button", click: () => print() }, t("print")),
@@ -204,6 +221,16 @@
       now.beside.register && !a.unused && a.summary?.standing?.whole ?
         el("p", { class: "quiet" }, t("keepTogether")) : null);
   };
+
+  /**
+   * Offers to compare a local file with today's ledger. Nothing is sent before the reader clicks.
+   * @param {Answer} a
+   */
+  const compare = (a) => lacre.root && (a.sizes || a.assessment?.caveats?.includes("ledgerUnconfirmed")) ?
+    el("section", { class: "card screen" }, el("p", null, t("compareWhy")), el("button", {
+      class: "button second", type: "button", id: "compare",
+      click: () => now.content && judge(now.name, now.content, now.beside, true),
+    }, t("compare"))) : null;
 
   const shown = () => {
     if (now.busy) {
@@ -215,20 +242,21 @@
         el("h2", { tabindex: "-1" }, end ? now.failure.slice(0, end - 1) : now.failure),
         end > 0 && el("p", { class: "why" }, now.failure.slice(end + 1)),
         now.failure === t("noDownload") && el("button", {
-          class: "button", type: "button", click: () => now.content && judge(now.name, now.content, now.beside),
+          class: "button", type: "button",
+          click: () => now.content && judge(now.name, now.content, now.beside, now.today),
         }, t("retry")))];
     }
     const a = now.answer;
     if (!a) {
       return [];
     }
-    return [result.card(a), ...result.details(a), a.report ? court(a) : null];
+    return [result.card(a), compare(a), ...result.details(a), a.report ? court(a) : null];
   };
 
   /** Puts a result before the form, so that it is on the first screen of a phone. */
   const content = () => {
-    const [first, ...rest] = shown();
-    return first ? [first, ask(), ...rest] : [el("p", { class: "lead" }, t("lead")), ask()];
+    const [first, offer, ...rest] = shown();
+    return first ? [first, offer, ask(), ...rest] : [el("p", { class: "lead" }, t("lead")), ask()];
   };
 
   lacre.page({

@@ -63,12 +63,14 @@ lacre.result = (() => {
     const step = decisive(a), name = step ? t(key(step.name)) : "";
     switch (found.outcome) {
       case "forged":
-        return t("badWhy", { step: name });
+        return step?.name === "current ledger" ? t("notInLedger") : t("badWhy", { step: name });
       case "uncheckable":
         return step?.name === "canonical form" ? t("changed") : !a.trust ? t("noTrust") :
           step?.name === "certificate" ? t("oldTrust") : t("doubtWhy", { step: name });
       case "corrected":
         return t(found.use === "recalculated" ? "correctedWhy" : "correctedNoValueWhy");
+      case "unknown":
+        return t(found.caveats?.includes("ledgerUnconfirmed") ? "unconfirmedWhy" : "unknownWhy");
       case "unchallenged":
         return "";
       default:

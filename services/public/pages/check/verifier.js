@@ -3,7 +3,8 @@
 
 var lacre = lacre || {};
 
-/** @typedef {{standing?: Uint8Array, register?: Uint8Array, key?: Uint8Array}} Beside what accompanies a file */
+/** @typedef {{standing?: Uint8Array, register?: Uint8Array, key?: Uint8Array, current?: Uint8Array}} Beside what
+ *   accompanies a file */
 /** @typedef {{text: string, unit: string}} Quantity */
 /** @typedef {{Measured: string, Uncertainty: string, Considered: string}} Figure core/receipt; each has its unit */
 /** @typedef {Record<string, string>} Texts in each language */
@@ -17,6 +18,7 @@ var lacre = lacre || {};
  * @property {number} bytes
  * @property {string} [why]
  * @property {string} [unused]
+ * @property {number[]} [sizes] of the trees that can be compared with today's ledger
  * @property {{verdict: Step["verdict"], conclusion: string, steps: Step[]}} [report]
  * @property {any} [summary] core/receipt, Summary
  * @property {Assessment} [assessment]

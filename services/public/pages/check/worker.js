@@ -27,7 +27,8 @@
         return;
       }
       await ready;
-      const answer = scope.lacreVerify(data.name, data.content, data.trust, data.standing, data.register, data.key);
+      const answer = scope.lacreVerify(data.name, data.content, data.trust, data.standing, data.register, data.key,
+        data.current);
       scope.postMessage(answer === undefined ?
         { id: data.id, failure: "the verifier ended" } : { id: data.id, answer });
     } catch (error) {
