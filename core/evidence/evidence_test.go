@@ -64,6 +64,10 @@ func TestSealAndOpenAreInverse(t *testing.T) {
 			err != nil {
 			t.Errorf("%d bytes: judged %s, %d (%v)", n, d, size, err)
 		}
+		if marked := evidence.Canary(evidence.ContentSize(int64(piece.Size))); evidence.IsCanary(content(n)) ||
+			!evidence.IsCanary(marked) || len(marked) != max(n, evidence.CanaryMarkBytes) {
+			t.Errorf("%d bytes: the mark of a canary has %d bytes, or is not recognised", n, len(marked))
+		}
 		got, err := open(key(t, "authority"), where, sealed)
 		if err != nil || !bytes.Equal(got, content(n)) {
 			t.Errorf("%d bytes: opened %d bytes (%v)", n, len(got), err)

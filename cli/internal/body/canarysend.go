@@ -12,6 +12,9 @@ import (
 	"github.com/lacre-metrology/lacre/audit/canary"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/metering"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/sample"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/meter"
 )
 
@@ -24,10 +27,15 @@ func newCanarySend(a *base.App) *cobra.Command {
 		Use:   "send METER",
 		Short: "Send the secret signals from the meter, like any others",
 		Long: `Sends the signals with the meter's next counters. To keep endorsers and gateways
-from noticing the test, space the signals out (--every sets the mean of a random
-interval) and attach pictures (--evidence) if the meter usually sends them.`,
+from noticing the test, space the signals out: --every sets the mean of a random
+interval.
+
+If the meter usually sends evidence, give --evidence-key. Each signal then gets
+evidence like that of a recent measurement in number, type and size, or of the
+size of the file in --evidence. Its content is never a picture, but an encrypted
+mark that makes "lacre notice --key" withhold the notice.`,
 		Example: `  lacre canary send my-meter --secret secret.json
-  lacre canary send my-meter --secret secret.json --every 20s --evidence plate.jpg --evidence-key HEX --timeout 1h`,
+  lacre canary send my-meter --secret secret.json --every 20s --evidence-key HEX --timeout 1h`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			m.Wait = timeout
@@ -54,6 +62,10 @@ interval) and attach pictures (--evidence) if the meter usually sends them.`,
 			if err := canary.Ready(life.Snapshot, life.Meter, t, secret, time.Now()); err != nil {
 				return err
 			}
+			usual := func() ([][]sample.Evidence, error) { return usualEvidence(c.Context(), &m.Target, args[0], next) }
+			if err := beside.ForCanaries(a, usual); err != nil {
+				return err
+			}
 			if err := learn(c.Context(), &m, args[0], life.Snapshot.Head().Height, timeout); err != nil {
 				return err
 			}
@@ -74,10 +86,32 @@ interval) and attach pictures (--evidence) if the meter usually sends them.`,
 	m.Flags(c)
 	m.Trust.Flags(c)
 	beside.Flags(c)
+	c.Flags().Lookup("evidence").Usage = "example of the meter's evidence; only its size is used"
 	c.Flags().StringVar(&secret, "secret", "", "secret file that \"lacre canary prepare\" wrote")
 	base.DurationVar(c.Flags(), &every, "every", 0, "mean time between two signals (default: none)")
 	base.DurationVar(c.Flags(), &timeout, "timeout", time.Minute, "how long to send, and to wait for the receipts")
 	return c
+}
+
+// usualEvidence returns the evidence of each of a meter's measurements shortly before a counter, in random order.
+func usualEvidence(ctx context.Context, t *base.Target, id string,
+	next uint64) (lists [][]sample.Evidence, err error) {
+	const recent = 100
+	err = t.Replica(ctx, func(ctx context.Context, replica ledgerv1.LedgerServiceClient) error {
+		page, err := replica.ListMeasurements(ctx,
+			&ledgerv1.ListMeasurementsRequest{MeterId: id, FromCounter: next - min(next, recent), PageSize: recent})
+		for _, listed := range page.GetMeasurements() {
+			m, err := receipt.ParseMeasurement(listed.GetRecord())
+			if err != nil {
+				return err
+			}
+			lists = append(lists, m.Sample.Evidence)
+		}
+		return err
+	})
+	//nolint:gosec // the order only keeps the signals from repeating the sizes of earlier measurements in sequence.
+	rand.Shuffle(len(lists), func(i, j int) { lists[i], lists[j] = lists[j], lists[i] })
+	return lists, err
 }
 
 // learn waits until the meter has seen a block at the given height, so that the block named in its samples proves that

@@ -278,6 +278,9 @@ never a person.`,
 			if err != nil {
 				return err
 			}
+			if evidence.IsCanary(content) {
+				a.Say("warning: this is not a picture, but the mark of a canary test; the measurement is not real")
+			}
 			if err := os.WriteFile(out, content, 0o600); err != nil {
 				return err
 			}

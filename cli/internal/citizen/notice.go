@@ -27,6 +27,7 @@ type noticeRun struct {
 	zone     base.ZoneFlag
 	out, url string
 	stale    time.Duration
+	withdraw bool
 }
 
 // NewNotice returns the command "lacre notice".
@@ -51,22 +52,25 @@ The command prints an index as CSV, or with --json as one object per line. Each
 row has the assessment, the value to use and one of these statuses:
 
   ready      the measurement is verified and unchallenged: send the notice
-  withheld   it is contested, corrected, late or refused: no folder is written
+  withheld   it is contested, corrected, late, refused or a test signal: no
+             folder is written
   withdrawn  like withheld, but an earlier run wrote a notice, whose folder is
-             renamed to NAME.withdrawn
+             renamed to NAME.withdrawn; it stays withdrawn in all later runs
   failed     it could not be verified, or the notice could not be completed
 
 A row that fails does not stop the others. Run the command again to resume, or to
 check notices again before you send them. Every download of evidence is recorded
 on the ledger with --purpose, so files that are already there are not downloaded
-again. See docs/reference/measurements.md.
+again. --withdraw withdraws all listed notices, and needs only --out. See
+docs/reference/measurements.md.
 
-Exit code: 0 if every notice is ready. Otherwise the highest of: 1 if one is
-withheld, withdrawn or not genuine; 2 if one could not be checked; 3 if one failed
-for another reason.`,
+Exit code: 0 if every notice is ready, or was withdrawn with --withdraw. Otherwise
+the highest of: 1 if one is withheld, withdrawn or not genuine; 2 if one could not
+be checked; 3 if one failed for another reason.`,
 		Example: `  lacre notice my-meter 41 --url https://radar.example --out notices
   lacre notice tickets.csv --url https://radar.example --out notices >index.csv
-  lacre notice - --url https://radar.example --out notices --key authority.pem --purpose "batch 17" --json`,
+  lacre notice - --url https://radar.example --out notices --key authority.pem --purpose "batch 17" --json
+  lacre notice cancelled.csv --out notices --withdraw`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) != 1 && len(args) != 2 {
 				return base.Usage("give METER COUNTER, or a FILE that lists measurements; usage: %s", c.UseLine())
@@ -80,6 +84,7 @@ for another reason.`,
 	f := c.Flags()
 	f.StringVar(&r.url, "url", "", "address of the network's public web site, such as https://radar.example")
 	f.StringVar(&r.out, "out", "", "directory for the notices; created if it does not exist")
+	f.BoolVar(&r.withdraw, "withdraw", false, "withdraw the listed notices, whatever their assessment")
 	r.reader.flags(f)
 	r.zone.Register(f, "for the times in the reports (default: this computer's)")
 	base.DurationVar(f, &r.stale, "stale", 10*time.Minute,
@@ -96,6 +101,8 @@ func (r *noticeRun) check() (page string, err error) {
 		return "", base.Usage("--stale is %s, want more than 0", r.stale)
 	case (r.reader.key == "") != (r.reader.purpose == ""):
 		return "", base.Usage("give --key and --purpose together: the ledger records why evidence is read")
+	case r.withdraw:
+		return "", nil
 	}
 	site, err := url.Parse(r.url)
 	if err != nil || site.Scheme != "https" && site.Scheme != "http" || site.Hostname() == "" || site.User != nil ||
@@ -136,9 +143,15 @@ func runNotice(ctx context.Context, a *base.App, r *noticeRun, args []string) er
 	if err != nil {
 		return err
 	}
-	w := &noticeWriter{dir: r.out, zone: r.zone.Display(), stale: r.stale}
+	w := &noticeWriter{dir: r.out, zone: r.zone.Display(), stale: r.stale, withdraw: r.withdraw}
 	if w.page, err = r.check(); err != nil {
 		return err
+	}
+	if r.withdraw {
+		if _, err := os.Stat(r.out); err != nil { // a mistyped directory would leave the notices ready
+			return base.Usage("--out: %w; give the directory that has the notices", err)
+		}
+		return writeNotices(ctx, a, w, list)
 	}
 	if w.trust, err = r.trust.Required(&r.Target); err != nil {
 		return err
@@ -199,7 +212,7 @@ func writeNotices(ctx context.Context, a *base.App, w *noticeWriter, list []list
 		if err := index(row); err != nil {
 			return err
 		}
-		if row.Status != statusReady {
+		if row.exit != base.ExitOK {
 			a.Say("%s: %s: %s", l, row.Status, row.Reason)
 		}
 		if row.err != nil && base.Unreached(row.err) {

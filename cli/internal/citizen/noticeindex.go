@@ -15,7 +15,7 @@ import (
 const (
 	statusReady     = "ready"
 	statusWithheld  = "withheld"  // the measurement is genuine, but its outcome is not "unchallenged"
-	statusWithdrawn = "withdrawn" // like withheld, but an earlier run wrote a notice
+	statusWithdrawn = "withdrawn" // like withheld, but an earlier run wrote or withdrew a notice
 	statusFailed    = "failed"    // the measurement could not be verified, or the notice could not be completed
 )
 

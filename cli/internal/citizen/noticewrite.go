@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
@@ -20,70 +20,9 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
-
-// A notice's code gives access to the measurement's raw signals, so a notice's files are not world-readable.
-const (
-	noticeDirMode  = 0o750
-	noticeFileMode = 0o640
-)
-
-// Names in a notice's folder.
-const (
-	codeFile     = "code.txt"
-	bundleFile   = "bundle"
-	standingFile = bundleFile + receiptfile.StandingSuffix
-)
-
-var registerFile = receiptfile.RegisterName(bundleFile)
-
-// evidenceExtensions is fixed so that file names depend neither on the machine nor on text that a meter chose.
-var evidenceExtensions = map[string]string{"image/jpeg": ".jpg", "image/png": ".png", "image/webp": ".webp",
-	"image/tiff": ".tif", "video/mp4": ".mp4", "video/webm": ".webm"}
-
-// folder returns the name of a valid row's folder. Ids contain no underscore, so names are unique. Dots are replaced
-// because Windows reserves names such as "con.1".
-func (l listed) folder() string {
-	return fmt.Sprintf("%s_%d", strings.ReplaceAll(l.meter, ".", "_"), l.counter)
-}
-
-// noticeFolder is the path of a notice's folder. The folder has that name only while it is complete and not withdrawn.
-type noticeFolder string
-
-func (f noticeFolder) withdrawn() string { return string(f) + ".withdrawn" }
-
-func (f noticeFolder) partial() string {
-	return filepath.Join(filepath.Dir(string(f)), "."+filepath.Base(string(f))+".partial")
-}
-
-// existing returns the path under which an earlier run left the folder, or "". It fails if that folder has another
-// code, because its evidence then belongs to a measurement of another network.
-func (f noticeFolder) existing(code string) (string, error) {
-	for _, dir := range []string{string(f), f.withdrawn(), f.partial()} {
-		switch had, err := os.ReadFile(filepath.Join(dir, codeFile)); {
-		case errors.Is(err, fs.ErrNotExist):
-		case err != nil:
-			return "", err
-		case strings.TrimSpace(string(had)) != code:
-			return "", fmt.Errorf("%s has the notice of another measurement; use a separate --out for each network", dir)
-		default:
-			return dir, nil
-		}
-	}
-	return "", nil
-}
-
-// move renames a folder durably, unless both names are the same.
-func move(from, to string) error {
-	if from == to {
-		return nil
-	}
-	if err := os.Rename(from, to); err != nil {
-		return err
-	}
-	return durable.SyncDir(filepath.Dir(to))
-}
 
 // noticeWriter turns measurements into notices, over one connection to a replica and one to a gateway.
 type noticeWriter struct {
@@ -94,7 +33,9 @@ type noticeWriter struct {
 	runner    receipt.Runner
 	replica   ledgerv1.LedgerServiceClient
 	gateway   evidencev1.EvidenceServiceClient
-	reader    *evidenceReader // nil without --key
+	reader    *evidenceReader   // nil without --key
+	reveals   *objections.Index // nil until the first bundle has arrived
+	withdraw  bool              // withdraw every notice, and ask no replica
 
 	// Once a node is unreachable, later rows fail at once with the same error, and do not wait for the timeout again.
 	replicaLost, gatewayLost error
@@ -116,7 +57,15 @@ func (w *noticeWriter) decide(ctx context.Context, l listed, row *indexRow) erro
 	if l.err != nil {
 		return l.err
 	}
+	folder := noticeFolder(filepath.Join(w.dir, l.folder()))
+	if w.withdraw {
+		row.Status, row.Reason = statusWithdrawn, "withdrawn on request"
+		return folder.withdraw()
+	}
 	checked, files, err := w.fetch(ctx, l)
+	if err == nil {
+		err = w.addReveals(ctx, checked)
+	}
 	if err != nil {
 		return err
 	}
@@ -134,18 +83,18 @@ func (w *noticeWriter) decide(ctx context.Context, l listed, row *indexRow) erro
 		return base.Undecided(ctx, fmt.Errorf("objections could not be ruled out: %s",
 			cmp.Or(checked.Unused, "the replica did not prove that it sent all of them; ask another one with --server")))
 	}
-	folder, code := noticeFolder(filepath.Join(w.dir, l.folder())), noticeCode(checked.Receipt)
+	code := noticeCode(checked.Receipt)
 	earlier, err := folder.existing(code)
 	if err != nil {
 		return err
 	}
 	if assessment.Outcome != receipt.OutcomeUnchallenged {
-		row.Status, row.Reason, row.exit = statusWithheld, assessment.HeadlineIn(w.zone), base.ExitRefuted
-		if earlier == "" || earlier == folder.partial() {
-			return os.RemoveAll(folder.partial())
-		}
-		row.Status = statusWithdrawn
-		return move(earlier, folder.withdrawn())
+		return w.withhold(row, folder, earlier)
+	}
+	if folder.isWithdrawn() {
+		row.Status, row.exit = statusWithdrawn, base.ExitRefuted
+		row.Reason = fmt.Sprintf("it was withdrawn earlier; to write it again, first delete %s", folder.withdrawn())
+		return nil
 	}
 	// A replica that is cut off from the others can still prove that there was no objection when it last had contact,
 	// so check the age of the proof.
@@ -165,6 +114,16 @@ func (w *noticeWriter) decide(ctx context.Context, l listed, row *indexRow) erro
 	}
 	dir := cmp.Or(earlier, folder.partial())
 	decrypted, err := w.write(ctx, dir, code, checked.Receipt, files)
+	if errors.Is(err, errMarked) {
+		s := checked.Summary.Standing
+		s.Objections = append(s.Objections, receipt.Objection{ID: receipt.CanaryRevealed, Text: err.Error()})
+		if assessment = checked.Assessment(); dir != folder.partial() {
+			return w.withhold(row, folder, dir)
+		}
+		// The partial folder keeps the mark, so that a later run withholds the notice even without the key.
+		row.Status, row.Reason, row.exit = statusWithheld, assessment.HeadlineIn(w.zone), base.ExitRefuted
+		return nil
+	}
 	if err == nil {
 		err = move(dir, string(folder))
 	}
@@ -176,7 +135,7 @@ func (w *noticeWriter) decide(ctx context.Context, l listed, row *indexRow) erro
 	row.Status, row.Code, row.Link, row.Folder, row.Evidence = statusReady, code, link, l.folder(), decrypted
 	row.CapturedAt = s.CapturedAt
 	if s.Site != nil {
-		row.Site = s.Site.Name
+		row.Site = cmp.Or(s.Standing.CorrectedSite, s.Site.Name)
 	}
 	if c := s.Considered; c.Considered != "" {
 		row.Considered, row.Measured, row.Unit = c.Considered, c.Measured, c.Unit
@@ -184,6 +143,36 @@ func (w *noticeWriter) decide(ctx context.Context, l listed, row *indexRow) erro
 		row.Measured, row.Unit = s.Measured[0].Text, s.Measured[0].Unit
 	}
 	return nil
+}
+
+// withhold completes the row of a measurement that is not unchallenged. earlier is its existing folder, or "".
+func (w *noticeWriter) withhold(row *indexRow, folder noticeFolder, earlier string) error {
+	row.Status, row.Reason, row.exit = statusWithheld, row.Assessment.HeadlineIn(w.zone), base.ExitRefuted
+	if !folder.isWithdrawn() && (earlier == "" || earlier == folder.partial()) {
+		return os.RemoveAll(folder.partial())
+	}
+	row.Status = statusWithdrawn
+	return folder.withdraw()
+}
+
+// addReveals adds the reveals that a replica left out of a bundle. The register proves the list of all reveals, but
+// not that a bundle has the ones about its measurement.
+func (w *noticeWriter) addReveals(ctx context.Context, checked *receiptcheck.Verified) error {
+	if checked.Assessment().Outcome != receipt.OutcomeUnchallenged {
+		return nil
+	}
+	if w.reveals == nil {
+		all, err := base.Present(w.replica).Reveals(ctx, w.trust)
+		if err == nil {
+			w.reveals, err = objections.Of(all)
+		}
+		if err != nil {
+			return base.Undecided(ctx, fmt.Errorf("cannot read the canary tests: %w", err))
+		}
+	}
+	list, err := w.reveals.Revealing(checked.Receipt.Measurement)
+	checked.Summary.Standing.Objections = append(checked.Summary.Standing.Objections, list...)
+	return err
 }
 
 // fetch downloads a measurement's bundle and splits it into the files that "bundle get" writes. It verifies exactly
@@ -252,12 +241,14 @@ func (w *noticeWriter) write(ctx context.Context, dir, code string, r *receipt.R
 }
 
 // writeEvidence downloads and decrypts the pieces that are not yet in dir, if the caller has the evidence key. It
-// returns the names of the pieces in dir.
+// returns the names of the pieces in dir, or errMarked if one of them marks a canary.
 func (w *noticeWriter) writeEvidence(ctx context.Context, dir string, r *receipt.Receipt) (names []string, err error) {
 	for i, piece := range r.Sample.Evidence {
 		name := fmt.Sprintf("evidence-%d%s", i+1, cmp.Or(evidenceExtensions[piece.MediaType], ".bin"))
 		file := filepath.Join(dir, name)
-		if _, err := os.Stat(file); err == nil {
+		if begins, err := readStart(file, evidence.CanaryMarkBytes); evidence.IsCanary(begins) {
+			return nil, errMarked
+		} else if !errors.Is(err, fs.ErrNotExist) {
 			names = append(names, name)
 			continue
 		}
@@ -279,7 +270,21 @@ func (w *noticeWriter) writeEvidence(ctx context.Context, dir string, r *receipt
 		if err := durable.WriteFile(file, content, 0o600); err != nil {
 			return nil, err
 		}
-		names = append(names, name)
+		if names = append(names, name); evidence.IsCanary(content) {
+			return nil, errMarked
+		}
 	}
 	return names, nil
+}
+
+var errMarked = errors.New("its evidence marks it as the signal of a canary test")
+
+// readStart returns up to n bytes from the start of a file.
+func readStart(name string, n int) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close() //nolint:errcheck // it was only read.
+	return io.ReadAll(io.LimitReader(f, int64(n)))
 }

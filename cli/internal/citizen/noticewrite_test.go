@@ -10,14 +10,18 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
+	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/state/statetest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
 )
 
 // fixedReplica gives the same answer to every GetBundle.
@@ -34,6 +38,22 @@ func (r *fixedReplica) GetBundle(context.Context, *ledgerv1.GetBundleRequest,
 	return r.answer, r.err
 }
 
+// revealOf returns a reveal, at an index, of a test with one signal.
+func revealOf(t *testing.T, s *sample.Sample, index uint64) receipt.Stated {
+	t.Helper()
+	expectation, err := proto.Marshal(&recordv1.CanaryExpectation{Salt: make([]byte, 32),
+		Vectors: []*recordv1.CanaryVector{{MeterId: s.MeterID, Counter: s.Counter, RawDigest: s.RawDigest[:],
+			Result: statetest.Result(0, 1)}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	e, err := record.NewStatement(&recordv1.CanaryReveal{CanaryId: "test", Expectation: expectation}, statetest.Body())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return receipt.Stated{Index: index, Envelope: e}
+}
+
 func TestOnlyAProvenUnchallengedMeasurementBecomesANotice(t *testing.T) {
 	n := receipttest.FoundUnder(t, receipttest.Height(20), state.RegisterSince)
 	n.Register("m-1")
@@ -48,6 +68,17 @@ func TestOnlyAProvenUnchallengedMeasurementBecomesANotice(t *testing.T) {
 	late := measure(receipttest.Capture{Meter: "m-2", Late: true, Header: func(h *sample.Header) {
 		h.CapturedAtUnixNano, h.KnownHeight, h.KnownBlock = known.BlockTimeUnixNano, known.Height, known.Header
 	}})
+	// The replica's bundles never have this reveal.
+	n.Register("m-3")
+	tested := measure(receipttest.Capture{Meter: "m-3"})
+	signal, err := receipt.ParseMeasurement(n.Store.Leaves[tested])
+	if err != nil {
+		t.Fatal(err)
+	}
+	reveals, err := objections.Of([]receipt.Stated{revealOf(t, signal.Sample, tested+10)})
+	if err != nil {
+		t.Fatal(err)
+	}
 	for name, c := range map[string]struct {
 		index         uint64
 		meter         string
@@ -58,6 +89,7 @@ func TestOnlyAProvenUnchallengedMeasurementBecomesANotice(t *testing.T) {
 	}{
 		"honest":              {index: timely, meter: "m-1", status: statusReady},
 		"late":                {index: late, meter: "m-2", status: statusWithheld, cause: "deadline", exit: 1},
+		"hidden reveal":       {index: tested, meter: "m-3", status: statusWithheld, cause: "Test signal", exit: 1},
 		"another measurement": {index: timely, meter: "m-2", status: statusFailed, cause: "of meter m-1, want", exit: 1},
 		"changed raw vector": {index: timely, meter: "m-1", bundle: func(b *recordv1.Bundle) {
 			b.RawVector = slices.Clone(b.GetRawVector())
@@ -84,7 +116,7 @@ func TestOnlyAProvenUnchallengedMeasurementBecomesANotice(t *testing.T) {
 				t.Fatal(err)
 			}
 			w := &noticeWriter{dir: t.TempDir(), page: "https://radar.example/check/", zone: time.UTC,
-				stale: math.MaxInt64, trust: n.Trust(),
+				stale: math.MaxInt64, trust: n.Trust(), reveals: reveals,
 				replica: &fixedReplica{answer: &ledgerv1.GetBundleResponse{Bundle: encoded, RegisterProof: proof}}}
 			row := w.process(t.Context(), listed{meter: c.meter, counter: 1})
 			if row.Status != c.status || row.exit != c.exit || !strings.Contains(row.Reason, c.cause) {

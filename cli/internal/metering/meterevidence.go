@@ -1,13 +1,19 @@
 package metering
 
 import (
+	"bytes"
 	"context"
 	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/core/evidence"
 	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/meter"
 )
@@ -15,6 +21,37 @@ import (
 // Attached is the evidence that a meter attaches to each sample.
 type Attached struct {
 	file, key, mediaType string
+	// canaries, if not empty, has lists of evidence to imitate. Each sample takes the next list.
+	canaries [][]sample.Evidence
+}
+
+// ForCanaries makes e attach marks of a canary and no real content. The marks have the type and size of the evidence
+// file or, without one, the number, types and sizes of the evidence that usual returns for recent measurements.
+func (e *Attached) ForCanaries(a *base.App, usual func() ([][]sample.Evidence, error)) error {
+	if e.file != "" {
+		f, err := base.OpenEvidence(e.file)
+		if err != nil {
+			return err
+		}
+		size, err := io.Copy(io.Discard, f)
+		e.canaries = [][]sample.Evidence{{{MediaType: e.mediaType, Size: uint64(evidence.SealedSize(size))}}}
+		return errors.Join(err, f.Close())
+	}
+	lists, err := usual()
+	switch has := slices.ContainsFunc(lists, func(list []sample.Evidence) bool { return len(list) > 0 }); {
+	case e.key == "" && has:
+		a.Say("warning: this meter usually sends evidence, so these signals stand out and carry no mark for " +
+			"\"lacre notice\"; give --evidence-key HEX next time")
+	case e.key == "":
+	case err != nil:
+		return fmt.Errorf("cannot see what evidence the meter usually sends: %w; give an example with --evidence FILE", err)
+	case !has:
+		return base.Usage("the meter's recent measurements have no evidence to imitate: give an example with " +
+			"--evidence FILE, or omit --evidence-key")
+	default:
+		e.canaries = lists
+	}
+	return nil
 }
 
 // Flags declares the flags that attach evidence to a sample.
@@ -28,7 +65,7 @@ func (e *Attached) Flags(c *cobra.Command) {
 
 // configure sets the authority's evidence key in the meter's configuration.
 func (e *Attached) configure(c *meter.Config) (err error) {
-	if (e.file == "") != (e.key == "") {
+	if (e.file == "" && e.canaries == nil) != (e.key == "") {
 		return base.Usage("give --evidence FILE and --evidence-key HEX together")
 	}
 	if c.EvidenceKey, err = hex.DecodeString(e.key); err != nil {
@@ -37,8 +74,20 @@ func (e *Attached) configure(c *meter.Config) (err error) {
 	return nil
 }
 
-// seal returns a newly sealed copy of the evidence file, or nothing if there is no file.
-func (e *Attached) seal(m *meter.Meter) ([]sample.Evidence, error) {
+// seal returns a newly sealed copy of the evidence file, or the marks of a canary, or nothing.
+func (e *Attached) seal(m *meter.Meter) (pieces []sample.Evidence, err error) {
+	if len(e.canaries) > 0 {
+		for _, like := range e.canaries[0] {
+			content := evidence.Canary(evidence.ContentSize(int64(like.Size)))
+			piece, err := m.AddEvidence(like.MediaType, bytes.NewReader(content))
+			if err != nil {
+				return nil, err
+			}
+			pieces = append(pieces, piece)
+		}
+		e.canaries = append(e.canaries[1:], e.canaries[0])
+		return pieces, nil
+	}
 	if e.file == "" {
 		return nil, nil
 	}
