@@ -1,0 +1,135 @@
+package standing
+
+// This file has histories that once gave a wrong answer. Each states the right answer, and is then compared on every
+// surface like a generated one.
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/lacre-metrology/lacre/core/state"
+)
+
+var always = span{founded - 60*minute, forever}
+
+// fixed serves a ledger with the meter m-1 at km 7, and returns it with the function that watches its surfaces.
+func fixed(t *testing.T, instrument string, verified span) (*served, *meter, func(last bool)) {
+	t.Helper()
+	prepare(t)
+	s := serve(t, instrument, state.RecordVersion)
+	check := s.watch()
+	m := s.register("m-1", "km 7", verified)
+	return s, m, check
+}
+
+// pass measures a variant of a recording a minute later.
+func (s *served) pass(m *meter, variant int) *measurement {
+	s.wait(1)
+	return s.measure(m, s.record(m, variant, s.now()), s.now())
+}
+
+// replace corrects a statement to new parameters, and returns those.
+func (s *served) replace(m *meter, wrong *statement, settings int64, site string) *statement {
+	right := s.change(m, statement{at: s.now() + 2*minute, values: s.settings(settings), site: site})
+	s.wait(2)
+	s.correct(wrong, right, span{})
+	return right
+}
+
+func TestS12_ACorrectionOfACorrectionCounts(t *testing.T) {
+	s, m, check := fixed(t, "speed", always)
+	vehicle := s.pass(m, 2)
+	s.replace(m, s.replace(m, vehicle.parameters, 1, "km 7"), 2, "km 7")
+	a := s.want(vehicle)
+	s.agree("the model", vehicle, []any{a.outcome, a.use, a.considered}, []any{"corrected", "recalculated", 75_000})
+	check(true)
+}
+
+func TestS12_ARevealVoidsOnlyItsOwnSignals(t *testing.T) {
+	s, m, check := fixed(t, "speed", always)
+	var tests []*test
+	var got []string
+	for _, sent := range []int{3, 2} { // a real vehicle takes the counter of the second signal
+		tests = append(tests, s.commit(m, s.record(m, 3, s.now()), false))
+		s.pass(m, sent)
+	}
+	tests = append(tests, s.commit(m, s.record(m, 3, s.now()), false))
+	check(false) // it issues two tickets
+	for _, test := range tests {
+		s.reveal(test)
+	}
+	s.pass(m, 3) // the third signal arrives after its reveal
+	for _, measured := range s.measurements {
+		got = append(got, s.want(measured).outcome)
+	}
+	s.agree("the model", nil, got, []string{"canary", "unchallenged", "canary"})
+	check(true)
+}
+
+func TestTicketsFollowACorrectedSite(t *testing.T) {
+	s, m, check := fixed(t, "speed", always)
+	slow, fast := s.pass(m, 1), s.pass(m, 3)
+	check(false)
+	s.replace(m, slow.parameters, 0, "km 70")
+	s.agree("the model", nil, []string{s.want(slow).site, s.want(fast).outcome}, []string{"km 70", "unchallenged"})
+	check(true)
+}
+
+func TestS12_APeriodIsJudgedAsAWhole(t *testing.T) {
+	for name, c := range map[string]struct {
+		instrument string
+		during     func(s *served, m *meter, middle span)
+	}{
+		"meterDoubted": {"ocmf", func(s *served, m *meter, middle span) { s.doubt(m.ID, nil, middle) }},
+		"meterSuspended": {"interval", func(s *served, m *meter, middle span) {
+			s.status(m, suspend, middle.from, span{})
+			s.status(m, resume, middle.until, span{})
+		}},
+		"meterUnverified": {"interval", func(s *served, m *meter, middle span) {
+			s.status(m, verified, 0, span{middle.until, forever})
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			verification, middle := always, span{founded + 16*minute, founded + 17*minute}
+			if name == "meterUnverified" {
+				verification.until = middle.from
+			}
+			s, m, check := fixed(t, c.instrument, verification)
+			before := s.pass(m, 0)
+			s.wait(8)
+			c.during(s, m, middle)
+			during := s.pass(m, 3)
+			s.agree("the model", nil, []any{s.want(before).outcome, s.want(during).objections[0][:len(name)]},
+				[]any{"unchallenged", name})
+			check(true)
+		})
+	}
+}
+
+func TestAWithdrawnNoticeStaysWithdrawn(t *testing.T) {
+	s, m, _ := fixed(t, "speed", always)
+	doubted, cancelled, unwritten := s.pass(m, 3), s.pass(m, 3), s.pass(m, 3)
+	want := func(flags string, list []*measurement, statuses ...string) {
+		t.Helper()
+		var got []string
+		for _, row := range s.notices(flags, list...) {
+			got = append(got, row.Status)
+		}
+		s.agree("notice "+flags, nil, got, statuses)
+	}
+	want("", s.measurements[:2], "ready", "ready")
+	s.doubt(m.ID, nil, span{doubted.captured, doubted.captured + 1})
+	want("", s.measurements[:2], "withdrawn", "ready")
+	s.doubt(m.ID, nil)
+	want("--withdraw", []*measurement{cancelled, unwritten}, "withdrawn", "withdrawn")
+	want("--withdraw", []*measurement{cancelled}, "withdrawn")
+	want("", s.measurements, slices.Repeat([]string{"withdrawn"}, 3)...)
+	folders, err := os.ReadDir(s.path("notices"))
+	s.must(err)
+	s.agree("folders", nil, fmt.Sprint(folders), "[d m-1_1.withdrawn/ d m-1_2.withdrawn/ d m-1_3.withdrawn/]")
+
+	s.must(os.RemoveAll(s.path("notices/m-1_1.withdrawn")))
+	want("", s.measurements[:1], "ready")
+}

@@ -1,0 +1,205 @@
+package standing
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/testseed"
+	"github.com/lacre-metrology/lacre/core/tlog"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+)
+
+var (
+	histories = flag.Int("histories", 0, "number of histories with a fresh seed; 0 runs a few fixed ones")
+
+	instruments = []string{"speed", "interval", "ocmf"}
+)
+
+// attempt is the test of one history. Its failures go to package rapid, which then looks for a shorter history.
+type attempt struct {
+	testing.TB
+	t *rapid.T
+}
+
+func (a *attempt) Fatal(args ...any)                 { a.t.Fatal(args...) }
+func (a *attempt) Fatalf(format string, args ...any) { a.t.Fatalf(format, args...) }
+func (a *attempt) Cleanup(f func())                  { a.t.Cleanup(f) }
+
+// explore generates histories. open returns a new world, and the function to call after each round of steps and,
+// with true, at the end. A failure is shrunk, and printed as commands.
+func explore(t *testing.T, fixed int,
+	open func(tb testing.TB, instrument string, version uint32) (*world, func(bool))) {
+	seed, count := uint64(1), fixed
+	if *histories > 0 || os.Getenv(testseed.Variable) != "" {
+		seed, count = testseed.New(t), max(*histories, fixed)
+	}
+	for name, value := range map[string]any{"seed": seed, "checks": count, "nofailfile": true} {
+		if err := flag.Set("rapid."+name, fmt.Sprint(value)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	pairs, seen, measured := map[[2]string]bool{}, map[string]int{}, 0
+	rapid.Check(t, func(rt *rapid.T) {
+		seed := rapid.Uint64().Draw(rt, "world")
+		rounds := rapid.SliceOfN(rapid.SliceOfN(rapid.Uint64(), 0, 30), 1, 12).Draw(rt, "steps")
+		w, check := open(&attempt{TB: t, t: rt}, instruments[seed%3], state.RecordVersion-uint32(seed/3%8/7))
+		defer func() { rt.Log("the history:\n" + strings.Join(w.script, "\n")) }()
+		g := newGenerator(w, seed)
+		for _, round := range rounds {
+			for _, number := range round {
+				g.step(seed, number)
+			}
+			check(false)
+		}
+		check(true)
+		for i, first := range w.kinds {
+			for _, second := range w.kinds[i+1:] {
+				pairs[[2]string{first, second}] = true
+			}
+		}
+		for _, m := range w.measurements {
+			a := w.judge(m, w.tabled())
+			for _, word := range slices.Concat(a.objections, a.caveats, []string{a.outcome, "use " + a.use}) {
+				seen[strings.Split(word, "@")[0]]++
+			}
+		}
+		measured += len(w.measurements)
+	})
+	var missing []string
+	for _, first := range statementKinds() {
+		for _, second := range statementKinds() {
+			if !pairs[[2]string{first, second}] {
+				missing = append(missing, first+", then "+second)
+			}
+		}
+	}
+	t.Logf("%d histories, %d measurements, %d ordered pairs of kinds; %d pairs are not covered, such as %q", count,
+		measured, len(pairs), len(missing), missing[:min(len(missing), 20)])
+	for _, word := range slices.Sorted(maps.Keys(seen)) {
+		t.Logf("%8d %s", seen[word], word)
+	}
+}
+
+// answerOf converts an assessment. The summary, which has the values and the site, may be nil.
+func answerOf(a *receipt.Assessment, s *receipt.Summary) answer {
+	got := answer{outcome: string(a.Outcome), use: string(a.Use)}
+	for _, o := range a.Objections {
+		got.objections = append(got.objections, fmt.Sprint(o.ID, "@", o.Record))
+	}
+	for _, c := range a.Caveats {
+		if c == "periodUnknown" || c == receipt.CaveatRegistrationCorrected {
+			got.caveats = append(got.caveats, string(c))
+		}
+	}
+	slices.Sort(got.objections)
+	if slices.Sort(got.caveats); s == nil {
+		return got
+	}
+	if got.site = s.Site.Name; s.Standing.CorrectedSite != "" {
+		got.site = s.Standing.CorrectedSite
+	}
+	switch a.Use {
+	case receipt.CertifiedValue:
+		got.value, got.considered = number(s.Measured[0].Text), number(s.Considered.Considered)
+	case receipt.RecalculatedValue:
+		got.value, got.considered = number(s.Recalculated.Measured[0].Text), number(s.Recalculated.Considered.Considered)
+	case receipt.NoValue:
+	}
+	return got
+}
+
+// number returns a decimal number in steps of its last digit, or 0 for an empty string.
+func number(decimal string) int64 {
+	n, _ := strconv.ParseInt(strings.Replace(decimal, ".", "", 1), 10, 64)
+	return n
+}
+
+// agree fails the test unless a surface gave the wanted answer.
+func (w *world) agree(surface string, m *measurement, got, want any) {
+	w.TB.Helper()
+	if g, wanted := fmt.Sprintf("%+v", got), fmt.Sprintf("%+v", want); g != wanted {
+		if m != nil {
+			surface = fmt.Sprintf("%s, record %d", surface, m.index)
+		}
+		w.TB.Fatalf("%s:\n got %s\nwant %s", surface, g, wanted)
+	}
+}
+
+// Run implements receipt.Runner.
+func (w *world) Run(_, input []byte, _ uint64) ([]byte, uint64, error) {
+	result, fuel := w.run(input)
+	return result, fuel, nil
+}
+
+// contents returns what a complete bundle of a measurement proves.
+func (w *world) contents(m *measurement) *receipt.Contents {
+	parsed, err := receipt.ParseMeasurement(w.Store.Leaves[m.index])
+	w.must(err)
+	c := &receipt.Contents{RawVector: w.raw[m.index], Module: []byte{}, Registration: new(recordv1.MeterRegistration),
+		Lives: &receipt.Lives{Whole: true, KnownUnixNano: w.now()},
+		Receipt: &receipt.Receipt{Measurement: parsed,
+			Proof: &tlog.Proof{Index: m.index, Certificate: new(tlog.Certificate)}}}
+	for _, s := range w.history {
+		switch st, l := w.stated[s], c.Lives; {
+		case s.kind == doubt, s.kind == correction && s.meter == m.meter:
+			l.Corrections = append(l.Corrections, st)
+		case s.kind == reveal:
+			l.Reveals = append(l.Reveals, st)
+		case strings.HasPrefix(s.kind, "Meter") && s.meter == m.meter:
+			l.Meter = append(l.Meter, st)
+		case strings.HasPrefix(s.kind, "A"):
+			l.Algorithm = append(l.Algorithm, st)
+		case s.kind == table && s.at <= m.captured && w.tabled():
+			c.Table = new(recordv1.NationalTable)
+			w.must(record.Decode(st.Envelope.Payload, record.MaxBytes, c.Table))
+		}
+	}
+	registered, err := state.GetMeter(w.Store, m.meter)
+	w.must(err)
+	c.Parameters, err = state.ParametersAt(registered, m.captured)
+	w.must(err)
+	c.Approval = &approval.Approval{Schema: approval.SchemaOf(w.instrument.Current().Definition)}
+	return c
+}
+
+// checkCore compares the assessment in core with the model.
+func (w *world) checkCore() {
+	for _, m := range w.measurements {
+		c := w.contents(m)
+		s := receipt.Describe(c.Receipt, c)
+		if s.Standing == nil {
+			_, err := receipt.StandingOf(c.Receipt.Measurement, m.index, c.Lives)
+			w.TB.Fatalf("record %d has no standing: %v", m.index, err)
+		}
+		s.Recalculated = receipt.Verifier{Runner: w}.Recalculate(c, c.Lives)
+		a := receipt.Assess(receipt.FactsOf(&receipt.Report{Verdict: receipt.Verified}, &s))
+		w.agree("core", m, answerOf(&a, &s), w.judge(m, w.tabled()))
+	}
+}
+
+func TestCoreAgreesWithTheModel(t *testing.T) {
+	fixed := 500
+	if testing.Short() {
+		fixed = 100
+	}
+	explore(t, fixed, func(tb testing.TB, instrument string, version uint32) (*world, func(bool)) {
+		w := inMemory(tb, instrument, version)
+		return w, func(last bool) {
+			if last {
+				w.checkCore()
+			}
+		}
+	})
+}

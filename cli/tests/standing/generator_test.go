@@ -1,0 +1,321 @@
+package standing
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/signature"
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/state/statetest"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+)
+
+// A generator writes a history. It prefers to act on what just happened, and leaves it to the ledger to refuse what
+// makes no sense.
+type generator struct {
+	*world
+	*rand.Rand
+	times []int64 // that statements and measurements have named
+	open  []*test
+	menu  []string // the actions of this history, each as often as its weight
+}
+
+// An action tries to record a statement of one kind.
+type action struct {
+	weight int
+	try    func(g *generator, m *meter)
+}
+
+// actions has an entry for each kind of statement, and one for measurements.
+var actions = map[string]action{
+	"measurement": {60, (*generator).measure},
+
+	approved:      {2, func(g *generator, _ *meter) { g.approve(g.period(g.moment())) }},
+	moduleSuspend: {2, onModule(moduleSuspend)},
+	moduleResume:  {6, onModule(moduleResume)},
+	withdraw:      {1, onModule(withdraw)},
+	supersede:     {1, onModule(supersede)},
+
+	registration:   {1, func(g *generator, _ *meter) { g.install() }},
+	parameters:     {8, (*generator).change},
+	suspend:        {6, onMeter(suspend)},
+	resume:         {12, onMeter(resume)},
+	decommission:   {2, onMeter(decommission)},
+	sealBroken:     {5, func(g *generator, m *meter) { g.status(m, sealBroken, g.Int64N(2)*g.moment(), span{}) }},
+	keyCompromised: {2, func(g *generator, m *meter) { g.status(m, keyCompromised, 0, span{}) }},
+	verified:       {8, func(g *generator, m *meter) { g.status(m, verified, 0, g.period(g.moment())) }},
+	resealed:       {14, (*generator).reseal},
+	correction:     {26, (*generator).correct},
+	doubt:          {12, (*generator).doubt},
+	table:          {2, func(g *generator, _ *meter) { g.table(3000 + 1000*g.Int64N(5)) }},
+
+	"CanaryCommitment": {6, func(g *generator, m *meter) {
+		g.open = append(g.open, g.commit(m, g.record(m, g.IntN(5), g.now()), g.IntN(4) == 0))
+		if g.IntN(3) > 0 {
+			g.measure(m)
+		}
+	}},
+	reveal: {10, func(g *generator, _ *meter) {
+		if len(g.open) > 0 {
+			g.reveal(g.open[0])
+			g.open = g.open[1:]
+		}
+	}},
+
+	// The model ignores the remaining kinds, so they must not change any answer.
+	"MeterKeyRollover": {1, func(g *generator, m *meter) {
+		key := statetest.Key(fmt.Sprint(g.Uint64()))
+		leaf := g.Sign(&recordv1.MeterKeyRollover{Header: g.Header(record.SubjectMeter(m.ID)), MeterId: m.ID,
+			Key: statetest.Tagged(signature.Ed25519ZIP215, key), FirstCounter: m.Counter}, statetest.Body(), m.Key)
+		if g.enact(&statement{kind: "MeterKeyRollover", meter: m.ID}, leaf, "meter rollover "+m.ID) != nil {
+			m.Key = key
+		}
+	}},
+	"NetworkConfig": {2, func(g *generator, _ *meter) {
+		next := proto.CloneOf(g.Config)
+		next.Header, next.RecordVersion = g.Header(record.SubjectNetwork), state.RecordVersion
+		g.enact(&statement{kind: "NetworkConfig"}, g.Sign(next, root()),
+			fmt.Sprint("network change draft --record-version ", state.RecordVersion))
+	}},
+	"NodeRegistration": {1, func(g *generator, _ *meter) {
+		node := g.Gateway
+		node.ID, node.Key = "spare", statetest.Key("spare")
+		g.enact(&statement{kind: "NodeRegistration"}, g.Sign(g.Registration(node, 1, digest.Zero), root(), node.Key),
+			"node draft spare")
+	}},
+	"NodeRevocation": {3, func(g *generator, _ *meter) {
+		m := &recordv1.NodeRevocation{Header: g.Header(record.SubjectNode("spare")), NodeId: "spare"}
+		g.enact(&statement{kind: "NodeRevocation"}, g.Sign(m, root()), "node revoke spare")
+	}},
+	"EvidenceErasure": {1, func(g *generator, _ *meter) {
+		g.enact(&statement{kind: "EvidenceErasure"}, g.erasure(), "evidence erase")
+	}},
+	"RawVectorExpiry": {1, func(g *generator, _ *meter) {
+		g.enact(&statement{kind: "RawVectorExpiry"}, g.Expiry(1, statetest.OrganisationID(0)), "raw expire")
+	}},
+}
+
+// statementKinds returns the kinds of statement in the protobuf descriptors: each message with a statement header,
+// once for each of its actions. An approval is JSON, so it has no descriptor.
+func statementKinds() []string {
+	kinds, messages := []string{approved}, recordv1.File_lacre_record_v1_statement_proto.Messages()
+	for i := range messages.Len() {
+		name, fields := string(messages.Get(i).Name()), messages.Get(i).Fields()
+		header, action := fields.ByName("header"), fields.ByName("action")
+		switch {
+		case header == nil || header.Message() == nil:
+		case action == nil:
+			kinds = append(kinds, name)
+		default:
+			for values, j := action.Enum().Values(), 1; j < values.Len(); j++ {
+				_, word, _ := strings.Cut(string(values.Get(j).Name()), "_ACTION_")
+				kinds = append(kinds, name+" "+word)
+			}
+		}
+	}
+	return kinds
+}
+
+func TestEveryKindOfStatementIsGenerated(t *testing.T) {
+	for _, kind := range statementKinds() {
+		if actions[kind].try == nil {
+			t.Errorf("no action generates %s: add one, and teach the model what the statement does", kind)
+		}
+	}
+}
+
+// newGenerator installs the first meters, and lets the first one measure.
+func newGenerator(w *world, seed uint64) *generator {
+	g := &generator{world: w, Rand: rand.New(rand.NewPCG(seed, 0))}
+	// Most histories use only some of the actions, so that one grave statement does not hide the effect of all others.
+	share := 1 + g.IntN(4)
+	for _, kind := range slices.Sorted(maps.Keys(actions)) {
+		if g.IntN(4) < share || slices.Contains([]string{"measurement", resume, moduleResume, resealed, reveal}, kind) {
+			g.menu = append(g.menu, slices.Repeat([]string{kind}, actions[kind].weight)...)
+		}
+	}
+	for range 1 + g.IntN(4)/3 {
+		g.install()
+	}
+	w.measure(w.meters[0], w.record(w.meters[0], g.IntN(4), w.now()), w.now())
+	return g
+}
+
+// step performs the action that a number selects. What it does depends only on that number and on the world, so that
+// the remaining steps keep their meaning when a failing history is shortened.
+func (g *generator) step(seed, number uint64) {
+	g.Rand = rand.New(rand.NewPCG(seed, number))
+	g.wait(g.Int64N(4))
+	actions[g.menu[g.IntN(len(g.menu))]].try(g, g.meters[g.IntN(3)/2*g.IntN(len(g.meters))])
+}
+
+// moment returns a time near the present, or at or beside a time that was named recently.
+func (g *generator) moment() int64 {
+	at := g.now() + (2-g.Int64N(14))*minute
+	if n := len(g.times); n > 0 && g.IntN(2) == 0 {
+		at = (g.times[n-1-g.IntN(min(n, 6))]+1)/minute*minute + g.Int64N(3) - 1
+	}
+	g.times = append(g.times, at)
+	return at
+}
+
+// period returns a span that begins at the given time or at a recent one, and that usually has no end in sight.
+func (g *generator) period(from int64) span {
+	if g.IntN(4) == 0 {
+		from = g.moment()
+	}
+	if until := g.moment(); g.IntN(3) == 0 && until != from {
+		return span{min(from, until), max(from, until)}
+	}
+	return span{from, forever}
+}
+
+func (g *generator) site() string { return []string{"km 7", "km 7", "km 70"}[g.IntN(3)] }
+
+func (g *generator) install() {
+	valid := span{founded - 60*minute, forever}
+	if g.IntN(4) == 0 {
+		valid = span{g.now() - g.Int64N(8)*minute, g.now() + (1+g.Int64N(20))*minute}
+	}
+	g.register(fmt.Sprint("m-", len(g.meters)+1), g.site(), valid)
+}
+
+// recent returns one of a meter's statements for which the filter is true, or nil. It prefers the newest ones.
+func (g *generator) recent(m *meter, filter func(*statement) bool) (found *statement) {
+	for _, s := range slices.Backward(g.history) {
+		if s.meter == m.ID && filter(s) {
+			if found = s; g.IntN(2) == 0 {
+				break
+			}
+		}
+	}
+	return found
+}
+
+func (g *generator) measure(m *meter) {
+	if len(m.held) > 0 && g.IntN(2) == 0 { // it fills a gap, after newer captures and statements
+		g.wait(g.Int64N(2) * lateness / minute)
+		g.deliver(m.held[0])
+		m.held = m.held[1:]
+		return
+	}
+	at := g.now()
+	if g.IntN(2) == 0 {
+		at = min(at, g.moment())
+	}
+	r := m.next
+	if r == nil || g.IntN(5) == 0 { // a real measurement may take the counter of a canary
+		r = g.record(m, g.IntN(9)/2, at)
+	}
+	if g.wait(max(0, r.period.until-g.now()) / minute); r.period != (span{}) {
+		g.times = append(g.times, r.period.from, r.period.from+minute, r.period.until)
+	}
+	if g.times = append(g.times, at); g.IntN(8) > 0 {
+		g.world.measure(m, r, at)
+		return
+	}
+	s := g.capture(m, r, at)
+	m.advance(s)
+	m.held = append(m.held, s)
+}
+
+func onModule(kind string) func(*generator, *meter) {
+	return func(g *generator, _ *meter) {
+		word := strings.TrimPrefix(kind, "AlgorithmStatus ")
+		m := &recordv1.AlgorithmStatus{Header: g.Header(record.SubjectAlgorithm(g.Algorithm)),
+			Algorithm: g.Algorithm.Bytes(),
+			Action:    recordv1.AlgorithmAction(recordv1.AlgorithmAction_value["ALGORITHM_ACTION_"+word])}
+		if kind != withdraw {
+			m.EffectiveAtUnixNano = g.moment()
+		}
+		if kind == supersede {
+			m.Successor = successor.Bytes()
+		}
+		g.state(&statement{kind: kind, at: m.EffectiveAtUnixNano}, m, "approval status %s MODULE --at %s",
+			strings.ToLower(word), moment(m.EffectiveAtUnixNano))
+	}
+}
+
+func onMeter(kind string) func(*generator, *meter) {
+	return func(g *generator, m *meter) {
+		// The ledger finds the suspension that a correction refers to by its time, so the times must differ.
+		at := g.moment()
+		if g.newest(func(s *statement) bool { return s.meter == m.ID && s.kind == kind && s.at == at }) == nil {
+			g.status(m, kind, at, span{})
+		}
+	}
+}
+
+func (g *generator) change(m *meter) {
+	at := max(g.moment(), (m.captured+1)/minute*minute+minute)
+	g.world.change(m, statement{at: at, values: g.settings(g.Int64N(3)), site: g.site(), other: g.IntN(16) == 0})
+}
+
+func (g *generator) reseal(m *meter) {
+	key := statetest.Key(fmt.Sprint(g.Uint64()))
+	s := &statement{kind: resealed, meter: m.ID, valid: g.period(g.now()), newKey: g.IntN(2) == 0}
+	message := g.Reverification(m.ID, nil)
+	if s.newKey {
+		message = g.Reverification(m.ID, key)
+	}
+	message.Verification = certificate(s.valid)
+	if g.state(s, message, "meter status resealed %s %v --new=%t", m.ID, s.valid, s.newKey) == nil || !s.newKey {
+		return
+	}
+	if m.Key, m.held, m.Counter, m.Previous = key, nil, message.GetFirstCounter(), digest.Zero; m.Counter > 1 {
+		chain, err := state.GetMeterChain(g.Store, m.ID)
+		g.must(err)
+		m.Previous = digest.Digest(chain.GetNewestSample())
+	}
+}
+
+func (g *generator) correct(m *meter) {
+	hasParameters := func(s *statement) bool { return s.values != nil }
+	switch choice := g.IntN(8); {
+	case choice < 4:
+		wrong := g.recent(m, hasParameters)
+		if last := g.recent(m, func(s *statement) bool { return s.right != nil }); last != nil && g.IntN(2) == 0 {
+			wrong = last.right
+		}
+		if choice < 3 { // as the manual says, first record the right parameters
+			g.change(m)
+		}
+		if right := g.recent(m, func(s *statement) bool { return s.kind == parameters && s != wrong }); right != nil {
+			g.world.correct(wrong, right, span{})
+		}
+	case choice < 6:
+		wrong := g.recent(m, func(s *statement) bool { return s.kind != correction && s.valid != span{} })
+		g.world.correct(wrong, nil, g.period(wrong.valid.from))
+	default:
+		g.world.correct(g.recent(m, func(s *statement) bool { return strings.HasPrefix(s.kind, "Meter") }), nil, span{})
+	}
+}
+
+func (g *generator) doubt(m *meter) {
+	id, about := m.ID, (*statement)(nil)
+	switch g.IntN(5) {
+	case 0:
+		id = ""
+	case 1, 2, 3:
+		about = g.recent(m, func(s *statement) bool {
+			return s.kind != correction && (s.values != nil || s.valid != span{})
+		})
+	}
+	times := []int64{g.moment(), g.moment(), g.moment(), forever}
+	slices.Sort(times)
+	g.world.doubt(id, about, [][]span{nil, {{times[0], times[1]}}, {{times[1], times[2]}}, {{times[0], forever}},
+		{{times[0], times[1]}, {times[2], forever}}}[g.IntN(5)]...)
+}
+
+// erasure returns a statement that concerns no meter, and that the ledger always accepts.
+func (w *world) erasure() []byte {
+	return w.Erasure(digest.Plain(fmt.Append(nil, len(w.Store.Leaves))), statetest.OrganisationID(0))
+}

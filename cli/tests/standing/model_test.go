@@ -1,0 +1,370 @@
+// Package standing compares everything that says whether a value may be used with a model of that decision.
+//
+// The model is in this file. It keeps the whole history in a slice and scans it, and it calls no product code except
+// the measuring modules. Read it as the definition of the rules in docs/reference/receipts.md. The generator in
+// generator_test.go writes the histories. docs/testing.md explains how to run more of them.
+package standing
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Statements and periods name whole minutes, or a nanosecond before or after one.
+const minute = int64(time.Minute)
+
+// The kinds of statement that the model distinguishes. Each is the name of a message and of its action.
+const (
+	approved       = "Approval"
+	moduleSuspend  = "AlgorithmStatus SUSPEND"
+	moduleResume   = "AlgorithmStatus RESUME"
+	withdraw       = "AlgorithmStatus WITHDRAW"
+	supersede      = "AlgorithmStatus SUPERSEDE"
+	registration   = "MeterRegistration"
+	parameters     = "MeterParameters"
+	suspend        = "MeterStatus SUSPEND"
+	resume         = "MeterStatus RESUME"
+	sealBroken     = "MeterStatus SEAL_BROKEN"
+	keyCompromised = "MeterStatus KEY_COMPROMISED"
+	verified       = "MeterStatus VERIFIED"
+	decommission   = "MeterStatus DECOMMISSION"
+	resealed       = "MeterReverification"
+	correction     = "Correction"
+	doubt          = "Doubt"
+	table          = "NationalTable"
+	reveal         = "CanaryReveal"
+)
+
+// A span is a half-open range of times.
+type span struct{ from, until int64 }
+
+func (s span) has(at int64) bool { return s.from <= at && at < s.until }
+
+// A statement is one that the ledger accepted. Only the fields of its kind are set.
+type statement struct {
+	kind  string
+	index uint64
+	meter string // empty for a statement about the module
+
+	at     int64      // when it takes effect, or when a seal was last seen intact
+	valid  span       // of a verification or an approval
+	values []int64    // parameters
+	other  bool       // the parameters name another module
+	site   string     // where the parameters place the meter
+	newKey bool       // a re-verification replaces the key
+	about  *statement // the statement that is corrected or doubted
+	right  *statement // the parameters that a correction names
+	spans  []span     // in doubt
+	deduct int64      // a table's permissible error
+	tests  []signal   // revealed
+}
+
+// A signal identifies what a meter sent, or what a canary test expects it to send.
+type signal struct {
+	meter   string
+	counter uint64
+	raw     [32]byte
+}
+
+// A measurement is one that the ledger accepted.
+type measurement struct {
+	signal
+	index      uint64
+	captured   int64
+	recorded   int64 // the time of its block
+	period     span  // empty if the measurement covers only its capture time
+	unusable   bool  // it has a period, but its times cannot be relied on
+	late       bool
+	parameters *statement
+	// run returns the module's value with the given parameters, and false if the module refuses.
+	run func(values []int64) (int64, bool)
+}
+
+// A history is the statements of a ledger, in order.
+type history []*statement
+
+// upTo returns the statements before a record.
+func (h history) upTo(index uint64) history {
+	n := 0
+	for n < len(h) && h[n].index < index {
+		n++
+	}
+	return h[:n]
+}
+
+// counts reports whether no correction says that s should not have been made.
+func (h history) counts(s *statement) bool {
+	return s.kind == registration || !slices.ContainsFunc(h, func(c *statement) bool {
+		return c.kind == correction && c.about == s && c.right == nil && c.valid == span{}
+	})
+}
+
+// any reports whether a statement of a kind counts and has taken effect at a time.
+func (h history) any(kind, meter string, at int64) bool {
+	return slices.ContainsFunc(h, func(s *statement) bool {
+		return s.kind == kind && s.meter == meter && s.at <= at && h.counts(s)
+	})
+}
+
+// suspended reports whether a suspension has begun at a time, and has not ended. A resumption ends the suspension
+// that was the newest when it was stated.
+func (h history) suspended(begins, ends, meter string, at int64) bool {
+	open := map[*statement]bool{}
+	for i, s := range h {
+		switch {
+		case s.meter != meter || s.at > at || !h.counts(s):
+		case s.kind == begins:
+			open[s] = true
+		case s.kind == ends:
+			for _, b := range slices.Backward(h[:i]) {
+				if b.kind == begins && b.meter == meter && h[:i].counts(b) {
+					delete(open, b)
+					break
+				}
+			}
+		}
+	}
+	return len(open) > 0
+}
+
+// verification returns the statement whose certificate covers a meter at a time, or nil. A certificate ends where a
+// later one begins. It stays ended if the later one is removed or postponed, until it is stated again.
+func (h history) verification(meter string, at int64) (covering *statement) {
+	var given []*statement
+	valid, ended := map[*statement]span{}, map[*statement]bool{}
+	for _, s := range h {
+		switch {
+		case s.meter != meter:
+			continue
+		case s.kind != correction && s.valid != span{}:
+			given, valid[s] = append(given, s), s.valid
+		case s.kind == correction && s.valid != span{}:
+			valid[s.about], ended[s.about] = s.valid, false
+		case s.kind == correction && s.about.kind == verified:
+			given = slices.DeleteFunc(given, func(g *statement) bool { return g == s.about })
+		}
+		for i, g := range given {
+			for _, later := range given[i+1:] {
+				ended[g] = ended[g] || valid[later].from <= at
+			}
+		}
+	}
+	for _, g := range given {
+		if valid[g].has(at) && !ended[g] {
+			covering = g
+		}
+	}
+	return covering
+}
+
+// newest returns the last statement for which the filter is true, or nil.
+func (h history) newest(filter func(*statement) bool) *statement {
+	for _, s := range slices.Backward(h) {
+		if filter(s) {
+			return s
+		}
+	}
+	return nil
+}
+
+// since returns the statement since which a condition has been true without interruption, or nil if it is false.
+func (h history) since(condition func(history) bool) (s *statement) {
+	for n := len(h); n > 0 && condition(h[:n]); n-- {
+		s = h[n-1]
+	}
+	return s
+}
+
+// instants returns a measurement's capture time, and the times in its period at which anything can change.
+func (m *measurement) instants() []int64 {
+	list := []int64{m.captured}
+	for at := m.period.from - m.period.from%minute; at <= m.period.until; at += minute {
+		for _, near := range []int64{at - 1, at, at + 1, at + 2} {
+			if m.period.has(near) {
+				list = append(list, near)
+			}
+		}
+	}
+	return list
+}
+
+// reasons gives the name of the objection that each kind of statement raises by changing a meter or a module.
+var reasons = map[string]string{
+	registration: "meterUnverified", suspend: "meterSuspended", decommission: "meterDecommissioned",
+	verified: "verificationReplaced", resealed: "verificationReplaced", correction: "meterCorrected",
+	approved: "moduleValidityChanged", moduleSuspend: "moduleSuspended", withdraw: "moduleWithdrawn",
+	supersede: "moduleSuperseded",
+}
+
+// contesting returns the statements that contest a measurement, with their reasons. right is the statement that has
+// its correct parameters.
+func (h history) contesting(m *measurement, right *statement) map[*statement]string {
+	found, id := map[*statement]string{}, m.meter
+	blame := func(condition func(history) bool) {
+		if s := h.since(condition); s != nil {
+			found[s] = reasons[s.kind]
+		}
+	}
+	// The approval is judged at the capture time.
+	blame(func(h history) bool { return h.any(withdraw, "", m.captured) })
+	blame(func(h history) bool { return h.any(supersede, "", m.captured) })
+	blame(func(h history) bool { return h.suspended(moduleSuspend, moduleResume, "", m.captured) })
+	blame(func(h history) bool {
+		return !h.newest(func(s *statement) bool { return s.kind == approved }).valid.has(m.captured)
+	})
+	// The meter and the doubts are judged over the whole period.
+	for _, at := range m.instants() {
+		blame(func(h history) bool { return h.any(decommission, id, at) })
+		blame(func(h history) bool { return h.suspended(suspend, resume, id, at) })
+		blame(func(h history) bool { return h.any(registration, id, at) && h.verification(id, at) == nil })
+		for _, s := range h {
+			if s.kind == sealBroken && s.meter == id && h.counts(s) && h.broken(s, m, at) {
+				found[s] = "meterSealBroken"
+			}
+			if reason := h.doubts(s, m, right, at); reason != "" {
+				found[s] = reason
+			}
+		}
+	}
+	// The first report of a compromised key contests the measurement, unless the key was replaced before the report.
+	for _, s := range h {
+		if s.meter == id && s.index > m.index && (s.kind == keyCompromised || s.newKey) {
+			if s.kind == keyCompromised {
+				found[s] = "meterKeyCompromised"
+			}
+			break
+		}
+	}
+	return found
+}
+
+// broken reports whether the report of a broken seal concerns one instant of a measurement.
+func (h history) broken(report *statement, m *measurement, at int64) bool {
+	var before, after *statement // the re-verifications around the report
+	for _, s := range h {
+		if s.kind == resealed && s.meter == m.meter && s.index < report.index {
+			before = s
+		} else if s.kind == resealed && s.meter == m.meter && after == nil {
+			after = s
+		}
+	}
+	if m.index > report.index { // it was signed under a new seal, but its period may have begun under the broken one
+		if !m.period.has(at) || at >= after.valid.from {
+			return false
+		}
+		return report.at != 0 && at > report.at || report.at == 0 && (before == nil || at >= before.valid.from)
+	}
+	return report.at != 0 && at > report.at || report.at == 0 && (before == nil || m.index > before.index)
+}
+
+// doubts returns the reason if s is a doubt in force about one instant of a measurement.
+func (h history) doubts(s *statement, m *measurement, right *statement, at int64) string {
+	if s.kind != doubt || !slices.ContainsFunc(s.spans, func(doubted span) bool { return doubted.has(at) }) ||
+		s != h.newest(func(d *statement) bool { return d.kind == doubt && d.meter == s.meter && d.about == s.about }) {
+		return ""
+	}
+	switch {
+	case s.meter == "":
+		return "moduleDoubted"
+	case s.meter != m.meter:
+		return ""
+	case s.about == nil:
+		return "meterDoubted"
+	case s.about == m.parameters || s.about == right:
+		return "parametersDoubted"
+	case s.about == h.verification(m.meter, at) || s.about == h.upTo(m.index).verification(m.meter, at):
+		return "verificationDoubted"
+	}
+	return ""
+}
+
+// rightParameters returns the statement that has a measurement's correct parameters, and the corrections that lead to
+// it. The statement is nil if the parameters were declared wrong, and their replacement was then withdrawn.
+func (h history) rightParameters(m *measurement) (right *statement, corrections []*statement) {
+	right = m.parameters
+	for _, c := range h {
+		if c.kind == correction && right != nil && c.about == right && c.right == nil && right.kind == parameters {
+			right, corrections = nil, append(corrections, c)
+		} else if c.kind == correction && c.right != nil && (c.about == m.parameters || c.about == right) {
+			right, corrections = c.right, append(corrections, c)
+		}
+	}
+	return right, corrections
+}
+
+// An answer is what the model or a surface says about a measurement.
+type answer struct {
+	outcome    string
+	objections []string // REASON@RECORD, sorted
+	caveats    []string // those that depend on statements or on the period, sorted
+	use        string   // none, certified or recalculated
+	value      int64    // the value to use, or 0
+	considered int64    // 0 if there is none
+	site       string
+}
+
+// judge returns the answer about a measurement. tabled reports whether the national table applies to its meter.
+func (h history) judge(m *measurement, tabled bool) answer {
+	a := answer{use: "none", site: m.parameters.site}
+	object := func(reason string, s *statement) {
+		a.objections = append(a.objections, fmt.Sprint(reason, "@", s.index))
+	}
+	right, corrections := h.rightParameters(m)
+	if right != nil {
+		a.site = right.site
+	}
+	corrected := right == nil || right.other || !slices.Equal(right.values, m.parameters.values)
+	if corrected {
+		for _, c := range corrections {
+			object("parametersCorrected", c)
+		}
+	}
+	contesting := h.contesting(m, right)
+	for s, reason := range contesting {
+		object(reason, s)
+	}
+	canary := false
+	for _, s := range h {
+		if slices.Contains(s.tests, m.signal) {
+			canary = true
+			object("canaryRevealed", s)
+		}
+	}
+	slices.Sort(a.objections)
+
+	if m.unusable {
+		a.caveats = append(a.caveats, "periodUnknown")
+	}
+	if !corrected && len(corrections) > 0 || slices.ContainsFunc(h, func(c *statement) bool {
+		return c.kind == correction && c.meter == m.meter && c.about.kind == registration && c.right == nil &&
+			c.valid == span{}
+	}) {
+		a.caveats = append(a.caveats, "registrationCorrected")
+	}
+
+	value, measured := m.run(m.parameters.values)
+	switch {
+	case !measured:
+		a.outcome = "refused"
+	case m.late:
+		a.outcome = "late"
+	case canary:
+		a.outcome = "canary"
+	case len(contesting) > 0:
+		a.outcome = "contested"
+	case !corrected:
+		a.outcome, a.use, a.value = "unchallenged", "certified", value
+	default:
+		if a.outcome = "corrected"; right != nil && !right.other {
+			if value, measured = m.run(right.values); measured {
+				a.use, a.value = "recalculated", value
+			}
+		}
+	}
+	inForce := h.newest(func(s *statement) bool { return s.kind == table && s.at <= m.captured })
+	if a.use != "none" && tabled && inForce != nil {
+		a.considered = (a.value - inForce.deduct) / 1000 * 1000
+	}
+	return a
+}

@@ -1,0 +1,451 @@
+package standing
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"mime/multipart"
+	"net/http"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lacre-metrology/lacre/audit/daily"
+	"github.com/lacre-metrology/lacre/audit/measurements"
+	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/command"
+	"github.com/lacre-metrology/lacre/cli/internal/office"
+	"github.com/lacre-metrology/lacre/core/notice"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/trust"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/testwait"
+	"github.com/lacre-metrology/lacre/platform/follower"
+	"github.com/lacre-metrology/lacre/services/public"
+	page "github.com/lacre-metrology/lacre/services/public/page/answer"
+)
+
+func TestSurfacesAgreeWithTheModel(t *testing.T) {
+	prepare(t)
+	explore(t, 4, func(tb testing.TB, instrument string, version uint32) (*world, func(bool)) {
+		s := serve(tb, instrument, version)
+		return s.world, s.watch()
+	})
+}
+
+// watch returns a function that lets the surfaces with a memory see the ledger so far. With true, that function also
+// compares all other surfaces with the model.
+func (s *served) watch() func(last bool) {
+	job := s.startMirror()
+	return func(last bool) {
+		if job.poll(); !last {
+			s.export()
+			return
+		}
+		job.check()
+		s.lacre("trust update")
+		for _, check := range []func(){s.checkCore, s.checkFiles, s.checkLists, s.checkNotices, s.checkBills,
+			s.checkReport, s.checkSite, s.checkOffice, s.checkDays} {
+			check()
+		}
+	}
+}
+
+// lacre runs a command against the replica, and returns its output. In the command, @ stands for the directory.
+func (s *served) lacre(format string, args ...any) (stdout, stderr string) {
+	s.TB.Helper()
+	line := strings.ReplaceAll(fmt.Sprintf(format, args...), "@", s.dir)
+	if !strings.Contains(line, " get ") {
+		line += " --trust " + s.path("trust")
+	}
+	var out, said strings.Builder
+	words := append(strings.Fields(line), "--server", s.endpoint.Address, "--spki", s.endpoint.SPKI)
+	if code := command.Main(words, strings.NewReader(""), &out, &said); code > base.ExitUndecidable {
+		s.TB.Fatalf("lacre %s: exit code %d: %s", line, code, said.String())
+	}
+	return out.String(), said.String()
+}
+
+// each runs a command with --json, and returns the values that it prints.
+func each[T any](s *served, format string, args ...any) (list []T) {
+	s.TB.Helper()
+	out, said := s.lacre(format+" --json", args...)
+	for d := json.NewDecoder(strings.NewReader(out)); d.More(); {
+		var value T
+		if err := d.Decode(&value); err != nil {
+			s.TB.Fatalf("%s: %v\n%s%s", format, err, out, said)
+		}
+		list = append(list, value)
+	}
+	return list
+}
+
+// one is like each for a command that prints one value.
+func one[T any](s *served, format string, args ...any) T {
+	s.TB.Helper()
+	list := each[T](s, format, args...)
+	if len(list) != 1 {
+		out, said := s.lacre(format, args...)
+		s.TB.Fatalf("%s printed %d values: %s%s", format, len(list), out, said)
+	}
+	return list[0]
+}
+
+func (s *served) want(m *measurement) answer { return s.judge(m, s.tabled()) }
+
+// listed returns the answer of a surface that cannot recalculate, and has no values or site.
+func (a answer) listed() answer {
+	if a.value, a.considered, a.site = 0, 0, ""; a.use == "recalculated" {
+		a.use = "none"
+	}
+	return a
+}
+
+// of returns a meter's measurements, by counter.
+func (s *served) of(meter string) []*measurement {
+	list := slices.DeleteFunc(slices.Clone(s.measurements), func(m *measurement) bool { return m.meter != meter })
+	slices.SortFunc(list, func(a, b *measurement) int { return int(a.counter) - int(b.counter) })
+	return list
+}
+
+// measuring returns the meters that have a measurement.
+func (s *served) measuring() []*meter {
+	return slices.DeleteFunc(slices.Clone(s.meters), func(m *meter) bool { return len(s.of(m.ID)) == 0 })
+}
+
+// all returns all measurements, by meter and counter.
+func (s *served) all() (list []*measurement) {
+	for _, m := range s.measuring() {
+		list = append(list, s.of(m.ID)...)
+	}
+	return list
+}
+
+type verdict struct {
+	Assessment receipt.Assessment
+	Summary    *receipt.Summary
+}
+
+// checkFiles compares "receipt verify" and the report.
+func (s *served) checkFiles() {
+	for _, m := range s.measurements {
+		want, file := s.want(m), fmt.Sprint("@/bundle-", m.index)
+		s.lacre("bundle get %s %d --out %s", m.meter, m.counter, file)
+		got := one[verdict](s, "receipt verify %s", file)
+		s.agree("receipt verify", m, answerOf(&got.Assessment, got.Summary), want)
+
+		report, _ := s.lacre("receipt report %s", file)
+		shown := regexp.MustCompile(`(?s)data-outcome="(\w+)".*?Captured on [^<]* at (km \d+)`).FindStringSubmatch(report)
+		s.agree("receipt report", m, shown[1:], []string{want.outcome, want.site})
+		s.agree("the report's large value", m, strings.Contains(report, `<div class="figures">`), want.use != "none")
+
+		s.must(os.Remove(s.path(file[2:] + ".standing")))
+		got = one[verdict](s, "receipt verify %s --today", file)
+		s.agree("receipt verify --today", m, answerOf(&got.Assessment, got.Summary), want)
+	}
+}
+
+// export appends each meter's measurements to a file, as a nightly job does. It returns the counters that the
+// command warns about.
+func (s *served) export() map[string][]string {
+	stale := map[string][]string{}
+	s.lacre("trust update")
+	for _, m := range s.measuring() {
+		_, said := s.lacre("meter measurements %s --json --out @/%[1]s.json", m.ID)
+		for _, found := range regexp.MustCompile(`\((\d+) in all\)`).FindAllStringSubmatch(said, -1) {
+			stale[m.ID] = append(stale[m.ID], found[1])
+		}
+	}
+	return stale
+}
+
+// checkLists compares "meter measurements", "affected" and the replica's own list.
+func (s *served) checkLists() {
+	stale := s.export()
+	for _, meter := range s.measuring() {
+		rows, own := each[measurements.Row](s, "meter measurements %s", meter.ID), s.of(meter.ID)
+		values, err := s.client.ListMeasuredValues(s.ctx, &ledgerv1.ListMeasuredValuesRequest{MeterId: meter.ID})
+		s.must(err)
+		s.agree("rows", nil, []int{len(rows), len(values.GetMeasurements())}, []int{len(own), len(own)})
+		for i, m := range own {
+			s.agree("meter measurements", m, answerOf(&rows[i].Assessment, nil), s.want(m).listed())
+			s.agree("ListMeasuredValues", m, values.GetMeasurements()[i].GetAgainst(), rows[i].Against)
+		}
+		var warned, outdated int64
+		for _, n := range stale[meter.ID] {
+			warned += number(n)
+		}
+		for line := range bytes.Lines(s.read(meter.ID + ".json")) {
+			var row measurements.Row
+			s.must(json.Unmarshal(line, &row))
+			m := own[slices.IndexFunc(own, func(m *measurement) bool { return m.counter == row.Counter })]
+			if row.Assessment.Use == receipt.CertifiedValue && s.want(m).use != "certified" {
+				outdated++
+			}
+		}
+		s.agree("rows of an earlier export that are outdated", nil, warned, outdated)
+	}
+	type row struct {
+		Assessment *receipt.Assessment
+		Site       string
+	}
+	rows := each[row](s, "affected --module %s", s.instrument.Name)
+	rows = slices.DeleteFunc(rows, func(r row) bool { return r.Assessment == nil })
+	s.agree("rows of affected", nil, len(rows), len(s.measurements))
+	for i, m := range s.all() {
+		s.agree("affected", m, answerOf(rows[i].Assessment, nil), s.want(m).listed())
+		s.agree("the site in affected", m, rows[i].Site, s.want(m).site)
+	}
+}
+
+type noticeRow struct{ Status, Measured, Considered, Site string }
+
+func (s *served) notices(flags string, list ...*measurement) []noticeRow {
+	var lines []byte
+	for _, m := range list {
+		lines = fmt.Appendf(lines, "%s,%d\n", m.meter, m.counter)
+	}
+	return each[noticeRow](s, "notice %s --url https://radar.example --out @/notices --stale 36500d %s",
+		s.write("list.csv", lines), flags)
+}
+
+func (s *served) checkNotices() {
+	rows := s.notices("", s.measurements...)
+	for i, m := range s.measurements {
+		r, a := rows[i], s.want(m)
+		want := []any{"withheld", 0, 0, ""}
+		if a.outcome == "unchallenged" {
+			want = []any{"ready", a.value, a.considered, a.site}
+		}
+		s.agree("notice", m, []any{r.Status, number(r.Measured), number(r.Considered), r.Site}, want)
+	}
+}
+
+type bill struct {
+	Meter      string
+	Registers  []struct{ Difference string }
+	Assessment receipt.Assessment
+	Against    []string
+	Challenged []struct {
+		FirstCounter, LastCounter uint64
+		Outcome                   string
+		Amounts                   []struct{ Text string }
+	}
+}
+
+// checkBills compares a bill's sum, its outcome and the energy that it lists as contested or corrected.
+func (s *served) checkBills() {
+	if s.tabled() {
+		return
+	}
+	period := span{founded, s.now() + 60*minute}
+	var all []bill
+	if config, _ := state.GetConfig(s.Store); s.instrument.Intervals &&
+		config.CommitsToRegister(s.Store.Head().Height) {
+		all = each[bill](s, "meter bill --all %v", period)
+	}
+	for _, meter := range s.measuring() {
+		energy, worst := map[string]int64{}, ""
+		for _, m := range s.of(meter.ID) {
+			if a := s.want(m); slices.Contains([]string{"unchallenged", "corrected", "contested"}, a.outcome) {
+				value, _ := m.run(m.parameters.values)
+				if energy[a.outcome] += value; worst == "" || a.outcome < worst {
+					worst = a.outcome // the alphabet happens to give the order of precedence
+				}
+			}
+		}
+		if worst == "" {
+			continue
+		}
+		bills := slices.DeleteFunc(slices.Clone(all), func(b bill) bool { return b.Meter != meter.ID })
+		for _, b := range append(bills, one[bill](s, "meter bill %s %v", meter.ID, period)) {
+			got := map[string]int64{"unchallenged": number(b.Registers[0].Difference)}
+			for _, c := range b.Challenged {
+				got[c.Outcome] += number(c.Amounts[0].Text)
+				got["unchallenged"] -= number(c.Amounts[0].Text)
+			}
+			maps.DeleteFunc(got, func(_ string, amount int64) bool { return amount == 0 })
+			s.agree("the bill of "+meter.ID, nil, []any{b.Assessment.Outcome, len(b.Against) > 0},
+				[]any{worst, worst != "unchallenged"})
+			s.agree("the energy in the bill of "+meter.ID, nil, got, energy)
+		}
+	}
+}
+
+// checkReport compares "audit report", after a replay and for a period.
+func (s *served) checkReport() {
+	for _, from := range []int64{0, founded + 12*minute} {
+		flags, want := "", map[string]int{}
+		if from > 0 {
+			flags = "--from " + moment(from)
+		}
+		for _, m := range s.measurements {
+			if m.recorded >= from {
+				want[s.want(m).outcome]++
+			}
+		}
+		if from <= s.now() {
+			s.agree("audit report "+flags, nil, one[struct{ Outcomes map[string]int }](s, "audit report %s", flags).Outcomes,
+				want)
+		}
+	}
+}
+
+// checkDays closes the first day, and compares its file of assessments. It must be the last check.
+func (s *served) checkDays() {
+	s.wait(2 * 24 * 60)
+	s.tick()
+	s.lacre("daily write @/days")
+	file, err := daily.Open(os.DirFS(s.path("days"))).Assessments(moment(founded)[:10])
+	s.must(err)
+	for _, m := range s.measurements {
+		var got []string
+		for _, r := range file.Ranges {
+			from, _ := time.Parse(time.RFC3339Nano, r.From)
+			until, _ := time.Parse(time.RFC3339Nano, r.Until)
+			if r.Meter == m.meter && (span{from.UnixNano(), until.UnixNano()}).has(m.captured) {
+				var reasons []string
+				for _, reason := range r.Reasons {
+					reasons = append(reasons, fmt.Sprint(reason.ID, "@", reason.Record))
+				}
+				slices.Sort(reasons)
+				got = append(got, fmt.Sprint(r.Outcome, reasons))
+			}
+		}
+		// A range of times cannot tell apart measurements that were captured together, or delivered out of order.
+		ambiguous := slices.ContainsFunc(s.of(m.meter), func(other *measurement) bool {
+			return other != m && (other.captured == m.captured || other.index < m.index != (other.counter < m.counter))
+		})
+		switch want := s.want(m); {
+		case want.outcome == "refused" || want.outcome == "late" || want.outcome == "unchallenged" && ambiguous:
+		case want.outcome == "unchallenged":
+			s.agree("daily assessments", m, got, []string{})
+		case !ambiguous || !slices.Contains(got, fmt.Sprint(want.outcome, want.objections)):
+			s.agree("daily assessments", m, got, []string{fmt.Sprint(want.outcome, want.objections)})
+		}
+	}
+	s.agree("daily check", nil, one[struct{ Different []string }](s, "daily check @/days").Different, []string{})
+}
+
+// call sends an HTTP request, and returns the body of the response.
+func (s *served) call(method, url, contentType string, body []byte) (content []byte, err error) {
+	request, err := http.NewRequestWithContext(s.ctx, method, url, bytes.NewReader(body))
+	s.must(err)
+	request.Close = true
+	request.Header.Set("Sec-Fetch-Site", "same-origin")
+	if body != nil {
+		request.Header.Set("Origin", "http://"+request.Host)
+		request.Header.Set("Content-Type", contentType)
+	}
+	response, err := http.DefaultClient.Do(request)
+	s.must(err)
+	defer response.Body.Close()
+	content, err = io.ReadAll(response.Body)
+	s.must(err)
+	return content, testwait.Want(response.StatusCode == http.StatusOK, "%s: %s: %s", url, response.Status, content)
+}
+
+// startSite runs the web site, and returns a function that calls its API.
+func (s *served) startSite() func(path, body string, answer any) {
+	c := public.Config{Server: public.Server{Listen: "127.0.0.1:0"},
+		Ledger: follower.Config{NetworkID: s.ID.String(), Replicas: []follower.Endpoint{s.endpoint}}}
+	site, err := public.New(c, quiet)
+	s.must(err)
+	s.background(site.Run)
+	return func(path, body string, answer any) {
+		method, content := http.MethodGet, []byte(nil)
+		if body != "" {
+			method, content = http.MethodPost, []byte(body)
+		}
+		testwait.Until(s.TB, path, func() error { // the site limits the rate of its visitors
+			response, err := s.call(method, "http://"+site.Addr().String()+path, "application/json", content)
+			if err != nil {
+				return err
+			}
+			return testwait.Final(json.Unmarshal(response, answer))
+		})
+	}
+}
+
+// checkPage verifies files as the check page does when it compares them with today's ledger.
+func (s *served) checkPage(ask func(path, body string, answer any), file, standing, register []byte) page.Answer {
+	sizes, err := json.Marshal(page.Files("file", file, standing, register, s.read("trust"), s).Sizes)
+	s.must(err)
+	var current json.RawMessage
+	ask("/api/current", fmt.Sprintf(`{"sizes": %s}`, sizes), &current)
+	return page.Today("file", file, standing, register, s.read("trust"), current, s)
+}
+
+// checkSite compares the check page's verifier, and the periods on a meter's page.
+func (s *served) checkSite() {
+	ask := s.startSite()
+	for _, m := range s.measurements {
+		parsed, err := receipt.ParseMeasurement(s.Store.Leaves[m.index])
+		s.must(err)
+		code := notice.Code{MeterID: m.meter, Counter: m.counter, Check: notice.CheckOf(parsed.Message.GetSignature())}
+		var files struct{ Bundle, Register []byte }
+		ask("/api/bundle", fmt.Sprintf(`{"code": %q, "register": true}`, code), &files)
+		got, want := s.checkPage(ask, files.Bundle, nil, files.Register), s.want(m)
+		s.agree("check page", m, answerOf(got.Assessment, got.Summary), want)
+
+		// A meter's page is about times, not records. It assumes a real measurement that was delivered at once.
+		if m.recorded != m.captured || m.period != (span{}) || want.outcome == "refused" || want.outcome == "canary" ||
+			s.newest(func(st *statement) bool { return s.stated[st].BlockTimeUnixNano == m.captured }) != nil {
+			continue
+		}
+		var meter struct {
+			Periods []struct{ Assessment receipt.Assessment }
+		}
+		testwait.Until(s.TB, "the site to catch up", func() error {
+			ask(fmt.Sprintf("/api/meters/%s?at=%s", m.meter, moment(m.captured)), "", &meter)
+			asOf, _ := time.Parse(time.RFC3339Nano, meter.Periods[0].Assessment.AsOf)
+			return testwait.Want(asOf.IsZero() || asOf.UnixNano() == s.Store.Head().BlockTimeUnixNano, "as of %v", asOf)
+		})
+		s.agree("meter page", m, answerOf(&meter.Periods[0].Assessment, nil).objections, want.objections)
+	}
+}
+
+// checkOffice compares the office's table of affected measurements.
+func (s *served) checkOffice() {
+	target, flags := new(base.Target), new(cobra.Command)
+	target.Flags(flags)
+	s.must(flags.ParseFlags([]string{"--server", s.endpoint.Address, "--spki", s.endpoint.SPKI}))
+	o, err := office.Listen(s.ctx, "", office.Config{Desk: *target.Desk(nil), Inbox: s.path("inbox"),
+		Trust: func(context.Context) (*trust.Bundle, error) { return trust.Parse(s.read("trust")) }})
+	s.must(err)
+	s.background(o.Serve)
+	entry, err := s.call(http.MethodGet, o.Link(), "", nil)
+	s.must(err)
+	home := regexp.MustCompile(`http://[^/]+`).FindString(o.Link()) +
+		string(regexp.MustCompile(`class="brand" href="([^"]+)"`).FindSubmatch(entry)[1])
+	form, err := s.call(http.MethodGet, home+"form/suspend", "", nil)
+	s.must(err)
+	terms := map[string]string{"No objection": "unchallenged", "Test signal": "canary"}
+	for _, meter := range s.measuring() {
+		var body bytes.Buffer
+		fields := multipart.NewWriter(&body)
+		s.must(fields.WriteField("csrf", string(regexp.MustCompile(`name="csrf" value="([^"]+)"`).FindSubmatch(form)[1])))
+		s.must(fields.WriteField("meter", meter.ID))
+		s.must(fields.Close())
+		result, err := s.call(http.MethodPost, home+"form/affected", fields.FormDataContentType(), body.Bytes())
+		s.must(err)
+		var got, want []string
+		for _, row := range regexp.MustCompile(`<td><span class="[^>]*>([^<]+)<`).FindAllSubmatch(result, -1) {
+			got = append(got, cmp.Or(terms[string(row[1])], strings.ToLower(string(row[1]))))
+		}
+		for _, m := range s.of(meter.ID) {
+			want = append(want, s.want(m).outcome)
+		}
+		s.agree("the office's list for "+meter.ID, nil, got, want)
+	}
+}

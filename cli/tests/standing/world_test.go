@@ -1,0 +1,500 @@
+package standing
+
+import (
+	"crypto"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/lacre-metrology/lacre/algorithms/abi"
+	_ "github.com/lacre-metrology/lacre/algorithms/all" // fills the registry of instruments
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf"
+	station "github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
+	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/claim"
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/sample"
+	"github.com/lacre-metrology/lacre/core/signature"
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/state/statetest"
+	"github.com/lacre-metrology/lacre/core/vector"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/interval"
+	"github.com/lacre-metrology/lacre/internal/ocmf2"
+)
+
+const (
+	founded  = statetest.GenesisUnix * statetest.Second
+	lateness = 20 * minute
+	forever  = founded + 300*24*60*minute
+)
+
+// successor is a second approved module, under which nothing is measured.
+var successor = digest.Plain([]byte("successor"))
+
+// A world is a ledger with meters of one instrument, and the model's record of what the ledger accepted.
+type world struct {
+	*statetest.Network
+	history
+	measurements []*measurement
+
+	instrument *instrument.Instrument
+	meters     []*meter
+	stated     map[*statement]receipt.Stated
+	raw        map[uint64][]byte // by the index of the measurement
+	script     []string          // what happened, for the report of a failure
+	kinds      []string          // of the accepted statements, in order
+
+	// send submits records to the ledger, and reports whether it accepted them. Store then has them too.
+	send func(records, raw [][]byte) bool
+	// run runs the instrument's module.
+	run func(input []byte) (result []byte, fuel uint64)
+	// tick is called after the clock has advanced.
+	tick func()
+}
+
+// A meter is the state of a sensor unit.
+type meter struct {
+	*statetest.Meter
+	captured int64      // newest capture time
+	until    int64      // end of the newest period
+	next     *recording // the canary signal that it should send next
+	held     []*signed  // captured, but not delivered
+}
+
+// A recording is a raw vector with what the model needs to know about it.
+type recording struct {
+	channels [][]int16
+	raw      []byte
+	period   span
+	unusable bool
+}
+
+type signed struct {
+	*statetest.Capture
+	*recording
+}
+
+// found returns a world with only a genesis block. spki, if not nil, returns the digest of a node's TLS key.
+func found(tb testing.TB, name string, version uint32, spki func(node string) []byte) *world {
+	n := statetest.New(tb, statetest.Options{Organisations: 1, RecordVersion: version, Limits: &recordv1.Limits{
+		LatenessBoundNano: lateness, FutureBoundNano: 10 * statetest.Second, MaxMissingRanges: 8,
+		MaxUncertifiedBlocks: 8, RawVectorRetentionNano: minute}})
+	w := &world{Network: n, instrument: instrument.Named(name), stated: map[*statement]receipt.Stated{},
+		raw: map[uint64][]byte{}, tick: func() {}}
+	owner := n.Config.Organisations[0]
+	owner.EvidenceKey = statetest.EvidenceKey(owner.Id).PublicKey().Bytes()
+	records := n.GenesisRecords()[:1]
+	for _, node := range []statetest.Node{n.Gateway, n.Endorsers[0], n.Replicas[0].Node} {
+		m := n.Registration(node, 1, digest.Zero)
+		if spki != nil {
+			m.TlsSpki = spki(node.ID)
+		}
+		records = append(records, n.Sign(m, root()))
+	}
+	block, err := state.Genesis(records, founded, state.Options{})
+	w.must(err)
+	n.Store, n.Algorithm = statetest.NewStore(), w.instrument.Current().Digest
+	n.Apply(block)
+	w.log("# a network at record version %d with the instrument %s", version, name)
+	return w
+}
+
+// inMemory returns a world whose ledger is only the state transition.
+func inMemory(tb testing.TB, name string, version uint32) *world {
+	w := found(tb, name, version, nil)
+	w.Verifier = trusting{}
+	w.send = func(records, raw [][]byte) bool {
+		return !slices.ContainsFunc(w.Submit(records, raw), func(o state.Outcome) bool { return !o.Accepted })
+	}
+	twin := w.instrument.Current().Twin
+	w.run = func(input []byte) ([]byte, uint64) {
+		if name != "speed" {
+			return twin(input), 1
+		}
+		result, ok := speeds.Load(string(input))
+		if !ok {
+			result, _ = speeds.LoadOrStore(string(input), twin(input))
+		}
+		return result.([]byte), 1
+	}
+	return w.begin()
+}
+
+var speeds sync.Map // results of the speed module, by input
+
+// trusting accepts every signature, which halves the time that a history takes.
+type trusting struct{}
+
+func (trusting) Verify(signature.Kind, signature.Key, []byte, []byte) bool { return true }
+
+func root() crypto.Signer { return statetest.Root(statetest.OrganisationID(0)) }
+
+// begin approves the modules and records the first national table.
+func (w *world) begin() *world {
+	w.approve(span{founded - 60*minute, forever})
+	other := *w.Network
+	other.Algorithm = successor
+	terms := other.Terms()
+	terms.ModuleName, terms.Schema = "successor", approval.SchemaOf(w.instrument.Current().Definition)
+	w.send([][]byte{w.SignApproval(terms, statetest.Body(), statetest.Maker())}, nil)
+	w.table(7000)
+	w.wait(10)
+	return w
+}
+
+func (w *world) must(err error) {
+	w.TB.Helper()
+	if err != nil {
+		w.TB.Fatal(err)
+	}
+}
+
+func (w *world) now() int64 { return w.NowUnix * statetest.Second }
+
+func (w *world) tabled() bool { return w.instrument.Name == "speed" }
+
+func moment(unixNano int64) string { return time.Unix(0, unixNano).UTC().Format(time.RFC3339Nano) }
+
+func (s span) String() string { return "--from " + moment(s.from) + " --until " + moment(s.until) }
+
+func (w *world) log(format string, args ...any) {
+	w.script = append(w.script, fmt.Sprintf(format, args...))
+}
+
+func (w *world) wait(minutes int64) {
+	if w.NowUnix += 60 * minutes; minutes > 0 {
+		w.log("# it is %s", moment(w.now()))
+		w.tick()
+	}
+}
+
+// lastRecord returns the index of the newest record that is not a block header.
+func (w *world) lastRecord() uint64 { return w.Store.Head().Size - 2 }
+
+// enact submits a signed statement. If the ledger accepts it, enact adds s to the history and returns it.
+func (w *world) enact(s *statement, leaf []byte, command string) *statement {
+	if !w.send([][]byte{leaf}, nil) {
+		return nil
+	}
+	r, err := record.Parse(leaf)
+	w.must(err)
+	s.index = w.lastRecord()
+	w.history, w.kinds = append(w.history, s), append(w.kinds, s.kind)
+	w.stated[s] = receipt.Stated{Index: s.index, BlockTimeUnixNano: w.now(),
+		Envelope: record.ToEnvelope(r.GetStatement())}
+	w.log("lacre %s  # record %d", command, s.index)
+	return s
+}
+
+// state is like enact for a statement that the notified body signs.
+func (w *world) state(s *statement, m proto.Message, format string, args ...any) *statement {
+	return w.enact(s, w.Sign(m, statetest.Body()), fmt.Sprintf(format, args...))
+}
+
+func (w *world) digest(s *statement) digest.Digest { return w.stated[s].Envelope.Digest() }
+
+func (w *world) approve(valid span) {
+	module, terms := w.instrument.Current(), w.Terms()
+	terms.ModuleName, terms.ModuleVersion, terms.FuelLimit = module.Name, module.Version, module.FuelLimit
+	terms.Schema = approval.SchemaOf(module.Definition)
+	terms.NotBeforeUnix, terms.NotAfterUnix = valid.from/statetest.Second, valid.until/statetest.Second
+	valid = span{terms.NotBeforeUnix * statetest.Second, terms.NotAfterUnix * statetest.Second}
+	if valid.from >= valid.until {
+		return
+	}
+	leaf := w.SignApproval(terms, statetest.Body(), statetest.Maker())
+	if s := w.enact(&statement{kind: approved, valid: valid}, leaf, fmt.Sprint("approval draft ", valid)); s != nil {
+		w.Approval = w.digest(s)
+	}
+}
+
+func (w *world) table(deduct int64) {
+	m := w.Table("br")
+	m.Bands, m.Step, m.ValidFromUnixNano = []*recordv1.ErrorBand{{Absolute: deduct}}, 1000, w.now()+minute
+	w.state(&statement{kind: table, at: m.ValidFromUnixNano, deduct: deduct}, m, "table draft deduct-%d.json --from %s",
+		deduct, moment(m.ValidFromUnixNano))
+}
+
+func certificate(valid span) *recordv1.Verification {
+	if valid == (span{}) {
+		return nil
+	}
+	return &recordv1.Verification{Certificate: fmt.Sprint("certificate ", valid.from),
+		ValidFromUnixNano: valid.from, ValidUntilUnixNano: valid.until}
+}
+
+// settings returns one of a few sets of parameters. Set 0 is that of a registration.
+func (w *world) settings(set int64) []int64 {
+	values := slices.Clone(w.instrument.Current().Typical)
+	switch w.instrument.Name {
+	case "speed":
+		values[0] = []int64{2_750_000, 2_500_000, 2_300_000}[set]
+	case "interval":
+		values[interval.ParameterLength], values[interval.ParameterCorrection] = 1, 1000*set
+	default:
+		values[0] += set // another station's key
+	}
+	return values
+}
+
+func (w *world) register(id, site string, valid span) *meter {
+	m := &meter{Meter: &statetest.Meter{Network: w.Network, ID: id, Key: statetest.Key("meter/" + id), Counter: 1},
+		until: w.now() - 8*minute}
+	r := w.MeterRegistration(id, m.Key)
+	r.Channels, r.SampleRateMillihertz = uint32(w.instrument.Channels), w.instrument.SampleRateMillihertz
+	r.Parameters, r.Site, r.Verification = w.settings(0), &recordv1.Site{Name: site}, certificate(valid)
+	if w.tabled() {
+		r.NationalTable = "br"
+	}
+	if w.state(&statement{kind: registration, meter: id, valid: valid, values: r.Parameters, site: site}, r,
+		"meter register %s --site %q %v", id, site, valid) != nil {
+		w.meters = append(w.meters, m)
+	}
+	return m
+}
+
+// change records new parameters.
+func (w *world) change(m *meter, s statement) *statement {
+	registered, err := state.GetMeter(w.Store, m.ID)
+	w.must(err)
+	p := w.Parameters(m.ID, s.at)
+	p.Version, p.Parameters, p.Site = state.NextVersion(registered), s.values, &recordv1.Site{Name: s.site}
+	if p.Algorithm = w.Algorithm.Bytes(); s.other {
+		p.Algorithm = successor.Bytes()
+	}
+	s.kind, s.meter = parameters, m.ID
+	return w.state(&s, p, "meter parameters %s --at %s --site %q --module %x --parameter %v", m.ID, moment(s.at),
+		s.site, p.Algorithm[:4], s.values[:2])
+}
+
+func (w *world) status(m *meter, kind string, at int64, valid span) *statement {
+	action := strings.TrimPrefix(kind, "MeterStatus ")
+	command := fmt.Sprintf("meter status %s %s", strings.ReplaceAll(strings.ToLower(action), "_", "-"), m.ID)
+	if at != 0 {
+		command += " --at " + moment(at)
+	} else if valid != (span{}) {
+		command += " " + valid.String()
+	}
+	return w.state(&statement{kind: kind, meter: m.ID, at: at, valid: valid}, &recordv1.MeterStatus{
+		Header: w.Header(record.SubjectMeter(m.ID)), MeterId: m.ID, EffectiveAtUnixNano: at,
+		Action:       recordv1.MeterAction(recordv1.MeterAction_value["METER_ACTION_"+action]),
+		Verification: certificate(valid)}, "%s", command)
+}
+
+// correct records a correction. With neither of the last two arguments, the statement should not have been made.
+func (w *world) correct(wrong, right *statement, valid span) *statement {
+	m, command := w.Correction(wrong.meter, wrong.index), fmt.Sprintf("--statement RECORD-%d", wrong.index)
+	if right != nil {
+		m.Parameters, command = w.digest(right).Bytes(), fmt.Sprintf("%s --right RECORD-%d", command, right.index)
+	}
+	if m.Verification = certificate(valid); m.Verification != nil {
+		command += " " + valid.String()
+	}
+	return w.state(&statement{kind: correction, meter: wrong.meter, about: wrong, right: right, valid: valid}, m,
+		"meter correct %s %s", wrong.meter, command)
+}
+
+// doubt records a doubt about a statement, or else about a meter, or else about the module.
+func (w *world) doubt(id string, about *statement, spans ...span) *statement {
+	subject := record.SubjectAlgorithm(w.Algorithm)
+	name := "MODULE"
+	if about != nil {
+		subject, name = record.SubjectStatement(w.digest(about)), fmt.Sprintf("%s --statement RECORD-%d", id, about.index)
+	} else if id != "" {
+		subject, name = record.SubjectMeter(id), id
+	}
+	m := w.Doubt(subject)
+	for _, s := range spans {
+		if s.until == forever {
+			s.until = 0
+		}
+		m.Spans = append(m.Spans, &recordv1.CaptureSpan{FromUnixNano: s.from, UntilUnixNano: s.until})
+	}
+	return w.state(&statement{kind: doubt, meter: id, about: about, spans: spans}, m, "doubt %s %v", name, spans)
+}
+
+// vehicles holds a few recordings of a speed meter. The module refuses the last one.
+var vehicles = sync.OnceValue(func() (list [][][]int16) {
+	speed := instrument.Named("speed")
+	values := slices.Clone(speed.Current().Typical)
+	values[0] = 2_750_000
+	for i, kmh := range []float64{60, 80, 99, 138, 0} {
+		r, err := speed.Simulator.Record(instrument.Conditions{Parameters: values, Channels: speed.Channels,
+			SampleRateMillihertz: speed.SampleRateMillihertz, Varied: max(kmh, 100*float64(i/4))},
+			instrument.NewRand(1, uint64(i)))
+		if err != nil {
+			panic(err)
+		}
+		if kmh == 0 {
+			clear(r.Samples[1])
+		}
+		list = append(list, r.Samples)
+	}
+	return list
+})
+
+// record returns the recording for a meter's next counter. Variants 0 to 3 have a value, and 4 is refused or has
+// unusable times. A period continues the previous one, and ends by the given time.
+func (w *world) record(m *meter, variant int, by int64) *recording {
+	r := new(recording)
+	from := max(m.until, by-by%minute-int64(2+2*variant)*minute)
+	period := span{from, max(by-by%minute-int64(variant%2)*minute, from+minute)}
+	switch w.instrument.Name {
+	case "speed":
+		r.channels = vehicles()[variant]
+	case "interval":
+		s := interval.Sample{StartMinute: uint32(from / minute)}
+		for range (period.until - from) / minute {
+			s.Intervals = append(s.Intervals, interval.Counts{Energy: [2]uint32{uint32(1000 + variant)}})
+		}
+		if r.period = period; variant == 4 {
+			s.Intervals[0].Status, r.period = interval.ChipHadFault, span{}
+		}
+		r.channels = s.Channels()
+	default:
+		page := int64(m.Counter)
+		s := station.Session{Station: m.ID, Page: page, Begin: 1000 * page, End: 1000*page + 996 + int64(variant),
+			BegunAt: time.Unix(0, from).UTC(), EndedAt: time.Unix(0, period.until).UTC()}
+		payload := s.Payloads()[0]
+		if r.period = period; variant == 4 {
+			payload, r.period, r.unusable = strings.ReplaceAll(payload, ` S"`, ` U"`), span{}, true
+		}
+		read := ocmf2.Read(payload)
+		var err error
+		r.channels, err = ocmf.Samples(read.Extract())
+		w.must(err)
+	}
+	var err error
+	r.raw, err = vector.Encode(recordv1.Encoding_ENCODING_INT16, r.channels)
+	w.must(err)
+	return r
+}
+
+// capture signs a recording with the meter's next counter. It does not advance that counter.
+func (w *world) capture(m *meter, r *recording, at int64) *signed {
+	at = max(at, m.captured, r.period.until)
+	known := w.Store.Head()
+	for known.BlockTimeUnixNano > at && known.Height > 0 {
+		known = w.Store.Blocks[known.Height-1]
+	}
+	c := m.Peek(func(h *sample.Header) {
+		h.CapturedAtUnixNano, h.KnownHeight, h.KnownBlock = at, known.Height, known.Header
+		h.Channels, h.SamplesPerChannel = uint32(len(r.channels)), uint32(len(r.channels[0]))
+		h.SampleRateMillihertz, h.RawDigest = w.instrument.SampleRateMillihertz, sample.DigestRaw(r.raw)
+	})
+	c.Raw = r.raw
+	return &signed{c, r}
+}
+
+// advance makes s the meter's newest sample.
+func (m *meter) advance(s *signed) {
+	m.Counter, m.Previous, m.captured = m.Counter+1, s.Sample.Digest, s.Sample.CapturedAtUnixNano
+	m.until, m.next = max(m.until, s.period.until), nil
+}
+
+func (w *world) input(r *recording, values []int64) []byte {
+	input, err := abi.EncodeInput(abi.Input{SampleRateMillihertz: w.instrument.SampleRateMillihertz,
+		Parameters: values, Samples: r.channels})
+	w.must(err)
+	return input
+}
+
+// parametersAt returns the statement that gives a meter's parameters for a new capture.
+func (w *world) parametersAt(id string, at int64) *statement {
+	return w.newest(func(s *statement) bool { return s.meter == id && s.values != nil && s.at <= at && w.counts(s) })
+}
+
+// deliver endorses and submits a sample. It returns nil if the ledger refuses the sample.
+func (w *world) deliver(s *signed) *measurement {
+	h := s.Sample
+	m := &measurement{signal: signal{h.MeterID, h.Counter, h.RawDigest}, captured: h.CapturedAtUnixNano,
+		period: s.period, unusable: s.unusable, late: w.now()-h.CapturedAtUnixNano > lateness,
+		parameters: w.parametersAt(h.MeterID, h.CapturedAtUnixNano)}
+	m.run = func(values []int64) (int64, bool) {
+		encoded, _ := w.run(w.input(s.recording, values))
+		result, err := claim.ParseResult(encoded)
+		w.must(err)
+		if result.Code != abi.CodeValid {
+			return 0, false
+		}
+		return result.Values[0], true
+	}
+	if _, measured := m.run(m.parameters.values); !measured {
+		m.period, m.unusable = span{}, false // the values of a refusal are only diagnostics
+	}
+	b, input := w.Batch(s.Capture), w.input(s.recording, m.parameters.values)
+	c := b.Claims[0]
+	c.Result, c.FuelUsed = w.run(input)
+	if c.Input, c.FuelLimit = claim.InputDigest(input), w.instrument.Current().FuelLimit; m.late {
+		b.Measurements[0].Disposition = recordv1.Disposition_DISPOSITION_LATE
+	}
+	if !w.send(b.Records(), b.Raw) {
+		return nil
+	}
+	m.index, m.recorded, w.measurements = w.lastRecord(), w.now(), append(w.measurements, m)
+	w.raw[m.index] = s.raw
+	line := fmt.Sprintf("lacre meter send %s  # record %d: counter %d, signal %x, captured %s", m.meter, m.index,
+		m.counter, m.raw[:2], moment(m.captured))
+	if m.period != (span{}) {
+		line += ", " + m.period.String()
+	}
+	w.log("%s", line)
+	return m
+}
+
+// measure captures and delivers a recording.
+func (w *world) measure(m *meter, r *recording, at int64) *measurement {
+	s := w.capture(m, r, at)
+	recorded := w.deliver(s)
+	if recorded != nil {
+		m.advance(s)
+	}
+	return recorded
+}
+
+// A test is a canary test that is not revealed yet.
+type test struct {
+	id          string
+	expectation []byte
+	signal      signal
+	result      []byte
+}
+
+// commit starts a canary test of a meter's next counter. If wrong is set, the test expects another result.
+func (w *world) commit(m *meter, r *recording, wrong bool) *test {
+	t := &test{id: fmt.Sprint("test-", len(w.Store.Leaves)), signal: signal{m.ID, m.Counter, sample.DigestRaw(r.raw)}}
+	if t.result, _ = w.run(w.input(r, w.parametersAt(m.ID, forever).values)); wrong {
+		t.result = statetest.Result(abi.CodeExecutionFailed)
+	}
+	var err error
+	t.expectation, err = proto.Marshal(&recordv1.CanaryExpectation{Salt: make([]byte, 32),
+		Vectors: []*recordv1.CanaryVector{{MeterId: m.ID, Counter: m.Counter, RawDigest: t.signal.raw[:],
+			Result: t.result}}})
+	w.must(err)
+	w.state(&statement{kind: "CanaryCommitment", meter: m.ID}, &recordv1.CanaryCommitment{CanaryId: t.id,
+		Header: w.Header(record.SubjectCanary(t.id)), Commitment: state.CanaryCommitment(t.expectation).Bytes(),
+		NotifiedBody: "nb"}, "canary prepare %s --id %s  # counter %d, signal %x", m.ID, t.id, m.Counter,
+		t.signal.raw[:2])
+	m.next = r
+	return t
+}
+
+// reveal ends a test with the verdict that the ledger accepts.
+func (w *world) reveal(t *test) {
+	for verdict := range recordv1.CanaryVerdict(3) {
+		if w.state(&statement{kind: reveal, meter: t.signal.meter, tests: []signal{t.signal}}, &recordv1.CanaryReveal{
+			Header: w.Header(record.SubjectCanary(t.id)), CanaryId: t.id, Expectation: t.expectation, NotifiedBody: "nb",
+			Verdicts: []recordv1.CanaryVerdict{verdict + 1}}, "canary reveal --secret %s.json", t.id) != nil {
+			return
+		}
+	}
+}
