@@ -172,8 +172,8 @@ func (t *Totals) String() string {
 	}
 	firstAt, lastAt := local(t.FirstAt, t.Zone), local(t.LastAt, t.Zone)
 	for _, s := range t.Sums {
-		fmt.Fprintf(&b, "%s: the sum is %s over %d measurements, excluding refused and late ones; last minus first is %s\n",
-			s.Name, s.quantity(s.Sum), s.Count, s.quantity(s.Rise))
+		fmt.Fprintf(&b, "%s: the sum is %s over %d measurements, excluding refused and late ones and canaries; "+
+			"last minus first is %s\n", s.Name, s.quantity(s.Sum), s.Count, s.quantity(s.Rise))
 	}
 	if t.FirstCounter == t.LastCounter {
 		fmt.Fprintf(&b, "meter %s, counter %d (%s): ", t.Meter, t.FirstCounter, firstAt)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/receipt"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
 // StandingSuffix is the suffix of the standing file, which accompanies a receipt or a
@@ -36,11 +37,22 @@ func Standing(bundle []byte) ([]byte, error) {
 
 // WithoutStanding removes the standing from a bundle, which yields a version 1
 // bundle.
+// It keeps the corrections if the bundle cannot be verified without them, because one dropped the parameters that would
+// otherwise have been in force.
 func WithoutStanding(bundle []byte) ([]byte, error) {
 	b, err := receipt.ParseBundle(bundle)
 	if err != nil {
 		return nil, err
 	}
+	corrections := b.GetStanding().GetCorrections()
 	b.Standing = nil
+	bare, err := receipt.BuildBundle(b)
+	if err != nil || len(corrections) == 0 {
+		return bare, err
+	}
+	if _, report := (receipt.Verifier{}).Bundle(bare); report.Step(receipt.StepHistory).Verdict != receipt.Undecidable {
+		return bare, nil
+	}
+	b.Standing = &recordv1.BundleStanding{Corrections: corrections}
 	return receipt.BuildBundle(b)
 }

@@ -96,7 +96,7 @@ func standingOf(m *Measurement, index uint64, lives *Lives, terms *approval.Appr
 		return nil, err
 	}
 	if site != nil {
-		s.CorrectedSite = siteOf(site).Place()
+		s.CorrectedSite, s.CorrectedSiteName = siteOf(site).Place(), site.GetName()
 	}
 	s.Subjects = []SubjectStanding{
 		{Of: "module", Name: moduleName(m.Claim.Algorithm, lives.Algorithm), AtCapture: algorithm.capture,

@@ -39,7 +39,8 @@ type Standing struct {
 	Limit      string           `json:"limit"` // describes what these statements cannot show
 	// CorrectedSite is the meter's location according to a later correction. It is empty if there is no such
 	// correction.
-	CorrectedSite string `json:"correctedSite,omitempty"`
+	CorrectedSite     string `json:"correctedSite,omitempty"`
+	CorrectedSiteName string `json:"-"` // without the lane and the coordinates
 }
 
 // SubjectStanding is the standing of the module, meter or certificate that a measurement depends on.

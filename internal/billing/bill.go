@@ -80,6 +80,8 @@ type Step struct {
 	Straddling uint64 `json:"straddling,omitempty"` // number of billed intervals that end after Until
 	Missing    int    `json:"missing,omitempty"`    // number of the bill's gaps and overlaps that touch the step
 	Complete   bool   `json:"complete"`             // Missing is 0, and no statement objects to a value of the step
+
+	objected bool // an interval is contested or corrected
 }
 
 // Missing is a time that is not accounted for exactly once. From equals Until if the fault lies between two intervals.

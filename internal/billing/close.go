@@ -282,7 +282,8 @@ func (t *tally) listSteps(c *closing) error {
 		s := cmp.Or(t.steps[from], new(step))
 		until = min(until, c.until)
 		c.Steps = append(c.Steps, Step{From: utc(at), Until: utc(until), Local: c.local(at),
-			Sum: sumOf(t.fields, s.windows, s.sum), Straddling: s.straddling, Complete: !s.objected})
+			Sum: sumOf(t.fields, s.windows, s.sum), Straddling: s.straddling, Complete: !s.objected,
+			objected: s.objected})
 		at = until
 	}
 	for _, m := range c.Missing {

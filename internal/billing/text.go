@@ -128,7 +128,9 @@ func (b *Bill) stepTable(out *strings.Builder) {
 			cells = append(cells, r.Difference)
 		}
 		remark := ""
-		if !s.Complete {
+		if s.objected {
+			remark = "  contested or corrected"
+		} else if !s.Complete {
 			remark = "  incomplete"
 		}
 		if s.Straddling > 0 {

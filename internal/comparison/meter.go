@@ -236,7 +236,7 @@ func (r *ledgerReader) measurement(row *measurements.Row, t *terms) measurement 
 			fit.Shape{Channels: int(header.Channels), Samples: int(header.SamplesPerChannel),
 				RateMillihertz: header.SampleRateMillihertz}, t.contents.Parameters.Values))
 	case a.Use != receipt.CertifiedValue:
-		m.kind, m.cause = string(a.Outcome), strings.Join(append([]string{a.Headline}, row.Against...), " ")
+		m.kind, m.cause = string(a.Outcome), strings.Join(append([]string{a.Headline}, row.Against...), "; ")
 		if a.Show == receipt.CertifiedValue && m.value != nil {
 			m.cause += " (Certified value, not to be used: " + withUnit(exact(m.value), r.field.Unit) + ".)"
 		}

@@ -135,7 +135,7 @@ func (w *noticeWriter) decide(ctx context.Context, l listed, row *indexRow) erro
 	row.Status, row.Code, row.Link, row.Folder, row.Evidence = statusReady, code, link, l.folder(), decrypted
 	row.CapturedAt = s.CapturedAt
 	if s.Site != nil {
-		row.Site = cmp.Or(s.Standing.CorrectedSite, s.Site.Name)
+		row.Site = cmp.Or(s.Standing.CorrectedSiteName, s.Site.Name)
 	}
 	if c := s.Considered; c.Considered != "" {
 		row.Considered, row.Measured, row.Unit = c.Considered, c.Measured, c.Unit

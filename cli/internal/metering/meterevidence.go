@@ -38,7 +38,9 @@ func (e *Attached) ForCanaries(a *base.App, usual func() ([][]sample.Evidence, e
 		return errors.Join(err, f.Close())
 	}
 	lists, err := usual()
-	switch has := slices.ContainsFunc(lists, func(list []sample.Evidence) bool { return len(list) > 0 }); {
+	// Some meters send evidence only for a violation, but every canary needs its mark.
+	lists = slices.DeleteFunc(lists, func(list []sample.Evidence) bool { return len(list) == 0 })
+	switch has := len(lists) > 0; {
 	case e.key == "" && has:
 		a.Say("warning: this meter usually sends evidence, so these signals stand out and carry no mark for " +
 			"\"lacre notice\"; give --evidence-key HEX next time")

@@ -47,6 +47,15 @@ func TestS12_ACorrectionOfACorrectionCounts(t *testing.T) {
 	check(true)
 }
 
+func TestAMeasurementAfterDroppedParametersCanBeChecked(t *testing.T) {
+	s, m, check := fixed(t, "speed", always)
+	dropped := s.change(m, statement{at: s.now() + 2*minute, values: s.settings(1), site: "km 7"})
+	s.correct(dropped, nil, span{})
+	s.wait(3)
+	s.agree("the model", nil, s.want(s.pass(m, 3)).outcome, "unchallenged")
+	check(true)
+}
+
 func TestS12_ARevealVoidsOnlyItsOwnSignals(t *testing.T) {
 	s, m, check := fixed(t, "speed", always)
 	var tests []*test

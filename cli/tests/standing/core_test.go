@@ -108,7 +108,7 @@ func answerOf(a *receipt.Assessment, s *receipt.Summary) answer {
 		return got
 	}
 	if got.site = s.Site.Name; s.Standing.CorrectedSite != "" {
-		got.site = s.Standing.CorrectedSite
+		got.site = strings.TrimSuffix(s.Standing.CorrectedSite, ", lane 1")
 	}
 	switch a.Use {
 	case receipt.CertifiedValue:

@@ -145,8 +145,7 @@ func (j *job) poll() {
 	for _, m := range j.measurements {
 		a := j.want(m)
 		// A measurement is judged when it is new, and again when its site is corrected.
-		_, corrections := j.rightParameters(m)
-		judged := m.index >= j.read || len(corrections) > 0 && corrections[len(corrections)-1].index >= j.read
+		judged := m.index >= j.read || a.site != j.upTo(j.read).judge(m, true).site
 		switch ticket, violation := j.tickets[m], a.outcome == "unchallenged" && a.considered > 1000*limits[a.site]; {
 		case ticket == "withdrawn":
 		case violation && (ticket != "" || judged):

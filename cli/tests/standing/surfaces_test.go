@@ -323,11 +323,16 @@ func (s *served) checkDays() {
 			}
 		}
 		// A range of times cannot tell apart measurements that were captured together, or delivered out of order.
-		ambiguous := slices.ContainsFunc(s.of(m.meter), func(other *measurement) bool {
-			return other != m && (other.captured == m.captured || other.index < m.index != (other.counter < m.counter))
+		together := slices.ContainsFunc(s.of(m.meter), func(other *measurement) bool {
+			return other != m && other.captured == m.captured
+		})
+		ambiguous := together || slices.ContainsFunc(s.of(m.meter), func(other *measurement) bool {
+			return other.index < m.index != (other.counter < m.counter)
 		})
 		switch want := s.want(m); {
 		case want.outcome == "refused" || want.outcome == "late" || want.outcome == "unchallenged" && ambiguous:
+		case together:
+			s.agree("whether the daily assessments have a range", m, len(got) > 0, true)
 		case want.outcome == "unchallenged":
 			s.agree("daily assessments", m, got, []string{})
 		case !ambiguous || !slices.Contains(got, fmt.Sprint(want.outcome, want.objections)):

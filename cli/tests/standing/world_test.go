@@ -251,7 +251,7 @@ func (w *world) register(id, site string, valid span) *meter {
 		until: w.now() - 8*minute}
 	r := w.MeterRegistration(id, m.Key)
 	r.Channels, r.SampleRateMillihertz = uint32(w.instrument.Channels), w.instrument.SampleRateMillihertz
-	r.Parameters, r.Site, r.Verification = w.settings(0), &recordv1.Site{Name: site}, certificate(valid)
+	r.Parameters, r.Site, r.Verification = w.settings(0), &recordv1.Site{Name: site, Lane: 1}, certificate(valid)
 	if w.tabled() {
 		r.NationalTable = "br"
 	}
@@ -267,7 +267,7 @@ func (w *world) change(m *meter, s statement) *statement {
 	registered, err := state.GetMeter(w.Store, m.ID)
 	w.must(err)
 	p := w.Parameters(m.ID, s.at)
-	p.Version, p.Parameters, p.Site = state.NextVersion(registered), s.values, &recordv1.Site{Name: s.site}
+	p.Version, p.Parameters, p.Site = state.NextVersion(registered), s.values, &recordv1.Site{Name: s.site, Lane: 1}
 	if p.Algorithm = w.Algorithm.Bytes(); s.other {
 		p.Algorithm = successor.Bytes()
 	}

@@ -152,8 +152,10 @@ paths:
   /api/days/{day}/challenged:
     get:
       operationId: listChallenged
-      summary: A day's canaries, and its contested and corrected measurements
-      description: "Unlike the daily files, this includes statements that were recorded after the day became final."
+      summary: A day's contested and corrected times of capture
+      description: >-
+        Unlike the daily files, this includes statements that were recorded after the day became final. It judges times
+        and not records, so it omits canaries, and lists a session under the contested time and not under its import.
       parameters:
         - $ref: "#/components/parameters/day"
       responses:
