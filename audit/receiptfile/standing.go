@@ -35,10 +35,8 @@ func Standing(bundle []byte) ([]byte, error) {
 	return receipt.BuildBundle(b)
 }
 
-// WithoutStanding removes the standing from a bundle, which yields a version 1
-// bundle.
-// It keeps the corrections if the bundle cannot be verified without them, because one dropped the parameters that would
-// otherwise have been in force.
+// WithoutStanding removes the standing from a bundle, which yields a version 1 bundle. It keeps the corrections if the
+// bundle cannot be verified without them, because one dropped the parameters that would otherwise have been in force.
 func WithoutStanding(bundle []byte) ([]byte, error) {
 	b, err := receipt.ParseBundle(bundle)
 	if err != nil {
