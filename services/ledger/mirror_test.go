@@ -3,6 +3,7 @@ package ledger
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"testing"
 
@@ -111,6 +112,14 @@ func (c *cluster) same(ids ...string) {
 			}
 		}
 	}
+}
+
+// mute stops a replica from cosigning. It first waits for the check of rule C7, which would undo that.
+func (c *cluster) mute(id string) {
+	c.t.Helper()
+	signer := c.nodes[id].service.ledger.signer
+	c.until(id+" may sign", func() bool { return signer.First() == 0 })
+	signer.SignFrom(math.MaxUint64)
 }
 
 // approve records the approval of the network's module.

@@ -6,7 +6,6 @@ import (
 	"crypto"
 	"errors"
 	"fmt"
-	"math"
 	"os"
 	"slices"
 	"strings"
@@ -39,7 +38,7 @@ func testC3_AnswersWaitForTheCertificate(t *testing.T) {
 	c.same(four...)
 	muted := slices.DeleteFunc(slices.Clone(four), func(id string) bool { return id == leader })[:2]
 	for _, id := range muted {
-		c.nodes[id].service.ledger.signer.SignFrom(math.MaxUint64)
+		c.mute(id)
 	}
 	before := c.mirror.Store.Head()
 	c.tick()

@@ -8,7 +8,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"io"
-	"math"
 	"math/big"
 	"net/http"
 	"net/http/httptest"
@@ -91,9 +90,7 @@ func testC3_TilesWaitForTheCertificate(t *testing.T) {
 	before := c.mirror.Store.Head()
 	muted := slices.DeleteFunc(slices.Clone(four), func(id string) bool { return id == leader })[:2]
 	for _, id := range muted {
-		signer := c.nodes[id].service.ledger.signer
-		c.until("it may sign", func() bool { return signer.First() == 0 })
-		signer.SignFrom(math.MaxUint64)
+		c.mute(id)
 	}
 	batch := c.mirror.Batch(m.Capture())
 	client := c.client(leader, c.gateway)
