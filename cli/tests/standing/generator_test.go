@@ -38,7 +38,7 @@ type action struct {
 var actions = map[string]action{
 	"measurement": {60, (*generator).measure},
 
-	approved:      {2, func(g *generator, _ *meter) { g.approve(g.period(g.moment())) }},
+	approved:      {2, (*generator).renew},
 	moduleSuspend: {2, onModule(moduleSuspend)},
 	moduleResume:  {6, onModule(moduleResume)},
 	withdraw:      {1, onModule(withdraw)},
@@ -252,6 +252,11 @@ func onMeter(kind string) func(*generator, *meter) {
 			g.status(m, kind, at, span{})
 		}
 	}
+}
+
+// renew changes the end of the approval. The ledger refuses another beginning, and an end that has passed.
+func (g *generator) renew(*meter) {
+	g.approve(span{founded - 60*minute, []int64{g.now(), g.now(), g.now() + 5*minute, forever}[g.IntN(4)]})
 }
 
 func (g *generator) change(m *meter) {
