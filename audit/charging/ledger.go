@@ -49,7 +49,7 @@ func (l *Ledger) MissingPages(waiting []*Record) []string {
 	for _, p := range pages {
 		rows = append(rows, account.Row{Entry: p.Entry})
 	}
-	return account.Close(rows, 0, 0).MissingPages
+	return account.Read(rows).MissingPages
 }
 
 // Batch is the plan for some records of one station.
@@ -139,8 +139,10 @@ func (p *planner) find(fiscal bool, page int64, match func(*account.Entry) bool)
 }
 
 // fresh drops the pages of other meters, and those of sessions that version 2 has measured. Pages that are on the
-// ledger as fragments stay, because they may turn out to be part of a session.
+// ledger as fragments stay, because they may turn out to be part of a session. So do the pages of a
+// session whose extract lacks their running total.
 func (p *planner) fresh(pages []*page) []*page {
+	const total = ocmf2.ValueTotalRegister
 	meter := p.ledger.meter
 	return slices.DeleteFunc(pages, func(page *page) bool {
 		if own := page.Values[ocmf2.ValueMeter]; own != 0 && page.Code != ocmf2.MeterError {
@@ -152,7 +154,8 @@ func (p *planner) fresh(pages []*page) []*page {
 			}
 		}
 		e := p.find(page.Fiscal(), page.First(), func(e *account.Entry) bool {
-			return !e.Old && e.Session() && page.in(e)
+			return !e.Old && e.Session() && page.in(e) && (e.Values[total] != 0 || page.Values[total] == 0 ||
+				e.Code != ocmf2.Valid || p.old)
 		})
 		if e != nil {
 			p.recognise(e)
@@ -272,7 +275,8 @@ func (p *planner) settled(r *run) bool {
 	}
 	if !first.begins {
 		return first.First() <= 1 || p.find(false, first.First()-1, func(e *account.Entry) bool {
-			return e.Last() == first.First()-1 && follows(e.Begin(), first.Begin())
+			return e.Last() == first.First()-1 && (follows(e.Begin(), first.Begin()) ||
+				first.Code == ocmf2.NoSession && e.Session() && !first.Begin().Reliable())
 		}) != nil
 	}
 	closes := func(e *account.Entry) bool {

@@ -1,7 +1,9 @@
 package charging_test
 
 import (
+	"errors"
 	"fmt"
+	"iter"
 	"os"
 	"slices"
 	"strings"
@@ -9,11 +11,15 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 	"github.com/lacre-metrology/lacre/audit/charging"
+	"github.com/lacre-metrology/lacre/core/claim"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/sample"
+	"github.com/lacre-metrology/lacre/internal/billing"
 	"github.com/lacre-metrology/lacre/internal/ocmf2"
-	"github.com/lacre-metrology/lacre/internal/ocmf2/account"
 )
 
 var stationKey = sim.Key(sim.Station)
@@ -29,14 +35,14 @@ type importer struct {
 	key      *charging.Key
 	version  int
 	ledger   charging.Ledger
-	rows     []account.Row
+	rows     []abi.Output
 	imported []charging.Measurement
 	waiting  []*charging.Record
 }
 
 func (m *importer) add(result abi.Output) {
 	m.ledger.Add(result)
-	m.rows = append(m.rows, account.Row{Entry: account.EntryOf(result)})
+	m.rows = append(m.rows, result)
 }
 
 func (m *importer) module() (parameters []int64, twin func([]byte) []byte) {
@@ -87,6 +93,35 @@ func (m *importer) take(records ...*charging.Record) *charging.Batch {
 	return batch
 }
 
+// bill returns the bill of the measurements. The bounds are in Unix seconds, and 0 means no bound.
+func (m *importer) bill(from, until int64) *billing.Bill {
+	m.t.Helper()
+	rows := []billing.Row{}
+	for i, result := range m.rows {
+		rows = append(rows, billing.Row{Reading: new(receipt.Reading), Measurement: &receipt.Measurement{Result: result,
+			Claim:  &claim.Claim{Algorithm: instrument.ModuleNamed("ocmf").Digest},
+			Sample: &sample.Sample{Header: sample.Header{Counter: uint64(i) + 1}}}})
+	}
+	source := billing.Source{ID: "station", Rows: func(int64) iter.Seq2[billing.Row, error] {
+		return func(yield func(billing.Row, error) bool) {
+			for i := 0; i < len(rows) && yield(rows[i], nil); {
+				i++
+			}
+		}
+	}}
+	if len(rows) > 0 {
+		source.First = &rows[0]
+	}
+	b, err := billing.Read(billing.Options{FromUnixNano: from * 1e9, UntilUnixNano: until * 1e9}, source)
+	if errors.Is(err, billing.ErrNothing) {
+		return &billing.Bill{Sum: billing.Sum{Registers: make([]billing.Register, 2)}, Station: new(billing.Station)}
+	}
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	return b
+}
+
 // month returns the start of a month of 2026.
 func month(n int) int64 { return time.Date(2026, time.Month(n), 1, 0, 0, 0, 0, time.UTC).Unix() }
 
@@ -126,7 +161,7 @@ const kWh = 1_000_000
 
 func TestExamples(t *testing.T) {
 	examples := map[string]struct {
-		month          int // 0 for all
+		from, until    int // months; 0 for no bound
 		energy, export int64
 		complete       bool
 		says           string
@@ -137,7 +172,7 @@ func TestExamples(t *testing.T) {
 		"error-in-between":   {says: "METER_ERROR"},
 		"export-first":       {energy: 20, export: 3, complete: true},
 		"cable-loss":         {energy: 29, complete: true},
-		"clock-unset":        {month: 1, energy: 35, complete: true, says: "T2 has no usable time"},
+		"clock-unset":        {until: 2, energy: 35, complete: true, says: "T2 has no usable time"},
 		"restart":            {energy: 26, complete: true, says: "restarted: T1 follows T8"},
 		"spike":              {energy: 20, says: "refused"},
 		"begin-repeated":     {energy: 17, complete: true},
@@ -146,7 +181,7 @@ func TestExamples(t *testing.T) {
 		"exponent":           {energy: 15, complete: true},
 		"clock-before-1970":  {energy: 35, complete: true},
 		"flags":              {energy: 30, complete: true},
-		"empty-month":        {month: 2, complete: true},
+		"empty-month":        {from: 2, until: 3, complete: true},
 		"two-points":         {energy: 10, complete: true, left: 1},
 	}
 	variants(t, func(t *testing.T, version int, withDriver bool) {
@@ -162,12 +197,10 @@ func TestExamples(t *testing.T) {
 			if want.waiting > 0 && missing != "T2 to T3" || want.waiting == 0 && missing != "" {
 				t.Errorf("%s: missing pages %q", name, missing)
 			}
-			s := account.Close(m.rows, 0, 0)
-			if want.month > 0 {
-				s = account.Close(m.rows, month(want.month), month(want.month+1))
-			}
-			if s.Import.Energy != want.energy*kWh || version == 2 && s.Export.Energy != want.export*kWh ||
-				s.Complete() != want.complete || !strings.Contains(fmt.Sprint(s.Issues, s.Notes), want.says) {
+			bound := func(n int) int64 { return month(n) * int64(min(n, 1)) }
+			s := m.bill(bound(want.from), bound(want.until))
+			if s.Registers[0].Amount != want.energy*kWh || version == 2 && s.Registers[1].Amount != want.export*kWh ||
+				s.Complete != want.complete || !strings.Contains(fmt.Sprint(s.Missing, s.Notes), want.says) {
 				t.Errorf("%s: %+v", name, s)
 			}
 			if again := m.take(records...); len(again.Import) > 0 {
@@ -222,12 +255,12 @@ func TestEarlierResultsAreReplaced(t *testing.T) {
 				text += ocmf.Extract(records[len(records)-1].Payload)
 			}
 			m.add(m.measure(text))
-			if s := account.Close(m.rows, 0, 0); s.Complete() != want.before {
+			if s := m.bill(0, 0); s.Complete != want.before {
 				t.Errorf("%s, before: %+v", name, s)
 			}
 			m.version = version
 			m.take(records...)
-			if s := account.Close(m.rows, 0, 0); s.Import.Energy != want.energy*kWh || s.Complete() != want.complete {
+			if s := m.bill(0, 0); s.Registers[0].Amount != want.energy*kWh || s.Complete != want.complete {
 				t.Errorf("%s: %+v", name, s)
 			}
 			if again := m.take(records...); len(again.Import) > 0 || again.Known != 1 {
@@ -253,10 +286,10 @@ func TestLongSessions(t *testing.T) {
 				for _, r := range w.records {
 					m.take(r)
 				}
-				s := account.Close(m.rows, 0, 0)
-				if extract := m.imported[0].Sealed != ""; len(m.waiting) > 0 || s.Complete() != (status == "G") ||
+				s := m.bill(0, 0)
+				if extract := m.imported[0].Sealed != ""; len(m.waiting) > 0 || s.Complete != (status == "G") ||
 					version == 2 && extract != (withDriver || pages > ocmf2.MaxPages) ||
-					status == "G" && s.Import.Energy != int64(pages-2)*1000 {
+					status == "G" && s.Registers[0].Amount != int64(pages-2)*1000 {
 					t.Errorf("%d pages, status %s: extract %t, %+v", pages, status, extract, s)
 				}
 			}
@@ -267,7 +300,7 @@ func TestLongSessions(t *testing.T) {
 // A fiscal reading after the period closes it, unless the register has moved.
 func TestFiscalReadingClosesAPeriod(t *testing.T) {
 	for _, moved := range []int64{0, 1} {
-		w := world{t: t, running: true, page: 1, total: 100, now: month(1)}
+		w := world{t: t, running: true, page: 1, total: 100, now: month(1) - 1}
 		begin := w.reading("B", "G")
 		w.charge(10)
 		w.sign(begin, w.reading("E", "G"))
@@ -276,8 +309,65 @@ func TestFiscalReadingClosesAPeriod(t *testing.T) {
 		w.fiscalReading()
 		m := importer{t: t, key: key(t), version: 2}
 		m.take(w.records...)
-		if s := account.Close(m.rows, month(1), month(2)); s.Complete() != (moved == 0) {
+		if s := m.bill(month(1), month(2)); s.Complete != (moved == 0) {
 			t.Errorf("the register moved by %d Wh: %+v", moved, s)
+		}
+	}
+}
+
+// Only a page or a fiscal reading from before the period, or a first page with an empty register, proves its start.
+func TestTheStartOfAPeriodMustBeProven(t *testing.T) {
+	for name, c := range map[string]struct {
+		page, total, moved int64
+		fiscal, complete   bool
+	}{
+		"a later page":                     {page: 7},
+		"a first page after some energy":   {page: 1, total: 100},
+		"a new station":                    {page: 1, complete: true},
+		"a fiscal reading":                 {page: 7, total: 100, fiscal: true, complete: true},
+		"energy since that fiscal reading": {page: 7, total: 100, fiscal: true, moved: 1},
+	} {
+		w := world{t: t, running: true, page: c.page, total: c.total, now: month(1) - 1}
+		if c.fiscal {
+			w.fiscalReading()
+		}
+		for _, w.now = range []int64{month(1) + 1, month(2)} {
+			w.charge(c.moved)
+			begin := w.reading("B", "G")
+			w.charge(10)
+			w.sign(begin, w.reading("E", "G"))
+			c.moved = 0
+		}
+		m := importer{t: t, key: key(t), version: 2}
+		m.take(w.records...)
+		if b := m.bill(month(1), month(2)); b.Complete != c.complete || len(b.Missing) > 0 || !m.bill(0, month(2)).Complete {
+			t.Errorf("%s:\n%s", name, b)
+		}
+	}
+}
+
+// An earlier importer left a vendor's running total out of its extracts. Importing again adds it.
+func TestAVendorsTotalIsAddedLater(t *testing.T) {
+	for _, name := range []string{"xv", "dzg"} {
+		records, key := example(t, name, false)
+		now := importer{t: t, key: key, version: 2}
+		now.take(records...)
+		m := importer{t: t, key: key, version: 2}
+		for _, result := range now.rows {
+			result.Values = slices.Clone(result.Values)
+			clear(result.Values[ocmf2.ValueTotalBegin : ocmf2.ValueTotalRegister+1])
+			m.add(result)
+		}
+		if batch := m.take(records...); len(batch.Import) != 4 {
+			t.Errorf("%s: %d sessions are measured again, want 4", name, len(batch.Import))
+		}
+		for _, b := range []*billing.Bill{now.bill(month(11), month(12)), m.bill(month(11), month(12))} {
+			if b.Registers[0].Amount != 20*kWh || len(b.Missing) != 1 || !strings.Contains(b.Missing[0].Why, "25 kWh") {
+				t.Errorf("%s: want 20 kWh, and 25 kWh without a session\n%s", name, b)
+			}
+		}
+		if again := m.take(records...); len(again.Import) > 0 || again.Known != 4 {
+			t.Errorf("%s, again: %+v", name, again)
 		}
 	}
 }

@@ -5,14 +5,15 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/charging"
 	"github.com/lacre-metrology/lacre/core/testseed"
+	"github.com/lacre-metrology/lacre/internal/billing"
 	"github.com/lacre-metrology/lacre/internal/ocmf2"
-	"github.com/lacre-metrology/lacre/internal/ocmf2/account"
 )
 
 // truth is what happened in one session.
@@ -219,7 +220,7 @@ func checkStation(t *testing.T, rng *rand.Rand, faulty bool) {
 				t.Log(slices.Contains(arriving, r), r.Payload)
 			}
 			for _, row := range m.rows {
-				t.Log(row.Entry)
+				t.Log(row)
 			}
 		}
 	}()
@@ -230,10 +231,12 @@ func checkStation(t *testing.T, rng *rand.Rand, faulty bool) {
 			t.Errorf("two sessions are merged: %v", one.Result)
 		}
 	}
-	whole := account.Close(m.rows, 0, 0)
+	whole := m.bill(0, 0)
 	billed := map[*truth]int{}
-	for _, i := range whole.Billed {
-		billed[w.owner[m.imported[i].Records[0]]]++
+	for _, s := range whole.Station.Sessions {
+		if s.Billed {
+			billed[w.owner[m.imported[s.Counter-1].Records[0]]]++
+		}
 	}
 	for i, s := range w.sessions {
 		if unambiguous && (billed[s] > 1 || billed[s] == 0 && !s.void && !s.lost) {
@@ -241,19 +244,19 @@ func checkStation(t *testing.T, rng *rand.Rand, faulty bool) {
 		}
 	}
 	w.checkPeriod(whole, 0, month(12), faulty)
-	sum := account.Close(m.rows, 0, month(1)).Import.Energy + account.Close(m.rows, month(5), 0).Import.Energy
+	sum := m.bill(0, month(1)).Registers[0].Amount + m.bill(month(5), 0).Registers[0].Amount
 	for n := 1; n < 5; n++ {
-		s := account.Close(m.rows, month(n), month(n+1))
+		s := m.bill(month(n), month(n+1))
 		w.checkPeriod(s, month(n), month(n+1), faulty)
-		sum += s.Import.Energy
+		sum += s.Registers[0].Amount
 	}
-	if sum != whole.Import.Energy {
-		t.Errorf("the periods add up to %d mWh, the whole bill is %d mWh", sum, whole.Import.Energy)
+	if sum != whole.Registers[0].Amount {
+		t.Errorf("the periods add up to %d mWh, the whole bill is %d mWh", sum, whole.Registers[0].Amount)
 	}
 }
 
-func (w *world) checkPeriod(s *account.Statement, from, until int64, faulty bool) {
-	if !s.Complete() {
+func (w *world) checkPeriod(s *billing.Bill, from, until int64, faulty bool) {
+	if !s.Complete {
 		if !faulty {
 			w.t.Errorf("no fault, but from %d the bill is incomplete: %+v", from, s)
 		}
@@ -269,8 +272,15 @@ func (w *world) checkPeriod(s *account.Statement, from, until int64, faulty bool
 		}
 		energy, export = energy+1000*one.energy, export+1000*one.export
 	}
-	if s.Import.Energy != energy || s.Export.Energy != export || s.Import.Closing-s.Import.Opening != energy ||
-		s.Export.Closing-s.Export.Opening != export {
+	if s.Registers[0].Amount != energy || s.Registers[1].Amount != export || rise(s.Registers[0]) != energy ||
+		rise(s.Registers[1]) != export {
 		w.t.Errorf("from %d the bill is complete, but the truth is %d and %d mWh: %+v", from, energy, export, s)
 	}
+}
+
+// rise returns the difference between a register's readings, in mWh.
+func rise(r billing.Register) int64 {
+	opening, _ := strconv.ParseInt(strings.Replace(r.Opening, ".", "", 1), 10, 64)
+	closing, _ := strconv.ParseInt(strings.Replace(r.Closing, ".", "", 1), 10, 64)
+	return closing - opening
 }

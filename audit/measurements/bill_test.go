@@ -102,8 +102,9 @@ func TestBillsListWhatIsMissing(t *testing.T) {
 		"a refused window": {[][2]int{{1000}, {0}, {2000}, {1}}, nil, []string{"2 to 2 refused: SATURATION"}, "3.000"},
 		"two that follow each other": {[][2]int{{1000}, {0}, {0}, {2000}, {1}}, nil, []string{"2 to 3 refused: SATURATION"},
 			"3.000"},
-		"a pause":         {[][2]int{{1000}, {2000, 5}, {1}}, nil, []string{"0 to 0 not measured"}, "3.000"},
-		"windows overlap": {[][2]int{{1000}, {2000, -1}, {1}}, nil, []string{"1 to 2 measured twice"}, "3.000"},
+		"a pause": {[][2]int{{1000}, {2000, 5}, {1}}, nil, []string{"0 to 0 not measured"}, "3.000"},
+		"windows overlap": {[][2]int{{1000}, {2000, -1}, {1}}, nil,
+			[]string{"2 to 2 measured twice, with different results; billed once"}, "1.000"},
 		"a window that is not there": {[][2]int{{1000}, {2000}, {3000}, {1}},
 			[]*ledgerv1.CounterRange{{First: 2, Last: 2}}, []string{"2 to 2 not on the ledger"}, "4.000"},
 	} {

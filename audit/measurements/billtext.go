@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/billing"
 	"github.com/lacre-metrology/lacre/platform/tabular"
 )
 
@@ -46,12 +47,12 @@ func (b *Bill) String() string {
 	table := tabwriter.NewWriter(&out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	_, _ = fmt.Fprintln(table, "\topening\tclosing\t"+billed+"\tU (k = 2)\t") // a strings.Builder never fails
 	for _, r := range b.Registers {
-		text := func(number int64) string { return r.field.Value(number).Readable() }
-		uncertainty := text(r.expanded)
+		text := func(decimal string) string { return billing.Quantity(decimal, r.Unit) }
+		uncertainty := text(r.U)
 		if b.sessions {
 			uncertainty = "not stated"
 		}
-		_, _ = fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t\n", r.Name, text(r.before), text(r.after), text(r.within),
+		_, _ = fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t\n", r.Name, text(r.Opening), text(r.Closing), text(r.Difference),
 			uncertainty)
 	}
 	_ = table.Flush()

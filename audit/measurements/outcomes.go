@@ -8,6 +8,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/billing"
 )
 
 // precedence lists the outcomes that a verified row can have, the most serious
@@ -59,10 +60,4 @@ func quantity(decimal, unit string) string {
 }
 
 // local returns an RFC 3339 time with the offset of a zone. A nil zone leaves it in UTC.
-func local(moment string, zone *time.Location) string {
-	t, err := time.Parse(time.RFC3339Nano, moment)
-	if err != nil || zone == nil {
-		return moment
-	}
-	return t.In(zone).Format(time.RFC3339Nano)
-}
+func local(moment string, zone *time.Location) string { return billing.Local(moment, zone) }

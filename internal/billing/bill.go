@@ -1,21 +1,22 @@
-// Package billing adds up the certified energy of a period: in steps, across meters that replaced one another, and for
-// all meters of a ledger. It handles interval meters and meters whose windows follow one another, such as waveform
-// meters.
+// Package billing computes every bill. It turns charging sessions, intervals and waveform windows into spans of energy,
+// and Close closes a period over them. Package bills and measurements.ReadBill supply verified measurements.
 //
-// Source: docs/reference/measurements.md, "Bills".
+// Source: docs/reference/measurements.md, "Bills", which also lists the exceptions to these invariants.
 //
 // Invariants:
-//   - An interval belongs to the period and the step in which it begins. A waveform's window counts as one interval.
-//     Nothing is split or estimated, so the steps add up to the total exactly, and so do consecutive bills.
-//   - A bill is complete only if billed intervals cover its period exactly once, no counter is missing among them, the
-//     registers of consecutive samples agree, and no statement objects to a billed value.
-//   - The result does not depend on the order in which the samples are added.
+//   - A complete bill equals the energy that was delivered, and more data never changes its amount.
+//   - If all data of a sound meter arrives, in any order and any number of times, its bill is complete.
+//   - A span belongs to one period and one step. Nothing is split or estimated, so steps and adjacent bills add up.
+//   - No bill counts any energy twice.
 package billing
 
 import (
+	"cmp"
+	"fmt"
+	"math"
+	"strings"
 	"time"
 
-	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
 )
@@ -29,22 +30,25 @@ type Bill struct {
 	Meters  []Part    `json:"meters,omitempty"` // each meter's share, if there are several
 	Steps   []Step    `json:"steps,omitempty"`
 	Missing []Missing `json:"missing,omitempty"` // gaps and overlaps, in order
+	Open    []string  `json:"open,omitempty"`    // why sessions may be missing at the ends
 	Against []string  `json:"against,omitempty"` // later objections to billed values
 	// Challenged lists the energy that those objections concern.
-	Challenged measurements.Challenged `json:"challenged,omitempty"`
-	Notes      []string                `json:"notes,omitempty"` // remarks that do not make the bill incomplete
-	// Complete reports that an interval was billed, and that Missing and Against are empty.
+	Challenged Challenged `json:"challenged,omitempty"`
+	Notes      []string   `json:"notes,omitempty"` // remarks that do not make the bill incomplete
+	// Complete reports that Missing, Open and Against are empty.
 	Complete bool `json:"complete"`
 	// Assessment is the most serious assessment of a billed sample, with the caveats of all. It is nil if no sample
 	// is billed.
 	Assessment *receipt.Assessment `json:"assessment,omitempty"`
+	// Station is nil unless the meters are charging stations.
+	Station *Station `json:"-"`
 
 	zone *time.Location // for the text, and for the local times of the steps
 }
 
 // Sum is the energy of some intervals.
 type Sum struct {
-	Windows   uint64     `json:"windows"` // number of intervals
+	Windows   uint64     `json:"windows"` // number of intervals or sessions
 	Registers []Register `json:"registers"`
 }
 
@@ -59,8 +63,15 @@ type Register struct {
 	// U is the expanded uncertainty (k = 2) of all samples that contribute to Difference. Steps have none.
 	U string `json:"expandedUncertainty,omitempty"`
 
+	// OBIS is the code of the charging station's register that was billed, or several with spaces between them.
+	OBIS string `json:"obis,omitempty"`
+	// PerSession reports that this register restarts with each session. Opening and Closing are then sums of sessions.
+	PerSession  bool `json:"perSession,omitempty"`
+	Compensated bool `json:"lossCompensated,omitempty"` // the register excludes the cable's loss
+
 	Amount int64 `json:"-"` // Difference, in units of 10^Scale
 	Scale  int   `json:"-"`
+	Absent bool  `json:"-"` // the charging station has not reported such a register
 }
 
 // Part is one meter's share of a bill.
@@ -96,7 +107,7 @@ type Missing struct {
 
 // Options selects what to bill.
 type Options struct {
-	FromUnixNano, UntilUnixNano int64          // the end is exclusive; 0 means the first or the last interval
+	FromUnixNano, UntilUnixNano int64          // the end is exclusive; 0 means the first or the last reading
 	Zone                        *time.Location // of the steps and the text; nil means UTC
 	Every                       Every          // the zero value means no steps
 	Values                      []string       // names of the values to bill; empty means import and export
@@ -114,9 +125,31 @@ func sumOf(fields []approval.Field, windows uint64, amounts pair) Sum {
 	return s
 }
 
-func missingOf(from, until int64, meter string, counters measurements.Span, why string) Missing {
-	if counters.First == 0 {
-		meter = ""
+// counters is an inclusive range of counters. The zero value is empty.
+type counters struct{ first, last uint64 }
+
+func (c counters) String() string {
+	if c.first == c.last {
+		return fmt.Sprintf("counter %d", c.first)
 	}
-	return Missing{utc(from), utc(until), meter, counters.First, counters.Last, why}
+	return fmt.Sprintf("counters %d to %d", c.first, c.last)
 }
+
+// Quantity formats an exact decimal for display. An empty decimal is zero.
+func Quantity(decimal, unit string) string {
+	if strings.Contains(decimal, ".") {
+		decimal = strings.TrimSuffix(strings.TrimRight(decimal, "0"), ".")
+	}
+	decimal, unit = approval.Scaled(cmp.Or(decimal, "0"), unit)
+	return approval.Value{Text: decimal, Unit: unit}.Quantity()
+}
+
+func (o *Options) end() int64 { return cmp.Or(o.UntilUnixNano, math.MaxInt64) }
+
+func (o *Options) zone() *time.Location { return cmp.Or(o.Zone, time.UTC) }
+
+// within reports whether the period contains a time.
+func (o *Options) within(at int64) bool { return at >= o.FromUnixNano && at < o.end() }
+
+// touches reports whether the period contains a time from low to high, inclusive.
+func (o *Options) touches(low, high int64) bool { return high >= o.FromUnixNano && low < o.end() }

@@ -11,11 +11,11 @@ import (
 
 	_ "github.com/lacre-metrology/lacre/algorithms/all" // fills the registry of instruments
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
-	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/interval"
+	"github.com/lacre-metrology/lacre/internal/ocmf2"
 )
 
 // pair has a number for each of a bill's registers, usually import and export.
@@ -43,9 +43,10 @@ type sample struct {
 	length      int64  // of each interval
 	amounts     []pair // of each interval
 	u           pair
-	slack       int64  // by how much the next sample may begin early or late
-	why         string // why it is not billed, or ""
-	guessed     bool   // it is not billed, and from and until only bound its unknown time
+	slack       int64 // by how much the next sample may begin early or late
+	remarks
+	first   bool // it is the meter's very first
+	carried bool // as in a span
 
 	readings    bool   // it has the meter's own registers
 	opening     pair   // their readings at its start
@@ -53,22 +54,44 @@ type sample struct {
 	powerCuts   uint64 // a bit for each interval
 }
 
-// A layout says where a module's results have the values of a bill.
-type layout struct {
-	intervals bool
-	fields    []approval.Field // the billed values
-	value, u  [2]int           // their indices in a result; -1 for no uncertainty
-	factor    pair             // converts them to the bill's scale
+// remarks holds what consecutive samples often share.
+type remarks struct {
+	why        string              // why the sample is not billed, or ""
+	guessed    bool                // it is not billed, and its times only bound its unknown time
+	assessment *receipt.Assessment // nil if the caller assesses the bill
 }
 
-// layoutOf finds the named values, or all energies if there are no names. of is nil if the module is not built in.
-func layoutOf(fields []approval.Field, of *instrument.Instrument, names []string) (*layout, error) {
-	if of != nil && of.Session != nil {
-		return nil, errors.New("it is a charging station, whose sessions cannot be billed in steps or with other meters")
-	}
-	l := &layout{intervals: of != nil && of.Intervals, factor: pair{1, 1}}
+// NoRegisterError indicates that a meter measures no energy, or lacks one of the requested values.
+type NoRegisterError struct{ Given []string }
+
+func (e *NoRegisterError) Error() string {
+	return "the meter measures no energy, or has no value of that name: use --sum to choose one of the additive " +
+		"values " + strings.Join(e.Given, ", ")
+}
+
+// TooManyError indicates that more values were selected than one bill has.
+type TooManyError struct{ Values []approval.Field }
+
+func (*TooManyError) Error() string {
+	return "such a bill has at most two values: choose them with --sum"
+}
+
+// A Layout describes where a module's results have the values of a bill.
+type Layout struct {
+	intervals, sessions bool
+	fields              []approval.Field // the billed values
+	value, u            [2]int           // their indices in a result; -1 for no uncertainty
+	factor              pair             // converts them to the bill's scale
+}
+
+// LayoutOf finds the named values, or all energies if there are no names. of is nil if the module is not built in.
+func LayoutOf(fields []approval.Field, of *instrument.Instrument, names []string) (*Layout, error) {
+	l := &Layout{intervals: of != nil && of.Intervals, sessions: of != nil && of.Session != nil, factor: pair{1, 1}}
 	if l.intervals {
 		fields = fields[:interval.ValueStart]
+	} else if l.sessions { // for both versions of the module
+		all := approval.SchemaOf(ocmf2.Schema()).Values
+		fields = []approval.Field{all[ocmf2.ValueEnergy], all[ocmf2.ValueExportEnergy]}
 	}
 	var additive []string
 	for at, f := range fields {
@@ -81,8 +104,9 @@ func layoutOf(fields []approval.Field, of *instrument.Instrument, names []string
 			continue
 		}
 		n := len(l.fields)
-		if n == len(l.value) {
-			return nil, errors.New("such a bill has at most two values: choose them with --sum")
+		if n >= len(l.value) {
+			l.fields = append(l.fields, f)
+			continue
 		}
 		l.fields, l.value[n] = append(l.fields, f), at
 		l.u[n] = slices.IndexFunc(fields, func(u approval.Field) bool {
@@ -90,14 +114,18 @@ func layoutOf(fields []approval.Field, of *instrument.Instrument, names []string
 		})
 	}
 	if len(l.fields) < max(1, len(names)) {
-		return nil, &measurements.NoRegisterError{Given: additive}
+		return nil, &NoRegisterError{Given: additive}
+	}
+	if len(l.fields) > len(l.value) {
+		return nil, &TooManyError{Values: l.fields}
 	}
 	return l, nil
 }
 
-// scaleTo makes l convert its values to the given fields, whose scales must not be coarser.
-func (l *layout) scaleTo(fields []approval.Field) error {
-	if !slices.EqualFunc(l.fields, fields, func(own, f approval.Field) bool {
+// scaleTo makes l convert its values to those of another layout, whose scales must not be coarser.
+func (l *Layout) scaleTo(other *Layout) error {
+	fields := other.fields
+	if l.sessions != other.sessions || !slices.EqualFunc(l.fields, fields, func(own, f approval.Field) bool {
 		return own.Name == f.Name && own.Unit == f.Unit && own.Scale >= f.Scale && own.Scale-f.Scale < 10
 	}) {
 		return fmt.Errorf("its values (%s) cannot be added to the bill's (%s): bill that part separately",
@@ -117,21 +145,26 @@ func describe(fields []approval.Field) string {
 	return strings.Join(list, ", ")
 }
 
-// read fills s from a measurement whose result code has the given name. It reuses s.amounts.
-func (l *layout) read(m *receipt.Measurement, codeName string, s *sample) (err error) {
+// read fills s from a measurement whose result code has the given name. It reuses s.amounts. The assessment may be nil.
+func (l *Layout) read(m *receipt.Measurement, codeName string, a *receipt.Assessment, s *sample) (err error) {
 	h, v := &m.Sample.Header, m.Result.Values
 	captured := h.CapturedAtUnixNano
-	*s = sample{counter: h.Counter, amounts: s.amounts[:0], readings: l.intervals,
+	*s = sample{counter: h.Counter, amounts: s.amounts[:0], readings: l.intervals, first: h.Previous.IsZero(),
+		remarks:     remarks{assessment: a},
 		calibration: binary.BigEndian.Uint32(m.Claim.Registration[:])}
 	if m.Result.Code != interval.Valid {
 		s.why = "refused: " + codeName
 	} else if m.Message.GetDisposition() == recordv1.Disposition_DISPOSITION_LATE {
 		s.why = "recorded too late to count"
+	} else if a != nil && a.Applies(receipt.OutcomeCanary) {
+		s.why = "a test signal"
 	}
 	// pick returns the billed values that are at the given indices.
 	pick := func(index func(register int) int) (p pair) {
 		for i := range l.fields {
-			if at := index(i); at >= 0 {
+			if at := index(i); at >= len(v) {
+				err = fmt.Errorf("the result of counter %d has no %s", h.Counter, l.fields[i].Name)
+			} else if at >= 0 {
 				if p[i] = v[at] * l.factor[i]; p[i]/l.factor[i] != v[at] {
 					err = errTooLarge
 				}

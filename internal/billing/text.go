@@ -11,8 +11,6 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/lacre-metrology/lacre/audit/measurements"
-	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/platform/tabular"
@@ -38,23 +36,25 @@ func (b *Bill) String() string {
 			fmt.Fprintf(&out, "meter %s: nothing to bill in this period\n", p.Meter)
 			continue
 		}
-		fmt.Fprintf(&out, "meter %s, %s until %s: %s\n", p.Meter, b.local(p.From), b.local(p.Until), p.count())
-		p.table(&out, billed)
+		fmt.Fprintf(&out, "meter %s, %s until %s: %s\n", p.Meter, b.local(p.From), b.local(p.Until), b.count(&p.Sum))
+		b.table(&out, &p.Sum, billed)
 	}
 	b.stepTable(&out)
 	name := "meter " + b.Meter
 	if len(b.Meters) > 0 {
 		name = "all meters"
 	}
-	fmt.Fprintf(&out, "%s, %s until %s: %s\n", name, b.local(b.From), b.local(b.Until), b.count())
-	b.table(&out, billed)
+	fmt.Fprintf(&out, "%s, %s until %s: %s\n", name, b.local(b.From), b.local(b.Until), b.count(&b.Sum))
+	b.table(&out, &b.Sum, billed)
 	for _, note := range b.Notes {
 		fmt.Fprintf(&out, "note: %s\n", note)
 	}
 	for _, problem := range b.Problems() {
 		fmt.Fprintln(&out, problem)
 	}
-	if b.Complete {
+	if b.Complete && b.Station != nil {
+		out.WriteString("complete: every session of the period is accounted for exactly once\n")
+	} else if b.Complete {
 		out.WriteString("complete: every interval of the period is accounted for exactly once\n")
 	}
 	return out.String()
@@ -71,9 +71,12 @@ func (b *Bill) Problems() (lines []string) {
 			text += ", meter " + m.Meter
 		}
 		if m.FirstCounter != 0 {
-			text += ", " + measurements.Span{First: m.FirstCounter, Last: m.LastCounter}.String()
+			text += ", " + counters{m.FirstCounter, m.LastCounter}.String()
 		}
 		lines = append(lines, text+": "+m.Why)
+	}
+	for _, open := range b.Open {
+		lines = append(lines, "not known to be complete: "+open)
 	}
 	for _, against := range b.Against {
 		lines = append(lines, "AGAINST THE VALUES: "+against)
@@ -81,15 +84,22 @@ func (b *Bill) Problems() (lines []string) {
 	return append(lines, b.Challenged.Lines(b.zone)...)
 }
 
-func (s *Sum) count() string {
-	if s.Windows == 1 {
-		return "1 interval"
+func (b *Bill) noun() string {
+	if b.Station != nil {
+		return "session"
 	}
-	return fmt.Sprintf("%d intervals", s.Windows)
+	return "interval"
+}
+
+func (b *Bill) count(s *Sum) string {
+	if s.Windows == 1 {
+		return "1 " + b.noun()
+	}
+	return fmt.Sprintf("%d %ss", s.Windows, b.noun())
 }
 
 // table writes the registers. Writing to a strings.Builder never fails.
-func (s *Sum) table(out *strings.Builder, billed string) {
+func (b *Bill) table(out *strings.Builder, s *Sum, billed string) {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	readings := s.Registers[0].Opening != ""
 	line := func(cells ...string) {
@@ -100,14 +110,12 @@ func (s *Sum) table(out *strings.Builder, billed string) {
 	}
 	line("", "opening", "closing", billed, "U (k = 2)")
 	for _, r := range s.Registers {
-		text := func(decimal string) string {
-			if strings.Contains(decimal, ".") {
-				decimal = strings.TrimSuffix(strings.TrimRight(decimal, "0"), ".")
-			}
-			decimal, unit := approval.Scaled(cmp.Or(decimal, "0"), r.Unit)
-			return approval.Value{Text: decimal, Unit: unit}.Quantity()
+		text := func(decimal string) string { return Quantity(decimal, r.Unit) }
+		uncertainty := text(r.U)
+		if b.Station != nil {
+			uncertainty = "not stated"
 		}
-		line(r.Name, text(r.Opening), text(r.Closing), text(r.Difference), text(r.U))
+		line(r.Name, text(r.Opening), text(r.Closing), text(r.Difference), uncertainty)
 	}
 	_ = table.Flush()
 }
@@ -117,7 +125,7 @@ func (b *Bill) stepTable(out *strings.Builder) {
 		return
 	}
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	cells := []string{"from", "length", "intervals"}
+	cells := []string{"from", "length", b.noun() + "s"}
 	for _, r := range b.Registers {
 		cells = append(cells, r.Name+" ("+r.Unit+")")
 	}

@@ -180,7 +180,7 @@ func (s *session) page(t text) uint32 {
 		}
 	}
 	begun, ended := s.begun, s.ended
-	s.readings(t, t.member(object, "RD", span{}))
+	s.readings(t, t.member(object, "RD", span{}), &standardNames)
 	if ended || s.pages > 0 && !begun && s.begun || gateway != s.gateway || meter != s.meter {
 		s.void(TwoSessions)
 	}
@@ -188,8 +188,11 @@ func (s *session) page(t text) uint32 {
 	return Valid
 }
 
-// names are the members of a reading.
-var names = [...]string{"TM", "TX", "RV", "RI", "RU", "EF", "ST", "EI"}
+// standardNames are the members of a reading.
+var standardNames = names{"TM", "TX", "RV", "RI", "RU", "EF", "ST", "EI"}
+
+// names lists the members of a reading, in the order of the constants below.
+type names [8]string
 
 // Indices into names.
 const (
@@ -204,12 +207,12 @@ const (
 )
 
 // readings reads the array RD. A reading inherits the members that it omits from the one before it.
-func (s *session) readings(t text, list span) {
+func (s *session) readings(t text, list span, members *names) {
 	if list.to <= list.from || t.at(list.from) != '[' {
 		s.void(MalformedRecord)
 		return
 	}
-	var now [len(names)]span
+	var now [len(names{})]span
 	for i := list.from + 1; ; {
 		end := t.elementEnd(i, list.to)
 		open := t.past(t.pastSpace(i), "{")
@@ -217,7 +220,7 @@ func (s *session) readings(t text, list span) {
 			s.void(MalformedRecord)
 			return
 		}
-		for at, name := range names {
+		for at, name := range members {
 			now[at] = t.member(span{open, end}, name, now[at])
 		}
 		s.reading(t, &now)
@@ -228,7 +231,7 @@ func (s *session) readings(t text, list span) {
 	}
 }
 
-func (s *session) reading(t text, now *[len(names)]span) {
+func (s *session) reading(t text, now *[len(names{})]span) {
 	reason, errors, events := t.in(now[readingReason]), t.in(now[readingErrors]), t.in(now[readingEvents])
 	transaction := s.value[ValueFiscal] == 0
 	begins := transaction && reason == "B"

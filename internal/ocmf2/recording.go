@@ -38,7 +38,8 @@ type Result struct {
 }
 
 // Read applies the module's rules to payloads whose signatures the caller has checked. It does not limit the number or
-// size of the payloads, and leaves the value signatures_checked at 0.
+// size of the payloads, and leaves the value signatures_checked at 0. Unlike the module, it finds a running total in a
+// vendor's fields. Records with such fields always become extracts, which carry that total to the module.
 func Read(payloads ...string) Result {
 	var s session
 	for _, payload := range payloads {
@@ -47,7 +48,37 @@ func Read(payloads ...string) Result {
 		}
 	}
 	code := s.conclude()
+	if s.value[ValueTotalRegister] == 0 && s.value[ValueRegister] != 0 {
+		s.vendorTotal(payloads)
+	}
 	return Result{Code: code, Values: s.value, Begins: s.begun, Ends: s.ended}
+}
+
+// vendorFields lists where vendors sign a running total: in further members of each reading, or in a second array.
+var vendorFields = []struct {
+	array   string
+	members names
+}{
+	{"RD", names{"TM", "TX", "XV", "XI", "XU", "EF", "ST", "EI"}},
+	{"U", standardNames},
+}
+
+// vendorTotal sets the running total from a vendor's fields, if they have a plausible one at the same readings as the
+// session.
+func (s *session) vendorTotal(payloads []string) {
+	for _, fields := range vendorFields {
+		var extra session
+		extra.value[ValueFiscal] = s.value[ValueFiscal]
+		for _, payload := range payloads {
+			t := text(payload)
+			extra.readings(t, t.member(span{t.past(t.pastSpace(0), "{"), len(t)}, fields.array, span{}), &fields.members)
+		}
+		if k := extra.choose(imports, perSession); k != nil && k.register != Unnamed && k.begun == s.begun &&
+			k.ended == s.ended && !k.backwards && k.last-k.first <= MaxEnergy {
+			s.value[ValueTotalBegin], s.value[ValueTotalEnd], s.value[ValueTotalRegister] = k.first, k.last, int64(k.register)
+			return
+		}
+	}
 }
 
 // Extract returns the recording that holds only the numbers of r. If HasPages(r.Code) is true, the module's result for

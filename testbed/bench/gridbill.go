@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/lacre-metrology/lacre/internal/billing"
+	"github.com/lacre-metrology/lacre/internal/billing/bills"
 	"github.com/lacre-metrology/lacre/internal/interval"
 	"github.com/lacre-metrology/lacre/operate/change"
 )
@@ -24,7 +25,7 @@ func (g *grid) bill(ctx context.Context, done *atomic.Int64) error {
 		return err
 	}
 	day, previous := g.households.day, -1
-	ledger := billing.Ledger{Client: replica, Trust: bundle, Progress: func(read, _ uint64) {
+	ledger := bills.Ledger{Client: replica, Trust: bundle, Progress: func(read, _ uint64) {
 		g.blocksRead.Store(read)
 	}}
 	_, err = ledger.All(ctx,

@@ -31,9 +31,12 @@ var mayImport = map[string][]string{
 		"audit/history"}, // the last is one package of audit, not a folder with a row
 	// the index of the statements that object to measurements
 	"internal/objections": {"gen", "core", "algorithms/abi", "internal/blocks"},
-	// bills in steps, of several meters and of all meters
-	"internal/billing": {
+	// the billing engine
+	"internal/billing": {"gen", "core", "platform", "algorithms/abi", "algorithms"},
+	// bills from a replica, of several meters and of all meters
+	"internal/billing/bills": {
 		"gen", "core", "platform", "algorithms/abi", "algorithms", "audit", "internal/blocks", "internal/objections",
+		"internal/billing",
 	},
 	// the configuration of lacre-mirror
 	"internal/mirror": {"core", "platform"},
@@ -64,7 +67,7 @@ var mayImport = map[string][]string{
 	"internal/testshort": {},
 	"audit": {
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit/daily", "audit/receiptcheck",
-		"audit/charging", "internal/blocks", "internal/objections",
+		"audit/charging", "internal/blocks", "internal/objections", "internal/billing",
 	},
 	// files that the public service serves
 	"audit/daily": {"core"},
@@ -83,20 +86,21 @@ var mayImport = map[string][]string{
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit", "audit/daily",
 		"audit/receiptcheck", "audit/charging", "audit/source",
 		"services/*", "meter", "operate", "internal/blocks", "internal/pace", "internal/mirror", "internal/billing",
-		"internal/election",
+		"internal/billing/bills", "internal/election",
 	},
 	"cli": {
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit", "audit/daily",
 		"audit/receiptcheck", "audit/charging", "audit/source",
 		"services/*", "meter", "operate", "testbed", "internal/blocks", "internal/comparison", "internal/drafting",
-		"internal/billing", "internal/election", "internal/objections",
+		"internal/billing", "internal/billing/bills", "internal/election", "internal/objections",
 	},
 	"examples":      {"gen", "core", "platform", "meter"}, // what a third-party program would import
 	"sandbox/audit": {"audit"},                            // a deprecated forwarder
 }
 
 // testsMayAlso lists imports that only a folder's tests may use, such as a network to test a tool against.
-var testsMayAlso = map[string][]string{"operate": {"testbed"}, "audit": {"testbed"}}
+var testsMayAlso = map[string][]string{"operate": {"testbed"}, "audit": {"testbed"},
+	"internal/billing": {"audit/charging"}, "audit/charging": {"internal/billing"}}
 
 // everyTestMay lists the helpers that the tests of any folder may import.
 var everyTestMay = []string{"internal/testrand", "internal/testshort", "internal/testwait"}

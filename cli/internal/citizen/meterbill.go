@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/billing"
+	"github.com/lacre-metrology/lacre/internal/billing/bills"
 	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/internal/objections"
 )
@@ -127,7 +128,7 @@ func runBill(ctx context.Context, a *base.App, r *billRun, meters []string) erro
 	o.Progress = func(done, total uint64) { bar.Set(int(done), int(total)) }
 	complete := false
 	err = r.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
-		ledger := billing.Ledger{Client: client, Trust: o.Trust, Progress: o.Progress}
+		ledger := bills.Ledger{Client: client, Trust: o.Trust, Progress: o.Progress}
 		if r.all {
 			complete, err = r.printAll(ctx, a, ledger, period, bar.Stop)
 			return err
@@ -189,7 +190,7 @@ func (r *billRun) print(a *base.App, b *billing.Bill) error {
 
 // printAll prints the bills of all meters, and reports whether all are complete. It calls the last argument before
 // each bill.
-func (r *billRun) printAll(ctx context.Context, a *base.App, ledger billing.Ledger, o billing.Options,
+func (r *billRun) printAll(ctx context.Context, a *base.App, ledger bills.Ledger, o billing.Options,
 	stopProgress func()) (complete bool, err error) {
 	var write func(*billing.Bill) error
 	var flush func() error
@@ -221,10 +222,13 @@ func (r *billRun) printAll(ctx context.Context, a *base.App, ledger billing.Ledg
 		a.Say("bills with notes, which only --json shows: %d", s.Noted)
 	}
 	if s.Others > 0 {
-		a.Say("meters left out, because their module is neither energy nor interval: %d", s.Others)
+		a.Say("meters left out, because their module is not energy, interval or ocmf: %d", s.Others)
+	}
+	if s.Idle > 0 {
+		a.Say("meters left out, because they have no data in this period and were not in service: %d", s.Idle)
 	}
 	if s.Bills == 0 {
-		return false, errors.New("no waveform or interval meter was in service in this period")
+		return false, errors.New("no waveform meter, interval meter or charging station was in service in this period")
 	}
 	return s.Incomplete == 0, nil
 }

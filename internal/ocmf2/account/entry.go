@@ -2,9 +2,8 @@
 // importer and the bill share it, so that both agree on which pages follow each other.
 //
 // Invariants:
-//   - A period is complete only if every page and every watt-hour from its opening to its closing reading is accounted
-//     for.
-//   - No session is billed twice, and the bills of adjacent periods add up.
+//   - Every page and every watt-hour between the first and the last page is in a valid session or in a finding.
+//   - No energy is in two valid sessions.
 //   - Pages give the order. Registers and clocks decide only where pages are missing or the page counter restarted.
 //
 // Known holes: without a running total, a restart is undetectable if all pages after it are lost until the counter
@@ -98,6 +97,13 @@ func (e *Entry) Equal(other *Entry) bool {
 	return *e == same
 }
 
+// AddsTotal reports whether e is the old entry with the running total that the old entry lacks.
+func (e *Entry) AddsTotal(old *Entry) bool {
+	without := *e
+	without.Values[total.begin], without.Values[total.end], without.Values[total.register] = 0, 0, 0
+	return e.Values[total.register] != 0 && without.Equal(old)
+}
+
 // SameBegin reports whether two entries start with the same reading.
 func (e *Entry) SameBegin(other *Entry) bool {
 	return e.agrees(other, ocmf2.ValueBegunAt, ocmf2.ValueRegisterBegin)
@@ -130,8 +136,15 @@ func pages(context rune, first, last int64) string {
 // Point is the place of a reading in a station's history. A field is 0 if it is unknown.
 type Point struct {
 	Total, Time int64
-	Loose       bool // the clock was not synchronised
+	Clock       int // how far Time can be trusted
 }
+
+// The ranks of a clock.
+const (
+	unsynchronised = iota
+	unchecked      // informative, or without a state
+	synchronised
+)
 
 // Begin returns the place of the entry's first reading.
 func (e *Entry) Begin() Point { return e.point(ocmf2.ValueTotalBegin, ocmf2.ValueBegunAt) }
@@ -140,11 +153,15 @@ func (e *Entry) Begin() Point { return e.point(ocmf2.ValueTotalBegin, ocmf2.Valu
 func (e *Entry) End() Point { return e.point(ocmf2.ValueTotalEnd, ocmf2.ValueEndedAt) }
 
 func (e *Entry) point(total, at int) Point {
-	const unsynchronised, relative = 1, 3
-	begun, ended := e.Values[ocmf2.ValueBegunClock], e.Values[ocmf2.ValueEndedClock]
-	p := Point{Total: e.Values[total], Loose: begun == unsynchronised}
-	if at == ocmf2.ValueEndedAt && ended != relative {
-		p.Loose = ended == unsynchronised
+	const relative = 3
+	ranks := [...]int{0: unchecked, 1: unsynchronised, 2: unchecked, relative: unchecked, 4: synchronised}
+	state := e.Values[ocmf2.ValueBegunClock]
+	if ended := e.Values[ocmf2.ValueEndedClock]; at == ocmf2.ValueEndedAt && ended != relative {
+		state = ended
+	}
+	p := Point{Total: e.Values[total], Clock: unchecked}
+	if state >= 0 && state < int64(len(ranks)) { // an extract can have any number
+		p.Clock = ranks[state]
 	}
 	if e.Values[at] >= schema.Earliest && e.Values[ocmf2.ValueTimeError] == 0 {
 		p.Time = e.Values[at]
@@ -155,31 +172,39 @@ func (e *Entry) point(total, at int) Point {
 func (a Point) totals(b Point) bool { return a.Total > 0 && b.Total > 0 }
 func (a Point) times(b Point) bool  { return a.Time > 0 && b.Time > 0 }
 
+// Reliable reports whether the point has a running total or a synchronised time.
+func (a Point) Reliable() bool { return a.Total > 0 || a.Time > 0 && a.Clock == synchronised }
+
 // Comparable reports whether a running total or a set clock allows the two readings to be put in order.
-func (a Point) Comparable(b Point) bool { return a.totals(b) || a.times(b) && !a.Loose && !b.Loose }
+func (a Point) Comparable(b Point) bool {
+	return a.totals(b) || a.times(b) && min(a.Clock, b.Clock) > unsynchronised
+}
 
 // clockStep is how far a clock may be set back between consecutive pages, in seconds.
 const clockStep = 2 * 3600
 
 // Apart reports whether b cannot be the reading that follows a, although its page suggests so. That is the case if all
-// evidence shows that b is earlier, or that another session began between them.
+// evidence shows that b is earlier, or that another session began between them. The times are no evidence if one
+// clock is worse than the other.
 func (a Point) Apart(b Point, marks ...*Marks) bool {
-	totals, times := a.totals(b), a.times(b)
-	if !a.Comparable(b) || totals && a.Total == b.Total {
+	totals, times := a.totals(b), a.times(b) && a.Clock == b.Clock
+	if !a.Comparable(b) || !totals && !times || totals && a.Total == b.Total {
 		return false
 	}
 	if (!totals || b.Total < a.Total) && (!times || b.Time < a.Time-clockStep) {
 		return true
 	}
 	return slices.ContainsFunc(marks, func(m *Marks) bool {
-		return (!totals || between(m.totals, a.Total, b.Total)) && (!times || between(m.times, a.Time, b.Time))
+		return (!totals || between(m.totals, a.Total, b.Total)) &&
+			(!times || between(m.times[a.Clock], a.Time, b.Time))
 	})
 }
 
 // Separate is like Apart, for readings that would belong to one session. Equal totals do not prove that they belong
 // together, because each session begins at the total where the previous one ended.
 func (a Point) Separate(b Point, marks ...*Marks) bool {
-	return a.Apart(b, marks...) || a.Total == b.Total && a.times(b) && !a.Loose && !b.Loose && b.Time < a.Time-clockStep
+	return a.Apart(b, marks...) || a.Total == b.Total && a.times(b) && a.Clock == b.Clock &&
+		a.Clock > unsynchronised && b.Time < a.Time-clockStep
 }
 
 // Distance measures how closely one reading follows another: by the running total first, then by the clock.
@@ -204,11 +229,17 @@ func (d Distance) Less(other Distance) bool {
 }
 
 // Marks holds the places at which sessions began. The zero value is empty.
-type Marks struct{ totals, times []int64 }
+type Marks struct {
+	totals []int64
+	times  [synchronised + 1][]int64 // by the clocks of at least each rank
+}
 
 // Add records the start of a session.
 func (m *Marks) Add(p Point) {
-	m.totals, m.times = insert(m.totals, p.Total), insert(m.times, p.Time)
+	m.totals = insert(m.totals, p.Total)
+	for clock := range p.Clock + 1 {
+		m.times[clock] = insert(m.times[clock], p.Time)
+	}
 }
 
 func insert(sorted []int64, n int64) []int64 {

@@ -2,9 +2,7 @@ package account
 
 import (
 	"cmp"
-	"math"
 	"slices"
-	"sort"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/internal/ocmf2"
@@ -22,13 +20,15 @@ type Row struct {
 type item struct {
 	Row
 
-	index      int  // among the caller's rows
-	filled     bool // a filler accounts for its inner pages
-	perSession bool // its import register restarts with each session
+	index      int   // among the caller's rows
+	filled     bool  // a filler accounts for its inner pages
+	perSession bool  // its import register restarts with each session
+	copyOf     *item // an earlier session whose energy it repeats, in whole or in part
 
 	// The item ended between two bounds (low, high), which are equal if its own time is usable. A third time (at)
 	// determines the period in which the item is billed.
 	low, at, high int64
+	claimed       int64 // as in a Session
 }
 
 // current returns the rows with transaction pages that no later row replaces.
@@ -72,7 +72,8 @@ func current(rows []Row) []*item {
 }
 
 // replaces reports whether the later measurement e supersedes the old one. That is the case if the old one is a
-// fragment of the session e, or is the same session as measured by version 1.0.0. The two entries share a page.
+// fragment of the session e, or is the same session without its running total or as measured by version 1.0.0.
+// The two entries share a page.
 func (e *Entry) replaces(old *Entry) bool {
 	within := func(begin, end int) bool {
 		return e.Values[begin] <= old.Values[begin] && old.Values[end] <= e.Values[end]
@@ -84,7 +85,7 @@ func (e *Entry) replaces(old *Entry) bool {
 		return within(ocmf2.ValueFirstPage, ocmf2.ValueLastPage) && within(ocmf2.ValueBegunAt, ocmf2.ValueEndedAt) &&
 			(e.Code != ocmf2.Valid || within(ocmf2.ValueRegisterBegin, ocmf2.ValueRegisterEnd))
 	case !old.Old:
-		return false
+		return e.AddsTotal(old)
 	}
 	same := func(at, register int) bool {
 		return e.agrees(old, at) && (e.Values[at] >= schema.Earliest || e.agrees(old, register))
@@ -179,7 +180,10 @@ func link(items []*item) (next map[*item]*item, linked map[*item]bool) {
 	for _, a := range items {
 		var best *item
 		for _, b := range starting[a.Last()+1] {
-			if !linked[b] && (b.SameBegin(&a.Entry) || !a.End().Apart(b.Begin(), &marks)) &&
+			// A clock that is not synchronised is no evidence against page numbers that occur only once.
+			plain := len(starting[b.First()])+len(ending[a.Last()]) == 2 && !a.End().totals(b.Begin()) &&
+				min(a.End().Clock, b.Begin().Clock) < synchronised
+			if !linked[b] && (plain || b.SameBegin(&a.Entry) || !a.End().Apart(b.Begin(), &marks)) &&
 				(best == nil || a.to(b).Less(a.to(best))) {
 				best = b
 			}
@@ -200,63 +204,41 @@ func (a *item) to(b *item) Distance {
 	return a.End().To(b.Begin())
 }
 
-// ahead is how far a station's clock may be ahead of the importer's before its time is ignored, in seconds.
-const ahead = 366 * 86_400
-
-// time returns when the row ended by the station's clock, or 0 if that clock was evidently wrong.
-func (r *Row) time() int64 {
-	if at := r.End().Time; r.ImportedAt == 0 || at < r.ImportedAt+ahead {
-		return at
-	}
-	return 0
-}
-
-// date assigns times to the ordered items. The longest sequence of times that never runs backwards is taken as true.
-// Every other item ended between its neighbours in that sequence.
-func date(items []*item) {
-	var tails []int // tails[n] ends the best sequence of n+1 items
-	previous := make([]int, len(items))
-	var checked int64 // the latest time of a clock that was not marked as unsynchronised
-	for i, it := range items {
-		at, loose := it.time(), it.End().Loose
-		if at == 0 || loose && at < checked {
+// findCopies marks the valid sessions that repeat energy of an earlier one. Such a session has the same begin reading,
+// or overlaps the session before it in its running total or, without one, by a synchronised clock.
+func findCopies(items []*item) {
+	var last *item
+	begun := map[[2]int64]*item{}
+	for _, it := range items {
+		v := &it.Values
+		if it.Code != ocmf2.Valid || it.Late || v[ocmf2.ValueEnergy]+v[ocmf2.ValueExportEnergy] == 0 {
 			continue
 		}
-		if !loose {
-			checked = at
+		begin := [2]int64{v[ocmf2.ValueBegunAt], v[ocmf2.ValueRegisterBegin]}
+		for _, first := range []*item{begun[begin], last} {
+			if first != nil && it.copyOf == nil && it.repeatsPartOf(first) {
+				it.copyOf = first
+			}
 		}
-		n := sort.Search(len(tails), func(n int) bool { return items[tails[n]].time() > at })
-		if previous[i] = -1; n > 0 {
-			previous[i] = tails[n-1]
-		}
-		if n == len(tails) {
-			tails = append(tails, i)
-		}
-		tails[n] = i
-	}
-	dated := make([]bool, len(items))
-	if len(tails) > 0 {
-		for i := tails[len(tails)-1]; i >= 0; i = previous[i] {
-			dated[i] = true
-		}
-	}
-	low, high := int64(0), int64(math.MaxInt64)
-	for i, it := range slices.Backward(items) {
-		if dated[i] {
-			high = it.time()
-		}
-		it.high = high
-	}
-	for i, it := range items {
-		if dated[i] {
-			low = it.time()
-		}
-		it.low, it.at = low, low
-		if own := it.Values[ocmf2.ValueEndedAt]; own >= max(low, schema.Earliest) && own <= it.high &&
-			(it.ImportedAt == 0 || own < it.ImportedAt+ahead) {
-			it.at = own
-		} else if low == 0 && it.high != math.MaxInt64 {
-			it.at = it.high
+		if it.copyOf == nil {
+			begun[begin], last = it, it
 		}
 	}
 }
+
+func (it *item) repeatsPartOf(first *item) bool {
+	a, b := [2]Point{first.Begin(), first.End()}, [2]Point{it.Begin(), it.End()}
+	switch {
+	case it.Repeats(&first.Entry):
+		return true
+	case a[1].totals(b[1]):
+		return a[0].Total < b[1].Total && b[0].Total < a[1].Total
+	case it.SameBegin(&first.Entry) && b[0].Time != 0:
+		return true
+	}
+	return a[1].Clock == synchronised && b[0].Clock == synchronised && a[0].Time != 0 && a[0].Time < b[1].Time &&
+		b[0].Time != 0 && b[0].Time+clockSlip < a[1].Time
+}
+
+// clockSlip is how far synchronising may set a clock back between two sessions, in seconds.
+const clockSlip = 60

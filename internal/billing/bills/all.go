@@ -1,11 +1,10 @@
-package billing
+package bills
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -23,39 +22,36 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/billing"
 	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
-const (
-	// lookBack is how long before a period a window may begin, and still be found to extend into it.
-	lookBack = int64(10 * time.Minute)
-	// maxRuns limits the runs, and the ranges of counters, that a pass keeps for one meter.
-	maxRuns = 4
-)
+// maxSize limits the spans and the ranges of counters that a pass keeps for one meter.
+const maxSize = 8
 
 // Summary counts the bills of a pass.
 type Summary struct {
 	Bills, Incomplete uint64
 	Noted             uint64 // bills with notes
-	Others            uint64 // meters that were left out, because they are not waveform or interval meters
+	Others            uint64 // meters that were left out, because they do not measure electrical energy
+	Idle              uint64 // meters that were left out, because they had no data and were not in service
 	Reread            uint64 // meters whose bills needed their receipts
 	Blocks, Samples   uint64 // read in the pass
 	AsOf              time.Time
 }
 
-// All passes the bill of each waveform and interval meter to the callback, ordered by id. It includes the meters that
-// sent nothing, unless they were out of service for the whole period. The period must have both ends, and no steps.
+// All passes the bill of each waveform meter, interval meter and charging station to the callback, ordered by id. It
+// includes the meters that sent nothing, unless they were out of service for the whole period. The period must have
+// both ends, and no steps.
 //
-// All reads the period's blocks once, proven against one checkpoint, and keeps about 400 bytes for each meter. It then
+// All reads the blocks once, proven against one checkpoint, and keeps about 400 bytes for each meter. It reads from the
+// start of the period to the newest block, because an interval or a copy of it can be signed at any later time. It then
 // walks through the certified register, so a replica can hide neither a meter nor a measurement. If a statement may
-// object to a meter's values, or if the meter has many gaps, All reads that meter's receipts, as Read does.
-//
-// The blocks end one lateness bound after the last time at which a sample is normally signed. If the ledger has later
-// blocks, All also reads the receipts of the meters whose bills are incomplete. Waveform meters get no opening and
-// closing readings.
-func (l Ledger) All(ctx context.Context, o Options, visit func(*Bill) error) (Summary, error) {
+// object to a meter's values, if the meter has many gaps or any overlap, or if it is a charging station, All reads that
+// meter's receipts, as Read does. Otherwise a waveform meter gets no opening and closing readings.
+func (l Ledger) All(ctx context.Context, o billing.Options, visit func(*billing.Bill) error) (Summary, error) {
 	if o.FromUnixNano == 0 || o.UntilUnixNano <= o.FromUnixNano || o.Every != 0 {
 		return Summary{}, errors.New("the bills of all meters need a period with both ends, and have no steps")
 	}
@@ -71,10 +67,10 @@ func (l Ledger) All(ctx context.Context, o Options, visit func(*Bill) error) (Su
 	if l.Reveals, err = objections.Of(canaries.On(record.SubjectCanary(""), register.Head().Height)); err != nil {
 		return Summary{}, err
 	}
-	p := &pass{Ledger: l, tally: newTally(o, nil), register: register, modules: map[digest.Digest]*module{},
+	p := &pass{Ledger: l, Options: &o, register: register, modules: map[digest.Digest]*module{},
 		meters: map[string]*passed{}}
 	p.filter = objections.Filter{Doubts: map[string]*statev1.Doubts{}, Module: p.approved}
-	p.AsOf = utc(register.Head().BlockTimeUnixNano)
+	p.AsOf = time.Unix(0, register.Head().BlockTimeUnixNano).UTC()
 	if err := register.Walk(ctx, state.WithPrefix(state.PrefixDoubt), p.doubt); err != nil {
 		return p.Summary, err
 	}
@@ -105,28 +101,28 @@ func (l Ledger) All(ctx context.Context, o Options, visit func(*Bill) error) (Su
 // A pass is the state of All.
 type pass struct {
 	Ledger
-	*tally
+	*billing.Options
 	Summary
-	register    *follower.Snapshot
-	modules     map[digest.Digest]*module // nil for a module that is not billed
-	meters      map[string]*passed
-	filter      objections.Filter
-	laterBlocks bool // the ledger continues after the blocks that were read
+	register *follower.Snapshot
+	modules  map[digest.Digest]*module // nil for a module that is not billed
+	meters   map[string]*passed
+	filter   objections.Filter
 }
 
 // A module is a built-in module whose results add up.
 type module struct {
-	*layout
+	*billing.Layout
+	of    *instrument.Instrument
 	state *statev1.Algorithm
 	terms *approval.Approval
 }
 
 // passed summarises one meter in the blocks read so far.
 type passed struct {
-	meter
+	billing.Meter
 	module  *module
 	covered receipt.Span // contains the periods and capture times of its billed measurements
-	reread  bool         // the meter field is not valid
+	reread  bool         // Meter is not valid
 	// unsynchronised and flagged report that a billed sample has such a clock, or status flags.
 	unsynchronised, flagged bool
 }
@@ -150,7 +146,7 @@ func (m *passed) unchallenged(origin string, asOf time.Time) *receipt.Assessment
 	add(receipt.CaveatDevelopment, tlog.Development(origin) != "")
 	add(receipt.CaveatClock, m.unsynchronised)
 	add(receipt.CaveatStatusFlags, m.flagged)
-	add(receipt.CaveatCountsOnly, m.readings)
+	add(receipt.CaveatCountsOnly, m.module.of.Intervals)
 	a := receipt.Assess(f)
 	return &a
 }
@@ -173,13 +169,13 @@ func (p *pass) module(id digest.Digest) (*module, error) {
 		return m, nil
 	}
 	of, built := instrument.ByModule(id)
-	if of == nil || !of.Joined && !of.Intervals {
+	if of == nil || !of.Joined && !of.Intervals && of.Session == nil {
 		p.modules[id] = nil
 		return nil, nil
 	}
-	m := new(module)
+	m := &module{of: of}
 	var err error
-	if m.layout, err = layoutOf(approval.SchemaOf(built.Definition).Values, of, p.Values); err != nil {
+	if m.Layout, err = billing.LayoutOf(approval.SchemaOf(built.Definition).Values, of, p.Values); err != nil {
 		return nil, err
 	}
 	if m.state, m.terms, err = p.approved(id); err != nil {
@@ -191,17 +187,11 @@ func (p *pass) module(id digest.Digest) (*module, error) {
 
 func (p *pass) readBlocks(ctx context.Context) error {
 	ledger, limits := blocks.At(p.Client, p.register.Head()), p.register.Config().Message.GetLimits()
-	from, err := ledger.Search(ctx, p.FromUnixNano-lookBack-limits.GetFutureBoundNano())
+	from, err := ledger.Search(ctx, p.FromUnixNano-billing.LookBack-limits.GetFutureBoundNano())
 	if err != nil {
 		return err
 	}
-	after := longestSample + min(limits.GetLatenessBoundNano(), math.MaxInt64/2)
-	until, err := ledger.Search(ctx, min(p.UntilUnixNano, math.MaxInt64-after)+after)
-	if err != nil {
-		return err
-	}
-	p.laterBlocks = until <= ledger.Head.Height
-	var s sample
+	until := ledger.Head.Height + 1
 	for b, err := range ledger.Read(ctx, from, until, blocks.Records) {
 		if err != nil {
 			return err
@@ -210,7 +200,7 @@ func (p *pass) readBlocks(ctx context.Context) error {
 			if record.Kind(leaf.Record) != record.KindMeasurement {
 				continue
 			}
-			if err := p.measurement(leaf.Record, &s); err != nil {
+			if err := p.measurement(leaf.Record); err != nil {
 				return fmt.Errorf("record %d: %w", b.FirstIndex+uint64(i), err)
 			}
 		}
@@ -221,8 +211,8 @@ func (p *pass) readBlocks(ctx context.Context) error {
 	return nil
 }
 
-// measurement adds a measurement to its meter. s is scratch space.
-func (p *pass) measurement(leaf []byte, s *sample) error {
+// measurement adds a measurement to its meter.
+func (p *pass) measurement(leaf []byte) error {
 	found, err := receipt.ParseMeasurement(leaf)
 	if err != nil {
 		return err
@@ -237,30 +227,26 @@ func (p *pass) measurement(leaf []byte, s *sample) error {
 		m = &passed{module: module}
 		p.meters[strings.Clone(found.Sample.MeterID)] = m
 	}
-	if m.reread {
+	if m.reread = m.reread || module != m.module || module.of.Session != nil; m.reread {
 		return nil
 	}
-	if err := module.read(found, module.terms.Schema.CodeName(found.Result.Code), s); err != nil {
-		return err
-	}
-	billed, err := p.add(&m.meter, s, false)
+	billed, err := m.Add(p.Options, module.Layout, found, module.terms.Schema.CodeName(found.Result.Code))
 	if err != nil {
 		return err
 	}
-	if billed {
-		m.covered = receipt.Span{From: min(cmp.Or(m.covered.From, s.from), s.from),
+	if !billed.Empty() {
+		m.covered = receipt.Span{From: min(cmp.Or(m.covered.From, billed.From), billed.From),
 			Until: max(m.covered.Until, found.Sample.CapturedAtUnixNano+1)}
 		m.observe(found)
 	}
-	if p.Reveals.Tested(found.Sample.MeterID, s.counter) || module != m.module ||
-		len(m.runs) > maxRuns || len(m.counters) > maxRuns {
-		m.reread, m.meter = true, meter{}
+	if !billed.Empty() && p.Reveals.Tested(found.Sample.MeterID, found.Sample.Counter) || m.Size() > maxSize {
+		m.reread, m.Meter = true, billing.Meter{}
 	}
 	return nil
 }
 
 // bill returns the bill of a registered meter, or nil if the meter has none.
-func (p *pass) bill(ctx context.Context, id string, value []byte) (*Bill, error) {
+func (p *pass) bill(ctx context.Context, id string, value []byte) (*billing.Bill, error) {
 	registered := new(statev1.Meter)
 	if err := proto.Unmarshal(value, registered); err != nil {
 		return nil, err
@@ -280,10 +266,10 @@ func (p *pass) bill(ctx context.Context, id string, value []byte) (*Bill, error)
 			return nil, nil
 		}
 	}
-	if !m.reread && len(m.runs) == 0 && !p.installed(registered) {
+	if !m.reread && m.Empty(p.Options) && !p.installed(registered) {
+		p.Idle++
 		return nil, nil
 	}
-	p.fields = m.module.fields
 	if !m.reread && !m.covered.Empty() {
 		may, err := p.filter.MayObject(id, registered, m.covered, true)
 		if err != nil {
@@ -292,23 +278,21 @@ func (p *pass) bill(ctx context.Context, id string, value []byte) (*Bill, error)
 		m.reread = may || registered.GetLastCorrection() != nil // any correction may give a caveat
 	}
 	if !m.reread {
-		b, err := p.close([]named{{id: id, meter: &m.meter}})
-		if err != nil {
-			return nil, err
-		}
-		if b.Windows > 0 {
+		b, err := m.Close(p.Options, m.module.Layout, id)
+		if err == nil && b.Windows > 0 {
 			b.Assessment = m.unchallenged(p.Trust.Origin(), p.AsOf)
 		}
-		if b.Complete || !p.laterBlocks || !m.module.intervals { // a window that is recorded later is late
-			return b, nil
+		if !errors.Is(err, billing.ErrRough) {
+			return b, err
 		}
 	}
 	p.Reread++
-	r := &reading{Ledger: p.Ledger, tally: p.tally}
-	if err := r.read(ctx, id, false); err != nil {
-		return nil, err
+	b, err := p.Read(ctx, []string{id}, *p.Options)
+	if err == nil && b.Station != nil && len(b.Station.Sessions) == 0 && !p.installed(registered) {
+		p.Idle++
+		return nil, nil
 	}
-	return r.bill()
+	return b, err
 }
 
 // installed reports whether a meter was first verified before the period ended, and not decommissioned before it

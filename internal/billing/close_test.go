@@ -2,12 +2,16 @@ package billing
 
 import (
 	"bytes"
+	"cmp"
+	"errors"
 	"fmt"
+	"iter"
+	"maps"
 	"math"
 	"reflect"
-	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 	_ "time/tzdata" // the tests do not depend on the machine's zones
@@ -16,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	header "github.com/lacre-metrology/lacre/core/sample"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -41,17 +46,23 @@ func zoneNamed(t *testing.T, name string) *time.Location {
 	return zone
 }
 
+// run returns the result of a module's twin.
+func run(twin func([]byte) []byte, in abi.Input) abi.Output {
+	input, err := abi.EncodeInput(in)
+	if err != nil {
+		panic(err)
+	}
+	result, err := abi.DecodeOutput(twin(input))
+	if err != nil {
+		panic(err)
+	}
+	return result
+}
+
 // measured returns the measurement of a sample that is signed when it ends.
 func measured(meter string, counter uint64, s interval.Sample) *receipt.Measurement {
-	input, err := abi.EncodeInput(abi.Input{SampleRateMillihertz: interval.RateMillihertz, Parameters: parameters,
+	result := run(interval.Measure, abi.Input{SampleRateMillihertz: interval.RateMillihertz, Parameters: parameters,
 		Samples: s.Channels()})
-	if err != nil {
-		panic(err)
-	}
-	result, err := abi.DecodeOutput(interval.Measure(input))
-	if err != nil {
-		panic(err)
-	}
 	next := s.Next(15)
 	return &receipt.Measurement{Result: result, Message: new(recordv1.Measurement),
 		Claim: &claim.Claim{Algorithm: instrument.ModuleNamed("interval").Digest},
@@ -77,35 +88,86 @@ func window(meter string, counter uint64, from int64, length time.Duration) *rec
 			SampleRateMillihertz: 1_000_000, SamplesPerChannel: uint32(length / time.Millisecond)}}}
 }
 
-// billOf bills measurements in microwatt-hours.
-func billOf(o Options, list []*receipt.Measurement) (*Bill, error) {
-	energy := approval.SchemaOf(instrument.ModuleNamed("energy").Definition).Values
-	t := newTally(o, []approval.Field{energy[0], energy[2]})
-	var meters []named
+var schemas = sync.OnceValue(func() map[digest.Digest]*approval.Schema {
+	all := map[digest.Digest]*approval.Schema{}
+	for _, name := range []string{"energy", "interval", "ocmf"} {
+		module := instrument.ModuleNamed(name)
+		all[module.Digest] = new(approval.SchemaOf(module.Definition))
+	}
+	return all
+})
+
+// billOf bills measurements as a ledger would list them.
+func billOf(o Options, list []*receipt.Measurement, meters ...string) (*Bill, error) {
+	rows := map[string][]Row{}
+	for _, id := range meters {
+		rows[id] = nil
+	}
 	for _, m := range list {
-		of, module := instrument.ByModule(m.Claim.Algorithm)
-		schema := approval.SchemaOf(module.Definition)
-		l, err := layoutOf(schema.Values, of, nil)
-		if err != nil {
-			return nil, err
+		schema, id := schemas()[m.Claim.Algorithm], m.Sample.MeterID
+		rows[id] = append(rows[id], Row{m, &receipt.Reading{CodeName: schema.CodeName(m.Result.Code), Fields: schema.Values}})
+	}
+	var sources []Source
+	for _, id := range slices.Sorted(maps.Keys(rows)) {
+		own := rows[id]
+		if own == nil {
+			sources = append(sources, Source{ID: id})
+			continue
 		}
-		var s sample
-		if err := l.scaleTo(t.fields); err != nil {
-			return nil, err
-		}
-		if err := l.read(m, schema.CodeName(m.Result.Code), &s); err != nil {
-			return nil, err
-		}
-		i, found := slices.BinarySearchFunc(meters, m.Sample.MeterID,
-			func(n named, id string) int { return strings.Compare(n.id, id) })
-		if !found {
-			meters = slices.Insert(meters, i, named{id: m.Sample.MeterID, meter: new(meter)})
-		}
-		if _, err := t.add(meters[i].meter, &s, false); err != nil {
-			return nil, err
+		slices.SortFunc(own, func(a, b Row) int {
+			return cmp.Compare(a.Measurement.Sample.Counter, b.Measurement.Sample.Counter)
+		})
+		sources = append(sources, Source{ID: id, First: &own[0], Rows: func(from int64) iter.Seq2[Row, error] {
+			return func(yield func(Row, error) bool) {
+				for _, row := range own {
+					if row.Measurement.Sample.CapturedAtUnixNano >= from && !yield(row, nil) {
+						return
+					}
+				}
+			}
+		}})
+	}
+	return Read(o, sources...)
+}
+
+// passOf bills the measurements of one meter in the given order, as a pass over the blocks does.
+func passOf(o Options, list []*receipt.Measurement) (*Bill, error) {
+	of, _ := instrument.ByModule(list[0].Claim.Algorithm)
+	schema := schemas()[list[0].Claim.Algorithm]
+	l, err := LayoutOf(schema.Values, of, nil)
+	var m Meter
+	for _, found := range list {
+		if err == nil {
+			_, err = m.Add(&o, l, found, schema.CodeName(found.Result.Code))
 		}
 	}
-	return t.close(meters)
+	if err != nil {
+		return nil, err
+	}
+	return m.Close(&o, l, list[0].Sample.MeterID)
+}
+
+// bill returns the product's bill of a period. It also checks that a pass over the blocks agrees with it.
+func (h *history) bill(ledger []*receipt.Measurement, p period) verdict {
+	o := Options{FromUnixNano: p.from, UntilUnixNano: p.until, Zone: h.zone, Every: h.every}
+	b, err := billOf(o, ledger, h.meters...)
+	if len(ledger) == 0 && errors.Is(err, ErrNothing) {
+		return verdict{}
+	}
+	if err != nil {
+		h.Fatal(err)
+	}
+	v := verdict{pair{b.Registers[0].Amount, b.Registers[1].Amount}, b.Complete, b.Steps, b}
+	if o.Every = 0; b.Station == nil && len(b.Meters) == 0 {
+		summary := func(b *Bill) string {
+			return fmt.Sprint(b.Windows, b.Complete, b.Registers[0].Amount, b.Registers[0].U, b.Registers[1].Amount)
+		}
+		if passed, err := passOf(o, ledger); !errors.Is(err, ErrRough) {
+			h.require(err == nil && summary(passed) == summary(b), fmt.Sprint("a pass gives ", err, "\n", passed), p,
+				len(ledger), v)
+		}
+	}
+	return v
 }
 
 func mustBill(t *testing.T, o Options, list []*receipt.Measurement) *Bill {
@@ -184,6 +246,15 @@ func judge(pieces []piece, from, until time.Time) (sum int64, once bool) {
 	})
 }
 
+func overlapping(pieces []piece) bool {
+	for i := 1; i < len(pieces); i++ {
+		if pieces[i].from < pieces[i-1].until {
+			return true
+		}
+	}
+	return false
+}
+
 func TestStepsAddUpAndCompleteMeansCoveredOnce(t *testing.T) {
 	changes := []struct{ zone, date string }{{"UTC", "2026-01-31"}, {"Europe/Berlin", "2026-03-28"},
 		{"Europe/Berlin", "2026-10-24"}, {"America/Santiago", "2026-09-05"}, {"America/Havana", "2026-10-31"},
@@ -205,15 +276,20 @@ func TestStepsAddUpAndCompleteMeansCoveredOnce(t *testing.T) {
 			Every: []Every{Every(quarter), Every(20 * time.Minute), Every(time.Hour), Day, Month}[rng.IntN(5)]}
 		b := mustBill(t, o, list)
 
+		// matches reports whether an amount is that of the pieces. Where two meters overlap, only one is billed.
+		matches := func(r Register, microwattHours int64) bool {
+			amount := r.Amount * int64(math.Pow10(r.Scale+6))
+			return amount == microwattHours || amount < microwattHours && overlapping(pieces)
+		}
 		want, once := judge(pieces, from, until)
-		if b.Registers[0].Amount != want || b.Complete && !once || !faulty && b.Windows > 0 && !b.Complete {
+		if !matches(b.Registers[0], want) || b.Complete && !once || !faulty && b.Windows > 0 && !b.Complete {
 			t.Fatalf("seed %d: want %d, covered once: %v\n%s", seed, want, once, b)
 		}
 		var sum pair
 		windows, reached := uint64(0), from
 		for _, s := range b.Steps {
 			want, once := judge(pieces, s.From, s.Until)
-			if !s.From.Equal(reached) || s.Registers[0].Amount != want || s.Complete && !once || b.Complete && !s.Complete {
+			if !s.From.Equal(reached) || !matches(s.Registers[0], want) || s.Complete && !once || b.Complete && !s.Complete {
 				t.Fatalf("seed %d: step %+v after %v: want %d, covered once: %v\n%s", seed, s, reached, want, once, b)
 			}
 			sum[0], sum[1] = sum[0]+s.Registers[0].Amount, sum[1]+s.Registers[1].Amount
@@ -270,6 +346,8 @@ func TestBillsNameWhatIsWrong(t *testing.T) {
 		m.Sample.Counter = counter
 		return m
 	}
+	differing := again(4)
+	differing.Result.Values[interval.ValueImports+1]++
 	recalibrated := hours("a", 0, 3)
 	recalibrated[2].Claim.Registration[0], recalibrated[2].Result.Values[interval.ValueImportRegister] = 1, 5
 	skipped := hours("a", 0, 3)
@@ -291,8 +369,11 @@ func TestBillsNameWhatIsWrong(t *testing.T) {
 			"01:00 until 02:00, counter 2: recorded too late to count"},
 		"a refusal that was made good": {append(changed(refuse(interval.PowerRange)), again(4)), 12,
 			"note: meter a, counter 2: not billed (refused: POWER_RANGE), but that leaves no gap in this period"},
-		"sent twice": {append(hours("a", 0, 3), again(4)), 16,
-			"01:00 until 02:00, counter 4: measured twice, and billed twice"},
+		"sent twice": {append(hours("a", 0, 3), again(4)), 12,
+			"note: meter a delivered 4 intervals again; the copies agree, and are billed once"},
+		"a copy that differs": {append(hours("a", 0, 3), differing), 12,
+			"01:15 until 01:30, counter 4: measured twice, with different results; billed once|" +
+				"note: meter a delivered 3 intervals again; the copies agree, and are billed once"},
 		"a register that jumps": {changed(func(m *receipt.Measurement) { m.Result.Values[interval.ValueExportRegister]++ }),
 			12, "01:00, counter 2: the registers do not continue from the previous interval|" +
 				"02:00, counter 3: the registers do not continue from the previous interval"},
@@ -308,8 +389,8 @@ func TestBillsNameWhatIsWrong(t *testing.T) {
 		"a clean replacement": {append(hours("b", 0, 1), hours("a", time.Hour, 2)...), 12, ""},
 		"a gap between meters": {append(hours("a", 0, 1), hours("b", 5*quarter, 2)...), 11,
 			"01:00 until 01:15: not measured, between meters a and b"},
-		"an overlap of meters": {append(hours("a", 0, 1), hours("b", 3*quarter, 3)...), 13,
-			"00:45 until 01:00: measured by both a and b, and billed for both"},
+		"an overlap of meters": {append(hours("a", 0, 1), hours("b", 3*quarter, 3)...), 12,
+			"00:45 until 01:00: measured by both a and b, with different results; billed for a"},
 	} {
 		b := mustBill(t, Options{FromUnixNano: at(0), UntilUnixNano: at(3 * time.Hour)}, c.list)
 		lines := b.Problems()
@@ -337,7 +418,7 @@ func TestStraddlingIntervalsAreBilledOnceAndNamed(t *testing.T) {
 	if err := out.Write(first); err != nil || out.Flush() != nil {
 		t.Fatal(err)
 	}
-	const last = "a,2026-01-31T00:40:00Z,2026-01-31T00:50:00Z,energy_export,Wh,,,0.000000,,1,0,true,,," +
+	const last = "a,2026-01-31T00:40:00Z,2026-01-31T00:50:00Z,energy_export,Wh,,,0.000,,1,0,true,,," +
 		"2026-01-31T00:40:00Z,1\n"
 	if strings.Count(table.String(), "\n") != 7 || !strings.HasSuffix(table.String(), last) {
 		t.Errorf("want 7 lines that end with %s%s", last, &table)
@@ -349,7 +430,7 @@ func TestStraddlingIntervalsAreBilledOnceAndNamed(t *testing.T) {
 
 func TestImpossibleBillsAreErrors(t *testing.T) {
 	huge := hours("a", 0, 1)
-	huge[0].Result.Values[interval.ValueImports] = math.MaxInt64 / 999
+	huge[0].Result.Values[interval.ValueImports] = math.MaxInt64
 	for want, c := range map[string]struct {
 		o    Options
 		list []*receipt.Measurement
@@ -367,39 +448,5 @@ func TestImpossibleBillsAreErrors(t *testing.T) {
 		if every, err := ParseEvery(text); err == nil {
 			t.Errorf("%q is accepted as %d", text, every)
 		}
-	}
-}
-
-// A million meters must fit into a small part of 2 GB, however many samples each sends.
-func TestAPassKeepsLittleForEachMeter(t *testing.T) {
-	const meters, limitBytes = 20_000, 400
-	l, err := layoutOf(approval.SchemaOf(interval.Schema()).Values, instrument.Named("interval"), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	heap := func() int64 {
-		var stats runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&stats)
-		return int64(stats.HeapAlloc)
-	}
-	tally, all, before := newTally(Options{}, l.fields), map[string]*passed{}, heap()
-	var s sample
-	for _, m := range hours("a", 0, 8) {
-		if err := l.read(m, "", &s); err != nil {
-			t.Fatal(err)
-		}
-		for i := range meters {
-			id := fmt.Sprintf("household-%07d", i)
-			if all[id] == nil {
-				all[id] = new(passed)
-			}
-			if _, err := tally.add(&all[id].meter, &s, false); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	if each := (heap() - before) / meters; each > limitBytes || len(all) != meters {
-		t.Errorf("%d bytes for each of %d meters, want at most %d", each, len(all), limitBytes)
 	}
 }

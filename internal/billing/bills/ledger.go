@@ -1,0 +1,70 @@
+// Package bills reads the measurements for package billing from an untrusted replica: those of some meters with
+// their receipts, or those of all meters in one pass over the blocks.
+//
+// Source: docs/reference/measurements.md, "Bills".
+//
+// Invariant: a pass gives each meter the same amounts and the same verdict on completeness as its receipts do.
+package bills
+
+import (
+	"context"
+	"errors"
+	"iter"
+
+	"github.com/lacre-metrology/lacre/audit/measurements"
+	"github.com/lacre-metrology/lacre/core/trust"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/billing"
+	"github.com/lacre-metrology/lacre/internal/objections"
+)
+
+// Ledger is an untrusted replica, and the trust bundle that its answers are verified against.
+type Ledger struct {
+	Client ledgerv1.LedgerServiceClient
+	Trust  *trust.Bundle
+	// Reveals holds the reveals of canary tests. All reads them itself. It may be nil.
+	Reveals *objections.Index
+	// Progress, if set, is called with the number of counters or blocks that were read, and their total.
+	Progress func(done, total uint64)
+}
+
+// Read returns one bill for meters that replaced one another, in any order. It verifies the receipt of every
+// measurement, and can return the errors of measurements.Reader.Rows.
+func (l Ledger) Read(ctx context.Context, meters []string, o billing.Options) (*billing.Bill, error) {
+	sources, empty := make([]billing.Source, len(meters)), true
+	for i, id := range meters {
+		sources[i] = billing.Source{ID: id,
+			Rows: func(from int64) iter.Seq2[billing.Row, error] { return l.rows(ctx, id, from) }}
+		for row, err := range sources[i].Rows(0) {
+			if err != nil {
+				return nil, err
+			}
+			sources[i].First, empty = &row, false
+			break
+		}
+	}
+	b, err := billing.Read(o, sources...)
+	if empty && errors.Is(err, billing.ErrNothing) {
+		return nil, &measurements.NoneError{Meter: meters[0]}
+	}
+	return b, err
+}
+
+func (l Ledger) rows(ctx context.Context, meter string, from int64) iter.Seq2[billing.Row, error] {
+	o := measurements.Options{Trust: l.Trust, Meter: meter, FromUnixNano: from, Progress: l.Progress}
+	if l.Reveals != nil {
+		o.Reveals = l.Reveals.Reveals(meter)
+	}
+	return func(yield func(billing.Row, error) bool) {
+		reader := measurements.New(l.Client, o)
+		for row, err := range reader.Rows(ctx) {
+			if err != nil {
+				yield(billing.Row{}, reader.Unknown(ctx, err))
+				return
+			}
+			if !yield(billing.Row{Measurement: row.Measurement, Reading: &row.Reading}, nil) {
+				return
+			}
+		}
+	}
+}

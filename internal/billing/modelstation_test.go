@@ -1,0 +1,274 @@
+package billing
+
+import (
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lacre-metrology/lacre/algorithms/abi"
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf"
+	ocmfsim "github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
+	"github.com/lacre-metrology/lacre/audit/charging"
+	"github.com/lacre-metrology/lacre/core/claim"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	header "github.com/lacre-metrology/lacre/core/sample"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/ocmf2"
+)
+
+var stationKey = ocmfsim.Key(ocmfsim.Station)
+
+// Where a station signs its energy.
+const (
+	lifeOnly = iota
+	sessionOnly
+	sessionAndLife
+	sessionAndXV
+	sessionAndU
+)
+
+// charger is a charging station.
+type charger struct {
+	*history
+
+	registers       int
+	exports         bool
+	state           string // of its clock, normally
+	page, fiscal    int64
+	now             time.Time
+	total, exported int64 // Wh
+	records         []*charging.Record
+	undated         []int // indices of the sessions with a wrong clock
+}
+
+// instant is what the station reads at one time.
+type instant struct {
+	clock, reason            string
+	session, total, exported int64
+}
+
+func (c *charger) read(clock func(time.Time) string, reason string, session int64) instant {
+	return instant{clock(c.now), reason, session, c.total, c.exported}
+}
+
+func stamp(at time.Time, state string) string {
+	return at.UTC().Format("2006-01-02T15:04:05") + ",000+0000 " + state
+}
+
+func (c *charger) sign(instants ...instant) {
+	pagination := fmt.Sprint("T", c.page)
+	if instants[0].reason == "F" {
+		c.fiscal++
+		pagination, instants[0].reason = fmt.Sprint("F", c.fiscal), ""
+	} else {
+		c.page++
+	}
+	var readings, extra []string
+	for _, i := range instants {
+		reading := func(code string, wh int64, more string) string {
+			return fmt.Sprintf(`{"TM":%q,"TX":%q,"RV":%d,"RI":%q,"RU":"Wh","ST":"G"%s}`, i.clock, i.reason, wh, code, more)
+		}
+		vendor := ""
+		switch c.registers {
+		case lifeOnly, sessionAndLife:
+			readings = append(readings, reading("1-0:1.8.0", i.total, ""))
+		case sessionAndXV:
+			vendor = fmt.Sprintf(`,"XV":%d,"XI":"1-0:1.8.0*255","XU":"Wh"`, i.total)
+		case sessionAndU:
+			extra = append(extra, reading("01-00:9C.08.00.FF", i.total, ""))
+		}
+		if c.registers != lifeOnly {
+			readings = append(readings, reading("01-00:B3.08.00*FF", i.session, vendor))
+		}
+		if c.exports {
+			readings = append(readings, reading("1-0:2.8.0", i.exported, ""))
+		}
+	}
+	payload := fmt.Sprintf(`{"PG":%q,"MS":"M-1","RD":[%s]}`, pagination, strings.Join(readings, ","))
+	if extra != nil {
+		payload = fmt.Sprintf(`%s,"U":[%s]}`, payload[:len(payload)-1], strings.Join(extra, ","))
+	}
+	records, err := charging.Read(fmt.Appendf(nil, `OCMF|%s|{"SD":"%X"}`, payload, ocmfsim.Sign(stationKey, payload)))
+	if err != nil {
+		c.Fatal(err)
+	}
+	records[0].Place = fmt.Sprint("#", len(c.records))
+	c.records = append(c.records, records[0])
+	c.logf("  #%d %s %v", len(c.records)-1, pagination, instants)
+}
+
+// generateStation simulates up to 14 sessions. The first is before the periods and the last is after them.
+func generateStation(h *history, first time.Time) {
+	const day = 24 * time.Hour
+	h.unit, h.every = 1000, []Every{0, Day}[h.intN(2)]
+	for i := range 4 {
+		h.cuts = append(h.cuts, first.In(h.zone).AddDate(0, 0, 6*i).UnixNano())
+	}
+	c := &charger{history: h, registers: h.intN(5), exports: h.oneIn(3), state: "S", page: 1 + int64(h.intN(9)),
+		now: first.Add(-2 * day), total: 1 + int64(h.intN(100_000))}
+	h.logf("registers %d", c.registers)
+	running, shape := c.registers != sessionOnly, h.intN(4)
+	if h.quirk("the clock is never checked", 4) {
+		c.state = "I"
+	}
+	// The exceptions in the docs: some quirks cannot be recognised if pages are lost or arrive out of order.
+	orderly, faulty := h.oneIn(3), h.oneIn(2)
+	shared := running && h.quirk("another meter shares the page counter", 6)
+	restarts := orderly && !shared && (running || h.oneIn(2))
+	usual := func(at time.Time) string { return stamp(at, c.state) }
+	n, wrongBefore := 2+h.intN(13), false
+	for i := range n {
+		inner, clock := i > 0 && i < n-1, usual
+		switch {
+		case i == n-1:
+			c.now = time.Unix(0, max(c.now.UnixNano(), h.cuts[3])).Add(time.Hour)
+		case inner && h.quirk("a session ends at the end of a period", 12):
+			if at := slices.IndexFunc(h.cuts, func(cut int64) bool { return cut > c.now.Add(2*time.Hour).UnixNano() }); at >= 0 {
+				c.now = utc(h.cuts[at]).Add(-time.Hour - time.Duration(h.intN(2))*time.Second)
+			}
+		}
+		if i > 0 && shared {
+			c.page += int64(h.intN(4))
+		}
+		if i > 0 && restarts && h.quirk("the page counter restarts", 8) {
+			c.page, h.unsound = 1, h.unsound || !running
+		}
+		if i > 0 && running && faulty && h.fault("energy flows between sessions", 16) {
+			c.total += 1 + int64(h.intN(500))
+			h.disputed = append(h.disputed, c.now.UnixNano())
+		}
+		wrong := inner && !wrongBefore && (running || !restarts) && h.oneIn(7)
+		if wrongBefore = wrong; wrong {
+			clock = c.wrongClock(orderly)
+		}
+		c.session(clock, shape, inner && faulty && !wrong)
+		switch c.now = c.now.Add(time.Hour); {
+		case h.quirk("a fiscal reading", 8):
+			c.sign(c.read(usual, "F", 0))
+		case i < n-1 && h.quirk("a reading between sessions", 8):
+			c.sign(c.read(usual, "", 0))
+		}
+		c.now = c.now.Add(time.Hour + time.Duration(h.intN(40*24/n))*time.Hour)
+	}
+	c.importAll(orderly, faulty)
+}
+
+// wrongClock returns the clock of one session. Such a session can be billed in the right period only if the sessions
+// before and after it are in that period too.
+func (c *charger) wrongClock(orderly bool) func(time.Time) string {
+	c.undated = append(c.undated, len(c.truth))
+	switch shift := time.Duration(1+c.intN(200)) * 24 * time.Hour; {
+	case c.state == "S" && c.quirk("an unchecked clock jumps ahead", 4):
+		return func(at time.Time) string { return stamp(at.Add(shift+60*24*time.Hour), "I") }
+	case (c.state == "S" || orderly && len(c.truth) > 2) && c.quirk("an unchecked clock jumps back", 2):
+		before := utc(c.truth[len(c.truth)-1].at).Sub(c.now) - 2*time.Hour
+		if c.state != "S" {
+			before = utc(c.truth[0].at).Sub(c.now)
+		}
+		return func(at time.Time) string { return stamp(at.Add(before-shift/20), "I") }
+	}
+	c.quirk("the clock is unset", 1)
+	return func(at time.Time) string { return stamp(time.Unix(at.Unix()%(365*86_399), 0), "U") }
+}
+
+// session simulates a session of one hour.
+func (c *charger) session(clock func(time.Time) string, shape int, faulty bool) {
+	var export int64
+	if c.exports {
+		export = int64(c.intN(3000))
+	}
+	amounts := c.deliver(c.now.Add(time.Hour).UnixNano(), export)
+	begin := c.read(clock, "B", 0)
+	if shape > 0 {
+		c.sign(begin)
+	}
+	half := amounts[0] / 2
+	if c.now, c.total = c.now.Add(time.Hour/2), c.total+half; shape > 1 && c.quirk("a periodic reading", 3) {
+		c.sign(c.read(clock, "C", half))
+	}
+	c.now, c.total, c.exported = c.now.Add(time.Hour/2), c.total+amounts[0]-half, c.exported+export
+	end := c.read(clock, "E", amounts[0])
+	switch {
+	case shape > 0 && faulty && c.fault("the end of a session is never signed", 16):
+		return
+	case shape == 0 || shape == 3:
+		c.sign(begin, end)
+	default:
+		c.sign(end)
+	}
+	if shape == 0 && end.clock == stamp(c.now, c.state) && c.quirk("a session is signed again", 8) {
+		switch {
+		case faulty && c.fault("the copy of a session differs", 2):
+			end.session, end.total = end.session+1, end.total+1
+			c.disputed = append(c.disputed, c.now.UnixNano())
+		case c.quirk("the copy of a session ends later", 2):
+			end.clock = clock(c.now.Add(time.Minute))
+			c.unsound = c.unsound || c.state != "S" && c.registers == sessionOnly
+		}
+		c.sign(begin, end)
+	}
+}
+
+// importAll delivers the records in batches to the importer's planner, and measures what it plans.
+func (c *charger) importAll(orderly, faulty bool) {
+	var queue []*charging.Record
+	lossy := faulty && !orderly
+	for _, r := range c.records {
+		if lossy && c.fault("a record is lost", 16) {
+			c.disputed = nil
+			continue
+		}
+		queue = append(queue, r)
+	}
+	if !orderly && c.quirk("records are reordered", 2) {
+		shuffle(c.history, queue)
+	} else if at := c.intN(len(queue) + 1); !orderly && c.quirk("the first records arrive last", 1) {
+		queue = slices.Concat(queue[at:], queue[:at])
+	}
+	public, _ := ocmfsim.PublicKey(stationKey)
+	key, err := charging.ParseKey([]byte(hex.EncodeToString(public)))
+	if err != nil {
+		c.Fatal(err)
+	}
+	var ledger charging.Ledger
+	var batch []*charging.Record
+	for done := 0; done < len(queue); {
+		n := min(len(queue)-done, 1+c.intN(6))
+		if batch, done = append(batch, queue[done:done+n]...), done+n; c.quirk("a record arrives again", 4) {
+			batch = append(batch, queue[c.intN(done)])
+		}
+		plan, err := ledger.Plan(key.Point().Parameters(), batch)
+		if err != nil || len(plan.Left) > 0 {
+			c.Fatal(err, plan)
+		}
+		for _, m := range plan.Import {
+			result := m.Result
+			if m.Sealed != "" { // other tests compare the planned result of signed records with the module's
+				result = c.measure(key, m.Text)
+			}
+			ledger.Add(result)
+			c.logf("measured %s to %s: code %d", m.Records[0].Place, m.Records[len(m.Records)-1].Place, result.Code)
+			c.ledger = append(c.ledger, &receipt.Measurement{Result: result, Message: new(recordv1.Measurement),
+				Claim: &claim.Claim{Algorithm: instrument.ModuleNamed("ocmf").Digest},
+				Sample: &header.Sample{Header: header.Header{MeterID: "a", Counter: uint64(len(c.ledger)) + 1,
+					CapturedAtUnixNano: c.now.UnixNano()}}})
+		}
+		batch = plan.Waiting
+	}
+	for _, i := range c.undated {
+		before, after := c.truth[i-1].at, c.truth[i+1].at
+		c.unsound = c.unsound || slices.ContainsFunc(c.cuts, func(cut int64) bool { return before < cut && cut <= after })
+	}
+}
+
+func (c *charger) measure(key *charging.Key, text string) abi.Output {
+	samples, err := ocmf.Samples(text)
+	if err != nil {
+		c.Fatal(err)
+	}
+	return run(ocmf2.Measure, abi.Input{SampleRateMillihertz: ocmf.SampleRateMillihertz, Samples: samples,
+		Parameters: key.Point().Parameters()})
+}
