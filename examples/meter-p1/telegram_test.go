@@ -93,6 +93,16 @@ func TestParse(t *testing.T) {
 	}
 }
 
+// Some meters omit the leading zeros of the CRC.
+func TestShortCRC(t *testing.T) {
+	for wh := range uint64(100) {
+		text := strings.Replace(twoTariffs("250115120000W", "41", [2]uint64{wh, 0}), "!0", "!", 1)
+		if readings, faults := scan(t, text, 0); len(readings) != 1 {
+			t.Errorf("%q: %q", text, faults)
+		}
+	}
+}
+
 func TestDamageCostsOnlyOneTelegram(t *testing.T) {
 	good := telegrams[0].text
 	want, _ := scan(t, good, 0)
