@@ -15,8 +15,8 @@
 package charging
 
 import (
+	"cmp"
 	"crypto/sha256"
-	"encoding/asn1"
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
@@ -38,8 +38,9 @@ type Record struct {
 	KeyFault error
 	Place    string // human-readable position in the file
 
-	r, s *big.Int
-	hash [sha256.Size]byte
+	signature []byte   // empty if it is neither hexadecimal nor base64
+	r, s      *big.Int // the reading of the signature that signedBy found valid
+	hash      [sha256.Size]byte
 }
 
 // parse reads the record at the start of text, and returns the rest.
@@ -54,26 +55,26 @@ func parse(text string) (r *Record, rest string, err error) {
 		return nil, behind, fmt.Errorf("what follows the record's second | is not a signature section: %w", err)
 	}
 	rest = behind[d.InputOffset():]
+	if section.SD == "" {
+		return nil, rest, errors.New("the signature is missing: copy the whole record again")
+	}
 	r = &Record{Payload: payload, Algorithm: section.SA, hash: sha256.Sum256([]byte(payload))}
-	r.r, r.s, err = parseSignature(section.SD)
-	return r, rest, err
+	signature, _ := decode(section.SD) // check reports a signature that cannot be parsed
+	r.setSignature(signature)
+	return r, rest, nil
 }
 
-// parseSignature reads r and s, in DER or raw form, encoded in hexadecimal or base64.
-func parseSignature(text string) (r, s *big.Int, err error) {
-	b, err := decode(text)
-	if err != nil {
-		return nil, nil, fmt.Errorf("the signature is %w", err)
+// setSignature stores a signature. It converts an unambiguous signature to DER, so that all encodings of a record are
+// equal.
+func (r *Record) setSignature(b []byte) {
+	r.signature, r.r, r.s = b, new(big.Int), new(big.Int)
+	readings := curve.Readings(b)
+	if len(readings) > 0 {
+		r.r, r.s = readings[0].R, readings[0].S
 	}
-	var der struct{ R, S *big.Int }
-	if rest, err := asn1.Unmarshal(b, &der); err == nil && len(rest) == 0 && der.R.Sign() >= 0 && der.S.Sign() >= 0 {
-		return der.R, der.S, nil
+	if len(readings) == 1 && cmp.Or(curve.ByAlgorithm(r.Algorithm), curve.P256).Fits(b) {
+		r.signature = curve.DER(r.r, r.s)
 	}
-	if len(b) == 0 || len(b)%2 != 0 {
-		return nil, nil, fmt.Errorf("the signature, of %d bytes, is neither DER nor two numbers", len(b))
-	}
-	half := len(b) / 2
-	return new(big.Int).SetBytes(b[:half]), new(big.Int).SetBytes(b[half:]), nil
 }
 
 // decode reads bytes that are written in hexadecimal digits or in base64, with spaces anywhere.
@@ -99,9 +100,11 @@ var lineEnds = []*strings.Replacer{
 func (r *Record) signedBy(key *curve.Key) bool {
 	for _, ends := range lineEnds {
 		payload := ends.Replace(r.Payload)
-		if hash := sha256.Sum256([]byte(payload)); key.Verify(hash, r.r, r.s) {
-			r.Payload, r.hash = payload, hash
-			return true
+		for _, one := range curve.Readings(r.signature) {
+			if hash := sha256.Sum256([]byte(payload)); key.Verify(hash, one.R, one.S) {
+				r.Payload, r.hash, r.r, r.s = payload, hash, one.R, one.S
+				return true
+			}
 		}
 	}
 	return false

@@ -1,6 +1,7 @@
 package charging
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/json"
 	"slices"
@@ -22,8 +23,10 @@ func (r *Record) payloadHashes() (hashes [][sha256.Size]byte) {
 // not read the payload: use [Verify] for a verdict.
 func (r *Record) SignedBy(key *Key) bool {
 	point := key.Point()
-	return point != nil && r.r != nil && slices.ContainsFunc(r.payloadHashes(), func(hash [sha256.Size]byte) bool {
-		return point.Verify(hash, r.r, r.s)
+	return point != nil && slices.ContainsFunc(r.payloadHashes(), func(hash [sha256.Size]byte) bool {
+		return slices.ContainsFunc(curve.Readings(r.signature), func(one curve.Signature) bool {
+			return point.Verify(hash, one.R, one.S)
+		})
 	})
 }
 
@@ -31,12 +34,14 @@ func (r *Record) SignedBy(key *Key) bool {
 // such keys too, so the result serves only to look the signer up among known keys.
 func (r *Record) Signers(curveName string) (keys []*Key) {
 	c := curve.ByName(curveName)
-	if c == nil || r.r == nil {
+	if c == nil || !c.Fits(r.signature) {
 		return nil
 	}
 	for _, hash := range r.payloadHashes() {
-		for _, point := range c.Recover(hash, r.r, r.s) {
-			keys = append(keys, newKey(point))
+		for _, one := range curve.Readings(r.signature) {
+			for _, point := range c.Recover(hash, one.R, one.S) {
+				keys = append(keys, newKey(point))
+			}
 		}
 	}
 	return keys
@@ -52,7 +57,7 @@ type storedRecord struct {
 // MarshalBinary encodes the payload, the algorithm, the signature and the key that came with the record. It omits the
 // place.
 func (r *Record) MarshalBinary() ([]byte, error) {
-	stored := storedRecord{Payload: []byte(r.Payload), Algorithm: r.Algorithm, Signature: curve.DER(r.r, r.s)}
+	stored := storedRecord{Payload: []byte(r.Payload), Algorithm: r.Algorithm, Signature: r.signature}
 	if r.Key != nil && r.Key.Point() != nil {
 		stored.Key = r.Key.Point().Parameters()
 	}
@@ -71,6 +76,20 @@ func (r *Record) UnmarshalBinary(b []byte) (err error) {
 			return err
 		}
 	}
-	r.r, r.s, err = curve.ParseSignature(stored.Signature)
-	return err
+	r.setSignature(rejoined(stored.Signature))
+	return nil
+}
+
+// rejoined restores a stored signature. Earlier releases took a sequence that was not strict DER for raw r and s, and
+// stored its halves as DER. The first half begins with the sequence's tag, so it has kept its length.
+func rejoined(stored []byte) []byte {
+	r, s, err := curve.ParseSignature(stored)
+	if err != nil || !bytes.Equal(stored, curve.DER(r, s)) || len(s.Bytes()) > len(r.Bytes()) {
+		return stored
+	}
+	whole := append(r.Bytes(), s.FillBytes(r.Bytes())...)
+	if _, _, err := curve.ParseSignature(whole); err != nil {
+		return stored
+	}
+	return whole
 }

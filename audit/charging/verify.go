@@ -201,6 +201,10 @@ func check(r *Record, key *Key) Checked {
 		return unknown(keyRemedy, "it is signed with the curve %s, but its key uses the curve %s", named.Name, key.Curve)
 	}
 	if !r.signedBy(key.Point()) {
+		if !key.Point().Curve.Fits(r.signature) {
+			return unknown("copy the record again; if that does not help, "+curveRemedy, "its signature cannot be checked: "+
+				"it is neither DER nor raw r and s for the curve %s", key.Curve)
+		}
 		c.Verdict, c.Why = receipt.Refuted, "the holder of this key did not sign this: the record was changed, or the "+
 			"key belongs to another station"
 		return c

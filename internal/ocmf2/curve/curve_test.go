@@ -3,6 +3,7 @@ package curve
 import (
 	"bytes"
 	"crypto/sha256"
+	"encoding/asn1"
 	"math/big"
 	"slices"
 	"testing"
@@ -77,6 +78,42 @@ func FuzzParse(f *testing.F) {
 		if key, err := Parse(b, nil); err == nil {
 			if again, err := Parse(key.Info(), nil); err != nil || !again.Equal(key) {
 				t.Errorf("the canonical form does not parse: %v", err)
+			}
+		}
+	})
+}
+
+func FuzzSignature(f *testing.F) {
+	for _, c := range All {
+		r, s := c.Simulate([]byte("station")).Sign(sha256.Sum256(nil))
+		raw, size := c.Raw(r, s), byte(c.Size)
+		fixed := slices.Concat([]byte{2, size}, raw[:size], []byte{2, size}, raw[size:])
+		f.Add(raw)
+		f.Add(DER(r, s))
+		f.Add(slices.Concat([]byte{0x30, 2*size + 4}, fixed))
+		f.Add(slices.Concat([]byte{0x30, 0x81, 2*size + 4}, fixed, []byte{0, 0}))
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		readings := Readings(b)
+		has := func(list []Signature, want Signature) bool {
+			return slices.ContainsFunc(list, func(one Signature) bool {
+				return one.R.Cmp(want.R) == 0 && one.S.Cmp(want.S) == 0
+			})
+		}
+		var strict Signature
+		if _, err := asn1.Unmarshal(b, &strict); err == nil && len(b) < 256 && strict.R.Sign() >= 0 &&
+			strict.S.Sign() >= 0 && !has(readings, strict) {
+			t.Errorf("DER gives %v, which is not among %v", strict, readings)
+		}
+		for _, c := range All {
+			if len(b) == 2*c.Size && !c.Fits(b) || c.Fits(b) && len(readings) == 0 {
+				t.Errorf("%s: fits %t, with %d readings", c.Name, c.Fits(b), len(readings))
+			}
+			for _, one := range readings {
+				raw := c.Raw(one.R, one.S)
+				if raw != nil && (!has(Readings(raw), one) || !has(Readings(DER(one.R, one.S)), one)) {
+					t.Errorf("%s: %v is lost when it is encoded again", c.Name, one)
+				}
 			}
 		}
 	})

@@ -5,8 +5,9 @@ import (
 	"crypto/sha256"
 	"crypto/sha512"
 	"encoding/asn1"
-	"fmt"
+	"errors"
 	"math/big"
+	"slices"
 )
 
 // Verify reports whether (r, s) is a signature of the SHA-256 hash under k.
@@ -31,24 +32,60 @@ func (c *Curve) truncate(hash [sha256.Size]byte) *big.Int {
 	return new(big.Int).SetBytes(hash[:min(c.Size, len(hash))])
 }
 
-type derSignature struct{ R, S *big.Int }
+// Signature is an ECDSA signature.
+type Signature struct{ R, S *big.Int }
 
-// ParseSignature decodes a signature in DER, or as the concatenation of r and s, of equal length.
+// ParseSignature decodes an ASN.1 sequence of r and s. It is more lenient than DER, because meters are: the integers
+// are unsigned and may have leading zeros, a length may have the long form, and any bytes may follow s.
 func ParseSignature(b []byte) (r, s *big.Int, err error) {
-	var der derSignature
-	if rest, err := asn1.Unmarshal(b, &der); err == nil && len(rest) == 0 && der.R.Sign() >= 0 && der.S.Sign() >= 0 {
-		return der.R, der.S, nil
+	body, _ := element(b, 0x30)
+	first, rest := element(body, asn1.TagInteger)
+	second, _ := element(rest, asn1.TagInteger)
+	if len(first) == 0 || len(second) == 0 {
+		return nil, nil, errors.New("the signature is not an ASN.1 sequence of two integers")
 	}
-	if len(b) == 0 || len(b)%2 != 0 {
-		return nil, nil, fmt.Errorf("the signature, of %d bytes, is neither DER nor two numbers", len(b))
+	return new(big.Int).SetBytes(first), new(big.Int).SetBytes(second), nil
+}
+
+// element returns the content of the ASN.1 element at the start of b, and the bytes after it. Both are nil unless the
+// element has the given tag and at most 255 bytes.
+func element(b []byte, tag byte) (content, rest []byte) {
+	if len(b) < 3 || b[0] != tag || b[1] == 0x80 || b[1] > 0x81 {
+		return nil, nil
+	}
+	if b[1] == 0x81 {
+		b = b[1:]
+	}
+	if end := 2 + int(b[1]); end <= len(b) {
+		return b[2:end], b[end:]
+	}
+	return nil, nil
+}
+
+// Readings returns the signatures that b may encode: an ASN.1 sequence, or raw r and s of equal length. There are two
+// readings if a sequence is as long as a raw signature, and only verification shows which one the signer meant.
+func Readings(b []byte) (readings []Signature) {
+	if r, s, err := ParseSignature(b); err == nil {
+		readings = append(readings, Signature{r, s})
 	}
 	half := len(b) / 2
-	return new(big.Int).SetBytes(b[:half]), new(big.Int).SetBytes(b[half:]), nil
+	if len(b) > 0 && len(b)%2 == 0 &&
+		(readings == nil || slices.ContainsFunc(All, func(c *Curve) bool { return c.Size == half })) {
+		readings = append(readings, Signature{new(big.Int).SetBytes(b[:half]), new(big.Int).SetBytes(b[half:])})
+	}
+	return readings
+}
+
+// Fits reports whether b has the form and the size of a signature on c.
+func (c *Curve) Fits(b []byte) bool {
+	_, _, err := ParseSignature(b)
+	return (err == nil || len(b) >= 2*c.Size) &&
+		slices.ContainsFunc(Readings(b), func(one Signature) bool { return c.Raw(one.R, one.S) != nil })
 }
 
 // DER encodes a signature as stations do.
 func DER(r, s *big.Int) []byte {
-	der, _ := asn1.Marshal(derSignature{r, s}) // two integers always encode
+	der, _ := asn1.Marshal(Signature{r, s}) // two integers always encode
 	return der
 }
 

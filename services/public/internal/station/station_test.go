@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -234,6 +235,22 @@ func TestRecords(t *testing.T) {
 	} {
 		if got := station.Check(station.Question{Content: []byte(content)}).Problem; got != want {
 			t.Errorf("%.40q: got %q, want %q", content, got, want)
+		}
+	}
+}
+
+func TestSignaturesThatAreNotDER(t *testing.T) {
+	file, err := os.ReadFile("../../../../audit/charging/testdata/sessions/fixed-width.xml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if a := station.Check(station.Question{Content: file}); a.Verdict != receipt.Verified || len(a.Sessions) != 2 {
+		t.Errorf("%+v", a)
+	}
+	for _, rest := range []string{"", "30", "?"} {
+		a := station.Check(station.Question{Content: bytes.ReplaceAll(file, []byte(`"3044`), []byte(`"`+rest))})
+		if a.Verdict != receipt.Undecidable || a.Problem != "" || !strings.Contains(a.Detail, "cannot be checked") {
+			t.Errorf("%q: %+v", rest, a)
 		}
 	}
 }

@@ -25,7 +25,7 @@ lacre.chargingWords = lacre.words({
     refutedWhy: "The signature of {count} of {all} {all|record|records} does not match. The record was changed, or " +
       "the key belongs to another station. Ask the operator for the original.",
     undecidable: "This record cannot be checked",
-    undecidableWhy: "It uses a signature method or a key that this page does not support.",
+    undecidableWhy: "Its signature is damaged, or this page does not support its signature method or its key.",
     noKey: "The station's public key is needed",
     noKeyWhy: "No key came with the record. It is on the station's label, or you can ask the operator for it.",
     badKey: "The public key cannot be read",
@@ -129,7 +129,7 @@ lacre.chargingWords = lacre.words({
     refutedWhy: "A assinatura de {count} de {all} {all|registro|registros} não confere. O registro foi alterado ou a " +
       "chave é de outra estação. Peça o original à operadora.",
     undecidable: "Não é possível conferir este registro",
-    undecidableWhy: "Ele usa um tipo de assinatura ou de chave que esta página não aceita.",
+    undecidableWhy: "A assinatura está corrompida, ou esta página não aceita esse tipo de assinatura ou de chave.",
     noKey: "Falta a chave pública da estação",
     noKeyWhy: "O registro veio sem chave. Ela fica na etiqueta da estação; você também pode pedi-la à operadora.",
     badKey: "Não foi possível ler a chave pública",
