@@ -165,8 +165,18 @@ func (im *importer) start(ctx context.Context) error {
 	if err := im.loadStations(ctx); err != nil {
 		return err
 	}
-	if im.Retry {
+	revision, err := im.inbox.get(metaBucket, revisionKey)
+	if err != nil {
+		return err
+	}
+	outdated := string(revision) != inboxRevision
+	if im.Retry || outdated {
 		if err := im.requeue(ctx, func(*Entry) bool { return true }); err != nil {
+			return err
+		}
+	}
+	if outdated {
+		if err := im.inbox.rewind(); err != nil {
 			return err
 		}
 	}

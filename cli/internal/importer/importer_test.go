@@ -72,6 +72,7 @@ func TestTheRegisteredKeyDecides(t *testing.T) {
 			"an unknown station":       {beside(line(stranger, "C", 1, driver), stranger), unknownStation},
 			"a forger's key":           {beside(line(stranger, "A", 1, driver), stranger), notGenuine},
 			"a registered key claimed": {beside(line(stranger, "D", 1, driver), a), notGenuine},
+			"a damaged signature":      {strings.Replace(line(a, "A", 1, driver), `"SD":"30`, `"SD":"`, 1), uncheckable},
 			"a changed record":         {strings.Replace(line(a, "A", 1, driver), `"T1"`, `"T2"`, 1), notGenuine},
 		} {
 			for range 2 { // the second time from the cache

@@ -28,15 +28,16 @@ type arrival struct {
 	stored []byte
 	id     recordID
 
-	done    bool
-	station *Station
-	entry   *Entry // list entry, if the record matches no station
+	done, counts, outdated bool // see fleet.done
+	station                *Station
+	entry                  *Entry // list entry, if the record matches no station
 }
 
 // parcel is what one transaction adds to the inbox.
 type parcel struct {
 	records []*arrival
 	bytes   int
+	renamed [][]byte // list keys of records that have a new id
 	cleared [][]byte // start keys of the fault ranges to delete; their inputs are being read again
 	faults  map[string]*Entry
 	cursors map[string]*cursor
@@ -77,13 +78,9 @@ func (im *importer) accept(b *parcel) error {
 	}
 	im.router.intake.RLock()
 	defer im.router.intake.RUnlock()
-	known := 0
 	err := im.history.view(func(tx *bolt.Tx) error {
 		for _, a := range b.records {
-			var counts bool
-			if a.done, counts = im.router.fleet.Load().done(tx, a.id); counts {
-				known++
-			}
+			a.station, a.counts, a.outdated = im.router.fleet.Load().done(tx, a.id)
 		}
 		return nil
 	})
@@ -92,7 +89,10 @@ func (im *importer) accept(b *parcel) error {
 	}
 	parallel.Each(len(b.records), runtime.GOMAXPROCS(0), func(i int) {
 		switch a := b.records[i]; {
-		case a.done:
+		case a.station != nil:
+			// An outdated record returns only to the station that has it, because another would measure it twice. It
+			// stays done if that station is halted or has a new key.
+			a.done = !a.outdated || a.station.Halted != "" || !a.record.SignedBy(a.station.Key)
 		case im.Single: // the planner checks the signature
 			a.station = im.router.fleet.Load().stations[0]
 		default:
@@ -102,7 +102,13 @@ func (im *importer) accept(b *parcel) error {
 	if err := im.inbox.Update(b.store); err != nil {
 		return err
 	}
-	im.count(func(s *Summary) { s.Known += known })
+	im.count(func(s *Summary) {
+		for _, a := range b.records {
+			if a.done && a.counts {
+				s.Known++
+			}
+		}
+	})
 	if len(b.records)+len(b.faults) > 0 {
 		im.found.Store(true)
 		im.inbox.changed.Store(true)
@@ -120,6 +126,9 @@ func (b *parcel) store(tx *bolt.Tx) (err error) {
 				return err
 			}
 		}
+	}
+	for _, key := range b.renamed {
+		err = errors.Join(err, list.Delete(key))
 	}
 	for key, e := range b.faults {
 		err = errors.Join(err, put(list, []byte(key), e))
@@ -160,7 +169,14 @@ func (im *importer) requeue(ctx context.Context, wanted func(*Entry) bool) error
 				return err
 			}
 			r.Place = e.Place
-			b.records = append(b.records, &arrival{record: r, stored: e.Record, id: idAtEnd(keys[i])})
+			if err := b.add(r); err != nil {
+				return err
+			}
+			if a := b.records[len(b.records)-1]; bytes.Equal(a.stored, e.Record) {
+				a.id = idAtEnd(keys[i])
+			} else { // an earlier release misread the signature
+				b.renamed = append(b.renamed, keys[i])
+			}
 		}
 		return errors.Join(im.accept(b), ctx.Err())
 	})

@@ -18,6 +18,7 @@ const listName = "not-imported.csv"
 const (
 	unknownStation = "unknown station"
 	notGenuine     = "not genuine"
+	uncheckable    = "cannot be checked"
 	unreadable     = "unreadable"
 	leftOut        = "left out"
 	waiting        = "waiting"

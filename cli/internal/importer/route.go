@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/audit/charging"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 	"github.com/lacre-metrology/lacre/meter"
@@ -157,13 +158,8 @@ func curveOf(r *charging.Record) string {
 // route returns the station of a record, or the entry that explains why it has none.
 func (ro *router) route(r *charging.Record) (*Station, *Entry) {
 	stations, claimed := ro.signer(r)
-	if len(stations) == 0 && claimed != nil {
-		return nil, &Entry{Status: notGenuine, Meter: claimed.ID, Unrouted: true, Cause: "NOT GENUINE: the registered " +
-			"key of this station did not sign the record: it was changed or forged, or the station has a new key"}
-	}
 	if len(stations) == 0 {
-		return nil, &Entry{Status: unknownStation, Unrouted: true, Cause: "no station of this importer is registered " +
-			`with the key that signed the record: "lacre ocmf stations" prefills its registration`}
+		return nil, unsigned(r, claimed)
 	}
 	// Charge points can share a key. The serial number is signed, so it may choose among them.
 	serial := serialOf(r)
@@ -184,4 +180,20 @@ func (ro *router) route(r *charging.Record) (*Station, *Entry) {
 	default:
 		return s, nil
 	}
+}
+
+// unsigned returns the entry of a record that no registered key signed. The claimed station may be nil.
+func unsigned(r *charging.Record, claimed *Station) *Entry {
+	key, e := r.Key, &Entry{Status: unknownStation, Unrouted: true, Cause: "no station of this importer is registered " +
+		`with the key that signed the record: "lacre ocmf stations" prefills its registration`}
+	if claimed != nil {
+		key, e = claimed.Key, &Entry{Status: notGenuine, Meter: claimed.ID, Unrouted: true, Cause: "NOT GENUINE: the " +
+			"registered key of this station did not sign the record: it was changed or forged, or the station has a new key"}
+	}
+	if key != nil {
+		if c := charging.Verify([]*charging.Record{r}, key).Records[0]; c.Verdict == receipt.Undecidable {
+			e.Status, e.Cause = uncheckable, c.Why
+		}
+	}
+	return e
 }

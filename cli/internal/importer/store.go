@@ -16,6 +16,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
+	"github.com/lacre-metrology/lacre/audit/charging"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -38,8 +39,13 @@ var (
 	resultBucket = []byte("results") // station, 0, counter → the module's output
 	doneBucket   = []byte("done")    // record id → see doneValue
 
-	routedKey = []byte("routed under")
+	routedKey   = []byte("routed under")
+	revisionKey = []byte("revision")
 )
+
+// inboxRevision changes when a release accepts records that earlier ones did not. An inbox of another revision has its
+// listed records routed again and its files read again.
+const inboxRevision = "1"
 
 // recordID identifies a signed record, whatever container it came in.
 type recordID [sha256.Size]byte
@@ -222,6 +228,24 @@ func (in *inbox) setRoutedUnder(d digest.Digest) error {
 	return in.Update(func(tx *bolt.Tx) error { return tx.Bucket(metaBucket).Put(routedKey, d[:]) })
 }
 
+// rewind moves every cursor to the beginning of its file, and then stores the inbox's revision. A cursor keeps its id,
+// so reading the file again replaces the file's faults.
+func (in *inbox) rewind() error {
+	err := each(in.database, cursorBucket, nil, func(keys [][]byte, cursors []*cursor) error {
+		return in.Update(func(tx *bolt.Tx) (err error) {
+			for i, c := range cursors {
+				c.Changed, c.Resume = 0, charging.Position{}
+				err = errors.Join(err, put(tx.Bucket(cursorBucket), keys[i], c))
+			}
+			return err
+		})
+	})
+	if err != nil {
+		return err
+	}
+	return in.Update(func(tx *bolt.Tx) error { return tx.Bucket(metaBucket).Put(revisionKey, []byte(inboxRevision)) })
+}
+
 // forget empties the list, and removes the waiting records from the queue.
 func (in *inbox) forget() error {
 	in.changed.Store(true)
@@ -291,26 +315,32 @@ func (h *history) results(station string) (list []measured, err error) {
 }
 
 // doneValue encodes the station and module for which a record is done, since a later module may measure it again. The
-// flag (counts) is true for one record of each session.
+// first byte has the planner's revision and, in its lowest bit, a flag (counts) that is set for one record of each
+// session.
 func doneValue(s *Station, counts bool) []byte {
-	value := slices.Concat([]byte{0}, s.Registration.Module[:doneModuleBytes], []byte(s.ID))
+	value := slices.Concat([]byte{plannerRevision << 1}, s.Registration.Module[:doneModuleBytes], []byte(s.ID))
 	if counts {
-		value[0] = 1
+		value[0] |= 1
 	}
 	return value
 }
 
-const doneModuleBytes = 4
+const (
+	doneModuleBytes = 4
+	plannerRevision = 1 // changes when the planner may measure sessions again that it had finished
+)
 
-// done reports whether a record needs no further work, and whether it counts as a session.
-func (f *fleet) done(tx *bolt.Tx, id recordID) (done, counts bool) {
+// done returns the station for which a record is done, or nil. It reports whether the record counts as a session, and
+// whether an earlier revision of the planner finished it.
+func (f *fleet) done(tx *bolt.Tx, id recordID) (s *Station, counts, outdated bool) {
 	value := tx.Bucket(doneBucket).Get(id[:])
 	if len(value) <= 1+doneModuleBytes {
-		return false, false
+		return nil, false, false
 	}
-	s := f.byID[string(value[1+doneModuleBytes:])]
-	done = s != nil && bytes.Equal(value, doneValue(s, value[0] == 1))
-	return done, done && value[0] == 1
+	if s = f.byID[string(value[1+doneModuleBytes:])]; s == nil || !bytes.Equal(value[1:], doneValue(s, false)[1:]) {
+		return nil, false, false
+	}
+	return s, value[0]&1 == 1, value[0]>>1 != plannerRevision
 }
 
 // add stores results, and the records that they cover.
