@@ -17,6 +17,7 @@ import (
 	"html/template"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -120,6 +121,13 @@ func HTML(v *receiptfile.Verified, e Examination) ([]byte, error) {
 
 // Found reports whether a step of the report is verified.
 func (v *view) Found(step string) bool { return v.Outcome.Step(step).Verdict == receipt.Verified }
+
+// ClockNoted reports whether the objections mention the state of the meter's clock. They omit an importer's clock if
+// the charging station's clock was synchronised.
+func (v *view) ClockNoted() bool {
+	return v.ClockSync == "holdover" ||
+		v.ClockSync != "synchronised" && slices.Contains(v.Assessment.Caveats, receipt.CaveatClock)
+}
 
 // quantities pairs each value with its uncertainty.
 func quantities(values []approval.Value) []quantity {

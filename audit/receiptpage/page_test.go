@@ -116,6 +116,21 @@ func TestTextsOfUsersStayTexts(t *testing.T) {
 	}
 }
 
+func TestTheImportersClockIsNoObjection(t *testing.T) {
+	v, e := verified(t, "bundle", read(t, "measurement.bundle"))
+	v.Summary.ClockSync = "not synchronised"
+	notes := []string{"clock was not synchronised", "reported its clock status"}
+	for _, want := range []bool{true, false} {
+		for _, note := range notes {
+			if strings.Contains(pageOf(t, v, e), note) != want {
+				t.Errorf("the page has %q: %t, want %t", note, !want, want)
+			}
+		}
+		v.Summary.Measured = append(v.Summary.Measured, receipt.Value{Name: "begun_clock", Number: 4},
+			receipt.Value{Name: "ended_clock", Number: 4})
+	}
+}
+
 func TestLocalTimeComesFirst(t *testing.T) {
 	v := &view{Examination: Examination{Zone: time.FixedZone("-03", -3*3600)}}
 	const want = "from 2026-03-01 09:00:00.5 -03 (12:00:00 UTC) until 2026-03-01 22:00:00 -03 (2026-03-02 01:00:00 UTC)"

@@ -271,7 +271,7 @@ func FactsOf(report *Report, s *Summary) Facts {
 		applies bool
 	}{
 		{CaveatDevelopment, tlog.Development(s.Ledger.Origin) != ""},
-		{CaveatClock, s.ClockSync != "synchronised" && s.ClockSync != "holdover"},
+		{CaveatClock, !s.synchronised()},
 		{CaveatStatusFlags, s.StatusFlags != 0},
 		{CaveatImporterOnly, importerOnly},
 		{CaveatCountsOnly, countsOnly},

@@ -59,3 +59,32 @@ func TestAssess(t *testing.T) {
 		t.Errorf("three hours west of UTC: %q", got)
 	}
 }
+
+func TestTheClockCaveatFollowsTheStation(t *testing.T) {
+	const unstated, unsynchronised, informative, relative, synchronised = 0, 1, 2, 3, 4
+	for _, c := range []struct {
+		header       string
+		begun, ended int64
+		want         bool
+	}{
+		{"not synchronised", synchronised, synchronised, false},
+		{"not synchronised", synchronised, relative, false},
+		{"synchronised", synchronised, unsynchronised, true},
+		{"synchronised", synchronised, unstated, true},
+		{"synchronised", unsynchronised, synchronised, true},
+		{"synchronised", informative, relative, true},
+		{"synchronised", relative, relative, true},
+		{"synchronised", unstated, unstated, false},
+		{"holdover", unstated, unstated, false},
+		{"not synchronised", unstated, unstated, true},
+	} {
+		for _, refused := range []bool{false, true} {
+			f := receipt.FactsOf(&receipt.Report{Verdict: receipt.Verified}, &receipt.Summary{ClockSync: c.header,
+				Refused:  refused,
+				Measured: []receipt.Value{{Name: "begun_clock", Number: c.begun}, {Name: "ended_clock", Number: c.ended}}})
+			if slices.Contains(f.Caveats, receipt.CaveatClock) != c.want {
+				t.Errorf("%+v, refused %t: %v", c, refused, f.Caveats)
+			}
+		}
+	}
+}

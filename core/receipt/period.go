@@ -62,6 +62,31 @@ type Period struct {
 	Until string `json:"until,omitempty"`
 }
 
+// The values that state a charging station's clock, and some of their states. A state of 0 means that the record has
+// none.
+const (
+	begunClock, endedClock                                = "begun_clock", "ended_clock"
+	clockUnsynchronised, clockRelative, clockSynchronised = 1, 3, 4
+)
+
+// synchronised reports whether the clock that dated a measurement was synchronised. That is the station's clock if the
+// result states it, because the sample's header then describes only the importer's clock.
+func (s *Summary) synchronised() bool {
+	var begun, ended int64
+	for _, v := range s.Measured {
+		switch v.Name {
+		case begunClock:
+			begun = v.Number
+		case endedClock:
+			ended = v.Number
+		}
+	}
+	if begun == 0 && ended == 0 {
+		return s.ClockSync == "synchronised" || s.ClockSync == "holdover"
+	}
+	return begun == clockSynchronised && (ended == clockSynchronised || ended == clockRelative)
+}
+
 // PeriodOf returns the time that a measurement covers, up to its capture. The fields describe the module's values. The
 // second result reports whether the measurement has a period at all. If it has one but the span is empty, the times
 // are unusable.
@@ -77,8 +102,8 @@ func PeriodOf(fields []approval.Field, result abi.Output, capturedAtUnixNano int
 			from, times = v, times|1
 		case isTime && (f.Name == schema.EndedAt || f.Name == schema.EndsAt):
 			until, times = v, times|2
-		case f.Name == "time_error" && v != 0, (f.Name == "begun_clock" || f.Name == "ended_clock") && v == 1:
-			usable = false // a clock in state 1 was not synchronised
+		case f.Name == "time_error" && v != 0, (f.Name == begunClock || f.Name == endedClock) && v == clockUnsynchronised:
+			usable = false
 		}
 	}
 	captured := capturedAtUnixNano / second
