@@ -193,7 +193,7 @@ func (im *importer) loadStations(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	f := newFleet(stations)
+	f := newFleet(stations, ledgerMeters(ctx, im.Network))
 	im.router.use(f)
 	if routed, err := im.inbox.routedUnder(); err != nil || routed == f.digest {
 		return err

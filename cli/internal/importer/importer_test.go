@@ -58,7 +58,7 @@ func TestTheRegisteredKeyDecides(t *testing.T) {
 	bothWays(t, func(t *testing.T, driver string) {
 		ro := newRouter()
 		ro.use(newFleet([]*Station{station(t, "cs-a", a), station(t, "depot", b), station(t, "cs-left", shared),
-			station(t, "cs-right", shared), halted}))
+			station(t, "cs-right", shared), halted}, func(*Station) int64 { return 0 }))
 		for name, c := range map[string]struct{ text, want string }{
 			"by its key":               {beside(line(a, "X", 1, driver), a), "cs-a"},
 			"by its serial number":     {line(a, "A", 1, driver), "cs-a"},
@@ -118,7 +118,7 @@ func (in *intake) add(name, text string) {
 func (in *intake) pass(root string, queue, listed int) (list string, read bool) {
 	in.Helper()
 	im := &importer{Config: Config{Dir: in.state, Follow: true}, router: newRouter()}
-	im.router.use(newFleet(in.stations))
+	im.router.use(newFleet(in.stations, nil))
 	var err error
 	im.history, err = openHistory(in.state)
 	must(in.T, err)

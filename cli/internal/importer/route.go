@@ -35,10 +35,12 @@ type fleet struct {
 	byKey    map[keyID][]*Station
 	curves   []string
 	digest   digest.Digest // digest of all ids and keys
+
+	ledgerMeter func(*Station) int64 // see ledgerMeters
 }
 
-func newFleet(stations []*Station) *fleet {
-	f := &fleet{stations: stations, byID: map[string]*Station{}, byKey: map[keyID][]*Station{}}
+func newFleet(stations []*Station, ledgerMeter func(*Station) int64) *fleet {
+	f := &fleet{stations: stations, byID: map[string]*Station{}, byKey: map[keyID][]*Station{}, ledgerMeter: ledgerMeter}
 	curves, sum := map[string]bool{}, sha256.New()
 	for _, s := range stations {
 		key := s.Key.Point().Digest()
@@ -61,10 +63,6 @@ func (f *fleet) withKey(key *charging.Key) []*Station {
 func serialOf(r *charging.Record) string {
 	return clip(cmp.Or(ocmf.Member(r.Payload, "MS"), ocmf.Member(r.Payload, "GS"), ocmf.Member(r.Payload, "CI")), 64)
 }
-
-// meterName returns the id that Survey proposes for a serial number. The prefix keeps spreadsheets from reading it as
-// a number.
-func meterName(serial string) string { return record.NearID("cs-" + serial) }
 
 const (
 	maxHints      = 1 << 17 // serial numbers in the router's cache
@@ -161,16 +159,7 @@ func (ro *router) route(r *charging.Record) (*Station, *Entry) {
 	if len(stations) == 0 {
 		return nil, unsigned(r, claimed)
 	}
-	// Charge points can share a key. The serial number is signed, so it may choose among them.
-	serial := serialOf(r)
-	for _, keep := range []func(*Station) bool{
-		func(s *Station) bool { return s.ID == meterName(serial) || s.ID == record.NearID(serial) },
-		func(s *Station) bool { return s.Halted == "" },
-	} {
-		if some := slices.DeleteFunc(slices.Clone(stations), func(s *Station) bool { return !keep(s) }); len(some) > 0 {
-			stations = some
-		}
-	}
+	stations = ro.fleet.Load().narrow(stations, r)
 	switch s := stations[0]; {
 	case len(stations) > 1:
 		return nil, &Entry{Status: leftOut, Unrouted: true, Cause: fmt.Sprintf("meters %s and %s are registered with the "+

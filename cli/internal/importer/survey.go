@@ -2,7 +2,6 @@ package importer
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/csv"
 	"errors"
@@ -26,11 +25,14 @@ type Claim struct {
 	Records int
 
 	ImporterKey, ImporterTLSKey string // set by the caller
+
+	meter int64 // see meterOf; set only if the key is registered
 }
 
 // Survey finds the stations that are not registered.
 type Survey struct {
 	Registered []*Station
+	Network    Network                 // only Measured is called
 	Taken      func(meter string) bool // reports whether the ledger has a meter with this id
 	Stdin      io.Reader
 	Skip       []string // folders that are never read
@@ -38,15 +40,18 @@ type Survey struct {
 
 	router *router
 	claims []*Claim
-	latest map[string]*Claim // by serial number
-	byKey  map[string]*Claim // by serial number and key
+	latest map[string]*Claim     // by serial number
+	byKey  map[string]*Claim     // by serial number and key
+	shared map[*Station][]*Claim // claims under a registered key, by the first station with that key
 	faults int
 }
 
 // Read returns the claims of the records in files, folders and streams, sorted by meter.
 func (s *Survey) Read(ctx context.Context, paths []string) ([]*Claim, error) {
 	s.router, s.latest, s.byKey = newRouter(), map[string]*Claim{}, map[string]*Claim{}
-	s.router.use(newFleet(s.Registered))
+	s.shared = map[*Station][]*Claim{}
+	f := newFleet(s.Registered, ledgerMeters(ctx, s.Network))
+	s.router.use(f)
 	read := func(path string, err error) error {
 		if err != nil {
 			return err
@@ -79,6 +84,9 @@ func (s *Survey) Read(ctx context.Context, paths []string) ([]*Claim, error) {
 	if s.faults > 0 {
 		s.Warn("%d records or files cannot be read; \"lacre ocmf import --all\" lists them", s.faults)
 	}
+	for _, station := range s.Registered {
+		s.claims = append(s.claims, f.unregistered(f.withKey(station.Key), s.shared[station])...)
+	}
 	s.name()
 	return s.claims, nil
 }
@@ -96,6 +104,7 @@ func (s *Survey) add(r *charging.Record) error {
 	}
 	if len(s.Registered) > 0 {
 		if stations, _ := s.router.signer(r); len(stations) > 0 {
+			s.addShared(r, stations[0])
 			return nil
 		}
 	}
@@ -122,8 +131,7 @@ func (s *Survey) add(r *charging.Record) error {
 			return fmt.Errorf("the records claim more than %d stations, which one table cannot hold: give fewer files",
 				batch.MaxStatements)
 		}
-		model := strings.TrimSpace(ocmf.Member(r.Payload, "MV") + " " + ocmf.Member(r.Payload, "MM"))
-		c = &Claim{Serial: serial, Model: clip(model, 64), Keys: keys}
+		c = newClaim(r, keys...)
 		s.claims = append(s.claims, c)
 		for _, k := range keys {
 			s.byKey[claimKey(serial, k)] = c
@@ -132,6 +140,22 @@ func (s *Survey) add(r *charging.Record) error {
 	c.Records++
 	s.latest[serial] = c
 	return nil
+}
+
+// addShared counts a record that a station's key signed. The record may be from a second meter with that key.
+func (s *Survey) addShared(r *charging.Record, station *Station) {
+	meter := meterOf(r)
+	if i := slices.IndexFunc(s.shared[station], func(c *Claim) bool { return c.meter == meter }); i >= 0 {
+		s.shared[station][i].Records++
+	} else if meter != 0 {
+		c := newClaim(r, station.Key)
+		c.meter, c.Records, s.shared[station] = meter, 1, append(s.shared[station], c)
+	}
+}
+
+func newClaim(r *charging.Record, keys ...*charging.Key) *Claim {
+	model := strings.TrimSpace(ocmf.Member(r.Payload, "MV") + " " + ocmf.Member(r.Payload, "MM"))
+	return &Claim{Serial: serialOf(r), Model: clip(model, 64), Keys: keys}
 }
 
 // name proposes a meter's id for each claim.
@@ -145,8 +169,7 @@ func (s *Survey) name() {
 		c.Meter = meterName(c.Serial)
 		clash := c.Serial != "" && c.Meter != "" && (used[c.Meter] || s.Taken(c.Meter))
 		if clash || c.Serial == "" || c.Meter == "" {
-			sum := pathID(claimKey(c.Serial, c.Keys[0]))
-			c.Meter = fmt.Sprintf("%s-%x", clip(cmp.Or(c.Meter, "cs"), 48), sum[:4])
+			c.Meter = secondName(c.Serial, c.Keys[0])
 		}
 		if used[c.Meter] = true; clash {
 			s.Warn("%s: %d records claim the serial number %q under a second key: they are forged or changed, or the "+

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"iter"
 	"os"
 	"slices"
 	"strings"
@@ -12,7 +13,11 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/audit/charging"
+	"github.com/lacre-metrology/lacre/audit/measurements"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/ocmf2"
 	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 	sim2 "github.com/lacre-metrology/lacre/internal/ocmf2/sim"
 	"github.com/lacre-metrology/lacre/meter"
@@ -20,11 +25,20 @@ import (
 
 const samples = "../../../audit/charging/testdata/sessions/"
 
-// listing is a network that only lists its stations.
+// listing is a network that only lists its stations, and the physical meters of their sessions.
 type listing struct {
 	Network
 
 	stations []*Station
+	meters   map[string]int64
+}
+
+func (l listing) Measured(_ context.Context, s *Station, _ measurements.Counters) iter.Seq2[*measurements.Row, error] {
+	values := make([]int64, ocmf2.ValueCount)
+	values[ocmf2.ValueMeter] = l.meters[s.ID]
+	return func(yield func(*measurements.Row, error) bool) {
+		yield(&measurements.Row{Measurement: &receipt.Measurement{Result: abi.Output{Values: values}}}, nil)
+	}
 }
 
 func (l listing) Stations(context.Context) ([]*Station, error) { return l.stations, nil }
@@ -55,7 +69,7 @@ func TestRecordsThatAnEarlierReleaseSetAside(t *testing.T) {
 	must(t, err)
 	in := newIntake(t, &Station{ID: "cs-fixed-width", Key: records[0].Key, Registration: new(meter.Registration)})
 	in.with(func(im *importer) {
-		must(t, im.inbox.setRoutedUnder(newFleet(in.stations).digest))
+		must(t, im.inbox.setRoutedUnder(newFleet(in.stations, nil).digest))
 		for line := range bytes.Lines(entries) {
 			var e Entry
 			must(t, json.Unmarshal(line, &e))

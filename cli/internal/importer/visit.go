@@ -42,6 +42,8 @@ type visit struct {
 	ledger  charging.Ledger
 	waiting []*charging.Record
 	keys    map[*charging.Record][]byte // queue keys of the records in memory
+	own     int64                       // the station's physical meter, or 0; see meterOf
+	meters  map[int64]bool              // the physical meters that have genuine records in the queue
 }
 
 func (im *importer) visit(ctx context.Context, s *Station) (err error) {
@@ -62,6 +64,9 @@ func (im *importer) visit(ctx context.Context, s *Station) (err error) {
 		return err
 	}
 	if err := v.await(ctx, v.evidenceDelivered); err != nil {
+		return err
+	}
+	if err := v.chooseMeter(); err != nil {
 		return err
 	}
 	err = each(im.inbox.database, queueBucket, stationPrefix(s.ID), func(keys [][]byte, records []*queued) error {
@@ -157,6 +162,7 @@ func (v *visit) loadLedger(ctx context.Context) error {
 	slices.SortFunc(all, func(a, b measured) int { return cmp.Compare(a.counter, b.counter) })
 	for _, m := range all {
 		v.ledger.Add(m.result)
+		v.own = cmp.Or(v.own, meterIn(m.result))
 	}
 	return nil
 }
@@ -184,12 +190,21 @@ func (v *visit) deliver(ctx context.Context, keys [][]byte, stored []*queued) er
 		}
 		r.Place, v.keys[r], records = q.Place, keys[i], append(records, r)
 	}
-	plan, err := v.ledger.Plan(v.station.Registration.Parameters, slices.Clone(records))
+	o := &outcome{done: map[recordID]bool{}, entries: map[*charging.Record]*Entry{}}
+	var own []*charging.Record
+	for _, r := range records {
+		if v.foreign(r) {
+			o.entries[r] = &Entry{Status: leftOut, Unrouted: true, Cause: fmt.Sprintf("from another station: the key is the "+
+				"same, but the record is from %s; import it into a separate meter", r.Station())}
+		} else {
+			own = append(own, r)
+		}
+	}
+	plan, err := v.ledger.Plan(v.station.Registration.Parameters, own)
 	if err != nil {
 		return err
 	}
 	v.count(func(s *Summary) { s.Known += plan.Known })
-	o := &outcome{done: map[recordID]bool{}, entries: map[*charging.Record]*Entry{}}
 	for _, left := range plan.Left {
 		o.leave(left.Cause, left.Record)
 	}

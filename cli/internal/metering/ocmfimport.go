@@ -41,7 +41,10 @@ the command with the same records or after it was killed. "-" reads standard
 input.
 
 With METER, all records must come from that station. The output lists the
-records that were left out and the missing pages.
+records that were left out and the missing pages. If several meters share the
+key, METER takes the records with the serial number of its earlier sessions, or
+else the serial number that its id names (dual-a or cs-dual-a for DUAL-A), or
+else the first one.
 
 With --all, each record is assigned to the station whose key signed it, among
 the stations whose meter keys are in the network directory. The command

@@ -1,0 +1,173 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/lacre-metrology/lacre/algorithms/abi"
+	"github.com/lacre-metrology/lacre/audit/charging"
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/internal/ocmf2"
+)
+
+// Several physical meters can share a key. Each is registered as a separate station, but a registration has no serial
+// number. The serial number in a station's sessions, or else its id, shows which records are the station's.
+//
+// Known hole: a station without sessions takes another meter's records if none of its own have arrived.
+
+// meterName returns the id that Survey proposes for a serial number. The prefix keeps spreadsheets from reading it as
+// a number.
+func meterName(serial string) string { return record.NearID(namePrefix + serial) }
+
+const namePrefix = "cs-"
+
+// secondName returns the id that Survey proposes if the result of meterName is taken or unusable.
+func secondName(serial string, key *charging.Key) string {
+	sum := pathID(claimKey(serial, key))
+	return fmt.Sprintf("%s-%x", clip(cmp.Or(meterName(serial), "cs"), 48), sum[:4])
+}
+
+// naming rates how closely the station's id matches a serial number. It returns 0 if the id does not match.
+func (s *Station) naming(serial string) int {
+	second := secondName(serial, s.Key)
+	suffix, similar := strings.CutPrefix(s.ID, second[:len(second)-8])
+	switch {
+	case s.ID == second:
+		return 3
+	case s.ID == meterName(serial) || s.ID == record.NearID(serial):
+		return 2
+	case similar && record.NearID(serial) != "" && len(suffix) == 8 && strings.Trim(suffix, "0123456789abcdef") == "":
+		return 1 // Survey had several candidate keys, or the station has a new key
+	}
+	return 0
+}
+
+// meterOf returns the digest of a record's meter serial number, or 0. It ignores a record that reports an error,
+// because such a record may name another meter.
+func meterOf(r *charging.Record) int64 {
+	if result := ocmf2.Read(r.Payload); result.Code != ocmf2.MeterError {
+		return result.Values[ocmf2.ValueMeter]
+	}
+	return 0
+}
+
+// meterIn is like meterOf for a valid session on the ledger. Version 1.0.0 of the module does not report the digest.
+func meterIn(result abi.Output) int64 {
+	if result.Code != abi.CodeValid || len(result.Values) <= ocmf2.ValueMeter {
+		return 0
+	}
+	return result.Values[ocmf2.ValueMeter]
+}
+
+// ledgerMeters returns a function that fetches the meter of a station's sessions, once for each station. The function
+// returns 0 if the meter is unknown or the replica does not respond.
+func ledgerMeters(ctx context.Context, n Network) func(*Station) int64 {
+	var fetches sync.Map
+	return func(s *Station) int64 {
+		fetch, _ := fetches.LoadOrStore(s, sync.OnceValue(func() int64 {
+			for row, err := range n.Measured(ctx, s, nil) {
+				if err != nil {
+					break
+				}
+				if meter := meterIn(row.Measurement.Result); meter != 0 {
+					return meter
+				}
+			}
+			return 0
+		}))
+		return fetch.(func() int64)()
+	}
+}
+
+// narrow returns the stations that are most likely to own a record that their common key signed. The serial number is
+// signed, so it may choose among them.
+func (f *fleet) narrow(stations []*Station, r *charging.Record) []*Station {
+	if len(stations) == 1 {
+		return stations
+	}
+	serial, meter := serialOf(r), ocmf2.Read(r.Payload).Values[ocmf2.ValueMeter]
+	for _, keep := range []func(*Station) bool{
+		func(s *Station) bool { return s.naming(serial) == 3 },
+		func(s *Station) bool { return s.naming(serial) == 2 },
+		func(s *Station) bool { return s.naming(serial) == 1 },
+		func(s *Station) bool { return s.Halted == "" },
+		func(s *Station) bool { return meter != 0 && f.ledgerMeter(s) == meter },
+		func(s *Station) bool { // nothing ties the station to another meter
+			return meterOf(r) != 0 && !strings.HasPrefix(s.ID, namePrefix) && f.ledgerMeter(s) == 0
+		},
+	} {
+		some := slices.DeleteFunc(slices.Clone(stations), func(s *Station) bool { return !keep(s) })
+		if len(some) == 1 {
+			return some
+		} else if len(some) > 1 {
+			stations = some
+		}
+	}
+	return stations
+}
+
+// named returns the meter of the claim whose serial number best matches the station's id, or 0.
+func (s *Station) named(claims []*Claim) (meter int64) {
+	best := 0
+	for _, c := range claims {
+		if n := s.naming(c.Serial); n > best {
+			best, meter = n, c.meter
+		}
+	}
+	return meter
+}
+
+// chooseMeter lists the meters that have genuine records in the queue, and decides which of them is the station's.
+func (v *visit) chooseMeter() error {
+	var claims []*Claim
+	v.meters = map[int64]bool{}
+	err := each(v.inbox.database, queueBucket, stationPrefix(v.station.ID), func(_ [][]byte, stored []*queued) error {
+		for _, q := range stored {
+			r := new(charging.Record)
+			if err := r.UnmarshalBinary(q.Record); err != nil {
+				return err
+			}
+			if meter := meterOf(r); meter != 0 && !v.meters[meter] && r.SignedBy(v.station.Key) {
+				v.meters[meter], claims = true, append(claims, &Claim{Serial: serialOf(r), meter: meter})
+			}
+		}
+		return nil
+	})
+	if v.own = cmp.Or(v.own, v.station.named(claims)); v.own == 0 && len(claims) > 1 {
+		v.own = claims[0].meter
+		v.Warn("warning: meter %s: its key signed records with %d serial numbers, and it takes the first, %q. To choose "+
+			"another, register a meter that is named after it, such as %s, or first import a file with only its records",
+			v.station.ID, len(claims), claims[0].Serial, meterName(claims[1].Serial))
+	}
+	return err
+}
+
+// foreign reports whether a record is from another meter with the station's key. The page that ends a session with an
+// error stays with that session, whichever meter it names.
+func (v *visit) foreign(r *charging.Record) bool {
+	result := ocmf2.Read(r.Payload)
+	meter := result.Values[ocmf2.ValueMeter]
+	return v.own != 0 && meter != v.own && v.meters[meter] && (result.Code != ocmf2.MeterError || result.Begins) &&
+		r.SignedBy(v.station.Key)
+}
+
+// unregistered returns the claims under one registered key that belong to none of its stations.
+func (f *fleet) unregistered(stations []*Station, claims []*Claim) []*Claim {
+	if !slices.ContainsFunc(claims, func(c *Claim) bool {
+		return !slices.ContainsFunc(stations, func(s *Station) bool { return s.naming(c.Serial) > 0 })
+	}) {
+		return nil // the ledger need not be asked
+	}
+	rest, undecided := slices.Clone(claims), 0
+	for _, s := range stations {
+		own := cmp.Or(f.ledgerMeter(s), s.named(claims))
+		if rest = slices.DeleteFunc(rest, func(c *Claim) bool { return c.meter == own }); own == 0 {
+			undecided++ // it will take one of the rest
+		}
+	}
+	return rest[min(undecided, len(rest)):]
+}
