@@ -79,7 +79,7 @@ func ledgerMeters(ctx context.Context, n Network) func(*Station) int64 {
 			}
 			return 0
 		}))
-		return fetch.(func() int64)()
+		return fetch.(func() int64)() //nolint:errcheck // the map has no other type.
 	}
 }
 
