@@ -136,7 +136,7 @@ func Read(file []byte) ([]*Record, error) {
 		case item.Err != nil:
 			err = fmt.Errorf("%s: %w (line %d)", item.Place, item.Err, item.At.Lines+1)
 		default:
-			id := string(r.hash[:]) + string(r.signature)
+			id := string(r.hash[:]) + r.signature
 			if first := seen[id]; first == nil {
 				seen[id], all = r, append(all, r)
 			} else if first.Key == nil && first.KeyFault == nil {

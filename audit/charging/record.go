@@ -38,7 +38,7 @@ type Record struct {
 	KeyFault error
 	Place    string // human-readable position in the file
 
-	signature []byte   // empty if it is neither hexadecimal nor base64
+	signature string   // decoded; empty if it is neither hexadecimal nor base64
 	r, s      *big.Int // the reading of the signature that signedBy found valid
 	hash      [sha256.Size]byte
 }
@@ -67,13 +67,13 @@ func parse(text string) (r *Record, rest string, err error) {
 // setSignature stores a signature. It converts an unambiguous signature to DER, so that all encodings of a record are
 // equal.
 func (r *Record) setSignature(b []byte) {
-	r.signature, r.r, r.s = b, new(big.Int), new(big.Int)
+	r.signature, r.r, r.s = string(b), new(big.Int), new(big.Int)
 	readings := curve.Readings(b)
 	if len(readings) > 0 {
 		r.r, r.s = readings[0].R, readings[0].S
 	}
 	if len(readings) == 1 && cmp.Or(curve.ByAlgorithm(r.Algorithm), curve.P256).Fits(b) {
-		r.signature = curve.DER(r.r, r.s)
+		r.signature = string(curve.DER(r.r, r.s))
 	}
 }
 
@@ -100,7 +100,7 @@ var lineEnds = []*strings.Replacer{
 func (r *Record) signedBy(key *curve.Key) bool {
 	for _, ends := range lineEnds {
 		payload := ends.Replace(r.Payload)
-		for _, one := range curve.Readings(r.signature) {
+		for _, one := range curve.Readings([]byte(r.signature)) {
 			if hash := sha256.Sum256([]byte(payload)); key.Verify(hash, one.R, one.S) {
 				r.Payload, r.hash, r.r, r.s = payload, hash, one.R, one.S
 				return true

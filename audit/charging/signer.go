@@ -24,7 +24,7 @@ func (r *Record) payloadHashes() (hashes [][sha256.Size]byte) {
 func (r *Record) SignedBy(key *Key) bool {
 	point := key.Point()
 	return point != nil && slices.ContainsFunc(r.payloadHashes(), func(hash [sha256.Size]byte) bool {
-		return slices.ContainsFunc(curve.Readings(r.signature), func(one curve.Signature) bool {
+		return slices.ContainsFunc(curve.Readings([]byte(r.signature)), func(one curve.Signature) bool {
 			return point.Verify(hash, one.R, one.S)
 		})
 	})
@@ -34,11 +34,11 @@ func (r *Record) SignedBy(key *Key) bool {
 // such keys too, so the result serves only to look the signer up among known keys.
 func (r *Record) Signers(curveName string) (keys []*Key) {
 	c := curve.ByName(curveName)
-	if c == nil || !c.Fits(r.signature) {
+	if c == nil || !c.Fits([]byte(r.signature)) {
 		return nil
 	}
 	for _, hash := range r.payloadHashes() {
-		for _, one := range curve.Readings(r.signature) {
+		for _, one := range curve.Readings([]byte(r.signature)) {
 			for _, point := range c.Recover(hash, one.R, one.S) {
 				keys = append(keys, newKey(point))
 			}
@@ -57,7 +57,7 @@ type storedRecord struct {
 // MarshalBinary encodes the payload, the algorithm, the signature and the key that came with the record. It omits the
 // place.
 func (r *Record) MarshalBinary() ([]byte, error) {
-	stored := storedRecord{Payload: []byte(r.Payload), Algorithm: r.Algorithm, Signature: r.signature}
+	stored := storedRecord{Payload: []byte(r.Payload), Algorithm: r.Algorithm, Signature: []byte(r.signature)}
 	if r.Key != nil && r.Key.Point() != nil {
 		stored.Key = r.Key.Point().Parameters()
 	}

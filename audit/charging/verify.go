@@ -201,7 +201,7 @@ func check(r *Record, key *Key) Checked {
 		return unknown(keyRemedy, "it is signed with the curve %s, but its key uses the curve %s", named.Name, key.Curve)
 	}
 	if !r.signedBy(key.Point()) {
-		if !key.Point().Curve.Fits(r.signature) {
+		if !key.Point().Curve.Fits([]byte(r.signature)) {
 			return unknown("copy the record again; if that does not help, "+curveRemedy, "its signature cannot be checked: "+
 				"it is neither DER nor raw r and s for the curve %s", key.Curve)
 		}
