@@ -35,6 +35,7 @@ type charger struct {
 	*history
 
 	registers       int
+	orderly         bool // its records arrive in order, and none is lost
 	exports         bool
 	state           string // of its clock, normally
 	page, fiscal    int64
@@ -115,9 +116,10 @@ func generateStation(h *history, first time.Time) {
 		c.state = "I"
 	}
 	// The exceptions in the docs: some quirks cannot be recognised if pages are lost or arrive out of order.
-	orderly, faulty := h.oneIn(3), h.oneIn(2)
+	c.orderly = h.oneIn(3)
+	faulty := h.oneIn(2)
 	shared := running && h.quirk("another meter shares the page counter", 6)
-	restarts := orderly && !shared && (running || h.oneIn(2))
+	restarts := c.orderly && !shared && (running || h.oneIn(2))
 	usual := func(at time.Time) string { return stamp(at, c.state) }
 	n, wrongBefore := 2+h.intN(13), false
 	for i := range n {
@@ -142,7 +144,7 @@ func generateStation(h *history, first time.Time) {
 		}
 		wrong := inner && !wrongBefore && (running || !restarts) && h.oneIn(7)
 		if wrongBefore = wrong; wrong {
-			clock = c.wrongClock(orderly)
+			clock = c.wrongClock()
 		}
 		c.session(clock, shape, inner && faulty && !wrong)
 		switch c.now = c.now.Add(time.Hour); {
@@ -153,17 +155,17 @@ func generateStation(h *history, first time.Time) {
 		}
 		c.now = c.now.Add(time.Hour + time.Duration(h.intN(40*24/n))*time.Hour)
 	}
-	c.importAll(orderly, faulty)
+	c.importAll(faulty)
 }
 
 // wrongClock returns the clock of one session. Such a session can be billed in the right period only if the sessions
 // before and after it are in that period too.
-func (c *charger) wrongClock(orderly bool) func(time.Time) string {
+func (c *charger) wrongClock() func(time.Time) string {
 	c.undated = append(c.undated, len(c.truth))
 	switch shift := time.Duration(1+c.intN(200)) * 24 * time.Hour; {
 	case c.state == "S" && c.quirk("an unchecked clock jumps ahead", 4):
 		return func(at time.Time) string { return stamp(at.Add(shift+60*24*time.Hour), "I") }
-	case (c.state == "S" || orderly && len(c.truth) > 2) && c.quirk("an unchecked clock jumps back", 2):
+	case (c.state == "S" || c.orderly && len(c.truth) > 2) && c.quirk("an unchecked clock jumps back", 2):
 		before := utc(c.truth[len(c.truth)-1].at).Sub(c.now) - 2*time.Hour
 		if c.state != "S" {
 			before = utc(c.truth[0].at).Sub(c.now)
@@ -201,7 +203,7 @@ func (c *charger) session(clock func(time.Time) string, shape int, faulty bool) 
 	}
 	if shape == 0 && end.clock == stamp(c.now, c.state) && c.quirk("a session is signed again", 8) {
 		switch {
-		case faulty && c.fault("the copy of a session differs", 2):
+		case faulty && c.orderly && c.fault("the copy of a session differs", 2): // the right copy arrives first
 			end.session, end.total = end.session+1, end.total+1
 			c.disputed = append(c.disputed, c.now.UnixNano())
 		case c.quirk("the copy of a session ends later", 2):
@@ -213,9 +215,9 @@ func (c *charger) session(clock func(time.Time) string, shape int, faulty bool) 
 }
 
 // importAll delivers the records in batches to the importer's planner, and measures what it plans.
-func (c *charger) importAll(orderly, faulty bool) {
+func (c *charger) importAll(faulty bool) {
 	var queue []*charging.Record
-	lossy := faulty && !orderly
+	lossy := faulty && !c.orderly
 	for _, r := range c.records {
 		if lossy && c.fault("a record is lost", 16) {
 			c.disputed = nil
@@ -223,9 +225,9 @@ func (c *charger) importAll(orderly, faulty bool) {
 		}
 		queue = append(queue, r)
 	}
-	if !orderly && c.quirk("records are reordered", 2) {
+	if !c.orderly && c.quirk("records are reordered", 2) {
 		shuffle(c.history, queue)
-	} else if at := c.intN(len(queue) + 1); !orderly && c.quirk("the first records arrive last", 1) {
+	} else if at := c.intN(len(queue) + 1); !c.orderly && c.quirk("the first records arrive last", 1) {
 		queue = slices.Concat(queue[at:], queue[:at])
 	}
 	public, _ := ocmfsim.PublicKey(stationKey)

@@ -204,7 +204,7 @@ func (a Point) Apart(b Point, marks ...*Marks) bool {
 // together, because each session begins at the total where the previous one ended.
 func (a Point) Separate(b Point, marks ...*Marks) bool {
 	return a.Apart(b, marks...) || a.Total == b.Total && a.times(b) && a.Clock == b.Clock &&
-		a.Clock > unsynchronised && b.Time < a.Time-clockStep
+		a.Clock > unsynchronised && b.Time < a.Time-clockSlip
 }
 
 // Distance measures how closely one reading follows another: by the running total first, then by the clock.
