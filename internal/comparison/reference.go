@@ -12,6 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/internal/walltime"
 )
 
 // A reference is one row of the table.
@@ -73,30 +74,27 @@ func (l *layout) references(o *Options) ([]*reference, error) {
 	return list, faults.orNil()
 }
 
-var (
-	timeOfDay = regexp.MustCompile(`^\d\d?:\d\d`)
-	localTime = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)[T ](\d\d?:\d\d)(:\d\d(?:[.,]\d{1,9})?)?( UTC)?$`)
-)
+var timeOfDay = regexp.MustCompile(`^\d\d?:\d\d`)
 
-// parseTime parses a date with a time of day. A time without an offset is in UTC if the text or the column heading
-// specifies UTC, and otherwise in the given zone.
+// parseTime parses a date with a time of day. A time without an offset is in UTC if the column heading specifies UTC,
+// and otherwise in the given zone.
 func parseTime(text, heading string, zone *time.Location) (t time.Time, err error) {
-	part := localTime.FindStringSubmatch(text)
+	stamp, ok := walltime.Parse(text)
 	switch {
 	case timeOfDay.MatchString(text):
 		return t, fmt.Errorf("%.40q has no date: write it as in 2026-01-31 12:00:00, or add a column \"date\"", text)
-	case part == nil:
+	case !ok || !stamp.HasClock || len(stamp.Date[0]) != 4:
 		if t, err = notation.ParseTime(text); err == nil && !strings.Contains(text, ":") {
 			err = fmt.Errorf("%.40q has no time of day: write it as in 2026-01-31 12:00:00", text)
 		}
 	default:
-		if part[4] != "" || strings.EqualFold(heading, "UTC") {
+		if strings.EqualFold(heading, "UTC") {
 			zone = time.UTC
 		}
-		if t, err = time.Parse(time.DateTime, part[1]+" "+part[2]+cmp.Or(part[3], ":00")); err != nil {
+		if t, ok = stamp.Wall(walltime.Unknown); !ok {
 			return t, fmt.Errorf("%.40q is not a valid date and time", text)
 		}
-		t, err = inZone(t, zone)
+		t, err = inZone(t, cmp.Or(stamp.Zone, zone))
 	}
 	if err == nil && (t.Year() < 1971 || t.Year() > 2200) {
 		err = fmt.Errorf("%.40q is not between 1971 and 2200", text)
@@ -105,26 +103,18 @@ func parseTime(text, heading string, zone *time.Location) (t time.Time, err erro
 }
 
 // inZone returns the only instant at which the clocks of a zone show the given wall-clock time.
-func inZone(wall time.Time, zone *time.Location) (found time.Time, err error) {
+func inZone(wall time.Time, zone *time.Location) (t time.Time, err error) {
 	text := wall.Format(time.DateTime)
 	if zone == nil {
-		return found, fmt.Errorf("%s has no time zone: give --zone, or write the offset, as in %s-03:00", text, text)
+		return t, fmt.Errorf("%s has no time zone: give --zone, or write the offset, as in %s-03:00", text, text)
 	}
-	for _, around := range []time.Duration{-24 * time.Hour, 0, 24 * time.Hour} {
-		_, offset := wall.Add(around).In(zone).Zone()
-		t := wall.Add(-time.Duration(offset) * time.Second)
-		if _, actual := t.In(zone).Zone(); actual != offset {
-			continue
-		}
-		if !found.IsZero() && !found.Equal(t) {
-			return found, fmt.Errorf("%s occurs twice in %s, because the clocks go back: write its offset", text, zone)
-		}
-		found = t
+	switch found := walltime.Instants(wall, zone); len(found) {
+	case 0:
+		return t, fmt.Errorf("%s does not exist in %s, because the clocks go forward: check the zone", text, zone)
+	case 1:
+		return found[0], nil
 	}
-	if found.IsZero() {
-		return found, fmt.Errorf("%s does not exist in %s, because the clocks go forward: check the zone", text, zone)
-	}
-	return found, nil
+	return t, fmt.Errorf("%s occurs twice in %s, because the clocks go back: write its offset", text, zone)
 }
 
 // quantities parses columns of numbers, which must all use the same decimal mark. The result is indexed by column and

@@ -55,7 +55,7 @@ func measure(input []byte, v []int64) uint32 {
 	for i, c := range s.Intervals {
 		v[ValuePowerCuts] |= int64(c.Status&PowerWasCut) << i
 	}
-	if code := s.refusal(p); code != Valid {
+	if code := s.Refusal(p); code != Valid {
 		return code
 	}
 	for d, reading := range s.Registers {
@@ -73,8 +73,8 @@ func measure(input []byte, v []int64) uint32 {
 	return Valid
 }
 
-// refusal returns the first reason not to measure s, or Valid.
-func (s *Sample) refusal(p []int64) uint32 {
+// Refusal returns the first reason not to measure s, or Valid. The parameters must be in range.
+func (s *Sample) Refusal(p []int64) uint32 {
 	var status Status
 	for _, c := range s.Intervals {
 		status |= c.Status

@@ -18,6 +18,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -190,11 +191,17 @@ func OneLine(cell string) (reason string) {
 	return fmt.Sprintf("%.40q spans several lines; write it on one line", cell)
 }
 
+// forcedText matches a cell such as ="0123", which exports write so that a spreadsheet keeps all digits.
+var forcedText = regexp.MustCompile(`(?m)(^|[,;\t|])=("[\w.-]+")`)
+
 // Paragraphs is like Texts, but accepts quoted cells with line breaks.
 func Paragraphs(text string, maxRows int) ([]Row, error) {
 	text, separator, err := lines(text)
 	if err != nil {
 		return nil, err
+	}
+	if strings.Contains(text, `="`) {
+		text = forcedText.ReplaceAllString(text, "$1$2")
 	}
 	if separator == 0 {
 		if separator, err = firstSeparator(text); err != nil {
