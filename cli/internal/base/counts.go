@@ -3,263 +3,105 @@ package base
 import (
 	"errors"
 	"fmt"
-	"math"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
+	"github.com/spf13/pflag"
+
+	"github.com/lacre-metrology/lacre/cli/internal/intervalfile"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/internal/interval"
-	"github.com/lacre-metrology/lacre/platform/tabular"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
 // CountsForm is the help text on the recordings of an interval meter.
-const CountsForm = `For an interval meter, a recording is a table with one row per interval and the
-columns "start" and "import", and optionally "export", "status",
-"import_register" and "export_register". The numbers are the metering chip's
-counts. It needs no --rate.`
+const CountsForm = `For an interval meter, a recording is a table of intervals or register readings,
+such as a utility's export, and needs no --rate. The columns "start", "import",
+"export", "status", "import_register" and "export_register" need no flags;
+without a unit such as kWh, their numbers are the metering chip's counts. If a
+table is ambiguous, the command names the flag that settles it. --import-column
+and --export-column take a heading or a number, add up all that they match (*
+stands for any text), and may select rows: "Volume where Register=Offtake*".`
 
-const (
-	maxCountsBytes = 16 << 20
-	maxCountsRows  = 110_000 // a year of intervals of 5 minutes
-)
+// ZoneOfTables completes the help text of --zone for a command that reads tables of intervals.
+const ZoneOfTables = "of an interval meter's times that have no offset"
 
-// The columns of a table of counts.
-const (
-	columnStart = iota
-	columnImport
-	columnExport
-	columnStatus
-	columnImportRegister
-	columnExportRegister
-	columnRemarks // ignored
-)
-
-var countsColumns = []string{"start", "import", "export", "status", "import_register", "export_register", "remarks"}
-
-// Counts is a table of an interval meter's counts. It may have more intervals than fit into one sample.
-type Counts struct {
-	interval.Sample
-	File         string
-	HasRegisters bool // otherwise Registers is 0
+// TableFlags declares the flags that describe an interval meter's tables.
+func (r *RecordingFlags) TableFlags(f *pflag.FlagSet) {
+	t := &r.table
+	f.StringArrayVar(&t.Columns[interval.Import], "import-column", nil,
+		"an interval meter's `COLUMN` of energy drawn from the grid (repeat)")
+	f.StringArrayVar(&t.Columns[interval.Export], "export-column", nil,
+		"an interval meter's `COLUMN` of energy fed into the grid (repeat)")
+	f.StringVar(&t.Unit, "energy-unit", "", "unit of those columns: kWh, Wh, MWh or counts (default: from the file)")
+	f.StringVar(&t.Energy, "energy", "", `those columns have "amounts" for each interval, or a register's "readings"`)
+	f.StringVar(&t.Times, "times", "", `the times mark each interval's "start" or "end" (default: from the file)`)
+	f.StringVar(&t.DateOrder, "date-order", "", `"day-first" or "month-first" (default: from the file)`)
 }
 
-// ReadCounts reads the recordings of an interval meter whose intervals have the given number of minutes.
-func (r *RecordingFlags) ReadCounts(minutes int64) ([]Counts, error) {
-	if o := r.Options; len(o.Scales) > 0 || o.Offset != 0 || o.DecimalComma || r.times != "" || r.separator != "" {
-		return nil, Usage("a table of counts is read as it is: leave out --scale, --offset, --decimal-comma, " +
-			"--time-column and --separator")
+// ReadCounts reads the recordings of an interval meter, and prints what it skipped.
+func (r *RecordingFlags) ReadCounts(a *App) ([]*intervalfile.Table, error) {
+	if o := r.Options; len(o.Scales) > 0 || o.Offset != 0 || r.separator != "" {
+		return nil, Usage("a table of intervals is read as it is: leave out --scale, --offset and --separator")
 	}
 	if rate := r.Options.RateHz; rate != 0 && Millihertz(rate) != interval.RateMillihertz {
 		return nil, Usage("--rate is %g Hz, but an interval meter has no sample rate: leave out --rate", rate)
 	}
-	list := make([]Counts, len(r.Files))
+	o := r.table
+	if err := errors.Join(r.timeColumns(), oneOf("energy-unit", o.Unit, "kWh", "Wh", "MWh", "mWh", "counts"),
+		oneOf("energy", o.Energy, "amounts", "readings"), oneOf("times", o.Times, "start", "end"),
+		oneOf("date-order", o.DateOrder, "day-first", "month-first")); err != nil {
+		return nil, err
+	}
+	o.TimeColumns, o.DecimalComma, o.Zone = r.Options.TimeColumns, r.Options.DecimalComma, a.Zone.Given
+	list := make([]*intervalfile.Table, len(r.Files))
 	for i, file := range r.Files {
-		b, err := userfile.Read(file, maxCountsBytes)
+		b, err := userfile.Read(file, intervalfile.MaxBytes)
 		if err != nil {
 			return nil, err
 		}
-		if list[i], err = parseCounts(b, minutes); err != nil {
+		var question intervalfile.QuestionError
+		if list[i], err = intervalfile.Read(b, o); errors.As(err, &question) {
+			return nil, Usage("%s: %w", file, err)
+		} else if err != nil {
 			return nil, fmt.Errorf("%s: %w", file, err)
 		}
-		list[i].File = file
+		for _, remark := range list[i].Remarks {
+			a.Say("%s: %s", file, remark)
+		}
 	}
 	return list, nil
 }
 
+// oneOf checks that a flag is empty or has one of the given values.
+func oneOf(flag, value string, values ...string) error {
+	if value != "" && !slices.Contains(values, value) {
+		return Usage("--%s is %q; want one of %s", flag, value, strings.Join(values, ", "))
+	}
+	return nil
+}
+
 // samplesOfCounts is Read for an interval meter. Each file must fit into one sample.
-func (r *RecordingFlags) samplesOfCounts() ([][][]int16, error) {
-	tables, err := r.ReadCounts(r.minutes)
+func (r *RecordingFlags) samplesOfCounts(a *App) ([][][]int16, error) {
+	tables, err := r.ReadCounts(a)
 	if err != nil {
 		return nil, err
 	}
 	list := make([][][]int16, len(tables))
-	for i, c := range tables {
-		if len(c.Intervals) > interval.MaxIntervals {
-			return nil, fmt.Errorf("%s has %d intervals, but one sample holds at most %d: split the file", c.File,
-				len(c.Intervals), interval.MaxIntervals)
+	for i, table := range tables {
+		if len(table.Rows) > interval.MaxIntervals {
+			return nil, fmt.Errorf("%s has %d intervals, but one sample holds at most %d: split the file", r.Files[i],
+				len(table.Rows), interval.MaxIntervals)
 		}
-		list[i] = c.Channels()
+		s := table.Rows[0]
+		for _, row := range table.Rows[1:] {
+			if next := s.Next(r.table.Minutes); row.StartMinute != next.StartMinute {
+				return nil, fmt.Errorf("%s has a gap at %s, but one sample holds consecutive intervals: split the file",
+					r.Files[i], notation.Time(next.Start()))
+			}
+			s.Intervals = append(s.Intervals, row.Intervals...)
+		}
+		list[i] = s.Channels()
 	}
 	return list, nil
-}
-
-func parseCounts(file []byte, minutes int64) (c Counts, err error) {
-	text, err := userfile.Text(file)
-	if err != nil {
-		return c, err
-	}
-	rows, err := tabular.Texts(string(text), maxCountsRows)
-	if err != nil {
-		return c, err
-	}
-	rows = slices.DeleteFunc(rows, func(r tabular.Row) bool {
-		return len(r.Cells) == 1 && strings.HasPrefix(r.Cells[0], "#")
-	})
-	at := slices.IndexFunc(rows, func(r tabular.Row) bool { // titles may precede the header
-		return slices.ContainsFunc(r.Cells, func(cell string) bool {
-			name, _ := splitHeading(cell)
-			return len(r.Cells) > 1 && (name == "start" || name == "import")
-		})
-	})
-	if at < 0 {
-		return c, errors.New(`it has no header: a table of counts begins with a line such as "start,import,export"`)
-	}
-	t, err := countsLayoutOf(rows[at])
-	if err != nil {
-		return c, err
-	}
-	if at == len(rows)-1 {
-		return c, errors.New("it has a header, but no interval")
-	}
-	c.HasRegisters = slices.Contains(t.columns, columnImportRegister)
-	var next interval.Sample // what the previous row implies
-	for i, row := range rows[at+1:] {
-		one, err := t.read(row)
-		switch {
-		case err != nil:
-			return c, err
-		case i == 0:
-			c.StartMinute, c.Registers = one.StartMinute, one.Registers
-		case one.StartMinute != next.StartMinute:
-			return c, &tabular.Error{Line: row.Line, Reason: fmt.Sprintf("the interval starts at %s, but the previous one "+
-				"ends at %s (interval_length is %d min): list every interval once and in order; after a real gap, begin "+
-				"a new file", notation.Time(one.Start()), notation.Time(next.Start()), minutes)}
-		case c.HasRegisters && one.Registers != next.Registers:
-			return c, &tabular.Error{Line: row.Line, Reason: fmt.Sprintf("the registers (import, export) are %d, but the "+
-				"previous row leads to %d: give the readings at the start of each interval", one.Registers, next.Registers)}
-		}
-		c.Intervals, next = append(c.Intervals, one.Intervals...), one.Next(minutes)
-	}
-	return c, nil
-}
-
-var headingWithUnit = regexp.MustCompile(`^(.*?)\s*[(\[]\s*(.*?)\s*[)\]]$`)
-
-// splitHeading returns a column's name and unit in lower case, with underscores between the words of the name.
-func splitHeading(cell string) (name, unit string) {
-	name = strings.ToLower(cell)
-	if parts := headingWithUnit.FindStringSubmatch(name); parts != nil {
-		name, unit = parts[1], parts[2]
-	}
-	return strings.Join(strings.Fields(strings.ReplaceAll(name, "-", " ")), "_"), unit
-}
-
-// countsLayout is the meaning of a table's columns.
-type countsLayout struct {
-	columns []int // one of the column constants for each column, or -1 if it has no heading
-	utc     bool  // the heading of the times says UTC
-}
-
-func countsLayoutOf(header tabular.Row) (t countsLayout, err error) {
-	for i, cell := range header.Cells {
-		name, unit := splitHeading(cell)
-		column, fault := slices.Index(countsColumns, name), ""
-		switch {
-		case cell == "":
-		case column < 0:
-			fault = fmt.Sprintf("unknown column %.40q; want %s", cell, strings.Join(countsColumns, ", "))
-		case slices.Contains(t.columns, column):
-			fault = fmt.Sprintf("there are two columns %q", name)
-		case column == columnStart && unit == "utc":
-			t.utc = true
-		case unit != "" && column == columnStart:
-			fault = fmt.Sprintf("the times are in %.40q; want UTC, or an offset in each time", unit)
-		case unit != "" && unit != "counts":
-			fault = fmt.Sprintf("%.40q has a unit; want the chip's counts, which the module converts to energy", cell)
-		}
-		if fault != "" {
-			return t, &tabular.Error{Line: header.Line, Column: i + 1, Reason: fault}
-		}
-		t.columns = append(t.columns, column)
-	}
-	has := func(column int) bool { return slices.Contains(t.columns, column) }
-	needed := []int{columnStart, columnImport}
-	if has(columnExportRegister) {
-		needed = append(needed, columnImportRegister, columnExport)
-	}
-	if has(columnImportRegister) && has(columnExport) {
-		needed = append(needed, columnExportRegister)
-	}
-	for _, column := range needed {
-		if !has(column) {
-			return t, &tabular.Error{Line: header.Line,
-				Reason: fmt.Sprintf("the column %q is missing", countsColumns[column])}
-		}
-	}
-	return t, nil
-}
-
-// read returns a row as a sample with one interval.
-func (t *countsLayout) read(row tabular.Row) (s interval.Sample, err error) {
-	numbers := make(map[int]uint64, len(t.columns)) // by column
-	for i := range max(len(row.Cells), len(t.columns)) {
-		cell, column := "", -1
-		if i < len(row.Cells) {
-			cell = row.Cells[i]
-		}
-		if i < len(t.columns) {
-			column = t.columns[i]
-		}
-		switch {
-		case column < 0 && cell != "":
-			err = fmt.Errorf("%.40q is in a column without a heading", cell)
-		case column < 0, column == columnRemarks, column == columnStatus && cell == "":
-		case column == columnStart:
-			numbers[column], err = t.minute(cell)
-		case column == columnStatus:
-			numbers[column], err = wholeCount(cell, math.MaxUint16)
-		case column == columnImport, column == columnExport:
-			numbers[column], err = wholeCount(cell, math.MaxUint32)
-		default:
-			numbers[column], err = wholeCount(cell, math.MaxUint64)
-		}
-		if err != nil {
-			return s, &tabular.Error{Line: row.Line, Column: i + 1, Reason: err.Error()}
-		}
-	}
-	return interval.Sample{
-		StartMinute: uint32(numbers[columnStart]),
-		Registers:   [2]uint64{numbers[columnImportRegister], numbers[columnExportRegister]},
-		Intervals: []interval.Counts{{Energy: [2]uint32{uint32(numbers[columnImport]), uint32(numbers[columnExport])},
-			Status: interval.Status(numbers[columnStatus])}},
-	}, nil
-}
-
-// minute parses the start of an interval, and returns it in minutes since 1970.
-func (t *countsLayout) minute(cell string) (uint64, error) {
-	text, saysUTC := strings.CutSuffix(cell, " UTC")
-	unixNano, err := notation.ParseMoment(text)
-	if err != nil && (t.utc || saysUTC) {
-		if inUTC, otherErr := notation.ParseMoment(text + "Z"); otherErr == nil {
-			unixNano, err = inUTC, nil
-		}
-	}
-	switch {
-	case err != nil:
-		return 0, err
-	case !strings.Contains(cell, ":"):
-		return 0, fmt.Errorf("%.40q has no time of day: write it as in 2026-01-31T00:00Z", cell)
-	case unixNano%int64(time.Minute) != 0:
-		return 0, fmt.Errorf("%.40q is not a whole minute: give the nominal start of the interval", cell)
-	}
-	return uint64(unixNano / int64(time.Minute)), nil
-}
-
-// zeroFraction matches the decimals that a spreadsheet adds to a whole number. Three zeros may be thousands.
-var zeroFraction = regexp.MustCompile(`[.,]00?$`)
-
-func wholeCount(cell string, most uint64) (uint64, error) {
-	n, err := strconv.ParseUint(strings.TrimPrefix(zeroFraction.ReplaceAllString(cell, ""), "+"), 10, 64)
-	switch {
-	case cell == "":
-		return 0, errors.New("the cell is empty: write 0 if nothing was counted")
-	case err != nil || n > most:
-		return 0, fmt.Errorf("%.40q is not a count: want a whole number from 0 to %d, without separators or a unit", cell,
-			most)
-	}
-	return n, nil
 }

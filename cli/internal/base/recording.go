@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/cli/internal/intervalfile"
 	"github.com/lacre-metrology/lacre/internal/interval"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/platform/userfile"
@@ -39,8 +40,8 @@ type RecordingFlags struct {
 	// instrument has units. The flag (unknown) is true if the module might depend on the amplitude of its signals.
 	scaleOf func(channel int) float64
 	unknown bool
-	minutes int64 // length of an interval if the recordings are tables of counts, otherwise 0
-	Valued  bool  // the values matter, so never guess the scale for an unknown module
+	table   intervalfile.Options // Minutes is 0 unless the recordings are tables of intervals
+	Valued  bool                 // the values matter, so never guess the scale for an unknown module
 }
 
 // Flags declares the flags for recordings. files and rate are the help texts of --recording and --rate.
@@ -60,8 +61,12 @@ func (r *RecordingFlags) Flags(f *pflag.FlagSet, files, rate string) {
 
 // Read reads all recordings as [file][channel][sample], and prints what it skipped.
 func (r *RecordingFlags) Read(a *App) ([][][]int16, error) {
-	if r.minutes != 0 {
-		return r.samplesOfCounts()
+	if r.table.Minutes != 0 {
+		return r.samplesOfCounts(a)
+	}
+	if t := r.table; len(t.Columns[0])+len(t.Columns[1]) > 0 || t.Unit+t.Energy+t.Times+t.DateOrder != "" {
+		return nil, Usage("only an interval meter takes --import-column, --export-column, --energy-unit, --energy, " +
+			"--times and --date-order: leave them out")
 	}
 	switch runes := []rune(r.separator); {
 	case r.separator == "tab":
@@ -163,23 +168,25 @@ func (r *RecordingFlags) ScaledFor(m *meter.Registration) {
 func (r *RecordingFlags) scaledBy(i *instrument.Instrument, parameters []int64) {
 	r.unknown, r.Options.NoRamps = i == nil, i != nil
 	if i != nil && i.Intervals {
-		r.minutes, r.Options.RateHz = IntervalMinutes(parameters), cmp.Or(r.Options.RateHz, interval.RateMillihertz/1000)
+		p := IntervalParameters(parameters)
+		r.table.Minutes, r.table.Constant = p[interval.ParameterLength], p[interval.ParameterConstant]
+		r.Options.RateHz = cmp.Or(r.Options.RateHz, interval.RateMillihertz/1000)
 	}
 	if i != nil && i.Scale != nil {
 		r.scaleOf = func(channel int) float64 { return i.Scale(parameters, channel) }
 	}
 }
 
-// IntervalMinutes returns the length of an interval meter's intervals. If the parameter is out of range, it returns
-// the typical length, and leaves the refusal to the module.
-func IntervalMinutes(parameters []int64) int64 {
-	valid := interval.Ranges(nil)[interval.ParameterLength]
-	if len(parameters) == interval.ParameterCount {
-		if minutes := parameters[interval.ParameterLength]; minutes >= valid.Least && minutes <= valid.Most {
-			return minutes
+// IntervalParameters returns an interval meter's parameters. It replaces any that is out of range by the typical
+// value, and leaves the refusal to the module.
+func IntervalParameters(parameters []int64) []int64 {
+	p := interval.TypicalParameters()
+	for i, valid := range interval.Ranges(nil) {
+		if len(parameters) == len(p) && parameters[i] >= valid.Least && parameters[i] <= valid.Most {
+			p[i] = parameters[i]
 		}
 	}
-	return interval.TypicalParameters()[interval.ParameterLength]
+	return p
 }
 
 func importFile(file string, options meter.ImportOptions) (*meter.Recording, error) {

@@ -45,12 +45,14 @@ Exit code: 0 every recording gave a value or a refusal that the schema defines;
 		RunE: func(c *cobra.Command, args []string) error { return runModule(c.Context(), a, &r, args[0]) },
 	})
 	r.flags(c.Flags(), "recording of the instrument (repeat)", "rows per second of the recordings, in Hz")
+	a.Zone.Register(c.Flags(), base.ZoneOfTables)
 	return c
 }
 
 // flags declares the flags. files and rate are the help texts of --recording and --rate.
 func (r *moduleRun) flags(f *pflag.FlagSet, files, rate string) {
 	r.Recording.Flags(f, files, rate)
+	r.Recording.TableFlags(f)
 	r.ParameterFlags(f)
 	f.StringVar(&r.schema, "schema", "", "JSON file that explains the module's parameters, values and refusals, or an "+
 		"approval with the same schema; not needed for a built-in module")

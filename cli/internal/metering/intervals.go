@@ -1,137 +1,299 @@
 package metering
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/intervalfile"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/internal/interval"
 	"github.com/lacre-metrology/lacre/meter"
+	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
-// registersFile is the file in an interval meter's directory that holds its registers. In a real sensor unit, the
-// metering chip keeps them.
-const registersFile = "registers.json"
+// The files in an interval meter's directory that record what it has signed. In a real sensor unit, the metering chip
+// and the firmware keep this state.
+const (
+	journalFile   = "intervals.jsonl" // one line for each sample, in the order of signing
+	registersFile = "registers.json"  // written by earlier releases, and only read
+)
 
-// registers are an interval meter's readings at the end of its newest interval.
-type registers struct {
-	At     time.Time `json:"at"` // zero before the first sample
-	Import uint64    `json:"import_counts"`
-	Export uint64    `json:"export_counts"`
-
-	path    string
-	minutes int64 // length of an interval
+// An entry is a line of the journal.
+type entry struct {
+	Counter    uint64      `json:"counter"`
+	Start      uint32      `json:"start_minute"`
+	Minutes    uint32      `json:"minutes"` // length of an interval
+	Registers  [2]uint64   `json:"registers"`
+	Rows       [][3]uint32 `json:"rows"`                 // import, export and status
+	Refused    bool        `json:"refused,omitempty"`    // by the module
+	Unfinished bool        `json:"unfinished,omitempty"` // the last interval had not ended
 }
 
-// registersOf returns a meter's registers, or nil if it is not an interval meter.
-func (m *MeterFlags) registersOf(s *meter.Registration) (*registers, error) {
+// A version is what one sample says about an interval.
+type version struct {
+	interval.Counts
+	minutes uint32
+	billed  bool // the module accepts the sample, and the interval had ended
+}
+
+// A journal is what an interval meter has signed.
+type journal struct {
+	path       string
+	length     int64 // bytes in complete lines
+	parameters []int64
+	minutes    uint32
+
+	versions map[uint32][]version // by the interval's start
+	closing  map[uint32][2]uint64 // registers at the end of each valid sample, by that time
+	last     [2]uint64            // closing registers of the valid sample that was signed last
+	end      uint32               // latest key of closing
+	unknown  uint32               // an earlier release signed intervals until this time, and kept no counts
+}
+
+func hasIntervals(s *meter.Registration) bool {
 	i, _, err := devnet.Simulator(s)
-	if err != nil || !i.Intervals {
-		return nil, nil //nolint:nilerr // a module that is not built in has no registers here.
+	return err == nil && i.Intervals
+}
+
+// journalOf returns a meter's journal, or nil if it is not an interval meter.
+func (m *MeterFlags) journalOf(s *meter.Registration) (*journal, error) {
+	if !hasIntervals(s) {
+		return nil, nil
 	}
 	dir, err := m.At(s.MeterID)
 	if err != nil {
 		return nil, err
 	}
-	r := &registers{path: filepath.Join(dir, registersFile), minutes: base.IntervalMinutes(s.Parameters)}
-	text, err := userfile.ReadText(r.path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return r, nil
+	backlog, err := meter.ReadBacklog(filepath.Join(dir, meter.OutboxDir))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
 	}
+	return readJournal(dir, s.Parameters, backlog.Refused)
+}
+
+// readJournal reads the journal in dir. It leaves out the samples that a gateway refused, which are not on the ledger.
+func readJournal(dir string, parameters []int64, refused []meter.Refused) (*journal, error) {
+	j := &journal{path: filepath.Join(dir, journalFile), parameters: base.IntervalParameters(parameters),
+		versions: make(map[uint32][]version), closing: make(map[uint32][2]uint64)}
+	j.minutes = uint32(j.parameters[interval.ParameterLength])
+	var old struct {
+		At     time.Time `json:"at"`
+		Import uint64    `json:"import_counts"`
+		Export uint64    `json:"export_counts"`
+	}
+	text, err := userfile.ReadText(filepath.Join(dir, registersFile))
 	if err == nil {
-		err = userfile.JSON(text, r)
+		err = userfile.JSON(text, &old)
 	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w; delete the file, and give the registers in the next table of counts", r.path, err)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%s: %w; delete the file, and give the registers in the next table of counts",
+			filepath.Join(dir, registersFile), err)
 	}
-	return r, nil
+	if j.last = [2]uint64{old.Import, old.Export}; old.At.Unix() > 0 {
+		j.unknown = uint32(old.At.Unix() / 60)
+		j.end, j.closing[j.unknown] = j.unknown, j.last
+	}
+	if text, err = os.ReadFile(j.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	text = text[:bytes.LastIndexByte(text, '\n')+1] // a crash may leave part of a line
+	j.length = int64(len(text))
+	for i, line := range slices.Collect(bytes.Lines(text)) {
+		var e entry
+		if json.Unmarshal(line, &e) != nil || e.Minutes < 1 || e.Minutes > 60 {
+			return nil, fmt.Errorf("%s: line %d is damaged: restore the file, or delete the line; its intervals can then "+
+				"be signed a second time", j.path, i+1)
+		}
+		if !slices.ContainsFunc(refused, func(r meter.Refused) bool { return r.Counter == e.Counter }) {
+			j.add(e)
+		}
+	}
+	return j, nil
 }
 
-// pass moves the registers to the end of a sample, unless they are already there or later.
-func (r *registers) pass(s *interval.Sample) {
-	if next := s.Next(r.minutes); !next.Start().Before(r.At) {
-		r.At, r.Import, r.Export = next.Start(), next.Registers[interval.Import], next.Registers[interval.Export]
+// entryOf returns the entry of a sample that is signed at the given time.
+func (j *journal) entryOf(s *interval.Sample, at time.Time) entry {
+	next := s.Next(int64(j.minutes))
+	e := entry{Start: s.StartMinute, Minutes: j.minutes, Registers: s.Registers,
+		Refused: s.Refusal(j.parameters) != interval.Valid, Unfinished: next.Start().After(at)}
+	for _, c := range s.Intervals {
+		e.Rows = append(e.Rows, [3]uint32{c.Energy[interval.Import], c.Energy[interval.Export], uint32(c.Status)})
+	}
+	return e
+}
+
+// add adds an entry in memory.
+func (j *journal) add(e entry) {
+	at, registers := e.Start, e.Registers
+	for i, row := range e.Rows {
+		v := version{interval.Counts{Energy: [2]uint32(row[:2]), Status: interval.Status(row[2])}, e.Minutes,
+			!e.Refused && (!e.Unfinished || i < len(e.Rows)-1)}
+		for n := range (at%j.minutes + e.Minutes + j.minutes - 1) / j.minutes { // 1, unless interval_length has changed
+			start := at - at%j.minutes + n*j.minutes
+			j.versions[start] = append(j.versions[start], v)
+		}
+		at, registers = at+e.Minutes, [2]uint64{registers[0] + uint64(row[0]), registers[1] + uint64(row[1])}
+	}
+	if !e.Refused {
+		j.closing[at], j.last, j.end = registers, registers, max(j.end, at)
 	}
 }
 
-// recorded saves the registers after a raw vector has been signed, unless no valid sample can continue it. r may be
-// nil.
-func (r *registers) recorded(channels [][]int16) error {
+// recorded appends a raw vector to the journal after it has been signed. A crash before that loses only the entry: the
+// next run signs the same counts again, and a bill counts them once. j may be nil. The caller holds the outbox's lock.
+func (j *journal) recorded(channels [][]int16, counter uint64, at time.Time) error {
 	s, code := interval.SampleOf(channels)
-	if r == nil || code != interval.Valid || int64(s.StartMinute)%r.minutes != 0 ||
-		slices.Max(s.Registers[:]) >= interval.RegisterLimit {
+	if j == nil || code != interval.Valid {
 		return nil
 	}
-	r.pass(&s)
-	text, err := json.Marshal(r)
+	e := j.entryOf(&s, at)
+	e.Counter = counter
+	line, err := json.Marshal(e)
 	if err != nil {
 		return err
 	}
-	return base.WriteWhole(r.path, append(text, '\n'), 0o600)
+	f, err := os.OpenFile(j.path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	if err != nil {
+		return err
+	}
+	if err = f.Truncate(j.length); err == nil {
+		_, err = f.Write(append(line, '\n'))
+	}
+	if err = errors.Join(err, f.Sync(), f.Close()); err == nil && j.length == 0 {
+		err = durable.SyncDir(filepath.Dir(j.path))
+	}
+	j.length += int64(len(line)) + 1
+	return err
 }
 
-// split divides tables of counts into samples, and names the source of each. A table without registers continues from
-// the readings in r.
-func (r *registers) split(a *base.App, tables []base.Counts, now time.Time) (samples [][][]int16, sources []string,
+// plan returns the samples that sign what is new in a table, and adds them to the journal in memory.
+func (j *journal) plan(a *base.App, file string, table *intervalfile.Table, now time.Time) ([]interval.Sample, error) {
+	rows, err := j.newRows(a, file, table, now)
+	if err != nil {
+		return nil, err
+	}
+	if len(rows) == 0 {
+		a.Say("%s: nothing is new; its intervals are already signed", file)
+		return nil, nil
+	}
+	if j.end != 0 && rows[0].StartMinute > j.end {
+		a.Say("warning: %s continues at %s, but the previous interval ended at %s; a bill lists the gap", file,
+			notation.Time(rows[0].Start()), minuteText(j.end))
+	}
+	if table.HasEnergies && j.parameters[interval.ParameterCorrection] != 0 {
+		a.Say("warning: the module applies the meter's correction of %d ppm to the energies in %s",
+			j.parameters[interval.ParameterCorrection], file)
+	}
+	if old := len(table.Rows) - len(rows); old > 0 {
+		a.Say("%s: %d of its %d intervals are new", file, len(rows), len(table.Rows))
+	}
+	var samples []interval.Sample
+	for len(rows) > 0 {
+		s, n := rows[0], 1
+		// Refused rows and an unfinished one go into separate samples, so that they cost no other row.
+		for kind := j.kindOf(&s, now); n < min(len(rows), interval.MaxIntervals) && j.kindOf(&rows[n], now) == kind &&
+			rows[n].StartMinute == rows[n-1].StartMinute+j.minutes; n++ {
+			s.Intervals = slices.Concat(s.Intervals, rows[n].Intervals)
+		}
+		before, joins := j.closing[s.StartMinute]
+		switch {
+		case !table.HasRegisters && joins:
+			s.Registers = before
+		case !table.HasRegisters:
+			s.Registers = j.last
+		case joins && s.Registers != before:
+			a.Say("warning: %s has the registers (import, export) %d at %s, but the sample that ends there has %d; a bill "+
+				"lists the mismatch", file, s.Registers, notation.Time(s.Start()), before)
+		}
+		e := j.entryOf(&s, now)
+		if e.Unfinished {
+			a.Say("warning: the last interval of %s has not ended; a bill counts it as measured only until now", file)
+		}
+		j.add(e)
+		samples, rows = append(samples, s), rows[n:]
+	}
+	return samples, nil
+}
+
+// A kind is what the rows of one sample have in common. The zero value is a row that a bill counts in full.
+type kind struct{ refused, unfinished bool }
+
+func (j *journal) kindOf(row *interval.Sample, now time.Time) kind {
+	e := j.entryOf(row, now)
+	return kind{e.Refused, e.Unfinished}
+}
+
+// newRows returns the rows that are not signed yet. It fails if a row contradicts a signed one.
+func (j *journal) newRows(a *base.App, file string, table *intervalfile.Table, now time.Time) (rows []interval.Sample,
 	err error) {
-	for _, c := range tables {
-		end := c.Next(r.minutes)
-		last := end.Start().Add(-time.Duration(r.minutes) * time.Minute)
-		switch from := c.Start(); {
-		case int64(c.StartMinute)%r.minutes != 0:
-			return nil, nil, fmt.Errorf("%s starts at %s, but the meter's intervals start at multiples of %d minutes, UTC",
-				c.File, notation.Time(from), r.minutes)
-		case !last.Before(now):
-			return nil, nil, fmt.Errorf("%s has an interval that starts at %s, but it is only %s: check the times and "+
-				"their zone", c.File, notation.Time(last), notation.Second(now.UnixNano()))
-		case from.Before(r.At) && !c.HasRegisters:
-			return nil, nil, fmt.Errorf("%s starts at %s, but the intervals until %s are already signed: leave those out; "+
-				"to replace a refused sample or fill a gap, add the columns import_register and export_register", c.File,
-				notation.Time(from), notation.Time(r.At))
-		case from.Before(r.At):
-			a.Say("warning: %s starts at %s, but intervals until %s are already signed; a bill lists any overlap", c.File,
-				notation.Time(from), notation.Time(r.At))
-		case from.After(r.At) && !r.At.IsZero():
-			a.Say("warning: %s starts at %s, but the previous interval ended at %s; a bill lists the gap", c.File,
-				notation.Time(from), notation.Time(r.At))
-		}
-		if end.Start().After(now) {
-			a.Say("warning: the last interval of %s has not ended; a bill counts it as measured only until now", c.File)
-		}
-		s := c.Sample
-		if !c.HasRegisters {
-			s.Registers = [2]uint64{interval.Import: r.Import, interval.Export: r.Export}
-		}
-		for part := range slices.Chunk(c.Intervals, interval.MaxIntervals) {
-			s.Intervals = part
-			samples, sources = append(samples, s.Channels()), append(sources, c.File+" from "+notation.Time(s.Start()))
-			r.pass(&s)
-			s = s.Next(r.minutes)
+	var conflicts []interval.Sample
+	unknown := 0
+	for _, row := range table.Rows {
+		counts, versions := row.Intervals[0], j.versions[row.StartMinute]
+		final := j.kindOf(&row, now) == kind{}
+		switch {
+		case !row.Start().Before(now):
+			return nil, fmt.Errorf("%s has an interval that starts at %s, but it is only %s: check the times and their "+
+				"zone", file, notation.Time(row.Start()), notation.Second(now.UnixNano()))
+		case slices.ContainsFunc(versions, func(v version) bool {
+			return v.minutes == j.minutes && (v.billed && v.Energy == counts.Energy || !final && v.Counts == counts)
+		}):
+		case slices.ContainsFunc(versions, func(v version) bool { return v.billed }):
+			conflicts = append(conflicts, row)
+		case row.StartMinute < j.unknown && versions == nil:
+			if unknown++; table.HasRegisters {
+				rows = append(rows, row)
+			}
+		default:
+			rows = append(rows, row)
 		}
 	}
-	return samples, sources, nil
+	if len(conflicts) > 0 {
+		first := conflicts[0]
+		versions := j.versions[first.StartMinute]
+		v := versions[slices.IndexFunc(versions, func(v version) bool { return v.billed })]
+		return nil, fmt.Errorf("%s differs in %d of its intervals, from %s until %s, from what is already signed or in an "+
+			"earlier file: the first has the counts (import, export) %d in %d min instead of %d in %d min\n       Remedy: "+
+			"check the meter, the columns, the unit, --times and --zone; a signed interval cannot be replaced, so "+
+			"otherwise delete those rows", file, len(conflicts), notation.Time(first.Start()),
+			minuteText(conflicts[len(conflicts)-1].StartMinute+j.minutes), first.Intervals[0].Energy, j.minutes, v.Energy,
+			v.minutes)
+	}
+	if unknown > 0 {
+		outcome := "are left out; to fill a gap, send them with the columns import_register and export_register"
+		if table.HasRegisters {
+			outcome = "are signed now; a bill counts equal copies once, and lists any that differ"
+		}
+		a.Say("warning: an earlier release signed intervals until %s and kept no counts to compare with: the %d in %s "+
+			"before that time %s", minuteText(j.unknown), unknown, file, outcome)
+	}
+	return rows, nil
 }
+
+func minuteText(minute uint32) string { return notation.Time(time.Unix(60*int64(minute), 0)) }
 
 // before returns the raw vector that a simulation of n samples, ending now, continues. It returns nil if the meter has
-// signed nothing, or if the simulation overlaps what it has signed.
-func (r *registers) before(a *base.App, n int, now time.Time) [][]int16 {
-	if r == nil || r.At.IsZero() || r.At.Unix()/60%r.minutes != 0 {
+// signed nothing, or if the simulation overlaps what it has signed. j may be nil.
+func (j *journal) before(a *base.App, n int, now time.Time) [][]int16 {
+	if j == nil || j.end == 0 || j.end%j.minutes != 0 {
 		return nil
 	}
-	if int64(now.Sub(r.At)/time.Minute)/r.minutes/interval.MaxIntervals < int64(n) {
+	if (now.Unix()/60-int64(j.end))/int64(j.minutes)/interval.MaxIntervals < int64(n) {
 		a.Say("warning: the simulated intervals end now, and overlap those that are already signed until %s; a bill "+
-			"lists the overlap", notation.Time(r.At))
+			"lists the overlap", minuteText(j.end))
 		return nil
 	}
-	s := interval.Sample{StartMinute: uint32(r.At.Unix()/60 - r.minutes), Registers: [2]uint64{r.Import, r.Export},
+	s := interval.Sample{StartMinute: j.end - j.minutes, Registers: j.closing[j.end],
 		Intervals: make([]interval.Counts, 1)}
 	return s.Channels()
 }

@@ -1,12 +1,14 @@
 package metering
 
 import (
+	"context"
 	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/meter"
 )
 
@@ -23,7 +25,11 @@ func NewMeterSend(a *base.App) *cobra.Command {
 
 Values are scaled and rounded to 16 bits. --rate must be the meter's registered
 rate, because recordings are not resampled. meter/testdata/example.csv is an
-example. A table of counts is split into samples of 24 intervals.
+example.
+
+A table of intervals is split into samples of at most 24 intervals. Intervals
+that are already signed are skipped, so a longer export adds only what is new.
+Rows that the module will refuse go into separate samples.
 
 Each sample stays in the outbox until its receipt is verified. If there is no
 answer within --timeout, the next "lacre meter send" or "lacre meter simulate"
@@ -31,10 +37,13 @@ sends the sample again.`,
 		Example: `  lacre meter send my-meter --recording meter/testdata/example.csv --rate 1000
   lacre meter send my-meter --recording a.csv --recording b.csv --rate 1000 --scale 5000 --json
   lacre meter send my-meter --recording c.txt --rate 2000 --separator tab
-  lacre meter send my-home --recording counts.csv`,
+  lacre meter send my-home --recording counts.csv
+  lacre meter send my-home --recording p1.csv --energy readings --zone Europe/Amsterdam
+  lacre meter send my-home --recording utility.csv --zone Europe/Brussels \
+    --import-column 'Volume where Register=Offtake*' --export-column 'Volume where Register=Injection*'`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			recordings, sources, err := m.recordings(a, &r, args[0])
+			recordings, sources, err := m.recordings(c.Context(), a, &r, args[0])
 			if err != nil {
 				return err
 			}
@@ -53,13 +62,15 @@ sends the sample again.`,
 	m.Trust.Flags(c)
 	beside.Flags(c)
 	r.Flags(c.Flags(), "file of one recording (repeat)", "rows per second, in Hz")
+	r.TableFlags(c.Flags())
+	a.Zone.Register(c.Flags(), base.ZoneOfTables)
 	base.DurationVar(c.Flags(), &timeout, "timeout", time.Minute, "how long to wait for the receipts")
 	return c
 }
 
 // recordings reads the raw vectors that a meter is to sign, and names the source of each.
-func (m *MeterFlags) recordings(a *base.App, r *base.RecordingFlags, id string) (vectors [][][]int16, sources []string,
-	err error) {
+func (m *MeterFlags) recordings(ctx context.Context, a *base.App, r *base.RecordingFlags, id string) (
+	vectors [][][]int16, sources []string, err error) {
 	var to *meter.Registration
 	dir, err := m.At(id)
 	if err == nil {
@@ -74,18 +85,31 @@ func (m *MeterFlags) recordings(a *base.App, r *base.RecordingFlags, id string) 
 	if err != nil {
 		return nil, nil, err
 	}
-	readings, err := m.registersOf(to)
-	if err != nil {
-		return nil, nil, err
-	}
-	if readings == nil {
+	if !hasIntervals(to) {
 		r.Valued = true
 		vectors, err = r.Read(a)
 		return vectors, r.Files, err
 	}
-	tables, err := r.ReadCounts(readings.minutes)
+	if err := m.refresh(ctx, dir, to); err != nil { // the conversion to counts needs the current parameters
+		return nil, nil, err
+	}
+	r.ScaledFor(to)
+	tables, err := r.ReadCounts(a)
 	if err != nil {
 		return nil, nil, err
 	}
-	return readings.split(a, tables, time.Now())
+	signed, err := m.journalOf(to)
+	if err != nil {
+		return nil, nil, err
+	}
+	for i, table := range tables {
+		samples, err := signed.plan(a, r.Files[i], table, time.Now())
+		if err != nil {
+			return nil, nil, err
+		}
+		for _, s := range samples {
+			vectors, sources = append(vectors, s.Channels()), append(sources, r.Files[i]+" from "+notation.Time(s.Start()))
+		}
+	}
+	return vectors, sources, nil
 }

@@ -122,8 +122,8 @@ func SendBeside(ctx context.Context, a *base.App, m *MeterFlags, beside *Attache
 		err = m.unanswered(opened, timeout, err)
 	}
 	bar.Stop()
-	if len(sent) > 0 { // even if other samples have no answer
-		err = errors.Join(err, a.Print(sent, sentText(sent)))
+	if len(sent) > 0 || err == nil { // even if other samples have no answer
+		err = errors.Join(err, a.Print(append([]SentSample{}, sent...), sentText(sent)))
 	}
 	if err == nil && refused > 0 {
 		err = fmt.Errorf("%d of %d samples were refused; \"lacre meter outbox %s\" shows why", refused, len(sent), id)
@@ -137,7 +137,7 @@ func (m *MeterFlags) record(ctx context.Context, opened *meter.Meter, s *meter.R
 	error) {
 	sent := make([]SentSample, 0, n)
 	pace := devnet.NewPace(s)
-	readings, err := m.registersOf(s)
+	signed, err := m.journalOf(s)
 	if err != nil {
 		return nil, err
 	}
@@ -159,10 +159,14 @@ func (m *MeterFlags) record(ctx context.Context, opened *meter.Meter, s *meter.R
 			return nil, m.unanswered(opened, timeout, err)
 		}
 		ticket, err := opened.Record(ctx, meter.Capture{Channels: channels, Evidence: pieces, CapturedAt: at})
+		if signed != nil && i > 0 && errors.Is(err, context.DeadlineExceeded) {
+			return nil, fmt.Errorf("only %d of %d samples were signed within %s\n       Remedy: run the command again, "+
+				"which continues with the rest; --timeout sets how long it may take", i, n, timeout)
+		}
 		if err != nil {
 			return nil, m.unanswered(opened, timeout, err)
 		}
-		if err := readings.recorded(channels); err != nil {
+		if err := signed.recorded(channels, ticket.Counter, at); err != nil {
 			return nil, err
 		}
 		one.Counter, one.Sample, one.ticket = ticket.Counter, ticket.Sample.String(), ticket

@@ -59,12 +59,12 @@ has passed; otherwise its last pass ends now.
 							return SentSample{}, nil, err
 						}
 					}
-					readings, err := m.registersOf(s)
-					if err != nil {
-						return SentSample{}, nil, err
-					}
 					if i == 0 {
-						previous = readings.before(a, passes, now)
+						signed, err := m.journalOf(s)
+						if err != nil {
+							return SentSample{}, nil, err
+						}
+						previous = signed.before(a, passes, now)
 					}
 					c := instrument.Conditions{Previous: previous, Until: now, Following: passes - i - 1}
 					one, channels, err := simulated(s, c, values, fault, severity, instrument.NewRand(seed, uint64(i)), i)
