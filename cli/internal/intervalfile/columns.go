@@ -139,6 +139,9 @@ func (r *reader) addSources(direction int, text string) error {
 			return ask("no row has that value in %s; the first has %.40q", r.name(s.where), r.body[0].cell(s.where))
 		}
 	}
+	if len(columns) > 1 {
+		r.remark("the %s is the sum of the columns %s", directions[direction], r.names(columns))
+	}
 	for _, s.column = range columns {
 		r.sources = append(r.sources, s)
 	}

@@ -11,6 +11,7 @@
 package intervalfile
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -78,7 +79,8 @@ type reader struct {
 	status                   int    // column, or -1
 	registers                [2]int // columns, or -1
 	sources                  []source
-	hasEnd                   bool // every row states its start and its end
+	earliest, latest         int64 // times of the chosen rows, with or without a value, in minutes since 1970
+	hasEnd                   bool  // every row states its start and its end
 }
 
 // A row is a row of the table with its time.
@@ -103,7 +105,7 @@ func (r *reader) remark(format string, args ...any) {
 
 // Read reads a table.
 func Read(file []byte, o Options) (*Table, error) {
-	r := &reader{Options: o}
+	r := &reader{Options: o, earliest: math.MaxInt64}
 	if err := r.findBody(file); err != nil {
 		return nil, err
 	}
@@ -117,18 +119,16 @@ func Read(file []byte, o Options) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	minutes := make(map[int64]bool)
-	for _, s := range all {
-		for minute := range s.values {
-			minutes[minute] = true
-		}
-	}
-	times := slices.Sorted(maps.Keys(minutes))
+	times := timesOf(all)
 	if err := r.checkSteps(times); err != nil {
 		return nil, err
 	}
 	if err := r.settle(all, times); err != nil {
 		return nil, err
+	}
+	if step := leastStep(times); step < r.Minutes && !r.hasEnd {
+		r.coarsen(all, times, step)
+		times = timesOf(all)
 	}
 	if err := r.combine(all, times); err != nil {
 		return nil, err
@@ -141,6 +141,9 @@ func (r *reader) findBody(file []byte) error {
 	text, err := userfile.Text(file)
 	if err != nil {
 		return err
+	}
+	if json.Valid(text) {
+		return errors.New("this is JSON, not a table: export the intervals as CSV")
 	}
 	rows, err := tabular.Texts(string(text), maxRows)
 	if err != nil {
@@ -157,8 +160,8 @@ func (r *reader) findBody(file []byte) error {
 	})
 	if first < 0 {
 		return errors.New(`it has no interval: want a header such as "start,import (kWh)" and rows such as ` +
-			`"2026-01-31 00:15,0.25"; totals for days or months have no time of day and cannot be sent, so export ` +
-			`one row for each interval of at most 60 minutes`)
+			`"2026-01-31 00:15,0.25", with the date in numbers; totals for days or months have no time of day and ` +
+			`cannot be sent, so export one row for each interval of at most 60 minutes`)
 	}
 	for c, cell := range rows[first].Cells {
 		if stampsIn(cell) != nil {
@@ -177,7 +180,11 @@ func (r *reader) findBody(file []byte) error {
 	if first > 1 && len(head[first-2].Cells) >= len(r.headings) && onlyUnits(r.headings) {
 		r.headings, first = slices.Clone(head[first-2].Cells), first-1
 		for c, unit := range head[first].Cells {
-			r.headings[c] = strings.TrimSpace(r.headings[c] + " " + unit)
+			if above := unitOf(r.headings[c]); above == "" {
+				r.headings[c] = strings.TrimSpace(r.headings[c] + " " + unit)
+			} else if unitOf(unit) != "" && unitOf(unit) != above {
+				return faultAt(head[first].Line, c, "the unit is %s here, but %s in the heading: correct one", unit, above)
+			}
 		}
 	}
 	for _, t := range head[:first-1] {
@@ -209,17 +216,34 @@ func (r *reader) findBody(file []byte) error {
 	return nil
 }
 
-// checkSteps checks that the times, in minutes since 1970, are those of the meter's intervals.
-func (r *reader) checkSteps(times []int64) error {
+// timesOf returns the times at which any series has a value, in minutes since 1970 and in ascending order.
+func timesOf(all []*series) (times []int64) {
+	for _, s := range all {
+		times = slices.AppendSeq(times, maps.Keys(s.values))
+	}
+	slices.Sort(times)
+	return slices.Compact(times)
+}
+
+func leastStep(times []int64) int64 {
 	least := int64(math.MaxInt64)
-	for i := 1; i < len(times) && !r.hasEnd; i++ {
+	for i := 1; i < len(times); i++ {
 		least = min(least, times[i]-times[i-1])
 	}
-	if least != math.MaxInt64 && least != r.Minutes {
+	return least
+}
+
+// checkSteps checks that the times are those of the meter's intervals, or of equal parts of them.
+func (r *reader) checkSteps(times []int64) error {
+	least := r.Minutes
+	if len(times) > 1 && !r.hasEnd {
+		least = leastStep(times)
+	}
+	if r.Minutes%least != 0 || least < r.Minutes && r.HasRegisters {
 		return r.otherLength(fmt.Sprintf("the closest rows are %d min apart", least), least)
 	}
 	for i, t := range times {
-		if t%r.Minutes != 0 {
+		if t%least != 0 {
 			return fmt.Errorf("it has a row for %s, but the meter's intervals start at multiples of %d minutes, UTC: "+
 				"check the times and their zone", timeOf(t), r.Minutes)
 		}
@@ -232,6 +256,41 @@ func (r *reader) checkSteps(times []int64) error {
 		}
 	}
 	return nil
+}
+
+// coarsen reduces rows that are step minutes apart to the meter's intervals. An interval that lacks one of its parts
+// becomes a gap. Data loggers keep their older data in longer steps, so consecutive whole intervals may come before or
+// after the short rows.
+func (r *reader) coarsen(all []*series, times []int64, step int64) {
+	from, until := int64(math.MaxInt64), int64(0) // the period of the short rows
+	for i, t := range times[1:] {
+		if t-times[i] < r.Minutes || t%r.Minutes != 0 {
+			from, until = min(from, times[i]), t
+		}
+	}
+	r.remark("from %s until %s, rows that are %d min apart are combined into intervals of %d min", timeOf(from),
+		timeOf(until), step, r.Minutes)
+	if r.Times == end {
+		step = -step
+	}
+	for _, s := range all {
+		long := func(t int64) bool { _, ok := s.values[t]; return ok && (t < from || t > until) }
+		whole := make(map[int64]value)
+		for t, v := range s.values {
+			ok := t%r.Minutes == 0
+			if r.Energy != readings && (!long(t) || !long(t-r.Minutes) && !long(t+r.Minutes)) {
+				for part := t + step; ok && part%r.Minutes != 0; part += step {
+					var w value
+					w, ok = s.values[part]
+					v.counts, v.status = v.counts+w.counts, v.status|w.status
+				}
+			}
+			if ok {
+				whole[t] = v
+			}
+		}
+		s.values = whole
+	}
 }
 
 // otherLength returns the error for intervals whose length is not the meter's.
@@ -329,7 +388,10 @@ func (r *reader) combine(all []*series, times []int64) error {
 		return errors.New("it has no interval with a value in every chosen column: check --import-column and " +
 			"--export-column; an interval needs two readings if the numbers are readings")
 	}
-	expected := (times[len(times)-1]-times[0])/r.Minutes + 1
+	expected := r.latest/r.Minutes - r.earliest/r.Minutes + 1
+	if r.Times == end {
+		expected = (r.latest+r.Minutes-1)/r.Minutes - (r.earliest+r.Minutes-1)/r.Minutes + 1
+	}
 	if r.Energy == readings {
 		expected--
 	}

@@ -106,6 +106,19 @@ var exports = map[string]struct {
 		options: Options{Times: "end", Energy: "amounts"}, want: "02-01 22:45 1/0"},
 	"a later date gives the order": {
 		text: "start,import\n12/01/2026 23:45+00,1\n13/01/2026 00:00+00,2\n", want: "01-12 23:45 1/0, 01-13 00:00 2/0"},
+	"older rows are longer, and the last interval lacks a part": {
+		text: head + "2026-01-31T00:00Z,9\n2026-01-31T00:15Z,8\n2026-01-31T00:30Z,1\n2026-01-31T00:35Z,2\n" +
+			"2026-01-31T00:40Z,3\n2026-01-31T00:45Z,4\n",
+		want: "01-31 00:00 9/0, 01-31 00:15 8/0, 01-31 00:30 6/0", remark: "1 of its 4"},
+	"short rows that mark the end": {
+		text: "end,import\n2026-01-31T00:00Z,9\n2026-01-31T00:05Z,3\n2026-01-31T00:10Z,2\n2026-01-31T00:15Z,1\n" +
+			"2026-01-31T00:30Z,4\n",
+		want: "01-31 00:00 6/0", remark: "2 of its 3"},
+	"frequent readings": {
+		text:    "time,UsageKwh\n2026-01-31T00:00Z,1\n2026-01-31T00:01Z,2\n2026-01-31T00:15Z,3\n",
+		options: Options{Columns: columns("2"), Energy: "readings"}, want: "01-31 00:00 2000/0 @[1000 0]"},
+	"the first cell is empty": {
+		text: head + "2026-01-30T23:45Z,\n" + first, want: "01-31 00:00 1/0", remark: "1 of its 2"},
 	"a flagged row breaks the registers": {
 		text: "start,import,status,import_register\n2026-01-31T00:00Z,999,4,7\n2026-01-31T00:15Z,2,0,8\n",
 		want: "01-31 00:00 999/0 @[7 0], 01-31 00:15 2/0 @[8 0]"},
@@ -163,6 +176,7 @@ func TestAmbiguousTablesAreQuestions(t *testing.T) {
 		{head + first, Options{Columns: columns("2 where 2=7")}, "no row has that value"},
 		{"start,usage\n" + first, Options{Columns: columns("usage")}, "--energy-unit"},
 		{head + "2026-01-31T00:00Z,1.000", Options{}, "not a count"},
+		{"start,Use (K Wh)\n" + first, Options{Columns: columns("2"), Unit: "Wh"}, "in KWh, not in Wh"},
 		{inWh + first, Options{Unit: "kWh"}, "in Wh, not in kWh"},
 		{"start,import (kW)\n" + first, Options{Unit: "kWh"}, "in kW, not in kWh"},
 		{"start;import (kWh)\n2026-01-31T00:00Z;1,234", Options{}, "--decimal-comma"},
@@ -183,6 +197,9 @@ func TestBadCountsAreRefusedWithTheirCause(t *testing.T) {
 	for _, c := range [][2]string{
 		{"", "no interval"},
 		{first, "no header"},
+		{"start,import kWh\n,Wh\n" + first, "Wh here, but kWh in the heading"},
+		{`{"values": []}`, "this is JSON"},
+		{head + first + "2026-01-31T00:10Z,1", "the closest rows are 10 min apart"},
 		{head, "no interval"},
 		{head + "2026-01-31T00:00Z,", "no interval"},
 		{head + "2026-01-31,1", "no time of day"},

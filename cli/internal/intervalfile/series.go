@@ -24,6 +24,8 @@ const (
 
 var (
 	unitInText = regexp.MustCompile(`(?:^|[^\pL\pN])(` + units + `)(?:$|[^\pL\pN])`)
+	joinedUnit = regexp.MustCompile(`(\p{Ll})(K[wW]h|kWh)\b`)               // as in "UsageKwh"
+	splitUnit  = regexp.MustCompile(`(?i)\b([km]|kilo|mega)[ _-](wh|watt)`) // as in "k Wh"
 	unitCell   = regexp.MustCompile(`^[(\[]?(` + units + `)[)\]]?$`)
 	lengthCell = regexp.MustCompile(`(?i)^(?:PT)?(\d{1,4}) ?(?:m|min|mins|minutes)$`)
 	saysUnit   = regexp.MustCompile(`(?i)\b(?:units?|uom|in)\b`)
@@ -38,7 +40,7 @@ var (
 
 // unitOf returns the unit that a text names, or "".
 func unitOf(text string) string {
-	m := unitInText.FindStringSubmatch(text)
+	m := unitInText.FindStringSubmatch(splitUnit.ReplaceAllString(joinedUnit.ReplaceAllString(text, "$1 $2"), "$1$2"))
 	if m == nil {
 		return ""
 	} else if strings.EqualFold(m[1], counts) {
@@ -150,6 +152,7 @@ func (r *reader) fill(s *series, rows []row) error {
 			seen[at]++
 			at = t.instants[seen[at]-1].Unix()
 		}
+		r.earliest, r.latest = min(r.earliest, at/60), max(r.latest, at/60)
 		if slices.Contains(noValue, strings.ToLower(t.cell(s.column))) {
 			continue
 		}
