@@ -51,6 +51,7 @@ func TestTexts(t *testing.T) {
 		"commas":              "m1,Town of A\nm2,\"Town, County; State\"\n",
 		"semicolons":          "m1;Town of A\nm2;\"Town, County; State\"\n",
 		"tabs":                "m1\tTown of A\nm2\tTown, County; State\n",
+		"forced to text":      "=\"m1\";Town of A\n=\"m2\";\"Town, County; State\"\n",
 		"the separator said":  "sep=|\nm1|Town of A\nm2|Town, County; State\n",
 		"Windows, empty rows": "m1, Town of A ,\r\n,\r\n\r\n\"m2\",\"Town, County; State\",\r\n,,",
 	} {

@@ -59,7 +59,10 @@ var mayImport = map[string][]string{
 	// the distance to another node
 	"internal/roundtrip": {},
 	// verification against a reference
-	"internal/comparison": {"gen", "core", "platform", "algorithms/abi", "algorithms", "audit", "operate"},
+	"internal/comparison": {"gen", "core", "platform", "algorithms/abi", "algorithms", "audit", "operate",
+		"internal/walltime"},
+	// dates and local times in tables
+	"internal/walltime": {},
 	// seeded keys; every test may import it
 	"internal/testrand": {"core"},
 	// waiting for a condition, and skipping with -short; every test may import them
@@ -92,7 +95,7 @@ var mayImport = map[string][]string{
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit", "audit/daily",
 		"audit/receiptcheck", "audit/charging", "audit/source",
 		"services/*", "meter", "operate", "testbed", "internal/blocks", "internal/comparison", "internal/drafting",
-		"internal/billing", "internal/billing/bills", "internal/election", "internal/objections",
+		"internal/billing", "internal/billing/bills", "internal/election", "internal/objections", "internal/walltime",
 	},
 	"examples":      {"gen", "core", "platform", "meter"}, // what a third-party program would import
 	"sandbox/audit": {"audit"},                            // a deprecated forwarder

@@ -70,7 +70,8 @@ func (r *reader) chooseColumns() error {
 	seen, unclear := make(map[string]bool), false
 	for c, heading := range r.headings {
 		name := words(heading)
-		part, register := usual.FindStringSubmatch(name), slices.Index(directions[:], strings.TrimSuffix(name, " register"))
+		part := usual.FindStringSubmatch(name)
+		register := slices.Index(directions[:], strings.TrimSuffix(name, " register"))
 		switch {
 		case slices.Contains(r.timeColumns, c), name == "remarks", heading == "",
 			slices.ContainsFunc(r.sources, func(s source) bool { return s.column == c || s.where == c }):

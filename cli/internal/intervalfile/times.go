@@ -106,7 +106,7 @@ func (r *reader) statedZone() (*time.Location, error) {
 func (r *reader) stampsOf(t row) (stamps []walltime.Stamp, err error) {
 	for _, c := range r.timeColumns {
 		found := stampsIn(t.cell(c))
-		if found == nil || len(stamps) == 0 && !found[0].HasDate() {
+		if len(found) == 0 || len(stamps) == 0 && !found[0].HasDate() {
 			return nil, faultAt(t.Line, c, "%.40q is not a date and time such as 2026-01-31 00:15: correct or delete "+
 				"the row", t.cell(c))
 		}
@@ -205,7 +205,8 @@ func (r *reader) place(t *row, stamps []walltime.Stamp, order walltime.Order, zo
 		return faultAt(t.Line, column, "%.40q is not a date from 1971 to 2200, in the order of the other dates or of "+
 			"--date-order", t.cell(column))
 	case stamps[0].Clock%time.Minute != 0:
-		return faultAt(t.Line, column, "%.40q is not a whole minute: give the nominal time of the interval", t.cell(column))
+		return faultAt(t.Line, column, "%.40q is not a whole minute: give the nominal time of the interval",
+			t.cell(column))
 	case zone == nil:
 		return ask("%.40q in line %d has no time zone: give --zone, such as --zone Europe/Berlin or --zone UTC",
 			t.cell(column), t.Line)

@@ -262,10 +262,10 @@ func (j *journal) newRows(a *base.App, file string, table *intervalfile.Table, n
 		first := conflicts[0]
 		versions := j.versions[first.StartMinute]
 		v := versions[slices.IndexFunc(versions, func(v version) bool { return v.billed })]
-		return nil, fmt.Errorf("%s differs in %d of its intervals, from %s until %s, from what is already signed or in an "+
-			"earlier file: the first has the counts (import, export) %d in %d min instead of %d in %d min\n       Remedy: "+
-			"check the meter, the columns, the unit, --times and --zone; a signed interval cannot be replaced, so "+
-			"otherwise delete those rows", file, len(conflicts), notation.Time(first.Start()),
+		return nil, fmt.Errorf("%s differs in %d of its intervals from what is already signed or in an earlier file, "+
+			"between %s and %s: the first has the counts (import, export) %d in %d min instead of %d in %d min\n"+
+			"       Remedy: check the meter, the columns, the unit, --times and --zone; if they are right, delete those "+
+			"rows, because a signed interval cannot be replaced", file, len(conflicts), notation.Time(first.Start()),
 			minuteText(conflicts[len(conflicts)-1].StartMinute+j.minutes), first.Intervals[0].Energy, j.minutes, v.Energy,
 			v.minutes)
 	}

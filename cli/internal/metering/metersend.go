@@ -39,8 +39,7 @@ sends the sample again.`,
   lacre meter send my-meter --recording c.txt --rate 2000 --separator tab
   lacre meter send my-home --recording counts.csv
   lacre meter send my-home --recording p1.csv --energy readings --zone Europe/Amsterdam
-  lacre meter send my-home --recording utility.csv --zone Europe/Brussels \
-    --import-column 'Volume where Register=Offtake*' --export-column 'Volume where Register=Injection*'`,
+  lacre meter send my-home --recording utility.csv --import-column 'Volume where Type=Offtake*'`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			recordings, sources, err := m.recordings(c.Context(), a, &r, args[0])
