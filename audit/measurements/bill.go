@@ -162,7 +162,7 @@ func (r *billReader) rows(ctx context.Context, from int64) iter.Seq2[billing.Row
 			} else {
 				err = r.totals.Add(row)
 			}
-			if !yield(billing.Row{Measurement: row.Measurement, Reading: &row.Reading}, err) {
+			if !yield(billing.Row{Measurement: row.Measurement, Record: row.Record, Reading: &row.Reading}, err) {
 				return
 			}
 		}

@@ -35,7 +35,7 @@ func kills(t *testing.T) func(*testscript.TestScript, bool, []string) {
 			var output strings.Builder
 			c.Dir, c.Stdout, c.Stderr = ts.MkAbs("."), &output, &output
 			wanted, after := matches()+1+rng.IntN(8), time.Duration(rng.IntN(20))*time.Millisecond
-			if run%3 == 0 { // while it starts, reads or catches up
+			if run%3 == 1 { // while it starts, reads or catches up; a fast first run would leave no work for the others
 				wanted, after = 0, time.Duration(rng.IntN(400))*time.Millisecond
 			}
 			ts.Check(c.Start())

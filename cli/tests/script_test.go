@@ -89,6 +89,10 @@ func TestScripts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	bills, err := filepath.Abs("testdata/bills")
+	if err != nil {
+		t.Fatal(err)
+	}
 	tenYears, err := filepath.Abs("../../docs/operate/ten-years.md")
 	if err != nil {
 		t.Fatal(err)
@@ -104,6 +108,7 @@ func TestScripts(t *testing.T) {
 			env.Setenv("CHARGING", charging)   // a page whose commands are run
 			env.Setenv("STATIONS", stations)   // another
 			env.Setenv("SESSIONS", sessions)   // charging records with faults
+			env.Setenv("BILLS", bills)         // records and tables that are hard to bill
 			env.Setenv("MODULE", digest.Plain(speed.Module()).String())
 			env.Setenv("TENYEARS", tenYears) // its commands
 			env.Setenv("STRANGER", digest.Plain([]byte("no module")).String())

@@ -105,7 +105,8 @@ func billOf(o Options, list []*receipt.Measurement, meters ...string) (*Bill, er
 	}
 	for _, m := range list {
 		schema, id := schemas()[m.Claim.Algorithm], m.Sample.MeterID
-		rows[id] = append(rows[id], Row{m, &receipt.Reading{CodeName: schema.CodeName(m.Result.Code), Fields: schema.Values}})
+		rows[id] = append(rows[id], Row{Measurement: m,
+			Reading: &receipt.Reading{CodeName: schema.CodeName(m.Result.Code), Fields: schema.Values}})
 	}
 	var sources []Source
 	for _, id := range slices.Sorted(maps.Keys(rows)) {

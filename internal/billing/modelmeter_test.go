@@ -131,7 +131,8 @@ func generateIntervals(h *history, midnight time.Time) {
 			c.opening = [2]uint64{1 + uint64(h.intN(1_000_000)), uint64(h.intN(1_000_000))}
 		}
 		c.live(removed, faulty)
-		h.transmit(c.signed, faulty)
+		// An exception in the docs: nothing shows that the last, unfinished interval of a replaced meter is lost.
+		h.transmit(c.signed, faulty && removed.Sub(start)%quarter == 0)
 		removed = start.Add(24 * time.Hour)
 	}
 	if c := meters[len(meters)-1]; faulty && h.fault("a copy differs", 3) {

@@ -161,16 +161,19 @@ func generateStation(h *history, first time.Time) {
 // wrongClock returns the clock of one session. Such a session can be billed in the right period only if the sessions
 // before and after it are in that period too.
 func (c *charger) wrongClock() func(time.Time) string {
-	c.undated = append(c.undated, len(c.truth))
+	n := len(c.truth) // a wrong clock that repeats the second of another begin would look like a copy
+	c.undated = append(c.undated, n)
 	switch shift := time.Duration(1+c.intN(200)) * 24 * time.Hour; {
 	case c.state == "S" && c.quirk("an unchecked clock jumps ahead", 4):
-		return func(at time.Time) string { return stamp(at.Add(shift+60*24*time.Hour), "I") }
+		return func(at time.Time) string {
+			return stamp(at.Add(shift+60*24*time.Hour+time.Duration(n)*time.Second), "I")
+		}
 	case (c.state == "S" || c.orderly && len(c.truth) > 2) && c.quirk("an unchecked clock jumps back", 2):
 		before := utc(c.truth[len(c.truth)-1].at).Sub(c.now) - 2*time.Hour
 		if c.state != "S" {
 			before = utc(c.truth[0].at).Sub(c.now)
 		}
-		return func(at time.Time) string { return stamp(at.Add(before-shift/20), "I") }
+		return func(at time.Time) string { return stamp(at.Add(before-shift/20-time.Duration(n)*time.Second), "I") }
 	}
 	c.quirk("the clock is unset", 1)
 	return func(at time.Time) string { return stamp(time.Unix(at.Unix()%(365*86_399), 0), "U") }
@@ -206,6 +209,8 @@ func (c *charger) session(clock func(time.Time) string, shape int, faulty bool) 
 		case faulty && c.orderly && c.fault("the copy of a session differs", 2): // the right copy arrives first
 			end.session, end.total = end.session+1, end.total+1
 			c.disputed = append(c.disputed, c.now.UnixNano())
+		case !c.orderly && c.now.In(c.zone).Day() != c.now.Add(time.Minute).In(c.zone).Day():
+			// An exception in the docs: pages that are missing between equal totals cannot be examined.
 		case c.quirk("the copy of a session ends later", 2):
 			end.clock = clock(c.now.Add(time.Minute))
 			c.unsound = c.unsound || c.state != "S" && c.registers == sessionOnly

@@ -18,6 +18,7 @@ const LookBack = int64(10 * time.Minute)
 // Row is a verified measurement.
 type Row struct {
 	Measurement *receipt.Measurement
+	Record      uint64 // index in the log
 	*receipt.Reading
 }
 
@@ -109,7 +110,7 @@ func (m *named) read(o *Options, source Source, finest *Layout) error {
 			assessment = new(row.Assessment) // a copy, which does not keep the row in memory
 		}
 		if l.sessions {
-			m.addPages(l, row.Measurement, assessment)
+			m.addPages(l, row, assessment)
 			continue
 		}
 		if err := l.read(row.Measurement, row.CodeName, assessment, &s); err != nil {

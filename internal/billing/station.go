@@ -10,6 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/ocmf2"
@@ -43,28 +44,35 @@ func (s *Station) settles(step *Step) bool {
 
 // station holds all measurements of a charging station.
 type station struct {
-	layout      *Layout
-	rows        []account.Row
-	counters    []uint64              // for each row
-	assessments []*receipt.Assessment // for each row
+	layout *Layout
+	rows   []account.Row
+	judged []judged // for each row
 
 	from, until    int64              // enclose the period's sessions and faults
 	billed, before []*account.Session // the valid sessions of the period, and of earlier periods
 }
 
+// judged is the assessment of a row, and what it depends on.
+type judged struct {
+	receipt.Case
+	assessment *receipt.Assessment
+	module     digest.Digest
+	lives      *receipt.Lives
+}
+
 // addPages adds a measurement of a charging station.
-func (m *named) addPages(l *Layout, found *receipt.Measurement, a *receipt.Assessment) {
+func (m *named) addPages(l *Layout, row Row, a *receipt.Assessment) {
 	if m.pages == nil {
 		m.pages = &station{layout: l, from: math.MaxInt64}
 	}
 	if a.Applies(receipt.OutcomeCanary) { // it is not one of the station's sessions
 		return
 	}
-	p := m.pages
+	p, found := m.pages, row.Measurement
 	p.rows = append(p.rows, account.Row{Entry: account.EntryOf(found.Result),
 		ImportedAt: found.Sample.CapturedAtUnixNano / int64(time.Second),
 		Late:       found.Message.GetDisposition() == recordv1.Disposition_DISPOSITION_LATE})
-	p.counters, p.assessments = append(p.counters, found.Sample.Counter), append(p.assessments, a)
+	p.judged = append(p.judged, judged{receipt.CaseOf(found, row.Record, row.Fields), a, found.Claim.Algorithm, row.Lives})
 }
 
 // nanos converts Unix seconds. A station's clock may show years that do not fit in an int64 of nanoseconds.
@@ -80,8 +88,9 @@ func (c *closing) sessions(m *named) {
 	c.Station.Earliest, c.Station.Latest = utc(nanos(h.Earliest)), utc(nanos(h.Latest))
 	for i := range h.Sessions {
 		s := &h.Sessions[i]
-		one := span{counters: counters{p.counters[s.Row], p.counters[s.Row]}, from: nanos(s.Begun), until: nanos(s.At),
-			remarks: &remarks{assessment: p.assessments[s.Row]}, windows: 1, session: true}
+		j := &p.judged[s.Row]
+		one := span{counters: counters{j.Counter, j.Counter}, from: nanos(s.Begun), until: nanos(s.At),
+			remarks: &remarks{assessment: j.assessment}, windows: 1, session: true}
 		if s.Valid {
 			for r := range p.layout.fields {
 				one.amounts[r] = s.Readings[p.layout.value[r]].Energy
@@ -95,6 +104,9 @@ func (c *closing) sessions(m *named) {
 		if !c.within(one.until) {
 			continue
 		}
+		if s.Valid && s.Undated && s.Claimed == 0 && s.Low != 0 && s.High != math.MaxInt64 {
+			one.assessment = j.during(m.ID, receipt.Span{From: nanos(s.Low), Until: nanos(s.High) + 1})
+		}
 		c.Station.Sessions = append(c.Station.Sessions,
 			Session{one.first, utc(one.from), utc(one.until), s.Valid, s.Extract, one.assessment})
 		if p.from, p.until = min(p.from, one.from), max(p.until, one.until+int64(time.Second)); s.Valid {
@@ -104,6 +116,22 @@ func (c *closing) sessions(m *named) {
 	for _, f := range h.Findings {
 		c.find(m, f)
 	}
+}
+
+// during returns the assessment of a session that lies within a span, by the better clocks of other pages. A receipt
+// has only the session's own times. If those are outside the span, the statements about the span count instead.
+func (j *judged) during(meter string, span receipt.Span) *receipt.Assessment {
+	if j.lives == nil || j.Period.Empty() || !j.Period.And(span).Empty() {
+		return j.assessment
+	}
+	objections, err := receipt.NewObjectionSet(meter, j.module, j.lives)
+	if err != nil { // the first assessment was made from the same statements
+		return j.assessment
+	}
+	moved := j.Case
+	moved.Period = span
+	return new(receipt.Assess(receipt.Facts{Verdict: receipt.Verified, Objections: objections.To(moved),
+		AsOf: j.assessment.AsOf, Caveats: j.assessment.Caveats}))
 }
 
 // checkTime reports a session without a usable time. Its pages place it between two other sessions, which settles its
@@ -145,7 +173,7 @@ func (c *closing) find(m *named, f account.Finding) {
 	p := m.pages
 	missing := Missing{From: utc(nanos(f.From)), Until: utc(nanos(f.Until)), Why: f.Text}
 	if f.Row >= 0 {
-		missing.Meter, missing.FirstCounter, missing.LastCounter = m.ID, p.counters[f.Row], p.counters[f.Row]
+		missing.Meter, missing.FirstCounter, missing.LastCounter = m.ID, p.judged[f.Row].Counter, p.judged[f.Row].Counter
 	}
 	c.Missing, p.until = append(c.Missing, missing), max(p.until, nanos(f.Until)+1)
 	p.from = min(p.from, nanos(f.Until))

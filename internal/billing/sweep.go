@@ -109,14 +109,16 @@ func (c *closing) overlap(earlier, s owned) (billed bool) {
 	return false
 }
 
-// checkInstalled reports a meter that may have replaced another within an interval, without the other's part of it.
+// checkInstalled reports a meter that may have replaced another within the period's first interval, if the other has
+// signed nothing for that time. Later in the period, that would leave a gap.
 func (c *closing) checkInstalled(meters []*named) {
-	idle := slices.ContainsFunc(meters, func(m *named) bool { return len(m.billed) == 0 })
-	for _, s := range c.covering {
-		if len(meters) > 1 && s.installed && s.windows > 0 && (s.from > c.from || idle) {
-			c.miss(s.from, s.from, s, "this meter had no power for part of its first interval, and no other meter has "+
-				"signed that part")
-		}
+	if len(meters) < 2 || len(c.covering) == 0 {
+		return
+	}
+	if s := c.covering[0]; s.installed && s.windows > 0 &&
+		slices.ContainsFunc(meters, func(m *named) bool { return len(m.billed)+len(m.edges) == 0 }) {
+		c.miss(s.from, s.from, s, "this meter had no power for part of its first interval, and no other meter has "+
+			"signed that part")
 	}
 }
 

@@ -62,7 +62,7 @@ func (l Ledger) rows(ctx context.Context, meter string, from int64) iter.Seq2[bi
 				yield(billing.Row{}, reader.Unknown(ctx, err))
 				return
 			}
-			if !yield(billing.Row{Measurement: row.Measurement, Reading: &row.Reading}, nil) {
+			if !yield(billing.Row{Measurement: row.Measurement, Record: row.Record, Reading: &row.Reading}, nil) {
 				return
 			}
 		}

@@ -1,6 +1,7 @@
 package account
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"sort"
@@ -22,7 +23,7 @@ func (r *Row) time() int64 {
 
 // date assigns times to the ordered items. It believes synchronised clocks first, then the unchecked ones that agree
 // with them, and then the unsynchronised ones. Every item whose time is not believed ended between its neighbours.
-func date(items []*item) {
+func date(items []*item, fiscal []*item) {
 	for _, it := range items {
 		it.low, it.high = 0, math.MaxInt64
 	}
@@ -41,10 +42,9 @@ func date(items []*item) {
 				it.claimed = it.time()
 			}
 		}
-		for i := 1; i < len(items); i++ {
-			j := len(items) - i
-			items[i].low, items[j-1].high = max(items[i].low, items[i-1].low), min(items[j-1].high, items[j].high)
-		}
+		spread(items)
+		narrow(items, fiscal, clock)
+		spread(items)
 	}
 	var before int64
 	for _, it := range items {
@@ -56,6 +56,37 @@ func date(items []*item) {
 			it.at = it.high
 		}
 		before = it.at
+	}
+}
+
+// spread passes the bounds of each item on to its neighbours.
+func spread(items []*item) {
+	for i := 1; i < len(items); i++ {
+		j := len(items) - i
+		items[i].low, items[j-1].high = max(items[i].low, items[i-1].low), min(items[j-1].high, items[j].high)
+	}
+}
+
+// narrow bounds sessions by the fiscal readings with a given clock: a session ended after a reading of the total at
+// which it began, and before a reading of the total at which it ended.
+func narrow(items, fiscal []*item, clock int) {
+	earliest, latest := map[int64]int64{}, map[int64]int64{} // by total
+	for _, reading := range fiscal {
+		if p := reading.End(); p.Clock == clock && p.Total > 0 {
+			earliest[p.Total], latest[p.Total] = min(cmp.Or(earliest[p.Total], p.Time), p.Time), max(latest[p.Total], p.Time)
+		}
+	}
+	var floor int64 // keeps the bounds in order if the readings are not
+	for _, it := range items {
+		if begin, end := it.Begin().Total, it.End().Total; it.Code == ocmf2.Valid && begin < end && it.low < it.high {
+			if at := latest[begin]; at > it.low && at < it.high {
+				it.low = at
+			}
+			if at := earliest[end]; at > max(it.low, floor) && at < it.high {
+				it.high = at
+			}
+		}
+		floor = max(floor, it.low)
 	}
 }
 

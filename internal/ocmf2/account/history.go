@@ -96,17 +96,21 @@ func Read(rows []Row) *History {
 	c := reader{items: order(current(rows))}
 	c.inParts = slices.ContainsFunc(c.items, (*item).inParts)
 	findCopies(c.items)
-	date(c.items)
+	var fiscal []*item // the readings with a usable time
 	for i, row := range rows {
+		if row.Fiscal() && row.Code == ocmf2.NoSession && row.time() != 0 && row.End().Clock != unsynchronised {
+			fiscal = append(fiscal, &item{Row: row})
+		}
 		if at := row.ImportedAt; !row.HasPages() {
 			c.Sessions = append(c.Sessions, Session{Row: i, Begun: at, Low: at, At: at, High: at})
 			c.Findings = append(c.Findings, Finding{Fault, at, at, at, at, i, "refused or late: " + codeName(row.Code)})
 		}
 	}
+	date(c.items, fiscal)
 	for i := range c.items {
 		c.step(i)
 	}
-	c.ends(rows)
+	c.ends(fiscal)
 	return &c.History
 }
 
@@ -333,7 +337,7 @@ func (c *reader) remark(it *item) {
 // ends records the times before and after which the rows do not show all sessions. The pages at the ends set these
 // times, and a fiscal reading extends them if the running totals had not moved. Nothing precedes a station's first page
 // if its running totals are at zero.
-func (c *reader) ends(rows []Row) {
+func (c *reader) ends(fiscal []*item) {
 	if len(c.items) == 0 {
 		c.Findings = append(c.Findings, Finding{Kind: End, High: math.MaxInt64, Text: "the ledger has no page"})
 		return
@@ -344,15 +348,12 @@ func (c *reader) ends(rows []Row) {
 	if first.low == first.high {
 		start = first.begun()
 	}
-	for _, row := range rows {
-		reading := &item{Row: row}
-		if at := row.time(); row.Fiscal() && row.Code == ocmf2.NoSession && at != 0 && row.End().Clock != unsynchronised {
-			if reading.vouches(first) && still(reading, first) {
-				start = min(start, at)
-			}
-			if c.totals[0] == last && reading.vouches(last) && still(last, reading) {
-				end = max(end, row.signedAfter(at))
-			}
+	for _, reading := range fiscal {
+		if reading.vouches(first) && still(reading, first) {
+			start = min(start, reading.time())
+		}
+		if c.totals[0] == last && reading.vouches(last) && still(last, reading) {
+			end = max(end, reading.signedAfter(reading.time()))
 		}
 	}
 	if v := &first.Values; first.First() > 1 || !total.running(&first.Entry) || v[total.begin]+v[exported.begin] > 0 {
