@@ -229,6 +229,10 @@ standing: ## compare HISTORIES (default: 20,000) generated histories with the as
 	$(IN_MEMORY) $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/standing -run TestCore -histories $(or $(HISTORIES),20000)
 	$(IN_MEMORY) $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/standing -run TestSurfaces -histories $(or $(SURFACES),50)
 
+.PHONY: bills
+bills: ## compare the bills of DELIVERIES (default: 100,000) generated deliveries with the truth
+	$(GO_TEST) -v -count=1 -timeout 4h ./internal/billing -run TestBillsAgree -deliveries $(or $(DELIVERIES),100000)
+
 .PHONY: join
 join: ## join a replica to a ledger of MEASUREMENTS (default: a million), by replay and from a snapshot; takes several minutes
 	LACRE_JOIN='$(MEASUREMENTS)' go test -v -count=1 -timeout 4h -run TestJoiningALargeLedger ./services/ledger

@@ -25,6 +25,9 @@ func (b *Bill) String() string {
 		if slices.ContainsFunc(b.Registers, func(r Register) bool { return r.PerSession }) {
 			whole = "no page is missing, and every session is billed"
 		}
+		if len(b.Notes) > 0 { // a note may name pages that are missing, but have no energy
+			whole = "every session of the period is accounted for exactly once"
+		}
 	}
 	billed := "in this period"
 	if a := b.Assessment; a != nil {

@@ -36,20 +36,21 @@ Imported and exported energy have separate registers. A window belongs to the
 period in which it begins. The permissible error is not deducted.
 
 Every window is verified first. The bill is complete only if no counter is
-missing and each window begins where the previous one ended. Anything missing is
-listed with the reason.
+missing and the windows cover the whole period. Anything missing is listed with
+the reason. Energy that was delivered twice is billed once.
 
 For an interval meter, each interval is a window, and the readings are the
 meter's own. --every divides the period into steps, which add up to the total.
 Dates, days and months are in UTC unless you give --zone. Several meters give
 one bill for a replaced meter, which lists any gap or overlap between them.
 
---all bills every waveform and interval meter of the ledger separately, in one
-pass over the period's blocks. With --json it prints one object per line.
-
 For a charging station, the bill adds up the sessions that ended in the period
-and names the register used. It is complete only if every page and every
-watt-hour between the opening and closing readings is accounted for.
+and names the register used. It is complete only if readings before and after
+the period show that every page and every watt-hour is accounted for. Leave out
+--from for a station's first bill.
+
+--all bills every waveform meter, interval meter and charging station separately,
+in one pass over the blocks. With --json it prints one object per line.
 
 Exit code: 0 if the bill is complete; 1 if a window is refuted; 2 if something
 is missing or the trust bundle is too old to decide.`,
@@ -64,8 +65,8 @@ is missing or the trust bundle is too old to decide.`,
 	r.Flags(c)
 	r.trust.Flags(c)
 	f := c.Flags()
-	base.MomentVar(f, &r.from, "from", "beginning of the period (default: the meter's first window)")
-	base.MomentVar(f, &r.until, "until", "end of the period, exclusive (default: the meter's newest window)")
+	base.MomentVar(f, &r.from, "from", "beginning of the period (default: the meter's first reading)")
+	base.MomentVar(f, &r.until, "until", "end of the period, exclusive (default: the meter's newest reading)")
 	base.ValuesVar(c, &r.values, "sum", "`name` of a value to sum (repeatable; default: all energy values)")
 	base.Alias(f, "sum", "value")
 	f.BoolVar(&r.csv, "csv", false, "print CSV instead of text")

@@ -290,7 +290,7 @@ func (j *journal) before(a *base.App, n int, now time.Time) [][]int16 {
 	}
 	if (now.Unix()/60-int64(j.end))/int64(j.minutes)/interval.MaxIntervals < int64(n) {
 		a.Say("warning: the simulated intervals end now, and overlap those that are already signed until %s; a bill "+
-			"lists the overlap", minuteText(j.end))
+			"lists the copies that differ", minuteText(j.end))
 		return nil
 	}
 	s := interval.Sample{StartMinute: j.end - j.minutes, Registers: j.closing[j.end],
