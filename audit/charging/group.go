@@ -123,7 +123,7 @@ func (g *grouping) next(r *run) *page {
 	}
 	var best *page
 	for _, p := range g.byNumber[last.First()+1] {
-		if p.taken || !r.sameMeter(p) || begin.Begin().Separate(p.Begin(), g.marks...) {
+		if p.taken || !r.sameMeter(p) || g.separate(begin, p) {
 			continue
 		}
 		if best == nil || distance(last, p).Less(distance(last, best)) ||
@@ -133,7 +133,7 @@ func (g *grouping) next(r *run) *page {
 	}
 	// After a counter restart, two pages can have the same number, and the other one may be the better predecessor.
 	if best != nil && slices.ContainsFunc(g.byNumber[last.First()], func(rival *page) bool {
-		fits := func(p *page) bool { return !rival.Begin().Separate(p.Begin(), g.marks...) }
+		fits := func(p *page) bool { return !g.separate(rival, p) }
 		return !rival.ends && rival.Begin().Comparable(best.Begin()) && distance(rival, best).Less(distance(last, best)) &&
 			fits(best) && !slices.ContainsFunc(g.byNumber[best.First()], func(own *page) bool {
 			return distance(rival, own).Less(distance(rival, best)) && fits(own)
@@ -142,6 +142,13 @@ func (g *grouping) next(r *run) *page {
 		return nil
 	}
 	return best
+}
+
+// separate reports whether a page cannot belong to the session with the given first page. An end with the same total
+// but another state of the clock is more likely that of the previous session than of one without energy.
+func (g *grouping) separate(first, p *page) bool {
+	a, b := first.Begin(), p.Begin()
+	return a.Separate(b, g.marks...) || p.ends && !p.begins && a.Total > 0 && a.Total == b.Total && a.Clock != b.Clock
 }
 
 // sameMeter reports whether p is from the run's meter. A record that reports an error may name another meter, or no

@@ -13,7 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 )
 
-// ErrRough indicates that a meter's spans overlap or were filled in later, so that only Read can bill them.
+// ErrRough indicates that a meter's spans overlap or do not continue, so that only Read can bill them.
 var ErrRough = errors.New("the bill needs each of the meter's measurements")
 
 // maxSteps is enough for a year in steps of 5 minutes.

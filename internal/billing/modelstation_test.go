@@ -142,7 +142,7 @@ func generateStation(h *history, first time.Time) {
 			c.total += 1 + int64(h.intN(500))
 			h.disputed = append(h.disputed, c.now.UnixNano())
 		}
-		wrong := inner && !wrongBefore && (running || !restarts) && h.oneIn(7)
+		wrong := inner && !wrongBefore && (!restarts || running && (c.state == "S" || c.page > 1)) && h.oneIn(7)
 		if wrongBefore = wrong; wrong {
 			clock = c.wrongClock()
 		}

@@ -169,7 +169,7 @@ func (c *closing) checkRegisters(m *named) error {
 			m.unjoined = m.unjoined || s.from > c.from
 			c.note("meter %s filled a gap that ends at %s, so its readings before and after cannot be compared", m.ID,
 				c.local(s.from))
-		case before[0].last > s.first && !m.thorough:
+		case !m.apart, before[0].last > s.first && !m.thorough: // a merged or an earlier sample may explain it
 			return ErrRough
 		default:
 			c.miss(s.from, s.from, owned{meter: m, span: &span{counters: counters{s.first, s.first}}},
