@@ -7,6 +7,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -173,6 +174,9 @@ func (r *billReader) bill(ctx context.Context, o billing.Options) (*Bill, error)
 	closed, err := billing.Read(o, billing.Source{ID: r.options.Meter,
 		First: &billing.Row{Measurement: r.first.Measurement, Reading: &r.first.Reading},
 		Rows:  func(int64) iter.Seq2[billing.Row, error] { return r.rows(ctx, o.FromUnixNano) }})
+	if errors.Is(err, billing.ErrNothing) && closed.Station != nil {
+		return nil, outside(closed)
+	}
 	if errors.Is(err, billing.ErrNothing) || err == nil && closed.Station == nil && r.totals.first == nil {
 		return nil, r.reader.none(ctx)
 	}
@@ -183,8 +187,9 @@ func (r *billReader) bill(ctx context.Context, o billing.Options) (*Bill, error)
 		Challenged: closed.Challenged, Assessment: closed.Assessment, Notes: closed.Notes, zone: o.Zone}
 	for i, r := range closed.Registers {
 		if !r.Absent || i == 0 || len(o.Values) > 0 {
-			b.Registers = append(b.Registers, Register{r.Name, r.Unit, r.Opening, r.Closing, r.Difference, r.U, r.OBIS,
-				r.PerSession, r.Compensated})
+			zero := approval.Decimal(0, r.Scale)
+			b.Registers = append(b.Registers, Register{r.Name, r.Unit, cmp.Or(r.Opening, zero), cmp.Or(r.Closing, zero),
+				r.Difference, r.U, r.OBIS, r.PerSession, r.Compensated})
 		}
 	}
 	for _, m := range closed.Missing {
@@ -224,7 +229,7 @@ func (r *billReader) describeWindows(ctx context.Context, b *Bill, covered bool)
 func (b *Bill) describeSessions(closed *billing.Bill, bounded bool) error {
 	s := closed.Station
 	if len(s.Sessions)+len(b.Missing) == 0 && (!bounded || len(b.Open) > 0) {
-		return &NoneError{Meter: b.Meter, First: notation.Time(s.Earliest), Last: notation.Time(s.Latest)}
+		return outside(closed)
 	}
 	b.sessions, b.From, b.Until = true, notation.Time(closed.From), notation.Time(closed.Until)
 	for _, session := range s.Sessions {
@@ -241,4 +246,9 @@ func (b *Bill) describeSessions(closed *billing.Bill, bounded bool) error {
 		}
 	}
 	return nil
+}
+
+// outside returns the error for a period that has none of a station's pages.
+func outside(b *billing.Bill) error {
+	return &NoneError{Meter: b.Meter, First: notation.Time(b.Station.Earliest), Last: notation.Time(b.Station.Latest)}
 }

@@ -167,3 +167,19 @@ func TestBillsOfOtherValues(t *testing.T) {
 		t.Errorf("before all measurements: %v", err)
 	}
 }
+
+func TestBillsOfMoreThanTwoValues(t *testing.T) {
+	r, _ := station(t, [2]int{1000}, [2]int{-500})
+	b, err := measurements.ReadBill(t.Context(), r, measurements.Options{Trust: r.N.Trust(), Meter: "m-1"},
+		[]string{"power", "energy_export", "energy_import", "power"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, register := range b.Registers {
+		got = append(got, register.Name+" "+register.Difference)
+	}
+	if want := []string{"energy_import 1.000", "energy_export 0.500", "power 0.018"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

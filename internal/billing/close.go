@@ -33,7 +33,8 @@ type named struct {
 
 	billed   []owned // by their time
 	edges    []*span // the copies of the interval that ends where the period begins
-	copies   int     // number of intervals that repeat a billed one
+	copies   int     // number of intervals that repeat one of its billed intervals
+	shared   int     // number of intervals that repeat one of another meter
 	unjoined bool    // its readings come from different series
 }
 
@@ -62,7 +63,7 @@ func (m *Meter) Close(o *Options, l *Layout, id string) (*Bill, error) {
 	return closePeriod(o, l.fields, []*named{{Meter: m, ID: id}})
 }
 
-// closePeriod returns the bill of the meters.
+// closePeriod returns the bill of the meters. With ErrNothing, only the bill's Station is valid.
 func closePeriod(o *Options, fields []approval.Field, meters []*named) (*Bill, error) {
 	c := &closing{Bill: &Bill{zone: o.zone()}, Options: o, fields: fields}
 	var ids []string
@@ -81,7 +82,7 @@ func closePeriod(o *Options, fields []approval.Field, meters []*named) (*Bill, e
 	}
 	c.Meter = strings.Join(ids, " ")
 	if !c.bound(meters) {
-		return nil, ErrNothing
+		return c.Bill, ErrNothing
 	}
 	if c.Station == nil {
 		if err := c.sweep(meters); err != nil {
@@ -142,9 +143,16 @@ func (c *closing) collect(m *named) {
 // bound sets the period. An open end is that of the spans. It returns false if there are none.
 func (c *closing) bound(meters []*named) bool {
 	first, last := int64(math.MaxInt64), int64(0)
+	newest := map[*named]uint64{} // the last counter of each meter's intervals
+	for _, s := range c.covering {
+		newest[s.meter] = max(newest[s.meter], s.last)
+	}
 	for _, s := range slices.Concat(c.covering, c.unbilled) {
-		if last = max(last, s.until); !s.guessed || len(c.covering) == 0 {
+		if !s.guessed || len(c.covering) == 0 {
 			first = min(first, s.from)
+		}
+		if !s.guessed || s.last > newest[s.meter] {
+			last = max(last, s.until)
 		}
 	}
 	for _, m := range meters {
@@ -200,6 +208,10 @@ func (c *closing) part(m *named) (sum, u pair, err error) {
 	if m.copies > 0 {
 		c.note("meter %s delivered %d intervals again; the copies agree, and are billed once", m.ID, m.copies)
 	}
+	if m.shared > 0 {
+		c.note("meter %s has %d intervals that another meter measured with the same results; they are billed for that "+
+			"meter", m.ID, m.shared)
+	}
 	p := Part{Meter: m.ID, Sum: withU(sumOf(c.fields, windows, sum), u)}
 	var opening, closing pair
 	known := m.before != nil && !m.readings
@@ -218,7 +230,7 @@ func (c *closing) part(m *named) (sum, u pair, err error) {
 		if m.pages != nil {
 			opening[i], closing[i] = c.stationRegister(m, i, r, opening[i])
 		}
-		if known {
+		if known && !r.Absent {
 			r.Opening, r.Closing = approval.Decimal(opening[i], r.Scale), approval.Decimal(closing[i], r.Scale)
 		}
 	}

@@ -388,6 +388,8 @@ func TestBillsNameWhatIsWrong(t *testing.T) {
 		"a power cut": {changed(func(m *receipt.Measurement) { m.Result.Values[interval.ValuePowerCuts] = 6 }), 12,
 			"note: meter a reports a power cut in 2 of its intervals"},
 		"a clean replacement": {append(hours("b", 0, 1), hours("a", time.Hour, 2)...), 12, ""},
+		"two meters that agree": {append(hours("a", 0, 3), hours("b", 0, 1)...), 12, "note: meter b has 4 intervals " +
+			"that another meter measured with the same results; they are billed for that meter"},
 		"a gap between meters": {append(hours("a", 0, 1), hours("b", 5*quarter, 2)...), 11,
 			"01:00 until 01:15: not measured, between meters a and b"},
 		"an overlap of meters": {append(hours("a", 0, 1), hours("b", 3*quarter, 3)...), 12,

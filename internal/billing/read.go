@@ -31,7 +31,8 @@ type Source struct {
 	Rows func(fromUnixNano int64) iter.Seq2[Row, error]
 }
 
-// ErrNothing indicates that the meters have no measurement, or that a period with an open end has none.
+// ErrNothing indicates that the meters have no measurement, or that a period with an open end has none. In the
+// second case, Read also returns a bill whose Station is valid.
 var ErrNothing = errors.New("there is no certified measurement in this period")
 
 // Read returns one bill for meters that replaced one another, in any order.

@@ -113,7 +113,7 @@ func LayoutOf(fields []approval.Field, of *instrument.Instrument, names []string
 			return u.Name == f.Name+approval.UncertaintySuffix && u.Unit == f.Unit && u.Scale == f.Scale
 		})
 	}
-	if len(l.fields) < max(1, len(names)) {
+	if len(l.fields) < max(1, len(union(nil, names...))) {
 		return nil, &NoRegisterError{Given: additive}
 	}
 	if len(l.fields) > len(l.value) {
@@ -124,8 +124,11 @@ func LayoutOf(fields []approval.Field, of *instrument.Instrument, names []string
 
 // scaleTo makes l convert its values to those of another layout, whose scales must not be coarser.
 func (l *Layout) scaleTo(other *Layout) error {
+	if l.sessions != other.sessions {
+		return errors.New("a charging station cannot be billed with another kind of meter: bill each separately")
+	}
 	fields := other.fields
-	if l.sessions != other.sessions || !slices.EqualFunc(l.fields, fields, func(own, f approval.Field) bool {
+	if !slices.EqualFunc(l.fields, fields, func(own, f approval.Field) bool {
 		return own.Name == f.Name && own.Unit == f.Unit && own.Scale >= f.Scale && own.Scale-f.Scale < 10
 	}) {
 		return fmt.Errorf("its values (%s) cannot be added to the bill's (%s): bill that part separately",
@@ -152,11 +155,12 @@ func (l *Layout) read(m *receipt.Measurement, codeName string, a *receipt.Assess
 	*s = sample{counter: h.Counter, amounts: s.amounts[:0], readings: l.intervals, first: h.Previous.IsZero(),
 		remarks:     remarks{assessment: a},
 		calibration: binary.BigEndian.Uint32(m.Claim.Registration[:])}
-	if m.Result.Code != interval.Valid {
+	switch {
+	case m.Result.Code != interval.Valid:
 		s.why = "refused: " + codeName
-	} else if m.Message.GetDisposition() == recordv1.Disposition_DISPOSITION_LATE {
+	case m.Message.GetDisposition() == recordv1.Disposition_DISPOSITION_LATE:
 		s.why = "recorded too late to count"
-	} else if a != nil && a.Applies(receipt.OutcomeCanary) {
+	case a != nil && a.Applies(receipt.OutcomeCanary):
 		s.why = "a test signal"
 	}
 	// pick returns the billed values that are at the given indices.

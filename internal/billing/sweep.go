@@ -95,8 +95,11 @@ func (c *closing) overlap(earlier, s owned) (billed bool) {
 	}
 	until := min(s.until, earlier.until)
 	switch {
-	case same:
+	case same && again:
 		m.copies += int(s.windows)
+	case same && m != earlier.meter:
+		m.shared += int(s.windows)
+	case same: // both copies repeat an interval that is not billed
 	case m != earlier.meter:
 		c.miss(s.from, until, owned{}, fmt.Sprintf("measured by both %s and %s, with different results; billed for %[1]s",
 			earlier.meter.ID, m.ID))

@@ -67,23 +67,29 @@ func spread(items []*item) {
 	}
 }
 
-// narrow bounds sessions by the fiscal readings with a given clock: a session ended after a reading of the total at
-// which it began, and before a reading of the total at which it ended.
+// narrow bounds sessions by the fiscal readings with a given clock: a session ended after every reading of at most the
+// total at its begin, and before every reading of at least the total at its end.
 func narrow(items, fiscal []*item, clock int) {
-	earliest, latest := map[int64]int64{}, map[int64]int64{} // by total
+	var readings []Point
 	for _, reading := range fiscal {
 		if p := reading.End(); p.Clock == clock && p.Total > 0 {
-			earliest[p.Total], latest[p.Total] = min(cmp.Or(earliest[p.Total], p.Time), p.Time), max(latest[p.Total], p.Time)
+			readings = append(readings, p)
 		}
+	}
+	slices.SortFunc(readings, func(a, b Point) int {
+		return cmp.Or(cmp.Compare(a.Total, b.Total), cmp.Compare(a.Time, b.Time))
+	})
+	from := func(total int64) int {
+		return sort.Search(len(readings), func(i int) bool { return readings[i].Total >= total })
 	}
 	var floor int64 // keeps the bounds in order if the readings are not
 	for _, it := range items {
 		if begin, end := it.Begin().Total, it.End().Total; it.Code == ocmf2.Valid && begin < end && it.low < it.high {
-			if at := latest[begin]; at > it.low && at < it.high {
-				it.low = at
+			if i := from(begin+1) - 1; i >= 0 && readings[i].Time > it.low && readings[i].Time < it.high {
+				it.low = readings[i].Time
 			}
-			if at := earliest[end]; at > max(it.low, floor) && at < it.high {
-				it.high = at
+			if i := from(end); i < len(readings) && readings[i].Time > max(it.low, floor) && readings[i].Time < it.high {
+				it.high = readings[i].Time
 			}
 		}
 		floor = max(floor, it.low)

@@ -197,11 +197,11 @@ func link(items []*item) (next map[*item]*item, linked map[*item]bool) {
 	return next, linked
 }
 
-func (a *item) to(b *item) Distance {
-	if a.Begin().Comparable(b.Begin()) && a.SameBegin(&b.Entry) { // b repeats the first reading of a
+func (it *item) to(b *item) Distance {
+	if it.Begin().Comparable(b.Begin()) && it.SameBegin(&b.Entry) { // b repeats the first reading
 		return Distance{}
 	}
-	return a.End().To(b.Begin())
+	return it.End().To(b.Begin())
 }
 
 // findCopies marks the valid sessions that repeat energy of an earlier one. Such a session has the same begin reading,
