@@ -171,7 +171,7 @@ func (c *charger) wrongClock() func(time.Time) string {
 	case (c.state == "S" || c.orderly && len(c.truth) > 2) && c.quirk("an unchecked clock jumps back", 2):
 		before := utc(c.truth[len(c.truth)-1].at).Sub(c.now) - 2*time.Hour
 		if c.state != "S" {
-			before = utc(c.truth[0].at).Sub(c.now)
+			before = utc(c.truth[0].at).Sub(c.now) - 2*time.Hour
 		}
 		return func(at time.Time) string { return stamp(at.Add(before-shift/20-time.Duration(n)*time.Second), "I") }
 	}
