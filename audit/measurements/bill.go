@@ -211,8 +211,8 @@ func (r *billReader) bill(ctx context.Context, o billing.Options) (*Bill, error)
 	return b, nil
 }
 
-// describeWindows fills in the ends of a bill of windows. Unless the windows cover a period with two ends, it looks for
-// evidence that the meter measured more.
+// describeWindows fills in the ends of a bill of windows. Unless the windows cover a period with two ends, it looks
+// for evidence that the meter measured more.
 func (r *billReader) describeWindows(ctx context.Context, b *Bill, covered bool) (err error) {
 	t := r.totals
 	if !covered {

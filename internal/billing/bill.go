@@ -1,5 +1,5 @@
-// Package billing computes every bill. It turns charging sessions, intervals and waveform windows into spans of energy,
-// and Close closes a period over them. Package bills and measurements.ReadBill supply verified measurements.
+// Package billing computes every bill. It turns charging sessions, intervals and waveform windows into spans of
+// energy, and Close closes a period over them. Package bills and measurements.ReadBill supply verified measurements.
 //
 // Source: docs/reference/measurements.md, "Bills", which also lists the exceptions to these invariants.
 //

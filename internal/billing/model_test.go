@@ -51,8 +51,8 @@ type history struct {
 	draws    uint64
 }
 
-// intN draws a number below n. Rapid prefers small numbers, which would make most choices alike, so they are scrambled.
-// Zero stays zero, and a failure shrinks towards it.
+// intN draws a number below n. Rapid prefers small numbers, which would make most choices alike, so they are
+// scrambled. Zero stays zero, and a failure shrinks towards it.
 func (h *history) intN(n int) int {
 	x := rapid.Uint64().Draw(h.T, "")
 	if x == 0 {

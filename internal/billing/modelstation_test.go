@@ -40,7 +40,8 @@ type charger struct {
 	state           string // of its clock, normally
 	page, fiscal    int64
 	now             time.Time
-	total, exported int64 // Wh
+	total, exported int64       // Wh
+	begins          []time.Time // of the sessions, as they happened and as wrong clocks showed them
 	records         []*charging.Record
 	undated         []int // indices of the sessions with a wrong clock
 }
@@ -128,7 +129,8 @@ func generateStation(h *history, first time.Time) {
 		case i == n-1:
 			c.now = time.Unix(0, max(c.now.UnixNano(), h.cuts[3])).Add(time.Hour)
 		case inner && h.quirk("a session ends at the end of a period", 12):
-			if at := slices.IndexFunc(h.cuts, func(cut int64) bool { return cut > c.now.Add(2*time.Hour).UnixNano() }); at >= 0 {
+			soonest := c.now.Add(2 * time.Hour).UnixNano()
+			if at := slices.IndexFunc(h.cuts, func(cut int64) bool { return cut > soonest }); at >= 0 {
 				c.now = utc(h.cuts[at]).Add(-time.Hour - time.Duration(h.intN(2))*time.Second)
 			}
 		}
@@ -161,19 +163,23 @@ func generateStation(h *history, first time.Time) {
 // wrongClock returns the clock of one session. Such a session can be billed in the right period only if the sessions
 // before and after it are in that period too.
 func (c *charger) wrongClock() func(time.Time) string {
-	n := len(c.truth) // a wrong clock that repeats the second of another begin would look like a copy
-	c.undated = append(c.undated, n)
-	switch shift := time.Duration(1+c.intN(200)) * 24 * time.Hour; {
+	c.undated = append(c.undated, len(c.truth))
+	// jump returns a clock that is off by at least the given time. An exception in the docs: the session must not
+	// coincide with the begin of another.
+	jump := func(by time.Duration) func(time.Time) string {
+		for slices.ContainsFunc(c.begins, func(at time.Time) bool { return c.now.Add(by).Sub(at).Abs() < 2*time.Hour }) {
+			by += by / 100
+		}
+		c.begins = append(c.begins, c.now.Add(by))
+		return func(at time.Time) string { return stamp(at.Add(by), "I") }
+	}
+	switch shift := time.Duration(1+c.intN(200)) * time.Hour; {
 	case c.state == "S" && c.quirk("an unchecked clock jumps ahead", 4):
-		return func(at time.Time) string {
-			return stamp(at.Add(shift+60*24*time.Hour+time.Duration(n)*time.Second), "I")
-		}
-	case (c.state == "S" || c.orderly && len(c.truth) > 2) && c.quirk("an unchecked clock jumps back", 2):
-		before := utc(c.truth[len(c.truth)-1].at).Sub(c.now) - 2*time.Hour
-		if c.state != "S" {
-			before = utc(c.truth[0].at).Sub(c.now) - 2*time.Hour
-		}
-		return func(at time.Time) string { return stamp(at.Add(before-shift/20-time.Duration(n)*time.Second), "I") }
+		return jump(24*shift + 60*24*time.Hour)
+	case c.state == "S" && c.quirk("an unchecked clock jumps back", 2):
+		return jump(c.begins[len(c.begins)-1].Sub(c.now) - shift - 2*time.Hour)
+	case c.state != "S" && c.orderly && len(c.truth) > 2 && c.quirk("an unchecked clock jumps back", 2):
+		return jump(c.begins[0].Sub(c.now) - shift - 2*time.Hour)
 	}
 	c.quirk("the clock is unset", 1)
 	return func(at time.Time) string { return stamp(time.Unix(at.Unix()%(365*86_399), 0), "U") }
@@ -187,6 +193,7 @@ func (c *charger) session(clock func(time.Time) string, shape int, faulty bool) 
 	}
 	amounts := c.deliver(c.now.Add(time.Hour).UnixNano(), export)
 	begin := c.read(clock, "B", 0)
+	c.begins = append(c.begins, c.now)
 	if shape > 0 {
 		c.sign(begin)
 	}

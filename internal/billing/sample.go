@@ -148,7 +148,8 @@ func describe(fields []approval.Field) string {
 	return strings.Join(list, ", ")
 }
 
-// read fills s from a measurement whose result code has the given name. It reuses s.amounts. The assessment may be nil.
+// read fills s from a measurement whose result code has the given name. It reuses s.amounts. The assessment may be
+// nil.
 func (l *Layout) read(m *receipt.Measurement, codeName string, a *receipt.Assessment, s *sample) (err error) {
 	h, v := &m.Sample.Header, m.Result.Values
 	captured := h.CapturedAtUnixNano

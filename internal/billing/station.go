@@ -72,7 +72,8 @@ func (m *named) addPages(l *Layout, row Row, a *receipt.Assessment) {
 	p.rows = append(p.rows, account.Row{Entry: account.EntryOf(found.Result),
 		ImportedAt: found.Sample.CapturedAtUnixNano / int64(time.Second),
 		Late:       found.Message.GetDisposition() == recordv1.Disposition_DISPOSITION_LATE})
-	p.judged = append(p.judged, judged{receipt.CaseOf(found, row.Record, row.Fields), a, found.Claim.Algorithm, row.Lives})
+	p.judged = append(p.judged,
+		judged{receipt.CaseOf(found, row.Record, row.Fields), a, found.Claim.Algorithm, row.Lives})
 }
 
 // nanos converts Unix seconds. A station's clock may show years that do not fit in an int64 of nanoseconds.

@@ -46,11 +46,11 @@ type Summary struct {
 // includes the meters that sent nothing, unless they were out of service for the whole period. The period must have
 // both ends, and no steps.
 //
-// All reads the blocks once, proven against one checkpoint, and keeps about 400 bytes for each meter. It reads from the
-// start of the period to the newest block, because an interval or a copy of it can be signed at any later time. It then
-// walks through the certified register, so a replica can hide neither a meter nor a measurement. If a statement may
-// object to a meter's values, if the meter has many gaps or any overlap, or if it is a charging station, All reads that
-// meter's receipts, as Read does. Otherwise a waveform meter gets no opening and closing readings.
+// All reads the blocks once, proven against one checkpoint, and keeps about 400 bytes for each meter. It reads from
+// the start of the period to the newest block, because an interval or a copy of it can be signed at any later time. It
+// then walks through the certified register, so a replica can hide neither a meter nor a measurement. If a statement
+// may object to a meter's values, if the meter has many gaps or any overlap, or if it is a charging station, All reads
+// that meter's receipts, as Read does. Otherwise a waveform meter gets no opening and closing readings.
 func (l Ledger) All(ctx context.Context, o billing.Options, visit func(*billing.Bill) error) (Summary, error) {
 	if o.FromUnixNano == 0 || o.UntilUnixNano <= o.FromUnixNano || o.Every != 0 {
 		return Summary{}, errors.New("the bills of all meters need a period with both ends, and have no steps")

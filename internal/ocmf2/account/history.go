@@ -335,8 +335,8 @@ func (c *reader) remark(it *item) {
 }
 
 // ends records the times before and after which the rows do not show all sessions. The pages at the ends set these
-// times, and a fiscal reading extends them if the running totals had not moved. Nothing precedes a station's first page
-// if its running totals are at zero.
+// times, and a fiscal reading extends them if the running totals had not moved. Nothing precedes a station's first
+// page if its running totals are at zero.
 func (c *reader) ends(fiscal []*item) {
 	if len(c.items) == 0 {
 		c.Findings = append(c.Findings, Finding{Kind: End, High: math.MaxInt64, Text: "the ledger has no page"})

@@ -176,13 +176,19 @@ func link(items []*item) (next map[*item]*item, linked map[*item]bool) {
 		marks.Add(it.Begin())
 		starting[it.First()], ending[it.Last()] = append(starting[it.First()], it), append(ending[it.Last()], it)
 	}
+	latest, at := map[*item]int64{}, int64(0) // the latest time of each item and of those with higher pages
+	for _, it := range slices.Backward(items) {
+		at = max(at, it.End().Time)
+		latest[it] = at
+	}
 	next, linked = map[*item]*item{}, map[*item]bool{}
 	for _, a := range items {
 		var best *item
 		for _, b := range starting[a.Last()+1] {
-			// A clock that is not synchronised is no evidence against page numbers that occur only once.
+			// A clock that is not synchronised is no evidence against page numbers that occur only once, if it
+			// recovers later. Otherwise the higher pages may precede a restart.
 			plain := len(starting[b.First()])+len(ending[a.Last()]) == 2 && !a.End().totals(b.Begin()) &&
-				min(a.End().Clock, b.Begin().Clock) < synchronised
+				min(a.End().Clock, b.Begin().Clock) < synchronised && latest[b] >= a.End().Time
 			if !linked[b] && (plain || b.SameBegin(&a.Entry) || !a.End().Apart(b.Begin(), &marks)) &&
 				(best == nil || a.to(b).Less(a.to(best))) {
 				best = b
