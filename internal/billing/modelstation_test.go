@@ -216,7 +216,7 @@ func (c *charger) session(clock func(time.Time) string, shape int, faulty bool) 
 		case faulty && c.orderly && c.fault("the copy of a session differs", 2): // the right copy arrives first
 			end.session, end.total = end.session+1, end.total+1
 			c.disputed = append(c.disputed, c.now.UnixNano())
-		case !c.orderly && c.now.In(c.zone).Day() != c.now.Add(time.Minute).In(c.zone).Day():
+		case !c.orderly && c.now.Second() != 0: // it ends just before the end of a period, or perhaps of a step
 			// An exception in the docs: pages that are missing between equal totals cannot be examined.
 		case c.quirk("the copy of a session ends later", 2):
 			end.clock = clock(c.now.Add(time.Minute))
