@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/registry"
@@ -22,6 +24,7 @@ type addressBook struct {
 	list   atomic.Pointer[[]Peer] // replaced as a whole
 	peers  *peers.Peers           // connections to the other replicas
 	log    *slog.Logger
+	newer  sync.Map // node id to the pinned key that check accepted in place of the node's registered one
 }
 
 func newAddressBook(
@@ -51,34 +54,51 @@ func (b *addressBook) set(list []Peer) error {
 func (b *addressBook) connections(list []Peer) []peers.Peer {
 	out := make([]peers.Peer, len(list))
 	for i, p := range list {
-		out[i] = peers.Peer{NodeID: p.NodeID, Address: p.Address, Check: b.check(p.NodeID)}
+		out[i] = peers.Peer{NodeID: p.NodeID, Address: p.Address, Check: b.check(p.NodeID),
+			Unconfirmed: func() bool { return b.unconfirmed(p.NodeID) }}
 	}
 	return out
 }
 
-// check returns the check for a peer's server key. The key must be the one that the ledger registers for the node. If
-// the node does not yet appear in this replica's ledger, the key pinned in the local configuration is accepted.
-// Fetched blocks carry their own proof.
+// check returns the check for a peer's server key. The key must be the one that the ledger registers for the node. A
+// replica that is behind may not have that registration yet, so the key pinned in the local configuration is accepted
+// too, unless this replica's ledger has already seen it and ended it. Fetched blocks carry their own proof.
 func (b *addressBook) check(id string) identity.Check {
 	registered := registry.Node(b.ledger.registry, id)
 	return func(spki identity.SPKI) error {
 		err := registered(spki)
 		if err == nil {
+			b.newer.Delete(id)
 			return nil
 		}
-		pinned, ok := b.peer(id)
-		if !ok || pinned.SPKI == "" {
+		pinned, _ := b.peer(id)
+		if want, failed := digest.ParseTyped(pinned.SPKI); failed != nil || identity.SPKI(want) != spki {
 			return err
 		}
 		node, failed := state.GetNode(b.ledger.store, id)
-		if failed != nil || node != nil && node.GetRegistrationIndex() < b.ledger.collector.Newest().Block.Size {
+		if failed != nil {
 			return errors.Join(err, failed)
 		}
-		if want, failed := digest.ParseTyped(pinned.SPKI); failed != nil || identity.SPKI(want) != spki {
+		if node == nil || node.GetRegistrationIndex() >= b.ledger.collector.Newest().Block.Size {
+			return nil
+		}
+		if holder, failed := state.TLSSubject(b.ledger.store, spki[:]); failed != nil || holder != "" {
 			return errors.Join(err, failed)
 		}
+		b.newer.Store(id, spki)
 		return nil
 	}
+}
+
+// unconfirmed reports whether a peer presented a pinned key that this replica's ledger has still not registered for it.
+func (b *addressBook) unconfirmed(id string) bool {
+	key, _ := b.newer.Load(id)
+	spki, ok := key.(identity.SPKI)
+	if !ok {
+		return false
+	}
+	holder, err := state.TLSSubject(b.ledger.store, spki[:])
+	return err != nil || holder != record.SubjectNode(id)
 }
 
 // peer returns the local configuration of another replica.

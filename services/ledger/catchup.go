@@ -37,7 +37,8 @@ func (s *startup) fetchTarget(
 	}
 	member := config.Replica(s.ledger.nodeID) != nil && !excluded(answers, (len(config.Message.GetReplicas())-1)/3)
 	unanswered := others.heard < others.needed && asked > maxQueryRounds
-	outdated := awaits || head == 0 || s.leftBehind || !member || s.ledger.machine.Restoring() || unanswered
+	newKeys := len(s.confirmed(answers)) < len(answers)
+	outdated := awaits || head == 0 || s.leftBehind || !member || s.ledger.machine.Restoring() || unanswered || newKeys
 	return to, outdated || to.height-head > fetchAbove
 }
 

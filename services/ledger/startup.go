@@ -51,11 +51,11 @@ func (s *startup) run(ctx context.Context) error {
 		}
 		asking, cancel := context.WithTimeout(ctx, askTimeout)
 		answers, failures := s.peers.Positions(asking, func(answers map[string]*replicav1.PositionResponse) bool {
-			others := summarise(config, s.ledger.nodeID, answers)
+			others := summarise(config, s.ledger.nodeID, s.confirmed(answers))
 			return others.heard >= others.needed
 		}, askGrace)
 		cancel()
-		others := summarise(config, s.ledger.nodeID, answers)
+		others := summarise(config, s.ledger.nodeID, s.confirmed(answers))
 		awaits, err := s.ledger.store.AwaitsDecision()
 		if err != nil {
 			return err
@@ -83,6 +83,13 @@ func (s *startup) run(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
+}
+
+// confirmed returns the answers without those of peers whose TLS key is newer than this replica's ledger.
+func (s *startup) confirmed(answers map[string]*replicav1.PositionResponse) map[string]*replicav1.PositionResponse {
+	answers = maps.Clone(answers)
+	maps.DeleteFunc(answers, func(id string, _ *replicav1.PositionResponse) bool { return s.peers.Unconfirmed(id) })
+	return answers
 }
 
 // positions summarises what the other replicas in the configuration report about themselves and this one.

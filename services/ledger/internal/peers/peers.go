@@ -6,6 +6,7 @@
 // Invariants:
 //   - A peer is identified by the TLS key that the ledger registers for its node id or, until the ledger knows the
 //     node, by the key that the configuration pins. Its address is local configuration and carries no trust.
+//   - A peer whose pinned key differs from the registered one gets no submission.
 //   - One goroutine per peer pushes cosignatures from a bounded queue. A full queue drops its oldest entry, which a
 //     newer cosignature covers.
 package peers
@@ -39,6 +40,8 @@ type Peer struct {
 	NodeID  string
 	Address string         // host:port of its gRPC server
 	Check   identity.Check // checks its server's key
+	// Unconfirmed, if not nil, reports whether Check accepted a key other than the one that the local ledger registers.
+	Unconfirmed func() bool
 }
 
 // Peers holds the connections to the other replicas. It is safe for concurrent use.
@@ -64,6 +67,7 @@ type peer struct {
 	cosign      chan *replicav1.CosignRequest
 	gone        chan struct{} // closed when the peer is removed
 	roundTrip   roundtrip.Estimate
+	unconfirmed func() bool
 }
 
 // New prepares the connections. Nothing is sent before Run or another call. traces may be nil.
@@ -98,7 +102,7 @@ func (p *Peers) Set(list []Peer) error {
 			return fmt.Errorf("peer %s: %w", each.NodeID, err)
 		}
 		next[each.NodeID] = &peer{
-			id: each.NodeID, address: each.Address, connection: connection,
+			id: each.NodeID, address: each.Address, connection: connection, unconfirmed: each.Unconfirmed,
 			client: replicav1.NewReplicaServiceClient(connection),
 			cosign: make(chan *replicav1.CosignRequest, MaxCosignatures), gone: make(chan struct{}),
 		}
@@ -164,6 +168,13 @@ func (p *Peers) Run(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// Unconfirmed reports whether a peer is known only by a pinned key that differs from its registered one. Such a peer
+// may supply blocks, which prove themselves, but its word does not count.
+func (p *Peers) Unconfirmed(id string) bool {
+	to := p.all()[id]
+	return to != nil && to.unconfirmed != nil && to.unconfirmed()
+}
+
 // Forward sends a submission to the leader.
 func (p *Peers) Forward(ctx context.Context, leader string,
 	submit *ledgerv1.SubmitRequest) (*ledgerv1.SubmitResponse, error) {
@@ -171,6 +182,9 @@ func (p *Peers) Forward(ctx context.Context, leader string,
 	if !ok {
 		return nil, reason.New(reason.NotLeader, "the configuration of this replica has no address for the leader, %q",
 			leader)
+	}
+	if p.Unconfirmed(leader) {
+		return nil, reason.New(reason.NotLeader, "this replica's ledger does not have the TLS key of the leader, %q", leader)
 	}
 	response, err := to.client.Forward(ctx, &replicav1.ForwardRequest{Submit: submit})
 	return response.GetSubmit(), err
