@@ -15,14 +15,17 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/certify"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fsm"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/genesis"
+	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/engine"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/owner"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
@@ -41,12 +44,12 @@ func Init(c replica.Config, log *slog.Logger) error { return InitAt(c, time.Now,
 
 // InitAt is like Init but uses the given clock instead of the machine's.
 func InitAt(c replica.Config, clock func() time.Time, log *slog.Logger) error {
-	return begin(c, true, clock, log)
+	return begin(c, func(*recordv1.Replica) bool { return true }, clock, log)
 }
 
-// begin creates a replica's directory from the genesis file. If founder is set and the genesis configuration names
-// the replica, begin also cosigns the genesis block and records the first members.
-func begin(c replica.Config, founder bool, clock func() time.Time, log *slog.Logger) error {
+// begin creates a replica's directory from the genesis file. If the genesis configuration names the replica,
+// and founder is not nil and accepts that entry, begin also cosigns the genesis block and records the first members.
+func begin(c replica.Config, founder func(*recordv1.Replica) bool, clock func() time.Time, log *slog.Logger) error {
 	if err := c.Validate(); err != nil {
 		return err
 	}
@@ -68,15 +71,32 @@ func begin(c replica.Config, founder bool, clock func() time.Time, log *slog.Log
 	if err := owner.Claim(&c, network); err != nil {
 		return err
 	}
-	store, err := storage.Open(c.StoreDir(), storage.Options{Holder: c.NodeID})
+	making := filepath.Join(c.DataDir, "store.new")
+	if _, err := os.Stat(making); err == nil { // an interrupted attempt made the ordering log too, and nothing has run
+		if err := os.RemoveAll(c.RaftDir()); err != nil {
+			return err
+		}
+	} else if used, _ := os.ReadDir(c.RaftDir()); len(used) > 0 {
+		return fmt.Errorf("%s: %w; move %s elsewhere and keep it", c.RaftDir(), ordering.ErrNotEmpty, c.DataDir)
+	}
+	if err := os.RemoveAll(making); err != nil {
+		return err
+	}
+	store, err := storage.Open(making, storage.Options{Holder: c.NodeID})
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if err := store.Close(); err != nil {
-			log.Error("closing the new store", "error", err)
-		}
-	}()
+	if err := errors.Join(storeGenesis(&c, store, block, founder, clock, log), store.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(making, c.StoreDir()); err != nil {
+		return err
+	}
+	return durable.SyncDir(c.DataDir)
+}
+
+func storeGenesis(c *replica.Config, store *storage.Store, block storage.Block, founder func(*recordv1.Replica) bool,
+	clock func() time.Time, log *slog.Logger) error {
 	pending := store.Pending()
 	if err := pending.Add(block); err != nil {
 		return err
@@ -85,8 +105,8 @@ func begin(c replica.Config, founder bool, clock func() time.Time, log *slog.Log
 	if err != nil {
 		return err
 	}
-	if founder && config.Replica(c.NodeID) != nil {
-		signer, err := certify.OpenSigner(&c, config.Origin(), clock, storage.Lock{})
+	if entry := config.Replica(c.NodeID); entry != nil && founder != nil && founder(entry) {
+		signer, err := certify.OpenSigner(c, config.Origin(), clock, storage.Lock{})
 		if err != nil {
 			return err
 		}

@@ -1,11 +1,15 @@
 package datadir
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/genesis"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/joining"
 	"github.com/lacre-metrology/lacre/services/ledger/replica"
@@ -38,7 +42,13 @@ func Join(c replica.Config, network digest.Digest, log *slog.Logger) error {
 	if got != network {
 		return &OtherNetworkError{c.Genesis, got, network}
 	}
-	if err := Init(c, log); errors.Is(err, ErrInitialised) {
+	cosigner, err := identity.ReadKey(c.CosignerKey)
+	if err != nil {
+		return err
+	}
+	// After a recovery, a founder no longer has the key that may cosign the genesis block.
+	founder := func(r *recordv1.Replica) bool { return bytes.Equal(r.GetCosignerKey(), tagged(cosigner)) }
+	if err := begin(c, founder, time.Now, log); errors.Is(err, ErrInitialised) {
 		return fmt.Errorf("%w; start the replica to resume from the blocks already fetched", err)
 	} else if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -34,6 +35,26 @@ func nextKey(path string) string { return strings.TrimSuffix(path, ".pem") + ".n
 
 // asideSuffix marks the files that a recovery replaced. They are evidence and are never removed.
 const asideSuffix = ".before-recovery"
+
+// numberEarlierFiles renames the files that an earlier recovery replaced, by appending a number. A file with the plain
+// suffix then always shows a completed step of the present recovery.
+func numberEarlierFiles(c *replica.Config) error {
+	for _, path := range append(replacedData(c), c.CosignerKey, c.LogKey) {
+		for n := 1; exists(path + asideSuffix); n++ {
+			if numbered := fmt.Sprintf("%s%s.%d", path, asideSuffix, n); !exists(numbered) {
+				if err := errors.Join(os.Rename(path+asideSuffix, numbered), durable.SyncDir(filepath.Dir(path))); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}
 
 // LockOf returns a stopped replica's lock statement for a recovery (rule C8). The statement describes the replica's
 // state and its new keys, and is signed with its cosigner key. LockOf creates the new keys beside the current ones,
@@ -175,6 +196,9 @@ func RecoverAt(
 	if config.Digest != signed.Digest() {
 		block, err := recoveryBlock(&c, store, head, leaf, message, clock)
 		if err != nil {
+			return r, err
+		}
+		if err := numberEarlierFiles(&c); err != nil {
 			return r, err
 		}
 		if err := store.Commit(storage.Batch{Blocks: []storage.Block{*block}, AppliedIndex: index}); err != nil {

@@ -34,14 +34,14 @@ func Rejoin(c replica.Config, signed *envelope.Envelope, log *slog.Logger) error
 	if err != nil {
 		return err
 	}
-	aside := c.StoreDir() + asideSuffix
-	if _, err := os.Stat(aside); errors.Is(err, fs.ErrNotExist) {
+	if !resumesRejoin(&c) {
 		if err := checkRejoin(&c, signed, message); err != nil {
 			return err
 		}
-		// Rename the store last: while it is in place, a rerun repeats all of this.
-		paths := append(joining.Dir{Config: &c}.Paths(), c.RaftDir(), fsm.RestoringFile(c.DataDir), c.StoreDir())
-		for _, path := range paths {
+		if err := numberEarlierFiles(&c); err != nil {
+			return err
+		}
+		for _, path := range replacedData(&c) {
 			if err := os.Rename(path, path+asideSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return err
 			}
@@ -49,8 +49,6 @@ func Rejoin(c replica.Config, signed *envelope.Envelope, log *slog.Logger) error
 		if err := durable.SyncDir(filepath.Clean(c.DataDir)); err != nil {
 			return err
 		}
-	} else if err != nil {
-		return err
 	}
 	if err := certify.ForgetSeen(c.DataDir); err != nil {
 		return err
@@ -61,10 +59,29 @@ func Rejoin(c replica.Config, signed *envelope.Envelope, log *slog.Logger) error
 	return errors.Join(replaceKey(c.CosignerKey), replaceKey(c.LogKey))
 }
 
+// replacedData returns the paths that Rejoin renames. The store is last: while it is in place, a rerun starts over.
+func replacedData(c *replica.Config) []string {
+	return append(joining.Dir{Config: c}.Paths(), c.RaftDir(), fsm.RestoringFile(c.DataDir), c.StoreDir())
+}
+
+// resumesRejoin reports whether Rejoin has renamed the store, and the replica has fetched no block since.
+func resumesRejoin(c *replica.Config) bool {
+	if renamed := exists(c.StoreDir() + asideSuffix); !renamed || !exists(c.StoreDir()) {
+		return renamed
+	}
+	store, err := storage.Open(c.StoreDir(), storage.Options{Holder: c.NodeID})
+	if err != nil {
+		return false // checkRejoin reports it
+	}
+	defer store.Close() //nolint:errcheck // nothing is written.
+	head, _ := store.Head()
+	return head.Height == 0
+}
+
 // reinitialise initialises the directory of a joining replica. It also handles an earlier attempt that was interrupted
 // before it stored a block.
 func reinitialise(c *replica.Config, log *slog.Logger) error {
-	err := begin(*c, false, time.Now, log)
+	err := begin(*c, nil, time.Now, log)
 	if !errors.Is(err, ErrInitialised) {
 		return err
 	}
@@ -79,7 +96,7 @@ func reinitialise(c *replica.Config, log *slog.Logger) error {
 	if err := os.RemoveAll(c.StoreDir()); err != nil {
 		return err
 	}
-	return begin(*c, false, time.Now, log)
+	return begin(*c, nil, time.Now, log)
 }
 
 // checkRejoin checks the preconditions of Rejoin.

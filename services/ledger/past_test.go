@@ -1,0 +1,145 @@
+package ledger
+
+// These tests run a procedure on a network that has been through others. testbed/robustness/histories generates such
+// sequences with the real commands.
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/state/statetest"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/services/ledger/datadir"
+	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
+)
+
+// pin sets the key that a replica's configuration has for a peer, and returns the new list of peers.
+func (c *cluster) pin(at, peer, key string) []Peer {
+	peers := slices.Clone(c.nodes[at].config.Peers)
+	i := slices.IndexFunc(peers, func(p Peer) bool { return p.NodeID == peer })
+	peers[i].SPKI = digest.Digest(c.identity(key).SPKI()).String()
+	c.nodes[at].config.Peers = peers
+	return peers
+}
+
+// N1: the genesis file has the old TLS keys of two replicas, so the pinned keys must lead a third to the ledger.
+func TestN1_AReplicaJoinsAfterItsPeersHaveNewTLSKeys(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c, m := running(t)
+		via, lost := four[2], four[3]
+		for _, r := range c.mirror.Replicas[:2] {
+			c.rekey(via, r.Node)
+			c.halt(r.ID)
+			c.nodes[r.ID].config.TLSKey = c.key(t.TempDir(), r.ID, "tls", tlsKey(r.ID+" anew"))
+			c.start(r.ID)
+			c.measure(via, m, 1)
+			c.same(four...)
+			c.pin(lost, r.ID, r.ID+" anew")
+		}
+		c.halt(lost)
+		n := c.nodes[lost]
+		c.must(os.RemoveAll(n.config.DataDir))
+		c.must(datadir.InitAt(n.config, n.clock, n.log))
+		c.start(lost)
+		c.same(lost)
+		c.until("the replica has heard enough peers to sign", func() bool { return n.service.ledger.store.Quiet() > 0 })
+	})
+}
+
+// N1: a pinned key never brings back a key that the ledger has replaced, and an unregistered one gets no submission.
+func TestN1_APinnedKeyDoesNotOverruleTheLedger(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c, _ := running(t)
+		at, peer := four[0], c.mirror.Replicas[3]
+		c.rekey(at, peer.Node)
+		c.same(at)
+		c.halt(peer.ID)
+		book := c.nodes[at].service.orderer.members.addresses
+		check := func(pinned, presented string) error {
+			c.must(book.set(c.pin(at, peer.ID, pinned)))
+			return book.check(peer.ID)(c.identity(presented).SPKI())
+		}
+		for _, refused := range [][2]string{{peer.ID, peer.ID}, {four[1], four[1]}, {"unknown", "another"}} {
+			if check(refused[0], refused[1]) == nil {
+				t.Errorf("the key of %q is accepted while that of %q is pinned", refused[1], refused[0])
+			}
+		}
+		if err := check("unknown", "unknown"); err != nil || !book.peers.Unconfirmed(peer.ID) {
+			t.Errorf("a pinned key that the ledger lacks: %v, want it accepted as unconfirmed", err)
+		}
+		if _, err := book.peers.Forward(c.context(), peer.ID, &ledgerv1.SubmitRequest{}); reason.Of(err) != reason.NotLeader {
+			t.Errorf("a submission to an unconfirmed peer: %v, want NOT_LEADER", err)
+		}
+		if err := check("unknown", peer.ID+" anew"); err != nil || book.peers.Unconfirmed(peer.ID) {
+			t.Errorf("the registered key: %v, want it accepted as confirmed", err)
+		}
+	})
+}
+
+// C8: the files that one recovery kept are not taken for completed steps of the next, and are still kept.
+func TestC8_ALedgerIsRecoveredTwice(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c, m := running(t)
+		survivors, all := four[:3], four
+		for range 2 {
+			behind := survivors[2]
+			c.measure(c.leader(all...), m, 1)
+			c.same(all...)
+			c.halt(all...)
+			older, n := filepath.Join(t.TempDir(), "data"), c.nodes[behind]
+			c.must(os.CopyFS(older, os.DirFS(n.config.DataDir)))
+			c.start(all...)
+			c.measure(c.leader(all...), m, 1)
+			c.same(all...)
+			c.halt(all...)
+			c.must(os.RemoveAll(n.config.DataDir))
+			c.must(os.Rename(older, n.config.DataDir))
+
+			signed := c.recovery(survivors...)
+			for _, id := range survivors[:2] {
+				_, err := datadir.RecoverAt(c.nodes[id].config, signed, c.nodes[id].clock, n.log)
+				c.must(err)
+			}
+			c.must(datadir.Rejoin(n.config, signed, n.log))
+			c.recovered(survivors...)
+			all = survivors
+			c.start(all...)
+			c.sync(c.leader(all...))
+		}
+		c.measure(c.leader(all...), m, 1)
+		c.same(all...)
+		first, last := c.nodes[survivors[0]].config, c.nodes[survivors[2]].config
+		for _, path := range []string{first.RaftDir(), first.CosignerKey, last.StoreDir()} {
+			if kept, err := filepath.Glob(path + ".before-recovery*"); len(kept) != 2 {
+				t.Errorf("%s was kept as %v (%v), want once for each recovery", path, kept, err)
+			}
+		}
+
+		// A founder that loses its disk joins with the key of the last recovery.
+		c.halt(last.NodeID)
+		network, err := datadir.NetworkOf(c.genesis)
+		c.must(errors.Join(err, os.RemoveAll(last.DataDir), datadir.Join(last, network, logger())))
+		c.start(last.NodeID)
+		c.same(last.NodeID)
+	})
+}
+
+func TestAnInterruptedInitIsRepeated(t *testing.T) {
+	n := newCluster(t, statetest.Options{}).nodes[four[0]]
+	unfinished := filepath.Join(n.config.DataDir, "store.new")
+	n.cluster.must(os.Rename(n.config.StoreDir(), unfinished))
+	n.cluster.must(datadir.InitAt(n.config, n.clock, n.log))
+
+	// An ordering log without a store may hold votes, so no number of attempts removes it.
+	n.cluster.must(os.RemoveAll(n.config.StoreDir()))
+	for range 2 {
+		if err := datadir.InitAt(n.config, n.clock, n.log); !errors.Is(err, ordering.ErrNotEmpty) {
+			t.Errorf("init beside an ordering log: %v, want it refused", err)
+		}
+	}
+}
