@@ -1,6 +1,7 @@
 package drafting
 
 import (
+	"bytes"
 	"context"
 	"crypto"
 	"errors"
@@ -15,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/batch"
+	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/signedfile"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -151,7 +153,7 @@ func (d *Desk) examine(ctx context.Context, basis *signers.Basis, e *envelope.En
 		if err != nil {
 			return err
 		}
-		for _, line := range fate {
+		for _, line := range append(differences(basis.Config, m), fate...) {
 			d.User.Note(line)
 		}
 	}
@@ -171,6 +173,16 @@ func (d *Desk) examine(ctx context.Context, basis *signers.Basis, e *envelope.En
 		return d.warnOfUnmeasured(basis, e.Payload)
 	}
 	return nil
+}
+
+// differences describes how a configuration differs from the newest one that the signer knows.
+func differences(known *state.Config, m *recordv1.NetworkConfig) []string {
+	lines := []string{fmt.Sprintf("changes from configuration %d (- removed, + added):",
+		known.Message.GetHeader().GetSequence())}
+	if !bytes.Equal(m.GetHeader().GetPredecessor(), known.Digest[:]) {
+		lines = append(lines, "warning: the draft does not follow that configuration, so the list includes other changes")
+	}
+	return append(lines, change.Difference(known.Message, m)...)
 }
 
 // ConfigurationOf decodes a statement that is a network configuration. It returns nil for any other kind.

@@ -4,6 +4,7 @@ import (
 	"crypto"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
 // Offline provides access to an organisation's offline keys, which no node needs.
@@ -25,7 +27,7 @@ type Offline struct {
 
 // AddNode creates the keys and certificates of a new node of the organisation in dir. It also writes a
 // member file with only this node, signed by the root key and by each of the node's keys. Other
-// organisations use that file to add the node.
+// organisations use that file to add the node. If dir already has the same node from an earlier call, AddNode returns it.
 func (o Offline) AddNode(dir string, n PlannedNode, now time.Time) (m *Member, path string, err error) {
 	mine, _, err := own(dir)
 	if err != nil {
@@ -47,6 +49,9 @@ func (o Offline) AddNode(dir string, n PlannedNode, now time.Time) (m *Member, p
 		return nil, "", err
 	}
 	path = addedPath(dir, n.ID)
+	if m, _, err := ReadMember(path); err == nil && m.Nodes[0].planned() == n {
+		return m, path, nil
+	}
 	if names, err := listDir(NodeDir(dir, n.ID)); err != nil || len(names) > 0 {
 		return nil, "", errors.Join(err, fmt.Errorf("%w: %s contains %s",
 			ErrStanding, NodeDir(dir, n.ID), strings.Join(names,
@@ -57,17 +62,38 @@ func (o Offline) AddNode(dir string, n PlannedNode, now time.Time) (m *Member, p
 		return nil, "", err
 	}
 	k := &keymaker{signers: []crypto.Signer{o.Root}}
-	node, certificates, err := k.node(dir, authorities, n, now)
+	// The node's directory appears in one step. The keys that an interrupted call left here were never shared.
+	making := filepath.Join(dir, ".new-"+n.ID)
+	if err := os.RemoveAll(making); err != nil {
+		return nil, "", err
+	}
+	defer os.RemoveAll(making) //nolint:errcheck // the next call removes what is left.
+	node, certificates, err := k.node(making, authorities, n, now)
 	if err != nil {
 		return nil, "", err
 	}
 	m = &Member{Organisation: mine.Organisation, RootKey: root, EvidenceKey: mine.EvidenceKey,
-		CACertificate: mine.CACertificate, Nodes: []MemberNode{node}}
+		CACertificate: authorities.first.DER(), Nodes: []MemberNode{node}}
 	text, err := k.sign(m)
 	if err != nil {
 		return nil, "", err
 	}
-	return m, path, create(append(certificates, file{path, text, 0o644})...)
+	if err := create(append(certificates, file{addedPath(making, n.ID), text, 0o644})...); err != nil {
+		return nil, "", err
+	}
+	nodes := NodeDir(dir, "")
+	if err := os.MkdirAll(nodes, 0o700); err != nil {
+		return nil, "", err
+	}
+	_ = os.Remove(NodeDir(dir, n.ID)) // it is empty or missing
+	if err := os.Rename(NodeDir(making, n.ID), NodeDir(dir, n.ID)); err != nil {
+		return nil, "", err
+	}
+	return m, path, durable.SyncDir(nodes)
+}
+
+func (n MemberNode) planned() PlannedNode {
+	return PlannedNode{ID: n.ID, Role: recordv1.Role(n.Role), Address: n.Address, RaftAddress: n.RaftAddress}
 }
 
 // addedPath returns the path of the member file that AddNode writes.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -30,7 +31,7 @@ const p256Suffix = "-p256"
 
 // authorities certify the TLS keys of an organisation's nodes.
 type authorities struct {
-	first *identity.Authority // the authority in the member file
+	first *identity.Authority // the authority of ca/ORGANISATION.crt
 	p256  *identity.Authority // the same as first, or a second authority; nil if there is none yet
 	trust string              // certificate file of the P-256 authority
 
@@ -50,6 +51,34 @@ func newAuthority(dir, organisation, suffix, passphrase string, now time.Time) (
 	return a, create(file{caPath(dir, organisation+suffix), a.PEM(), 0o644})
 }
 
+// ReplaceAuthority gives the organisation in dir a new CA, whose key is encrypted with the passphrase. It returns the
+// ids of the nodes in dir, which need new certificates from [Offline.IssueCertificates].
+func ReplaceAuthority(dir, passphrase string, now time.Time) (nodes []string, err error) {
+	m, _, err := own(dir)
+	if err != nil {
+		return nil, err
+	}
+	making := filepath.Join(dir, ".new-ca")
+	if err := os.RemoveAll(making); err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(making) //nolint:errcheck // the next call removes what is left.
+	if _, err := newAuthority(making, m.Organisation, "", passphrase, now); err != nil {
+		return nil, err
+	}
+	for _, path := range []func(dir, organisation string) string{caKeyPath, caPath} {
+		_ = os.Remove(path(dir, m.Organisation+p256Suffix)) // the new CA certifies both kinds of key
+		if err := os.Rename(path(making, m.Organisation), path(dir, m.Organisation)); err != nil {
+			return nil, err
+		}
+	}
+	keys, err := fs.Glob(os.DirFS(NodeDir(dir, "")), "*/"+tlsFiles.Key)
+	for _, key := range keys {
+		nodes = append(nodes, filepath.Dir(key))
+	}
+	return nodes, errors.Join(err, durable.SyncDir(filepath.Join(dir, caDir)))
+}
+
 // authorities loads the authorities of the organisation in dir.
 func (o Offline) authorities(dir string, m *Member) (a authorities, err error) {
 	load := func(name string, der []byte) (*identity.Authority, bool, error) {
@@ -62,14 +91,21 @@ func (o Offline) authorities(dir string, m *Member) (a authorities, err error) {
 			return secret, err
 		})
 		if err != nil {
-			return nil, false, fmt.Errorf("the organisation's CA (the CA key is kept with the root key): %w", err)
+			return nil, false, fmt.Errorf("the organisation's CA (the CA key is kept with the root key; if it is lost, see "+
+				"docs/operate/keys.md#replace-a-ca-key): %w", err)
 		}
 		_, p256 := key.(*ecdsa.PrivateKey)
 		authority, err := identity.LoadAuthority(der, key)
 		return authority, p256, err
 	}
 	a.trust = caPath(dir, m.Organisation)
-	first, p256, err := load(m.Organisation, m.CACertificate)
+	current, err := identity.ReadCertificate(a.trust) // the CA may have been replaced since the member file was written
+	if errors.Is(err, fs.ErrNotExist) {
+		current = m.CACertificate
+	} else if err != nil {
+		return a, err
+	}
+	first, p256, err := load(m.Organisation, current)
 	if err != nil {
 		return a, err
 	}

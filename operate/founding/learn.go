@@ -20,8 +20,8 @@ import (
 // given permanently lost nodes, writes the node's configuration, and updates the configurations of the other nodes in
 // dir as LearnNews does. A replica's ledger is initialised separately, by "lacre ledger join".
 //
-// If Equip returns a path with an error, the node's configuration is written but the address book is not. LearnNews
-// with the node's member file completes the work.
+// Equip keeps a configuration that an earlier call wrote. If it returns a path with an error, the node's
+// configuration is written but the address book is not. LearnNews with the node's member file completes the work.
 //
 // If dir has not joined a network yet, as on a new machine, Equip copies the public files from networkDir.
 // That directory must come from "lacre network assemble" and match networkID.
@@ -58,7 +58,7 @@ func Equip(dir, networkDir, networkID string, m *Member, replaces []string) (con
 	if err != nil {
 		return "", err
 	}
-	if err := createSame(file{ConfigPath(dir, n.ID), text, 0o600}); err != nil {
+	if err := create(file{ConfigPath(dir, n.ID), text, 0o600}); err != nil && !errors.Is(err, fs.ErrExist) {
 		return "", err
 	}
 	if _, err := b.rewrite(dir, before, nil); err != nil {
@@ -126,7 +126,10 @@ func LearnNews(dir string, news News) (*Lesson, error) {
 	if err != nil {
 		return nil, err
 	}
-	gone := slices.Clone(news.Gone)
+	nodes = slices.DeleteFunc(nodes, func(n Node) bool { return slices.Contains(news.Gone, n.ID) })
+	gone := slices.DeleteFunc(slices.Clone(news.Gone), func(id string) bool { // an earlier call may have removed it
+		return !among(id, b.Nodes) && slices.ContainsFunc(news.Ledger, func(r Registered) bool { return r.ID == id })
+	})
 	for _, r := range news.Ledger {
 		if _, err := b.Node(r.ID); err == nil && r.Ended {
 			gone = append(gone, r.ID)
@@ -135,7 +138,9 @@ func LearnNews(dir string, news News) (*Lesson, error) {
 	if err := b.learn(nodes, gone); err != nil {
 		return nil, err
 	}
-	if err := l.place(dir, news.Ledger); err != nil {
+	if err := l.place(dir, slices.DeleteFunc(slices.Clone(news.Ledger), func(r Registered) bool {
+		return slices.Contains(news.Gone, r.ID)
+	})); err != nil {
 		return nil, err
 	}
 	for _, n := range before {
@@ -173,7 +178,8 @@ func (l *Lesson) told(news News) (nodes []Node, err error) {
 				r := news.Ledger[at]
 				nodes = append(nodes, Node{ID: r.ID, Organisation: r.Organisation, Role: r.Role, Address: n.Address,
 					RaftAddress: n.RaftAddress, SPKI: r.SPKI}) // only addresses come from the book
-			case known.Address != n.Address:
+			case known.Address != n.Address &&
+				!slices.ContainsFunc(news.Moved, func(m PlannedNode) bool { return m.ID == n.ID }):
 				l.Disputed = append(l.Disputed, n)
 			}
 		}

@@ -241,7 +241,7 @@ func (b *Book) replicas(list []follower.Endpoint, before, wanted []Node) []follo
 	}
 	for _, n := range b.ByRole(recordv1.Role_ROLE_REPLICA) {
 		listed := slices.ContainsFunc(list, func(e follower.Endpoint) bool { return e.SPKI == n.SPKI })
-		if among(n.ID, come) || !listed && among(n.ID, wanted) {
+		if !listed && among(n.ID, come, wanted) {
 			list = append(list, follower.Endpoint{Address: n.Address, SPKI: n.SPKI})
 		}
 	}

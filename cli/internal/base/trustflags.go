@@ -165,3 +165,10 @@ func exists(trustPath, name string) bool {
 	_, err := os.Stat(filepath.Join(filepath.Dir(trustPath), name))
 	return err == nil
 }
+
+// Through returns a copy of t that asks only the node with the given address and TLS key.
+func (t *Target) Through(address, spki string) *Target {
+	one := *t
+	one.Server, one.spki = address, spki
+	return &one
+}

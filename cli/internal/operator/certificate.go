@@ -2,6 +2,7 @@ package operator
 
 import (
 	"fmt"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,14 +20,52 @@ func NewCertificate(a *base.App) *cobra.Command {
 		Long: `Nodes identify each other by the TLS keys registered on the ledger, and ignore
 certificates and their dates. Certificates are only for other TLS clients, such
 as browsers.`,
-	}, newCertificateIssue(a))
+	}, newCertificateIssue(a), newCertificateNewCA(a))
+}
+
+func newCertificateNewCA(a *base.App) *cobra.Command {
+	var passphraseFile string
+	c := &cobra.Command{
+		Use:   "new-ca DIR",
+		Short: "Replace an organisation's CA, after its key was lost or copied",
+		Long: `Generates a new encrypted CA key, replaces the organisation's files in DIR/ca, and
+issues certificates that do not expire for every node in DIR. Running nodes use them
+within ten seconds. The ledger does not change, and neither nodes nor meters notice.
+Give the new DIR/ca/ORGANISATION.crt to the clients that trusted the old one, and move
+the key off the machine with "lacre key backup".`,
+		Example: `  lacre certificate new-ca /var/lib/lacre`,
+		Args:    base.Exactly(1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			secret, err := a.NewPassphrase("the new CA key", passphraseFile)
+			if err != nil {
+				return err
+			}
+			nodes, err := founding.ReplaceAuthority(args[0], secret, time.Now())
+			if err != nil {
+				return err
+			}
+			keys := founding.Offline{Passphrase: func(string) (string, error) { return secret, nil }}
+			for _, id := range nodes {
+				issued, err := keys.IssueCertificates(args[0], id, time.Now().Add(-time.Hour), time.Time{}, false)
+				if err != nil {
+					return err
+				}
+				a.Say("wrote %s", issued.Certificate)
+			}
+			a.Say("the CA is replaced: give its certificate in %s to other TLS clients, and run \"lacre key backup\"",
+				filepath.Join(args[0], "ca"))
+			return nil
+		},
+	}
+	base.PassphraseVar(c.Flags(), &passphraseFile)
+	return c
 }
 
 func newCertificateIssue(a *base.App) *cobra.Command {
 	var days int
 	var until time.Time
 	var p256 bool
-	var passphraseFile string
+	var passphraseFile, medium string
 	c := a.Reading(&cobra.Command{
 		Use:   "issue DIR NODE",
 		Short: "Issue new certificates for a node's TLS keys",
@@ -60,7 +99,7 @@ Mbed TLS, which cannot verify the Ed25519 key registered on the ledger.`,
 			if from = from.Add(-time.Hour); !end.IsZero() && end.Before(from) {
 				from = end.Add(-time.Hour)
 			}
-			keys := founding.Offline{Passphrase: a.Passphrases(passphraseFile)}
+			keys := founding.Offline{Passphrase: a.Passphrases(passphraseFile), Medium: medium}
 			issued, err := keys.IssueCertificates(args[0], args[1], from, end, p256)
 			if err != nil {
 				return err
@@ -93,6 +132,7 @@ Mbed TLS, which cannot verify the Ed25519 key registered on the ledger.`,
 	})
 	c.Flags().IntVar(&days, "days", 0, "number of days until it expires")
 	base.PassphraseVar(c.Flags(), &passphraseFile)
+	c.Flags().StringVar(&medium, "medium", "", "medium that \"lacre key backup\" wrote, with the CA's key")
 	base.TimeVar(c.Flags(), &until, "until", "time at which it expires")
 	c.Flags().BoolVar(&p256, "p256", false, "make a P-256 key first, if the node has none")
 	return c

@@ -3,6 +3,9 @@ package operator
 import (
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -57,6 +60,7 @@ systems. You can sign with a copy directly: --key /media/a/keys/institute.pem.`,
 						"the disk", k.Key, args[0])
 				}
 			}
+			warnOfMissingKeys(a, media)
 			return errors.Join(a.Print(list, b.String()), err)
 		},
 	})
@@ -64,4 +68,22 @@ systems. You can sign with a copy directly: --key /media/a/keys/institute.pem.`,
 	base.PassphraseVar(c.Flags(), &passphraseFile)
 	c.Flags().BoolVar(&remove, "remove", false, "delete the keys from DIR once they are on two media")
 	return c
+}
+
+// warnOfMissingKeys warns of each medium that is not enough to set up a new machine.
+func warnOfMissingKeys(a *base.App, media []string) {
+	for _, medium := range media {
+		members, _ := fs.Glob(os.DirFS(medium), "*.member")
+		for _, member := range members {
+			for _, key := range []struct{ dir, lacks string }{
+				{"keys", "root key, so it cannot sign; unless that key is in a token,"},
+				{"ca", "CA key, which \"lacre node new\" needs; replace the CA with \"lacre certificate new-ca\", or"},
+			} {
+				name := filepath.Join(key.dir, strings.TrimSuffix(member, ".member")+".pem")
+				if _, err := os.Stat(filepath.Join(medium, name)); err != nil {
+					a.Say("warning: %s has no %s copy %s to it from an earlier medium", medium, key.lacks, name)
+				}
+			}
+		}
+	}
 }

@@ -10,12 +10,15 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
@@ -43,6 +46,10 @@ prove that it has the registered key. --without removes a node permanently, and
 connection, because the keys in it are not trusted. If two nodes have the same
 address, the command checks the ledger to see which has ended.
 
+A directory that is too old to reach any replica needs a current network.json as
+FILE. The command then asks the replicas in that file, and adopts the address of
+each node that answers only there.
+
 The addresses are written to network.json and to the configuration of every node
 in the directory ("peers" for a replica, "replicas" and "endorsers" for the
 others). If a configuration lacks another node of this directory, give that
@@ -66,46 +73,82 @@ without interruption.`,
 }
 
 func runLearn(ctx context.Context, a *base.App, l *learning, files []string) error {
-	dir := l.from.Dir
-	if dir == "" {
+	if l.from.Dir == "" {
 		return base.Usage("give --network DIR, the directory to bring up to date")
 	}
-	news, err := l.news(dir, files)
+	told, err := l.learn(ctx, a, files)
 	if err != nil {
 		return err
+	}
+	return printLesson(a, told)
+}
+
+// learn updates the directory from the files, the flags and, where these need it, the ledger.
+func (l *learning) learn(ctx context.Context, a *base.App, files []string) (*founding.Lesson, error) {
+	dir := l.from.Dir
+	news, err := l.news(dir, files)
+	if err != nil {
+		return nil, err
 	}
 	var remade *founding.Lesson
 	if _, err := founding.ReadBook(dir); errors.Is(err, fs.ErrNotExist) {
 		if remade, err = founding.LearnNews(dir, founding.News{}); err != nil {
-			return err
+			return nil, err
 		}
 		a.Say("%s was regenerated", filepath.Join(dir, founding.BookFile))
 	}
 	alone := len(files)+len(l.gone)+len(l.keys)+len(l.moved) == 0
 	if remade != nil || len(news.Books) > 0 || alone {
-		news.Ledger, err = l.askLedger(ctx)
+		news.Ledger, err = l.askLedger(ctx, news.Books...)
 		if err != nil && alone && remade == nil {
-			return err
+			return nil, err
 		}
 		if err != nil && len(news.Books) > 0 {
-			return fmt.Errorf("an address book must be checked against the keys on the ledger: %w; to work offline, give "+
-				"member files instead", err)
+			return nil, fmt.Errorf("an address book must be checked against the keys on the ledger: %w; to work offline, "+
+				"give member files instead", err)
 		}
 		if err != nil {
 			a.Say("not compared with the ledger: %v", err)
 		}
+		news.Moved = append(l.movedIn(ctx, news), news.Moved...)
 	}
 	told, err := founding.LearnNews(dir, news)
 	var taken interface{ SameAddress() }
-	if errors.As(err, &taken) && news.Ledger == nil { // the ledger can show that one of the two nodes has ended
+	// The ledger can show that one of two nodes has ended, or that a node to be removed is not a typing error.
+	if (errors.As(err, &taken) || err != nil && len(l.gone) > 0) && news.Ledger == nil {
 		if news.Ledger, _ = l.askLedger(ctx); news.Ledger != nil {
 			told, err = founding.LearnNews(dir, news)
 		}
 	}
+	return told, err
+}
+
+// movedIn returns the nodes that prove their registered key at another address book's address, and not at this one's.
+func (l *learning) movedIn(ctx context.Context, news founding.News) (moved []founding.PlannedNode) {
+	own, err := founding.ReadBook(l.from.Dir)
 	if err != nil {
-		return err
+		return nil // LearnNews reports it
 	}
-	return printLesson(a, told)
+	for _, other := range news.Books {
+		for _, r := range news.Ledger {
+			here, unknown := own.Node(r.ID)
+			there, missing := other.Node(r.ID)
+			if unknown == nil && missing == nil && !r.Ended && here.Address != there.Address &&
+				l.answers(ctx, there.Address, r.SPKI) && !l.answers(ctx, here.Address, r.SPKI) {
+				moved = append(moved, founding.PlannedNode{ID: r.ID, Address: there.Address, RaftAddress: there.RaftAddress})
+			}
+		}
+	}
+	return moved
+}
+
+func (l *learning) answers(ctx context.Context, address, spki string) bool {
+	key, err := digest.Parse(spki)
+	return err == nil && nil == l.from.CallAt(ctx, address, identity.SPKI(key), nil,
+		func(ctx context.Context, c grpc.ClientConnInterface) error {
+			_, err := healthv1.NewHealthClient(c).Check(ctx, &healthv1.HealthCheckRequest{})
+			return err
+		})
 }
 
 // news collects the updates given on the command line.
@@ -175,12 +218,25 @@ func readNews(path string) (*founding.Member, *founding.Book, error) {
 	return m, nil, err
 }
 
-// askLedger extends the trust bundle and returns all nodes registered on the certified ledger.
-func (l *learning) askLedger(ctx context.Context) ([]founding.Registered, error) {
-	if _, _, _, err := l.from.ExtendTrust(ctx, &l.trust, ""); err != nil {
-		return nil, err
+// askLedger extends the trust bundle and returns all nodes registered on the certified ledger. If the directory's
+// replicas fail, it asks those of the other address books. The trust bundle checks every answer.
+func (l *learning) askLedger(ctx context.Context, others ...*founding.Book) ([]founding.Registered, error) {
+	ask := func(t *base.Target) ([]founding.Registered, error) {
+		if _, _, _, err := t.ExtendTrust(ctx, &l.trust, ""); err != nil {
+			return nil, err
+		}
+		return registeredNodes(ctx, t, &l.trust)
 	}
-	return registeredNodes(ctx, &l.from, &l.trust)
+	registered, err := ask(&l.from)
+	for _, book := range others {
+		for _, n := range book.ByRole(recordv1.Role_ROLE_REPLICA) {
+			if !base.Unreached(err) {
+				return registered, err
+			}
+			registered, err = ask(l.from.Through(n.Address, n.SPKI))
+		}
+	}
+	return registered, err
 }
 
 // registeredNodes lists every node of the certified ledger. A replica that was removed from the configuration counts

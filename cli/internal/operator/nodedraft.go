@@ -15,6 +15,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -221,7 +223,13 @@ existing TLS key. The new root key and the node's signing key must sign.`,
 				return fmt.Errorf("%s: %w", args[0], err)
 			}
 			spki := own.SPKI()
-			return nodeRegistration(c.Context(), a, &d, args[0], m, n, &spki)
+			err = nodeRegistration(c.Context(), a, &d, args[0], m, n, &spki)
+			// An approval service loses its access to the ledger as soon as its own new key is registered.
+			if reason.Of(err) == reason.KeyEnded && onLedger(c.Context(), &d.Target, n.ID, digest.Digest(spki).String()) {
+				a.Say("the ledger has the new TLS key of %s: install the key now", n.ID)
+				return nil
+			}
+			return err
 		},
 	})
 	d.flags(c)
@@ -231,7 +239,7 @@ existing TLS key. The new root key and the node's signing key must sign.`,
 
 func newNodeRevoke(a *base.App) *cobra.Command {
 	var d nodeDraft
-	var reason string
+	var cause string
 	var inQuorum bool
 	c := a.Reading(&cobra.Command{
 		Use:   "revoke ID",
@@ -266,11 +274,11 @@ revoked.`,
 				a.Say("%s", why)
 			}
 			return conclude(c.Context(), a, &d, &recordv1.NodeRevocation{
-				Header: at.Header(record.SubjectNode(args[0]), time.Now()), NodeId: args[0], Reason: reason}, "")
+				Header: at.Header(record.SubjectNode(args[0]), time.Now()), NodeId: args[0], Reason: cause}, "")
 		},
 	})
 	d.flags(c)
-	c.Flags().StringVar(&reason, "reason", "", "the reason, recorded on the ledger")
+	c.Flags().StringVar(&cause, "reason", "", "the reason, recorded on the ledger")
 	c.Flags().BoolVar(&inQuorum, "in-quorum", false, "revoke a replica that is still in the quorum, because its key is "+
 		"compromised")
 	return c

@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
@@ -25,7 +27,7 @@ import (
 )
 
 // enlist implements `node new --enlist`: it creates the ledger of each new replica, registers the new nodes, and
-// revokes the nodes that are being replaced.
+// revokes the nodes that are being replaced. It skips what an earlier run has done.
 func enlist(ctx context.Context, a *base.App, dir string, root crypto.Signer, added []*founding.Member,
 	replaced []string) error {
 	book, err := founding.ReadBook(dir)
@@ -44,13 +46,17 @@ func enlist(ctx context.Context, a *base.App, dir string, root crypto.Signer, ad
 		if err == nil {
 			err = datadir.Join(c, networkID, slog.New(slog.DiscardHandler))
 		}
-		if err != nil {
+		if err != nil && !errors.Is(err, datadir.ErrInitialised) {
 			return fmt.Errorf("the ledger of %s: %w", m.Nodes[0].ID, err)
 		}
 	}
 	t := &base.Target{Dir: dir}
 	for _, m := range added {
 		n := &m.Nodes[0]
+		if onLedger(ctx, t, n.ID, n.SPKI) {
+			a.Say("node %s is registered already", n.ID)
+			continue
+		}
 		registration, err := m.Registration(n)
 		if err != nil {
 			return err
@@ -60,11 +66,14 @@ func enlist(ctx context.Context, a *base.App, dir string, root crypto.Signer, ad
 		if err == nil {
 			err = signAndSubmit(ctx, a, t, registration, root, own)
 		}
-		if err != nil {
+		if err != nil && !onLedger(ctx, t, n.ID, n.SPKI) { // an interrupted run's statement may have been in flight
 			return fmt.Errorf("registration of %s: %w", n.ID, err)
 		}
 	}
 	for _, id := range replaced {
+		if n := ledgerNode(ctx, t, id); n.ID != "" && !n.InForce {
+			continue
+		}
 		if cosigns(ctx, t, id) {
 			a.Say("replica %s is not revoked, because it still belongs to the quorum: remove it, then run "+
 				"\"lacre node revoke\"", id)
@@ -79,6 +88,22 @@ func enlist(ctx context.Context, a *base.App, dir string, root crypto.Signer, ad
 		}
 	}
 	return nil
+}
+
+// ledgerNode returns a node of the certified ledger. It returns the zero value if there is none or no replica answers.
+func ledgerNode(ctx context.Context, t *base.Target, id string) history.Node {
+	if list, err := ledgerNodes(ctx, t, new(base.TrustFlags), ""); err == nil {
+		if i := slices.IndexFunc(list.Nodes, func(n history.Node) bool { return n.ID == id }); i >= 0 {
+			return list.Nodes[i]
+		}
+	}
+	return history.Node{}
+}
+
+// onLedger reports whether a node's registration with the given TLS key is known to be in force.
+func onLedger(ctx context.Context, t *base.Target, id, spki string) bool {
+	n := ledgerNode(ctx, t, id)
+	return n.InForce && n.TLSSPKI == spki
 }
 
 // signAndSubmit shows, signs and submits a statement about a node.

@@ -22,7 +22,7 @@ import (
 // nodeNew is the command line of `node new`.
 type nodeNew struct {
 	nodes              nodeFlags
-	replaces           []string
+	replaces, learn    []string
 	key                base.RootKey
 	network, networkID string
 	medium             string
@@ -49,11 +49,15 @@ over the address of a retired node, name that node with --replaces.
 
 One call can create several nodes. On an empty machine, give --medium, a medium
 written by "lacre key backup". The public files are copied from it; the private
-keys stay on the medium.
+keys stay on the medium. The network may have changed since, so also give
+--learn the network.json of another organisation.
 
 --enlist also registers the nodes, creates a replica's data directory ("lacre ledger
 join"), and revokes the nodes of --replaces, except a replica that is still in the quorum.
-If no approval service answers, a replica in DIR submits the registrations.`,
+If no approval service answers, a replica in DIR submits the registrations.
+
+If the command is interrupted or fails, run it again. It keeps the nodes that it
+has made, and does what is left.`,
 		Example: `  lacre node new institute --key institute/keys/institute.pem --endorser second=compute2.institute.example
   lacre node new county --key county/keys/county.pem --replica replica-county=ledger.county.example
   lacre node new /var/lib/lacre --key institute.pem --replica replica-institute-2=ledger.institute.example --replaces replica-institute --network network --network-id HEX
@@ -68,6 +72,7 @@ If no approval service answers, a replica in DIR submits the registrations.`,
 	base.DigestVar(f, &n.networkID, "network-id", "with --network: the expected id of the network")
 	f.StringArrayVar(&n.replaces, "replaces", nil, "id of a retired node that this one replaces (repeat)")
 	f.StringVar(&n.medium, "medium", "", "medium that \"lacre key backup\" wrote, with the public files and the CA's key")
+	f.StringArrayVar(&n.learn, "learn", nil, "file to pass to \"lacre network learn\" first, such as network.json (repeat)")
 	f.BoolVar(&n.register, "enlist", false, "also register the nodes, and revoke those that they replace")
 	n.nodes.flags(f, "ID=", "")
 	return c
@@ -89,6 +94,10 @@ func runNodeNew(ctx context.Context, a *base.App, order *nodeNew, dir string) er
 			return err
 		}
 	}
+	replaces, err := order.update(ctx, a, dir, planned[0].ID)
+	if err != nil {
+		return err
+	}
 	basis, err := signers.FromDirectory(dir) // the root key may have been replaced since init
 	if err != nil {
 		return err
@@ -103,7 +112,6 @@ func runNodeNew(ctx context.Context, a *base.App, order *nodeNew, dir string) er
 	return order.key.Use(ctx, a, func(root crypto.Signer) error {
 		keys.Root = root
 		var added []*founding.Member
-		replaces := order.replaces
 		for _, n := range planned {
 			m, path, err := keys.AddNode(dir, n, time.Now())
 			if err != nil {
@@ -121,11 +129,36 @@ func runNodeNew(ctx context.Context, a *base.App, order *nodeNew, dir string) er
 			return nil
 		}
 		if err := enlist(ctx, a, dir, root, added, order.replaces); err != nil {
-			return fmt.Errorf("%w\n       Remedy: the nodes' files are written; continue with \"lacre node register\" "+
-				"and \"lacre node revoke\"", err)
+			return fmt.Errorf("%w\n       Remedy: the nodes' files are written; correct that and run this command again. "+
+				"If the network has lost its approval service, see docs/operate/change.md#no-approval-service-is-left", err)
 		}
 		return nil
 	})
+}
+
+// update brings the directory up to date before any key is made. It returns the replaced nodes that the address book
+// still lists. The last argument is the id of the first new node.
+func (order *nodeNew) update(ctx context.Context, a *base.App, dir, first string) (listed []string, err error) {
+	book, err := founding.ReadBook(dir)
+	if errors.Is(err, fs.ErrNotExist) && len(order.learn) == 0 {
+		return order.replaces, nil // Equip checks them against --network
+	} else if err != nil {
+		return nil, err
+	}
+	_, unmade := book.Node(first)
+	if len(order.learn) > 0 {
+		l := learning{from: base.Target{Dir: dir}, gone: order.replaces}
+		_, err := l.learn(ctx, a, order.learn)
+		return nil, err
+	}
+	for _, id := range order.replaces {
+		if _, err := book.Node(id); err == nil {
+			listed = append(listed, id)
+		} else if unmade != nil { // otherwise an earlier run has removed it
+			return nil, base.Usage("--replaces: %w; nothing was changed", err)
+		}
+	}
+	return listed, nil
 }
 
 // restoreDirectory fills the directory of an organisation on a new machine from a medium.

@@ -33,7 +33,7 @@ replica with the new keys. Once started, it fetches the ledger from the others.`
 			if err != nil {
 				return err
 			}
-			e, err := signedfile.Read(args[1])
+			e, err := signedfile.ReadAny(args[1])
 			if err != nil {
 				return err
 			}

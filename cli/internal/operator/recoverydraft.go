@@ -1,17 +1,25 @@
 package operator
 
 import (
+	"cmp"
 	"context"
+	"crypto"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/governance"
+	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/reason"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/operate/batch"
+	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/recovery"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
@@ -82,7 +90,7 @@ func runRecoveryDraft(ctx context.Context, a *base.App, d *recoveryDraft, files 
 	if err != nil {
 		return err
 	}
-	e, err := writeRecovery(ctx, a, d, r)
+	e, err := writeRecovery(ctx, a, d, r, proofOfSigners(ctx, a, archive))
 	if err != nil {
 		return err
 	}
@@ -98,16 +106,47 @@ func runRecoveryDraft(ctx context.Context, a *base.App, d *recoveryDraft, files 
 		fmt.Sprintf("%sdigest  %s\n", r, e.Digest()))
 }
 
-// writeRecovery writes the draft, signed if the command line gives keys.
-func writeRecovery(ctx context.Context, a *base.App, d *recoveryDraft, r *recovery.Recovery) (*envelope.Envelope,
-	error) {
-	if len(d.Keys)+len(d.Programs) == 0 {
-		return statements.CreateDraft(a, d.out, r.Configuration)
+// proofOfSigners returns a note with the network's configurations. No replica runs during a recovery, and a signer's
+// medium may be years old. Signers verify the note against the network's id.
+func proofOfSigners(ctx context.Context, a *base.App, archive *datadir.Archive) []*batch.Note {
+	note := &batch.Note{AsOf: notation.Time(time.Now())}
+	client, err := archive.Client()
+	var history *recordv1.ConfigurationHistory
+	if err == nil {
+		history, err = change.Fetch(ctx, client)
 	}
-	basis := &signers.Basis{Config: r.Before}
-	e, err := draftSigned(ctx, a, &d.Signing, d.out, basis, r.Configuration)
+	if err == nil {
+		note.Configurations, err = governance.Encode(history)
+	}
+	if err != nil || len(note.Configurations) > batch.MaxConfigurationBytes {
+		a.Say("warning: the draft lacks the network's configurations (%v); signers may need --configurations",
+			cmp.Or(err, errors.New("they are too large")))
+		return nil
+	}
+	return []*batch.Note{note}
+}
+
+// writeRecovery writes the draft, signed if the command line gives keys.
+func writeRecovery(ctx context.Context, a *base.App, d *recoveryDraft, r *recovery.Recovery,
+	notes []*batch.Note) (*envelope.Envelope, error) {
+	file, b, err := batch.DraftWith([]proto.Message{r.Configuration}, notes)
 	if err != nil {
 		return nil, err
 	}
-	return e, statements.NewDesk(a, &base.Target{}, statements.Answered{}).NoteMissing(basis, e)
+	if len(d.Keys)+len(d.Programs) == 0 {
+		return b[0], a.CreateFile(d.out, file)
+	}
+	basis := &signers.Basis{Config: r.Before}
+	if err := d.Each(ctx, a, func(name string, signer crypto.Signer) error {
+		return signers.Sign(basis, b[0], name, signer)
+	}); err != nil {
+		return nil, err
+	}
+	if file, err = b.EncodeWith(notes); err == nil {
+		err = a.CreateFile(d.out, file)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return b[0], statements.NewDesk(a, &base.Target{}, statements.Answered{}).NoteMissing(basis, b[0])
 }
