@@ -125,9 +125,8 @@ say "2. an organisation joins"
 port; raft=$port; port; host[ledger.county.example]=127.0.0.1:$port,$raft
 port; host[compute.county.example]=127.0.0.1:$port
 machines+=(county)
-for n in 1 2 3; do run changes/organisation-joins.md "$n"; done
-quietly lacre network wait county
-run changes/organisation-joins.md 4
+cp operator/network.json at/county
+for n in 1 2 3 4; do run changes/organisation-joins.md "$n"; done
 measures # the receipts have the cosignatures of another quorum
 
 say "3. it leaves"
@@ -167,6 +166,7 @@ cp operator/network.json before.json
 rm operator/network.json
 quietly lacre network learn --network operator # reports what cannot be determined locally
 grep 'approval-authority .*address unknown' said
+cp institute/network.json at/operator
 run change.md 1 'network.json is lost'
 diff before.json operator/network.json
 soon lacre doctor --network operator

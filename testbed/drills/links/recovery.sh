@@ -1,8 +1,6 @@
 # Two organisations lose their machines permanently. Root keys recover the ledger, running meters follow with only the
 # founding trust bundle, and new machines bring the network back to four replicas. The commands are read from
 # docs/operate/incidents.md#recovery-by-root-keys.
-roles[operator]+=" approval"
-nodes+=(approval-operator)
 survivors=(institute operator)
 lost=(authority university)
 found_network
@@ -37,7 +35,7 @@ lacre() {      # a signer types the digest that the drafter printed
   fi
 }
 commands=0
-runbook() { # runbook N: runs the Nth block; the last command's output is left in the file "said"
+runbook() { # runbook N [PAGE HEADING]: runs the Nth block; the last command's output is left in the file "said"
   local line text who file node ORG
   while IFS= read -r line; do
     case $line in
@@ -54,15 +52,15 @@ runbook() { # runbook N: runs the Nth block; the last command's output is left i
       eval "$text" </dev/null >"$work/said" 2>&1 || { cat "$work/said" >&2; echo "at the $ORG: $line" >&2; cd "$work"; return 1; }
       cd "$work"
       if [[ $line == *' draft '* ]]; then digest=$(awk '$1 == "digest" {print $2}' said); fi
-      for file in "at/$ORG"/*.{lock,dsse} "$ORG"/nodes/*/*.member; do
+      for file in "at/$ORG"/*.{lock,dsse,json} "$ORG"/nodes/*/*.member; do
         if [ -e "$file" ]; then for o in "${organisations[@]}"; do [ -e "at/$o/${file##*/}" ] || cp "$file" "at/$o/"; done; fi
       done
     done
-  done < <(awk -v n="$1" '
+  done < <(awk -v n="$1" -v heading="${3:-## Recovery by root keys}" '
     /^```/ { code = !code; on = code && below && ++seen == n; next }
-    /^#/ && !code { below = $0 == "## Recovery by root keys" }
+    /^#/ && !code { below = $0 == heading }
     on { print; any = 1 }
-    END { if (!any) print "false # there is no such block" }' "$repository/docs/operate/incidents.md")
+    END { if (!any) print "false # there is no such block" }' "$repository/docs/operate/${2:-incidents.md}")
 }
 declare -A counted=() # line of the page -> how many machines ran it
 ignores_ended() {     # the last output counts no lost node, and gives no advice about one
@@ -101,22 +99,24 @@ for o in "${lost[@]}"; do
   mend all "$o"
   mend "$o" all
 done
+for n in 1 2; do runbook "$n" change.md '### No approval service is left'; done
 runbook 4
 quietly on institute "$bin/lacre" network wait "$work/institute"
 soon prints '2 of 2 replicas are signing' at institute status # its network.json still lists the revoked nodes
 ignores_ended
 say "they fetch the ledger"
 runbook 5
-caught_up() { runbook 6 || true; [ "$(grep -c 'is joining' "$work/said")" -eq 2 ]; }
+caught_up() { at operator doctor >"$work/said" || true; [ "$(grep -c 'is joining' "$work/said")" -eq 2 ]; }
 soon caught_up
 grep '2 of 2 replicas answer and follow' said
 ignores_ended
 
 say "both join the quorum"
-runbook 7
+runbook 6
 measures north south
 soon prints 'Yes: 4 of 4' at operator status
-soon runbook 8
+runbook 7
+quietly at operator status
 ignores_ended
 for o in "${organisations[@]}"; do quietly on "$o" "$bin/lacre" network wait "$work/$o"; done
 soon at authority doctor

@@ -1,0 +1,61 @@
+package histories
+
+import (
+	"flag"
+	"fmt"
+	"path/filepath"
+	"testing"
+)
+
+var (
+	binFlag     = flag.String("bin", "", "directory of the programs")
+	seedFlag    = flag.Uint64("seed", 1, "seed of the first generated history; later seeds count up from it")
+	countFlag   = flag.Int("histories", 0, "number of histories to generate")
+	lengthFlag  = flag.Int("procedures", 10, "number of procedures in a generated history")
+	casesFlag   = flag.Bool("cases", false, "also run the histories that once failed")
+	historyFlag = flag.String("history", "", "run only this history, as a failure printed it")
+)
+
+// cases are the shortest histories that have failed.
+var cases = []string{
+	"1 bft renew-tls:authority,replica renew-tls:institute,replica join-by-replay:university",
+	"2 bft back-up:operator recover:authority,university restore:operator",
+	"3 raft recover:authority,university join-by-replay:institute recover:authority,university",
+	"4 raft renew-tls:authority,approval replace-root-key:institute replace-machine:institute",
+}
+
+// TestHistories runs the histories that its flags select, which `make histories` sets. It checks that the fixed cases
+// can be read even if none is selected.
+func TestHistories(t *testing.T) {
+	var all []history
+	for _, text := range cases {
+		h, err := parseHistory(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if *casesFlag {
+			all = append(all, h)
+		}
+	}
+	for i := range uint64(*countFlag) {
+		all = append(all, generate(*seedFlag+i, *lengthFlag))
+	}
+	if *historyFlag != "" {
+		h, err := parseHistory(*historyFlag)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = []history{h}
+	}
+	bin, err := filepath.Abs(*binFlag)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, h := range all {
+		t.Run(fmt.Sprint(h.seed), func(t *testing.T) {
+			t.Parallel()
+			t.Log(h)
+			play(t, bin, h)
+		})
+	}
+}

@@ -1,0 +1,301 @@
+package histories
+
+// This file has what the manual says between its blocks of commands: who plays which part, which files are passed on,
+// and what to wait for.
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/testwait"
+)
+
+// signers gives the named parts to random organisations other than the given ones.
+func (n *network) signers(c cast, parts []string, except ...*machine) cast {
+	for i, m := range n.others(except...)[:len(parts)] {
+		c[parts[i]] = one(m)
+	}
+	return c
+}
+
+// give puts a file into the runbook's folder.
+func (r *runbook) give(path string) { r.sh(r.folder, "cp %s .", path) }
+
+func (n *network) renewTLS(args []string) {
+	m := n.machine(args[0])
+	node := m.nodes[args[1]]
+	n.open("change.md", "Give a node a new TLS key", cast{"institute": one(m)},
+		"replica-institute", node.id, "$MEMBER", node.member).rest()
+}
+
+// newSticks runs the block that writes the sticks c and d, which then replace a and b.
+func (r *runbook) newSticks(m *machine) {
+	r.adapt = func(_ *machine, command string) string { return strings.TrimSuffix(command, " --remove") }
+	r.block()
+	r.sh(m.root, "rm -r lacre/keys/*.pem lacre/ca/*.pem media/a media/b; mv media/c media/a; mv media/d media/b")
+}
+
+func (n *network) replaceRootKey(args []string) {
+	m := n.machine(args[0])
+	r := n.open("keys.md", "Replace a root key",
+		n.signers(cast{"institute": one(m)}, []string{"authority", "operator", "university"}, m))
+	r.block()
+	n.cheapen(m)
+	key := n.sh(m.dir(), "lacre key show keys/%s.pem | sed -n 's/^public key *//p'", m.name)
+	r.words = []string{"$KEY", strings.TrimSpace(key)}
+	r.block()
+	r.newSticks(m)
+}
+
+func (n *network) replaceCA(args []string) {
+	m := n.machine(args[0])
+	r := n.open("keys.md", "Replace a CA key", cast{"institute": one(m)})
+	r.block()
+	n.cheapen(m)
+	r.newSticks(m)
+	for _, node := range m.nodes {
+		n.sh(m.dir(), "openssl verify -CAfile ca/%s.crt nodes/%s/tls.crt nodes/%[2]s/tls-p256.crt", m.name, node.id)
+	}
+}
+
+func (n *network) replaceEndorser(args []string) {
+	m, port := n.machine(args[0]), n.port()
+	n.open("changes/replace-a-node.md", "An endorser", cast{"university": one(m), "operator": one(n.machine("operator"))},
+		"compute2.university.example", fmt.Sprint("127.0.0.1:", port)).rest()
+	m.succeed(endorser, port)
+}
+
+func (n *network) replaceGateway([]string) {
+	m := n.machine("operator")
+	r := n.open("changes/replace-a-node.md", "A gateway", cast{"operator": one(m)})
+	known := func() int64 {
+		info, err := os.Stat(filepath.Join(n.dir, "meter/meters/north/outbox/network.json"))
+		n.must(err)
+		return info.Size()
+	}
+	before := known()
+	r.block()
+	n.until("the meter knows the new gateway", func() error { return testwait.Want(known() != before, "it does not") })
+	r.rest()
+	m.succeed(gateway, m.nodes[gateway].port)
+}
+
+func (n *network) moveReplica(args []string) {
+	m := n.machine(args[0])
+	m.nodes[replica].port = n.port()
+	n.open("changes/move-a-node.md", "Move a node to another address or name", cast{"institute": one(m)},
+		"ledger2.institute.example", m.nodes[replica].flag()).rest()
+}
+
+func (n *network) addOrganisation(args []string) {
+	m := n.newMachine(args[0], replica, endorser)
+	r := n.open("changes/organisation-joins.md", "Add an organisation",
+		n.signers(cast{"county": one(m), "others": n.others()}, []string{"institute", "operator", "university"}))
+	r.give(filepath.Join(n.others()[0].dir(), "network.json"))
+	n.machines = append(n.machines, m)
+	r.rest()
+	n.lockAway(m)
+}
+
+func (n *network) removeOrganisation(args []string) {
+	m := n.machine(args[0])
+	r := n.open("changes/organisation-leaves.md", "Remove an organisation",
+		n.signers(cast{"county": one(m), "others": n.others(m)}, []string{"institute", "operator", "university"}, m))
+	r.adapt = func(_ *machine, command string) string {
+		if extra := m.nodes[approval]; extra != nil && strings.HasPrefix(command, "systemctl disable") {
+			command += " lacre-approval@" + extra.id
+		}
+		return command
+	}
+	r.rest()
+	n.machines = n.others(m)
+}
+
+func (n *network) raiseVersion([]string) {
+	n.open("upgrade.md", "2. Raise the record version", n.signers(cast{}, []string{"authority", "operator", "university"}),
+		"--record-version 5", fmt.Sprint("--record-version ", state.RecordVersion)).rest()
+}
+
+func (n *network) loseAddressBook(args []string) {
+	m := n.machine(args[0])
+	r := n.open("change.md", "network.json is lost", cast{"operator": one(m)})
+	r.give(filepath.Join(n.others(m)[0].dir(), "network.json"))
+	n.must(os.Remove(filepath.Join(m.dir(), "network.json")))
+	r.rest()
+}
+
+func (n *network) loseDisk(m *machine) {
+	n.stop(m.nodes[replica].id, syscall.SIGKILL)
+	n.must(os.RemoveAll(filepath.Join(m.node(), "data")))
+}
+
+func (n *network) joinByReplay(args []string)     { n.join(n.machine(args[0]), "") }
+func (n *network) joinFromSnapshot(args []string) { n.join(n.machine(args[0]), " --snapshot") }
+
+func (n *network) join(m *machine, flag string) {
+	n.loseDisk(m)
+	n.open("incidents.md", "A machine is lost", cast{"institute": one(m)}, "$ID", n.id+flag).rest()
+	n.until("the replica is a full copy", func() error {
+		said := n.sh(n.dir, "lacre network wait %s %s --timeout 3m", m.dir(), m.nodes[replica].id)
+		return testwait.Want(!strings.Contains(said, "partial"), "%s", said)
+	})
+}
+
+func (n *network) moveToCold(args []string) {
+	m := n.machine(args[0])
+	m.cold = filepath.Join(m.root, "cold-"+m.nodes[replica].id)
+	n.sh(n.dir, `sed -i '/^cold:/,/^expiry:/{s|^  store:.*|  store: %s|; s|^  after:.*|  after: 1s|
+		s|^  records:.*|  records: true|}' %s/config.yaml`, m.cold, m.node())
+	n.sh(n.dir, "cp %s/network.json meter; lacre meter simulate south --network meter --passes 200",
+		n.machine("operator").dir())
+	n.systemctl(m, []string{"restart", "lacre-ledger@" + m.nodes[replica].id})
+	n.until("raw vectors have moved", func() error {
+		moved, err := filepath.Glob(filepath.Join(m.cold, "*.raw"))
+		return testwait.Want(len(moved) > 0, "the store has none: %v", err)
+	})
+}
+
+func (n *network) backupRunbook(m *machine) *runbook {
+	admin := fmt.Sprint("127.0.0.1:", m.nodes[replica].port+2)
+	if m.cold != "" {
+		admin += " --cold " + m.cold
+	}
+	return n.open("change.md", "Back up and restore a replica", cast{"institute": one(m)}, "127.0.0.1:7403", admin)
+}
+
+func (n *network) backUp(args []string) {
+	m := n.machine(args[0])
+	n.backupRunbook(m).block()
+	m.backedUp = true
+}
+
+// restore uses the replica's last backup, whatever has happened since.
+func (n *network) restore(args []string) {
+	m := n.machine(args[0])
+	if !m.backedUp {
+		n.backUp(args)
+	}
+	n.loseDisk(m)
+	r := n.backupRunbook(m)
+	r.next()
+	r.rest()
+	m.backedUp = false // the next backup goes to a new directory
+	n.must(os.RemoveAll(filepath.Join(m.root, "backup")))
+}
+
+// lose destroys machines. Their organisations keep the sticks.
+func (n *network) lose(lost ...*machine) {
+	for _, m := range lost {
+		for _, node := range m.nodes {
+			n.stop(node.id, syscall.SIGKILL)
+		}
+		n.sh(m.root, "rm -rf lacre backup")
+		m.cold, m.backedUp = "", false
+	}
+}
+
+var (
+	nodeFlags = regexp.MustCompile(`( --(replica|endorser|approval-service) \S+)+( --replaces \S+)+`)
+	newUnits  = regexp.MustCompile(`--now lacre-ledger@.*`)
+)
+
+// withOwnNodes makes a command for a lost machine name the nodes that this machine ran, instead of the example's.
+func withOwnNodes(m *machine, command string) string {
+	nodes, units := "", "--now"
+	for _, role := range m.roles() {
+		nodes += fmt.Sprintf(" %s %s=%s --replaces %s", flags[role], m.nextID(role), m.nodes[role].flag(), m.nodes[role].id)
+		units += fmt.Sprintf(" lacre-%s@%s", programs[role], m.nextID(role))
+	}
+	return newUnits.ReplaceAllString(nodeFlags.ReplaceAllString(command, nodes), units)
+}
+
+// newMachines runs the block that creates the nodes of new machines, and passes on their member files.
+func (r *runbook) newMachines(lost ...*machine) {
+	survivors := r.others(lost...)
+	if !slices.ContainsFunc(survivors, func(m *machine) bool { return m.nodes[approval] != nil }) {
+		r.addApprovalService(survivors[0], survivors)
+	}
+	r.give(filepath.Join(survivors[0].dir(), "network.json"))
+	r.adapt = withOwnNodes
+	r.block()
+	for _, m := range lost {
+		r.give(filepath.Join(m.dir(), "nodes/*/*.member"))
+	}
+}
+
+// replaced records the new nodes of lost machines. A meter whose only gateway was lost needs the new gateway's key.
+func (n *network) replaced(lost ...*machine) {
+	for _, m := range lost {
+		for role, node := range m.nodes {
+			m.succeed(role, node.port)
+		}
+		if m.nodes[gateway] != nil {
+			n.stop("meter", syscall.SIGKILL)
+			n.sh(n.dir, "cp %s/network.json meter", m.dir())
+			n.startMeter()
+		}
+	}
+}
+
+func (n *network) addApprovalService(m *machine, running []*machine) {
+	port := n.port()
+	n.open("change.md", "No approval service is left", cast{"operator": one(m), "survivors": running},
+		"approval.operator.example", fmt.Sprint("127.0.0.1:", port)).rest()
+	m.succeed(approval, port)
+}
+
+func (n *network) replaceMachine(args []string) {
+	m := n.machine(args[0])
+	n.lose(m)
+	r := n.open("change.md", "Replace a lost machine",
+		n.signers(cast{"institute": one(m), "others": n.others(m)}, []string{"operator", "university"}, m))
+	r.newMachines(m)
+	r.rest()
+	n.replaced(m)
+}
+
+func (n *network) recoverByRootKeys(args []string) {
+	lost := []*machine{n.machine(args[0]), n.machine(args[1])}
+	survivors := n.others(lost...)
+	n.lose(lost...)
+	n.status(survivors[0], "not yes", func(answer string) bool { return !strings.Contains(answer, "Yes") })
+	r := n.open("incidents.md", "Recovery by root keys",
+		cast{"authority": one(lost[0]), "university": one(lost[1]), "survivors": survivors})
+	locking, holds := r.next(), make(map[*machine]int)
+	r.lines(locking...)
+	for _, m := range survivors { // the replica with the newest block drafts
+		said := n.sh(r.folder, "lacre recovery lock %s/config.yaml --out %s.again", m.node(), m.name)
+		holds[m], _ = strconv.Atoi(regexp.MustCompile(`holds +block (\d+)`).FindStringSubmatch(said)[1])
+	}
+	slices.SortStableFunc(survivors, func(a, b *machine) int { return holds[b] - holds[a] })
+	signing := r.next()
+	r.cast["institute"] = survivors[:1]
+	r.lines(signing[0])
+	for _, m := range survivors[1:] { // every survivor signs
+		r.cast["operator"] = one(m)
+		n.sh(r.folder, "if [ -e recovery-2.dsse ]; then mv recovery-2.dsse recovery-1.dsse; fi")
+		r.lines(signing[1])
+	}
+	r.lines(signing[2:]...)
+	applying := r.next()
+	for _, m := range survivors {
+		said, err := r.try(m, applying[0])
+		if err != nil && strings.Contains(said, "--rejoin") {
+			said, err = r.try(m, strings.Replace(applying[0], " # ", " --rejoin # ", 1))
+		}
+		if err != nil {
+			n.t.Fatalf("at the %s: %s\n%v\n%s", m.name, applying[0], err, said)
+		}
+	}
+	r.lines(applying[1:]...)
+	r.newMachines(lost...)
+	r.rest()
+	n.replaced(lost...)
+}

@@ -1,0 +1,179 @@
+package histories
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const manual = "../../../docs/operate"
+
+// sections returns the blocks of shell commands in a page, by the heading directly above them.
+func sections(t *testing.T, page string) map[string][][]string {
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := make(map[string][][]string)
+	var heading, fence string
+	for line := range strings.Lines(string(text)) {
+		switch line = strings.TrimSpace(line); {
+		case strings.HasPrefix(line, "```") && fence != "":
+			fence = ""
+		case strings.HasPrefix(line, "```"):
+			if fence = line; fence == "```sh" {
+				found[heading] = append(found[heading], nil)
+			}
+		case fence == "```sh":
+			block := &found[heading][len(found[heading])-1]
+			*block = append(*block, line)
+		case fence == "" && strings.HasPrefix(line, "#"):
+			heading = strings.TrimLeft(line, "# ")
+		}
+	}
+	return found
+}
+
+// cast says which machines play the organisations of a page's example, such as "institute" or "survivors".
+type cast map[string][]*machine
+
+func one(m *machine) []*machine { return []*machine{m} }
+
+// A runbook is a section of the manual that operators follow. They share a folder for the files that they exchange.
+type runbook struct {
+	*network
+	cast   cast
+	blocks [][]string
+	folder string
+	words  []string // pairs of a text in the page and its replacement
+	// adapt, if not nil, changes a command in a way that the text around the block describes.
+	adapt func(m *machine, command string) string
+}
+
+func (n *network) open(page, heading string, c cast, words ...string) *runbook {
+	r := &runbook{network: n, cast: c, blocks: sections(n.t, filepath.Join(manual, page))[heading], words: words}
+	if len(r.blocks) == 0 {
+		n.t.Fatalf("%s has no commands below %q", page, heading)
+	}
+	folder, err := os.MkdirTemp(n.dir, "folder")
+	n.must(err)
+	n.must(os.Symlink(filepath.Join(n.dir, "network"), filepath.Join(folder, "network")))
+	r.folder = folder
+	return r
+}
+
+// next returns the lines of the next block.
+func (r *runbook) next() (block []string) {
+	if len(r.blocks) == 0 {
+		r.t.Fatal("the section has fewer blocks than the procedure runs")
+	}
+	block, r.blocks = r.blocks[0], r.blocks[1:]
+	return block
+}
+
+// block runs the next block.
+func (r *runbook) block() { r.lines(r.next()...) }
+
+// rest runs all remaining blocks.
+func (r *runbook) rest() {
+	for len(r.blocks) > 0 {
+		r.block()
+	}
+}
+
+// lines runs each line on the machines that its comment names, or on all machines.
+func (r *runbook) lines(lines ...string) {
+	for _, line := range lines {
+		machines := r.machines
+		if _, who, ok := strings.Cut(line, "# at the "); ok {
+			if machines, ok = r.cast[who]; !ok {
+				r.t.Fatalf("no machine plays the %s in: %s", who, line)
+			}
+		}
+		if strings.HasPrefix(line, "lacre module install") { // it needs a gateway's key
+			machines = one(r.machine("operator"))
+		}
+		for _, m := range machines {
+			if said, err := r.try(m, line); err != nil {
+				r.t.Fatalf("at the %s: %s\n%v\n%s", m.name, line, err, said)
+			}
+		}
+	}
+}
+
+var hosts = map[string]string{replica: "ledger", endorser: "compute", gateway: "ingest", approval: "approval"}
+
+// command returns a line as it is typed on a machine.
+func (r *runbook) command(m *machine, line string) string {
+	line, _, _ = strings.Cut(line, " # ")
+	line = strings.ReplaceAll(line, "$node", "/var/lib/lacre/nodes/replica-$ORG")
+	pairs := append(slices.Clone(r.words), "/var/lib/lacre", m.dir(), "/media/", m.root+"/media/",
+		"/backup/", m.root+"/backup/", "$ID", r.id)
+	players := cast{"$ORG": one(m)}
+	maps.Copy(players, r.cast)
+	for example, by := range players {
+		if example == "survivors" || example == "others" {
+			continue
+		}
+		for role, host := range hosts {
+			pairs = append(pairs, role+"-"+example+"-2", by[0].nextID(role))
+			if n := by[0].nodes[role]; n != nil {
+				pairs = append(pairs, role+"-"+example, n.id, host+"."+example+".example", n.flag())
+			}
+		}
+		pairs = append(pairs, example, by[0].name)
+	}
+	line = strings.TrimSpace(strings.NewReplacer(pairs...).Replace(line))
+	if r.adapt != nil {
+		line = r.adapt(m, line)
+	}
+	return line
+}
+
+// done matches the errors with which a repeated command reports that its work is done.
+var done = regexp.MustCompile(`file exists|already exists|registered already|joined already|already initialised|` +
+	`belongs to organisation|was revoked|is revoked`)
+
+// try runs a line on a machine. It first kills a quarter of Lacre's commands, as a power cut would.
+func (r *runbook) try(m *machine, line string) (string, error) {
+	command := r.command(m, line)
+	words := strings.Fields(command)
+	switch words[0] {
+	case "systemctl":
+		r.systemctl(m, words[1:])
+		return "", nil
+	case "chown": // every process has the same user here
+		return "", nil
+	case "install":
+		command = strings.Replace(command, "-o lacre-ledger -g lacre-ledger", "", 1)
+	}
+	digest := ""
+	if strings.HasPrefix(command, "lacre statement sign ") { // the drafter reads it out
+		digest = strings.TrimSpace(r.sh(r.folder, "lacre statement show --digest "+words[3]))
+		command = strings.ReplaceAll(command, "$DIGEST", digest)
+	}
+	interrupted := words[0] == "lacre" && r.rng.IntN(4) == 0
+	if interrupted {
+		call := []string{"fsync", "write"}[r.rng.IntN(2)]
+		kill := fmt.Sprintf("strace -f -qq -o /dev/null -e trace=%s -e inject=%[1]s:signal=KILL:when=%d ",
+			call, 1+r.rng.IntN(6))
+		_, _ = r.run(r.folder, kill+command, digest) // it may also finish, which the operator cannot know
+	}
+	said, err := r.run(r.folder, command, digest)
+	if interrupted && strings.Contains(said, "If an interrupted init left these files, move them elsewhere") {
+		r.sh(m.root, "mv lacre interrupted")
+		said, err = r.run(r.folder, command, digest)
+	}
+	if interrupted && strings.Contains(said, "OUT_OF_SEQUENCE") { // the killed command's statement was still in flight
+		said, err = r.run(r.folder, command, digest)
+	}
+	if interrupted && done.MatchString(said) {
+		return said, nil
+	}
+	return said, err
+}
