@@ -134,6 +134,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add([]byte("--- {}\n--- {}\n"))
 	f.Add([]byte("a: &a [x,x,x,x,x,x,x,x]\nb: &b [*a,*a,*a,*a,*a,*a,*a,*a]\nc: &c [*b,*b,*b,*b,*b,*b,*b,*b]\n"))
 	f.Add([]byte("peers: [{queue: 1}, {<<: {queue: 3}}]\nby_name: {x: {queue: 2}}\ntimeout: 1h\nlisten: a:1\n"))
+	f.Add([]byte("# note\u2028\nlisten: a:1\ntimeout: 200ms\n\n\n"))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		var got service
 		if config.Decode(text, &got) != nil {

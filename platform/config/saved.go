@@ -18,6 +18,9 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 )
 
+// yamlLine matches a line as the YAML library counts them. Decode has already replaced carriage returns.
+var yamlLine = regexp.MustCompile(".*?(?:[\n\u0085\u2028\u2029]|$)")
+
 // withUnits rewrites durations, sizes and shares into the form that the YAML library reads. People write 90d, 64MiB
 // and 5% (package notation), and 0 where a comment says "0 means 30s". Line numbers do not change. A value that
 // cannot be parsed is returned as a problem.
@@ -28,7 +31,7 @@ func withUnits(content []byte, document *yaml.Node, into reflect.Type) ([]byte, 
 	}
 	var changes []change
 	var problems []problem
-	lines := slices.Collect(bytes.Lines(content))
+	lines := yamlLine.FindAllIndex(content, -1)
 	eachValue(document, into, "", func(value *yaml.Node, of reflect.Type, key string) {
 		text, err := plainNumber(value, of, key)
 		if err != nil {
@@ -37,11 +40,11 @@ func withUnits(content []byte, document *yaml.Node, into reflect.Type) ([]byte, 
 		if text == "" || value.Line > len(lines) {
 			return
 		}
-		at := 0
-		for _, line := range lines[:value.Line-1] {
-			at += len(line)
+		at := lines[value.Line-1][0]
+		for range value.Column - 1 { // the library counts characters
+			_, size := utf8.DecodeRune(content[at:])
+			at += size
 		}
-		at += len(string([]rune(string(lines[value.Line-1]))[:value.Column-1])) // the library counts characters
 		written := value.Value
 		if value.Style&(yaml.DoubleQuotedStyle|yaml.SingleQuotedStyle) != 0 && at < len(content) {
 			written = string(content[at]) + written + string(content[at])

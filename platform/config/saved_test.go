@@ -40,6 +40,20 @@ func TestDurationsAsCommentsWriteThem(t *testing.T) {
 	}
 }
 
+// The YAML library counts more characters as line breaks than editors do.
+func TestUnitsAfterUnusualLineBreaks(t *testing.T) {
+	for _, c := range []string{"\u0085", "\u2028", "\u2029"} {
+		for _, text := range []string{"# note|\nlisten: a:1\ntimeout: 2d\n\n\n", "listen: a:1 # note|timeout: 2d",
+			"# ||||\ntimeout: 2d\nlisten: a:1\n", "{listen: 'a:1',|timeout: '2d'}"} {
+			var got service
+			text = strings.ReplaceAll(text, "|", c)
+			if err := config.Decode([]byte(text), &got); err != nil || got.Timeout != 48*time.Hour {
+				t.Errorf("%q gives %s, %v; want 48h", text, got.Timeout, err)
+			}
+		}
+	}
+}
+
 func TestMistypedValuesAreRefusedWithLineAndRemedy(t *testing.T) {
 	for text, want := range map[string]string{
 		"listen: a:1\ntimeout: 30\n":               `line 2: timeout: "30" is not a duration: a unit is missing`,
