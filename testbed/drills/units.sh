@@ -3,8 +3,8 @@
 # namespaces (root directory, network, processes and control groups), and founds a one-organisation network there with
 # the commands in docs/operate/deploy.md. It runs the replica, endorser, gateway, approval service and web site as
 # units, and checks that they measure, that a killed unit is restarted, that units which exit with code 2, 4 or 5 are
-# not restarted, and that all stop cleanly. Needs root, systemd, util-linux and iproute2. It does not change the host,
-# and removes everything at the end.
+# not restarted, and that all stop cleanly. Needs root, systemd, util-linux, iproute2 and sqlite3. It does not change
+# the host, and removes everything at the end.
 #
 #   testbed/drills/units.sh DIR    # DIR holds the static binaries (make build)
 set -euo pipefail
@@ -116,6 +116,15 @@ soon inside setpriv --reuid lacre-public --regid lacre-public --clear-groups \
   grep -q provisional /var/lib/lacre/daily/index.json # the site reads them
 inside systemctl stop "${followers[@]}"
 for unit in "${followers[@]}"; do soon shows "$unit" Result success; soon shows "$unit" NRestarts 0; done
+
+say "5b. a consumer in the mirror's group opens the database before the mirror does"
+inside systemd-run --quiet --unit consumer --working-directory /var/lib/lacre-mirror/main \
+  setpriv --reuid 4242 --regid 4242 --groups lacre-mirror sqlite3 lacre.db \
+  "INSERT INTO consumers (name) VALUES ('first')" '.shell touch opened; sleep infinity'
+soon inside test -e /var/lib/lacre-mirror/main/opened
+inside systemctl start lacre-mirror@main
+answers 7463 /metrics '^lacre_mirror_ready 1'
+inside systemctl stop lacre-mirror@main consumer
 
 say "6. the replica is killed, and restarted by systemd"
 inside systemctl kill --signal SIGKILL lacre-ledger@replica-solo
