@@ -203,6 +203,10 @@ interop: build ## check that third-party libraries can read checkpoints, cosigna
 mirror: ## run the mirror's tests and recipes against PostgreSQL as well as SQLite (needs postgresql and sqlite3)
 	LACRE_POSTGRES=1 REQUIRE_SQLITE3=1 $(IN_MEMORY) $(GO_TEST) -count=1 -timeout 30m ./services/mirror/...
 
+.PHONY: pgbouncer
+pgbouncer: ## run the mirror through PgBouncer, into a LATIN1 database (needs postgresql and pgbouncer)
+	LACRE_PGBOUNCER=1 $(IN_MEMORY) $(GO_TEST) -count=1 -timeout 30m -run PgBouncer ./services/mirror/internal/service
+
 .PHONY: outside
 outside: ## install this commit and import its SDK from a plain git URL, outside the checkout
 	tools/outside.sh

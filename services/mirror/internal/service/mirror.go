@@ -85,6 +85,10 @@ func (s *Service) session(ctx context.Context) error {
 		s.log.WarnContext(ctx, "measurements that were stored while notice_codes was off have no code; "+
 			"mirror.codes_from is the first record that has one")
 	}
+	if db.Charset != nil {
+		s.log.WarnContext(ctx, "characters that the database's encoding lacks are stored as code points, "+
+			"such as <U+0141>", "encoding", db.Charset.String())
+	}
 	s.log.InfoContext(ctx, "the database is open", "blocks", db.Blocks,
 		"complete_from", notation.Moment(db.CompleteUnixNano))
 	s.position.Store(new(db.Position))
@@ -93,7 +97,8 @@ func (s *Service) session(ctx context.Context) error {
 	}
 
 	batches := make(chan batch)
-	r := &reader{Service: s, next: db.Blocks, root: db.Root, batches: batches, patience: s.patience}
+	r := &reader{Service: s, next: db.Blocks, root: db.Root, batches: batches, patience: s.patience,
+		earliest: db.EarliestUnixNano()}
 	if db.Reassessing {
 		s.log.InfoContext(ctx, "the database was migrated, and its measurements will be assessed again")
 		r.reassess, r.reveals = true, db.Reveals()

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -17,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/wire"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
 	"github.com/lacre-metrology/lacre/services/mirror/internal/dbtest"
@@ -196,5 +198,43 @@ func TestKeep(t *testing.T) {
 			fmt.Sprint(read[1], "|NULL"), fmt.Sprint(unread[0], "|NULL"), fmt.Sprint(unread[1], "|NULL"))
 		dropping(1)
 		db.Want("SELECT cursor FROM changes ORDER BY cursor", lines(unread[1], report)...)
+	})
+}
+
+// Below record version 5, a new database reads the statements of the old blocks. It is stopped among them.
+func TestRestartWhileOldBlocksAreSkipped(t *testing.T) {
+	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
+		w := newWorld(t, db, statetest.Options{RecordVersion: 4})
+		w.config.Keep = 24 * time.Hour
+		w.register("km 41", "a")
+		for range blocks.MaxUncertified {
+			w.Do(func(n *statetest.Network) { submit(n, passage{w.meters["a"].Capture(), 2, nil}) })
+		}
+		w.pass(1, 80, "a")
+		old := w.Height()
+		kept := w.pass(2*day, 80, "a")
+		honest := w.config.Ledger.Replicas
+		w.config.Ledger.Replicas = nil
+		var service atomic.Pointer[Service]
+		w.serve("failing", func(r *ledgertest.Replica) {
+			r.OnBlock = func(b *ledgerv1.StreamBlocksResponse) error {
+				if b.GetHeight() == blocks.MaxUncertified && service.Load().following.Load() { // after the first proof
+					return errors.New("out of order")
+				}
+				return nil
+			}
+		})
+		m := w.start(service.Store)
+		testwait.Until(t, "some old blocks are skipped", func() error { return m.want(w.blocks() > 0, "none is") })
+		if m.stop(); w.blocks() > old {
+			t.Fatalf("the mirror has passed block %d", old)
+		}
+		db.Do("INSERT INTO consumers (name) VALUES ('tickets')") // nothing is deleted
+
+		// These grow old while the mirror is stopped. The database has promised to be complete for them.
+		kept = slices.Concat(kept, w.pass(2*day, 80, "a"))
+		w.config.Ledger.Replicas = honest
+		w.start().sync()
+		db.Want("SELECT cursor FROM changes ORDER BY cursor", lines(kept...)...)
 	})
 }

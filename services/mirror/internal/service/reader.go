@@ -44,6 +44,7 @@ type reader struct {
 	root     string              // root of the ledger's tree before that block
 	at       *blocks.Position    // proven position before that block; nil if it must be proven again
 	history  *governance.History // verified against the trust bundle
+	earliest int64               // capture time from which measurements are wanted
 	full     uint64              // height of the first block whose measurements are read
 	located  bool                // whether the field full has its final value
 	skipped  int64               // see batch.skipped
@@ -268,8 +269,8 @@ func inForce(h *governance.History, head state.BlockRef) (ok bool) {
 }
 
 // locate finds the first block that can contain a wanted measurement. For a new database, it also skips measurements
-// that are already too old to keep. For an existing database it does not, because consumers must see every
-// measurement.
+// that are already too old to keep. An existing database only finishes skipping those, because consumers must see
+// every later measurement.
 func (r *reader) locate(ctx context.Context, l *blocks.Ledger) (err error) {
 	if r.located {
 		return nil
@@ -278,7 +279,7 @@ func (r *reader) locate(ctx context.Context, l *blocks.Ledger) (err error) {
 	for _, c := range r.history.Configurations {
 		ahead = max(ahead, c.Message.GetLimits().GetFutureBoundNano())
 	}
-	from, aged := r.options.FromUnixNano-ahead, l.Head.BlockTimeUnixNano-int64(r.keep)
+	from, aged := r.earliest-ahead, l.Head.BlockTimeUnixNano-int64(r.keep)
 	tooOld := r.next == 0 && r.keep > 0 && aged > from
 	if tooOld {
 		from = aged

@@ -125,7 +125,8 @@ func TestRecipes(t *testing.T) {
 	})
 }
 
-// If a statement of the ticket job fails, the page's sqlite3 command must not commit the cursor.
+// If a statement of the ticket job fails, the page's sqlite3 command must not commit the cursor. The command must
+// also leave checkpoints to the mirror.
 func TestShellStopsAtAnError(t *testing.T) {
 	testshort.StartsProcesses(t)
 	t.Parallel()
@@ -161,10 +162,22 @@ func TestShellStopsAtAnError(t *testing.T) {
 	}
 	db.Want("SELECT cursor FROM consumers", "0")
 	db.Do("DROP TRIGGER reject")
+
+	// The mirror's connection stays open, and its log is longer than the shell's threshold for a checkpoint.
+	mirror, err := db.Conn(t.Context())
+	w.must(err)
+	defer mirror.Close()
+	_, err = mirror.ExecContext(t.Context(),
+		"PRAGMA wal_autocheckpoint = 0; CREATE TABLE filler AS SELECT zeroblob(5000000)")
+	w.must(err)
 	if out, err := poll(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	db.Want("SELECT record FROM tickets", lines(records...)...)
+	file, err := os.Stat(db.Config.SQLite)
+	if w.must(err); file.Size() > 5_000_000 {
+		t.Error("the shell ran a checkpoint, which exposes SQLite before 3.51.3 to the WAL-reset bug")
+	}
 }
 
 // The reference has a section for each table and view, which names exactly its columns.

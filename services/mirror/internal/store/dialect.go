@@ -85,7 +85,9 @@ var postgres = &dialect{
 		"{list}", "BIGINT[]", "{clustered}", "", "{number}", "m.numbers[f.place]",
 		"{sqlite only}", "--", "{or replace}", "OR REPLACE",
 		"{covered}", ""), // in PostgreSQL, a covering index costs much space and saves little time
-	begin:   "BEGIN",
+	// Readers queue behind a statement that waits for a lock. The limit exceeds the second after which autovacuum
+	// yields its locks. The settings are local, because a pooler gives the session to other clients.
+	begin:   "BEGIN; SET LOCAL jit = off; SET LOCAL lock_timeout = '2s'",
 	exists:  "SELECT count(*) FROM pg_tables WHERE tablename = 'mirror' AND schemaname = current_schema()",
 	element: "%[1]s[%[2]s]",
 	view:    "CREATE OR REPLACE VIEW %[1]s AS ", // preserves grants and dependent views
@@ -103,7 +105,7 @@ var postgres = &dialect{
 	},
 }
 
-// connect opens the store's only connection, and takes the lock that makes it the only writer.
+// connect opens the connection that writes, and takes the lock that makes the store the only writer.
 func (s *Store) connect(ctx context.Context, d mirror.Database) error {
 	if d.Postgres != "" {
 		return s.connectPostgres(ctx, d.Postgres)
@@ -140,37 +142,4 @@ func (s *Store) connectSQLite(ctx context.Context, path string) (err error) {
 	return s.exec(ctx, `PRAGMA busy_timeout = 10000; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;
 		PRAGMA cache_size = -32000; PRAGMA wal_autocheckpoint = 10000; PRAGMA journal_size_limit = 67108864;
 		PRAGMA temp_store = MEMORY`)
-}
-
-func (s *Store) connectPostgres(ctx context.Context, address string) error {
-	s.dialect = postgres
-	c, err := pgx.ParseConfig(address)
-	if err != nil {
-		return &RefusedError{fmt.Errorf("database.postgres: %w", err)}
-	}
-	if c.ConnectTimeout == 0 {
-		c.ConnectTimeout = 30 * time.Second
-	}
-	s.db = stdlib.OpenDB(*c)
-	if s.conn, err = s.db.Conn(ctx); err != nil {
-		return err
-	}
-	// If the mirror's machine disappears, the keep-alives make the server end the session and release the lock.
-	err = s.exec(ctx, `SET application_name = 'lacre-mirror'; SET jit = off; SET tcp_keepalives_idle = 20;
-		SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 4`)
-	if err != nil {
-		return err
-	}
-	var got sql.NullBool
-	err = s.conn.QueryRowContext(ctx,
-		"SELECT pg_try_advisory_lock(hashtext('lacre-mirror'), hashtext(current_schema()))").Scan(&got)
-	switch {
-	case err != nil:
-		return err
-	case !got.Valid:
-		return refused("none of the schemas in search_path exists; create the schema, or change the URL")
-	case !got.Bool:
-		return ErrLocked
-	}
-	return nil
 }

@@ -26,8 +26,8 @@ const records, captures, period = 0, 1, 2
 
 var always = receipt.Span{Until: math.MaxInt64}
 
-func rowOf(r receipt.Range) rangeRow {
-	o := objection{int64(r.Record), string(r.ID), objections.Effect(r.Objection), text(r.Why), !r.Period.Empty()}
+func (s *Store) rowOf(r receipt.Range) rangeRow {
+	o := objection{int64(r.Record), string(r.ID), objections.Effect(r.Objection), s.text(r.Why), !r.Period.Empty()}
 	if !o.ofPeriod {
 		r.Period = always
 	}
@@ -80,7 +80,7 @@ func (s *Store) replace(ctx context.Context, column, id string, set *receipt.Obj
 		return nil, err
 	}
 	for _, r := range set.Ranges {
-		after = append(after, without([]rangeRow{rowOf(r)}, after)...)
+		after = append(after, without([]rangeRow{s.rowOf(r)}, after)...)
 	}
 	changed := slices.Concat(without(before, after), without(after, before))
 	if len(changed) == 0 {
@@ -120,7 +120,7 @@ func (s *Store) markCanary(ctx context.Context, x *objections.Index, e Entry) (b
 	}
 	index, captured := int64(e.Index), e.Measurement.Sample.CapturedAtUnixNano
 	for _, o := range list {
-		r := rowOf(receipt.Range{Objection: o, Records: receipt.Span{From: index, Until: index + 1},
+		r := s.rowOf(receipt.Range{Objection: o, Records: receipt.Span{From: index, Until: index + 1},
 			Captures: receipt.Span{From: captured, Until: captured + 1}})
 		if err := s.insertRange(ctx, "meter", e.Measurement.Sample.MeterID, r); err != nil {
 			return false, err

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"database/sql"
+	"errors"
 )
 
 // dropAtOnce limits how many measurements one transaction deletes, so that new blocks are not delayed for long.
@@ -41,7 +42,16 @@ func (s *Store) Drop(ctx context.Context, beforeUnixNano int64) (dropped int, er
 // Skip records that the measurements captured before the given time may be missing, because the mirror
 // skipped the first blocks of the ledger.
 func (s *Store) Skip(ctx context.Context, beforeUnixNano int64) error {
-	return s.completeFrom(ctx, beforeUnixNano)
+	return s.transact(ctx, func() error { return s.completeFrom(ctx, beforeUnixNano) })
+}
+
+// EarliestUnixNano returns the capture time from which the next blocks must be complete. It is later than the option
+// FromUnixNano while the database has not reached the time that was given to Skip.
+func (s *Store) EarliestUnixNano() int64 {
+	if s.droppedThrough == 0 && s.AsOfUnixNano < s.CompleteUnixNano {
+		return s.CompleteUnixNano
+	}
+	return s.options.FromUnixNano
 }
 
 func (s *Store) completeFrom(ctx context.Context, unixNano int64) error {
@@ -50,10 +60,10 @@ func (s *Store) completeFrom(ctx context.Context, unixNano int64) error {
 		s.droppedThrough, s.CompleteUnixNano, s.dialect.time(s.CompleteUnixNano+999)) // rounded up
 }
 
-// Tune updates the query planner's statistics where they are out of date. It also checks the connection.
+// Tune updates the query planner's statistics where they are out of date. It also checks the connections.
 func (s *Store) Tune(ctx context.Context) error {
 	if s.dialect.tune == "" {
-		return s.conn.PingContext(ctx)
+		return errors.Join(s.conn.PingContext(ctx), s.checkGuard(ctx))
 	}
 	return s.exec(ctx, s.dialect.tune)
 }

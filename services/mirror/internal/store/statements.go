@@ -34,8 +34,8 @@ func (s *Store) statement(ctx context.Context, entry Entry) error {
 		summary = ""
 	}
 	err = s.exec(ctx, "INSERT INTO statements VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)", int64(st.Index),
-		s.dialect.time(st.BlockTimeUnixNano), kindOf(e), subject, optional(meter), optional(module), optional(summary),
-		e.Digest().String(), e.PayloadType, e.Payload)
+		s.dialect.time(st.BlockTimeUnixNano), kindOf(e), subject, s.optional(meter), s.optional(module),
+		s.optional(summary), e.Digest().String(), e.PayloadType, e.Payload)
 	if err != nil {
 		return err
 	}
@@ -179,8 +179,8 @@ func (s *Store) describe(ctx context.Context, id string, x *objections.Index) er
 		}
 		err = s.exec(ctx, `INSERT INTO parameters VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)
 			ON CONFLICT (record) DO UPDATE SET site = $5, lane = $6, latitude_e7 = $7, longitude_e7 = $8, from_ns = $11,
-			until_ns = $12`, int64(st.Index), id, int64(p.Version), p.Algorithm.String(), text(site.GetName()),
-			int64(site.GetLane()), int64(site.GetLatitudeE7()), int64(site.GetLongitudeE7()), text(p.Site.GetName()),
+			until_ns = $12`, int64(st.Index), id, int64(p.Version), p.Algorithm.String(), s.text(site.GetName()),
+			int64(site.GetLane()), int64(site.GetLatitudeE7()), int64(site.GetLongitudeE7()), s.text(p.Site.GetName()),
 			p.NationalTable, inForce[p.Statement].From, inForce[p.Statement].Until)
 		if err != nil {
 			return err
@@ -192,7 +192,7 @@ func (s *Store) describe(ctx context.Context, id string, x *objections.Index) er
 	}
 	return s.exec(ctx, `INSERT INTO meters (meter, model, type_approval, site, lane, barred, verified_until)
 		VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (meter)
-		DO UPDATE SET site = $4, lane = $5, barred = $6, verified_until = $7`, id, text(registration.GetModel()),
-		text(registration.GetTypeApproval()), text(newest.Site.GetName()), int64(newest.Site.GetLane()),
+		DO UPDATE SET site = $4, lane = $5, barred = $6, verified_until = $7`, id, s.text(registration.GetModel()),
+		s.text(registration.GetTypeApproval()), s.text(newest.Site.GetName()), int64(newest.Site.GetLane()),
 		meter.GetBarred(), until)
 }

@@ -1,7 +1,7 @@
 // Package store writes a verified ledger into SQLite or PostgreSQL.
 //
 // Invariants:
-//   - Only the connection that holds the lock writes. Each transaction also checks that the database is still at the
+//   - Only the store that holds the lock writes. Each transaction also checks that the database is still at the
 //     expected position. Rows are therefore committed in record order, which is also the order of the change feed.
 //   - A block's rows, their entries in the change feed and the mirror's position are committed together.
 //   - A Store is unusable after an error, because its caches may be ahead of the database. Close it and open another.
@@ -17,6 +17,9 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"golang.org/x/text/encoding/charmap"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
@@ -65,11 +68,14 @@ type Store struct {
 	CompleteUnixNano int64
 	// Reassessing is set from a migration until Reassess has succeeded. The caller must not append before then.
 	Reassessing bool
+	// Charset contains the characters that the database can store. It is nil if the database can store all.
+	Charset *charmap.Charmap
 
 	options Options
 	dialect *dialect
 	db      *sql.DB
 	conn    *sql.Conn
+	guard   *sql.Conn     // holds the lock behind a pooler; otherwise nil
 	lock    *durable.Lock // nil for PostgreSQL
 
 	droppedThrough int64 // newest record that Drop deleted
@@ -107,8 +113,10 @@ func Open(ctx context.Context, o Options) (_ *Store, err error) {
 // Close rolls back an open transaction and releases the lock.
 func (s *Store) Close() error {
 	var failures []error
-	if s.conn != nil {
-		_ = s.conn.Close() // fails only for a broken connection, which is already closed
+	for _, conn := range []*sql.Conn{s.conn, s.guard} {
+		if conn != nil {
+			_ = conn.Close() // fails only for a broken connection, which is already closed
+		}
 	}
 	if s.db != nil {
 		failures = append(failures, s.db.Close())
@@ -169,6 +177,9 @@ func (s *Store) load(ctx context.Context) error {
 		FROM mirror`).Scan(&s.Blocks, &s.Root, &s.AsOfUnixNano, &from, &s.CompleteUnixNano, &s.droppedThrough,
 		&s.Reassessing)
 	if err != nil {
+		return err
+	}
+	if err := s.checkText(ctx); err != nil {
 		return err
 	}
 	reveals, err := s.life(ctx, "payload_type", record.TypeCanaryReveal)
@@ -236,6 +247,14 @@ func (s *Store) transact(ctx context.Context, write func() error) error {
 		return err
 	}
 	if err := write(); err != nil {
+		if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "55P03" { // lock_not_available
+			return fmt.Errorf("%w; look for a session of another program that is idle in transaction", err)
+		}
+		return err
+	}
+	// A transaction that writes has locked the row of the table mirror, and Open waits for that row. A successor
+	// therefore sees this commit, even if it takes the writer's lock just after this check.
+	if err := s.checkGuard(ctx); err != nil {
 		return err
 	}
 	return s.exec(ctx, "COMMIT")
@@ -261,15 +280,28 @@ func (s *Store) each(ctx context.Context, query string, args []any, visit func(*
 	return rows.Err()
 }
 
-// text replaces what PostgreSQL cannot store in a string.
-func text(s string) string {
-	return strings.ReplaceAll(strings.ToValidUTF8(s, "\uFFFD"), "\x00", "\uFFFD")
+// text replaces what PostgreSQL cannot store in a string. A character that the database's encoding lacks becomes its
+// code point, such as <U+20AC>, because an error would stop the mirror at that record permanently.
+func (s *Store) text(t string) string {
+	t = strings.ReplaceAll(strings.ToValidUTF8(t, "\uFFFD"), "\x00", "\uFFFD")
+	if s.Charset == nil {
+		return t
+	}
+	var escaped strings.Builder
+	for _, r := range t {
+		if _, ok := s.Charset.EncodeRune(r); ok {
+			escaped.WriteRune(r)
+		} else {
+			fmt.Fprintf(&escaped, "<%U>", r)
+		}
+	}
+	return escaped.String()
 }
 
 // optional returns NULL for an empty string.
-func optional(s string) any {
-	if s == "" {
+func (s *Store) optional(t string) any {
+	if t == "" {
 		return nil
 	}
-	return text(s)
+	return s.text(t)
 }

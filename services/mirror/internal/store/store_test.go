@@ -100,3 +100,22 @@ func FuzzIdentifier(f *testing.F) {
 		}
 	})
 }
+
+// The server accepts every character that the store does not replace, and returns it unchanged.
+func TestCharsets(t *testing.T) {
+	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
+		var all strings.Builder
+		for r := range rune(0x10100) {
+			all.WriteRune(r)
+		}
+		for name, charset := range charsets {
+			if db.Config.Postgres == "" || charset == nil {
+				continue
+			}
+			text := (&Store{Charset: charset}).text(all.String())
+			if got := db.Rows("SELECT convert_from(convert_to($1, $2), $2)", text, name); got[0] != text {
+				t.Errorf("%s changes the text", name)
+			}
+		}
+	})
+}

@@ -122,8 +122,8 @@ func (s *Store) entry(ctx context.Context, e Entry, recorded any) error {
 	}
 	// Omit the event's evidence. It contains meters' signatures, from which notice codes can be derived.
 	return s.exec(ctx, "INSERT INTO security_events VALUES ($1, $2, $3, $4, $5, $6, $7)", int64(e.Index), recorded,
-		strings.ToLower(strings.TrimPrefix(e.Event.GetKind().String(), "EVENT_KIND_")), text(e.Event.GetReporter()),
-		text(e.Event.GetSubject()), counter, text(e.Event.GetDetail()))
+		strings.ToLower(strings.TrimPrefix(e.Event.GetKind().String(), "EVENT_KIND_")), s.text(e.Event.GetReporter()),
+		s.text(e.Event.GetSubject()), counter, s.text(e.Event.GetDetail()))
 }
 
 // pending holds the rows that flush inserts in bulk.
@@ -171,22 +171,22 @@ func (s *Store) measurement(ctx context.Context, e Entry, recorded any) error {
 	}
 	var unit, scale, considered, measured any
 	if v, ok := summary.Considered.Value(); ok {
-		unit, scale, considered, measured = text(v.Unit), int64(v.Scale), v.Number, summary.Considered.Measured
+		unit, scale, considered, measured = s.text(v.Unit), int64(v.Scale), v.Number, summary.Considered.Measured
 	} else if !summary.Refused && len(summary.Measured) > 0 {
 		v := summary.Measured[0]
-		unit, scale, measured = text(v.Unit), int64(v.Scale), v.Text
+		unit, scale, measured = s.text(v.Unit), int64(v.Scale), v.Text
 	}
 	var from, until any
 	if span, _ := receipt.PeriodOf(a.Schema.Values, m.Result, captured); !span.Empty() {
 		from, until = span.From, span.Until
 	}
 	s.pending.measurements = append(s.pending.measurements, []any{row, p.record, a.record, int64(m.Sample.Counter),
-		s.dialect.time(captured), captured, recorded, facts.Late, optional(facts.Refusal),
-		optional(strings.Join(caveats, ",")), s.dialect.list(m.Result.Values), unit, scale, considered,
-		optional(summary.Considered.Considered), measured, from, until})
+		s.dialect.time(captured), captured, recorded, facts.Late, s.optional(facts.Refusal),
+		s.optional(strings.Join(caveats, ",")), s.dialect.list(m.Result.Values), unit, scale, considered,
+		s.optional(summary.Considered.Considered), measured, from, until})
 	for i, e := range m.Sample.Evidence {
 		s.pending.evidence = append(s.pending.evidence,
-			[]any{row, int64(i + 1), e.Digest.String(), int64(e.Size), text(e.MediaType)})
+			[]any{row, int64(i + 1), e.Digest.String(), int64(e.Size), s.text(e.MediaType)})
 	}
 	if s.options.Codes {
 		code := notice.Code{MeterID: id, Counter: m.Sample.Counter, Check: notice.CheckOf(m.Message.GetSignature())}
