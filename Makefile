@@ -250,10 +250,17 @@ robustness: robustness-programs ## inject faults for DURATION (default: 60s) usi
 	go test -tags robustness -count=1 -run WhileTheLeaderLies ./services/ledger/internal/ordering/bft
 	bin/robustness/robustness -bin bin/robustness -duration $(DURATION) $(addprefix -seed ,$(SEED)) $(ROBUSTNESS)
 
+HISTORIES ?= 4
+.PHONY: histories
+histories: build ## run the runbooks in HISTORIES random orders from SEED, or in the one HISTORY (needs openssl and strace)
+	$(GO_TEST) -count=1 -timeout 0 -parallel $(or $(JOBS),3) -v ./testbed/robustness/histories -args -bin '$(CURDIR)/bin' \
+		-cases -histories $(HISTORIES) -seed $(or $(SEED),$$RANDOM) -history '$(HISTORY)'
+
 .PHONY: campaigns
-campaigns: ## run the long pre-release suites (tamper, join, robustness, fuzz-campaign); takes several hours
+campaigns: ## run the long pre-release suites (tamper, join, histories, robustness, fuzz-campaign); takes several hours
 	$(MAKE) tamper
 	$(MAKE) join
+	$(MAKE) histories HISTORIES=50
 	$(MAKE) robustness DURATION=60m
 	$(MAKE) robustness DURATION=30m ROBUSTNESS='-round-trip 300ms -loss 0.02'
 	$(MAKE) robustness DURATION=20m ROBUSTNESS='-ordering bft -replicas 7 -lineup liars'

@@ -163,16 +163,25 @@ func TestAHistoryIsAFunctionOfItsSeed(t *testing.T) {
 	}
 }
 
-func TestEveryProcedureFollowsEveryOther(t *testing.T) {
+// pairsIn returns the pairs of procedures of which the second follows the first in one of the histories.
+func pairsIn(histories []history) map[[2]string]bool {
 	pairs := make(map[[2]string]bool)
-	for seed := range uint64(1000) {
-		steps := generate(seed, 10).steps
-		for i, later := range steps {
-			for _, earlier := range steps[:i] {
+	for _, h := range histories {
+		for i, later := range h.steps {
+			for _, earlier := range h.steps[:i] {
 				pairs[[2]string{earlier.kind, later.kind}] = true
 			}
 		}
 	}
+	return pairs
+}
+
+func TestEveryProcedureFollowsEveryOther(t *testing.T) {
+	var histories []history
+	for seed := range uint64(1000) {
+		histories = append(histories, generate(seed, 10))
+	}
+	pairs := pairsIn(histories)
 	for earlier := range procedures {
 		for later := range procedures {
 			if !pairs[[2]string{earlier, later}] && (earlier != "raise-version" || later != earlier) {

@@ -47,6 +47,8 @@ func TestHistories(t *testing.T) {
 		}
 		all = []history{h}
 	}
+	t.Logf("%d histories cover %d of the %d ordered pairs of procedures", len(all), len(pairsIn(all)),
+		len(procedures)*len(procedures)-1) // the record version is raised only once
 	bin, err := filepath.Abs(*binFlag)
 	if err != nil {
 		t.Fatal(err)
