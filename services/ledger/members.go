@@ -2,14 +2,20 @@ package ledger
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io/fs"
 	"log/slog"
+	"os"
 	"slices"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/platform/daemon"
+	"github.com/lacre-metrology/lacre/services/ledger/internal/joining"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 )
 
@@ -144,9 +150,34 @@ func (m *membership) joining() ([]string, error) {
 	return ids, nil
 }
 
-// roster returns the participants according to the newest locally applied configuration.
+// newestConfig returns the newest applied configuration. For a survivor that rejoins, it returns the recovery's until
+// the replica has that block, because most replicas of the earlier configurations may be gone (rule C8).
+func (l *localLedger) newestConfig() (*state.Config, error) {
+	local, err := state.GetConfig(l.store)
+	if err != nil {
+		return nil, err
+	}
+	path := joining.RecoveryFile(l.dataDir)
+	payload, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return local, nil
+	}
+	recovery := new(recordv1.NetworkConfig)
+	if err == nil {
+		err = record.Decode(payload, record.MaxBytes, recovery)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	if recovery.GetHeader().GetSequence() <= local.Message.GetHeader().GetSequence() {
+		return local, nil
+	}
+	return &state.Config{Message: recovery, NetworkID: local.NetworkID}, nil
+}
+
+// roster returns the participants according to the newest configuration.
 func (m *membership) roster() (ordering.Roster, error) {
-	config, err := state.GetConfig(m.ledger.store)
+	config, err := m.ledger.newestConfig()
 	if err != nil {
 		return ordering.Roster{}, err
 	}

@@ -86,7 +86,7 @@ func (o *orderer) run(ctx context.Context) error {
 	if err := o.prepare(ctx); err != nil {
 		return errors.Join(err, o.config.Links.Listener.Close())
 	}
-	config, err := state.GetConfig(o.members.ledger.store)
+	config, err := o.members.ledger.newestConfig()
 	if err != nil {
 		return errors.Join(err, o.config.Links.Listener.Close())
 	}

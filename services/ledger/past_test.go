@@ -81,35 +81,54 @@ func TestN1_APinnedKeyDoesNotOverruleTheLedger(t *testing.T) {
 	})
 }
 
+// C8: of two survivors one lacks a block. The quorum needs it, although it cannot hear from three replicas of the old
+// configuration, and although the certificates that it fetches have cosignatures of its old key.
+func TestC8_OneOfTwoSurvivorsRejoins(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c, m := running(t)
+		survivors := four[:2]
+		c.fallBehind(survivors[1], m, four...)
+		c.recoverAndRejoin(survivors...)
+		c.measure(c.leader(survivors...), m, 1)
+		c.same(survivors...)
+	})
+}
+
+// fallBehind stops the running replicas, and leaves one of them with a disk that lacks the newest block.
+func (c *cluster) fallBehind(id string, m *statetest.Meter, running ...string) {
+	older, data := filepath.Join(c.t.TempDir(), "data"), c.nodes[id].config.DataDir
+	c.same(running...)
+	c.halt(running...)
+	c.must(os.CopyFS(older, os.DirFS(data)))
+	c.start(running...)
+	c.measure(c.leader(running...), m, 1)
+	c.same(running...)
+	c.halt(running...)
+	c.must(errors.Join(os.RemoveAll(data), os.Rename(older, data)))
+}
+
+// recoverAndRejoin recovers the ledger from the first survivor. The last one rejoins.
+func (c *cluster) recoverAndRejoin(survivors ...string) {
+	signed, last := c.recovery(survivors...), len(survivors)-1
+	for _, id := range survivors[:last] {
+		_, err := datadir.RecoverAt(c.nodes[id].config, signed, c.nodes[id].clock, logger())
+		c.must(err)
+	}
+	c.must(datadir.Rejoin(c.nodes[survivors[last]].config, signed, logger()))
+	c.recovered(survivors...)
+	c.start(survivors...)
+	c.sync(c.leader(survivors...))
+}
+
 // C8: the files that one recovery kept are not taken for completed steps of the next, and are still kept.
 func TestC8_ALedgerIsRecoveredTwice(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c, m := running(t)
 		survivors, all := four[:3], four
 		for range 2 {
-			behind := survivors[2]
-			c.measure(c.leader(all...), m, 1)
-			c.same(all...)
-			c.halt(all...)
-			older, n := filepath.Join(t.TempDir(), "data"), c.nodes[behind]
-			c.must(os.CopyFS(older, os.DirFS(n.config.DataDir)))
-			c.start(all...)
-			c.measure(c.leader(all...), m, 1)
-			c.same(all...)
-			c.halt(all...)
-			c.must(os.RemoveAll(n.config.DataDir))
-			c.must(os.Rename(older, n.config.DataDir))
-
-			signed := c.recovery(survivors...)
-			for _, id := range survivors[:2] {
-				_, err := datadir.RecoverAt(c.nodes[id].config, signed, c.nodes[id].clock, n.log)
-				c.must(err)
-			}
-			c.must(datadir.Rejoin(n.config, signed, n.log))
-			c.recovered(survivors...)
+			c.fallBehind(survivors[2], m, all...)
+			c.recoverAndRejoin(survivors...)
 			all = survivors
-			c.start(all...)
-			c.sync(c.leader(all...))
 		}
 		c.measure(c.leader(all...), m, 1)
 		c.same(all...)

@@ -45,7 +45,7 @@ func (s *startup) run(ctx context.Context) error {
 		return err
 	}
 	for asked := 1; ; asked++ {
-		config, err := state.GetConfig(s.ledger.store)
+		config, err := s.ledger.newestConfig()
 		if err != nil {
 			return err
 		}
@@ -69,6 +69,9 @@ func (s *startup) run(ctx context.Context) error {
 		if others.heard >= others.needed && !awaits {
 			// Certificates that were fetched may hold later cosignatures of this replica.
 			others.seen = max(others.seen, s.ledger.collector.Seen(s.ledger.signer.Name()))
+			if others.seen <= config.Message.GetRecovery().GetHeight() { // those were made with a key that has ended (C8)
+				others.seen = 0
+			}
 			s.peers.Measure(ctx, maps.Keys(answers)) // the engine starts with timeouts that suit the measured round trips
 			return s.enableSigning(ctx, others)
 		}

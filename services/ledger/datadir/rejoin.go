@@ -34,11 +34,18 @@ func Rejoin(c replica.Config, signed *envelope.Envelope, log *slog.Logger) error
 	if err != nil {
 		return err
 	}
-	if !resumesRejoin(&c) {
+	if resumesRejoin(&c) {
+		if kept, err := os.ReadFile(joining.RecoveryFile(c.DataDir)); err == nil && !bytes.Equal(kept, signed.Payload) {
+			return errors.New("this replica is rejoining by another recovery: give that file, or start the replica")
+		}
+	} else {
 		if err := checkRejoin(&c, signed, message); err != nil {
 			return err
 		}
 		if err := numberEarlierFiles(&c); err != nil {
+			return err
+		}
+		if err := durable.WriteFile(joining.RecoveryFile(c.DataDir), signed.Payload, 0o600); err != nil {
 			return err
 		}
 		for _, path := range replacedData(&c) {

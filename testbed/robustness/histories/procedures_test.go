@@ -203,16 +203,21 @@ func (n *network) lose(lost ...*machine) {
 
 var (
 	nodeFlags = regexp.MustCompile(`( --(replica|endorser|approval-service) \S+)+( --replaces \S+)+`)
+	newNodes  = regexp.MustCompile(` replica-\S+ (endorser|approval)-\S+$`)
 	newUnits  = regexp.MustCompile(`--now lacre-ledger@.*`)
 )
 
 // withOwnNodes makes a command for a lost machine name the nodes that this machine ran, instead of the example's.
 func withOwnNodes(m *machine, command string) string {
-	nodes, units := "", "--now"
+	nodes, units, awaited := "", "--now", ""
 	for _, role := range m.roles() {
 		nodes += fmt.Sprintf(" %s %s=%s --replaces %s", flags[role], m.nextID(role), m.nodes[role].flag(), m.nodes[role].id)
 		units += fmt.Sprintf(" lacre-%s@%s", programs[role], m.nextID(role))
+		if role != gateway { // it is ready only once the endorsers have the module
+			awaited += " " + m.nextID(role)
+		}
 	}
+	command = newNodes.ReplaceAllString(command, awaited)
 	return newUnits.ReplaceAllString(nodeFlags.ReplaceAllString(command, nodes), units)
 }
 

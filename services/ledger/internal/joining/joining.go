@@ -40,6 +40,10 @@ func (d Dir) ready() string           { return d.path("snapshot") }
 func (d Dir) replaced() string        { return filepath.Join(d.History().DataDir, "replaced") }
 func (d Dir) fetched() string         { return filepath.Join(d.History().DataDir, "fetched") }
 
+// RecoveryFile returns the file in which a survivor that rejoins keeps the recovery's configuration (rule C8). The
+// replica needs it until it has fetched the recovery's block.
+func RecoveryFile(dataDir string) string { return filepath.Join(dataDir, "recovery") }
+
 // Building returns the directory in which a partial store is built.
 func (d Dir) Building() string { return d.path("snapshot.new") }
 
