@@ -2,6 +2,7 @@ package founding
 
 import (
 	"bytes"
+	"cmp"
 	"crypto"
 	"errors"
 	"fmt"
@@ -126,6 +127,24 @@ func difference(drafted, own *Member) []string {
 type Signatures struct {
 	Name string
 	Text []byte
+}
+
+// Signer returns the organisation whose valid signatures on the draft are in a file, or "". The file must be exactly
+// as Sign writes it, so that different files of one organisation have different signatures.
+func (d *Draft) Signer(file []byte) string {
+	got := make(collected)
+	err := d.take(Signatures{Text: file}, got)
+	for organisation := range got[d.configuration.what] {
+		var want []byte
+		for _, s := range d.signs(organisation) {
+			line, unsigned := cmp.Or(got[s.what][organisation], s.envelope()).Encode()
+			want, err = append(append(want, line...), '\n'), cmp.Or(err, unsigned)
+		}
+		if err == nil && bytes.Equal(file, want) {
+			return organisation
+		}
+	}
+	return ""
 }
 
 // collected holds the verified signatures on a draft's statements.

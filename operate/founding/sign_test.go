@@ -69,3 +69,27 @@ func TestAssembleNamesEverythingThatIsMissingOrWrong(t *testing.T) {
 		t.Errorf("all four: %v", err)
 	}
 }
+
+func TestSignerAcceptsOnlyTheFileThatSignWrote(t *testing.T) {
+	list, d := four(t)
+	files := signed(t, d, list)
+	for i, f := range files {
+		if got := d.Signer(f.Text); got != list[i].id {
+			t.Errorf("the file of %s is signed by %q", list[i].id, got)
+		}
+	}
+	others, other := four(t)
+	first, rest, _ := bytes.Cut(files[0].Text, []byte("\n"))
+	for what, parts := range map[string][][]byte{
+		"empty":             nil,
+		"incomplete":        {first, bytes.Repeat([]byte("\n"), 1+bytes.Count(rest, []byte("\n")))},
+		"reordered":         {rest, first, []byte("\n")},
+		"repeated":          {files[0].Text, files[0].Text},
+		"two organisations": {files[0].Text, files[1].Text},
+		"another draft":     {signed(t, other, others)[0].Text},
+	} {
+		if got := d.Signer(bytes.Join(parts, nil)); got != "" {
+			t.Errorf("%s: signed by %q", what, got)
+		}
+	}
+}

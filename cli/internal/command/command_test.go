@@ -21,7 +21,7 @@ func TestHelpIsComplete(t *testing.T) {
 		"lacre bench table": true, "lacre approval export": true, "lacre man": true,
 		"lacre meter correct": true, "lacre meter doubt": true, "lacre approval doubt": true,
 		"lacre receipt report": true, "lacre meter batch": true, "lacre ocmf stations": true,
-		"lacre statement merge": true, "lacre statement redraft": true,
+		"lacre statement merge": true, "lacre statement redraft": true, "lacre network sync": true,
 	}
 	var visit func(c *cobra.Command)
 	visit = func(c *cobra.Command) {

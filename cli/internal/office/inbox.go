@@ -44,9 +44,9 @@ var (
 	numeral   = regexp.MustCompile(`\pN`)
 )
 
-// shortName returns a file's name for display. Unless the name has the form that an office chooses, its digits are
+// ShortName returns a file's name for display. Unless the name has the form that an office chooses, its digits are
 // hidden and it is truncated, so that the names of a forger's files cannot spell out a fingerprint.
-func shortName(name string) string {
+func ShortName(name string) string {
 	const most = 36
 	if savedName.MatchString(name) {
 		return name
@@ -58,44 +58,51 @@ func shortName(name string) string {
 	return name
 }
 
-// readInbox returns the files that contain statements for this network, and the files that it skipped.
-func (o *Office) readInbox() (found []batch.Found, others []skipped, err error) {
-	root, err := os.OpenRoot(o.Inbox)
+// ReadFolder calls visit for each entry of an untrusted folder, with its content or the translation key of the reason
+// why it was not read.
+func ReadFolder(folder string, fileBytes, totalBytes int64, visit func(name string, content []byte, why string)) error {
+	root, err := os.OpenRoot(folder)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
 	defer root.Close() //nolint:errcheck // it was only read.
 	dir, err := root.Open(".")
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
 	defer dir.Close() //nolint:errcheck // as above.
 	names, err := dir.Readdirnames(maxInboxFiles + 1)
 	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, nil, err
+		return err
 	}
 	if len(names) > maxInboxFiles {
-		return nil, nil, fmt.Errorf("%s has more than %d files: move some away", o.Inbox, maxInboxFiles)
+		return fmt.Errorf("%s has more than %d files: move some away", folder, maxInboxFiles)
 	}
 	slices.Sort(names)
-	left := int64(maxInboxBytes)
 	for _, name := range names {
-		if name == doneFolder || strings.HasPrefix(name, ".") { // also files that are being written
-			continue
+		if name != doneFolder && !strings.HasPrefix(name, ".") { // hidden files include those that are being written
+			content, why := readRegular(root, name, min(totalBytes, fileBytes))
+			totalBytes -= int64(len(content))
+			visit(name, content, why)
 		}
-		content, why := readRegular(root, name, min(left, batch.MaxFileBytes))
-		left -= int64(len(content))
+	}
+	return nil
+}
+
+// readInbox returns the files that contain statements for this network, and the files that it skipped.
+func (o *Office) readInbox() (found []batch.Found, others []skipped, err error) {
+	err = ReadFolder(o.Inbox, batch.MaxFileBytes, maxInboxBytes, func(name string, content []byte, why string) {
 		f := batch.Found{Path: name}
 		if why == "" {
 			f.Batch, f.Notes, why = parseStatements(content, o.Desk.NetworkID)
 		}
 		if why != "" {
-			others = append(others, skipped{shortName(name), why})
-			continue
+			others = append(others, skipped{ShortName(name), why})
+			return
 		}
 		found = append(found, f)
-	}
-	return found, others, nil
+	})
+	return found, others, err
 }
 
 // readRegular reads a regular file, or returns the translation key of the reason why it cannot. It does not read
@@ -204,7 +211,7 @@ func (o *Office) showInbox(r *request) error {
 	}
 	byDigest := make(map[string]batch.Batch)
 	for i, f := range found {
-		found[i].Path = shortName(f.Path) // errors quote the names too
+		found[i].Path = ShortName(f.Path) // errors quote the names too
 		byDigest[f.Batch.Digest().String()] = f.Batch
 	}
 	pending, err := r.desk.Pending(r.Context(), &batch.Folder{Files: found})
@@ -243,7 +250,7 @@ func (o *Office) openInbox(r *request) error {
 			return err
 		}
 		if err != nil {
-			r.Note(fmt.Sprintf("warning: the signatures in %s were left out: %v", shortName(f.Path), err))
+			r.Note(fmt.Sprintf("warning: the signatures in %s were left out: %v", ShortName(f.Path), err))
 		} else if merged, err = batch.Merge(merged, f.Batch); err != nil {
 			return err
 		}
@@ -286,7 +293,7 @@ func (o *Office) putAside(statements digest.Digest) error {
 			if link, ok := errors.AsType[*os.LinkError](failed); ok {
 				failed = link.Err // without the full name
 			}
-			err = errors.Join(err, fmt.Errorf("cannot move %s to the folder %q: %w", shortName(f.Path), doneFolder, failed))
+			err = errors.Join(err, fmt.Errorf("cannot move %s to the folder %q: %w", ShortName(f.Path), doneFolder, failed))
 		}
 	}
 	return err

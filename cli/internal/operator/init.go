@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"crypto"
 	"errors"
@@ -17,11 +18,11 @@ import (
 
 // initialise is the command line of `init`.
 type initialise struct {
-	organisation       string
-	nodes              nodeFlags
-	evidenceKey        string
-	network, networkID string
-	admin              []string
+	organisation        string
+	nodes               nodeFlags
+	evidenceKey, folder string
+	network, networkID  string
+	admin               []string
 
 	encrypt                 bool
 	passphraseFile, program string
@@ -33,9 +34,7 @@ func NewInit(a *base.App) *cobra.Command {
 	c := a.Reading(&cobra.Command{
 		Use:   "init DIR",
 		Short: "Generate an organisation's keys, then set up its nodes",
-		Long: `Run it twice: before and after the network is founded.
-
-First, with --organisation, it generates the organisation's root key, its CA,
+		Long: `With --organisation, it generates the organisation's root key, its CA,
 keys and certificates for its nodes, and a member file for the other
 organisations. Give each node as [ID=]HOST[:PORT], and each replica as
 [ID=]HOST[:PORT[,RAFTPORT]]; "lacre ports" lists the default ports. The member
@@ -48,7 +47,8 @@ are not encrypted, because nodes start unattended.
 The CA is only for other TLS tools. Inside the network it grants nothing: a node's
 role comes from the registration of its key on the ledger.
 
-Then, with --network, it verifies the files that "lacre network assemble" wrote,
+If you do not use "lacre network sync", run it again after the network is founded.
+With --network, it verifies the files that "lacre network assemble" wrote,
 compares them with the keys in DIR, writes the configuration of each node and
 creates the ledger of each replica. This step does not need the root key: keep it
 offline.
@@ -78,6 +78,7 @@ It never overwrites a file and opens no connection.`,
 	base.PassphraseVar(f, &i.passphraseFile)
 	f.StringVar(&i.program, "signer", "", "command line of an external signer for the root key, such as for an HSM "+
 		"(docs/adr/0009); no key file is written")
+	f.StringVar(&i.folder, "folder", "", "with --organisation: shared folder in which to publish the member file")
 	f.StringVar(&i.network, "network", "", "directory that \"lacre network assemble\" wrote")
 	base.DigestVar(f, &i.networkID, "network-id",
 		"with --network: the expected id of the network, as \"lacre network sign\" printed it")
@@ -100,6 +101,12 @@ func runInitialise(ctx context.Context, a *base.App, i *initialise, dir string) 
 	if err := founding.CheckEmpty(dir); err != nil {
 		return err
 	}
+	shared := &folder{a: a, path: i.folder}
+	if i.folder != "" {
+		if err := shared.read(dir); err != nil {
+			return err
+		}
+	}
 	if i.encrypt {
 		if plan.Passphrase, err = a.NewPassphrase("the keys of "+plan.Organisation, i.passphraseFile); err != nil {
 			return err
@@ -120,7 +127,11 @@ func runInitialise(ctx context.Context, a *base.App, i *initialise, dir string) 
 		return err
 	}
 	path := founding.MemberPath(dir, m.Organisation)
-	a.Say("give %s to the other organisations", path)
+	if i.folder == "" {
+		a.Say("give %s to the other organisations", path)
+	} else if err := shared.publishMember(path); err != nil {
+		return fmt.Errorf("the keys were made, but \"lacre network sync\" must publish the member file: %w", err)
+	}
 	if i.program == "" {
 		a.Say("the root key signs for your organisation: move it off this machine with \"lacre key backup %s --out MEDIUM\"", dir)
 	}
@@ -128,8 +139,7 @@ func runInitialise(ctx context.Context, a *base.App, i *initialise, dir string) 
 		a.Say("keys/%s.pem is not encrypted: anyone who reads the file can sign; --encrypt makes one with a passphrase",
 			m.Organisation)
 	}
-	a.Say("next: one organisation runs \"lacre network draft\", each runs \"lacre network sign\", one runs \"lacre "+
-		"network assemble\"; then run \"lacre init %s --network NETDIR\"", dir)
+	a.Say("next: run \"lacre network sync %s --folder %s\"", dir, cmp.Or(i.folder, "SHARED"))
 	var b strings.Builder
 	fmt.Fprintf(&b, "organisation  %s\nroot key      %x\nmember file   %s\n", m.Organisation, m.RootKey.Raw(), path)
 	pins, err := founding.P256Pins(dir)
@@ -148,13 +158,18 @@ func runInitialise(ctx context.Context, a *base.App, i *initialise, dir string) 
 }
 
 func runJoin(a *base.App, i *initialise, dir string) error {
-	if i.encrypt || i.passphraseFile != "" || i.program != "" {
-		return base.Usage("--network needs no root key: leave out --encrypt, --passphrase-file and --signer")
+	if i.encrypt || i.passphraseFile != "" || i.program != "" || i.folder != "" {
+		return base.Usage("--network needs no root key: leave out --encrypt, --passphrase-file, --signer and --folder")
 	}
 	if nodes, err := i.nodes.parse(); err != nil || len(nodes) > 0 || i.evidenceKey != "" {
 		return base.Usage("--network cannot be combined with nodes or an evidence key: these come from the signed member " +
 			"file")
 	}
+	return i.join(a, dir)
+}
+
+// join verifies an assembled network, and sets up the nodes in dir.
+func (i *initialise) join(a *base.App, dir string) error {
 	operator := make(founding.Admin)
 	for _, text := range i.admin {
 		id, listen, ok := strings.Cut(text, "=")

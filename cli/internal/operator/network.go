@@ -11,14 +11,13 @@ func NewNetwork(a *base.App) *cobra.Command {
 	return base.Group(&cobra.Command{
 		Use:   "network",
 		Short: "Found a network with other organisations, and change it",
-		Long: `To found a network, each organisation generates its keys and a member file
-("lacre init"). One organisation drafts the network from all member files, each
-signs the draft on the machine with its root key, and one assembles the
-signatures. You need not trust the drafter or the assembler: "sign" shows
-everything that you sign, and "verify" checks the result. These commands work
-offline.
+		Long: `"sync" founds and changes a network through a folder that the organisations share.
+To pass files by hand instead, each organisation runs "lacre init", one runs "draft"
+on all member files, each runs "sign", and one runs "assemble". Each then runs "verify"
+and "lacre init --network". These commands work offline, and you need not trust the
+drafter or the assembler.
 
 "wait", "change", "expire" and "learn" apply to a running network.`,
-	}, newNetworkDraft(a), newNetworkShow(a), newNetworkSign(a), newNetworkAssemble(a), newNetworkVerify(a),
-		newNetworkWait(a), newNetworkChange(a), newNetworkExpire(a), newNetworkLearn(a))
+	}, newNetworkSync(a), newNetworkDraft(a), newNetworkShow(a), newNetworkSign(a), newNetworkAssemble(a),
+		newNetworkVerify(a), newNetworkWait(a), newNetworkChange(a), newNetworkExpire(a), newNetworkLearn(a))
 }

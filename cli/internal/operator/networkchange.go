@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"crypto"
 	"fmt"
@@ -29,7 +30,7 @@ file to the others. A majority of the organisations must sign it with their root
 keys. Every key that the change adds must also sign, on the machine that holds
 it: root keys of new organisations, cosigner and log keys of new replicas, and
 keys of new notified bodies. One organisation then submits it. Use
-"lacre statement sign" and "lacre statement submit".
+"lacre network sync", or "lacre statement sign" and "lacre statement submit".
 
 A new configuration takes effect when the old and the new replicas have certified it,
 each with their quorum (rule C6). Afterwards run "lacre trust update" to extend the
@@ -40,15 +41,15 @@ trust bundle.`,
 
 // changeDraft is the command line of `network change draft`.
 type changeDraft struct {
-	from                base.Target
-	trust               base.TrustFlags
-	history, out        string
-	order               change.Order
-	addOrganisations    []string
-	addReplicas, bodies []string
-	keeping             change.Keeping
-	keepOwn             bool
-	readers             readersFlags
+	from                 base.Target
+	trust                base.TrustFlags
+	history, out, folder string
+	order                change.Order
+	addOrganisations     []string
+	addReplicas, bodies  []string
+	keeping              change.Keeping
+	keepOwn              bool
+	readers              readersFlags
 	base.Signing
 }
 
@@ -107,14 +108,15 @@ pass to the others.`,
 		"record format version from the next block on; programs that do not support it stop")
 	d.keepFlags(f)
 	f.StringVar(&d.out, "out", "", "new file to write")
+	f.StringVar(&d.folder, "folder", "", "instead of --out: shared folder, for signing with \"lacre network sync\"")
 	d.readers.flags(c)
 	f.StringArrayVar(&d.order.RemoveObservers, "remove-observer", nil, "id of an observer to remove (repeat)")
 	return c
 }
 
 func runChangeDraft(ctx context.Context, a *base.App, d *changeDraft) error {
-	if d.out == "" {
-		return base.Usage("give --out FILE")
+	if (d.out == "") == (d.folder == "") || d.folder != "" && len(d.Keys)+len(d.Programs) > 0 {
+		return base.Usage("give --out FILE, or --folder DIR without a key")
 	}
 	for _, list := range []struct {
 		paths []string
@@ -161,11 +163,15 @@ func runChangeDraft(ctx context.Context, a *base.App, d *changeDraft) error {
 			"one with --submit instead of --out", d.out)
 		return printChange(a, e, basis)
 	}
-	e, err := statements.CreateDraft(a, d.out, config)
+	e, err := statements.CreateDraft(a, cmp.Or(d.out, freeName(d.folder, "change.json")), config)
 	if err != nil {
 		return err
 	}
-	a.Say("each key holder signs it: \"lacre statement sign %s --key KEY.pem --network DIR --out SIGNED\"", d.out)
+	if d.folder != "" {
+		a.Say(readOut, drafting.Fingerprint(e.Digest()))
+	} else {
+		a.Say("each key holder signs it: \"lacre statement sign %s --key KEY.pem --network DIR --out SIGNED\"", d.out)
+	}
 	return printChange(a, e, basis)
 }
 
@@ -197,6 +203,11 @@ type shownParty struct {
 
 // printChange shows what a statement changes, its digest, and who has signed.
 func printChange(a *base.App, e *envelope.Envelope, known *signers.Basis) error {
+	return showChange(a, e, known, "digest   "+e.Digest().String()+"\n")
+}
+
+// showChange is like printChange, but its text ends with the given footer instead of the digest.
+func showChange(a *base.App, e *envelope.Envelope, known *signers.Basis, footer string) error {
 	text, err := statement.Text(e)
 	if err != nil {
 		return err
@@ -241,8 +252,7 @@ func printChange(a *base.App, e *envelope.Envelope, known *signers.Basis) error 
 			fmt.Fprintf(&b, "  %-44s %d signed, %d missing\n", p.Who, p.Signed, p.Missing)
 		}
 	}
-	fmt.Fprintf(&b, "digest   %s\n", v.Digest)
-	return a.Print(v, b.String())
+	return a.Print(v, b.String()+footer)
 }
 
 func newNetworkChangeShow(a *base.App) *cobra.Command {

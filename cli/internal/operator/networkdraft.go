@@ -25,7 +25,6 @@ type networkDraft struct {
 
 func newNetworkDraft(a *base.App) *cobra.Command {
 	var d networkDraft
-	limits := founding.DefaultLimits()
 	c := a.Reading(&cobra.Command{
 		Use:   "draft MEMBER...",
 		Short: "Draft a network from the organisations' member files",
@@ -55,14 +54,20 @@ neither. bft costs more and needs at least four replicas.`,
 		Args: base.AtLeastOne,
 		RunE: func(_ *cobra.Command, args []string) error { return runNetworkDraft(a, &d, args) },
 	})
-	f := c.Flags()
+	d.flags(c)
+	c.Flags().StringVar(&d.out, "out", "", "new file to write")
+	return c
+}
+
+// flags declares the flags that set the terms.
+func (d *networkDraft) flags(c *cobra.Command) {
+	f, limits := c.Flags(), founding.DefaultLimits()
 	f.StringVar(&d.name, "name", "",
 		"permanent name of the network, such as roads.example; the first part of the log's origin")
 	f.Uint32Var(&d.quorum, "quorum", 0, "number of cosignatures that a certificate needs (default: the smallest that "+
 		"rule C6 allows)")
 	f.StringArrayVar(&d.bodies, "notified-body", nil, "notified body as ID=PUBLICKEY, in hexadecimal; ID=KEY,KEY,..:M "+
 		"if M of several keys must sign; ID@ORGANISATION=.. if that organisation's approval nodes act for it (repeat)")
-	f.StringVar(&d.out, "out", "", "new file to write")
 	base.DurationVar(f, &d.lateness, "lateness", time.Duration(limits.LatenessBoundNano),
 		"age after which a sample is recorded as late")
 	base.DurationVar(f, &d.future, "future-bound", time.Duration(limits.FutureBoundNano),
@@ -72,17 +77,14 @@ neither. bft costs more and needs at least four replicas.`,
 		"how many blocks the ledger may be ahead of its certificates")
 	d.readers.flags(c, founding.Concerned)
 	base.OrderingVar(c, &d.ordering)
-	return c
 }
 
-func runNetworkDraft(a *base.App, d *networkDraft, members []string) error {
-	if d.name == "" || len(d.bodies) == 0 || d.out == "" {
-		return base.Usage("give --name, --notified-body and --out")
-	}
+// terms returns the terms that the flags set. The quorum is 0 if it was not given.
+func (d *networkDraft) terms() (terms founding.Terms, err error) {
 	if err := founding.CheckName(d.name); err != nil {
-		return base.Usage("--name: %w", err)
+		return terms, base.Usage("--name: %w", err)
 	}
-	terms := founding.Terms{Name: d.name, Quorum: d.quorum, IssuedAtUnixNano: time.Now().UnixNano(),
+	terms = founding.Terms{Name: d.name, Quorum: d.quorum, IssuedAtUnixNano: time.Now().UnixNano(),
 		Limits: founding.Limits{
 			LatenessBoundNano: int64(d.lateness), FutureBoundNano: int64(d.future), MaxMissingRanges: d.maxMissing,
 			MaxUncertifiedBlocks: d.maxUncertain,
@@ -90,12 +92,20 @@ func runNetworkDraft(a *base.App, d *networkDraft, members []string) error {
 	for _, text := range d.bodies {
 		body, err := founding.ParseBody(text)
 		if err != nil {
-			return base.Usage("--notified-body %.40s: %w", text, err)
+			return terms, base.Usage("--notified-body %.40s: %w", text, err)
 		}
 		terms.NotifiedBodies = append(terms.NotifiedBodies, body)
 	}
-	var err error
-	if terms.Readers, terms.Observers, err = d.readers.parse(); err != nil {
+	terms.Readers, terms.Observers, err = d.readers.parse()
+	return terms, err
+}
+
+func runNetworkDraft(a *base.App, d *networkDraft, members []string) error {
+	if d.name == "" || len(d.bodies) == 0 || d.out == "" {
+		return base.Usage("give --name, --notified-body and --out")
+	}
+	terms, err := d.terms()
+	if err != nil {
 		return err
 	}
 	files := make([][]byte, len(members))

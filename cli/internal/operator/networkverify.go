@@ -17,7 +17,8 @@ func newNetworkVerify(a *base.App) *cobra.Command {
 		Long: `Replays the genesis by the ledger's own rules, and checks that every organisation
 signed it, that no key has two uses, and that trust bundle, draft and address book
 match it. Give the network's id as you know it from another source: without
---network-id the verdict is undecidable, because any valid network would pass.`,
+--network-id the verdict is undecidable, because any valid network would pass.
+The id does not cover node registrations, so also compare the SHA-256 of the genesis.`,
 		Example: `  lacre network verify network --network-id HEX
   lacre network verify institute/genesis --json`,
 		Args: base.Exactly(1),
