@@ -32,7 +32,15 @@ trap 'echo "line $LINENO: $BASH_COMMAND" >&2' ERR
 trap finish EXIT
 cd "$work"
 
-say "1. each organisation makes its keys and its member file"
+sync_as() { # sync_as ORGANISATION CODE FLAGS...: the exit code is 2 while others are awaited
+  local code=0
+  "$lacre" network sync "$1" --folder shared "${@:3}" </dev/null >said 2>&1 || code=$?
+  [ "$code" -eq "$2" ] || { cat said >&2; return 1; }
+  tail -n 1 said
+}
+
+say "1. each organisation makes its keys, and publishes its member file"
+mkdir shared
 for o in "${organisations[@]}"; do
   flags=()
   for role in ${roles[$o]}; do
@@ -44,25 +52,19 @@ for o in "${organisations[@]}"; do
     fi
     flags+=("--$role" "$at")
   done
-  "$lacre" init "$o" --organisation "$o" "${flags[@]}"
+  "$lacre" init "$o" --folder shared --organisation "$o" "${flags[@]}"
 done
 if "$lacre" init institute --organisation institute --replica 127.0.0.1; then exit 1; fi # never overwritten
 "$lacre" key new inspection.pem >inspection.txt
 "$lacre" key new maker.pem
 inspection=$(awk '/^public key/ {print $3}' inspection.txt)
 
-say "2. one drafts, each signs offline, one assembles, everybody verifies"
-"$lacre" network draft ./*/*.member --name roads.example --notified-body "inspection@authority=$inspection" --out draft | tee drafted
-id=$(awk '$1 == "id" {print $2}' drafted) # the drafter reads it out to the others
-for o in "${organisations[@]}"; do
-  "$lacre" network sign draft --key "$o/keys/$o.pem" --member "$o/$o.member" --digest "$id" --out "$o.sig" >"$o.signed"
-done
-if "$lacre" network assemble draft authority.sig operator.sig --out network; then exit 1; fi # two are missing
-"$lacre" network assemble draft ./*.sig --out network | tee assembled
-"$lacre" network verify network --network-id "$id"
-pin=$(awk '$1 == "trust" {print $3}' assembled)
+say "2. one drafts, and the others sign"
+sync_as authority 2 --organisations authority,institute,operator,university --name roads.example --notified-body "inspection@authority=$inspection"
+fingerprint=$(sed -n 's/^fingerprint //p' said) # the drafter reads it out to the others
+for o in institute operator university; do sync_as "$o" 2 --fingerprint "$fingerprint"; done
 
-say "3. each organisation sets up its nodes"
+say "3. the drafter signs, and each organisation sets up its nodes"
 for o in "${organisations[@]}"; do
   admin=()
   for node in "${nodes[@]}"; do
@@ -71,8 +73,11 @@ for o in "${organisations[@]}"; do
       admin+=(--admin "$node=127.0.0.1:$port")
     fi
   done
-  "$lacre" init "$o" --network network --network-id "$id" "${admin[@]}"
+  sync_as "$o" 0 --fingerprint "$fingerprint" "${admin[@]}"
+  cmp authority/genesis "$o/genesis"
 done
+pin=$(awk '$1 == "trust" {print $3}' said)
+cp -r authority/founded network # what a verifier gets
 if "$lacre" init institute --network network; then exit 1; fi # once
 for node in "${nodes[@]}"; do
   "$lacre" config validate auto "$(home "$node")/nodes/$node/config.yaml"
@@ -168,6 +173,15 @@ fi
 echo "$receipts of $passes receipts verified"
 "$lacre" audit --network authority
 
-say "10. stopped, a replica's own directory is audited byte by byte"
+say "10. a limit is changed through the same folder"
+quietly "$lacre" network change draft --network operator --limit lateness=96h --folder shared
+fingerprint=$(sed -n 's/^fingerprint //p' said)
+sync_as operator 2 --fingerprint "$fingerprint"
+sync_as institute 2 --fingerprint "$fingerprint"
+sync_as university 0 --fingerprint "$fingerprint"
+for o in "${organisations[@]}"; do soon sync_as "$o" 0; done
+measure north 1
+
+say "11. stopped, a replica's own directory is audited byte by byte"
 stop_all
-"$lacre" audit --ledger university/nodes/replica-university/data --trust network/trust
+"$lacre" audit --ledger university/nodes/replica-university/data --trust university/trust

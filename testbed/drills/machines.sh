@@ -59,7 +59,7 @@ new_machine() { # new_machine ORGANISATION: boots a machine, connects it, and gi
   for o in "${organisations[@]}"; do
     echo "$(address "$o") ledger.$o.example compute.$o.example ingest.$o.example approval.$o.example"
   done | on "$1" tee /etc/hosts >/dev/null
-  on "$1" sh -c 'umask 077; echo "what an officer types" >/run/passphrase; mkdir -p /media/a /media/b
+  on "$1" sh -c 'umask 077; echo "what an officer types" >/run/passphrase; mkdir -p /media/a /media/b /mnt/shared
     mount -t tmpfs none /media/a && mount -t tmpfs none /media/b'
 }
 
@@ -70,12 +70,13 @@ block() { # block HEADING N: the Nth sh block of the pages directly below a head
     sh && found && seen == n { print; any = 1 }
     END { if (!any) { print "no page has a block " n " below " heading > "/dev/stderr"; exit 1 } }' "${pages[@]}"
 }
-run() { # run ORGANISATION HEADING N: runs the lines of a block that apply to the organisation
-  local text
-  text=$(block "$2" "$3" | sed -E "/# at the /{/# at the $1\$/!d}")
+run() { # run ORGANISATION HEADING N [EXIT CODE]: runs the lines of a block that apply to the organisation
+  local text code=0
+  text=$(block "$2" "$3" | sed -E "/# at the /{/# at the ($1|others)\$/!d}")
   [ -n "$text" ] || return 0
-  on "$1" env ORG="$1" ID="${id:-}" PIN="${pin:-}" DIGEST="${digest:-}" LACRE_PASSPHRASE_FILE=/run/passphrase bash -euo pipefail -c "$text" >"$work/said-$1" 2>&1 ||
-    { echo "at the $1:" "$text" >&2; cat "$work/said-$1" >&2; return 1; }
+  on "$1" env ORG="$1" ID="${id:-}" PIN="${pin:-}" DIGEST="${digest:-}" BODY="${body:-}" FINGERPRINT="${fingerprint:-}" \
+    LACRE_PASSPHRASE_FILE=/run/passphrase bash -euo pipefail -c "$text" >"$work/said-$1" 2>&1 || code=$?
+  [ "$code" -eq "${4:-0}" ] || { echo "at the $1:" "$text" >&2; cat "$work/said-$1" >&2; return 1; }
 }
 read_out() { digest=$(sed -n 's/^digest *\([0-9a-f]\{64\}\).*/\1/p' "$work/said-$1" | tail -n 1); } # what one machine printed, for all
 everywhere() { for o in "${organisations[@]}"; do run "$o" "$@"; done; }
@@ -109,18 +110,26 @@ for o in "${organisations[@]}"; do carry . "$o" lacre_built.deb; done
 at_once 'Install the programs' 2
 
 say "3. founding"
+share() { # does the work of a tool that synchronises the shared folder
+  local o
+  for o in "${organisations[@]}"; do on "$o" tar -C /mnt -cf - shared | tar -C "$work" -xf -; done
+  for o in "${organisations[@]}"; do tar -C "$work" -cf - shared | on "$o" tar -C /mnt -xf -; done
+}
+run authority 'What you need' 1
+body=$(awk '/^public key/ {print $3}' "$work/said-authority")
 everywhere '1. Each organisation generates its keys' 1
-for o in "${organisations[@]}"; do [ "$o" = authority ] || carry "$o" authority "$o.member"; done
-run authority '2. One organisation drafts' 1
-id=$(awk '$1 == "id" {print $2}' "$work/said-authority")
-to_others authority draft
-everywhere '3. Each organisation signs' 1
-for o in "${organisations[@]}"; do [ "$o" = authority ] || carry "$o" authority "$o.sig"; done
-run authority '4. One organisation assembles' 1
+share
+run authority '2. One organisation drafts' 1 2
+fingerprint=$(sed -n 's/^fingerprint //p' "$work/said-authority")
+share
+for o in institute operator university; do run "$o" '3. The others sign' 1 2; done
+for o in "${organisations[@]}"; do # the authority is the first
+  share
+  run "$o" '4. The drafter signs, and each organisation sets up its nodes' 1
+done
+id=$(awk '$1 == "id" {print $2; exit}' "$work/said-authority")
 pin=$(awk '$1 == "trust" {print $3}' "$work/said-authority")
-to_others authority network
-at_once '5. Each organisation checks and starts' 1
-at_once '5. Each organisation checks and starts' 2
+at_once '5. Each organisation starts its nodes' 1
 everywhere '6. Lock the root key away' 1
 mkdir "$work/safes"
 for o in "${organisations[@]}"; do # one stick of each goes to a safe, the other one is mounted when it is needed
