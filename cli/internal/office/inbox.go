@@ -60,8 +60,8 @@ func ShortName(name string) string {
 
 // ReadFolder calls visit for each entry of an untrusted folder, with its content or the translation key of the reason
 // why it was not read.
-func ReadFolder(folder string, fileBytes, totalBytes int64, visit func(name string, content []byte, why string)) error {
-	root, err := os.OpenRoot(folder)
+func ReadFolder(path string, fileBytes, totalBytes int64, visit func(name string, content []byte, why string)) error {
+	root, err := os.OpenRoot(path)
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func ReadFolder(folder string, fileBytes, totalBytes int64, visit func(name stri
 		return err
 	}
 	if len(names) > maxInboxFiles {
-		return fmt.Errorf("%s has more than %d files: move some away", folder, maxInboxFiles)
+		return fmt.Errorf("%s has more than %d files: move some away", path, maxInboxFiles)
 	}
 	slices.Sort(names)
 	for _, name := range names {

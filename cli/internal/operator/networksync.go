@@ -167,7 +167,7 @@ func (s *syncing) republish() (*founding.Draft, error) {
 	}
 	draft, signatures, _ := bytes.Cut(text, []byte("\n\n"))
 	d, malformed := founding.ParseDraft(draft)
-	if err = cmp.Or(err, malformed); err != nil {
+	if err := cmp.Or(err, malformed); err != nil {
 		return nil, fmt.Errorf("%s: %w", s.at(signedFile), err)
 	}
 	return d, errors.Join(s.publish("network.draft", d.Bytes()), s.publish(s.me.Organisation+".sig", signatures))
@@ -215,7 +215,7 @@ func (s *syncing) collect(d *founding.Draft) (files []founding.Signatures, err e
 func (s *syncing) draft() error {
 	terms, err := s.terms.terms()
 	info, failed := os.Stat(s.glob("*.member")[0])
-	if err = cmp.Or(err, failed); err != nil {
+	if err := cmp.Or(err, failed); err != nil {
 		return err
 	}
 	var files [][]byte
@@ -349,9 +349,10 @@ func lacks(e *envelope.Envelope, keys []signature.Key, encoded []byte) bool {
 }
 
 // keysFor returns the keys on the command line, and the root key and the local replicas' keys that a change lacks.
-// It also reports whether the change lacks any of the latter.
+// It also reports whether there is any such key, even if the root key is elsewhere.
 func (s *syncing) keysFor(basis *signers.Basis, e *envelope.Envelope) (keys base.Signing, wanted bool) {
-	if keys = s.keys; lacks(e, basis.Keys(e), basis.Config.Organisation(s.me.Organisation).GetRootKey()) {
+	keys, wanted = s.keys, len(s.keys.Keys)+len(s.keys.Programs) > 0
+	if lacks(e, basis.Keys(e), basis.Config.Organisation(s.me.Organisation).GetRootKey()) {
 		keys, wanted = s.withRoot(), true
 	}
 	for _, path := range append(s.glob("nodes/*/cosigner.pem"), s.glob("nodes/*/log.pem")...) {
@@ -384,14 +385,13 @@ func (s *syncing) signChange(ctx context.Context, desk *drafting.Desk, basis *si
 	if err != nil || i < 0 {
 		return err
 	}
-	if keys, wanted := s.keysFor(basis, list[i]); wanted || len(keys.Keys)+len(keys.Programs) > 0 ||
-		len(list[i].Signatures) == 0 {
+	if keys, wanted := s.keysFor(basis, list[i]); wanted || len(list[i].Signatures) == 0 {
 		err = keys.Each(ctx, s.a, func(name string, key crypto.Signer) error {
 			return signers.Sign(basis, list[i], name, key)
 		})
 	}
 	signed, failed := list[i].Encode()
-	if err = cmp.Or(err, failed); err != nil {
+	if err := cmp.Or(err, failed); err != nil {
 		return err
 	}
 	return s.publish(s.me.Organisation+".dsse", signed)
@@ -403,7 +403,7 @@ func (s *syncing) learnMembers(ctx context.Context) error {
 	ledger, err := s.askLedger(ctx)
 	basis, failed := signers.FromDirectory(s.from.Dir)
 	book, unread := founding.ReadBook(s.from.Dir)
-	if err = cmp.Or(err, failed, unread); err != nil {
+	if err := cmp.Or(err, failed, unread); err != nil {
 		return err
 	}
 	news := founding.News{Ledger: ledger}
