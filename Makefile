@@ -124,7 +124,7 @@ warm-cache: # compiles what `test`, `verify`, `lint` and `race` of PACKAGES need
 	CGO_ENABLED=1 go list $(RACE) -export -deps -test $(PACKAGES) >/dev/null
 
 .PHONY: compose
-compose: images ## test a partition and a lost replica with four organisations in nine containers (needs a container engine and docker-compose)
+compose: images ## test four organisations as four Compose projects (needs a container engine and Compose)
 	testbed/drills/compose.sh bin '$(VERSION)'
 
 .PHONY: units

@@ -82,11 +82,6 @@ func TestJoinNamesWhatAnInterruptedAttemptLeft(t *testing.T) {
 	if err := os.Remove(config); err != nil {
 		t.Fatal(err)
 	}
-	_, _, err = Join(o.dir, dir, "", nil)
-	want(t, "a begun ledger", err, "never been started", filepath.Join(NodeDir(o.dir, "operator-0"), "data"))
-	if err := os.RemoveAll(filepath.Join(NodeDir(o.dir, "operator-0"), "data")); err != nil {
-		t.Fatal(err)
-	}
 	if _, _, err := Join(o.dir, dir, f.Book.NetworkID, nil); err != nil {
 		t.Errorf("the remedy does not help: %v", err)
 	}

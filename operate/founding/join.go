@@ -219,15 +219,12 @@ func (b *Book) configText(dir string, n Node, operator Admin, pinned bool) (any,
 	return c, text, errors.Join(err, config.Place(ConfigPath(dir, n.ID), c))
 }
 
-// begin initialises a replica's ledger.
+// begin initialises a replica's ledger. It keeps the ledger that an interrupted attempt made for the same replica.
 func begin(c replica.Config) error {
-	err := datadir.Init(c, slog.New(slog.DiscardHandler))
-	if errors.Is(err, datadir.ErrInitialised) {
-		return fmt.Errorf("%w. Either an earlier init was interrupted, or the replica has run. If the replica has never "+
-			"been started, move %s elsewhere and run init again. If it has run, keep this directory: it contains the "+
-			"replica's ledger, and the replica must not sign without it", err, c.DataDir)
+	if err := datadir.Init(c, slog.New(slog.DiscardHandler)); !errors.Is(err, datadir.ErrInitialised) {
+		return err
 	}
-	return err
+	return nil
 }
 
 // createSame is like create but accepts an existing file with the same content, which an interrupted

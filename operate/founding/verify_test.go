@@ -167,11 +167,17 @@ func TestJoinRefusesWhatIsNotItsOwn(t *testing.T) {
 	if _, _, err := Join(list[0].dir, dir, "", nil); err != nil {
 		t.Errorf("an interrupted attempt is not continued: %v", err)
 	}
-	// One that was interrupted after it is refused with the remedy.
+	// So is one that was interrupted after it, but the ledger of another replica is refused.
 	if err := os.Remove(filepath.Join(list[0].dir, BookFile)); err != nil {
 		t.Fatal(err)
 	}
-	_, _, err = Join(list[0].dir, dir, "", nil)
-	want(t, "an interrupted begin", err, "already initialised", "move "+filepath.Join(NodeDir(list[0].dir,
-		"university-0"), "data")+" elsewhere")
+	if _, _, err = Join(list[0].dir, dir, "", nil); err != nil {
+		t.Fatalf("an attempt that made its ledger is not continued: %v", err)
+	}
+	foreign := filepath.Join(NodeDir(list[1].dir, list[1].member.Nodes[0].ID), "data")
+	if err := os.Rename(filepath.Join(NodeDir(list[0].dir, "university-0"), "data"), foreign); err != nil {
+		t.Fatal(err)
+	}
+	_, _, err = Join(list[1].dir, dir, "", nil)
+	want(t, "another replica's ledger", err, "university-0", "separate directory")
 }

@@ -181,20 +181,24 @@ from_safe() { # from_safe ORGANISATION: its stick is mounted again
   on "$1" tar -C /media/a -xf - <"$work/safes/$1.tar"
 }
 from_safe institute
+on operator cp /var/lib/lacre/network.json .
+carry operator institute network.json
 run institute 'Replace a lost machine' 1
+on institute sh -c 'cp /var/lib/lacre/nodes/*/*.member .'
 to_others institute replica-institute-2.member endorser-institute-2.member
 for o in authority operator university; do run "$o" 'Replace a lost machine' 2; done
 run institute 'Replace a lost machine' 3
+run institute 'Replace a lost machine' 4
 read_out institute
 carry institute operator swap-1.dsse
 from_safe operator
-run operator 'Replace a lost machine' 4
+run operator 'Replace a lost machine' 5
 carry operator university swap-2.dsse
 from_safe university
 run university 'Replace a lost machine' 5
 everywhere 'Replace a lost machine' 6
 everywhere 'Replace a lost machine' 7
-grep -A 6 answer "$work/said-institute"
+on institute lacre status --network /var/lib/lacre | grep -A 6 answer
 
 say "7. and it measures, with the new endorser too"
 measures

@@ -53,6 +53,9 @@ func begin(c replica.Config, founder func(*recordv1.Replica) bool, clock func() 
 	if err := c.Validate(); err != nil {
 		return err
 	}
+	if err := owner.Check(&c); err != nil {
+		return err
+	}
 	if _, err := os.Stat(c.StoreDir()); !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w: %s", ErrInitialised, c.StoreDir())
 	}

@@ -19,8 +19,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/drafting"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -291,36 +293,35 @@ func (n *network) found(h history) {
 	n.must(os.WriteFile(filepath.Join(n.dir, "passphrase"), []byte(passphrase), 0o600))
 	n.machines = []*machine{n.newMachine("authority", replica, approval), n.newMachine("institute", replica, endorser),
 		n.newMachine("operator", replica, endorser, gateway), n.newMachine("university", replica, endorser)}
+	authority, shared := n.machines[0], filepath.Join(n.dir, "shared")
+	body := n.sh(n.dir, "mkdir shared; lacre key new inspection.pem 2>/dev/null | sed -n 's/^public key *//p'")
+	all, fingerprint := cast{"others": n.machines[1:]}, ""
 	for _, m := range n.machines {
-		command := fmt.Sprintf("lacre init %s --organisation %s", m.dir(), m.name)
-		for role, node := range m.nodes {
-			command += " " + flags[role] + " " + node.flag()
-		}
-		n.sh(n.dir, "%s", command)
+		all[m.name] = one(m)
 	}
-	n.sh(n.dir, `lacre key new maker.pem; key=$(lacre key new inspection.pem | sed -n 's/^public key *//p')
-		lacre network draft */lacre/*.member --name roads.example --ordering %s --notified-body inspection@authority=$key \
-			--out draft`, h.ordering)
+	follow := func(heading string) {
+		n.open("deploy.md", heading, all, "/mnt/shared", shared, " --encrypt", "", "$FINGERPRINT", fingerprint,
+			"$BODY", strings.TrimSpace(body)+" --ordering "+h.ordering).rest()
+	}
+	follow("1. Each organisation generates its keys")
+	follow("2. One organisation drafts")
 	if h.old { // as the previous release drafted it
-		n.sh(n.dir, `sed -i '1s/"record_version":%d/"record_version":%d/' draft`, state.RecordVersion, state.RecordVersion-1)
+		n.sh(shared, `sed -i '1s/"record_version":%d/"record_version":%d/' network.draft`, state.RecordVersion,
+			state.RecordVersion-1)
 	}
-	text, err := os.ReadFile(filepath.Join(n.dir, "draft"))
+	draft, err := os.ReadFile(filepath.Join(shared, "network.draft"))
 	n.must(err)
-	draft, err := founding.ParseDraft(text)
-	n.must(err)
-	n.id = draft.Book().NetworkID
+	fingerprint = drafting.Fingerprint(digest.Plain(draft))
+	follow("3. The others sign")
+	follow("4. The drafter signs, and each organisation sets up its nodes")
+	follow("5. Each organisation starts its nodes")
 	for _, m := range n.machines {
-		n.sh(n.dir, "lacre network sign draft --key %s/keys/%s.pem --member %[1]s/%[2]s.member --digest %s --out %[2]s.sig",
-			m.dir(), m.name, n.id)
-	}
-	n.sh(n.dir, "lacre network assemble draft *.sig --out network; cp -r network meter")
-	for _, m := range n.machines {
-		n.sh(n.dir, "lacre init %s --network network --network-id %s", m.dir(), n.id)
 		n.lockAway(m)
-		for _, node := range m.nodes {
-			n.start(m, node.id)
-		}
 	}
+	book, err := founding.ReadBook(authority.dir())
+	n.must(err)
+	n.id = book.NetworkID
+	n.sh(n.dir, "cp -r %s/founded network; cp -r network meter; lacre key new maker.pem", authority.dir())
 	n.sh(n.dir, `lacre network wait operator/lacre; echo '{}' >report.json
 		lacre approval draft --network network --notified-body inspection --manufacturer-key maker.pem \
 			--test-report report.json --require 2 --of institute --of operator --of university --out approval.json

@@ -172,7 +172,7 @@ func (r *runbook) try(m *machine, line string) (string, error) {
 	if interrupted && strings.Contains(said, "OUT_OF_SEQUENCE") { // the killed command's statement was still in flight
 		said, err = r.run(r.folder, command, digest)
 	}
-	if interrupted && done.MatchString(said) {
+	if interrupted && done.MatchString(said) || strings.Contains(said, "\nawaited: ") {
 		return said, nil
 	}
 	return said, err
