@@ -36,6 +36,7 @@ func (f PartFunc) Run(ctx context.Context) error { return f(ctx) }
 type Runner struct {
 	Grace  time.Duration // bound on the shutdown as a whole; zero means DefaultGrace
 	Logger *slog.Logger  // nil means slog.Default()
+	Failed func(error)   // if set, is called with each failure while the shutdown begins; calls may be concurrent
 
 	parts []*running // owned by the goroutine that calls Add and then Run
 }
@@ -44,8 +45,8 @@ type running struct {
 	name   string
 	part   Part
 	cancel context.CancelFunc
-	done   chan struct{} // closed when the part has returned
-	err    error         // valid once done is closed
+	done   chan struct{} // closed when the part and Failed have returned
+	err    error         // valid once the part is reported as ended, or done is closed
 }
 
 // Add appends a part, which is started after the earlier parts and stopped before them. The name appears in errors
@@ -78,8 +79,11 @@ func (r *Runner) Run(ctx context.Context) error {
 			if err != nil && !cancelled {
 				p.err = fmt.Errorf("%s: %w", p.name, err)
 			}
-			close(p.done)
 			ended <- p
+			if p.err != nil && r.Failed != nil {
+				r.Failed(p.err)
+			}
+			close(p.done)
 		}()
 	}
 	first := awaitFailureOrEnd(ctx, ended, len(r.parts))

@@ -114,3 +114,21 @@ func TestGraceBoundsTheShutdownAndNamesTheStuck(t *testing.T) {
 		close(release)
 	})
 }
+
+// A slow Failed delays neither the start of the shutdown nor the parts that stop before the failed one.
+func TestFailedRunsWhileTheShutdownBegins(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var j journal
+		run := lifecycle.Runner{Failed: func(err error) {
+			<-time.After(time.Second)
+			j.note(err.Error())
+		}}
+		run.Add("storage", j.untilStopped("storage", 0))
+		run.AddFunc("ordering", func(context.Context) error { return errors.New("broken") })
+		run.Add("intake", j.untilStopped("intake", 0))
+		err := run.Run(t.Context())
+		if want := []string{"intake", "ordering: broken", "storage"}; err == nil || !slices.Equal(j.events, want) {
+			t.Errorf("got %q and %v, want %q and the failure", j.events, err, want)
+		}
+	})
+}

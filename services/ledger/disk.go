@@ -29,8 +29,8 @@ func isUnwritable(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EROFS)
 }
 
-// awaitDisk returns nil once the data directory accepts writes.
-func awaitDisk(ctx context.Context, c Config, log *slog.Logger, cause error) error {
+// reportDisk serves an admin port that reports an unwritable disk, until closePort is called.
+func reportDisk(ctx context.Context, c Config, log *slog.Logger) (closePort func(), err error) {
 	metrics := admin.NewRegistry()
 	g := new(admin.Gauges)
 	g.Gauge("lacre_ledger_disk_refuses_writes", refusesWritesHelp, nil, func(emit func(float64, ...string)) { emit(1) })
@@ -40,7 +40,7 @@ func awaitDisk(ctx context.Context, c Config, log *slog.Logger, cause error) err
 		Ready: func() map[string]bool { return map[string]bool{"disk": false} },
 	})
 	if err != nil {
-		return errors.Join(cause, err)
+		return nil, err
 	}
 	waiting, cancel := context.WithCancel(ctx)
 	stopped := make(chan struct{})
@@ -50,7 +50,16 @@ func awaitDisk(ctx context.Context, c Config, log *slog.Logger, cause error) err
 			log.Error("the admin server stopped", "error", err)
 		}
 	}()
-	defer func() { cancel(); <-stopped }()
+	return func() { cancel(); <-stopped }, nil
+}
+
+// awaitDisk returns nil once the data directory accepts writes.
+func awaitDisk(ctx context.Context, c Config, log *slog.Logger, cause error) error {
+	closePort, err := reportDisk(ctx, c, log)
+	if err != nil {
+		return errors.Join(cause, err)
+	}
+	defer closePort()
 	log.Error("the disk is not writable: this replica has stopped serving until it is",
 		"node", c.NodeID, "dir", c.DataDir, "error", cause,
 		"remedy", fmt.Sprintf("free at least %d MiB, or mount the file system read-write; the replica then resumes "+

@@ -40,6 +40,7 @@ type Service struct {
 	background *background     // packs, moves and drops old data
 	servers    *servers        // the ports
 	damage     damage          // stops all parts at once
+	failed     func(error)     // records a stop after DATA_LOSS
 	opened     []func() error  // called by Close, in reverse order
 }
 
@@ -57,10 +58,15 @@ func open(c Config, clock func() time.Time, log *slog.Logger) (_ *Service, err e
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
+	if err := checkStop(&c); err != nil {
+		return nil, err
+	}
 	metrics := admin.NewRegistry()
 	s := &Service{log: log.With("node", c.NodeID), damage: make(damage, 1)}
+	s.failed = func(failure error) { _ = recordStop(&c, clock(), failure) } // Continue retries, and logs an error
 	defer func() {
 		if err = dataLoss(err); err != nil {
+			s.failed(err)
 			err = errors.Join(err, s.Close())
 		}
 	}()
@@ -87,10 +93,13 @@ func open(c Config, clock func() time.Time, log *slog.Logger) (_ *Service, err e
 	}
 	s.opened = append(s.opened, s.addresses.peers.Close)
 	s.joiner.peers = s.addresses.peers
+	if err := s.joiner.recheckSnapshot(); err != nil {
+		return nil, err
+	}
 
 	s.cosigner = &cosigner{signer: s.ledger.signer, collector: s.ledger.collector, addresses: s.addresses, log: s.log}
 	meters := newMeters(metrics)
-	if err := s.ledger.startMachine(s.cosigner.publish, s.addresses.peers.Fetch, meters.committed); err != nil {
+	if err := s.ledger.startMachine(s.cosigner.publish, s.fetch, meters.committed); err != nil {
 		return nil, err
 	}
 	// After a crash that follows the commit, the cosignature may not have reached any peer, and the certificates of
@@ -121,9 +130,9 @@ func open(c Config, clock func() time.Time, log *slog.Logger) (_ *Service, err e
 }
 
 // Run serves until ctx ends, then stops the parts in the reverse of the order in which they are added, so that
-// accepted submissions are still ordered, certified and answered. If Run returns a *reason.Error of DATA_LOSS, the
-// process must not be restarted blindly. A replica that joins from a snapshot must be reopened twice, so run it with
-// Serve or Continue.
+// accepted submissions are still ordered, certified and answered. If Run returns a *reason.Error of DATA_LOSS, New
+// fails with that reason until an operator has acted. Run a replica with Serve or Continue: they reopen one that joins
+// from a snapshot, and wait if the disk cannot record the stop.
 func (s *Service) Run(ctx context.Context) (err error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -134,7 +143,7 @@ func (s *Service) Run(ctx context.Context) (err error) {
 			err = errReopen
 		}
 	}()
-	run := lifecycle.Runner{Logger: s.log}
+	run := lifecycle.Runner{Logger: s.log, Failed: s.failed} // a crash during the shutdown must not lose the stop
 	run.Add("admin", s.servers.admin)
 	run.Add("traces", s.traces) // still exports the spans of parts that stop before it
 	run.AddFunc("tls files", func(ctx context.Context) error { return s.node.Run(ctx, s.log) })

@@ -217,7 +217,8 @@ func testC8_ASurvivorThatIsNotContinuedBeginsAnew(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for range 2 { // the second time as after a crash
+	c.must(os.WriteFile(n.stopFile(), nil, 0o600)) // rejoining also clears a stop after data loss
+	for range 2 {                                  // the second time as after a crash
 		c.must(datadir.Rejoin(n.config, signed, n.log))
 	}
 	c.recovered(survivors...)

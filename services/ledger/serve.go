@@ -22,7 +22,7 @@ func Continue(ctx context.Context, opened *Service, c Config, reload func(func(C
 	log *slog.Logger) error {
 	var newest atomic.Pointer[[]Peer]
 	leftBehind := false
-	return serve(ctx, func(ctx context.Context) error {
+	err := serve(ctx, func(ctx context.Context) error {
 		c := c
 		if list := newest.Load(); list != nil {
 			c.Peers = *list
@@ -47,6 +47,8 @@ func Continue(ctx context.Context, opened *Service, c Config, reload func(func(C
 		leftBehind = errors.Is(err, errLeftBehind)
 		return err
 	}, func(ctx context.Context, cause error) error { return awaitDisk(ctx, c, log, cause) })
+	awaitRecordedStop(ctx, c, log, err)
+	return err
 }
 
 // serve alternates between running a replica and waiting for the disk. A replica that was left behind, or that must
@@ -54,13 +56,16 @@ func Continue(ctx context.Context, opened *Service, c Config, reload func(func(C
 func serve(ctx context.Context, run func(context.Context) error, await func(context.Context, error) error) error {
 	for {
 		err := run(ctx)
+		if reason.Of(dataLoss(err)) == reason.DataLoss {
+			return err
+		}
 		if errors.Is(err, errReopen) && ctx.Err() != nil {
 			return nil //nolint:nilerr // the next start exchanges the store.
 		}
 		if (errors.Is(err, errLeftBehind) || errors.Is(err, errReopen)) && ctx.Err() == nil {
 			continue
 		}
-		if ctx.Err() != nil || !isUnwritable(err) || reason.Of(dataLoss(err)) == reason.DataLoss {
+		if ctx.Err() != nil || !isUnwritable(err) {
 			return err
 		}
 		if err := await(ctx, err); err != nil {

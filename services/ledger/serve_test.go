@@ -32,6 +32,7 @@ func TestServeWaitsForADiskThatTakesNoWrites(t *testing.T) {
 		"the device fails":            {[]error{broken}, syscall.EIO, 0},
 		"full, then the device fails": {[]error{full, broken}, syscall.EIO, 1},
 		"data loss on a full disk":    {[]error{errors.Join(full, lost)}, lost, 0},
+		"data loss while passed over": {[]error{errors.Join(errLeftBehind, lost)}, lost, 0},
 		"passed over, then removed":   {[]error{errors.Join(errLeftBehind, errors.New("x")), ErrRemoved}, ErrRemoved, 0},
 	} {
 		t.Run(name, func(t *testing.T) {

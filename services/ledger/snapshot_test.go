@@ -516,12 +516,15 @@ func testSnapshotsOfLyingPeers(t *testing.T) {
 	n.through(liars(falseChain, four[:2]...))
 	c.start(added.ID)
 	c.awaitsReopening(added.ID)
-	for range 2 {
-		c.start(added.ID)
-		if err := c.ends(added.ID); reason.Of(err) != reason.DataLoss || !strings.Contains(err.Error(), "a false state") {
-			t.Errorf("it ends with %v, want %s", err, reason.DataLoss)
-		}
+	c.start(added.ID)
+	if err := c.ends(added.ID); reason.Of(err) != reason.DataLoss || !strings.Contains(err.Error(), "a false state") {
+		t.Errorf("it ends with %v, want %s", err, reason.DataLoss)
 	}
+	c.refusesToStart(added.ID, "a false state", n.stopFile())
+	// If a crash kept the stop from the disk, the next start refutes the snapshot before it can sign.
+	c.must(os.Remove(n.stopFile()))
+	c.refusesToStart(added.ID, "a false state")
+	c.refusesToStart(added.ID, "a false state", n.stopFile())
 }
 
 func TestJoiningFallsBackToAFullReplay(t *testing.T) {
