@@ -49,7 +49,7 @@ func Main[C any](name string, args []string, stderr io.Writer,
 // is logged and nothing changes. A SIGHUP to a service that has not registered a handler is only logged.
 func MainReloading[C any](name string, args []string, stderr io.Writer,
 	run func(ctx context.Context, c C, reload func(apply func(C) error), log *slog.Logger) error) int {
-	path, says, err := parse(name, args)
+	path, says, probing, err := parse(name, args)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
 		says = Help(name, new(C))
@@ -73,6 +73,13 @@ func MainReloading[C any](name string, args []string, stderr io.Writer,
 		}
 		return ExitUsage
 	}
+	if probing {
+		if err := probe(c); err != nil {
+			fmt.Fprintf(stderr, "lacre-%s: %v\n", name, err) //nolint:errcheck // as above.
+			return ExitFailed
+		}
+		return ExitOK
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends the process immediately
@@ -86,7 +93,7 @@ func MainReloading[C any](name string, args []string, stderr io.Writer,
 	case err == nil:
 		return ExitOK
 	case reason.Of(err) == reason.DataLoss:
-		log.Error("stored data is damaged; keep the directory, and do not restart: docs/operate/incidents.md#data-loss",
+		log.Error("stored data is damaged; keep the directory, and follow docs/operate/incidents.md#data-loss",
 			"error", err)
 		return ExitDataLoss
 	case reason.Of(err) == reason.UnsupportedVersion:
@@ -106,23 +113,25 @@ func MainReloading[C any](name string, args []string, stderr io.Writer,
 	}
 }
 
-// parse parses a command line. It returns the configuration's path, or the text to print instead of running.
-func parse(name string, args []string) (path, says string, err error) {
+// parse parses a command line. It returns the configuration's path and whether to probe the service, or the text
+// to print instead of running.
+func parse(name string, args []string) (path, says string, probing bool, err error) {
 	flags := flag.NewFlagSet(name, flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.StringVar(&path, "config", "", "")
+	flags.BoolVar(&probing, "probe", false, "")
 	showVersion := flags.Bool("version", false, "")
 	switch err := flags.Parse(args); {
 	case err != nil:
-		return "", "", err
+		return "", "", false, err
 	case flags.NArg() > 0:
-		return "", "", fmt.Errorf("no arguments are accepted, got %q", flags.Args())
+		return "", "", false, fmt.Errorf("no arguments are accepted, got %q", flags.Args())
 	case *showVersion:
-		return "", fmt.Sprintf("lacre-%s %s\n", name, version.String()), nil
+		return "", fmt.Sprintf("lacre-%s %s\n", name, version.String()), false, nil
 	case path == "":
-		return "", "", errors.New("--config FILE is missing")
+		return "", "", false, errors.New("--config FILE is missing")
 	}
-	return path, "", nil
+	return path, "", probing, nil
 }
 
 func reloading[C any](ctx context.Context, hangups <-chan os.Signal, path string,

@@ -13,7 +13,7 @@ const (
 	ExitFailed   = 1 // the service could not start or continue; a restart may help
 	ExitUsage    = 2 // the command line or the configuration is wrong
 	ExitHungDisk = 3 // a write hung (rule R3) and the process exited; a restart may help
-	ExitDataLoss = 4 // stored data is corrupt: do not restart blindly
+	ExitDataLoss = 4 // stored data is corrupt; a restart does not help
 	ExitOldBuild = 5 // the network or the directory needs a newer build of this program
 	ExitRetired  = 6 // the node has left the network: do not restart
 )
@@ -31,7 +31,7 @@ var ExitCodes = []ExitCode{
 	{ExitFailed, "could not start or continue; see the log for the cause; a restart may help", true},
 	{ExitUsage, "the command line or the configuration is wrong", false},
 	{ExitHungDisk, "a write to the disk hung for 10 s (ledger only); restart, and check the disk", true},
-	{ExitDataLoss, "DATA_LOSS: stored data is corrupt; investigate before restarting", false},
+	{ExitDataLoss, "DATA_LOSS: stored data is corrupt; a restart does not help until an operator has acted", false},
 	{ExitOldBuild, "UNSUPPORTED_VERSION: install a newer build, and start it on the same directory", false},
 	{ExitRetired, "the network continues without this replica (ledger only)", false},
 }
@@ -48,6 +48,7 @@ func Help(service string, c any) string {
 
 Flags:
   --config FILE  the configuration (YAML)
+  --probe        check that the running service is alive; exit with 0 if it is, otherwise with 1
   --version      print the version
   --help         print this text
 
