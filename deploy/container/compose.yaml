@@ -1,118 +1,100 @@
-# The nodes of the four organisations in docs/operate/deploy.md. Each organisation has a separate network, and a
-# backbone connects them. `make compose` tests founding, measuring, a partition and the loss of a node. To
-# deploy, an organisation copies its services and its network from this file, and replaces the backbone with its real
-# connection to the others.
+# The nodes of one organisation: docs/operate/containers.md. `make compose` tests four organisations with this file.
 #
-# LACRE_DIR holds each organisation's directory as `lacre init` wrote it. Containers mount it at the same path,
-# because configurations use absolute paths. Each container sees only its own node's directory and the genesis file,
-# and therefore no other node's keys. LACRE_USER owns the files. LACRE_TAG is the images' tag (images.sh).
+# Settings, in the file .env beside this one:
+#   ORG                 the organisation's id; its nodes have the default ids of `lacre init`, such as replica-ORG
+#   COMPOSE_PROFILES    its roles, separated by commas: replica, endorser, gateway, approval, site, mirror
+#   LACRE_TAG           the tag of the images (images.sh)
+#   LACRE_ADDRESS       the address of this machine on which the nodes' ports are published
+#   LACRE_SITE_ADDRESS  the same for the web site, which serves plain HTTP; default 127.0.0.1
+#   LACRE_DIR           the organisation's directory; default /var/lib/lacre
+#   LACRE_USER          the owner of that directory; default 65532:65532
 #
-# A gateway whose evidence.store, or a replica whose cold.store, is a bucket gets the keys of the store, and the
-# certificate of a private authority if the store has one:
-#     environment: {AWS_ACCESS_KEY_ID: "...", AWS_SECRET_ACCESS_KEY: "...", SSL_CERT_FILE: /authority.pem}
-#     volumes: ["/etc/lacre/authority.pem:/authority.pem:ro"]
+# Put local changes in compose.override.yaml. For example, a gateway whose evidence.store is a bucket needs the keys of
+# the store, and the certificate of a private authority if the store has one. So does a replica for its cold.store.
+#   services:
+#     gateway:
+#       environment: {AWS_ACCESS_KEY_ID: "...", AWS_SECRET_ACCESS_KEY: "...", SSL_CERT_FILE: /authority.pem}
+#       volumes: ["/etc/lacre/authority.pem:/authority.pem:ro"]
 
-x-service: &service
-  # No automatic restart: compose cannot treat exit code 4 (DATA_LOSS) specially, and a node must not be restarted
-  # after it without investigation. systemd can (deploy/systemd), as can an orchestrator that checks exit codes.
-  restart: "no"
+x-confined: &confined
   user: ${LACRE_USER:-65532:65532}
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
+
+# Each service mounts only its own node's directory, and therefore sees no other key.
+x-service: &service
+  <<: *confined
+  working_dir: /var/lib/lacre/nodes/node
+  command: [--config, config.yaml]
+  healthcheck:
+    test: [CMD, /bin/lacre, --config, config.yaml, --probe]
+    interval: 10s
+    timeout: 10s
+    start_period: 5m # a replica opens its admin port after its store
+  # A restart is safe after every exit code: a replica that has lost data exits again without signing.
+  restart: always
+  stop_signal: SIGTERM # unless this is set, some engines take a SIGHUP for a request to stop, and restart no more
   stop_grace_period: 45s
-  dns_opt: ["timeout:1", "attempts:1"] # fail quickly for a name that the engine does not know because its node is gone
+  logging: {driver: json-file, options: {max-size: 20m, max-file: "5"}}
 
 services:
-  replica-authority:
+  replica:
     <<: *service
-    image: lacre-ledger:${LACRE_TAG:-latest}
-    command: ["-config", "${LACRE_DIR:?}/authority/nodes/replica-authority/config.yaml"]
-    networks: [authority, backbone]
+    profiles: [replica]
+    image: lacre-ledger:${LACRE_TAG:?}
+    ports: ["${LACRE_ADDRESS:?}:7401:7401", "${LACRE_ADDRESS:?}:7402:7402"]
     volumes:
-      - ${LACRE_DIR:?}/authority/nodes/replica-authority:${LACRE_DIR:?}/authority/nodes/replica-authority
-      - ${LACRE_DIR:?}/authority/genesis:${LACRE_DIR:?}/authority/genesis:ro
+      - {type: bind, source: "${LACRE_DIR:-/var/lib/lacre}/nodes/replica-${ORG:?}", target: /var/lib/lacre/nodes/node}
+      - {type: bind, source: "${LACRE_DIR:-/var/lib/lacre}/genesis", target: /var/lib/lacre/genesis, read_only: true}
 
-  approval-authority:
+  endorser:
     <<: *service
-    image: lacre-approval:${LACRE_TAG:-latest}
-    command: ["-config", "${LACRE_DIR:?}/authority/nodes/approval-authority/config.yaml"]
-    networks: [authority, backbone]
+    profiles: [endorser]
+    image: lacre-compute:${LACRE_TAG:?}
+    ports: ["${LACRE_ADDRESS:?}:7411:7411"]
     volumes:
-      - ${LACRE_DIR:?}/authority/nodes/approval-authority:${LACRE_DIR:?}/authority/nodes/approval-authority
+      - {type: bind, source: "${LACRE_DIR:-/var/lib/lacre}/nodes/endorser-${ORG:?}", target: /var/lib/lacre/nodes/node}
 
-  replica-institute:
+  gateway:
     <<: *service
-    image: lacre-ledger:${LACRE_TAG:-latest}
-    command: ["-config", "${LACRE_DIR:?}/institute/nodes/replica-institute/config.yaml"]
-    networks: [institute, backbone]
+    profiles: [gateway]
+    image: lacre-ingest:${LACRE_TAG:?}
+    ports: ["${LACRE_ADDRESS:?}:7421:7421"]
     volumes:
-      - ${LACRE_DIR:?}/institute/nodes/replica-institute:${LACRE_DIR:?}/institute/nodes/replica-institute
-      - ${LACRE_DIR:?}/institute/genesis:${LACRE_DIR:?}/institute/genesis:ro
+      - {type: bind, source: "${LACRE_DIR:-/var/lib/lacre}/nodes/gateway-${ORG:?}", target: /var/lib/lacre/nodes/node}
 
-  endorser-institute:
+  approval:
     <<: *service
-    image: lacre-compute:${LACRE_TAG:-latest}
-    command: ["-config", "${LACRE_DIR:?}/institute/nodes/endorser-institute/config.yaml"]
-    networks: [institute, backbone]
+    profiles: [approval]
+    image: lacre-approval:${LACRE_TAG:?}
+    ports: ["${LACRE_ADDRESS:?}:7431:7431"]
     volumes:
-      - ${LACRE_DIR:?}/institute/nodes/endorser-institute:${LACRE_DIR:?}/institute/nodes/endorser-institute
+      - {type: bind, source: "${LACRE_DIR:-/var/lib/lacre}/nodes/approval-${ORG:?}", target: /var/lib/lacre/nodes/node}
 
-  replica-operator:
+  site:
     <<: *service
-    image: lacre-ledger:${LACRE_TAG:-latest}
-    command: ["-config", "${LACRE_DIR:?}/operator/nodes/replica-operator/config.yaml"]
-    networks: [operator, backbone]
+    profiles: [site]
+    image: lacre-public:${LACRE_TAG:?}
+    ports: ["${LACRE_SITE_ADDRESS:-127.0.0.1}:7441:7441"]
     volumes:
-      - ${LACRE_DIR:?}/operator/nodes/replica-operator:${LACRE_DIR:?}/operator/nodes/replica-operator
-      - ${LACRE_DIR:?}/operator/genesis:${LACRE_DIR:?}/operator/genesis:ro
+      - {type: bind, source: "${LACRE_DIR:-/var/lib/lacre}/nodes/site", target: /var/lib/lacre/nodes/node}
 
-  endorser-operator:
+  mirror:
     <<: *service
-    image: lacre-compute:${LACRE_TAG:-latest}
-    command: ["-config", "${LACRE_DIR:?}/operator/nodes/endorser-operator/config.yaml"]
-    networks: [operator, backbone]
+    profiles: [mirror]
+    image: lacre-mirror:${LACRE_TAG:?}
+    tmpfs: [/tmp]
     volumes:
-      - ${LACRE_DIR:?}/operator/nodes/endorser-operator:${LACRE_DIR:?}/operator/nodes/endorser-operator
+      - {type: bind, source: "${LACRE_DIR:-/var/lib/lacre}/nodes/mirror", target: /var/lib/lacre/nodes/node}
 
-  gateway-operator:
-    <<: *service
-    image: lacre-ingest:${LACRE_TAG:-latest}
-    command: ["-config", "${LACRE_DIR:?}/operator/nodes/gateway-operator/config.yaml"]
-    networks: [operator, backbone]
+  # `docker compose run --rm lacre COMMAND` runs a command in the directory "files" beside this file.
+  lacre:
+    <<: *confined
+    profiles: [command]
+    image: lacre:${LACRE_TAG:?}
+    working_dir: /files
+    tmpfs: [/tmp]
     volumes:
-      - ${LACRE_DIR:?}/operator/nodes/gateway-operator:${LACRE_DIR:?}/operator/nodes/gateway-operator
-
-  replica-university:
-    <<: *service
-    image: lacre-ledger:${LACRE_TAG:-latest}
-    command: ["-config", "${LACRE_DIR:?}/university/nodes/replica-university/config.yaml"]
-    networks: [university, backbone]
-    volumes:
-      - ${LACRE_DIR:?}/university/nodes/replica-university:${LACRE_DIR:?}/university/nodes/replica-university
-      - ${LACRE_DIR:?}/university/genesis:${LACRE_DIR:?}/university/genesis:ro
-
-  endorser-university:
-    <<: *service
-    image: lacre-compute:${LACRE_TAG:-latest}
-    command: ["-config", "${LACRE_DIR:?}/university/nodes/endorser-university/config.yaml"]
-    networks: [university, backbone]
-    volumes:
-      - ${LACRE_DIR:?}/university/nodes/endorser-university:${LACRE_DIR:?}/university/nodes/endorser-university
-
-  # The university runs the public web site, configured in site/config.yaml (docs/operate/deploy.md#run-the-web-site).
-  site-university:
-    <<: *service
-    image: lacre-public:${LACRE_TAG:-latest}
-    command: ["-config", "${LACRE_DIR:?}/university/nodes/site/config.yaml"]
-    networks: [university, backbone]
-    volumes:
-      - ${LACRE_DIR:?}/university/nodes/site:${LACRE_DIR:?}/university/nodes/site
-
-# No ports are published here. A network that spans machines must publish them (docs/reference/ports.md).
-networks:
-  authority: {internal: true}
-  institute: {internal: true}
-  operator: {internal: true} # its meters are here too
-  university: {internal: true}
-  backbone: {internal: true}
+      - {type: bind, source: "${LACRE_DIR:-/var/lib/lacre}", target: /var/lib/lacre}
+      - {type: bind, source: ./files, target: /files}

@@ -1,33 +1,77 @@
 #!/usr/bin/env bash
-# Runs the images as an operator would. Four organisations found a network offline, run it with compose.yaml on a
-# separate container network each, and measure. Then one organisation is disconnected and returns, and one replica is
-# lost permanently. Every receipt must verify at the end. On failure, the script prints the failing line. It always
-# removes everything that it started.
+# Runs the images as docs/operate/containers.md describes. Each of four organisations has a separate Compose project,
+# and reaches the others only through their published ports. They found a network and measure. Then one organisation is
+# disconnected and returns, a process crashes, a replica loses data and is rebuilt, and a replica is lost permanently.
+# On failure, the script prints the failing line. It always removes everything that it started.
 #
 #   testbed/drills/compose.sh DIR [TAG, default latest]    # DIR holds the program lacre; images.sh builds the images
 set -euo pipefail
 
 lacre=$(realpath "$1")/lacre
-export LACRE_TAG=${2:-latest}
-here=$(realpath "$(dirname "$0")")
-LACRE_DIR=$(mktemp -d)
-export LACRE_DIR
-project=lacre-check-$$
-if docker compose version >/dev/null 2>&1; then compose=(docker compose); else compose=(docker-compose); fi
-compose+=(--project-name "$project" --file "$here/../../deploy/container/compose.yaml")
-cd "$LACRE_DIR"
+tag=${2:-latest}
+file=$(realpath "$(dirname "$0")/../../deploy/container/compose.yaml")
+unset ORG COMPOSE_PROFILES "${!LACRE_@}" # they would override the files .env
+work=$(mktemp -d)
+cd "$work"
 chmod 0755 .
-export LACRE_USER=65532:65532
-[ "$(id -u)" -eq 0 ] || LACRE_USER=$(id -u):$(id -g)
+drill=lacre-check-$$
+if docker compose version >/dev/null 2>&1; then program=(docker compose); else program=(docker-compose); fi
+user=65532:65532
+[ "$(id -u)" -eq 0 ] || user=$(id -u):$(id -g)
+organisations=(authority institute operator university)
+declare -A address roles=([authority]="replica,approval" [institute]="replica,endorser,mirror"
+  [operator]="replica,endorser,gateway" [university]="replica,endorser,site")
+dir=/var/lib/lacre # inside the containers
+
 say() { printf '\n== %s (%d s)\n' "$*" "$SECONDS"; }
+fail() { echo "$*" >&2 && return 1; }
+quietly() { "$@" >said 2>&1 || { cat said >&2; return 1; }; }
+compose() { (cd "$1" && "${program[@]}" --project-name "$drill-$1" "${@:2}"); } # compose ORGANISATION ARGUMENTS...
+at() { compose "$1" run --rm -T lacre "${@:2}" </dev/null; }                    # at ORGANISATION ARGUMENTS...
+containers() { # containers ORGANISATION [SERVICE]
+  docker ps --all --quiet --filter "label=com.docker.compose.project=$drill-$1" \
+    --filter "label=com.docker.compose.service${2:+=$2}"
+}
+everything() { for o in "${organisations[@]}"; do containers "$o"; done; }
+inspect() { docker inspect --format "{{$2}}" "$1"; }
+own() { [ "$(id -u)" -ne 0 ] || chown -R "$user" "$@"; }
+send() { # send FROM TO FILES...: copies files to another organisation
+  (cd "$1/files" && cp -R "${@:3}" "../../$2/files/")
+  own "$2/files"
+}
+soon() { # soon COMMAND...: repeats the command until it succeeds
+  local deadline=$((SECONDS + 180))
+  until "$@"; do
+    [ "$SECONDS" -lt "$deadline" ] || fail "still fails after 180 s: $*"
+    sleep 1
+  done
+}
+healthy() { [ "$(inspect "$1" .State.Status) $(inspect "$1" .State.Health.Status)" = "running healthy" ]; }
+restarted() { [ "$(inspect "$1" .RestartCount)" -ge "$2" ]; }
+exited() { [ "$(docker inspect --format '{{.State.Status}} {{.State.ExitCode}}' "$1")" = "restarting $2" ]; }
+passes=0
+measure() { # measure N [FLAGS]: N vehicles pass the operator's meter
+  quietly at operator meter simulate north --network $dir --passes "$1" --seed $((passes + 1)) "${@:2}"
+  passes=$((passes + $1))
+  echo "$passes vehicles passed, each has its receipt"
+}
+missing() { # missing REPLICA: doctor and status both report it
+  if at operator doctor --network $dir >doctor.txt 2>&1; then fail "doctor finds nothing wrong without $1"; fi
+  grep -A 1 -E "^fail +$1 +port" doctor.txt
+  if at operator status --network $dir >status.txt 2>&1; then fail "status finds no problem without $1"; fi
+  grep -E "^$1 +SILENT" status.txt
+}
 
 finish() {
   status=$?
   trap - EXIT ERR INT TERM
-  [ "$status" -eq 0 ] || "${compose[@]}" logs --no-color --tail 5 >&2 || true
-  docker ps --all --quiet --filter "label=com.docker.compose.project=$project" | xargs -r docker rm --force >/dev/null 2>&1 || true
-  "${compose[@]}" down --timeout 1 --remove-orphans >/dev/null 2>&1 || true
-  rm -rf "$LACRE_DIR"
+  set +e
+  for container in $(everything); do
+    [ "$status" -eq 0 ] || { inspect "$container" .Name && docker logs --tail 5 "$container"; } >&2
+  done
+  everything | xargs -r docker rm --force >/dev/null
+  docker network ls --quiet --filter "name=^$drill-" | xargs -r docker network rm >/dev/null
+  rm -rf "$work"
   if [ "$status" -eq 0 ]; then echo "all checks passed, $SECONDS s"; else echo "FAILED (exit $status), $SECONDS s" >&2; fi
   exit "$status"
 }
@@ -35,122 +79,174 @@ trap 'echo "line $LINENO: $BASH_COMMAND" >&2' ERR
 trap finish EXIT
 trap 'exit 130' INT TERM
 
-on() { # on NETWORK ARGUMENTS...: the command-line program in a container on that network
-  local network=$1
-  shift
-  docker run --rm --network "${project}_$network" --dns-option timeout:1 --dns-option attempts:1 --user "$LACRE_USER" --read-only --cap-drop ALL \
-    --volume "$LACRE_DIR:$LACRE_DIR" --workdir "$LACRE_DIR" "lacre:$LACRE_TAG" "$@"
-}
-container() { docker ps --all --quiet --filter "label=com.docker.compose.project=$project" --filter "label=com.docker.compose.service=$1"; }
-quietly() { "$@" >said 2>&1 || { cat said >&2; return 1; }; }
-passes=0
-measure() { # measure N: vehicles pass; the meter is on its organisation's network and reaches the gateway there
-  quietly on backbone meter simulate north --network operator --passes "$1" --seed $((passes + 1))
-  passes=$((passes + $1))
-  echo "$passes vehicles passed, each has its receipt"
-}
-organisations=(authority institute operator university)
-
 say "0. each image has the certificates of public authorities"
-for program in lacre-ledger lacre-compute lacre-ingest lacre-approval lacre-public lacre-mirror lacre; do
-  created=$(docker create --label "com.docker.compose.project=$project" "$program:$LACRE_TAG")
+for image in lacre-ledger lacre-compute lacre-ingest lacre-approval lacre-public lacre-mirror lacre; do
+  created=$(docker create --label "com.docker.compose.project=$drill-authority" --label com.docker.compose.service \
+    "$image:$tag")
   docker cp "$created:/etc/ssl/certs/ca-certificates.crt" authorities.pem
   docker rm "$created" >/dev/null
   authorities=$(grep -c -F -e '-----BEGIN CERTIFICATE-----' authorities.pem)
-  echo "$program: $authorities authorities"
+  echo "$image: $authorities authorities"
 done
 
-say "1. each organisation makes its keys, offline"
-quietly "$lacre" init authority --organisation authority --replica replica-authority --approval-service approval-authority
-quietly "$lacre" init institute --organisation institute --replica replica-institute --endorser endorser-institute
-quietly "$lacre" init operator --organisation operator --replica replica-operator --endorser endorser-operator --gateway gateway-operator
-quietly "$lacre" init university --organisation university --replica replica-university --endorser endorser-university
-quietly "$lacre" key new maker.pem
-inspection=$("$lacre" key new inspection.pem | awk '/^public key/ {print $3}')
+say "1. each organisation sets up its project and makes its keys"
+for o in "${organisations[@]}"; do
+  # An empty bridge gives this machine an address for the organisation's ports.
+  docker network create "$drill-address-$o" >/dev/null
+  address[$o]=$(docker network inspect --format '{{(index .IPAM.Config 0).Gateway}}' "$drill-address-$o")
+  mkdir -p "$o/lacre" "$o/files"
+  own "$o/lacre" "$o/files"
+  cp "$file" "$o/"
+  printf '%s\n' "ORG=$o" "COMPOSE_PROFILES=${roles[$o]}" "LACRE_TAG=$tag" "LACRE_ADDRESS=${address[$o]}" \
+    "LACRE_SITE_ADDRESS=${address[$o]}" "LACRE_DIR=$work/$o/lacre" "LACRE_USER=$user" >"$o/.env"
+  nodes=(--replica "${address[$o]}")
+  [[ ${roles[$o]} != *endorser* ]] || nodes+=(--endorser "${address[$o]}")
+  [[ ${roles[$o]} != *gateway* ]] || nodes+=(--gateway "${address[$o]}")
+  [[ ${roles[$o]} != *approval* ]] || nodes+=(--approval-service "${address[$o]}")
+  quietly at "$o" init $dir --organisation "$o" "${nodes[@]}"
+  cp "$o/lacre/$o.member" authority/files/
+done
+quietly "$lacre" key new authority/files/maker.pem
+inspection=$("$lacre" key new authority/files/inspection.pem | awk '/^public key/ {print $3}')
+observer=$("$lacre" key new observer.pem | awk '/^SPKI digest/ {print $3}') # for the institute's mirror
+own authority/files
 
-say "2. one drafts, each signs, one assembles, each verifies and sets up its nodes, offline"
-quietly "$lacre" network draft ./*/*.member --name roads.example ${ORDERING:+--ordering "$ORDERING"} \
-    --notified-body "inspection=$inspection" --out draft
+say "2. one drafts, each signs, one assembles, each sets up its nodes"
+quietly at authority network draft "${organisations[@]/%/.member}" --name roads.example \
+  ${ORDERING:+--ordering "$ORDERING"} --notified-body "inspection=$inspection" --observer "mirror=$observer" --out draft
 id=$(awk '$1 == "id" {print $2}' said)
 for o in "${organisations[@]}"; do
-  quietly "$lacre" network sign draft --key "$o/keys/$o.pem" --member "$o/$o.member" --digest "$id" --out "$o.sig"
+  [ "$o" = authority ] || send authority "$o" draft
+  quietly at "$o" network sign draft --key "$dir/keys/$o.pem" --member "$dir/$o.member" --digest "$id" --out "$o.sig"
+  [ "$o" = authority ] || send "$o" authority "$o.sig"
 done
-quietly "$lacre" network assemble draft ./*.sig --out network
+quietly at authority network assemble draft "${organisations[@]/%/.sig}" --out network
 pin=$(awk '$1 == "trust" {print $3}' said)
-for o in "${organisations[@]}"; do quietly "$lacre" init "$o" --network network --network-id "$id"; done
+for o in "${organisations[@]}"; do
+  [ "$o" = authority ] || send authority "$o" network
+  quietly at "$o" init $dir --network network --network-id "$id"
+done
+follows() { # follows ORGANISATION: prints the section "ledger" of its endorser's configuration
+  sed -n '/^ledger:/,/^[a-z]/{/^ledger:/p;/^[a-z]/!p}' "$1/lacre/nodes/endorser-$1/config.yaml"
+}
+site=university/lacre/nodes/site mirror=institute/lacre/nodes/mirror
+mkdir $site $mirror
+cp institute/lacre/trust observer.pem $mirror/
+printf '%s\n' 'server: {listen: ":7441", behind_proxy: true}' 'admin: {listen: "127.0.0.1:7443"}' \
+  "$(follows university)" >$site/config.yaml
+printf '%s\n' 'database: {sqlite: lacre.db}' 'trust: trust' 'tls_key: observer.pem' \
+  'admin: {listen: "127.0.0.1:7463"}' "$(follows institute)" >$mirror/config.yaml
+own $site $mirror
 
-say "3. nine containers of nodes, and the web site"
-mkdir university/nodes/site # it follows the same ledger as the endorser, and is reached through the engine's network
-{
-  printf 'server: {listen: ":7441", behind_proxy: true}\nadmin: {listen: "127.0.0.1:7443"}\n'
-  sed -n '/^ledger:/,/^[a-z]/{/^ledger:/p;/^[a-z]/!p}' university/nodes/endorser-university/config.yaml
-} >university/nodes/site/config.yaml
-quietly "$lacre" config validate public university/nodes/site/config.yaml
-[ "$(id -u)" -ne 0 ] || chown -R "$LACRE_USER" .
-quietly "${compose[@]}" up --detach --no-build
-quietly on backbone network wait operator
+say "3. four projects start; every container becomes healthy, and mounts only its own node"
+for o in "${organisations[@]}"; do quietly compose "$o" up --detach; done
+for o in "${organisations[@]}"; do
+  for role in ${roles[$o]//,/ }; do
+    container=$(containers "$o" "$role")
+    soon healthy "$container"
+    for source in $(docker inspect --format '{{range .Mounts}}{{.Source}} {{end}}' "$container"); do
+      [[ $source == "$work/$o/lacre/"@(genesis|nodes/"$role"|nodes/"$role-$o") ]] || fail "$o's $role mounts $source"
+    done
+    echo "$o's $role is healthy"
+  done
+done
+quietly at operator network wait $dir
 
 say "4. an algorithm is approved and installed, a meter registered"
-quietly "$lacre" module test --out report.json
-quietly on backbone approval draft --network authority --notified-body inspection --manufacturer-key maker.pem \
+sign() { # sign FILE KEY OUT, at the authority
+  quietly at authority statement sign "$1" --key "$2" --out "$3" \
+    --digest "$("$lacre" statement show "authority/files/$1" --digest)"
+}
+quietly at authority module test --out report.json
+quietly at authority approval draft --network $dir --notified-body inspection --manufacturer-key maker.pem \
   --test-report report.json --require 2 --of institute --of operator --of university --out approval.json
-quietly "$lacre" statement sign approval.json --key inspection.pem --digest "$("$lacre" statement show approval.json --digest)" --out half.dsse
-quietly "$lacre" statement sign half.dsse --key maker.pem --digest "$("$lacre" statement show half.dsse --digest)" --out approval.dsse
-quietly on backbone statement submit approval.dsse --network authority
-quietly on backbone module install speed --network operator
-quietly on backbone meter keygen north --network operator
-quietly on backbone meter register north --network operator --key inspection.pem
+sign approval.json inspection.pem half.dsse
+sign half.dsse maker.pem approval.dsse
+quietly at authority statement submit approval.dsse --network $dir
+quietly at operator module install speed --network $dir
+quietly at operator meter keygen north --network $dir
+quietly at operator meter register north --network $dir --draft north.json
+send operator authority north.json
+sign north.json inspection.pem north.dsse
+quietly at authority statement submit north.dsse --network $dir
 
-say "5. it measures"
+say "5. it measures, the mirror follows, and a replica is backed up through its admin port"
 measure 10
+soon grep -r -q -F --include 'lacre.db*' north $mirror
+replica=$(containers institute replica)
+quietly docker run --rm --network "container:$replica" --user "$user" --volume "$work/institute/files:/files" \
+  "lacre:$tag" ledger backup --ledger 127.0.0.1:7403 --out /files/backup
 
-say "6. the university is cut off from the backbone; the others continue"
-cut=(replica-university endorser-university)
-for node in "${cut[@]}"; do docker network disconnect "${project}_backbone" "$(container "$node")"; done
+say "6. the university is cut off; the others continue"
+for container in $(containers university); do docker network disconnect "$drill-university_default" "$container"; done
 measure 10
-if on backbone doctor --network operator >doctor.txt; then
-  echo "doctor finds nothing wrong while replica-university is cut off" >&2
-  exit 1
-fi
-grep -A 1 -E '^fail +replica-university +port' doctor.txt
+missing replica-university
 
 say "7. it comes back, and catches up"
-for node in "${cut[@]}"; do docker network connect --alias "$node" "${project}_backbone" "$(container "$node")"; done
-quietly on backbone network wait operator
+for container in $(containers university); do docker network connect "$drill-university_default" "$container"; done
+quietly at operator network wait $dir
 measure 5
 
-say "8. the institute's replica is lost"
-docker kill --signal KILL "$(container replica-institute)" >/dev/null
-measure 10
-if on backbone doctor --network operator >doctor.txt; then
-  echo "doctor finds nothing wrong while replica-institute is down" >&2
-  exit 1
-fi
-grep -A 1 -E '^fail +replica-institute +port' doctor.txt
-if on backbone status --network operator >status.txt; then
-  echo "status finds no problem while replica-institute is down" >&2
-  exit 1
-fi
-head -n 7 status.txt
-grep -q -E '^replica-institute +SILENT' status.txt
+say "8. a replica reloads its configuration, crashes, and is restarted automatically"
+quietly compose institute kill -s HUP replica
+reloaded() { [[ $(docker logs "$replica" 2>&1) == *"configuration reloaded"* ]]; }
+soon reloaded
+kill -KILL "$(inspect "$replica" .State.Pid)" # "docker kill" would count as a deliberate stop
+soon restarted "$replica" 1
+soon healthy "$replica"
+quietly at operator network wait $dir
+measure 5
 
-say "9. every receipt, with nothing but the pinned trust bundle; the whole ledger"
-receipts=0
-for file in operator/meters/north/outbox/receipts/*.receipt; do receipts=$((receipts + 1)); done
-if [ "$receipts" -ne "$passes" ]; then
-  echo "$receipts receipts, $passes vehicles passed" >&2
-  exit 1
-fi
-echo "$receipts of $passes receipts verified"
-quietly on backbone audit --network authority
+say "9. a replica with data loss stays silent across restarts, even when the damage can no longer be found"
+data=institute/lacre/nodes/replica-institute/data
+segment=$data/store/segments/0000000001.seg
+quietly compose institute stop replica
+cp $segment intact.seg
+truncate --size 200 $segment
+quietly compose institute up --detach replica
+soon exited "$replica" 4
+cat $data/store/STOPPED
+cat intact.seg >$segment
+digests() { find $data -type f -exec sha256sum {} + | sort; }
+before=$(digests)
+soon restarted "$replica" $(($(inspect "$replica" .RestartCount) + 2))
+measure 5
+missing replica-institute
+soon exited "$replica" 4
+[ "$(digests)" = "$before" ] || fail "a restart changed the data directory"
+docker logs --tail 1 "$replica" 2>&1 | grep -F 'until an operator has acted'
+echo "restarted $(inspect "$replica" .RestartCount) times"
+
+say "10. the operator replaces its data directory, and it signs again"
+quietly compose institute stop replica
+mv $data institute/files/damaged
+quietly at institute ledger join $dir/nodes/replica-institute/config.yaml --network-id "$id"
+quietly compose institute up --detach replica
+soon healthy "$replica"
+signs() { # the replica is quiet for some blocks (rule C7)
+  measure 25 --every 400ms && at operator network wait $dir --timeout 5s >said 2>&1
+}
+soon signs
+
+say "11. the authority's replica is lost; the quorum now needs the rebuilt one"
+lost=$(containers authority replica)
+docker rm --force "$lost" >/dev/null
+measure 10
+missing replica-authority
+
+say "12. every receipt, with nothing but the pinned trust bundle; the whole ledger"
+receipts=(operator/lacre/meters/north/outbox/receipts/*.receipt)
+[ "${#receipts[@]}" -eq "$passes" ] || fail "${#receipts[@]} receipts, $passes vehicles passed"
+for receipt in "${receipts[@]}"; do
+  quietly "$lacre" receipt verify "$receipt" --trust university/files/network/trust --pin "$pin"
+done
+echo "$passes receipts verified"
+quietly at university audit --network $dir
 tail -n 1 said
 
-say "10. all that runs stops cleanly"
-docker stop --time 40 $(docker ps --quiet --filter "label=com.docker.compose.project=$project") >/dev/null
-while read -r node code; do
-  if [[ $node == *replica-institute* ]]; then continue; fi # killed above
-  if [ "$code" -ne 0 ]; then
-    echo "$node ended with exit code $code, want 0" >&2
-    exit 1
-  fi
-done < <(docker ps --all --quiet --filter "label=com.docker.compose.project=$project" | xargs docker inspect --format '{{.Name}} {{.State.ExitCode}}')
+say "13. all that runs stops cleanly"
+for o in "${organisations[@]}"; do quietly compose "$o" stop; done
+for container in $(everything); do
+  state=$(docker inspect --format '{{.State.Status}} {{.State.ExitCode}}' "$container")
+  [ "$state" = "exited 0" ] || fail "$(inspect "$container" .Name) is $state, want exited 0"
+done
