@@ -27,7 +27,7 @@ var mayImport = map[string][]string{
 	"services/*": {"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit/daily",
 		"audit/receiptcheck", "audit/charging", "internal/pace", "internal/blocks", "internal/mounted",
 		"internal/mirror", "internal/refusal", "internal/roundtrip", "internal/testrand",
-		"internal/objections", "internal/sockets", "internal/election",
+		"internal/objections", "internal/sockets", "internal/election", "internal/failover",
 		"audit/history"}, // the last is one package of audit, not a folder with a row
 	// the index of the statements that object to measurements
 	"internal/objections": {"gen", "core", "algorithms/abi", "internal/blocks"},
@@ -56,6 +56,7 @@ var mayImport = map[string][]string{
 	"internal/sockets": {},
 	// submitting across a leader change
 	"internal/election": {"core"},
+	"internal/failover": {"gen", "core"}, // the choice of a replica
 	// the distance to another node
 	"internal/roundtrip": {},
 	// verification against a reference
@@ -93,7 +94,7 @@ var mayImport = map[string][]string{
 	},
 	"cli": {
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit", "audit/daily",
-		"audit/receiptcheck", "audit/charging", "audit/source",
+		"audit/receiptcheck", "audit/charging", "audit/source", "internal/failover",
 		"services/*", "meter", "operate", "testbed", "internal/blocks", "internal/comparison", "internal/drafting",
 		"internal/billing", "internal/billing/bills", "internal/election", "internal/objections", "internal/walltime",
 	},
