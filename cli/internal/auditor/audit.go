@@ -1,6 +1,7 @@
 package auditor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/drafting"
+	"github.com/lacre-metrology/lacre/internal/failover"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/sandbox"
 )
@@ -131,7 +133,7 @@ func runAudit(ctx context.Context, a *base.App, r *auditRun) error {
 	outcome := new(source.Audited)
 	var ended error // why the audit stopped early
 	if r.tiles != "" {
-		outcome.Report, ended = r.copied(ctx, options, follow)
+		outcome.Report, ended = r.copied(ctx, a, options, follow)
 	} else if info, err := os.Stat(r.ledger); r.ledger != "" && err == nil && info.IsDir() {
 		rehashed := progress.New(a.Err, "blocks re-hashed")
 		outcome, ended = source.AuditDirectory(ctx, r.ledger, r.cold, options,
@@ -142,7 +144,7 @@ func runAudit(ctx context.Context, a *base.App, r *auditRun) error {
 		rehashed.Stop()
 		ended = base.WithoutCold(ended, r.cold)
 	} else {
-		ended = r.atReplica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+		ended = r.atReplica(ctx, a, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
 			options.Trust = change.Newer(ctx, client, options.Trust)
 			outcome, err = source.AuditReplica(ctx, client, options, follow)
 			return err
@@ -249,10 +251,28 @@ func (r *auditRun) options() (o audit.Options, err error) {
 	return o, nil
 }
 
-// atReplica calls f with the replica that --ledger names, or with any replica of the network.
-func (r *auditRun) atReplica(ctx context.Context, f func(context.Context, ledgerv1.LedgerServiceClient) error) error {
+// atReplica calls f with the replica that --ledger names, or with the network's replicas. It prints which replica
+// serves the ledger and why another failed. A replica that reports damage ends the audit.
+func (r *auditRun) atReplica(ctx context.Context, a *base.App,
+	f func(context.Context, ledgerv1.LedgerServiceClient) error) (damage error) {
 	if err := r.At(r.ledger); err != nil {
 		return err
 	}
-	return r.Replica(ctx, f)
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	serving := r.Server
+	r.Watch = func(address string, err error) {
+		switch {
+		case reason.Of(err) == reason.DataLoss:
+			damage = fmt.Errorf("replica %s: %w", address, err)
+			stop()
+		case failover.Failed(err) && r.Server == "" && ctx.Err() == nil:
+			a.Say("replica %s failed: %v", address, err)
+		case err == nil && address != serving:
+			serving = address
+			a.Say("reading from replica %s", address)
+		}
+	}
+	err := r.Replica(ctx, f)
+	return cmp.Or(damage, err)
 }

@@ -19,14 +19,14 @@ import (
 )
 
 // copied audits the copy of the ledger given by --tiles and, with --save-tiles, saves a copy of those files.
-func (r *auditRun) copied(ctx context.Context, o audit.Options,
+func (r *auditRun) copied(ctx context.Context, a *base.App, o audit.Options,
 	audited func(done, of uint64)) (*audit.Report, error) {
 	reader, err := r.tileReader()
 	if err != nil {
 		return nil, err
 	}
 	if r.save == "" {
-		return r.overTiles(ctx, reader, o, audited)
+		return r.overTiles(ctx, a, reader, o, audited)
 	}
 	if _, err := os.Stat(filepath.Join(r.save, "checkpoint")); r.resume && errors.Is(err, fs.ErrNotExist) {
 		return nil,
@@ -34,7 +34,7 @@ func (r *auditRun) copied(ctx context.Context, o audit.Options,
 				r.save)
 	}
 	mirror := tiles.NewCopy(reader, r.save)
-	report, err := r.overTiles(ctx, mirror, o, audited)
+	report, err := r.overTiles(ctx, a, mirror, o, audited)
 	if err == nil && report.State != nil { // a nil state means that a block was invalid and the rest was not read
 		err = mirror.Finish()
 	}
@@ -42,7 +42,7 @@ func (r *auditRun) copied(ctx context.Context, o audit.Options,
 }
 
 // overTiles audits the records from reader, with the raw vectors from --ledger if it is given.
-func (r *auditRun) overTiles(ctx context.Context, reader tiles.Reader, o audit.Options,
+func (r *auditRun) overTiles(ctx context.Context, a *base.App, reader tiles.Reader, o audit.Options,
 	audited func(done, of uint64)) (*audit.Report, error) {
 	records, err := tiles.Open(ctx, reader)
 	if err != nil {
@@ -63,7 +63,7 @@ func (r *auditRun) overTiles(ctx context.Context, reader tiles.Reader, o audit.O
 		return report, errors.Join(err, archive.Close())
 	}
 	var report *audit.Report
-	err = r.atReplica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+	err = r.atReplica(ctx, a, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
 		report, err = audit.Run(ctx, tiles.WithRaw(records, source.Replica(client)), o)
 		return err
 	})

@@ -13,7 +13,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc"
 
 	"github.com/lacre-metrology/lacre/audit/canary"
 	"github.com/lacre-metrology/lacre/audit/daily"
@@ -25,6 +24,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/platform/admin"
+	"github.com/lacre-metrology/lacre/platform/rpcclient"
 )
 
 // monitorRun holds the flags of "monitor".
@@ -38,7 +38,6 @@ type monitorRun struct {
 	daily, metrics                string
 	public                        bool
 	saved                         time.Time
-	nodes                         map[string]string // node and organisation, by address
 }
 
 // saveEvery limits how much must be read again after a crash. The state is also saved after every finding.
@@ -138,38 +137,30 @@ func runMonitor(ctx context.Context, a *base.App, r *monitorRun) error {
 	if err != nil {
 		return err
 	}
-	r.nodes = make(map[string]string)
-	if network != nil {
-		for _, node := range network.Nodes {
-			r.nodes[node.Address] = node.ID + " of " + node.Organisation
-		}
-	}
-	return r.connected(ctx, all, nil, func(ctx context.Context, replicas []monitor.Replica) error {
-		o.Replicas = replicas
-		m, err := monitor.New(o, kept)
-		if err != nil {
-			return fmt.Errorf("%s: %w", r.state, err)
-		}
-		return followReplicas(ctx, a, r, m, metrics)
-	})
-}
-
-// connected calls f with a connection to each replica.
-func (r *monitorRun) connected(ctx context.Context, rest []base.Endpoint, have []monitor.Replica,
-	f func(context.Context, []monitor.Replica) error) error {
-	if len(rest) == 0 {
-		return f(ctx, have)
-	}
 	as, err := r.Reader()
 	if err != nil {
 		return err
 	}
-	return r.CallAt(ctx, rest[0].Address, rest[0].SPKI, as, func(ctx context.Context, c grpc.ClientConnInterface) error {
+	nodes := make(map[string]string) // node and organisation, by address
+	if network != nil {
+		for _, node := range network.Nodes {
+			nodes[node.Address] = node.ID + " of " + node.Organisation
+		}
+	}
+	for _, e := range all { // the monitor compares the replicas
+		c, err := r.Dial(ctx, e, rpcclient.Options{Node: as})
+		if err != nil {
+			return err
+		}
 		client := ledgerv1.NewLedgerServiceClient(c)
-		replica := monitor.Replica{Name: rest[0].Address, Node: r.nodes[rest[0].Address], Client: client,
-			Records: source.Records(client)}
-		return r.connected(ctx, rest[1:], append(have, replica), f)
-	})
+		o.Replicas = append(o.Replicas, monitor.Replica{Name: e.Address, Node: nodes[e.Address], Client: client,
+			Records: source.Records(client)})
+	}
+	m, err := monitor.New(o, kept)
+	if err != nil {
+		return fmt.Errorf("%s: %w", r.state, err)
+	}
+	return followReplicas(ctx, a, r, m, metrics)
 }
 
 // serveMetrics serves the metrics at address until the returned function is called.

@@ -3,21 +3,22 @@ package base
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"time"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/connectivity"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/drafting"
+	"github.com/lacre-metrology/lacre/internal/failover"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/rpcclient"
@@ -32,6 +33,7 @@ type Target struct {
 	spki   string // --spki
 	As     string // --as
 	Patience
+	Watch func(address string, err error) // see failover.Conn
 }
 
 // Flags declares --network, --server, --spki and --timeout.
@@ -147,95 +149,87 @@ func (t *Target) Endpoint(role recordv1.Role) (address string, spki identity.SPK
 	return all[0].Address, all[0].SPKI, nil
 }
 
-// handshakeWait is the TLS handshake timeout after which the next node is tried.
-const handshakeWait = time.Second
+// orders has a *failover.Order for each list of endpoints, so that all calls of a command avoid a replica that failed.
+var orders sync.Map
 
-// Answering returns the first endpoint that completes a TLS handshake. If none does, it returns the first endpoint, so
-// that calling it reports the cause.
-func (t *Target) Answering(ctx context.Context, role recordv1.Role) (Endpoint, error) {
-	all, err := t.Endpoints(role)
-	if err != nil {
-		return Endpoint{}, err
-	}
-	wait, err := t.Limit()
-	if err != nil || len(all) == 1 {
-		return all[0], err
-	}
-	for _, e := range all {
-		if e.answers(ctx, min(wait, handshakeWait)) {
-			return e, nil
-		}
-	}
-	return all[0], nil
-}
-
-func (e Endpoint) answers(ctx context.Context, wait time.Duration) bool {
-	connection, err := rpcclient.Dial(e.Address, rpcclient.Options{Server: identity.Pin(e.SPKI),
-		Logger: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		return false
-	}
-	defer connection.Close() //nolint:errcheck // nothing was sent on it.
-	ctx, cancel := context.WithTimeout(ctx, wait)
-	defer cancel()
-	connection.Connect()
-	for {
-		switch s := connection.GetState(); {
-		case s == connectivity.Ready:
-			return true
-		case s == connectivity.TransientFailure || !connection.WaitForStateChange(ctx, s):
-			return false
-		}
-	}
-}
-
-// Call connects to the first responding node with the given role and calls f. It authenticates to a replica with the
-// reader's key, if there is one, and connects anonymously to all other nodes.
+// Call calls f with a connection that fails over among the nodes with the given role. It authenticates to replicas
+// with the reader's key, if there is one, and connects anonymously to all other nodes.
 func (t *Target) Call(ctx context.Context, role recordv1.Role, f func(context.Context,
-	grpc.ClientConnInterface) error) error {
-	node, err := t.Answering(ctx, role)
-	if err != nil {
-		return err
-	}
-	var as *identity.Node
+	grpc.ClientConnInterface) error) (err error) {
+	var o rpcclient.Options
 	if role == recordv1.Role_ROLE_REPLICA {
-		if as, err = t.Reader(); err != nil {
+		if o.Node, err = t.Reader(); err != nil {
 			return err
 		}
 	}
-	return t.CallAt(ctx, node.Address, node.SPKI, as, f)
+	ctx, done := context.WithCancel(ctx)
+	defer done()
+	c, err := t.connect(ctx, role, o)
+	if err != nil {
+		return err
+	}
+	return f(ctx, c)
 }
 
-// Replica calls f with the first replica that answers.
+// connect returns one connection to all nodes with a role, which closes when ctx ends. Nodes other than replicas
+// answer GetStatus with UNIMPLEMENTED, which still shows that they are reachable.
+func (t *Target) connect(ctx context.Context, role recordv1.Role, o rpcclient.Options) (*failover.Conn, error) {
+	all, err := t.Endpoints(role)
+	if err != nil {
+		return nil, err
+	}
+	order, _ := orders.LoadOrStore(fmt.Sprint(all), new(failover.Order))
+	c := &failover.Conn{Order: order.(*failover.Order), Watch: t.Watch}
+	for _, e := range all {
+		connection, err := t.Dial(ctx, e, o)
+		if err != nil {
+			return nil, err
+		}
+		c.Replicas = append(c.Replicas, failover.Replica{Name: e.Address, Conn: connection,
+			Client: ledgerv1.NewLedgerServiceClient(connection)})
+	}
+	return c, nil
+}
+
+// Dial returns a connection to one node, on which every RPC has a timeout. The connection closes when ctx ends.
+func (t *Target) Dial(ctx context.Context, e Endpoint, o rpcclient.Options) (grpc.ClientConnInterface, error) {
+	wait, err := t.Limit()
+	if err != nil {
+		return nil, err
+	}
+	o.Server, o.Logger = identity.Pin(e.SPKI), slog.New(slog.DiscardHandler)
+	connection, err := rpcclient.Dial(e.Address, o)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { _ = connection.Close() }) // Close fails only if it is called twice
+	return &patient{connection, e.Address, wait}, nil
+}
+
+// Replica calls f with a client of the replicas.
 func (t *Target) Replica(ctx context.Context, f func(context.Context, ledgerv1.LedgerServiceClient) error) error {
 	return t.Call(ctx, recordv1.Role_ROLE_REPLICA, func(ctx context.Context, c grpc.ClientConnInterface) error {
 		return f(ctx, ledgerv1.NewLedgerServiceClient(c))
 	})
 }
 
-// Approver calls f with the first approval service that answers.
+// Approver calls f with a client of the approval services.
 func (t *Target) Approver(ctx context.Context, f func(context.Context, approvalv1.ApprovalServiceClient) error) error {
 	return t.Call(ctx, recordv1.Role_ROLE_APPROVAL, func(ctx context.Context, c grpc.ClientConnInterface) error {
 		return f(ctx, approvalv1.NewApprovalServiceClient(c))
 	})
 }
 
-// CallAt connects to a node, anonymously if the given identity is nil, and calls f. Every RPC that f makes has a
-// timeout.
+// CallAt calls f with the connection that Dial returns. It connects anonymously if the given identity is nil.
 func (t *Target) CallAt(ctx context.Context, address string, spki identity.SPKI, as *identity.Node,
 	f func(context.Context, grpc.ClientConnInterface) error) error {
-	wait, err := t.Limit()
-	if err != nil {
-		return err
-	}
-	connection, err := rpcclient.Dial(address, rpcclient.Options{Node: as, Server: identity.Pin(spki),
-		Logger: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		return err
-	}
 	ctx, done := context.WithCancel(ctx)
 	defer done()
-	return errors.Join(f(ctx, &patient{connection, address, wait}), connection.Close())
+	connection, err := t.Dial(ctx, Endpoint{address, spki}, rpcclient.Options{Node: as})
+	if err != nil {
+		return err
+	}
+	return f(ctx, connection)
 }
 
 // DefaultNetworkDir is where `lacre dev` keeps its network, and where the other

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"time"
@@ -16,7 +15,6 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/platform/follower"
-	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/rpcclient"
 )
 
@@ -41,7 +39,7 @@ func Present(client ledgerv1.LedgerServiceClient) history.Replica {
 // that block. The snapshot may fetch keys on demand, so its connection stays open until ctx ends.
 func (t *Target) Certified(ctx context.Context, networkID string,
 	seen ...*history.Chronicle) (*follower.Snapshot, error) {
-	node, err := t.Answering(ctx, recordv1.Role_ROLE_REPLICA)
+	connection, err := t.connect(ctx, recordv1.Role_ROLE_REPLICA, rpcclient.Options{MaxMessageBytes: maxBlockBytes})
 	if err != nil {
 		return nil, err
 	}
@@ -49,17 +47,8 @@ func (t *Target) Certified(ctx context.Context, networkID string,
 	if err != nil {
 		return nil, err
 	}
-	wait, err := t.Limit()
-	if err != nil {
-		return nil, err
-	}
-	connection, err := rpcclient.Dial(node.Address, rpcclient.Options{Server: identity.Pin(node.SPKI),
-		MaxMessageBytes: maxBlockBytes, Logger: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		return nil, err
-	}
-	context.AfterFunc(ctx, func() { _ = connection.Close() }) // nothing was written, so the error does not matter
-	client := ledgerv1.NewLedgerServiceClient(&patient{connection, node.Address, wait})
+	client := ledgerv1.NewLedgerServiceClient(connection)
+	wait, _ := t.Limit() // connect has checked it
 	snapshot, err := Present(client).Current(ctx, want, seen...)
 	for end := time.Now().Add(wait); starting(err) && time.Now().Before(end); {
 		select {
@@ -72,12 +61,13 @@ func (t *Target) Certified(ctx context.Context, networkID string,
 	if !errors.Is(err, history.ErrRefuted) {
 		return snapshot, err
 	}
+	address := connection.Current()
 	status, _ := client.GetStatus(ctx, &ledgerv1.GetStatusRequest{}) // only for a better message
 	if id := status.GetNetworkId(); len(id) > 0 && !bytes.Equal(id, want[:]) {
 		return nil, fmt.Errorf("the replica at %s belongs to network %x, not to %s: check --server and --network-id",
-			node.Address, id, want)
+			address, id, want)
 	}
-	return nil, fmt.Errorf("%s does not serve the certified ledger of network %s: %w", node.Address, want.Short(), err)
+	return nil, fmt.Errorf("%s does not serve the certified ledger of network %s: %w", address, want.Short(), err)
 }
 
 // maxBlockBytes bounds a block of many statements.

@@ -158,8 +158,3 @@ func (s *patientStream) patiently() (done func() bool) {
 	s.quiet.Reset(s.wait)
 	return s.quiet.Stop
 }
-
-// Patient wraps a connection to address so that each call fails if there is no answer within the given duration.
-func Patient(c grpc.ClientConnInterface, address string, wait time.Duration) grpc.ClientConnInterface {
-	return &patient{c, address, wait}
-}

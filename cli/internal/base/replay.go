@@ -161,7 +161,7 @@ func (t *Target) At(ledger string) error {
 }
 
 // Open opens the ledger given by --ledger, and calls one of two callbacks, depending on whether it is a data directory
-// or a running replica. Without --ledger it uses the network's first responding replica.
+// or a running replica. Without --ledger it uses the network's replicas.
 func (t *Target) Open(ctx context.Context, ledger string, directory func(*datadir.Archive) error,
 	running func(context.Context, ledgerv1.LedgerServiceClient) error) error {
 	if info, err := os.Stat(ledger); ledger != "" && err == nil && info.IsDir() {

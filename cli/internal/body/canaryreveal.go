@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc"
 
 	"github.com/lacre-metrology/lacre/audit/canary"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
@@ -77,27 +76,12 @@ func revealCanary(ctx context.Context, a *base.App, t *base.Target, test *canary
 		return err
 	}
 	verifier := receipt.Verifier{Trust: bundle, TrustMayBeOld: true}
-	replicas, err := t.Endpoints(recordv1.Role_ROLE_REPLICA)
-	if err != nil {
-		return err
-	}
 	receipts := make([]*receipt.Receipt, len(vectors))
-	err = canary.Ask(len(replicas), func(replica int) (some bool, err error) {
-		err = t.CallAt(ctx, replicas[replica].Address, replicas[replica].SPKI, nil,
-			func(ctx context.Context, c grpc.ClientConnInterface) error {
-				client := ledgerv1.NewLedgerServiceClient(c)
-				for i, v := range vectors {
-					if receipts[i] != nil {
-						continue
-					}
-					if receipts[i], err = canary.Receipt(ctx, client, &verifier, v); err != nil {
-						return err
-					}
-					some = some || receipts[i] == nil
-				}
-				return nil
-			})
-		return some, err
+	err = t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+		for i := 0; i < len(vectors) && err == nil; i++ {
+			receipts[i], err = canary.Receipt(ctx, client, &verifier, vectors[i])
+		}
+		return err
 	})
 	if err != nil {
 		return err

@@ -17,6 +17,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/drafting"
 	"github.com/lacre-metrology/lacre/operate/change"
+	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
 // measurementsRun holds the flags of "meter measurements" and "meter bill".
@@ -181,10 +182,9 @@ func runMeasurements(ctx context.Context, a *base.App, r *measurementsRun, meter
 type anyReplica struct{ grpc.ClientConnInterface }
 
 // writeRows writes the measurements certified so far. With --follow it continues until ctx is cancelled, which is not
-// an error, and switches to another replica if the current one stops responding.
+// an error, and reconnects while no replica responds.
 func writeRows(ctx context.Context, a *base.App, r *measurementsRun, o measurements.Options,
-	totals *measurements.Totals,
-	out measurements.Writer) error {
+	totals *measurements.Totals, out measurements.Writer) error {
 	var replica anyReplica
 	reader := measurements.New(ledgerv1.NewLedgerServiceClient(&replica), o)
 	following, lost := false, false
@@ -210,7 +210,7 @@ func writeRows(ctx context.Context, a *base.App, r *measurementsRun, o measureme
 					a.Say("a replica answers again; nothing was left out")
 				}
 				following, lost = true, false
-				if err := pause(ctx, followEvery); err != nil {
+				if err := devnet.Pause(ctx, followEvery); err != nil {
 					return err
 				}
 			}
@@ -224,7 +224,7 @@ func writeRows(ctx context.Context, a *base.App, r *measurementsRun, o measureme
 			a.Say("%v; asking again until a replica answers", err)
 		}
 		lost = true
-		_ = pause(ctx, followEvery) // the next iteration notices cancellation
+		_ = devnet.Pause(ctx, followEvery) // the next iteration notices cancellation
 	}
 }
 
@@ -266,15 +266,6 @@ func (r *measurementsRun) newRows(ctx context.Context, reader *measurements.Read
 		}
 	}
 	return out.Flush()
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // followEvery is the polling interval of --follow.

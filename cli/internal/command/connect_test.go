@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"encoding/hex"
 	"encoding/json"
 	"net"
@@ -11,9 +12,12 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/status"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
@@ -42,12 +46,13 @@ func TestAnotherReplicaIsAskedWhenOneIsSilent(t *testing.T) {
 	for _, c := range []struct {
 		addresses []string // of the replicas
 		server    string
-		want      string
+		wait      time.Duration
+		unreached []string // the addresses in the error; nil if a replica answers
 	}{
-		{[]string{answers, silent, closed, silent}, "", answers},
-		{[]string{silent, closed, closed, answers}, "", answers},
-		{[]string{silent, closed, closed, silent}, "", silent}, // its error says why
-		{[]string{silent, answers, answers, answers}, silent, silent},
+		{[]string{answers, silent, closed, silent}, "", time.Minute, nil},
+		{[]string{silent, closed, closed, answers}, "", time.Minute, nil},
+		{[]string{silent, closed, closed, silent}, "", time.Second, []string{silent, closed}},
+		{[]string{silent, answers, answers, answers}, silent, time.Second, []string{silent}},
 	} {
 		replica := 0
 		for i := range n.Nodes {
@@ -63,9 +68,18 @@ func TestAnotherReplicaIsAskedWhenOneIsSilent(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		e, err := (&base.Target{Dir: n.Dir, Server: c.server}).Answering(t.Context(), recordv1.Role_ROLE_REPLICA)
-		if err != nil || e.Address != c.want {
-			t.Errorf("%v: %s is asked (%v), want %s", c.addresses, e.Address, err, c.want)
+		target := &base.Target{Dir: n.Dir, Server: c.server, Patience: base.Patience{Wait: c.wait}}
+		err = target.Replica(t.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
+			_, err := client.GetTrust(ctx, &ledgerv1.GetTrustRequest{})
+			return err
+		})
+		if answered := status.Code(err) == codes.Unimplemented; answered != (c.unreached == nil) {
+			t.Errorf("%v: %v, want %v unreached", c.addresses, err, c.unreached)
+		}
+		for _, address := range c.unreached {
+			if !base.Unreached(err) || !strings.Contains(err.Error(), address) {
+				t.Errorf("%v: %v, want the cause for %s", c.addresses, err, address)
+			}
 		}
 	}
 }

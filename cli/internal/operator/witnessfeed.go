@@ -17,7 +17,6 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/rpcclient"
 )
 
@@ -89,19 +88,12 @@ func runFeeder(ctx context.Context, a *base.App, r *witnessFeed, signer crypto.S
 	if err != nil {
 		return err
 	}
-	wait, err := r.Limit()
-	if err != nil {
-		return err
-	}
-	for _, e := range replicas {
-		connection, err := rpcclient.Dial(e.Address, rpcclient.Options{Server: identity.Pin(e.SPKI),
-			Logger: slog.New(slog.DiscardHandler)})
+	for _, e := range replicas { // the feeder compares the replicas' checkpoints
+		connection, err := r.Dial(ctx, e, rpcclient.Options{})
 		if err != nil {
 			return err
 		}
-		defer connection.Close() //nolint:errcheck,gocritic // one for each replica, until the end.
-		c.Replicas = append(c.Replicas, feeder.Replica{Name: e.Address,
-			Client: ledgerv1.NewLedgerServiceClient(base.Patient(connection, e.Address, wait))})
+		c.Replicas = append(c.Replicas, feeder.Replica{Name: e.Address, Client: ledgerv1.NewLedgerServiceClient(connection)})
 	}
 	if err := os.MkdirAll(r.dir, 0o755); err != nil { //nolint:gosec // a web server reads it.
 		return err
