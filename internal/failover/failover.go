@@ -174,9 +174,12 @@ func (r Replica) reaches(ctx context.Context, floor uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, 6*patience) // long enough for a connection attempt to report its cause
 	defer cancel()
 	for began := time.Now(); floor > 0; <-time.After(moment) {
-		if s, err := r.Client.GetStatus(ctx, &ledgerv1.GetStatusRequest{}); err != nil || s.GetCertifiedHeight() >= floor {
+		switch s, err := r.Client.GetStatus(ctx, &ledgerv1.GetStatusRequest{}); {
+		case Failed(err):
 			return err
-		} else if time.Since(began) >= patience {
+		case err != nil || s.GetCertifiedHeight() >= floor: // an approval service reports no height
+			return nil
+		case time.Since(began) >= patience:
 			return reason.New(reason.NotReady, "behind: it has block %d, want %d", s.GetCertifiedHeight(), floor)
 		}
 	}

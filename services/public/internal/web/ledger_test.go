@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -109,6 +110,21 @@ func TestSilentReplicaIsNoAlarm(t *testing.T) {
 	}
 	if got := get[securityEvents](s, "/api/events"); got.Total != 0 {
 		t.Errorf("another replica tells %d events", got.Total)
+	}
+}
+
+func TestAReplicaThatIsBehindIsPassedOver(t *testing.T) {
+	s := newSite(t, map[int]*ledgertest.Ledger{0: newLedger(t)})
+	s.ledger.Do(func(n *statetest.Network) { n.Register("m-1") })
+	err := s.Server.ask(t.Context(), func(ctx context.Context, replica ledgerv1.LedgerServiceClient) error {
+		status, err := replica.GetStatus(ctx, &ledgerv1.GetStatusRequest{})
+		if got, want := status.GetCertifiedHeight(), s.ledger.Height(); got != want {
+			t.Errorf("the site asked a replica at block %d, want %d", got, want)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 
