@@ -28,7 +28,7 @@ import (
 const (
 	surveyEvery = 30 * time.Second       // interval between comparisons of the heights
 	patience    = time.Second            // longest wait for a majority's heights, and for a replica to catch up
-	moment      = 100 * time.Millisecond // shortest wait for the remaining heights, and the interval between polls
+	moment      = 250 * time.Millisecond // shortest wait for the remaining heights, and the interval between polls
 )
 
 // Replica is one of several nodes that give the same answers.
@@ -56,8 +56,7 @@ func Failed(err error) bool {
 
 // lacks reports whether err means that a working replica does not have what was requested.
 func lacks(err error) bool {
-	why := reason.Of(err)
-	return why == reason.NotFound || why == reason.RawVectorExpired || status.Code(err) == codes.Unimplemented
+	return reason.Of(err) == reason.NotFound || status.Code(err) == codes.Unimplemented
 }
 
 // Try calls ask with one replica's index after another, until it returns nil or a refusal that all would give. It

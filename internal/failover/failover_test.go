@@ -115,7 +115,6 @@ func TestWhichReplicaAnswers(t *testing.T) {
 		"overstating":    {[]*fake{at(9), at(9), at(1 << 60), at(9)}, 5, "", []int{2, 0, 0, 0}},
 		"no cold store":  {[]*fake{refusing(9, reason.NotReady, 0), at(9)}, 5, "", []int{1, 2}},
 		"just certified": {[]*fake{at(9), at(9), at(10)}, 10, "", []int{1, 1, 2}},
-		"expired":        {[]*fake{refusing(9, reason.RawVectorExpired, 0), at(9)}, 5, "", []int{1, 2}},
 		"absent":         {[]*fake{at(9), {silent: true}, at(9)}, 10, reason.NotFound, []int{2, 0, 2}},
 		"denied": {[]*fake{refusing(9, reason.PermissionDenied, 0), at(9)}, 5, reason.PermissionDenied,
 			[]int{2, 0}},
