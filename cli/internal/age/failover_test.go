@@ -118,7 +118,8 @@ func refusing(t *testing.T, n *devnet.Network, id string, why reason.Reason) fou
 		if method, _ := grpc.MethodFromServerStream(stream); method != ledgerv1.LedgerService_GetStatus_FullMethodName {
 			return rpcerror.ToStatus(reason.New(why, "refused by %s", id))
 		}
-		status, err := ledgerv1.NewLedgerServiceClient(connection).GetStatus(stream.Context(), &ledgerv1.GetStatusRequest{})
+		status, err := ledgerv1.NewLedgerServiceClient(connection).GetStatus(stream.Context(),
+			&ledgerv1.GetStatusRequest{})
 		if err != nil {
 			return err
 		}

@@ -30,7 +30,8 @@ func TestMain(m *testing.M) {
 		"lacre-ingest": service("ingest", func(_ context.Context, c ingest.Config, log *slog.Logger) (runner, error) {
 			return ingest.New(c, log)
 		}),
-		"lacre-approval": service("approval", func(_ context.Context, c approval.Config, log *slog.Logger) (runner, error) {
+		"lacre-approval": service("approval", func(_ context.Context, c approval.Config,
+			log *slog.Logger) (runner, error) {
 			return approval.New(c, log)
 		}),
 	})

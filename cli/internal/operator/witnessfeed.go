@@ -89,11 +89,11 @@ func runFeeder(ctx context.Context, a *base.App, r *witnessFeed, signer crypto.S
 		return err
 	}
 	for _, e := range replicas { // the feeder compares the replicas' checkpoints
-		connection, err := r.Dial(ctx, e, rpcclient.Options{})
+		conn, err := r.Dial(ctx, e, rpcclient.Options{})
 		if err != nil {
 			return err
 		}
-		c.Replicas = append(c.Replicas, feeder.Replica{Name: e.Address, Client: ledgerv1.NewLedgerServiceClient(connection)})
+		c.Replicas = append(c.Replicas, feeder.Replica{Name: e.Address, Client: ledgerv1.NewLedgerServiceClient(conn)})
 	}
 	if err := os.MkdirAll(r.dir, 0o755); err != nil { //nolint:gosec // a web server reads it.
 		return err

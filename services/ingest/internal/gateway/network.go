@@ -149,7 +149,7 @@ const historyTimeout = 5 * time.Second
 
 func (n *network) ask(ctx context.Context, snapshot *follower.Snapshot, id digest.Digest,
 	replica ledgerv1.LedgerServiceClient, gateways []uint64) error {
-	if inForce := snapshot.Config().Digest; n.config != inForce || n.history == nil {
+	if inForce := snapshot.Config(); n.config != inForce.Digest || n.history == nil {
 		ctx, cancel := context.WithTimeout(ctx, historyTimeout)
 		defer cancel()
 		history, err := follower.Configurations(ctx, replica)
@@ -159,6 +159,9 @@ func (n *network) ask(ctx context.Context, snapshot *follower.Snapshot, id diges
 		verified, err := governance.VerifyFrom(history, id)
 		if err != nil {
 			return err
+		}
+		if got, want := uint64(len(verified.Configurations)), inForce.Message.GetHeader().GetSequence(); got < want {
+			return fmt.Errorf("a replica is behind: it has configuration %d, want %d", got, want)
 		}
 		encoded, ends, err := encodeHistory(history)
 		if err != nil {

@@ -3,6 +3,7 @@ package gateway
 import (
 	"bytes"
 	"context"
+	"log/slog"
 	"testing"
 
 	"google.golang.org/grpc"
@@ -12,11 +13,15 @@ import (
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/platform/follower"
+	"github.com/lacre-metrology/lacre/platform/ledgertest"
 )
 
 // proving is a replica that proves records; any other call panics.
@@ -108,5 +113,35 @@ func TestALongHistoryIsToldInParts(t *testing.T) {
 	known := n.answer(&ingestv1.GetNetworkRequest{Config: n.config.Bytes(), FromSequence: 101})
 	if len(known.GetConfigurations()) != 0 || len(known.GetGateways()) != 2 {
 		t.Errorf("who knows the configuration in force was told %d bytes", len(known.GetConfigurations()))
+	}
+}
+
+// An old history verifies, but the gateway must not give it to meters while another replica has the newer one.
+func TestAReplicaThatIsBehindDoesNotHideAConfiguration(t *testing.T) {
+	options := statetest.Options{RecordVersion: state.RegisterSince}
+	behind, current := ledgertest.New(t, options), ledgertest.New(t, options)
+	var config follower.Config
+	current.Do(func(n *statetest.Network) {
+		config.NetworkID, n.Config.Header = n.ID.String(), n.Header(record.SubjectNetwork)
+		n.Accept(n.Sign(n.Config, statetest.Root("org-00"), statetest.Root("org-01"), statetest.Root("org-02")))
+	})
+	for _, r := range []*ledgertest.Replica{behind.Serve(t, "behind"), current.Serve(t, "current")} {
+		config.Replicas = append(config.Replicas, follower.Endpoint{Address: r.Address, SPKI: r.SPKI})
+	}
+	f, err := follower.New(config, nil, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = f.Close() })
+	snapshot, err := follower.Prove(t.Context(), f.Replicas()[1], f.NetworkID())
+	if err != nil {
+		t.Fatal(err)
+	}
+	var n network
+	if err := n.renew(t.Context(), snapshot, f.NetworkID(), f.Replicas()); err != nil {
+		t.Fatal(err)
+	}
+	if want := snapshot.Config().Digest; n.config != want {
+		t.Errorf("the gateway has configuration %s, want %s", n.config.Short(), want.Short())
 	}
 }

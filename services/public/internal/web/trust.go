@@ -7,7 +7,6 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/governance"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -52,7 +51,6 @@ func (s *Server) history(ctx context.Context) (*governance.History, error) {
 	}
 	var verified *governance.History
 	err = s.ask(ctx, func(ctx context.Context, replica ledgerv1.LedgerServiceClient) error {
-		var all *recordv1.ConfigurationHistory
 		all, err := follower.Configurations(ctx, replica)
 		if err == nil {
 			verified, err = governance.VerifyFrom(all, s.ledger.NetworkID())
