@@ -176,7 +176,7 @@ func (r Replica) reaches(ctx context.Context, floor uint64) error {
 		switch s, err := r.Client.GetStatus(ctx, &ledgerv1.GetStatusRequest{}); {
 		case Failed(err):
 			return err
-		case err != nil || s.GetCertifiedHeight() >= floor: // an approval service reports no height
+		case s == nil || s.GetCertifiedHeight() >= floor: // an approval service reports no height
 			return nil
 		case time.Since(began) >= patience:
 			return reason.New(reason.NotReady, "behind: it has block %d, want %d", s.GetCertifiedHeight(), floor)
@@ -239,7 +239,7 @@ type stream struct {
 func (s *stream) CloseSend() error { return nil }
 
 func (s *stream) SendMsg(request any) error {
-	proto.Merge(&s.rest, request.(proto.Message))
+	proto.Merge(&s.rest, request.(proto.Message)) //nolint:errcheck // gRPC requests are messages.
 	return nil
 }
 

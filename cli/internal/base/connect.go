@@ -179,7 +179,7 @@ func (t *Target) connect(ctx context.Context, role recordv1.Role, o rpcclient.Op
 		return nil, err
 	}
 	order, _ := orders.LoadOrStore(fmt.Sprint(all), new(failover.Order))
-	c := &failover.Conn{Order: order.(*failover.Order), Watch: t.Watch}
+	c := &failover.Conn{Order: order.(*failover.Order), Watch: t.Watch} //nolint:errcheck // the only type stored.
 	for _, e := range all {
 		connection, err := t.Dial(ctx, e, o)
 		if err != nil {
