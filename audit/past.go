@@ -22,6 +22,8 @@ type past struct {
 	// Open describes an audit that ended before the newest block. It is nil after a
 	// complete audit.
 	Open *part `json:"open,omitempty"`
+	// Covered counts the re-executed measurements of all parts. It is nil if an earlier release saved one of them.
+	Covered *[2]uint64 `json:"covered,omitempty"` // re-executed, all
 }
 
 // part records the progress of an audit that ended early.
@@ -132,8 +134,15 @@ func (a *auditor) settle() {
 		next.Found = slices.Clone(next.Found)
 		next.Absent, next.Named = a.absences.left(a.cut, a.decided())
 	}
-	a.report.before = "the previous audit checked everything"
-	if before.Unknown {
+	if a.report.FromHeight == 0 {
+		next.Covered = new([2]uint64)
+	}
+	a.report.before = "it is unknown how many measurements earlier audits re-executed"
+	if c := next.Covered; c != nil {
+		next.Covered = &[2]uint64{c[0] + a.report.ReExecuted, c[1] + a.report.Measurements}
+		a.report.before = fmt.Sprintf("all audits together re-executed %d of %s", next.Covered[0],
+			measurements(next.Covered[1]))
+	} else if before.Unknown {
 		a.report.before = "for earlier findings see the report of the previous audit"
 	}
 	next.Open = nil

@@ -172,3 +172,29 @@ func TestStateOfTheFormBeforeIsRead(t *testing.T) {
 		t.Error("the state after it is not kept")
 	}
 }
+
+// A resumed audit reports how many measurements its predecessors re-executed, however many runs ago that was.
+func TestResumedAuditReportsWhatEarlierAuditsLeftOut(t *testing.T) {
+	n := honest(t)
+	whole := copyOf(n)
+	early := &audittest.Source{All: whole.All[:len(whole.All)-1]}
+	for name, c := range map[string]struct {
+		change func(*audit.Options)
+		want   string
+	}{
+		"all":        {func(*audit.Options) {}, "4 of 4"},
+		"a sample":   {func(o *audit.Options) { o.SamplePermille, o.Seed = 1, 1 }, "1 of 4"},
+		"from block": {func(o *audit.Options) { o.Since = 1000 }, "1 of 4"},
+	} {
+		o := options(n)
+		c.change(&o)
+		r := inParts(t, early, o)
+		for range 3 {
+			o = options(n)
+			o.Resume = reread(t, r.State)
+			if r = run(t, whole, o); !strings.Contains(r.Conclusion, "together re-executed "+c.want) {
+				t.Errorf("%s: %q lacks %q", name, r.Conclusion, c.want)
+			}
+		}
+	}
+}
