@@ -180,6 +180,10 @@ func (a *Answer) certification(n *Network) (stopped, unknown bool) {
 	case len(quiet) > 0:
 		remedy = fmt.Sprintf("do not restart any other replica before block %d is certified: submitting records makes "+
 			"the ledger reach that block sooner (docs/operate/incidents.md#a-replica-signs-nothing)", last)
+		if last == ^uint64(0) { // the block is not known yet
+			remedy = "do not restart any other replica until all replicas sign, and check that " + and(quiet) +
+				" can reach the others (docs/operate/incidents.md#a-replica-signs-nothing)"
+		}
 		if len(silent)+len(other) > 0 {
 			remedy = start(silent, other) + "; " + remedy
 		}
