@@ -123,6 +123,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot reach its cold storage, so it moves nothing there and cannot serve what it has moved."
           runbook: incidents.md#cold-storage
+      - alert: LacreColdObjectIsUnreadable
+        expr: lacre_ledger_cold_unreadable_objects > 0 unless lacre_ledger_cold_unreachable == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The cold storage of {{ $labels.instance }} answers, but does not return some objects. They may have been archived.
+          runbook: incidents.md#cold-storage
+      - alert: LacreColdCheckIsOverdue
+        expr: lacre_ledger_cold_check_overdue == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not read all of its cold storage within cold.check_period."
+          runbook: incidents.md#cold-storage
       - alert: LacreColdObjectIsDamaged
         expr: lacre_ledger_cold_damaged_objects > 0
         for: 15m

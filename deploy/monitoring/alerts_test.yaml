@@ -228,6 +228,35 @@ tests:
             exp_annotations:
               summary: b cannot reach its cold storage, so it moves nothing there and cannot serve what it has moved.
               runbook: incidents.md#cold-storage
+  - name: objects are unreadable briefly, for long, and because the whole store is away
+    interval: 1m
+    input_series:
+      - {series: 'lacre_ledger_cold_unreadable_objects{instance="a"}', values: '1 1 0x10'}
+      - {series: 'lacre_ledger_cold_unreadable_objects{instance="b"}', values: '3x12'}
+      - {series: 'lacre_ledger_cold_unreadable_objects{instance="c"}', values: '3x12'}
+      - {series: 'lacre_ledger_cold_unreachable{instance="b"}', values: '0x12'}
+      - {series: 'lacre_ledger_cold_unreachable{instance="c"}', values: '1x12'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: LacreColdObjectIsUnreadable
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: b}
+            exp_annotations:
+              summary: The cold storage of b answers, but does not return some objects. They may have been archived.
+              runbook: incidents.md#cold-storage
+  - name: one check of cold storage catches up, and another stays overdue
+    interval: 1m
+    input_series:
+      - {series: 'lacre_ledger_cold_check_overdue{instance="a"}', values: '1x30 0x40'}
+      - {series: 'lacre_ledger_cold_check_overdue{instance="b"}', values: '1x70'}
+    alert_rule_test:
+      - eval_time: 65m
+        alertname: LacreColdCheckIsOverdue
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: b}
+            exp_annotations:
+              summary: b has not read all of its cold storage within cold.check_period.
+              runbook: incidents.md#cold-storage
   - name: one replica fetches its history, and another stays partial
     interval: 1m
     input_series:

@@ -1,4 +1,4 @@
-// Package mounted detects that the disk of a gateway's evidence directory is not mounted.
+// Package mounted detects that the disk of a gateway's evidence directory or a replica's cold storage is not mounted.
 //
 // An empty mount point looks like a new store. The gateway therefore keeps a note next to its signing key, and the
 // note names the store's claim file. If the note exists and the claim file does not, the store is absent, not new.
@@ -17,8 +17,11 @@ import (
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
-// ErrAbsent reports that a store which the gateway has used is not there.
+// ErrAbsent reports that a store which the node has used is not there.
 var ErrAbsent = errors.New("the disk is not mounted, or its contents are lost")
+
+// ColdNote names a file that a replica's data directory has once the replica has claimed a cold store.
+const ColdNote = "cold-check.json"
 
 // A Note is the path of the file in which a gateway records its store.
 type Note string

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,10 +34,13 @@ var errInColdStorage = errors.New("the block is in cold storage")
 // coldCheck checks cold storage when a replica starts, and periodically afterwards. Nothing is written to cold
 // storage or deleted there unless the latest check has passed.
 type coldCheck struct {
-	cancel  context.CancelFunc
-	done    chan struct{} // closed when the first check has ended
-	refusal error         // why this replica must not start with the storage; set before done is closed
-	usable  atomic.Bool   // the latest check passed
+	cancel     context.CancelFunc
+	done       chan struct{}            // closed when the first check has ended
+	refusal    error                    // why this replica must not start with the storage; set before done is closed
+	usable     atomic.Bool              // the latest check passed
+	period     time.Duration            // cold.check_period
+	pass       atomic.Pointer[coldPass] // the coldKeeper advances it
+	unreadable atomic.Int64             // objects whose reads fail repeatedly
 }
 
 // passed reports whether the latest check has passed. c may be nil.
@@ -74,7 +78,9 @@ func (l *localLedger) startColdCheck(c *Config, owner string) error {
 	}
 	l.bucket.SetOwner(owner)
 	ctx, cancel := context.WithCancel(context.Background())
-	l.coldCheck = &coldCheck{cancel: cancel, done: make(chan struct{})}
+	l.coldCheck = &coldCheck{cancel: cancel, done: make(chan struct{}),
+		period: cmp.Or(c.Cold.CheckPeriod, coldCheckPeriod)}
+	l.coldCheck.pass.Store(readColdPass(l.dataDir))
 	go l.watchCold(ctx, l.bucket, c.Expiry.DeleteCold)
 	wait := directoryPatience
 	if strings.HasPrefix(c.Cold.Store, "s3://") {

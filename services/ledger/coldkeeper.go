@@ -2,22 +2,27 @@ package ledger
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"time"
 
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
+	"github.com/lacre-metrology/lacre/internal/mounted"
+	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/epoch"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/peers"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
 )
 
 const (
-	// coldProbeInterval is how often one tile of records is read from cold storage, to find damage early.
+	// coldProbeInterval is how often cold storage is checked.
 	coldProbeInterval = time.Minute
+	// coldCheckPeriod is the default of cold.check_period.
+	coldCheckPeriod = 90 * 24 * time.Hour
 	// repairRetry is the first delay after a failed repair. The delay doubles up to coldProbeInterval.
 	repairRetry = time.Second
 	// repairFetchTimeout bounds fetching the blocks of one tile.
@@ -42,7 +47,7 @@ func (k *coldKeeper) run(ctx context.Context) error {
 		return err
 	}
 	k.reported = make(map[string]bool)
-	probe := time.NewTicker(coldProbeInterval)
+	probe := time.NewTimer(0) // at once, so that a replica which restarts often still advances
 	defer probe.Stop()
 	for delay := repairRetry; ; {
 		k.reportRawVectors(ctx)
@@ -59,12 +64,11 @@ func (k *coldKeeper) run(ctx context.Context) error {
 		case <-store.FoundDamage():
 		case <-retry:
 		case <-probe.C:
-			var n [8]byte
-			_, _ = rand.Read(n[:]) // never fails
-			if err := store.ProbeRecords(ctx, binary.BigEndian.Uint64(n[:])); isFatal(err) {
+			probe.Reset(coldProbeInterval)
+			if err := k.advance(ctx); isFatal(err) {
 				return err
 			} else if err != nil && ctx.Err() == nil {
-				k.log.WarnContext(ctx, "records in cold storage cannot be read", "error", err)
+				k.log.WarnContext(ctx, "the check of cold storage found a problem", "error", err)
 			}
 			if err := store.RecheckRawVectors(ctx); isFatal(err) { // after any other error, the objects stay listed
 				return err
@@ -73,6 +77,53 @@ func (k *coldKeeper) run(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
+}
+
+// coldPass is the saved progress of reading all objects in cold storage.
+type coldPass struct {
+	Started   time.Time         `json:"started"`
+	Completed int64             `json:"completed_unix"` // end of the previous pass; 0 if there was none
+	Next      storage.ColdPlace `json:"next"`
+	Bytes     int64             `json:"bytes"` // size of the objects before Next
+}
+
+// readColdPass returns the saved pass, or a new one if the file is missing, damaged or from the future.
+func readColdPass(dataDir string) (p *coldPass) {
+	text, err := os.ReadFile(filepath.Join(dataDir, mounted.ColdNote))
+	if err != nil || json.Unmarshal(text, &p) != nil || p == nil || p.Started.After(time.Now()) {
+		return &coldPass{Started: time.Now()}
+	}
+	return p
+}
+
+// advance retries unreadable objects, checks the objects that are due, and saves the position. A pass is planned for
+// nine tenths of the period by the clock, so a replica that was stopped catches up. A problem ends the call, and the
+// next call continues after that object.
+func (k *coldKeeper) advance(ctx context.Context) (err error) {
+	check, store := k.ledger.coldCheck, k.ledger.store
+	if !check.passed() {
+		return nil
+	}
+	retrying, cancel := context.WithTimeout(ctx, coldProbeInterval/2)
+	defer cancel()
+	unreadable, cause := k.ledger.bucket.Retry(retrying)
+	check.unreadable.Store(unreadable)
+	p, total := *check.pass.Load(), float64(store.ColdBytes()+store.ColdRecordBytes())
+	for until := time.Now().Add(coldProbeInterval / 2); err == nil && time.Now().Before(until); {
+		if due := float64(time.Since(p.Started)) / float64(check.period) / 0.9; due < 1 && float64(p.Bytes) >= due*total {
+			break
+		}
+		next, size := p.Next, int64(0)
+		if size, err = store.CheckCold(ctx, &next); ctx.Err() != nil {
+			break
+		} else if p.Next, p.Bytes = next, p.Bytes+size; size == 0 && err == nil {
+			p = coldPass{Started: time.Now(), Completed: time.Now().Unix()}
+		}
+	}
+	check.pass.Store(&p)
+	text, failed := json.Marshal(p)
+	path := filepath.Join(k.ledger.dataDir, mounted.ColdNote)
+	return errors.Join(cause, err, failed, durable.Sweep(path), durable.WriteFile(path, text, 0o600))
 }
 
 // reportRawVectors logs each newly found damaged object of raw vectors.

@@ -118,7 +118,7 @@ func testRecordsInColdStorageAreServedRepairedAndRestored(t *testing.T) {
 	c.measure(c.leader(four...), m, 1)
 	c.until("every object is repaired", func() bool {
 		for tile := range c.store(id).ColdRecords() / 256 {
-			if c.store(id).ProbeRecords(c.context(), tile) != nil {
+			if _, err := c.store(id).CheckCold(c.context(), &storage.ColdPlace{Tile: tile}); err != nil {
 				return false
 			}
 		}

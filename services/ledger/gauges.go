@@ -186,6 +186,19 @@ func (s *Service) diskGauges(g *admin.Gauges) {
 		}))
 	g.Counter("lacre_ledger_cold_damage_total", "Objects that were found missing or altered, even if repaired.", nil,
 		one(func() uint64 { return s.background.ledger.store.ColdDamageFound() }))
+	checked := func(f func(*coldCheck) float64) func(func(float64, ...string)) {
+		return func(emit func(float64, ...string)) {
+			if c := s.background.ledger.coldCheck; c != nil {
+				emit(f(c))
+			}
+		}
+	}
+	g.Gauge("lacre_ledger_cold_unreadable_objects", "Objects that cold storage repeatedly fails to return.", nil,
+		checked(func(c *coldCheck) float64 { return float64(c.unreadable.Load()) }))
+	g.Gauge("lacre_ledger_cold_check_completed_timestamp_seconds", "End of the last pass over cold storage, or 0.", nil,
+		checked(func(c *coldCheck) float64 { return float64(c.pass.Load().Completed) }))
+	g.Gauge("lacre_ledger_cold_check_overdue", "1 while a pass takes longer than cold.check_period, otherwise 0.", nil,
+		checked(func(c *coldCheck) float64 { return boolValue(time.Since(c.pass.Load().Started) > c.period) }))
 	g.Gauge("lacre_ledger_expired_segments", "Packed segments whose raw vectors expired and were dropped.", nil,
 		one(func() uint32 { return s.ledger.store.DroppedSegments() }))
 	g.Gauge("lacre_ledger_disk_refuses_writes", refusesWritesHelp, nil, one(func() float64 { return 0 }))

@@ -8,10 +8,11 @@ import (
 
 // ColdConfig sets where the raw vectors and records of old segments are kept, and at what age they move there.
 type ColdConfig struct {
-	Store   string        `yaml:"store" doc:"a directory, or the URL of a bucket such as s3://NAME?region=R&prefix=ID/ (keys in the environment or in ~/.aws), dedicated to this replica; empty: all raw vectors stay on the local disk"`
-	After   time.Duration `yaml:"after" doc:"age, in ledger time, at which raw vectors and records move to cold storage; 0 means 2160h (90 days)"`
-	Records bool          `yaml:"records,omitempty" doc:"true: old records move too, with their part of the index, once the network is at record version 5. Earlier releases then refuse the data directory"`
-	Timeout time.Duration `yaml:"timeout" doc:"time limit of one request to cold storage; 0 means 30s"`
+	Store       string        `yaml:"store" doc:"a directory, or the URL of a bucket such as s3://NAME?region=R&prefix=ID/ (keys in the environment or in ~/.aws), dedicated to this replica; empty: all raw vectors stay on the local disk"`
+	After       time.Duration `yaml:"after" doc:"age, in ledger time, at which raw vectors and records move to cold storage; 0 means 2160h (90 days)"`
+	Records     bool          `yaml:"records,omitempty" doc:"true: old records move too, with their part of the index, once the network is at record version 5. Earlier releases then refuse the data directory"`
+	Timeout     time.Duration `yaml:"timeout" doc:"time limit of one request to cold storage; 0 means 30s"`
+	CheckPeriod time.Duration `yaml:"check_period,omitempty" doc:"time within which every object in cold storage is read and compared with its digest, at least 10m; 0 means 2160h (90 days)"`
 }
 
 func (c *ColdConfig) validate() error {
@@ -21,6 +22,9 @@ func (c *ColdConfig) validate() error {
 	}
 	if c.Records && c.Store == "" {
 		failures = append(failures, errors.New("cold.records: requires cold.store"))
+	}
+	if c.CheckPeriod != 0 && c.CheckPeriod < 10*time.Minute {
+		failures = append(failures, fmt.Errorf("cold.check_period: is %s, want 0 or at least 10m", c.CheckPeriod))
 	}
 	if c.Timeout < 0 {
 		failures = append(failures, fmt.Errorf("cold.timeout: is %s, want 0 or more", c.Timeout))

@@ -24,6 +24,7 @@ import (
 	"io"
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/lacre-metrology/lacre/platform/bucket"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -32,8 +33,9 @@ import (
 
 // Bucket is a storage.Cold. It is safe for concurrent use.
 type Bucket struct {
-	in    bucket.Store
-	owner string // empty unless a replica uses the storage
+	in     bucket.Store
+	owner  string   // empty unless a replica uses the storage
+	unread sync.Map // by name, a failed request as [2]int64{offset, length}
 }
 
 // ErrUnclaimed means that the storage lacks the claim of the replica that uses it.
@@ -148,8 +150,31 @@ func (b *Bucket) Delete(ctx context.Context, name string) error {
 	return b.in.Erase(ctx, name)
 }
 
-// Range implements storage.Cold.
-func (b *Bucket) Range(ctx context.Context, name string, offset, length int64) ([]byte, error) {
+// Retry repeats failed requests of Range until one fails again. It returns the number of objects that remain
+// unreadable, and the cause for one of them.
+func (b *Bucket) Retry(ctx context.Context) (unreadable int64, err error) {
+	for key, value := range b.unread.Range {
+		name, _ := key.(string)
+		if span, _ := value.([2]int64); err == nil {
+			if _, err = b.Range(ctx, name, span[0], span[1]); err == nil || errors.Is(err, storage.ErrAbsent) {
+				b.unread.Delete(name)
+				err = nil
+				continue
+			}
+			err = fmt.Errorf("%s: %w", b.Where(name), err)
+		}
+		unreadable++
+	}
+	return unreadable, err
+}
+
+// Range implements storage.Cold. It remembers a failure for Retry.
+func (b *Bucket) Range(ctx context.Context, name string, offset, length int64) (_ []byte, err error) {
+	defer func() {
+		if err != nil && !errors.Is(err, storage.ErrAbsent) {
+			b.unread.Store(name, [2]int64{offset, length})
+		}
+	}()
 	r, err := b.in.Open(ctx, name, offset, length)
 	if errors.Is(err, bucket.ErrAbsent) {
 		// If the whole bucket is missing, the cause is a wrong name or a missing mount.

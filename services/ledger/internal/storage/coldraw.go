@@ -46,12 +46,11 @@ func (s *reader) ColdDamageFound() uint64 {
 func (s *reader) RecheckRawVectors(ctx context.Context) error {
 	for _, number := range slices.Sorted(maps.Keys(s.DamagedRawVectors())) {
 		if s.packed.isCold(number, kindRawVector) {
-			intact, err := s.rawObjectIntact(ctx, number)
-			if err != nil {
-				return err
-			}
-			if !intact {
+			_, err := s.CheckCold(ctx, &ColdPlace{Tile: ^uint64(0), Segment: number - 1})
+			if reason.Of(err) == reason.NotReady { // still damaged
 				continue
+			} else if err != nil {
+				return err
 			}
 		}
 		s.tiles.mu.Lock()
@@ -61,16 +60,18 @@ func (s *reader) RecheckRawVectors(ctx context.Context) error {
 	return nil
 }
 
-// rawObjectIntact reports whether a segment's object of raw vectors has the committed digest.
-func (s *reader) rawObjectIntact(ctx context.Context, number uint32) (bool, error) {
-	committed, err := s.packedSegment(number)
-	if err != nil {
-		return false, err
-	}
-	want, sum := committed.raws, sha256.New()
-	for at := int64(0); at < want.bytes; at += coldAhead {
+// rawObject describes a segment's object of raw vectors.
+func (s *reader) rawObject(number uint32) (ColdObject, error) {
+	p, err := s.packedSegment(number)
+	return ColdObject{Name: coldName(number, p.raws), Bytes: p.raws.bytes, Digest: p.raws.digest}, err
+}
+
+// objectIntact reports whether an object has the committed digest.
+func (s *reader) objectIntact(ctx context.Context, o ColdObject) (bool, error) {
+	sum := sha256.New()
+	for at := int64(0); at < o.Bytes; at += coldAhead {
 		reading, cancel := context.WithTimeout(ctx, s.options.ColdTimeout)
-		part, err := s.options.Cold.Range(reading, coldName(number, want), at, min(coldAhead, want.bytes-at))
+		part, err := s.options.Cold.Range(reading, o.Name, at, min(coldAhead, o.Bytes-at))
 		if cancel(); errors.Is(err, ErrAbsent) || err == nil && len(part) == 0 {
 			return false, nil
 		}
@@ -79,7 +80,7 @@ func (s *reader) rawObjectIntact(ctx context.Context, number uint32) (bool, erro
 		}
 		_, _ = sum.Write(part) // a hash never fails
 	}
-	return [sha256.Size]byte(sum.Sum(nil)) == want.digest, nil
+	return [sha256.Size]byte(sum.Sum(nil)) == o.Digest, nil
 }
 
 // OldestColdObjects returns the names of the oldest object of records and of the oldest object of raw vectors that

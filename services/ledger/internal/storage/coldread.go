@@ -361,11 +361,11 @@ func (s *reader) coldObjects(t *tip) (objects []ColdObject, err error) {
 		}
 	}
 	for n := t.dropped + 1; n <= t.cold; n++ {
-		p, err := s.packedSegment(n)
+		o, err := s.rawObject(n)
 		if err != nil {
 			return nil, err
 		}
-		objects = append(objects, ColdObject{Name: coldName(n, p.raws), Bytes: p.raws.bytes, Digest: p.raws.digest})
+		objects = append(objects, o)
 	}
 	return objects, nil
 }

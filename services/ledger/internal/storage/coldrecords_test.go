@@ -423,7 +423,7 @@ func TestDamagedObjectsOfRecordsAreReportedAndRepaired(t *testing.T) {
 		found := func() ColdDamage {
 			t.Helper()
 			s = mustOpen(t, dir, recordOptions(c))
-			err := s.ProbeRecords(t.Context(), index>>tileLevel)
+			_, err := s.CheckCold(t.Context(), &ColdPlace{Tile: index >> tileLevel})
 			if reason.Of(err) != reason.NotReady || len(s.DamagedRecords()) != 1 {
 				t.Fatalf("%s: the probe finds %v", what, err)
 			}

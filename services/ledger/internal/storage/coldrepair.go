@@ -26,19 +26,46 @@ func (s *reader) DamagedRecords() []ColdDamage {
 // FoundDamage returns a channel that is signalled when DamagedRecords or DamagedRawVectors has grown.
 func (s *reader) FoundDamage() <-chan struct{} { return s.tiles.found }
 
-// ProbeRecords reads one tile from cold storage, bypassing the cache, so that damage is found before a caller needs
-// the records. The number selects the tile, modulo the number of tiles. Errors are as in Record.
-func (s *reader) ProbeRecords(ctx context.Context, n uint64) error {
-	tiles := s.recent.Load().tip.moved.tiles
-	if tiles == 0 {
-		return nil
+// ColdPlace is a position among the objects in cold storage. Those of records come first.
+type ColdPlace struct {
+	Tile    uint64 `json:"tile"`    // the next tile
+	Segment uint32 `json:"segment"` // the last segment whose raw vectors were checked
+}
+
+// CheckCold compares the object at a place with its committed digest, and advances the place. It returns the object's
+// size, or 0 if no object is left. A damaged object is listed, and the error is NOT_READY.
+func (s *reader) CheckCold(ctx context.Context, p *ColdPlace) (size int64, err error) {
+	t := s.recent.Load().tip
+	var o ColdObject
+	var last *tileRow
+	for ; p.Segment == 0 && p.Tile < t.moved.tiles; p.Tile++ {
+		row, err := s.tileRow(p.Tile)
+		if err != nil {
+			return 0, err
+		}
+		if last != nil && row.object != last.object {
+			break
+		}
+		last, o = row, ColdObject{row.object.name(), row.offset + int64(row.stored), row.object.digest}
 	}
-	row, err := s.tileRow(n % tiles)
-	if err != nil {
-		return err
+	if last == nil {
+		if p.Segment = max(p.Segment, t.dropped) + 1; p.Segment > t.cold {
+			return 0, nil
+		}
+		if o, err = s.rawObject(p.Segment); err != nil {
+			return 0, err
+		}
 	}
-	_, err = s.fetchTile(ctx, row)
-	return s.survive(row, err)
+	intact, err := s.objectIntact(ctx, o)
+	if err != nil || intact || last == nil && !s.packed.isCold(p.Segment, kindRawVector) { // it may just have expired
+		return o.Bytes, err
+	}
+	lost := &DataLossError{Height: None, Index: None, Offset: None, File: s.options.Cold.Where(o.Name),
+		What: "the object is missing, or differs from its committed digest", coldSegment: p.Segment}
+	if last != nil {
+		return o.Bytes, s.survive(last, lost)
+	}
+	return o.Bytes, s.surviveRaw(lost)
 }
 
 // Fetch obtains the blocks from one height to another from other replicas. It tries one replica after another, and

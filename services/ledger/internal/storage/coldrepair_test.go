@@ -26,7 +26,7 @@ func TestARepairDuringAMoveKeepsTheCountOfBytes(t *testing.T) {
 	must(t, err)
 	before := s.ColdRecordBytes()
 	clear(objects.objects)
-	if s.ProbeRecords(t.Context(), 0) == nil {
+	if _, err := s.CheckCold(t.Context(), new(ColdPlace)); err == nil {
 		t.Fatal("the lost object was read")
 	}
 	c.call = func() {
@@ -43,5 +43,37 @@ func TestARepairDuringAMoveKeepsTheCountOfBytes(t *testing.T) {
 	}
 	if got := s.ColdRecordBytes(); got != want || len(s.DamagedRecords()) > 0 {
 		t.Errorf("%d bytes are counted, %d are stored; damaged: %v", got, want, s.DamagedRecords())
+	}
+}
+
+// A pass reads every byte of every object once, and lists each damaged object of either kind.
+func TestCheckColdCoversEveryObject(t *testing.T) {
+	c := newShelf()
+	s, _, _ := recordStore(t, c)
+	moveRecords(t, s)
+	moveAll(t, s)
+	pass := func() (objects, damaged int, bytes int64) {
+		for at := new(ColdPlace); ; objects++ {
+			size, err := s.CheckCold(t.Context(), at)
+			if size == 0 {
+				must(t, err)
+				return objects, damaged, bytes
+			}
+			if bytes += size; err != nil {
+				damaged++
+			}
+		}
+	}
+	objects, damaged, bytes := pass()
+	if objects != len(c.objects) || damaged > 0 || bytes != s.ColdBytes()+s.ColdRecordBytes() {
+		t.Errorf("%d of %d objects with %d bytes were read, %d are damaged", objects, len(c.objects), bytes, damaged)
+	}
+	for _, content := range c.objects {
+		content[len(content)-1] ^= 1
+	}
+	_, damaged, _ = pass()
+	records, raws := len(s.DamagedRecords()), len(s.DamagedRawVectors())
+	if damaged != objects || records == 0 || raws == 0 || records+raws != objects {
+		t.Errorf("%d of %d objects are damaged; %d and %d are listed", damaged, objects, records, raws)
 	}
 }
