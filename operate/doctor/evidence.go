@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 
@@ -22,6 +24,8 @@ import (
 	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/internal/mounted"
 	"github.com/lacre-metrology/lacre/platform/bucket"
+	"github.com/lacre-metrology/lacre/platform/durable"
+	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
 const (
@@ -54,6 +58,23 @@ func (x *examination) localStore(node, check, location string, erases bool) (usa
 		return true
 	}
 	return false
+}
+
+// localCold checks a replica's cold storage. A store that the replica has used must still have its claim.
+func (x *examination) localCold(n *node) {
+	_, unused := os.Stat(filepath.Join(n.dataDir, mounted.ColdNote))
+	if store, err := bucket.OpenExisting(n.cold); n.cold != "" && err == nil {
+		defer store.Close()                                                  //nolint:errcheck // only read from.
+		owner, _ := os.ReadFile(filepath.Join(n.dataDir, durable.ClaimName)) // written before the note
+		claimed, err := bucket.CheckClaim(context.Background(), store, strings.TrimSpace(string(owner)))
+		absent := !claimed && (err == nil || errors.Is(err, bucket.ErrNoBucket))
+		if unused == nil && (absent || claimed && err != nil) {
+			x.add(n.ID, "cold", Fail, "mount the disk or correct cold.store: docs/operate/incidents.md#cold-storage",
+				"%s lacks this replica's file %q: %v", bucket.Shown(n.cold), durable.ClaimName, mounted.ErrAbsent)
+			return
+		}
+	}
+	x.localStore(n.ID, "cold", n.cold, n.coldDeletes)
 }
 
 // localEvidence checks a gateway's evidence store.
@@ -110,8 +131,8 @@ func (x *examination) keepsEvidence(contacts []*contact) bool {
 
 // namedPieces returns the evidence that measurements name, and the first block that it read. It tries each
 // replica in turn until one serves all blocks.
-func (x *examination) namedPieces(ctx context.Context, replicas []*contact, head state.BlockRef) ([]namedPiece, uint64,
-	error) {
+func (x *examination) namedPieces(ctx context.Context, replicas []*contact, head state.BlockRef) (list []namedPiece,
+	from uint64, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, readFactor*x.Timeout)
 	defer cancel()
 	var failures []error
@@ -119,7 +140,10 @@ func (x *examination) namedPieces(ctx context.Context, replicas []*contact, head
 		if c.status == nil {
 			continue
 		}
-		list, from, err := x.namedAt(ctx, ledgerv1.NewLedgerServiceClient(c.connection), head)
+		err := x.asReader(c, func(client ledgerv1.LedgerServiceClient) (err error) {
+			list, from, err = x.namedAt(ctx, client, head)
+			return err
+		})
 		if err == nil {
 			return list, from, nil
 		}
@@ -129,6 +153,21 @@ func (x *examination) namedPieces(ctx context.Context, replicas []*contact, head
 		}
 	}
 	return nil, 0, errors.Join(failures...)
+}
+
+// asReader calls read with a client of a replica. While the replica denies access, it repeats the call with the TLS
+// key of each node on this machine.
+func (x *examination) asReader(c *contact, read func(ledgerv1.LedgerServiceClient) error) error {
+	err := read(ledgerv1.NewLedgerServiceClient(c.connection))
+	for _, n := range x.nodes {
+		if reason.Of(err) == reason.PermissionDenied && n.keys[tlsKey] != nil {
+			keyed := &contact{Node: c.Node}
+			keyed.as, _ = identity.NewNode(n.keys[tlsKey]) // without a key the call is denied again
+			keyed.connect()                                // succeeds, because it did for c
+			err = errors.Join(read(ledgerv1.NewLedgerServiceClient(keyed.connection)), keyed.connection.Close())
+		}
+	}
+	return err
 }
 
 func (x *examination) namedAt(ctx context.Context, client ledgerv1.LedgerServiceClient,
@@ -175,6 +214,9 @@ func (x *examination) evidence(ctx context.Context, contacts, replicas []*contac
 		return
 	}
 	named, from, err := x.namedPieces(ctx, replicas, head)
+	if reason.Of(err) == reason.PermissionDenied {
+		err = errors.New("they are not public; run this command with access to the key of a replica or a gateway")
+	}
 	if err != nil {
 		x.add(networkNode, "evidence", Skipped, "", "could not read all records of the ledger: %v", err)
 		return

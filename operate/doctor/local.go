@@ -55,7 +55,7 @@ func (x *examination) local(n *node) {
 	}
 	x.localEvidence(n)
 	x.localSite(n)
-	x.localStore(n.ID, "cold", n.cold, n.coldDeletes)
+	x.localCold(n)
 }
 
 // sameNetwork compares the network id in a node's files with the address book's. Without a book, the first

@@ -71,7 +71,7 @@ func (c *contact) holds(algorithm string) bool {
 
 // measuring determines whether the network can measure, and adds an item for each cause that no other check
 // reports.
-func (x *examination) measuring(contacts, replicas []*contact, snapshot *follower.Snapshot) {
+func (x *examination) measuring(ctx context.Context, contacts, replicas []*contact, snapshot *follower.Snapshot) {
 	n := health.Network{Quorum: x.reports.quorum, Leaderless: x.answered > 0, Electing: x.reports.electing(),
 		Diverged: x.reports.standsStill()}
 	for _, id := range x.reports.replicas {
@@ -109,6 +109,11 @@ func (x *examination) measuring(contacts, replicas []*contact, snapshot *followe
 		}
 	}
 	x.answer, x.approvals = health.Judge(n), n.Approvals
+	if v := x.answer.Verdict; snapshot != nil && v != health.Yes && v != health.Fragile {
+		x.weigh(ctx, n, contacts, snapshot)
+	} else if c := x.answer.Causes; snapshot == nil && len(c) > 0 && c[0].Found == health.NothingApproved {
+		x.answer.Verdict, x.answer.Causes = health.Unknown, c[1:] // the approvals could not be read
+	}
 	for _, c := range x.answer.Causes {
 		// The checks "cosigners", "delivery" and "algorithms" report the remaining causes.
 		if c.Part != "certification" && c.Part != "delivery" && c.Found != health.NothingApproved {

@@ -33,6 +33,7 @@ import (
 type contact struct {
 	founding.Node
 	connection  *grpc.ClientConn
+	as          *identity.Node                  // the key with which to connect; nil for none
 	status      *ledgerv1.GetStatusResponse     // nil unless a replica answered
 	answeredAt  time.Time                       // local time at which status arrived
 	blocked     *cause.Connection               // why calls fail; nil if they succeed or the cause is unknown
@@ -99,7 +100,7 @@ func (x *examination) network(ctx context.Context) {
 		x.algorithms(contacts, snapshot)
 		x.evidence(ctx, contacts, replicas, snapshot.Head())
 	}
-	x.measuring(contacts, replicas, snapshot)
+	x.measuring(ctx, contacts, replicas, snapshot)
 	x.operators(ctx)
 }
 
@@ -166,7 +167,7 @@ func (c *contact) connect() {
 		return
 	}
 	c.connection, _ = rpcclient.Dial(c.Address, rpcclient.Options{ // the port check reports a failure
-		Server: identity.Pin(identity.SPKI(spki)), Logger: slog.New(slog.DiscardHandler),
+		Node: c.as, Server: identity.Pin(identity.SPKI(spki)), Logger: slog.New(slog.DiscardHandler),
 	})
 }
 

@@ -29,7 +29,7 @@ checks:
 
   - configurations, the genesis and the network id
   - key files, their modes and their registration on the ledger
-  - data directories, disks and locks
+  - data directories, disks, locks and cold storage
   - ports and the TLS keys behind them
   - each replica's certified height and checkpoint, against the trust bundle
   - that all replicas have the same tree
@@ -39,7 +39,8 @@ checks:
     certified measurements refer to
 
 Each problem comes with a remedy. The command changes nothing. Only the evidence
-check reads the whole ledger; it is skipped after ten times --timeout.
+check reads the whole ledger; it is skipped after ten times --timeout. On a
+closed network it needs the TLS key of a replica or a gateway on this machine.
 
 With only --config, it queries the nodes listed in that configuration, even if
 the configured node itself is down.

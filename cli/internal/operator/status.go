@@ -27,9 +27,11 @@ func NewStatus(a *base.App) *cobra.Command {
 		Long: `Reports whether the network can measure now: yes; yes, but one more loss would
 stop it; or no, with the cause and what to do. The command queries replicas,
 endorsers and gateways, and compares the result with the quorum and with the
-policy of every approval that meters use. From record version 5, the number of
-meters per module comes from one replica, which the output names. Evidence is
-checked only for the newest 200 records; "lacre doctor" checks all.
+policy of every approval that meters use. If the answer depends on nodes that
+this machine cannot reach, it is yes if a measurement is certified within
+--timeout, and otherwise unknown. From record version 5, the number of meters
+per module comes from one replica, which the output names. Evidence is checked
+only for the newest 200 records; "lacre doctor" checks all.
 
 For each replica, the table shows the applied and certified heights, the number
 of uncertified blocks, its lag, the time of its last cosignature and its
@@ -49,7 +51,7 @@ With --watch the screen is refreshed until you interrupt it.
 Exit code: 0 no problems; 1 problems; 2 no replica answered. --fail-on selects
 what causes exit code 1: "problem" is anything that needs attention; "loss"
 means that measuring has stopped or one more loss would stop it; "stop" means
-that it has stopped for some or all meters.`,
+that it has stopped for some or all meters. Both exit with 2 if that is unknown.`,
 		Example: `  lacre status --network institute
   lacre status --network institute --watch
   lacre status --network institute --fail-on stop >/dev/null || echo "nothing is measured"
@@ -100,7 +102,7 @@ func exitOfStatus(r *doctor.Report, failOn string) int {
 		return exitOfNetwork(r.Watched())
 	case stopped, failOn == failOnLoss && r.Answer.Verdict == health.Fragile:
 		return base.ExitRefuted
-	case r.Answer.Verdict == health.Unknown:
+	case r.Answer.Verdict == health.Unknown, failOn == failOnLoss && len(r.Answer.Causes) > 0: // the margin is unknown
 		return base.ExitUndecidable
 	}
 	return base.ExitOK
