@@ -89,6 +89,8 @@ cold:
   records: false
   # time limit of one request to cold storage; 0 means 30s
   timeout: 0s
+  # time within which every object in cold storage is read and compared with its digest, at least 10m; 0 means 2160h (90 days)
+  check_period: 2160h0m0s
 # handling of raw vectors that have expired under a decision on the ledger
 expiry:
   # true: permanently delete raw vectors that have expired under a decision on the ledger, one packed segment at a time; false: this replica keeps them

@@ -155,7 +155,7 @@ func example(service string) any {
 			NodeID: "replica-a", DataDir: lib + "ledger", Genesis: etc + "genesis",
 			TLSKey: key("tls"), TLSP256: p256, SigningKey: key("signing"), CosignerKey: key("cosigner"), LogKey: key("log"),
 			Server: server, RaftListen: port("raft_listen"), BlockInterval: pace.Default, Admin: operator,
-			Cold: replica.ColdConfig{Records: true}, // see Example
+			Cold: replica.ColdConfig{Records: true, CheckPeriod: 2160 * time.Hour}, // see Example
 		}
 		for _, o := range []string{"b", "c", "d"} {
 			host := "replica-" + o + ".example"
