@@ -174,7 +174,7 @@ func TestJoinRefusesWhatIsNotItsOwn(t *testing.T) {
 	if _, _, err = Join(list[0].dir, dir, "", nil); err != nil {
 		t.Fatalf("an attempt that made its ledger is not continued: %v", err)
 	}
-	foreign := filepath.Join(NodeDir(list[1].dir, list[1].member.Nodes[0].ID), "data")
+	foreign := filepath.Join(NodeDir(list[1].dir, list[1].id+"-0"), "data")
 	if err := os.Rename(filepath.Join(NodeDir(list[0].dir, "university-0"), "data"), foreign); err != nil {
 		t.Fatal(err)
 	}

@@ -157,7 +157,7 @@ var Reasons = []Entry{
 	{reason.NotLeader, codes.Unavailable, false, "This replica is not the leader, and could not forward the request.",
 		"Try the leader named in the response, or any other replica."},
 	{reason.NotReady, codes.Unavailable, false,
-		"The node has not caught up with the certified height yet, or is stopping.",
+		"The node has not caught up with the certified height yet, is stopping, or cannot read its cold storage.",
 		"Try again, or try another node."},
 	{reason.NotFound, codes.NotFound, false, "The ledger has no such entry.",
 		"Check the identifier. The height in the response shows whether the replica is behind."},

@@ -22,6 +22,7 @@ var cases = []string{
 	"2 bft back-up:operator recover:authority,university restore:operator",
 	"3 raft recover:authority,university join-by-replay:institute recover:authority,university",
 	"4 raft renew-tls:authority,approval replace-root-key:institute replace-machine:institute",
+	"5 bft recover:university,institute",
 }
 
 // TestHistories runs the histories that its flags select, which `make histories` sets. It checks that the fixed cases

@@ -227,6 +227,11 @@ func (r *runbook) newMachines(lost ...*machine) {
 	if !slices.ContainsFunc(survivors, func(m *machine) bool { return m.nodes[approval] != nil }) {
 		r.addApprovalService(survivors[0], survivors)
 	}
+	for _, m := range survivors { // a service takes a moment to find restarted replicas
+		if node := m.nodes[approval]; node != nil {
+			r.sh(r.dir, "lacre network wait %s %s", m.dir(), node.id)
+		}
+	}
 	r.give(filepath.Join(survivors[0].dir(), "network.json"))
 	r.adapt = withOwnNodes
 	r.block()
