@@ -233,9 +233,9 @@ func Difference(before, after *recordv1.NetworkConfig) []string {
 	say := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	old, next := items(before), items(after)
 	for _, i := range old {
-		if at := slices.IndexFunc(next, func(n item) bool { return n.name == i.name }); at < 0 {
-			say("- %s  %s", i.name, i.value)
-		} else if next[at].value != i.value {
+		if at := slices.IndexFunc(next, func(n item) bool { return n.name == i.name }); at < 0 && i.name != "RECOVERY" {
+			say("- %s  %s", i.name, i.value) // a recovery is an event, which a later configuration does not undo
+		} else if at >= 0 && next[at].value != i.value {
 			say("  %s  %s  ->  %s", i.name, i.value, next[at].value)
 		}
 	}

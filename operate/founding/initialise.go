@@ -52,7 +52,7 @@ func CheckEmpty(dir string) error {
 		if !ok {
 			continue
 		}
-		joined := `which has not joined a network yet ("lacre init ` + dir + ` --network NETDIR" joins one)`
+		joined := `which has not joined a network yet ("lacre network sync" or "lacre init --network" joins one)`
 		if b, err := ReadBook(dir); err == nil {
 			joined = "which has joined network " + b.Name + ", id " + b.NetworkID
 		}

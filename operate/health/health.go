@@ -152,7 +152,7 @@ func (a *Answer) certification(n *Network) (stopped, unknown bool) {
 	possible := len(signing) + len(unconfirmed)
 	switch {
 	case possible < n.Quorum && possible+len(silent)+len(other) >= n.Quorum:
-		say(true, found, start(silent, other))
+		say(true, found, start(silent, other)+"; if too many are permanently lost, see "+recovery)
 		return true, false
 	case possible < n.Quorum:
 		say(true, found, "nothing is certified any more, so the paused replicas will never sign again: a majority of the "+

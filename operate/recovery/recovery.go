@@ -152,8 +152,11 @@ func (r *Recovery) String() string {
 		fmt.Fprintf(&b, "  %-24s %s\n", s.NodeID, says)
 	}
 	for _, id := range r.Lost {
-		fmt.Fprintf(&b, "  %-24s is lost; blocks that were stored only on lost replicas are gone\n", id)
+		fmt.Fprintf(&b, "  %-24s is lost, because no lock was given; blocks that only lost replicas stored are gone\n", id)
 	}
 	fmt.Fprintf(&b, "%d replicas continue, quorum %d\n", len(r.Configuration.GetReplicas()), r.Configuration.GetQuorum())
+	if len(r.Configuration.GetReplicas()) == 1 {
+		b.WriteString("warning: one replica would certify alone; check that no survivor's lock is missing\n")
+	}
 	return b.String()
 }

@@ -163,6 +163,14 @@ func runChangeDraft(ctx context.Context, a *base.App, d *changeDraft) error {
 			"one with --submit instead of --out", d.out)
 		return printChange(a, e, basis)
 	}
+	if shared := (&folder{a: a, path: d.folder}); d.folder != "" {
+		if err := shared.read(d.from.Dir); err != nil {
+			return err
+		}
+		if n := len(shared.pending(basis)); n > 0 {
+			a.Say("warning: the folder has other drafts (%d); only the first that is fully signed takes effect", n)
+		}
+	}
 	e, err := statements.CreateDraft(a, cmp.Or(d.out, freeName(d.folder, "change.json")), config)
 	if err != nil {
 		return err

@@ -47,6 +47,7 @@ type syncing struct {
 	organisations, admin, awaited []string
 	fingerprint                   string
 	me                            *founding.Member
+	repeatsFounding               bool // the fingerprint is that of the founding, which is complete
 }
 
 func newNetworkSync(a *base.App) *cobra.Command {
@@ -106,9 +107,7 @@ func (s *syncing) run(ctx context.Context) (err error) {
 	if len(s.glob(founding.BookFile)) == 0 {
 		return s.found(ctx, signed)
 	}
-	if signed != nil && drafting.CheckFingerprint(s.fingerprint, digest.Plain(signed.Bytes())) == nil {
-		s.fingerprint = "" // the command that founded the network is being repeated
-	}
+	s.repeatsFounding = signed != nil && drafting.CheckFingerprint(s.fingerprint, digest.Plain(signed.Bytes())) == nil
 	return s.change(ctx)
 }
 
@@ -240,7 +239,7 @@ func (s *syncing) draft() error {
 	if err == nil {
 		s.a.Say(readOut, drafting.Fingerprint(digest.Plain(d.Bytes())))
 		_, err = s.collect(d)
-		s.awaited = append(s.awaited, "your run without the terms, once all others have told you that they signed")
+		s.awaited = append(s.awaited, "your own signature, with --fingerprint, once all others have told you that they signed")
 	}
 	return err
 }
@@ -364,7 +363,7 @@ func (s *syncing) keysFor(basis *signers.Basis, e *envelope.Envelope) (keys base
 // signChange signs and publishes the pending change whose fingerprint the signer enters.
 func (s *syncing) signChange(ctx context.Context, desk *drafting.Desk, basis *signers.Basis, list batch.Batch) error {
 	var digests []digest.Digest
-	ask := s.fingerprint != ""
+	ask := s.fingerprint != "" && !s.repeatsFounding
 	for _, e := range list {
 		_, wanted := s.keysFor(basis, e)
 		digests, ask = append(digests, e.Digest()), ask || wanted && len(missingFrom(basis, e)) > 0

@@ -130,7 +130,7 @@ func runNodeNew(ctx context.Context, a *base.App, order *nodeNew, dir string) er
 		}
 		if err := enlist(ctx, a, dir, root, added, order.replaces); err != nil {
 			return fmt.Errorf("%w\n       Remedy: the nodes' files are written; correct that and run this command again. "+
-				"If the network has lost its approval service, see docs/operate/change.md#no-approval-service-is-left", err)
+				"If the network has lost its approval service, see docs/operate/incidents.md#no-approval-service-is-left", err)
 		}
 		return nil
 	})

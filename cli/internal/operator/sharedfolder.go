@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -47,11 +50,15 @@ func (f *folder) read(dir string) error {
 		}
 	}
 	f.seen = make(map[string]bool)
-	return office.ReadFolder(f.path, 4<<20, 64<<20, func(name string, content []byte, why string) {
+	err := office.ReadFolder(f.path, 4<<20, 64<<20, func(name string, content []byte, why string) {
 		if name = office.ShortName(name); why != "" || !f.add(name, content) {
 			f.a.Say("ignored %q: not a regular, readable file with a valid member, draft or signature", name)
 		}
 	})
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("--folder: %w; mount or create the shared folder", err)
+	}
+	return err
 }
 
 // add sorts content by its kind, unless it is a copy. It reports whether the kind is known.

@@ -35,7 +35,7 @@ lacre() {      # a signer types the digest that the drafter printed
   fi
 }
 commands=0
-runbook() { # runbook N [PAGE HEADING]: runs the Nth block; the last command's output is left in the file "said"
+runbook() { # runbook N [HEADING]: runs the Nth block; the last command's output is left in the file "said"
   local line text who file node ORG
   while IFS= read -r line; do
     case $line in
@@ -56,11 +56,11 @@ runbook() { # runbook N [PAGE HEADING]: runs the Nth block; the last command's o
         if [ -e "$file" ]; then for o in "${organisations[@]}"; do [ -e "at/$o/${file##*/}" ] || cp "$file" "at/$o/"; done; fi
       done
     done
-  done < <(awk -v n="$1" -v heading="${3:-## Recovery by root keys}" '
+  done < <(awk -v n="$1" -v heading="${2:-## Recovery by root keys}" '
     /^```/ { code = !code; on = code && below && ++seen == n; next }
     /^#/ && !code { below = $0 == heading }
     on { print; any = 1 }
-    END { if (!any) print "false # there is no such block" }' "$repository/docs/operate/${2:-incidents.md}")
+    END { if (!any) print "false # there is no such block" }' "$repository/docs/operate/incidents.md")
 }
 declare -A counted=() # line of the page -> how many machines ran it
 ignores_ended() {     # the last output counts no lost node, and gives no advice about one
@@ -99,7 +99,7 @@ for o in "${lost[@]}"; do
   mend all "$o"
   mend "$o" all
 done
-for n in 1 2; do runbook "$n" change.md '### No approval service is left'; done
+for n in 1 2; do runbook "$n" '### No approval service is left'; done
 runbook 4
 quietly on institute "$bin/lacre" network wait "$work/institute"
 soon prints '2 of 2 replicas are signing' at institute status # its network.json still lists the revoked nodes

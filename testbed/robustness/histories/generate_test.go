@@ -119,6 +119,7 @@ var procedures = map[string]procedure{
 	}, (*network).removeOrganisation},
 	"join-by-replay":     {2, anywhere, (*network).joinByReplay},
 	"join-from-snapshot": {2, anywhere, (*network).joinFromSnapshot},
+	"change-in-folder":   {2, anywhere, (*network).changeInFolder},
 	"move-to-cold":       {1, anywhere, (*network).moveToCold},
 	"back-up":            {1, anywhere, (*network).backUp},
 	"restore":            {2, anywhere, (*network).restore},

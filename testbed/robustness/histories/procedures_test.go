@@ -123,6 +123,23 @@ func (n *network) raiseVersion([]string) {
 		"--record-version 5", fmt.Sprint("--record-version ", state.RecordVersion)).rest()
 }
 
+// changeInFolder uses the folder of the founding, with all that earlier procedures have left in it.
+func (n *network) changeInFolder(args []string) {
+	m, days := n.machine(args[0]), 100+n.rng.IntN(10000)
+	r := n.open("change.md", "How every change is made", cast{"authority": one(m), "signers": n.others()[:3]},
+		"/mnt/shared", filepath.Join(n.dir, "shared"), "96h", fmt.Sprint(days*24, "h"))
+	lines := r.next()
+	said, err := r.try(m, lines[0])
+	fingerprint := regexp.MustCompile(`fingerprint ([0-9 ]{47})`).FindStringSubmatch(said)
+	if err != nil || fingerprint == nil {
+		n.t.Fatalf("at the %s: %s\n%v\n%s", m.name, lines[0], err, said)
+	}
+	r.typed = fingerprint[1]
+	r.lines(lines[1:]...)
+	n.sh(r.folder, "lacre network change draft --network %s --limit lateness=1h --out next.json | grep ' %dd  ->'",
+		m.dir(), days)
+}
+
 func (n *network) loseAddressBook(args []string) {
 	m := n.machine(args[0])
 	r := n.open("change.md", "network.json is lost", cast{"operator": one(m)})
@@ -163,7 +180,7 @@ func (n *network) moveToCold(args []string) {
 }
 
 func (n *network) backupRunbook(m *machine) *runbook {
-	admin := fmt.Sprint("127.0.0.1:", m.nodes[replica].port+2)
+	admin := strings.TrimSpace(n.sh(m.node(), "sed -n '/^admin:/,/listen:/s/^  listen: //p' config.yaml"))
 	if m.cold != "" {
 		admin += " --cold " + m.cold
 	}
@@ -256,7 +273,7 @@ func (n *network) replaced(lost ...*machine) {
 
 func (n *network) addApprovalService(m *machine, running []*machine) {
 	port := n.port()
-	n.open("change.md", "No approval service is left", cast{"operator": one(m), "survivors": running},
+	n.open("incidents.md", "No approval service is left", cast{"operator": one(m), "survivors": running},
 		"approval.operator.example", fmt.Sprint("127.0.0.1:", port)).rest()
 	m.succeed(approval, port)
 }

@@ -51,6 +51,7 @@ type runbook struct {
 	blocks [][]string
 	folder string
 	words  []string // pairs of a text in the page and its replacement
+	typed  string   // the answer to a prompt, unless the command signs a statement
 	// adapt, if not nil, changes a command in a way that the text around the block describes.
 	adapt func(m *machine, command string) string
 }
@@ -117,7 +118,7 @@ func (r *runbook) command(m *machine, line string) string {
 	players := cast{"$ORG": one(m)}
 	maps.Copy(players, r.cast)
 	for example, by := range players {
-		if example == "survivors" || example == "others" {
+		if example == "survivors" || example == "others" || example == "signers" {
 			continue
 		}
 		for role, host := range hosts {
@@ -152,7 +153,7 @@ func (r *runbook) try(m *machine, line string) (string, error) {
 	case "install":
 		command = strings.Replace(command, "-o lacre-ledger -g lacre-ledger", "", 1)
 	}
-	digest := ""
+	digest := r.typed
 	if strings.HasPrefix(command, "lacre statement sign ") { // the drafter reads it out
 		digest = strings.TrimSpace(r.sh(r.folder, "lacre statement show --digest "+words[3]))
 		command = strings.ReplaceAll(command, "$DIGEST", digest)
