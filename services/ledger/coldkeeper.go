@@ -113,7 +113,8 @@ func (k *coldKeeper) advance(ctx context.Context) (err error) {
 		if due := float64(time.Since(p.Started)) / float64(check.period) / 0.9; due < 1 && float64(p.Bytes) >= due*total {
 			break
 		}
-		next, size := p.Next, int64(0)
+		var size int64
+		next := p.Next
 		if size, err = store.CheckCold(ctx, &next); ctx.Err() != nil {
 			break
 		} else if p.Next, p.Bytes = next, p.Bytes+size; size == 0 && err == nil {

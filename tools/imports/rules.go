@@ -104,7 +104,7 @@ var mayImport = map[string][]string{
 
 // testsMayAlso lists imports that only a folder's tests may use, such as a network to test a tool against.
 var testsMayAlso = map[string][]string{"operate": {"testbed"}, "audit": {"testbed"},
-	"internal/billing": {"audit/charging"}, "audit/charging": {"internal/billing"}}
+	"internal/billing": {"audit/charging"}, "audit/charging": {"internal/billing"}, "testbed": {"internal/drafting"}}
 
 // everyTestMay lists the helpers that the tests of any folder may import.
 var everyTestMay = []string{"internal/testrand", "internal/testshort", "internal/testwait"}

@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/election"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -224,12 +225,21 @@ existing TLS key. The new root key and the node's signing key must sign.`,
 			}
 			spki := own.SPKI()
 			err = nodeRegistration(c.Context(), a, &d, args[0], m, n, &spki)
-			// An approval service loses its access to the ledger as soon as its own new key is registered.
-			if reason.Of(err) == reason.KeyEnded && onLedger(c.Context(), &d.Target, n.ID, digest.Digest(spki).String()) {
-				a.Say("the ledger has the new TLS key of %s: install the key now", n.ID)
-				return nil
+			// An approval service loses its access to the ledger as soon as its own new key is recorded.
+			if why := reason.Of(err); n.Role != founding.RoleName(recordv1.Role_ROLE_APPROVAL) ||
+				why != reason.KeyEnded && why != reason.PermissionDenied {
+				return err
 			}
-			return err
+			if _, unknown := election.Retry(c.Context(), func() (bool, error) {
+				if onLedger(c.Context(), &d.Target, n.ID, digest.Digest(spki).String()) {
+					return true, nil
+				}
+				return false, reason.New(reason.NotCertified, "the new key is not certified")
+			}); unknown != nil {
+				return err
+			}
+			a.Say("the ledger has the new TLS key of %s: install the key now", n.ID)
+			return nil
 		},
 	})
 	d.flags(c)

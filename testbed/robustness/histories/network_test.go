@@ -339,7 +339,7 @@ func (n *network) startMeter() {
 }
 
 func (n *network) receipts() []string {
-	files, err := filepath.Glob(filepath.Join(n.dir, "meter/meters/*/outbox/receipts/*.receipt"))
+	files, err := filepath.Glob(n.dir + "/meter/meters/*/outbox/receipts/*.receipt")
 	n.must(err)
 	return files
 }
@@ -381,7 +381,7 @@ func (n *network) verify() {
 			n.t.Errorf("%s: %s, %s", path, report.Verdict, report.Conclusion)
 		}
 	}
-	if refused, _ := filepath.Glob(filepath.Join(n.dir, "meter/meters/*/outbox/refused/*")); len(refused) > 0 {
+	if refused, _ := filepath.Glob(n.dir + "/meter/meters/*/outbox/refused/*"); len(refused) > 0 {
 		n.t.Errorf("samples were refused: %v", refused)
 	}
 }

@@ -76,7 +76,7 @@ func (n *network) replaceGateway([]string) {
 	m := n.machine("operator")
 	r := n.open("changes/replace-a-node.md", "A gateway", cast{"operator": one(m)})
 	known := func() int64 {
-		info, err := os.Stat(filepath.Join(n.dir, "meter/meters/north/outbox/network.json"))
+		info, err := os.Stat(n.dir + "/meter/meters/north/outbox/network.json")
 		n.must(err)
 		return info.Size()
 	}
@@ -125,7 +125,7 @@ func (n *network) raiseVersion([]string) {
 
 // changeInFolder uses the folder of the founding, with all that earlier procedures have left in it.
 func (n *network) changeInFolder(args []string) {
-	m, days := n.machine(args[0]), 100+n.rng.IntN(10000)
+	m, days := n.machine(args[0]), 4+n.rng.IntN(360)
 	r := n.open("change.md", "How every change is made", cast{"authority": one(m), "signers": n.others()[:3]},
 		"/mnt/shared", filepath.Join(n.dir, "shared"), "96h", fmt.Sprint(days*24, "h"))
 	lines := r.next()
@@ -253,7 +253,7 @@ func (r *runbook) newMachines(lost ...*machine) {
 	r.adapt = withOwnNodes
 	r.block()
 	for _, m := range lost {
-		r.give(filepath.Join(m.dir(), "nodes/*/*.member"))
+		r.give(m.dir() + "/nodes/*/*.member")
 	}
 }
 

@@ -155,7 +155,7 @@ func (r *runbook) try(m *machine, line string) (string, error) {
 	}
 	digest := r.typed
 	if strings.HasPrefix(command, "lacre statement sign ") { // the drafter reads it out
-		digest = strings.TrimSpace(r.sh(r.folder, "lacre statement show --digest "+words[3]))
+		digest = strings.TrimSpace(r.sh(r.folder, "lacre statement show --digest %s", words[3]))
 		command = strings.ReplaceAll(command, "$DIGEST", digest)
 	}
 	interrupted := words[0] == "lacre" && r.rng.IntN(4) == 0

@@ -307,7 +307,7 @@ func TestTimeComparisons(t *testing.T) {
 		for _, operator := range safe[1:] {
 			const query = "SELECT counter FROM measurements WHERE %s %s %v ORDER BY 1"
 			db.Want(fmt.Sprintf(query, "captured_at", operator, "'2026-01-01 00:02:00+00'"),
-				db.Rows(fmt.Sprintf(query, "captured_ns", operator, int64(boundary)))...)
+				db.Rows(fmt.Sprintf(query, "captured_ns", operator, boundary))...)
 		}
 	})
 }
