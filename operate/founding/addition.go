@@ -27,7 +27,7 @@ type Offline struct {
 
 // AddNode creates the keys and certificates of a new node of the organisation in dir. It also writes a
 // member file with only this node, signed by the root key and by each of the node's keys. Other
-// organisations use that file to add the node. If dir already has the same node from an earlier call, AddNode returns it.
+// organisations use that file to add the node. If an earlier call made the same node, AddNode returns that one.
 func (o Offline) AddNode(dir string, n PlannedNode, now time.Time) (m *Member, path string, err error) {
 	mine, _, err := own(dir)
 	if err != nil {

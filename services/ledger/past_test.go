@@ -72,7 +72,8 @@ func TestN1_APinnedKeyDoesNotOverruleTheLedger(t *testing.T) {
 		if err := check("unknown", "unknown"); err != nil || !book.peers.Unconfirmed(peer.ID) {
 			t.Errorf("a pinned key that the ledger lacks: %v, want it accepted as unconfirmed", err)
 		}
-		if _, err := book.peers.Forward(c.context(), peer.ID, &ledgerv1.SubmitRequest{}); reason.Of(err) != reason.NotLeader {
+		_, err := book.peers.Forward(c.context(), peer.ID, &ledgerv1.SubmitRequest{})
+		if reason.Of(err) != reason.NotLeader {
 			t.Errorf("a submission to an unconfirmed peer: %v, want NOT_LEADER", err)
 		}
 		if err := check("unknown", peer.ID+" anew"); err != nil || book.peers.Unconfirmed(peer.ID) {

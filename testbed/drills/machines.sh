@@ -74,8 +74,9 @@ run() { # run ORGANISATION HEADING N [EXIT CODE]: runs the lines of a block that
   local text code=0
   text=$(block "$2" "$3" | sed -E "/# at the /{/# at the ($1|others)\$/!d}")
   [ -n "$text" ] || return 0
-  on "$1" env ORG="$1" ID="${id:-}" PIN="${pin:-}" DIGEST="${digest:-}" BODY="${body:-}" FINGERPRINT="${fingerprint:-}" \
-    LACRE_PASSPHRASE_FILE=/run/passphrase bash -euo pipefail -c "$text" >"$work/said-$1" 2>&1 || code=$?
+  on "$1" env ORG="$1" ID="${id:-}" PIN="${pin:-}" DIGEST="${digest:-}" BODY="${body:-}" \
+    FINGERPRINT="${fingerprint:-}" LACRE_PASSPHRASE_FILE=/run/passphrase \
+    bash -euo pipefail -c "$text" >"$work/said-$1" 2>&1 || code=$?
   [ "$code" -eq "${4:-0}" ] || { echo "at the $1:" "$text" >&2; cat "$work/said-$1" >&2; return 1; }
 }
 read_out() { digest=$(sed -n 's/^digest *\([0-9a-f]\{64\}\).*/\1/p' "$work/said-$1" | tail -n 1); } # what one machine printed, for all

@@ -55,7 +55,7 @@ func newNetworkSync(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "sync DIR",
 		Short: "Found or change a network through a shared folder that nobody has to trust",
-		Long: `Does whatever is possible now for the organisation in DIR, and says who is awaited.
+		Long: `Does whatever is possible now for the organisation in DIR, and reports who is awaited.
 It signs only the draft whose fingerprint you enter. Run it again at any time.
 
 To found a network, one organisation adds --organisations and the terms of "lacre
@@ -239,7 +239,7 @@ func (s *syncing) draft() error {
 	if err == nil {
 		s.a.Say(readOut, drafting.Fingerprint(digest.Plain(d.Bytes())))
 		_, err = s.collect(d)
-		s.awaited = append(s.awaited, "your own signature, with --fingerprint, once all others have told you that they signed")
+		s.awaited = append(s.awaited, "your signature, once all others have told you that they signed")
 	}
 	return err
 }

@@ -72,7 +72,7 @@ has made, and does what is left.`,
 	base.DigestVar(f, &n.networkID, "network-id", "with --network: the expected id of the network")
 	f.StringArrayVar(&n.replaces, "replaces", nil, "id of a retired node that this one replaces (repeat)")
 	f.StringVar(&n.medium, "medium", "", "medium that \"lacre key backup\" wrote, with the public files and the CA's key")
-	f.StringArrayVar(&n.learn, "learn", nil, "file to pass to \"lacre network learn\" first, such as network.json (repeat)")
+	f.StringArrayVar(&n.learn, "learn", nil, "file to pass to \"lacre network learn\" first (repeat)")
 	f.BoolVar(&n.register, "enlist", false, "also register the nodes, and revoke those that they replace")
 	n.nodes.flags(f, "ID=", "")
 	return c

@@ -7,7 +7,7 @@
 // Invariants:
 //   - The model knows only which organisations and nodes exist. Every command comes from a page of the manual.
 //   - A command that is killed and run again either finishes its work or reports that the work is done.
-//   - After each procedure, receipts arrive and `lacre status` says so. At the end, every receipt verifies and the
+//   - After each procedure, receipts arrive and `lacre status` agrees. At the end, every receipt verifies and the
 //     audit passes.
 package histories
 

@@ -344,7 +344,7 @@ func (n *network) receipts() []string {
 	return files
 }
 
-// settled checks that all nodes are ready, that new samples get receipts, and that a machine's status says so.
+// settled checks that all nodes are ready, that new samples get receipts, and that a machine's status agrees.
 func (n *network) settled() {
 	m := n.others()[0]
 	n.sh(n.dir, "lacre network wait %s --timeout 3m", m.dir())

@@ -1,7 +1,7 @@
 package histories
 
-// This file has what the manual says between its blocks of commands: who plays which part, which files are passed on,
-// and what to wait for.
+// This file implements the manual's text between its blocks of commands. It assigns the examples' parts, passes files
+// on, and waits.
 
 import (
 	"fmt"

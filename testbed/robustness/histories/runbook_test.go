@@ -39,7 +39,7 @@ func sections(t *testing.T, page string) map[string][][]string {
 	return found
 }
 
-// cast says which machines play the organisations of a page's example, such as "institute" or "survivors".
+// A cast lists the machines that play the organisations of a page's example, such as "institute" or "survivors".
 type cast map[string][]*machine
 
 func one(m *machine) []*machine { return []*machine{m} }
