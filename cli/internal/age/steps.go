@@ -174,8 +174,9 @@ var NotTimed = map[string][]string{
 		"statement merge", "table consider", "init", "network draft", "network show", "network sign",
 		"network assemble", "network verify", "node new", "key new", "key show", "key backup", "certificate issue",
 		"config example", "config validate", "ledger join", "witness key", "daily outliers", "completeness verify",
-		"version", "man",
+		"certificate new-ca", "version", "man",
 	},
+	"it reads a ledger only as network learn and statement sign do": {"network sync"},
 	"it serves pages until it is stopped": {"office"},
 	"it makes its own network": {
 		"demo", "dev", "attack run", "bench", "bench endorsers", "bench overload", "bench feed", "bench age",

@@ -132,8 +132,15 @@ func newOutage(t *testing.T, address string) *outage {
 			Salt: make([]byte, 32), Vectors: []canary.Vector{{Counter: 1, Channels: [][]int16{{1, 2}, {3, 4}}, Result: []byte{1,
 				0, 0, 0, 0, 0, 0, 0}}}}).Write(o.at("secret.json"))
 	}
+	if err == nil {
+		err = os.MkdirAll(o.at("institute/shared"), 0o700)
+	}
 	if err != nil {
 		t.Fatal(err)
+	}
+	for _, name := range []string{"institute.member", "genesis", "trust", "network.json"} { // one organisation's directory
+		content, err := os.ReadFile(o.at(name))
+		o.write("institute/"+name, content, err)
 	}
 	return o
 }
@@ -217,6 +224,7 @@ var asking = map[string]struct {
 	"network expire draft":  {"--rule x --out NET/c", base.ExitFailed},
 	"network expire list":   {"", base.ExitFailed},
 	"network learn":         {"", base.ExitFailed},
+	"network sync":          {"NET/institute --folder NET/institute/shared", base.ExitUndecidable},
 	"network wait":          {"NET", base.ExitFailed},
 	"node list":             {"", base.ExitFailed},
 	"node register":         {"NET/institute.member replica-institute --out NET/c", base.ExitFailed},
@@ -262,7 +270,7 @@ func TestNoAnswerIsNoVerdict(t *testing.T) {
 				t.Parallel()
 				with := strings.NewReplacer("NET", o.Dir, "HEX", o.NetworkID, "ADDRESS", address, "KEY", strings.TrimSpace(key))
 				args := append(strings.Fields(path), strings.Fields(with.Replace(c.args))...)
-				if path != "ledger backup" && path != "network wait" {
+				if path != "ledger backup" && path != "network wait" && path != "network sync" {
 					args = append(args, "--network", o.Dir)
 				}
 				code, stdout, stderr := lacre(append(args, "--timeout", "100ms")...)

@@ -25,7 +25,7 @@ as browsers.`,
 
 func newCertificateNewCA(a *base.App) *cobra.Command {
 	var passphraseFile string
-	c := &cobra.Command{
+	c := a.Reading(&cobra.Command{
 		Use:   "new-ca DIR",
 		Short: "Replace an organisation's CA, after its key was lost or copied",
 		Long: `Generates a new encrypted CA key, replaces the organisation's files in DIR/ca, and
@@ -45,18 +45,19 @@ the key off the machine with "lacre key backup".`,
 				return err
 			}
 			keys := founding.Offline{Passphrase: func(string) (string, error) { return secret, nil }}
+			all, text := []founding.Issued{}, ""
 			for _, id := range nodes {
 				issued, err := keys.IssueCertificates(args[0], id, time.Now().Add(-time.Hour), time.Time{}, false)
 				if err != nil {
 					return err
 				}
-				a.Say("wrote %s", issued.Certificate)
+				all, text = append(all, issued), text+issued.Certificate+": certificate of "+id+"\n"
 			}
 			a.Say("the CA is replaced: give its certificate in %s to other TLS clients, and run \"lacre key backup\"",
 				filepath.Join(args[0], "ca"))
-			return nil
+			return a.Print(all, text)
 		},
-	}
+	})
 	base.PassphraseVar(c.Flags(), &passphraseFile)
 	return c
 }

@@ -298,7 +298,8 @@ func (s *syncing) install(d *founding.Draft, files []founding.Signatures) error 
 func (s *syncing) change(ctx context.Context) error {
 	_, history, err := s.from.VerifiedHistory(ctx, &s.trust, "")
 	if base.Unreached(err) {
-		s.awaited = append(s.awaited, fmt.Sprintf("a running replica; your nodes are set up, but %v", err))
+		s.a.Say("%v\n       Remedy: your nodes are set up; start them, or run \"lacre doctor\"", err)
+		s.awaited = append(s.awaited, "a running replica")
 		return nil
 	} else if err != nil {
 		return err
