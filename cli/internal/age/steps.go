@@ -177,7 +177,7 @@ var NotTimed = map[string][]string{
 		"certificate new-ca", "version", "man",
 	},
 	"it reads a ledger only as network learn and statement sign do": {"network sync"},
-	"it serves pages until it is stopped": {"office"},
+	"it serves pages until it is stopped":                           {"office"},
 	"it makes its own network": {
 		"demo", "dev", "attack run", "bench", "bench endorsers", "bench overload", "bench feed", "bench age",
 		"bench grid",
