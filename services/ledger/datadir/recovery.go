@@ -23,7 +23,6 @@ import (
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/certify"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fsm"
-	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/engine"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/owner"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
@@ -322,11 +321,20 @@ func beginOrdering(
 			return err
 		}
 	}
-	err := engine.Continue(c.RaftDir(), index, config, pointer, log)
-	if errors.Is(err, ordering.ErrNotEmpty) {
+	if exists(c.RaftDir()) {
 		return nil // an earlier attempt completed this step
 	}
-	return err
+	making := c.RaftDir() + ".new"
+	if err := os.RemoveAll(making); err != nil { // left by an interrupted attempt
+		return err
+	}
+	if err := engine.Continue(making, index, config, pointer, log); err != nil {
+		return err
+	}
+	if err := os.Rename(making, c.RaftDir()); err != nil {
+		return err
+	}
+	return durable.SyncDir(c.DataDir)
 }
 
 // replaceKey replaces the key at path with the new key.

@@ -160,7 +160,7 @@ func (r *runbook) try(m *machine, line string) (string, error) {
 	}
 	interrupted := words[0] == "lacre" && r.rng.IntN(4) == 0
 	if interrupted {
-		call := []string{"fsync", "write"}[r.rng.IntN(2)]
+		call := []string{"fsync", "write", "fdatasync", "renameat"}[r.rng.IntN(4)]
 		kill := fmt.Sprintf("strace -f -qq -o /dev/null -e trace=%s -e inject=%[1]s:signal=KILL:when=%d ",
 			call, 1+r.rng.IntN(6))
 		_, _ = r.run(r.folder, kill+command, digest) // it may also finish, which the operator cannot know
