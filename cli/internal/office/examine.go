@@ -7,6 +7,7 @@ import (
 	"errors"
 	"mime"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -25,6 +26,24 @@ import (
 	"github.com/lacre-metrology/lacre/operate/nationaltable"
 	"github.com/lacre-metrology/lacre/operate/typetest"
 )
+
+// judging are the fields that both comparisons have.
+var judging = []field{text("uncertainty"), text("permissible"), text("reference-instrument"), text("value"),
+	text("column"), text("key-column"), text("uncertainty-column"), text("unit"), text("sheet"),
+	choice("decimal-mark", among("mark.", "point", "comma"))}
+
+// examinations are the forms that draft no statement.
+var examinations = []*form{
+	{"compare", examining, slices.Concat([]field{meter, upload("reference").must()}, judging,
+		[]field{choice("by", among("by.", "counter", "time")), text("zone"), text("tolerance"), text("clock-offset")}),
+		compare},
+	{"compare-recordings", examining, slices.Concat([]field{{Name: "recordings", Type: "files", Required: true},
+		upload("reference").must()}, moduleSource, []field{upload("schema"), text("rate"), text("scale"),
+		text("parameters"), upload("table-file")}, judging), compare},
+	{"type-test", examining, moduleSource, typeTest},
+	{"affected", examining, []field{approved, text("meter"), text("certificate"), text("from"), text("until")},
+		listAffected},
+}
 
 // A result is the outcome of a form that drafts nothing.
 type result struct {

@@ -2,9 +2,7 @@ package office
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -39,21 +37,17 @@ var (
 	placement    = []field{text("site"), text("lane"), text("latitude"), text("longitude"), text("seal"), text("table")}
 	moduleSource = []field{choice("built-in", builtInModules), upload("module-file")}
 	doubting     = []field{text("from"), text("until"), tick("none"), reason.must()}
-	judging      = []field{text("uncertainty"), text("permissible"), text("reference-instrument"), text("value"),
-		text("column"), text("key-column"), text("uncertainty-column"), text("unit"), text("sheet"),
-		choice("decimal-mark", among("mark.", "point", "comma"))}
 )
 
 // forms are the office's tasks. A form that oneMeter runs is named like the change in "lacre meter batch".
-var forms = []*form{
+var forms = append([]*form{
 	{batch.Register, routine, slices.Concat([]field{meter, text("model"), text("type-approval")}, placement,
 		[]field{approved, text("rate"), text("channels"), text("spacing"), text("parameters"), text("public-key"),
 			text("tls-spki")}, verification), oneMeter},
 	{"verified", routine, slices.Concat([]field{meter}, verification, []field{reason}), oneMeter},
 	{batch.Parameters, routine, slices.Concat([]field{meter}, placement,
 		[]field{approved, text("rate"), text("spacing"), text("parameters"), text("at"), reason}), oneMeter},
-	{"spreadsheet", routine, []field{choice("change", among("form.", batch.Changes()...)).must(),
-		upload("spreadsheet").must(), text("sheet"), text("ignore"), reason}, manyMeters},
+	spreadsheetForm,
 	{"decommission", routine, effective, oneMeter},
 
 	{"suspend", incidents, effective, oneMeter},
@@ -74,17 +68,7 @@ var forms = []*form{
 		choice("successor", approvedModules), text("at"), reason}, moduleStatus},
 	{"module-doubt", software, slices.Concat([]field{approved.must()}, doubting), doubt},
 	{"national-table", software, []field{upload("table-file").must(), text("from").must()}, nationalTable},
-
-	{"compare", examining, slices.Concat([]field{meter, upload("reference").must()}, judging,
-		[]field{choice("by", among("by.", "counter", "time")), text("zone"), text("tolerance"), text("clock-offset")}),
-		compare},
-	{"compare-recordings", examining, slices.Concat([]field{{Name: "recordings", Type: "files", Required: true},
-		upload("reference").must()}, moduleSource, []field{upload("schema"), text("rate"), text("scale"),
-		text("parameters"), upload("table-file")}, judging), compare},
-	{"type-test", examining, moduleSource, typeTest},
-	{"affected", examining, []field{approved, text("meter"), text("certificate"), text("from"), text("until")},
-		listAffected},
-}
+}, examinations...)
 
 // oneMeter drafts a form as a table of one line, so that it accepts exactly what a spreadsheet may contain.
 func oneMeter(s *submission) (string, error) {
@@ -126,96 +110,6 @@ func (s *submission) draftTable(t drafting.Batch) (string, error) {
 		err = s.office.Drafted(draft)
 	}
 	return s.drafted(draft, err)
-}
-
-func manyMeters(s *submission) (string, error) {
-	t := drafting.Batch{Change: s.text("change"), Name: s.files["spreadsheet"][0].name, Ignore: s.list("ignore")}
-	if why := s.text("reason"); why != "" {
-		t.ForAll = map[string]string{"reason": why}
-	}
-	rows, remark, err := batch.ReadTable(s.path("spreadsheet"), s.text("sheet"))
-	if err != nil {
-		return "", &drafting.InputError{Field: "spreadsheet", Err: err}
-	}
-	if t.Rows = rows; remark != "" {
-		s.Note(s.withoutPaths(remark))
-	}
-	next, err := s.draftTable(t)
-	if faults, ok := errors.AsType[batch.FaultsError](err); ok {
-		s.fault("cells", "fault.cells", len(faults))
-		s.sheet = s.newSheet(rows, faults)
-		return "", errFaults
-	}
-	if err != nil { // the file's name is shown beside the field
-		return "", &drafting.InputError{Field: "spreadsheet", Err: errors.New(strings.TrimPrefix(err.Error(), t.Name+": "))}
-	}
-	return next, nil
-}
-
-// A sheet is the lines of a spreadsheet that have faults, below the names of its columns.
-type sheet struct {
-	Letters []string
-	Lines   []sheetLine
-}
-
-type sheetLine struct {
-	Number int
-	Cells  []sheetCell
-	Faults []message // faults in columns that are missing or not shown
-}
-
-type sheetCell struct {
-	Text   string
-	Faults []message
-}
-
-// maxSheetColumns bounds the width of a sheet on the page. Faults in later columns are listed beside their line.
-const maxSheetColumns = 52
-
-// maxLinkedCells bounds the cells that the summary of faults links to.
-const maxLinkedCells = 10
-
-// columnPrefix matches the column's name at the start of a fault.
-var columnPrefix = regexp.MustCompile(`^[a-z_-]+: `)
-
-// newSheet places faults in their cells. It also adds the first of them to the summary, because a cell may be outside
-// the window.
-func (s *submission) newSheet(t *batch.Table, faults batch.FaultsError) *sheet {
-	byLine := make(map[int]batch.FaultsError)
-	width := 0
-	for _, f := range faults {
-		byLine[f.Line], width = append(byLine[f.Line], f), max(width, f.Column)
-	}
-	var shown sheet
-	for i, row := range t.Rows() {
-		if i == 0 {
-			width = min(max(width, len(row.Cells)), maxSheetColumns)
-		} else if byLine[row.Line] == nil {
-			continue
-		}
-		line := sheetLine{Number: row.Line, Cells: make([]sheetCell, width)}
-		for c, text := range row.Cells[:min(width, len(row.Cells))] {
-			line.Cells[c].Text = text
-		}
-		for _, f := range byLine[row.Line] {
-			link := fault{fmt.Sprint("cell-", row.Line), s.say("sheet.line", row.Line), s.explain(f.Reason)}
-			if c := t.ColumnOf(f) - 1; c >= 0 && c < width {
-				link = fault{fmt.Sprint(link.Field, "-", c), s.say("sheet.cell", fmt.Sprint(columnLetters(c), row.Line)),
-					s.explain(columnPrefix.ReplaceAllString(f.Reason, ""))}
-				line.Cells[c].Faults = append(line.Cells[c].Faults, link.message)
-			} else {
-				line.Faults = append(line.Faults, link.message)
-			}
-			if len(s.faults) <= maxLinkedCells {
-				s.faults = append(s.faults, link)
-			}
-		}
-		shown.Lines = append(shown.Lines, line)
-	}
-	for c := range width {
-		shown.Letters = append(shown.Letters, columnLetters(c))
-	}
-	return &shown
 }
 
 func correction(s *submission) (string, error) {

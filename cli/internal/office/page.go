@@ -31,6 +31,23 @@ import (
 //go:embed assets
 var assets embed.FS
 
+// tables decodes the file with the given name in each subject's folder of assets. The order is that in which phrases
+// are tried.
+func tables[T any](name string) (all []T) {
+	for _, subject := range []string{"form", "examine", "signing", "review"} {
+		var table T
+		text, err := assets.ReadFile("assets/" + subject + "/" + name)
+		if err == nil {
+			err = json.Unmarshal(text, &table)
+		}
+		if err != nil {
+			panic(err) // the tables are embedded
+		}
+		all = append(all, table)
+	}
+	return all
+}
+
 // A language is a table of translations, with the templates that use it.
 type language struct {
 	tag       string
@@ -41,19 +58,15 @@ type language struct {
 // languages returns English and Brazilian Portuguese.
 var languages = sync.OnceValue(func() (all []*language) {
 	for _, tag := range []string{"en", "pt-BR"} {
-		l := &language{tag: tag}
-		table, err := assets.ReadFile("assets/" + tag + ".json")
-		if err == nil {
-			err = json.Unmarshal(table, &l.words)
-		}
-		if err != nil {
-			panic(err) // the tables are embedded
+		l := &language{tag: tag, words: make(map[string]string)}
+		for _, words := range tables[map[string]string](tag + ".json") {
+			maps.Copy(l.words, words)
 		}
 		l.templates = template.Must(template.New("").Funcs(template.FuncMap{
 			"say": l.say, "translated": func(term string) string { return l.words["term."+term] },
 			"translate": l.translate, "value": l.value, "decimal": l.decimal, "plural": l.plural,
 			"moment": l.moment, "count": l.count, "tone": func(term string) string { return cmp.Or(tones[term], "doubt") },
-		}).ParseFS(assets, "assets/*.html"))
+		}).ParseFS(assets, "assets/*/*.html"))
 		all = append(all, l)
 	}
 	return all

@@ -1,8 +1,8 @@
 package office
 
 import (
-	"encoding/json"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 )
@@ -13,7 +13,7 @@ type message struct {
 	English bool // it comes from a library, and has no translation
 }
 
-// A phrase translates a message of the libraries, which write only English. A row of assets/phrases.json has a
+// A phrase translates a message of the libraries, which write only English. A row of a phrases.json has a
 // pattern, its Portuguese text and, optionally, a clearer English text. Each text has the pattern's placeholders in
 // the same order, so a translation cannot omit a value. The first phrase that matches is used.
 type phrase struct {
@@ -36,15 +36,7 @@ var placeholders = map[string]string{
 var placeholder = regexp.MustCompile(`\{[a-z]?\}`)
 
 var phrases = sync.OnceValue(func() (all []phrase) {
-	var rows [][]string
-	table, err := assets.ReadFile("assets/phrases.json")
-	if err == nil {
-		err = json.Unmarshal(table, &rows)
-	}
-	if err != nil {
-		panic(err) // the table is embedded
-	}
-	for _, row := range rows {
+	for _, row := range slices.Concat(tables[[][]string]("phrases.json")...) {
 		row = append(row, row[0])
 		p := phrase{kinds: placeholder.FindAllString(row[0], -1),
 			texts: map[string][]string{"pt-BR": placeholder.Split(row[1], -1), "en": placeholder.Split(row[2], -1)}}

@@ -1,7 +1,6 @@
 package office
 
 import (
-	"encoding/json"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,11 +9,7 @@ import (
 )
 
 func TestPhrasesKeepEveryValue(t *testing.T) {
-	var rows [][]string
-	table, err := assets.ReadFile("assets/phrases.json")
-	check(t, err)
-	check(t, json.Unmarshal(table, &rows))
-	for _, row := range rows {
+	for _, row := range slices.Concat(tables[[][]string]("phrases.json")...) {
 		kinds := placeholder.FindAllString(row[0], -1)
 		for _, text := range row[1:] {
 			if !slices.Equal(placeholder.FindAllString(text, -1), kinds) || text == "" {

@@ -75,9 +75,11 @@ func TestWordsAreComplete(t *testing.T) {
 	var used []string
 	files, err := filepath.Glob("*.go")
 	check(t, err)
+	templates, err := filepath.Glob("assets/*/*.html")
+	check(t, err)
 	quoted := regexp.MustCompile(`say[ (]"([a-z.-]*[a-z])"[^ ]|say "([a-z.-]+)"|` +
 		`"((?:fault|done|head|link|skipped|refused|button|field)\.[a-z-]+)"`)
-	for _, file := range append(files, "assets/pages.html", "assets/parts.html") {
+	for _, file := range append(files, templates...) {
 		source, err := os.ReadFile(file)
 		check(t, err)
 		for _, found := range quoted.FindAllStringSubmatch(string(source), -1) {
