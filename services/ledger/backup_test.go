@@ -139,8 +139,13 @@ func testC7_ReplicaFromABackupKeepsQuiet(t *testing.T) {
 	if _, err := datadir.Restore(c.nodes[others[0]].config, dir, c.mirror.ID); err == nil {
 		t.Error("another replica's backup is restored")
 	}
+	unfinished := filepath.Join(n.config.DataDir, "store.new") // left by an interrupted join
+	c.must(os.MkdirAll(unfinished, 0o700))
 	_, err := datadir.Restore(n.config, dir, c.mirror.ID)
 	c.must(err)
+	if _, err := os.Stat(unfinished); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("%s remains (%v), so a later join would remove the ordering log", unfinished, err)
+	}
 	if blocks := verified(t, n.config.DataDir); blocks != held.Height+1 {
 		t.Errorf("%d blocks are restored, want %d", blocks, held.Height+1)
 	}

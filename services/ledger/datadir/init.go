@@ -74,7 +74,7 @@ func begin(c replica.Config, founder func(*recordv1.Replica) bool, clock func() 
 	if err := owner.Claim(&c, network); err != nil {
 		return err
 	}
-	making := filepath.Join(c.DataDir, "store.new")
+	making := unfinishedStore(&c)
 	if _, err := os.Stat(making); err == nil { // an interrupted attempt made the ordering log too, and nothing has run
 		if err := os.RemoveAll(c.RaftDir()); err != nil {
 			return err
@@ -97,6 +97,9 @@ func begin(c replica.Config, founder func(*recordv1.Replica) bool, clock func() 
 	}
 	return durable.SyncDir(c.DataDir)
 }
+
+// unfinishedStore returns the directory in which begin creates the store. While it exists, the replica has never run.
+func unfinishedStore(c *replica.Config) string { return filepath.Join(c.DataDir, "store.new") }
 
 func storeGenesis(c *replica.Config, store *storage.Store, block storage.Block, founder func(*recordv1.Replica) bool,
 	clock func() time.Time, log *slog.Logger) error {

@@ -52,6 +52,9 @@ func Restore(c replica.Config, from string, networkID digest.Digest) (*backup.Ma
 	if err := backup.RestoreCold(context.Background(), from, c.Cold.Store); err != nil {
 		return nil, err
 	}
+	if err := os.RemoveAll(unfinishedStore(&c)); err != nil { // or a later Join would remove a used ordering log
+		return nil, err
+	}
 	making := filepath.Join(c.DataDir, "store.restoring")
 	if err := os.RemoveAll(making); err != nil { // left by an interrupted restoration
 		return nil, err
