@@ -30,7 +30,9 @@ type syncPoint struct{ height, index uint64 }
 func (s *startup) fetchTarget(
 	config *state.Config, others positions, answers map[string]*replicav1.PositionResponse, asked int, awaits bool,
 ) (syncPoint, bool) {
-	to, ok := mostReported(answers, reportsNeeded(config))
+	// After a recovery, fewer replicas may exist than the known configuration requires reports from. If the operator
+	// lists fewer peers than that, all of them must agree.
+	to, ok := mostReported(answers, min(reportsNeeded(config), len(s.peers.IDs())))
 	head := s.ledger.machine.Head().Block.Height
 	if !ok || to.height <= head {
 		return syncPoint{}, false

@@ -16,6 +16,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
+	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
 
 // pin sets the key that a replica's configuration has for a peer, and returns the new list of peers.
@@ -162,4 +163,27 @@ func TestAnInterruptedInitIsRepeated(t *testing.T) {
 			t.Errorf("init beside an ordering log: %v, want it refused", err)
 		}
 	}
+}
+
+// C8: a new replica that lists only the survivor joins it, although the genesis configuration
+// would need two reports over BFT.
+func TestC8_AReplicaJoinsTheOnlySurvivor(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		joining, last := statetest.NewReplica("replica-04", "org-03"), four[0]
+		c := newCluster(t, statetest.Options{}, joining)
+		c.start(four...)
+		c.approve(c.leader(four...))
+		c.same(four...)
+		c.halt(four...)
+		_, err := datadir.RecoverAt(c.nodes[last].config, c.recovery(last), c.nodes[last].clock, logger())
+		c.must(err)
+		c.recovered(last)
+		c.start(last)
+		c.sync(c.leader(last))
+		c.accept(last, [][]byte{c.registration(joining.Node)}, nil)
+		config := &c.nodes[joining.ID].config
+		config.Peers = slices.DeleteFunc(config.Peers, func(p replica.Peer) bool { return p.NodeID != last })
+		c.start(joining.ID)
+		c.same(joining.ID, last)
+	})
 }
