@@ -32,6 +32,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	"github.com/lacre-metrology/lacre/core/witness"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/failover"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
@@ -221,19 +222,18 @@ func (f *Feeder) sign(ctx context.Context, c *tlog.Certificate) error {
 // extends returns an error unless some replica proves that the later checkpoint (after) is consistent with the earlier
 // one (before).
 func (f *Feeder) extends(ctx context.Context, before, after tlog.Checkpoint) error {
-	var failures []error
-	for _, r := range f.Replicas {
-		proof, err := r.proof(ctx, before.Size, after.Size)
+	err := new(failover.Ring).Try(ctx, len(f.Replicas), func(i int) (string, error) {
+		proof, err := f.Replicas[i].proof(ctx, before.Size, after.Size)
 		if err == nil {
 			err = tlog.VerifyConsistency(before.Size, after.Size, proof, before.Root, after.Root)
 		}
-		if err == nil {
-			return nil
-		}
-		failures = append(failures, fmt.Errorf("%s: %w", r.Name, err))
+		return f.Replicas[i].Name, err
+	})
+	if err != nil {
+		return fmt.Errorf("no replica proves that the %d certified records extend the %d that were signed before, "+
+			"so nothing was signed: %w", after.Size, before.Size, err)
 	}
-	return fmt.Errorf("no replica proves that the %d certified records extend the %d that were signed before, "+
-		"so nothing was signed: %w", after.Size, before.Size, errors.Join(failures...))
+	return nil
 }
 
 func (r Replica) proof(ctx context.Context, from, to uint64) ([]digest.Digest, error) {

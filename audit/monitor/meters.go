@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/daily"
 	"github.com/lacre-metrology/lacre/audit/silence"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/failover"
 )
 
 // asOf returns the time of the latest certified checkpoint of the replayed tree, up to which a quorum attests that
@@ -30,11 +31,10 @@ func (m *Monitor) meters(ctx context.Context) error {
 	var listed []silence.Meter
 	var err error
 	if m.memory.Public {
-		for _, r := range m.Replicas {
-			if listed, _, err = silence.Told(ctx, r.Client, m.asOf(), m.Silent, m.memory.Meters); err == nil {
-				break
-			}
-		}
+		err = new(failover.Ring).Try(ctx, len(m.Replicas), func(i int) (_ string, err error) {
+			listed, _, err = silence.Told(ctx, m.Replicas[i].Client, m.asOf(), m.Silent, m.memory.Meters)
+			return m.Replicas[i].Name, err
+		})
 	} else {
 		listed, _, err = silence.Now(m.ledger, m.asOf(), m.Silent)
 	}

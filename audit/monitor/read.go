@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/failover"
 )
 
 // read reads new blocks from the replica with the largest valid ledger, so that a stalled replica cannot hide
@@ -36,19 +37,18 @@ func (m *Monitor) read(ctx context.Context, all map[string]shown) error {
 // any reads from the first replica that serves the ledger it signed. It reports whether a replica refused access to
 // the measurements.
 func (m *Monitor) any(ctx context.Context, replicas []Replica, all map[string]shown) (denied bool, err error) {
-	var failures []error
-	for _, r := range replicas {
-		err := m.from(ctx, r, all[r.Name])
-		if err == nil || ctx.Err() != nil {
-			return false, err
-		}
+	err = new(failover.Ring).Try(ctx, len(replicas), func(i int) (string, error) {
+		err := m.from(ctx, replicas[i], all[replicas[i].Name])
 		denied = denied || reason.Of(err) == reason.PermissionDenied && !m.memory.Public
-		failures = append(failures, fmt.Errorf("%s: %w", r.Name, err))
+		return replicas[i].Name, err
+	})
+	switch {
+	case len(replicas) == 0:
+		return false, cmp.Or(m.unreached, errors.New("monitor: no replica shows a certified ledger"))
+	case err == nil || ctx.Err() != nil:
+		return false, err
 	}
-	if len(failures) == 0 && m.unreached == nil {
-		return false, errors.New("monitor: no replica shows a certified ledger")
-	}
-	return denied, errors.Join(append(failures, m.unreached)...)
+	return denied, errors.Join(err, m.unreached)
 }
 
 // from reads one replica up to its newest block.

@@ -225,3 +225,33 @@ func TestAStreamContinuesAtAReplicaThatHasTheHead(t *testing.T) {
 		})
 	}
 }
+
+func TestRing(t *testing.T) {
+	var r Ring
+	try := func(ctx context.Context, n, working int) (asked []int, err error) {
+		err = r.Try(ctx, n, func(i int) (string, error) {
+			if asked = append(asked, i); i == working {
+				return "", nil
+			}
+			return fmt.Sprint("r", i), reason.New(reason.NotFound, "no block")
+		})
+		return asked, err
+	}
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if asked, err := try(ended, 4, 3); err == nil || len(asked) != 1 || r.Load() != 0 {
+		t.Errorf("after the context ended: asked %v (%v), and the next is %d", asked, err, r.Load())
+	}
+	for _, c := range []struct {
+		n, working int
+		want       []int
+	}{{4, 3, []int{0, 1, 2, 3}}, {4, 3, []int{3}}, {2, 0, []int{1, 0}}, {3, -1, []int{0, 1, 2}}, {0, -1, nil}} {
+		asked, err := try(t.Context(), c.n, c.working)
+		if !slices.Equal(asked, c.want) || (err == nil) != (c.working >= 0) {
+			t.Fatalf("%+v: asked %v: %v", c, asked, err)
+		}
+		if err != nil && strings.Count(err.Error(), "no block") != c.n {
+			t.Errorf("%v, want the cause for each of %d replicas", err, c.n)
+		}
+	}
+}

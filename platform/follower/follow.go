@@ -61,28 +61,8 @@ func (f *Follower) Run(ctx context.Context) error {
 	}
 	defer func() { f.keeper.finish(ctx, chain) }()
 	contradicted := make(map[*contact]bool) // replicas whose blocks do not extend the saved state
-	var err error
-	for ctx.Err() == nil {
-		replicas := f.replicas.Load()
-		i := replicas.preferred.Load()
-		followed := replicas.list[i]
-		err = f.resume(ctx, followed, chain, errors.Is(err, errQuiet))
-		if ctx.Err() != nil {
-			break
-		}
-		if snapshot := f.snapshot.Load(); snapshot != nil {
-			if err := state.CheckVersion(snapshot); err != nil {
-				return err // the configuration is certified, so another replica would serve the same
-			}
-		}
-		if outdated := (*outdatedError)(nil); errors.As(err, &outdated) {
-			return err
-		}
-		chain.forget()
-		replicas.preferred.Store((i + 1) % int64(len(replicas.list)))
-		if errors.Is(err, errQuiet) || errors.Is(err, errSkipAgain) {
-			continue
-		}
+	var err, final error
+	leave := func(followed *contact, configured int) {
 		f.log.WarnContext(ctx, "replica does not serve the ledger, trying the next", "replica",
 			followed.connection.Target(), "error", err)
 		if chain.certified != kept {
@@ -90,7 +70,7 @@ func (f *Follower) Run(ctx context.Context) error {
 		}
 		if refused := (*refusedError)(nil); kept != nil && errors.As(err, &refused) {
 			contradicted[followed] = true
-			if len(contradicted) > faultsOf(len(replicas.list)) { // at least one of them is honest
+			if len(contradicted) > faultsOf(configured) { // at least one of them is honest
 				chain, kept = f.discard(ctx, chain), nil
 			}
 		}
@@ -99,7 +79,39 @@ func (f *Follower) Run(ctx context.Context) error {
 		case <-ctx.Done():
 		}
 	}
-	return ctx.Err()
+	for ctx.Err() == nil && final == nil {
+		replicas := f.replicas.Load()
+		//nolint:errcheck // leave logs each failure.
+		replicas.preferred.Try(ctx, len(replicas.list), func(i int) (string, error) {
+			if f.replicas.Load() != replicas {
+				return "", nil
+			}
+			err = f.resume(ctx, replicas.list[i], chain, errors.Is(err, errQuiet))
+			if final = cmp.Or(ctx.Err(), f.unsupported(err)); final != nil {
+				return "", nil
+			}
+			chain.forget()
+			if !errors.Is(err, errQuiet) && !errors.Is(err, errSkipAgain) {
+				leave(replicas.list[i], len(replicas.list))
+			}
+			return "", err
+		})
+	}
+	return cmp.Or(final, ctx.Err())
+}
+
+// unsupported returns an error if the ledger needs a newer build, given the error that ended a stream. The
+// configuration is certified, so another replica would serve the same.
+func (f *Follower) unsupported(ended error) error {
+	if snapshot := f.snapshot.Load(); snapshot != nil {
+		if err := state.CheckVersion(snapshot); err != nil {
+			return err
+		}
+	}
+	if errors.As(ended, new(*outdatedError)) {
+		return ended
+	}
+	return nil
 }
 
 // discard restarts from the genesis block, because so many replicas contradict the saved state that at least one of

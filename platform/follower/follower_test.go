@@ -143,6 +143,9 @@ func TestFailover(t *testing.T) {
 			}
 			return nil
 		}, false},
+		{"the replica has no cold store", func(*ledgerv1.StreamBlocksResponse) error {
+			return reason.New(reason.NotReady, "the cold store is not mounted")
+		}, false},
 		{"the replica falls quiet", func(b *ledgerv1.StreamBlocksResponse) error {
 			if b.Height == 2 {
 				<-held
@@ -163,6 +166,45 @@ func TestFailover(t *testing.T) {
 			stop()
 			if c.name == "the replica falls quiet" {
 				close(held)
+			}
+		})
+	}
+}
+
+// Reads leave the followed replica if it cannot serve them, and do not ask it first again.
+func TestReadsTryAnotherReplica(t *testing.T) {
+	for _, why := range []reason.Reason{reason.NotReady, reason.NotCertified, reason.NotFound} {
+		t.Run(string(why), func(t *testing.T) {
+			l := withMeters(t, 4)
+			var failing atomic.Bool
+			var refused atomic.Int64
+			fail := func() error {
+				if !failing.Load() {
+					return nil
+				}
+				refused.Add(1)
+				return reason.New(why, "not here")
+			}
+			f := open(t, l, l.Serve(t, "bad", func(r *ledgertest.Replica) {
+				r.OnBlock = func(*ledgerv1.StreamBlocksResponse) error { return fail() }
+				r.OnRegisterProof = func(*proofRequest, *proofResponse) error { return fail() }
+			}), l.Serve(t, "good"))
+			f.FetchOnDemand()
+			stop := start(t, f.Run)
+			s := mustSee(t, f, l)
+			stop()
+			failing.Store(true)
+			f.replicas.Load().preferred.Store(0)
+			for _, id := range []string{"meter-02", "meter-03"} {
+				if _, err := state.GetMeter(s, id); err != nil || refused.Load() != 1 {
+					t.Errorf("%s: %v, after %d refusals, want 1", id, err, refused.Load())
+				}
+			}
+			f.replicas.Load().preferred.Store(0)
+			var leaves uint64
+			err := f.Records(t.Context(), s, func([]byte) error { leaves++; return nil })
+			if err != nil || leaves != s.Head().Size {
+				t.Errorf("read %d leaves (%v), want %d", leaves, err, s.Head().Size)
 			}
 		})
 	}

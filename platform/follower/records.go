@@ -13,29 +13,26 @@ import (
 // continues at the same block. The visitor must not retain the bytes. Records reads the whole ledger except the raw
 // vectors.
 func (f *Follower) Records(ctx context.Context, s *Snapshot, visit func(leaf []byte) error) error {
-	var failures []error
+	var stopped error // by the visitor
 	replicas, next := f.replicas.Load(), uint64(0)
-	for try := range replicas.list {
-		at := (int(replicas.preferred.Load()) + try) % len(replicas.list)
-		ledger := blocks.At(replicas.list[at].client, s.Head())
-		for b, err := range ledger.Read(ctx, next, s.Head().Height+1, blocks.Records) {
+	err := replicas.preferred.Try(ctx, len(replicas.list), func(at int) (string, error) {
+		c := replicas.list[at]
+		for b, err := range blocks.At(c.client, s.Head()).Read(ctx, next, s.Head().Height+1, blocks.Records) {
 			if err != nil {
-				failures = append(failures, fmt.Errorf("replica %d: %w", at, err))
-				break
+				return c.endpoint.Address, err
 			}
 			for i, leaf := range b.Leaves {
 				if err := visit(leaf.Record); err != nil {
-					return fmt.Errorf("block %d: leaf %d: %w", b.Height, i, err)
+					stopped = fmt.Errorf("block %d: leaf %d: %w", b.Height, i, err)
+					return "", nil
 				}
 			}
 			next++
 		}
-		if next > s.Head().Height {
-			return nil
+		if next <= s.Head().Height {
+			return c.endpoint.Address, fmt.Errorf("the stream ended before block %d", next)
 		}
-		if ctx.Err() != nil {
-			break
-		}
-	}
-	return errors.Join(failures...)
+		return "", nil
+	})
+	return errors.Join(stopped, err)
 }

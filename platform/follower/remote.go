@@ -277,16 +277,12 @@ func rangesOf(ranges []state.KeyRange) []*ledgerv1.KeyRange {
 // refusal.
 func (f *Follower) askAny(ctx context.Context, ask func(ledgerv1.LedgerServiceClient) error) error {
 	replicas := f.replicas.Load()
-	first := int(replicas.preferred.Load())
-	var failures []error
-	for try := 0; try < len(replicas.list) && ctx.Err() == nil; try++ {
-		c := replicas.list[(first+try)%len(replicas.list)]
-		err := ask(c.client)
-		if err == nil {
-			return nil
-		}
-		failures = append(failures, fmt.Errorf("%s: %w", c.endpoint.Address, err))
+	err := replicas.preferred.Try(ctx, len(replicas.list), func(i int) (string, error) {
+		return replicas.list[i].endpoint.Address, ask(replicas.list[i].client)
+	})
+	if err == nil {
+		return nil
 	}
 	return rpcerror.With(reason.New(reason.NotReady, "no replica can provide a proof of the register now: %v",
-		errors.Join(append(failures, ctx.Err())...)), rpcerror.RetryAfter(retryAfter))
+		errors.Join(err, ctx.Err())), rpcerror.RetryAfter(retryAfter))
 }

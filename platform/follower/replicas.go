@@ -12,6 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/failover"
 	"github.com/lacre-metrology/lacre/internal/roundtrip"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/rpcclient"
@@ -21,8 +22,8 @@ import (
 // list keeps using it, and the list's connections stay open long enough for that.
 type replicas struct {
 	list      []*contact
-	preferred atomic.Int64 // index of the replica that is followed
-	leading   atomic.Int64 // index of the replica that gets submissions first, or the constant unknown
+	preferred failover.Ring // the replica that is followed and asked first
+	leading   atomic.Int64  // index of the replica that gets submissions first, or the constant unknown
 }
 
 // contact is a replica and the connection to it.

@@ -20,7 +20,7 @@ var mayImport = map[string][]string{
 	"core":           {"gen", "algorithms/abi"},
 	"platform": {
 		"gen", "core", "algorithms/abi", "internal/blocks", "internal/refusal", "internal/roundtrip",
-		"internal/sockets",
+		"internal/sockets", "internal/failover",
 	},
 	"sandbox": {"gen", "core", "algorithms/abi", "algorithms"},
 	"meter":   {"gen", "core", "platform", "algorithms/abi", "algorithms"},
@@ -71,7 +71,7 @@ var mayImport = map[string][]string{
 	"internal/testshort": {},
 	"audit": {
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit/daily", "audit/receiptcheck",
-		"audit/charging", "internal/blocks", "internal/objections", "internal/billing",
+		"audit/charging", "internal/blocks", "internal/objections", "internal/billing", "internal/failover",
 	},
 	// files that the public service serves
 	"audit/daily": {"core"},

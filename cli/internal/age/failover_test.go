@@ -1,13 +1,19 @@
 package age
 
 import (
+	"crypto/ed25519"
 	"encoding/json"
+	"fmt"
+	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,6 +22,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/testshort"
@@ -59,6 +66,56 @@ func TestEveryCommandTriesAnotherReplica(t *testing.T) {
 			return
 		}
 	}
+	s.writeBook(t, &faulty)
+	t.Run("witness feed", s.feedWitness)
+	t.Run("office", s.openOffice)
+}
+
+// feedWitness runs one round of the feeder, and checks that a checkpoint reaches the witness.
+func (s *stage) feedWitness(t *testing.T) {
+	var asked atomic.Bool
+	witness := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		asked.Store(true)
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	defer witness.Close()
+	public, _, err := ed25519.GenerateKey(nil)
+	must(t, err)
+	key, err := tlog.NewVerifierKey("witness.example", tlog.CosignerKey, public)
+	must(t, err)
+	failure := s.run(t.Context(), step{line: "witness key --key " + rootKey, into: "log"}).Failure
+	policy := fmt.Sprintf("%s\nwitness w %s %s\nquorum w\n", s.values["log"], key, witness.URL)
+	must(t, os.WriteFile(filepath.Join(s.dir, "witnesses"), []byte(policy), 0o600))
+	failure += s.run(t.Context(), step{line: "witness feed --once --witnesses witnesses --key " + rootKey, exit: 2}).Failure
+	if failure != "" || !asked.Load() {
+		t.Errorf("the witness was asked: %v; %s", asked.Load(), failure)
+	}
+}
+
+// openOffice checks that the office shows the register and a meter.
+func (s *stage) openOffice(t *testing.T) {
+	office := exec.CommandContext(t.Context(), filepath.Join(s.Programs, "lacre"), "office", "--no-browser", "--json")
+	office.Dir, office.Stderr = s.dir, t.Output()
+	out, err := office.StdoutPipe()
+	must(t, err)
+	must(t, office.Start())
+	defer func() { _, _ = office.Process.Kill(), office.Wait() }()
+	var opened struct{ Link string }
+	must(t, json.NewDecoder(out).Decode(&opened))
+	get := func(link, want string) http.Header {
+		response, err := http.Get(link)
+		must(t, err)
+		defer response.Body.Close()
+		if page, err := io.ReadAll(response.Body); response.StatusCode != http.StatusOK ||
+			!strings.Contains(string(page), want) {
+			t.Errorf("%s (%v), want a page with %q:\n%s", response.Status, err, want, page)
+		}
+		return response.Header
+	}
+	site, _, _ := strings.Cut(opened.Link, "/enter/")
+	root := site + strings.TrimPrefix(get(opened.Link, "").Get("Refresh"), "0; url=")
+	get(root, "meter/first")
+	get(root+"meter/first", "first")
 }
 
 // An audit does not pass over a replica that reports damage, although another one is sound.

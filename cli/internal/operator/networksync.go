@@ -54,7 +54,7 @@ func newNetworkSync(a *base.App) *cobra.Command {
 	s := &syncing{folder: folder{a: a}}
 	c := &cobra.Command{
 		Use:   "sync DIR",
-		Short: "Found or change a network through a shared folder that nobody has to trust",
+		Short: "Found or change a network through an untrusted shared folder",
 		Long: `Does whatever is possible now for the organisation in DIR, and reports who is awaited.
 It signs only the draft whose fingerprint you enter. Run it again at any time.
 

@@ -3,7 +3,6 @@ package gateway
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,6 +19,7 @@ import (
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/failover"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -27,6 +27,7 @@ import (
 // replica after a new administrative record.
 type network struct {
 	mu      sync.Mutex
+	ring    failover.Ring
 	admin   digest.Digest // the running administrative digest for which the fields below are valid
 	config  digest.Digest // the configuration in force at that point
 	history []byte
@@ -132,16 +133,14 @@ func (n *network) renew(ctx context.Context, snapshot *follower.Snapshot, id dig
 	if err != nil {
 		return err
 	}
-	var failures []error
-	for _, replica := range replicas {
-		if err = n.ask(ctx, snapshot, id, replica, order); err == nil {
-			n.admin, n.order = snapshot.Head().Admin, order
-			maps.DeleteFunc(n.proofs, func(index uint64, _ []byte) bool { return !slices.Contains(order, index) })
-			return nil
-		}
-		failures = append(failures, err)
+	if err := n.ring.Try(ctx, len(replicas), func(i int) (string, error) {
+		return fmt.Sprint("replica ", i+1), n.ask(ctx, snapshot, id, replicas[i], order)
+	}); err != nil {
+		return err
 	}
-	return errors.Join(failures...)
+	n.admin, n.order = snapshot.Head().Admin, order
+	maps.DeleteFunc(n.proofs, func(index uint64, _ []byte) bool { return !slices.Contains(order, index) })
+	return nil
 }
 
 // historyTimeout is how long a replica may take to return all configurations.

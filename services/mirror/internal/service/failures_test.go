@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
@@ -233,6 +234,29 @@ func TestLyingReplicas(t *testing.T) {
 		w.wantAll()
 		db.Want("SELECT measured_text FROM measurements ORDER BY record", "80.000", "80.000", "90.000")
 	})
+}
+
+// The first three replicas are unreachable, behind, and without their cold store.
+func TestAnotherReplicaIsTried(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, dbtest.New(t, "sqlite"), statetest.Options{})
+	w.register("km 41", "a")
+	w.pass(1, 80, "a")
+	for _, why := range []reason.Reason{reason.NotReady, reason.NotCertified} {
+		w.serve(string(why), func(r *ledgertest.Replica) {
+			r.OnBlock = func(b *ledgerv1.StreamBlocksResponse) error {
+				if hasMeasurement(b) {
+					return reason.New(why, "block %d is not available", b.GetHeight())
+				}
+				return nil
+			}
+		})
+	}
+	w.serve("unreachable").Stop()
+	if m := w.start().sync(); m.ledger.failures.Load() < 3 {
+		t.Errorf("%d replicas failed, want 3", m.ledger.failures.Load())
+	}
+	w.wantAll()
 }
 
 func TestSlowLink(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/failover"
 	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/services/mirror/internal/store"
@@ -50,7 +51,7 @@ type reader struct {
 	skipped  int64               // see batch.skipped
 	reassess bool                // whether the writer still needs the measurements that the reveals name
 	reveals  []receipt.Stated    // those in a migrated database
-	replica  int
+	ring     failover.Ring
 	patience time.Duration
 }
 
@@ -61,50 +62,69 @@ func (r *reader) run(ctx context.Context) error {
 		}
 		r.following.Store(true)
 	}
-	for failed, pause := 0, firstPause; ; {
-		// The first head must include the database's last block, to show that the ledger continues it.
-		height := r.next
-		if r.at == nil && height > 0 {
-			height--
+	for pause := firstPause; ctx.Err() == nil; {
+		var final error
+		replicas, before := r.follower.Contacts(), r.next
+		failed := r.ring.Try(ctx, len(replicas), func(i int) (string, error) {
+			err := r.read(ctx, replicas[i])
+			if isFinal(err) {
+				final, err = err, nil
+			}
+			return replicas[i].Endpoint.Address, err
+		})
+		if final != nil {
+			return final
 		}
-		waiting, cancel := context.WithTimeout(ctx, idleAfter)
-		head, err := r.follower.Wait(waiting, height)
-		cancel()
-		replicas := r.follower.Contacts()
-		replica := replicas[r.replica%len(replicas)]
-		before := r.next
-		if err == nil {
-			err = r.ask(ctx, replica.Client, head.Head())
-		} else {
-			err = r.probe(ctx, replica.Client)
+		if failed == nil || r.next > before {
+			pause = firstPause
 		}
-		switch {
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case errors.As(err, new(*fatalError)), errors.As(err, new(*store.RefusedError)):
-			return err
-		case err == nil:
-			failed, pause, r.patience = 0, firstPause, max(r.patience/2, r.Service.patience)
-			r.ledger.problem.Store(nil)
-			continue
-		case errors.Is(err, errSlow):
-			r.patience = min(2*r.patience, mostPatience)
-		case reason.Of(err) == reason.PermissionDenied:
-			err = fmt.Errorf("%w; set tls_key to the key of an observer that the network's configuration names", err)
-		}
-		r.at = nil
-		r.replica++
-		r.ledger.fail(err)
-		r.log.WarnContext(ctx, "replica does not serve the blocks, trying the next", "replica",
-			replica.Endpoint.Address, "height", r.next, "error", err)
-		if r.next > before {
-			failed, pause = 0, firstPause
-		}
-		if failed++; failed%len(replicas) == 0 {
+		if failed != nil {
 			wait(ctx, pause)
 			pause = min(2*pause, longestPause)
 		}
 	}
+	return ctx.Err()
+}
+
+// isFinal reports whether err stops the mirror, because no other replica could help.
+func isFinal(err error) bool {
+	return errors.As(err, new(*fatalError)) || errors.As(err, new(*store.RefusedError))
+}
+
+// read waits for the next certified head and reads up to it from one replica. It records a failure of that replica.
+func (r *reader) read(ctx context.Context, replica follower.Contact) error {
+	// The first head must include the database's last block, to show that the ledger continues it.
+	height := r.next
+	if r.at == nil && height > 0 {
+		height--
+	}
+	waiting, cancel := context.WithTimeout(ctx, idleAfter)
+	head, err := r.follower.Wait(waiting, height)
+	cancel()
+	if err == nil {
+		err = r.ask(ctx, replica.Client, head.Head())
+	} else {
+		err = r.probe(ctx, replica.Client)
+	}
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case isFinal(err):
+		return err
+	case err == nil:
+		r.patience = max(r.patience/2, r.Service.patience)
+		r.ledger.problem.Store(nil)
+		return nil
+	case errors.Is(err, errSlow):
+		r.patience = min(2*r.patience, mostPatience)
+	case reason.Of(err) == reason.PermissionDenied:
+		err = fmt.Errorf("%w; set tls_key to the key of an observer that the network's configuration names", err)
+	}
+	r.at = nil
+	r.ledger.fail(err)
+	r.log.WarnContext(ctx, "replica does not serve the blocks, trying the next", "replica",
+		replica.Endpoint.Address, "height", r.next, "error", err)
+	return err
 }
 
 // probe distinguishes an idle ledger from an unreachable one.
