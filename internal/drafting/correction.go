@@ -1,18 +1,25 @@
 package drafting
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/lacre-metrology/lacre/audit/history"
+	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/correct"
 	"github.com/lacre-metrology/lacre/platform/follower"
@@ -40,16 +47,8 @@ func (d *Desk) DraftCorrection(ctx context.Context, order correct.Order, right C
 	if err != nil {
 		return nil, err
 	}
-	place, err := d.Place(ctx, record.SubjectCorrection(order.Meter))
-	if err != nil {
-		return nil, err
-	}
 	now := time.Now()
-	var m *recordv1.Correction
-	err = d.Network.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-		m, err = correct.Draft(ctx, client, order, life.Chronicle, life.Stated(), place, now)
-		return err
-	})
+	m, err := d.correction(ctx, life, order)
 	if err != nil {
 		return nil, err
 	}
@@ -71,6 +70,95 @@ func (d *Desk) DraftCorrection(ctx context.Context, order correct.Order, right C
 			notation.Second(v.GetValidFromUnixNano()), notation.Second(v.GetValidUntilUnixNano()))
 	}
 	return d.Noted(ctx, &batch.Known{}, m)
+}
+
+// A Setting is a statement that sets a meter's parameters: its registration, or a later version.
+type Setting struct {
+	receipt.Stated
+	Number     uint64 // in the meter's history
+	Parameters *claim.Parameters
+}
+
+// Settings returns the statements that set the meter's parameters, oldest first. It leaves out annulled ones.
+func (l *MeterLife) Settings() (all []Setting, err error) {
+	first := &statev1.Version{Statement: l.Meter.GetRegistration()}
+	stated := l.Stated()
+	for _, v := range append([]*statev1.Version{first}, l.Meter.GetParameters()...) {
+		i := slices.IndexFunc(stated, func(st receipt.Stated) bool {
+			return st.Envelope.Digest() == digest.Digest(v.GetStatement())
+		})
+		if i < 0 {
+			return nil, fmt.Errorf("the history of meter %s lacks statement %x", l.ID, v.GetStatement())
+		}
+		m, err := receipt.DecodeOnMeter(stated[i].Envelope)
+		if err != nil {
+			return nil, err
+		}
+		p, err := state.ParametersAt(l.Meter, v.GetFromUnixNano())
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, Setting{stated[i], m.GetHeader().GetSequence(), p})
+	}
+	return all, nil
+}
+
+// DraftCorrectedParameters returns one file with two statements: the right parameters, which the given draft contains,
+// and the correction that names them. number is that of the wrong statement, or 0 for the meter's newest parameters.
+func (d *Desk) DraftCorrectedParameters(ctx context.Context, right *Draft, number uint64) (*Draft, error) {
+	p, _ := right.Messages[0].(*recordv1.MeterParameters) // DraftParameters and DraftBatch return no other type.
+	if p.GetReason() == "" {
+		return nil, wrong("reason", "give --reason: it is the only explanation of the correction on the ledger")
+	}
+	life, err := d.MeterLife(ctx, p.GetMeterId())
+	if err != nil {
+		return nil, err
+	}
+	all, err := life.Settings()
+	if err != nil {
+		return nil, err
+	}
+	number = cmp.Or(number, all[len(all)-1].Number)
+	at := slices.IndexFunc(all, func(s Setting) bool { return s.Number == number })
+	if at < 0 {
+		return nil, wrong("statement", "statement %d sets no parameters; see \"lacre meter history %s\"", number, life.ID)
+	}
+	computes := func(s Setting, module []byte, rate uint64, values []int64) bool {
+		return s.Parameters.Algorithm == digest.Digest(module) && s.Parameters.SampleRateMillihertz == rate &&
+			slices.Equal(s.Parameters.Values, values)
+	}
+	was, same := all[at].Parameters, computes(all[at], p.GetAlgorithm(), p.GetSampleRateMillihertz(), p.GetParameters())
+	if same && was.Seal == p.GetSeal() && was.NationalTable == p.GetNationalTable() && proto.Equal(was.Site, p.GetSite()) {
+		return nil, wrong("", "statement %d already has these values: enter the ones that are right", number)
+	}
+	d.note("statement %d is corrected; the values that you did not enter are those of statement %d", number,
+		all[len(all)-1].Number)
+	for _, s := range all {
+		if !same && s.Number != number && computes(s, was.Algorithm.Bytes(), was.SampleRateMillihertz, was.Values) {
+			d.note("warning: statement %d has the same values and stays uncorrected. If it is wrong too, correct it "+
+				"afterwards: lacre meter correct %s --statement %d --right %d --reason TEXT", s.Number, life.ID, s.Number,
+				p.GetHeader().GetSequence())
+		}
+	}
+	m, err := d.correction(ctx, life, correct.Order{Meter: life.ID, Number: number, Reason: p.GetReason()})
+	if err != nil {
+		return nil, err
+	}
+	m.Parameters = right.Digest.Bytes()
+	return d.online().Noted(ctx, &batch.Known{Ledger: life.Snapshot, Source: "the certified ledger"}, p, m)
+}
+
+// correction returns the next correction of a meter.
+func (d *Desk) correction(ctx context.Context, l *MeterLife, o correct.Order) (m *recordv1.Correction, _ error) {
+	place, err := d.online().Place(ctx, record.SubjectCorrection(o.Meter))
+	if err != nil {
+		return nil, err
+	}
+	err = d.Network.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
+		m, err = correct.Draft(ctx, client, o, l.Chronicle, l.Stated(), place, time.Now())
+		return err
+	})
+	return m, err
 }
 
 // A Doubt puts the measurements of a meter or of a module in doubt, or ends all such doubts.

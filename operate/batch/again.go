@@ -37,6 +37,8 @@ type Again struct {
 	AtUnixNano int64
 	// Remarks describe how the new draft differs from the old one.
 	Remarks []string
+
+	replaced map[string][]byte // digests of the new statements, by those of the old ones
 }
 
 // errOther lists the statement types that cannot be redrafted from the ledger alone, each with the command that drafts
@@ -52,6 +54,7 @@ var errOther = map[string]string{
 // Draft redrafts the statements of b in order, omitting those that are already on the ledger.
 func (a *Again) Draft(b Batch) (Batch, error) {
 	var drafted Batch
+	a.replaced = make(map[string][]byte)
 	for i, e := range b {
 		subject, err := state.SubjectOf(e)
 		if err != nil {
@@ -73,7 +76,7 @@ func (a *Again) Draft(b Batch) (Batch, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", subject, err)
 		}
-		drafted = append(drafted, next)
+		drafted, a.replaced[string(e.Digest().Bytes())] = append(drafted, next), next.Digest().Bytes()
 	}
 	if len(drafted) == 0 {
 		return nil, errors.New("all statements are already on the ledger")
@@ -142,6 +145,10 @@ func (a *Again) renew(m proto.Message, subject string, place statement.Place) er
 		}
 	case *recordv1.MeterParameters:
 		return a.parameters(m, subject)
+	case *recordv1.Correction:
+		if right, ok := a.replaced[string(m.GetParameters())]; ok {
+			m.Parameters = right
+		}
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package body
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -14,6 +15,7 @@ import (
 // meterCorrect is the command line of `meter correct`.
 type meterCorrect struct {
 	base.Target
+	parameterFlags
 	order                               correct.Order
 	networkID, certificate, report, out string
 	from, until                         int64 // Unix nanoseconds; 0: not given
@@ -40,21 +42,26 @@ on what is being corrected:
   or a decommissioning
   parameters that are not  no other flags; they never come into force
   in force yet
-  parameters under which   first record the right ones ("lacre meter parameters"),
-  the meter has measured   then give that statement with --right; the measurements in
-                           between are marked, and shown with a recalculated value
+  parameters under which   the right values, with the flags of "lacre meter parameters";
+  the meter has measured   N defaults to the newest parameters. The draft contains the new
+                           parameters and the correction. The measurements are marked, and
+                           shown with a recalculated value. If the right parameters are
+                           already recorded, give their statement with --right instead
   the registration's       --reason gives the correct text
   text, such as its model
+
+The right parameters apply from --at on. The default is now or, for a meter in
+service that measured in the last 24 hours, a full hour one to two hours ahead.
 
 A report of a compromised key cannot be corrected. If a seal really was broken,
 use "lacre meter status resealed" instead.`,
 		Example: `  lacre meter correct my-meter --statement 3 --reason "the seal of another meter was broken" --out correction.json
   lacre meter correct my-meter --statement 2 --certificate 2026/417 --from 2026-03-01 --until 2027-03-01 --reason "mistyped" --out correction.json
-  lacre meter correct my-meter --statement 1 --right 4 --reason "the loops are 2,000 mm apart" --out correction.json`,
+  lacre meter correct my-meter --parameter "channel_spacing=2 m" --reason "the loops are 2,000 mm apart" --out correction.json`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			k.order.Meter = args[0]
-			return runMeterCorrect(c.Context(), a, &k)
+			return runMeterCorrect(c.Context(), a, &k, c.Flags().Changed)
 		},
 	}
 	k.Flags(c)
@@ -69,14 +76,34 @@ use "lacre meter status resealed" instead.`,
 	base.MomentVar(f, &k.until, "until", "end of the correct certificate's validity, not included")
 	f.StringVar(&k.order.Reason, "reason", "", "description of the mistake, recorded on the ledger; at most 256 bytes")
 	f.StringVar(&k.out, "out", "", "file to write (default: stdout)")
+	k.declare(f)
 	return c
 }
 
-func runMeterCorrect(ctx context.Context, a *base.App, k *meterCorrect) (err error) {
+func runMeterCorrect(ctx context.Context, a *base.App, k *meterCorrect, given func(flag string) bool) (err error) {
+	desk := newDesk(a, &k.Target, k.networkID, statements.Answered{})
+	if slices.ContainsFunc([]string{"parameter", "values", "module", "rate", "site", "latitude", "longitude", "lane",
+		"seal", "table", "at"}, given) {
+		if slices.ContainsFunc([]string{"right", "certificate", "report", "from", "until"}, given) {
+			return base.Usage("give the right parameters, --right or a verification, but only one of these")
+		}
+		change, err := k.change(k.order.Meter, k.order.Reason, given)
+		if err != nil {
+			return err
+		}
+		draft, err := desk.DraftParameters(ctx, change)
+		if err == nil {
+			draft, err = desk.DraftCorrectedParameters(ctx, draft, k.order.Number)
+		}
+		if err != nil {
+			return err
+		}
+		return statements.Write(a, k.out, draft)
+	}
 	if k.certificate, err = withReport(a, k.certificate, k.report, k.order.Meter); err != nil {
 		return err
 	}
-	draft, err := newDesk(a, &k.Target, k.networkID, statements.Answered{}).DraftCorrection(ctx, k.order,
+	draft, err := desk.DraftCorrection(ctx, k.order,
 		drafting.Certificate{Number: k.certificate, FromUnixNano: k.from, UntilUnixNano: k.until})
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
@@ -13,6 +14,11 @@ import (
 // meterParameters is the command line of `meter parameters`.
 type meterParameters struct {
 	statements.Drafting
+	parameterFlags
+}
+
+// parameterFlags are the flags that give new parameters.
+type parameterFlags struct {
 	at                        int64 // Unix nanoseconds; 0: not given
 	module, site, seal, table string
 	rate                      float64 // Hz
@@ -33,7 +39,10 @@ as flags, and writes a draft for the notified body to sign ("lacre statement
 sign") and submit ("lacre statement submit").
 
 The new parameters apply to measurements captured from --at on. --at may be in
-the past, but not before the meter's newest measurement on the ledger.`,
+the past, but not before the meter's newest measurement on the ledger when the
+statement is recorded. The default is now. For a meter in service that measured
+in the last 24 hours, it is a full hour one to two hours ahead, which leaves time
+to sign. Without a terminal, the default stays now, with a warning: give --at.`,
 		Example: `  lacre meter parameters my-meter --seal 4712 --reason "loops replaced" --out parameters.json
   lacre meter parameters my-meter --parameter "channel_spacing=3 m" --reason "loops moved" --out parameters.json
   lacre meter parameters my-meter --module "speed 2.0.0" --at 2026-06-01T00:00:00Z --out parameters.json`,
@@ -47,7 +56,13 @@ the past, but not before the meter's newest measurement on the ledger.`,
 	base.DigestVar(f, &p.NetworkID, "network-id",
 		"digest of the genesis configuration; needed without a network directory")
 	f.StringVar(&p.Out, "out", "", "file to write (default: stdout)")
-	base.MomentVar(f, &p.at, "at", "first capture time to which the parameters apply (default: now)")
+	f.StringVar(&p.Reason, "reason", "", "reason to record on the ledger, at most 256 bytes")
+	p.declare(f)
+	return c
+}
+
+func (p *parameterFlags) declare(f *pflag.FlagSet) {
+	base.MomentVar(f, &p.at, "at", "first capture time to which the parameters apply (default: see above)")
 	f.StringVar(&p.module, "module", "", "approved module that computes the results: "+approvedNames)
 	f.Float64Var(&p.rate, "rate", 0, "sample rate of each channel, in Hz")
 	f.StringArrayVar(&p.parameters, "parameter", nil, "module parameter to change, as NAME=VALUE with its unit, such "+
@@ -60,18 +75,13 @@ the past, but not before the meter's newest measurement on the ledger.`,
 	f.Uint32Var(&p.lane, "lane", 0, "number of the lane")
 	f.StringVar(&p.seal, "seal", "", "number on the physical seal")
 	f.StringVar(&p.table, "table", "", "id of the national table that applies to the meter's values; empty for none")
-	f.StringVar(&p.Reason, "reason", "", "reason to record on the ledger, at most 256 bytes")
-	return c
 }
 
-func runMeterParameters(ctx context.Context, a *base.App, p *meterParameters, id string,
-	given func(flag string) bool) error {
+// change returns the change that the flags describe.
+func (p *parameterFlags) change(id, reason string, given func(flag string) bool) (drafting.Parameters, error) {
 	named, err := base.NamedValues(p.parameters)
-	if err != nil {
-		return err
-	}
-	draft, err := newDesk(a, &p.Target, p.NetworkID, statements.Answered{}).DraftParameters(ctx, drafting.Parameters{
-		Meter: id, Reason: p.Reason, AtUnixNano: p.at, Named: named, Values: p.values,
+	return drafting.Parameters{
+		Meter: id, Reason: reason, AtUnixNano: p.at, Named: named, Values: p.values,
 		Module:               ifGiven(given("module"), p.module),
 		SampleRateMillihertz: ifGiven(given("rate"), base.Millihertz(p.rate)),
 		Site:                 ifGiven(given("site"), p.site),
@@ -80,7 +90,16 @@ func runMeterParameters(ctx context.Context, a *base.App, p *meterParameters, id
 		LatitudeE7:           ifGiven(given("latitude"), base.DegreesE7(p.latitude)),
 		LongitudeE7:          ifGiven(given("longitude"), base.DegreesE7(p.longitude)),
 		Lane:                 ifGiven(given("lane"), p.lane),
-	})
+	}, err
+}
+
+func runMeterParameters(ctx context.Context, a *base.App, p *meterParameters, id string,
+	given func(flag string) bool) error {
+	change, err := p.change(id, p.Reason, given)
+	if err != nil {
+		return err
+	}
+	draft, err := newDesk(a, &p.Target, p.NetworkID, statements.Answered{}).DraftParameters(ctx, change)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/policy"
+	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/internal/comparison"
 	"github.com/lacre-metrology/lacre/internal/drafting"
@@ -56,6 +57,8 @@ var forms = append([]*form{
 	{"key-compromised", incidents, []field{meter, reason}, oneMeter},
 	{batch.Resealed, incidents, slices.Concat([]field{meter, text("seal").must()}, verification,
 		[]field{text("public-key"), text("tls-spki"), reason}), oneMeter},
+	{correctParameters, incidents, slices.Concat([]field{meter, choice("statement", settings), text("spacing"),
+		text("rate"), text("parameters"), approved}, placement, []field{text("at"), reason.must()}), correctedParameters},
 	{"correct", incidents, []field{meter, text("statement").must(), reason.must(), text("right"), text("certificate"),
 		text("from"), text("until")}, correction},
 	{"doubt", incidents, slices.Concat([]field{meter, text("statement")}, doubting), doubt},
@@ -72,6 +75,14 @@ var forms = append([]*form{
 
 // oneMeter drafts a form as a table of one line, so that it accepts exactly what a spreadsheet may contain.
 func oneMeter(s *submission) (string, error) {
+	t, err := s.oneLine(s.form.Name)
+	if err != nil {
+		return "", err
+	}
+	return s.draftTable(t)
+}
+
+func (s *submission) oneLine(change string) (drafting.Batch, error) {
 	var columns, values []string
 	add := func(column, value string) { columns, values = append(columns, column), append(values, value) }
 	for _, f := range s.form.fields {
@@ -93,14 +104,11 @@ func oneMeter(s *submission) (string, error) {
 				s.Note("warning: " + s.files[f.Name][0].name + ": " + warning)
 			}
 			add(f.Name, digest.Plain(report).String())
-		case f.Type != "file" && s.text(f.Name) != "":
+		case f.Type != "file" && f.Name != "statement" && s.text(f.Name) != "":
 			add(f.Name, s.text(f.Name))
 		}
 	}
-	if err := s.parsed(); err != nil {
-		return "", err
-	}
-	return s.draftTable(drafting.Batch{Change: s.form.Name, Name: "the form", Rows: batch.OneLine(columns, values)})
+	return drafting.Batch{Change: change, Name: "the form", Rows: batch.OneLine(columns, values)}, s.parsed()
 }
 
 func (s *submission) draftTable(t drafting.Batch) (string, error) {
@@ -121,6 +129,56 @@ func correction(s *submission) (string, error) {
 		return "", err
 	}
 	return s.drafted(s.desk.DraftCorrection(s.Context(), order, right))
+}
+
+const correctParameters = "correct-parameters"
+
+// settings lists the statements that set the parameters of the form's meter. The likely wrong one is the last.
+func settings(r *request) (options []option, _ error) {
+	id := r.FormValue("meter")
+	life, err := r.desk.MeterLife(r.Context(), cmp.Or(record.NearID(id), id))
+	if err != nil {
+		return nil, nil //nolint:nilerr // the meter is not entered yet, or drafting reports the error.
+	}
+	all, err := life.Settings()
+	for _, s := range all {
+		options = append(options, option{fmt.Sprint(s.Number), r.say("setting", s.Number, s.Parameters.Version,
+			r.moment(notation.Second(s.BlockTimeUnixNano)))})
+	}
+	return options, err
+}
+
+// showCorrectParameters shows that form with the likely wrong statement preselected.
+func (o *Office) showCorrectParameters(r *request) error {
+	options, err := settings(r)
+	if err != nil {
+		return err
+	}
+	if len(options) > 0 {
+		r.URL.RawQuery += "&statement=" + options[len(options)-1].Value // an earlier value takes precedence
+	}
+	r.SetPathValue("name", correctParameters)
+	return o.showForm(r)
+}
+
+func correctedParameters(s *submission) (string, error) {
+	options, err := settings(s.request)
+	if err != nil {
+		return "", err
+	}
+	if len(options) > 1 && s.text("statement") == "" {
+		s.values.Set("statement", options[len(options)-1].Value)
+		s.fault("statement", "fault.setting")
+	}
+	t, err := s.oneLine(batch.Parameters)
+	if err != nil {
+		return "", err
+	}
+	right, err := s.desk.DraftBatch(s.Context(), t)
+	if err != nil {
+		return "", err
+	}
+	return s.drafted(s.desk.DraftCorrectedParameters(s.Context(), right, s.number("statement")))
 }
 
 func doubt(s *submission) (string, error) {

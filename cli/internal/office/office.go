@@ -163,6 +163,8 @@ func (o *Office) routes() http.Handler {
 		"GET /proof":         func(r *request) error { return r.send("text/plain", []byte(o.access.proof)) },
 		"GET /office.css":    sendStyle,
 		"GET /":              func(*request) error { return errGone },
+
+		"GET /form/" + correctParameters: o.showCorrectParameters,
 	} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { o.handle(w, r, handle) })
 	}
