@@ -8,18 +8,13 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/lacre-metrology/lacre/audit/history"
-	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
-	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/correct"
 	"github.com/lacre-metrology/lacre/platform/follower"
@@ -72,35 +67,15 @@ func (d *Desk) DraftCorrection(ctx context.Context, order correct.Order, right C
 	return d.Noted(ctx, &batch.Known{}, m)
 }
 
-// A Setting is a statement that sets a meter's parameters: its registration, or a later version.
-type Setting struct {
-	receipt.Stated
-	Number     uint64 // in the meter's history
-	Parameters *claim.Parameters
-}
-
-// Settings returns the statements that set the meter's parameters, oldest first. It leaves out annulled ones.
-func (l *MeterLife) Settings() (all []Setting, err error) {
-	first := &statev1.Version{Statement: l.Meter.GetRegistration()}
-	stated := l.Stated()
-	for _, v := range append([]*statev1.Version{first}, l.Meter.GetParameters()...) {
-		i := slices.IndexFunc(stated, func(st receipt.Stated) bool {
-			return st.Envelope.Digest() == digest.Digest(v.GetStatement())
-		})
-		if i < 0 {
-			return nil, fmt.Errorf("the history of meter %s lacks statement %x", l.ID, v.GetStatement())
-		}
-		m, err := receipt.DecodeOnMeter(stated[i].Envelope)
-		if err != nil {
-			return nil, err
-		}
-		p, err := state.ParametersAt(l.Meter, v.GetFromUnixNano())
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, Setting{stated[i], m.GetHeader().GetSequence(), p})
+// Settings returns the numbers of the statements that set the meter's parameters, each with the time from which it
+// applies. The first is the registration, with the time 0. Annulled statements are left out.
+func (l *MeterLife) Settings() (numbers []uint64, fromUnixNano []int64) {
+	numbers, fromUnixNano = []uint64{1}, []int64{0}
+	for _, v := range l.Meter.GetParameters() {
+		numbers = append(numbers, uint64(slices.Index(l.Meter.GetStatements(), v.GetIndex())+1))
+		fromUnixNano = append(fromUnixNano, v.GetFromUnixNano())
 	}
-	return all, nil
+	return numbers, fromUnixNano
 }
 
 // DraftCorrectedParameters returns one file with two statements: the right parameters, which the given draft contains,
@@ -114,31 +89,14 @@ func (d *Desk) DraftCorrectedParameters(ctx context.Context, right *Draft, numbe
 	if err != nil {
 		return nil, err
 	}
-	all, err := life.Settings()
-	if err != nil {
-		return nil, err
+	numbers, _ := life.Settings()
+	newest := numbers[len(numbers)-1]
+	if number = cmp.Or(number, newest); !slices.Contains(numbers, number) {
+		return nil, wrong("statement", "--statement is %d, but only the statements %v set parameters", number, numbers)
 	}
-	number = cmp.Or(number, all[len(all)-1].Number)
-	at := slices.IndexFunc(all, func(s Setting) bool { return s.Number == number })
-	if at < 0 {
-		return nil, wrong("statement", "statement %d sets no parameters; see \"lacre meter history %s\"", number, life.ID)
-	}
-	computes := func(s Setting, module []byte, rate uint64, values []int64) bool {
-		return s.Parameters.Algorithm == digest.Digest(module) && s.Parameters.SampleRateMillihertz == rate &&
-			slices.Equal(s.Parameters.Values, values)
-	}
-	was, same := all[at].Parameters, computes(all[at], p.GetAlgorithm(), p.GetSampleRateMillihertz(), p.GetParameters())
-	if same && was.Seal == p.GetSeal() && was.NationalTable == p.GetNationalTable() && proto.Equal(was.Site, p.GetSite()) {
-		return nil, wrong("", "statement %d already has these values: enter the ones that are right", number)
-	}
-	d.note("statement %d is corrected; the values that you did not enter are those of statement %d", number,
-		all[len(all)-1].Number)
-	for _, s := range all {
-		if !same && s.Number != number && computes(s, was.Algorithm.Bytes(), was.SampleRateMillihertz, was.Values) {
-			d.note("warning: statement %d has the same values and stays uncorrected. If it is wrong too, correct it "+
-				"afterwards: lacre meter correct %s --statement %d --right %d --reason TEXT", s.Number, life.ID, s.Number,
-				p.GetHeader().GetSequence())
-		}
+	if len(numbers) > 1 {
+		d.note("warning: only statement %d is corrected, and values that you did not enter are those of statement %d. If "+
+			"another has the same mistake, correct it afterwards with --right %d", number, newest, p.GetHeader().GetSequence())
 	}
 	m, err := d.correction(ctx, life, correct.Order{Meter: life.ID, Number: number, Reason: p.GetReason()})
 	if err != nil {

@@ -1,6 +1,7 @@
 package drafting
 
 import (
+	"cmp"
 	"context"
 	"crypto"
 	"errors"
@@ -23,6 +24,7 @@ import (
 	"github.com/lacre-metrology/lacre/operate/parameters"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
+	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
@@ -180,7 +182,8 @@ func (d *Desk) DraftRollover(ctx context.Context, meter string, keys MeterKeys, 
 type Parameters struct {
 	Meter      string
 	Reason     string
-	AtUnixNano int64             // first capture time to which they apply; 0 means now
+	AtUnixNano int64             // first capture time to which they apply; 0 means the default
+	Postpone   bool              // the default time leaves time to sign, even in a script
 	Named      map[string]string // some parameters of the module, with their units
 	Values     []int64           // all parameters of the module, instead of Named
 
@@ -194,7 +197,8 @@ type Parameters struct {
 // DraftParameters drafts the next version of a meter's parameters.
 func (d *Desk) DraftParameters(ctx context.Context, p Parameters) (*Draft, error) {
 	d = d.online()
-	p.AtUnixNano = OrNow(p.AtUnixNano)
+	now := time.Now().Truncate(time.Millisecond)
+	p.AtUnixNano = cmp.Or(p.AtUnixNano, now.UnixNano())
 	l, err := d.MeterLife(ctx, p.Meter)
 	if err != nil {
 		return nil, err
@@ -207,13 +211,12 @@ func (d *Desk) DraftParameters(ctx context.Context, p Parameters) (*Draft, error
 	if m.Header, err = d.meterHeader(ctx, p.Meter); err != nil {
 		return nil, err
 	}
-	d.note("meter %s: version %d of the parameters, for measurements from %s on", p.Meter, m.GetVersion(),
-		notation.Second(p.AtUnixNano))
-	known, err := d.checked(ctx, l.Snapshot, m)
+	known, err := d.scheduled(ctx, l.Snapshot, now, p.Postpone, m)
 	if err != nil {
 		return nil, err
 	}
-	d.warnIfMeasuring(known.Meters[p.Meter].GetNewestCapturedAtUnixNano(), p.AtUnixNano)
+	d.note("meter %s: version %d of the parameters, for measurements from %s on", p.Meter, m.GetVersion(),
+		notation.Second(m.GetEffectiveAtUnixNano()))
 	if err := d.User.Ask(statement.OddParameters(m, known.Schemas(statement.BuiltIn))); err != nil {
 		return nil, err
 	}
@@ -271,17 +274,42 @@ func replace[T any](old, with *T) {
 	}
 }
 
-// lately is how recently a meter must have measured to count as active.
-const lately = 24 * time.Hour
+// scheduled is like checked, but first postpones the parameters whose time is the default, which the caller has set to
+// now. A script, which may sign and measure at once, keeps that default unless always is set.
+func (d *Desk) scheduled(ctx context.Context, ledger *follower.Snapshot, now time.Time, always bool,
+	messages ...proto.Message) (*batch.Known, error) {
+	known, err := d.onLedger(ctx, ledger, messages...)
+	if err != nil {
+		return nil, err
+	}
+	script, ok := d.User.(interface{ Unattended() bool })
+	for _, m := range messages {
+		if p, is := m.(*recordv1.MeterParameters); is && p.GetEffectiveAtUnixNano() == now.UnixNano() &&
+			(always || !ok || !script.Unattended()) {
+			p.EffectiveAtUnixNano = batch.Postponed(known.Meters[p.GetMeterId()], now, 0)
+		}
+	}
+	d.noteDeadline(known, messages)
+	return known, checkDrafts(ctx, ledger, known, messages...)
+}
 
-// warnIfMeasuring warns that a new measurement may overtake parameters while they are being signed.
-func (d *Desk) warnIfMeasuring(newestUnixNano, atUnixNano int64) {
-	now := time.Now()
-	if atUnixNano > now.UnixNano() || now.Sub(time.Unix(0, newestUnixNano)) > lately {
+// noteDeadline notes by when new parameters of active meters must be recorded. It names the first such meter.
+func (d *Desk) noteDeadline(known *batch.Known, messages []proto.Message) {
+	for _, m := range messages {
+		p, ok := m.(*recordv1.MeterParameters)
+		now := time.Now()
+		switch later := batch.Postponed(known.Meters[p.GetMeterId()], now, 0); {
+		case !ok || later == now.UnixNano():
+			continue
+		case p.GetEffectiveAtUnixNano() > now.UnixNano():
+			d.note("meter %s is active: it keeps its old parameters until %s, and the new ones must be recorded before then",
+				p.GetMeterId(), notation.Second(p.GetEffectiveAtUnixNano()))
+		default:
+			d.note("warning: meter %s is active: the ledger refuses these parameters if it measures before they are "+
+				"recorded; to have time to sign, draft them with --at %s or later", p.GetMeterId(), notation.Second(later))
+		}
 		return
 	}
-	d.note("the meter is active: these parameters will be refused if it measures again before they are recorded; if "+
-		"they are signed elsewhere, give a later --at, such as %s", now.UTC().AddDate(0, 0, 3).Format(time.DateOnly))
 }
 
 // A Batch is a table with one line for each meter.
@@ -323,7 +351,7 @@ func (d *Desk) DraftBatch(ctx context.Context, t Batch) (*Draft, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", t.Name, err)
 	}
-	known, err := d.checked(ctx, ledger, messages...)
+	known, err := d.scheduled(ctx, ledger, table.Now, false, messages...)
 	if err != nil {
 		return nil, err
 	}

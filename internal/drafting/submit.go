@@ -5,10 +5,18 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/state"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/signedfile"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -80,6 +88,43 @@ func (d *Desk) SubmitAll(ctx context.Context, b batch.Batch, dryRun bool) (place
 		return err
 	})
 	return placed, err
+}
+
+// Foresee returns the error with which the ledger would refuse new parameters or a national table, whoever signs them.
+// Unlike a dry run, it considers the meters' newest measurements. A nil result is no guarantee.
+func (d *Desk) Foresee(ctx context.Context, b batch.Batch) error {
+	messages := slices.DeleteFunc(b.Messages(), func(m proto.Message) bool {
+		return record.TypeOf(m) != record.TypeMeterParameters && record.TypeOf(m) != record.TypeNationalTable
+	})
+	network, err := batch.NetworkOf(b[0])
+	if err != nil || len(messages) == 0 {
+		return err
+	}
+	ledger, err := d.Network.Certified(ctx, network.String())
+	if err != nil {
+		return err
+	}
+	known, err := d.onLedger(ctx, ledger, messages...)
+	if err != nil {
+		return err
+	}
+	messages = slices.DeleteFunc(messages, func(m proto.Message) bool { // recorded, overtaken or not due yet
+		h := m.(interface {
+			GetHeader() *recordv1.StatementHeader
+		}).GetHeader() //nolint:forcetypeassert // both have one.
+		next, _, err := state.NextStatement(ledger, h.GetSubject())
+		return err == nil && next != h.GetSequence()
+	})
+	for _, m := range messages {
+		p, _ := m.(*recordv1.MeterParameters)
+		chain := &statev1.MeterChain{NewestCapturedAtUnixNano: known.Meters[p.GetMeterId()].GetNewestCapturedAtUnixNano()}
+		err := state.CheckMeterDraft(ledger, m, chain, time.Now().UnixNano())
+		if err != nil && reason.Of(err) != reason.UnknownAlgorithm { // the approval may be signed at the same time
+			return err
+		}
+	}
+	d.noteDeadline(known, messages)
+	return nil
 }
 
 // Overtaken reports whether the ledger refused a statement because another statement or a measurement came first.

@@ -283,7 +283,16 @@ func TestOfficeYear(t *testing.T) {
 	first.press("#go")
 	first.reads(".changes", fmt.Sprintf("%x", sha256.Sum256([]byte(report))))
 	first.lookTwice("review-verification")
-	both()
+	first.fill("share=yes")
+	first.sign()
+	second.visit("inbox")
+	second.press("#waiting a")
+	if fetched(t, browser.Value[string](second.Page, `document.querySelector("#reports a").href`)) != report {
+		t.Error("the second signer gets another report")
+	}
+	second.lookTwice("report-of-verification")
+	second.countersign(first.Text("#own-fingerprint"))
+	second.reads("#state", "Recorded on the ledger")
 
 	t.Log("new parameters, which a suspension overtakes")
 	first.draft("parameters", "meter=km-41", "seal=4712", "spacing=2010", "reason=loops replaced")
@@ -313,6 +322,17 @@ func TestOfficeYear(t *testing.T) {
 	first.draft("resume", "meter=km-41")
 	both()
 
+	t.Log("a wrong spacing is corrected while vehicles pass")
+	lacre("meter", "keygen", "km-42")
+	first.draft("register", "meter=km-42", "site=km 42", "seal=4721", "rate=1000", "channels=2", "spacing=2000",
+		"certificate=L-1", "from="+day(0), "until="+day(12))
+	both()
+	lacre("meter", "simulate", "km-42", "--passes", "1", "--seed", "1")
+	first.draft("correct-parameters", "meter=km-42", "spacing=2500", "reason=measured again")
+	first.lookTwice("review-corrected-parameters")
+	lacre("meter", "simulate", "km-42", "--passes", "1", "--seed", "2")
+	both()
+
 	t.Log("sixty meters from a spreadsheet with faults")
 	meters := "Meter;Site;Seal No.;Spacing (mm);Rate (Hz);Certificate no.;Valid from;Valid until;Public key\n"
 	for n := 1; n <= 60; n++ {
@@ -340,7 +360,7 @@ func TestOfficeYear(t *testing.T) {
 	first.draft("seal-broken", "meter=br-7", "reason=found open")
 	both()
 	first.visit("?standing=barred")
-	first.reads("main", "Meters: 1 of 61", "br-7")
+	first.reads("main", "Meters: 1 of 62", "br-7")
 	first.press("tbody a")
 	first.press(`a[href$="statement=2"]`)
 	first.fill("reason=it was the seal of br-17")
@@ -356,7 +376,7 @@ func TestOfficeYear(t *testing.T) {
 	first.lookTwice("review-resealing")
 	both()
 	first.visit("?standing=in+service")
-	first.reads("#matching", "61 of 61")
+	first.reads("#matching", "62 of 62")
 	first.draft("doubt", "meter=km-41", "from="+day(-1), "reason=the road is examined")
 	first.lookTwice("review-doubt")
 	both()

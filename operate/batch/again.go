@@ -103,8 +103,9 @@ func (a *Again) one(e *envelope.Envelope, subject string, place statement.Place)
 		return nil, err
 	}
 	header := m.ProtoReflect().Descriptor().Fields().ByName("header")
+	old, _ := m.ProtoReflect().Get(header).Message().Interface().(*recordv1.StatementHeader) // it has no other type.
 	m.ProtoReflect().Set(header, protoreflect.ValueOfMessage(place.Header(subject, a.Now).ProtoReflect()))
-	if err := a.renew(m, subject, place); err != nil {
+	if err := a.renew(m, subject, place, old.GetIssuedAtUnixNano()); err != nil {
 		return nil, err
 	}
 	_, next, err := statement.NewDraft(m)
@@ -119,7 +120,7 @@ func (a *Again) one(e *envelope.Envelope, subject string, place statement.Place)
 }
 
 // renew updates the contents of a statement.
-func (a *Again) renew(m proto.Message, subject string, place statement.Place) error {
+func (a *Again) renew(m proto.Message, subject string, place statement.Place, issuedUnixNano int64) error {
 	switch m := m.(type) {
 	case *recordv1.MeterRegistration:
 		if place.Sequence > 1 {
@@ -144,7 +145,7 @@ func (a *Again) renew(m proto.Message, subject string, place statement.Place) er
 				"--at", notation.Moment(m.GetValidFromUnixNano()))
 		}
 	case *recordv1.MeterParameters:
-		return a.parameters(m, subject)
+		return a.parameters(m, subject, issuedUnixNano)
 	case *recordv1.Correction:
 		if right, ok := a.replaced[string(m.GetParameters())]; ok {
 			m.Parameters = right
@@ -155,7 +156,7 @@ func (a *Again) renew(m proto.Message, subject string, place statement.Place) er
 
 // parameters applies a draft's changes to the ledger's current version of the parameters, and moves the
 // effective time past the meter's newest measurement.
-func (a *Again) parameters(m *recordv1.MeterParameters, subject string) error {
+func (a *Again) parameters(m *recordv1.MeterParameters, subject string, issuedUnixNano int64) error {
 	meter, err := state.GetMeter(a.Ledger, m.GetMeterId())
 	if err != nil {
 		return err
@@ -194,7 +195,8 @@ func (a *Again) parameters(m *recordv1.MeterParameters, subject string) error {
 	case a.AtUnixNano != 0:
 		m.EffectiveAtUnixNano = a.AtUnixNano
 	case m.GetEffectiveAtUnixNano() <= earliest:
-		m.EffectiveAtUnixNano = max(a.Now.UnixNano(), earliest+1)
+		m.EffectiveAtUnixNano = max(Postponed(a.Meters[m.GetMeterId()], a.Now, a.Now.Sub(time.Unix(0, issuedUnixNano))),
+			earliest+1)
 		a.remark("%s: begins on %s, because the ledger has measurements or parameters up to %s", subject,
 			notation.Second(m.GetEffectiveAtUnixNano()), notation.Second(earliest))
 	}
@@ -204,6 +206,17 @@ func (a *Again) parameters(m *recordv1.MeterParameters, subject string) error {
 			notation.Second(m.GetEffectiveAtUnixNano()), notation.Second(earliest))
 	}
 	return nil
+}
+
+// Postponed returns the default time from which a meter's new parameters apply. The ledger refuses them once it has a
+// capture from that time on. For a meter in service that measured in the last 24 hours, the time is therefore a full
+// hour that leaves the signers twice the time that they took before, from one hour to three days. Otherwise it is now.
+func Postponed(meter *ledgerv1.ListedMeter, now time.Time, took time.Duration) (unixNano int64) {
+	if meter.GetStanding() != string(state.MeterInService) ||
+		now.Sub(time.Unix(0, meter.GetNewestCapturedAtUnixNano())) > 24*time.Hour {
+		return now.UnixNano()
+	}
+	return now.Add(max(2*min(took, 36*time.Hour), time.Hour) + time.Hour).Truncate(time.Hour).UnixNano()
 }
 
 // rebase updates the fields of m that the draft did not change. Each field that is the same in m and in the old

@@ -172,6 +172,8 @@ type PendingParty struct {
 	Signed  []string `json:"signed"`   // key holders who have signed
 	Missing int      `json:"missing"`  // number of missing signatures
 	MaySign []string `json:"may_sign"` // holders of the other keys
+
+	legend []string // the key of each holder who has a name
 }
 
 // Judge provides a statement's required signers and its position in its subject's chain.
@@ -283,6 +285,9 @@ func (f *Folder) party(party state.Party, e *envelope.Envelope) PendingParty {
 		}
 		seen[key.ID()] = true
 		name := cmp.Or(f.Holders[key.ID()], holder(key))
+		if name != holder(key) {
+			described.legend = append(described.legend, fmt.Sprintf("    %s (%s)\n", name, holder(key)))
+		}
 		if slices.ContainsFunc(e.Signatures, func(s envelope.Signature) bool { return s.KeyID == key.ID() }) {
 			described.Signed = append(described.Signed, name)
 		} else {
@@ -294,8 +299,8 @@ func (f *Folder) party(party state.Party, e *envelope.Envelope) PendingParty {
 	return described
 }
 
-// holder names an unnamed key by its first digits, as "lacre key show" prints them.
-func holder(key signature.Key) string { return fmt.Sprintf("key %.12x..", key.Raw()) }
+// holder names an unnamed key by the first digits of its id, as the ledger's errors and a meter's history do.
+func holder(key signature.Key) string { return fmt.Sprintf("key %.8s..", key.ID()) }
 
 // step returns the next step. The last argument lists the files whose signatures still need merging.
 func (p *Pending) step(known bool, apart []string) string {
@@ -332,7 +337,7 @@ func (p *Pending) Text() string {
 		if party.Missing > 0 {
 			fmt.Fprintf(&b, "; %d missing, to be signed by %s", party.Missing, strings.Join(party.MaySign, " or "))
 		}
-		b.WriteByte('\n')
+		b.WriteString("\n" + strings.Join(party.legend, ""))
 	}
 	fmt.Fprintf(&b, "  %s\n", p.NextStep)
 	return b.String()

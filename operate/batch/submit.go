@@ -62,8 +62,10 @@ func (e *RefusedError) Error() string {
 		return fmt.Sprintf("the ledger would refuse %d of %d statements, and nothing was submitted:%s",
 			len(e.Faults), e.Of, &b)
 	}
-	return fmt.Sprintf("%d of %d statements are on the ledger, %d refused and %d not submitted:%s\n       Submit the "+
-		"same file again after you have fixed the cause; no statement is recorded twice",
+	if why := reason.Of(e); why != reason.Overlapping && why != reason.OutOfSequence { // these are permanent
+		b.WriteString("\n       Submit the same file again after you have fixed the cause; no statement is recorded twice")
+	}
+	return fmt.Sprintf("%d of %d statements are on the ledger, %d refused and %d not submitted:%s",
 		e.Submitted, e.Of, len(e.Faults), e.Of-e.Submitted-len(e.Faults), &b)
 }
 

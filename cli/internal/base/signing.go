@@ -219,7 +219,7 @@ func (a *App) NewPassphrase(path, file string) (string, error) {
 	return secret, nil
 }
 
-// PrintKey prints a public key and its SPKI digest.
+// PrintKey prints a public key, its SPKI digest, and the id whose first digits identify it elsewhere.
 func (a *App) PrintKey(file string, public crypto.PublicKey) error {
 	key, err := statement.VerifierKey(public)
 	if err != nil {
@@ -235,7 +235,8 @@ func (a *App) PrintKey(file string, public crypto.PublicKey) error {
 		Kind      string `json:"kind"`
 		PublicKey string `json:"public_key"` // raw bytes in hexadecimal
 		SPKI      string `json:"spki_sha256"`
-	}{file, key.Kind().String(), hex.EncodeToString(key.Raw()), hex.EncodeToString(spki[:])}
-	return a.Print(v, fmt.Sprintf("file        %s\nkind        %s\npublic key  %s\nSPKI digest %s\n", v.File, v.Kind,
-		v.PublicKey, v.SPKI))
+		KeyID     string `json:"key_id"`
+	}{file, key.Kind().String(), hex.EncodeToString(key.Raw()), hex.EncodeToString(spki[:]), key.ID()}
+	return a.Print(v, fmt.Sprintf("file        %s\nkind        %s\npublic key  %s\nSPKI digest %s\nkey id      %s\n", v.File,
+		v.Kind, v.PublicKey, v.SPKI, v.KeyID))
 }

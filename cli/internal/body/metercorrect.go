@@ -50,9 +50,6 @@ on what is being corrected:
   the registration's       --reason gives the correct text
   text, such as its model
 
-The right parameters apply from --at on. The default is now or, for a meter in
-service that measured in the last 24 hours, a full hour one to two hours ahead.
-
 A report of a compromised key cannot be corrected. If a seal really was broken,
 use "lacre meter status resealed" instead.`,
 		Example: `  lacre meter correct my-meter --statement 3 --reason "the seal of another meter was broken" --out correction.json
@@ -91,6 +88,7 @@ func runMeterCorrect(ctx context.Context, a *base.App, k *meterCorrect, given fu
 		if err != nil {
 			return err
 		}
+		change.Postpone = true
 		draft, err := desk.DraftParameters(ctx, change)
 		if err == nil {
 			draft, err = desk.DraftCorrectedParameters(ctx, draft, k.order.Number)

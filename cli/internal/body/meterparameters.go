@@ -62,7 +62,8 @@ to sign. Without a terminal, the default stays now, with a warning: give --at.`,
 }
 
 func (p *parameterFlags) declare(f *pflag.FlagSet) {
-	base.MomentVar(f, &p.at, "at", "first capture time to which the parameters apply (default: see above)")
+	base.MomentVar(f, &p.at, "at", "first capture time to which the parameters apply (default: now or, with traffic, "+
+		"in one to two hours)")
 	f.StringVar(&p.module, "module", "", "approved module that computes the results: "+approvedNames)
 	f.Float64Var(&p.rate, "rate", 0, "sample rate of each channel, in Hz")
 	f.StringArrayVar(&p.parameters, "parameter", nil, "module parameter to change, as NAME=VALUE with its unit, such "+

@@ -17,6 +17,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/office"
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/comparison"
@@ -29,10 +30,10 @@ import (
 // officeRun is the command line of `office`.
 type officeRun struct {
 	base.Target
-	keys, programs []string
-	inbox, listen  string
-	noBrowser      bool
-	anyUser        bool
+	keys, programs, names []string
+	inbox, listen         string
+	noBrowser             bool
+	anyUser               bool
 }
 
 // NewOffice returns the command "lacre office".
@@ -64,6 +65,7 @@ PKCS11_PIN. Without a key, you can read and draft but not sign.`,
 		"command line of a program that signs with a key elsewhere, such as in an HSM (docs/adr/0009; repeat)")
 	f.StringVar(&o.inbox, "inbox", "", "folder of statements that wait for signatures (default: \"inbox\" in the "+
 		"network's directory)")
+	f.StringArrayVar(&o.names, "key-name", nil, "NAME=ID: name to show for the key with this id (repeat)")
 	f.StringVar(&o.listen, "listen", "", "loopback address and port, such as 127.0.0.1:0 (default: chosen at random)")
 	f.BoolVar(&o.noBrowser, "no-browser", false, "only print the link")
 	f.BoolVar(&o.anyUser, "any-user", false, "on Linux: accept connections from other user ids, as a browser outside "+
@@ -114,6 +116,15 @@ func (o *officeRun) config(a *base.App) (c office.Config, err error) {
 	c.Refused = func(err error) {
 		a.Say("warning: refused a connection: %v\nIf that was your browser, run it as the same user as the office, or "+
 			"see --any-user. Further refusals are not shown.", err)
+	}
+	c.KeyNames = make(map[string]string)
+	for _, given := range o.names {
+		name, id, _ := strings.Cut(given, "=")
+		key, err := digest.ParseTyped(id)
+		if err != nil || name == "" {
+			return c, base.Usage("--key-name is %.80q; want NAME=ID, with the key id that \"lacre key show\" prints", given)
+		}
+		c.KeyNames[key.String()] = fmt.Sprintf("%s (key %.8s..)", name, key)
 	}
 	c.Desk.NetworkID = network.NetworkID
 	c.Desk.Authority = drafting.Authority{Online: true, Founding: func() (*signers.Basis, bool, error) {

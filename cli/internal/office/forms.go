@@ -11,7 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/policy"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
-	"github.com/lacre-metrology/lacre/internal/comparison"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/drafting"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/correct"
@@ -51,14 +51,14 @@ var forms = append([]*form{
 	spreadsheetForm,
 	{"decommission", routine, effective, oneMeter},
 
-	{"suspend", incidents, effective, oneMeter},
+	{"suspend", incidents, slices.Concat(effective, []field{upload("report")}), oneMeter},
 	{"resume", incidents, effective, oneMeter},
 	{"seal-broken", incidents, []field{meter, text("last-intact"), reason}, oneMeter},
 	{"key-compromised", incidents, []field{meter, reason}, oneMeter},
 	{batch.Resealed, incidents, slices.Concat([]field{meter, text("seal").must()}, verification,
 		[]field{text("public-key"), text("tls-spki"), reason}), oneMeter},
 	{correctParameters, incidents, slices.Concat([]field{meter, choice("statement", settings), text("spacing"),
-		text("rate"), text("parameters"), approved}, placement, []field{text("at"), reason.must()}), correctedParameters},
+		text("rate"), text("parameters"), approved}, placement, []field{text("at"), reason.must()}), oneMeter},
 	{"correct", incidents, []field{meter, text("statement").must(), reason.must(), text("right"), text("certificate"),
 		text("from"), text("until")}, correction},
 	{"doubt", incidents, slices.Concat([]field{meter, text("statement")}, doubting), doubt},
@@ -75,15 +75,8 @@ var forms = append([]*form{
 
 // oneMeter drafts a form as a table of one line, so that it accepts exactly what a spreadsheet may contain.
 func oneMeter(s *submission) (string, error) {
-	t, err := s.oneLine(s.form.Name)
-	if err != nil {
-		return "", err
-	}
-	return s.draftTable(t)
-}
-
-func (s *submission) oneLine(change string) (drafting.Batch, error) {
 	var columns, values []string
+	suspends := s.form.Name == "suspend"
 	add := func(column, value string) { columns, values = append(columns, column), append(values, value) }
 	for _, f := range s.form.fields {
 		switch {
@@ -97,18 +90,31 @@ func (s *submission) oneLine(change string) (drafting.Batch, error) {
 			}
 		case f.Name == "report" && len(s.files[f.Name]) > 0:
 			report := s.files[f.Name][0].content
-			warning, err := comparison.Supports(report, s.meterID())
-			if err != nil {
+			if _, err := supports(report, s.meterID(), suspends); err != nil { // the review shows the warning
 				s.refused(f.Name, err)
-			} else if warning != "" {
-				s.Note("warning: " + s.files[f.Name][0].name + ": " + warning)
 			}
-			add(f.Name, digest.Plain(report).String())
+			if !suspends {
+				add(f.Name, digest.Plain(report).String())
+			}
+		case f.Name == "reason" && suspends && len(s.files["report"]) > 0:
+			// A suspension has no certificate, so its reason ends as the text of a certificate would.
+			named := cmp.Or(s.text(f.Name), "see") + " report sha256:" + digest.Plain(s.files["report"][0].content).String()
+			if _, report := record.SplitCertificate(named); report.IsZero() || len(named) > state.MaxReason {
+				s.fault(f.Name, "fault.reason")
+			}
+			add(f.Name, named)
 		case f.Type != "file" && f.Name != "statement" && s.text(f.Name) != "":
 			add(f.Name, s.text(f.Name))
 		}
 	}
-	return drafting.Batch{Change: change, Name: "the form", Rows: batch.OneLine(columns, values)}, s.parsed()
+	if err := s.parsed(); err != nil {
+		return "", err
+	}
+	t := drafting.Batch{Change: s.form.Name, Name: "the form", Rows: batch.OneLine(columns, values)}
+	if t.Change == correctParameters {
+		return s.draftCorrected(t)
+	}
+	return s.draftTable(t)
 }
 
 func (s *submission) draftTable(t drafting.Batch) (string, error) {
@@ -140,45 +146,37 @@ func settings(r *request) (options []option, _ error) {
 	if err != nil {
 		return nil, nil //nolint:nilerr // the meter is not entered yet, or drafting reports the error.
 	}
-	all, err := life.Settings()
-	for _, s := range all {
-		options = append(options, option{fmt.Sprint(s.Number), r.say("setting", s.Number, s.Parameters.Version,
-			r.moment(notation.Second(s.BlockTimeUnixNano)))})
+	numbers, from := life.Settings()
+	options = []option{{"1", r.say("setting.first")}}
+	for i, n := range numbers[1:] {
+		options = append(options, option{fmt.Sprint(n), r.say("setting", n, r.moment(notation.Second(from[i+1])))})
 	}
-	return options, err
+	return options, nil
 }
 
 // showCorrectParameters shows that form with the likely wrong statement preselected.
 func (o *Office) showCorrectParameters(r *request) error {
-	options, err := settings(r)
-	if err != nil {
-		return err
-	}
-	if len(options) > 0 {
+	if options, err := settings(r); err == nil && len(options) > 0 { // showForm reports the error
 		r.URL.RawQuery += "&statement=" + options[len(options)-1].Value // an earlier value takes precedence
 	}
 	r.SetPathValue("name", correctParameters)
 	return o.showForm(r)
 }
 
-func correctedParameters(s *submission) (string, error) {
-	options, err := settings(s.request)
-	if err != nil {
-		return "", err
-	}
-	if len(options) > 1 && s.text("statement") == "" {
+// draftCorrected drafts the right parameters with their correction. It first offers the list of statements, which was
+// empty if the meter was typed into the form.
+func (s *submission) draftCorrected(t drafting.Batch) (string, error) {
+	if options, err := settings(s.request); err == nil && len(options) > 1 && s.text("statement") == "" {
 		s.values.Set("statement", options[len(options)-1].Value)
 		s.fault("statement", "fault.setting")
+		return "", errFaults
 	}
-	t, err := s.oneLine(batch.Parameters)
-	if err != nil {
-		return "", err
+	t.Change = batch.Parameters
+	draft, err := s.desk.DraftBatch(s.Context(), t)
+	if err == nil {
+		draft, err = s.desk.DraftCorrectedParameters(s.Context(), draft, s.number("statement"))
 	}
-	right, err := s.desk.DraftBatch(s.Context(), t)
-	if err != nil {
-		return "", err
-	}
-	return s.drafted(s.desk.DraftCorrectedParameters(s.Context(), right, s.number("statement")))
+	return s.drafted(draft, err)
 }
 
 func doubt(s *submission) (string, error) {
@@ -258,6 +256,9 @@ func (s *submission) drafted(draft *drafting.Draft, err error) (string, error) {
 		return "", err
 	}
 	v.unsaved, v.replaces = draft.File, s.replaces
+	for _, report := range slices.Concat(s.files["report"], s.files["test-report"]) {
+		v.report, v.bytes = report.content, v.bytes+len(report.content)
+	}
 	s.office.confirmed.Store(b.Digest(), true)
 	return "review/" + s.office.reviews.put(v), nil
 }

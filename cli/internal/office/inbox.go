@@ -79,8 +79,8 @@ func ReadFolder(path string, fileBytes, totalBytes int64, visit func(name string
 		return fmt.Errorf("%s has more than %d files: move some away", path, maxInboxFiles)
 	}
 	slices.Sort(names)
-	for _, name := range names {
-		if name != doneFolder && !strings.HasPrefix(name, ".") { // hidden files include those that are being written
+	for _, name := range names { // hidden files include those that are being written
+		if name != doneFolder && name != reportsFolder && !strings.HasPrefix(name, ".") {
 			content, why := readRegular(root, name, min(totalBytes, fileBytes))
 			totalBytes -= int64(len(content))
 			visit(name, content, why)
@@ -162,7 +162,8 @@ func (o *Office) inboxID(statements string) string {
 type waiting struct {
 	ID, Kind string
 	Action   string // a term, if the statements change a status and all have the same action
-	State    string // a term: waiting, ready, recorded, passed or unsignable
+	State    string // a term: waiting, ready, recorded, passed, refused or unsignable
+	Foreseen error  // why the ledger would refuse it, in the state "refused"
 	About    []string
 	More     int // subjects that About leaves out
 	Parties  []batch.PendingParty
@@ -188,12 +189,17 @@ func commonAction(b batch.Batch) (common string) {
 	return common
 }
 
-func (o *Office) newWaiting(p *batch.Pending, b batch.Batch) *waiting {
-	w := &waiting{ID: o.inboxID(p.Digest), Kind: p.Says, State: p.Place, About: p.About[:min(len(p.About), 3)],
+func (r *request) newWaiting(p *batch.Pending, b batch.Batch) *waiting {
+	w := &waiting{ID: r.office.inboxID(p.Digest), Kind: p.Says, State: p.Place, About: p.About[:min(len(p.About), 3)],
 		Parties: p.Parties, Files: p.Files, Action: commonAction(b)}
 	w.More = len(p.About) - len(w.About)
+	if p.Place == batch.PlaceNext {
+		w.Foreseen = r.desk.Foresee(r.Context(), b)
+	}
 	switch {
 	case p.Place != batch.PlaceNext:
+	case w.Foreseen != nil:
+		w.State = "refused"
 	case len(p.Parties) == 0:
 		w.State = "unsignable"
 	case p.Missing > 0:
@@ -214,13 +220,13 @@ func (o *Office) showInbox(r *request) error {
 		found[i].Path = ShortName(f.Path) // errors quote the names too
 		byDigest[f.Batch.Digest().String()] = f.Batch
 	}
-	pending, err := r.desk.Pending(r.Context(), &batch.Folder{Files: found})
+	pending, err := r.desk.Pending(r.Context(), &batch.Folder{Files: found, Holders: o.KeyNames})
 	if err != nil {
 		return err
 	}
 	var list []*waiting
 	for _, p := range pending {
-		list = append(list, o.newWaiting(p, byDigest[p.Digest]))
+		list = append(list, r.newWaiting(p, byDigest[p.Digest]))
 	}
 	return r.render("inbox", r.say("nav.inbox"), map[string]any{"List": list, "Skipped": others, "Folder": o.Inbox})
 }
@@ -279,7 +285,7 @@ func (o *Office) putAside(statements digest.Digest) error {
 		return err
 	}
 	defer root.Close() //nolint:errcheck // it has nothing to flush.
-	if err := makeDoneFolder(root); err != nil {
+	if err := makeFolder(root, doneFolder); err != nil {
 		return err
 	}
 	for _, f := range found {
@@ -299,19 +305,19 @@ func (o *Office) putAside(statements digest.Digest) error {
 	return err
 }
 
-// makeDoneFolder creates the folder of finished files if it is missing. It gets the inbox's permissions regardless of
+// makeFolder creates a subfolder of the inbox if it is missing. It gets the inbox's permissions regardless of
 // the umask, so that the other signers can move files into it too.
-func makeDoneFolder(root *os.Root) error {
+func makeFolder(root *os.Root, name string) error {
 	inbox, err := root.Stat(".")
 	if err != nil {
 		return err
 	}
-	if err := root.Mkdir(doneFolder, inbox.Mode().Perm()); errors.Is(err, fs.ErrExist) {
+	if err := root.Mkdir(name, inbox.Mode().Perm()); errors.Is(err, fs.ErrExist) {
 		return nil
 	} else if err != nil {
 		return err
 	}
-	done, err := root.OpenFile(doneFolder, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	done, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return err
 	}

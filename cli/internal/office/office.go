@@ -12,6 +12,7 @@
 //   - On Linux, only the examiner's user id can connect (peer_linux.go).
 //   - A signature covers the statements that the review page showed, which are held in memory.
 //   - The fingerprint of a statement from the inbox is not shown until the signer has typed it.
+//   - A report from the inbox is sent only as a download, and only if it has the digest that a statement names.
 //   - A key is opened for one signature. Neither it nor its passphrase is stored, logged or sent to the browser.
 package office
 
@@ -43,10 +44,11 @@ import (
 // Config connects an office to its network, its inbox and its keys.
 type Config struct {
 	// Desk is copied for each request. Its Authority must be online, and its NetworkID must be set.
-	Desk  drafting.Desk
-	Name  string // the network's name
-	Inbox string // a directory
-	Keys  []Key
+	Desk     drafting.Desk
+	Name     string // the network's name
+	Inbox    string // a directory
+	Keys     []Key
+	KeyNames map[string]string // "NAME (key DIGITS..)" by key id; never from the inbox
 	// AnyUser accepts the connections of every local user. Otherwise Refused, if set, is called for the first
 	// connection that is refused.
 	AnyUser bool
@@ -165,6 +167,7 @@ func (o *Office) routes() http.Handler {
 		"GET /":              func(*request) error { return errGone },
 
 		"GET /form/" + correctParameters: o.showCorrectParameters,
+		"GET /review/{id}/{digest}":      o.sendReport,
 	} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { o.handle(w, r, handle) })
 	}

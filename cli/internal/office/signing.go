@@ -3,6 +3,7 @@ package office
 import (
 	"crypto"
 	"errors"
+	"fmt"
 	"html/template"
 	"slices"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/drafting"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
+	"github.com/lacre-metrology/lacre/operate/typetest"
 )
 
 // A progress is the part of a review that changes as its statements are signed, saved and submitted.
@@ -21,6 +23,7 @@ type progress struct {
 	Refusal string // why it cannot be signed
 
 	unsaved  []byte        // a draft that is not in the inbox yet
+	report   []byte        // the upload that the draft names, until it is in the inbox
 	replaces digest.Digest // overtaken statements, which leave the inbox when this draft enters it
 }
 
@@ -32,20 +35,22 @@ func (v *review) begin(r *request) (err error) {
 
 // standing returns the state of the statements and the signatures that they still need.
 func (r *request) standing(b batch.Batch) (*waiting, error) {
-	pending, err := r.desk.Pending(r.Context(), &batch.Folder{Files: []batch.Found{{Path: "the file", Batch: b}}})
+	pending, err := r.desk.Pending(r.Context(), &batch.Folder{Holders: r.office.KeyNames,
+		Files: []batch.Found{{Path: "the file", Batch: b}}})
 	if err != nil {
 		return nil, err
 	}
-	return r.office.newWaiting(pending[0], b), nil
+	return r.newWaiting(pending[0], b), nil
 }
 
 // signable reports whether the review page offers to sign.
 func (v *review) signable() bool { return v.State == "waiting" && v.Refusal == "" }
 
 // redraftable reports whether the review page offers to draft the statements again. It does so if another statement
-// was recorded first, or if fully signed statements could not be submitted.
+// or a measurement was recorded first, or if fully signed statements could not be submitted.
 func (v *review) redraftable(r *request) bool {
-	return v.State == batch.PlacePassed || v.State == "ready" && (len(r.faults) > 0 || v.Refusal != "")
+	return v.State == batch.PlacePassed || drafting.Overtaken(v.Foreseen) ||
+		v.State == "ready" && (len(r.faults) > 0 || v.Refusal != "")
 }
 
 // form returns the fields of the review page.
@@ -53,6 +58,12 @@ func (v *review) form(r *request) *form {
 	o, f := r.office, &form{Name: "sign"}
 	if !o.isConfirmed(v.digest) && (v.signable() || v.redraftable(r)) {
 		f.fields = append(f.fields, text("fingerprint"))
+	}
+	if v.redraftable(r) {
+		f.fields = append(f.fields, text("at"))
+	}
+	if _, err := typetest.ReadReport(v.report); v.report != nil && err != nil { // a type test has only simulated signals
+		f.fields = append(f.fields, choice("share", among("share.", "yes", "no")))
 	}
 	if !v.signable() || len(o.Keys) == 0 {
 		return f
@@ -65,7 +76,7 @@ func (v *review) form(r *request) *form {
 	}
 	f.fields = append(f.fields, choice("key", func(*request) (options []option, _ error) {
 		for i, k := range o.Keys {
-			options = append(options, option{strconv.Itoa(i), k.name})
+			options = append(options, option{strconv.Itoa(i), r.label(k)})
 		}
 		return options, nil
 	}).must())
@@ -83,6 +94,7 @@ func (v *review) offer(s *submission, data map[string]any) error {
 		return err
 	}
 	data["Inputs"], data["Unsaved"], data["Hold"] = inputs, v.unsaved != nil, s.text("hold") != ""
+	data["Reports"], data["ID"] = Reports(s.office.Inbox, v.batch, v.report), s.PathValue("id")
 	data["Redraftable"], data["Signable"] = v.redraftable(s.request), v.signable() && len(s.office.Keys) > 0
 	if s.office.isConfirmed(v.digest) && v.unsaved == nil && v.State == "waiting" {
 		data["Fingerprint"], data["Digest"] = drafting.Fingerprint(v.digest), v.digest.String()
@@ -137,6 +149,9 @@ func (v *review) sign(s *submission) (string, error) {
 	if len(v.Questions) > 0 && s.text("intended") == "" {
 		s.fault("intended", "fault.intended")
 	}
+	if len(v.Parties) > 1 || v.Parties[0].Missing > 1 {
+		s.askToShare()
+	}
 	if err := v.confirm(s); err != nil {
 		return "", err
 	}
@@ -166,7 +181,8 @@ func (v *review) sign(s *submission) (string, error) {
 	}
 	key := s.office.Keys[s.number("key")] // submitted has checked the option
 	err = key.use(s.Context(), s.values.Get("passphrase"), func(signer crypto.Signer) error {
-		return checked.Sign(key.name, signer)
+		key.id.Store(keyID(signer))
+		return checked.Sign(s.label(key), signer)
 	})
 	if errors.Is(err, statement.ErrPassphrase) {
 		s.fault("passphrase", "fault.passphrase")
@@ -177,7 +193,7 @@ func (v *review) sign(s *submission) (string, error) {
 	}
 	signed, err := b.EncodeWith(v.notes)
 	if err == nil {
-		err = next.file(s.office, signed, ".dsse")
+		err = next.file(s, signed, ".dsse")
 	}
 	if err != nil {
 		return "", err
@@ -201,23 +217,39 @@ func (v *review) save(s *submission) (string, error) {
 	if v.unsaved == nil {
 		return "", errGone
 	}
+	if s.askToShare(); s.parsed() != nil {
+		return "", errFaults
+	}
 	next := *v
-	if err := next.file(s.office, v.unsaved, ".json"); err != nil {
+	if err := next.file(s, v.unsaved, ".json"); err != nil {
 		return "", err
 	}
 	next.Done = "done.saved"
 	return "review/" + s.office.reviews.put(&next), nil
 }
 
-// file adds the statements' file to the inbox. v must not be on the shelf yet.
-func (v *review) file(o *Office, content []byte, extension string) error {
+// askToShare demands the answer to the warning that a report may contain measurements that are not public.
+func (s *submission) askToShare() {
+	if s.has("share") && s.text("share") == "" {
+		s.fault("share", "fault.share")
+	}
+}
+
+// file adds the statements' file to the inbox, with their report if that is allowed. v must not be on the shelf yet.
+func (v *review) file(s *submission, content []byte, extension string) error {
+	o := s.office
+	if v.report != nil && (!s.has("share") || s.text("share") == "yes") {
+		if err := o.keepReport(v.report); err != nil {
+			return fmt.Errorf("cannot put the report in the inbox: %w", err)
+		}
+	}
 	if err := o.save(content, extension); err != nil {
 		return err
 	}
 	if !v.replaces.IsZero() {
 		v.clear(o, v.replaces)
 	}
-	v.unsaved, v.replaces = nil, digest.Zero
+	v.unsaved, v.report, v.replaces = nil, nil, digest.Zero
 	return nil
 }
 
@@ -244,11 +276,12 @@ func (v *review) submit(s *submission) (string, error) {
 // redraft drafts overtaken statements again. It demands their fingerprint, because the new draft will count as this
 // office's own.
 func (v *review) redraft(s *submission) (string, error) {
+	at := s.unixNano("at")
 	if err := v.confirm(s); err != nil {
 		return "", err
 	}
-	s.replaces = v.digest
-	return s.drafted(s.desk.Redraft(s.Context(), v.batch, 0))
+	s.replaces, s.files["report"] = v.digest, []*document{{content: v.report}}
+	return s.drafted(s.desk.Redraft(s.Context(), v.batch, at))
 }
 
 func (v *review) putAside(s *submission) (string, error) { return "inbox", s.office.putAside(v.digest) }

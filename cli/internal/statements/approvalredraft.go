@@ -23,9 +23,10 @@ meter measured after its new parameters were due to take effect (OVERLAPPING).
 This command drafts the same change against the current ledger. The new draft
 must be signed again.
 
-Changes made by the other statement are kept. New parameters take effect now, or
-at --at; choose a time that leaves room to collect the signatures. Statements
-that are already on the ledger are skipped.`,
+Changes made by the other statement are kept. If a measurement has overtaken new
+parameters, they take effect at --at or, by default, at a full hour that leaves
+the signers twice as long as they took, and at least one hour. Statements that
+are already on the ledger are skipped.`,
 		Example: `  lacre statement redraft parameters.dsse --at 2026-03-05 --out parameters.json
   lacre statement redraft meters.dsse --out meters.json`,
 		Args: base.Exactly(1),
@@ -33,7 +34,7 @@ that are already on the ledger are skipped.`,
 	}
 	t.Flags(c)
 	base.MomentVar(c.Flags(), &at, "at",
-		"first capture time to which the changes apply (default: as in the old draft, or now)")
+		"first capture time to which the changes apply (default: as in the old draft, if possible)")
 	c.Flags().StringVar(&out, "out", "", "file to write (default: stdout)")
 	return c
 }

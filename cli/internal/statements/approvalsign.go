@@ -1,11 +1,15 @@
 package statements
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/office"
 	"github.com/lacre-metrology/lacre/internal/drafting"
 )
 
@@ -104,6 +108,14 @@ func runSign(ctx context.Context, a *base.App, s *signRun, path string) error {
 	if err != nil {
 		return err
 	}
+	for _, r := range office.Reports(filepath.Dir(path), file.Batch, nil) {
+		a.Say("report %s: %s", r.Digest.Short(), cmp.Or(r.Warning, "found beside the file, with the right digest"))
+	}
+	if s.online || s.submitNow && !desk.NoReplica {
+		if err := desk.Foresee(ctx, file.Batch); err != nil {
+			return withRedraft(fmt.Errorf("not signed: %w", err), path)
+		}
+	}
 	typed, err := a.AskDigest(s.digest+s.fingerprint, review.Digest().String())
 	if err != nil {
 		return err
@@ -120,7 +132,7 @@ func runSign(ctx context.Context, a *base.App, s *signRun, path string) error {
 	}
 	a.Say("fingerprint for the next signer: %s", drafting.Fingerprint(review.Digest()))
 	if s.submitNow {
-		return submit(ctx, a, desk, file.Batch, false)
+		return withRedraft(submit(ctx, a, desk, file.Batch, false), path)
 	}
 	return a.WriteFile(s.out, signed)
 }

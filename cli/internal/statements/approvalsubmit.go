@@ -41,17 +41,21 @@ again.
 			if err := desk.Recognise(b); err != nil {
 				return err
 			}
-			err = submit(c.Context(), a, desk, b, dryRun)
-			if drafting.Overtaken(err) {
-				return fmt.Errorf("%w\n       \"lacre statement redraft %s\" drafts the change again, for the ledger as it "+
-					"is now", err, args[0])
-			}
-			return err
+			return withRedraft(submit(c.Context(), a, desk, b, dryRun), args[0])
 		},
 	})
 	t.Flags(c)
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "only check the statement, and submit nothing")
 	return c
+}
+
+// withRedraft adds the remedy to a refusal of the statements in a file, if they were overtaken.
+func withRedraft(err error, file string) error {
+	if !drafting.Overtaken(err) {
+		return err
+	}
+	return fmt.Errorf("%w\n       \"lacre statement redraft %s\" drafts the change again, for the ledger as it is now",
+		err, file)
 }
 
 // SubmitSigned submits one statement, and prints its position on the ledger.

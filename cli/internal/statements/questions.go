@@ -46,6 +46,9 @@ type terminal struct {
 func (t terminal) Show(text string) { t.app.Say("%s", text) }
 func (t terminal) Note(text string) { t.app.Say("%s", text) }
 
+// Unattended reports whether a script runs the command.
+func (t terminal) Unattended() bool { return !t.app.OnTerminal() }
+
 // Ask asks questions on the terminal. A question that a flag has already answered is printed as a warning instead. If
 // there is no terminal, the error names the flags to use.
 func (t terminal) Ask(questions []statement.Question) error {

@@ -1,0 +1,138 @@
+package office
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"net/http"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+	"sync"
+
+	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/record"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/comparison"
+	"github.com/lacre-metrology/lacre/operate/batch"
+	"github.com/lacre-metrology/lacre/operate/statement"
+	"github.com/lacre-metrology/lacre/platform/durable"
+)
+
+const (
+	// reportsFolder, inside the inbox, contains each report under its digest.
+	reportsFolder = "reports"
+	// maxReportBytes bounds the files that are read for the reports of one review.
+	maxReportBytes = 2 * maxRequestBytes
+)
+
+// A Report is a document that a statement names by its digest.
+type Report struct {
+	Digest  digest.Digest
+	Meter   string // empty for the test report of an approval
+	Content []byte // has the digest; nil if no such file was found
+	Warning string
+}
+
+// Reports returns the reports that statements name. It looks at an upload, which may be nil, and then in an untrusted
+// folder and its subfolder of reports.
+func Reports(folder string, b batch.Batch, upload []byte) (all []Report) {
+	found, left := map[digest.Digest][]byte{digest.Plain(upload): upload}, int64(maxReportBytes)
+	take := func(_ string, content []byte, _ string) { found[digest.Plain(content)] = content }
+	//nolint:errcheck // a report that cannot be read is reported as missing.
+	beside := sync.OnceFunc(func() { ReadFolder(folder, maxRequestBytes, maxRequestBytes, take) })
+	root, unreadable := os.OpenRoot(folder)
+	if unreadable == nil {
+		defer root.Close() //nolint:errcheck // it was only read.
+	}
+	for _, e := range b {
+		r, suspends := named(e)
+		if r.Digest.IsZero() {
+			continue
+		}
+		why := "skipped.unreadable"
+		if found[r.Digest] == nil && unreadable == nil {
+			var content []byte
+			content, why = readRegular(root, path.Join(reportsFolder, r.Digest.String()), left)
+			left -= int64(len(content))
+			if take("", content, ""); found[r.Digest] == nil {
+				beside()
+			}
+		}
+		var err error
+		if r.Content = found[r.Digest]; r.Content == nil {
+			r.Warning = "the report " + cmp.Or(map[string]string{"": "was altered: the stored file has another digest",
+				"skipped.large": "is too large to check"}[why], "is missing: ask the author for it")
+		} else if r.Meter != "" {
+			if r.Warning, err = supports(r.Content, r.Meter, suspends); err != nil {
+				r.Warning = err.Error()
+			}
+		}
+		all = append(all, r)
+	}
+	return all
+}
+
+// named returns the report that a statement names, without its content. Its digest is zero if there is none.
+func named(e *envelope.Envelope) (r Report, suspends bool) {
+	m, _ := statement.Decode(e) // an approval is not such a message.
+	if terms, err := approval.Parse(e.Payload); e.PayloadType == record.TypeApproval && err == nil {
+		r.Digest = terms.TestReport
+	} else if s, ok := m.(*recordv1.MeterStatus); ok && s.GetAction() == recordv1.MeterAction_METER_ACTION_SUSPEND {
+		r.Meter, suspends = s.GetMeterId(), true
+		_, r.Digest = record.SplitCertificate(s.GetReason())
+	} else if v, ok := m.(interface {
+		GetMeterId() string
+		GetVerification() *recordv1.Verification
+	}); ok {
+		r.Meter = v.GetMeterId()
+		_, r.Digest = record.SplitCertificate(v.GetVerification().GetCertificate())
+	}
+	return r, suspends
+}
+
+// supports is like comparison.Supports, but a suspension needs a comparison that failed.
+func supports(report []byte, meter string, suspends bool) (warning string, err error) {
+	switch warning, err = comparison.Supports(report, meter); {
+	case suspends && err != nil && strings.HasPrefix(err.Error(), "the comparison failed"):
+		return "", nil
+	case suspends && err == nil:
+		return cmp.Or(warning, "the comparison passed, so the report does not support a suspension"), nil
+	}
+	return warning, err
+}
+
+// keepReport adds a report to the inbox. It replaces a file that another user has put in its place.
+func (o *Office) keepReport(content []byte) error {
+	root, err := os.OpenRoot(o.Inbox)
+	if err != nil {
+		return err
+	}
+	defer root.Close() //nolint:errcheck // it has nothing to flush.
+	hidden := "." + rand.Text()
+	if err := errors.Join(makeFolder(root, reportsFolder),
+		durable.CreateFile(filepath.Join(o.Inbox, hidden), content, 0o644)); err != nil {
+		return err
+	}
+	return root.Rename(hidden, path.Join(reportsFolder, digest.Plain(content).String()))
+}
+
+// sendReport sends a report that a review's statements name. Anyone may have written it, so it is only a download.
+func (o *Office) sendReport(r *request) error {
+	v, err := o.reviews.get(r.PathValue("id"))
+	if err != nil {
+		return err
+	}
+	for _, report := range Reports(o.Inbox, v.batch, v.report) {
+		if report.Content != nil && report.Digest.String() == r.PathValue("digest") {
+			kind, _, _ := strings.Cut(http.DetectContentType(report.Content), ";")
+			r.w.Header().Set("Content-Security-Policy", "sandbox; default-src 'none'; frame-ancestors 'none'")
+			return r.download("report-"+report.Digest.String()[:8]+map[string]string{"text/html": ".html",
+				"application/pdf": ".pdf", "text/plain": ".txt"}[kind], report.Content)
+		}
+	}
+	return errGone
+}
