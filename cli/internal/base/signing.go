@@ -237,6 +237,6 @@ func (a *App) PrintKey(file string, public crypto.PublicKey) error {
 		SPKI      string `json:"spki_sha256"`
 		KeyID     string `json:"key_id"`
 	}{file, key.Kind().String(), hex.EncodeToString(key.Raw()), hex.EncodeToString(spki[:]), key.ID()}
-	return a.Print(v, fmt.Sprintf("file        %s\nkind        %s\npublic key  %s\nSPKI digest %s\nkey id      %s\n", v.File,
-		v.Kind, v.PublicKey, v.SPKI, v.KeyID))
+	return a.Print(v, fmt.Sprintf("file        %s\nkind        %s\npublic key  %s\nSPKI digest %s\nkey id      %s\n",
+		v.File, v.Kind, v.PublicKey, v.SPKI, v.KeyID))
 }

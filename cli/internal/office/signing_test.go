@@ -23,7 +23,8 @@ func (e *examiner) road(id string) (pass func()) {
 	return func() {
 		e.t.Helper()
 		passed := errors.New("passed")
-		if err := n.Drive(e.t.Context(), id, time.Hour, func() error { return passed }, func(error) {}); !errors.Is(err, passed) {
+		err := n.Drive(e.t.Context(), id, time.Hour, func() error { return passed }, func(error) {})
+		if !errors.Is(err, passed) {
 			e.t.Fatal(err)
 		}
 	}
