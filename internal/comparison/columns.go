@@ -25,6 +25,8 @@ var (
 		"valor de referência"}
 	uncertaintyNames = []string{"uncertainty", "expanded uncertainty", "reference uncertainty", "standard uncertainty",
 		"incerteza", "incerteza expandida"}
+	// portuguese translates the names of common quantities.
+	portuguese = map[string]string{"speed": "velocidade", "power": "potência", "energy": "energia", "mass": "massa"}
 )
 
 var (
@@ -236,18 +238,44 @@ func (l *layout) valueColumns(o *Options, f approval.Field) (value, uncertainty 
 		return nil, nil, fmt.Errorf("%s, line %d: column %q does not seem to have expanded uncertainties with k = 2: "+
 			"convert them if necessary, and call the column \"uncertainty\"", l.name, l.line, u.heading)
 	}
-	name := fold(f.Name)
-	matches := func(c column) bool {
-		return c.named(referenceNames...) || c.named("reference "+name, "ref "+name, name+" reference", name+" ref")
-	}
-	switch {
-	case o.Column != "":
-		matches = func(c column) bool { return c.is(o.Column) }
-	case !slices.ContainsFunc(l.columns, matches):
-		matches = func(c column) bool { return c.named(name, "value", "valor") || converts(c) }
-	}
-	value, err = l.required("has the reference values of "+f.Name+" in "+f.Unit, "--column", func(c column) bool {
-		return c.index != l.key.index && (uncertainty == nil || c.index != uncertainty.index) && matches(c)
+	others := slices.DeleteFunc(slices.Clone(l.columns), func(c column) bool {
+		return c.index == l.key.index || uncertainty != nil && c.index == uncertainty.index
 	})
+	value, err = l.referenceColumn(others, o.Column, f)
 	return value, uncertainty, err
+}
+
+// referenceColumn returns the column with the given heading. Without one, it returns the only column that is called
+// the reference, or else a column with the plain name of the quantity if no other may hold that quantity. A suitable
+// unit is not enough, because a speed limit has one too.
+func (l *layout) referenceColumn(columns []column, heading string, f approval.Field) (*column, error) {
+	name := fold(f.Name)
+	nome := cmp.Or(portuguese[name], name)
+	matching := func(matches func(column) bool) []column {
+		return slices.DeleteFunc(slices.Clone(columns), func(c column) bool { return !matches(c) })
+	}
+	plain := func(c column) bool { return c.named(name, nome, "value", "valor") }
+	found := matching(func(c column) bool {
+		if heading != "" {
+			return c.is(heading)
+		}
+		return c.named(referenceNames...) ||
+			c.named("reference "+name, "ref "+name, name+" reference", name+" ref", nome+" de referência")
+	})
+	if heading == "" && len(found) == 0 && slices.ContainsFunc(columns, plain) {
+		found = matching(func(c column) bool {
+			mentions := func(word string) bool { return strings.Contains(fold(c.name), word) }
+			return plain(c) || c.unit != "" && factor(c.unit, f.Unit) != nil ||
+				slices.ContainsFunc([]string{name, nome, "radar", "laser", "refer"}, mentions)
+		})
+	}
+	if len(found) == 1 {
+		return &found[0], nil
+	}
+	var headings []string
+	for _, c := range columns {
+		headings = append(headings, c.heading)
+	}
+	return nil, &OptionError{Columns: headings, Reason: fmt.Sprintf("%s, line %d: it is unclear which column has the "+
+		"reference values of %s: choose one of %s with --column", l.name, l.line, f.Name, quoted(headings))}
 }

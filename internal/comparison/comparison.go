@@ -10,6 +10,7 @@
 // Invariants:
 //   - Verdicts use exact arithmetic. Only percentages, the mean and the plot are rounded.
 //   - A row and a measurement are paired only if each is the other's only candidate.
+//   - Rows that are paired by time are judged only if the times single out that pairing (clocks.go).
 //   - Every row and every measurement appears in the report, either as a point or as an omission.
 //   - The comparison passes only if every row was judged and passed.
 //   - The same inputs give the same report, byte for byte. It contains no clock reading and no directory.
@@ -27,6 +28,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/forensic"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/walltime"
 )
 
 // Pairing is the key by which a row is matched with its measurement.
@@ -64,15 +66,22 @@ type Options struct {
 	By          Pairing
 	Tolerance   time.Duration  // largest difference between paired times, inclusive
 	ClockOffset time.Duration  // the meter's clock minus the reference's
+	OffsetGiven bool           // the examiner has stated ClockOffset, even if it is zero
 	Zone        *time.Location // zone of times without an offset; if nil, such times are errors
+	DateOrder   walltime.Order // order of day and month, if the table does not settle it
 }
 
 // OptionError indicates that an option is wrong or missing.
-type OptionError struct{ Reason string }
+type OptionError struct {
+	Reason  string
+	Columns []string // the headings to choose from, if Options.Column is needed
+}
 
 func (e *OptionError) Error() string { return e.Reason }
 
-func optionError(format string, args ...any) error { return &OptionError{fmt.Sprintf(format, args...)} }
+func optionError(format string, args ...any) error {
+	return &OptionError{Reason: fmt.Sprintf(format, args...)}
+}
 
 func (o *Options) mark() (string, error) {
 	mark, ok := map[string]string{"": "", "point": ".", "comma": ","}[o.DecimalMark]
@@ -101,6 +110,10 @@ func (o *Options) field(s *approval.Schema, onLedger *recordv1.NationalTable) (a
 	return approval.Field{}, optionError("the module has no quantity %q: choose one of %s with --value", name,
 		quoted(names))
 }
+
+// defaultLimit is the warning that the examiner gave no permissible error.
+const defaultLimit = "The permissible error is the national table's deduction, which may be wider than the limit " +
+	"for a verification. Give that limit with --permissible."
 
 // limits returns the permissible errors of a value. onLedger is the meter's national table, or nil.
 func (o *Options) limits(f approval.Field, onLedger *recordv1.NationalTable) (*limits, error) {
@@ -165,7 +178,8 @@ type Report struct {
 	Reference   Reference `json:"reference"`
 	Instrument  []Fact    `json:"instrument"`
 	Pairing     string    `json:"pairing"`
-	Permissible []string  `json:"permissible"` // several if the national table changed during the comparison
+	Clocks      *Clocks   `json:"clocks,omitempty"` // only for a pairing by time
+	Permissible []string  `json:"permissible"`      // several if the national table changed during the comparison
 	Rule        string    `json:"rule"`
 
 	Counts       Counts `json:"counts"`
@@ -176,7 +190,11 @@ type Report struct {
 	Omissions []Omission `json:"omissions"` // first the rows, then the measurements without a row
 	// Reservations are reasons, other than points and omissions, why the comparison cannot pass.
 	Reservations []string `json:"reservations,omitempty"`
+	Warnings     []string `json:"warnings,omitempty"` // reasons why the verdict may mislead
 	Notes        []string `json:"notes,omitempty"`
+
+	meter       string // empty for recordings
+	development bool   // the meter is on a development network
 }
 
 // Reference describes the reference table.
@@ -219,7 +237,8 @@ type Point struct {
 	Permissible  string  `json:"permissible"`
 	Verdict      Verdict `json:"verdict"`
 
-	limits *limits
+	limits   *limits
+	captured int64
 }
 
 // The kinds of omission. The outcomes of package receipt, such as "contested" and "late", are also kinds of omission.
@@ -241,10 +260,11 @@ type Omission struct {
 
 // A measurement is a candidate for pairing.
 type measurement struct {
-	label  string
-	digest string
-	value  *big.Rat
-	limits *limits
+	label    string
+	digest   string
+	value    *big.Rat
+	limits   *limits
+	captured int64 // in Unix nanoseconds; 0 for a recording
 	// kind and cause are set if the value must not be judged.
 	kind, cause string
 }
@@ -330,7 +350,7 @@ func (r *Report) addPoint(ref *reference, m *measurement) {
 	err, permissible := sub(m.value, ref.value), m.limits.at(ref.value)
 	p := Point{Line: ref.line, Measurement: m.label, Digest: m.digest, Reference: exact(ref.value),
 		Measured: exact(m.value), Error: exact(err), Uncertainty: exact(ref.uncertainty), Permissible: exact(permissible),
-		Verdict: decide(err, ref.uncertainty, permissible), limits: m.limits}
+		Verdict: decide(err, ref.uncertainty, permissible), limits: m.limits, captured: m.captured}
 	if ref.value.Sign() != 0 {
 		p.ErrorPercent = new(big.Rat).Quo(mul(err, big.NewRat(100, 1)), abs(ref.value)).FloatString(3)
 	}

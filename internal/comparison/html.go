@@ -55,6 +55,17 @@ func (r *Report) Aligned() []Point {
 // Quantity returns the name of the compared value with its unit, such as "speed in km/h".
 func (r *Report) Quantity() string { return strings.TrimSuffix(r.Value+" in "+r.Unit, " in 1") }
 
+// Bias returns a phrase such as "mean error +6.0 km/h", or "" if no point was judged.
+func (r *Report) Bias() string {
+	switch {
+	case r.MeanError == "":
+		return ""
+	case decimal(r.MeanError).Sign() > 0:
+		return "mean error +" + withUnit(r.MeanError, r.Unit)
+	}
+	return "mean error " + withUnit(r.MeanError, r.Unit)
+}
+
 // MaxReportBytes limits the size of a report that a verification statement refers to.
 const MaxReportBytes = 256 << 20
 

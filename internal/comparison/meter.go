@@ -22,7 +22,7 @@ import (
 
 const (
 	// seriesGap is the pause between reference times at which a new series begins. Measurements between two series
-	// are not read.
+	// are not compared.
 	seriesGap = 10 * time.Minute
 	// maxMeasurements limits the measurements of one comparison.
 	maxMeasurements = 2 * MaxRows
@@ -31,7 +31,8 @@ const (
 )
 
 // Meter compares a meter's certified measurements with the reference table, pairing them by counter or time. It
-// verifies every measurement against the trust bundle, and reads only the counters or periods that the table covers.
+// verifies every measurement against the trust bundle, and reads only the counters or periods that the table covers,
+// with a margin from which it estimates the offset between the clocks.
 // It returns the same errors as Recordings and measurements.Reader.Rows.
 func Meter(ctx context.Context, t *Table, client ledgerv1.LedgerServiceClient, bundle *trust.Bundle, meter string,
 	o Options) (*Report, error) {
@@ -167,10 +168,17 @@ func (r *ledgerReader) byTime(ctx context.Context) ([]span, error) {
 		}
 		missing = append(missing, whole.Open...)
 	}
+	captured, err := r.around(ctx, periods)
+	if err != nil {
+		return nil, err
+	}
 	if r.report == nil {
-		return nil, fmt.Errorf("meter %s has no certified measurement at the table's times, %s to %s: check --zone, "+
-			"--clock-offset and --tolerance", r.base.Meter, notation.Second(periods[0][0]),
-			notation.Second(periods[len(periods)-1][1]))
+		remedy := "check --zone, --clock-offset and --tolerance"
+		if c := newTraffic(r.rows, captured, tolerance).estimate(r.options.ClockOffset); c != nil {
+			remedy += ". " + c.advice()[0]
+		}
+		return nil, fmt.Errorf("meter %s has no certified measurement at the table's times, %s to %s: %s", r.base.Meter,
+			notation.Second(periods[0][0]), notation.Second(periods[len(periods)-1][1]), remedy)
 	}
 	for _, why := range missing {
 		r.report.Reservations = append(r.report.Reservations, "A row may be paired with the wrong measurement: "+why+".")
@@ -184,9 +192,35 @@ func (r *ledgerReader) byTime(ctx context.Context) ([]span, error) {
 	}
 	if len(periods) > 1 {
 		r.report.Notes = append(r.report.Notes, fmt.Sprintf("The reference times form %d series. Measurements between "+
-			"the series were not read.", len(periods)))
+			"the series were not compared.", len(periods)))
 	}
-	return r.near(r.rows, tolerance), nil
+	spans := r.near(r.rows, tolerance)
+	r.checkPairing(spans, captured, len(missing) > 0)
+	r.report.Pairing += "; estimated from the times, the offset is " + r.report.Clocks.Offset
+	return spans, nil
+}
+
+// around returns the capture times in the periods and within offsetRange of them, in ascending order.
+func (r *ledgerReader) around(ctx context.Context, periods [][2]int64) ([]int64, error) {
+	captured := slices.Clone(r.keys)
+	for _, p := range periods {
+		for _, margin := range [][2]int64{{max(1, p[0]-int64(offsetRange)), p[0]}, {p[1], p[1] + int64(offsetRange)}} {
+			o := r.base
+			o.FromUnixNano, o.UntilUnixNano = margin[0], margin[1]
+			reader := measurements.New(r.client, o)
+			for row, err := range reader.Rows(ctx) {
+				if err != nil {
+					return nil, reader.Unknown(ctx, err)
+				}
+				if captured = append(captured, row.CapturedAtUnixNano); len(captured) > 2*maxMeasurements {
+					return nil, fmt.Errorf("more than %d measurements are near the table's times: split the table",
+						2*maxMeasurements)
+				}
+			}
+		}
+	}
+	slices.Sort(captured)
+	return captured, nil
 }
 
 // near returns the measurements that were captured within a tolerance of each row's time.
@@ -226,7 +260,9 @@ func (r *ledgerReader) read(ctx context.Context, reader *measurements.Reader) er
 func (r *ledgerReader) measurement(row *measurements.Row, t *terms) measurement {
 	header, a := row.Measurement.Sample, &row.Assessment
 	m := measurement{label: fmt.Sprintf("counter %d, %s", row.Counter, row.CapturedAt), digest: header.Digest.String(),
-		limits: t.limits, value: valueOf(t.contents.Approval.Schema.Measured(row.Measurement.Result), r.field)}
+		limits: t.limits, value: valueOf(t.contents.Approval.Schema.Measured(row.Measurement.Result), r.field),
+		captured: row.CapturedAtUnixNano}
+	r.report.development = r.report.development || slices.Contains(a.Caveats, receipt.CaveatDevelopment)
 	for _, caveat := range a.Caveats {
 		r.report.Notes = appendNew(r.report.Notes, caveat.Text())
 	}
@@ -304,7 +340,10 @@ func (r *ledgerReader) begin(c *receipt.Contents) (err error) {
 		return err
 	}
 	r.report = newReport(r.layout, r.options, r.field)
-	r.report.Subject = "meter " + r.base.Meter
+	r.report.Subject, r.report.meter = "meter "+r.base.Meter, r.base.Meter
+	if r.options.Permissible == "" && r.options.NationalTable == nil {
+		r.report.Warnings = []string{defaultLimit}
+	}
 	r.report.Instrument = []Fact{{"Measurements", "certified for " + r.report.Subject + ", each verified"},
 		{"Ledger", r.base.Trust.Origin()}}
 	return r.layout.readValues(r.options, r.field, r.rows, r.report)

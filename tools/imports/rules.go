@@ -61,7 +61,9 @@ var mayImport = map[string][]string{
 	"internal/roundtrip": {},
 	// verification against a reference
 	"internal/comparison": {"gen", "core", "platform", "algorithms/abi", "algorithms", "audit", "operate",
-		"internal/walltime"},
+		"internal/walltime", "internal/sitelink"},
+	// links to the public web site, and their QR codes
+	"internal/sitelink": {},
 	// dates and local times in tables
 	"internal/walltime": {},
 	// seeded keys; every test may import it
@@ -97,6 +99,7 @@ var mayImport = map[string][]string{
 		"audit/receiptcheck", "audit/charging", "audit/source", "internal/failover",
 		"services/*", "meter", "operate", "testbed", "internal/blocks", "internal/comparison", "internal/drafting",
 		"internal/billing", "internal/billing/bills", "internal/election", "internal/objections", "internal/walltime",
+		"internal/sitelink",
 	},
 	"examples":      {"gen", "core", "platform", "meter"}, // what a third-party program would import
 	"sandbox/audit": {"audit"},                            // a deprecated forwarder

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -16,7 +17,10 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/comparison"
 	"github.com/lacre-metrology/lacre/internal/drafting"
+	"github.com/lacre-metrology/lacre/internal/sitelink"
+	"github.com/lacre-metrology/lacre/internal/walltime"
 	"github.com/lacre-metrology/lacre/operate/nationaltable"
+	"github.com/lacre-metrology/lacre/platform/shell"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
@@ -27,7 +31,8 @@ type meterCompare struct {
 	bench   moduleRun
 	options comparison.Options
 
-	reference, sheet, module, table, out string
+	reference, sheet, module, table, out, certificate, address string
+	site                                                       *url.URL // address, parsed by check
 }
 
 // NewMeterCompare returns the command "lacre meter compare".
@@ -44,17 +49,22 @@ the log of a reference radar or a test bench. The measurements are either:
 
 The table needs a column "file", "counter" or "time", and a column of values, such
 as "reference (km/h)". The reference's expanded uncertainty U (k = 2) comes from a
-column "uncertainty" or from --uncertainty. The permissible error comes from the
-meter's national table, from --table or from --permissible.
+column "uncertainty" or from --uncertainty. Give the permissible error with
+--permissible or --table. The default, with a warning, is the deduction in the
+meter's national table, which may be wider than the limit for a verification.
 
   pass          |error| + U is at most the permissible error
   fail          |error| - U exceeds the permissible error
   inconclusive  otherwise
 
 Unpaired, ambiguous, refused and contested measurements are listed, and not judged.
+If the times leave the pairing in doubt, no row is judged, and the command proposes
+a --clock-offset.
 
 --out writes a printable report. To name it in a verification, give --report FILE to
-"lacre meter register" or "lacre meter status verified".
+"lacre meter register" or "lacre meter status verified". If a meter passes,
+--certificate-out writes a certificate of one page. If it fails, the command prints
+the command that drafts its suspension.
 
 Exit code: 0 every reference value passed; 1 one failed; 2 none failed, but one was
 inconclusive or could not be judged.`,
@@ -65,6 +75,7 @@ inconclusive or could not be judged.`,
 			if err := m.check(c.Flags().Changed, args); err != nil {
 				return err
 			}
+			m.options.OffsetGiven = c.Flags().Changed("clock-offset")
 			return m.run(c.Context(), a, args)
 		},
 	})
@@ -88,19 +99,22 @@ inconclusive or could not be judged.`,
 		"from the table)")
 	base.DurationVar(f, &o.Tolerance, "tolerance", comparison.DefaultTolerance, "largest difference between paired times")
 	base.DurationVar(f, &o.ClockOffset, "clock-offset", 0, "the meter's clock minus the reference's")
+	f.StringVar((*string)(&o.DateOrder), "date-order", "", `"day-first" or "month-first" (default: from the table)`)
 	a.Zone.Register(f, "of the table's times that have no offset")
 	f.StringVar(&m.module, "module", "", "for recordings: file of the module, or "+base.ModuleNames())
 	m.bench.flags(f, "a recording, as an alternative to the arguments (repeat)",
 		"rows per second of the recordings, in Hz, unless the table has a column \"rate\"")
 	f.StringVar(&m.out, "out", "", "file to write the report to, in HTML")
+	f.StringVar(&m.certificate, "certificate-out", "", "file to write a certificate to if the meter passes, in HTML")
+	f.StringVar(&m.address, "url", "", "address of the network's public web site, for the certificate's QR code")
 	return c
 }
 
 // check rejects flags that would have no effect.
-func (m *meterCompare) check(given func(flag string) bool, args []string) error {
+func (m *meterCompare) check(given func(flag string) bool, args []string) (err error) {
 	forRecordings := []string{"recording", "rate", "scale", "offset", "separator", "time-column", "decimal-comma",
 		"parameter", "values", "schema", "fuel-limit"}
-	forMeter := []string{"tolerance", "clock-offset", "zone", "server", "trust"}
+	forMeter := []string{"tolerance", "clock-offset", "zone", "date-order", "server", "trust", "certificate-out", "url"}
 	switch {
 	case m.reference == "":
 		return base.Usage("give --reference FILE, the table of reference values")
@@ -114,14 +128,25 @@ func (m *meterCompare) check(given func(flag string) bool, args []string) error 
 		return base.Usage("give one METER, or --module with the files of the recordings")
 	case given("rate") && !(m.bench.Recording.Options.RateHz > 0 && m.bench.Recording.Options.RateHz < 1e9):
 		return base.Usage("--rate must be a positive number of Hz")
-	case m.out == "-":
-		return base.Usage("--out needs a file, because the result is printed on stdout")
+	case !slices.Contains([]walltime.Order{"", walltime.DayFirst, walltime.MonthFirst}, m.options.DateOrder):
+		return base.Usage("--date-order is %q; want day-first or month-first", m.options.DateOrder)
+	case m.out == "-" || m.certificate == "-":
+		return base.Usage("--out and --certificate-out need a file, because the result is printed on stdout")
+	case m.certificate == "" && m.address != "":
+		return base.Usage("--url applies only to a certificate: give --certificate-out, or leave it out")
+	case m.certificate != "" && (m.out == "" || m.address == ""):
+		return base.Usage("--certificate-out needs --out, for the report that the certificate names, and --url, " +
+			"the address of the network's public web site, such as https://radar.example")
+	case m.certificate != "":
+		if m.site, err = sitelink.Parse(m.address); err != nil {
+			return base.Usage("%w", err)
+		}
 	}
 	inputs := slices.Concat([]string{m.reference, m.table, m.trust.File, m.bench.schema}, m.bench.Recording.Files)
 	if m.module != "" {
 		inputs = append(append(inputs, m.module), args...)
 	}
-	return base.CheckOutputs([]string{m.out}, inputs...)
+	return base.CheckOutputs([]string{m.out, m.certificate}, inputs...)
 }
 
 func (m *meterCompare) run(ctx context.Context, a *base.App, args []string) error {
@@ -151,24 +176,60 @@ func (m *meterCompare) run(ctx context.Context, a *base.App, args []string) erro
 	if err != nil {
 		return err
 	}
+	return m.present(a, report, args)
+}
+
+// present writes the files, prints the result, and returns the exit status.
+func (m *meterCompare) present(a *base.App, report *comparison.Report, args []string) error {
 	printed := struct {
 		*comparison.Report
-		SHA256 string `json:"report_sha256,omitempty"`
+		SHA256  string `json:"report_sha256,omitempty"`
+		Suspend string `json:"suspend_command,omitempty"`
 	}{Report: report}
 	text := comparisonText(report)
+	page, err := report.HTML()
+	if err != nil {
+		return err
+	}
+	sum := digest.Plain(page)
 	if m.out != "" {
-		page, err := report.HTML()
-		if err != nil {
-			return err
-		}
 		if err := base.WriteWhole(m.out, page, 0o644); err != nil {
 			return err
 		}
-		printed.SHA256 = digest.Plain(page).String()
+		printed.SHA256 = sum.String()
 		text += fmt.Sprintf("report %s, SHA-256 %s\n", m.out, printed.SHA256)
+	}
+	var advice []string
+	for _, warning := range report.Warnings {
+		advice = append(advice, "warning: "+warning)
+	}
+	if c := report.Certificate(sum); c != nil && m.certificate != "" {
+		if page, err = c.HTML(m.site); err == nil {
+			err = base.WriteWhole(m.certificate, page, 0o644)
+		}
+		if err != nil {
+			return err
+		}
+		text += fmt.Sprintf("certificate %s\n", m.certificate)
+	} else if m.certificate != "" {
+		advice = append(advice, "no certificate was written, because the meter did not pass")
+	}
+	if reason := report.SuspensionReason(sum); reason != "" {
+		printed.Suspend = "lacre meter status suspend " + shell.Quoted(args[0]) + " --reason " + shell.Quoted(reason)
+		if m.Dir != "" {
+			printed.Suspend += " --network " + shell.Quoted(m.Dir)
+		}
+		printed.Suspend += " --out " + shell.Quoted("suspend-"+args[0]+".json")
+		advice = append(advice, "to draft a suspension that names the report:", "  "+printed.Suspend)
+		if m.out == "" {
+			advice = append(advice, "the report was not saved: repeat the comparison with --out, and keep the file")
+		}
 	}
 	if err := a.Print(printed, text); err != nil {
 		return err
+	}
+	for _, line := range advice {
+		a.Say("%s", line)
 	}
 	return base.Exit(map[comparison.Verdict]int{comparison.Pass: base.ExitOK, comparison.Fail: base.ExitRefuted,
 		comparison.Inconclusive: base.ExitUndecidable}[report.Verdict])
@@ -257,7 +318,11 @@ func comparisonText(r *comparison.Report) string {
 	for _, note := range slices.Concat(r.Notes, r.Reservations) {
 		fmt.Fprintf(&b, "note: %s\n", note)
 	}
-	fmt.Fprintf(&b, "%s: %s\n", strings.ToUpper(string(r.Verdict)), r.Summary)
+	fmt.Fprintf(&b, "%s: %s", strings.ToUpper(string(r.Verdict)), r.Summary)
+	if bias := r.Bias(); bias != "" {
+		fmt.Fprintf(&b, " (%s)", bias)
+	}
+	b.WriteByte('\n')
 	return b.String()
 }
 

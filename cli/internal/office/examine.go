@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"mime"
 	"net/url"
 	"slices"
@@ -23,6 +24,8 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/comparison"
 	"github.com/lacre-metrology/lacre/internal/drafting"
+	"github.com/lacre-metrology/lacre/internal/sitelink"
+	"github.com/lacre-metrology/lacre/internal/walltime"
 	"github.com/lacre-metrology/lacre/operate/nationaltable"
 	"github.com/lacre-metrology/lacre/operate/typetest"
 )
@@ -34,8 +37,9 @@ var judging = []field{text("uncertainty"), text("permissible"), text("reference-
 
 // examinations are the forms that draft no statement.
 var examinations = []*form{
-	{"compare", examining, slices.Concat([]field{meter, upload("reference").must()}, judging,
-		[]field{choice("by", among("by.", "counter", "time")), text("zone"), text("tolerance"), text("clock-offset")}),
+	{"compare", examining, slices.Concat([]field{meter, upload("reference").must()}, judging[:2],
+		[]field{tick("deduction")}, judging[2:], []field{choice("by", among("by.", "counter", "time")), text("zone"),
+			choice("date-order", among("order.", "day-first", "month-first")), text("tolerance"), text("clock-offset")}),
 		compare},
 	{"compare-recordings", examining, slices.Concat([]field{{Name: "recordings", Type: "files", Required: true},
 		upload("reference").must()}, moduleSource, []field{upload("schema"), text("rate"), text("scale"),
@@ -47,15 +51,20 @@ var examinations = []*form{
 
 // A result is the outcome of a form that drafts nothing.
 type result struct {
-	form    string
-	Verdict string   // a term
-	Summary []string // sentences of the libraries
-	Notes   []string // also of the libraries
-	Text    string   // in English, for a fixed-width font
-	Head    []string // translation keys of the column headings
-	Rows    []resultRow
-	More    int // rows that only the document has
-	Links   []option
+	form     string
+	Verdict  string    // a term
+	Bias     string    // the mean error, in the libraries' words
+	Warnings []message // shown first
+	Summary  []string  // sentences of the libraries
+	Notes    []string  // also of the libraries
+	Text     string    // in English, for a fixed-width font
+	Head     []string  // translation keys of the column headings
+	Rows     []resultRow
+	More     int // rows that only the document has
+	Links    []option
+
+	Certificate *comparison.Certificate // nil unless a meter passed a comparison
+	Site        string                  // the address that was entered for the certificate
 }
 
 // sizeBytes does not count the rows, because maxResultRows limits them.
@@ -93,16 +102,32 @@ func (o *Office) showResult(r *request) error {
 	if err != nil {
 		return err
 	}
-	return r.render("result", r.say("form."+v.form), v)
+	shown := *v
+	if query := r.URL.Query(); v.Certificate != nil && query.Has("url") {
+		shown.Site = strings.TrimSpace(query.Get("url"))
+		if site, err := sitelink.Parse(shown.Site); err == nil {
+			page, err := v.Certificate.HTML(site)
+			if err != nil {
+				return err
+			}
+			return r.sendPage(&document{name: "certificate.html", content: page, page: true})
+		}
+		r.faults = []fault{{"url", r.say("certificate.url"), message{Text: r.say("fault.site-address")}}}
+	}
+	return r.render("result", r.say("form."+v.form), &shown)
 }
 
-// sendDocument sends a document as a download. With ?view, it displays a report that the office wrote, under a
-// content security policy that allows no script.
 func (o *Office) sendDocument(r *request) error {
 	d, err := o.documents.get(r.PathValue("id"))
 	if err != nil {
 		return err
 	}
+	return r.sendPage(d)
+}
+
+// sendPage sends a document as a download. With ?view, it displays a report that the office wrote, under a
+// content security policy that allows no script.
+func (r *request) sendPage(d *document) error {
 	if !d.page || !r.URL.Query().Has("view") {
 		return r.download(d.name, d.content)
 	}
@@ -129,7 +154,8 @@ func compare(s *submission) (string, error) {
 	options := comparison.Options{Value: s.text("value"), Instrument: s.text("reference-instrument"),
 		Column: s.text("column"), KeyColumn: s.text("key-column"), Unit: s.text("unit"),
 		UncertaintyColumn: s.text("uncertainty-column"), DecimalMark: s.text("decimal-mark"),
-		By:          comparison.Pairing(s.text("by")),
+		By: comparison.Pairing(s.text("by")), DateOrder: walltime.Order(s.text("date-order")),
+		OffsetGiven: s.text("clock-offset") != "",
 		Uncertainty: s.text("uncertainty"), Permissible: s.text("permissible"), Tolerance: comparison.DefaultTolerance,
 		ClockOffset: parse(s, "clock-offset", notation.ParseDuration), Zone: parse(s, "zone", time.LoadLocation)}
 	if s.text("tolerance") != "" {
@@ -140,6 +166,9 @@ func compare(s *submission) (string, error) {
 			s.refused("table-file", err)
 		}
 	}
+	if s.has("deduction") && (options.Permissible == "") == (s.text("deduction") == "") {
+		s.fault("permissible", "fault.limit")
+	}
 	run := s.compareMeter
 	if len(s.files["recordings"]) > 0 {
 		run = s.compareRecordings
@@ -148,6 +177,9 @@ func compare(s *submission) (string, error) {
 		return "", err
 	}
 	report, err := run(table, options)
+	if open, ok := errors.AsType[*comparison.OptionError](err); ok && len(open.Columns) > 0 {
+		return "", s.askColumn(open.Columns)
+	}
 	if err != nil {
 		return "", err
 	}
@@ -156,23 +188,51 @@ func compare(s *submission) (string, error) {
 		return "", err
 	}
 	id := s.office.documents.put(&document{name: "comparison.html", content: html, page: true})
-	v := &result{Verdict: string(report.Verdict),
+	v := &result{Verdict: string(report.Verdict), Bias: report.Bias(),
+		Certificate: report.Certificate(digest.Plain(html)), Site: s.office.Defaults["url"],
 		Summary: append([]string{report.Subject + ", " + report.Quantity()},
 			strings.Split(strings.ReplaceAll(report.Summary, ". ", ".\n"), "\n")...),
-		Notes: distinct(report.Reservations, report.Notes),
+		Notes: distinct(report.Notes),
 		Head:  []string{"head.measurement", "head.reference", "head.measured", "head.error", "head.u", "head.permissible"},
 		Links: []option{{"document/" + id + "?view", "link.view"}, {"document/" + id, "link.save"}}}
+	for _, warning := range distinct(report.Warnings, report.Reservations) {
+		v.Warnings = append(v.Warnings, s.explain(warning))
+	}
 	for _, p := range report.Points {
 		v.add(string(p.Verdict), "", p.Measurement, p.Reference, p.Measured, p.Error, p.Uncertainty, p.Permissible)
 	}
 	for _, o := range report.Omissions {
 		v.add(o.Kind, o.Cause, cmp.Or(o.Measurement, o.Key), o.Reference, "", "", "", "")
 	}
-	if _, err := comparison.Supports(html, s.meterID()); err == nil {
-		query := url.Values{"meter": {s.meterID()}, "report" + kept: {id}}
+	query := url.Values{"meter": {s.meterID()}, "report" + kept: {id}}
+	if c := report.Clocks; c != nil && c.Doubtful {
+		again := maps.Clone(s.values)
+		if again.Del("csrf"); c.Rival == "" { // between rivals, the examiner must choose
+			again.Set("clock-offset", c.Offset)
+		}
+		v.Links = append(v.Links, option{"form/compare?" + again.Encode(), "link.offset"})
+	} else if report.SuspensionReason(digest.Plain(html)) != "" {
+		query.Set("reason", s.say("compare.failed"))
+		v.Links = append(v.Links, option{"form/suspend?" + query.Encode(), "link.suspend"})
+	} else if _, err := comparison.Supports(html, s.meterID()); err == nil {
 		v.Links = append(v.Links, option{"form/verified?" + query.Encode(), "link.verify"})
 	}
 	return s.finished(v)
+}
+
+// askColumn turns the field "column" into a choice among the table's headings, and records the question as a fault.
+func (s *submission) askColumn(headings []string) error {
+	var options []option
+	for _, heading := range headings {
+		options = append(options, option{heading, heading})
+	}
+	asking := *s.form
+	asking.fields = slices.Clone(asking.fields)
+	at := slices.IndexFunc(asking.fields, func(f field) bool { return f.Name == "column" })
+	asking.fields[at] = choice("column", func(*request) ([]option, error) { return options, nil }).must()
+	s.form = &asking
+	s.fault("column", "fault.reference-column")
+	return errFaults
 }
 
 func (s *submission) compareMeter(table *comparison.Table, o comparison.Options) (report *comparison.Report, _ error) {

@@ -1,0 +1,76 @@
+package comparison_test
+
+import (
+	"bytes"
+	"encoding/base64"
+	"html"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/lacre-metrology/lacre/audit/measurements/measurementstest"
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/comparison"
+	"github.com/lacre-metrology/lacre/internal/sitelink"
+)
+
+func TestOnlyAPassIsCertifiedAndOnlyAFailureSuspends(t *testing.T) {
+	sum := digest.Plain([]byte("a report"))
+	for grams, verdict := range map[string]comparison.Verdict{"28000": comparison.Pass, "21567": comparison.Inconclusive,
+		"1000": comparison.Fail} {
+		r, err := against(t, measurementstest.Scales(t), "m-1", "counter,mass (g)\n1,"+grams+"\n", comparison.Options{})
+		if err != nil || r.Verdict != verdict {
+			t.Fatalf("got %+v, %v; want %s", r, err, verdict)
+		}
+		if c, reason := r.Certificate(sum), r.SuspensionReason(sum); (c != nil) != (verdict == comparison.Pass) ||
+			strings.Contains(reason, sum.String()) != (verdict == comparison.Fail) {
+			t.Errorf("%s: certificate %+v, reason %q", verdict, c, reason)
+		}
+		recordings := &comparison.Report{Verdict: verdict, Subject: "module speed"}
+		if recordings.Certificate(sum) != nil || recordings.SuspensionReason(sum) != "" {
+			t.Errorf("%s: recordings name no meter, but lead to a document", verdict)
+		}
+	}
+}
+
+func TestCertificate(t *testing.T) {
+	r, err := against(t, measurementstest.Scales(t), "m-1", "counter,mass (g)\n1,28000\n4,25000\n",
+		comparison.Options{Instrument: "<script>" + strings.Repeat("x", 500)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	sum := digest.Plain([]byte("a report"))
+	for address, link := range map[string]string{
+		"https://radar.example":              "https://radar.example/meters/?id=m-1",
+		"https://gov.example/lacre/?lang=pt": "https://gov.example/lacre/meters/?id=m-1",
+		"https://radar.example/check/":       "https://radar.example/meters/?id=m-1",
+		"https://radar.example/meters/?id=x": "https://radar.example/meters/?id=m-1",
+	} {
+		site, err := sitelink.Parse(address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		page, err := r.Certificate(sum).HTML(site)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text := html.UnescapeString(string(page))
+		for _, want := range []string{link, sum.String(), "25 to 28 kg", "0.4670 kg", "0,4670 kg", "Faixa de massa",
+			"not a recorded verification", "não é uma verificação registrada", "national table's deduction", "x…"} {
+			if !strings.Contains(text, want) {
+				t.Errorf("%s: no %q", address, want)
+			}
+		}
+		if bytes.Contains(page, []byte("<script")) || strings.Contains(text, "no legal effect") {
+			t.Error("the page has a script, or calls the network a development network")
+		}
+		_, want, err := sitelink.QR(link)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := regexp.MustCompile(`base64,([^"]*)`).FindStringSubmatch(text)
+		if got == nil || got[1] != base64.StdEncoding.EncodeToString(want) {
+			t.Errorf("%s: the QR code is not that of %s", address, link)
+		}
+	}
+}

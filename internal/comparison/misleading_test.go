@@ -1,0 +1,133 @@
+package comparison_test
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lacre-metrology/lacre/audit/measurements/measurementstest"
+	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
+	"github.com/lacre-metrology/lacre/core/sample"
+	"github.com/lacre-metrology/lacre/internal/comparison"
+)
+
+// weighings returns a replica on which scale m-2 has weighed a different load at each of the given times, in
+// milliseconds. It also returns the rows of an exact reference whose clock is ahead by the given duration.
+func weighings(t *testing.T, ahead time.Duration, times ...int64) (*measurementstest.Replica, []string) {
+	t.Helper()
+	replica := measurementstest.Scales(t)
+	start := time.Unix(replica.N.NowUnix+1000, 0)
+	var rows []string
+	for i, ms := range times {
+		at, height := start.Add(time.Duration(ms)*time.Millisecond), int16(500+400*(i%5))
+		replica.N.NowUnix = at.Unix() + 1
+		replica.N.Measure([]int{0, 1}, receipttest.Capture{Meter: "m-2", Samples: receipttest.Pulse(height, 5),
+			Header: func(h *sample.Header) { h.CapturedAtUnixNano = at.UnixNano() }})
+		rows = append(rows, fmt.Sprintf("%s,%d\n", at.Add(ahead).UTC().Format(time.RFC3339Nano), 32*int(height)-233))
+	}
+	return replica, rows
+}
+
+func against(t *testing.T, replica *measurementstest.Replica, meter, file string,
+	o comparison.Options) (*comparison.Report, error) {
+	t.Helper()
+	table, err := comparison.ReadTable("weights.csv", []byte(file), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.Uncertainty, o.Tolerance = "100 g", time.Second
+	return comparison.Meter(t.Context(), table, replica, replica.N.Trust(), meter, o)
+}
+
+// shown returns the report as JSON and as HTML.
+func shown(t *testing.T, r *comparison.Report) []string {
+	t.Helper()
+	text, err := json.Marshal(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	page, err := r.HTML()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return []string{string(text), string(page)}
+}
+
+const timesAndMasses = "time,reference (g)\n"
+
+// The loads are 2.5 s apart, and the reference is 2.4 s ahead, so each row is near the next load.
+func TestOffsetOfOneVehicleIsProposed(t *testing.T) {
+	replica, rows := weighings(t, 2400*time.Millisecond, 0, 2600, 5100, 7600, 10100, 12600, 15100, 17600, 20100, 22600,
+		25200, 27700)
+	file := timesAndMasses + strings.Join(rows[:11], "")
+	r, err := against(t, replica, "m-2", file, comparison.Options{})
+	if err != nil || r.Verdict != comparison.Inconclusive || len(r.Points) > 0 || r.MeanError != "" {
+		t.Fatalf("got %+v, %v; want no verdict", r, err)
+	}
+	for _, text := range shown(t, r) {
+		if !strings.Contains(text, "-2.4s") {
+			t.Errorf("no proposal in %s", text)
+		}
+	}
+	r, err = against(t, replica, "m-2", file, comparison.Options{ClockOffset: -2400 * time.Millisecond})
+	if err != nil || r.Counts.Pass != 11 || r.Counts.Unpaired != 0 || len(r.Reservations) > 1 {
+		t.Fatalf("with the offset: %+v, %v", r, err)
+	}
+}
+
+func TestOffsetBeyondTheTableIsProposed(t *testing.T) {
+	replica, rows := weighings(t, -37*time.Second, 0, 3100, 9400, 11700, 19000)
+	_, err := against(t, replica, "m-2", timesAndMasses+strings.Join(rows, ""), comparison.Options{})
+	if !strings.Contains(fmt.Sprint(err), "is 37s") {
+		t.Errorf("got %v, want an offset of 37s", err)
+	}
+}
+
+func TestDefaultLimitWarns(t *testing.T) {
+	for permissible, want := range map[string]bool{"": true, "7 kg": false} {
+		r, err := against(t, measurementstest.Scales(t), "m-1", "counter,mass (g)\n1,22567\n",
+			comparison.Options{Permissible: permissible})
+		if err != nil || r.Verdict != comparison.Pass {
+			t.Fatalf("got %+v, %v", r, err)
+		}
+		texts := shown(t, r)
+		for _, text := range texts {
+			if strings.Contains(text, "deduction") != want {
+				t.Errorf("with the limit %q, want a warning %t in %s", permissible, want, text)
+			}
+		}
+		if !strings.Contains(texts[1], "pass</strong> <b>mean error &#43;6.0 kg</b>") {
+			t.Errorf("no mean error beside the verdict in %s", texts[1])
+		}
+	}
+}
+
+func TestReferenceColumnIsCertainOrAsked(t *testing.T) {
+	replica := measurementstest.Scales(t)
+	for headings, want := range map[string]string{
+		"class,Mass": "Mass", "mass (kg),reference (kg)": "reference (kg)", "mass limit (kg),Reference": "Reference",
+		"classe,Massa de referência (kg)": "Massa de referência (kg)", "classe,Massa": "Massa",
+		"radar,mass limit (kg)": "", "class,mass limit (kg)": "", "class,radar (kg)": "", "class,radar": "",
+		"radar,mass": "", "mass,mass limit": "", "mass,tare (kg)": "", "class,reference mass limit (kg)": "",
+	} {
+		file := "counter," + headings + "\n1,28,28\n"
+		r, err := against(t, replica, "m-1", file, comparison.Options{Unit: "kg"})
+		if want != "" {
+			if err != nil || r.Reference.Column != want {
+				t.Errorf("%s: got %+v, %v; want %q", headings, r, err, want)
+			}
+			continue
+		}
+		if !errors.As(err, new(*comparison.OptionError)) || !strings.Contains(err.Error(), "--column") {
+			t.Errorf("%s: got %v, want a question", headings, err)
+		}
+		first, _, _ := strings.Cut(headings, ",")
+		r, err = against(t, replica, "m-1", file, comparison.Options{Unit: "kg", Column: first})
+		if err != nil || r.Reference.Column != first {
+			t.Errorf("%s with --column: got %+v, %v", headings, r, err)
+		}
+	}
+}
