@@ -72,10 +72,11 @@ inconclusive or could not be judged.`,
   lacre meter compare --module energy windows/*.csv --rate 4000 --reference bench.xlsx --value power --permissible 1%
   lacre meter compare --module scale.wasm --schema scale.json trucks/*.csv --rate 100 --scale 1 --reference weights.csv --permissible "20 kg" --json`,
 		RunE: func(c *cobra.Command, args []string) error {
+			m.options.OffsetGiven = c.Flags().Changed("clock-offset")
+			m.options.DateOrder = walltime.Order(c.Flag("date-order").Value.String()) // shared with recordings
 			if err := m.check(c.Flags().Changed, args); err != nil {
 				return err
 			}
-			m.options.OffsetGiven = c.Flags().Changed("clock-offset")
 			return m.run(c.Context(), a, args)
 		},
 	})
@@ -99,7 +100,6 @@ inconclusive or could not be judged.`,
 		"from the table)")
 	base.DurationVar(f, &o.Tolerance, "tolerance", comparison.DefaultTolerance, "largest difference between paired times")
 	base.DurationVar(f, &o.ClockOffset, "clock-offset", 0, "the meter's clock minus the reference's")
-	f.StringVar((*string)(&o.DateOrder), "date-order", "", `"day-first" or "month-first" (default: from the table)`)
 	a.Zone.Register(f, "of the table's times that have no offset")
 	f.StringVar(&m.module, "module", "", "for recordings: file of the module, or "+base.ModuleNames())
 	m.bench.flags(f, "a recording, as an alternative to the arguments (repeat)",
@@ -114,7 +114,7 @@ inconclusive or could not be judged.`,
 func (m *meterCompare) check(given func(flag string) bool, args []string) (err error) {
 	forRecordings := []string{"recording", "rate", "scale", "offset", "separator", "time-column", "decimal-comma",
 		"parameter", "values", "schema", "fuel-limit"}
-	forMeter := []string{"tolerance", "clock-offset", "zone", "date-order", "server", "trust", "certificate-out", "url"}
+	forMeter := []string{"tolerance", "clock-offset", "zone", "server", "trust", "certificate-out", "url"}
 	switch {
 	case m.reference == "":
 		return base.Usage("give --reference FILE, the table of reference values")

@@ -189,7 +189,7 @@ func compare(s *submission) (string, error) {
 	}
 	id := s.office.documents.put(&document{name: "comparison.html", content: html, page: true})
 	v := &result{Verdict: string(report.Verdict), Bias: report.Bias(),
-		Certificate: report.Certificate(digest.Plain(html)), Site: s.office.Defaults["url"],
+		Certificate: report.Certificate(digest.Plain(html)),
 		Summary: append([]string{report.Subject + ", " + report.Quantity()},
 			strings.Split(strings.ReplaceAll(report.Summary, ". ", ".\n"), "\n")...),
 		Notes: distinct(report.Notes),
