@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"html"
+	"net/url"
 	"regexp"
 	"strings"
 	"testing"
@@ -14,7 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/sitelink"
 )
 
-func TestOnlyAPassIsCertifiedAndOnlyAFailureSuspends(t *testing.T) {
+func TestOnlyAMeterThatPassedIsCertified(t *testing.T) {
 	sum := digest.Plain([]byte("a report"))
 	for grams, verdict := range map[string]comparison.Verdict{"28000": comparison.Pass, "21567": comparison.Inconclusive,
 		"1000": comparison.Fail} {
@@ -22,20 +23,20 @@ func TestOnlyAPassIsCertifiedAndOnlyAFailureSuspends(t *testing.T) {
 		if err != nil || r.Verdict != verdict {
 			t.Fatalf("got %+v, %v; want %s", r, err, verdict)
 		}
-		if c, reason := r.Certificate(sum), r.SuspensionReason(sum); (c != nil) != (verdict == comparison.Pass) ||
-			strings.Contains(reason, sum.String()) != (verdict == comparison.Fail) {
-			t.Errorf("%s: certificate %+v, reason %q", verdict, c, reason)
+		_, err = r.Certificate(sum, &url.URL{Scheme: "https", Host: "radar.example"})
+		if (err == nil) != (verdict == comparison.Pass) || !r.OfMeter(verdict) {
+			t.Errorf("%s: the certificate's error is %v", verdict, err)
 		}
 		recordings := &comparison.Report{Verdict: verdict, Subject: "module speed"}
-		if recordings.Certificate(sum) != nil || recordings.SuspensionReason(sum) != "" {
-			t.Errorf("%s: recordings name no meter, but lead to a document", verdict)
+		if recordings.OfMeter(verdict) {
+			t.Errorf("%s: recordings are taken for a meter", verdict)
 		}
 	}
 }
 
 func TestCertificate(t *testing.T) {
 	r, err := against(t, measurementstest.Scales(t), "m-1", "counter,mass (g)\n1,28000\n4,25000\n",
-		comparison.Options{Instrument: "<script>" + strings.Repeat("x", 500)})
+		comparison.Options{Instrument: "<script>"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,13 +51,13 @@ func TestCertificate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		page, err := r.Certificate(sum).HTML(site)
+		page, err := r.Certificate(sum, site)
 		if err != nil {
 			t.Fatal(err)
 		}
 		text := html.UnescapeString(string(page))
 		for _, want := range []string{link, sum.String(), "25 to 28 kg", "0.4670 kg", "0,4670 kg", "Faixa de massa",
-			"not a recorded verification", "não é uma verificação registrada", "national table's deduction", "x…"} {
+			"not a recorded verification", "não é uma verificação registrada", "national table's deduction"} {
 			if !strings.Contains(text, want) {
 				t.Errorf("%s: no %q", address, want)
 			}

@@ -20,19 +20,17 @@ const (
 // Clocks is the estimate of the meter's clock minus the reference's. It uses only the times: choosing the pairing
 // under which the values agree would favour the meter.
 type Clocks struct {
-	Offset string `json:"estimated_offset"`
-	// Rival is an offset that pairs the rows differently, and that the times do not rule out.
-	Rival    string `json:"rival_offset,omitempty"`
-	Doubtful bool   `json:"doubtful"` // if set, no row was judged
+	Offset   string `json:"estimated_offset"`
+	Rival    string `json:"rival_offset,omitempty"` // pairs the rows differently, and is not ruled out
+	Doubtful bool   `json:"doubtful"`               // if set, no row was judged
 }
 
-// advice proposes the estimate, in sentences.
-func (c *Clocks) advice() []string {
-	found := fmt.Sprintf("The times fit best if the meter's clock minus the reference's is %s.", c.Offset)
+func (c *Clocks) proposal() string {
+	text := "The times fit best if the meter's clock minus the reference's is " + c.Offset + "."
 	if c.Rival != "" {
-		found += fmt.Sprintf(" They also fit %s.", c.Rival)
+		text += " They also fit " + c.Rival + "."
 	}
-	return []string{found, "Compare the two clocks and give --clock-offset, or pair by counter."}
+	return text
 }
 
 // A lag is the time from a row to a measurement.
@@ -72,14 +70,12 @@ func newTraffic(rows []*reference, captured []int64, tolerance time.Duration) *t
 		}
 	}
 	slices.SortFunc(t.lags, func(a, b lag) int { return cmp.Compare(a.by, b.by) })
-	if len(captured) > 1 {
-		gaps := make([]int64, len(captured)-1)
-		for i := range gaps {
-			gaps[i] = captured[i+1] - captured[i]
-		}
-		slices.Sort(gaps)
-		t.headway = time.Duration(gaps[(len(gaps)-1)/2])
+	gaps := make([]int64, max(1, len(captured)-1))
+	for i := range len(captured) - 1 {
+		gaps[i] = captured[i+1] - captured[i]
 	}
+	slices.Sort(gaps)
+	t.headway = time.Duration(gaps[(len(gaps)-1)/2])
 	return t
 }
 
@@ -89,13 +85,13 @@ func newTraffic(rows []*reference, captured []int64, tolerance time.Duration) *t
 // A row falls into a window by chance with a probability of about width/headway. One row is free, because the window
 // can be put anywhere, and the score is reduced by the number of ways to choose the rows that match.
 func (t *traffic) best(keep func(time.Duration) bool) alignment {
+	best := alignment{score: math.Inf(-1)}
 	lags := slices.DeleteFunc(slices.Clone(t.lags), func(l lag) bool { return !keep(l.by) })
 	ways := make([]float64, t.rows+1) // logarithms of the binomial coefficients
 	for k := 1; k <= t.rows/2; k++ {
 		ways[k] = ways[k-1] + math.Log(float64(t.rows-k+1)/float64(k))
 		ways[t.rows-k] = ways[k]
 	}
-	best := alignment{score: math.Inf(-1)}
 	for width := t.step; width <= max(t.step, 3*t.tolerance); width += width / 2 {
 		each := math.Log(max(1, float64(t.headway)/float64(width)))
 		inside, matched, first := make([]int, t.rows), 0, 0
@@ -117,8 +113,7 @@ func (t *traffic) best(keep func(time.Duration) bool) alignment {
 	return best
 }
 
-// estimate returns the offset that fits best, or nil if no measurement is in range. The rows' times already include
-// the given offset.
+// estimate returns the offset that fits best, or nil if there is no lag. The rows' times include the given offset.
 func (t *traffic) estimate(given time.Duration) *Clocks {
 	if len(t.lags) == 0 {
 		return nil
@@ -133,35 +128,32 @@ func (t *traffic) estimate(given time.Duration) *Clocks {
 	return c
 }
 
-// checkPairing withholds the measurements from judgement unless the times single out the pairing in spans. captured
-// has the times of all measurements in range, in ascending order. gaps is set if the replica may lack one.
-func (r *ledgerReader) checkPairing(spans []span, captured []int64, gaps bool) {
-	o, report := r.options, r.report
+// pair is like near, but it withholds the measurements from judgement unless the times single out the pairing.
+// captured has the times of all measurements in range, in ascending order. gaps is set if one may be missing.
+func (r *ledgerReader) pair(captured []int64, gaps bool) []span {
+	o, report, spans := r.options, r.report, r.near(r.rows, r.options.Tolerance)
 	t := newTraffic(r.rows, captured, o.Tolerance)
 	own := t.best(func(by time.Duration) bool { return by.Abs() <= o.Tolerance })
 	rival := t.best(func(by time.Duration) bool { return by.Abs() > o.Tolerance })
 	claimed := claims(spans, len(r.list))
 	complete := !slices.ContainsFunc(spans, func(s span) bool { return !s.paired(claimed) })
-	var sure bool
-	switch {
-	case !complete: // vehicles are missing, so the true pairing may match fewer rows than a false one
+	sure := own.score > rival.score+1
+	if !complete { // vehicles are missing, so the true pairing may match fewer rows than a false one
 		sure = own.score > 2*max(rival.score, 0)+3
-	case o.OffsetGiven || o.ClockOffset != 0 || len(captured) == len(r.rows): // there is other evidence for it
+	} else if o.OffsetGiven || o.ClockOffset != 0 || len(captured) == len(r.rows) { // there is other evidence for it
 		sure = own.score > rival.score-3
-	default:
-		sure = own.score > rival.score+1
 	}
 	report.Clocks = cmp.Or(t.estimate(o.ClockOffset), &Clocks{Offset: "unknown"})
 	switch report.Clocks.Doubtful = !sure || gaps; {
 	case !sure:
-		report.Reservations = slices.Concat([]string{"The pairing is doubtful, so no row was judged."},
-			report.Clocks.advice(), report.Reservations)
+		report.Reservations = slices.Insert(report.Reservations, 0, "The pairing is doubtful, so no row was judged.",
+			report.Clocks.proposal(), "Compare the two clocks and give --clock-offset, or pair by counter.")
 	case report.Clocks.Rival != "":
 		report.Notes = append(report.Notes, fmt.Sprintf("The times fit clock offsets of both %s and %s. The verdict "+
 			"assumes that the true offset is %s, within the tolerance.", report.Clocks.Offset, report.Clocks.Rival,
 			notation.Duration(o.ClockOffset)))
 	case own.centre.Abs() > o.Tolerance/2: // more rows may pair with the estimate
-		report.Notes = append(report.Notes, report.Clocks.advice()[0])
+		report.Notes = append(report.Notes, report.Clocks.proposal())
 	}
 	for i, s := range spans {
 		if !s.paired(claimed) || r.list[s.from].kind != "" {
@@ -174,4 +166,6 @@ func (r *ledgerReader) checkPairing(spans []span, captured []int64, gaps bool) {
 			m.kind, m.cause = Ambiguous, "its time does not fit the offset of the other pairs"
 		}
 	}
+	report.Pairing += "; estimated from the times, the offset is " + report.Clocks.Offset
+	return spans
 }

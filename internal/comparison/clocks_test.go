@@ -60,8 +60,7 @@ func (s survey) compare(o Options) *Report {
 		ref.at = ref.at.Add(o.ClockOffset)
 		r.rows = append(r.rows, &ref)
 	}
-	spans := r.near(r.rows, o.Tolerance)
-	r.checkPairing(spans, s.keys, false)
+	spans := r.pair(s.keys, false)
 	r.report.judge(r.rows, spans, r.list, ByTime)
 	return r.report
 }

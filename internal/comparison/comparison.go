@@ -79,8 +79,8 @@ type OptionError struct {
 
 func (e *OptionError) Error() string { return e.Reason }
 
-func optionError(format string, args ...any) error {
-	return &OptionError{Reason: fmt.Sprintf(format, args...)}
+func optionError(format string, a ...any) error {
+	return &OptionError{Reason: fmt.Sprintf(format, a...)}
 }
 
 func (o *Options) mark() (string, error) {
@@ -192,9 +192,6 @@ type Report struct {
 	Reservations []string `json:"reservations,omitempty"`
 	Warnings     []string `json:"warnings,omitempty"` // reasons why the verdict may mislead
 	Notes        []string `json:"notes,omitempty"`
-
-	meter       string // empty for recordings
-	development bool   // the meter is on a development network
 }
 
 // Reference describes the reference table.
@@ -238,7 +235,7 @@ type Point struct {
 	Verdict      Verdict `json:"verdict"`
 
 	limits   *limits
-	captured int64
+	captured string
 }
 
 // The kinds of omission. The outcomes of package receipt, such as "contested" and "late", are also kinds of omission.
@@ -264,7 +261,7 @@ type measurement struct {
 	digest   string
 	value    *big.Rat
 	limits   *limits
-	captured int64 // in Unix nanoseconds; 0 for a recording
+	captured string // to the second; empty for a recording
 	// kind and cause are set if the value must not be judged.
 	kind, cause string
 }

@@ -57,13 +57,10 @@ func (r *Report) Quantity() string { return strings.TrimSuffix(r.Value+" in "+r.
 
 // Bias returns a phrase such as "mean error +6.0 km/h", or "" if no point was judged.
 func (r *Report) Bias() string {
-	switch {
-	case r.MeanError == "":
+	if r.MeanError == "" {
 		return ""
-	case decimal(r.MeanError).Sign() > 0:
-		return "mean error +" + withUnit(r.MeanError, r.Unit)
 	}
-	return "mean error " + withUnit(r.MeanError, r.Unit)
+	return "mean error " + withUnit(strings.Replace("+"+r.MeanError, "+-", "-", 1), r.Unit)
 }
 
 // MaxReportBytes limits the size of a report that a verification statement refers to.

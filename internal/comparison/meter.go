@@ -31,8 +31,7 @@ const (
 )
 
 // Meter compares a meter's certified measurements with the reference table, pairing them by counter or time. It
-// verifies every measurement against the trust bundle, and reads only the counters or periods that the table covers,
-// with a margin from which it estimates the offset between the clocks.
+// verifies every measurement against the trust bundle, and compares the counters or periods that the table covers.
 // It returns the same errors as Recordings and measurements.Reader.Rows.
 func Meter(ctx context.Context, t *Table, client ledgerv1.LedgerServiceClient, bundle *trust.Bundle, meter string,
 	o Options) (*Report, error) {
@@ -175,7 +174,7 @@ func (r *ledgerReader) byTime(ctx context.Context) ([]span, error) {
 	if r.report == nil {
 		remedy := "check --zone, --clock-offset and --tolerance"
 		if c := newTraffic(r.rows, captured, tolerance).estimate(r.options.ClockOffset); c != nil {
-			remedy += ". " + c.advice()[0]
+			remedy += ". " + c.proposal()
 		}
 		return nil, fmt.Errorf("meter %s has no certified measurement at the table's times, %s to %s: %s", r.base.Meter,
 			notation.Second(periods[0][0]), notation.Second(periods[len(periods)-1][1]), remedy)
@@ -194,10 +193,7 @@ func (r *ledgerReader) byTime(ctx context.Context) ([]span, error) {
 		r.report.Notes = append(r.report.Notes, fmt.Sprintf("The reference times form %d series. Measurements between "+
 			"the series were not compared.", len(periods)))
 	}
-	spans := r.near(r.rows, tolerance)
-	r.checkPairing(spans, captured, len(missing) > 0)
-	r.report.Pairing += "; estimated from the times, the offset is " + r.report.Clocks.Offset
-	return spans, nil
+	return r.pair(captured, len(missing) > 0), nil
 }
 
 // around returns the capture times in the periods and within offsetRange of them, in ascending order.
@@ -213,8 +209,7 @@ func (r *ledgerReader) around(ctx context.Context, periods [][2]int64) ([]int64,
 					return nil, reader.Unknown(ctx, err)
 				}
 				if captured = append(captured, row.CapturedAtUnixNano); len(captured) > 2*maxMeasurements {
-					return nil, fmt.Errorf("more than %d measurements are near the table's times: split the table",
-						2*maxMeasurements)
+					return nil, fmt.Errorf("over %d measurements are near the times: split the table", 2*maxMeasurements)
 				}
 			}
 		}
@@ -261,8 +256,7 @@ func (r *ledgerReader) measurement(row *measurements.Row, t *terms) measurement 
 	header, a := row.Measurement.Sample, &row.Assessment
 	m := measurement{label: fmt.Sprintf("counter %d, %s", row.Counter, row.CapturedAt), digest: header.Digest.String(),
 		limits: t.limits, value: valueOf(t.contents.Approval.Schema.Measured(row.Measurement.Result), r.field),
-		captured: row.CapturedAtUnixNano}
-	r.report.development = r.report.development || slices.Contains(a.Caveats, receipt.CaveatDevelopment)
+		captured: notation.Second(row.CapturedAtUnixNano)}
 	for _, caveat := range a.Caveats {
 		r.report.Notes = appendNew(r.report.Notes, caveat.Text())
 	}
@@ -340,7 +334,7 @@ func (r *ledgerReader) begin(c *receipt.Contents) (err error) {
 		return err
 	}
 	r.report = newReport(r.layout, r.options, r.field)
-	r.report.Subject, r.report.meter = "meter "+r.base.Meter, r.base.Meter
+	r.report.Subject = "meter " + r.base.Meter
 	if r.options.Permissible == "" && r.options.NationalTable == nil {
 		r.report.Warnings = []string{defaultLimit}
 	}

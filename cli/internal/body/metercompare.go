@@ -58,13 +58,11 @@ meter's national table, which may be wider than the limit for a verification.
   inconclusive  otherwise
 
 Unpaired, ambiguous, refused and contested measurements are listed, and not judged.
-If the times leave the pairing in doubt, no row is judged, and the command proposes
-a --clock-offset.
+If the pairing by time is doubtful, no row is judged, and --clock-offset is proposed.
 
 --out writes a printable report. To name it in a verification, give --report FILE to
-"lacre meter register" or "lacre meter status verified". If a meter passes,
---certificate-out writes a certificate of one page. If it fails, the command prints
-the command that drafts its suspension.
+"lacre meter register" or "lacre meter status verified". If a meter fails, the
+command that drafts its suspension is printed.
 
 Exit code: 0 every reference value passed; 1 one failed; 2 none failed, but one was
 inconclusive or could not be judged.`,
@@ -132,10 +130,8 @@ func (m *meterCompare) check(given func(flag string) bool, args []string) (err e
 		return base.Usage("--date-order is %q; want day-first or month-first", m.options.DateOrder)
 	case m.out == "-" || m.certificate == "-":
 		return base.Usage("--out and --certificate-out need a file, because the result is printed on stdout")
-	case m.certificate == "" && m.address != "":
-		return base.Usage("--url applies only to a certificate: give --certificate-out, or leave it out")
-	case m.certificate != "" && (m.out == "" || m.address == ""):
-		return base.Usage("--certificate-out needs --out, for the report that the certificate names, and --url, " +
+	case m.certificate+m.address != "" && (m.certificate == "" || m.out == "" || m.address == ""):
+		return base.Usage("a certificate needs --certificate-out, --out for the report that it names, and --url, " +
 			"the address of the network's public web site, such as https://radar.example")
 	case m.certificate != "":
 		if m.site, err = sitelink.Parse(m.address); err != nil {
@@ -176,11 +172,11 @@ func (m *meterCompare) run(ctx context.Context, a *base.App, args []string) erro
 	if err != nil {
 		return err
 	}
-	return m.present(a, report, args)
+	return m.present(a, report)
 }
 
 // present writes the files, prints the result, and returns the exit status.
-func (m *meterCompare) present(a *base.App, report *comparison.Report, args []string) error {
+func (m *meterCompare) present(a *base.App, report *comparison.Report) error {
 	printed := struct {
 		*comparison.Report
 		SHA256  string `json:"report_sha256,omitempty"`
@@ -199,12 +195,11 @@ func (m *meterCompare) present(a *base.App, report *comparison.Report, args []st
 		printed.SHA256 = sum.String()
 		text += fmt.Sprintf("report %s, SHA-256 %s\n", m.out, printed.SHA256)
 	}
-	var advice []string
 	for _, warning := range report.Warnings {
-		advice = append(advice, "warning: "+warning)
+		defer a.Say("warning: %s", warning) // below the verdict, where it is seen
 	}
-	if c := report.Certificate(sum); c != nil && m.certificate != "" {
-		if page, err = c.HTML(m.site); err == nil {
+	if m.certificate != "" && report.OfMeter(comparison.Pass) {
+		if page, err = report.Certificate(sum, m.site); err == nil {
 			err = base.WriteWhole(m.certificate, page, 0o644)
 		}
 		if err != nil {
@@ -212,24 +207,18 @@ func (m *meterCompare) present(a *base.App, report *comparison.Report, args []st
 		}
 		text += fmt.Sprintf("certificate %s\n", m.certificate)
 	} else if m.certificate != "" {
-		advice = append(advice, "no certificate was written, because the meter did not pass")
+		defer a.Say("no certificate was written, because the meter did not pass")
 	}
-	if reason := report.SuspensionReason(sum); reason != "" {
-		printed.Suspend = "lacre meter status suspend " + shell.Quoted(args[0]) + " --reason " + shell.Quoted(reason)
+	if report.OfMeter(comparison.Fail) {
+		printed.Suspend = fmt.Sprintf("lacre meter status suspend %s --reason 'failed comparison with a reference, "+
+			"report sha256:%s' --out suspend-%[1]s.json", strings.TrimPrefix(report.Subject, "meter "), sum)
 		if m.Dir != "" {
 			printed.Suspend += " --network " + shell.Quoted(m.Dir)
 		}
-		printed.Suspend += " --out " + shell.Quoted("suspend-"+args[0]+".json")
-		advice = append(advice, "to draft a suspension that names the report:", "  "+printed.Suspend)
-		if m.out == "" {
-			advice = append(advice, "the report was not saved: repeat the comparison with --out, and keep the file")
-		}
+		defer a.Say("keep the report (--out), and draft a suspension that names it with:\n  %s", printed.Suspend)
 	}
 	if err := a.Print(printed, text); err != nil {
 		return err
-	}
-	for _, line := range advice {
-		a.Say("%s", line)
 	}
 	return base.Exit(map[comparison.Verdict]int{comparison.Pass: base.ExitOK, comparison.Fail: base.ExitRefuted,
 		comparison.Inconclusive: base.ExitUndecidable}[report.Verdict])
@@ -318,11 +307,7 @@ func comparisonText(r *comparison.Report) string {
 	for _, note := range slices.Concat(r.Notes, r.Reservations) {
 		fmt.Fprintf(&b, "note: %s\n", note)
 	}
-	fmt.Fprintf(&b, "%s: %s", strings.ToUpper(string(r.Verdict)), r.Summary)
-	if bias := r.Bias(); bias != "" {
-		fmt.Fprintf(&b, " (%s)", bias)
-	}
-	b.WriteByte('\n')
+	fmt.Fprintf(&b, "%s: %s\n", strings.ToUpper(string(r.Verdict)), strings.TrimSuffix(r.Summary+" ("+r.Bias()+")", " ()"))
 	return b.String()
 }
 

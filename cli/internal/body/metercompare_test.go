@@ -22,7 +22,7 @@ func TestScriptsKeepTheDefaultLimitWithAWarning(t *testing.T) {
 		t.Fatal(err)
 	}
 	var stdout, stderr strings.Builder
-	if err := new(meterCompare).present(&base.App{Out: &stdout, Err: &stderr}, report, []string{"m-1"}); err != nil {
+	if err := new(meterCompare).present(&base.App{Out: &stdout, Err: &stderr}, report); err != nil {
 		t.Fatal(err)
 	}
 	if !strings.HasSuffix(stdout.String(), "(mean error +6.0 kg)\n") ||

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"mime"
 	"net/url"
 	"slices"
@@ -52,23 +51,22 @@ var examinations = []*form{
 // A result is the outcome of a form that drafts nothing.
 type result struct {
 	form     string
-	Verdict  string    // a term
-	Bias     string    // the mean error, in the libraries' words
-	Warnings []message // shown first
-	Summary  []string  // sentences of the libraries
-	Notes    []string  // also of the libraries
-	Text     string    // in English, for a fixed-width font
-	Head     []string  // translation keys of the column headings
+	Verdict  string   // a term
+	Bias     string   // the mean error, in the libraries' words
+	Warnings []string // of the libraries, shown first
+	Summary  []string // sentences of the libraries
+	Notes    []string // also of the libraries
+	Text     string   // in English, for a fixed-width font
+	Head     []string // translation keys of the column headings
 	Rows     []resultRow
 	More     int // rows that only the document has
 	Links    []option
-
-	Certificate *comparison.Certificate // nil unless a meter passed a comparison
-	Site        string                  // the address that was entered for the certificate
+	Passed   *comparison.Report // nil unless a meter passed a comparison
+	page     []byte             // of Passed
 }
 
 // sizeBytes does not count the rows, because maxResultRows limits them.
-func (v *result) sizeBytes() int { return len(v.Text) }
+func (v *result) sizeBytes() int { return len(v.Text) + len(v.page) }
 
 // A resultRow ends with a verdict, which is a term, and the libraries' explanations of it.
 type resultRow struct {
@@ -102,32 +100,27 @@ func (o *Office) showResult(r *request) error {
 	if err != nil {
 		return err
 	}
-	shown := *v
-	if query := r.URL.Query(); v.Certificate != nil && query.Has("url") {
-		shown.Site = strings.TrimSpace(query.Get("url"))
-		if site, err := sitelink.Parse(shown.Site); err == nil {
-			page, err := v.Certificate.HTML(site)
+	if query := r.URL.Query(); v.Passed != nil && query.Has("url") {
+		if site, err := sitelink.Parse(strings.TrimSpace(query.Get("url"))); err == nil {
+			page, err := v.Passed.Certificate(digest.Plain(v.page), site)
 			if err != nil {
 				return err
 			}
-			return r.sendPage(&document{name: "certificate.html", content: page, page: true})
+			id := o.documents.put(&document{name: "certificate.html", content: page, page: true})
+			return r.redirect("document/" + id + "?" + query.Encode())
 		}
 		r.faults = []fault{{"url", r.say("certificate.url"), message{Text: r.say("fault.site-address")}}}
 	}
-	return r.render("result", r.say("form."+v.form), &shown)
+	return r.render("result", r.say("form."+v.form), v)
 }
 
+// sendDocument sends a document as a download. With ?view, it displays a report that the office wrote, under a
+// content security policy that allows no script.
 func (o *Office) sendDocument(r *request) error {
 	d, err := o.documents.get(r.PathValue("id"))
 	if err != nil {
 		return err
 	}
-	return r.sendPage(d)
-}
-
-// sendPage sends a document as a download. With ?view, it displays a report that the office wrote, under a
-// content security policy that allows no script.
-func (r *request) sendPage(d *document) error {
 	if !d.page || !r.URL.Query().Has("view") {
 		return r.download(d.name, d.content)
 	}
@@ -189,15 +182,12 @@ func compare(s *submission) (string, error) {
 	}
 	id := s.office.documents.put(&document{name: "comparison.html", content: html, page: true})
 	v := &result{Verdict: string(report.Verdict), Bias: report.Bias(),
-		Certificate: report.Certificate(digest.Plain(html)),
+		Warnings: distinct(report.Warnings, report.Reservations),
 		Summary: append([]string{report.Subject + ", " + report.Quantity()},
 			strings.Split(strings.ReplaceAll(report.Summary, ". ", ".\n"), "\n")...),
 		Notes: distinct(report.Notes),
 		Head:  []string{"head.measurement", "head.reference", "head.measured", "head.error", "head.u", "head.permissible"},
 		Links: []option{{"document/" + id + "?view", "link.view"}, {"document/" + id, "link.save"}}}
-	for _, warning := range distinct(report.Warnings, report.Reservations) {
-		v.Warnings = append(v.Warnings, s.explain(warning))
-	}
 	for _, p := range report.Points {
 		v.add(string(p.Verdict), "", p.Measurement, p.Reference, p.Measured, p.Error, p.Uncertainty, p.Permissible)
 	}
@@ -205,13 +195,13 @@ func compare(s *submission) (string, error) {
 		v.add(o.Kind, o.Cause, cmp.Or(o.Measurement, o.Key), o.Reference, "", "", "", "")
 	}
 	query := url.Values{"meter": {s.meterID()}, "report" + kept: {id}}
-	if c := report.Clocks; c != nil && c.Doubtful {
-		again := maps.Clone(s.values)
-		if again.Del("csrf"); c.Rival == "" { // between rivals, the examiner must choose
-			again.Set("clock-offset", c.Offset)
-		}
-		v.Links = append(v.Links, option{"form/compare?" + again.Encode(), "link.offset"})
-	} else if report.SuspensionReason(digest.Plain(html)) != "" {
+	if report.OfMeter(comparison.Pass) {
+		v.Passed, v.page = report, html
+	}
+	if report.Clocks != nil && report.Clocks.Doubtful {
+		s.values.Del("csrf")
+		v.Links = append(v.Links, option{"form/compare?" + s.values.Encode(), "link.offset"})
+	} else if report.OfMeter(comparison.Fail) {
 		query.Set("reason", s.say("compare.failed"))
 		v.Links = append(v.Links, option{"form/suspend?" + query.Encode(), "link.suspend"})
 	} else if _, err := comparison.Supports(html, s.meterID()); err == nil {
@@ -226,11 +216,10 @@ func (s *submission) askColumn(headings []string) error {
 	for _, heading := range headings {
 		options = append(options, option{heading, heading})
 	}
-	asking := *s.form
-	asking.fields = slices.Clone(asking.fields)
-	at := slices.IndexFunc(asking.fields, func(f field) bool { return f.Name == "column" })
-	asking.fields[at] = choice("column", func(*request) ([]option, error) { return options, nil }).must()
-	s.form = &asking
+	s.form = new(*s.form)
+	s.form.fields = slices.Clone(s.form.fields)
+	at := slices.IndexFunc(s.form.fields, func(f field) bool { return f.Name == "column" })
+	s.form.fields[at] = choice("column", func(*request) ([]option, error) { return options, nil }).must()
 	s.fault("column", "fault.reference-column")
 	return errFaults
 }
