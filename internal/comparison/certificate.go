@@ -2,10 +2,8 @@ package comparison
 
 import (
 	"bytes"
-	_ "embed"
 	"encoding/base64"
 	"errors"
-	"html/template"
 	"net/url"
 	"path"
 	"slices"
@@ -15,12 +13,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/internal/sitelink"
 )
-
-//go:embed certificate.html
-var certificateText string
-
-var certificate = template.Must(template.New("certificate").Funcs(template.FuncMap{"quantity": withUnit,
-	"comma": strings.NewReplacer(".", ",").Replace}).Parse(certificateText))
 
 // OfMeter reports whether a meter was compared, rather than recordings, and got the given verdict.
 func (r *Report) OfMeter(v Verdict) bool {
@@ -45,8 +37,8 @@ func (r *Report) Certificate(page digest.Digest, site *url.URL) ([]byte, error) 
 	}
 	byValue := func(a, b string) int { return decimal(a).Cmp(decimal(b)) }
 	var b bytes.Buffer
-	err = certificate.Execute(&b, map[string]any{"Report": r, "Meter": meter, "SHA256": page, "Link": link.String(),
-		"PNG": base64.StdEncoding.EncodeToString(picture), "Nome": portuguese[r.Value],
+	err = pages.ExecuteTemplate(&b, "certificate.html", map[string]any{"Report": r, "Meter": meter, "SHA256": page,
+		"PNG": base64.StdEncoding.EncodeToString(picture), "Nome": portuguese[r.Value], "Link": link.String(),
 		"Development":  slices.Contains(r.Notes, receipt.CaveatDevelopment.Text()),
 		"DefaultLimit": slices.Contains(r.Warnings, defaultLimit),
 		"Times":        extremes(func(p Point) string { return p.captured }, strings.Compare),

@@ -113,10 +113,10 @@ func (t *traffic) best(keep func(time.Duration) bool) alignment {
 	return best
 }
 
-// estimate returns the offset that fits best, or nil if there is no lag. The rows' times include the given offset.
+// estimate returns the offset that fits best. The rows' times include the given offset.
 func (t *traffic) estimate(given time.Duration) *Clocks {
 	if len(t.lags) == 0 {
-		return nil
+		return &Clocks{Offset: "unknown"}
 	}
 	text := func(a alignment) string { return notation.Duration((given + a.centre).Round(time.Second / 10)) }
 	first := t.best(func(time.Duration) bool { return true })
@@ -143,7 +143,7 @@ func (r *ledgerReader) pair(captured []int64, gaps bool) []span {
 	} else if o.OffsetGiven || o.ClockOffset != 0 || len(captured) == len(r.rows) { // there is other evidence for it
 		sure = own.score > rival.score-3
 	}
-	report.Clocks = cmp.Or(t.estimate(o.ClockOffset), &Clocks{Offset: "unknown"})
+	report.Clocks = t.estimate(o.ClockOffset)
 	switch report.Clocks.Doubtful = !sure || gaps; {
 	case !sure:
 		report.Reservations = slices.Insert(report.Reservations, 0, "The pairing is doubtful, so no row was judged.",

@@ -245,28 +245,24 @@ func (l *layout) valueColumns(o *Options, f approval.Field) (value, uncertainty 
 	return value, uncertainty, err
 }
 
-// referenceColumn returns the column with the given heading. Without one, it returns the only column that is called
-// the reference, or else a column with the plain name of the quantity if no other may hold that quantity. A suitable
-// unit is not enough, because a speed limit has one too.
+// referenceColumn returns the column with the given heading, or else the only one that is called the reference, or else
+// one with the quantity's plain name if no other may hold it. A unit is not enough: a speed limit has one too.
 func (l *layout) referenceColumn(columns []column, heading string, f approval.Field) (*column, error) {
 	name := fold(f.Name)
 	nome := cmp.Or(portuguese[name], name)
-	matching := func(matches func(column) bool) []column {
-		return slices.DeleteFunc(slices.Clone(columns), func(c column) bool { return !matches(c) })
-	}
 	plain := func(c column) bool { return c.named(name, nome, "value", "valor") }
-	found := matching(func(c column) bool {
+	found := slices.DeleteFunc(slices.Clone(columns), func(c column) bool {
 		if heading != "" {
-			return c.is(heading)
+			return !c.is(heading)
 		}
-		return c.named(referenceNames...) ||
-			c.named("reference "+name, "ref "+name, name+" reference", name+" ref", nome+" de referência")
+		return !c.named(referenceNames...) &&
+			!c.named("reference "+name, "ref "+name, name+" reference", name+" ref", nome+" de referência")
 	})
 	if heading == "" && len(found) == 0 && slices.ContainsFunc(columns, plain) {
-		found = matching(func(c column) bool {
+		found = slices.DeleteFunc(slices.Clone(columns), func(c column) bool {
 			mentions := func(word string) bool { return strings.Contains(fold(c.name), word) }
-			return plain(c) || c.unit != "" && factor(c.unit, f.Unit) != nil ||
-				slices.ContainsFunc([]string{name, nome, "radar", "laser", "refer"}, mentions)
+			return !plain(c) && (c.unit == "" || factor(c.unit, f.Unit) == nil) &&
+				!slices.ContainsFunc([]string{name, nome, "radar", "laser", "refer"}, mentions)
 		})
 	}
 	if len(found) == 1 {

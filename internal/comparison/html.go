@@ -2,7 +2,7 @@ package comparison
 
 import (
 	"bytes"
-	_ "embed"
+	"embed"
 	"errors"
 	"fmt"
 	"html/template"
@@ -14,16 +14,17 @@ import (
 	"strings"
 )
 
-//go:embed report.html
-var pageText string
+//go:embed *.html
+var templates embed.FS
 
-var page = template.Must(template.New("report").Funcs(template.FuncMap{"quantity": withUnit}).Parse(pageText))
+var pages = template.Must(template.New("").Funcs(template.FuncMap{"quantity": withUnit,
+	"comma": strings.NewReplacer(".", ",").Replace}).ParseFS(templates, "*.html"))
 
 // HTML returns the report as a printable page that loads nothing and has no script. A verification statement refers to
 // the report by the SHA-256 of these bytes.
 func (r *Report) HTML() ([]byte, error) {
 	var b bytes.Buffer
-	err := page.Execute(&b, struct {
+	err := pages.ExecuteTemplate(&b, "report.html", struct {
 		*Report
 		Plot    *plot
 		Aligned []Point

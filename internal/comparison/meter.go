@@ -173,8 +173,8 @@ func (r *ledgerReader) byTime(ctx context.Context) ([]span, error) {
 	}
 	if r.report == nil {
 		remedy := "check --zone, --clock-offset and --tolerance"
-		if c := newTraffic(r.rows, captured, tolerance).estimate(r.options.ClockOffset); c != nil {
-			remedy += ". " + c.proposal()
+		if len(captured) > 0 {
+			remedy += ". " + newTraffic(r.rows, captured, tolerance).estimate(r.options.ClockOffset).proposal()
 		}
 		return nil, fmt.Errorf("meter %s has no certified measurement at the table's times, %s to %s: %s", r.base.Meter,
 			notation.Second(periods[0][0]), notation.Second(periods[len(periods)-1][1]), remedy)

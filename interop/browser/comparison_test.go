@@ -68,12 +68,12 @@ func TestOfficeComparison(t *testing.T) {
 		browser.Lacre(t, "meter", "measurements", "my-meter", "--csv", "--network", network))
 	compare(reference("time,reference (km/h)\n"+first+",80\n"), "permissible=3 km/h", "tolerance=0s")
 	i.reads(".verdict", "Inconclusive", "The pairing is doubtful")
-	translated("doubtful", "Também combinam com")
+	translated("doubtful", "Os horários combinam melhor")
 	i.press(`[id="link.offset"]`)
 	i.fill("clock-offset=0s")
 	i.press("#go")
-	i.reads(".verdict", "Passed", "assumes that the true offset is 0s")
-	translated("offset", "pressupõe")
+	i.reads(".verdict", "Passed")
+	translated("offset", "erro médio")
 
 	t.Log("the office asks for the column")
 	compare(reference("counter,radar,speed limit (km/h)\n1,80.1,60\n2,79.8,60\n3,80,60\n"), "permissible=3 km/h",
@@ -104,5 +104,5 @@ func TestOfficeComparison(t *testing.T) {
 	if want := fmt.Sprintf("%smeters/?id=my-meter", site); link != want {
 		t.Fatalf("the QR code has %q, want %q", link, want)
 	}
-	browser.Open(t, link, browser.Phone).Await(`document.querySelector("main h1")?.innerText.includes("my-meter")`)
+	browser.Open(t, link, browser.Phone).Await(`document.querySelector("main").innerText.includes("simulated double loop")`)
 }

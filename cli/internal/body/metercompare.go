@@ -307,7 +307,8 @@ func comparisonText(r *comparison.Report) string {
 	for _, note := range slices.Concat(r.Notes, r.Reservations) {
 		fmt.Fprintf(&b, "note: %s\n", note)
 	}
-	fmt.Fprintf(&b, "%s: %s\n", strings.ToUpper(string(r.Verdict)), strings.TrimSuffix(r.Summary+" ("+r.Bias()+")", " ()"))
+	summary := strings.TrimSuffix(r.Summary+" ("+r.Bias()+")", " ()")
+	fmt.Fprintf(&b, "%s: %s\n", strings.ToUpper(string(r.Verdict)), summary)
 	return b.String()
 }
 

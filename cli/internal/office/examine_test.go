@@ -57,3 +57,15 @@ func TestExaminerChoosesTheLimit(t *testing.T) {
 	passed = compared("Aprovado · erro médio +6,0 kg", "deduction=on")
 	e.do("O erro admissível é o desconto da tabela nacional", passed.path)
 }
+
+func TestRivalOffsetsAreInPortuguese(t *testing.T) {
+	for text, want := range map[string]string{
+		"The times fit best if the meter's clock minus the reference's is -2.4s. They also fit 200ms.": "for -2.4s. Também",
+		"The times fit clock offsets of both 0s and 2.6s. The verdict assumes that the true offset is 0s, within the " +
+			"tolerance.": "de 0s e de 2.6s",
+	} {
+		if got := languages()[1].translate(text); got.English || !strings.Contains(got.Text, want) {
+			t.Errorf("%q is %v", text, got)
+		}
+	}
+}
