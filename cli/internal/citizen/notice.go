@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/url"
 	"os"
 	"path"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/sitelink"
 	"github.com/lacre-metrology/lacre/operate/change"
 )
 
@@ -104,20 +104,15 @@ func (r *noticeRun) check() (page string, err error) {
 	case r.withdraw:
 		return "", nil
 	}
-	site, err := url.Parse(r.url)
-	if err != nil || site.Scheme != "https" && site.Scheme != "http" || site.Hostname() == "" || site.User != nil ||
-		site.Fragment != "" || len(site.String()) > maxSiteURL {
-		return "", base.Usage("--url is %.80q; want the address of the network's web site, such as "+
-			"https://radar.example, with at most %d characters and no user or fragment", r.url, maxSiteURL)
+	site, err := sitelink.Parse(r.url)
+	if err != nil {
+		return "", base.Usage("%w", err)
 	}
 	if path.Base(site.Path) == "check" {
 		return site.JoinPath("/").String(), nil
 	}
 	return site.JoinPath("check/").String(), nil
 }
-
-// maxSiteURL limits the length of the site's URL, which keeps the QR code coarse enough to print and scan.
-const maxSiteURL = 200
 
 // noticeList returns the measurements that the arguments name.
 func noticeList(a *base.App, args []string) ([]listed, error) {

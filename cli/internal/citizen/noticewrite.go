@@ -21,6 +21,7 @@ import (
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/objections"
+	"github.com/lacre-metrology/lacre/internal/sitelink"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
@@ -105,7 +106,7 @@ func (w *noticeWriter) decide(ctx context.Context, l listed, row *indexRow) erro
 
 	link := w.page + "#" + code // browsers do not send the fragment to the server
 	files["link.txt"] = []byte(link + "\n")
-	if files["qr.svg"], files["qr.png"], err = qrImages(link); err != nil {
+	if files["qr.svg"], files["qr.png"], err = sitelink.QR(link); err != nil {
 		return err
 	}
 	examination := receiptpage.Examination{File: bundleFile, Trust: w.trust, Zone: w.zone}
