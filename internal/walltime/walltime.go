@@ -1,8 +1,8 @@
 // Package walltime reads dates and times of day as tables show them, and finds the instants that they denote.
 //
 // Invariants:
-//   - The package never guesses. It reports every reading of a date or of a local time, and the caller decides for
-//     the whole file.
+//   - The package never guesses. The order of day and month is decided once for a file, and a local time has as many
+//     instants as the clocks of its zone give it.
 package walltime
 
 import (
@@ -26,22 +26,60 @@ const (
 
 // A Stamp is a date, a time of day, or both.
 type Stamp struct {
-	Date     [3]string // the numbers as written; empty if there is no date
+	Text     string    // as written
+	Date     [3]string // the numbers as written, or year first if the month has a name; empty if there is no date
 	HasClock bool
 	Clock    time.Duration  // since midnight; at most 24 hours
+	Decimals int            // digits after the seconds; -1 if there are no seconds
 	Zone     *time.Location // nil unless the text states an offset
 }
 
 var (
-	stampPattern = regexp.MustCompile(`^(?:(\d{4}|\d\d?)[-/.](\d\d?)[-/.](\d{4}|\d\d?))?` +
-		`(?:(?:T|,?\pZ+|\b)(\d\d?):([0-5]\d)(?::([0-5]\d)(?:[.,](\d{1,9}))?)?\pZ*(?:([AP])\.?M\.?)?\pZ*(.*))?$`)
+	stampPattern = regexp.MustCompile(`^(?:(\d{4}|\d\d?)[-/.](\d\d?)[-/.](\d{4}|\d\d?)\.?)?` +
+		`(?:(?:T|,?\pZ+(?:(?:AT|ÀS|-)\pZ)?|,|\b)(\d\d?):([0-5]\d)(?::([0-5]\d)(?:[.,:](\d{1,9}))?)?` +
+		`\pZ*(?:([AP])\.? ?M\.?)?\pZ*(.*))?$`)
 	offsetPattern = regexp.MustCompile(`^(?:Z|(?:UTC|GMT)? ?(?:([-+])([01]?\d)(?::?([0-5]\d))?)?)$`)
+	weekday       = regexp.MustCompile(`^(?:MON|TUE|WED|THU|FRI|SAT|SUN|SEG|TER|QUA|QUI|SEX|SÁB|DOM)[\pL-]*\.?,? `)
+	namedDate     = regexp.MustCompile(`^(?:(\d{4}|\d\d?)(?:ST|ND|RD|TH|[º°])?(?: DE |[-/. ]*)(\pL{3,})|` +
+		`(\pL{3,})[-/. ]+(\d\d?)(?:ST|ND|RD|TH|\b))(?: DE |[-/., ]*)(\d{4}|\d\d?)($|[T,\pZ].*)`)
 )
 
-// Parse reads a stamp such as "2026-01-31T12:00:00+01", "31.01.2026" or "1:45 PM", and reports whether text is one.
+// months lists each month's names in English, Portuguese, Spanish, French, Italian, German and Dutch.
+var months = [12]string{
+	" JANUARY JANEIRO ENERO JANVIER GENNAIO JANUARI JÄNNER ", " FEBRUARY FEVEREIRO FEBRERO FÉVRIER FEBBRAIO FEBRUARI ",
+	" MARCH MARÇO MARCO MARZO MARS MÄRZ MRZ MAART MRT ", " APRILE ABRIL AVRIL ", " MAYO MAIO MAGGIO MEI ",
+	" JUNE JUNHO JUNIO JUIN GIUGNO ", " JULY JULHO JULIO JUILLET LUGLIO ", " AUGUSTUS AGOSTO AOÛT ",
+	" SEPTEMBER SETEMBRO SEPTIEMBRE SEPTEMBRE SETTEMBRE ", " OCTOBER OUTUBRO OCTUBRE OCTOBRE OTTOBRE OKTOBER ",
+	" NOVEMBER NOVEMBRO NOVIEMBRE NOVEMBRE ", " DECEMBER DEZEMBRO DICIEMBRE DÉCEMBRE DICEMBRE DEZEMBER ",
+}
+
+// withoutNames drops a weekday, and rewrites a date that names its month in the form 2026-3-1.
+func withoutNames(text string) string {
+	text = weekday.ReplaceAllString(text, "")
+	m := namedDate.FindStringSubmatch(text)
+	if m == nil {
+		return text
+	}
+	named := func(names string) bool { return strings.Contains(names, " "+m[2]+m[3]) }
+	month, day, year := slices.IndexFunc(months[:], named)+1, m[1]+m[4], m[5]
+	if len(day) == 4 {
+		day, year = year, day
+	}
+	if month == 0 || slices.ContainsFunc(months[month:], named) || len(year) == 1 {
+		return text
+	}
+	return "20"[:4-len(year)] + year + "-" + strconv.Itoa(month) + "-" + day + m[6]
+}
+
+// Parse reads a stamp such as "2026-01-31T12:00:00+01", "31.01.2026", "1 Mar 2026" or "1:45 PM", and reports whether
+// text is one.
 func Parse(text string) (s Stamp, ok bool) {
-	m := stampPattern.FindStringSubmatch(strings.ToUpper(text))
-	if m == nil || text == "" {
+	plain := strings.ToUpper(text)
+	m := stampPattern.FindStringSubmatch(plain)
+	if m == nil {
+		m = stampPattern.FindStringSubmatch(withoutNames(plain))
+	}
+	if m == nil || m[0] == "" {
 		return s, false
 	}
 	hour := number(m[4])
@@ -53,7 +91,10 @@ func Parse(text string) (s Stamp, ok bool) {
 			hour += 12
 		}
 	}
-	s = Stamp{Date: [3]string(m[1:4]), HasClock: m[4] != "", Zone: Offset(m[9])}
+	s = Stamp{Text: text, Date: [3]string(m[1:4]), HasClock: m[4] != "", Decimals: len(m[7]), Zone: Offset(m[9])}
+	if m[6] == "" {
+		s.Decimals = -1
+	}
 	s.Clock = time.Duration(3600*hour+60*number(m[5])+number(m[6]))*time.Second +
 		time.Duration(number((m[7] + "000000000")[:9]))
 	return s, s.Clock <= 24*time.Hour && (s.Zone != nil || m[9] == "")
