@@ -18,11 +18,11 @@ func Moment(unixNano int64) string { return Time(time.Unix(0, unixNano)) }
 // signed or compared.
 func Second(unixNano int64) string { return Time(time.Unix(0, unixNano).Truncate(time.Second)) }
 
-// layouts lists the accepted time formats: RFC 3339, and variants without the seconds or without the colon in the
-// zone offset, as `date` prints it.
+// layouts lists the accepted time formats: RFC 3339, and variants without the seconds or with a shorter zone
+// offset, as `date` and PostgreSQL print it.
 var layouts = []string{
 	time.DateOnly, "2006-01-02T15:04:05Z07:00", "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05Z0700",
-	"2006-01-02T15:04Z0700",
+	"2006-01-02T15:04Z0700", "2006-01-02T15:04:05Z07", "2006-01-02T15:04Z07",
 }
 
 var (

@@ -18,7 +18,6 @@ var (
 	period     = regexp.MustCompile(`^(?:(.*:.*) (?:to|-|–) (.*:.*)|(\d\d?:\d\d)[-–](\d\d?:\d\d))$`)
 	saysStart  = regexp.MustCompile(`\b(?:start|starts|starting|begin|beginning|from) ?(?:date|time)?\b`)
 	saysEnd    = regexp.MustCompile(`\b(?:end|ends|ending|until|to) ?(?:date|time)?\b`)
-	saysOrder  = regexp.MustCompile(`(?i)\b(?:(dd?[-/.]mm?)|mm?[-/.]dd?)[-/.]yy`)
 	saysOffset = regexp.MustCompile(`(?:^|[^A-Z])((?:UTC|GMT)(?: ?[-+][\d:]+)?)(?:$|[^A-Z])`)
 	saysPlace  = regexp.MustCompile(`[A-Z][a-z]+(?:/[A-Z][\w-]+)+`)
 	saysAbbrev = regexp.MustCompile(`\b(?:[CEWM]ES?T|[A-Z]{1,2}[SD]T)\b`)
@@ -128,41 +127,6 @@ func (r *reader) stampsOf(t row) (stamps []walltime.Stamp, err error) {
 	return stamps, nil
 }
 
-// dateOrder decides the order of day and month for the whole table.
-func (r *reader) dateOrder(stamps [][]walltime.Stamp) (walltime.Order, error) {
-	if m := saysOrder.FindStringSubmatch(r.timeHeadings()); m != nil {
-		stated := walltime.MonthFirst
-		if m[1] != "" {
-			stated = walltime.DayFirst
-		}
-		if r.DateOrder != "" && r.DateOrder != string(stated) {
-			return "", ask("--date-order is %s, but the heading says %q: leave out --date-order", r.DateOrder, m[0])
-		}
-		return stated, nil
-	}
-	if r.DateOrder != "" {
-		return walltime.Order(r.DateOrder), nil
-	}
-	unclear := -1
-	for i, list := range stamps {
-		a, dayFirst := list[0].Wall(walltime.DayFirst)
-		b, monthFirst := list[0].Wall(walltime.MonthFirst)
-		switch short := len(list[0].Date[0]) != 4 && len(list[0].Date[2]) != 4; { // the year might even come first
-		case short, dayFirst && monthFirst && !a.Equal(b):
-			unclear = i
-		case dayFirst && !monthFirst:
-			return walltime.DayFirst, nil
-		case monthFirst && !dayFirst:
-			return walltime.MonthFirst, nil
-		}
-	}
-	if unclear >= 0 {
-		return "", ask("the dates, such as %.40q, do not show the order of day and month: give --date-order day-first "+
-			"or --date-order month-first", r.body[unclear].cell(r.timeColumns[0]))
-	}
-	return walltime.DayFirst, nil
-}
-
 // readTimes sets the instants of every row, and reverses a table that is in descending order.
 func (r *reader) readTimes() error {
 	zone, err := r.statedZone()
@@ -175,9 +139,9 @@ func (r *reader) readTimes() error {
 			return err
 		}
 	}
-	order, err := r.dateOrder(stamps)
+	order, err := walltime.OrderOf(slices.Concat(stamps...), r.timeHeadings(), walltime.Order(r.DateOrder))
 	if err != nil {
-		return err
+		return ask("%v", err)
 	}
 	r.hasEnd = !slices.ContainsFunc(stamps, func(list []walltime.Stamp) bool { return len(list) < 2 })
 	rising := 0
