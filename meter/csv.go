@@ -30,13 +30,17 @@ type ImportOptions struct {
 	// Scales replaces Scale with one scale per channel, for columns in different units such as volts and amperes.
 	// Each is in counts per unit and must not be 0. Zero in the file then maps to sample 0.
 	Scales []float64
+	// Units names the unit of each of Scales, "V" or "A". If it is set, values that the file states in a multiple of
+	// that unit, such as mA, are converted, and any other stated unit is an error.
+	Units []string
 
 	// Comma is the column separator, or 0 to detect it. If it is set and DecimalComma is not, numbers use decimal
 	// points.
 	Comma        rune
 	DecimalComma bool // as in "0,25"; detected if neither this nor Comma is set
 
-	// RateHz is the number of rows per second, if known. A column of times must agree with it.
+	// RateHz is the number of rows per second, if known. A column of times, and a rate or sample interval that
+	// the file states, must agree with it.
 	RateHz float64
 
 	// TimeColumns are the columns that have times or row numbers, counted from 1 as in the file. All others are
@@ -72,9 +76,9 @@ func ImportCSV(r io.Reader, options ImportOptions) ([][]int16, error) {
 // ReadRecording reads a recording saved by a spreadsheet, a data logger or a program. The file has one column per
 // channel (1 to sample.MaxChannels) and one row per instant, with numbers in any unit. Commas, semicolons, tabs,
 // bars or spaces separate the columns, and numbers use decimal points or commas. Titles, headers and units may
-// precede the numbers. Lines that begin with # and have no further cells are comments. Empty lines and empty
-// columns are ignored. A column of times is checked and then dropped. Without such a column, an empty line among
-// the numbers is an error, because a row may be missing there.
+// precede the numbers, settings may be beside them, and a footer may follow. Lines that begin with # and have no
+// further cells are comments. Empty lines and empty columns are ignored. A column of times is checked and then
+// dropped. Without such a column, an empty line among the numbers is an error, because a row may be missing there.
 //
 // A non-numeric cell, a missing cell and a gap in the times are errors, because a lost sample changes the result.
 // Ambiguous input is an error too.
@@ -103,6 +107,9 @@ func ReadRecording(r io.Reader, options ImportOptions) (*Recording, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := checkStatedRate(table.Notes, options.RateHz); err != nil {
+		return nil, err
+	}
 	channels, remarks, whole, err := withoutTimes(table, options)
 	if err != nil {
 		return nil, err
@@ -129,8 +136,12 @@ func ReadRecording(r io.Reader, options ImportOptions) (*Recording, error) {
 		slices.Reverse(above)
 		names[c] = strings.TrimSpace(strings.Join(above, " "))
 	}
+	converted, err := convert(table, channels, names, options.Units)
+	if err != nil {
+		return nil, err
+	}
 	samples, err := quantised(channels, table.Lines, options)
-	return &Recording{Channels: samples, Names: names, Remarks: append(table.Remarks, remarks...)}, err
+	return &Recording{Channels: samples, Names: names, Remarks: slices.Concat(table.Remarks, remarks, converted)}, err
 }
 
 // readText reads a file of up to MaxRecordingBytes. It stops early if the start of the file has no line ending.

@@ -102,6 +102,7 @@ func TestRecordingsAsPeopleSaveThem(t *testing.T) {
 			return fmt.Sprintf("%d,%s,%s\n",
 				i, a, b)
 		}),
+		"a sum below":                plain + "mean,12\nmax,1234.5\nEnd of data\n",
 		"comments":                   "# one, two\n" + plain + "# end\n",
 		"comments among the numbers": strings.Replace(plain, "980", "980\n# the vehicle leaves", 1),
 		"empty lines":                "\n" + strings.Replace(plain, "\n", "\n\n   \n", 1) + "\n\n",
@@ -271,7 +272,8 @@ func TestRecordingsThatAreRefused(t *testing.T) {
 		{"an empty line after the first row alone", strings.Replace(plain, "0.25,1", "\n0.25,1", 1), "^line 3: it is empty"},
 		{"a missing cell", spoil("0.25"), "^line 3, column 2: the cell is empty"},
 		{"one cell too many", spoil("0.25,1,7"), `^line 3, column 3: "7" is in a column that is empty in line 2`},
-		{"a sum below", plain + "mean,12\n", `^line 12, column 1: "mean"`},
+		{"a sum among the rows", spoil("mean,12"), `^line 3, column 1: "mean"`},
+		{"a damaged last row", plain + "lost,12\n", `^line 12, column 1: "lost"`},
 		{"an open quotation mark", "a,b\n1,2\n3,\"4\n5,6\n7,8\n9,10\n", "^line 3: a quotation mark opens"},
 		{"thousands commas", spoil(`"1,234.5",1`), `^line 3, column 1: "1,234.5"`},
 		{"thousands commas or decimal commas", "a;b\n1,234;1,235\n1,236;1,237\n",

@@ -1,6 +1,7 @@
 package meter
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -108,7 +109,7 @@ func withoutTimes(table *tabular.Numbers, options ImportOptions) (
 			channels = append(channels, c)
 			continue
 		}
-		if err := checkTimes(c, table.Lines, rateHz); err != nil {
+		if err := cmp.Or(checkTimeUnit(table, c, rateHz), checkTimes(c, table.Lines, rateHz)); err != nil {
 			if options.TimeColumns == nil && !c.Clock {
 				err = guessError{err}
 			}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/lacre-metrology/lacre/internal/walltime"
 )
 
 // numeral describes how a number is written. Only decimal notation is accepted, without thousands separators,
@@ -69,49 +71,23 @@ func value(cell string) (float64, bool) {
 	return v, err == nil
 }
 
-// clocks matches dates, times of day, and both together, as data loggers and spreadsheets write them. The groups
-// are date, hours, minutes, seconds, fraction, and AM or PM. "12:34.5" is minutes and seconds.
-var clocks = regexp.MustCompile(`^` +
-	`(\d{1,4}[-/.]\d{1,2}[-/.]\d{1,4}\.?|\d{1,2}[- ]\p{L}{3,9}\.?[- ]\d{2,4})?,?` +
-	`(?:[T ]*(\d{1,2}):(\d{2})(?::(\d{2}))?(?:[.,:](\d{1,9}))?` +
-	`\s*([AaPp]\.?[Mm]\.?)?\s*(?:Z|UTC|GMT|[+-]\d{2}:?\d{2})?)?$`)
+// stopwatch matches minutes and seconds with a fraction, such as "12:34.5".
+var stopwatch = regexp.MustCompile(`^\d\d?:\d\d[.,]\d+$`)
 
 // clockOf returns the seconds since midnight and the number of fractional digits. That number is -2 if the cell has
 // only whole minutes, and -5 if it has only a date.
 func clockOf(cell string) (seconds float64, fraction int, ok bool) {
-	if !strings.ContainsAny(cell, ":-/. ") {
-		return 0, 0, false
+	if stopwatch.MatchString(cell) {
+		cell = "0:" + cell
 	}
-	m := clocks.FindStringSubmatch(cell)
-	if len(m) == 0 || m[1]+m[2] == "" {
-		return 0, 0, false
+	s, ok := walltime.Parse(cell)
+	switch {
+	case !s.HasClock:
+		return 0, -5, ok
+	case s.Decimals < 0:
+		return s.Clock.Seconds(), -2, ok
 	}
-	if m[2] == "" {
-		return 0, -5, true
-	}
-	var part [4]int
-	for i := range part {
-		part[i], _ = strconv.Atoi(m[i+2]) // digits, or empty
-	}
-	h, minutes, s := part[0], part[1], part[2]
-	if m[4] == "" && m[5] != "" {
-		h, minutes, s = 0, part[0], part[1]
-	}
-	if m[6] != "" {
-		h %= 12
-		if unicode.ToLower(rune(m[6][0])) == 'p' {
-			h += 12
-		}
-	}
-	if h > 24 || minutes > 59 || s > 60 {
-		return 0, 0, false
-	}
-	fraction = len(m[5])
-	if m[4] == "" && m[5] == "" {
-		fraction = -2
-	}
-	after, _ := strconv.ParseFloat("0."+m[5], 64)
-	return float64(3600*h+60*minutes+s) + after, fraction, true
+	return s.Clock.Seconds(), s.Decimals, ok
 }
 
 // kind classifies a cell by its appearance.

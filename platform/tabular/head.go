@@ -4,10 +4,18 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
+)
+
+var (
+	// headings matches a word with the unit that follows it.
+	headings = regexp.MustCompile(`\S+(?: [(\[]\S+)?`)
+	// setting matches the cells of a row that gives a quantity or lists units, and so is not part of the header.
+	setting = regexp.MustCompile(`[)\]]\t\d|\t[\d.,]+ ?\pL|^[^\t]*(?i:units?)\t`)
 )
 
 // cutHead finds the first row of numbers and checks the rows directly above it. A row with a malformed number is
@@ -25,6 +33,13 @@ func (t *table) cutHead() error {
 		first++ // ",0,1": a header of column numbers, above numbered rows
 	}
 	t.head, t.rows = t.rows[:first], t.rows[first:]
+	t.notes = slices.Concat(t.head, t.notes)
+	for i, r := range t.head {
+		if t.separator == ' ' && r.width() > t.rows[0].width() { // as in "# U (V) I (A)"
+			t.head[i].Cells = headings.FindAllString(strings.TrimLeft(strings.Join(r.Cells, " "), "# "), -1)
+			t.head[i].comment = r.comment && t.head[i].width() > 0
+		}
+	}
 	for i := first - 1; i >= 0; i-- {
 		r := t.head[i]
 		if r.width() == 0 || r.comment && kindOf(r.Cells[0]) != spoilt {
@@ -34,7 +49,7 @@ func (t *table) cutHead() error {
 		if wrong != nil {
 			return wrong
 		}
-		break // rows above the header are titles, and their content is ignored
+		break // rows above the header are titles and settings
 	}
 	return nil
 }
@@ -42,11 +57,16 @@ func (t *table) cutHead() error {
 // numeric reports whether a row has at least the given count of numbers, including dates and times, and nothing
 // else.
 func (r Row) numeric(least int) bool {
-	var have [words + 1]int
+	have := r.kinds()
+	return !r.comment && have[number] > 0 && have[number]+have[clock] >= least && have[spoilt]+have[words] == 0
+}
+
+// kinds counts the cells of each kind.
+func (r Row) kinds() (have [words + 1]int) {
 	for _, cell := range r.Cells {
 		have[kindOf(cell)]++
 	}
-	return !r.comment && have[number] > 0 && have[number]+have[clock] >= least && have[spoilt]+have[words] == 0
+	return have
 }
 
 // notHeader returns an error if r, the row above the first row of numbers, is a damaged data row rather than a
@@ -128,7 +148,8 @@ func (t *table) names(column int) []string {
 	for i := len(t.head) - 1; i >= 0 && len(names) < 3; i-- {
 		r := t.head[i]
 		name := strings.TrimSpace(strings.TrimLeft(r.cell(column), "# "))
-		if r.width() == 0 || r.width() < 2 && !r.comment || kindOf(name) == clock {
+		if r.width() == 0 || r.width() < 2 && (!r.comment || len(t.used) > 1) || kindOf(name) == clock ||
+			len(names) > 0 && setting.MatchString(strings.Join(r.Cells, "\t")) {
 			break
 		}
 		names = append(names, name)

@@ -20,6 +20,7 @@ type Numbers struct {
 	Lines   []int // line number of each row, 1-based
 	Columns []Column
 	Remarks []string // what was left out, for the user
+	Notes   []Row    // titles, headers, settings beside the numbers, comments and the footer
 	// Gap is the line number of an empty line among the numbers, where a row may be missing, or 0 if there is none.
 	// Doubled line ends do not count as a gap, because the same number of empty lines then follows every row.
 	Gap int
@@ -36,9 +37,9 @@ type Column struct {
 	Fraction, Digits int
 }
 
-// ReadNumbers reads a table of numbers. Titles, headers and units may precede the first row of numbers. From that
-// row on every cell must be a number, or a time in a column of times. Lines that begin with # and have no further
-// cells are comments. An error about a particular line is an *Error.
+// ReadNumbers reads a table of numbers. Titles, headers and units may precede the first row of numbers, settings may
+// be beside the numbers, and a footer may follow them. Every other cell must be a number, or a time in a column of
+// times. Lines that begin with # and have no further cells are comments. An error about a line is an *Error.
 func ReadNumbers(text string, o Options) (*Numbers, error) {
 	text, said, err := lines(text)
 	if err != nil {
@@ -57,6 +58,10 @@ func ReadNumbers(text string, o Options) (*Numbers, error) {
 	if t.rows, err = split(text, t.separator, o.MaxRows+maxHead, true); err != nil {
 		return nil, err
 	}
+	all := t.rows
+	t.rows, t.remarks = CutFooter(all, t.isComment)
+	t.notes = slices.Clone(all[len(t.rows):])
+	t.cutSettings()
 	if err := t.cutHead(); err != nil {
 		return nil, err
 	}
@@ -109,6 +114,7 @@ type table struct {
 	found     bool // the separator was detected from the lines
 	point     bool // the decimal mark is known to be a point
 	head      []Row
+	notes     []Row
 	rows      []Row // the rows of numbers, after cutHead and cutTail
 	used      []int // the columns that are not empty, 0-based
 	remarks   []string
@@ -116,6 +122,7 @@ type table struct {
 
 // cutTail drops comments and trailing empty rows, and finds the columns.
 func (t *table) cutTail() error {
+	t.notes = append(t.notes, slices.DeleteFunc(slices.Clone(t.rows), func(r Row) bool { return !t.isComment(r) })...)
 	t.rows = slices.DeleteFunc(t.rows, t.isComment)
 	for n := len(t.rows); t.rows[n-1].width() == 0; n-- {
 		t.rows = t.rows[:n-1]
@@ -156,7 +163,8 @@ func (t *table) isComment(r Row) bool {
 
 // numbers parses every cell.
 func (t *table) numbers() (*Numbers, error) {
-	n := &Numbers{Lines: make([]int, len(t.rows)), Columns: make([]Column, len(t.used)), Remarks: t.remarks}
+	n := &Numbers{Lines: make([]int, len(t.rows)), Columns: make([]Column, len(t.used)), Remarks: t.remarks,
+		Notes: t.notes}
 	for i, c := range t.used {
 		n.Columns[i] = Column{Number: c + 1, Names: t.names(c), Values: make([]float64, len(t.rows))}
 		n.Columns[i].Clock = kindOf(t.rows[0].cell(c)) == clock

@@ -87,6 +87,35 @@ func commasWithinNumbers(line string) bool {
 // commaNumber matches a number with a decimal comma.
 var commaNumber = regexp.MustCompile(`^ *[-+]?\d+,\d+ *$`)
 
+// decimalComma matches a comma between digits.
+var decimalComma = regexp.MustCompile(`(\d),(\d)`)
+
+// bare returns a line without its quoted parts and, if it is aligned with spaces, without its decimal commas.
+func bare(line string) string {
+	if strings.Contains(line, "  ") {
+		line = decimalComma.ReplaceAllString(line, "$1$2")
+	}
+	return unquoted(line)
+}
+
+// steadySeparator returns the separator that occurs equally often in the longest run of lines, or 0 if no run has two
+// lines. Settings such as "Site:", followed by a tab, do not count.
+func steadySeparator(text string) (found rune) {
+	var count, run [len(separators) - 1]int
+	longest := 1
+	for line := range strings.Lines(text) {
+		line = strings.Replace(bare(line), ":\t", ":", 1)
+		for i := range run {
+			if n := strings.Count(line, separators[i:i+1]); n == 0 || n != count[i] {
+				count[i], run[i] = n, 1
+			} else if run[i]++; run[i] > longest {
+				found, longest = rune(separators[i]), run[i]
+			}
+		}
+	}
+	return found
+}
+
 // firstSeparator detects the column separator of a table of text. The first separator of every line must be the
 // same, apart from a decimal comma in the first column.
 func firstSeparator(text string) (rune, error) {

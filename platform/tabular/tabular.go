@@ -7,8 +7,8 @@
 // Invariants:
 //   - The column separator and the decimal mark are detected from the whole file, never cell by cell. If the file
 //     is ambiguous, the reader fails and explains how to resolve the ambiguity.
-//   - No row among the numbers is skipped. The reader ignores only rows above the first row of numbers, comments,
-//     and empty rows below the last row of numbers.
+//   - No row among the numbers is skipped. The reader sets aside only rows above the first row of numbers,
+//     comments, settings beside the numbers, and a footer. It reports the last two.
 //   - Every error names the line and, where applicable, the column and the cell.
 //   - Time and memory grow with the text, whose line length and number of rows are limited.
 package tabular
@@ -170,7 +170,8 @@ func setAside(text string, separator rune) (string, []Row) {
 }
 
 // Texts reads a table of text, such as a list of names. It returns all non-empty rows, without trailing empty
-// cells. The separator is the first one that occurs in each line, and must be the same in all lines.
+// cells. The separator is the first one that occurs in each line. If that differs, as it may in titles, it is the one
+// that the most consecutive lines have equally often. Columns may also be aligned with spaces below a header.
 func Texts(text string, maxRows int) ([]Row, error) {
 	rows, err := Paragraphs(text, maxRows)
 	for _, r := range rows {
@@ -204,7 +205,15 @@ func Paragraphs(text string, maxRows int) ([]Row, error) {
 		text = forcedText.ReplaceAllString(text, "$1$2")
 	}
 	if separator == 0 {
-		if separator, err = firstSeparator(text); err != nil {
+		steady := steadySeparator(text)
+		if separator, err = firstSeparator(text); err != nil && steady != 0 { // a title or a footer may differ
+			separator, err = steady, nil
+		} else if steady == 0 {
+			if aligned, ok := tabbed(text); ok {
+				text, separator, err = aligned, '\t', nil
+			}
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

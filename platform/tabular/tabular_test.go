@@ -16,7 +16,8 @@ func TestColumnsTellWhatStandsAboveThem(t *testing.T) {
 		{Number: 1, Names: []string{"s", "time"}, Clock: true, Values: []float64{43_200.25, 46_800}, Fraction: 2},
 		{Number: 2, Names: []string{"µH", "loop 1"}, Values: []float64{1.5, 15}, Fraction: 1, Digits: 2},
 		{Number: 3, Names: []string{"µH", "loop 2"}, Values: []float64{-2000, 1}, Digits: 1},
-	}}
+	}, Notes: []Row{{Line: 1, Cells: []string{"Operator", "Town of A", ""}}, {Line: 2, Cells: []string{"", "", ""}},
+		{Line: 3, Cells: []string{"time", "loop 1", "loop 2"}}, {Line: 4, Cells: []string{"s", "µH", "µH"}}}}
 	if err != nil || !reflect.DeepEqual(n, want) {
 		t.Errorf("%+v, %v; want %+v", n, err, want)
 	}

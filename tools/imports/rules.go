@@ -20,7 +20,7 @@ var mayImport = map[string][]string{
 	"core":           {"gen", "algorithms/abi"},
 	"platform": {
 		"gen", "core", "algorithms/abi", "internal/blocks", "internal/refusal", "internal/roundtrip",
-		"internal/sockets", "internal/failover",
+		"internal/sockets", "internal/failover", "internal/walltime",
 	},
 	"sandbox": {"gen", "core", "algorithms/abi", "algorithms"},
 	"meter":   {"gen", "core", "platform", "algorithms/abi", "algorithms"},

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"strconv"
 	"strings"
 
@@ -23,10 +22,10 @@ import (
 const RecordingForms = `A recording is a text file with one column per channel and one row per sampling
 instant. Columns are separated by commas, semicolons, tabs or spaces. Decimal
 points and decimal commas are accepted, in UTF-8 or UTF-16. Titles, names and
-units may precede the numbers. A line with a single cell that starts with # is a
-comment. A time column is checked and then ignored; select it with
---time-column. If a cell is missing, ambiguous or not a number, the command
-reports the line and signs nothing.
+units may precede the numbers. Stated units and rates are applied or checked. A
+line with a single cell that starts with # is a comment. A time column is
+checked and then ignored; select it with --time-column. If a cell is missing,
+ambiguous or not a number, the command reports the line and signs nothing.
 
 ` + CountsForm
 
@@ -134,26 +133,17 @@ func (r *RecordingFlags) scaled(a *App, file string, recording *meter.Recording)
 		return recording, nil
 	}
 	options := r.Options
-	for channel, name := range recording.Names {
-		prefix := ""
-		if found := prefixed.FindStringSubmatch(name); found != nil {
-			prefix = found[1]
-			a.Say("%s: %q is read in %s%s", file, name, prefix, found[2])
-		}
-		options.Scales = append(options.Scales, r.scaleOf(channel)*prefixes[prefix])
+	for channel := range recording.Channels { // the instruments with units take a voltage, then a current
+		options.Scales = append(options.Scales, r.scaleOf(channel))
+		options.Units = append(options.Units, [2]string{"V", "A"}[channel%2])
 	}
 	recording, err := importFile(file, options)
 	if err != nil {
-		return nil, fmt.Errorf("%w, by the meter's parameters: compare the order and the units of the columns with the "+
-			"instrument's, or give --scale", err)
+		return nil, fmt.Errorf("%w: compare the order and the units of the columns with the instrument's and with the "+
+			"meter's parameters, or give --scale", err)
 	}
 	return recording, nil
 }
-
-// prefixed matches column headings with an SI prefix, such as "I (mA)" or "U_L1 kV".
-var prefixed = regexp.MustCompile(`(?:^|[^\pL])([kmµμu])([VA])(?:$|[^\pL])`)
-
-var prefixes = map[string]float64{"k": 1e3, "": 1, "m": 1e-3, "µ": 1e-6, "μ": 1e-6, "u": 1e-6}
 
 // ScaledFor derives the counts per unit from the parameters of a registered meter.
 func (r *RecordingFlags) ScaledFor(m *meter.Registration) {
