@@ -11,6 +11,7 @@
 package intervalfile
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -160,7 +161,7 @@ func (r *reader) findBody(file []byte) error {
 	})
 	if first < 0 {
 		return errors.New(`it has no interval: want a header such as "start,import (kWh)" and rows such as ` +
-			`"2026-01-31 00:15,0.25", with the date in numbers; totals for days or months have no time of day and ` +
+			`"2026-01-31 00:15,0.25"; totals for days or months have no time of day and ` +
 			`cannot be sent, so export one row for each interval of at most 60 minutes`)
 	}
 	for c, cell := range rows[first].Cells {
@@ -177,6 +178,10 @@ func (r *reader) findBody(file []byte) error {
 	}
 	head := rows[:first]
 	r.headings = slices.Clone(head[first-1].Cells)
+	if first > 1 && len(head[first-2].Cells) <= len(r.headings) && onlyUnits(head[first-2].Cells) {
+		head[first-2], head[first-1] = head[first-1], head[first-2] // the units are above the headings
+		r.headings = head[first-1].Cells
+	}
 	if first > 1 && len(head[first-2].Cells) >= len(r.headings) && onlyUnits(r.headings) {
 		r.headings, first = slices.Clone(head[first-2].Cells), first-1
 		for c, unit := range head[first].Cells {
@@ -191,6 +196,8 @@ func (r *reader) findBody(file []byte) error {
 		title := strings.Join(t.Cells, " ")
 		if unit := unitOf(title); saysUnit.MatchString(title) && wattHours(unit) != nil {
 			r.statedUnit = unit
+		} else if m := onlyUnit.FindStringSubmatch(title); m != nil {
+			r.statedUnit = cmp.Or(unit, m[1])
 		}
 		if m := saysLength.FindStringSubmatch(title); m != nil {
 			r.statedLength = m[1]
@@ -200,18 +207,14 @@ func (r *reader) findBody(file []byte) error {
 	for _, heading := range r.headings {
 		r.units = append(r.units, unitOf(heading))
 	}
-	for _, t := range rows[len(head):] {
+	// A row with no digit where its time belongs is not an interval.
+	rows, r.Remarks = tabular.CutFooter(rows[len(head):], func(t tabular.Row) bool {
+		return !strings.ContainsAny(row{Row: t}.cell(r.timeColumns[0]), "0123456789")
+	})
+	for _, t := range rows {
 		if !slices.Equal(t.Cells, head[first-1].Cells) { // joined files repeat their header
 			r.body = append(r.body, row{Row: t})
 		}
-	}
-	for len(r.body) > 1 {
-		last := r.body[len(r.body)-1]
-		if strings.IndexAny(last.cell(r.timeColumns[0]), "0123456789") == 0 {
-			break
-		}
-		r.remark("line %d is left out as a footer: %.60q", last.Line, strings.Join(last.Cells, " "))
-		r.body = r.body[:len(r.body)-1]
 	}
 	return nil
 }

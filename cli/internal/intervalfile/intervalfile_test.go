@@ -60,7 +60,7 @@ var exports = map[string]struct {
 	"unit and zone in titles": {
 		text: "Unit,kWh\nTime zone,America/Sao_Paulo\nStart date,01/31/2026\n\nstart,import\n01/31/2026 12:00 AM,2\n" +
 			"01/31/2026 12:15 AM,1\n",
-		options: Options{Zone: berlin}, want: "01-31 03:00 2000/0, 01-31 03:15 1000/0"},
+		want: "01-31 03:00 2000/0, 01-31 03:15 1000/0"},
 	"readings of two tariffs, with a gap": {
 		text: "time,Import T1 kWh,Import T2 kWh,Export kWh,L1 max W\n2026-01-31 01:00,10.5,20,1,7\n" +
 			"2026-01-31 01:15,10.6,20,1,7\n2026-01-31 01:30,,20,1,7\n2026-01-31 01:45,10.7,20.1,1,7\n" +

@@ -29,6 +29,7 @@ var (
 	unitCell   = regexp.MustCompile(`^[(\[]?(` + units + `)[)\]]?$`)
 	lengthCell = regexp.MustCompile(`(?i)^(?:PT)?(\d{1,4}) ?(?:m|min|mins|minutes)$`)
 	saysUnit   = regexp.MustCompile(`(?i)\b(?:units?|uom|in)\b`)
+	onlyUnit   = regexp.MustCompile(`(?i)^(?:units?|uom|unidade)[ :=]+(\pL+[3³]?)$`)
 	saysLength = regexp.MustCompile(`(?i)\b(\d{1,2})[- ]?min(?:ute)?s?\b`)
 	quantity   = regexp.MustCompile(`^([-+]?(?:\d{1,40}(?:[.,]\d{0,40})?|[.,]\d{1,40})(?:[eE][-+]?\d\d?)?) ?(` +
 		units + `)?$`)

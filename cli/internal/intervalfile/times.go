@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lacre-metrology/lacre/internal/walltime"
@@ -15,12 +14,9 @@ import (
 const start, end = "start", "end"
 
 var (
-	period     = regexp.MustCompile(`^(?:(.*:.*) (?:to|-|–) (.*:.*)|(\d\d?:\d\d)[-–](\d\d?:\d\d))$`)
-	saysStart  = regexp.MustCompile(`\b(?:start|starts|starting|begin|beginning|from) ?(?:date|time)?\b`)
-	saysEnd    = regexp.MustCompile(`\b(?:end|ends|ending|until|to) ?(?:date|time)?\b`)
-	saysOffset = regexp.MustCompile(`(?:^|[^A-Z])((?:UTC|GMT)(?: ?[-+][\d:]+)?)(?:$|[^A-Z])`)
-	saysPlace  = regexp.MustCompile(`[A-Z][a-z]+(?:/[A-Z][\w-]+)+`)
-	saysAbbrev = regexp.MustCompile(`\b(?:[CEWM]ES?T|[A-Z]{1,2}[SD]T)\b`)
+	period    = regexp.MustCompile(`^(?:(.*:.*) (?:to|-|–) (.*:.*)|(\d\d?:\d\d)[-–](\d\d?:\d\d))$`)
+	saysStart = regexp.MustCompile(`\b(?:start|starts|starting|begin|beginning|from) ?(?:date|time)?\b`)
+	saysEnd   = regexp.MustCompile(`\b(?:end|ends|ending|until|to) ?(?:date|time)?\b`)
 )
 
 // stampsIn returns the time in a cell, or both times of a period such as "00:00-00:15", or nil.
@@ -75,32 +71,6 @@ func (r *reader) statedTimes() string {
 	return ""
 }
 
-// statedZone returns the zone of times without an offset: the one that the headings or a title about the zone state,
-// or else the one from --zone, which may be nil. An abbreviation is not unique, so it only checks --zone.
-func (r *reader) statedZone() (*time.Location, error) {
-	text := r.timeHeadings()
-	for _, title := range r.titles {
-		if strings.Contains(strings.ToLower(title), "zone") {
-			text += title + " "
-		}
-	}
-	if name := saysPlace.FindString(text); name != "" {
-		if zone, err := time.LoadLocation(name); err == nil {
-			return zone, nil
-		}
-	}
-	if m := saysOffset.FindStringSubmatch(strings.ToUpper(text)); m != nil {
-		return walltime.Offset(m[1]), nil
-	}
-	if name := saysAbbrev.FindString(text); name != "" && r.Zone != nil {
-		winter := time.Date(2026, time.January, 1, 0, 0, 0, 0, r.Zone)
-		if winter.Format("MST") != name && winter.AddDate(0, 6, 0).Format("MST") != name {
-			return nil, ask("it says that its times are in %s, but --zone is %s: give the table's zone", name, r.Zone)
-		}
-	}
-	return r.Zone, nil
-}
-
 // stampsOf returns a row's start and, if it states one, its end. A time of day belongs to the date before it.
 func (r *reader) stampsOf(t row) (stamps []walltime.Stamp, err error) {
 	for _, c := range r.timeColumns {
@@ -128,19 +98,17 @@ func (r *reader) stampsOf(t row) (stamps []walltime.Stamp, err error) {
 }
 
 // readTimes sets the instants of every row, and reverses a table that is in descending order.
-func (r *reader) readTimes() error {
-	zone, err := r.statedZone()
-	if err != nil {
-		return err
-	}
+func (r *reader) readTimes() (err error) {
 	stamps := make([][]walltime.Stamp, len(r.body))
 	for i, t := range r.body {
 		if stamps[i], err = r.stampsOf(t); err != nil {
 			return err
 		}
 	}
-	order, err := walltime.OrderOf(slices.Concat(stamps...), r.timeHeadings(), walltime.Order(r.DateOrder))
-	if err != nil {
+	all := slices.Concat(stamps...)
+	order, unclear := walltime.OrderOf(all, r.timeHeadings(), walltime.Order(r.DateOrder))
+	zone, err := walltime.ZoneOf(all, r.timeHeadings(), r.titles, r.Zone)
+	if err = cmp.Or(err, unclear); err != nil {
 		return ask("%v", err)
 	}
 	r.hasEnd = !slices.ContainsFunc(stamps, func(list []walltime.Stamp) bool { return len(list) < 2 })
