@@ -25,6 +25,7 @@ func decimal(v float64) string {
 // format describes how a sheet displays a number, as far as the display adds meaning.
 type format struct {
 	date, clock bool
+	fraction    bool   // seconds are shown with decimals
 	share       bool   // the number is shown as a percentage
 	mask        []rune // for a whole number: digit places (0 or #) and the characters between them
 
@@ -46,7 +47,7 @@ func builtIn(id int) format {
 	case id == 22:
 		return format{date: true, clock: true}
 	case id >= 18 && id <= 21, id >= 32 && id <= 35, id >= 45 && id <= 47, id == 55, id == 56:
-		return format{clock: true}
+		return format{clock: true, fraction: id == 47}
 	}
 	return format{}
 }
@@ -137,6 +138,7 @@ func parseSection(code string) (f format, rest string) {
 		}
 	}
 	f.findAffixes()
+	f.fraction = f.clock && slices.Contains(f.mask, zero)
 	if plain || f.share || f.date || f.clock || !slices.ContainsFunc(f.mask, isPlace) {
 		f.mask = nil
 	}
@@ -217,12 +219,15 @@ func (f format) moment(v float64, epoch time.Time) string {
 		return decimal(v)
 	}
 	day := math.Floor(v)
-	t := epoch.AddDate(0, 0, int(day)).Add(time.Duration(math.Round((v-day)*86_400)) * time.Second)
+	t := epoch.AddDate(0, 0, int(day)).Add(time.Duration(math.Round((v-day)*86_400_000)) * time.Millisecond)
+	if !f.fraction {
+		t = t.Round(time.Second)
+	}
 	switch {
 	case !f.date && v < 1:
-		return t.Format(time.TimeOnly)
+		return t.Format("15:04:05.999")
 	case t.Equal(t.Truncate(24 * time.Hour)):
 		return t.Format(time.DateOnly)
 	}
-	return t.Format("2006-01-02T15:04:05")
+	return t.Format("2006-01-02T15:04:05.999")
 }

@@ -158,8 +158,9 @@ func openCell(d *xml.Decoder, e xml.StartElement) (cell Cell, err error) {
 		return Cell{Fault: noResult}, nil
 	case kind == "date":
 		at := attribute(e, "date-value")
-		if whole, fraction, ok := strings.Cut(at, "."); ok && strings.Trim(fraction, "0123456789") == "" {
-			at = whole
+		if whole, fraction, ok := strings.Cut(at, "."); ok && strings.Trim(fraction, "0123456789") == "" &&
+			(!strings.Contains(shown, ":") || !strings.ContainsAny(shown[strings.LastIndex(shown, ":"):], ".,")) {
+			at = whole // the sheet shows no decimals
 		}
 		return Cell{Text: strings.TrimSuffix(at, "T00:00:00")}, nil
 	case kind == "float" || kind == "currency" || kind == "percentage":
