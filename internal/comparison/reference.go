@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"math/big"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/approval"
-	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/internal/walltime"
 )
 
@@ -39,15 +39,6 @@ func (r row) text(c *column) (string, error) {
 
 // references reads the key of each row.
 func (l *layout) references(o *Options) ([]*reference, error) {
-	var date *column
-	if l.by == ByTime {
-		var err error
-		if date, err = l.only("has the date", "--key-column", func(c column) bool {
-			return c.index != l.key.index && c.named(dateNames...)
-		}); err != nil {
-			return nil, err
-		}
-	}
 	var faults FaultsError
 	list := make([]*reference, len(l.body))
 	for i, r := range l.body {
@@ -59,51 +50,78 @@ func (l *layout) references(o *Options) ([]*reference, error) {
 			if ref.counter, err = strconv.ParseUint(strings.TrimSuffix(ref.key, ".0"), 10, 63); err != nil || ref.counter == 0 {
 				err = fmt.Errorf("%.40q is not a counter: write a whole number from 1, without separators", ref.key)
 			}
-		case l.by == ByTime:
-			if date != nil && timeOfDay.MatchString(ref.key) {
-				ref.key = tidy(r.cell(date.index).Text + " " + ref.key)
-			}
-			ref.at, err = parseTime(ref.key, l.key.unit, o.Zone)
-			ref.at = ref.at.Add(o.ClockOffset)
 		}
 		if err != nil {
 			faults.add(r, l.key.index, err)
 		}
 		list[i] = ref
 	}
+	if l.by == ByTime && len(faults) == 0 {
+		return list, l.readTimes(o, list)
+	}
 	return list, faults.orNil()
 }
 
 var timeOfDay = regexp.MustCompile(`^\d\d?:\d\d`)
 
-// parseTime parses a date with a time of day. A time without an offset is in UTC if the column heading specifies UTC,
-// and otherwise in the given zone.
-func parseTime(text, heading string, zone *time.Location) (t time.Time, err error) {
-	stamp, ok := walltime.Parse(text)
-	switch {
-	case timeOfDay.MatchString(text):
-		return t, fmt.Errorf("%.40q has no date: write it as in 2026-01-31 12:00:00, or add a column \"date\"", text)
-	case !ok || !stamp.HasClock || len(stamp.Date[0]) != 4:
-		if t, err = notation.ParseTime(text); err == nil && !strings.Contains(text, ":") {
-			err = fmt.Errorf("%.40q has no time of day: write it as in 2026-01-31 12:00:00", text)
-		}
-	default:
-		if strings.EqualFold(heading, "UTC") {
-			zone = time.UTC
-		}
-		if t, ok = stamp.Wall(walltime.Unknown); !ok {
-			return t, fmt.Errorf("%.40q is not a valid date and time", text)
-		}
-		t, err = inZone(t, cmp.Or(stamp.Zone, zone))
-	}
-	if err == nil && (t.Year() < 1971 || t.Year() > 2200) {
-		err = fmt.Errorf("%.40q is not between 1971 and 2200", text)
-	}
-	return t, err
+// above returns the rows above the header.
+func (l *layout) above() []row {
+	return l.rows[:slices.IndexFunc(l.rows, func(r row) bool { return r.line == l.line })]
 }
 
-// inZone returns the only instant at which the clocks of a zone show the given wall-clock time.
-func inZone(wall time.Time, zone *time.Location) (t time.Time, err error) {
+// readTimes reads each row's time, in the order of day and month and in the zone that apply to the whole table.
+func (l *layout) readTimes(o *Options, list []*reference) error {
+	date, err := l.only("has the date", "--key-column", func(c column) bool {
+		return c.index != l.key.index && c.named(dateNames...)
+	})
+	if err != nil {
+		return err
+	}
+	headings, stamps := l.key.heading+" "+l.key.unit, make([]walltime.Stamp, len(list))
+	if date != nil {
+		headings += " " + date.heading
+	}
+	for i, ref := range list {
+		if date != nil && timeOfDay.MatchString(ref.key) {
+			ref.key = tidy(ref.cell(date.index).Text + " " + ref.key)
+		}
+		if stamp, ok := walltime.Parse(ref.key); ok {
+			stamps[i] = stamp
+		}
+	}
+	var titles []string
+	for _, r := range l.above() {
+		titles = append(titles, strings.Join(r.texts(), " "))
+	}
+	order, unclear := walltime.OrderOf(stamps, headings, o.DateOrder)
+	zone, err := walltime.ZoneOf(stamps, headings, titles, o.Zone)
+	if err = cmp.Or(err, unclear); err != nil {
+		return optionError("%s: %v", l.name, err)
+	}
+	var faults FaultsError
+	for i, ref := range list {
+		if ref.at, err = instant(ref.key, stamps[i], order, cmp.Or(stamps[i].Zone, zone)); err != nil {
+			faults.add(ref.row, l.key.index, err)
+		}
+		ref.at = ref.at.Add(o.ClockOffset)
+	}
+	return faults.orNil()
+}
+
+// instant returns the only instant at which the clocks of a zone show a row's date and time.
+func instant(key string, stamp walltime.Stamp, order walltime.Order, zone *time.Location) (t time.Time, err error) {
+	wall, exists := stamp.Wall(order)
+	switch {
+	case stamp.HasClock && !stamp.HasDate():
+		return t, fmt.Errorf("%.40q has no date: write it as in 2026-01-31 12:00:00, or add a column \"date\"", key)
+	case !exists:
+		return t, fmt.Errorf("%.40q is not a date and time: write it as in 2026-01-31 12:00:00, with day and month in "+
+			"the same order in all rows", key)
+	case !stamp.HasClock:
+		return t, fmt.Errorf("%.40q has no time of day: write it as in 2026-01-31 12:00:00", key)
+	case wall.Year() < 1971 || wall.Year() > 2200:
+		return t, fmt.Errorf("%.40q is not between 1971 and 2200", key)
+	}
 	text := wall.Format(time.DateTime)
 	if zone == nil {
 		return t, fmt.Errorf("%s has no time zone: give --zone, or write the offset, as in %s-03:00", text, text)
@@ -162,10 +180,45 @@ func (l *layout) quantities(o *Options, columns ...*column) ([][]quantity, error
 	return all, faults.orNil()
 }
 
+// unitSetting matches a title that states a unit, such as "Units: mph" or "Speeds in mph".
+var unitSetting = regexp.MustCompile(`(?i)\b(?:units?|unidades?|in|em)[ :=]+[(\[]?([\pL/]+)`)
+
+// settleUnit gives the column of values the unit that is stated above it, in a title or in a column "unit". All of
+// these must agree with its heading and with --unit.
+func (l *layout) settleUnit(value *column, o *Options, to string) error {
+	var stated []string
+	for _, r := range l.above() {
+		stated = append(stated, strings.Trim(r.cell(value.index).Text, "()[]"))
+		for _, m := range unitSetting.FindAllStringSubmatch(strings.Join(r.texts(), " "), -1) {
+			stated = append(stated, m[1])
+		}
+	}
+	stated = slices.DeleteFunc(stated, func(text string) bool { return text == "" || factor(text, to) == nil })
+	for _, c := range l.columns {
+		if c.named("unit", "units", "unidade") && factor(l.body[0].cell(c.index).Text, to) != nil {
+			for _, r := range l.body {
+				stated = append(stated, r.cell(c.index).Text)
+			}
+		}
+	}
+	stated = append([]string{value.unit, o.Unit}, stated...)
+	value.unit = cmp.Or(stated...)
+	for _, other := range slices.Compact(stated) {
+		if a, b := factor(value.unit, to), factor(other, to); other != "" && a != nil && (b == nil || a.Cmp(b) != 0) {
+			return optionError("%s: the unit of column %q is both %.40q and %.40q: check --unit, the titles and any "+
+				"column of units", l.name, value.heading, value.unit, other)
+		}
+	}
+	return nil
+}
+
 // readValues fills in each reference's value and uncertainty, and describes their origin in the report.
 func (l *layout) readValues(o *Options, f approval.Field, list []*reference, report *Report) error {
 	value, uncertainty, err := l.valueColumns(o, f)
 	if err != nil {
+		return err
+	}
+	if err := l.settleUnit(value, o, f.Unit); err != nil {
 		return err
 	}
 	var usual *bound
@@ -192,8 +245,7 @@ func (l *layout) readValues(o *Options, f approval.Field, list []*reference, rep
 	var faults FaultsError
 	for i, ref := range list {
 		v, u := cells[0][i], cells[1][i]
-		v.unit = cmp.Or(v.unit, o.Unit)
-		u.unit = cmp.Or(u.unit, o.Unit)
+		v.unit, u.unit = cmp.Or(v.unit, o.Unit), cmp.Or(u.unit, o.Unit)
 		if _, err = ref.text(value); err == nil {
 			ref.value, err = v.in(f.Unit)
 		}

@@ -50,6 +50,17 @@ func (r row) cell(column int) workbook.Cell {
 	return r.cells[column]
 }
 
+// texts returns the row's cells as text. A cell without a value counts as a spreadsheet's error value.
+func (r row) texts() (texts []string) {
+	for _, c := range r.cells {
+		if c.Text == "" && c.Fault != "" {
+			c.Text = "#N/A"
+		}
+		texts = append(texts, c.Text)
+	}
+	return texts
+}
+
 // FaultsError lists the cells of a reference table that cannot be read.
 type FaultsError []*tabular.Error
 
@@ -97,6 +108,15 @@ func ReadTable(name string, file []byte, sheet string) (t *Table, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
+	texts := make([]tabular.Row, len(t.rows))
+	for i, r := range t.rows {
+		texts[i] = tabular.Row{Line: r.line, Cells: r.texts()}
+	}
+	body, footer := tabular.CutFooter(texts, nil)
+	for _, remark := range footer {
+		t.remarks = append(t.remarks, "In the reference table, "+remark+".")
+	}
+	t.rows = t.rows[:len(body)]
 	return t, nil
 }
 
