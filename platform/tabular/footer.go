@@ -11,7 +11,7 @@ import (
 // maxFooter is the maximum number of rows in a footer.
 const maxFooter = 50
 
-const totals = `(?:sub|grand )?(?:totals?|totais|totaal|totale|sum|summe|gesamt|soma|suma|mean|average|avg|média|media)`
+const totals = `(?:sub|grand )?(?:totals?|totais|totaal|totale|sum|summe|gesamt|soma|suma|mean|average|avg|m[eé]dia)`
 
 var (
 	// label matches a cell that cannot be the name of a row of data.

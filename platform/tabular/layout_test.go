@@ -8,7 +8,8 @@ import (
 
 // layouts maps texts to their rows, with bars between the cells.
 var layouts = map[string]string{
-	"Site:\tA\nLane:\t1\n\n     Date-Time Speed\n1/2/26 13:47:4  62,0\n": "Site:|A/Lane:|1/Date-Time|Speed/1/2/26 13:47:4|62,0",
+	"Site:\tA\nLane:\t1\n\n     Date-Time Speed\n1/2/26 13:47:4  62,0\n": "Site:|A/Lane:|1/" +
+		"Date-Time|Speed/1/2/26 13:47:4|62,0",
 	"Time                 Speed (km/h)  Note\n-------------------  ----  ----\n2026-01-31 12:00:00  62\n" +
 		"2026-01-31 12:00:05                wet road\n": "Time|Speed (km/h)|Note/2026-01-31 12:00:00|62/" +
 		"2026-01-31 12:00:05||wet road",
