@@ -150,7 +150,7 @@ func TestTimes(t *testing.T) {
 		{",2026-03-29 02:30:00", berlin, "does not exist"},
 		{",2026-07-01", berlin, "has no time of day"},
 		{",12:00:00", berlin, "has no date"},
-		{",01/02/2026 12:00", berlin, "ambiguous date"},
+		{",01/02/2026 12:00", berlin, "give --date-order"},
 	} {
 		rows, _, err := read("date,time,speed (km/h)\n"+c.cells+",50\n",
 			Options{Uncertainty: "0", Zone: c.zone, ClockOffset: -2 * time.Second})
