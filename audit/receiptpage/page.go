@@ -6,7 +6,8 @@
 // Invariants:
 //   - The page makes no decisions: verdict, values and standing come from receiptfile.Verified.
 //   - Anything unverified is labelled as a claim.
-//   - All text is in one template. A translation is another template with the same fields.
+//   - All text is in words.json and phrases.json, in English and in Brazilian Portuguese.
+//   - Names and reasons that people wrote are shown as they wrote them.
 package receiptpage
 
 import (
@@ -14,13 +15,15 @@ import (
 	"cmp"
 	_ "embed"
 	"encoding/hex"
+	"fmt"
 	"html/template"
+	"math/big"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
 	"github.com/lacre-metrology/lacre/core/approval"
@@ -37,10 +40,12 @@ type Examination struct {
 	Made   time.Time     // when the page was made
 	// Zone is the time zone that is shown before UTC; nil for UTC alone.
 	Zone *time.Location
+	// Language is the language of the page: "en" or "pt-BR". The default is English.
+	Language string
 }
 
-//go:embed english.html.tmpl
-var english string
+//go:embed report.html.tmpl
+var source string
 
 //go:embed style.css
 var style string
@@ -48,18 +53,13 @@ var style string
 // Style returns the style sheet of the project's self-contained pages.
 func Style() template.CSS { return template.CSS(style) } //nolint:gosec // embedded, not user input.
 
-var page = template.Must(template.New("page").Funcs(template.FuncMap{
-	"spaced": func(name string) string { return strings.ReplaceAll(name, "_", " ") },
-	"join":   func(list []string) string { return strings.Join(list, ", ") },
-	"inc":    func(i int) int { return i + 1 },
-}).Parse(english))
-
 // view is the template's data.
 type view struct {
 	Style   template.CSS
 	Outcome *receiptfile.Verified
 	*receipt.Summary
 	Examination
+	language
 	Name     string // name of the file, without its folder
 	SHA256   string
 	Program  string // version of this program
@@ -68,8 +68,6 @@ type view struct {
 	// value that was corrected. Each of these three may be nil.
 	Assessment          receipt.Assessment
 	Use, Show, Replaced *receipt.Figure
-	Failed              []receipt.Step // the refuted steps
-	Against             []string
 	Values              []quantity
 	Signals             *signals // nil without the verified raw vector
 	// Certifiers is nil if the number of certifiers is unknown.
@@ -89,18 +87,14 @@ func HTML(v *receiptfile.Verified, e Examination) ([]byte, error) {
 		Style:   Style(),
 		Outcome: v, Summary: v.Summary, Examination: e,
 		Name: filepath.Base(e.File), SHA256: hex.EncodeToString(v.SHA256[:]), Program: version.String(),
-		Verified: v.Verdict == receipt.Verified, Assessment: v.Assessment(), Against: v.Against(),
-		Repeat: e.command(),
+		Verified: v.Verdict == receipt.Verified, Assessment: v.Assessment(), Repeat: e.command(),
 	}
-	shown.Zone = cmp.Or(e.Zone, time.UTC)
+	if err := shown.setLanguage(); err != nil {
+		return nil, err
+	}
 	shown.Use, shown.Show = v.Summary.Figure(shown.Assessment.Use), v.Summary.Figure(shown.Assessment.Show)
 	if shown.Assessment.Applies(receipt.OutcomeCorrected) {
 		shown.Replaced = v.Summary.Figure(receipt.CertifiedValue)
-	}
-	for _, s := range v.Steps {
-		if s.Verdict == receipt.Refuted {
-			shown.Failed = append(shown.Failed, s)
-		}
 	}
 	if v.Summary != nil {
 		shown.Values = quantities(v.Summary.Measured)
@@ -112,6 +106,18 @@ func HTML(v *receiptfile.Verified, e Examination) ([]byte, error) {
 			return nil, err
 		}
 	}
+	page, err := template.New("page").Funcs(template.FuncMap{
+		"say": shown.say, "word": shown.word, "translate": shown.translate, "name": shown.name, "time": shown.moment,
+		"limit": shown.limit, "quantity": shown.quantity, "sum": shown.sum, "minus": minus,
+		"table":   func() any { return v.Contents.Table },
+		"decimal": func(n int64, scale int32) string { return approval.ShortDecimal(n, int(scale)) },
+		"percent": func(ppm uint32) string { return approval.ShortDecimal(int64(ppm), -4) + " %" },
+		"join":    strings.Join, "after": strings.TrimPrefix, "hasPrefix": strings.HasPrefix,
+		"duration": func(ns int64) string { return strings.Replace(time.Duration(ns).String(), "h0m0s", " h", 1) },
+	}).Parse(source)
+	if err != nil {
+		return nil, err
+	}
 	var out bytes.Buffer
 	if err := page.Execute(&out, &shown); err != nil {
 		return nil, err
@@ -119,14 +125,35 @@ func HTML(v *receiptfile.Verified, e Examination) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
+// setLanguage prepares v.language for the examination and the measurement.
+func (v *view) setLanguage() (err error) {
+	v.Language, v.zone = cmp.Or(v.Language, "en"), cmp.Or(v.Zone, time.UTC)
+	if v.column = slices.Index([]string{"en", "pt-BR"}, v.Language); v.column < 0 {
+		return fmt.Errorf("the report does not exist in the language %q; want en or pt-BR", v.Language)
+	}
+	err = loadTexts()
+	v.device = v.word("device", "")
+	if r := v.Outcome.Receipt; r != nil {
+		if known, _ := instrument.ByModule(r.Claim.Algorithm); known != nil {
+			v.device = v.word(known.Name+"Device", v.device)
+		}
+		v.until = time.Unix(0, r.Sample.CapturedAtUnixNano)
+		if v.from = v.until; v.Period != nil && v.Period.From != "" && err == nil {
+			v.from, err = time.Parse(time.RFC3339Nano, v.Period.From)
+		}
+	}
+	return err
+}
+
 // Found reports whether a step of the report is verified.
 func (v *view) Found(step string) bool { return v.Outcome.Step(step).Verdict == receipt.Verified }
 
-// ClockNoted reports whether the objections mention the state of the meter's clock. They omit an importer's clock if
-// the charging station's clock was synchronised.
-func (v *view) ClockNoted() bool {
-	return v.ClockSync == "holdover" ||
-		v.ClockSync != "synchronised" && slices.Contains(v.Assessment.Caveats, receipt.CaveatClock)
+// minus returns the exact difference of two decimal numbers, without trailing zeros.
+func minus(a, b string) (string, error) {
+	var x, y big.Rat
+	_, err := fmt.Sscan(a+" "+b, &x, &y)
+	digits, _ := x.Sub(&x, &y).FloatPrec()
+	return x.FloatString(digits), err
 }
 
 // quantities pairs each value with its uncertainty.
@@ -168,30 +195,14 @@ func quoted(name string) string {
 	return "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 }
 
-// Line returns the headline of an outcome.
+// Line returns the headline of an outcome. In English, it is the same as on the command line.
 func (v *view) Line(o receipt.Outcome) string {
-	return strings.TrimSuffix(v.Assessment.Line(o, v.Zone), ".") + "."
-}
-
-// Moment formats an RFC 3339 time for display, first in the page's zone and then in UTC. Other text is returned
-// unchanged.
-func (v *view) Moment(text string) string {
-	t, err := time.Parse(time.RFC3339Nano, text)
-	if err != nil {
-		return text
+	line := strings.TrimSuffix(v.Assessment.Line(o, v.zone), ".")
+	if own := v.word("line."+string(o), ""); own != "" {
+		asOf, _ := time.Parse(time.RFC3339Nano, v.Assessment.AsOf) // only an outcome that has this time shows it
+		line = v.fill(own, v.format(asOf.In(v.zone), "day"))
+	} else if v.column != 0 {
+		line = v.translate(line)
 	}
-	const layout = "2006-01-02 15:04:05.999 MST"
-	local, utc := t.In(v.Zone), t.UTC()
-	switch _, offset := local.Zone(); {
-	case offset == 0:
-		return utc.Format(layout)
-	case local.Day() == utc.Day():
-		return local.Format(layout) + utc.Format(" (15:04:05 MST)")
-	}
-	return local.Format(layout) + utc.Format(" (2006-01-02 15:04:05 MST)")
+	return line + "."
 }
-
-var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z`)
-
-// Moments applies Moment to every time in a sentence.
-func (v *view) Moments(text string) string { return timestamp.ReplaceAllStringFunc(text, v.Moment) }

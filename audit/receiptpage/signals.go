@@ -5,8 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/vector"
 )
 
@@ -17,6 +19,8 @@ type signals struct {
 	Rate          string // samples per second on each channel
 	Samples       uint32 // number of samples in each channel
 	Duration      string
+
+	*instrument.Explanation // nil unless a built-in module explains its result
 }
 
 // plot is one channel, scaled to its own range.
@@ -52,12 +56,30 @@ func signalsOf(v *receiptfile.Verified) (*signals, error) {
 		micros := uint64(h.SamplesPerChannel) * 1_000_000_000 / rate
 		s.Duration = approval.Field{Unit: "us"}.Value(int64(micros)).Readable()
 	}
+	if _, module := instrument.ByModule(v.Receipt.Claim.Algorithm); module != nil && v.Contents.Parameters != nil {
+		switch input, err := claim.Input(v.Contents.Parameters, h, v.Contents.RawVector); {
+		case err != nil:
+			return nil, err
+		case module.ExplainResult != nil:
+			s.Explanation = module.ExplainResult(input, v.Receipt.Result)
+		case module.Explain != nil:
+			s.Explanation = module.Explain(input)
+		}
+	}
 	for i, samples := range channels {
 		p := plot{Number: i + 1, Top: i*(plotHeight+plotGap) + plotGap, Low: slices.Min(samples), High: slices.Max(samples)}
 		p.Path = p.path(samples)
 		s.Plots = append(s.Plots, p)
 	}
 	return s, nil
+}
+
+// sum returns a line of an instrument's arithmetic.
+func (v *view) sum(s instrument.Sum) string {
+	return placeholder.ReplaceAllStringFunc(s.Says[v.Language], func(name string) string {
+		q := s.Quantities[strings.Trim(name, "{}")]
+		return v.quantity(q.Text + " " + q.Unit)
+	})
 }
 
 // path returns an SVG path through the minimum and maximum of each column, so that no peak is

@@ -25,6 +25,7 @@ type noticeRun struct {
 	trust    base.TrustFlags
 	reader   readerFlags
 	zone     base.ZoneFlag
+	language string
 	out, url string
 	stale    time.Duration
 	withdraw bool
@@ -86,6 +87,7 @@ be checked; 3 if one failed for another reason.`,
 	f.StringVar(&r.out, "out", "", "directory for the notices; created if it does not exist")
 	f.BoolVar(&r.withdraw, "withdraw", false, "withdraw the listed notices, whatever their assessment")
 	r.reader.flags(f)
+	languageFlag(c, &r.language)
 	r.zone.Register(f, "for the times in the reports (default: this computer's)")
 	base.DurationVar(f, &r.stale, "stale", 10*time.Minute,
 		"write no notice if the replica's proof that there is no objection is older than this")
@@ -138,7 +140,7 @@ func runNotice(ctx context.Context, a *base.App, r *noticeRun, args []string) er
 	if err != nil {
 		return err
 	}
-	w := &noticeWriter{dir: r.out, zone: r.zone.Display(), stale: r.stale, withdraw: r.withdraw}
+	w := &noticeWriter{dir: r.out, zone: r.zone.Display(), language: r.language, stale: r.stale, withdraw: r.withdraw}
 	if w.page, err = r.check(); err != nil {
 		return err
 	}

@@ -29,6 +29,7 @@ import (
 type noticeWriter struct {
 	dir, page string
 	zone      *time.Location
+	language  string
 	stale     time.Duration
 	trust     *trust.Bundle
 	runner    receipt.Runner
@@ -109,7 +110,7 @@ func (w *noticeWriter) decide(ctx context.Context, l listed, row *indexRow) erro
 	if files["qr.svg"], files["qr.png"], err = sitelink.QR(link); err != nil {
 		return err
 	}
-	examination := receiptpage.Examination{File: bundleFile, Trust: w.trust, Zone: w.zone}
+	examination := receiptpage.Examination{File: bundleFile, Trust: w.trust, Zone: w.zone, Language: w.language}
 	if files["report.html"], err = reportPage(checked, examination); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
@@ -34,6 +35,7 @@ type receiptRun struct {
 	module, approval string
 	zone             base.ZoneFlag
 	unchallenged     bool
+	builtIn          bool // without --module, recompute the result with the built-in module
 }
 
 func (r *receiptRun) flags(c *cobra.Command) {
@@ -174,6 +176,13 @@ func examineReceipt(ctx context.Context, a *base.App, file string, r *receiptRun
 			"get a bundle with \"lacre bundle get\"", file)
 	case err != nil:
 		return nil, err
+	}
+	if r.builtIn && r.module == "" && checked.Conclusion == receipt.ConclusionEndorsed &&
+		checked.Step(receipt.StepRawVector).Verdict == receipt.Verified {
+		if known, _ := instrument.ByModule(checked.Receipt.Claim.Algorithm); known != nil {
+			r.module = known.Name
+			return examineReceipt(ctx, a, file, r)
+		}
 	}
 	if checked.Unused != "" {
 		a.Say("%s", checked.Unused)

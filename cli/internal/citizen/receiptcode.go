@@ -1,6 +1,8 @@
 package citizen
 
 import (
+	"net/url"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -23,9 +25,18 @@ func oneMeasurement(c *cobra.Command, args []string) error {
 	return base.Exactly(2)(c, args)
 }
 
-// codeOf parses a notice code into the measurement key and the check value for a request.
+// codeIn returns the notice code in a link, in which a scanner may have escaped any character, even repeatedly. The
+// check page does the same.
+func codeIn(link string) string {
+	if plain, err := url.PathUnescape(regexp.MustCompile(`%(25)+`).ReplaceAllString(link, "%")); err == nil {
+		link = plain
+	}
+	return regexp.MustCompile(`(?s)^.*#(code=)?|[&?].*`).ReplaceAllString(link, "")
+}
+
+// codeOf parses a notice code, or its link, into the measurement key and the check value for a request.
 func codeOf(text string) (*ledgerv1.MeasurementKey, []byte, error) {
-	code, err := notice.Parse(text)
+	code, err := notice.Parse(codeIn(text))
 	if err != nil {
 		return nil, nil, base.Usage("%s; you can also give METER COUNTER",
 			err.Error()) // not wrapped: the reason's remedy is meant for programmers

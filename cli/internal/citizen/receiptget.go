@@ -37,9 +37,9 @@ func newReceiptGet(a *base.App) *cobra.Command {
 		Long: `Fetches a measurement's receipt from a replica. The receipt is not verified; run
 "lacre receipt verify" next.
 
-If you received a notice, give its code instead of METER and COUNTER. The code
-lets you read that one measurement, even in a network that does not publish
-measurements. Observers authenticate with their key (--as).
+If you received a notice, give its code or its link instead of METER and COUNTER.
+The code lets you read that one measurement, even in a network that does not
+publish measurements. Observers authenticate with their key (--as).
 
 Later statements about the meter and its module, such as a withdrawal, are
 written to FILE.standing. From record version 5, FILE.register proves that no

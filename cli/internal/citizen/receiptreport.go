@@ -1,6 +1,9 @@
 package citizen
 
 import (
+	"errors"
+	"strings"
+
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
@@ -9,21 +12,22 @@ import (
 )
 
 func newReceiptReport(a *base.App) *cobra.Command {
-	var r receiptRun
-	var out string
+	r := receiptRun{builtIn: true}
+	var out, language string
 	c := &cobra.Command{
 		Use:   "report FILE",
 		Short: "Write a printable report on a measurement, suitable for a court",
 		Long: `Verifies a receipt or bundle like "lacre receipt verify", and writes a
 self-contained HTML page that prints on A4.
 
-The page begins with the outcome, the value to use and the reason. It then
-describes what was examined, what the record contains, any objections, what the
-record cannot prove, and how to repeat the check. A bundle gives a fuller report
-than a receipt. A report is written even if the file is refuted.
+Page 1 has the outcome, the reason, the value to use and its arithmetic. The
+other pages describe what was examined, what the record contains, any
+objections, what the record cannot prove, and how to repeat the check. A bundle
+gives a fuller report than a receipt, and its result is recomputed if the module
+is built in. A report is written even if the file is refuted.
 
 Exit code: 0 if verified; 1 if refuted; 2 if undecidable.`,
-		Example: `  lacre receipt report bundle --trust trust --module speed --out report.html
+		Example: `  lacre receipt report bundle --trust trust --lang pt-BR --zone America/Sao_Paulo --out report.html
   lacre receipt report receipt.tlog --trust trust --today --out report.html`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -32,7 +36,7 @@ Exit code: 0 if verified; 1 if refuted; 2 if undecidable.`,
 				return err
 			}
 			page, err := reportPage(x.checked, receiptpage.Examination{File: args[0], Module: r.module,
-				Trust: x.trust, Zone: r.zone.Display()})
+				Trust: x.trust, Zone: r.zone.Display(), Language: language})
 			if err != nil {
 				return err
 			}
@@ -43,8 +47,20 @@ Exit code: 0 if verified; 1 if refuted; 2 if undecidable.`,
 		},
 	}
 	r.flags(c)
+	languageFlag(c, &language)
 	c.Flags().StringVar(&out, "out", "", "file to write (default: stdout)")
 	return c
+}
+
+// languageFlag adds --lang, which sets the language of a report.
+func languageFlag(c *cobra.Command, language *string) {
+	c.Flags().Func("lang", "`language` of the report: en (the default) or pt-BR", func(name string) error {
+		known := map[string]string{"en": "en", "pt": "pt-BR", "pt-br": "pt-BR"}
+		if *language = known[strings.ToLower(name)]; *language == "" {
+			return errors.New("the report does not exist in this language; use en or pt-BR")
+		}
+		return nil
+	})
 }
 
 // reportPage returns the printable report on a verified file, dated now.

@@ -111,6 +111,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer leave()
+	if r.Method == http.MethodGet && escapedLink.MatchString(r.URL.RequestURI()) {
+		serveEscapedLink(w, r) // before the mux, whose redirects would repeat the path
+		return
+	}
 	r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
 	s.inside.ServeHTTP(w, r)
 }

@@ -9,6 +9,7 @@ import (
 	"mime"
 	"net/http"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -66,6 +67,21 @@ func (s static) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	file().serve(w, r, "public, no-cache") // browsers cache it and revalidate by ETag
+}
+
+// escapedLink matches a link to the check page in which a scanner has escaped the # before the notice code.
+var escapedLink = regexp.MustCompile(`^/+check.*%(25)*23`)
+
+// serveEscapedLink sends a page that moves the notice code back into the fragment; a redirect would repeat the code.
+// The script is inline because the server does not know the path under which a proxy serves the site.
+func serveEscapedLink(w http.ResponseWriter, r *http.Request) {
+	const script = `location.replace(location.origin + (location.pathname + location.search).replace(` +
+		`/%(?:25)*(2[36f]|3[df])/gi, (_, hex) => String.fromCharCode(parseInt(hex, 16))))`
+	sum := sha256.Sum256([]byte(script))
+	w.Header().Set("Content-Security-Policy", strings.Replace(policy, "'self' 'wasm-unsafe-eval'",
+		"'sha256-"+base64.StdEncoding.EncodeToString(sum[:])+"'", 1))
+	newBody("text/html; charset=utf-8", []byte(`<!doctype html><title>Lacre</title><link rel="icon" href="data:,">`+
+		"<script>"+script+"</script>")).serve(w, r, "no-store") // a cache's key would have the code
 }
 
 // body holds a response's bytes, plain and compressed, with their ETag.

@@ -132,7 +132,22 @@
     }
   };
 
+  /**
+   * Returns the notice code in a link, in which a scanner may have escaped any character, even repeatedly. The command
+   * line does the same.
+   * @param {string} link
+   */
+  const codeIn = (link) => {
+    try {
+      link = decodeURIComponent(link.replace(/%(25)+/g, "%"));
+    } catch {
+      // the server refuses the text if it is not a code
+    }
+    return link.replace(/^[^]*#(code=)?|[&?][^]*/g, "").trim();
+  };
+
   const fetchCode = async () => {
+    code = codeIn(code);
     show({ busy: "fetching", failure: "", answer: undefined });
     try {
       // The code goes in the request body, because URLs appear in access logs.
@@ -150,7 +165,7 @@
 
   /** Reads the code from the URL's fragment, which browsers do not send to the server. */
   const fromAddress = () => {
-    const given = decodeURIComponent(location.hash.slice(1).replace(/^code=/, "")).trim();
+    const given = codeIn(location.hash);
     if (given && given !== "main") {
       code = given;
       fetchCode();
