@@ -73,8 +73,8 @@ func TestPagesSayWhatIsKnown(t *testing.T) {
 				"approved type: the registration says", "lacre receipt verify bundle --trust trust --pin "},
 			[]string{"Contested", "not genuine", "(latitude"}},
 		"standing": {read(t, "standing.bundle"), receipt.Verified,
-			[]string{"<strong>Contested: ", "For information only: considered", "was withdrawn on",
-				"was suspended from", "not before block 12 of 2026-",
+			[]string{"<strong>Contested: ", "For information only: considered", "was withdrawn.\nIt was stated on",
+				"was suspended.\nThis applies from", "not before block 12 of 2026-",
 				"does not mean that the value is correct", "How much a defect", "recorded after 2026-"},
 			[]string{"recorded after this checkpoint", `class="figures"`}},
 		"broken": {broken, receipt.Refuted,
@@ -132,9 +132,14 @@ func TestTheImportersClockIsNoObjection(t *testing.T) {
 }
 
 func TestLocalTimeComesFirst(t *testing.T) {
-	v := &view{Examination: Examination{Zone: time.FixedZone("-03", -3*3600)}}
-	const want = "from 2026-03-01 09:00:00.5 -03 (12:00:00 UTC) until 2026-03-01 22:00:00 -03 (2026-03-02 01:00:00 UTC)"
-	if got := v.Moments("from 2026-03-01T12:00:00.5Z until 2026-03-02T01:00:00Z"); got != want {
-		t.Errorf("got %q, want %q", got, want)
+	v := portuguese(t)
+	v.column = 0
+	for text, want := range map[string]string{
+		"2026-03-01T12:00:00.5Z": "2026-03-01 09:00:00.5 UTC-03:00 (12:00:00 UTC)",
+		"2026-03-02T01:00:00Z":   "2026-03-01 22:00:00 UTC-03:00 (2026-03-02 01:00:00 UTC)",
+	} {
+		if got := v.moment(text); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }

@@ -145,7 +145,7 @@ func (s *served) checkFiles() {
 		s.agree("receipt verify", m, answerOf(&got.Assessment, got.Summary), want)
 
 		report, _ := s.lacre("receipt report %s", file)
-		shown := regexp.MustCompile(`(?s)data-outcome="(\w+)".*?Captured on [^<]* at (km \d+)`).FindStringSubmatch(report)
+		shown := regexp.MustCompile(`(?s)data-outcome="(\w+)".*?registered at (km \d+)`).FindStringSubmatch(report)
 		s.agree("receipt report", m, shown[1:], []string{want.outcome, want.site})
 		s.agree("the report's large value", m, strings.Contains(report, `<div class="figures">`), want.use != "none")
 
