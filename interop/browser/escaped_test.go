@@ -42,6 +42,7 @@ func TestAnEscapedLinkOpensTheVerdict(t *testing.T) {
 		}
 		page.Do(chromedp.Navigate("about:blank"))
 		browser.Value[bool](page, `setTimeout(() => { location.href = "`+link+`"; }), true`)
+		page.Do(chromedp.WaitReady(chromedp.CSS("input[name=code]"))) // unlike Text, it outlasts a navigation
 		verdict(link)
 		if got := withCode() - before; got != want {
 			t.Errorf("%s: %d requests had the code in their URL, want %d", link, got, want)
