@@ -63,6 +63,8 @@ type Desk struct {
 	Offline *statement.Place
 	// NoCertificate is a certificate number that many meters may share, such as that of simulated meters.
 	NoCertificate string
+	// UsualPolicy is the endorsement policy that the front end fills in by default, if there is one.
+	UsualPolicy string
 	// Authority determines who may sign.
 	Authority Authority
 }

@@ -50,6 +50,16 @@ func (d *Desk) Compare(ctx context.Context, f File) (statement.Schemas, *batch.K
 	return d.compare(ctx, f, ledger)
 }
 
+// SummaryOf is like Summarise, with the basis that the desk and the file's proof of the configurations provide.
+func (d *Desk) SummaryOf(ctx context.Context, f File) *Summary {
+	first := batch.Batch{{PayloadType: f.Batch[0].PayloadType, Payload: f.Batch[0].Payload}} // keeps its signatures intact
+	basis, _ := d.basisFor(ctx, d.provenBy(f.Batch, f.Notes), first)                         // without one, the summary says what is unknown.
+	if basis != nil && basis.Certified != nil && loadFor(ctx, basis.Certified, f.Batch.Messages()) != nil {
+		basis = nil
+	}
+	return d.Summarise(ctx, f.Batch, basis)
+}
+
 // compare is like Compare with a given ledger, which may be nil.
 func (d *Desk) compare(ctx context.Context, f File,
 	ledger *follower.Snapshot) (schemas statement.Schemas, known *batch.Known, err error) {
@@ -87,6 +97,7 @@ type ReviewOptions struct {
 // A Review is a file that was shown to the signer and passed the checks. It signs exactly the statements that were
 // shown.
 type Review struct {
+	Summary   *Summary
 	desk      *Desk
 	batch     batch.Batch
 	notes     []*batch.Note
@@ -131,7 +142,8 @@ func (d *Desk) Review(ctx context.Context, f File, o ReviewOptions) (*Review, er
 				"names the keys; --online reads newer ones from the ledger", err)
 		}
 	}
-	d.User.Show(strings.TrimRight(text, "\n"))
+	r.Summary = d.Summarise(ctx, f.Batch, r.basis)
+	d.User.Show(r.Summary.Before(strings.TrimRight(text, "\n")))
 	for _, e := range f.Batch {
 		if err := d.examine(ctx, r.basis, e, f.Name, o); err != nil {
 			return nil, err

@@ -3,6 +3,7 @@ package register
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"maps"
 	"slices"
 	"strings"
@@ -123,8 +124,8 @@ func (c *Cache) current(ctx context.Context, client ledgerv1.LedgerServiceClient
 	return meters, next - 1, nil
 }
 
-// updated returns the list of meters after refetching each meter that is the subject of a statement in the block range
-// [from, end).
+// updated returns the list of meters after refetching each meter that a statement in the block range [from, end) is
+// about, directly or through its module.
 func updated(ctx context.Context, client ledgerv1.LedgerServiceClient, meters []*ledgerv1.ListedMeter,
 	from, end uint64, at time.Time) ([]*ledgerv1.ListedMeter, error) {
 	changed := make(map[string]bool)
@@ -144,6 +145,13 @@ func updated(ctx context.Context, client ledgerv1.LedgerServiceClient, meters []
 			subject, err := state.SubjectOf(record.ToEnvelope(r.GetStatement()))
 			if err != nil {
 				return nil, err
+			}
+			if module, ok := strings.CutPrefix(subject, "algorithm/"); ok {
+				for _, m := range meters {
+					if hex.EncodeToString(m.GetAlgorithm()) == module {
+						changed[m.GetMeterId()] = true
+					}
+				}
 			}
 			for _, prefix := range []string{record.SubjectMeter(""), record.SubjectCorrection("")} {
 				if id, ok := strings.CutPrefix(subject, prefix); ok {

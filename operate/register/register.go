@@ -48,6 +48,16 @@ type Meter struct {
 	Doubted    bool     `json:"doubted"` // a notified body doubts captures of that time
 }
 
+// Unapproved replaces "in service" in Text and for a Filter if the approval of a meter's module is not in force.
+const Unapproved = "no valid approval"
+
+func standing(meter, module string) string {
+	if meter == string(state.MeterInService) && module != string(state.InForce) {
+		return Unapproved
+	}
+	return meter
+}
+
 // Filter selects the meters to list. A zero field matches all meters. Text comparisons ignore case.
 type Filter struct {
 	Expiring time.Duration // meters in use whose verification has ended or ends within this time
@@ -147,7 +157,7 @@ func (f *Filter) takes(m *ledgerv1.ListedMeter, at time.Time) bool {
 	}
 	return (f.Expiring == 0 || m.GetInService() &&
 		m.GetVerification().GetValidUntilUnixNano() <= at.Add(f.Expiring).UnixNano()) &&
-		(f.Standing == "" || strings.EqualFold(f.Standing, m.GetStanding())) &&
+		(f.Standing == "" || strings.EqualFold(f.Standing, standing(m.GetStanding(), m.GetModuleStanding()))) &&
 		(module == "" || name == module || strings.HasPrefix(name, module+" ") ||
 			len(module) >= 8 && strings.HasPrefix(hex.EncodeToString(m.GetAlgorithm()), module)) &&
 		(f.Site == "" || within(m.GetSite().GetName(), f.Site)) &&
@@ -195,7 +205,7 @@ func (r *Register) Text() string {
 	}
 	cell := strings.NewReplacer("\t", " ", "\n", " ", "\v", " ", "\f", " ").Replace
 	for _, m := range r.Meters {
-		standing, module := m.Standing, m.Module
+		standing, module := standing(m.Standing, m.ModuleStanding), m.Module
 		if m.Doubted {
 			standing += ", in doubt"
 		}

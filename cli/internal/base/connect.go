@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -244,5 +245,6 @@ func (*Target) Unreached(err error) bool { return Unreached(err) }
 func (t *Target) Desk(user drafting.User) *drafting.Desk {
 	network, err := t.Network() // a call that needs the network reports the error
 	return &drafting.Desk{Network: t, User: user, NoCertificate: devnet.SimulatedCertificate,
-		NoReplica: err != nil || network == nil || t.Server != ""}
+		UsualPolicy: "2 of (" + strings.Join(devnet.EndorsingOrganisations(), ", ") + ")",
+		NoReplica:   err != nil || network == nil || t.Server != ""}
 }

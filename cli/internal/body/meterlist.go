@@ -17,7 +17,7 @@ import (
 
 // standings lists the valid values of --standing.
 var standings = []string{string(state.MeterInService), string(state.MeterSuspended), string(state.MeterUnverified),
-	string(state.MeterBarred), string(state.MeterDecommissioned)}
+	string(state.MeterBarred), string(state.MeterDecommissioned), register.Unapproved}
 
 // NewMeterList returns the command "lacre meter list".
 func NewMeterList(a *base.App) *cobra.Command {
@@ -30,7 +30,9 @@ func NewMeterList(a *base.App) *cobra.Command {
 		Short: "List the registered meters with certificate, seal, standing and module",
 		Long: `Lists every meter ever registered, with its status now or at --at: newest
 certificate and its expiry, seal, site, module and last measurement. A meter
-must match all filters.
+must match all filters. A meter whose module's approval is not in force cannot
+measure, and is listed as "no valid approval". In JSON and CSV, "standing" stays
+the meter's own, and "module_standing" has the approval's.
 
 The list comes from one replica and is not verified. Use
 "lacre meter history METER" to verify a meter's statements.`,

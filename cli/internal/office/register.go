@@ -35,7 +35,7 @@ const (
 )
 
 var standings = []state.MeterStanding{state.MeterInService, state.MeterSuspended, state.MeterUnverified,
-	state.MeterBarred, state.MeterDecommissioned}
+	state.MeterBarred, state.MeterDecommissioned, register.Unapproved}
 
 func (r *request) filter() register.Filter {
 	query := r.URL.Query()

@@ -2,6 +2,7 @@ package office
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -20,6 +21,7 @@ type review struct {
 	bytes  int           // estimated size in memory
 
 	progress
+	Summary    *drafting.Summary
 	Text       string
 	Notes      []string
 	Questions  []string
@@ -51,10 +53,10 @@ const maxListed = 200
 func (r *request) inspect(b batch.Batch, notes []*batch.Note, module string) (*review, error) {
 	v := &review{batch: b, digest: b.Digest(), notes: notes}
 	file := drafting.File{Name: "the file", Batch: b}
-	if _, err := r.desk.Review(r.Context(), file, drafting.ReviewOptions{Module: module}); err != nil {
-		v.Refusal = err.Error()
+	if checked, err := r.desk.Review(r.Context(), file, drafting.ReviewOptions{Module: module}); err != nil {
+		v.Refusal, v.Summary = err.Error(), r.desk.SummaryOf(r.Context(), file)
 	} else {
-		v.Text = r.shown
+		v.Text, v.Summary = r.shown, checked.Summary
 	}
 	schemas, known, err := r.desk.Compare(r.Context(), file)
 	if err != nil {
@@ -129,6 +131,19 @@ type reviewRow struct {
 	Cells [][]batch.Change
 }
 
+// spell returns the phrases of a summary in the language.
+func (l *language) spell(phrases []drafting.Phrase) (texts []string) {
+	for _, p := range phrases {
+		texts = append(texts, p.In(l.tag, func(v any) string {
+			if n, ok := v.(int); ok {
+				return l.count(n)
+			}
+			return l.value("", fmt.Sprint(v)).Text
+		}))
+	}
+	return texts
+}
+
 func (v *review) show(s *submission) error {
 	number, n := s.pageNumber(), len(v.Statements)
 	var rows []reviewRow
@@ -149,6 +164,10 @@ func (v *review) show(s *submission) error {
 	}
 	data := map[string]any{"Review": v, "Entry": v.waiting, "Rows": rows, "Pager": newPager(number, n),
 		"Notes": cut(v.Notes), "Questions": cut(v.Questions),
+		"Effects": s.spell(v.Summary.Effects), "Remarks": s.spell(v.Summary.Remarks),
+		"Folded": slices.ContainsFunc(v.Statements, func(d batch.Described) bool {
+			return d.Kind == "Correction" || d.Kind == "NetworkConfig"
+		}),
 		"Compared": slices.ContainsFunc(v.Common, func(c batch.Change) bool { return c.Old != "" }),
 		"Mixed":    slices.ContainsFunc(v.Statements, func(d batch.Described) bool { return d.Kind != v.Kind })}
 	if err := v.offer(s, data); err != nil {

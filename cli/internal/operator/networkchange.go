@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/envelope"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/drafting"
+	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signers"
@@ -161,7 +162,7 @@ func runChangeDraft(ctx context.Context, a *base.App, d *changeDraft) error {
 		}
 		a.Say("the others sign it: \"lacre statement sign %s --key KEY.pem --network DIR --out SIGNED\", the last "+
 			"one with --submit instead of --out", d.out)
-		return printChange(a, e, basis)
+		return printChange(ctx, a, e, basis)
 	}
 	if shared := (&folder{a: a, path: d.folder}); d.folder != "" {
 		if err := shared.read(d.from.Dir); err != nil {
@@ -180,7 +181,7 @@ func runChangeDraft(ctx context.Context, a *base.App, d *changeDraft) error {
 	} else {
 		a.Say("each key holder signs it: \"lacre statement sign %s --key KEY.pem --network DIR --out SIGNED\"", d.out)
 	}
-	return printChange(a, e, basis)
+	return printChange(ctx, a, e, basis)
 }
 
 // draftSigned writes a configuration to a new file, signed by the keys of its drafter.
@@ -210,12 +211,12 @@ type shownParty struct {
 }
 
 // printChange shows what a statement changes, its digest, and who has signed.
-func printChange(a *base.App, e *envelope.Envelope, known *signers.Basis) error {
-	return showChange(a, e, known, "digest   "+e.Digest().String()+"\n")
+func printChange(ctx context.Context, a *base.App, e *envelope.Envelope, known *signers.Basis) error {
+	return showChange(ctx, a, e, known, "digest   "+e.Digest().String()+"\n")
 }
 
 // showChange is like printChange, but its text ends with the given footer instead of the digest.
-func showChange(a *base.App, e *envelope.Envelope, known *signers.Basis, footer string) error {
+func showChange(ctx context.Context, a *base.App, e *envelope.Envelope, known *signers.Basis, footer string) error {
 	text, err := statement.Text(e)
 	if err != nil {
 		return err
@@ -227,8 +228,9 @@ func showChange(a *base.App, e *envelope.Envelope, known *signers.Basis, footer 
 		Nodes      []string     `json:"nodes"`      // for a new root key: the nodes that stay or end
 		Parties    []shownParty `json:"parties"`
 		Text       string       `json:"text"`
+		Summary    string       `json:"summary"`
 	}{Digest: e.Digest().String(), Type: e.PayloadType, Difference: []string{}, Nodes: []string{},
-		Parties: []shownParty{}, Text: text}
+		Parties: []shownParty{}, Text: text, Summary: summaryOf(ctx, e, known)}
 	var b strings.Builder
 	if m, err := drafting.ConfigurationOf(e); err != nil {
 		return err
@@ -260,7 +262,12 @@ func showChange(a *base.App, e *envelope.Envelope, known *signers.Basis, footer 
 			fmt.Fprintf(&b, "  %-44s %d signed, %d missing\n", p.Who, p.Signed, p.Missing)
 		}
 	}
-	return a.Print(v, b.String()+footer)
+	return a.Print(v, v.Summary+"\n"+b.String()+footer)
+}
+
+// summaryOf returns the summary of a statement about the network or a node. The basis may be nil.
+func summaryOf(ctx context.Context, e *envelope.Envelope, known *signers.Basis) string {
+	return new(drafting.Desk).Summarise(ctx, batch.Batch{e}, known).String()
 }
 
 func newNetworkChangeShow(a *base.App) *cobra.Command {
@@ -285,7 +292,7 @@ the command also reports whether the network can measure after the change.`,
 				return fmt.Errorf("%s: %w", args[0], err)
 			}
 			warnOfLossIn(c.Context(), a, &j.Target, e, known)
-			return printChange(a, e, known)
+			return printChange(c.Context(), a, e, known)
 		},
 	})
 	j.Flags(c)

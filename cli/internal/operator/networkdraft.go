@@ -9,6 +9,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/internal/drafting"
 	"github.com/lacre-metrology/lacre/operate/founding"
 )
 
@@ -143,7 +144,7 @@ func printDraft(a *base.App, d *founding.Draft) error {
 		NetworkID string             `json:"network_id"`
 		Terms     founding.Terms     `json:"terms"`
 		Members   []*founding.Member `json:"members"`
-	}{d.NetworkID().String(), d.Terms, d.Members}, d.Text())
+	}{d.NetworkID().String(), d.Terms, d.Members}, drafting.Founding(d.Terms.Name, d.Terms.Quorum).String()+"\n\n"+d.Text())
 }
 
 func readNetworkDraft(path string) (*founding.Draft, error) {

@@ -111,7 +111,7 @@ func runExpireDraft(ctx context.Context, a *base.App, d *expireDraft) error {
 	}
 	a.Say("it covers the raw vectors of all blocks up to %d, of %s; each key holder signs it: \"lacre statement sign %s --key KEY.pem --network DIR --out SIGNED\"",
 		last.Height, base.TimeOf(last.UnixNano), d.out)
-	return printChange(a, e, signers.InForce(snapshot))
+	return printChange(ctx, a, e, signers.InForce(snapshot))
 }
 
 // listedExpiry is a decision on the ledger.

@@ -376,7 +376,7 @@ func (s *syncing) signChange(ctx context.Context, desk *drafting.Desk, basis *si
 	i, err := s.choose(digests, func(i int) error {
 		known, err := desk.Signers(ctx, list[i])
 		warnOfLossIn(ctx, s.a, &s.from, list[i], known)
-		return errors.Join(err, showChange(s.a, list[i], known, ""))
+		return errors.Join(err, showChange(ctx, s.a, list[i], known, ""))
 	})
 	if err != nil || i < 0 {
 		return err

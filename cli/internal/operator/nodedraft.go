@@ -85,7 +85,7 @@ func conclude(ctx context.Context, a *base.App, d *nodeDraft, m proto.Message, n
 		}
 		a.Say("next, sign it: \"lacre statement sign %s --key ROOT.pem\"; for a registration, add --key "+
 			"nodes/NODE/signing.pem", d.out)
-		return printChange(a, e, nil)
+		return printChange(ctx, a, e, nil)
 	}
 	_, e, err := statement.NewDraft(m)
 	if err != nil {
@@ -95,7 +95,7 @@ func conclude(ctx context.Context, a *base.App, d *nodeDraft, m proto.Message, n
 	if err != nil {
 		return err
 	}
-	a.Say("%s", strings.TrimRight(text, "\n"))
+	a.Say("%s\n%s", summaryOf(ctx, e, nil), strings.TrimRight(text, "\n"))
 	with := d.Signing
 	if nodeKey != "" {
 		with.Keys = append(slices.Clone(with.Keys), nodeKey)

@@ -128,7 +128,7 @@ func signAndSubmit(ctx context.Context, a *base.App, t *base.Target, m proto.Mes
 		}
 	}
 	if err == nil {
-		a.Say("%sit is record %d", text, s.Index)
+		a.Say("%s%sit is record %d", summaryOf(ctx, e, nil), text, s.Index)
 	}
 	return err
 }

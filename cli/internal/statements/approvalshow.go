@@ -24,7 +24,8 @@ func NewShow(a *base.App) *cobra.Command {
 	c := a.Reading(&cobra.Command{
 		Use:   "show FILE",
 		Short: "Show the content and digest of a draft or signed statement",
-		Long: `Prints every field of a statement, and the digest that the signatures cover.
+		Long: `Prints what signing a statement does, its fields, and the digest that the signatures
+cover. With --online, it also counts the meters and measurements that are affected.
 Send the digest to the signers separately from the file, so that they can detect
 a modified file. This command does not check signatures; use
 "lacre approval verify" for that.
@@ -46,13 +47,17 @@ statement.`,
 			if err != nil {
 				return err
 			}
-			schemas, known, err := j.Desk(a, Answered{}).Compare(c.Context(), file)
+			desk := j.Desk(a, Answered{})
+			schemas, known, err := desk.Compare(c.Context(), file)
 			if err != nil {
 				return err
 			}
-			b := file.Batch
+			b, summary := file.Batch, new(drafting.Summary)
+			if !alone {
+				summary = desk.SummaryOf(c.Context(), file)
+			}
 			if len(b) > 1 {
-				return showMany(a, b, schemas, known, alone, full)
+				return showMany(a, b, summary, schemas, known, alone, full)
 			}
 			v, err := showing(b, schemas, known)
 			if err != nil {
@@ -61,10 +66,14 @@ statement.`,
 			if alone {
 				return a.Print(v, v.Digest+"\n")
 			}
-			return a.Print(v, v.String())
+			shown := v
+			if v.Summary, shown.Text = summary.String(), summary.Before(v.Text); full {
+				shown.Text = v.Summary + "\n" + v.Text
+			}
+			return a.Print(v, shown.String())
 		},
 	})
-	c.Flags().BoolVar(&full, "full", false, "for a file with many statements: print each with all its fields")
+	c.Flags().BoolVar(&full, "full", false, "print every field of a recovery, or of each statement in a file with many")
 	c.Flags().BoolVar(&alone, "digest", false, "print only the digest")
 	base.ApprovalFlag(c.Flags(), &approved)
 	j.Target.Flags(c)
@@ -81,6 +90,7 @@ type shownStatement struct {
 	PayloadType string   `json:"payload_type"`
 	SignedBy    []string `json:"signed_by"` // key ids
 	Text        string   `json:"text"`
+	Summary     string   `json:"summary,omitempty"` // a batch has one for all its statements
 }
 
 // showing describes a batch that contains one statement.
@@ -107,7 +117,8 @@ func (v shownStatement) String() string {
 }
 
 // showMany prints a batch.
-func showMany(a *base.App, b batch.Batch, schemas statement.Schemas, known *batch.Known, alone, full bool) error {
+func showMany(a *base.App, b batch.Batch, summary *drafting.Summary, schemas statement.Schemas, known *batch.Known,
+	alone, full bool) error {
 	list, err := b.List(schemas, known)
 	if err != nil {
 		return err
@@ -116,7 +127,8 @@ func showMany(a *base.App, b batch.Batch, schemas statement.Schemas, known *batc
 		Digest      string           `json:"digest"` // digest of all statements
 		Fingerprint string           `json:"fingerprint"`
 		Statements  []shownStatement `json:"statements"`
-	}{Digest: b.Digest().String(), Fingerprint: drafting.Fingerprint(b.Digest())}
+		Summary     string           `json:"summary,omitempty"`
+	}{Digest: b.Digest().String(), Summary: summary.String(), Fingerprint: drafting.Fingerprint(b.Digest())}
 	var text strings.Builder
 	for i, e := range b {
 		if !full && !a.JSON {
@@ -138,7 +150,7 @@ func showMany(a *base.App, b batch.Batch, schemas statement.Schemas, known *batc
 	if alone {
 		return a.Print(v, v.Digest+"\n")
 	}
-	return a.Print(v, fmt.Sprintf("%s%s\nfingerprint %s\ndigest of all %d statements  %s\n", &text, list,
+	return a.Print(v, fmt.Sprintf("%s\n%s%s\nfingerprint %s\ndigest of all %d statements  %s\n", summary, &text, list,
 		v.Fingerprint, len(b), v.Digest))
 }
 

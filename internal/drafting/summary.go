@@ -1,0 +1,594 @@
+package drafting
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	_ "embed" // for the wording
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/state"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/operate/batch"
+	"github.com/lacre-metrology/lacre/operate/change"
+	"github.com/lacre-metrology/lacre/operate/signers"
+	"github.com/lacre-metrology/lacre/operate/statement"
+	"github.com/lacre-metrology/lacre/operate/typeapproval"
+)
+
+//go:embed summary.json
+var wordingFile []byte
+
+// wording has each phrase's text by key and language. KEY.0 and KEY.1 take precedence if the value n is that number.
+var wording = sync.OnceValue(func() (texts map[string]map[string]string) {
+	if err := json.Unmarshal(wordingFile, &texts); err != nil {
+		panic(err) // the file is embedded
+	}
+	return texts
+})
+
+var (
+	placeholder = regexp.MustCompile(`\{[\w ]+\}`)
+	// detail matches the ends of fields that a sentence omits: a fraction of a second, a report's digest, a remark.
+	detail = regexp.MustCompile(`\.\d+(Z)$| report sha256:[0-9a-f]{64}(")$| \(captures .*\)$|^SHA-256 `)
+	// maxWork bounds the meters that a summary reads, and also the measurements, of which each request counts as at
+	// least 100. Beyond it, the numbers are lower bounds. Tests override it.
+	maxWork = 20_000
+)
+
+// A Phrase is a sentence, or a part of one, in no particular language.
+type Phrase struct {
+	key    string
+	values with // a Phrase, a list of them, a count, or the text of a field, for each name in braces
+}
+
+type with map[string]any
+
+// In returns the phrase in the language "en" or "pt-BR". The function formats counts and the texts of fields.
+func (p Phrase) In(language string, format func(any) string) string {
+	text := cmp.Or(wording()[fmt.Sprint(p.key, ".", p.values["n"])][language], wording()[p.key][language])
+	return placeholder.ReplaceAllStringFunc(text, func(name string) string {
+		switch v := p.values[strings.Trim(name, "{}")].(type) {
+		case nil:
+			return wording()["none"][language]
+		case Phrase:
+			return v.In(language, format)
+		case []Phrase:
+			var items []string
+			for _, item := range v {
+				items = append(items, item.In(language, format))
+			}
+			return cmp.Or(strings.Join(items, "; "), wording()["none"][language])
+		default:
+			if name == "{name}" || name == "{manufacturer}" || name == "{organisation}" { // never translated
+				return fmt.Sprint(v)
+			}
+			return format(v)
+		}
+	})
+}
+
+func (p Phrase) String() string { return p.In("en", func(v any) string { return fmt.Sprint(v) }) }
+
+// A Summary states what signing a file does. It derives from the signed bytes and from proven state, never from the
+// file's notes. Only the number of measurements is unproven, and a remark says so.
+type Summary struct {
+	Effects []Phrase // one for each kind of statement in the file
+	Remarks []Phrase // the defaults that will be certified, and the limits of what is known
+}
+
+func (s *Summary) String() (text string) {
+	for _, p := range slices.Concat(s.Effects, s.Remarks) {
+		text += p.String() + "\n"
+	}
+	return text
+}
+
+// Before returns the summary in English, followed by the given text of the statements. It omits the text of a
+// recovery, which consists of encoded locks and of settings that a recovery cannot change.
+func (s *Summary) Before(text string) string {
+	if len(s.Effects) == 1 && s.Effects[0].key == "NetworkConfig recovery" {
+		text = `"lacre statement show FILE --full" prints every field.` + "\n"
+	}
+	return s.String() + "\n" + text
+}
+
+// Founding returns the summary of a network's founding.
+func Founding(name string, quorum uint32) Phrase {
+	return Phrase{"NetworkConfig", with{"name": name, "quorum": int(quorum)}}
+}
+
+// An effect is what a statement does, or what several of one kind do together. Its values include the fields.
+type effect struct {
+	Phrase
+	signed   *envelope.Envelope
+	kind     string // of the subject
+	n        int    // statements
+	captures []use  // of the recorded measurements that it affects
+	partial  bool   // it may affect others too
+}
+
+// A use is a period of a meter's captures. Its meter may be nil.
+type use struct {
+	id          string
+	meter       *statev1.Meter
+	from, until int64
+}
+
+// add adds the parts of uses that are in a period. An end of 0 means none.
+func (e *effect) add(from, until int64, uses ...use) {
+	for _, u := range uses {
+		if u.from, u.until = max(u.from, from), min(u.until, cmp.Or(until, math.MaxInt64)); u.from < u.until {
+			e.captures = append(e.captures, u)
+		}
+	}
+}
+
+// tally merges an effect into the one of the same kind, or else appends it.
+func tally(kinds []*effect, e *effect) []*effect {
+	i := slices.IndexFunc(kinds, func(k *effect) bool { return k.key == e.key && k.kind == e.kind })
+	if e.n = 1; i < 0 {
+		return append(kinds, e)
+	}
+	k := kinds[i]
+	for _, values := range []with{k.values, e.values} {
+		for name := range values {
+			if !reflect.DeepEqual(k.values[name], e.values[name]) {
+				k.values[name] = Phrase{key: "various"}
+			}
+		}
+	}
+	k.n, k.captures, k.partial = k.n+1, append(k.captures, e.captures...), k.partial || e.partial
+	return kinds
+}
+
+// A summariser holds what is known while the statements of a file are summarised in order.
+type summariser struct {
+	*Desk
+	signers.Basis
+	Summary
+	schemas statement.Schemas
+	effects map[digest.Digest]*effect // of the statements so far
+	meters  map[string]*statev1.Meter // as those statements leave them
+	modules map[digest.Digest]*approval.Approval
+	usual   []*effect        // the values that equal a default
+	uses    map[string][]use // by the subject of a module, a table or a statement of parameters
+	unread  bool             // uses lacks some meters
+	work    int              // measurements listed so far
+}
+
+// Summarise returns the summary of statements. The basis may be nil. Without a certified ledger, nothing is counted.
+func (d *Desk) Summarise(ctx context.Context, b batch.Batch, basis *signers.Basis) *Summary {
+	s := &summariser{Desk: d, Basis: *cmp.Or(basis, &signers.Basis{}), effects: map[digest.Digest]*effect{},
+		meters: map[string]*statev1.Meter{}, modules: map[digest.Digest]*approval.Approval{}}
+	known, err := new(batch.Known), error(nil)
+	if s.Certified != nil {
+		known.Ledger = s.Certified
+	}
+	var all []batch.Described
+	if s.schemas, err = typeapproval.Schemas("", known.Ledger); err == nil {
+		all, err = b.Describe(s.schemas, known)
+	}
+	for i := 0; i < len(all) && err == nil; i++ {
+		err = s.describe(ctx, b[i], all[i])
+	}
+	if err != nil {
+		return &Summary{Effects: []Phrase{{"unknown", with{"name": err}}}}
+	}
+	var kinds []*effect
+	for _, signed := range b {
+		if e := s.effects[signed.Digest()]; e.key != "" { // a correction has not taken it over
+			kinds = tally(kinds, e)
+		}
+	}
+	for _, e := range kinds {
+		if e.values["count"] = s.measurements(ctx, e); e.n > 1 {
+			e.values["who"] = Phrase{e.kind + "s", with{"n": e.n}}
+		}
+		s.Effects = append(s.Effects, e.Phrase)
+	}
+	var usual []Phrase
+	for _, e := range s.usual {
+		e.values["n"] = e.n
+		usual = append(usual, Phrase{fmt.Sprint("in batch ", len(b) > 1), e.values})
+	}
+	if usual != nil {
+		s.Remarks = slices.Insert(s.Remarks, 0, Phrase{"defaults", with{"list": usual}})
+	}
+	return &s.Summary
+}
+
+func (s *summariser) remark(key string) {
+	if !slices.ContainsFunc(s.Remarks, func(p Phrase) bool { return p.key == key }) {
+		s.Remarks = append(s.Remarks, Phrase{key: key})
+	}
+}
+
+// module returns the approval of a module, or what is known of a built-in one. Any other is named by its digest.
+func (s *summariser) module(id digest.Digest) *approval.Approval {
+	if s.modules[id] == nil && s.Certified != nil {
+		s.modules[id], _ = typeapproval.Approved(s.Certified, id) // without it, the digest is shown.
+	}
+	if _, m := instrument.ByModule(id); s.modules[id] == nil && m != nil {
+		s.modules[id] = &approval.Approval{ModuleName: m.Name, ModuleVersion: m.Version,
+			Schema: approval.SchemaOf(m.Definition)}
+	}
+	return cmp.Or(s.modules[id], &approval.Approval{ModuleName: id.Short()})
+}
+
+// brief returns the text of a field as a sentence has it, or nil if the field is empty.
+func (s *summariser) brief(text string) any {
+	if text = detail.ReplaceAllString(text, "$1$2"); text == "" || text == "none" {
+		return nil
+	}
+	if id, err := digest.Parse(text); err == nil {
+		m := s.module(id)
+		return Phrase{"name", with{"name": strings.TrimSpace(m.ModuleName + " " + m.ModuleVersion)}}
+	}
+	return text
+}
+
+// changes lists the fields that differ from their old values, except those that differ in every statement.
+func (s *summariser) changes(key string, d batch.Described) (list []Phrase) {
+	for _, c := range d.Fields {
+		if c.Old != c.New && !slices.Contains([]string{"version", "effective at", "reason", "valid from",
+			"last valid day", "statement", "predecessor", "issued at"}, c.Name) {
+			list = append(list, Phrase{key, with{"field": c.Name, "old": s.brief(c.Old), "new": s.brief(c.New)}})
+		}
+	}
+	return list
+}
+
+// describe finds the effect of a statement. Its key is the kind of statement, followed by its action or variant.
+func (s *summariser) describe(ctx context.Context, signed *envelope.Envelope, d batch.Described) error {
+	kind, name, _ := strings.Cut(strings.TrimPrefix(d.Subject, "doubt/"), "/")
+	kind, v := strings.Replace(kind, "correction", "meter", 1), with{"changes": Phrase{key: "uncompared"}}
+	e := &effect{Phrase: Phrase{d.Kind, v}, signed: signed, kind: kind, partial: true}
+	for _, c := range d.Fields {
+		v[strings.Replace(c.Name, "corrected Meter", "wrong ", 1)] = s.brief(c.New)
+	}
+	if v["who"] = (Phrase{kind, with{"name": name}}); len(name) == 2*digest.Size && kind != "meter" {
+		v["who"] = Phrase{kind, with{"name": s.brief(name)}}
+	}
+	if action, ok := v["action"].(string); ok {
+		e.key += " " + action
+	}
+	var m proto.Message
+	terms, err := new(approval.Approval), error(nil)
+	if signed.PayloadType == record.TypeApproval {
+		terms, err = approval.Parse(signed.Payload)
+		v["who"] = Phrase{kind, with{"name": v["module"]}}
+	} else if m, err = statement.Decode(signed); err == nil {
+		err = state.CheckStatement(m)
+	}
+	if err != nil {
+		return err
+	}
+	if h, ok := m.(interface {
+		GetHeader() *recordv1.StatementHeader
+	}); ok { // terms also holds the header of any other statement
+		terms.Sequence, terms.IssuedAtUnix = h.GetHeader().GetSequence(), h.GetHeader().GetIssuedAtUnixNano()/1e9
+	}
+	if terms.Sequence > 1 && wording()[e.key+" again"] != nil {
+		e.key += " again"
+	}
+	if !slices.Contains([]string{"meter", "algorithm", "statement", "table"}, kind) ||
+		s.Certified == nil && e.key == "MeterRegistration" { // its summary takes nothing from the ledger
+		e.partial = s.Certified == nil
+	} else if s.Certified == nil {
+		s.remark("offline")
+	} else if next, _, err := state.NextStatement(s.Certified, d.Subject); err != nil || next != terms.Sequence {
+		s.remark("stale")
+	} else {
+		e.partial, v["changes"] = false, s.changes("change", d)
+	}
+	s.effects[signed.Digest()] = e
+	s.defaults(m, terms, d)
+	switch m := m.(type) {
+	case nil, *recordv1.NationalTable:
+		s.users(ctx, d.Subject, e)
+		v["use"] = Phrase{key: fmt.Sprint("only stated ", v["error only stated"] != nil)}
+		v["band"] = band(v, "bands", 2)
+	case *recordv1.AlgorithmStatus:
+		e.add(m.GetEffectiveAtUnixNano(), 0, s.users(ctx, d.Subject, e)...)
+	case *recordv1.Doubt:
+		err = s.doubt(m, s.users(ctx, m.GetAbout(), e), e)
+		if kind == "algorithm" {
+			v["who"] = Phrase{"used", with{"who": v["who"], "meters": v["meters"]}}
+		}
+	case *recordv1.NetworkConfig:
+		s.configuration(m, e)
+	case interface{ GetMeterId() string }:
+		err = s.meter(signed, m, e)
+	}
+	return err
+}
+
+// defaults notes the fields that equal what drafting fills in. The signed bytes do not show who chose a value.
+func (s *summariser) defaults(m proto.Message, terms *approval.Approval, d batch.Described) {
+	now := time.Unix(terms.IssuedAtUnix, 0).UTC()
+	times := map[string][]time.Time{"effective at": {now, now.Truncate(time.Hour).Add(2 * time.Hour)},
+		"verification valid from": {now}}
+	usual := map[string]string{"endorsement policy": s.UsualPolicy, "disclosure": string(approval.Public), "channels": "2"}
+	if _, builtIn := instrument.ByModule(terms.Module); builtIn != nil {
+		usual["fuel limit"] = fmt.Sprint(builtIn.FuelLimit, " for one run")
+	}
+	if m == nil {
+		times["valid from"], times["valid until"] = []time.Time{now.Add(-time.Hour)}, []time.Time{now.AddDate(10, 0, 0)}
+	} else if r, ok := m.(*recordv1.MeterRegistration); ok {
+		module := digest.Digest(r.GetAlgorithm())
+		times["verification valid until"] = []time.Time{now.AddDate(0, 0, 365)}
+		usual["algorithm"] = digest.Digest(instrument.Default().Current().Digest).String()
+		if of, like := instrument.Like(s.module(module).Schema.Definition()); of != nil {
+			usual["channels"] = fmt.Sprint(of.Channels)
+			usual["sample rate"] = approval.Field{Unit: "Hz", Scale: -3}.Value(int64(of.SampleRateMillihertz)).Readable()
+			for _, v := range approval.Values(s.module(module).Schema.Parameters, like.Typical) {
+				usual[v.Name] = v.Readable()
+			}
+		}
+	}
+	for _, c := range d.Fields {
+		text, _, _ := strings.Cut(detail.ReplaceAllString(c.New, "$1$2"), ";")
+		at, _ := time.Parse(time.RFC3339, text) // any other text is near no time.
+		near := func(t time.Time) bool { return at.Sub(t).Abs() <= 62*time.Second }
+		if terms.Sequence == 1 && text != "" && text == usual[c.Name] || slices.ContainsFunc(times[c.Name], near) {
+			s.usual = tally(s.usual, &effect{Phrase: Phrase{c.Name, with{"field": c.Name, "new": s.brief(text)}}})
+		}
+	}
+}
+
+// band returns the band of a national table whose fields have a prefix, followed by those from number next on.
+func band(v with, prefix string, next int) Phrase {
+	p := Phrase{"last band", with{"error": cmp.Or(v[prefix+" absolute"], v[prefix+" relative"]), "end": v[prefix+" up to"]}}
+	if p.values["end"] != nil {
+		p.key, p.values["rest"] = "band", band(v, fmt.Sprint("bands ", next), next+1)
+	}
+	return p
+}
+
+func (s *summariser) doubt(m *recordv1.Doubt, uses []use, e *effect) (err error) {
+	var before *statev1.Doubts
+	var periods [2][]Phrase // old and new
+	if s.Certified != nil {
+		before, err = state.GetDoubts(s.Certified, m.GetAbout())
+	}
+	add := func(i int, from, until int64) {
+		periods[i] = append(periods[i], Phrase{fmt.Sprint("open ", until == 0),
+			with{"from": notation.Second(from), "until": notation.Second(until)}})
+		if i == 1 || m.GetSpans() == nil {
+			e.add(from, until, uses...)
+		}
+	}
+	for _, span := range before.GetSpans() {
+		add(0, span.GetFromUnixNano(), span.GetUntilUnixNano())
+	}
+	for _, span := range m.GetSpans() {
+		add(1, span.GetFromUnixNano(), span.GetUntilUnixNano())
+	}
+	e.values["new"] = periods[1]
+	if _, compared := e.values["changes"].([]Phrase); compared {
+		e.values["changes"] = periods[0]
+	}
+	if e.partial = e.partial || e.kind == "statement"; m.GetSpans() == nil { // the state does not name verifications
+		e.key = "Doubt lifted"
+	}
+	return err
+}
+
+func (s *summariser) configuration(m *recordv1.NetworkConfig, e *effect) {
+	var changes, replicas []Phrase
+	if s.Config != nil && bytes.Equal(m.GetHeader().GetPredecessor(), s.Config.Digest[:]) {
+		for _, line := range change.Difference(s.Config.Message, m) { // a sign, then NAME  VALUE or NAME  OLD  ->  NEW
+			parts := strings.Split(line[2:], "  ")
+			p := Phrase{"setting" + strings.TrimSpace(line[:1]), with{"field": parts[0]}}
+			if len(parts) == 4 && len(line) < 4*digest.Size { // keys would fill the sentence
+				p.key, p.values["old"], p.values["new"] = "change", parts[1], parts[3]
+			}
+			changes = append(changes, p)
+		}
+		e.values["changes"] = slices.DeleteFunc(changes, func(p Phrase) bool { return p.values["field"] == "RECOVERY" })
+	}
+	e.values["name"] = m.GetName()
+	for _, r := range m.GetReplicas() {
+		replicas = append(replicas, Phrase{"name", with{"name": r.GetNodeId()}})
+	}
+	for _, signed := range m.GetRecovery().GetLocks() {
+		lock, _ := state.ParseRecoveryLock(record.ToEnvelope(signed)) // the ledger refuses a malformed lock.
+		r, last := m.GetRecovery(), lock.GetLocked()
+		discarded := last.GetHeight() >= r.GetHeight() && !bytes.Equal(last.GetHeader(), r.GetHeader())
+		e.key, e.values["replicas"], e.values["block"] = "NetworkConfig recovery", replicas, fmt.Sprint(r.GetHeight())
+		s.Remarks = append(s.Remarks, Phrase{fmt.Sprint("discarded ", discarded), with{
+			"name": fmt.Sprintf("%.80q", lock.GetNodeId()), "block": fmt.Sprint(last.GetHeight())}})
+	}
+}
+
+// meter completes the effect of a statement about a meter. It follows the objections of package receipt.
+func (s *summariser) meter(signed *envelope.Envelope, m interface{ GetMeterId() string }, e *effect) (err error) {
+	life := use{m.GetMeterId(), s.meters[m.GetMeterId()], 0, math.MaxInt64}
+	if life.meter == nil && !e.partial {
+		if life.meter, err = state.GetMeter(s.Certified, life.id); err != nil {
+			return err
+		}
+	}
+	next, err := state.MeterAfter(life.meter, signed, math.MaxInt64)
+	if s.meters[life.id], e.values["end"] = next, (Phrase{key: "uncompared"}); err != nil && !e.partial {
+		s.remark("stale")
+		life.meter, e.partial = nil, true
+	}
+	for _, was := range life.meter.GetVerifications() { // the captures that lose their verification
+		from, until := was.GetFromUnixNano(), was.GetUntilUnixNano()
+		for _, now := range next.GetVerifications() {
+			e.add(from, min(now.GetFromUnixNano(), until), life)
+			from = max(from, now.GetUntilUnixNano())
+		}
+		e.add(from, until, life)
+		e.values["end"] = notation.Second(until)
+	}
+	about := any(m)
+	e.values["key"] = Phrase{key: fmt.Sprint("new key ", e.values["key"] != nil)}
+	if c, ok := m.(*recordv1.Correction); ok {
+		if about, err = s.correction(c, life, e); err != nil {
+			return err
+		}
+	}
+	if status, ok := about.(*recordv1.MeterStatus); ok && status.GetVerification() == nil {
+		from, counter := status.GetEffectiveAtUnixNano(), uint64(0)
+		for _, r := range life.meter.GetReverifications() { // a bar without a time reaches back to a new seal or key
+			if status.GetEffectiveAtUnixNano() == 0 && (r.GetLowestCounter() != counter ||
+				status.GetAction() == recordv1.MeterAction_METER_ACTION_SEAL_BROKEN) {
+				from, counter = r.GetFromUnixNano(), r.GetLowestCounter()
+			}
+		}
+		if e.add(from, 0, life); e.values["last seen intact"] != nil {
+			e.key += " since"
+		}
+	}
+	return nil
+}
+
+// correction completes the effect of a correction, and returns the wrong statement.
+func (s *summariser) correction(c *recordv1.Correction, life use, e *effect) (proto.Message, error) {
+	r, _ := record.Parse(c.GetCorrected().GetRecord()) // CheckStatement has parsed it.
+	signed := record.ToEnvelope(r.GetStatement())
+	wrong, err := statement.Decode(signed)
+	if err != nil {
+		return nil, err
+	}
+	kind := strings.TrimPrefix(string(wrong.ProtoReflect().Descriptor().Name()), "Meter")
+	for _, name := range []string{"effective at", "action", "verification certificate", "verification valid from",
+		"verification valid until"} {
+		e.values["wrong "+name] = e.values["wrong "+kind+" "+name]
+	}
+	switch action := e.values["wrong action"]; {
+	case c.GetVerification() != nil:
+		e.key += " verification"
+	case len(c.GetParameters()) > 0 && action == nil:
+		return wrong, s.corrected(digest.Digest(c.GetParameters()), signed.Digest(), wrong, life, e)
+	case kind == "Registration":
+		e.key += " text"
+		e.add(0, 0, life)
+	default:
+		if e.key += fmt.Sprint(" ", cmp.Or(action, any(kind))); wording()[e.key] == nil {
+			e.key = "Correction refused"
+		}
+	}
+	return wrong, nil
+}
+
+// corrected completes the effect of a correction of parameters. The right ones are in the file or on the ledger.
+func (s *summariser) corrected(rightID, wrongID digest.Digest, wrong proto.Message, life use, e *effect) error {
+	e.key, e.values["changes"] = "Correction values", Phrase{key: "uncompared"}
+	e.partial = e.partial || life.meter.GetLastCorrection() != nil // an earlier one may have named the wrong version
+	other := cmp.Or(s.effects[rightID], &effect{})
+	right, last := other.signed, &statev1.Version{Statement: life.meter.GetRegistration()}
+	for _, v := range append(slices.Clone(life.meter.GetParameters()), nil) {
+		isRight := bytes.Equal(v.GetStatement(), rightID[:])
+		if isRight {
+			right = &envelope.Envelope{PayloadType: record.TypeMeterParameters, Payload: v.GetPayload()}
+		}
+		if bytes.Equal(last.GetStatement(), wrongID[:]) {
+			if e.add(last.GetFromUnixNano(), v.GetFromUnixNano(), life); isRight && other.key != "" { // the same change
+				other.key, e.key, e.values["effective at"] = "", e.key+" now", other.values["effective at"]
+			}
+		}
+		last = v
+	}
+	if r, ok := wrong.(*recordv1.MeterRegistration); ok {
+		wrong = &recordv1.MeterParameters{Algorithm: r.GetAlgorithm(), SampleRateMillihertz: r.GetSampleRateMillihertz(),
+			Parameters: r.GetParameters(), Site: r.GetSite(), Seal: r.GetSeal(), NationalTable: r.GetNationalTable()}
+	}
+	before, err := proto.Marshal(wrong)
+	if err != nil || right == nil || right.PayloadType != record.TypeOf(wrong) {
+		return err
+	}
+	both, err := batch.Batch{right}.Describe(s.schemas, &batch.Known{Notes: []*batch.Note{{Before: before}}})
+	if err == nil {
+		e.values["changes"] = s.changes("mistake", both[0])
+	}
+	return err
+}
+
+// users returns the periods in which meters depend on a subject, and sets the number of meters that still do.
+func (s *summariser) users(ctx context.Context, subject string, e *effect) []use {
+	if id, ok := strings.CutPrefix(subject, record.SubjectMeter("")); ok {
+		return []use{{id, nil, 0, math.MaxInt64}}
+	} else if s.uses == nil {
+		s.uses = make(map[string][]use)
+		s.unread = s.Certified == nil || s.walk(ctx) != nil
+	}
+	meters, now := make(map[string]bool), time.Now().UnixNano()
+	for _, u := range s.uses[subject] {
+		if min(u.until, cmp.Or(u.meter.GetDecommissionedAtUnixNano(), u.until)) > now {
+			meters[u.id] = true
+		}
+	}
+	if e.values["meters"] = (Phrase{"meters", with{"n": len(meters)}}); s.unread {
+		e.values["meters"], e.partial = Phrase{"meters or more", with{"n": len(meters)}}, true
+	}
+	return s.uses[subject]
+}
+
+func (s *summariser) walk(ctx context.Context) error {
+	walked := 0
+	return s.Certified.Walk(ctx, state.WithPrefix(state.PrefixMeter), func(key string, value []byte) error {
+		u := use{id: strings.TrimPrefix(key, state.PrefixMeter), meter: new(statev1.Meter)}
+		if walked++; walked > maxWork || proto.Unmarshal(value, u.meter) != nil {
+			return errors.New("not all meters are read")
+		}
+		for _, next := range append(slices.Clone(u.meter.GetParameters()), nil) {
+			p, err := state.ParametersAt(u.meter, u.until)
+			if err != nil {
+				return err
+			}
+			u.from, u.until = u.until, cmp.Or(next.GetFromUnixNano(), math.MaxInt64)
+			for _, subject := range []string{record.SubjectAlgorithm(p.Algorithm), record.SubjectTable(p.NationalTable),
+				record.SubjectStatement(p.Statement)} {
+				s.uses[subject] = append(s.uses[subject], u)
+			}
+		}
+		return nil
+	})
+}
+
+// measurements counts the recorded measurements that an effect concerns, as a replica lists them.
+func (s *summariser) measurements(ctx context.Context, e *effect) Phrase {
+	total := 0
+	for _, u := range e.captures {
+		request := &ledgerv1.ListMeasurementsRequest{MeterId: u.id, FromCapturedAtUnixNano: u.from,
+			UntilCapturedAtUnixNano: u.until, PageSize: 1000}
+		for more := true; more; more = request.PageToken != "" {
+			var page *ledgerv1.ListMeasurementsResponse
+			list := func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+				page, err = client.ListMeasurements(ctx, request)
+				return err
+			}
+			if s.Certified == nil || s.work >= maxWork || s.Network.Replica(ctx, list) != nil {
+				s.work = maxWork
+				return Phrase{"count or more", with{"n": total}}
+			}
+			n := len(page.GetMeasurements())
+			total, s.work, request.PageToken = total+n, s.work+max(n, 100), page.GetNextPageToken()
+			s.remark("unproven")
+		}
+	}
+	return Phrase{map[bool]string{false: "count", true: "count or more"}[e.partial], with{"n": total}}
+}
