@@ -52,10 +52,10 @@ func (d *Desk) Compare(ctx context.Context, f File) (statement.Schemas, *batch.K
 
 // SummaryOf is like Summarise, with the basis that the desk and the file's proof of the configurations provide.
 func (d *Desk) SummaryOf(ctx context.Context, f File) *Summary {
-	first := batch.Batch{{PayloadType: f.Batch[0].PayloadType, Payload: f.Batch[0].Payload}} // keeps its signatures intact
-	basis, _ := d.basisFor(ctx, d.provenBy(f.Batch, f.Notes), first)                         // without one, the summary says what is unknown.
-	if basis != nil && basis.Certified != nil && loadFor(ctx, basis.Certified, f.Batch.Messages()) != nil {
-		basis = nil
+	first := batch.Batch{{PayloadType: f.Batch[0].PayloadType, Payload: f.Batch[0].Payload}} // a copy without signatures
+	basis, err := d.basisFor(ctx, d.provenBy(f.Batch, f.Notes), first)
+	if err != nil || basis != nil && basis.Certified != nil && loadFor(ctx, basis.Certified, f.Batch.Messages()) != nil {
+		basis = nil // the summary then states what is unknown
 	}
 	return d.Summarise(ctx, f.Batch, basis)
 }

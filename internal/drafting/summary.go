@@ -112,6 +112,13 @@ func (s *Summary) Before(text string) string {
 	return s.String() + "\n" + text
 }
 
+// Brief returns the summary in English of a statement, without a connection. Of the basis, which may be nil, it uses
+// only the configuration.
+func Brief(ctx context.Context, e *envelope.Envelope, basis *signers.Basis) string {
+	basis = &signers.Basis{Config: cmp.Or(basis, &signers.Basis{}).Config}
+	return new(Desk).Summarise(ctx, batch.Batch{e}, basis).String()
+}
+
 // Founding returns the summary of a network's founding.
 func Founding(name string, quorum uint32) Phrase {
 	return Phrase{"NetworkConfig", with{"name": name, "quorum": int(quorum)}}
@@ -209,7 +216,7 @@ func (d *Desk) Summarise(ctx context.Context, b batch.Batch, basis *signers.Basi
 	var usual []Phrase
 	for _, e := range s.usual {
 		e.values["n"] = e.n
-		usual = append(usual, Phrase{fmt.Sprint("in batch ", len(b) > 1), e.values})
+		usual = append(usual, Phrase{fmt.Sprint("only some ", e.n < len(b)), e.values})
 	}
 	if usual != nil {
 		s.Remarks = slices.Insert(s.Remarks, 0, Phrase{"defaults", with{"list": usual}})
@@ -328,7 +335,7 @@ func (s *summariser) defaults(m proto.Message, terms *approval.Approval, d batch
 	now := time.Unix(terms.IssuedAtUnix, 0).UTC()
 	times := map[string][]time.Time{"effective at": {now, now.Truncate(time.Hour).Add(2 * time.Hour)},
 		"verification valid from": {now}}
-	usual := map[string]string{"endorsement policy": s.UsualPolicy, "disclosure": string(approval.Public), "channels": "2"}
+	usual := map[string]string{"endorsement policy": s.UsualPolicy, "disclosure": "public", "channels": "2"}
 	if _, builtIn := instrument.ByModule(terms.Module); builtIn != nil {
 		usual["fuel limit"] = fmt.Sprint(builtIn.FuelLimit, " for one run")
 	}
@@ -358,8 +365,8 @@ func (s *summariser) defaults(m proto.Message, terms *approval.Approval, d batch
 
 // band returns the band of a national table whose fields have a prefix, followed by those from number next on.
 func band(v with, prefix string, next int) Phrase {
-	p := Phrase{"last band", with{"error": cmp.Or(v[prefix+" absolute"], v[prefix+" relative"]), "end": v[prefix+" up to"]}}
-	if p.values["end"] != nil {
+	p := Phrase{"last band", with{"error": cmp.Or(v[prefix+" absolute"], v[prefix+" relative"])}}
+	if p.values["end"] = v[prefix+" up to"]; p.values["end"] != nil {
 		p.key, p.values["rest"] = "band", band(v, fmt.Sprint("bands ", next), next+1)
 	}
 	return p

@@ -290,7 +290,8 @@ func (w *world) tables() {
 func (w *world) modules() {
 	renewal := w.Terms()
 	renewal.NotAfterUnix += 86_400
-	w.says(unsigned(w.t, renewal), "used by 5 meters", "changes: valid until goes from 2027-01-01T00:00:00Z to 2027-01-02")
+	w.says(unsigned(w.t, renewal), "used by 5 meters",
+		"changes: valid until goes from 2027-01-01T00:00:00Z to 2027-01-02")
 	first := w.Terms()
 	first.Module, first.Sequence, first.Predecessor = digest.Plain([]byte("other")), 1, digest.Zero
 	first.NotBeforeUnix = first.IssuedAtUnix - 3600
@@ -327,7 +328,8 @@ func (w *world) governance() {
 		Locks: []*recordv1.Envelope{lock("replica-00", kept), lock("replica-01", point(7, "forked"))}}
 	says(recovery, "from block 7", "removes replica replica-03", `"replica-00" last signed block 7.`,
 		`"replica-01" last signed a block 7 that the recovery DISCARDS`)
-	if text := w.desk.Summarise(w.t.Context(), unsigned(w.t, recovery), nil).Before("dump"); strings.Contains(text, "dump") {
+	text := w.desk.Summarise(w.t.Context(), unsigned(w.t, recovery), nil).Before("dump")
+	if strings.Contains(text, "dump") {
 		w.t.Errorf("a recovery's signer sees its fields:\n%s", text)
 	}
 
@@ -398,7 +400,7 @@ func TestALargeBatchHasOneSummaryAndFewRequests(t *testing.T) {
 		statements = append(statements, w.status(fmt.Sprint("m-", i), "suspend", hour(0)))
 	}
 	s := w.desk.Summarise(t.Context(), unsigned(t, statements...), w.basis())
-	w.contains(s, "suspends 10000 meters", "(at least 500)", "(in 10000 of the statements)")
+	w.contains(s, "suspends 10000 meters", "(at least 500)", "effective at: 2026-01-01T00:00:00Z.")
 	if len(s.Effects) != 1 || w.requests > maxWork/100 {
 		t.Errorf("%d effects after %d requests", len(s.Effects), w.requests)
 	}

@@ -172,7 +172,10 @@ func TestEveryReviewBeginsWithItsSummary(t *testing.T) {
 			r.record()
 		}
 	}
-	r.opens(r.drafts("doubt", "meter", "km-41", "--none", "--reason", "examined", "--out"))
+	r.visit("form/doubt")
+	r.fill("meter=km-41", "reason=examined")
+	browser.Value[bool](r.Page, `document.querySelector("#none").checked = true`)
+	r.press("#go")
 	r.begins("lifts the doubt|(7 in all)", "retira a dúvida")
 
 	const reason = "the loops are 2 m apart"

@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/drafting"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
@@ -60,7 +61,7 @@ func (o *order) submit(ctx context.Context, a *base.App, subject string,
 		if err != nil {
 			return err
 		}
-		if o.out != "" {
+		if a.Say("%s", drafting.Brief(ctx, signed, nil)); o.out != "" {
 			file, err := signed.Encode()
 			if err != nil {
 				return err

@@ -15,7 +15,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/envelope"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/drafting"
-	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signers"
@@ -230,7 +229,7 @@ func showChange(ctx context.Context, a *base.App, e *envelope.Envelope, known *s
 		Text       string       `json:"text"`
 		Summary    string       `json:"summary"`
 	}{Digest: e.Digest().String(), Type: e.PayloadType, Difference: []string{}, Nodes: []string{},
-		Parties: []shownParty{}, Text: text, Summary: summaryOf(ctx, e, known)}
+		Parties: []shownParty{}, Text: text, Summary: drafting.Brief(ctx, e, known)}
 	var b strings.Builder
 	if m, err := drafting.ConfigurationOf(e); err != nil {
 		return err
@@ -263,11 +262,6 @@ func showChange(ctx context.Context, a *base.App, e *envelope.Envelope, known *s
 		}
 	}
 	return a.Print(v, v.Summary+"\n"+b.String()+footer)
-}
-
-// summaryOf returns the summary of a statement about the network or a node. The basis may be nil.
-func summaryOf(ctx context.Context, e *envelope.Envelope, known *signers.Basis) string {
-	return new(drafting.Desk).Summarise(ctx, batch.Batch{e}, known).String()
 }
 
 func newNetworkChangeShow(a *base.App) *cobra.Command {

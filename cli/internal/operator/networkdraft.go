@@ -144,7 +144,8 @@ func printDraft(a *base.App, d *founding.Draft) error {
 		NetworkID string             `json:"network_id"`
 		Terms     founding.Terms     `json:"terms"`
 		Members   []*founding.Member `json:"members"`
-	}{d.NetworkID().String(), d.Terms, d.Members}, drafting.Founding(d.Terms.Name, d.Terms.Quorum).String()+"\n\n"+d.Text())
+	}{d.NetworkID().String(), d.Terms, d.Members},
+		drafting.Founding(d.Terms.Name, d.Terms.Quorum).String()+"\n\n"+d.Text())
 }
 
 func readNetworkDraft(path string) (*founding.Draft, error) {

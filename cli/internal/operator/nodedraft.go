@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/drafting"
 	"github.com/lacre-metrology/lacre/internal/election"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signers"
@@ -95,7 +96,7 @@ func conclude(ctx context.Context, a *base.App, d *nodeDraft, m proto.Message, n
 	if err != nil {
 		return err
 	}
-	a.Say("%s\n%s", summaryOf(ctx, e, nil), strings.TrimRight(text, "\n"))
+	a.Say("%s\n%s", drafting.Brief(ctx, e, nil), strings.TrimRight(text, "\n"))
 	with := d.Signing
 	if nodeKey != "" {
 		with.Keys = append(slices.Clone(with.Keys), nodeKey)

@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/drafting"
 	"github.com/lacre-metrology/lacre/internal/election"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signers"
@@ -128,7 +129,7 @@ func signAndSubmit(ctx context.Context, a *base.App, t *base.Target, m proto.Mes
 		}
 	}
 	if err == nil {
-		a.Say("%s%sit is record %d", summaryOf(ctx, e, nil), text, s.Index)
+		a.Say("%s%sit is record %d", drafting.Brief(ctx, e, nil), text, s.Index)
 	}
 	return err
 }

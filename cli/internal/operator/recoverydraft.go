@@ -105,7 +105,7 @@ func runRecoveryDraft(ctx context.Context, a *base.App, d *recoveryDraft, files 
 		Quorum    uint32     `json:"quorum"`
 	}{e.Digest().String(), shownPoint{r.Continues.Height, r.Continues.Header.String()}, append([]string{}, r.Lost...),
 		len(m.Replicas), m.Quorum},
-		fmt.Sprintf("%s\n%sdigest  %s\n", summaryOf(ctx, e, &signers.Basis{Config: r.Before}), r, e.Digest()))
+		fmt.Sprintf("%s\n%sdigest  %s\n", drafting.Brief(ctx, e, &signers.Basis{Config: r.Before}), r, e.Digest()))
 }
 
 // proofOfSigners returns a note with the network's configurations. No replica runs during a recovery, and a signer's
