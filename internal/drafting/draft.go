@@ -13,7 +13,6 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/change"
-	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 )
@@ -134,7 +133,7 @@ func (d *Desk) Redraft(ctx context.Context, b batch.Batch, atUnixNano int64) (*D
 	if err != nil {
 		return nil, err
 	}
-	d.User.Show(d.Summarise(ctx, drafted, signers.InForce(ledger)).Before(strings.TrimSuffix(text, "\n")))
+	d.show(ctx, drafted, ledger, strings.TrimSuffix(text, "\n"))
 	for _, remark := range again.Remarks {
 		d.User.Note(remark)
 	}

@@ -50,6 +50,12 @@ func (d *Desk) Compare(ctx context.Context, f File) (statement.Schemas, *batch.K
 	return d.compare(ctx, f, ledger)
 }
 
+// show shows the summary of new statements, followed by their text. The ledger may be nil.
+func (d *Desk) show(ctx context.Context, b batch.Batch, ledger state.View, text string) {
+	certified, _ := ledger.(*follower.Snapshot) // no other view is proven.
+	d.User.Show(d.Summarise(ctx, b, &signers.Basis{Certified: certified}).Before(text))
+}
+
 // SummaryOf is like Summarise, with the basis that the desk and the file's proof of the configurations provide.
 func (d *Desk) SummaryOf(ctx context.Context, f File) *Summary {
 	first := batch.Batch{{PayloadType: f.Batch[0].PayloadType, Payload: f.Batch[0].Payload}} // a copy without signatures
