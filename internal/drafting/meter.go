@@ -147,7 +147,7 @@ func (d *Desk) finishStatus(ctx context.Context, known *batch.Known, m proto.Mes
 	if err != nil {
 		return nil, err
 	}
-	d.User.Show(strings.TrimSuffix(text, "\n"))
+	d.show(ctx, b, known.Ledger, strings.TrimSuffix(text, "\n"))
 	if err := d.ask(b, known); err != nil {
 		return nil, err
 	}
@@ -366,7 +366,7 @@ func (d *Desk) DraftBatch(ctx context.Context, t Batch) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.User.Show(fmt.Sprintf("%s\ndigest of all %d statements  %s", list, len(b), draft.Digest))
+	d.show(ctx, b, ledger, fmt.Sprintf("%s\ndigest of all %d statements  %s", list, len(b), draft.Digest))
 	if err := d.ask(b, known); err != nil {
 		return nil, err
 	}

@@ -63,7 +63,7 @@ func (d *Desk) DraftRegistration(ctx context.Context, r Registration) (*Draft, e
 	if err != nil {
 		return nil, err
 	}
-	d.User.Show(strings.TrimSuffix(text, "\n"))
+	d.show(ctx, batch.Batch{e}, nil, strings.TrimSuffix(text, "\n"))
 	known := d.listed(ctx, m)
 	if err := d.ask(batch.Batch{e}, known); err != nil {
 		return nil, err

@@ -206,7 +206,7 @@ func workbook(rows [][]string) ([]byte, error) {
 
 // meterTasks are the forms that a meter's page links to.
 var meterTasks = []string{"verified", "parameters", "compare", "suspend", "resume", "seal-broken", "resealed", "doubt",
-	"affected"}
+	correctParameters, "affected"}
 
 // showMeter shows a meter's verified history, like "lacre meter history".
 func (*Office) showMeter(r *request) error {
@@ -249,7 +249,7 @@ func (*Office) showMeter(r *request) error {
 	}
 	return r.render("meter", r.say("meter.title", l.ID), map[string]any{"Meter": shown, "Now": parameters,
 		"Kinds": kinds, "Doubted": listed[l.ID].GetDoubted(), "Tasks": meterTasks, "Renewed": renewed[l.ID],
-		"Module": moduleName(l.Snapshot, parameters.Algorithm.String())})
+		"Module": moduleName(l.Snapshot, parameters.Algorithm.String()), "KeyNames": r.office.KeyNames})
 }
 
 func (*Office) showApprovals(r *request) error {
