@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/internal/walltime"
 )
 
 // ZoneFlag is the --zone flag: an IANA time zone.
@@ -107,27 +108,10 @@ func ResolveDates(c *cobra.Command) (err error) {
 			return
 		}
 		if day, notDate := notation.ParseTime(value.date()); notDate == nil {
-			if failed := value.Set(notation.Time(startOfDay(day, zone.Given))); failed != nil {
+			if failed := value.Set(notation.Time(walltime.StartOfDay(day, zone.Given))); failed != nil {
 				err = Usage("--%s: %w", f.Name, failed)
 			}
 		}
 	})
 	return err
-}
-
-// startOfDay returns the first instant of a date in a zone; day is that date's midnight in UTC. Unlike time.Date, it
-// is defined where the clocks skip midnight or pass it twice.
-func startOfDay(day time.Time, zone *time.Location) time.Time {
-	for t := day.Add(-24 * time.Hour).In(zone); ; { // no offset reaches 24 hours
-		_, offset := t.Zone()
-		midnight := day.Add(-time.Duration(offset) * time.Second)
-		if midnight.Before(t) { // the clocks skipped midnight
-			return t
-		}
-		_, end := t.ZoneBounds()
-		if !end.After(t) || midnight.Before(end) {
-			return midnight
-		}
-		t = end
-	}
 }
