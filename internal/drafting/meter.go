@@ -22,6 +22,7 @@ import (
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/parameters"
+	"github.com/lacre-metrology/lacre/operate/register"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 	"github.com/lacre-metrology/lacre/platform/follower"
@@ -341,6 +342,13 @@ func (d *Desk) DraftBatch(ctx context.Context, t Batch) (*Draft, error) {
 	}
 	table.Ledger, table.NetworkID = ledger, ledger.Config().NetworkID
 	table.Load = func(meters []string) error { return loadMeters(ctx, ledger, meters) }
+	table.Listed = func(meters []string) (rows map[string]*ledgerv1.ListedMeter, err error) {
+		err = d.Network.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+			rows, err = register.Find(ctx, client, table.Now, meters, nil)
+			return err
+		})
+		return rows, err
+	}
 	table.Complete = func(meter *statev1.Meter, m *recordv1.MeterReverification) error {
 		return d.completeResealed(ctx, meter, m)
 	}

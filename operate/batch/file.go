@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -34,11 +35,36 @@ func ReadTable(path, sheet string) (t *Table, remark string, err error) {
 	if err != nil {
 		return nil, "", fmt.Errorf("%s: %w", path, err)
 	}
+	if line := t.dropFooter(); line > 0 {
+		remark = strings.TrimPrefix(remark+". It ", ". It ") + fmt.Sprintf("has a footer or a total from line %d on, "+
+			"which was skipped", line)
+	}
 	if remark != "" {
 		remark = path + " " + remark
 	}
 	return t, remark, nil
 }
+
+var (
+	total   = regexp.MustCompile(`(?i)^(sub.?|grand )?(total|totais|soma)( geral| (de|of) \pL+)?( ?:.*)?(\t[-\d.,]+)*$`)
+	caption = regexp.MustCompile(`^\pL[\pL ]{3,}: [^\t]*$`)
+)
+
+// dropFooter removes totals and captions below the last meter. It returns the first line that it removed, or 0.
+func (t *Table) dropFooter() (first int) {
+	for head := t.head(); head >= 0 && len(t.rows) > head+2; t.rows = t.rows[:len(t.rows)-1] {
+		row := t.rows[len(t.rows)-1]
+		text := strings.Join(slices.Compact(slices.DeleteFunc(slices.Clone(row.Cells), isEmpty)), "\t")
+		if total.MatchString(text) || caption.MatchString(text) {
+			first = row.Line
+		} else if text != "" {
+			break
+		}
+	}
+	return first
+}
+
+func isEmpty(text string) bool { return text == "" }
 
 func fromText(file []byte) (t *Table, remark string, err error) {
 	if bytes.HasPrefix(file, []byte("\xd0\xcf\x11\xe0")) {
@@ -85,7 +111,9 @@ func fromWorkbook(file []byte, wanted string) (t *Table, remark string, err erro
 			return nil, "", fmt.Errorf("there is no sheet %q; the workbook has %s", wanted, names(all))
 		}
 	} else if len(sheets) > 1 {
-		sheets = slices.DeleteFunc(slices.Clone(all), func(s workbook.Sheet) bool { return fromSheet(&s).head() < 0 })
+		sheets = slices.DeleteFunc(slices.Clone(all), func(s workbook.Sheet) bool {
+			return fromSheet(&s).naming([]string{"meter"}, maxTitles) < 0
+		})
 	}
 	switch {
 	case len(sheets) == 0:

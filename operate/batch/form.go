@@ -17,7 +17,7 @@ import (
 
 // OneLine returns a table with the given columns and one line of values.
 func OneLine(columns, values []string) *Table {
-	return &Table{rows: []tabular.Row{{Line: 1, Cells: columns}, {Line: 2, Cells: values}}}
+	return &Table{form: true, rows: []tabular.Row{{Line: 1, Cells: columns}, {Line: 2, Cells: values}}}
 }
 
 // Rows returns the row that names the columns, followed by the rows below it. The caller must not change them.
@@ -26,9 +26,12 @@ func (t *Table) Rows() []tabular.Row { return t.rows[max(t.head(), 0):] }
 // ColumnOf returns the 1-based column of a fault, even if its cell is empty. It returns 0 if the table lacks that
 // column.
 func (t *Table) ColumnOf(fault *tabular.Error) int {
-	head := t.head()
-	if fault.Column != 0 || head < 0 {
+	if fault.Column != 0 {
 		return fault.Column
+	}
+	head := t.head()
+	if head < 0 {
+		return 0
 	}
 	name, _, _ := strings.Cut(fault.Reason, ": ")
 	return 1 + slices.IndexFunc(t.rows[head].Cells, func(column string) bool {

@@ -25,8 +25,8 @@ func isListing(head []string) bool {
 	})
 }
 
-// Unused returns the columns of a table from "lacre meter list --csv" that the change cannot set, and that Draft
-// therefore skips.
+// Unused returns the columns of the register that a table has and that the change cannot set. Draft only compares
+// them with Listed.
 func (d *Drafting) Unused(t *Table) []string {
 	wanted, err := d.columns()
 	head := t.head()
@@ -57,7 +57,7 @@ func unquote(text string) string {
 // "channel_spacing: 2.5 m". A parameter's own column takes precedence.
 func (l *line) expandParameters(wanted []string) {
 	all := l.cells["parameters"]
-	if all.text == "" {
+	if all.text == "" || all.unused {
 		return
 	}
 	for item := range strings.SplitSeq(all.text, ";") {

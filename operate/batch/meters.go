@@ -23,6 +23,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/operate/founding"
@@ -50,6 +51,9 @@ type Drafting struct {
 	// StationKeys, if not nil, lists the keys of charging stations by serial number, from a source other than their
 	// records.
 	StationKeys *Table
+	// Listed returns the register's rows for meters. Draft refuses a table that differs from them in a column that the
+	// change cannot set. If Listed is nil, only the output of "lacre meter list" may have such columns.
+	Listed func(meters []string) (map[string]*ledgerv1.ListedMeter, error)
 
 	stations *stations // state of the current call of Draft
 }
@@ -107,7 +111,8 @@ func (d *Drafting) Draft(t *Table) ([]proto.Message, error) {
 	if err != nil && !errors.As(err, &faults) {
 		return nil, err
 	}
-	if err := d.load(lines); err != nil {
+	rows, err := d.load(t, lines)
+	if err != nil {
 		return nil, err
 	}
 	if d.stations, err = newStations(d.StationKeys); err != nil {
@@ -133,6 +138,9 @@ func (d *Drafting) Draft(t *Table) ([]proto.Message, error) {
 		if len(faults) > before {
 			continue
 		}
+		if rows[id] != nil {
+			l.compare(rows[id], d.Change)
+		}
 		m, err := d.message(l, id)
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", l.row, err)
@@ -147,7 +155,7 @@ func (d *Drafting) Draft(t *Table) ([]proto.Message, error) {
 	}
 	if len(faults) > 0 {
 		slices.SortStableFunc(faults, func(a, b *tabular.Error) int { return cmp.Or(a.Line-b.Line, a.Column-b.Column) })
-		return nil, faults
+		return nil, faults.condensed()
 	}
 	return messages, nil
 }
@@ -155,17 +163,23 @@ func (d *Drafting) Draft(t *Table) ([]proto.Message, error) {
 // meter returns the id of the line's meter, which offices may write in capitals or with spaces.
 func (l *line) meter() string { return cmp.Or(record.NearID(l.text("meter")), l.text("meter")) }
 
-func (d *Drafting) load(lines []*line) error {
-	if d.Load == nil {
-		return nil
-	}
+// load calls Load, and returns the meters' rows in the register if the table has columns to compare with them.
+func (d *Drafting) load(t *Table, lines []*line) (rows map[string]*ledgerv1.ListedMeter, err error) {
 	var ids []string
 	for _, l := range lines {
 		if id := l.meter(); record.CheckID(id) == nil {
 			ids = append(ids, id)
 		}
 	}
-	return d.Load(ids)
+	if unused := d.Unused(t); len(unused) > 0 && d.Listed != nil {
+		rows, err = d.Listed(ids)
+	} else if len(unused) > 0 && !isListing(t.Rows()[0].Cells) {
+		err = fmt.Errorf("%q cannot set the columns %s", d.Change, strings.Join(unused, ", "))
+	}
+	if err == nil && d.Load != nil {
+		err = d.Load(ids)
+	}
+	return rows, err
 }
 
 // distinctKeys reports a fault if a line has the same key as an earlier line. The ledger would refuse the second

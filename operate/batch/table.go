@@ -8,11 +8,15 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/record"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/walltime"
 	"github.com/lacre-metrology/lacre/platform/tabular"
 )
 
@@ -36,6 +40,31 @@ func (e FaultsError) Error() string {
 	return b.String()
 }
 
+// particular matches the parts of a fault that differ from line to line.
+var particular = regexp.MustCompile(`"(\\.|[^"\\])*"|\S*\d\S*`)
+
+// condensed reports a fault that repeats down a column once, except that it names each meter that is or is not
+// registered. While a heading is unknown, it omits the faults about values that seem to be missing.
+func (e FaultsError) condensed() FaultsError {
+	asks := slices.ContainsFunc(e, func(f *tabular.Error) bool { return strings.HasPrefix(f.Reason, "unknown column") })
+	groups := make(map[string]FaultsError)
+	e = slices.DeleteFunc(e, func(f *tabular.Error) bool {
+		name, _, _ := strings.Cut(f.Reason, ": ")
+		if strings.Contains(name, " ") || strings.HasSuffix(f.Reason, " registered") {
+			return false
+		}
+		shape := particular.ReplaceAllString(f.Reason, "")
+		groups[shape] = append(groups[shape], f)
+		return len(groups[shape]) > 1 || asks && f.Column == 0
+	})
+	for _, g := range groups {
+		if len(g) > 1 {
+			g[0].Reason += fmt.Sprintf(" (found in %d lines, up to line %d)", len(g), g[len(g)-1].Line)
+		}
+	}
+	return e
+}
+
 // names maps each column, named like the equivalent flag for a single meter, to its accepted aliases.
 var names = map[string][]string{
 	"meter":         {"meter id", "id", "instrument", "device"},
@@ -49,7 +78,7 @@ var names = map[string][]string{
 	"latitude":      {"lat"},
 	"longitude":     {"lon", "long"},
 	"lane":          {"lane number"},
-	"seal":          {"seal number", "seal no", "seal no."},
+	"seal":          {"seal number", "seal no", "seal no.", "new seal"},
 	"table":         {"national table"},
 	"certificate":   {"certificate number", "certificate no", "certificate no.", "verification certificate"},
 	"from":          {"valid from", "verified from", "verified on", "verification date", "date of verification"},
@@ -66,16 +95,16 @@ var names = map[string][]string{
 var portuguese = map[string][]string{
 	"meter":         {"medidor"},
 	"model":         {"modelo"},
-	"type-approval": {"aprovação de modelo"},
+	"type-approval": {"aprovação de modelo", "portaria de aprovação"},
 	"rate":          {"taxa de amostragem"},
 	"channels":      {"número de canais", "canais"},
 	"spacing":       {"distância entre laços", "distância"},
 	"site":          {"local"},
 	"lane":          {"faixa"},
-	"seal":          {"lacre"},
+	"seal":          {"lacre", "nº do lacre", "número do lacre", "novo lacre"},
 	"table":         {"tabela nacional"},
-	"certificate":   {"certificado"},
-	"from":          {"válido desde"},
+	"certificate":   {"certificado", "nº do certificado", "número do certificado"},
+	"from":          {"válido desde", "data da verificação"},
 	"until":         {"válido até"},
 	"at":            {"em vigor desde"}, //nolint:misspell // Portuguese.
 	"reason":        {"motivo"},
@@ -89,11 +118,21 @@ var unitBehind = regexp.MustCompile(`^(.*?)\s*[(\[]\s*([^)\]]+?)\s*[)\]]$`)
 var written = []string{"mm", "cm", "m", "km", "um", "Hz", "kHz", "s", "ms", "us", "m/s", "mm/s", "km/h",
 	"kg", "g", "t"}
 
+// headingUnits matches what a heading may state about a time or a coordinate. The unit of a quantity is checked with
+// each value.
+var (
+	ofTime       = regexp.MustCompile(`^((?i:[dmyatjhs/.: -]*|date|iso.*)|(UTC|GMT)( ?[-+][01]?\d(:[0-5]\d)?)?)$`)
+	ofAngle      = regexp.MustCompile(`(?i)^([°º]?|deg|dd|wgs.?84|(decimal )?(degrees|graus)( decimais)?|decimal)$`)
+	headingUnits = map[string]*regexp.Regexp{"from": ofTime, "until": ofTime, "at": ofTime, "last-intact": ofTime,
+		"latitude": ofAngle, "longitude": ofAngle}
+)
+
 // cell is the value of one column in a line. column is 0 for a default that applies to all lines.
 type cell struct {
 	text, unit string
 	column     int
 	number     bool // stored as a number in a workbook
+	unused     bool // the change cannot set it, so it must agree with the register
 }
 
 // line is a table row, with its cells keyed by flag name.
@@ -120,6 +159,16 @@ func spell(name string, wanted []string) (string, bool) {
 
 // Table is a table of meters, independent of its file format.
 type Table struct {
+	// Heading, if not nil, decides what a heading means. known is the column that it names, or "" if it is unknown.
+	// Heading returns one of columns, LeaveOut, or known. It may be called several times for a heading.
+	Heading func(heading, known string, columns []string) string
+	// DateOrder is "day-first" or "month-first". If it is empty, the table must show the order.
+	DateOrder string
+	// Zone is the zone of dates, and of times without an offset. If it is nil, a date means midnight UTC, and a time
+	// needs an offset.
+	Zone *time.Location
+
+	form bool // the values were typed in a form, which cannot ask for the order of day and month
 	rows []tabular.Row
 	// numbers marks the cells, by line and column, that a workbook stores as numbers. A point in such a cell is always
 	// a decimal point.
@@ -129,6 +178,9 @@ type Table struct {
 	unreadable map[[2]int]string
 	covered    map[[2]int]bool
 }
+
+// LeaveOut is the result of Table.Heading for a column that is not to be read.
+const LeaveOut = "-"
 
 const (
 	// maxRows limits the rows of a table. It allows for title rows in addition to the statements.
@@ -156,12 +208,21 @@ func ParseTable(text string) (*Table, error) {
 	return &Table{rows: rows}, err
 }
 
-// head returns the index of the header row, or -1 if there is none. If the header cells are merged across
-// several rows, it returns the last.
+// head returns the index of the header row, or -1 if there is none. If no row names the column "meter", it is the
+// first row with another known heading, so that the user can be asked about the rest.
 func (t *Table) head() int {
-	for i, r := range t.rows[:min(len(t.rows), maxTitles)] {
+	if head := t.naming([]string{"meter"}, maxTitles); head >= 0 {
+		return head
+	}
+	return t.naming(slices.Collect(maps.Keys(names)), 20)
+}
+
+// naming returns the index of the first row, within a limit, that names one of the columns, or -1. If the header cells
+// are merged across several rows, it returns the last.
+func (t *Table) naming(columns []string, limit int) int {
+	for i, r := range t.rows[:min(len(t.rows), limit)] {
 		at := slices.IndexFunc(r.Cells, func(c string) bool {
-			_, is := spell(c, []string{"meter"})
+			_, is := spell(c, columns)
 			return is
 		})
 		if at < 0 {
@@ -212,7 +273,7 @@ type layout struct {
 	columns []cell       // each cell's text is the column name, or empty if the column is not used
 	ignored map[int]bool // by index
 	listing bool         // the table comes from "lacre meter list --csv"
-	unused  []string     // the columns of a listing that the change cannot set
+	unused  []string     // the columns of the register that the change cannot set
 }
 
 // layout parses the header row.
@@ -229,20 +290,31 @@ func (t *Table) layout(head tabular.Row, wanted, ignore []string, faults *Faults
 		}
 		bare, unit := splitUnit(tidy(name))
 		known, ok := spell(bare, accepted)
-		_, isListed := spell(bare, listed)
+		if !ok { // "algorithm" comes first, because it is also an alias of "module"
+			if known, ok = spell(bare, append([]string{"algorithm"}, listed...)); !ok || known == "parameters" && !out.listing {
+				known = ""
+			}
+		}
+		if t.Heading != nil && name != "" && !out.ignored[i] {
+			known = t.Heading(tidy(name), known, wanted)
+			out.ignored[i] = known == LeaveOut
+		}
 		switch reason := t.unreadable[[2]int{head.Line, i + 1}]; {
 		case reason != "":
 			fault("%s", reason)
 		case name == "" || out.ignored[i]:
-		case !ok && out.listing && isListed:
-			out.unused = append(out.unused, name)
-		case !ok:
-			fault("unknown column %q: rename the column to one of %s, or leave it out with --ignore %q", name,
-				strings.Join(wanted, ", "), tidy(name))
+		case !slices.Contains(accepted, known) && !slices.Contains(listed, known):
+			fault("unknown column %[1]q: name it with --column \"%[2]s=NAME\", where NAME is one of %[3]s, or leave it "+
+				"out with --ignore %[2]q", name, tidy(name), strings.Join(wanted, ", "))
 		case slices.ContainsFunc(out.columns, func(c cell) bool { return c.text == known }):
 			fault("%q is a second column for %s: leave one out with --ignore", name, known)
+		case headingUnits[known] != nil && !headingUnits[known].MatchString(unit):
+			fault("%q states %q, which cannot be applied to its values: convert them, and change the heading", name, unit)
 		default:
-			out.columns[i] = cell{text: known, unit: unit, column: i + 1}
+			out.columns[i] = cell{text: known, unit: unit, column: i + 1, unused: !slices.Contains(accepted, known)}
+			if out.columns[i].unused {
+				out.unused = append(out.unused, name)
+			}
 		}
 	}
 	return out
@@ -281,6 +353,7 @@ func (t *Table) read(wanted, ignore []string, all map[string]string) ([]*line, e
 			lines = append(lines, l)
 		}
 	}
+	lines = t.resolveTimes(lines, rows[head], &faults)
 	if len(faults) > 0 {
 		return lines, faults
 	}
@@ -288,6 +361,42 @@ func (t *Table) read(wanted, ignore []string, all map[string]string) ([]*line, e
 		return nil, fmt.Errorf("the table has no data after its header in line %d", rows[head].Line)
 	}
 	return lines, nil
+}
+
+// resolveTimes decides the order of day and month for the whole table, and rewrites the times in RFC 3339. It returns
+// the lines in which that succeeded.
+func (t *Table) resolveTimes(lines []*line, head tabular.Row, faults *FaultsError) []*line {
+	var stamps []walltime.Stamp
+	columns, given := []string{"from", "until", "at", "last-intact"}, walltime.Order(t.DateOrder)
+	for _, l := range lines {
+		for _, name := range columns {
+			if s, ok := walltime.Parse(l.text(name)); ok && l.cells[name].column > 0 {
+				stamps = append(stamps, s)
+			}
+		}
+	}
+	order, question := walltime.OrderOf(stamps, strings.Join(head.Cells, " "), given)
+	asks := question != nil && !t.form
+	if asks {
+		*faults = append(*faults, &tabular.Error{Line: head.Line, Reason: question.Error()})
+	}
+	return slices.DeleteFunc(lines, func(l *line) (failed bool) {
+		for _, name := range columns {
+			c, order := l.cells[name], order
+			if c.text == "" {
+				continue
+			} else if c.column == 0 { // a default is not part of the file
+				order = given
+			}
+			text, err := walltime.Resolve(c.text, order, cmp.Or(walltime.Offset(c.unit), t.Zone))
+			if err != nil {
+				l.fault(name, "%v", err)
+			}
+			c.text, failed = text, failed || err != nil || asks && !strings.HasSuffix(text, "Z")
+			l.cells[name] = c
+		}
+		return failed
+	})
 }
 
 // fill copies a row's cells into l and reports whether the line should be drafted. It returns false if a
@@ -313,7 +422,7 @@ func (t *Table) fill(l *line, row tabular.Row, layout *layout) bool {
 				text = unquote(text)
 			}
 			c := layout.columns[i]
-			l.cells[c.text] = cell{text, c.unit, c.column, t.numbers[at]}
+			l.cells[c.text] = cell{text, c.unit, c.column, t.numbers[at], c.unused}
 		}
 	}
 	return filled && readable
@@ -377,6 +486,28 @@ func (l *line) moment(name string, otherwise int64) int64 {
 		l.fault(name, "%v", err)
 	}
 	return at
+}
+
+// compare records a fault for each cell that the change cannot set and that differs from the meter's row in the
+// register. It skips the columns in listedOnly, which change without a statement.
+func (l *line) compare(m *ledgerv1.ListedMeter, change string) {
+	var values []string
+	for _, p := range m.GetParameters() {
+		values = append(values, p.GetName()+": "+approval.Value{Unit: p.GetUnit(), Scale: int(p.GetScale()),
+			Number: p.GetNumber(), Text: p.GetText()}.Readable())
+	}
+	v := m.GetVerification()
+	for name, has := range map[string]string{"certificate": v.GetCertificate(), "seal": m.GetSeal(),
+		"from": notation.Second(v.GetValidFromUnixNano()), "until": notation.Second(v.GetValidUntilUnixNano()),
+		"site": m.GetSite().GetName(), "lane": fmt.Sprint(m.GetSite().GetLane()), "type-approval": m.GetTypeApproval(),
+		"module": m.GetModule(), "algorithm": fmt.Sprintf("%x", m.GetAlgorithm()), "model": m.GetModel(),
+		"parameters": strings.Join(values, "; ")} {
+		number, _ := record.SplitCertificate(has)
+		if c := l.cells[name]; c.unused && c.text != tidy(has) && c.text != tidy(number) {
+			l.fault(name, "%.300q differs from the ledger's %.300q, and %q cannot record it: change it separately (a seal, "+
+				"site or parameter with \"parameters\"), or leave the column out with --ignore", c.text, has, change)
+		}
+	}
 }
 
 // thousands matches numbers such as "2.500", whose separator marks thousands or decimals depending on the

@@ -86,7 +86,7 @@ var mayImport = map[string][]string{
 	"operate": {
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit", "audit/daily",
 		"audit/receiptcheck", "audit/charging", "services/*", "internal/blocks", "internal/pace", "internal/mounted",
-		"internal/mirror",
+		"internal/mirror", "internal/walltime",
 	},
 	"testbed": {
 		"gen", "core", "platform", "sandbox", "algorithms/abi", "algorithms", "audit", "audit/daily",

@@ -1,12 +1,14 @@
 package body
 
 import (
+	"cmp"
 	"context"
 	"crypto"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 
@@ -30,7 +32,9 @@ type meterBatch struct {
 	sheet          string
 	stationKeys    string
 	keygen         bool
+	dateOrder      string
 	forAll, ignore []string
+	columns        []string
 	answers        statements.Answered
 	directory      func() (*devnet.Network, error) // calls target.network once
 }
@@ -50,7 +54,8 @@ Columns are named after the flags of "lacre meter register", "parameters" and
 "status", or after the module's parameters. A unit may follow the name:
   meter, seal, site, lane, certificate, valid from, valid until, spacing (mm), rate (Hz)
 In a table of new parameters, an empty cell keeps the value that the ledger has.
-The output of "lacre meter list --csv" is such a table.
+The output of "lacre meter list --csv" is such a table. Use --column or --ignore
+for any other heading. A column that the change cannot set must agree with the ledger.
 
 A charging station needs the column "station key", from a source other than its records, or a
 line in the list of --station-keys. "lacre ocmf stations" prefills a table of stations.
@@ -75,6 +80,9 @@ wrong, such as one certificate for two meters, it asks for confirmation.`,
 	f.StringVar(&m.out, "out", "", "file to write (default: stdout)")
 	f.StringArrayVar(&m.forAll, "for-all", nil, "default for a column, as COLUMN=VALUE (repeat)")
 	f.StringArrayVar(&m.ignore, "ignore", nil, "column to leave out (repeat)")
+	f.StringArrayVar(&m.columns, "column", nil, "what a heading means, as HEADING=COLUMN (repeat)")
+	f.StringVar(&m.dateOrder, "date-order", "", `"day-first" or "month-first" (default: from the file)`)
+	a.Zone.Register(f, "of dates, and of times that have no offset (default: dates are in UTC)")
 	f.StringVar(&m.sheet, "sheet", "", "sheet to read, if the workbook has several that list meters")
 	f.StringVar(&m.stationKeys, "station-keys", "", "table with the columns \"serial\" and \"station key\" that "+
 		"confirms the keys of charging stations")
@@ -93,6 +101,17 @@ func runMeterBatch(ctx context.Context, a *base.App, m *meterBatch, change, tabl
 		}
 		d.ForAll[column] = value
 	}
+	if !slices.Contains([]string{"", "day-first", "month-first"}, m.dateOrder) {
+		return base.Usage("--date-order is %q; want day-first or month-first", m.dateOrder)
+	}
+	meanings := make(map[string]string)
+	for _, given := range m.columns {
+		at := strings.LastIndex(given, "=")
+		if at < 0 {
+			return base.Usage("--column is %q; want HEADING=COLUMN, such as \"Expiry=until\"", given)
+		}
+		meanings[strings.ToLower(strings.TrimSpace(given[:at]))] = strings.TrimSpace(given[at+1:])
+	}
 	rows, remark, err := batch.ReadTable(table, m.sheet)
 	if err != nil {
 		return err
@@ -108,7 +127,10 @@ func runMeterBatch(ctx context.Context, a *base.App, m *meterBatch, change, tabl
 			a.Say("%s", remark)
 		}
 	}
-	d.Rows = rows
+	d.Rows, rows.DateOrder, rows.Zone = rows, m.dateOrder, a.Zone.Given
+	rows.Heading = func(heading, known string, _ []string) string {
+		return cmp.Or(meanings[strings.ToLower(heading)], known)
+	}
 	draft, err := newDesk(a, &m.Target, m.networkID, m.answers).DraftBatch(ctx, d)
 	if err != nil {
 		return err

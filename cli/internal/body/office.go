@@ -3,13 +3,9 @@ package body
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"html"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -67,6 +63,7 @@ PKCS11_PIN. Without a key, you can read and draft but not sign.`,
 		"network's directory)")
 	f.StringArrayVar(&o.names, "key-name", nil, "NAME=ID: name to show for the key with this id (repeat)")
 	f.StringVar(&o.listen, "listen", "", "loopback address and port, such as 127.0.0.1:0 (default: chosen at random)")
+	a.Zone.Register(f, "in which dates and times are typed and shown (default: this computer's)")
 	f.BoolVar(&o.noBrowser, "no-browser", false, "only print the link")
 	f.BoolVar(&o.anyUser, "any-user", false, "on Linux: accept connections from other user ids, as a browser outside "+
 		"WSL needs; the link is then the only protection")
@@ -90,14 +87,14 @@ func (o *officeRun) run(ctx context.Context, a *base.App) error {
 		return err
 	}
 	if !o.noBrowser && a.OnTerminal() {
-		dir, err := openBrowser(ctx, server.Link())
+		dir, err := openInBrowser(ctx, server.Link())
 		if err != nil {
 			a.Say("no browser was opened: %v", err)
 		}
 		defer os.RemoveAll(dir) //nolint:errcheck // its link ends with the office.
 	}
 	err = a.Print(map[string]string{"inbox": config.Inbox, "link": server.Link()},
-		fmt.Sprintf("inbox  %s\noffice %s\n       paste this link into your browser; it works once\n"+
+		fmt.Sprintf("inbox  %s\noffice %s\n       paste this link into your browser, unchanged; it works once\n"+
 			"ready; Ctrl-C closes the office\n", config.Inbox, server.Link()))
 	if err != nil {
 		return err
@@ -126,7 +123,7 @@ func (o *officeRun) config(a *base.App) (c office.Config, err error) {
 		}
 		c.KeyNames[key.String()] = fmt.Sprintf("%s (key %.8s..)", name, key)
 	}
-	c.Desk.NetworkID = network.NetworkID
+	c.Desk.NetworkID, c.Zone = network.NetworkID, a.Zone.Display()
 	c.Desk.Authority = drafting.Authority{Online: true, Founding: func() (*signers.Basis, bool, error) {
 		basis, err := signers.FromDirectory(network.Dir)
 		return basis, true, err
@@ -177,26 +174,4 @@ func developmentDefaults(network *devnet.Network) map[string]string {
 		}
 	}
 	return defaults
-}
-
-// openBrowser writes a link to a file in a new private directory, opens that file in the browser, and returns the
-// directory. The link itself must not be a command-line argument, because other users can read the arguments of every
-// process.
-func openBrowser(ctx context.Context, link string) (dir string, err error) {
-	if dir, err = os.MkdirTemp("", "lacre-office-"); err != nil {
-		return "", err
-	}
-	file := filepath.Join(dir, "open.html")
-	page := `<!doctype html><title>Lacre</title><meta http-equiv="refresh" content="0; url=` +
-		html.EscapeString(link) + `">`
-	if err := os.WriteFile(file, []byte(page), 0o600); err != nil {
-		return "", errors.Join(err, os.RemoveAll(dir))
-	}
-	opener := cmp.Or(map[string]string{"darwin": "open", "windows": "explorer"}[runtime.GOOS], "xdg-open")
-	command := exec.CommandContext(context.WithoutCancel(ctx), opener, file) //nolint:gosec // a fixed program.
-	if err := command.Start(); err != nil {
-		return dir, err
-	}
-	go command.Wait() //nolint:errcheck // the link is printed too.
-	return dir, nil
 }

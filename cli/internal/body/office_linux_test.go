@@ -19,9 +19,11 @@ func TestOfficeLinkIsInNoArguments(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", bin)
+	home := t.TempDir()
 	t.Setenv("TMPDIR", bin)
+	t.Setenv("HOME", home)
 	const link = "http://127.0.0.1:1/enter/SECRET"
-	dir, err := openBrowser(t.Context(), link)
+	dir, err := openInBrowser(t.Context(), link)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,6 +33,10 @@ func TestOfficeLinkIsInNoArguments(t *testing.T) {
 	}
 	if page, err := os.ReadFile(string(arguments)); err != nil || !strings.Contains(string(page), link) {
 		t.Errorf("the browser opens %q: %v", page, err)
+	}
+	// A confined browser reads neither the temporary directory nor a hidden one.
+	if inside, ok := strings.CutPrefix(string(arguments), home); !ok || strings.Contains(inside, "/.") {
+		t.Errorf("%s is not in a visible folder of the home directory", arguments)
 	}
 	for _, path := range []string{dir, string(arguments)} {
 		if info, err := os.Stat(path); err != nil || info.Mode().Perm()&0o077 != 0 {

@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"strings"
 	"sync/atomic"
 )
@@ -24,7 +25,8 @@ import (
 func listen(ctx context.Context, config *net.ListenConfig, address string) (net.Listener, error) {
 	if address != "" {
 		if at, err := netip.ParseAddrPort(address); err != nil || !at.Addr().IsLoopback() {
-			return nil, fmt.Errorf("--listen is %.80q; want a loopback address with a port, such as 127.0.0.1:0", address)
+			return nil, fmt.Errorf("--listen is %.80q; want a loopback address in digits with a port, such as "+
+				"127.0.0.1:0", address)
 		}
 		return config.Listen(ctx, "tcp", address)
 	}
@@ -95,7 +97,7 @@ func (o *Office) guard(next http.Handler) http.Handler {
 			return
 		}
 		if !a.admits(r) {
-			refuse(w, r, http.StatusForbidden, "refused.access")
+			refuse(w, r, http.StatusForbidden, a.cause(r))
 			return
 		}
 		if r.Method == http.MethodPost {
@@ -125,6 +127,18 @@ func (a *access) admits(r *http.Request) bool {
 		return (origin == "" || origin == "http://"+a.host) && (site == "" || site == "none" || site == "same-origin")
 	}
 	return r.Method == http.MethodPost && origin == "http://"+a.host && (site == "" || site == "same-origin")
+}
+
+// cause returns the translation key of the reason why a request is not admitted. The reason depends only on the
+// request's address and origin, so it reveals nothing about the secrets.
+func (a *access) cause(r *http.Request) string {
+	switch origin := r.Header.Get("Origin"); {
+	case strings.EqualFold((&url.URL{Host: r.Host}).Hostname(), "localhost"):
+		return "refused.localhost"
+	case r.Host != a.host, origin != "" && origin != "null" && origin != "http://"+a.host:
+		return "refused.tunnel"
+	}
+	return "refused.access"
 }
 
 // enter exchanges the entry link for the session. The link works once, because a terminal passes a clicked link to the

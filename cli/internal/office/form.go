@@ -21,6 +21,7 @@ import (
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	"github.com/lacre-metrology/lacre/internal/comparison"
 	"github.com/lacre-metrology/lacre/internal/drafting"
+	"github.com/lacre-metrology/lacre/internal/walltime"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 )
@@ -108,8 +109,9 @@ type submission struct {
 	form   *form
 	values url.Values
 	files  map[string][]*document
-	dir    string // private copies of the files, for libraries that take a path
-	sheet  *sheet // set if a spreadsheet has faults
+	dir    string  // private copies of the files, for libraries that take a path
+	sheet  *sheet  // set if a spreadsheet has faults
+	asked  []input // questions about a spreadsheet's headings
 
 	replaces digest.Digest // digest of the statements that are being drafted again
 }
@@ -148,7 +150,7 @@ func (s *submission) inputs() (inputs []input, err error) {
 		in.Faults = slices.DeleteFunc(slices.Clone(s.faults), func(at fault) bool { return at.Field != f.Name })
 		inputs = append(inputs, in)
 	}
-	return inputs, nil
+	return append(inputs, s.asked...), nil
 }
 
 // submitted reads a posted form, and records the faults that need no library: missing values and unknown options.
@@ -299,7 +301,19 @@ func parse[T any](s *submission, name string, parser func(string) (T, error)) (v
 	return value
 }
 
-func (s *submission) unixNano(name string) int64 { return parse(s, name, notation.ParseMoment) }
+// local is like parse for a date or a time, which is in the office's zone unless it has an offset.
+func local[T any](s *submission, name string, parser func(string) (T, error)) T {
+	return parse(s, name, func(text string) (none T, err error) {
+		if text, err = walltime.Resolve(text, walltime.Unknown, s.zone); err != nil {
+			return none, err
+		}
+		return parser(text)
+	})
+}
+
+func (s *submission) unixNano(name string) int64 { return local(s, name, notation.ParseMoment) }
+
+func (s *submission) time(name string) time.Time { return local(s, name, notation.ParseTime) }
 
 func (s *submission) number(name string) uint64 {
 	n, err := strconv.ParseUint(s.text(name), 10, 64)
@@ -367,7 +381,7 @@ func (o *Office) showForm(r *request) error {
 	s := &submission{request: r, form: f, values: r.URL.Query()}
 	for _, in := range f.fields {
 		if in.now {
-			s.values.Set(in.Name, time.Now().UTC().Format("2006-01-02 15:04:05Z"))
+			s.values.Set(in.Name, time.Now().In(r.zone).Format("2006-01-02 15:04:05Z07:00"))
 		}
 	}
 	for name, value := range o.Defaults {

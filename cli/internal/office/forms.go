@@ -111,6 +111,7 @@ func oneMeter(s *submission) (string, error) {
 		return "", err
 	}
 	t := drafting.Batch{Change: s.form.Name, Name: "the form", Rows: batch.OneLine(columns, values)}
+	t.Rows.Zone = s.zone
 	if t.Change == correctParameters {
 		return s.draftCorrected(t)
 	}
@@ -208,8 +209,8 @@ func approve(s *submission) (string, error) {
 	a := drafting.Approval{
 		Terms: drafting.Terms{Policy: new(parse(s, "policy", policy.Parse)), NotifiedBody: new(s.text("notified-body")),
 			TestReport: s.path("test-report"), Withheld: new(s.text("withheld") != ""),
-			Until: parse(s, "until", notation.ParseTime)},
-		Module: s.module(), Schema: s.path("schema"), From: parse(s, "from", notation.ParseTime),
+			Until: s.time("until")},
+		Module: s.module(), Schema: s.path("schema"), From: s.time("from"),
 		Manufacturer: s.text("manufacturer"), ManufacturerKey: func() (signature.Key, error) { return key, nil },
 	}
 	if s.text("fuel-limit") != "" {

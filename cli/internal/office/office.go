@@ -53,6 +53,8 @@ type Config struct {
 	// connection that is refused.
 	AnyUser bool
 	Refused func(error)
+	// Zone is the zone in which times are typed and shown. If it is nil, they are in UTC.
+	Zone *time.Location
 	// Defaults are the initial values of form fields, by name.
 	Defaults map[string]string
 	// Trust returns the trust bundle with which measurements are verified.

@@ -13,6 +13,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -51,26 +52,31 @@ func tables[T any](name string) (all []T) {
 // A language is a table of translations, with the templates that use it.
 type language struct {
 	tag       string
+	zone      *time.Location // in which times are shown
 	words     map[string]string
 	templates *template.Template
 }
 
-// languages returns English and Brazilian Portuguese.
-var languages = sync.OnceValue(func() (all []*language) {
+// languages returns English and Brazilian Portuguese, with times in UTC.
+var languages = sync.OnceValue(func() []*language { return languagesIn(time.UTC) })
+
+// languagesIn returns English and Brazilian Portuguese, with times in the given zone.
+func languagesIn(zone *time.Location) (all []*language) {
 	for _, tag := range []string{"en", "pt-BR"} {
-		l := &language{tag: tag, words: make(map[string]string)}
+		l := &language{tag: tag, zone: zone, words: make(map[string]string)}
 		for _, words := range tables[map[string]string](tag + ".json") {
 			maps.Copy(l.words, words)
 		}
 		l.templates = template.Must(template.New("").Funcs(template.FuncMap{
 			"say": l.say, "translated": func(term string) string { return l.words["term."+term] },
 			"translate": l.translate, "value": l.value, "decimal": l.decimal, "plural": l.plural,
+			"zone":   l.zoneName,
 			"moment": l.moment, "count": l.count, "tone": func(term string) string { return cmp.Or(tones[term], "doubt") },
 		}).ParseFS(assets, "assets/*/*.html"))
 		all = append(all, l)
 	}
 	return all
-})
+}
 
 // preferred returns the language that the browser asks for.
 func preferred(r *http.Request) *language {
@@ -99,19 +105,48 @@ func (l *language) plural(key string, n int) string {
 // term translates a fixed term of the libraries, such as a meter's standing. An unknown term stays English.
 func (l *language) term(term string) string { return cmp.Or(l.words["term."+term], term) }
 
-// moment formats a date, or a time in RFC 3339 format, for people. Midnight UTC is shown as a date. It does not round.
+// moment formats a date, or a time in RFC 3339 format, for people. The start of a day is shown as that day. So is
+// midnight UTC, which is what a date means on the command line, but with its zone. It does not round.
 func (l *language) moment(text string) string {
-	t, err := time.Parse(time.RFC3339Nano, text)
-	if err != nil {
-		t, err = time.Parse(time.DateOnly, text)
+	date := l.say("layout.date")
+	if day, err := time.Parse(time.DateOnly, text); err == nil {
+		return day.Format(date)
 	}
-	switch {
+	t, err := time.Parse(time.RFC3339Nano, text)
+	switch t = t.In(l.zone); {
 	case err != nil:
 		return text
+	case t.Add(-1).Day() != t.Day():
+		return t.Format(date)
 	case t.Equal(t.Truncate(24 * time.Hour)):
-		return t.UTC().Format(l.say("layout.date"))
+		return t.UTC().Format(date) + " (UTC)"
 	}
-	return t.UTC().Format(l.say("layout.date") + " 15:04:05" + l.say("layout.decimal") + "999999999 UTC")
+	return t.Format(date+" 15:04:05"+l.say("layout.decimal")+"999999999 ") + offset(t)
+}
+
+// lastDay formats the last valid day of a period that does not end at midnight UTC, as package statement writes it.
+func (l *language) lastDay(text string) string {
+	t, err := time.Parse("2006-01-02, until 15:04:05 UTC", text)
+	switch t = t.In(l.zone); {
+	case err != nil:
+		return text
+	case t.Add(-1).Day() != t.Day():
+		return t.Add(-1).Format(l.say("layout.date"))
+	}
+	return l.say("layout.until", t.Format(l.say("layout.date")), t.Format("15:04:05 ")+offset(t))
+}
+
+// offset returns a text such as "UTC" or "UTC-03:00".
+func offset(t time.Time) string { return "UTC" + strings.TrimSuffix(t.Format("Z07:00"), "Z") }
+
+// zoneName returns the name of the zone, or its current offset if the name is unknown.
+func (l *language) zoneName() string {
+	name := l.zone.String()
+	if name == "Local" {
+		link, _ := os.Readlink("/etc/localtime") // without a link, the name is unknown.
+		_, name, _ = strings.Cut(link, "zoneinfo/")
+	}
+	return cmp.Or(name, offset(time.Now().In(l.zone)))
 }
 
 // count formats a number with a separator for thousands.
@@ -136,7 +171,8 @@ type request struct {
 	w      http.ResponseWriter
 	office *Office
 	desk   *drafting.Desk
-	faults []fault // shown at the top of the page
+	zone   *time.Location // the examiner's; never nil
+	faults []fault        // shown at the top of the page
 
 	shown            string
 	notes, questions []string
@@ -186,16 +222,21 @@ var errGone = errors.New("no such page")
 
 // handle calls f, and shows its error as a page.
 func (o *Office) handle(w http.ResponseWriter, hr *http.Request, f func(*request) error) {
-	o.language.CompareAndSwap(nil, preferred(hr))
-	for _, l := range languages() {
-		if hr.URL.Query().Get("lang") == l.tag {
-			o.language.Store(l)
+	zone, tag := cmp.Or(o.Zone, time.UTC), hr.URL.Query().Get("lang")
+	if o.language.Load() == nil || tag != "" {
+		for _, l := range languagesIn(zone) {
+			if tag == l.tag {
+				o.language.Store(l)
+			} else if preferred(hr).tag == l.tag {
+				o.language.CompareAndSwap(nil, l)
+			}
 		}
 	}
 	ctx, cancel := context.WithCancel(hr.Context()) // closes the connections of snapshots
 	defer cancel()
 	desk := o.Desk
-	r := &request{Request: hr.WithContext(ctx), language: o.language.Load(), w: w, office: o, desk: &desk}
+	r := &request{Request: hr.WithContext(ctx), language: o.language.Load(), w: w, office: o, desk: &desk,
+		zone: zone}
 	desk.User, desk.Network = r, &reusing{Network: desk.Network}
 	err := f(r)
 	if err == nil {

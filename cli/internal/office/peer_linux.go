@@ -58,7 +58,8 @@ func (l *userListener) Accept() (net.Conn, error) {
 			return conn, nil
 		}
 		if err == nil {
-			err = fmt.Errorf("it comes from user id %d, and the office runs as %d", uid, l.uid)
+			err = fmt.Errorf("it comes from user id %d, and the office runs as %d; a tunnel or a relay connects as "+
+				"the user who runs it", uid, l.uid)
 		}
 		l.refused(err)
 		conn.Close()

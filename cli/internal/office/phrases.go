@@ -29,6 +29,7 @@ var placeholders = map[string]string{
 	"{h}": `([0-9a-f]{64})`,               // a digest, shortened
 	"{n}": `(-?\d+(?:\.\d+)?)`,            // a number
 	"{t}": `(\d{4}-\d\d-\d\d(?:T\S+?Z)?)`, // a date or a time
+	"{e}": `([\d-]+, until [\d:]+ UTC)`,   // a last valid day
 	"{x}": `(.+?)`,                        // another phrase or a term
 	"{o}": `(.+?)`,                        // like {x}, but copied if it has no translation
 }
@@ -91,6 +92,8 @@ func (l *language) apply(p phrase, text string, depth int) (string, bool) {
 			value = l.decimal(value)
 		case "{t}":
 			value = l.moment(value)
+		case "{e}":
+			value = l.lastDay(value)
 		case "{x}", "{o}":
 			inner := l.translateWithin(value, depth)
 			if inner.English && kind == "{x}" {

@@ -71,10 +71,9 @@ func TestCommonFaultsAreInPortuguese(t *testing.T) {
 		{"2000", "2.000", "é ambíguo"},
 		{"2000", "2 kg", "não serve"},
 		{";1000", ";muito", "não é um número"},
-		{from, "01/02/2026", "data ambígua"},
-		{from, "31/01/2026", "escreva a data como 2026-01-31"},
+		{from, "01/02/2026", "se o dia ou o mês vem primeiro"},
+		{from + ";" + until, "31/01/2026;01/31/2027", "não começa pelo dia"},
 		{from, "ontem", "não é uma data válida"},
-		{from, "2026-01-31 12:00", "não tem fuso"},
 		{until, from, "não é posterior"},
 		{"-23,5", "-123", "graus"},
 		{";\n", ";abcd\n", "2 bytes"},
@@ -84,8 +83,8 @@ func TestCommonFaultsAreInPortuguese(t *testing.T) {
 			"spreadsheet@a.csv="+head+strings.Replace(good, c[0], c[1], 1))
 	}
 	for table, want := range map[string]string{
-		"medidor;cor\ntraduzido;azul\n": "informe em “Colunas a ignorar”",
-		"nome;motivo\ntraduzido;x\n":    "não tem cabeçalho",
+		"medidor;cor\ntraduzido;azul\n": "Escolha o que esta coluna contém",
+		"nome;causa\ntraduzido;x\n":     "não tem cabeçalho",
 		"medidor;motivo\noutro;x\n":     `<a href="#cell-2-0">Célula A2</a>`,
 	} {
 		translated(want, "form/spreadsheet", "change=suspend", "spreadsheet@a.csv="+table)

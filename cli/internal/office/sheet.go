@@ -1,17 +1,30 @@
 package office
 
 import (
+	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/internal/drafting"
 	"github.com/lacre-metrology/lacre/operate/batch"
+	"github.com/lacre-metrology/lacre/platform/durable"
+	"github.com/lacre-metrology/lacre/platform/tabular"
+	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
-var spreadsheetForm = &form{"spreadsheet", routine, []field{choice("change", among("form.", batch.Changes()...)).must(),
-	upload("spreadsheet").must(), text("sheet"), text("ignore"), reason}, manyMeters}
+var spreadsheetForm = &form{"spreadsheet", routine, []field{
+	choice("change", among("form.", batch.Changes()...)).must(),
+	upload("spreadsheet").must(), text("sheet"), text("ignore"), reason,
+	choice("date-order", among("order.", "day-first", "month-first")), tick("ask-again")}, manyMeters}
 
 func manyMeters(s *submission) (string, error) {
 	t := drafting.Batch{Change: s.text("change"), Name: s.files["spreadsheet"][0].name, Ignore: s.list("ignore")}
@@ -25,16 +38,81 @@ func manyMeters(s *submission) (string, error) {
 	if t.Rows = rows; remark != "" {
 		s.Note(s.withoutPaths(remark))
 	}
+	rows.Zone, rows.DateOrder, rows.Heading = s.zone, s.text("date-order"), s.headings()
 	next, err := s.draftTable(t)
 	if faults, ok := errors.AsType[batch.FaultsError](err); ok {
-		s.fault("cells", "fault.cells", len(faults))
-		s.sheet = s.newSheet(rows, faults)
+		faults = slices.DeleteFunc(faults, func(f *tabular.Error) bool { // questions are asked in the form
+			order := f.Column == 0 && strings.Contains(f.Reason, "--date-order")
+			if order {
+				s.refused("date-order", errors.New(f.Reason))
+			}
+			return order || strings.HasPrefix(f.Reason, "unknown column")
+		})
+		if len(faults) > 0 {
+			s.fault("cells", "fault.cells", len(faults))
+			s.sheet = s.newSheet(rows, faults)
+		}
 		return "", errFaults
 	}
 	if err != nil { // the file's name is shown beside the field
 		return "", &drafting.InputError{Field: "spreadsheet", Err: errors.New(strings.TrimPrefix(err.Error(), t.Name+": "))}
 	}
 	return next, nil
+}
+
+// headings returns a function for batch.Table.Heading, which adds a question to the form for each unknown heading. It
+// stores the answers in the examiner's configuration directory. An answer applies to one kind of change, so a column
+// that is left out of one kind is not lost in another.
+func (s *submission) headings() func(heading, known string, columns []string) string {
+	var stored map[string]string
+	dir, noDir := os.UserConfigDir()
+	file := filepath.Join(dir, "lacre", "headings.json")
+	text, err := userfile.ReadText(file)
+	if err = cmp.Or(noDir, err); err == nil {
+		err = json.Unmarshal(text, &stored)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.Note(fmt.Sprintf("the remembered headings in %s cannot be read: %v", file, err))
+	}
+	stored = maps.Collect(maps.All(stored)) // never nil
+	return func(heading, known string, columns []string) string {
+		if known != "" {
+			return known
+		}
+		key := s.text("change") + ": " + strings.ToLower(heading)
+		answer := s.askHeading(heading, columns, stored[key])
+		if answer != "" && answer != stored[key] && noDir == nil {
+			stored[key] = answer
+			text, err := json.MarshalIndent(stored, "", "  ")
+			err = errors.Join(err, os.MkdirAll(filepath.Dir(file), 0o700), durable.WriteFile(file, text, 0o600))
+			if err != nil {
+				s.Note("the choices cannot be remembered: " + err.Error())
+			}
+		}
+		return answer
+	}
+}
+
+// askHeading adds a question about a heading to the form, and returns the answer or "".
+func (s *submission) askHeading(heading string, columns []string, remembered string) string {
+	in := input{field: choice("heading-"+digest.Plain([]byte(heading)).String(), nil).must(),
+		Label: s.say("heading.label", heading), Options: []option{{batch.LeaveOut, s.say("heading.omit")}}}
+	if i := slices.IndexFunc(s.asked, func(other input) bool { return other.Name == in.Name }); i >= 0 {
+		return s.asked[i].Value
+	}
+	for _, c := range columns {
+		in.Options = append(in.Options, option{c, cmp.Or(s.words("field", c), s.term(c))})
+	}
+	if in.Value = s.text(in.Name); !s.values.Has(in.Name) && s.text("ask-again") == "" {
+		in.Value = remembered
+	}
+	if i := slices.IndexFunc(in.Options, func(o option) bool { return o.Value == in.Value }); i < 0 {
+		in.Value, in.Faults = "", []fault{{in.Name, in.Label, message{Text: s.say("heading.ask")}}}
+	} else if in.Value == remembered {
+		s.Note(fmt.Sprintf("remembered choice for the column %q: %s", heading, in.Options[i].Label))
+	}
+	s.asked, s.faults = append(s.asked, in), append(s.faults, in.Faults...)
+	return in.Value
 }
 
 // A sheet is the lines of a spreadsheet that have faults, below the names of its columns.
