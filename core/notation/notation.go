@@ -27,7 +27,7 @@ type Form struct {
 // Forms lists all kinds, in the order of the manual.
 var Forms = []Form{
 	{KindTime, "a date means 00:00 UTC on that day; a time needs a zone, Z for UTC or an offset",
-		[]string{"2026-01-31", "2026-01-31T12:00:00Z", "2026-01-31 09:00-03:00"}},
+		[]string{"2026-01-31", "2026-01-31T12:00:00Z", "2026-01-31 09:00-03:00", "2026-01-31 12:00:00+00"}},
 	{KindDuration, "a number with its unit, or several: ms, s, m (minutes), h, d (24 hours), w (7 days)",
 		[]string{"30s", "1h30m", "90d", "90 days"}},
 	{KindSize, "bytes, or a number with its unit: KiB, MiB, GiB, TiB (1024 each), kB, MB, GB, TB (1000 each)",
