@@ -102,6 +102,9 @@ func TestRecordingsAsPeopleSaveThem(t *testing.T) {
 			return fmt.Sprintf("%d,%s,%s\n",
 				i, a, b)
 		}),
+		"a month in Polish, and a sixtieth second": written("time,a,b\n", func(i int, a, b string) string {
+			return fmt.Sprintf("26 gru 2026 12:00:%06.3f,%s,%s\n", 59.995+float64(i)/1000, a, b)
+		}),
 		"a sum below":                plain + "mean,12\nmax,1234.5\nEnd of data\n",
 		"comments":                   "# one, two\n" + plain + "# end\n",
 		"comments among the numbers": strings.Replace(plain, "980", "980\n# the vehicle leaves", 1),

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -71,8 +72,12 @@ func value(cell string) (float64, bool) {
 	return v, err == nil
 }
 
-// stopwatch matches minutes and seconds with a fraction, such as "12:34.5".
-var stopwatch = regexp.MustCompile(`^\d\d?:\d\d[.,]\d+$`)
+// Loggers write these forms too. They are not instants, but they show the interval between two rows.
+var (
+	stopwatch = regexp.MustCompile(`^\d\d?:\d\d[.,]\d+$`)                // minutes and seconds, such as "12:34.5"
+	namedDay  = regexp.MustCompile(`^\d\d?[- ]\pL{3,9}\.?[- ]\d{2,4}\b`) // with a month in any language
+	sixtieth  = regexp.MustCompile(`(\d:\d\d):60\b`)                     // a leap second, or rounded seconds
+)
 
 // clockOf returns the seconds since midnight and the number of fractional digits. That number is -2 if the cell has
 // only whole minutes, and -5 if it has only a date.
@@ -81,6 +86,12 @@ func clockOf(cell string) (seconds float64, fraction int, ok bool) {
 		cell = "0:" + cell
 	}
 	s, ok := walltime.Parse(cell)
+	if !ok {
+		s, ok = walltime.Parse(sixtieth.ReplaceAllString(namedDay.ReplaceAllString(cell, "1.1.2000"), "$1:59"))
+		if sixtieth.MatchString(cell) {
+			s.Clock += time.Second
+		}
+	}
 	switch {
 	case !s.HasClock:
 		return 0, -5, ok
