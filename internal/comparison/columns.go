@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/platform/workbook"
@@ -89,6 +90,7 @@ type layout struct {
 	body    []row
 	by      Pairing
 	key     column
+	zone    *time.Location // of the times that have no offset, once they are read
 }
 
 func hasNumber(r row) bool {

@@ -67,7 +67,8 @@ type Options struct {
 	Tolerance   time.Duration  // largest difference between paired times, inclusive
 	ClockOffset time.Duration  // the meter's clock minus the reference's
 	OffsetGiven bool           // the examiner has stated ClockOffset, even if it is zero
-	Zone        *time.Location // zone of times without an offset; if nil, such times are errors
+	Zone        *time.Location // of times without an offset; it must agree with a zone that the table states
+	DefaultZone *time.Location // applies if neither Zone nor the table gives one; if nil, such times are errors
 	DateOrder   walltime.Order // order of day and month, if the table does not settle it
 }
 

@@ -70,6 +70,9 @@ const MaxReportBytes = 256 << 20
 // conclusion matches the verdict and the subject in the head of a page that Report.HTML wrote.
 var conclusion = regexp.MustCompile(`<meta name="lacre-comparison" content="(\w+) (\w+) ([^"]+)">`)
 
+// ErrFailed is returned by Supports for the report of a comparison that failed.
+var ErrFailed = errors.New("the comparison failed, so the report cannot support a verification")
+
 // Supports checks a report before a meter's verification statement refers to it. It returns an error if the comparison
 // failed or is about another meter, and a warning if it was inconclusive or names no meter. Documents that Report.HTML
 // did not write, such as a laboratory's PDF, get a warning too, because their content is unknown.
@@ -81,7 +84,7 @@ func Supports(report []byte, meter string) (warning string, err error) {
 	case string(part[2]) == "meter" && string(part[3]) != meter:
 		return "", fmt.Errorf("the report is about meter %q, not %s", part[3], meter)
 	case Verdict(part[1]) == Fail:
-		return "", errors.New("the comparison failed, so the report cannot support a verification")
+		return "", ErrFailed
 	case Verdict(part[1]) != Pass:
 		return "the comparison was inconclusive", nil
 	case string(part[2]) != "meter":

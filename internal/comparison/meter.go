@@ -183,7 +183,7 @@ func (r *ledgerReader) byTime(ctx context.Context) ([]span, error) {
 		r.report.Reservations = append(r.report.Reservations, "A row may be paired with the wrong measurement: "+why+".")
 	}
 	r.report.Pairing += ", within " + notation.Duration(tolerance)
-	if zone := r.options.Zone; zone != nil {
+	if zone := r.layout.zone; zone != nil {
 		r.report.Pairing += "; times without an offset are in " + zone.String()
 	}
 	if offset := r.options.ClockOffset; offset != 0 {

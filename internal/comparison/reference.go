@@ -94,13 +94,15 @@ func (l *layout) readTimes(o *Options, list []*reference) error {
 		titles = append(titles, strings.Join(r.texts(), " "))
 	}
 	order, unclear := walltime.OrderOf(stamps, headings, o.DateOrder)
-	zone, err := walltime.ZoneOf(stamps, headings, titles, o.Zone)
+	if l.zone, err = walltime.ZoneOf(stamps, headings, titles, o.Zone); l.zone == nil && err == nil {
+		l.zone, err = walltime.ZoneOf(stamps, headings, titles, o.DefaultZone)
+	}
 	if err = cmp.Or(err, unclear); err != nil {
 		return optionError("%s: %v", l.name, err)
 	}
 	var faults FaultsError
 	for i, ref := range list {
-		if ref.at, err = instant(ref.key, stamps[i], order, cmp.Or(stamps[i].Zone, zone)); err != nil {
+		if ref.at, err = instant(ref.key, stamps[i], order, cmp.Or(stamps[i].Zone, l.zone)); err != nil {
 			faults.add(ref.row, l.key.index, err)
 		}
 		ref.at = ref.at.Add(o.ClockOffset)

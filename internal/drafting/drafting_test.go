@@ -48,7 +48,7 @@ func TestSigningNeedsTheConfirmedDigest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(p.shown) != 2 || !strings.HasSuffix(p.shown[1], p.shown[0]) || !strings.Contains(p.shown[1], "examination") {
+	if len(p.shown) != 2 || p.shown[0] != p.shown[1] || !strings.Contains(p.shown[1], "examination") {
 		t.Errorf("drafter and signer saw %q, want the same text with the reason", p.shown)
 	}
 	key := statetest.Key("body")

@@ -51,6 +51,7 @@ var (
 )
 
 // dropFooter removes totals and captions below the last meter. It returns the first line that it removed, or 0.
+// It is stricter than tabular.CutFooter, because a meter's row, such as "BR 003;recall", need not contain a number.
 func (t *Table) dropFooter() (first int) {
 	for head := t.head(); head >= 0 && len(t.rows) > head+2; t.rows = t.rows[:len(t.rows)-1] {
 		row := t.rows[len(t.rows)-1]

@@ -151,6 +151,7 @@ func compare(s *submission) (string, error) {
 		OffsetGiven: s.text("clock-offset") != "",
 		Uncertainty: s.text("uncertainty"), Permissible: s.text("permissible"), Tolerance: comparison.DefaultTolerance,
 		ClockOffset: parse(s, "clock-offset", notation.ParseDuration), Zone: parse(s, "zone", time.LoadLocation)}
+	options.DefaultZone, _ = time.LoadLocation(s.zoneName()) // the report must name the zone, so an unnamed one is asked.
 	if s.text("tolerance") != "" {
 		options.Tolerance = parse(s, "tolerance", notation.ParseDuration)
 	}

@@ -52,7 +52,7 @@ func tables[T any](name string) (all []T) {
 // A language is a table of translations, with the templates that use it.
 type language struct {
 	tag       string
-	zone      *time.Location // in which times are shown
+	zone      *time.Location // the examiner's, in which times are typed and shown
 	words     map[string]string
 	templates *template.Template
 }
@@ -171,8 +171,7 @@ type request struct {
 	w      http.ResponseWriter
 	office *Office
 	desk   *drafting.Desk
-	zone   *time.Location // the examiner's; never nil
-	faults []fault        // shown at the top of the page
+	faults []fault // shown at the top of the page
 
 	shown            string
 	notes, questions []string
@@ -222,9 +221,8 @@ var errGone = errors.New("no such page")
 
 // handle calls f, and shows its error as a page.
 func (o *Office) handle(w http.ResponseWriter, hr *http.Request, f func(*request) error) {
-	zone, tag := cmp.Or(o.Zone, time.UTC), hr.URL.Query().Get("lang")
-	if o.language.Load() == nil || tag != "" {
-		for _, l := range languagesIn(zone) {
+	if tag := hr.URL.Query().Get("lang"); o.language.Load() == nil || tag != "" {
+		for _, l := range languagesIn(cmp.Or(o.Zone, time.UTC)) {
 			if tag == l.tag {
 				o.language.Store(l)
 			} else if preferred(hr).tag == l.tag {
@@ -235,8 +233,7 @@ func (o *Office) handle(w http.ResponseWriter, hr *http.Request, f func(*request
 	ctx, cancel := context.WithCancel(hr.Context()) // closes the connections of snapshots
 	defer cancel()
 	desk := o.Desk
-	r := &request{Request: hr.WithContext(ctx), language: o.language.Load(), w: w, office: o, desk: &desk,
-		zone: zone}
+	r := &request{Request: hr.WithContext(ctx), language: o.language.Load(), w: w, office: o, desk: &desk}
 	desk.User, desk.Network = r, &reusing{Network: desk.Network}
 	err := f(r)
 	if err == nil {

@@ -95,9 +95,11 @@ func TestCommonFaultsAreInPortuguese(t *testing.T) {
 	translated("Ela vale até 01/01/2200", "form/verified", append(renewal, "from="+until)...)
 	translated("cadastrado, modelo", "meter/traduzido")
 	for table, want := range map[string]string{
-		"contador;referência (km/h)\num;80\n":                   `linha 2, coluna 1: "um" não é um contador`,
-		"contador;referência (km/h)\n1;80\n":                    "não tem medição certificada",
-		"horário;referência (km/h)\n2026-01-31 12:00:00;80,5\n": "“Fuso horário da planilha”",
+		"contador;referência (km/h)\num;80\n":                    `linha 2, coluna 1: "um" não é um contador`,
+		"contador;referência (km/h)\n1;80\n":                     "não tem medição certificada",
+		"horário;referência (km/h)\n2026-01-31 12:00:00;80,5\n":  "“Fuso horário da planilha”",
+		"horário;referência (km/h)\n01/02/2026 12:00:00;80,5\n":  "se o dia ou o mês vem primeiro",
+		"horário (CET);referência (km/h)\n2026-01-31 12:00;80\n": "indica horários em CET",
 	} {
 		translated(want, "form/compare", "meter=traduzido", "reference@a.csv="+table, "uncertainty=0,5 km/h",
 			"permissible=3 km/h")

@@ -97,7 +97,7 @@ func named(e *envelope.Envelope) (r Report, suspends bool) {
 // supports is like comparison.Supports, but a suspension needs a comparison that failed.
 func supports(report []byte, meter string, suspends bool) (warning string, err error) {
 	switch warning, err = comparison.Supports(report, meter); {
-	case suspends && err != nil && strings.HasPrefix(err.Error(), "the comparison failed"):
+	case suspends && errors.Is(err, comparison.ErrFailed):
 		return "", nil
 	case suspends && err == nil:
 		return cmp.Or(warning, "the comparison passed, so the report does not support a suspension"), nil

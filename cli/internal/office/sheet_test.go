@@ -107,6 +107,10 @@ func TestFormsAreInTheExaminersZone(t *testing.T) {
 	} {
 		e.do(want, values[0], values[1], "meter=zoned", "reason=test")
 	}
+	for heading, want := range map[string]string{"time": "2026-03-01 11:59:59 UTC-03:00", "time (UTC)": "08:59:59"} {
+		e.do(want, "form/compare", "meter=zoned", "uncertainty=0", "permissible=3 km/h",
+			"reference@a.csv="+heading+",speed (km/h)\n2026-03-01 12:00:00,80\n")
+	}
 	page := e.do("2101-02-28", "form/verified", "meter=zoned", "certificate=Z/2", "from=2100-03-01", "until=2101-03-01")
 	if shown, _, _ := strings.Cut(page.body, "<pre"); strings.Contains(shown, "03:00:00") {
 		t.Errorf("a day is shown as a time:\n%s", shown)
