@@ -1,15 +1,11 @@
 package browser_test
 
 import (
-	"bytes"
 	"crypto/ed25519"
 	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -80,30 +76,6 @@ func (r *reader) opens(content []byte) {
 	r.write("inbox/draft.json", content)
 	r.visit("inbox")
 	r.press("#waiting a")
-}
-
-// pair returns one file with the right parameters and a correction that names them.
-func (r *reader) pair(right, correction []byte, reason string) []byte {
-	r.t.Helper()
-	id, err := hex.DecodeString(strings.TrimSpace(r.lacre("statement", "show", r.write("right.json", right), "--digest")))
-	var draft struct {
-		PayloadType string `json:"payloadType"`
-		Payload     []byte `json:"payload"`
-	}
-	if err == nil {
-		err = json.Unmarshal(correction, &draft)
-	}
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	const parametersTag = 6<<3 | 2 // the field before the reason, which comes last
-	at := bytes.LastIndex(draft.Payload, []byte(reason)) - 2
-	draft.Payload = slices.Insert(draft.Payload, at, append([]byte{parametersTag, sha256.Size}, id...)...)
-	line, err := json.Marshal(draft)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	return slices.Concat(right, line)
 }
 
 // With -shots FOLDER, the screenshots are saved there.
@@ -178,9 +150,8 @@ func TestEveryReviewBeginsWithItsSummary(t *testing.T) {
 	r.press("#go")
 	r.begins("lifts the doubt|(7 in all)", "retira a dúvida")
 
-	const reason = "the loops are 2 m apart"
-	right := r.drafts("meter", "parameters", "km-41", "--parameter", "channel_spacing=2 m", "--reason", reason, "--out")
-	r.opens(r.pair(right, r.drafts("meter", "correct", "km-41", "--statement", "1", "--reason", reason, "--out"), reason))
+	r.opens(r.drafts("meter", "correct", "km-41", "--parameter", "channel_spacing=2 m", "--reason",
+		"the loops are 2 m apart", "--out"))
 	r.begins("Loop spacing was recorded as 2.1 m, but the right value is 2 m|(7 in all)",
 		"Distância entre laços consta como 2,1 m, mas o valor correto é 2 m|(7 ao todo)")
 	if !browser.Value[bool](r.Page, `!!document.querySelector("details:not([open]) table.each")`) {
