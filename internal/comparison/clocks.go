@@ -17,15 +17,23 @@ const (
 	maxNeighbours = 512           // measurements on either side of such a row
 )
 
-// Clocks is the estimate of the meter's clock minus the reference's. It uses only the times: choosing the pairing
-// under which the values agree would favour the meter.
+// Clocks is the estimate of the meter's clock minus the reference's. Only the times can establish a pairing, because
+// choosing the one under which the values agree would favour the meter. If the times fit two offsets, the values may
+// decide which one is proposed, and may prevent a verdict.
 type Clocks struct {
 	Offset   string `json:"estimated_offset"`
 	Rival    string `json:"rival_offset,omitempty"` // pairs the rows differently, and is not ruled out
 	Doubtful bool   `json:"doubtful"`               // if set, no row was judged
+
+	shifts   [2]time.Duration // Offset and Rival, less the given offset
+	byValues bool             // the values agree with Offset, and not with Rival
 }
 
 func (c *Clocks) proposal() string {
+	if c.byValues {
+		return "The times fit if the meter's clock minus the reference's is " + c.Offset + " or " + c.Rival +
+			", but the values agree only with the first."
+	}
 	text := "The times fit best if the meter's clock minus the reference's is " + c.Offset + "."
 	if c.Rival != "" {
 		text += " They also fit " + c.Rival + "."
@@ -121,11 +129,43 @@ func (t *traffic) estimate(given time.Duration) *Clocks {
 	text := func(a alignment) string { return notation.Duration((given + a.centre).Round(time.Second / 10)) }
 	first := t.best(func(time.Duration) bool { return true })
 	second := t.best(func(by time.Duration) bool { return (by - first.centre).Abs() > max(t.tolerance, first.width) })
-	c := &Clocks{Offset: text(first)}
+	c := &Clocks{Offset: text(first), shifts: [2]time.Duration{first.centre, second.centre}}
 	if second.score >= min(first.score/2, first.score-1) {
 		c.Rival = text(second)
 	}
 	return c
+}
+
+// misfit returns the mean absolute error and the errors' mean deviation from their mean, if the rows' times are shifted.
+// Both are NaN if too few rows have a partner to tell.
+func (r *ledgerReader) misfit(shift time.Duration) (size, scatter float64) {
+	var errs []float64
+	var sum float64
+	for _, ref := range r.rows {
+		at, tolerance := ref.at.Add(shift).UnixNano(), int64(r.options.Tolerance)
+		if s := r.between(at-tolerance, at+tolerance); s.to-s.from == 1 && r.list[s.from].value != nil {
+			e, _ := sub(r.list[s.from].value, ref.value).Float64()
+			errs, sum = append(errs, e), sum+e
+		}
+	}
+	if len(errs) < 5 {
+		return math.NaN(), math.NaN()
+	}
+	n := float64(len(errs))
+	for _, e := range errs {
+		size, scatter = size+math.Abs(e)/n, scatter+math.Abs(e-sum/n)/n
+	}
+	return size, scatter
+}
+
+// weigh puts first the one of two rival offsets with which the values agree far better. A smaller error is not enough:
+// if the values rise in equal steps, a wrong pairing can cancel a meter's bias.
+func (r *ledgerReader) weigh(c *Clocks) {
+	size, scatter := r.misfit(c.shifts[0])
+	rivalSize, rivalScatter := r.misfit(c.shifts[1])
+	if c.byValues = size < rivalSize && 10*scatter < rivalScatter; rivalSize < size && 10*rivalScatter < scatter {
+		c.Offset, c.Rival, c.shifts, c.byValues = c.Rival, c.Offset, [2]time.Duration{c.shifts[1], c.shifts[0]}, true
+	}
 }
 
 // pair is like near, but it withholds the measurements from judgement unless the times single out the pairing.
@@ -143,7 +183,10 @@ func (r *ledgerReader) pair(captured []int64, gaps bool) []span {
 	} else if o.OffsetGiven || o.ClockOffset != 0 || len(captured) == len(r.rows) { // there is other evidence for it
 		sure = own.score > rival.score-3
 	}
-	report.Clocks = t.estimate(o.ClockOffset)
+	if report.Clocks = t.estimate(o.ClockOffset); report.Clocks.Rival != "" {
+		r.weigh(report.Clocks)
+		sure = sure && (!report.Clocks.byValues || report.Clocks.shifts[0].Abs() <= o.Tolerance)
+	}
 	switch report.Clocks.Doubtful = !sure || gaps; {
 	case !sure:
 		report.Reservations = slices.Insert(report.Reservations, 0, "The pairing is doubtful, so no row was judged.",

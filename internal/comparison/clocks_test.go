@@ -151,6 +151,21 @@ func TestProposedOffsetGivesTheVerdict(t *testing.T) {
 	}
 }
 
+// The speeds rise in steps that equal the meter's bias, so a shift by one vehicle would cancel every error.
+func TestBiasIsNotTakenForAnOffset(t *testing.T) {
+	for seed := range uint64(200) {
+		random := rand.New(rand.NewPCG(seed, 4))
+		s := road{vehicles: 12, regular: true, resolution: time.Second / 10}.survey(t, random)
+		for i := range s.rows {
+			s.rows[i].value, s.list[i].value = scaled(int64(40+10*i), 0), scaled(int64(5000+1000*i+random.IntN(40)), -2)
+		}
+		s.rows = s.rows[1:]
+		if r := s.compare(Options{OffsetGiven: true}); r.Verdict != Fail {
+			t.Errorf("seed %d: %s, %+v", seed, r.Verdict, r.Clocks)
+		}
+	}
+}
+
 // The reference records the middle of an even stream, so every multiple of the headway fits.
 func TestRegularTrafficNeedsTheExaminersOffset(t *testing.T) {
 	s := road{vehicles: 30, regular: true, resolution: time.Second}.survey(t, rand.New(rand.NewPCG(1, 4)))

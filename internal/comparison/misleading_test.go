@@ -78,6 +78,19 @@ func TestOffsetOfOneVehicleIsProposed(t *testing.T) {
 	}
 }
 
+// The loads are exactly 2.5 s apart, so the times fit a shift by one load as well as they fit the true offset.
+func TestValuesChooseAmongOffsetsThatFitAlike(t *testing.T) {
+	replica, rows := weighings(t, 2400*time.Millisecond, 0, 2500, 5000, 7500, 10000, 12500, 15000, 17500, 20000, 22500)
+	file := timesAndMasses + strings.Join(rows[:9], "")
+	for _, o := range []comparison.Options{{}, {OffsetGiven: true}} {
+		r, err := against(t, replica, "m-2", file, o)
+		if err != nil || r.Verdict != comparison.Inconclusive || r.Clocks.Offset != "-2.4s" ||
+			!strings.Contains(r.Reservations[1], "the values agree only with the first") {
+			t.Errorf("with %+v: got %+v, %v; want no verdict, and a proposal of -2.4s", o, r, err)
+		}
+	}
+}
+
 func TestOffsetBeyondTheTableIsProposed(t *testing.T) {
 	replica, rows := weighings(t, -37*time.Second, 0, 3100, 9400, 11700, 19000)
 	_, err := against(t, replica, "m-2", timesAndMasses+strings.Join(rows, ""), comparison.Options{})
