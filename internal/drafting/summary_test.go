@@ -228,7 +228,7 @@ func (w *world) meters() {
 	w.does(w.status("b", "seal-broken", hour(0)), "last seen intact, on 2026-01-01T00:00:00Z (5 in all)")
 	w.does(&recordv1.MeterReverification{Header: w.Header("meter/b"), MeterId: "b", Seal: "new", FirstCounter: 1,
 		Key: statetest.Tagged(signature.Ed25519ZIP215, statetest.Key("b2")), Verification: verification("B", 3, 99)},
-		`seal "new", a new key and certificate "B"`)
+		`seal "new", a new key and the new certificate "B"`)
 	stolen := w.does(w.status("b", "key-compromised", 0), "(3 in all)", "cannot be undone")
 	refused := w.desk.Summarise(w.t.Context(), unsigned(w.t, w.Correction("b", stolen)), w.basis())
 	w.contains(refused, "no effect", "would not accept")
@@ -291,7 +291,7 @@ func (w *world) modules() {
 	renewal := w.Terms()
 	renewal.NotAfterUnix += 86_400
 	w.says(unsigned(w.t, renewal), "used by 5 meters",
-		"changes: valid until goes from 2027-01-01T00:00:00Z to 2027-01-02")
+		"meters: valid until goes from 2027-01-01T00:00:00Z to 2027-01-02")
 	first := w.Terms()
 	first.Module, first.Sequence, first.Predecessor = digest.Plain([]byte("other")), 1, digest.Zero
 	first.NotBeforeUnix = first.IssuedAtUnix - 3600
@@ -327,7 +327,7 @@ func (w *world) governance() {
 	recovery.Recovery = &recordv1.Recovery{Height: 7, Header: kept.Header, Size: 9, Root: kept.Root,
 		Locks: []*recordv1.Envelope{lock("replica-00", kept), lock("replica-01", point(7, "forked"))}}
 	says(recovery, "from block 7", "removes replica replica-03", `"replica-00" last signed block 7.`,
-		`"replica-01" last signed a block 7 that the recovery DISCARDS`)
+		`"replica-01" last signed a block 7 that is not among the kept blocks`)
 	text := w.desk.Summarise(w.t.Context(), unsigned(w.t, recovery), nil).Before("dump")
 	if strings.Contains(text, "dump") {
 		w.t.Errorf("a recovery's signer sees its fields:\n%s", text)

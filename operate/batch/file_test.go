@@ -69,7 +69,7 @@ func TestOnlyUsedCellsMustHaveAValue(t *testing.T) {
 		row(2, meter, workbook.Cell{Text: "Seal"}, workbook.Cell{Text: "Spacing"}),
 		row(3, workbook.Cell{Text: "a"}, workbook.Cell{Text: "4711"}, covered),
 	}}).read(wanted, nil, map[string]string{"spacing": "2500"})
-	if want := "1 faults, so no statement was drafted:\n  line 3, column 3: the cell is merged"; err == nil ||
+	if want := "1 fault, so no statement was drafted:\n  line 3, column 3: the cell is merged"; err == nil ||
 		!strings.HasPrefix(err.Error(), want) {
 		t.Errorf("got %v, want %q", err, want)
 	}

@@ -31,6 +31,8 @@ func (e FaultsError) Error() string {
 	var b strings.Builder
 	if len(e) > maxFaults {
 		fmt.Fprintf(&b, "more than %d faults, so no statement was drafted; the first are:", maxFaults)
+	} else if len(e) == 1 {
+		b.WriteString("1 fault, so no statement was drafted:")
 	} else {
 		fmt.Fprintf(&b, "%d faults, so no statement was drafted:", len(e))
 	}

@@ -17,7 +17,7 @@ func TestDatesAreReadForTheWholeTable(t *testing.T) {
 	for _, c := range []struct{ table, order, want string }{
 		{"meter;from;until\na;01/03/2026;\nb;;19/01/2027", "", "2026-03-01T00:00:00Z"},
 		{"meter;from;until\na;01/03/2026;\nb;;01/19/2027", "", "2026-01-03T00:00:00Z"},
-		{"meter;from;until\na;01/03/2026;02/03/2027\nb;01/04/2026;", "", "1 faults, so no statement was drafted:\n" +
+		{"meter;from;until\na;01/03/2026;02/03/2027\nb;01/04/2026;", "", "1 fault, so no statement was drafted:\n" +
 			`  line 1: the dates, such as "01/03/2026", do not show`},
 		{"meter;from\na;01/03/2026", "month-first", "2026-01-03T00:00:00Z"},
 		{"meter;from\na;19/03/2026", "month-first", "is not month-first"},
@@ -72,7 +72,7 @@ func TestARepeatedFaultIsReportedOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err = (&Drafting{Change: "suspend", Ledger: n.Store, NetworkID: n.ID, Now: today(n)}).Draft(table)
-		if got := fmt.Sprint(err); !strings.HasPrefix(got, "1 faults") || !strings.Contains(got, want) {
+		if got := fmt.Sprint(err); !strings.HasPrefix(got, "1 fault,") || !strings.Contains(got, want) {
 			t.Errorf("%q: %s", text, got)
 		}
 	}
