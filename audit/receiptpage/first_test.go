@@ -59,6 +59,7 @@ var foreign = regexp.MustCompile(`\d{4}-\d\d-\d\d|\d\.\d+ (km/h|k?Wh?|m|s|%)|em 
 var quotation = regexp.MustCompile(`“[^”]*”`)
 
 func TestPageOneInEverySituation(t *testing.T) {
+	//nolint:misspell // Portuguese.
 	for _, c := range []struct {
 		file        string
 		rerun       bool

@@ -70,7 +70,7 @@ func TestCertificate(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := regexp.MustCompile(`base64,([^"]*)`).FindStringSubmatch(text)
-		if got == nil || got[1] != base64.StdEncoding.EncodeToString(want) {
+		if len(got) < 2 || got[1] != base64.StdEncoding.EncodeToString(want) {
 			t.Errorf("%s: the QR code is not that of %s", address, link)
 		}
 	}

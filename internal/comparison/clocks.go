@@ -136,7 +136,7 @@ func (t *traffic) estimate(given time.Duration) *Clocks {
 	return c
 }
 
-// misfit returns the mean absolute error and the errors' mean deviation from their mean, if the rows' times are shifted.
+// misfit shifts the rows' times, and returns the mean absolute error and the errors' mean deviation from their mean.
 // Both are NaN if too few rows have a partner to tell.
 func (r *ledgerReader) misfit(shift time.Duration) (size, scatter float64) {
 	var errs []float64

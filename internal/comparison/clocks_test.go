@@ -19,7 +19,7 @@ type road struct {
 	bias                         int           // the meter's error, in km/h
 }
 
-// A survey is what the instruments recorded. A row's line and a measurement's label are the vehicle's number.
+// A survey holds the instruments' records. A row's line and a measurement's label are the vehicle's number.
 type survey struct {
 	rows []reference
 	list []measurement

@@ -247,8 +247,8 @@ func (l *layout) valueColumns(o *Options, f approval.Field) (value, uncertainty 
 	return value, uncertainty, err
 }
 
-// referenceColumn returns the column with the given heading, or else the only one that is called the reference, or else
-// one with the quantity's plain name if no other may hold it. A unit is not enough: a speed limit has one too.
+// referenceColumn returns the column with the given heading, or else the only one that is called the reference, or
+// else one with the quantity's plain name if no other may hold it. A unit is not enough: a speed limit has one too.
 func (l *layout) referenceColumn(columns []column, heading string, f approval.Field) (*column, error) {
 	name := fold(f.Name)
 	nome := cmp.Or(portuguese[name], name)

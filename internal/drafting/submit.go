@@ -90,7 +90,18 @@ func (d *Desk) SubmitAll(ctx context.Context, b batch.Batch, dryRun bool) (place
 	return placed, err
 }
 
-// Foresee returns the error with which the ledger would refuse new parameters or a national table, whoever signs them.
+// headerOf returns the header of a statement, or nil if it has none.
+func headerOf(m proto.Message) *recordv1.StatementHeader {
+	type headed interface {
+		GetHeader() *recordv1.StatementHeader
+	}
+	if h, ok := m.(headed); ok {
+		return h.GetHeader()
+	}
+	return nil
+}
+
+// Foresee returns the error with which the ledger would refuse new parameters or a national table from any signers.
 // Unlike a dry run, it considers the meters' newest measurements. A nil result is no guarantee.
 func (d *Desk) Foresee(ctx context.Context, b batch.Batch) error {
 	messages := slices.DeleteFunc(b.Messages(), func(m proto.Message) bool {
@@ -109,9 +120,7 @@ func (d *Desk) Foresee(ctx context.Context, b batch.Batch) error {
 		return err
 	}
 	messages = slices.DeleteFunc(messages, func(m proto.Message) bool { // recorded, overtaken or not due yet
-		h := m.(interface {
-			GetHeader() *recordv1.StatementHeader
-		}).GetHeader() //nolint:forcetypeassert // both have one.
+		h := headerOf(m)
 		next, _, err := state.NextStatement(ledger, h.GetSubject())
 		return err == nil && next != h.GetSequence()
 	})

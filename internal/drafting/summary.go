@@ -124,7 +124,7 @@ func Founding(name string, quorum uint32) Phrase {
 	return Phrase{"NetworkConfig", with{"name": name, "quorum": int(quorum)}}
 }
 
-// An effect is what a statement does, or what several of one kind do together. Its values include the fields.
+// An effect is the consequence of one statement, or of several of one kind. Its values include the fields.
 type effect struct {
 	Phrase
 	signed   *envelope.Envelope
@@ -187,11 +187,12 @@ type summariser struct {
 func (d *Desk) Summarise(ctx context.Context, b batch.Batch, basis *signers.Basis) *Summary {
 	s := &summariser{Desk: d, Basis: *cmp.Or(basis, &signers.Basis{}), effects: map[digest.Digest]*effect{},
 		meters: map[string]*statev1.Meter{}, modules: map[digest.Digest]*approval.Approval{}}
-	known, err := new(batch.Known), error(nil)
+	known := new(batch.Known)
 	if s.Certified != nil {
 		known.Ledger = s.Certified
 	}
 	var all []batch.Described
+	var err error
 	if s.schemas, err = typeapproval.Schemas("", known.Ledger); err == nil {
 		all, err = b.Describe(s.schemas, known)
 	}
@@ -280,7 +281,8 @@ func (s *summariser) describe(ctx context.Context, signed *envelope.Envelope, d 
 		e.key += " " + action
 	}
 	var m proto.Message
-	terms, err := new(approval.Approval), error(nil)
+	var err error
+	terms := new(approval.Approval)
 	if signed.PayloadType == record.TypeApproval {
 		terms, err = approval.Parse(signed.Payload)
 		v["who"] = Phrase{kind, with{"name": v["module"]}}
@@ -290,10 +292,8 @@ func (s *summariser) describe(ctx context.Context, signed *envelope.Envelope, d 
 	if err != nil {
 		return err
 	}
-	if h, ok := m.(interface {
-		GetHeader() *recordv1.StatementHeader
-	}); ok { // terms also holds the header of any other statement
-		terms.Sequence, terms.IssuedAtUnix = h.GetHeader().GetSequence(), h.GetHeader().GetIssuedAtUnixNano()/1e9
+	if h := headerOf(m); h != nil { // terms also holds the header of any other statement
+		terms.Sequence, terms.IssuedAtUnix = h.GetSequence(), h.GetIssuedAtUnixNano()/1e9
 	}
 	if terms.Sequence > 1 && wording()[e.key+" again"] != nil {
 		e.key += " again"

@@ -49,8 +49,9 @@ type replicaOf struct {
 	w *world
 }
 
-func (r replicaOf) Replica(ctx context.Context, f func(context.Context, ledgerv1.LedgerServiceClient) error) error {
-	return f(ctx, r)
+func (replica replicaOf) Replica(ctx context.Context,
+	f func(context.Context, ledgerv1.LedgerServiceClient) error) error {
+	return f(ctx, replica)
 }
 
 func (replica replicaOf) ListMeasurements(_ context.Context, r *ledgerv1.ListMeasurementsRequest,

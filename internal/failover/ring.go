@@ -24,7 +24,8 @@ func (r *Ring) Try(ctx context.Context, n int, ask func(i int) (name string, err
 		if err == nil {
 			return nil
 		}
-		if failures = errors.Join(failures, Replica{Name: name}.named(err)); ctx.Err() != nil {
+		failures = errors.Join(failures, Replica{Name: name}.named(err))
+		if ctx.Err() != nil {
 			break
 		}
 		next := int64((i + 1) % n)

@@ -79,7 +79,7 @@ func Parse(text string) (s Stamp, ok bool) {
 	if m == nil {
 		m = stampPattern.FindStringSubmatch(withoutNames(plain))
 	}
-	if m == nil || m[0] == "" {
+	if len(m) == 0 || m[0] == "" {
 		return s, false
 	}
 	hour := number(m[4])

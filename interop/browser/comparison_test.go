@@ -104,5 +104,6 @@ func TestOfficeComparison(t *testing.T) {
 	if want := fmt.Sprintf("%smeters/?id=my-meter", site); link != want {
 		t.Fatalf("the QR code has %q, want %q", link, want)
 	}
-	browser.Open(t, link, browser.Phone).Await(`document.querySelector("main").innerText.includes("simulated double loop")`)
+	browser.Open(t, link, browser.Phone).
+		Await(`document.querySelector("main").innerText.includes("simulated double loop")`)
 }

@@ -29,11 +29,12 @@ type FaultsError []*tabular.Error
 
 func (e FaultsError) Error() string {
 	var b strings.Builder
-	if len(e) > maxFaults {
+	switch {
+	case len(e) > maxFaults:
 		fmt.Fprintf(&b, "more than %d faults, so no statement was drafted; the first are:", maxFaults)
-	} else if len(e) == 1 {
+	case len(e) == 1:
 		b.WriteString("1 fault, so no statement was drafted:")
-	} else {
+	default:
 		fmt.Fprintf(&b, "%d faults, so no statement was drafted:", len(e))
 	}
 	for _, fault := range e[:min(len(e), maxFaults)] {

@@ -88,7 +88,7 @@ func (f *Follower) Run(ctx context.Context) error {
 			}
 			err = f.resume(ctx, replicas.list[i], chain, errors.Is(err, errQuiet))
 			if final = cmp.Or(ctx.Err(), f.unsupported(err)); final != nil {
-				return "", nil
+				return "", nil //nolint:nilerr // no other replica can help, and the caller returns final.
 			}
 			chain.forget()
 			if !errors.Is(err, errQuiet) && !errors.Is(err, errSkipAgain) {

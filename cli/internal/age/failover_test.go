@@ -25,6 +25,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testrand"
 	"github.com/lacre-metrology/lacre/internal/testshort"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -79,14 +80,14 @@ func (s *stage) feedWitness(t *testing.T) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}))
 	defer witness.Close()
-	public, _, err := ed25519.GenerateKey(nil)
-	must(t, err)
+	public := ed25519.PublicKey(testrand.Ed25519(t)[ed25519.SeedSize:])
 	key, err := tlog.NewVerifierKey("witness.example", tlog.CosignerKey, public)
 	must(t, err)
 	failure := s.run(t.Context(), step{line: "witness key --key " + rootKey, into: "log"}).Failure
 	policy := fmt.Sprintf("%s\nwitness w %s %s\nquorum w\n", s.values["log"], key, witness.URL)
 	must(t, os.WriteFile(filepath.Join(s.dir, "witnesses"), []byte(policy), 0o600))
-	failure += s.run(t.Context(), step{line: "witness feed --once --witnesses witnesses --key " + rootKey, exit: 2}).Failure
+	feed := step{line: "witness feed --once --witnesses witnesses --key " + rootKey, exit: 2}
+	failure += s.run(t.Context(), feed).Failure
 	if failure != "" || !asked.Load() {
 		t.Errorf("the witness was asked: %v; %s", asked.Load(), failure)
 	}

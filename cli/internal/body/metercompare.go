@@ -195,9 +195,11 @@ func (m *meterCompare) present(a *base.App, report *comparison.Report) error {
 		printed.SHA256 = sum.String()
 		text += fmt.Sprintf("report %s, SHA-256 %s\n", m.out, printed.SHA256)
 	}
-	for _, warning := range report.Warnings {
-		defer a.Say("warning: %s", warning) // below the verdict, where it is seen
-	}
+	defer func() { // below the verdict, where they are seen
+		for _, warning := range report.Warnings {
+			a.Say("warning: %s", warning)
+		}
+	}()
 	if m.certificate != "" && report.OfMeter(comparison.Pass) {
 		if page, err = report.Certificate(sum, m.site); err == nil {
 			err = base.WriteWhole(m.certificate, page, 0o644)

@@ -54,7 +54,7 @@ A report of a compromised key cannot be corrected. If a seal really was broken,
 use "lacre meter status resealed" instead.`,
 		Example: `  lacre meter correct my-meter --statement 3 --reason "the seal of another meter was broken" --out correction.json
   lacre meter correct my-meter --statement 2 --certificate 2026/417 --from 2026-03-01 --until 2027-03-01 --reason "mistyped" --out correction.json
-  lacre meter correct my-meter --parameter "channel_spacing=2 m" --reason "the loops are 2,000 mm apart" --out correction.json`,
+  lacre meter correct my-meter --parameter "channel_spacing=2 m" --reason "loops are 2 m apart" --out fix.json`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			k.order.Meter = args[0]

@@ -106,7 +106,7 @@ func (l *language) plural(key string, n int) string {
 func (l *language) term(term string) string { return cmp.Or(l.words["term."+term], term) }
 
 // moment formats a date, or a time in RFC 3339 format, for people. The start of a day is shown as that day. So is
-// midnight UTC, which is what a date means on the command line, but with its zone. It does not round.
+// midnight UTC, like a date on the command line, but with its zone. It does not round.
 func (l *language) moment(text string) string {
 	date := l.say("layout.date")
 	if day, err := time.Parse(time.DateOnly, text); err == nil {

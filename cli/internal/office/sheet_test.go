@@ -52,6 +52,7 @@ func TestAnInstitutesListIsDraftedAfterItsQuestions(t *testing.T) {
 	const form, register = "form/spreadsheet", "change=register"
 	e := inSaoPaulo(t)
 	book, text := uploaded(t, "medidores.xlsx"), uploaded(t, "medidores.csv")
+	//nolint:misspell // Portuguese.
 	meanings := map[string]string{"Nº": "-", "Validade": "until", "Observações": "-"}
 	page := e.do("Choose what", form, register, book)
 	e.do("footer or a total from line", form, append(answers(t, page, meanings), register)...)

@@ -17,9 +17,10 @@ import (
 func (e *examiner) road(id string) (pass func()) {
 	e.t.Helper()
 	n := network(e.t)
-	check(e.t, e.Desk.Network.Approver(e.t.Context(), func(ctx context.Context, c approvalv1.ApprovalServiceClient) error {
+	add := func(ctx context.Context, c approvalv1.ApprovalServiceClient) error {
 		return n.AddMeter(ctx, c, id, statement.Ed25519)
-	}))
+	}
+	check(e.t, e.Desk.Network.Approver(e.t.Context(), add))
 	return func() {
 		e.t.Helper()
 		passed := errors.New("passed")
