@@ -47,7 +47,8 @@ func (e FaultsError) Error() string {
 var particular = regexp.MustCompile(`"(\\.|[^"\\])*"|\S*\d\S*`)
 
 // condensed reports a fault that repeats down a column once, except that it names each meter that is or is not
-// registered. While a heading is unknown, it omits the faults about values that seem to be missing.
+// registered, and each faulty key. While a heading is unknown, it omits the faults about values that seem to be
+// missing.
 func (e FaultsError) condensed() FaultsError {
 	asks := slices.ContainsFunc(e, func(f *tabular.Error) bool { return strings.HasPrefix(f.Reason, "unknown column") })
 	groups := make(map[string]FaultsError)
@@ -55,6 +56,9 @@ func (e FaultsError) condensed() FaultsError {
 		name, _, _ := strings.Cut(f.Reason, ": ")
 		if strings.Contains(name, " ") || strings.HasSuffix(f.Reason, " registered") {
 			return false
+		}
+		if strings.HasSuffix(name, "-key") {
+			return asks && f.Column == 0
 		}
 		shape := particular.ReplaceAllString(f.Reason, "")
 		groups[shape] = append(groups[shape], f)
