@@ -128,6 +128,7 @@ func TestEveryReviewBeginsWithItsSummary(t *testing.T) {
 		{"verified", "certificate=K-2|from=" + day(1) + "|until=" + day(13), `certificate "K-2"`, `certificado "K-2"`},
 		{"parameters", "spacing=2500|seal=4712", `Loop spacing goes from 2.1 m to 2.5 m|"4711" to "4712"|Effective from`,
 			"Distância entre laços passa de 2,1 m para 2,5 m"},
+		//nolint:misspell // Portuguese.
 		{"decommission", "reason=removed", "permanently|(none)", "definitivo|(nenhuma)"},
 		{"key-compromised", "reason=stolen", "(7 in all)|cannot be undone", "(7 ao todo)|Não é possível desfazer"},
 		{"+suspend", "at=" + day(-1), "(7 in all)|can be undone", "(7 ao todo)|É possível desfazer"},
@@ -165,6 +166,7 @@ func TestEveryReviewBeginsWithItsSummary(t *testing.T) {
 	r.opens(r.drafts("network", "change", "draft", "--limit", "lateness=96h", "--out"))
 	r.begins("Lateness limit goes from", "Limite de atraso passa de")
 	r.opens(r.drafts("node", "revoke", "endorser-institute", "--reason", "key was copied", "--draft"))
+	//nolint:misspell // Portuguese.
 	r.begins("permanently revokes", "revoga em definitivo")
 	if err := os.Remove(filepath.Join(r.dir, "inbox", "draft.json")); err != nil {
 		t.Fatal(err)
@@ -209,6 +211,7 @@ func TestEveryReviewBeginsWithItsSummary(t *testing.T) {
 	r.visit("?standing=in+service")
 	r.reads("#matching", "40 of 40")
 	status("change=withdraw", "reason=wrong below 20 km/h")
+	//nolint:misspell // Portuguese.
 	r.begins("permanently|40 meters|(7 in all)|never be undone", "em definitivo|40 medidores|(7 ao todo)")
 	r.record()
 	outOfService()
