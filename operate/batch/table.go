@@ -43,24 +43,20 @@ func (e FaultsError) Error() string {
 	return b.String()
 }
 
-// particular matches the parts of a fault that differ from line to line.
-var particular = regexp.MustCompile(`"(\\.|[^"\\])*"|\S*\d\S*`)
+// quoted matches the text of a cell in a fault.
+var quoted = regexp.MustCompile(`"(\\.|[^"\\])*"`)
 
-// condensed reports a fault that repeats down a column once, except that it names each meter that is or is not
-// registered, and each faulty key. While a heading is unknown, it omits the faults about values that seem to be
-// missing.
+// condensed reports the faults of a column once if they differ only in the cells that they quote. While a heading is
+// unknown, it omits the faults about values that seem to be missing.
 func (e FaultsError) condensed() FaultsError {
 	asks := slices.ContainsFunc(e, func(f *tabular.Error) bool { return strings.HasPrefix(f.Reason, "unknown column") })
 	groups := make(map[string]FaultsError)
 	e = slices.DeleteFunc(e, func(f *tabular.Error) bool {
 		name, _, _ := strings.Cut(f.Reason, ": ")
-		if strings.Contains(name, " ") || strings.HasSuffix(f.Reason, " registered") {
+		if strings.Contains(name, " ") {
 			return false
 		}
-		if strings.HasSuffix(name, "-key") {
-			return asks && f.Column == 0
-		}
-		shape := particular.ReplaceAllString(f.Reason, "")
+		shape := quoted.ReplaceAllString(f.Reason, "")
 		groups[shape] = append(groups[shape], f)
 		return len(groups[shape]) > 1 || asks && f.Column == 0
 	})

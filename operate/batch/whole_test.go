@@ -78,6 +78,20 @@ func TestARepeatedFaultIsReportedOnce(t *testing.T) {
 	}
 }
 
+func TestFaultsAboutDifferentMetersAreAllListed(t *testing.T) {
+	n := newOffice(t)
+	table, err := ParseTable("meter,reason\nm-1,x\nm-2,x\nm-1,x\nm-2,x\n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = (&Drafting{Change: "suspend", Ledger: n.Store, NetworkID: n.ID, Now: today(n)}).Draft(table)
+	for _, want := range []string{"m-1 is already listed in line 2", "m-2 is already listed in line 3"} {
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
 // The columns come from the register's export, so this test fails if a new one is not compared.
 func TestNoEditedColumnIsDropped(t *testing.T) {
 	n := newOffice(t)
