@@ -3,8 +3,8 @@
 package all
 
 import (
-	_ "github.com/lacre-metrology/lacre/algorithms/energy/register" // electricity meter
-	_ "github.com/lacre-metrology/lacre/algorithms/ocmf/register"   // charging station that signs records
-	_ "github.com/lacre-metrology/lacre/algorithms/speed/register"  // speed meter with loops in the road
-	_ "github.com/lacre-metrology/lacre/internal/interval/register" // interval meter
+	_ "github.com/lacre-metrology/lacre/algorithms/energy/register"   // electricity meter
+	_ "github.com/lacre-metrology/lacre/algorithms/interval/register" // interval meter
+	_ "github.com/lacre-metrology/lacre/algorithms/ocmf/register"     // charging station that signs records
+	_ "github.com/lacre-metrology/lacre/algorithms/speed/register"    // speed meter with loops in the road
 )

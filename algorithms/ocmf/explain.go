@@ -3,7 +3,7 @@ package ocmf
 import (
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
-	"github.com/lacre-metrology/lacre/internal/ocmf2"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 )
 
 // Explain shows the station's record, and the subtraction of its two readings. It returns nil for an input that the

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/audit/charging"
 	"github.com/lacre-metrology/lacre/core/testseed"
 	"github.com/lacre-metrology/lacre/internal/billing"
-	"github.com/lacre-metrology/lacre/internal/ocmf2"
 )
 
 // truth is what happened in one session.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/internal/ocmf2"
 )
 
 // words holds the verdicts as they are shown to a driver.

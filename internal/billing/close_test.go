@@ -18,14 +18,14 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/algorithms/interval"
+	"github.com/lacre-metrology/lacre/algorithms/interval/sim"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	header "github.com/lacre-metrology/lacre/core/sample"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/interval"
-	"github.com/lacre-metrology/lacre/internal/interval/sim"
 )
 
 const quarter = 15 * time.Minute

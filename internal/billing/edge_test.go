@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/interval"
+	"github.com/lacre-metrology/lacre/algorithms/interval"
 )
 
 // Beyond a zone's listed transitions, Time.ZoneBounds ends a leap year one day early.

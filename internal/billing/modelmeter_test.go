@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
+	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/interval"
 )
 
 // cut chooses the periods among n slots of the given length. Each period contains the start of a slot.

@@ -11,11 +11,11 @@ import (
 
 	_ "github.com/lacre-metrology/lacre/algorithms/all" // fills the registry of instruments
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/algorithms/interval"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/interval"
-	"github.com/lacre-metrology/lacre/internal/ocmf2"
 )
 
 // pair has a number for each of a bill's registers, usually import and export.

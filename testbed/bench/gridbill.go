@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/internal/billing"
 	"github.com/lacre-metrology/lacre/internal/billing/bills"
-	"github.com/lacre-metrology/lacre/internal/interval"
 	"github.com/lacre-metrology/lacre/operate/change"
 )
 

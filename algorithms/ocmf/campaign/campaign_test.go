@@ -7,8 +7,8 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/campaign"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
-	"github.com/lacre-metrology/lacre/internal/ocmf2"
 	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 

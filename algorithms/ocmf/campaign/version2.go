@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/internal/sim2"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	station "github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
-	"github.com/lacre-metrology/lacre/internal/ocmf2"
-	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
-	"github.com/lacre-metrology/lacre/internal/ocmf2/sim"
 )
 
 // Version2 returns the type test of version 2 of the module. Run and Repeat implement the test of version 1.0.0.
@@ -17,7 +17,7 @@ func Version2() instrument.TypeTest {
 	for _, c := range curve.All {
 		valid = append(valid, c.Name)
 	}
-	s := &suite{valid: append(valid, driver, longest), faults: sim.Faults(), simulate: simulate2}
+	s := &suite{valid: append(valid, driver, longest), faults: sim2.Faults(), simulate: simulate2}
 	return instrument.TypeTest{Run: s.run, Repeat: s.repeat}
 }
 
@@ -30,7 +30,7 @@ const (
 // simulate2 makes session i of a grid. Unless the grid is for one curve, its sessions take the curves in turn. Every
 // second faulty session names a driver.
 func simulate2(grid string, i int, wh int64, rng *rand.Rand) (r recording, err error) {
-	c, o := curve.All[(i+len(grid))%len(curve.All)], sim.Options{WattHours: wh}
+	c, o := curve.All[(i+len(grid))%len(curve.All)], sim2.Options{WattHours: wh}
 	switch named := curve.ByName(grid); {
 	case named != nil:
 		c, o.Pages = named, 1+i%4
@@ -41,8 +41,8 @@ func simulate2(grid string, i int, wh int64, rng *rand.Rand) (r recording, err e
 	default:
 		o.Fault, o.Driver, o.Pages = grid, i%2 == 1, 1+i%3
 	}
-	key := sim.Key(c, station.Station)
+	key := sim2.Key(c, station.Station)
 	r.parameters, r.slow = key.Parameters(), slices.Contains([]string{longest, "too-many-pages"}, grid)
-	r.text, r.code, err = sim.Recording(key, o, rng)
+	r.text, r.code, err = sim2.Recording(key, o, rng)
 	return r, err
 }

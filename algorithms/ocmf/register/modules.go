@@ -3,7 +3,7 @@ package register
 import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
-	"github.com/lacre-metrology/lacre/internal/ocmf2"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 )
 
 // modules returns both versions, with the fields that the browser build needs.

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/cli/internal/intervalfile"
-	"github.com/lacre-metrology/lacre/internal/interval"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 	"github.com/lacre-metrology/lacre/testbed/devnet"

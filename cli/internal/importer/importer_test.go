@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/internal/sim2"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 	"github.com/lacre-metrology/lacre/audit/charging"
-	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
-	sim2 "github.com/lacre-metrology/lacre/internal/ocmf2/sim"
 	"github.com/lacre-metrology/lacre/meter"
 )
 

@@ -9,9 +9,9 @@ import (
 	"sync"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/audit/charging"
 	"github.com/lacre-metrology/lacre/core/record"
-	"github.com/lacre-metrology/lacre/internal/ocmf2"
 )
 
 // Several physical meters can share a key. Each is registered as a separate station, but a registration has no serial

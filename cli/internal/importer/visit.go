@@ -14,11 +14,11 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/audit/charging"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/sample"
-	"github.com/lacre-metrology/lacre/internal/ocmf2"
 	"github.com/lacre-metrology/lacre/meter"
 )
 

@@ -21,8 +21,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/core/notation"
-	"github.com/lacre-metrology/lacre/internal/interval"
 	"github.com/lacre-metrology/lacre/internal/walltime"
 	"github.com/lacre-metrology/lacre/platform/tabular"
 	"github.com/lacre-metrology/lacre/platform/userfile"

@@ -10,7 +10,7 @@ import (
 	"time"
 	_ "time/tzdata"
 
-	"github.com/lacre-metrology/lacre/internal/interval"
+	"github.com/lacre-metrology/lacre/algorithms/interval"
 )
 
 var berlin, _ = time.LoadLocation("Europe/Berlin")

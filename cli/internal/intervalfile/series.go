@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/interval"
+	"github.com/lacre-metrology/lacre/algorithms/interval"
 )
 
 const (

@@ -11,10 +11,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/intervalfile"
 	"github.com/lacre-metrology/lacre/core/notation"
-	"github.com/lacre-metrology/lacre/internal/interval"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/userfile"

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/intervalfile"
-	"github.com/lacre-metrology/lacre/internal/interval"
 	"github.com/lacre-metrology/lacre/meter"
 )
 

@@ -14,7 +14,9 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	_ "github.com/lacre-metrology/lacre/algorithms/all" // fills the registry of instruments
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	station "github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
@@ -27,8 +29,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	"github.com/lacre-metrology/lacre/core/vector"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/interval"
-	"github.com/lacre-metrology/lacre/internal/ocmf2"
 )
 
 const (

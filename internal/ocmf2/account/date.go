@@ -7,7 +7,7 @@ import (
 	"sort"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
-	"github.com/lacre-metrology/lacre/internal/ocmf2"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 )
 
 // ahead is how far a station's clock may be ahead of the importer's before its time is ignored, in seconds.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
-	"github.com/lacre-metrology/lacre/internal/ocmf2"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 )
 
 // History is what a station's rows show, for all periods. Times are in Unix seconds, and rows are identified by their

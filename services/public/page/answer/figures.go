@@ -2,8 +2,8 @@ package answer
 
 import (
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
+	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/internal/interval"
 )
 
 // Session has the times of a charging session by the station's clock, in RFC 3339. The capture time of such a

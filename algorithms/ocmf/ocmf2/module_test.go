@@ -16,9 +16,9 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
-	"github.com/lacre-metrology/lacre/internal/ocmf2"
-	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
-	"github.com/lacre-metrology/lacre/internal/ocmf2/sim"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/internal/sim2"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
@@ -153,7 +153,7 @@ func TestTwinReturnsTheSameBytes(t *testing.T) {
 	t.Logf("seed %d", seed)
 	var keys []*curve.Simulated
 	for _, c := range curve.All {
-		keys = append(keys, sim.Key(c, "station"))
+		keys = append(keys, sim2.Key(c, "station"))
 	}
 	run, codes := compiled(t), map[uint32]int{}
 	for i := range uint64(inputs) {
@@ -166,8 +166,8 @@ func TestTwinReturnsTheSameBytes(t *testing.T) {
 		switch rng.IntN(8) {
 		case 0:
 			var err error
-			o := sim.Options{WattHours: 5000, Driver: rng.IntN(2) == 0, Fault: sim.Faults()[rng.IntN(len(sim.Faults()))]}
-			if text, _, err = sim.Recording(key, o, rng); err != nil {
+			o := sim2.Options{WattHours: 5000, Driver: rng.IntN(2) == 0, Fault: sim2.Faults()[rng.IntN(len(sim2.Faults()))]}
+			if text, _, err = sim2.Recording(key, o, rng); err != nil {
 				t.Fatal(err)
 			}
 		case 1, 2:
@@ -176,7 +176,7 @@ func TestTwinReturnsTheSameBytes(t *testing.T) {
 				text = damaged(text, rng)
 			}
 		default:
-			if text = sim.Text(key, oddPayloads(rng)...); rng.IntN(20) == 0 {
+			if text = sim2.Text(key, oddPayloads(rng)...); rng.IntN(20) == 0 {
 				text = damaged(text, rng)
 			}
 		}
@@ -194,12 +194,12 @@ func TestTwinReturnsTheSameBytes(t *testing.T) {
 
 // FuzzModuleAgainstTwin uses the text as a recording, and as payloads that the station signs, one on each line.
 func FuzzModuleAgainstTwin(f *testing.F) {
-	key, run := sim.Key(curve.P256, "station"), compiled(f)
+	key, run := sim2.Key(curve.P256, "station"), compiled(f)
 	for i := range uint64(8) {
 		payloads := oddPayloads(instrument.NewRand(1, i))
 		result := ocmf2.Read(payloads...)
 		f.Add(strings.Join(payloads, "\n"))
-		f.Add(sim.Text(key, payloads...))
+		f.Add(sim2.Text(key, payloads...))
 		f.Add(result.Extract())
 	}
 	f.Fuzz(func(t *testing.T, text string) {
@@ -207,7 +207,7 @@ func FuzzModuleAgainstTwin(f *testing.F) {
 			return
 		}
 		agreed(t, run, inputOf(t, key.Parameters(), text))
-		agreed(t, run, inputOf(t, key.Parameters(), sim.Text(key, strings.SplitN(text, "\n", 4)...)))
+		agreed(t, run, inputOf(t, key.Parameters(), sim2.Text(key, strings.SplitN(text, "\n", 4)...)))
 	})
 }
 
@@ -215,8 +215,8 @@ func FuzzModuleAgainstTwin(f *testing.F) {
 func BenchmarkModule(b *testing.B) {
 	run := compiled(b)
 	for _, c := range curve.All {
-		key := sim.Key(c, "station")
-		text, _, err := sim.Recording(key, sim.Options{WattHours: 5000, Pages: 1}, instrument.NewRand(1, 1))
+		key := sim2.Key(c, "station")
+		text, _, err := sim2.Recording(key, sim2.Options{WattHours: 5000, Pages: 1}, instrument.NewRand(1, 1))
 		if err != nil {
 			b.Fatal(err)
 		}

@@ -10,9 +10,9 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
-	"github.com/lacre-metrology/lacre/internal/interval"
-	"github.com/lacre-metrology/lacre/internal/interval/campaign"
-	"github.com/lacre-metrology/lacre/internal/interval/sim"
+	"github.com/lacre-metrology/lacre/algorithms/interval"
+	"github.com/lacre-metrology/lacre/algorithms/interval/internal/campaign"
+	"github.com/lacre-metrology/lacre/algorithms/interval/sim"
 )
 
 func init() {

@@ -1,6 +1,6 @@
-// Package sim generates recordings with known true values for version 2 of the charging module, on any curve. Its keys
+// Package sim2 generates recordings with known true values for version 2 of the charging module, on any curve. Its keys
 // are derived from a station's name: never register one for a real station.
-package sim
+package sim2
 
 import (
 	"crypto/sha256"
@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	station "github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
-	"github.com/lacre-metrology/lacre/internal/ocmf2"
-	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 )
 
 // Key returns the key of a simulated station. On P-256 it equals the key that version 1.0.0's simulator uses.

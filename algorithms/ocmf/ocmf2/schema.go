@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
-	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
 )
 
 // Name and ModuleVersion are in the custom section `lacre.module`.

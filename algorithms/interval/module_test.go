@@ -17,8 +17,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
-	"github.com/lacre-metrology/lacre/internal/interval"
-	"github.com/lacre-metrology/lacre/internal/interval/campaign"
+	"github.com/lacre-metrology/lacre/algorithms/interval"
+	"github.com/lacre-metrology/lacre/algorithms/interval/internal/campaign"
 )
 
 // module runs the module without the sandbox. It returns nil for an input that does not fit.

@@ -11,7 +11,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/interval"
+	"github.com/lacre-metrology/lacre/algorithms/interval"
 )
 
 // Meter is a simulated meter.

@@ -3,7 +3,7 @@ package register
 
 import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
-	"github.com/lacre-metrology/lacre/internal/interval"
+	"github.com/lacre-metrology/lacre/algorithms/interval"
 )
 
 // meter returns the instrument, with the fields that the browser build needs.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/internal/ocmf2"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 )
 
 // pageOf returns a payload. A reading is "REASON KWH [REGISTER [MEMBERS]]".

@@ -24,7 +24,7 @@ import (
 	"math/big"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
 )
 
 const (
