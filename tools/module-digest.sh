@@ -14,7 +14,6 @@ if ! command -v clang-19 >/dev/null || ! command -v wasm-ld-19 >/dev/null; then
 fi
 if command -v clang-format-19 >/dev/null; then
   find algorithms -name '*.[ch]' -exec clang-format-19 --dry-run --Werror {} +
-  find internal -name '*.[ch]' -exec clang-format-19 --style=file:algorithms/.clang-format --dry-run --Werror {} +
 elif [ -n "${REQUIRE_CLANG:-}" ]; then
   echo "clang-format-19 is required here, and missing" >&2
   exit 1
@@ -24,7 +23,7 @@ fi
 rebuilt=$(mktemp -d)
 trap 'rm -rf "$rebuilt"' EXIT
 count=0
-for source in $(find algorithms internal -path '*/c/*.c' | sort); do # NAME/c/NAME.c gives NAME/NAME.wasm
+for source in $(find algorithms -path '*/c/*.c' | sort); do # NAME/c/NAME.c gives NAME/NAME.wasm
   folder=$(dirname "$source")
   name=$(basename "$source" .c)
   committed=$(dirname "$folder")/$name.wasm

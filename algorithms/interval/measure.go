@@ -90,7 +90,7 @@ func (s *Sample) Refusal(p []int64) uint32 {
 		return ChipFault
 	}
 	for d, reading := range s.Registers {
-		if reading >= RegisterLimit || reading/uint64(p[ParameterConstant]) >= 1e12 {
+		if reading >= registerLimit || reading/uint64(p[ParameterConstant]) >= 1e12 {
 			return RegisterRange
 		}
 		for _, c := range s.Intervals {

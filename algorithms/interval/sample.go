@@ -8,8 +8,8 @@ const (
 	Export        // from the load
 )
 
-// RegisterLimit is the smallest reading, in counts, that the module refuses under all parameters.
-const RegisterLimit = 1 << 62
+// registerLimit is the smallest reading, in counts, that the module refuses under all parameters.
+const registerLimit = 1 << 62
 
 // Status holds the flags of an interval.
 type Status uint16

@@ -27,10 +27,10 @@ var wasm []byte
 // Module returns a copy of the WebAssembly file, which a type approval identifies by its SHA-256.
 func Module() []byte { return bytes.Clone(wasm) }
 
-// Name and ModuleVersion are stored in the custom section `lacre.module`.
+// The name and the version are stored in the custom section `lacre.module`.
 const (
 	Name          = "interval"
-	ModuleVersion = "1.0.0"
+	moduleVersion = "1.0.0"
 )
 
 // FuelLimit is the fuel for one run.
@@ -102,7 +102,7 @@ func Schema() schema.Definition {
 	field, refusal := schema.NewField, schema.NewRefusal
 	d := schema.Definition{
 		Name:    Name,
-		Version: ModuleVersion,
+		Version: moduleVersion,
 		Parameters: []schema.Field{
 			field("meter_constant", "imp/kWh", 0, "counts in a kilowatt-hour, 1 to 1000000000"),
 			field("correction", "ppm", 0, "from the calibration, added to the energy; up to 100000 either way"),

@@ -90,7 +90,12 @@ func (h *households) install(i int, of *instrument.Instrument) (statement.Meter,
 // series returns the first n samples of a meter's day. Its mean load is between 100 and 1,000 W.
 func (h *households) series(i, n int) []interval.Sample {
 	rng := instrument.NewRand(h.seed, uint64(i))
-	return sim.Series(interval.TypicalParameters(), h.day, n, 100+900*rng.Float64(), rng)
+	watts := 100 + 900*rng.Float64()
+	m, series := sim.New(interval.TypicalParameters(), h.day, rng), make([]interval.Sample, n)
+	for part := range series {
+		series[part] = m.Sample(interval.MaxIntervals, watts, rng)
+	}
+	return series
 }
 
 // counted returns the energy that a meter counted in the day, by direction. With the typical parameters, a count is

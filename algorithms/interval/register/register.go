@@ -25,7 +25,7 @@ func init() {
 	i.Simulator = instrument.Simulator{
 		Varied: schema.Field{Name: "mean power", Unit: "W"},
 		Usual:  []float64{150, 400, 900, 2500}, Least: 0, Most: 40_000,
-		Faults: sim.Faults(), Record: record,
+		Faults: campaign.Faults(), Record: record,
 	}
 	i.TypeTest = instrument.TypeTest{Run: campaign.Run, Repeat: campaign.Repeat}
 	instrument.Register(i)
@@ -75,7 +75,7 @@ func record(c instrument.Conditions, rng *rand.Rand) (instrument.Recording, erro
 	}
 	s := m.Sample(interval.MaxIntervals, c.Varied, rng)
 	if c.Fault != "" && c.Severity > 0 {
-		if _, err := sim.Inject(&s, c.Fault, rng); err != nil {
+		if _, err := campaign.Inject(&s, c.Fault, rng); err != nil {
 			return instrument.Recording{}, err
 		}
 	}

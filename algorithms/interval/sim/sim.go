@@ -6,7 +6,6 @@
 package sim
 
 import (
-	"fmt"
 	"math"
 	"math/rand/v2"
 	"time"
@@ -16,18 +15,18 @@ import (
 
 // Meter is a simulated meter.
 type Meter struct {
-	Parameters []int64
 	// TrueWh is the energy that has flowed in each direction since New.
 	TrueWh [2]float64
 
-	next     interval.Sample
-	fraction [2]float64 // of a count
+	parameters []int64
+	next       interval.Sample
+	fraction   [2]float64 // of a count
 }
 
 // New returns a meter whose first interval contains the given time. Its registers have arbitrary readings below
 // 10 MWh. The parameters must be in range.
 func New(parameters []int64, start time.Time, rng *rand.Rand) *Meter {
-	m := &Meter{Parameters: parameters}
+	m := &Meter{parameters: parameters}
 	length := parameters[interval.ParameterLength]
 	m.next.StartMinute = uint32(start.Unix() / 60 / length * length)
 	for d := range m.next.Registers {
@@ -38,13 +37,13 @@ func New(parameters []int64, start time.Time, rng *rand.Rand) *Meter {
 
 // After returns a meter that continues a sample.
 func After(parameters []int64, previous *interval.Sample) *Meter {
-	return &Meter{Parameters: parameters, next: previous.Next(parameters[interval.ParameterLength])}
+	return &Meter{parameters: parameters, next: previous.Next(parameters[interval.ParameterLength])}
 }
 
 // Sample returns the meter's next n intervals. The load draws between half and one and a half times the given power.
 // From 10:00 to 14:00 UTC, solar panels export up to that power.
 func (m *Meter) Sample(n int, watts float64, rng *rand.Rand) interval.Sample {
-	s, p := m.next, m.Parameters
+	s, p := m.next, m.parameters
 	length := p[interval.ParameterLength]
 	countsPerWh := 1000 * float64(p[interval.ParameterConstant]) / float64(1_000_000+p[interval.ParameterCorrection])
 	s.Intervals = make([]interval.Counts, n)
@@ -63,54 +62,4 @@ func (m *Meter) Sample(n int, watts float64, rng *rand.Rand) interval.Sample {
 	}
 	m.next = s.Next(length)
 	return s
-}
-
-// Series returns consecutive samples of 24 intervals from a new meter.
-func Series(parameters []int64, start time.Time, samples int, watts float64, rng *rand.Rand) []interval.Sample {
-	m, series := New(parameters, start, rng), make([]interval.Sample, samples)
-	for i := range series {
-		series[i] = m.Sample(interval.MaxIntervals, watts, rng)
-	}
-	return series
-}
-
-var faults = []struct {
-	name   string
-	code   uint32
-	inject func(s *interval.Sample, c *interval.Counts)
-}{
-	{"clock-invalid", interval.ClockInvalid,
-		func(_ *interval.Sample, c *interval.Counts) { c.Status |= interval.ClockWasInvalid }},
-	{"not-aligned", interval.NotAligned, func(s *interval.Sample, _ *interval.Counts) { s.StartMinute-- }},
-	{"chip-fault", interval.ChipFault, func(_ *interval.Sample, c *interval.Counts) {
-		c.Status |= interval.ChipHadFault
-	}},
-	{"unknown-status", interval.UnknownStatus, func(_ *interval.Sample, c *interval.Counts) { c.Status |= 1 << 9 }},
-	{"spike", interval.PowerRange,
-		func(_ *interval.Sample, c *interval.Counts) { c.Energy[interval.Import] = math.MaxUint32 }},
-	{"register-garbled", interval.RegisterRange,
-		func(s *interval.Sample, _ *interval.Counts) { s.Registers[interval.Export] |= 1 << 63 }},
-	{"too-many-intervals", interval.IntervalCount, func(s *interval.Sample, _ *interval.Counts) {
-		s.Intervals = append(s.Intervals, make([]interval.Counts, interval.MaxIntervals+1-len(s.Intervals))...)
-	}},
-}
-
-// Faults returns the names of the faults that Inject knows.
-func Faults() []string {
-	names := make([]string, len(faults))
-	for i, f := range faults {
-		names[i] = f.name
-	}
-	return names
-}
-
-// Inject adds a fault to a sample, and returns the code with which the module refuses it under typical parameters.
-func Inject(s *interval.Sample, fault string, rng *rand.Rand) (uint32, error) {
-	for _, f := range faults {
-		if f.name == fault {
-			f.inject(s, &s.Intervals[rng.IntN(len(s.Intervals))])
-			return f.code, nil
-		}
-	}
-	return 0, fmt.Errorf("%q is not a fault of an interval meter", fault)
 }

@@ -41,7 +41,7 @@ func simulate2(grid string, i int, wh int64, rng *rand.Rand) (r recording, err e
 	default:
 		o.Fault, o.Driver, o.Pages = grid, i%2 == 1, 1+i%3
 	}
-	key := sim2.Key(c, station.Station)
+	key := station.KeyOn(c, station.Station)
 	r.parameters, r.slow = key.Parameters(), slices.Contains([]string{longest, "too-many-pages"}, grid)
 	r.text, r.code, err = sim2.Recording(key, o, rng)
 	return r, err

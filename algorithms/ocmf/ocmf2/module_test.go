@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/internal/sim2"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
@@ -153,7 +154,7 @@ func TestTwinReturnsTheSameBytes(t *testing.T) {
 	t.Logf("seed %d", seed)
 	var keys []*curve.Simulated
 	for _, c := range curve.All {
-		keys = append(keys, sim2.Key(c, "station"))
+		keys = append(keys, sim.KeyOn(c, "station"))
 	}
 	run, codes := compiled(t), map[uint32]int{}
 	for i := range uint64(inputs) {
@@ -194,7 +195,7 @@ func TestTwinReturnsTheSameBytes(t *testing.T) {
 
 // FuzzModuleAgainstTwin uses the text as a recording, and as payloads that the station signs, one on each line.
 func FuzzModuleAgainstTwin(f *testing.F) {
-	key, run := sim2.Key(curve.P256, "station"), compiled(f)
+	key, run := sim.KeyOn(curve.P256, "station"), compiled(f)
 	for i := range uint64(8) {
 		payloads := oddPayloads(instrument.NewRand(1, i))
 		result := ocmf2.Read(payloads...)
@@ -215,7 +216,7 @@ func FuzzModuleAgainstTwin(f *testing.F) {
 func BenchmarkModule(b *testing.B) {
 	run := compiled(b)
 	for _, c := range curve.All {
-		key := sim2.Key(c, "station")
+		key := sim.KeyOn(c, "station")
 		text, _, err := sim2.Recording(key, sim2.Options{WattHours: 5000, Pages: 1}, instrument.NewRand(1, 1))
 		if err != nil {
 			b.Fatal(err)

@@ -7,10 +7,10 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
 )
 
-// Name and ModuleVersion are in the custom section `lacre.module`.
+// The name and the version are in the custom section `lacre.module`.
 const (
-	Name          = "ocmf"
-	ModuleVersion = "2.0.0"
+	name          = "ocmf"
+	moduleVersion = "2.0.0"
 )
 
 // Limits of the module.
@@ -97,7 +97,7 @@ func Schema() schema.Definition {
 	parameters = append(parameters, field("curve", "1", 0, curves[:len(curves)-1]))
 	const clock = "0 not stated, 1 not synchronised, 2 informative, 3 relative, 4 synchronised"
 	return schema.Definition{
-		Name: Name, Version: ModuleVersion, Parameters: parameters,
+		Name: name, Version: moduleVersion, Parameters: parameters,
 		Values: []schema.Field{
 			field("energy", "Wh", -3, "imported by the vehicle from the session's begin to its end, the measured value"),
 			field("register_begin", "Wh", -3, "reading of the import register at the begin"),

@@ -21,7 +21,7 @@ import (
 
 func init() {
 	current, first := modules()
-	current.Twin, current.Typical = ocmf2.Measure, sim2.Key(curve.P256, sim.Station).Parameters()
+	current.Twin, current.Typical = ocmf2.Measure, sim.KeyOn(curve.P256, sim.Station).Parameters()
 	first.Twin, first.Typical = ocmf.Measure, sim.Parameters(sim.Key(sim.Station))
 	current.Explain, first.Explain = explain, ocmf.Explain
 	first.TypeTest = &instrument.TypeTest{Run: campaign.Run, Repeat: campaign.Repeat}
@@ -72,7 +72,7 @@ func record(c instrument.Conditions, rng *rand.Rand) (instrument.Recording, erro
 	var key *curve.Simulated
 	public, err := curve.FromParameters(c.Parameters)
 	if err == nil {
-		key = sim2.Key(public.Curve, sim.Station)
+		key = sim.KeyOn(public.Curve, sim.Station)
 	}
 	if key == nil || !key.Equal(public) || c.Channels != 2 {
 		return instrument.Recording{}, fmt.Errorf("the meter has the key of a real station, which alone can sign its " +

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/internal/sim2"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 	"github.com/lacre-metrology/lacre/audit/charging"
 	"github.com/lacre-metrology/lacre/meter"
@@ -44,12 +43,13 @@ func line(key *curve.Simulated, serial string, page int64, driver string) string
 	at := time.Unix(1_800_000_000+3600*page, 0).UTC()
 	s := sim.Session{Station: serial, Page: page, Begin: 1000 * page, End: 1000 * (page + 1), BegunAt: at,
 		EndedAt: at.Add(time.Minute), Driver: driver}
-	return sim2.Record(key, s.Payloads()[0]) + "\n"
+	return sim.SignWith(key, s.Payloads()[0]) + "\n"
 }
 
 func TestTheRegisteredKeyDecides(t *testing.T) {
-	a, b, stranger := sim2.Key(curve.P256, "a"), sim2.Key(curve.ByName("brainpoolP256r1"), "b"), sim2.Key(curve.P256, "c")
-	shared, paused := sim2.Key(curve.P256, "shared"), sim2.Key(curve.P256, "paused")
+	a, b := sim.KeyOn(curve.P256, "a"), sim.KeyOn(curve.ByName("brainpoolP256r1"), "b")
+	stranger := sim.KeyOn(curve.P256, "c")
+	shared, paused := sim.KeyOn(curve.P256, "shared"), sim.KeyOn(curve.P256, "paused")
 	halted := station(t, "paused", paused)
 	halted.Halted = "suspended"
 	beside := func(record string, key *curve.Simulated) string {
@@ -143,7 +143,7 @@ func (in *intake) pass(root string, queue, listed int) (list string, read bool) 
 }
 
 func TestALogGrowsAndRotates(t *testing.T) {
-	key := sim2.Key(curve.P256, "a")
+	key := sim.KeyOn(curve.P256, "a")
 	bothWays(t, func(t *testing.T, driver string) {
 		for _, root := range []string{".", "ocpp.log"} {
 			in := newIntake(t, station(t, "a", key))
@@ -180,7 +180,7 @@ func TestAQuietLogIsSkipped(t *testing.T) {
 }
 
 func TestTheListIsSafe(t *testing.T) {
-	key := sim2.Key(curve.P256, "a")
+	key := sim.KeyOn(curve.P256, "a")
 	bothWays(t, func(t *testing.T, driver string) {
 		in := newIntake(t, station(t, "a", key))
 		var packed bytes.Buffer
@@ -189,7 +189,7 @@ func TestTheListIsSafe(t *testing.T) {
 		must(t, err)
 		must(t, w.Close())
 		in.add("old.log.gz", packed.String())
-		in.add("of-"+strings.ToLower(driver)+".txt", line(sim2.Key(curve.P256, "b"), "=1+1", 1, driver))
+		in.add("of-"+strings.ToLower(driver)+".txt", line(sim.KeyOn(curve.P256, "b"), "=1+1", 1, driver))
 		in.add("cut.txt", line(key, "A", 2, driver)[:300]+"\n"+line(key, "A", 3, driver))
 		in.add("invoice.pdf", "%PDF-1.7")
 		list, _ := in.pass(".", 2, 3)
@@ -206,7 +206,7 @@ func TestTheListIsSafe(t *testing.T) {
 }
 
 func TestASurveyGivesDigestsAndNoKeys(t *testing.T) {
-	a, b, forger := sim2.Key(curve.P256, "a"), sim2.Key(curve.ByName("secp192k1"), "b"), sim2.Key(curve.P256, "c")
+	a, b, forger := sim.KeyOn(curve.P256, "a"), sim.KeyOn(curve.ByName("secp192k1"), "b"), sim.KeyOn(curve.P256, "c")
 	bothWays(t, func(t *testing.T, driver string) {
 		var warnings []string
 		s := Survey{Registered: []*Station{station(t, "a", a)}, Taken: func(string) bool { return false },
@@ -229,7 +229,7 @@ func TestASurveyGivesDigestsAndNoKeys(t *testing.T) {
 }
 
 func FuzzStoredRecord(f *testing.F) {
-	records, err := charging.Read([]byte(line(sim2.Key(curve.P256, "a"), "A", 1, card)))
+	records, err := charging.Read([]byte(line(sim.KeyOn(curve.P256, "a"), "A", 1, card)))
 	if err != nil {
 		f.Fatal(err)
 	}

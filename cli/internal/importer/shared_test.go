@@ -6,13 +6,13 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/internal/sim2"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 	"github.com/lacre-metrology/lacre/audit/charging"
 )
 
 // Whichever meters of a key are registered, the survey proposes the others, and then each meter gets its own records.
 func TestMetersThatShareAKey(t *testing.T) {
-	key := sim2.Key(curve.P256, "shared")
+	key := sim.KeyOn(curve.P256, "shared")
 	for name, c := range map[string]struct {
 		serials    []string
 		registered []string // by serial number; "" if the meter is not registered

@@ -15,8 +15,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/internal/sim2"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 	"github.com/lacre-metrology/lacre/audit/charging"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -88,7 +88,7 @@ func TestRecordsThatAnEarlierReleaseSetAside(t *testing.T) {
 }
 
 func TestTheFilesOfAnEarlierReleaseAreReadAgainOnce(t *testing.T) {
-	key := sim2.Key(curve.P256, "a")
+	key := sim.KeyOn(curve.P256, "a")
 	in := newIntake(t, station(t, "a", key))
 	in.add("ocpp.log", line(key, "A", 1, "")+"OCMF|{\n"+line(key, "A", 2, ""))
 	in.pass(".", 2, 1)
@@ -101,7 +101,7 @@ func TestTheFilesOfAnEarlierReleaseAreReadAgainOnce(t *testing.T) {
 }
 
 func TestWhatAnEarlierReleaseFinishedIsPlannedAgain(t *testing.T) {
-	key := sim2.Key(curve.P256, "a")
+	key := sim.KeyOn(curve.P256, "a")
 	halted := station(t, "a", key)
 	halted.Halted = "decommissioned"
 	for name, c := range map[string]struct {
@@ -111,7 +111,7 @@ func TestWhatAnEarlierReleaseFinishedIsPlannedAgain(t *testing.T) {
 		"the same station":    {[]*Station{station(t, "a", key)}, []string{"a"}},
 		"a better name":       {[]*Station{station(t, "a", key), station(t, "cs-x", key)}, []string{"a"}},
 		"a replaced station":  {[]*Station{halted, station(t, "b", key)}, nil},
-		"a station's new key": {[]*Station{station(t, "a", sim2.Key(curve.P256, "new"))}, nil},
+		"a station's new key": {[]*Station{station(t, "a", sim.KeyOn(curve.P256, "new"))}, nil},
 	} {
 		records, err := charging.Read([]byte(line(key, "X", 1, "")))
 		must(t, err)

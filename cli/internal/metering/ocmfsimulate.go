@@ -16,7 +16,6 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/internal/sim2"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/operate/batch"
@@ -131,7 +130,7 @@ func (o *stationSimulation) writeFleet(dir string) (files []string, err error) {
 	list := []byte("serial,station key\n")
 	for i := range stations {
 		stations[i] = firstSimulated(fmt.Sprintf("SIM-%06d", i+1))
-		keys[i] = sim2.Key(o.curve, stations[i].serial)
+		keys[i] = sim.KeyOn(o.curve, stations[i].serial)
 		list = fmt.Appendf(list, "%s,%X\n", stations[i].serial, keys[i].Info())
 	}
 	if err := os.WriteFile(files[1], list, 0o600); err != nil {
@@ -156,7 +155,7 @@ func (o *stationSimulation) writeFleet(dir string) (files []string, err error) {
 			for n, payload := range s.Payloads() {
 				//nolint:errcheck // Flush returns the error.
 				fmt.Fprintf(log, message, s.Station, page+int64(n), s.EndedAt.Format(time.RFC3339), s.End,
-					encode([]byte(sim2.Record(keys[i], payload))), key)
+					encode([]byte(sim.SignWith(keys[i], payload))), key)
 			}
 		}
 	}
@@ -165,13 +164,13 @@ func (o *stationSimulation) writeFleet(dir string) (files []string, err error) {
 
 // write writes a file for each session. The register's reading before a page does not depend on the first page.
 func (o *stationSimulation) write(dir string) (files []string, err error) {
-	key := sim2.Key(o.curve, sim.Station)
+	key := sim.KeyOn(o.curve, sim.Station)
 	sign := func(s *sim.Session) (records []string) {
 		if o.curve == curve.P256 { // keep producing the same bytes for a given seed
 			return s.Records(sim.Key(sim.Station))
 		}
 		for _, payload := range s.Payloads() {
-			records = append(records, sim2.Record(key, payload))
+			records = append(records, sim.SignWith(key, payload))
 		}
 		return records
 	}

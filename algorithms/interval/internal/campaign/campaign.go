@@ -83,11 +83,11 @@ func Run(ctx context.Context, o instrument.TestOptions, measure instrument.Measu
 	r.Config.Seed = cmp.Or(o.Seed, defaultSeed)
 	r.Grids = []grid{{Name: households, Samples: 100 * passes}, {Name: industry, Samples: 100 * passes},
 		{Name: year, Samples: samplesInYear}}
-	for _, fault := range sim.Faults() {
+	for _, fault := range Faults() {
 		r.Grids = append(r.Grids, grid{Name: fault, Samples: 10 * passes})
 	}
 	f := &instrument.Findings{Report: r, Seed: r.Config.Seed, Good: 200*passes + samplesInYear,
-		Faulty: 10 * passes * len(sim.Faults()), Note: "the arithmetic was validated on simulated counts; the metering " +
+		Faulty: 10 * passes * len(Faults()), Note: "the arithmetic was validated on simulated counts; the metering " +
 			"chip was not tested, and no conformity with any legal requirement is claimed"}
 	for at := range r.Grids {
 		g := &r.Grids[at]
@@ -152,8 +152,8 @@ func trials(grid string, seed uint64) func(i int) *trial {
 		if rng.IntN(10) == 0 {
 			t.Sample.Intervals[rng.IntN(n)].Status = interval.PowerWasCut
 		}
-		if slices.Contains(sim.Faults(), grid) {
-			t.Wanted, _ = sim.Inject(&t.Sample, grid, rng) // the fault exists
+		if slices.Contains(Faults(), grid) {
+			t.Wanted, _ = Inject(&t.Sample, grid, rng) // the fault exists
 		}
 		return t
 	}
@@ -244,7 +244,7 @@ func Repeat(name string, seed uint64, measure instrument.Measure) (value any, te
 	grid, number, _ := strings.Cut(name, "/")
 	i, err := strconv.Atoi(number)
 	if err != nil || i < 0 || grid == year && i >= samplesInYear ||
-		!slices.Contains(append(sim.Faults(), households, industry, year), grid) {
+		!slices.Contains(append(Faults(), households, industry, year), grid) {
 		return nil, "", fmt.Errorf("no sample of this test is called %q; want a name such as households/17", name)
 	}
 	next := trials(grid, cmp.Or(seed, defaultSeed))

@@ -1,5 +1,4 @@
-// Package sim2 generates recordings with known true values for version 2 of the charging module, on any curve. Its keys
-// are derived from a station's name: never register one for a real station.
+// Package sim2 generates recordings with known true values for version 2 of the charging module, on any curve.
 package sim2
 
 import (
@@ -14,18 +13,6 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	station "github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 )
-
-// Key returns the key of a simulated station. On P-256 it equals the key that version 1.0.0's simulator uses.
-func Key(c *curve.Curve, name string) *curve.Simulated {
-	secret := sha256.Sum256([]byte("lacre simulated charging station " + name))
-	return c.Simulate(secret[:])
-}
-
-// Record signs a payload and returns the record as a station writes it.
-func Record(key *curve.Simulated, payload string) string {
-	signature := curve.DER(key.Sign(sha256.Sum256([]byte(payload))))
-	return fmt.Sprintf(`OCMF|%s|{"SA":%q,"SD":"%X"}`, payload, key.Curve.Algorithm(), signature)
-}
 
 // Text signs payloads and returns them as the module takes them.
 func Text(key *curve.Simulated, payloads ...string) string {
