@@ -234,11 +234,12 @@ func (r *Register) CSV() string {
 		"model", "type_approval", "module", "algorithm", "module_standing", "last_measurement", "newest_counter",
 		"parameters", "doubted"}}
 	for _, m := range r.Meters {
-		lines = append(lines, []string{m.Meter, m.Standing, tabular.TextCell(m.Certificate), m.VerifiedFrom, m.VerifiedUntil,
+		lines = append(lines, []string{tabular.TextCell(m.Meter), tabular.TextCell(m.Standing),
+			tabular.TextCell(m.Certificate), m.VerifiedFrom, m.VerifiedUntil,
 			tabular.TextCell(m.Seal), tabular.TextCell(m.Site), strconv.FormatUint(uint64(m.Lane),
 				10), tabular.TextCell(m.Model),
-			tabular.TextCell(m.TypeApproval), tabular.TextCell(m.Module), m.Algorithm, m.ModuleStanding, m.LastMeasurement,
-			strconv.FormatUint(m.NewestCounter, 10), tabular.TextCell(strings.Join(m.Parameters, "; ")),
+			tabular.TextCell(m.TypeApproval), tabular.TextCell(m.Module), m.Algorithm, tabular.TextCell(m.ModuleStanding),
+			m.LastMeasurement, strconv.FormatUint(m.NewestCounter, 10), tabular.TextCell(strings.Join(m.Parameters, "; ")),
 			strconv.FormatBool(m.Doubted)})
 	}
 	w.WriteAll(lines) //nolint:errcheck // a strings.Builder takes all.

@@ -172,3 +172,17 @@ func TestFindAsksOnlyForWhatIsWanted(t *testing.T) {
 		}
 	}
 }
+
+// The list is not verified, so even an id or a standing is whatever the replica sent.
+func TestNoTextOfAReplicaBecomesAFormula(t *testing.T) {
+	r := &Register{Meters: []Meter{row(&ledgerv1.ListedMeter{MeterId: "=1+1", Standing: "+1", ModuleStanding: "@A1"})}}
+	rows, err := csv.NewReader(strings.NewReader(r.CSV())).ReadAll()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, cell := range rows[1] {
+		if strings.IndexAny(cell, "=+-@") == 0 {
+			t.Errorf("%s is %q", rows[0][i], cell)
+		}
+	}
+}
