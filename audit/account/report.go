@@ -1,7 +1,6 @@
 package account
 
 import (
-	"encoding/csv"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,7 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/platform/tabular"
+	"github.com/lacre-metrology/lacre/internal/table"
 )
 
 // Row is one line of an account.
@@ -123,14 +122,12 @@ func (a *Account) table() [][]string {
 // does not include the height, which the caller should record separately. A name that
 // a spreadsheet would treat as a formula is prefixed with an apostrophe.
 func (a *Account) CSV() string {
-	var b strings.Builder
-	w := csv.NewWriter(&b)
 	cells := a.table()
+	var rows [][]any
 	for _, line := range cells[1:] {
-		line[0] = tabular.TextCell(line[0])
+		rows = append(rows, table.Cells(line))
 	}
-	_ = w.WriteAll(cells) // writing to a strings.Builder cannot fail
-	return b.String()
+	return table.Format(cells[0], rows)
 }
 
 // String formats the account for display.

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
@@ -15,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/table"
 )
 
 // Node describes a registered node and its status. Times are block times in RFC
@@ -211,7 +211,8 @@ func Fingerprint(kept []*recordv1.KeptNode) (digest.Digest, error) {
 
 // String formats the list for display.
 func (l *Nodes) String() string {
-	rows := []string{"NODE\tORGANISATION\tROLE\tREGISTERED\tTLS KEY\tSTATUS\n"}
+	var t table.Text
+	t.Row("NODE", "ORGANISATION", "ROLE", "REGISTERED", "TLS KEY", "STATUS")
 	for _, n := range l.Nodes {
 		standing := "in force"
 		switch {
@@ -221,14 +222,8 @@ func (l *Nodes) String() string {
 			standing = fmt.Sprintf("in force, SIGNED BY A ROOT KEY that %s replaced on %s",
 				n.Organisation, n.RootKeyReplacedAt)
 		}
-		rows = append(rows, fmt.Sprintf("%s\t%s\t%s\t%s\t%.16s\t%s\n", n.ID, n.Organisation, n.Role, n.RegisteredAt,
-			n.TLSSPKI, standing))
+		t.Row(n.ID, n.Organisation, n.Role, n.RegisteredAt, fmt.Sprintf("%.16s", n.TLSSPKI), standing)
 	}
-	var b strings.Builder
-	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	_, _ = t.Write([]byte(strings.Join(rows, ""))) // writes to memory cannot fail
-	_ = t.Flush()
-	fmt.Fprintf(&b, "%d nodes, %d of them in force, as of the certified block %d of %s\n", len(l.Nodes), len(l.InForce()),
-		l.CertifiedHeight, l.CertifiedTime)
-	return b.String()
+	return fmt.Sprintf("%s%d nodes, %d of them in force, as of the certified block %d of %s\n", &t, len(l.Nodes),
+		len(l.InForce()), l.CertifiedHeight, l.CertifiedTime)
 }

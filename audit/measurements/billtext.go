@@ -2,18 +2,15 @@ package measurements
 
 import (
 	"cmp"
-	"encoding/csv"
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/internal/billing"
-	"github.com/lacre-metrology/lacre/platform/tabular"
+	"github.com/lacre-metrology/lacre/internal/table"
 )
 
 // String formats the bill for display.
@@ -47,18 +44,17 @@ func (b *Bill) String() string {
 		fmt.Fprintf(&out, ", counters %d to %d, each verified", b.FirstCounter, b.LastCounter)
 	}
 	out.WriteByte('\n')
-	table := tabwriter.NewWriter(&out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintln(table, "\topening\tclosing\t"+billed+"\tU (k = 2)\t") // a strings.Builder never fails
+	registers := table.Text{Right: true}
+	registers.Row("", "opening", "closing", billed, "U (k = 2)", "")
 	for _, r := range b.Registers {
 		text := func(decimal string) string { return billing.Quantity(decimal, r.Unit) }
 		uncertainty := text(r.U)
 		if b.sessions {
 			uncertainty = "not stated"
 		}
-		_, _ = fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t\n", r.Name, text(r.Opening), text(r.Closing), text(r.Difference),
-			uncertainty)
+		registers.Row(r.Name, text(r.Opening), text(r.Closing), text(r.Difference), uncertainty, "")
 	}
-	_ = table.Flush()
+	out.WriteString(registers.String())
 	if b.sessions {
 		for _, r := range b.Registers {
 			fmt.Fprintf(&out, "%s: %s\n", r.Name, r.source())
@@ -118,19 +114,16 @@ func (m Missing) counters() string {
 
 // WriteCSV writes one line for each register. The bill of a charging station has a last column with its OBIS code.
 func (b *Bill) WriteCSV(w io.Writer) error {
-	lines := [][]string{{"meter", "from", "until", "register", "unit", "opening", "closing", "difference",
-		"expanded_uncertainty", "windows", "missing", "complete", "assessment", "use"}}
-	a := cmp.Or(b.Assessment, new(receipt.Assessment))
-	for _, r := range b.Registers {
-		lines = append(lines, []string{b.Meter, b.From, b.Until, tabular.TextCell(r.Name), tabular.TextCell(r.Unit),
-			r.Opening, r.Closing, r.Difference, r.U, strconv.FormatUint(b.Windows, 10), strconv.Itoa(len(b.Missing)),
-			strconv.FormatBool(b.Complete), string(a.Outcome), string(a.Use)})
-	}
+	heading := []string{"meter", "from", "until", "register", "unit", "opening", "closing", "difference",
+		"expanded_uncertainty", "windows", "missing", "complete", "assessment", "use"}
 	if b.sessions {
-		lines[0] = append(lines[0], "obis")
-		for i, r := range b.Registers {
-			lines[i+1] = append(lines[i+1], r.OBIS)
-		}
+		heading = append(heading, "obis")
 	}
-	return csv.NewWriter(w).WriteAll(lines)
+	out, a := table.NewCSV(w, heading...), cmp.Or(b.Assessment, new(receipt.Assessment))
+	for _, r := range b.Registers {
+		cells := []any{b.Meter, b.From, b.Until, r.Name, r.Unit, table.Verbatim(r.Opening), table.Verbatim(r.Closing),
+			table.Verbatim(r.Difference), table.Verbatim(r.U), b.Windows, len(b.Missing), b.Complete, a.Outcome, a.Use, r.OBIS}
+		_ = out.Row(cells[:len(heading)]...) // Flush reports the error
+	}
+	return out.Flush()
 }

@@ -1,16 +1,14 @@
 package measurements
 
 import (
-	"encoding/csv"
 	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/approval"
-	"github.com/lacre-metrology/lacre/platform/tabular"
+	"github.com/lacre-metrology/lacre/internal/table"
 )
 
 // The columns before and after the value columns.
@@ -31,7 +29,7 @@ const development = "development_network"
 // CSV writes rows as CSV (RFC 4180, but with LF line endings). The header row names each value with its unit.
 // A refused measurement has empty value cells, because its values are only diagnostics.
 type CSV struct {
-	out *csv.Writer
+	out *table.CSV
 	// Dropped, if set, is called for a value that has no column. This happens if the meter's module changes
 	// after the header was written.
 	Dropped func(column string, counter uint64)
@@ -44,20 +42,20 @@ type CSV struct {
 }
 
 // NewCSV returns a CSV that writes the header with the first row.
-func NewCSV(w io.Writer) *CSV { return &CSV{out: csv.NewWriter(w), trailing: trailing} }
+func NewCSV(w io.Writer) *CSV { return &CSV{out: table.NewCSV(w), trailing: trailing} }
 
 // NewCSVOfMany is like NewCSV for rows of many meters. The rows must have a Basis, and
 // fields defines the value columns.
 func NewCSVOfMany(w io.Writer, fields []approval.Field) *CSV {
-	return &CSV{out: csv.NewWriter(w), fields: fields, trailing: slices.Concat(trailing, basis)}
+	return &CSV{out: table.NewCSV(w), fields: fields, trailing: slices.Concat(trailing, basis)}
 }
 
 // column returns the heading of a value, such as "speed (km/h)".
 func column(name, unit string) string {
 	if unit == "1" || unit == "" {
-		return tabular.TextCell(name)
+		return table.Guard(name)
 	}
-	return tabular.TextCell(fmt.Sprintf("%s (%s)", name, unit))
+	return table.Guard(fmt.Sprintf("%s (%s)", name, unit))
 }
 
 // begin builds the header.
@@ -81,11 +79,11 @@ func (c *CSV) begin(first *Row) {
 func (c *CSV) Write(r *Row) error {
 	if c.header == nil {
 		c.begin(r)
-		if err := c.out.Write(c.header); err != nil {
+		if err := c.out.Row(table.Cells(c.header)...); err != nil {
 			return err
 		}
 	}
-	cells := make([]string, len(c.header))
+	cells := slices.Repeat([]any{""}, len(c.header))
 	end := len(c.header) - len(c.assessed)
 	values := c.header[len(leading) : end-len(c.trailing)]
 	for i, f := range r.Fields {
@@ -98,41 +96,35 @@ func (c *CSV) Write(r *Row) error {
 			}
 			c.dropped = append(c.dropped, name)
 		case !r.Refused && i < len(r.Measured):
-			cells[len(leading)+at] = r.Measured[i].Text
+			cells[len(leading)+at] = table.Verbatim(r.Measured[i].Text)
 		}
 	}
-	copy(cells, []string{r.Meter, strconv.FormatUint(r.Counter, 10), r.CapturedAt, r.CertifiedAt,
-		tabular.TextCell(r.CodeName), r.disposition()})
+	copy(cells, []any{r.Meter, r.Counter, r.CapturedAt, r.CertifiedAt, r.CodeName, r.disposition()})
 	copy(cells[end-len(c.trailing):end], r.trailing())
 	caveats := make([]string, len(r.Assessment.Caveats))
 	for i, caveat := range r.Assessment.Caveats {
 		caveats[i] = string(caveat)
 	}
-	copy(cells[end:], []string{string(r.Assessment.Outcome), string(r.Assessment.Use), strings.Join(caveats, " ")})
-	return c.out.Write(cells)
+	copy(cells[end:], []any{r.Assessment.Outcome, r.Assessment.Use, strings.Join(caveats, " ")})
+	return c.out.Row(cells...)
 }
 
 // trailing returns the cells after the values, in column order.
-func (r *Row) trailing() []string {
+func (r *Row) trailing() []any {
 	considered, of := &r.Considered, ""
 	if considered.Considered != "" {
 		of = column(considered.Name, considered.Unit)
 	}
-	cells := []string{considered.Considered, of, considered.PermissibleError, tabular.TextCell(considered.Why),
-		tabular.TextCell(r.against()), strconv.FormatUint(r.Record, 10)}
+	cells := []any{table.Verbatim(considered.Considered), of, table.Verbatim(considered.PermissibleError), considered.Why,
+		r.against(), r.Record}
 	if b := r.Basis; b != nil {
-		for _, text := range []string{b.Owner, b.Site, b.Module, b.Algorithm, b.Parameters, b.Certificate} {
-			cells = append(cells, tabular.TextCell(text))
-		}
+		cells = append(cells, b.Owner, b.Site, b.Module, b.Algorithm, b.Parameters, b.Certificate)
 	}
 	return append(cells, r.Development)
 }
 
 // Flush writes any buffered rows.
-func (c *CSV) Flush() error {
-	c.out.Flush()
-	return c.out.Error()
-}
+func (c *CSV) Flush() error { return c.out.Flush() }
 
 func (r *Row) disposition() string {
 	if r.Late {

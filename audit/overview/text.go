@@ -1,7 +1,6 @@
 package overview
 
 import (
-	"encoding/csv"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,7 +9,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/platform/tabular"
+	"github.com/lacre-metrology/lacre/internal/table"
 )
 
 // words maps each state to the word that is displayed for it.
@@ -66,19 +65,15 @@ func (r *Report) Title() string {
 // CSV returns one row for each meter, as in RFC 4180 but with LF line endings. Text that a spreadsheet would interpret
 // as a formula is prefixed with an apostrophe.
 func (r *Report) CSV() string {
-	var b strings.Builder
-	w := csv.NewWriter(&b)
 	heading := []string{"meter", "site", "instrument", "standing", "owner", "measured", "refused", "late",
 		"refused_percent",
 		"neighbours_refused_percent", "refusals", "missing", "newest_missing", "undelivered", "silent_times",
 		"longest_silence_seconds", "longest_silence_from", "first_record", "last_record"}
-	var organisations []string
 	for _, o := range r.Organisations {
-		organisations, heading = append(organisations, o.Name), append(heading, "computed_by_"+o.Name)
+		heading = append(heading, "computed_by_"+o.Name)
 	}
 	heading = append(heading, "late_after_period")
-	_ = w.Write(heading) // writing to a strings.Builder cannot fail
-	number := func(n uint64) string { return strconv.FormatUint(n, 10) }
+	var rows [][]any
 	share := func(permille int) string {
 		if permille < 0 {
 			return ""
@@ -98,20 +93,15 @@ func (r *Report) CSV() string {
 		if len(m.Pauses) > 0 {
 			longest, from = strconv.FormatInt(m.Pauses[0].Seconds, 10), m.Pauses[0].From
 		}
-		row := []string{m.Meter, m.Site, m.Instrument, m.Standing, m.Owner, number(m.Measured), number(m.Refused),
-			number(m.Late), share(m.RefusedPermille()), share(m.Neighbours), shares(codes), number(m.Missing), missing,
-			number(m.Undelivered), number(uint64(len(m.Pauses)) + m.MorePauses), longest, from, number(m.FirstRecord),
-			number(m.LastRecord)}
-		for j, cell := range row {
-			row[j] = tabular.TextCell(cell)
+		row := []any{m.Meter, m.Site, m.Instrument, m.Standing, m.Owner, m.Measured, m.Refused, m.Late,
+			share(m.RefusedPermille()), share(m.Neighbours), shares(codes), m.Missing, missing, m.Undelivered,
+			uint64(len(m.Pauses)) + m.MorePauses, longest, from, m.FirstRecord, m.LastRecord}
+		for _, o := range r.Organisations {
+			row = append(row, m.Computations[o.Name])
 		}
-		for _, o := range organisations {
-			row = append(row, number(m.Computations[o]))
-		}
-		_ = w.Write(append(row, number(m.LateAfter)))
+		rows = append(rows, append(row, m.LateAfter))
 	}
-	w.Flush()
-	return b.String()
+	return table.Format(heading, rows)
 }
 
 // Striking returns the meters that an answer objects to, those with the most kinds of problem first. The HTML page

@@ -2,18 +2,16 @@ package billing
 
 import (
 	"cmp"
-	"encoding/csv"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/platform/tabular"
+	"github.com/lacre-metrology/lacre/internal/table"
 )
 
 func (b *Bill) local(t time.Time) string { return t.In(b.zone).Format(time.RFC3339Nano) }
@@ -98,15 +96,15 @@ func (b *Bill) count(s *Sum) string {
 	return fmt.Sprintf("%d %ss", s.Windows, b.noun())
 }
 
-// table writes the registers. Writing to a strings.Builder never fails.
+// table writes the registers.
 func (b *Bill) table(out *strings.Builder, s *Sum, billed string) {
-	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
+	t := table.Text{Right: true}
 	readings := s.Registers[0].Opening != ""
 	line := func(cells ...string) {
 		if !readings {
 			cells = slices.Delete(cells, 1, 3)
 		}
-		_, _ = fmt.Fprintln(table, strings.Join(cells, "\t")+"\t")
+		t.Row(append(cells, "")...)
 	}
 	line("", "opening", "closing", billed, "U (k = 2)")
 	for _, r := range s.Registers {
@@ -117,19 +115,19 @@ func (b *Bill) table(out *strings.Builder, s *Sum, billed string) {
 		}
 		line(r.Name, text(r.Opening), text(r.Closing), text(r.Difference), uncertainty)
 	}
-	_ = table.Flush()
+	out.WriteString(t.String())
 }
 
 func (b *Bill) stepTable(out *strings.Builder) {
 	if len(b.Steps) == 0 {
 		return
 	}
-	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
+	t := table.Text{Right: true}
 	cells := []string{"from", "length", b.noun() + "s"}
 	for _, r := range b.Registers {
 		cells = append(cells, r.Name+" ("+r.Unit+")")
 	}
-	_, _ = fmt.Fprintln(table, strings.Join(cells, "\t")+"\t")
+	t.Row(append(cells, "")...)
 	for _, s := range b.Steps {
 		cells = append(cells[:0], s.Local, notation.Duration(s.Until.Sub(s.From)), strconv.FormatUint(s.Windows, 10))
 		for _, r := range s.Registers {
@@ -144,13 +142,13 @@ func (b *Bill) stepTable(out *strings.Builder) {
 		if s.Straddling > 0 {
 			remark += "  the last interval ends later"
 		}
-		_, _ = fmt.Fprintln(table, strings.Join(cells, "\t")+"\t"+remark)
+		t.Row(append(cells, remark)...)
 	}
-	_ = table.Flush()
+	out.WriteString(t.String())
 }
 
 // CSV writes bills as a table. Its first columns are those of measurements.Bill.WriteCSV.
-type CSV struct{ out *csv.Writer }
+type CSV struct{ *table.CSV }
 
 // NewCSV writes the header. Either all bills must have steps, or none.
 func NewCSV(w io.Writer, steps bool) *CSV {
@@ -159,28 +157,25 @@ func NewCSV(w io.Writer, steps bool) *CSV {
 	if steps {
 		header = append(header[:len(header)-1], "local_from", "straddling")
 	}
-	c := &CSV{csv.NewWriter(w)}
-	_ = c.out.Write(header) // Flush reports the error
-	return c
+	return &CSV{table.NewCSV(w, header...)}
 }
 
 // Write writes a line for each register of each step or, without steps, of the whole bill. The lines therefore add up
 // to the bill.
 func (c *CSV) Write(b *Bill) error {
 	a := cmp.Or(b.Assessment, new(receipt.Assessment))
-	write := func(s *Step, last ...string) error {
+	write := func(s *Step, last ...any) error {
 		for _, r := range s.Registers {
-			if err := c.out.Write(append([]string{b.Meter, notation.Time(s.From), notation.Time(s.Until),
-				tabular.TextCell(r.Name), tabular.TextCell(r.Unit), r.Opening, r.Closing, r.Difference, r.U,
-				strconv.FormatUint(s.Windows, 10), strconv.Itoa(s.Missing), strconv.FormatBool(s.Complete),
-				string(a.Outcome), string(a.Use)}, last...)); err != nil {
+			if err := c.Row(append([]any{b.Meter, notation.Time(s.From), notation.Time(s.Until), r.Name, r.Unit,
+				table.Verbatim(r.Opening), table.Verbatim(r.Closing), table.Verbatim(r.Difference), table.Verbatim(r.U),
+				s.Windows, s.Missing, s.Complete, a.Outcome, a.Use}, last...)...); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
 	for i := range b.Steps {
-		if err := write(&b.Steps[i], b.Steps[i].Local, strconv.FormatUint(b.Steps[i].Straddling, 10)); err != nil {
+		if err := write(&b.Steps[i], b.Steps[i].Local, b.Steps[i].Straddling); err != nil {
 			return err
 		}
 	}
@@ -189,13 +184,7 @@ func (c *CSV) Write(b *Bill) error {
 	}
 	problem := ""
 	if problems := b.Problems(); len(problems) > 0 {
-		problem = tabular.TextCell(problems[0])
+		problem = problems[0]
 	}
 	return write(&Step{From: b.From, Until: b.Until, Sum: b.Sum, Missing: len(b.Missing), Complete: b.Complete}, problem)
-}
-
-// Flush writes any buffered lines.
-func (c *CSV) Flush() error {
-	c.out.Flush()
-	return c.out.Error()
 }

@@ -3,16 +3,15 @@ package batch
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/wire"
+	"github.com/lacre-metrology/lacre/internal/table"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
@@ -119,9 +118,7 @@ func (b Batch) list(schemas statement.Schemas, known *Known, rows int) (string, 
 	}
 	var out strings.Builder
 	for _, kind := range kinds {
-		if err := groups[kind].write(&out, kind, rows); err != nil {
-			return "", err
-		}
+		groups[kind].write(&out, kind, rows)
 	}
 	if source != "" {
 		fmt.Fprintf(&out, "OLD -> NEW marks what changes, according to %s\n", source)
@@ -240,16 +237,16 @@ func (t *listTable) add(s *entry) {
 }
 
 // write prints the statements. If there are more than maxRows, it describes the columns and shows a sample.
-func (t *listTable) write(out *strings.Builder, kind string, maxRows int) error {
+func (t *listTable) write(out *strings.Builder, kind string, maxRows int) {
 	entries, names, cells := t.entries, slices.Clone(t.names), t.cells
 	same := func(name string) bool {
 		return !slices.ContainsFunc(cells[name], func(c string) bool { return c != cells[name][0] })
 	}
 	fmt.Fprintf(out, "%s: %d statements\n", kind, len(entries))
-	var rows strings.Builder
+	var rows table.Text
 	for _, name := range names {
 		if same(name) {
-			fmt.Fprintf(&rows, "  %s\t%s\n", name, cells[name][0])
+			rows.Row("  "+name, cells[name][0])
 		}
 	}
 	names = slices.DeleteFunc(names, same)
@@ -260,39 +257,36 @@ func (t *listTable) write(out *strings.Builder, kind string, maxRows int) error 
 			describeColumn(&rows, name, cells[name])
 		}
 	}
-	fmt.Fprintf(&rows, "\n   #\tabout\t%s\n", strings.Join(names, "\t"))
+	rows.Row()
+	rows.Row("   #", "about", strings.Join(names, "\t"))
 	for i, s := range shown {
-		fmt.Fprintf(&rows, "%4d\t%s", s.number, s.subject)
+		row := []string{fmt.Sprintf("%4d", s.number), s.subject}
 		for _, name := range names {
-			fmt.Fprintf(&rows, "\t%s", short(cmp.Or(cells[name][i], "-")))
+			row = append(row, short(cmp.Or(cells[name][i], "-")))
 		}
-		rows.WriteByte('\n')
+		rows.Row(row...)
 	}
+	out.WriteString(rows.String())
 	if more := len(entries) - len(shown); more > 0 {
-		fmt.Fprintf(&rows, "and %d more: \"lacre statement show FILE\" lists every statement\n", more)
+		fmt.Fprintf(out, "and %d more: \"lacre statement show FILE\" lists every statement\n", more)
 	}
-	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	if _, err := io.WriteString(table, rows.String()); err != nil {
-		return err
-	}
-	return table.Flush()
 }
 
 // describeColumn writes each value of a column with its count, so that an outlier is visible. If there are
 // many values, it writes their number and range.
-func describeColumn(out *strings.Builder, name string, cells []string) {
+func describeColumn(out *table.Text, name string, cells []string) {
 	counts := make(map[string]int)
 	for _, c := range cells {
 		counts[cmp.Or(c, "-")]++
 	}
 	values := slices.Sorted(maps.Keys(counts))
 	if len(values) > maxCounted {
-		fmt.Fprintf(out, "  %s\t%d different values, sorted as text from %s to %s\n", name, len(values), short(values[0]),
-			short(values[len(values)-1]))
+		out.Row("  "+name, fmt.Sprintf("%d different values, sorted as text from %s to %s", len(values), short(values[0]),
+			short(values[len(values)-1])))
 		return
 	}
 	for _, value := range values {
-		fmt.Fprintf(out, "  %s\t%s (in %d of them)\n", name, short(value), counts[value])
+		out.Row("  "+name, fmt.Sprintf("%s (in %d of them)", short(value), counts[value]))
 	}
 }
 

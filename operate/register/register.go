@@ -6,15 +6,12 @@
 package register
 
 import (
+	"cmp"
 	"context"
-	"encoding/csv"
 	"encoding/hex"
 	"fmt"
-	"io"
 	"slices"
-	"strconv"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -23,7 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/platform/tabular"
+	"github.com/lacre-metrology/lacre/internal/table"
 )
 
 // Meter is a row of the register. Times are in RFC 3339 format, and empty if absent.
@@ -199,9 +196,9 @@ func (m *Meter) place() string {
 
 // Text formats the register as a table.
 func (r *Register) Text() string {
-	var rows, b strings.Builder
+	var rows table.Text
 	if len(r.Meters) > 0 {
-		rows.WriteString("METER\tSTANDING\tCERTIFICATE\tVALID UNTIL\tSEAL\tSITE\tMODULE\tLAST MEASUREMENT\n")
+		rows.Row("METER", "STANDING", "CERTIFICATE", "VALID UNTIL", "SEAL", "SITE", "MODULE", "LAST MEASUREMENT")
 	}
 	cell := strings.NewReplacer("\t", " ", "\n", " ", "\v", " ", "\f", " ").Replace
 	for _, m := range r.Meters {
@@ -212,36 +209,22 @@ func (r *Register) Text() string {
 		if m.ModuleStanding != string(state.InForce) {
 			module += ", " + m.ModuleStanding
 		}
-		last := m.LastMeasurement
-		if last == "" {
-			last = "never"
-		}
-		fmt.Fprintf(&rows, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", m.Meter, standing, cell(m.Certificate), m.VerifiedUntil,
-			cell(m.Seal), cell(m.place()), cell(module), last)
+		rows.Row(m.Meter, standing, cell(m.Certificate), m.VerifiedUntil, cell(m.Seal), cell(m.place()), cell(module),
+			cmp.Or(m.LastMeasurement, "never"))
 	}
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	io.WriteString(w, rows.String()) //nolint:errcheck // a strings.Builder takes all.
-	w.Flush()                        //nolint:errcheck // as above.
-	fmt.Fprintf(&b, "%d of %d meters, as of %s\n", len(r.Meters), r.Registered, r.AsOf)
-	return b.String()
+	return fmt.Sprintf("%s%d of %d meters, as of %s\n", &rows, len(r.Meters), r.Registered, r.AsOf)
 }
 
 // CSV formats the register for a spreadsheet. The columns are named like the JSON fields.
 func (r *Register) CSV() string {
-	var b strings.Builder
-	w := csv.NewWriter(&b)
-	lines := [][]string{{"meter", "standing", "certificate", "verified_from", "verified_until", "seal", "site", "lane",
+	heading := []string{"meter", "standing", "certificate", "verified_from", "verified_until", "seal", "site", "lane",
 		"model", "type_approval", "module", "algorithm", "module_standing", "last_measurement", "newest_counter",
-		"parameters", "doubted"}}
+		"parameters", "doubted"}
+	var rows [][]any
 	for _, m := range r.Meters {
-		lines = append(lines, []string{tabular.TextCell(m.Meter), tabular.TextCell(m.Standing),
-			tabular.TextCell(m.Certificate), m.VerifiedFrom, m.VerifiedUntil,
-			tabular.TextCell(m.Seal), tabular.TextCell(m.Site), strconv.FormatUint(uint64(m.Lane),
-				10), tabular.TextCell(m.Model),
-			tabular.TextCell(m.TypeApproval), tabular.TextCell(m.Module), m.Algorithm, tabular.TextCell(m.ModuleStanding),
-			m.LastMeasurement, strconv.FormatUint(m.NewestCounter, 10), tabular.TextCell(strings.Join(m.Parameters, "; ")),
-			strconv.FormatBool(m.Doubted)})
+		rows = append(rows, []any{m.Meter, m.Standing, m.Certificate, m.VerifiedFrom, m.VerifiedUntil, m.Seal, m.Site,
+			m.Lane, m.Model, m.TypeApproval, m.Module, m.Algorithm, m.ModuleStanding, m.LastMeasurement, m.NewestCounter,
+			strings.Join(m.Parameters, "; "), m.Doubted})
 	}
-	w.WriteAll(lines) //nolint:errcheck // a strings.Builder takes all.
-	return b.String()
+	return table.Format(heading, rows)
 }

@@ -1,9 +1,10 @@
 package config
 
 import (
-	"fmt"
 	"reflect"
 	"strings"
+
+	"github.com/lacre-metrology/lacre/internal/table"
 )
 
 // Overview lists the top-level keys of a configuration struct, one per line, each with the beginning of its doc
@@ -13,16 +14,12 @@ func Overview(of any) string {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	widest := 0
-	for field := range t.Fields() {
-		widest = max(widest, len(keyOf(field)))
-	}
-	var b strings.Builder
+	var keys table.Text
 	for field := range t.Fields() {
 		if key := keyOf(field); key != "" {
 			doc, _, _ := strings.Cut(field.Tag.Get("doc"), "; ")
-			fmt.Fprintf(&b, "  %-*s  %s\n", widest, key, doc)
+			keys.Row("  "+key, doc)
 		}
 	}
-	return b.String()
+	return keys.String()
 }

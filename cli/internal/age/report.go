@@ -2,11 +2,10 @@ package age
 
 import (
 	"fmt"
-	"io"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/table"
 )
 
 // Report is the result of a run.
@@ -111,26 +110,24 @@ func (s Standing) String() string {
 // Text formats the report for people.
 func (r *Report) Text() string {
 	var b strings.Builder
-	line := func(w io.Writer, format string, args ...any) {
-		fmt.Fprintf(w, format+"\n", args...) //nolint:errcheck // it writes to memory.
-	}
-	line(&b, "record version %d, one replica", r.RecordVersion)
+	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
+	line("record version %d, one replica", r.RecordVersion)
 	for i, l := range []Ledger{r.Young, r.Old} {
-		line(&b, "%-5s  %d blocks, %d meters, %d days, built in %.1f s; the first measurement's standing is %s",
+		line("%-5s  %d blocks, %d meters, %d days, built in %.1f s; the first measurement's standing is %s",
 			[]string{"young", "old"}[i], l.Blocks, l.Meters, l.Days, l.BuildSeconds, l.Standing)
 	}
-	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	line(table, "\nwith an empty cache\tyoung\t\told\t\t")
+	var costs table.Text
+	costs.Row("with an empty cache", "young", "", "old", "", "")
 	for _, row := range r.Rows {
-		line(table, "%.56s\t%s\t%s\t%s", row.Command, row.Young, row.Old, row.verdict())
+		costs.Row(fmt.Sprintf("%.56s", row.Command), row.Young.String(), row.Old.String(), row.verdict())
 	}
-	table.Flush() //nolint:errcheck // it writes to memory.
+	b.WriteString("\n" + costs.String())
 	if g := r.Registration; g != nil && g.Failure == "" {
-		line(&b, "\nregistering %d meters at four replicas: %.1f s (draft %.1f, sign %.1f, submit %.1f)", g.Meters,
+		line("\nregistering %d meters at four replicas: %.1f s (draft %.1f, sign %.1f, submit %.1f)", g.Meters,
 			g.DraftSeconds+g.SignSeconds+g.SubmitSeconds, g.DraftSeconds, g.SignSeconds, g.SubmitSeconds)
 	}
 	for _, fault := range r.Faults() {
-		line(&b, "FAULT  %s", fault)
+		line("FAULT  %s", fault)
 	}
 	return b.String()
 }

@@ -188,8 +188,9 @@ var NotTimed = map[string][]string{
 	"it needs a witness, and reads only checkpoints and consistency proofs": {"witness feed", "witness verify"},
 }
 
-// table is a national table for "lacre table draft".
-const table = `{"tableId": "test", "value": "speed", "unit": "km/h", "scale": -3, "bands": [{"relativePpm": 70000}],
+// nationalTable is a national table for "lacre table draft".
+const nationalTable = `{"tableId": "test", "value": "speed", "unit": "km/h", "scale": -3,
+"bands": [{"relativePpm": 70000}],
 "rounding": "ROUNDING_DOWN", "step": "1", "source": "a benchmark", "sourceStatus": "SOURCE_STATUS_EXAMPLE"}`
 
 // prepare sets the values and writes the files that the steps refer to, and starts counting the bytes that commands
@@ -220,6 +221,6 @@ func (s *stage) prepare(h *history) error {
 	return errors.Join(write("recording.csv", recording.String()), write("renewals.csv", renewals),
 		write("reference.csv", "counter,reference (km/h)\n1,50\n"),
 		write("approval.dsse", string(approval)), write("tested", testReport),
-		write("table.json", table), writeMeters(filepath.Join(s.dir, "meters.csv"), 10),
+		write("table.json", nationalTable), writeMeters(filepath.Join(s.dir, "meters.csv"), 10),
 		s.countThrough(filepath.Join(s.network.Dir, founding.BookFile), "", s.received.Load))
 }

@@ -1,14 +1,14 @@
 package citizen
 
 import (
-	"encoding/csv"
+	"cmp"
 	"encoding/json"
 	"strconv"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/platform/tabular"
+	"github.com/lacre-metrology/lacre/internal/table"
 )
 
 // The statuses of a row of the index. Only a ready notice may be sent.
@@ -47,7 +47,7 @@ var indexColumns = []string{"line", "meter", "counter", "status", "assessment", 
 	"captured_at", "site", "as_of", "caveats", "notice_code", "link", "folder", "evidence", "reason"}
 
 // cells returns the row in the order of indexColumns.
-func (r *indexRow) cells() []string {
+func (r *indexRow) cells() []any {
 	number := func(n uint64) string {
 		if n == 0 {
 			return ""
@@ -62,9 +62,9 @@ func (r *indexRow) cells() []string {
 	for i, c := range a.Caveats {
 		caveats[i] = string(c)
 	}
-	return []string{number(uint64(r.Line)), r.Meter, number(r.Counter), r.Status, string(a.Outcome), string(a.Use),
-		r.Considered, r.Measured, tabular.TextCell(r.Unit), r.CapturedAt, tabular.TextCell(r.Site), a.AsOf,
-		strings.Join(caveats, " "), r.Code, r.Link, r.Folder, strings.Join(r.Evidence, " "), tabular.TextCell(r.Reason)}
+	return []any{number(uint64(r.Line)), r.Meter, number(r.Counter), r.Status, a.Outcome, a.Use,
+		table.Verbatim(r.Considered), table.Verbatim(r.Measured), r.Unit, r.CapturedAt, r.Site, a.AsOf,
+		strings.Join(caveats, " "), r.Code, r.Link, r.Folder, strings.Join(r.Evidence, " "), r.Reason}
 }
 
 // newIndex starts the index on stdout, and returns a function that prints one row without buffering.
@@ -74,7 +74,6 @@ func newIndex(a *base.App) (write func(*indexRow) error, err error) {
 		encoder.SetEscapeHTML(false)
 		return func(r *indexRow) error { return encoder.Encode(r) }, nil
 	}
-	table := csv.NewWriter(&base.PlainWriter{Out: a.Out})
-	return func(r *indexRow) error { return table.WriteAll([][]string{r.cells()}) },
-		table.WriteAll([][]string{indexColumns})
+	out := table.NewCSV(&base.PlainWriter{Out: a.Out}, indexColumns...)
+	return func(r *indexRow) error { return cmp.Or(out.Row(r.cells()...), out.Flush()) }, out.Flush()
 }

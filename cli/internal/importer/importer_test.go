@@ -219,9 +219,7 @@ func TestASurveyGivesDigestsAndNoKeys(t *testing.T) {
 			len(warnings) != 2 {
 			t.Fatalf("%+v, %q", claims, warnings)
 		}
-		table, err := Table(claims)
-		must(t, err)
-		if text := string(table); !strings.Contains(text, fmt.Sprintf(",sha256:%x,", b.Digest())) ||
+		if text := string(Table(claims)); !strings.Contains(text, fmt.Sprintf(",sha256:%x,", b.Digest())) ||
 			strings.Contains(strings.ToLower(text), fmt.Sprintf("%x", b.Bytes()[1:9])) || strings.Contains(text, card) {
 			t.Error(text)
 		}

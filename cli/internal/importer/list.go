@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"encoding/csv"
 	"errors"
 	"os"
 	"slices"
@@ -9,7 +8,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/audit/charging"
-	"github.com/lacre-metrology/lacre/platform/tabular"
+	"github.com/lacre-metrology/lacre/internal/table"
 )
 
 const listName = "not-imported.csv"
@@ -84,27 +83,18 @@ func (im *importer) writeList(s *Summary) error {
 	if err != nil {
 		return err
 	}
-	w := csv.NewWriter(f)
-	err = errors.Join(w.Write([]string{"status", "meter", "serial", "page", "place", "cause"}),
-		each(im.inbox.database, listBucket, nil, func(_ [][]byte, entries []*Entry) error {
-			for _, e := range entries {
-				s.tally(e)
-				if err := w.Write(textCells(e.Status, e.Meter, e.Serial, e.Page, e.Place, e.Cause)); err != nil {
-					return err
-				}
+	w := table.NewCSV(f, "status", "meter", "serial", "page", "place", "cause")
+	err = each(im.inbox.database, listBucket, nil, func(_ [][]byte, entries []*Entry) error {
+		for _, e := range entries {
+			s.tally(e)
+			if err := w.Row(e.Status, e.Meter, e.Serial, e.Page, e.Place, e.Cause); err != nil {
+				return err
 			}
-			return nil
-		}))
-	w.Flush()
-	if err := errors.Join(err, w.Error(), f.Close()); err != nil {
+		}
+		return nil
+	})
+	if err := errors.Join(err, w.Flush(), f.Close()); err != nil {
 		return err
 	}
 	return os.Rename(f.Name(), s.List)
-}
-
-func textCells(cells ...string) []string {
-	for i, cell := range cells {
-		cells[i] = tabular.TextCell(cell)
-	}
-	return cells
 }

@@ -1,9 +1,7 @@
 package importer
 
 import (
-	"bytes"
 	"context"
-	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +11,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/audit/charging"
+	"github.com/lacre-metrology/lacre/internal/table"
 	"github.com/lacre-metrology/lacre/operate/batch"
 )
 
@@ -184,18 +183,17 @@ func (s *Survey) name() {
 
 // Table returns claims as CSV for "lacre meter batch register". The table contains only the digest of each key, so the
 // column "station key" must be filled in from another source.
-func Table(claims []*Claim) ([]byte, error) {
-	rows := [][]string{{"meter", "serial", "station key", "site", "seal", "certificate", "valid from", "valid until",
-		"model", "module", "record key digest", "importer key", "importer TLS key"}}
+func Table(claims []*Claim) []byte {
+	heading := []string{"meter", "serial", "station key", "site", "seal", "certificate", "valid from", "valid until",
+		"model", "module", "record key digest", "importer key", "importer TLS key"}
+	var rows [][]any
 	for _, c := range claims {
 		digests := make([]string, len(c.Keys))
 		for i, key := range c.Keys {
 			digests[i] = keyDigest(key)
 		}
-		rows = append(rows, textCells(c.Meter, c.Serial, "", "", "", "", "", "", c.Model, ocmf.Name,
-			strings.Join(digests, " "), c.ImporterKey, c.ImporterTLSKey))
+		rows = append(rows, []any{c.Meter, c.Serial, "", "", "", "", "", "", c.Model, ocmf.Name,
+			strings.Join(digests, " "), c.ImporterKey, c.ImporterTLSKey})
 	}
-	var b bytes.Buffer
-	err := csv.NewWriter(&b).WriteAll(rows)
-	return b.Bytes(), err
+	return []byte(table.Format(heading, rows))
 }

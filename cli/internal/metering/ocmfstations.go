@@ -3,7 +3,6 @@ package metering
 import (
 	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"time"
 
@@ -90,11 +89,10 @@ func runOCMFStations(ctx context.Context, a *base.App, t *base.Target, paths []s
 			return err
 		})
 	}
-	err = g.Wait()
-	table, failed := importer.Table(claims)
-	if err := errors.Join(err, failed); err != nil {
+	if err := g.Wait(); err != nil {
 		return err
 	}
+	table := importer.Table(claims)
 	a.Say("%d stations of these records are not registered", len(claims))
 	if base.FileOrStdout(out) == "" {
 		return a.WriteFile("", table)

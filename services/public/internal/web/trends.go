@@ -1,10 +1,8 @@
 package web
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/csv"
 	"errors"
 	"io/fs"
 	"net/http"
@@ -17,7 +15,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/daily"
 	"github.com/lacre-metrology/lacre/core/reason"
-	"github.com/lacre-metrology/lacre/platform/tabular"
+	"github.com/lacre-metrology/lacre/internal/table"
 )
 
 // routesTrends serves the figures of a meter or a site over several weeks.
@@ -242,7 +240,7 @@ var hourRows = csvTable{[]string{"hour_utc", "measured", "refused"}, func(d *tre
 	return rows
 }}
 
-func (s *Server) trendsCSV(name string, table csvTable) func(*http.Request) (any, error) {
+func (s *Server) trendsCSV(name string, columns csvTable) func(*http.Request) (any, error) {
 	return func(r *http.Request) (any, error) {
 		t, err := s.trends(r)
 		if err != nil {
@@ -252,14 +250,13 @@ func (s *Server) trendsCSV(name string, table csvTable) func(*http.Request) (any
 			return nil, reason.New(reason.TooLarge, "the site has %d meters, limit is %d; download each meter separately",
 				len(t.Meters)+t.Omitted, maxTrendMeters)
 		}
-		content, err := t.csv(table)
 		return &file{contentType: "text/csv; charset=utf-8", name: name + "-" + t.From + "-" + t.Until + ".csv",
-			content: content}, err
+			content: t.csv(columns)}, nil
 	}
 }
 
-func (t *trends) csv(table csvTable) ([]byte, error) {
-	rows := [][]string{append([]string{"site", "lane", "meter", "day", "provisional"}, table.heading...)}
+func (t *trends) csv(columns csvTable) []byte {
+	var rows [][]any
 	for _, m := range t.Meters {
 		lane := ""
 		if m.Lane > 0 {
@@ -267,18 +264,16 @@ func (t *trends) csv(table csvTable) ([]byte, error) {
 		}
 		for i := range m.Days {
 			d := &m.Days[i]
-			for _, rest := range table.rows(d) {
-				row := append([]string{t.Site, lane, m.Meter, d.Day, strconv.FormatBool(d.Provisional)}, rest...)
-				for column, cell := range row {
-					row[column] = spreadsheetCell(cell)
+			for _, rest := range columns.rows(d) {
+				var row []any
+				for _, cell := range append([]string{t.Site, lane, m.Meter, d.Day, strconv.FormatBool(d.Provisional)}, rest...) {
+					row = append(row, table.Verbatim(spreadsheetCell(cell)))
 				}
 				rows = append(rows, row)
 			}
 		}
 	}
-	var b bytes.Buffer
-	err := csv.NewWriter(&b).WriteAll(rows)
-	return b.Bytes(), err
+	return []byte(table.Format(append([]string{"site", "lane", "meter", "day", "provisional"}, columns.heading...), rows))
 }
 
 var (
@@ -293,5 +288,5 @@ func spreadsheetCell(text string) string {
 	if strings.HasPrefix(text, "-") && negativeNumber.MatchString(text) {
 		return text
 	}
-	return innerFormula.ReplaceAllString(tabular.TextCell(text), "$1'$2")
+	return innerFormula.ReplaceAllString(table.Guard(text), "$1'$2")
 }
