@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -104,14 +105,10 @@ func (r Replica) extend(ctx context.Context, l *replayed, chronicles []*Chronicl
 			unconfirmed = nil
 			continue
 		}
-		err = l.chain.Add(served.GetHeight(), leaves, served.GetCertificate())
-		if reason.Of(err) == reason.UnsupportedVersion {
-			return fmt.Errorf("block %d: %w", served.GetHeight(), err)
-		} else if err != nil {
-			return refuted("block %d: %w", served.GetHeight(), err)
+		ref, err := l.add(served, leaves)
+		if err != nil {
+			return err
 		}
-		ref := l.chain.Newest().Head()
-		l.keep(ref, leaves)
 		for _, c := range chronicles {
 			c.See(ref, nil) // lets the chronicle learn the block of its tracked record
 		}
@@ -125,8 +122,45 @@ func (r Replica) extend(ctx context.Context, l *replayed, chronicles []*Chronicl
 	return nil
 }
 
-// keep remembers the statements of a block.
-func (l *replayed) keep(ref state.BlockRef, leaves []state.Leaf) {
+// replayAll replays the served blocks from genesis, and fills a chronicle. It returns the state at the newest
+// certificate, which the trust bundle must accept.
+func replayAll(served Blocks, bundle *trust.Bundle, c *Chronicle) (*follower.Snapshot, error) {
+	var l *replayed
+	for b, err := range blocks.Bounded(served) {
+		if err != nil {
+			return nil, judged(err)
+		}
+		leaves, err := blocks.Leaves(b)
+		if err != nil {
+			return nil, refuted("block %d: %w", b.GetHeight(), err)
+		}
+		if l == nil {
+			genesis, _ := record.Parse(leaves[0].Record) // the chain rejects a malformed record
+			l = &replayed{chain: follower.NewChain(state.NetworkID(genesis.GetStatement().GetPayload()))}
+		}
+		if _, err := l.add(b, leaves); err != nil {
+			return nil, judged(err)
+		}
+	}
+	if l == nil || l.chain.Certified() == nil {
+		return nil, refuted("no block has a certificate")
+	}
+	for _, b := range l.stated {
+		c.See(b.ref, b.statements)
+	}
+	ledger := l.chain.Certified()
+	return ledger, accepts(bundle, ledger)
+}
+
+// add replays the next block, and remembers its statements.
+func (l *replayed) add(served *blocks.Served, leaves []state.Leaf) (state.BlockRef, error) {
+	err := l.chain.Add(served.GetHeight(), leaves, served.GetCertificate())
+	if reason.Of(err) == reason.UnsupportedVersion {
+		return state.BlockRef{}, fmt.Errorf("block %d: %w", served.GetHeight(), err)
+	} else if err != nil {
+		return state.BlockRef{}, refuted("block %d: %w", served.GetHeight(), err)
+	}
+	ref := l.chain.Newest().Head()
 	b, index := statedBlock{ref: ref}, ref.FirstIndex
 	for _, leaf := range leaves {
 		if blocks.IsStatement(leaf.Record) {
@@ -137,6 +171,7 @@ func (l *replayed) keep(ref state.BlockRef, leaves []state.Leaf) {
 	if l.work += 1 + len(b.statements); len(b.statements) > 0 {
 		l.stated = append(l.stated, b)
 	}
+	return ref, nil
 }
 
 // fill adds the replayed statements to a chronicle, along with the block of the record that the chronicle tracks.

@@ -18,11 +18,9 @@ import (
 	"fmt"
 	"iter"
 
-	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/governance"
-	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -72,108 +70,40 @@ type Blocks = iter.Seq2[*ledgerv1.StreamBlocksResponse, error]
 
 // Read replays a ledger and lists the statements on a subject.
 func Read(blocks Blocks, bundle *trust.Bundle, subject string) (*History, error) {
-	l, err := replay(blocks, func(of string) bool { return of == subject })
+	c := NewChronicle(NoRecord, subject, record.SubjectNetwork)
+	ledger, err := replayAll(blocks, bundle, c)
 	if err != nil {
 		return nil, err
 	}
-	h, err := l.conclude(bundle)
-	if err != nil {
-		return nil, err
-	}
-	h.Subject = subject
-	return h, nil
+	return historyOf(ledger, c, subject)
 }
 
-func newLedger(wanted func(subject string) bool) *ledger {
-	replayed := audit.NewState()
-	return &ledger{View: replayed.View(), replayed: replayed, wanted: wanted, verifier: signature.NewCache(1 << 10)}
-}
-
-// replay applies the blocks in order and keeps the statements on the wanted
-// subjects.
-func replay(blocks Blocks, wanted func(subject string) bool) (*ledger, error) {
-	l := newLedger(wanted)
-	for block, err := range blocks {
+// historyOf lists the statements on a subject with their signers. The chronicle must have the statements on that
+// subject and on the network.
+func historyOf(ledger *follower.Snapshot, c *Chronicle, subject string) (*History, error) {
+	h := &History{Subject: subject, CertifiedHeight: ledger.Head().Height,
+		BlockTimeUnixNano: ledger.Head().BlockTimeUnixNano}
+	var config *state.Config
+	for _, e := range c.history(ledger.Head()).Entries {
+		of, err := state.SubjectOf(e.Envelope)
 		if err != nil {
 			return nil, err
 		}
-		if err := l.add(block); reason.Of(err) == reason.UnsupportedVersion {
-			return nil, fmt.Errorf("%w: block %d: %w", ErrUndecided, block.GetHeight(), err)
-		} else if err != nil {
-			return nil, fmt.Errorf("%w: block %d: %w", ErrRefuted, block.GetHeight(), err)
+		if of == subject {
+			if e.Height == 0 { // no configuration is in force before the genesis block
+				e.Signers = signers(nil, e.Envelope)
+			} else {
+				e.Signers = signers(config, e.Envelope)
+			}
+			h.Entries = append(h.Entries, e)
+		}
+		if of == record.SubjectNetwork {
+			if config, err = configOf(ledger.Config().NetworkID, e); err != nil {
+				return nil, err
+			}
 		}
 	}
-	return l, nil
-}
-
-// ledger is the administrative state so far.
-type ledger struct {
-	state.View // view of the replayed state
-	replayed   *audit.State
-	verifier   signature.Verifier
-
-	wanted      func(subject string) bool
-	entries     []Entry
-	certificate []byte // certificate of the newest block that had one
-	certified   uint64 // height of that block
-}
-
-func (l *ledger) add(block *ledgerv1.StreamBlocksResponse) error {
-	if want := l.replayed.Next(); block.GetHeight() != want {
-		return fmt.Errorf("expected block %d", want)
-	}
-	if err := l.collect(block); err != nil { // before a configuration in this block takes effect
-		return err
-	}
-	leaves, err := follower.Leaves(block)
-	if err != nil {
-		return err
-	}
-	ref, err := l.replayed.Follow(leaves, l.verifier)
-	if err != nil {
-		return err
-	}
-	for i := len(l.entries) - 1; i >= 0 && l.entries[i].Height == ref.Height; i-- {
-		l.entries[i].BlockTimeUnixNano = ref.BlockTimeUnixNano
-	}
-	if text := block.GetCertificate(); len(text) > 0 {
-		l.certificate, l.certified = text, ref.Height
-	}
-	return nil
-}
-
-// collect keeps the block's statements on the wanted subjects.
-func (l *ledger) collect(block *ledgerv1.StreamBlocksResponse) error {
-	next := l.replayed.Head().Size
-	for i, leaf := range block.GetLeaves() {
-		index := next
-		next += 1 << min(leaf.GetSubtree().GetLevel(), 63) // 1 for a single leaf; the replay rejects invalid subtrees
-		if leaf.GetRecord() == nil {
-			continue
-		}
-		r, err := record.Parse(leaf.GetRecord())
-		if err != nil {
-			return fmt.Errorf("leaf %d: %w", i, err)
-		}
-		if r.GetStatement() == nil {
-			continue
-		}
-		e := record.ToEnvelope(r.GetStatement())
-		subject, err := state.SubjectOf(e)
-		if err != nil {
-			return fmt.Errorf("leaf %d: %w", i, err)
-		}
-		if !l.wanted(subject) {
-			continue
-		}
-		config, err := state.GetConfig(l)
-		if err != nil {
-			return err
-		}
-		l.entries = append(l.entries, Entry{Index: index, Height: block.GetHeight(), Envelope: e,
-			Signers: signers(config, e)})
-	}
-	return nil
+	return h, nil
 }
 
 // signers identifies the signers of a statement under config, which is nil for the genesis
@@ -202,38 +132,17 @@ func configOf(networkID digest.Digest, e Entry) (*state.Config, error) {
 	return c, record.Decode(e.Envelope.Payload, record.MaxBytes, c.Message)
 }
 
-// conclude returns what was replayed up to the newest certificate, which the trust bundle must accept.
-func (l *ledger) conclude(bundle *trust.Bundle) (*History, error) {
-	if l.certificate == nil {
-		return nil, fmt.Errorf("%w: no block has a certificate", ErrRefuted)
-	}
-	ref, _, err := l.Block(l.certified)
-	if err != nil {
-		return nil, err
-	}
-	if err := accepts(bundle, l, l.verifier, ref, l.certificate); err != nil {
-		return nil, err
-	}
-	h := &History{CertifiedHeight: ref.Height, BlockTimeUnixNano: ref.BlockTimeUnixNano}
-	for _, e := range l.entries {
-		if e.Height <= ref.Height {
-			h.Entries = append(h.Entries, e)
-		}
-	}
-	return h, nil
-}
-
-// accepts checks that a certificate matches a block and that the trust bundle accepts
-// it.
-func accepts(bundle *trust.Bundle, view state.View, v signature.Verifier, ref state.BlockRef, text []byte) error {
-	certificate, err := tlog.ParseCertificate(text)
+// accepts checks that the trust bundle accepts the certificate of a snapshot, and that it matches the newest block.
+func accepts(bundle *trust.Bundle, ledger *follower.Snapshot) error {
+	v, ref := signature.NewCache(1<<6), ledger.Head()
+	certificate, err := tlog.ParseCertificate(ledger.Certificate())
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrRefuted, err)
 	}
-	if err := outgrown(bundle, view, v, ref.Height, certificate); err != nil {
+	if err := outgrown(bundle, ledger, v, ref.Height, certificate); err != nil {
 		return fmt.Errorf("%w: block %d: %w", ErrUndecided, ref.Height, err)
 	}
-	quorum, err := state.QuorumAt(view, ref.Height)
+	quorum, err := state.QuorumAt(ledger, ref.Height)
 	if err == nil {
 		err = governance.Certified(v, bundle, quorum, certificate)
 	}

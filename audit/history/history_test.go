@@ -46,17 +46,17 @@ func lived(t *testing.T) (l *ledgertest.Ledger, bundle *trust.Bundle, subject st
 // read replays the blocks as a replica serves them, after a change.
 func read(l *ledgertest.Ledger, bundle *trust.Bundle, subject string,
 	change func(b *ledgerv1.StreamBlocksResponse)) (*History, error) {
-	r := newLedger(func(of string) bool { return of == subject })
-	for height := range l.Height() + 1 {
-		b := proto.CloneOf(l.Block(height))
-		if change != nil {
-			change(b)
+	return Read(func(yield func(*ledgerv1.StreamBlocksResponse, error) bool) {
+		for height := range l.Height() + 1 {
+			b := proto.CloneOf(l.Block(height))
+			if change != nil {
+				change(b)
+			}
+			if !yield(b, nil) {
+				return
+			}
 		}
-		if err := r.add(b); err != nil {
-			return nil, errors.Join(ErrRefuted, err)
-		}
-	}
-	return r.conclude(bundle)
+	}, bundle, subject)
 }
 
 func TestHistoryIsTheWholeChainWithItsSigners(t *testing.T) {

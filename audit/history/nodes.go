@@ -53,21 +53,12 @@ type Nodes struct {
 // ReadNodes replays a ledger and lists its nodes as of the newest block that is
 // certified under the trust bundle.
 func ReadNodes(blocks Blocks, bundle *trust.Bundle) (*Nodes, error) {
-	l, err := replay(blocks, func(subject string) bool {
-		return subject == record.SubjectNetwork || strings.HasPrefix(subject, record.SubjectNode(""))
-	})
+	c := NewChronicle(NoRecord, record.SubjectNetwork, AllNodes)
+	ledger, err := replayAll(blocks, bundle, c)
 	if err != nil {
 		return nil, err
 	}
-	h, err := l.conclude(bundle)
-	if err != nil {
-		return nil, err
-	}
-	certified, _, err := l.Block(h.CertifiedHeight)
-	if err != nil {
-		return nil, err
-	}
-	return nodesOf(l, h, certified.Size)
+	return nodesOf(ledger, c.history(ledger.Head()), ledger.Head().Size)
 }
 
 // nodesOf lists the nodes as of a certified tree size, from the statements on nodes and on the

@@ -37,15 +37,12 @@ func Counted(blocks Blocks, tell func(height uint64)) Blocks {
 // ReadRegister replays a ledger's statements. No statement can be missing (rule S6), so the result includes every
 // meter.
 func ReadRegister(blocks Blocks, bundle *trust.Bundle) (*Register, error) {
-	l, err := replay(blocks, among([]string{allMeters, record.SubjectCorrection(""), AllModules}))
+	c := NewChronicle(NoRecord, allMeters, record.SubjectCorrection(""), AllModules)
+	ledger, err := replayAll(blocks, bundle, c)
 	if err != nil {
 		return nil, err
 	}
-	h, err := l.conclude(bundle)
-	if err != nil {
-		return nil, err
-	}
-	return registerOf(h)
+	return registerOf(c.history(ledger.Head()))
 }
 
 // registerOf groups statements on meters and modules by subject.

@@ -9,7 +9,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
-	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -65,29 +64,7 @@ func (r Replica) History(ctx context.Context, bundle *trust.Bundle, subject stri
 	if err != nil {
 		return nil, err
 	}
-	h := &History{Subject: subject, CertifiedHeight: ledger.Head().Height,
-		BlockTimeUnixNano: ledger.Head().BlockTimeUnixNano}
-	var config *state.Config
-	for _, e := range c.history(ledger.Head()).Entries {
-		of, err := state.SubjectOf(e.Envelope)
-		if err != nil {
-			return nil, err
-		}
-		if of == subject {
-			if e.Height == 0 { // no configuration is in force before the genesis block
-				e.Signers = signers(nil, e.Envelope)
-			} else {
-				e.Signers = signers(config, e.Envelope)
-			}
-			h.Entries = append(h.Entries, e)
-		}
-		if of == record.SubjectNetwork {
-			if config, err = configOf(ledger.Config().NetworkID, e); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return h, nil
+	return historyOf(ledger, c, subject)
 }
 
 // Nodes is like ReadNodes.
@@ -157,7 +134,7 @@ func (r Replica) open(ctx context.Context, bundle *trust.Bundle,
 	if err != nil {
 		return nil, err
 	}
-	if err := accepts(bundle, ledger, signature.NewCache(1<<6), ledger.Head(), ledger.Certificate()); err != nil {
+	if err := accepts(bundle, ledger); err != nil {
 		return nil, err
 	}
 	return ledger, nil
