@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/audit/daily"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/internal/blocks"
@@ -108,7 +109,7 @@ func (r *run) fetchTested(ctx context.Context, b *block) error {
 		for _, s := range signals {
 			for _, d := range r.days {
 				counted := d.meters[s.GetMeterId()]
-				if counted == nil || !counted.counters.has(s.GetCounter()) {
+				if counted == nil || !counted.counters.Has(s.GetCounter()) {
 					continue
 				}
 				s.Recorded = true
@@ -139,7 +140,7 @@ func rangesOf(meter string, parts []objections.Part) (ranges []daily.AssessedRan
 			until = 0
 			continue
 		}
-		next := daily.AssessedRange{Meter: meter, From: timeText(p.From), Outcome: string(p.Outcome)}
+		next := daily.AssessedRange{Meter: meter, From: notation.Moment(p.From), Outcome: string(p.Outcome)}
 		for _, o := range p.Objections {
 			next.Reasons = append(next.Reasons, daily.Reason{ID: string(o.ID), Record: o.Record})
 		}
@@ -147,7 +148,7 @@ func rangesOf(meter string, parts []objections.Part) (ranges []daily.AssessedRan
 			ranges, until = append(ranges, next), 0
 		}
 		until = max(until, p.Until)
-		ranges[len(ranges)-1].Until = timeText(until)
+		ranges[len(ranges)-1].Until = notation.Moment(until)
 	}
 	return ranges
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/daily"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -59,7 +60,7 @@ func (r *run) finish(d *day, provisional bool) (*Day, error) {
 	view := r.chain.Newest()
 	head := daily.Head{Network: r.network.String(), Day: dayText(d.number), Provisional: provisional,
 		Checkpoint: daily.Checkpoint{Height: view.Head().Height, Size: view.Head().Size, Root: view.Head().Root.String(),
-			BlockTime: timeText(view.Head().BlockTimeUnixNano)}}
+			BlockTime: notation.Moment(view.Head().BlockTimeUnixNano)}}
 	s := &daily.Summary{Head: head, Computed: []daily.Computed{}, Meters: []daily.Row{}}
 	s.Format, head.Format = daily.SummaryFormat, daily.MeterFormat
 	out := &Day{Origin: view.Config().Origin(), Summary: s}
@@ -197,7 +198,7 @@ func (r *run) meter(view *follower.Snapshot, d *day, id string, head daily.Head)
 	if n := len(counted.counters); n > 0 {
 		f.FirstCounter, f.LastCounter = counted.counters[0].First, counted.counters[n-1].Last
 	}
-	f.Missing, f.MissingCounters = counted.counters.missing()
+	f.Missing, f.MissingCounters = missing(counted.counters)
 	counted.modulesInto(f)
 	from, until := d.since(meter.GetRegistrationIndex()), int(end%dayNano/minuteNano)+1
 	if end < d.number*dayNano { // the day has begun by a meter's clock, but not by block time

@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/daily"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
+	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -88,7 +89,7 @@ func flagParameters(view *follower.Snapshot, st receipt.Stated, within func(int6
 	if err != nil {
 		return nil, err
 	}
-	flag.Figures = map[string]string{"record": strconv.FormatUint(st.Index, 10), "effective": timeText(at)}
+	flag.Figures = map[string]string{"record": strconv.FormatUint(st.Index, 10), "effective": notation.Moment(at)}
 	var changes []string
 	for _, name := range slices.Sorted(maps.Keys(after)) {
 		if before[name] != after[name] {
@@ -100,7 +101,7 @@ func flagParameters(view *follower.Snapshot, st receipt.Stated, within func(int6
 		return nil, nil
 	}
 	flag.Kind, flag.Innocent = daily.ParametersChanged, "The meter was recalibrated, repaired or moved."
-	flag.What = fmt.Sprintf("Record %d changed %s, effective %s", st.Index, strings.Join(changes, ", "), timeText(at))
+	flag.What = fmt.Sprintf("Record %d changed %s, effective %s", st.Index, strings.Join(changes, ", "), notation.Moment(at))
 	return flag, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/daily"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -51,9 +52,9 @@ func overlap(a, b *statev1.Span) *statev1.Span {
 // object adds an objection to the captures in span. The last argument is the statement that causes the objection, or
 // nil.
 func (o *objector) object(about daily.Objection, kind daily.ObjectionKind, span *statev1.Span, by *stated) {
-	about.Kind, about.From = kind, timeText(span.GetFromUnixNano())
+	about.Kind, about.From = kind, notation.Moment(span.GetFromUnixNano())
 	if until := span.GetUntilUnixNano(); until != 0 {
-		about.Until = timeText(until)
+		about.Until = notation.Moment(until)
 	}
 	if by != nil {
 		about.Record, about.Why = by.index, strings.Join(strings.Fields(by.why), " ")
