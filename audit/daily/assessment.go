@@ -1,10 +1,6 @@
 package daily
 
-import (
-	"errors"
-	"io/fs"
-	"path"
-)
+import "path"
 
 // The formats of Assessments, which have the same fields. Version 1 ignores periods, canaries and chains of
 // corrections. A new file has version 2 only if that makes a difference.
@@ -47,13 +43,6 @@ func AssessmentsPath(day string, provisional bool) string {
 // Assessments returns the assessments of a day. For a day that an earlier release wrote, the error is
 // fs.ErrNotExist.
 func (d Directory) Assessments(day string) (*Assessments, error) {
-	if _, err := ParseDay(day); err != nil {
-		return nil, err
-	}
 	a := new(Assessments)
-	err := d.read(AssessmentsPath(day, false), AssessmentsFormat, &a.Format, a)
-	if errors.Is(err, fs.ErrNotExist) {
-		err = d.read(AssessmentsPath(day, true), AssessmentsFormat, &a.Format, a)
-	}
-	return a, err
+	return a, d.ofDay(day, AssessmentsPath, AssessmentsFormat, &a.Format, a)
 }

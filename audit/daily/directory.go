@@ -78,13 +78,13 @@ func (d Directory) Month(day string) (*Month, error) {
 // is not closed.
 func (d Directory) Summary(day string) (*Summary, error) {
 	s := new(Summary)
-	return s, d.ofDay(day, SummaryName, SummaryFormat, &s.Format, s)
+	return s, d.ofDay(day, inFolder(SummaryName), SummaryFormat, &s.Format, s)
 }
 
 // Outliers returns the outliers of a day.
 func (d Directory) Outliers(day string) (*Outliers, error) {
 	o := new(Outliers)
-	return o, d.ofDay(day, OutliersName, OutliersFormat, &o.Format, o)
+	return o, d.ofDay(day, inFolder(OutliersName), OutliersFormat, &o.Format, o)
 }
 
 // Meter returns a meter's file for a day.
@@ -93,16 +93,22 @@ func (d Directory) Meter(day, meter string) (*Meter, error) {
 		return nil, fmt.Errorf("%q is not the id of a meter", meter)
 	}
 	m := new(Meter)
-	return m, d.ofDay(day, MeterName(meter), MeterFormat, &m.Format, m)
+	return m, d.ofDay(day, inFolder(MeterName(meter)), MeterFormat, &m.Format, m)
 }
 
-func (d Directory) ofDay(day, name, format string, found *string, into any) error {
+// inFolder returns the function that gives the path of a file in a day's folder.
+func inFolder(name string) func(day string, provisional bool) string {
+	return func(day string, provisional bool) string { return path.Join(Folder(day, provisional), name) }
+}
+
+// ofDay reads a file of a closed day or, if there is none, of the provisional day.
+func (d Directory) ofDay(day string, pathOf func(string, bool) string, format string, found *string, into any) error {
 	if _, err := ParseDay(day); err != nil {
 		return err
 	}
-	err := d.read(path.Join(Folder(day, false), name), format, found, into)
+	err := d.read(pathOf(day, false), format, found, into)
 	if errors.Is(err, fs.ErrNotExist) {
-		return d.read(path.Join(Folder(day, true), name), format, found, into)
+		return d.read(pathOf(day, true), format, found, into)
 	}
 	return err
 }

@@ -1,10 +1,6 @@
 package daily
 
-import (
-	"errors"
-	"io/fs"
-	"path"
-)
+import "path"
 
 // InspectionsFormat is the format of Inspections.
 const InspectionsFormat = "lacre/daily-inspections/v1"
@@ -38,13 +34,6 @@ func InspectionsPath(day string, provisional bool) string {
 
 // Inspections reads a day's Inspections. For a day that an earlier release wrote, the error is fs.ErrNotExist.
 func (d Directory) Inspections(day string) (*Inspections, error) {
-	if _, err := ParseDay(day); err != nil {
-		return nil, err
-	}
 	i := new(Inspections)
-	err := d.read(InspectionsPath(day, false), InspectionsFormat, &i.Format, i)
-	if errors.Is(err, fs.ErrNotExist) {
-		err = d.read(InspectionsPath(day, true), InspectionsFormat, &i.Format, i)
-	}
-	return i, err
+	return i, d.ofDay(day, InspectionsPath, InspectionsFormat, &i.Format, i)
 }

@@ -102,14 +102,10 @@ func (r *Register) source() string {
 }
 
 func (m Missing) counters() string {
-	switch m.FirstCounter {
-	case 0:
+	if m.FirstCounter == 0 {
 		return ""
-	case m.LastCounter:
-		return fmt.Sprintf(", counter %d", m.LastCounter)
-	default:
-		return fmt.Sprintf(", counters %d to %d", m.FirstCounter, m.LastCounter)
 	}
+	return ", " + Span{m.FirstCounter, m.LastCounter}.String()
 }
 
 // WriteCSV writes one line for each register. The bill of a charging station has a last column with its OBIS code.

@@ -213,26 +213,3 @@ func served(meter *statev1.Meter, from, until int64) (first, last int64) {
 	}
 	return first, last
 }
-
-// lastSign returns a meter's newest sign of life, or the zero value.
-func lastSign(view state.View, id string) (Heard, error) {
-	chain, err := state.GetMeterChain(view, id)
-	if err != nil {
-		return Heard{}, err
-	}
-	pulse, err := state.GetMeterPulse(view, id)
-	if err != nil {
-		return Heard{}, err
-	}
-	var last Heard
-	if newest := chain.GetNewestCounter(); newest > 0 {
-		last.AtUnixNano, last.Kind = chain.GetNewestCapturedAtUnixNano(), Measurement
-		if last.Record, _, err = state.IndexOf(view, id, newest); err != nil {
-			return Heard{}, err
-		}
-	}
-	if pulse.GetAtUnixNano() > last.AtUnixNano {
-		last = Heard{AtUnixNano: pulse.GetAtUnixNano(), Record: pulse.GetIndex(), Kind: Heartbeat}
-	}
-	return last, nil
-}

@@ -227,9 +227,15 @@ func judge(s *audit.State, id string, asOf int64, longer time.Duration) (m Meter
 	if err != nil {
 		return m, false, err
 	}
-	last, err := lastSign(view, id)
-	if err != nil {
-		return m, false, err
+	var last Heard
+	if newest := chain.GetNewestCounter(); newest > 0 {
+		last.AtUnixNano, last.Kind = chain.GetNewestCapturedAtUnixNano(), Measurement
+		if last.Record, _, err = state.IndexOf(view, id, newest); err != nil {
+			return m, false, err
+		}
+	}
+	if pulse.GetAtUnixNano() > last.AtUnixNano {
+		last = Heard{AtUnixNano: pulse.GetAtUnixNano(), Record: pulse.GetIndex(), Kind: Heartbeat}
 	}
 	m, served = describe(id, meter, last, asOf, longer)
 	m.Newest = chain.GetNewestCounter()

@@ -14,11 +14,11 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
-	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
-	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/blocks/blockstest"
 )
 
 // Mass returns the module of a scale. It sums the samples, and refuses totals
@@ -211,17 +211,9 @@ func Scales(t testing.TB) *Replica {
 // hashes.
 func (r *Replica) Blocks() history.Blocks {
 	return func(yield func(*ledgerv1.StreamBlocksResponse, error) bool) {
+		served := &blockstest.Replica{Network: r.N.Network}
 		for _, ref := range r.N.Store.Blocks {
-			b := &ledgerv1.StreamBlocksResponse{Height: ref.Height, Certificate: r.N.Certificate(ref.Height)}
-			for _, content := range r.N.Store.BlockLeaves(ref.Height) {
-				hash := tlog.LeafHash(content)
-				leaf := &ledgerv1.Leaf{Content: &ledgerv1.Leaf_Hash{Hash: hash[:]}}
-				if m, err := record.Parse(content); err != nil || m.GetStatement() != nil || m.GetBlockHeader() != nil {
-					leaf.Content = &ledgerv1.Leaf_Record{Record: content}
-				}
-				b.Leaves = append(b.Leaves, leaf)
-			}
-			if !yield(b, nil) {
+			if !yield(served.Block(ref.Height, blocks.Statements), nil) {
 				return
 			}
 		}

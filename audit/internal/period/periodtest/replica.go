@@ -9,13 +9,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks/blockstest"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
 )
@@ -57,23 +54,9 @@ func (r *Replica) ListEvents(ctx context.Context, q *ledgerv1.ListEventsRequest,
 }
 
 // ListConfigurations proves every configuration.
-func (r *Replica) ListConfigurations(ctx context.Context, _ *ledgerv1.ListConfigurationsRequest,
+func (r *Replica) ListConfigurations(ctx context.Context, q *ledgerv1.ListConfigurationsRequest,
 	_ ...grpc.CallOption) (*ledgerv1.ListConfigurationsResponse, error) {
-	all, last := &recordv1.ConfigurationHistory{}, digest.Zero
-	for _, ref := range r.Network.Store.Blocks {
-		if ref.Config == last {
-			continue
-		}
-		last = ref.Config
-		p, err := r.GetRecord(ctx, &ledgerv1.GetRecordRequest{Index: ref.FirstIndex})
-		if err != nil {
-			return nil, err
-		}
-		all.Configurations = append(all.Configurations, &recordv1.CertifiedConfiguration{Certificate: p.GetCertificate(),
-			Configuration: &recordv1.ProvenRecord{Record: p.GetRecord(), Index: ref.FirstIndex, Proof: p.GetProof()}})
-	}
-	encoded, err := governance.Encode(all)
-	return &ledgerv1.ListConfigurationsResponse{History: encoded}, err
+	return r.server.ListConfigurations(ctx, q)
 }
 
 // GetMeter returns a meter's counters.
