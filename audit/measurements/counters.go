@@ -1,6 +1,10 @@
 package measurements
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+	"sort"
+)
 
 // Span is an inclusive range of counters.
 type Span struct {
@@ -31,25 +35,13 @@ func (c Counters) With(s Span) Counters {
 		c[n-1].Last = max(c[n-1].Last, s.Last)
 		return c
 	}
-	var out Counters
-	placed := false
-	for _, have := range c {
-		switch {
-		case have.Last+1 < s.First:
-			out = append(out, have)
-		case s.Last+1 < have.First:
-			if !placed {
-				out, placed = append(out, s), true
-			}
-			out = append(out, have)
-		default:
-			s = Span{min(s.First, have.First), max(s.Last, have.Last)}
-		}
+	// The spans from first up to end overlap or touch s, and merge with it.
+	first := sort.Search(len(c), func(i int) bool { return c[i].Last+1 >= s.First })
+	end := first
+	for ; end < len(c) && c[end].First <= s.Last+1; end++ {
+		s = Span{min(s.First, c[end].First), max(s.Last, c[end].Last)}
 	}
-	if !placed {
-		out = append(out, s)
-	}
-	return out
+	return slices.Concat(c[:first], Counters{s}, c[end:])
 }
 
 // Without returns the counters of c that are not in the given set.
