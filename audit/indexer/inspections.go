@@ -101,7 +101,8 @@ func flagParameters(view *follower.Snapshot, st receipt.Stated, within func(int6
 		return nil, nil
 	}
 	flag.Kind, flag.Innocent = daily.ParametersChanged, "The meter was recalibrated, repaired or moved."
-	flag.What = fmt.Sprintf("Record %d changed %s, effective %s", st.Index, strings.Join(changes, ", "), notation.Moment(at))
+	flag.What = fmt.Sprintf("Record %d changed %s, effective %s", st.Index, strings.Join(changes, ", "),
+		notation.Moment(at))
 	return flag, nil
 }
 

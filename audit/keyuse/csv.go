@@ -18,7 +18,8 @@ func CSV(w io.Writer) (write func(*Use) error, flush func() error) {
 		if u.Counter > 0 {
 			counter = strconv.FormatUint(u.Counter, 10)
 		}
-		return out.Row(u.Kind, u.Holder, u.Key, u.Record, u.Height, u.BlockTime, u.Subject, counter, u.Detail, u.Statement)
+		return out.Row(u.Kind, u.Holder, u.Key, u.Record, u.Height, u.BlockTime, u.Subject, counter, u.Detail,
+			u.Statement)
 	}, out.Flush
 }
 

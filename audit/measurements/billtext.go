@@ -118,7 +118,8 @@ func (b *Bill) WriteCSV(w io.Writer) error {
 	out, a := table.NewCSV(w, heading...), cmp.Or(b.Assessment, new(receipt.Assessment))
 	for _, r := range b.Registers {
 		cells := []any{b.Meter, b.From, b.Until, r.Name, r.Unit, table.Verbatim(r.Opening), table.Verbatim(r.Closing),
-			table.Verbatim(r.Difference), table.Verbatim(r.U), b.Windows, len(b.Missing), b.Complete, a.Outcome, a.Use, r.OBIS}
+			table.Verbatim(r.Difference), table.Verbatim(r.U), b.Windows, len(b.Missing), b.Complete,
+			a.Outcome, a.Use, r.OBIS}
 		_ = out.Row(cells[:len(heading)]...) // Flush reports the error
 	}
 	return out.Flush()

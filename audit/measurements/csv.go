@@ -115,8 +115,8 @@ func (r *Row) trailing() []any {
 	if considered.Considered != "" {
 		of = column(considered.Name, considered.Unit)
 	}
-	cells := []any{table.Verbatim(considered.Considered), of, table.Verbatim(considered.PermissibleError), considered.Why,
-		r.against(), r.Record}
+	cells := []any{table.Verbatim(considered.Considered), of, table.Verbatim(considered.PermissibleError),
+		considered.Why, r.against(), r.Record}
 	if b := r.Basis; b != nil {
 		cells = append(cells, b.Owner, b.Site, b.Module, b.Algorithm, b.Parameters, b.Certificate)
 	}

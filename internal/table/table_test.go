@@ -28,7 +28,10 @@ func TestFlushReportsAFailedWrite(t *testing.T) {
 }
 
 func TestTextAlignsAllButTheLastCell(t *testing.T) {
-	for right, want := range map[bool]string{false: "a    São  z\nccc  d    yy\n", true: "    a  Sãoz\n  ccc    dyy\n"} {
+	for right, want := range map[bool]string{
+		false: "a    São  z\nccc  d    yy\n",
+		true:  "    a  Sãoz\n  ccc    dyy\n",
+	} {
 		text := Text{Right: right}
 		text.Row("a", "São", "z")
 		text.Row("ccc", "d", "yy")

@@ -281,8 +281,8 @@ func describeColumn(out *table.Text, name string, cells []string) {
 	}
 	values := slices.Sorted(maps.Keys(counts))
 	if len(values) > maxCounted {
-		out.Row("  "+name, fmt.Sprintf("%d different values, sorted as text from %s to %s", len(values), short(values[0]),
-			short(values[len(values)-1])))
+		out.Row("  "+name, fmt.Sprintf("%d different values, sorted as text from %s to %s", len(values),
+			short(values[0]), short(values[len(values)-1])))
 		return
 	}
 	for _, value := range values {

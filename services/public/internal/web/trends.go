@@ -264,16 +264,18 @@ func (t *trends) csv(columns csvTable) []byte {
 		}
 		for i := range m.Days {
 			d := &m.Days[i]
+			common := []string{t.Site, lane, m.Meter, d.Day, strconv.FormatBool(d.Provisional)}
 			for _, rest := range columns.rows(d) {
 				var row []any
-				for _, cell := range append([]string{t.Site, lane, m.Meter, d.Day, strconv.FormatBool(d.Provisional)}, rest...) {
+				for _, cell := range slices.Concat(common, rest) {
 					row = append(row, table.Verbatim(spreadsheetCell(cell)))
 				}
 				rows = append(rows, row)
 			}
 		}
 	}
-	return []byte(table.Format(append([]string{"site", "lane", "meter", "day", "provisional"}, columns.heading...), rows))
+	heading := append([]string{"site", "lane", "meter", "day", "provisional"}, columns.heading...)
+	return []byte(table.Format(heading, rows))
 }
 
 var (
