@@ -45,7 +45,7 @@ func listingColumns(wanted []string) []string {
 	return slices.Concat([]string{"algorithm", "parameters"}, wanted)
 }
 
-// unquote removes the apostrophe that tabular.TextCell puts before what looks like a formula.
+// unquote removes the apostrophe that table.Guard puts before what looks like a formula.
 func unquote(text string) string {
 	if rest, ok := strings.CutPrefix(text, "'"); ok && strings.IndexAny(rest, "=+-@") == 0 {
 		return rest

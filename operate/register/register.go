@@ -223,8 +223,8 @@ func (r *Register) CSV() string {
 	var rows [][]any
 	for _, m := range r.Meters {
 		rows = append(rows, []any{m.Meter, m.Standing, m.Certificate, m.VerifiedFrom, m.VerifiedUntil, m.Seal, m.Site,
-			m.Lane, m.Model, m.TypeApproval, m.Module, m.Algorithm, m.ModuleStanding, m.LastMeasurement, m.NewestCounter,
-			strings.Join(m.Parameters, "; "), m.Doubted})
+			m.Lane, m.Model, m.TypeApproval, m.Module, m.Algorithm, m.ModuleStanding, m.LastMeasurement,
+			m.NewestCounter, strings.Join(m.Parameters, "; "), m.Doubted})
 	}
 	return table.Format(heading, rows)
 }
