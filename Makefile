@@ -235,7 +235,7 @@ standing: ## compare HISTORIES (default: 20,000) generated histories with the as
 
 .PHONY: bills
 bills: ## compare the bills of DELIVERIES (default: 100,000) generated deliveries with the truth
-	$(GO_TEST) -v -count=1 -timeout 4h ./internal/billing -run TestBillsAgree -deliveries $(or $(DELIVERIES),100000)
+	$(GO_TEST) -v -count=1 -timeout 4h ./audit/internal/billing -run TestBillsAgree -deliveries $(or $(DELIVERIES),100000)
 
 .PHONY: join
 join: ## join a replica to a ledger of MEASUREMENTS (default: a million), by replay and from a snapshot; takes several minutes

@@ -12,8 +12,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/audit/charging"
+	"github.com/lacre-metrology/lacre/audit/internal/billing"
 	"github.com/lacre-metrology/lacre/core/testseed"
-	"github.com/lacre-metrology/lacre/internal/billing"
 )
 
 // truth is what happened in one session.

@@ -7,11 +7,11 @@ import (
 	"iter"
 	"time"
 
+	"github.com/lacre-metrology/lacre/audit/internal/billing"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/internal/billing"
 )
 
 // Bill holds a meter's register readings for a period, such as the energy that a charging station delivered in a

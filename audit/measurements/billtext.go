@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lacre-metrology/lacre/audit/internal/billing"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/internal/billing"
 	"github.com/lacre-metrology/lacre/internal/table"
 )
 

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lacre-metrology/lacre/audit/internal/billing"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/internal/billing"
 )
 
 // precedence lists the outcomes that a verified row can have, the most serious

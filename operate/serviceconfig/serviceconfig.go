@@ -20,7 +20,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/lacre-metrology/lacre/internal/mirror"
 	"github.com/lacre-metrology/lacre/internal/pace"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/config"
@@ -33,6 +32,7 @@ import (
 	"github.com/lacre-metrology/lacre/services/compute"
 	"github.com/lacre-metrology/lacre/services/ingest"
 	"github.com/lacre-metrology/lacre/services/ledger/replica"
+	"github.com/lacre-metrology/lacre/services/mirror"
 	"github.com/lacre-metrology/lacre/services/public"
 )
 

@@ -12,18 +12,18 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/internal/mirror"
-	"github.com/lacre-metrology/lacre/internal/mounted"
 	"github.com/lacre-metrology/lacre/platform/bucket"
 	"github.com/lacre-metrology/lacre/platform/cause"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/identity"
+	"github.com/lacre-metrology/lacre/platform/mounted"
 	"github.com/lacre-metrology/lacre/platform/trustfile"
 	"github.com/lacre-metrology/lacre/services/approval"
 	"github.com/lacre-metrology/lacre/services/compute"
 	"github.com/lacre-metrology/lacre/services/ingest"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 	"github.com/lacre-metrology/lacre/services/ledger/replica"
+	"github.com/lacre-metrology/lacre/services/mirror"
 	"github.com/lacre-metrology/lacre/services/public"
 )
 

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
-	"github.com/lacre-metrology/lacre/internal/mounted"
 	"github.com/lacre-metrology/lacre/platform/durable"
+	"github.com/lacre-metrology/lacre/platform/mounted"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/epoch"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/peers"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"

@@ -10,8 +10,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/internal/mounted"
 	"github.com/lacre-metrology/lacre/platform/admin"
+	"github.com/lacre-metrology/lacre/platform/mounted"
 )
 
 // gauge returns the value of a replica's metric.

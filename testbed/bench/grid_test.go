@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/audit/internal/billing"
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/internal/billing"
 )
 
 func TestGridOptions(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 
 	"github.com/lacre-metrology/lacre/algorithms/interval"
-	"github.com/lacre-metrology/lacre/internal/billing"
-	"github.com/lacre-metrology/lacre/internal/billing/bills"
+	"github.com/lacre-metrology/lacre/audit/bills"
+	"github.com/lacre-metrology/lacre/audit/internal/billing"
 	"github.com/lacre-metrology/lacre/operate/change"
 )
 

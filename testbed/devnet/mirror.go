@@ -7,11 +7,11 @@ import (
 	"path/filepath"
 
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/mirror"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/follower"
+	"github.com/lacre-metrology/lacre/services/mirror"
 )
 
 // MirrorConfig returns the absolute path of a configuration that makes lacre-mirror copy the network's data to an

@@ -10,7 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/audit/account"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/internal/drafting"
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 )
 
 // accountRun holds the flags of "account".

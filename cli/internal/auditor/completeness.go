@@ -10,9 +10,9 @@ import (
 	"github.com/lacre-metrology/lacre/audit"
 	collect "github.com/lacre-metrology/lacre/audit/completeness"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/completeness"
 	"github.com/lacre-metrology/lacre/core/notation"
-	"github.com/lacre-metrology/lacre/internal/drafting"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 

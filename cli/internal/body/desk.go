@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
-	"github.com/lacre-metrology/lacre/internal/drafting"
 )
 
 // newDesk returns a desk for a statement that needs a connection. networkID is the value of --network-id.

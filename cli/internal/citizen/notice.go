@@ -13,9 +13,9 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/runner"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/sitelink"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/internal/sitelink"
 	"github.com/lacre-metrology/lacre/operate/change"
 )
 

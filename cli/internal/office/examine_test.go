@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/measurements/measurementstest"
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/internal/drafting"
 )
 
 // scales is a network that has only a fake replica.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/internal/mounted"
+	"github.com/lacre-metrology/lacre/platform/mounted"
 	"github.com/lacre-metrology/lacre/services/ingest/internal/evidence"
 )
 

@@ -11,7 +11,7 @@
 //   - Every sample that Submit accepts gets exactly one answer, even while the gateway stops: a receipt, or an
 //     error with a reason.
 //   - A permanent reason always concerns the sample itself, and comes from the ledger or from as many endorsers as the
-//     policy requires. One failing or lying endorser or replica never causes a permanent refusal (internal/refusal).
+//     policy requires. One failing or lying endorser or replica never causes a permanent refusal (platform/refusal).
 //   - Memory is bounded by the bytes of the samples held. A sample that does not fit is refused with OVERLOADED and
 //     a retry delay.
 package gateway

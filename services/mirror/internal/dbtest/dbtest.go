@@ -20,7 +20,7 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib" // registers the driver
 	_ "modernc.org/sqlite"             // registers the driver
 
-	"github.com/lacre-metrology/lacre/internal/mirror"
+	"github.com/lacre-metrology/lacre/services/mirror"
 )
 
 // Database is a database with a consumer's connections to it.

@@ -25,11 +25,11 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
-	"github.com/lacre-metrology/lacre/internal/mirror"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
+	"github.com/lacre-metrology/lacre/services/mirror"
 	"github.com/lacre-metrology/lacre/services/mirror/internal/dbtest"
 )
 

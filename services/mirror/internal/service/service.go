@@ -16,7 +16,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
-	"github.com/lacre-metrology/lacre/internal/mirror"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/daemon"
@@ -24,6 +23,7 @@ import (
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/lifecycle"
 	"github.com/lacre-metrology/lacre/platform/trustfile"
+	"github.com/lacre-metrology/lacre/services/mirror"
 	"github.com/lacre-metrology/lacre/services/mirror/internal/store"
 )
 

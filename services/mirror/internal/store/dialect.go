@@ -16,8 +16,8 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 	_ "modernc.org/sqlite" // registers the driver
 
-	"github.com/lacre-metrology/lacre/internal/mirror"
 	"github.com/lacre-metrology/lacre/platform/durable"
+	"github.com/lacre-metrology/lacre/services/mirror"
 )
 
 // ErrLocked reports that another mirror writes the database.

@@ -26,9 +26,9 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/tlog"
-	"github.com/lacre-metrology/lacre/internal/mirror"
 	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/platform/durable"
+	"github.com/lacre-metrology/lacre/services/mirror"
 )
 
 //go:embed migrations/*.sql
