@@ -1,5 +1,5 @@
-// Package bills reads the measurements for package billing from an untrusted replica: those of some meters with
-// their receipts, or those of all meters in one pass over the blocks.
+// Package bills computes bills from an untrusted replica: those of some meters from their receipts, or those of all
+// meters in one pass over the blocks.
 //
 // Source: docs/reference/measurements.md, "Bills".
 //
@@ -9,6 +9,7 @@ package bills
 import (
 	"context"
 	"errors"
+	"io"
 	"iter"
 
 	"github.com/lacre-metrology/lacre/audit/internal/billing"
@@ -17,6 +18,22 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/objections"
 )
+
+// The types of the billing engine that a caller needs.
+type (
+	Options  = billing.Options  // the period and the values to bill
+	Bill     = billing.Bill     // the bill of one meter, or of meters that replaced one another
+	Sum      = billing.Sum      // the amounts of a bill or of one of its steps
+	Register = billing.Register // one of those amounts
+	Every    = billing.Every    // the length of a bill's steps
+	CSV      = billing.CSV      // a writer of bills as a table
+)
+
+// ParseEvery parses "day", "month", "hour", or a number of minutes that divides an hour, such as "15m".
+func ParseEvery(text string) (Every, error) { return billing.ParseEvery(text) }
+
+// NewCSV writes the header of a table of bills. Either all bills must have steps, or none.
+func NewCSV(w io.Writer, steps bool) *CSV { return billing.NewCSV(w, steps) }
 
 // Ledger is an untrusted replica, and the trust bundle that its answers are verified against.
 type Ledger struct {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/audit/internal/billing"
+	"github.com/lacre-metrology/lacre/audit/bills"
 	"github.com/lacre-metrology/lacre/core/digest"
 )
 
@@ -41,21 +41,21 @@ func TestScatteredIsAPermutation(t *testing.T) {
 func TestGridRefusesAWrongBill(t *testing.T) {
 	h := newHouseholds(GridDefaults(), digest.Zero)
 	counted := h.counted(7)
-	right := func() *billing.Bill {
-		return &billing.Bill{Meter: "grid-00000008", Complete: true, Sum: billing.Sum{Windows: 96,
-			Registers: []billing.Register{{Unit: "Wh", Scale: -3, Amount: counted[0]},
+	right := func() *bills.Bill {
+		return &bills.Bill{Meter: "grid-00000008", Complete: true, Sum: bills.Sum{Windows: 96,
+			Registers: []bills.Register{{Unit: "Wh", Scale: -3, Amount: counted[0]},
 				{Unit: "Wh", Scale: -3, Amount: counted[1]}}}}
 	}
 	if imported, err := h.check(7, right()); err != nil || imported != counted[0] || counted == h.counted(8) {
 		t.Errorf("the right bill gives %d, %v; the meter counted %v and the next %v", imported, err, counted, h.counted(8))
 	}
-	for name, change := range map[string]func(*billing.Bill){
-		"another meter":    func(b *billing.Bill) { b.Meter = "grid-00000009" },
-		"incomplete":       func(b *billing.Bill) { b.Complete = false },
-		"an interval less": func(b *billing.Bill) { b.Windows-- },
-		"more import":      func(b *billing.Bill) { b.Registers[0].Amount++ },
-		"less export":      func(b *billing.Bill) { b.Registers[1].Amount-- },
-		"another scale":    func(b *billing.Bill) { b.Registers[0].Scale = 0 },
+	for name, change := range map[string]func(*bills.Bill){
+		"another meter":    func(b *bills.Bill) { b.Meter = "grid-00000009" },
+		"incomplete":       func(b *bills.Bill) { b.Complete = false },
+		"an interval less": func(b *bills.Bill) { b.Windows-- },
+		"more import":      func(b *bills.Bill) { b.Registers[0].Amount++ },
+		"less export":      func(b *bills.Bill) { b.Registers[1].Amount-- },
+		"another scale":    func(b *bills.Bill) { b.Registers[0].Scale = 0 },
 	} {
 		b := right()
 		change(b)

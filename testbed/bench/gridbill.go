@@ -7,7 +7,6 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/audit/bills"
-	"github.com/lacre-metrology/lacre/audit/internal/billing"
 	"github.com/lacre-metrology/lacre/operate/change"
 )
 
@@ -29,8 +28,8 @@ func (g *grid) bill(ctx context.Context, done *atomic.Int64) error {
 		g.blocksRead.Store(read)
 	}}
 	_, err = ledger.All(ctx,
-		billing.Options{FromUnixNano: day.UnixNano(), UntilUnixNano: day.AddDate(0, 0, 1).UnixNano()},
-		func(b *billing.Bill) error {
+		bills.Options{FromUnixNano: day.UnixNano(), UntilUnixNano: day.AddDate(0, 0, 1).UnixNano()},
+		func(b *bills.Bill) error {
 			previous++ // bills are ordered by id
 			imported, err := g.households.check(previous, b)
 			g.report.ImportedMWh += imported
@@ -44,7 +43,7 @@ func (g *grid) bill(ctx context.Context, done *atomic.Int64) error {
 }
 
 // check compares a bill with what a meter counted, and returns the billed import in milliwatt-hours.
-func (h *households) check(i int, b *billing.Bill) (int64, error) {
+func (h *households) check(i int, b *bills.Bill) (int64, error) {
 	if b.Meter != householdID(i) {
 		return 0, fmt.Errorf("bill %d is for meter %s, want %s", i+1, b.Meter, householdID(i))
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/signature"
@@ -151,8 +152,8 @@ func plans(shape Shape, gateways int) (plans []founding.Plan, admin founding.Adm
 	}
 	admin, tiles = make(founding.Admin), make(map[string]string)
 	endorsers := 0
-	for i, o := range organisations {
-		p := founding.Plan{Organisation: o.id}
+	for i, organisation := range organisations {
+		p := founding.Plan{Organisation: organisation}
 		node := func(id string, role recordv1.Role) {
 			n := founding.PlannedNode{ID: id, Role: role, Address: next()}
 			if role == recordv1.Role_ROLE_REPLICA {
@@ -163,13 +164,13 @@ func plans(shape Shape, gateways int) (plans []founding.Plan, admin founding.Adm
 			p.Nodes = append(p.Nodes, n)
 		}
 		if i < shape.Replicas {
-			node("replica-"+o.id, recordv1.Role_ROLE_REPLICA)
+			node("replica-"+organisation, recordv1.Role_ROLE_REPLICA)
 		}
-		if o.endorsing && endorsers < shape.Endorsers {
+		if slices.Contains(EndorsingOrganisations(), organisation) && endorsers < shape.Endorsers {
 			endorsers++
-			node("endorser-"+o.id, recordv1.Role_ROLE_ENDORSER)
+			node("endorser-"+organisation, recordv1.Role_ROLE_ENDORSER)
 		}
-		switch o.id {
+		switch organisation {
 		case operator:
 			node(Gateway, recordv1.Role_ROLE_GATEWAY)
 			for n := 2; n <= gateways; n++ {

@@ -24,13 +24,14 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/operate/netdir"
 )
 
 // The parties of a development network. None of them is a real organisation.
 const (
 	NetworkName  = tlog.DevelopmentName
-	NotifiedBody = "notified-body"
-	Manufacturer = "example-manufacturer"
+	NotifiedBody = netdir.NotifiedBody
+	Manufacturer = netdir.Manufacturer
 	Gateway      = "gateway"
 	Approval     = "approval"
 	Authority    = "authority"          // the organisation that reads evidence
@@ -40,34 +41,32 @@ const (
 // Node is one node of the network, as network.json shows it.
 type Node = founding.Node
 
-// Network is the content of network.json, and its location.
+// Network is a network directory. It has the fields and methods of [netdir.Network], and methods that run and prepare
+// a development network.
 type Network struct {
 	founding.Book
 	Dir string `json:"-"`
 }
 
+func (n *Network) directory() *netdir.Network { return (*netdir.Network)(n) }
+
 // KeyPath returns the file of an offline key: an organisation's, the notified body's or the manufacturer's.
-func (n *Network) KeyPath(owner string) string {
-	return filepath.Join(n.Dir, "keys", owner+".pem")
-}
+func (n *Network) KeyPath(owner string) string { return n.directory().KeyPath(owner) }
 
 // NodeDir holds a node's keys, configuration and data.
-func (n *Network) NodeDir(id string) string { return founding.NodeDir(n.Dir, id) }
+func (n *Network) NodeDir(id string) string { return n.directory().NodeDir(id) }
 
 // MeterDir holds a meter's key and outbox.
-func (n *Network) MeterDir(id string) string { return filepath.Join(n.Dir, "meters", id) }
+func (n *Network) MeterDir(id string) string { return n.directory().MeterDir(id) }
 
 // TrustPath is the file of the trust bundle.
-func (n *Network) TrustPath() string { return filepath.Join(n.Dir, founding.TrustFile) }
+func (n *Network) TrustPath() string { return n.directory().TrustPath() }
 
 // Load reads the network in dir, which is either a development network or the directory of an organisation that
 // joined a network. It returns fs.ErrNotExist if there is none.
 func Load(dir string) (*Network, error) {
-	b, err := founding.ReadBook(dir)
-	if err != nil {
-		return nil, err
-	}
-	return &Network{Book: *b, Dir: dir}, nil
+	n, err := netdir.Load(dir)
+	return (*Network)(n), err
 }
 
 // LoadOrCreate loads the network in dir, or creates one.

@@ -7,27 +7,19 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/lacre-metrology/lacre/core/record"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
-	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/meter"
+	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
 // GenerateMeterKeys generates a meter's keys in its directory. It fails if a key already exists.
 func GenerateMeterKeys(dir string, kind statement.KeyKind) (signer crypto.Signer, tls *identity.Node, err error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, nil, err
-	}
-	if signer, err = statement.GenerateKey(filepath.Join(dir, meter.KeyFile), kind); err != nil {
-		return nil, nil, err
-	}
-	tls, err = identity.Generate(filepath.Join(dir, meter.TLSKeyFile))
-	return signer, tls, err
+	return netdir.GenerateMeterKeys(dir, kind)
 }
 
 // AddMeter registers a meter and writes everything that `lacre meter` and meter.Load need to its directory. It reuses
@@ -71,10 +63,4 @@ func (n *Network) AddMeter(ctx context.Context, client approvalv1.ApprovalServic
 }
 
 // LoadMeter returns the configuration of a meter that sends to the network's gateway.
-func (n *Network) LoadMeter(id string) (meter.Config, error) {
-	var gateways []meter.Gateway
-	for _, node := range n.ByRole(recordv1.Role_ROLE_GATEWAY) {
-		gateways = append(gateways, meter.Gateway{Address: node.Address, Keys: []string{node.SPKI}})
-	}
-	return meter.Load(n.MeterDir(id), n.TrustPath(), gateways...)
-}
+func (n *Network) LoadMeter(id string) (meter.Config, error) { return n.directory().LoadMeter(id) }

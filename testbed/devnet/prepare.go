@@ -22,6 +22,8 @@ import (
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
+	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/operate/typetest"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -31,7 +33,7 @@ import (
 // The simulated measuring point of every meter.
 const (
 	Loops                = 2
-	SpacingMillimetres   = 2000 // distance between the leading edges of the loops
+	SpacingMillimetres   = netdir.SpacingMillimetres // distance between the leading edges of the loops
 	SampleRateMillihertz = 1_000_000
 )
 
@@ -197,8 +199,8 @@ func (n *Network) AwaitEndorsersOf(ctx context.Context, module digest.Digest, id
 
 // Registration details of a simulated meter, in addition to its instrument's Model and Site.
 const (
-	SimulatedNone        = "none (simulated)" // type approval and seal
-	SimulatedCertificate = "simulated"
+	SimulatedNone        = netdir.SimulatedNone // type approval and seal
+	SimulatedCertificate = netdir.SimulatedCertificate
 )
 
 // Simulated returns the registration of a simulated speed meter. The caller may modify it.
@@ -273,13 +275,4 @@ func NewIdentity() (*identity.Node, error) {
 }
 
 // Pause waits for a duration or until ctx ends.
-func Pause(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
+func Pause(ctx context.Context, d time.Duration) error { return sleep.For(ctx, d) }

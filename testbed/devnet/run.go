@@ -5,25 +5,20 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
-	"path/filepath"
 	"slices"
 	"sync"
 	"syscall"
 	"time"
 
 	"google.golang.org/grpc"
-	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 
-	"github.com/lacre-metrology/lacre/core/digest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/lifecycle"
-	"github.com/lacre-metrology/lacre/platform/rpcclient"
 	"github.com/lacre-metrology/lacre/services/approval"
 	"github.com/lacre-metrology/lacre/services/compute"
 	"github.com/lacre-metrology/lacre/services/ingest"
@@ -158,90 +153,24 @@ func (k *kept) Run(ctx context.Context) error {
 	return ledger.Continue(ctx, k.Service, k.config, func(func(replica.Config) error) {}, k.log)
 }
 
-// serviceNames maps roles to the service names used in health checks.
-var serviceNames = map[recordv1.Role]string{
-	recordv1.Role_ROLE_REPLICA:  "lacre.ledger.v1.LedgerService",
-	recordv1.Role_ROLE_ENDORSER: "lacre.compute.v1.ComputeService",
-	recordv1.Role_ROLE_GATEWAY:  "lacre.ingest.v1.IngestService",
-	recordv1.Role_ROLE_APPROVAL: "lacre.approval.v1.ApprovalService",
-}
-
 // WaitReady waits until all nodes, or all named nodes, report that they are ready.
 func (n *Network) WaitReady(ctx context.Context, ids ...string) error {
-	nodes := n.Nodes
-	if len(ids) > 0 {
-		nodes = nil
-	}
-	for _, id := range ids {
-		node, err := n.Node(id)
-		if err != nil {
-			return err
-		}
-		nodes = append(nodes, node)
-	}
-	for _, node := range nodes {
-		if err := n.waitReady(ctx, node); err != nil {
-			return fmt.Errorf("node %s at %s is not ready: %w", node.ID, node.Address, err)
-		}
-	}
-	return nil
-}
-
-func (n *Network) waitReady(ctx context.Context, node Node) error {
-	connection, err := n.Dial(node.ID, nil)
-	if err != nil {
-		return err
-	}
-	defer connection.Close() //nolint:errcheck // a health check has nothing to lose.
-	client := healthv1.NewHealthClient(connection)
-	last := errors.New("no answer")
-	for {
-		response, err := client.Check(ctx, &healthv1.HealthCheckRequest{Service: serviceNames[node.Role]})
-		if err == nil && response.GetStatus() == healthv1.HealthCheckResponse_SERVING {
-			return nil
-		}
-		switch {
-		case err == nil:
-			last = fmt.Errorf("it last answered %v", response.GetStatus())
-		case ctx.Err() == nil: // otherwise the error only reports that the wait ended
-			last = err
-		}
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", ctx.Err(), last)
-		}
-	}
+	return n.directory().WaitReady(ctx, ids...)
 }
 
 // Dial connects to a node, with its TLS key pinned. The second argument is the caller's identity, or nil to connect
 // anonymously.
 func (n *Network) Dial(id string, as *identity.Node) (*grpc.ClientConn, error) {
-	node, err := n.Node(id)
-	if err != nil {
-		return nil, err
-	}
-	spki, err := digest.Parse(node.SPKI)
-	if err != nil {
-		return nil, err
-	}
-	return rpcclient.Dial(node.Address,
-		rpcclient.Options{Node: as, Server: identity.Pin(identity.SPKI(spki)), Logger: slog.New(slog.DiscardHandler)})
+	return n.directory().Dial(id, as)
 }
 
 // NodeIdentity returns a node's TLS identity, for tools that act as that node.
 func (n *Network) NodeIdentity(id string) (*identity.Node, error) {
-	return identity.Load(filepath.Join(n.NodeDir(id), "tls.pem"))
+	return n.directory().NodeIdentity(id)
 }
 
 // OwnIdentity returns the TLS identity of the first node of a role whose keys are in the directory. An
 // organisation's directory has only the keys of its own nodes.
 func (n *Network) OwnIdentity(role recordv1.Role) (*identity.Node, error) {
-	for _, node := range n.ByRole(role) {
-		own, err := n.NodeIdentity(node.ID)
-		if !errors.Is(err, fs.ErrNotExist) {
-			return own, err
-		}
-	}
-	return nil, fmt.Errorf("%s has no keys of a node with role %v", n.Dir, role)
+	return n.directory().OwnIdentity(role)
 }

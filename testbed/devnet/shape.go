@@ -7,16 +7,12 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/operate/netdir"
 )
 
 // organisations lists the possible members of a development network, in the order in which they are assigned replicas.
-// Those marked as endorsing can also run an endorser.
-var organisations = []struct {
-	id        string
-	endorsing bool
-}{
-	{Authority, false}, {"institute", true}, {operator, true}, {"university", true},
-	{"association", false}, {"laboratory", false}, {"ministry", false},
+var organisations = []string{
+	Authority, "institute", operator, "university", "association", "laboratory", "ministry",
 }
 
 // operator runs the gateway, in addition to any other nodes.
@@ -52,12 +48,4 @@ func (s Shape) Check() error {
 }
 
 // EndorsingOrganisations returns the organisations that run an endorser in a network of DefaultShape.
-func EndorsingOrganisations() []string {
-	var ids []string
-	for _, o := range organisations {
-		if o.endorsing {
-			ids = append(ids, o.id)
-		}
-	}
-	return ids
-}
+func EndorsingOrganisations() []string { return netdir.EndorsingOrganisations() }

@@ -21,9 +21,9 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/failover"
 	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/rpcclient"
-	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
 // Target selects the network that a command uses: either a directory that lists all nodes, or a single node given by
@@ -57,7 +57,7 @@ func (t *Target) Where(c *cobra.Command) {
 }
 
 // Network loads the network directory. It returns nil if there is none.
-func (t *Target) Network() (*devnet.Network, error) {
+func (t *Target) Network() (*netdir.Network, error) {
 	dir := t.Dir
 	if dir == "" {
 		dir = DefaultNetworkDir
@@ -66,7 +66,7 @@ func (t *Target) Network() (*devnet.Network, error) {
 	if err != nil {
 		return nil, err
 	}
-	n, err := devnet.Load(dir)
+	n, err := netdir.Load(dir)
 	if t.Dir == "" && errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -77,7 +77,7 @@ func (t *Target) Network() (*devnet.Network, error) {
 }
 
 // Required is like Network but fails if there is no directory.
-func (t *Target) Required() (*devnet.Network, error) {
+func (t *Target) Required() (*netdir.Network, error) {
 	n, err := t.Network()
 	if err == nil && n == nil {
 		err = NoNetwork("")
@@ -110,14 +110,14 @@ func (t *Target) Endpoints(role recordv1.Role) ([]Endpoint, error) {
 	if err != nil {
 		return nil, err
 	}
-	var nodes []devnet.Node
+	var nodes []netdir.Node
 	switch {
 	case t.Server == "" && network == nil:
 		return nil, NoNetwork(", or --server HOST:PORT with --spki HEX")
 	case t.Server == "":
 		nodes = network.ByRole(role)
 	default:
-		nodes = []devnet.Node{{Address: t.Server, SPKI: t.spki}}
+		nodes = []netdir.Node{{Address: t.Server, SPKI: t.spki}}
 		if t.spki == "" && network != nil {
 			for _, node := range network.Nodes {
 				if node.Address == t.Server {
@@ -244,7 +244,7 @@ func (*Target) Unreached(err error) bool { return Unreached(err) }
 // print nothing.
 func (t *Target) Desk(user drafting.User) *drafting.Desk {
 	network, err := t.Network() // a call that needs the network reports the error
-	return &drafting.Desk{Network: t, User: user, NoCertificate: devnet.SimulatedCertificate,
-		UsualPolicy: "2 of (" + strings.Join(devnet.EndorsingOrganisations(), ", ") + ")",
+	return &drafting.Desk{Network: t, User: user, NoCertificate: netdir.SimulatedCertificate,
+		UsualPolicy: "2 of (" + strings.Join(netdir.EndorsingOrganisations(), ", ") + ")",
 		NoReplica:   err != nil || network == nil || t.Server != ""}
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/cli/internal/intervalfile"
 	"github.com/lacre-metrology/lacre/meter"
+	"github.com/lacre-metrology/lacre/meter/simulate"
 	"github.com/lacre-metrology/lacre/platform/userfile"
-	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
 // RecordingForms is the help text on the files that importFile reads. docs/reference/files.md has the full list.
@@ -147,7 +147,7 @@ func (r *RecordingFlags) scaled(a *App, file string, recording *meter.Recording)
 
 // ScaledFor derives the counts per unit from the parameters of a registered meter.
 func (r *RecordingFlags) ScaledFor(m *meter.Registration) {
-	i, c, err := devnet.Simulator(m)
+	i, c, err := simulate.Simulator(m)
 	if err != nil {
 		i = nil
 	}

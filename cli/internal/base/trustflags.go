@@ -15,7 +15,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/change"
-	"github.com/lacre-metrology/lacre/testbed/devnet"
+	"github.com/lacre-metrology/lacre/operate/netdir"
 )
 
 // TrustFlags holds --trust and --pin.
@@ -31,7 +31,7 @@ func (t *TrustFlags) Flags(c *cobra.Command) {
 
 // Read reads the bundle given by --trust, or else the one in the network directory. It returns nil if there is
 // neither.
-func (t *TrustFlags) Read(n *devnet.Network) (*trust.Bundle, error) {
+func (t *TrustFlags) Read(n *netdir.Network) (*trust.Bundle, error) {
 	file := t.File
 	if file == "" && n != nil {
 		file = n.TrustPath()

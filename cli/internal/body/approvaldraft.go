@@ -15,8 +15,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/policy"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/statement"
-	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
 // approvalDraft is the command line of `approval draft`.
@@ -96,8 +96,8 @@ func (d *approvalDraft) termFlags(f *pflag.FlagSet) {
 		"an approval with the same schema; not for the built-in module")
 	f.Uint64Var(&d.fuelLimit, "fuel-limit", 0, "fuel limit for one run, as proposed by \"lacre module run\"; required "+
 		"unless the module is built in")
-	f.StringVar(&d.body, "notified-body", devnet.NotifiedBody, "id of the notified body")
-	f.StringVar(&d.manufacturer, "manufacturer", devnet.Manufacturer, "name of the manufacturer")
+	f.StringVar(&d.body, "notified-body", netdir.NotifiedBody, "id of the notified body")
+	f.StringVar(&d.manufacturer, "manufacturer", netdir.Manufacturer, "name of the manufacturer")
 	f.StringVar(&d.key, "manufacturer-key", "", "file of the manufacturer's public or private key; only the public key "+
 		"is used (default: the key in the network directory)")
 	base.PassphraseVar(f, &d.passphraseFile)
@@ -110,7 +110,7 @@ func (d *approvalDraft) termFlags(f *pflag.FlagSet) {
 	f.StringVar(&d.report, "test-report", "", "type test report, as written by \"lacre module test --out FILE\"; the "+
 		"approval includes its SHA-256")
 	f.IntVar(&d.require, "require", 2, "how many of the --of organisations must endorse a measurement")
-	f.StringArrayVar(&d.of, "of", devnet.EndorsingOrganisations(),
+	f.StringArrayVar(&d.of, "of", netdir.EndorsingOrganisations(),
 		"organisation that may endorse a measurement (repeat)")
 	base.PolicyVar(f, &d.policy, "policy",
 		"endorsement policy, such as \"2 of a, b, 2 of (c, d)\", instead of --require and --of")
@@ -179,7 +179,7 @@ func (d *approvalDraft) manufacturerKey(a *base.App) (key signature.Key, err err
 			return key, err
 		}
 		if network != nil {
-			d.key = network.KeyPath(devnet.Manufacturer)
+			d.key = network.KeyPath(netdir.Manufacturer)
 		}
 	}
 	if d.key == "" {

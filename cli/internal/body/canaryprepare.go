@@ -21,7 +21,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/operate/batch"
-	"github.com/lacre-metrology/lacre/testbed/devnet"
+	"github.com/lacre-metrology/lacre/operate/netdir"
 )
 
 // canaryPrepare is the command line of `canary prepare`.
@@ -59,7 +59,7 @@ indistinguishable from real traffic, use recordings from the meter itself
 	p.Trust.Flags(c)
 	f := c.Flags()
 	f.StringVar(&p.id, "id", "", "name of the test; it becomes public with the commitment")
-	f.StringVar(&p.body, "notified-body", devnet.NotifiedBody, "id of the notified body")
+	f.StringVar(&p.body, "notified-body", netdir.NotifiedBody, "id of the notified body")
 	f.StringVar(&p.module, "module", "",
 		"file of the meter's module, or "+base.ModuleNames()+" (default: the meter's, if it "+
 			"is built in)")

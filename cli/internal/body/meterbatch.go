@@ -20,9 +20,9 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/batch"
+	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/identity"
-	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
 // meterBatch is the command line of `meter batch`.
@@ -36,7 +36,7 @@ type meterBatch struct {
 	forAll, ignore []string
 	columns        []string
 	answers        statements.Answered
-	directory      func() (*devnet.Network, error) // calls target.network once
+	directory      func() (*netdir.Network, error) // calls target.network once
 }
 
 // NewMeterBatch returns the command "lacre meter batch".

@@ -17,7 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/testbed/devnet"
+	"github.com/lacre-metrology/lacre/operate/netdir"
 )
 
 // registration is the command line of `meter register`.
@@ -89,7 +89,7 @@ other module, give all parameters.`,
 	f.StringArrayVar(&r.parameters, "parameter", nil, "module parameter as NAME=VALUE with its unit, such as "+
 		"\"channel_spacing=2.5 m\" (repeat)")
 	f.Float64Var(&r.rate, "rate", 1000, "sample rate of each channel, in Hz")
-	f.Int64Var(&r.spacing, "spacing", devnet.SpacingMillimetres,
+	f.Int64Var(&r.spacing, "spacing", netdir.SpacingMillimetres,
 		"distance between two loops in mm, from front edge to front edge")
 	f.Uint32Var(&r.channels, "channels", 2, "number of loops or other channels")
 	f.StringVar(&r.model, "model", "", "the manufacturer's designation of the meter")

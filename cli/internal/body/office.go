@@ -16,11 +16,12 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/office"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
-	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
 // officeRun is the command line of `office`.
@@ -107,7 +108,7 @@ func (o *officeRun) config(a *base.App) (c office.Config, err error) {
 	if err != nil {
 		return c, err
 	}
-	meters := &meterBatch{directory: func() (*devnet.Network, error) { return network, nil }}
+	meters := &meterBatch{directory: func() (*netdir.Network, error) { return network, nil }}
 	c = office.Config{Desk: *o.Desk(nil), Name: network.Name, Inbox: cmp.Or(o.inbox, filepath.Join(network.Dir, "inbox")),
 		MeterKeys: meters.keys, Drafted: meters.tellMeters, AnyUser: o.anyUser}
 	c.Refused = func(err error) {
@@ -147,7 +148,7 @@ func (o *officeRun) config(a *base.App) (c office.Config, err error) {
 		}
 		return m.recordings(ctx, a, table, files)
 	}
-	development := network.Name == devnet.NetworkName
+	development := network.Name == tlog.DevelopmentName
 	if development {
 		c.Defaults = developmentDefaults(network)
 	}
@@ -165,10 +166,10 @@ func (o *officeRun) config(a *base.App) (c office.Config, err error) {
 }
 
 // developmentDefaults returns the terms of an approval on a development network.
-func developmentDefaults(network *devnet.Network) map[string]string {
-	defaults := map[string]string{"notified-body": devnet.NotifiedBody, "manufacturer": devnet.Manufacturer,
-		"policy": "2 of " + strings.Join(devnet.EndorsingOrganisations(), ", ")}
-	if signer, err := statement.ReadKey(network.KeyPath(devnet.Manufacturer)); err == nil {
+func developmentDefaults(network *netdir.Network) map[string]string {
+	defaults := map[string]string{"notified-body": netdir.NotifiedBody, "manufacturer": netdir.Manufacturer,
+		"policy": "2 of " + strings.Join(netdir.EndorsingOrganisations(), ", ")}
+	if signer, err := statement.ReadKey(network.KeyPath(netdir.Manufacturer)); err == nil {
 		if key, err := statement.VerifierKey(signer.Public()); err == nil {
 			defaults["manufacturer-public"] = fmt.Sprintf("%x", key.Raw())
 		}

@@ -10,11 +10,12 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/meter"
+	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/identity"
-	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
 // meterKey returns the public key that verifies the meter's samples.
@@ -69,13 +70,13 @@ func (r *registration) meter(a *base.App, dir, id string, given func(flag string
 	if err != nil {
 		return m, err
 	}
-	if r.simulated = network != nil && network.Name == devnet.NetworkName; r.simulated {
+	if r.simulated = network != nil && network.Name == tlog.DevelopmentName; r.simulated {
 		for flag, simulated := range map[string]struct {
 			into *string
 			text string
 		}{
-			"type-approval": {&r.typeApproval, devnet.SimulatedNone}, "seal": {&r.seal, devnet.SimulatedNone},
-			"certificate": {&r.certificate, devnet.SimulatedCertificate},
+			"type-approval": {&r.typeApproval, netdir.SimulatedNone}, "seal": {&r.seal, netdir.SimulatedNone},
+			"certificate": {&r.certificate, netdir.SimulatedCertificate},
 		} {
 			if !given(flag) {
 				*simulated.into = simulated.text

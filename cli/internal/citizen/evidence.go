@@ -22,8 +22,8 @@ import (
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/evidencekey"
+	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/platform/identity"
-	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
 // NewEvidence returns the command "lacre evidence".
@@ -52,7 +52,7 @@ func (p *pieceFlags) flags(c *cobra.Command) {
 		"media type of the content, as given in the sample's header")
 }
 
-func (p *pieceFlags) context(n *devnet.Network) (evidence.Context, error) {
+func (p *pieceFlags) context(n *netdir.Network) (evidence.Context, error) {
 	id, err := digest.Parse(n.NetworkID)
 	return evidence.Context{NetworkID: id, MeterID: p.meter, MediaType: p.mediaType}, err
 }
@@ -194,7 +194,7 @@ func (r *readerFlags) flags(f *pflag.FlagSet) {
 }
 
 // open loads the evidence key and the reader's TLS key.
-func (r *readerFlags) open(a *base.App, n *devnet.Network) (*evidenceReader, error) {
+func (r *readerFlags) open(a *base.App, n *netdir.Network) (*evidenceReader, error) {
 	private, err := evidencekey.Open(r.key, a.Passphrase(r.key, r.passphraseFile))
 	if err != nil {
 		return nil, err

@@ -14,7 +14,6 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/bills"
 	"github.com/lacre-metrology/lacre/audit/history"
-	"github.com/lacre-metrology/lacre/audit/internal/billing"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
@@ -84,8 +83,8 @@ type billRun struct {
 }
 
 // check returns the options that the flags select.
-func (r *billRun) check(a *base.App, meters []string) (o billing.Options, err error) {
-	o = billing.Options{FromUnixNano: r.from, UntilUnixNano: r.until, Zone: a.Zone.Given, Values: r.values}
+func (r *billRun) check(a *base.App, meters []string) (o bills.Options, err error) {
+	o = bills.Options{FromUnixNano: r.from, UntilUnixNano: r.until, Zone: a.Zone.Given, Values: r.values}
 	switch {
 	case r.all && len(meters) > 0:
 		return o, base.Usage("give METER or --all, not both")
@@ -104,7 +103,7 @@ func (r *billRun) check(a *base.App, meters []string) (o billing.Options, err er
 		}
 	}
 	if r.every != "" {
-		if o.Every, err = billing.ParseEvery(r.every); err != nil {
+		if o.Every, err = bills.ParseEvery(r.every); err != nil {
 			return o, base.Usage("--every: %w", err)
 		}
 	}
@@ -175,7 +174,7 @@ func runBill(ctx context.Context, a *base.App, r *billRun, meters []string) erro
 	return nil
 }
 
-func (r *billRun) print(a *base.App, b *billing.Bill) error {
+func (r *billRun) print(a *base.App, b *bills.Bill) error {
 	if !r.csv {
 		return a.Print(b, b.String())
 	}
@@ -185,26 +184,26 @@ func (r *billRun) print(a *base.App, b *billing.Bill) error {
 	for _, problem := range b.Problems() {
 		a.Say("%s", problem)
 	}
-	out := billing.NewCSV(&base.PlainWriter{Out: a.Out}, len(b.Steps) > 0)
+	out := bills.NewCSV(&base.PlainWriter{Out: a.Out}, len(b.Steps) > 0)
 	return errors.Join(out.Write(b), out.Flush())
 }
 
 // printAll prints the bills of all meters, and reports whether all are complete. It calls the last argument before
 // each bill.
-func (r *billRun) printAll(ctx context.Context, a *base.App, ledger bills.Ledger, o billing.Options,
+func (r *billRun) printAll(ctx context.Context, a *base.App, ledger bills.Ledger, o bills.Options,
 	stopProgress func()) (complete bool, err error) {
-	var write func(*billing.Bill) error
+	var write func(*bills.Bill) error
 	var flush func() error
 	if r.csv {
-		out := billing.NewCSV(&base.PlainWriter{Out: a.Out}, false)
+		out := bills.NewCSV(&base.PlainWriter{Out: a.Out}, false)
 		write, flush = out.Write, out.Flush
 	} else {
 		out := bufio.NewWriter(a.Out)
 		lines := json.NewEncoder(out)
-		write, flush = func(b *billing.Bill) error { return lines.Encode(b) }, out.Flush
+		write, flush = func(b *bills.Bill) error { return lines.Encode(b) }, out.Flush
 	}
 	stopProgress = sync.OnceFunc(stopProgress)
-	s, err := ledger.All(ctx, o, func(b *billing.Bill) error {
+	s, err := ledger.All(ctx, o, func(b *bills.Bill) error {
 		stopProgress()
 		return write(b)
 	})

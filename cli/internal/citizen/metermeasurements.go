@@ -16,8 +16,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/operate/change"
-	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
 // measurementsRun holds the flags of "meter measurements" and "meter bill".
@@ -210,7 +210,7 @@ func writeRows(ctx context.Context, a *base.App, r *measurementsRun, o measureme
 					a.Say("a replica answers again; nothing was left out")
 				}
 				following, lost = true, false
-				if err := devnet.Pause(ctx, followEvery); err != nil {
+				if err := sleep.For(ctx, followEvery); err != nil {
 					return err
 				}
 			}
@@ -224,7 +224,7 @@ func writeRows(ctx context.Context, a *base.App, r *measurementsRun, o measureme
 			a.Say("%v; asking again until a replica answers", err)
 		}
 		lost = true
-		_ = devnet.Pause(ctx, followEvery) // the next iteration notices cancellation
+		_ = sleep.For(ctx, followEvery) // the next iteration notices cancellation
 	}
 }
 

@@ -16,9 +16,9 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/intervalfile"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/meter"
+	"github.com/lacre-metrology/lacre/meter/simulate"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/userfile"
-	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
 // The files in an interval meter's directory that record what it has signed. In a real sensor unit, the metering chip
@@ -61,7 +61,7 @@ type journal struct {
 }
 
 func hasIntervals(s *meter.Registration) bool {
-	i, _, err := devnet.Simulator(s)
+	i, _, err := simulate.Simulator(s)
 	return err == nil && i.Intervals
 }
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/meter"
+	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/statement"
-	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
 // NewMeterKeygen returns the command "lacre meter keygen".
@@ -31,7 +31,7 @@ real sensor unit keeps the signing key in a secure element.`,
 			if k := statement.KeyKind(kind); k != statement.Ed25519 && k != statement.P256 {
 				return base.Usage("--kind is %q, want %q or %q", kind, statement.Ed25519, statement.P256)
 			}
-			key, _, err := devnet.GenerateMeterKeys(dir, statement.KeyKind(kind))
+			key, _, err := netdir.GenerateMeterKeys(dir, statement.KeyKind(kind))
 			if err != nil {
 				return err
 			}

@@ -18,9 +18,9 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/meter"
+	"github.com/lacre-metrology/lacre/meter/simulate"
 	"github.com/lacre-metrology/lacre/operate/fit"
 	"github.com/lacre-metrology/lacre/operate/statement"
-	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
 // SentSample is one sample's outcome.
@@ -136,7 +136,7 @@ func (m *MeterFlags) record(ctx context.Context, opened *meter.Meter, s *meter.R
 	timeout time.Duration, n int, next func(*meter.Registration, int) (SentSample, [][]int16, error)) ([]SentSample,
 	error) {
 	sent := make([]SentSample, 0, n)
-	pace := devnet.NewPace(s)
+	pace := simulate.NewPace(s)
 	signed, err := m.journalOf(s)
 	if err != nil {
 		return nil, err

@@ -11,8 +11,9 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/meter"
-	"github.com/lacre-metrology/lacre/testbed/devnet"
+	"github.com/lacre-metrology/lacre/meter/simulate"
 )
 
 // NewMeterSimulate returns the command "lacre meter simulate".
@@ -55,7 +56,7 @@ has passed; otherwise its last pass ends now.
 			return SendBeside(c.Context(), a, &m, &beside, args[0], timeout+time.Duration(passes)*every, passes,
 				func(s *meter.Registration, i int) (SentSample, [][]int16, error) {
 					if i > 0 {
-						if err := devnet.Pause(c.Context(), every); err != nil {
+						if err := sleep.For(c.Context(), every); err != nil {
 							return SentSample{}, nil, err
 						}
 					}
@@ -112,7 +113,7 @@ func simulators() string {
 // simulated returns the nth simulated recording of a meter. The second argument places the recording in time.
 func simulated(m *meter.Registration, place instrument.Conditions, values []float64, fault string, severity float64,
 	rng *rand.Rand, n int) (SentSample, [][]int16, error) {
-	i, c, err := devnet.Simulator(m)
+	i, c, err := simulate.Simulator(m)
 	if err != nil {
 		return SentSample{}, nil, err
 	}

@@ -25,8 +25,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/meter"
+	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/register"
-	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
 // stationNetwork implements importer.Network with the command line's network and meter directories.
@@ -37,7 +37,7 @@ type stationNetwork struct {
 	timeout     time.Duration
 
 	id        digest.Digest
-	directory *devnet.Network // network directory with all stations; nil when importing one station
+	directory *netdir.Network // network directory with all stations; nil when importing one station
 	single    string
 
 	saying sync.Mutex // guards the app's standard error

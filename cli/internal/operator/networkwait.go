@@ -15,8 +15,8 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
-	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
 func newNetworkWait(a *base.App) *cobra.Command {
@@ -38,7 +38,7 @@ ledger.`,
   lacre network wait institute replica-institute --timeout 10s`,
 		Args: base.AtLeastOne,
 		RunE: func(c *cobra.Command, args []string) error {
-			n, err := devnet.Load(args[0])
+			n, err := netdir.Load(args[0])
 			if err != nil {
 				return err
 			}
@@ -46,7 +46,7 @@ ledger.`,
 			defer cancel()
 			began := time.Now()
 			err = waitAble(ctx, a, n, args[1:])
-			if lacks := (*devnet.LacksError)(nil); errors.As(err, &lacks) {
+			if lacks := (*netdir.LacksError)(nil); errors.As(err, &lacks) {
 				return fmt.Errorf("waited %s: %w\n       Remedy: stop no other node; run \"lacre status\" for the next step, or "+
 					"raise --timeout", timeout, lacks)
 			}
@@ -75,7 +75,7 @@ ledger.`,
 
 // partialReplicas returns the replicas that lack the history, among the named nodes or among all nodes. It only warns
 // of a replica that does not answer, because the wait has already succeeded.
-func partialReplicas(ctx context.Context, a *base.App, n *devnet.Network, ids []string) (partial []string) {
+func partialReplicas(ctx context.Context, a *base.App, n *netdir.Network, ids []string) (partial []string) {
 	for _, r := range n.ByRole(recordv1.Role_ROLE_REPLICA) {
 		if len(ids) > 0 && !slices.Contains(ids, r.ID) {
 			continue
@@ -92,7 +92,7 @@ func partialReplicas(ctx context.Context, a *base.App, n *devnet.Network, ids []
 // askHistoryWithin is how long a replica that is ready has to report whether it has the history.
 const askHistoryWithin = 10 * time.Second
 
-func lacksHistory(ctx context.Context, n *devnet.Network, id string) (bool, error) {
+func lacksHistory(ctx context.Context, n *netdir.Network, id string) (bool, error) {
 	connection, err := n.Dial(id, nil)
 	if err != nil {
 		return false, err
@@ -113,7 +113,7 @@ const askEndedEvery = 2 * time.Second
 
 // waitAble waits for the named nodes, or for all nodes that have not ended. The replicas may still be starting, so it
 // queries the ledger while it waits. It restarts the wait whenever the ledger shows that a node has ended.
-func waitAble(ctx context.Context, a *base.App, n *devnet.Network, ids []string) error {
+func waitAble(ctx context.Context, a *base.App, n *netdir.Network, ids []string) error {
 	if len(ids) > 0 {
 		return n.WaitAble(ctx, ids...)
 	}
@@ -133,13 +133,13 @@ func waitAble(ctx context.Context, a *base.App, n *devnet.Network, ids []string)
 		for _, id := range ended {
 			a.Say("%s has ended and is skipped; \"lacre network learn\" removes it from %s", id, founding.BookFile)
 		}
-		n.Nodes = slices.DeleteFunc(n.Nodes, func(node devnet.Node) bool { return slices.Contains(ended, node.ID) })
+		n.Nodes = slices.DeleteFunc(n.Nodes, func(node netdir.Node) bool { return slices.Contains(ended, node.ID) })
 	}
 }
 
 // endedNodes polls the ledger until it shows that some of the network's nodes have ended, and returns those nodes. It
 // returns nil when ctx is done.
-func endedNodes(ctx context.Context, n *devnet.Network) (ids []string) {
+func endedNodes(ctx context.Context, n *netdir.Network) (ids []string) {
 	from := base.Target{Dir: n.Dir}
 	for len(ids) == 0 {
 		select {

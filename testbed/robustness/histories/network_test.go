@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/big"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -19,7 +20,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -311,7 +311,9 @@ func (n *network) found(h history) {
 	}
 	draft, err := os.ReadFile(filepath.Join(shared, "network.draft"))
 	n.must(err)
-	fingerprint = drafting.Fingerprint(digest.Plain(draft))
+	sum := digest.Plain(draft)
+	fingerprint = fmt.Sprintf("%040d", new(big.Int).SetBytes(sum[:]))
+	fingerprint = fingerprint[len(fingerprint)-40:]
 	follow("3. The others sign")
 	follow("4. The drafter signs, and each organisation sets up its nodes")
 	follow("5. Each organisation starts its nodes")
