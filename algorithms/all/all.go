@@ -1,5 +1,5 @@
-// Package all registers every instrument of this repository with algorithms/instrument. Add an import here for a new
-// instrument.
+// Package all registers every instrument of this repository with algorithms/instrument, with its simulator and its
+// type test. For a new instrument, add an import here and in algorithms/builtin.
 package all
 
 import (

@@ -1,9 +1,11 @@
 // Package instrument is the registry of measuring instruments. Tools get all instrument-specific data from here,
 // and never hard-code an instrument.
 //
-// Each instrument has a folder under algorithms/, whose package `register` registers it when it is imported;
-// algorithms/all imports them all. Users of the registry must import algorithms/all. A module that is only on a
-// ledger needs no entry: its approval has names and units.
+// Each instrument has a folder under algorithms/, with two packages that take effect when they are imported. Package
+// `describe` registers what a reader of measurements needs: modules, schemas and explanations. Package `register`
+// imports it and adds what is needed to approve, register or simulate a meter: twins, ranges, the simulator and the
+// type test. Users of the registry must import algorithms/builtin for the first kind, or algorithms/all for both. A
+// module that is only on a ledger needs no entry: its approval has names and units.
 //
 // Invariants:
 //   - Modules are never removed, so that old measurements can always be recomputed.
@@ -11,7 +13,9 @@
 package instrument
 
 import (
+	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -132,6 +136,16 @@ type Simulator struct {
 
 	Record func(Conditions, *rand.Rand) (Recording, error)
 }
+
+var errNotLinked = errors.New("this program has no simulators or type tests; import algorithms/all to add them")
+
+// NoSimulator and NoTypeTest always fail. They are placeholders for an instrument that is only described.
+var (
+	NoSimulator = Simulator{Record: func(Conditions, *rand.Rand) (Recording, error) { return Recording{}, errNotLinked }}
+	NoTypeTest  = TypeTest{Run: func(context.Context, TestOptions, Measure) (*Findings, error) {
+		return nil, errNotLinked
+	}}
+)
 
 // Conditions are those of one simulated recording.
 type Conditions struct {

@@ -1,4 +1,4 @@
-// Package register adds the electricity meter to the instrument registry.
+// Package register adds the electricity meter to the instrument registry, with its simulator and type test.
 package register
 
 import (
@@ -9,31 +9,26 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/algorithms/energy"
 	"github.com/lacre-metrology/lacre/algorithms/energy/campaign"
+	_ "github.com/lacre-metrology/lacre/algorithms/energy/describe" // adds the entry that init completes
 	"github.com/lacre-metrology/lacre/algorithms/energy/sim"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 )
 
 func init() {
-	instrument.Register(instrument.Instrument{
-		Name:  energy.Name,
-		Title: "electricity meter for one to three phases",
-		Modules: []instrument.Module{{
-			Definition: energy.Schema(), Bytes: energy.Module, FuelLimit: energy.FuelLimit, Twin: energy.Measure,
-			Explain: energy.Explain,
-			Typical: energy.TypicalParameters(),
-			Ranges:  ranges, Rates: instrument.Range{Least: 2_000_000, Most: 100_000_000},
-			Recordings: instrument.Sizes{Channels: instrument.Range{Least: 2, Most: 6}, Paired: true,
-				LeastMilliseconds: 1000, MostSamples: 256 << 10},
-		}},
-		Channels: 2, SampleRateMillihertz: 4_000_000, Scale: energy.CountsPerUnit, Joined: true,
-		Model: "simulated electricity meter", Site: "simulated charging station",
-		Simulator: instrument.Simulator{
-			Varied: schema.Field{Name: "power", Unit: "W"},
-			Usual:  []float64{230, 1380, 3680, 7360, 11_040}, Least: 60, Most: 18_000,
-			Faults: faults(), Record: record,
-		},
-		TypeTest: typeTest,
-	})
+	i := instrument.Named(energy.Name)
+	m := i.Current()
+	m.Twin = energy.Measure
+	m.Ranges, m.Rates = ranges, instrument.Range{Least: 2_000_000, Most: 100_000_000}
+	m.Recordings = instrument.Sizes{Channels: instrument.Range{Least: 2, Most: 6}, Paired: true,
+		LeastMilliseconds: 1000, MostSamples: 256 << 10}
+	i.Channels, i.SampleRateMillihertz = 2, 4_000_000
+	i.Model, i.Site = "simulated electricity meter", "simulated charging station"
+	i.Simulator = instrument.Simulator{
+		Varied: schema.Field{Name: "power", Unit: "W"},
+		Usual:  []float64{230, 1380, 3680, 7360, 11_040}, Least: 60, Most: 18_000,
+		Faults: faults(), Record: record,
+	}
+	i.TypeTest = instrument.TypeTest{Run: run, Repeat: campaign.Repeat}
 }
 
 func ranges(p []int64) []instrument.Range {

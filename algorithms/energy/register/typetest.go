@@ -1,5 +1,3 @@
-//go:build !js
-
 package register
 
 import (
@@ -9,8 +7,6 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/energy/campaign"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 )
-
-var typeTest = instrument.TypeTest{Run: run, Repeat: campaign.Repeat}
 
 const note = "validated on simulated loads; no conformity with any legal requirement is claimed"
 

@@ -1,5 +1,4 @@
-//go:build !js
-
+// Package register adds the interval meter to the instrument registry, with its simulator and type test.
 package register
 
 import (
@@ -11,12 +10,13 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/interval"
+	_ "github.com/lacre-metrology/lacre/algorithms/interval/describe" // adds the entry that init completes
 	"github.com/lacre-metrology/lacre/algorithms/interval/internal/campaign"
 	"github.com/lacre-metrology/lacre/algorithms/interval/sim"
 )
 
 func init() {
-	i := meter()
+	i := instrument.Named(interval.Name)
 	m := i.Current()
 	m.Twin, m.Explain, m.Warning = interval.Measure, explain, warning
 	m.Ranges, m.Rates = interval.Ranges, instrument.Range{Least: interval.RateMillihertz, Most: interval.RateMillihertz}
@@ -28,7 +28,6 @@ func init() {
 		Faults: campaign.Faults(), Record: record,
 	}
 	i.TypeTest = instrument.TypeTest{Run: campaign.Run, Repeat: campaign.Repeat}
-	instrument.Register(i)
 }
 
 func explain(input []byte) *instrument.Explanation {

@@ -1,6 +1,4 @@
-//go:build !js
-
-// Package register adds charging records to the instrument registry.
+// Package register adds charging records to the instrument registry, with their simulator and type test.
 package register
 
 import (
@@ -14,13 +12,15 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/campaign"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
+	_ "github.com/lacre-metrology/lacre/algorithms/ocmf/describe" // adds the entry that init completes
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/internal/sim2"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 )
 
 func init() {
-	current, first := modules()
+	i := instrument.Named(ocmf.Name)
+	current, first := &i.Modules[0], &i.Modules[1]
 	current.Twin, current.Typical = ocmf2.Measure, sim.KeyOn(curve.P256, sim.Station).Parameters()
 	first.Twin, first.Typical = ocmf.Measure, sim.Parameters(sim.Key(sim.Station))
 	current.Explain, first.Explain = explain, ocmf.Explain
@@ -29,28 +29,14 @@ func init() {
 		first.PerMeter = append(first.PerMeter, f.Name)
 	}
 	current.PerMeter, current.Warning = first.PerMeter, warning
-	instrument.Register(instrument.Instrument{
-		Name:     ocmf.Name,
-		Title:    "charging station that signs records (OCMF)",
-		Modules:  []instrument.Module{current, first},
-		Channels: 2, SampleRateMillihertz: ocmf.SampleRateMillihertz,
-		Model: "simulated charging station", Site: "simulated charging station",
-		Session: session, Shown: []string{"energy", "register", "begun_at", "ended_at", "last_page"},
-		Simulator: instrument.Simulator{
-			Varied: schema.Field{Name: "energy", Unit: "Wh"},
-			Usual:  []float64{7400, 22_000, 61_000}, Least: 0, Most: 200_000,
-			Faults: sim2.Faults(), Record: record,
-		},
-		TypeTest: campaign.Version2(),
-	})
-}
-
-func session(v []int64) instrument.Session {
-	return instrument.Session{
-		FirstPage: v[ocmf.ValueFirstPage], LastPage: v[ocmf.ValueLastPage],
-		Begin: v[ocmf.ValueRegisterBegin], End: v[ocmf.ValueRegisterEnd],
-		BegunAt: v[ocmf.ValueBegunAt], EndedAt: v[ocmf.ValueEndedAt], Extract: v[ocmf.ValueSignatures] == 0,
+	i.Channels, i.SampleRateMillihertz = 2, ocmf.SampleRateMillihertz
+	i.Model, i.Site = "simulated charging station", "simulated charging station"
+	i.Simulator = instrument.Simulator{
+		Varied: schema.Field{Name: "energy", Unit: "Wh"},
+		Usual:  []float64{7400, 22_000, 61_000}, Least: 0, Most: 200_000,
+		Faults: sim2.Faults(), Record: record,
 	}
+	i.TypeTest = campaign.Version2()
 }
 
 func explain(input []byte) *instrument.Explanation {

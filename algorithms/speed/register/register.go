@@ -1,4 +1,4 @@
-// Package register adds the speed meter to the instrument registry.
+// Package register adds the speed meter to the instrument registry, with its simulator and type test.
 package register
 
 import (
@@ -11,41 +11,27 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/sim"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
+	_ "github.com/lacre-metrology/lacre/algorithms/speed/describe" // adds the entry that init completes
 )
 
-// typicalSpacing is the distance between the leading edges of two simulated loops.
-const typicalSpacing = 2000 // mm
-
 func init() {
-	instrument.Register(instrument.Instrument{
-		Name:  speed.Name,
-		Title: "speed meter with loops in the road",
-		Modules: []instrument.Module{
-			module(speed.Schema(), speed.Module, speed.Measure),
-			module(speed.Schema120(), speed.Module120, nil),
-		},
-		Channels: 2, SampleRateMillihertz: 1_000_000, Model: "simulated double loop", Site: "simulated road",
-		Simulator: instrument.Simulator{
-			Varied: schema.Field{Name: "speed", Unit: "km/h"},
-			Usual:  []float64{30, 50, 80, 110, 140}, Least: 20, Most: 150,
-			Faults: faults(), Record: record,
-		},
-		TypeTest: typeTest,
-	})
-}
-
-// module describes one version of the software. All versions have the same parameters.
-func module(d schema.Definition, file func() []byte, twin func([]byte) []byte) instrument.Module {
-	return instrument.Module{
-		Definition: d, Bytes: file, FuelLimit: speed.FuelLimit, Twin: twin, Explain: speed.Explain,
-		Typical:        speed.DefaultParameters(typicalSpacing),
-		PerMeter:       []string{d.Parameters[speed.ParameterSpacingMicrometres].Name},
-		Ranges:         ranges,
-		Rates:          instrument.Range{Least: 50_000, Most: 100_000_000},
-		HistogramWidth: 1000, // 1 km/h
-		Recordings: instrument.Sizes{Channels: instrument.Range{Least: 2, Most: 16}, LeastSamples: 64,
-			MostSamples: 256 << 10},
+	i := instrument.Named(speed.Name)
+	i.Current().Twin = speed.Measure
+	for at := range i.Modules { // all versions accept the same inputs
+		m := &i.Modules[at]
+		m.PerMeter = []string{m.Parameters[speed.ParameterSpacingMicrometres].Name}
+		m.Ranges, m.Rates = ranges, instrument.Range{Least: 50_000, Most: 100_000_000}
+		m.Recordings = instrument.Sizes{Channels: instrument.Range{Least: 2, Most: 16}, LeastSamples: 64,
+			MostSamples: 256 << 10}
 	}
+	i.Channels, i.SampleRateMillihertz = 2, 1_000_000
+	i.Model, i.Site = "simulated double loop", "simulated road"
+	i.Simulator = instrument.Simulator{
+		Varied: schema.Field{Name: "speed", Unit: "km/h"},
+		Usual:  []float64{30, 50, 80, 110, 140}, Least: 20, Most: 150,
+		Faults: faults(), Record: record,
+	}
+	i.TypeTest = instrument.TypeTest{Run: run, Repeat: repeat}
 }
 
 func ranges(p []int64) []instrument.Range {

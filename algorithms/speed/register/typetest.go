@@ -1,5 +1,3 @@
-//go:build !js
-
 package register
 
 import (
@@ -14,8 +12,6 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
 )
-
-var typeTest = instrument.TypeTest{Run: run, Repeat: repeat}
 
 const note = "validated on simulated loops; no conformity with any legal requirement is claimed"
 

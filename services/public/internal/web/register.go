@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	_ "github.com/lacre-metrology/lacre/algorithms/all" // fills the registry of instruments, which is used below
+	_ "github.com/lacre-metrology/lacre/algorithms/builtin" // fills the registry of instruments
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"

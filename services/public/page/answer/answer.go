@@ -12,7 +12,7 @@ import (
 	"encoding/json"
 	"errors"
 
-	_ "github.com/lacre-metrology/lacre/algorithms/all" // fills the registry of instruments
+	_ "github.com/lacre-metrology/lacre/algorithms/builtin" // fills the registry of instruments
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/core/digest"

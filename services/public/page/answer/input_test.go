@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
+	_ "github.com/lacre-metrology/lacre/algorithms/all" // adds the simulators and the twins
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 )
 

@@ -1,0 +1,11 @@
+// Package builtin registers every instrument of this repository with algorithms/instrument, with only what a reader
+// of measurements needs: modules, schemas and explanations. It links no simulator and no type test, so the web site
+// and the browser's verifier import it. Package all adds the rest, and a program may import both.
+package builtin
+
+import (
+	_ "github.com/lacre-metrology/lacre/algorithms/energy/describe"   // electricity meter
+	_ "github.com/lacre-metrology/lacre/algorithms/interval/describe" // interval meter
+	_ "github.com/lacre-metrology/lacre/algorithms/ocmf/describe"     // charging station that signs records
+	_ "github.com/lacre-metrology/lacre/algorithms/speed/describe"    // speed meter with loops in the road
+)
