@@ -25,6 +25,7 @@ import (
 	"fmt"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
+	"github.com/lacre-metrology/lacre/algorithms/internal/driver"
 	"github.com/lacre-metrology/lacre/algorithms/sim"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
 )
@@ -210,16 +211,8 @@ func (c Config) check() error {
 
 // CodeName returns a result code's name in the speed module's schema.
 func CodeName(code uint32) string {
-	if code == speed.Valid {
-		return "VALID"
-	}
-	for _, r := range speed.Schema().Refusals {
-		if r.Code == code {
-			return r.Name
-		}
-	}
 	if code == abi.CodeExecutionFailed {
 		return "EXECUTION_FAILED"
 	}
-	return fmt.Sprintf("CODE_%d", code)
+	return driver.CodeName(speed.Schema(), code)
 }

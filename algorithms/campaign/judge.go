@@ -1,9 +1,10 @@
 package campaign
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
+
+	"github.com/lacre-metrology/lacre/algorithms/internal/driver"
 )
 
 // JudgedAlone is the number of passes that an installation needs to be judged separately. With fewer, a single pass
@@ -98,19 +99,8 @@ func Judge(r Report) (all []Criterion, held bool) {
 			all = append(all, coveredBeyond.judge(g, g.Beyond, func(row Row) Figures { return row.Beyond }))
 		}
 	}
-	e := r.Engines
-	add := func(held bool, name, format string, args ...any) {
-		all = append(all, Criterion{Name: name, Held: held, Found: fmt.Sprintf(format, args...)})
-	}
-	add(e.Failed == 0, "no trap, no lack of fuel, no malformed output", "%d of %d calls; the dearest used %d of fuel",
-		e.Failed, e.Calls, e.LargestFuel)
-	if e.Checked > 0 {
-		add(e.EnginesDiffer == 0, "compiler and interpreter agree", "%d of %d calls on both differ", e.EnginesDiffer,
-			e.Checked)
-	}
-	if e.TwinCompared > 0 {
-		add(e.TwinsDiffer == 0, "the Go twin gives the same bytes", "%d of %d results differ", e.TwinsDiffer, e.TwinCompared)
-	}
+	engines := driver.Engines(r.Engines)
+	all = append(all, engines.Judge(driver.Dearest)...)
 	held = true
 	for _, c := range all {
 		held = held && c.Held
@@ -145,13 +135,4 @@ func (b bound) judge(g GridReport, together Figures, part func(Row) Figures) Cri
 }
 
 // Refusals formats counts by code, ordered by name. It returns "" if there are none.
-func Refusals(refused map[string]int) string {
-	if len(refused) == 0 {
-		return ""
-	}
-	b, err := json.Marshal(refused)
-	if err != nil {
-		return ""
-	}
-	return strings.NewReplacer(`"`, "", "{", "(", "}", ")", ":", " ", ",", ", ").Replace(string(b))
-}
+func Refusals(refused map[string]int) string { return driver.Refusals(refused) }

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"math"
 	"slices"
+
+	"github.com/lacre-metrology/lacre/algorithms/internal/driver"
 )
 
 // Report is the outcome of Run.
@@ -73,25 +75,18 @@ var bands = []Band{{0, 0.5}, {0.5, 1.5}, {1.5, 3}, {3, 6}, {6, 12}, {12, 100}}
 // newReport summarises finished units, which are in the order of the configuration.
 func newReport(c Config, units []unit) Report {
 	r := Report{Config: c, Differing: []string{}}
-	var all tally
+	var all driver.Engines
 	for _, g := range c.Grids {
 		n := len(g.cells())
 		r.Grids = append(r.Grids, gridReport(g, units[:n]))
 		for i := range units[:n] {
 			t := &units[i].tally
-			all.Calls += t.Calls
-			all.Failed += t.Failed
-			all.Checked += t.Checked
-			all.EnginesDiffer += t.EnginesDiffer
-			all.TwinCompared += t.TwinCompared
-			all.TwinsDiffer += t.TwinsDiffer
-			all.Fuel = max(all.Fuel, t.Fuel)
+			all.Merge(t.Engines)
 			r.Differing = append(r.Differing, t.Differing...)
 		}
 		units = units[n:]
 	}
-	r.Engines = Engines{all.Calls, all.Failed, all.Checked, all.EnginesDiffer, all.TwinCompared, all.TwinsDiffer,
-		all.Fuel}
+	r.Engines = Engines(all)
 	r.Differing = r.Differing[:min(len(r.Differing), 100)]
 	return r
 }

@@ -1,15 +1,15 @@
 package campaign
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
-	"runtime"
 	"slices"
-	"sync"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/algorithms/internal/driver"
 	"github.com/lacre-metrology/lacre/algorithms/sim"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
 )
@@ -41,17 +41,28 @@ func Run(ctx context.Context, c Config, measure Measure, o Options) (Report, err
 	if err := c.check(); err != nil {
 		return Report{}, err
 	}
-	r := runner{Config: c, measure: measure, options: o}
+	r := runner{Config: c, measure: measure, checkpoint: o.Checkpoint}
+	workers := &driver.Runner{Workers: o.Workers, Progress: o.Progress}
+	var units []unit
 	for _, g := range c.Grids {
 		for _, cell := range g.cells() {
-			r.units = append(r.units, unit{Cell: cell, passes: g.Passes, checkAll: len(g.Faults) > 0})
-			r.total += g.Passes
+			units = append(units, unit{Cell: cell, passes: g.Passes, checkAll: len(g.Faults) > 0, lot: number(cell.Name())})
+			workers.Total += g.Passes
 		}
 	}
-	if err := r.run(ctx); err != nil {
+	// Shuffle the cells so that progress is even, because a cell's cost depends on its conditions.
+	order := make([]*unit, len(units))
+	for i := range units {
+		order[i] = &units[i]
+	}
+	slices.SortFunc(order, func(a, b *unit) int { return cmp.Compare(a.lot, b.lot) })
+	err := workers.Run(ctx, len(order), func(ctx context.Context, i int) (int, error) {
+		return order[i].passes, r.unit(ctx, order[i])
+	})
+	if err != nil {
 		return Report{}, err
 	}
-	return newReport(c, r.units), nil
+	return newReport(c, units), nil
 }
 
 // unit is the work for one cell and, once finished, its result.
@@ -59,104 +70,37 @@ type unit struct {
 	Cell
 	passes   int
 	checkAll bool
+	lot      uint64 // cells run in the order of their lots
 	tally    tally
 }
 
 type runner struct {
 	Config
-	measure Measure
-	options Options
-	units   []unit
-	total   int // total number of passes
-
-	mu   sync.Mutex
-	done int   // number of finished passes; guarded by mu
-	err  error // the first error; guarded by mu
-}
-
-func (r *runner) run(ctx context.Context) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	// Shuffle the cells so that progress is even, because a cell's cost depends on its conditions.
-	order := make([]int, len(r.units))
-	lots := make([]uint64, len(r.units))
-	for i := range order {
-		order[i], lots[i] = i, number(r.units[i].Name())
-	}
-	slices.SortFunc(order, func(a, b int) int {
-		if lots[a] < lots[b] {
-			return -1
-		}
-		return 1
-	})
-	work := make(chan int)
-	var workers sync.WaitGroup
-	n := r.options.Workers
-	if n <= 0 {
-		n = runtime.GOMAXPROCS(0)
-	}
-	for range n {
-		workers.Go(func() {
-			for i := range work {
-				if err := r.unit(ctx, &r.units[i]); err != nil {
-					r.fail(err)
-					cancel()
-				}
-			}
-		})
-	}
-	for _, i := range order {
-		if ctx.Err() != nil {
-			break
-		}
-		work <- i
-	}
-	close(work)
-	workers.Wait()
-	if r.err != nil {
-		return r.err
-	}
-	return ctx.Err()
-}
-
-func (r *runner) fail(err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.err == nil {
-		r.err = err
-	}
+	measure    Measure
+	checkpoint *Checkpoint
 }
 
 // unit runs one cell, or takes it from the checkpoint.
 func (r *runner) unit(ctx context.Context, u *unit) error {
-	name := u.Name()
-	if !r.options.Checkpoint.load(name, u.passes, &u.tally) {
-		for i := range u.passes {
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			pass := u.passName(i)
-			conditions, rng := u.draw(r.Seed, r.Families, pass)
-			check := u.checkAll || number("check/"+pass)%uint64(r.CheckOneIn) == 0
-			out, err := u.tally.one(u.Cell, pass, sim.Pass(conditions, rng), check, r.measure)
-			if err != nil {
-				return fmt.Errorf("pass %s of seed %d: %w", pass, r.Seed, err)
-			}
-			u.tally.addKind(conditions.Vehicle.String(), CodeName(out.Code), 1)
-			u.tally.addKind(conditions.Family.String(), CodeName(out.Code), 1)
-		}
-		u.tally.finish()
-		if err := r.options.Checkpoint.save(name, &u.tally); err != nil {
+	if r.checkpoint.load(u.Name(), u.passes, &u.tally) {
+		return nil
+	}
+	for i := range u.passes {
+		if err := ctx.Err(); err != nil {
 			return err
 		}
+		pass := u.passName(i)
+		conditions, rng := u.draw(r.Seed, r.Families, pass)
+		check := u.checkAll || number("check/"+pass)%uint64(r.CheckOneIn) == 0
+		out, err := u.tally.one(u.Cell, pass, sim.Pass(conditions, rng), check, r.measure)
+		if err != nil {
+			return fmt.Errorf("pass %s of seed %d: %w", pass, r.Seed, err)
+		}
+		u.tally.addKind(conditions.Vehicle.String(), CodeName(out.Code), 1)
+		u.tally.addKind(conditions.Family.String(), CodeName(out.Code), 1)
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.done += u.passes
-	if r.options.Progress != nil {
-		r.options.Progress(r.done, r.total)
-	}
-	return nil
+	u.tally.finish()
+	return r.checkpoint.save(u.Name(), &u.tally)
 }
 
 // The method measures a recording with the default parameters at the cell's spacing, and counts the result. An
@@ -167,19 +111,11 @@ func (t *tally) one(cell Cell, pass string, r sim.Recording, check bool, measure
 		t.add(pass, r.Truth, out)
 		return out, nil
 	}
-	input, err := abi.EncodeInput(abi.Input{
+	answer, out, err := driver.Call(measure, abi.Input{
 		SampleRateMillihertz: uint64(math.Round(r.RateHz * 1000)),
 		Parameters:           speed.DefaultParameters(int64(math.Round(cell.SpacingM * 1000))),
 		Samples:              r.Samples,
-	})
-	if err != nil {
-		return abi.Output{}, err
-	}
-	answer, err := measure(input, check)
-	if err != nil {
-		return abi.Output{}, err
-	}
-	out, err := abi.DecodeOutput(answer.Output)
+	}, check, "")
 	if err != nil {
 		return abi.Output{}, err
 	}
@@ -187,7 +123,9 @@ func (t *tally) one(cell Cell, pass string, r sim.Recording, check bool, measure
 		return abi.Output{}, fmt.Errorf("code %d came with %d values, the schema has %d", out.Code, len(out.Values),
 			speed.ValueCount)
 	}
-	t.count(pass, answer)
+	if t.Add(answer) {
+		t.Differing = append(t.Differing, pass)
+	}
 	t.add(pass, r.Truth, out)
 	return out, nil
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
+	"github.com/lacre-metrology/lacre/algorithms/internal/driver"
 	"github.com/lacre-metrology/lacre/algorithms/sim"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
 )
@@ -28,8 +29,7 @@ type tally struct {
 	LargestErrorKmh float64
 	Worst           []WorstPass `json:",omitempty"`
 
-	Calls, Failed, Checked, EnginesDiffer, TwinCompared, TwinsDiffer int
-	Fuel                                                             uint64 // the most that one call used
+	driver.Engines
 	// Differing lists the names of the passes on which the engines or the twin disagreed.
 	Differing []string `json:",omitempty"`
 }
@@ -69,43 +69,15 @@ func (t *tally) add(pass string, truth sim.Truth, out abi.Output) {
 	t.Accepted++
 	signed, mpe := speedError(truth, out), MPE(truth.SpeedKmh)
 	e, u := math.Abs(signed), float64(out.Values[speed.ValueSpeedUncertainty])/1000
-	if e <= mpe {
-		t.WithinMPE++
-	}
-	if e <= mpe/3 {
-		t.WithinThird++
-	}
-	if e <= u {
-		t.Covered++
-	}
+	t.WithinMPE += driver.One(e <= mpe)
+	t.WithinThird += driver.One(e <= mpe/3)
+	t.Covered += driver.One(e <= u)
 	lengthError := math.Abs(float64(out.Values[speed.ValueLength])/1000 - truth.LengthM)
-	if lengthError <= float64(out.Values[speed.ValueLengthUncertainty])/1000 {
-		t.LengthCover++
-	}
+	t.LengthCover += driver.One(lengthError <= float64(out.Values[speed.ValueLengthUncertainty])/1000)
 	t.Errors, t.Us = append(t.Errors, ppm(e/mpe)), append(t.Us, ppm(u/mpe))
 	t.SumErrors += int64(ppm(signed / mpe))
 	t.LargestErrorKmh = max(t.LargestErrorKmh, round(e, 3))
 	t.keepWorst(WorstPass{pass, round(truth.SpeedKmh, 3), round(signed, 3), u, float64(ppm(e/mpe)) / 1e4})
-}
-
-// count records the engines' diagnostics for a result.
-func (t *tally) count(pass string, a Answer) {
-	one := func(b bool) int {
-		if b {
-			return 1
-		}
-		return 0
-	}
-	t.Calls++
-	t.Failed += one(a.Failed)
-	t.Checked += one(a.Checked)
-	t.EnginesDiffer += one(a.EnginesDiffer)
-	t.TwinCompared += one(a.TwinCompared)
-	t.TwinsDiffer += one(a.TwinsDiffer)
-	t.Fuel = max(t.Fuel, a.Fuel)
-	if a.EnginesDiffer || a.TwinsDiffer {
-		t.Differing = append(t.Differing, pass)
-	}
 }
 
 func (t *tally) keepWorst(w ...WorstPass) {
@@ -157,13 +129,7 @@ func (t *tally) merge(o *tally) {
 	t.SumErrors += o.SumErrors
 	t.LargestErrorKmh = max(t.LargestErrorKmh, o.LargestErrorKmh)
 	t.keepWorst(o.Worst...)
-	t.Calls += o.Calls
-	t.Failed += o.Failed
-	t.Checked += o.Checked
-	t.EnginesDiffer += o.EnginesDiffer
-	t.TwinCompared += o.TwinCompared
-	t.TwinsDiffer += o.TwinsDiffer
-	t.Fuel = max(t.Fuel, o.Fuel)
+	t.Merge(o.Engines)
 	t.Differing = append(t.Differing, o.Differing...)
 }
 

@@ -1,11 +1,11 @@
 package campaign
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/algorithms/internal/driver"
 )
 
 // bound is a requirement on a grid's figures. The bounds come from docs/energy.md and must not be adjusted to fit a
@@ -51,13 +51,9 @@ var bounds = []bound{
 		}},
 }
 
-// refusals formats counts by code, ordered by name.
+// refusals formats counts by code, with a leading space if there are any.
 func refusals(refused map[string]int) string {
-	text, err := json.Marshal(refused)
-	if err != nil || len(refused) == 0 {
-		return ""
-	}
-	return " " + strings.NewReplacer(`"`, "", "{", "(", "}", ")", ":", " ", ",", ", ").Replace(string(text))
+	return strings.TrimRight(" "+driver.Refusals(refused), " ")
 }
 
 // judgedAlone is the number of windows that a part needs to be judged separately. With fewer, chance alone could
@@ -83,17 +79,7 @@ func Judge(r *Report) (all []instrument.Criterion) {
 		}
 	}
 	e := r.Engines
-	add := func(held bool, name, format string, args ...any) {
-		all = append(all, instrument.Criterion{Name: name, Held: held, Found: fmt.Sprintf(format, args...)})
-	}
-	add(e.Failed == 0, "no trap, no lack of fuel, no malformed output", "%d of %d calls; the dearest used %d of fuel",
-		e.Failed, e.Calls, e.LargestFuel)
-	if e.Checked > 0 {
-		add(e.EnginesDiffer == 0, "compiler and interpreter agree", "%d of %d calls on both differ", e.EnginesDiffer,
-			e.Checked)
-	}
-	if e.TwinCompared > 0 {
-		add(e.TwinsDiffer == 0, "the Go twin gives the same bytes", "%d of %d results differ", e.TwinsDiffer, e.TwinCompared)
-	}
-	return all
+	engines := driver.Engines{Calls: e.Calls, Failed: e.Failed, Checked: e.Checked, EnginesDiffer: e.EnginesDiffer,
+		TwinCompared: e.TwinCompared, TwinsDiffer: e.TwinsDiffer, LargestFuel: e.LargestFuel}
+	return append(all, engines.Judge(driver.Dearest)...)
 }

@@ -3,18 +3,15 @@ package campaign
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
-	"runtime"
 	"slices"
-	"strings"
-	"sync"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/energy"
 	"github.com/lacre-metrology/lacre/algorithms/energy/sim"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/algorithms/internal/driver"
 )
 
 // Report holds the results of a campaign.
@@ -101,38 +98,12 @@ func Run(ctx context.Context, c Config, measure instrument.Measure, o Options) (
 		}
 	}
 	results := make([]*one, len(jobs))
-	next := make(chan int)
-	var workers sync.WaitGroup
-	var mu sync.Mutex
-	var failed error
-	done := 0
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	for range cmp.Or(o.Workers, runtime.GOMAXPROCS(0)) {
-		workers.Go(func() {
-			for at := range next {
-				r, err := c.window(jobs[at].cell, jobs[at].cell.window(jobs[at].i), measure, false)
-				mu.Lock()
-				if results[at] = r; err != nil {
-					failed = errors.Join(failed, err)
-					cancel()
-				}
-				if done++; o.Progress != nil {
-					o.Progress(done, len(jobs))
-				}
-				mu.Unlock()
-			}
-		})
-	}
-	for at := range jobs {
-		if ctx.Err() != nil {
-			break
-		}
-		next <- at
-	}
-	close(next)
-	workers.Wait()
-	if err := cmp.Or(failed, ctx.Err()); err != nil {
+	workers := &driver.Runner{Workers: o.Workers, Total: len(jobs), Progress: o.Progress}
+	err := workers.Run(ctx, len(jobs), func(_ context.Context, at int) (finished int, err error) {
+		results[at], err = c.window(jobs[at].cell, jobs[at].cell.window(jobs[at].i), measure, false)
+		return 1, err
+	})
+	if err != nil {
 		return nil, err
 	}
 	return c.report(results), nil
@@ -143,20 +114,15 @@ func Run(ctx context.Context, c Config, measure instrument.Measure, o Options) (
 func (c Config) window(cell cell, name string, measure instrument.Measure, check bool) (*one, error) {
 	conditions, rng := cell.draw(c.Seed, name)
 	recording := sim.Window(conditions, rng)
-	input, err := abi.EncodeInput(abi.Input{SampleRateMillihertz: uint64(math.Round(cell.rateHz * 1000)),
-		Parameters: energy.TypicalParameters(), Samples: recording.Samples})
+	in := abi.Input{SampleRateMillihertz: uint64(math.Round(cell.rateHz * 1000)),
+		Parameters: energy.TypicalParameters(), Samples: recording.Samples}
+	check = check || number("check/"+name)%uint64(c.CheckOneIn) == 0
+	answer, out, err := driver.Call(measure, in, check, fmt.Sprintf("window %s of seed %d", name, c.Seed))
 	if err != nil {
 		return nil, err
 	}
-	r := &one{cell: cell, name: name, truth: recording}
-	r.truth.Samples = nil
-	if r.answer, err = measure(input, check || number("check/"+name)%uint64(c.CheckOneIn) == 0); err != nil {
-		return nil, fmt.Errorf("window %s of seed %d: %w", name, c.Seed, err)
-	}
-	if r.out, err = abi.DecodeOutput(r.answer.Output); err != nil {
-		return nil, err
-	}
-	r.answer.Output = nil
+	recording.Samples, answer.Output = nil, nil
+	r := &one{cell: cell, name: name, truth: recording, out: out, answer: answer}
 	if len(r.out.Values) == energy.ValueCount && r.out.Code == energy.Valid {
 		r.judge(c.Class)
 	}
@@ -206,9 +172,15 @@ func (c Config) report(results []*one) *Report {
 		}
 		report.Grids = append(report.Grids, part)
 	}
+	var e driver.Engines
+	var differing []string
 	for _, r := range results {
-		report.Engines.add(r)
+		if e.Add(r.answer) {
+			differing = append(differing, r.name)
+		}
 	}
+	report.Engines = Engines{e.Calls, e.Failed, e.Checked, e.EnginesDiffer, e.TwinCompared, e.TwinsDiffer, e.LargestFuel,
+		differing}
 	return report
 }
 
@@ -229,21 +201,14 @@ func (f *Figures) add(r *one) {
 		return // no energy, so the relative error is undefined
 	}
 	size := math.Abs(r.percent)
-	f.Within += ones(size <= 100)
-	f.WithinThird += ones(size <= 100./3)
-	f.Covered += ones(size <= r.u)
+	f.Within += driver.One(size <= 100)
+	f.WithinThird += driver.One(size <= 100./3)
+	f.Covered += driver.One(size <= r.u)
 	f.sum += r.percent
 	f.uncertainties = append(f.uncertainties, r.u)
 	if size > f.largest || f.LargestErrorWindow == "" {
 		f.largest, f.LargestErrorWindow = size, r.name
 	}
-}
-
-func ones(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 func (f *Figures) finish() {
@@ -254,31 +219,7 @@ func (f *Figures) finish() {
 	}
 }
 
-func (e *Engines) add(r *one) {
-	a := r.answer
-	e.Calls++
-	e.Failed += ones(a.Failed)
-	e.Checked += ones(a.Checked)
-	e.EnginesDiffer += ones(a.EnginesDiffer)
-	e.TwinCompared += ones(a.TwinCompared)
-	e.TwinsDiffer += ones(a.TwinsDiffer)
-	e.LargestFuel = max(e.LargestFuel, a.Fuel)
-	if a.EnginesDiffer || a.TwinsDiffer {
-		e.Differing = append(e.Differing, r.name)
-	}
-}
-
-func codeName(code uint32) string {
-	if code == energy.Valid {
-		return "VALID"
-	}
-	for _, r := range energy.Schema().Refusals {
-		if r.Code == code {
-			return r.Name
-		}
-	}
-	return fmt.Sprintf("CODE_%d", code)
-}
+func codeName(code uint32) string { return driver.CodeName(energy.Schema(), code) }
 
 // Repeated is the result of running a single window.
 type Repeated struct {
@@ -311,8 +252,7 @@ func Repeat(name string, seed uint64, measure instrument.Measure) (value any, te
 	out := &Repeated{Name: name, Seed: c.Seed, Conditions: conditions,
 		ImportWh: r.truth.ImportWh, ExportWh: r.truth.ExportWh, Code: codeName(r.out.Code), Values: r.out.Values,
 		ErrorPercent: hundredths(r.percent), UPercent: hundredths(r.u)}
-	var b strings.Builder
-	fmt.Fprintf(&b, `window      %s, seed %d
+	text = fmt.Sprintf(`window      %s, seed %d
 conditions  %.1f V, %.3f Hz, %g A, power factor %g, %s, %d steps, %d reversals, export %v, fault %s of severity %g
 truth       %.6f Wh import, %.6f Wh export
 result      %s, error %+.2f %%, stated U %.2f %% of the permissible error
@@ -320,9 +260,5 @@ result      %s, error %+.2f %%, stated U %.2f %% of the permissible error
 		name, c.Seed, conditions.VoltageV, conditions.FrequencyHz, conditions.CurrentA, conditions.PowerFactor,
 		conditions.Waveform, conditions.Steps, conditions.Reversals, conditions.Export, conditions.Fault,
 		conditions.Severity, out.ImportWh, out.ExportWh, out.Code, out.ErrorPercent, out.UPercent)
-	for i, v := range out.Values {
-		field := energy.Schema().Values[i]
-		fmt.Fprintf(&b, "  %-35s %.*f %s\n", field.Name, -field.Scale, float64(v)*math.Pow10(field.Scale), field.Unit)
-	}
-	return out, b.String(), nil
+	return out, text + driver.Values(energy.Schema(), out.Values, 35), nil
 }

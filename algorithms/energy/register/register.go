@@ -12,6 +12,7 @@ import (
 	_ "github.com/lacre-metrology/lacre/algorithms/energy/describe" // adds the entry that init completes
 	"github.com/lacre-metrology/lacre/algorithms/energy/sim"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/algorithms/internal/driver"
 )
 
 func init() {
@@ -26,7 +27,7 @@ func init() {
 	i.Simulator = instrument.Simulator{
 		Varied: schema.Field{Name: "power", Unit: "W"},
 		Usual:  []float64{230, 1380, 3680, 7360, 11_040}, Least: 60, Most: 18_000,
-		Faults: faults(), Record: record,
+		Faults: driver.Names(sim.Faults), Record: record,
 	}
 	i.TypeTest = instrument.TypeTest{Run: run, Repeat: campaign.Repeat}
 }
@@ -45,14 +46,6 @@ func ranges(p []int64) []instrument.Range {
 	}
 }
 
-func faults() []string {
-	names := make([]string, len(sim.Faults))
-	for i, f := range sim.Faults {
-		names[i] = f.String()
-	}
-	return names
-}
-
 // record simulates one second of a car charging at the given power.
 func record(c instrument.Conditions, rng *rand.Rand) (instrument.Recording, error) {
 	if len(c.Parameters) != energy.ParameterCount || c.Channels != 2 && c.Channels != 4 && c.Channels != 6 {
@@ -65,7 +58,7 @@ func record(c instrument.Conditions, rng *rand.Rand) (instrument.Recording, erro
 		Waveform:    sim.Charger, Sensor: campaign.Good(c.Parameters, rng), Severity: c.Severity}
 	load.CurrentA = c.Varied / float64(load.Phases) / load.VoltageV
 	if c.Fault != "" {
-		at := slices.Index(faults(), c.Fault)
+		at := slices.Index(driver.Names(sim.Faults), c.Fault)
 		if at < 0 {
 			return instrument.Recording{}, fmt.Errorf("%q is not a fault of an electricity meter", c.Fault)
 		}

@@ -11,11 +11,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/algorithms/internal/driver"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 )
@@ -99,58 +98,33 @@ func (s *suite) run(ctx context.Context, o instrument.TestOptions, measure instr
 	f := &instrument.Findings{Report: r, Seed: r.Config.Seed,
 		Note: "validated on simulated records; no conformity with any legal requirement is claimed"}
 	names := slices.Concat(s.valid, s.faults)
-	of := func(name string) int {
-		if name == names[0] {
-			return sessions
+	others := (sessions + 3) / 4 // the size of every grid but the first
+	worker := &driver.Runner{Workers: 1, Total: sessions + (len(names)-1)*others, Progress: o.Progress}
+	var engines driver.Engines
+	for at, name := range names {
+		g := driver.Exact{Name: name, Samples: others}
+		if at == 0 {
+			g.Samples = sessions
 		}
-		return (sessions + 3) / 4
+		err := g.Run(ctx, worker, func(i int) (bool, error) {
+			one, err := s.one(r.Config, name, i, measure, &engines, false)
+			return err == nil && one.AsWanted, err
+		})
+		if err != nil {
+			return nil, err
+		}
+		r.Grids = append(r.Grids, Grid{g.Name, g.Samples, g.AsWanted, g.Others})
+		if at < len(s.valid) {
+			f.Good += g.Samples
+			f.Criteria = append(f.Criteria, g.Judge("every energy is exact"))
+		} else {
+			f.Faulty += g.Samples
+			f.Criteria = append(f.Criteria, g.Judge("every one is refused, by its own name"))
+		}
 	}
-	total, done := sessions+(len(names)-1)*((sessions+3)/4), 0
-	for _, name := range names {
-		g := Grid{Name: name, Sessions: of(name)}
-		for i := range g.Sessions {
-			if err := ctx.Err(); err != nil {
-				return nil, err
-			}
-			one, err := r.one(s, name, i, measure, false)
-			if err != nil {
-				return nil, err
-			}
-			if one.AsWanted {
-				g.AsWanted++
-			} else if len(g.Others) < 10 {
-				g.Others = append(g.Others, one.Name)
-			}
-			if done++; o.Progress != nil {
-				o.Progress(done, total)
-			}
-		}
-		wanted := "every energy is exact"
-		if f.Good += g.Sessions; !slices.Contains(s.valid, name) {
-			f.Good, f.Faulty = f.Good-g.Sessions, f.Faulty+g.Sessions
-			wanted = "every one is refused, by its own name"
-		}
-		r.Grids = append(r.Grids, g)
-		f.Criteria = append(f.Criteria, instrument.Criterion{Grid: name, Name: wanted, Held: g.AsWanted == g.Sessions,
-			Found: fmt.Sprintf("%d of %d %s", g.AsWanted, g.Sessions, strings.Join(g.Others, ", "))})
-	}
-	f.Criteria = append(f.Criteria, r.Engines.judge()...)
+	r.Engines = Engines(engines)
+	f.Criteria = append(f.Criteria, engines.Judge(driver.Dearest)...)
 	return f, nil
-}
-
-func (e *Engines) judge() []instrument.Criterion {
-	found := func(part, whole int) string { return fmt.Sprintf("%d of %d", part, whole) }
-	list := []instrument.Criterion{{Name: "no trap, no lack of fuel, no malformed output", Held: e.Failed == 0,
-		Found: fmt.Sprintf("%d of %d calls; the dearest used %d of fuel", e.Failed, e.Calls, e.LargestFuel)}}
-	if e.Checked > 0 {
-		list = append(list, instrument.Criterion{Name: "compiler and interpreter agree", Held: e.EnginesDiffer == 0,
-			Found: found(e.EnginesDiffer, e.Checked) + " calls on both differ"})
-	}
-	if e.TwinCompared > 0 {
-		list = append(list, instrument.Criterion{Name: "the Go twin gives the same bytes", Held: e.TwinsDiffer == 0,
-			Found: found(e.TwinsDiffer, e.TwinCompared) + " results differ"})
-	}
-	return list
 }
 
 // Repeated is the result of running a single session.
@@ -166,9 +140,10 @@ type Repeated struct {
 }
 
 // The method runs session i of a grid. A session that runs alone is always checked on the interpreter.
-func (r *Report) one(s *suite, grid string, i int, measure instrument.Measure, alone bool) (*Repeated, error) {
-	out := &Repeated{Name: fmt.Sprintf("%s/%d", grid, i), Seed: r.Config.Seed}
-	rng := instrument.NewRand(r.Config.Seed, uint64(i))
+func (s *suite) one(c Config, grid string, i int, measure instrument.Measure, engines *driver.Engines,
+	alone bool) (*Repeated, error) {
+	out := &Repeated{Name: driver.Name(grid, i), Seed: c.Seed}
+	rng := instrument.NewRand(c.Seed, uint64(i))
 	out.TrueWh = rng.Int64N(100_000)
 	if grid == "register-backwards" {
 		out.TrueWh++ // with zero energy, either direction is correct
@@ -182,34 +157,16 @@ func (r *Report) one(s *suite, grid string, i int, measure instrument.Measure, a
 	if err != nil {
 		return nil, err
 	}
-	input, err := abi.EncodeInput(abi.Input{SampleRateMillihertz: ocmf.SampleRateMillihertz,
-		Parameters: made.parameters, Samples: samples})
+	in := abi.Input{SampleRateMillihertz: ocmf.SampleRateMillihertz, Parameters: made.parameters, Samples: samples}
+	check := alone || !made.slow && i%c.CheckOneIn == 0
+	answer, result, err := driver.Call(measure, in, check, fmt.Sprintf("session %s of seed %d", out.Name, out.Seed))
 	if err != nil {
 		return nil, err
 	}
-	answer, err := measure(input, alone || !made.slow && i%r.Config.CheckOneIn == 0)
-	if err != nil {
-		return nil, fmt.Errorf("session %s of seed %d: %w", out.Name, out.Seed, err)
-	}
-	r.Engines.add(&answer)
-	result, err := abi.DecodeOutput(answer.Output)
-	if err != nil {
-		return nil, err
-	}
+	engines.Add(answer)
 	out.Code, out.Values = result.Code, result.Values
 	out.AsWanted = out.Code == out.Wanted && (out.Wanted != ocmf.Valid || out.Values[ocmf.ValueEnergy] == 1000*out.TrueWh)
 	return out, nil
-}
-
-func (e *Engines) add(a *instrument.Answer) {
-	ones := map[bool]int{true: 1}
-	e.Calls++
-	e.Failed += ones[a.Failed]
-	e.Checked += ones[a.Checked]
-	e.EnginesDiffer += ones[a.EnginesDiffer]
-	e.TwinCompared += ones[a.TwinCompared]
-	e.TwinsDiffer += ones[a.TwinsDiffer]
-	e.LargestFuel = max(e.LargestFuel, a.Fuel)
 }
 
 // Repeat runs the named session, such as good/17, on both engines if there are two. Seed 0 selects the campaign's
@@ -219,13 +176,11 @@ func Repeat(name string, seed uint64, measure instrument.Measure) (value any, te
 }
 
 func (s *suite) repeat(name string, seed uint64, measure instrument.Measure) (value any, text string, err error) {
-	grid, number, _ := strings.Cut(name, "/")
-	i, err := strconv.Atoi(number)
-	if err != nil || i < 0 {
+	grid, i, ok := driver.ParseName(name)
+	if !ok {
 		return nil, "", fmt.Errorf("no session of this test is called %q; see a report for valid names", name)
 	}
-	r := &Report{Config: Config{Seed: cmp.Or(seed, TestSeed)}}
-	out, err := r.one(s, grid, i, measure, true)
+	out, err := s.one(Config{Seed: cmp.Or(seed, TestSeed)}, grid, i, measure, new(driver.Engines), true)
 	if err != nil {
 		return nil, "", err
 	}

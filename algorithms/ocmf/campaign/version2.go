@@ -17,14 +17,14 @@ func Version2() instrument.TypeTest {
 	for _, c := range curve.All {
 		valid = append(valid, c.Name)
 	}
-	s := &suite{valid: append(valid, driver, longest), faults: sim2.Faults(), simulate: simulate2}
+	s := &suite{valid: append(valid, extracts, longest), faults: sim2.Faults(), simulate: simulate2}
 	return instrument.TypeTest{Run: s.run, Repeat: s.repeat}
 }
 
 // Grids of valid sessions, in addition to the grid for each curve.
 const (
-	driver  = "driver"  // extracts, including some with more pages than the module accepts
-	longest = "longest" // the most pages and nearly the longest text
+	extracts = "driver"  // sessions that name a driver, including some with more pages than the module accepts
+	longest  = "longest" // the most pages and nearly the longest text
 )
 
 // simulate2 makes session i of a grid. Unless the grid is for one curve, its sessions take the curves in turn. Every
@@ -34,7 +34,7 @@ func simulate2(grid string, i int, wh int64, rng *rand.Rand) (r recording, err e
 	switch named := curve.ByName(grid); {
 	case named != nil:
 		c, o.Pages = named, 1+i%4
-	case grid == driver:
+	case grid == extracts:
 		o.Driver, o.Pages = true, 1+rng.IntN(4*ocmf2.MaxPages)
 	case grid == longest:
 		c, o.Pages, o.Long = curve.All[len(curve.All)-1-i%len(curve.All)], ocmf2.MaxPages, true

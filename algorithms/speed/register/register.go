@@ -9,6 +9,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/algorithms/campaign"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/algorithms/internal/driver"
 	"github.com/lacre-metrology/lacre/algorithms/sim"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
 	_ "github.com/lacre-metrology/lacre/algorithms/speed/describe" // adds the entry that init completes
@@ -29,7 +30,7 @@ func init() {
 	i.Simulator = instrument.Simulator{
 		Varied: schema.Field{Name: "speed", Unit: "km/h"},
 		Usual:  []float64{30, 50, 80, 110, 140}, Least: 20, Most: 150,
-		Faults: faults(), Record: record,
+		Faults: driver.Names(sim.Faults), Record: record,
 	}
 	i.TypeTest = instrument.TypeTest{Run: run, Repeat: repeat}
 }
@@ -47,14 +48,6 @@ func ranges(p []int64) []instrument.Range {
 	}
 }
 
-func faults() []string {
-	names := make([]string, len(sim.Faults))
-	for i, f := range sim.Faults {
-		names[i] = f.String()
-	}
-	return names
-}
-
 // record simulates the pass of a vehicle at the given speed.
 func record(c instrument.Conditions, rng *rand.Rand) (instrument.Recording, error) {
 	if len(c.Parameters) != speed.ParameterCount {
@@ -63,7 +56,7 @@ func record(c instrument.Conditions, rng *rand.Rand) (instrument.Recording, erro
 	}
 	fault := sim.NoFault
 	if c.Fault != "" {
-		at := slices.Index(faults(), c.Fault)
+		at := slices.Index(driver.Names(sim.Faults), c.Fault)
 		if at < 0 {
 			return instrument.Recording{}, fmt.Errorf("%q is not a fault of a speed meter", c.Fault)
 		}

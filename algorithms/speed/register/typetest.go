@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/campaign"
 	"github.com/lacre-metrology/lacre/algorithms/campaign/page"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/algorithms/internal/driver"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
 )
 
@@ -78,19 +79,5 @@ result      %s`,
 	if r.Code == campaign.CodeName(speed.Valid) {
 		fmt.Fprintf(&b, ", error %+.3f km/h, stated U %.3f km/h, limit %.3f km/h", r.ErrorKmh, r.UKmh, r.MPEKmh)
 	}
-	b.WriteByte('\n')
-	for i, v := range r.Values {
-		field := speed.Schema().Values[i]
-		fmt.Fprintf(&b, "  %-27s %s %s\n", field.Name, decimal(v, -field.Scale), field.Unit)
-	}
-	return r, b.String(), nil
-}
-
-// decimal formats an integer in units of 10^-digits.
-func decimal(v int64, digits int) string {
-	scale := 1.0
-	for range digits {
-		scale *= 10
-	}
-	return fmt.Sprintf("%.*f", digits, float64(v)/scale)
+	return r, b.String() + "\n" + driver.Values(speed.Schema(), r.Values, 27), nil
 }

@@ -13,12 +13,12 @@ import (
 	"math/big"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/algorithms/internal/driver"
 	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/algorithms/interval/sim"
 )
@@ -40,19 +40,12 @@ type report struct {
 		Seed  uint64 `json:"seed"`
 		Grids []size `json:"grids"`
 	} `json:"config"`
-	Grids []grid `json:"grids"`
+	Grids []driver.Exact `json:"grids"`
 }
 
 type size struct {
 	Name   string `json:"name"`
 	Passes int    `json:"passes_per_cell"`
-}
-
-type grid struct {
-	Name     string   `json:"name"`
-	Samples  int      `json:"samples"`
-	AsWanted int      `json:"as_wanted"`
-	Others   []string `json:"others,omitempty"` // names of the first samples with a wrong result
 }
 
 // trial is one sample with its result.
@@ -67,65 +60,55 @@ type trial struct {
 	AsWanted   bool            `json:"as_wanted"`
 }
 
-// engines counts the sandbox's diagnostics.
-type engines struct {
-	calls, failed, checked, enginesDiffer, compared, twinsDiffer int
-	largestFuel                                                  uint64
-}
-
 // Run runs the type test. It fails only if the context ends or measure fails.
 func Run(ctx context.Context, o instrument.TestOptions, measure instrument.Measure) (*instrument.Findings, error) {
 	passes := max(o.Passes, 1)
 	if o.Full {
 		passes = 1000
 	}
-	r, e := new(report), new(engines)
+	r, e := new(report), new(driver.Engines)
 	r.Config.Seed = cmp.Or(o.Seed, defaultSeed)
-	r.Grids = []grid{{Name: households, Samples: 100 * passes}, {Name: industry, Samples: 100 * passes},
+	r.Grids = []driver.Exact{{Name: households, Samples: 100 * passes}, {Name: industry, Samples: 100 * passes},
 		{Name: year, Samples: samplesInYear}}
 	for _, fault := range Faults() {
-		r.Grids = append(r.Grids, grid{Name: fault, Samples: 10 * passes})
+		r.Grids = append(r.Grids, driver.Exact{Name: fault, Samples: 10 * passes})
 	}
 	f := &instrument.Findings{Report: r, Seed: r.Config.Seed, Good: 200*passes + samplesInYear,
 		Faulty: 10 * passes * len(Faults()), Note: "the arithmetic was validated on simulated counts; the metering " +
 			"chip was not tested, and no conformity with any legal requirement is claimed"}
+	worker := &driver.Runner{Workers: 1, Total: f.Good + f.Faulty, Progress: o.Progress}
 	for at := range r.Grids {
 		g := &r.Grids[at]
 		r.Config.Grids = append(r.Config.Grids, size{g.Name, passes})
 		next, counts, sum := trials(g.Name, f.Seed), uint64(0), int64(0)
 		var t *trial
-		for i := range g.Samples {
+		err := g.Run(ctx, worker, func(i int) (bool, error) {
 			t = next(i)
-			if err := cmp.Or(ctx.Err(), t.run(measure, i%checkOneIn == 0, e)); err != nil {
-				return nil, err
-			}
-			if t.AsWanted {
-				g.AsWanted++
-			} else if len(g.Others) < 10 {
-				g.Others = append(g.Others, t.Name)
-			}
+			err := t.run(measure, i%checkOneIn == 0, e)
 			if g.Name == year && len(t.Values) == interval.ValueCount {
 				for n, c := range t.Sample.Intervals {
 					counts, sum = counts+uint64(c.Energy[interval.Import]), sum+t.Values[interval.ValueImports+n]
 				}
 			}
-			if o.Progress != nil {
-				o.Progress(e.calls, f.Good+f.Faulty)
-			}
+			return t.AsWanted, err
+		})
+		if err != nil {
+			return nil, err
 		}
 		wanted := "every value is exact"
 		if t.Wanted != interval.Valid {
 			wanted = "every sample is refused with the fault's code"
 		}
-		f.Criteria = append(f.Criteria, instrument.Criterion{Grid: g.Name, Name: wanted, Held: g.AsWanted == g.Samples,
-			Found: strings.TrimSpace(fmt.Sprintf("%d of %d %s", g.AsWanted, g.Samples, strings.Join(g.Others, ", ")))})
+		c := g.Judge(wanted)
+		c.Found = strings.TrimSpace(c.Found)
+		f.Criteria = append(f.Criteria, c)
 		if g.Name == year {
 			want := exact(counts, t.Parameters)
 			f.Criteria = append(f.Criteria, instrument.Criterion{Grid: year, Name: "the intervals add up to within 1 mWh",
 				Held: sum == want || sum == want+1, Found: fmt.Sprintf("%d mWh; the counts give %d mWh", sum, want)})
 		}
 	}
-	f.Criteria = append(f.Criteria, e.judge()...)
+	f.Criteria = append(f.Criteria, e.Judge(driver.MostFuel)...)
 	return f, nil
 }
 
@@ -148,7 +131,7 @@ func trials(grid string, seed uint64) func(i int) *trial {
 		if m == nil || grid != year {
 			m = sim.New(p, time.Unix(1_700_000_000+rng.Int64N(math.MaxInt32), 0), rng)
 		}
-		t := &trial{Name: fmt.Sprintf("%s/%d", grid, i), Seed: seed, Parameters: p, Sample: m.Sample(n, watts, rng)}
+		t := &trial{Name: driver.Name(grid, i), Seed: seed, Parameters: p, Sample: m.Sample(n, watts, rng)}
 		if rng.IntN(10) == 0 {
 			t.Sample.Intervals[rng.IntN(n)].Status = interval.PowerWasCut
 		}
@@ -162,21 +145,13 @@ func trials(grid string, seed uint64) func(i int) *trial {
 func pick(rng *rand.Rand, from ...int64) int64 { return from[rng.IntN(len(from))] }
 
 // run measures the sample and judges the result.
-func (t *trial) run(measure instrument.Measure, check bool, e *engines) error {
-	input, err := abi.EncodeInput(abi.Input{SampleRateMillihertz: interval.RateMillihertz, Parameters: t.Parameters,
-		Samples: t.Sample.Channels()})
+func (t *trial) run(measure instrument.Measure, check bool, e *driver.Engines) error {
+	in := abi.Input{SampleRateMillihertz: interval.RateMillihertz, Parameters: t.Parameters, Samples: t.Sample.Channels()}
+	answer, result, err := driver.Call(measure, in, check, fmt.Sprintf("sample %s of seed %d", t.Name, t.Seed))
 	if err != nil {
 		return err
 	}
-	answer, err := measure(input, check)
-	if err != nil {
-		return fmt.Errorf("sample %s of seed %d: %w", t.Name, t.Seed, err)
-	}
-	e.add(&answer)
-	result, err := abi.DecodeOutput(answer.Output)
-	if err != nil {
-		return err
-	}
+	e.Add(answer)
 	t.Code, t.Values = result.Code, result.Values
 	t.AsWanted = t.Code == t.Wanted && (t.Code != interval.Valid || slices.Equal(t.Values, t.expected()))
 	return nil
@@ -210,40 +185,10 @@ func exact(counts uint64, p []int64) int64 {
 	return n.Div(n, big.NewInt(p[interval.ParameterConstant])).Int64()
 }
 
-func (e *engines) add(a *instrument.Answer) {
-	count := func(counter *int, applies bool) {
-		if applies {
-			*counter++
-		}
-	}
-	e.calls++
-	count(&e.failed, a.Failed)
-	count(&e.checked, a.Checked)
-	count(&e.enginesDiffer, a.EnginesDiffer)
-	count(&e.compared, a.TwinCompared)
-	count(&e.twinsDiffer, a.TwinsDiffer)
-	e.largestFuel = max(e.largestFuel, a.Fuel)
-}
-
-func (e *engines) judge() []instrument.Criterion {
-	list := []instrument.Criterion{{Name: "no trap, no lack of fuel, no malformed output", Held: e.failed == 0,
-		Found: fmt.Sprintf("%d of %d calls; the most fuel used was %d", e.failed, e.calls, e.largestFuel)}}
-	if e.checked > 0 {
-		list = append(list, instrument.Criterion{Name: "compiler and interpreter agree", Held: e.enginesDiffer == 0,
-			Found: fmt.Sprintf("%d of %d calls on both differ", e.enginesDiffer, e.checked)})
-	}
-	if e.compared > 0 {
-		list = append(list, instrument.Criterion{Name: "the Go twin gives the same bytes", Held: e.twinsDiffer == 0,
-			Found: fmt.Sprintf("%d of %d results differ", e.twinsDiffer, e.compared)})
-	}
-	return list
-}
-
 // Repeat runs the named sample, such as households/17. Seed 0 selects the default seed.
 func Repeat(name string, seed uint64, measure instrument.Measure) (value any, text string, err error) {
-	grid, number, _ := strings.Cut(name, "/")
-	i, err := strconv.Atoi(number)
-	if err != nil || i < 0 || grid == year && i >= samplesInYear ||
+	grid, i, ok := driver.ParseName(name)
+	if !ok || grid == year && i >= samplesInYear ||
 		!slices.Contains(append(Faults(), households, industry, year), grid) {
 		return nil, "", fmt.Errorf("no sample of this test is called %q; want a name such as households/17", name)
 	}
@@ -252,7 +197,7 @@ func Repeat(name string, seed uint64, measure instrument.Measure) (value any, te
 		next(earlier)
 	}
 	t := next(i)
-	if err := t.run(measure, true, new(engines)); err != nil {
+	if err := t.run(measure, true, new(driver.Engines)); err != nil {
 		return nil, "", err
 	}
 	return t, fmt.Sprintf("sample      %s, seed %d\nparameters  %v\ncounts      %+v\nresult      code %d, wanted %d, "+
