@@ -22,14 +22,12 @@ package energy
 import (
 	"encoding/binary"
 	"math/bits"
+
+	"github.com/lacre-metrology/lacre/algorithms/internal/twin"
 )
 
-// Sizes in bytes and samples.
-const (
-	headerBytes   = 32 + 8*ParameterCount
-	outputBytes   = 8 + 8*ValueCount
-	capacityBytes = headerBytes + 512*1024
-)
+// maxDataBytes is the module's room for samples.
+const maxDataBytes = 512 * 1024
 
 // signal is one channel's samples.
 type signal []byte // 16-bit little endian
@@ -55,31 +53,18 @@ func Measure(input []byte) []byte {
 			m.energy()
 		}
 	}
-	out := binary.LittleEndian.AppendUint32(make([]byte, 0, outputBytes), code)
-	out = binary.LittleEndian.AppendUint32(out, ValueCount)
-	for _, v := range m.value {
-		out = binary.LittleEndian.AppendUint64(out, uint64(v))
-	}
-	return out
+	return twin.Output(code, m.value[:])
 }
 
 // parse reads and checks the header and the parameters.
 func (m *measurement) parse(input []byte) bool {
-	if len(input) < headerBytes || len(input) > capacityBytes {
+	in, ok := twin.Parse(input, m.parameter[:], maxDataBytes)
+	if !ok || in.Channels != 2 && in.Channels != 4 && in.Channels != 6 {
 		return false
 	}
-	word := func(at int) int64 { return int64(binary.LittleEndian.Uint32(input[at:])) }
-	channels := word(8)
-	m.n, m.rate = word(12), int64(binary.LittleEndian.Uint64(input[16:]))
-	if word(0) != 1 || word(4) != headerBytes || word(24) != ParameterCount || word(28) != 0 ||
-		channels != 2 && channels != 4 && channels != 6 || int64(len(input)) != headerBytes+2*channels*m.n {
-		return false
-	}
-	for i := range m.parameter {
-		m.parameter[i] = int64(binary.LittleEndian.Uint64(input[32+8*i:]))
-	}
-	for c := range channels {
-		m.channels = append(m.channels, input[headerBytes+2*c*m.n:headerBytes+2*(c+1)*m.n])
+	m.n, m.rate = in.Samples, in.RateMillihertz
+	for c := range in.Channels {
+		m.channels = append(m.channels, in.Channel(c))
 	}
 	p := &m.parameter
 	within := func(x, low, high int64) bool { return x >= low && x <= high }

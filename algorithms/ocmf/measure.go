@@ -27,54 +27,37 @@ import (
 	"encoding/hex"
 	"math/big"
 	"strings"
+
+	"github.com/lacre-metrology/lacre/algorithms/internal/twin"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/internal/scan"
 )
 
-// Sizes in bytes.
-const (
-	headerBytes = 32 + 8*ParameterCount
-	outputBytes = 8 + 8*ValueCount
-	// MaxText is the longest text of a session.
-	MaxText = 2 * 32768
-)
+// MaxText is the longest text of a session, in bytes.
+const MaxText = 2 * 32768
 
 // Measure implements the module's measure(): it maps exact input bytes (package abi) to result bytes. It does not
 // retain or modify input.
 func Measure(input []byte) []byte {
 	var s session
 	code := MalformedInput
-	if wellFormed(input) {
-		key := make([]byte, 0, 65)
-		key = append(key, 4)
-		for i := range ParameterCount {
-			key = binary.BigEndian.AppendUint64(key, binary.LittleEndian.Uint64(input[32+8*i:]))
+	parameters := make([]int64, ParameterCount)
+	if t, ok := scan.Input(input, parameters, MaxText); ok {
+		key := append(make([]byte, 0, 65), 4)
+		for _, word := range parameters {
+			key = binary.BigEndian.AppendUint64(key, uint64(word))
 		}
-		s.text = text(strings.TrimRight(string(input[headerBytes:]), "\x00")) // the last sample may be padded
+		s.text = t
 		var err error
 		if s.key, err = ecdsa.ParseUncompressedPublicKey(elliptic.P256(), key); err == nil {
 			code = s.run()
 		}
 	}
-	out := binary.LittleEndian.AppendUint32(make([]byte, 0, outputBytes), code)
-	out = binary.LittleEndian.AppendUint32(out, ValueCount)
-	for _, v := range s.value {
-		out = binary.LittleEndian.AppendUint64(out, uint64(v))
-	}
-	return out
-}
-
-func wellFormed(input []byte) bool {
-	if len(input) < headerBytes || len(input) > headerBytes+MaxText {
-		return false
-	}
-	word := func(at int) uint64 { return uint64(binary.LittleEndian.Uint32(input[at:])) }
-	channels, samples := word(8), word(12)
-	return word(0) == 1 && word(4) == headerBytes && word(24) == ParameterCount && word(28) == 0 &&
-		channels <= MaxText/2 && samples <= MaxText/2 && uint64(len(input)) == headerBytes+2*channels*samples
+	return twin.Output(code, s.value[:])
 }
 
 // session is the state of one call.
 type session struct {
-	text         text
+	text         scan.Text
 	key          *ecdsa.PublicKey
 	value        [ValueCount]int64
 	begun, ended bool
@@ -107,7 +90,7 @@ func (s *session) run() uint32 {
 
 // record reads the record that begins at i, and returns the index that follows it, with a result code.
 func (s *session) record(i int) (int, uint32) {
-	from := s.text.past(i, "OCMF|")
+	from := s.text.Past(i, "OCMF|")
 	if from == 0 {
 		return i, MalformedRecord
 	}
@@ -115,14 +98,14 @@ func (s *session) record(i int) (int, uint32) {
 	if pipe := strings.IndexByte(string(s.text[from:]), '|'); pipe >= 0 {
 		to = from + pipe
 	}
-	signature, end := s.text.past(to, `|{"SD":"`), s.text.past(to, "|{}")
+	signature, end := s.text.Past(to, `|{"SD":"`), s.text.Past(to, "|{}")
 	if signature > 0 {
-		end = s.text.past(signature+128, `"}`)
+		end = s.text.Past(signature+128, `"}`)
 	}
 	if end == 0 {
 		return i, MalformedRecord
 	}
-	i = s.text.pastSpace(end)
+	i = s.text.PastSpace(end)
 	if signature > 0 {
 		hash := sha256.Sum256([]byte(s.text[from:to]))
 		digits := s.text[signature : signature+128]
@@ -131,9 +114,9 @@ func (s *session) record(i int) (int, uint32) {
 		}
 		s.value[ValueSignatures]++
 	}
-	object := span{s.text.past(s.text.pastSpace(from), "{"), to}
-	count := Page(s.text.in(s.text.member(object, "PG", span{})))
-	if object.from == 0 || count < 0 {
+	object := scan.Span{From: s.text.Past(s.text.PastSpace(from), "{"), To: to}
+	count := Page(s.text.In(s.text.Member(object, "PG", scan.Span{})))
+	if object.From == 0 || count < 0 {
 		return i, MalformedRecord
 	}
 	if s.begun && s.value[ValueLastPage] >= count {
@@ -143,7 +126,7 @@ func (s *session) record(i int) (int, uint32) {
 		s.value[ValueFirstPage] = count
 	}
 	s.value[ValueLastPage] = count
-	return i, s.text.each(object, s.take)
+	return i, each(s.text, object, s.take)
 }
 
 // Page returns the number in a record's pagination, or -1 if it is not a transaction page.
@@ -155,7 +138,7 @@ func Page(pagination string) int64 {
 }
 
 // hexadecimal parses digits as a number. Invalid input counts as 0, which is never a valid signature.
-func hexadecimal(digits text) *big.Int {
+func hexadecimal(digits scan.Text) *big.Int {
 	clean := []byte(digits)
 	for i, c := range clean {
 		if _, err := hex.DecodeString("0" + string(c)); err != nil {
@@ -170,7 +153,7 @@ func hexadecimal(digits text) *big.Int {
 var names = [...]string{"TM", "TX", "RV", "RI", "RU", "EF", "ST"}
 
 // reading is one of a record's readings. Its members are in the same order as in the list of member names (names).
-type reading [len(names)]span
+type reading [len(names)]scan.Span
 
 const (
 	readingTime = iota
@@ -182,27 +165,27 @@ const (
 	readingStatus
 )
 
-// The method calls the given function for every reading in a payload's list, until that function refuses a
-// reading. A reading inherits the members that it omits from the previous one.
-func (t text) each(payload span, take func(*reading) uint32) uint32 {
-	list := t.member(payload, "RD", span{})
-	if t.at(list.from) != '[' {
+// each calls take for every reading in a payload's list, until take refuses a reading. A reading inherits the
+// members that it omits from the previous one.
+func each(t scan.Text, payload scan.Span, take func(*reading) uint32) uint32 {
+	list := t.Member(payload, "RD", scan.Span{})
+	if t.At(list.From) != '[' {
 		return MalformedRecord
 	}
 	var now reading
-	for i := list.from + 1; i < list.to; {
-		end := t.elementEnd(i, list.to)
-		open := t.past(t.pastSpace(i), "{")
+	for i := list.From + 1; i < list.To; {
+		end := t.ElementEnd(i, list.To)
+		open := t.Past(t.PastSpace(i), "{")
 		if open == 0 {
 			return MalformedRecord
 		}
 		for at, name := range names {
-			now[at] = t.member(span{open, end}, name, now[at])
+			now[at] = t.Member(scan.Span{From: open, To: end}, name, now[at])
 		}
 		if code := take(&now); code != Valid {
 			return code
 		}
-		if t.at(end) != ',' {
+		if t.At(end) != ',' {
 			break
 		}
 		i = end + 1
@@ -211,7 +194,7 @@ func (t text) each(payload span, take func(*reading) uint32) uint32 {
 }
 
 func (s *session) take(now *reading) uint32 {
-	field := func(at int) string { return s.text.in(now[at]) }
+	field := func(at int) string { return s.text.In(now[at]) }
 	places, energy := map[string]int{"kWh": 6, "Wh": 3}[field(readingUnit)]
 	reason := field(readingReason)
 	begins, ends := reason == "B" && !s.begun, isEnd(reason)

@@ -1,6 +1,10 @@
 package ocmf
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/internal/scan"
+)
 
 // Reading is one meter reading of a record, with its fields as written.
 type Reading struct {
@@ -26,9 +30,9 @@ func (r *Reading) Energy() bool { return r.Unit == "kWh" || r.Unit == "Wh" }
 
 // Readings returns the readings of a payload as Measure parses them. It stops at the first malformed one.
 func Readings(payload string) (list []Reading) {
-	t := text(payload)
-	t.each(span{t.past(t.pastSpace(0), "{"), len(t)}, func(now *reading) uint32 {
-		field := func(at int) string { return t.in(now[at]) }
+	t := scan.Text(payload)
+	each(t, t.Object(), func(now *reading) uint32 {
+		field := func(at int) string { return t.In(now[at]) }
 		list = append(list, Reading{Time: field(readingTime), Reason: field(readingReason), Number: field(readingNumber),
 			Identifier: field(readingIdentifier), Unit: field(readingUnit), Errors: field(readingErrors),
 			Status: field(readingStatus)})
@@ -39,6 +43,6 @@ func Readings(payload string) (list []Reading) {
 
 // Member returns a member of a payload's outer object as written, or "" if there is none.
 func Member(payload, name string) string {
-	t := text(payload)
-	return t.in(t.member(span{t.past(t.pastSpace(0), "{"), len(t)}, name, span{}))
+	t := scan.Text(payload)
+	return t.In(t.Member(t.Object(), name, scan.Span{}))
 }

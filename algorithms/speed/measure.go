@@ -23,15 +23,17 @@
 // neighbour's signal. Verification of the installed instrument and the picture of the pass must close this hole.
 package speed
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/lacre-metrology/lacre/algorithms/internal/twin"
+)
 
 // Sizes in bytes, samples and channels.
 const (
-	headerBytes   = 32 + 8*ParameterCount
-	outputBytes   = 8 + 8*ValueCount
-	capacityBytes = headerBytes + 512*1024
-	maxChannels   = 16
-	minSamples    = 64
+	maxDataBytes = 512 * 1024
+	maxChannels  = 16
+	minSamples   = 64
 )
 
 // channel holds the intermediate results for one channel.
@@ -69,13 +71,7 @@ type measurement struct {
 func Measure(input []byte) []byte {
 	var m measurement
 	code := m.run(input)
-	out := make([]byte, outputBytes)
-	binary.LittleEndian.PutUint32(out, code)
-	binary.LittleEndian.PutUint32(out[4:], ValueCount)
-	for i, v := range m.value {
-		binary.LittleEndian.PutUint64(out[8+8*i:], uint64(v))
-	}
-	return out
+	return twin.Output(code, m.value[:])
 }
 
 func (m *measurement) run(input []byte) uint32 {
@@ -97,25 +93,15 @@ func (m *measurement) run(input []byte) uint32 {
 
 // parse reads and checks the header. The bounds keep all later arithmetic within 64 bits.
 func (m *measurement) parse(input []byte) bool {
-	if len(input) < headerBytes || len(input) > capacityBytes {
+	in, ok := twin.Parse(input, m.parameter[:], maxDataBytes)
+	if !ok || in.Channels < 2 || in.Channels > maxChannels || in.Samples < minSamples {
 		return false
 	}
-	word := func(at int) int64 { return int64(binary.LittleEndian.Uint32(input[at:])) }
-	channels := word(8)
-	m.n, m.gaps = word(12), channels-1
-	m.rate = int64(binary.LittleEndian.Uint64(input[16:]))
-	if word(0) != 1 || word(4) != headerBytes || word(24) != ParameterCount || word(28) != 0 ||
-		channels < 2 || channels > maxChannels || m.n < minSamples ||
-		int64(len(input)) != headerBytes+2*channels*m.n {
-		return false
-	}
-	for i := range m.parameter {
-		m.parameter[i] = int64(binary.LittleEndian.Uint64(input[32+8*i:]))
-	}
+	m.n, m.gaps, m.rate = in.Samples, in.Channels-1, in.RateMillihertz
 	m.quiet = max(16, min(256, m.n/32*2))
-	m.channel = make([]channel, channels)
-	for c := range channels {
-		m.channel[c].samples = input[headerBytes+2*c*m.n : headerBytes+2*(c+1)*m.n]
+	m.channel = make([]channel, in.Channels)
+	for c := range in.Channels {
+		m.channel[c].samples = in.Channel(c)
 	}
 	p := &m.parameter
 	within := func(x, low, high int64) bool { return x >= low && x <= high }

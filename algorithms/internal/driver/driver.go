@@ -1,5 +1,5 @@
-// Package driver has the parts that the type tests of all instruments share: the workers, the call of a module, and the
-// tallies of results and of the engines' diagnostics. Each instrument supplies its own recordings, bounds and report.
+// Package driver has the parts that the type tests of all instruments share: the workers, the call of a module, and
+// the tallies of results and of the engines' diagnostics. Each instrument has its own recordings, bounds and report.
 //
 // Invariant: approvals refer to the reports of type tests, so no text and no count that reaches a report may change.
 package driver
@@ -65,7 +65,8 @@ func (r *Runner) Run(ctx context.Context, n int, job func(ctx context.Context, i
 
 // Call runs a module on an input and decodes its result. If check is set, both engines run. A subject, such as
 // "window 7 of seed 1", is the prefix of an error from measure.
-func Call(measure instrument.Measure, in abi.Input, check bool, subject string) (instrument.Answer, abi.Output, error) {
+func Call(measure instrument.Measure, in abi.Input, check bool, subject string) (instrument.Answer, abi.Output,
+	error) {
 	input, err := abi.EncodeInput(in)
 	if err != nil {
 		return instrument.Answer{}, abi.Output{}, err

@@ -24,45 +24,25 @@ import (
 	"math/big"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/algorithms/internal/twin"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/internal/scan"
 )
 
-const (
-	headerBytes = 32 + 8*curve.ParameterCount
-	outputBytes = 8 + 8*ValueCount
-	extractMark = "EXTRACT"
-)
+const extractMark = "EXTRACT"
 
 // Measure implements the module's measure(): it maps exact input bytes (package abi) to result bytes. It does not
 // retain or modify input.
 func Measure(input []byte) []byte {
 	var s session
 	code := MalformedInput
-	if wellFormed(input) {
-		parameters := make([]int64, curve.ParameterCount)
-		for i := range parameters {
-			parameters[i] = int64(binary.LittleEndian.Uint64(input[32+8*i:]))
-		}
+	parameters := make([]int64, curve.ParameterCount)
+	if t, ok := scan.Input(input, parameters, MaxText); ok {
 		if key, err := curve.FromParameters(parameters); err == nil {
-			code = s.run(text(strings.TrimRight(string(input[headerBytes:]), "\x00")), key) // samples are padded
+			code = s.run(t, key)
 		}
 	}
-	out := binary.LittleEndian.AppendUint32(make([]byte, 0, outputBytes), code)
-	out = binary.LittleEndian.AppendUint32(out, ValueCount)
-	for _, v := range s.value {
-		out = binary.LittleEndian.AppendUint64(out, uint64(v))
-	}
-	return out
-}
-
-func wellFormed(input []byte) bool {
-	if len(input) < headerBytes || len(input) > headerBytes+MaxText {
-		return false
-	}
-	word := func(at int) uint64 { return uint64(binary.LittleEndian.Uint32(input[at:])) }
-	channels, samples := word(8), word(12)
-	return word(0) == 1 && word(4) == headerBytes && word(24) == curve.ParameterCount && word(28) == 0 &&
-		channels <= MaxText/2 && samples <= MaxText/2 && uint64(len(input)) == headerBytes+2*channels*samples
+	return twin.Output(code, s.value[:])
 }
 
 // track follows one register through a session.
@@ -90,21 +70,21 @@ type session struct {
 	used         int // number of tracks in use
 }
 
-func (s *session) run(t text, key *curve.Key) uint32 {
-	if i := t.past(0, extractMark); i > 0 {
+func (s *session) run(t scan.Text, key *curve.Key) uint32 {
+	if i := t.Past(0, extractMark); i > 0 {
 		return s.extract(t, i)
 	}
 	for i := 0; i == 0 || i < len(t); {
 		if s.pages == MaxPages {
 			return s.reject(TooManyPages)
 		}
-		from := t.past(i, "OCMF|")
+		from := t.Past(i, "OCMF|")
 		to := from
 		for to < len(t) && t[to] != '|' {
 			to++
 		}
-		digits, size := t.past(to, `|{"SD":"`), 2*key.Curve.Size
-		end := t.past(digits+2*size, `"}`)
+		digits, size := t.Past(to, `|{"SD":"`), 2*key.Curve.Size
+		end := t.Past(digits+2*size, `"}`)
 		if from == 0 || digits == 0 || end == 0 {
 			return s.reject(MalformedRecord)
 		}
@@ -116,13 +96,13 @@ func (s *session) run(t text, key *curve.Key) uint32 {
 		if code := s.page(t[from:to]); code != Valid {
 			return s.reject(code)
 		}
-		i = t.pastSpace(end)
+		i = t.PastSpace(end)
 	}
 	return s.conclude()
 }
 
 // number parses half of a signature. It returns nil unless all digits are hexadecimal.
-func number(digits text) *big.Int {
+func number(digits scan.Text) *big.Int {
 	for i := range len(digits) {
 		if hexDigit(digits[i]) < 0 {
 			return nil
@@ -146,18 +126,18 @@ func (s *session) void(code uint32) {
 }
 
 // page reads one payload. It returns an error only if the payload is not the next page.
-func (s *session) page(t text) uint32 {
+func (s *session) page(t scan.Text) uint32 {
 	v := &s.value
-	object := span{t.past(t.pastSpace(0), "{"), len(t)}
-	pagination := t.in(t.member(object, "PG", span{}))
-	if object.from == 0 || pagination == "" || pagination[0] != 'T' && pagination[0] != 'F' {
+	object := t.Object()
+	pagination := t.In(t.Member(object, "PG", scan.Span{}))
+	if object.From == 0 || pagination == "" || pagination[0] != 'T' && pagination[0] != 'F' {
 		return MalformedRecord
 	}
 	page, fiscal := whole(pagination[1:]), int64(0)
 	if pagination[0] == 'F' {
 		fiscal = 1
 	}
-	gateway, meter := t.in(t.member(object, "GS", span{})), t.in(t.member(object, "MS", span{}))
+	gateway, meter := t.In(t.Member(object, "GS", scan.Span{})), t.In(t.Member(object, "MS", scan.Span{}))
 	switch {
 	case page < 0:
 		return MalformedRecord
@@ -173,14 +153,14 @@ func (s *session) page(t text) uint32 {
 		return MissingPage
 	}
 	v[ValueLastPage] = page
-	level := t.in(t.member(object, "IL", span{}))
+	level := t.In(t.Member(object, "IL", scan.Span{}))
 	for i, name := range AssignmentErrors {
 		if level == name {
 			v[ValueAssignmentError] = int64(i) + 1
 		}
 	}
 	begun, ended := s.begun, s.ended
-	s.readings(t, t.member(object, "RD", span{}), &standardNames)
+	s.readings(t, t.Member(object, "RD", scan.Span{}), &standardNames)
 	if ended || s.pages > 0 && !begun && s.begun || gateway != s.gateway || meter != s.meter {
 		s.void(TwoSessions)
 	}
@@ -207,32 +187,32 @@ const (
 )
 
 // readings reads the array RD. A reading inherits the members that it omits from the one before it.
-func (s *session) readings(t text, list span, members *names) {
-	if list.to <= list.from || t.at(list.from) != '[' {
+func (s *session) readings(t scan.Text, list scan.Span, members *names) {
+	if list.To <= list.From || t.At(list.From) != '[' {
 		s.void(MalformedRecord)
 		return
 	}
-	var now [len(names{})]span
-	for i := list.from + 1; ; {
-		end := t.elementEnd(i, list.to)
-		open := t.past(t.pastSpace(i), "{")
+	var now [len(names{})]scan.Span
+	for i := list.From + 1; ; {
+		end := t.ElementEnd(i, list.To)
+		open := t.Past(t.PastSpace(i), "{")
 		if open == 0 {
 			s.void(MalformedRecord)
 			return
 		}
 		for at, name := range members {
-			now[at] = t.member(span{open, end}, name, now[at])
+			now[at] = t.Member(scan.Span{From: open, To: end}, name, now[at])
 		}
 		s.reading(t, &now)
-		if end >= list.to || t.at(end) != ',' {
+		if end >= list.To || t.At(end) != ',' {
 			return
 		}
 		i = end + 1
 	}
 }
 
-func (s *session) reading(t text, now *[len(names{})]span) {
-	reason, errors, events := t.in(now[readingReason]), t.in(now[readingErrors]), t.in(now[readingEvents])
+func (s *session) reading(t scan.Text, now *[len(names{})]scan.Span) {
+	reason, errors, events := t.In(now[readingReason]), t.In(now[readingErrors]), t.In(now[readingEvents])
 	transaction := s.value[ValueFiscal] == 0
 	begins := transaction && reason == "B"
 	ends := transaction && len(reason) == 1 && strings.ContainsAny(reason, "ELRAP")
@@ -240,11 +220,11 @@ func (s *session) reading(t text, now *[len(names{})]span) {
 	if s.events == "" {
 		s.events = events
 	}
-	if reason == "X" || strings.Contains(errors, "E") || t.in(now[readingStatus]) != "G" ||
+	if reason == "X" || strings.Contains(errors, "E") || t.In(now[readingStatus]) != "G" ||
 		events != "" && events != s.events {
 		s.void(MeterError)
 	}
-	at, state := moment(t.in(now[readingTime])), clock(t.in(now[readingTime]))
+	at, state := moment(t.In(now[readingTime])), clock(t.In(now[readingTime]))
 	if at < 0 || strings.Contains(errors, "t") {
 		s.value[ValueTimeError], at = 1, max(at, 0)
 	}
@@ -254,13 +234,13 @@ func (s *session) reading(t text, now *[len(names{})]span) {
 		}
 		s.value[ValueEndedAt], s.value[ValueEndedClock] = at, state
 	}
-	unit, places := t.in(now[readingUnit]), int64(3)
+	unit, places := t.In(now[readingUnit]), int64(3)
 	if unit == "kWh" {
 		places = 6
 	} else if unit != "Wh" {
 		return // a duration or a resistance
 	}
-	register := obis(t.in(now[readingRegister]))
+	register := obis(t.In(now[readingRegister]))
 	if register.properties() == 0 {
 		return
 	}
@@ -268,7 +248,7 @@ func (s *session) reading(t text, now *[len(names{})]span) {
 	for i < s.used && s.tracks[i].register != register {
 		i++
 	}
-	counted := decimal(t.in(now[readingNumber]), places)
+	counted := decimal(t.In(now[readingNumber]), places)
 	if counted < 0 || i == maxRegisters {
 		s.void(MalformedRecord)
 		return
@@ -386,17 +366,17 @@ func inExtract(value int) bool {
 }
 
 // extract reads the numbers that start at i: the importer's result code and the values, each after one space.
-func (s *session) extract(t text, i int) uint32 {
+func (s *session) extract(t scan.Text, i int) uint32 {
 	var code int64
 	for at := -1; at < ValueCount; at++ {
 		if at >= 0 && !inExtract(at) {
 			continue
 		}
-		from := t.past(i, " ")
-		for i = from; from > 0 && isDigit(t.at(i)); {
+		from := t.Past(i, " ")
+		for i = from; from > 0 && isDigit(t.At(i)); {
 			i++
 		}
-		n := whole(t.in(span{from, i}))
+		n := whole(t.In(scan.Span{From: from, To: i}))
 		if n < 0 {
 			return s.reject(MalformedRecord)
 		}

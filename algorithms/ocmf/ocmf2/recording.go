@@ -3,6 +3,8 @@ package ocmf2
 import (
 	"encoding/hex"
 	"strconv"
+
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/internal/scan"
 )
 
 // Signed returns a record as the module takes it: the payload, byte for byte as the station signed it, and the
@@ -43,7 +45,7 @@ type Result struct {
 func Read(payloads ...string) Result {
 	var s session
 	for _, payload := range payloads {
-		if code := s.page(text(payload)); code != Valid {
+		if code := s.page(scan.Text(payload)); code != Valid {
 			return Result{Code: code}
 		}
 	}
@@ -70,8 +72,8 @@ func (s *session) vendorTotal(payloads []string) {
 		var extra session
 		extra.value[ValueFiscal] = s.value[ValueFiscal]
 		for _, payload := range payloads {
-			t := text(payload)
-			extra.readings(t, t.member(span{t.past(t.pastSpace(0), "{"), len(t)}, fields.array, span{}), &fields.members)
+			t := scan.Text(payload)
+			extra.readings(t, t.Member(t.Object(), fields.array, scan.Span{}), &fields.members)
 		}
 		if k := extra.choose(imports, perSession); k != nil && k.register != Unnamed && k.begun == s.begun &&
 			k.ended == s.ended && !k.backwards && k.last-k.first <= MaxEnergy {
