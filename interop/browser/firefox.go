@@ -9,10 +9,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/lacre-metrology/lacre/internal/supervisor"
 )
 
 // reporter is a script that posts the page's first error, or else the text of its main element once the selector
@@ -67,24 +67,22 @@ user_pref("browser.startup.homepage_override.mstone", "ignore");
 	defer cancel()
 	//nolint:gosec // the arguments are the test's.
 	command := exec.CommandContext(ctx, "firefox-esr", "--headless", "--no-remote", "--profile", profile, link.URL+path)
-	var log strings.Builder
-	command.Env, command.Stderr = append(os.Environ(), "HOME="+profile), &log
-	command.SysProcAttr, command.WaitDelay = attributes(), time.Second
-	ended := make(chan error, 1)
-	go func() {
-		runtime.LockOSThread() // the browser ends with this thread
-		ended <- command.Run()
-	}()
+	command.Env = append(os.Environ(), "HOME="+profile)
+	log := filepath.Join(profile, "firefox.log")
+	firefox, err := running.starter.Spawn(command, log, nil)
+	if err != nil {
+		t.Fatalf("Firefox (Debian: apt install firefox-esr) cannot be started: %v", err)
+	}
 	select {
 	case text := <-link.reports:
 		cancel()
-		<-ended //nolint:errcheck // the browser was just killed.
+		<-firefox.Done()
 		if strings.HasPrefix(text, "error: ") {
 			t.Fatalf("Firefox reports an %s", text)
 		}
 		return strings.Join(strings.Fields(text), " ")
-	case err := <-ended:
-		t.Fatalf("Firefox (Debian: apt install firefox-esr) ended without a result: %v\n%s", err, log.String())
+	case <-firefox.Done():
+		t.Fatalf("Firefox ended without a result: %v\n%s", firefox.Wait(), supervisor.Tail(log, 100))
 		return ""
 	}
 }

@@ -1,5 +1,6 @@
-// Tests of the web site in a real browser, outside go.work: what they depend on is nobody else's matter. They import nothing
-// of this repository: they start its programs and look at the pages, as a visitor would. Run them with `make browser`.
+// Tests of the web site in a real browser, outside go.work: what they depend on is nobody else's matter. Of this
+// repository they import only the supervisor: they start its programs and look at the pages, as a visitor would. Run
+// them with `make browser`.
 module github.com/lacre-metrology/lacre/interop/browser
 
 go 1.26.0
@@ -7,11 +8,15 @@ go 1.26.0
 require (
 	github.com/chromedp/cdproto v0.162.1
 	github.com/chromedp/chromedp v0.24.8
+	github.com/lacre-metrology/lacre v0.0.0
 	github.com/makiuchi-d/gozxing v0.1.1
 )
 
+replace github.com/lacre-metrology/lacre => ../..
+
 require (
 	github.com/go-json-experiment/json v0.0.0-20260213210345-44df1a37e875 // indirect
-	golang.org/x/text v0.3.7 // indirect
+	golang.org/x/sys v0.51.0 // indirect
+	golang.org/x/text v0.45.0 // indirect
 	golang.org/x/xerrors v0.0.0-20200804184101-5ec99f83aff1 // indirect
 )

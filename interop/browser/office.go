@@ -22,14 +22,11 @@ func Start(t testing.TB, arguments ...string) (_ string, stop func()) {
 	for lines := bufio.NewScanner(p.out); lines.Scan(); {
 		if strings.HasPrefix(lines.Text(), "ready") {
 			go func() { _, _ = io.Copy(io.Discard, p.out) }()
-			return printed.String(), func() {
-				_ = p.proc.Signal(os.Interrupt)
-				<-p.more
-			}
+			return printed.String(), p.stop
 		}
 		printed.WriteString(lines.Text() + "\n")
 	}
-	<-p.more
+	<-p.Done()
 	t.Fatalf("lacre %s ended:\n%s", arguments[0], p.complaints())
 	return "", nil
 }

@@ -19,22 +19,21 @@
 package browser
 
 import (
-	"bufio"
-	"bytes"
-	"context"
 	"encoding/json"
 	"flag"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/lacre-metrology/lacre/internal/supervisor"
 )
 
 // Bin is the folder with the programs of `make build`.
@@ -67,6 +66,7 @@ var running struct {
 	stops   []func()
 	// programs provide the logs that explain an early exit.
 	programs []*program
+	starter  supervisor.Starter
 }
 
 // Network starts a network with simulated traffic and its web site, once for all tests. Main stops both.
@@ -97,7 +97,7 @@ func start() (*Site, error) {
 	if err != nil {
 		return nil, err
 	}
-	running.stops = append(running.stops, func() { _ = os.RemoveAll(folder) })
+	RemoveAtEnd(folder)
 	if *verifier == "" {
 		*verifier = folder
 		command := exec.Command("go", "run", "./services/public/page/makepage", "-out", folder) //nolint:gosec // a folder of the test.
@@ -175,13 +175,10 @@ func (s *Site) serve(folder, daily string) (*Site, error) {
 
 // program is a Lacre program that runs until the tests end.
 type program struct {
+	*supervisor.Process
 	name string
 	out  io.Reader
-	proc *os.Process
-	mu   sync.Mutex // guards log
-	log  bytes.Buffer
-	more chan struct{} // closed when its output ends
-	news chan struct{} // signals new output
+	log  string // file of its standard error
 }
 
 func launch(name string, arguments ...string) (*program, error) {
@@ -189,78 +186,40 @@ func launch(name string, arguments ...string) (*program, error) {
 	if _, err := os.Stat(path); err != nil {
 		return nil, fmt.Errorf("the program is needed, run `make build` first: %w", err)
 	}
-	command := exec.Command(path, arguments...) //nolint:gosec // the programs under test.
-	p := &program{name: name, more: make(chan struct{}), news: make(chan struct{}, 1)}
-	var err error
-	if p.out, err = command.StdoutPipe(); err != nil {
-		return nil, err
-	}
-	stderr, err := command.StderrPipe()
+	folder, err := os.MkdirTemp("", "lacre-browser-log-*")
 	if err != nil {
 		return nil, err
 	}
-	command.SysProcAttr = attributes()
-	started := make(chan error)
-	go func() {
-		runtime.LockOSThread() // never unlocked, so the thread lasts as long as the tests
-		started <- command.Start()
-		select {}
-	}()
-	if err := <-started; err != nil {
+	RemoveAtEnd(folder)
+	command := exec.Command(path, arguments...) //nolint:gosec // the programs under test.
+	p := &program{name: name, log: filepath.Join(folder, name+".log")}
+	if p.out, err = command.StdoutPipe(); err != nil {
 		return nil, err
 	}
-	p.proc = command.Process
-	go p.read(stderr)
-	running.programs = append(running.programs, p)
-	running.stops = append(running.stops, func() {
-		_ = command.Process.Signal(os.Interrupt)
-		ended := time.AfterFunc(patience, func() { _ = command.Process.Kill() })
-		_ = command.Wait()
-		ended.Stop()
-	})
+	if p.Process, err = running.starter.Spawn(command, p.log, nil); err != nil {
+		return nil, err
+	}
+	running.programs, running.stops = append(running.programs, p), append(running.stops, p.stop)
 	return p, nil
 }
 
-func (p *program) read(stderr io.Reader) {
-	defer close(p.more)
-	for lines := bufio.NewScanner(stderr); lines.Scan(); {
-		p.mu.Lock()
-		p.log.WriteString(lines.Text() + "\n")
-		p.mu.Unlock()
-		select {
-		case p.news <- struct{}{}:
-		default:
-		}
-	}
+func (p *program) stop() {
+	p.Signal(os.Interrupt)
+	p.Await(patience)
 }
 
-func (p *program) complaints() string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.log.String()
-}
+func (p *program) complaints() string { return supervisor.Tail(p.log, math.MaxInt) }
 
 // says waits until the log matches the expression, and returns its first group. It returns "" if the program exits
 // first.
 func (p *program) says(wanted *regexp.Regexp) string {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	for {
-		ended := false
-		select {
-		case <-p.news:
-		case <-p.more:
-			ended = true
-		case <-ctx.Done():
-			ended = true
-		}
+	for deadline := time.Now().Add(patience); p.Running() && time.Now().Before(deadline); {
 		if found := wanted.FindStringSubmatch(p.complaints()); found != nil {
 			return found[1]
 		}
-		if ended {
-			return ""
-		}
+		<-time.After(10 * time.Millisecond)
 	}
+	return ""
 }
 
 // Lacre runs the command line, and returns what it prints.
@@ -272,10 +231,8 @@ func Lacre(t testing.TB, arguments ...string) string {
 	out, err := command.Output()
 	if err != nil {
 		for _, p := range running.programs {
-			select {
-			case <-p.more:
+			if !p.Running() {
 				fmt.Fprintf(&complaints, "\n%s has ended:\n%s", p.name, p.complaints())
-			default:
 			}
 		}
 		t.Fatalf("lacre %s: %v\n%s", strings.Join(arguments, " "), err, complaints.String())

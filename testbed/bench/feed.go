@@ -419,7 +419,7 @@ func (f *feed) sample() (reading, error) {
 	if err != nil {
 		return reading{}, err
 	}
-	used, err := readUsage(p.pid())
+	used, err := readUsage(p.PID())
 	used.user += f.carried.user
 	used.system += f.carried.system
 	used.writtenBytes += f.carried.writtenBytes

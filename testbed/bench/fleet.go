@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -13,7 +12,8 @@ import (
 	"time"
 
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/testbed/child"
+	"github.com/lacre-metrology/lacre/internal/supervisor"
+	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
@@ -22,20 +22,18 @@ const stopGrace = 30 * time.Second
 
 // process is one node.
 type process struct {
+	*supervisor.Process
 	node    devnet.Node
 	program string
-	command *exec.Cmd
-	log     string        // file of its standard error
-	done    chan struct{} // closed when it ended
-	asked   atomic.Bool   // this run stopped it deliberately
+	asked   atomic.Bool // this run stopped it deliberately
 }
 
 // fleet is the processes of a network, in the order of starting.
 type fleet struct {
 	network   *devnet.Network
 	processes []*process
-	starter   child.Starter
-	watching  func(*process) // set by watch
+	starter   supervisor.Starter
+	fail      func(error) // called when a process exits unexpectedly
 }
 
 // findProgram looks beside this executable, then on the PATH.
@@ -55,14 +53,11 @@ func findProgram(name string) (string, error) {
 }
 
 // startFleet starts every node of the network. The caller stops the fleet, even after an error.
-func startFleet(network *devnet.Network) (*fleet, error) {
-	f := &fleet{network: network}
-	if err := os.MkdirAll(filepath.Join(network.Dir, "logs"), 0o700); err != nil {
-		return f, err
-	}
+func startFleet(network *devnet.Network, fail func(error)) (*fleet, error) {
+	f := &fleet{network: network, fail: fail}
 	for _, role := range devnet.Roles() {
 		for _, node := range network.ByRole(role) {
-			if err := f.start(node); err != nil {
+			if _, err := f.start(node); err != nil {
 				return f, fmt.Errorf("node %s: %w", node.ID, err)
 			}
 		}
@@ -71,92 +66,45 @@ func startFleet(network *devnet.Network) (*fleet, error) {
 }
 
 // start starts the process of a node that is not running.
-func (f *fleet) start(node devnet.Node) error {
+func (f *fleet) start(node devnet.Node) (*process, error) {
 	program, err := findProgram(devnet.Program(node.Role))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return f.spawn(program, node, filepath.Join(f.network.Dir, "logs", node.ID+".log"))
+	return f.spawn(program, node)
 }
 
-func (f *fleet) spawn(program string, node devnet.Node, log string) error {
-	file, err := os.OpenFile(log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
-	if err != nil {
-		return err
-	}
-	defer file.Close() //nolint:errcheck // the process has its own descriptor.
-	p := &process{node: node, program: filepath.Base(program), log: log, done: make(chan struct{})}
+func (f *fleet) spawn(program string, node devnet.Node) (_ *process, err error) {
+	p := &process{node: node, program: filepath.Base(program)}
+	log := filepath.Join(f.network.Dir, "logs", node.ID+".log")
+	config := founding.ConfigPath(f.network.Dir, node.ID)
 	// Do not use CommandContext, because the stop method stops the processes in order.
-	p.command = exec.Command(program, "-config", filepath.Join(f.network.NodeDir(node.ID), "config.yaml")) //nolint:gosec,noctx // our own program, and see above.
-	p.command.Stderr = file
-	if err := f.starter.Start(p.command); err != nil {
-		return err
+	command := exec.Command(program, "-config", config) //nolint:gosec // our own program.
+	p.Process, err = f.starter.Spawn(command, log, func(state *os.ProcessState) {
+		if !p.asked.Load() {
+			f.fail(fmt.Errorf("node %s (%s) ended unexpectedly (%v); its log ends with\n%s", node.ID, p.program, state,
+				supervisor.Tail(log, 5)))
+		}
+	})
+	if err == nil {
+		f.processes = append(f.processes, p)
 	}
-	f.processes = append(f.processes, p)
-	go func() {
-		_ = p.command.Wait() // ProcessState records how it ended
-		close(p.done)
-	}()
-	if f.watching != nil {
-		f.watching(p)
-	}
-	return nil
-}
-
-func (p *process) pid() int { return p.command.Process.Pid }
-
-func (p *process) ended() bool {
-	select {
-	case <-p.done:
-		return true
-	default:
-		return false
-	}
+	return p, err
 }
 
 // live returns the running processes.
 func (f *fleet) live() []*process {
-	var list []*process
-	for _, p := range f.processes {
-		if !p.ended() {
-			list = append(list, p)
-		}
-	}
-	return list
+	return slices.DeleteFunc(slices.Clone(f.processes), func(p *process) bool { return !p.Running() })
 }
 
-// watch cancels the run with a cause when a process exits unexpectedly, including one that is started later.
-func (f *fleet) watch(ctx context.Context, cancel context.CancelCauseFunc) {
-	f.watching = func(p *process) {
-		go func() {
-			select {
-			case <-ctx.Done():
-			case <-p.done:
-				if !p.asked.Load() {
-					cancel(p.failure())
-				}
-			}
-		}()
-	}
-	for _, p := range f.processes {
-		f.watching(p)
-	}
-}
-
-// failure describes how a process exited, with the tail of its log.
-func (p *process) failure() error {
-	return fmt.Errorf("node %s (%s) ended unexpectedly (%v); its log ends with\n%s", p.node.ID, p.program,
-		p.command.ProcessState, child.Tail(p.log, 5))
-}
-
-// kill terminates a node abruptly, as a power cut would.
-func (f *fleet) kill(id string) error {
+// signal sends a signal that is meant to end a node's process, and returns that process.
+func (f *fleet) signal(id string, s os.Signal) (*process, error) {
 	p, err := f.process(id)
-	if err != nil {
-		return err
+	if err == nil {
+		p.asked.Store(true)
+		p.Signal(s)
 	}
-	p.asked.Store(true)
-	return p.command.Process.Kill()
+	return p, err
 }
 
 // process returns the running process of a node.
@@ -186,7 +134,7 @@ func (f *fleet) end(role recordv1.Role) error {
 	for _, p := range f.live() {
 		if p.node.Role == role {
 			p.asked.Store(true)
-			_ = p.command.Process.Signal(syscall.SIGTERM) // it may have just exited
+			p.Signal(syscall.SIGTERM)
 			stopping = append(stopping, p)
 		}
 	}
@@ -199,14 +147,8 @@ func (f *fleet) end(role recordv1.Role) error {
 
 // await waits for a process that was signalled to stop, and kills it after the grace period.
 func (p *process) await() error {
-	timer := time.NewTimer(stopGrace)
-	defer timer.Stop()
-	select {
-	case <-p.done:
+	if p.Await(stopGrace) {
 		return nil
-	case <-timer.C:
 	}
-	_ = p.command.Process.Kill() // it may have just exited
-	<-p.done
 	return fmt.Errorf("node %s did not end within %s of SIGTERM and was killed", p.node.ID, stopGrace)
 }

@@ -28,26 +28,25 @@ func program(t *testing.T, script string) string {
 	return path
 }
 
-func started(t *testing.T, script string) (*fleet, *process) {
+// started runs a script as a node. The context ends if the fleet reports an unexpected exit.
+func started(t *testing.T, script string) (context.Context, *fleet) {
 	t.Helper()
-	f := &fleet{network: &devnet.Network{Dir: t.TempDir()}}
+	ctx, cancel := context.WithCancelCause(t.Context())
+	f := &fleet{network: &devnet.Network{Dir: t.TempDir()}, fail: cancel}
 	t.Cleanup(func() {
 		if err := f.stop(); err != nil {
 			t.Error(err)
 		}
 	})
-	node := devnet.Node{ID: "replica", Role: recordv1.Role_ROLE_REPLICA}
-	if err := f.spawn(program(t, script), node, filepath.Join(t.TempDir(), "log")); err != nil {
+	if _, err := f.spawn(program(t, script), devnet.Node{ID: "replica", Role: recordv1.Role_ROLE_REPLICA}); err != nil {
 		t.Fatal(err)
 	}
-	return f, f.processes[0]
+	return ctx, f
 }
 
 // TestProcessThatEndsByItselfEndsTheRun, with what it said last.
 func TestProcessThatEndsByItselfEndsTheRun(t *testing.T) {
-	f, _ := started(t, "echo 'the disk is full' >&2; exit 3")
-	ctx, cancel := context.WithCancelCause(t.Context())
-	f.watch(ctx, cancel)
+	ctx, _ := started(t, "echo 'the disk is full' >&2; exit 3")
 	<-ctx.Done()
 	for _, part := range []string{"replica", "exit status 3", "the disk is full"} {
 		if err := context.Cause(ctx); !strings.Contains(err.Error(), part) {
@@ -58,21 +57,16 @@ func TestProcessThatEndsByItselfEndsTheRun(t *testing.T) {
 
 // TestProcessThatWasKilledOnPurposeDoesNot, and is no longer live.
 func TestProcessThatWasKilledOnPurposeDoesNot(t *testing.T) {
-	f, p := started(t, "exec sleep 600")
-	ctx, cancel := context.WithCancelCause(t.Context())
-	defer cancel(nil)
-	f.watch(ctx, cancel)
-	if !f.runs("replica") {
-		t.Fatal("it does not run")
-	}
-	if err := f.kill("replica"); err != nil {
+	ctx, f := started(t, "exec sleep 600")
+	p, err := f.signal("replica", os.Kill)
+	if err != nil {
 		t.Fatal(err)
 	}
-	<-p.done
-	if f.runs("replica") || ctx.Err() != nil {
-		t.Errorf("runs: %v, the run's end: %v", f.runs("replica"), context.Cause(ctx))
+	<-p.Done()
+	if len(f.live()) > 0 || ctx.Err() != nil {
+		t.Errorf("%d processes run, the run's end: %v", len(f.live()), context.Cause(ctx))
 	}
-	if err := f.kill("nobody"); err == nil {
+	if _, err := f.signal("nobody", os.Kill); err == nil {
 		t.Error("a node that is not there was killed")
 	}
 }

@@ -57,7 +57,7 @@ func (g *gauge) read() (map[string]usage, uint64, error) {
 	readings := make(map[string]usage)
 	var err error
 	for _, p := range g.run.fleet.live() {
-		used, err := readUsage(p.pid())
+		used, err := readUsage(p.PID())
 		if err != nil && p.asked.Load() {
 			continue // it was just killed
 		}
@@ -113,14 +113,4 @@ func (g *gauge) fill(report *Report) error {
 	b.Loopback = float64(g.loopback[1]-g.loopback[0]) / inWindow
 	b.KeptSegments, b.KeptIndex, b.OrderLogTotal = float64(kept.segments)/all, float64(kept.index)/all, after.order
 	return nil
-}
-
-// runs reports whether a node's process is running.
-func (f *fleet) runs(id string) bool {
-	for _, p := range f.live() {
-		if p.node.ID == id {
-			return true
-		}
-	}
-	return false
 }

@@ -82,7 +82,7 @@ func (g *grid) phase(ctx context.Context, name, unit string, count int,
 	var processes []*observed
 	for _, live := range g.run.fleet.live() {
 		processes = append(processes, &observed{GridNode: GridNode{Name: live.node.ID, Program: live.program},
-			pid: live.pid()})
+			pid: live.PID()})
 	}
 	processes = append(processes, &observed{GridNode: GridNode{Name: generatorName, Program: "lacre"}, pid: os.Getpid()})
 	for _, o := range processes {

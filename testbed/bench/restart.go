@@ -3,7 +3,6 @@ package bench
 import (
 	"context"
 	"fmt"
-	"net"
 	"syscall"
 	"time"
 
@@ -32,12 +31,8 @@ const restartTimeout = 10 * time.Minute
 // restart ends a node with a signal, starts it, and measures the time until its health check reports that it serves.
 func (r *run) restart(ctx context.Context, node devnet.Node, signal syscall.Signal) (Restart, error) {
 	result := Restart{Node: node.ID, After: unix.SignalName(signal)}
-	p, err := r.fleet.process(node.ID)
+	p, err := r.fleet.signal(node.ID, signal)
 	if err != nil {
-		return result, err
-	}
-	p.asked.Store(true)
-	if err := p.command.Process.Signal(signal); err != nil {
 		return result, err
 	}
 	if err := p.await(); err != nil {
@@ -46,32 +41,18 @@ func (r *run) restart(ctx context.Context, node devnet.Node, signal syscall.Sign
 	ctx, cancel := context.WithTimeout(ctx, restartTimeout)
 	defer cancel()
 	began := time.Now()
-	if err := r.fleet.start(node); err != nil {
+	if p, err = r.fleet.start(node); err != nil {
 		return result, err
 	}
-	if err := awaitPort(ctx, node.Address); err != nil {
+	// Wait for the port first, because gRPC's backoff would add up to a second to the measured time.
+	if err := p.AwaitPort(ctx, node.Address, 10*time.Millisecond); err != nil {
 		return result, fmt.Errorf("node %s does not listen after its restart: %w", node.ID, err)
 	}
 	if err := r.network.WaitReady(ctx, node.ID); err != nil {
 		return result, err
 	}
 	result.ServingSeconds = time.Since(began).Seconds()
-	if p, err = r.fleet.process(node.ID); err != nil {
-		return result, err
-	}
-	used, err := readUsage(p.pid())
+	used, err := readUsage(p.PID())
 	result.AnonymousBytes = used.anonymousBytes
 	return result, err
-}
-
-// awaitPort waits until an address accepts connections. gRPC's backoff would add up to a second to the measured time.
-func awaitPort(ctx context.Context, address string) error {
-	for {
-		if connection, err := new(net.Dialer).DialContext(ctx, "tcp", address); err == nil {
-			return connection.Close()
-		}
-		if err := devnet.Pause(ctx, 10*time.Millisecond); err != nil {
-			return err
-		}
-	}
 }

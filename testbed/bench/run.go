@@ -103,14 +103,13 @@ func within(ctx context.Context, o Options, f func(context.Context, *run) error)
 	if err != nil {
 		return err
 	}
-	r.fleet, err = startFleet(r.network)
+	ctx, cancel := context.WithCancelCause(ctx)
+	r.fleet, err = startFleet(r.network, cancel)
 	defer func() { err = errors.Join(err, r.fleet.stop()) }()
+	defer cancel(nil) // the clients stop before the nodes
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	r.fleet.watch(ctx, cancel)
 	if err := r.prepare(ctx, started); err != nil {
 		return because(ctx, err)
 	}
@@ -312,7 +311,7 @@ func (r *run) caughtUp(ctx context.Context) (ledgerv1.LedgerServiceClient, uint6
 		var heights []uint64
 		highest := uint64(0)
 		for i, node := range r.network.ByRole(recordv1.Role_ROLE_REPLICA) {
-			if !r.fleet.runs(node.ID) {
+			if _, err := r.fleet.process(node.ID); err != nil {
 				continue
 			}
 			client := ledgerv1.NewLedgerServiceClient(r.sets.connections[i])
@@ -344,7 +343,8 @@ func (r *run) killLeader(ctx context.Context) error {
 		leader := status.GetLeader()
 		r.killed.Store(&leader)
 		r.say("killing the leader, %s", leader)
-		return r.fleet.kill(leader)
+		_, err = r.fleet.signal(leader, os.Kill)
+		return err
 	}
 	return errors.New("no replica knows the leader")
 }

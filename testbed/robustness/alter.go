@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/testbed/child"
+	"github.com/lacre-metrology/lacre/internal/supervisor"
 )
 
 // alteration is a flipped bit in a replica's files.
@@ -168,7 +168,7 @@ func (n *network) foundOut(ctx context.Context, s *striker) (found string, err e
 	held := p.held
 	p.mu.Unlock()
 	if held {
-		said := child.Tail(n.logPath(s.damaged), 40)
+		said := supervisor.Tail(n.logPath(s.damaged), 40)
 		for _, line := range strings.Split(said, "\n") {
 			named := slices.ContainsFunc(s.altered,
 				func(a alteration) bool { return strings.Contains(line, filepath.Base(a.path)) })

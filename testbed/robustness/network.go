@@ -18,9 +18,9 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/supervisor"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 	"github.com/lacre-metrology/lacre/services/ledger/replica"
-	"github.com/lacre-metrology/lacre/testbed/child"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
@@ -40,7 +40,7 @@ type network struct {
 	changing  atomic.Bool             // this seed may add configurations to the trust bundle
 	processes map[string]*process
 	links     []*link
-	starter   child.Starter
+	starter   supervisor.Starter
 	outages   outages
 	meters    []*signer
 	field     *signer  // see fieldMeter
@@ -253,10 +253,4 @@ func (n *network) dial(id string) (*grpc.ClientConn, error) { return n.Dial(id, 
 // archive opens a stopped replica's data.
 func (n *network) archive(id string) (*datadir.Archive, error) {
 	return datadir.OpenArchive(filepath.Join(n.NodeDir(id), "data"))
-}
-
-// program returns the command that runs a node.
-func (n *network) program(node devnet.Node) *exec.Cmd {
-	path := filepath.Join(n.bin, devnet.Program(node.Role))
-	return exec.Command(path, "-config", filepath.Join(n.NodeDir(node.ID), "config.yaml")) //nolint:gosec,noctx // our own program; it is ended by id, in order.
 }

@@ -1,12 +1,13 @@
 package main
 
 import (
-	"net"
+	"context"
 	"slices"
 	"sync"
 	"time"
 
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/supervisor"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
@@ -103,22 +104,13 @@ func latest(a, b time.Time) time.Time {
 const reachInterval = 10 * time.Millisecond
 
 // awaitReach ends a process's outage as soon as it accepts connections.
-func (p *process) awaitReach(done chan struct{}) {
-	for {
-		connection, err := net.DialTimeout("tcp", p.node.Address, time.Second) //nolint:noctx // bounded by its time-out.
-		if err == nil {
-			_ = connection.Close() // nothing was written
-			break
-		}
-		select {
-		case <-done:
-			return
-		case <-time.After(reachInterval):
-		}
+func (p *process) awaitReach(started *supervisor.Process) {
+	if started.AwaitPort(context.Background(), p.node.Address, reachInterval) != nil {
+		return // it has exited
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.done == done && p.alive() {
+	if p.current == started {
 		p.network.outages.end(p)
 	}
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -12,7 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/lacre-metrology/lacre/testbed/child"
+	"github.com/lacre-metrology/lacre/internal/supervisor"
+	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
@@ -28,12 +28,11 @@ type process struct {
 	network *network
 
 	mu      sync.Mutex
-	env     []string      // additional environment for the next start
-	command *exec.Cmd     // nil before the first start
-	done    chan struct{} // closed when it has ended
-	asked   bool          // the suite killed it or told it to exit
-	frail   bool          // a disk fault was injected since its start, so exit codes 1 and 3 are expected
-	failed  int           // how often it exited that way
+	env     []string            // additional environment for the next start
+	current *supervisor.Process // nil unless it is running
+	asked   bool                // the suite killed it or told it to exit
+	frail   bool                // a disk fault was injected since its start, so exit codes 1 and 3 are expected
+	failed  int                 // how often it exited that way
 	// A kill failpoint was set since its start, so death by a signal is expected at any time.
 	struck bool
 	held   bool // it exited with DATA_LOSS and must not be restarted
@@ -57,20 +56,7 @@ type exit struct {
 func (p *process) running() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.alive()
-}
-
-// alive is like running, but the caller holds mu.
-func (p *process) alive() bool {
-	if p.command == nil {
-		return false
-	}
-	select {
-	case <-p.done:
-		return false
-	default:
-		return true
-	}
+	return p.current != nil
 }
 
 func (p *process) start() error {
@@ -169,42 +155,33 @@ func (p *process) here() bool {
 }
 
 // launch starts the process unless it is running. The caller holds mu.
-func (p *process) launch() error {
-	if p.alive() {
+func (p *process) launch() (err error) {
+	if p.current != nil {
 		return nil
 	}
-	path := p.network.logPath(p.node.ID)
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return err
-	}
-	log, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
-	if err != nil {
-		return err
-	}
-	defer log.Close() //nolint:errcheck // the process has its own descriptor.
-	command := p.network.program(p.node)
-	command.Stderr, command.Env = log, append(append(os.Environ(), "LACRE_FAULT_SOCKET="+p.socket()), p.env...)
-	if err := p.network.starter.Start(command); err != nil {
+	n := p.network
+	program, config := filepath.Join(n.bin, devnet.Program(p.node.Role)), founding.ConfigPath(n.Dir, p.node.ID)
+	command := exec.Command(program, "-config", config) //nolint:gosec // our own program.
+	command.Env = append(append(os.Environ(), "LACRE_FAULT_SOCKET="+p.socket()), p.env...)
+	if p.current, err = n.starter.Spawn(command, n.logPath(p.node.ID), p.exited); err != nil {
 		return fmt.Errorf("start %s: %w", p.node.ID, err)
 	}
-	done := make(chan struct{})
-	p.command, p.done, p.asked, p.frail, p.struck = command, done, false, false, false
-	go p.wait(command, done, path)
-	go p.awaitReach(done)
+	p.asked, p.frail, p.struck = false, false, false
+	go p.awaitReach(p.current)
 	return nil
 }
 
-// wait waits for the process and records how it exited.
-func (p *process) wait(command *exec.Cmd, done chan struct{}, log string) {
-	err := command.Wait()
+// exited records how the process exited.
+func (p *process) exited(state *os.ProcessState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.current = nil
 	p.network.outages.begin(p, p.node.ID)
-	code := ended(err)
+	code, log := state.ExitCode(), p.network.logPath(p.node.ID)
 	switch {
 	case code == exitLoss:
 		p.held = true // never restarted automatically: docs/reference/ports.md
-		p.exits = append(p.exits, exit{Node: p.node.ID, Code: code, At: time.Now(), Log: child.Tail(log, 12)})
+		p.exits = append(p.exits, exit{Node: p.node.ID, Code: code, At: time.Now(), Log: supervisor.Tail(log, 12)})
 	case code == exitRetired && p.leaving:
 		p.retired++
 	case p.asked || p.struck && code < 0:
@@ -213,9 +190,8 @@ func (p *process) wait(command *exec.Cmd, done chan struct{}, log string) {
 		// Restart it as a service manager would. A failed start shows up when the node is needed.
 		time.AfterFunc(restartDelay, func() { _ = p.start() })
 	default:
-		p.exits = append(p.exits, exit{Node: p.node.ID, Code: code, At: time.Now(), Log: child.Tail(log, 12)})
+		p.exits = append(p.exits, exit{Node: p.node.ID, Code: code, At: time.Now(), Log: supervisor.Tail(log, 12)})
 	}
-	close(done)
 }
 
 // Exit codes of the services (docs/reference/ports.md) that the suite handles.
@@ -225,14 +201,6 @@ const (
 	exitLoss    = 4
 	exitRetired = 6
 )
-
-// ended returns the exit code in an error from Wait, or -1 for a signal.
-func ended(err error) int {
-	if e := (*exec.ExitError)(nil); errors.As(err, &e) {
-		return e.ExitCode()
-	}
-	return 0
-}
 
 // socket returns the path of the socket on which a replica accepts fault commands (services/ledger/internal/fault).
 func (p *process) socket() string { return filepath.Join(p.network.live(), p.node.ID+".sock") }
@@ -286,22 +254,22 @@ func (p *process) expect(asked, frail bool) {
 // kill kills the process, as a power cut would.
 func (p *process) kill() {
 	p.mu.Lock()
-	if !p.alive() {
-		p.mu.Unlock()
-		return
+	running := p.current
+	if running != nil {
+		p.asked, p.frail = true, false
 	}
-	p.asked, p.frail = true, false
-	done, command := p.done, p.command
 	p.mu.Unlock()
-	_ = command.Process.Kill() // it may have just exited
-	<-done
+	if running != nil {
+		running.Signal(os.Kill)
+		<-running.Done()
+	}
 }
 
 func (p *process) signal(s syscall.Signal) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.alive() {
-		_ = p.command.Process.Signal(s) // it may have just exited
+	if p.current != nil {
+		p.current.Signal(s)
 	}
 }
 
@@ -316,21 +284,12 @@ func (p *process) terminate() {
 // await waits for a process that was told to stop. After stopGrace it kills the process and returns an error.
 func (p *process) await() error {
 	p.mu.Lock()
-	if p.command == nil {
-		p.mu.Unlock()
-		return nil
-	}
-	done := p.done
+	running := p.current
 	p.mu.Unlock()
-	timer := time.NewTimer(stopGrace)
-	defer timer.Stop()
-	select {
-	case <-done:
+	if running == nil || running.Await(stopGrace) {
 		return nil
-	case <-timer.C:
-		p.kill()
-		return fmt.Errorf("%s did not stop within %s of SIGTERM", p.node.ID, stopGrace)
 	}
+	return fmt.Errorf("%s did not stop within %s of SIGTERM", p.node.ID, stopGrace)
 }
 
 // unexpected returns the unexpected exits so far, and clears them.

@@ -15,8 +15,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/lacre-metrology/lacre/internal/supervisor"
 	"github.com/lacre-metrology/lacre/operate/founding"
-	"github.com/lacre-metrology/lacre/testbed/child"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 	"github.com/lacre-metrology/lacre/testbed/relay"
 )
@@ -30,7 +30,7 @@ type stage struct {
 	dir      string // the commands' working directory
 	network  *devnet.Network
 	values   map[string]string // values of the variables in command lines
-	starter  child.Starter
+	starter  supervisor.Starter
 	nodes    []func() error // functions that stop the nodes, in starting order
 	relays   []net.Listener
 	received atomic.Pointer[atomic.Int64] // bytes that the running command got from nodes
@@ -104,43 +104,29 @@ func (s *stage) startCounted(ctx context.Context, node devnet.Node) (Cost, error
 
 // start starts a node's process, and returns a function that waits until the node is ready.
 func (s *stage) start(ctx context.Context, node devnet.Node) (ready func() error, err error) {
-	log, err := os.Create(filepath.Join(s.dir, node.ID+".log"))
-	if err != nil {
-		return nil, err
-	}
-	defer log.Close() //nolint:errcheck // the process has its own descriptor.
+	log := filepath.Join(s.dir, node.ID+".log")
 	program, config := filepath.Join(s.Programs, devnet.Program(node.Role)), founding.ConfigPath(s.network.Dir, node.ID)
 	command := exec.Command(program, "-config", config) //nolint:gosec // the program to measure.
-	command.Stderr = log
-	if err := s.starter.Start(command); err != nil {
+	running, ended := context.WithCancel(ctx)
+	p, err := s.starter.Spawn(command, log, func(*os.ProcessState) { ended() })
+	if err != nil {
+		ended()
 		return nil, err
 	}
-	running, ended := context.WithCancel(ctx)
-	done := make(chan error, 1)
-	go func() {
-		err := command.Wait()
-		if err != nil {
-			err = fmt.Errorf("node %s: %w; its log ends with\n%s", node.ID, err, child.Tail(log.Name(), 5))
-		}
-		done <- err
-		ended()
-	}()
 	s.nodes = append(s.nodes, func() error {
-		_ = command.Process.Signal(syscall.SIGTERM) // it may have ended already
-		return <-done
+		p.Signal(syscall.SIGTERM)
+		if err := p.Wait(); err != nil {
+			return fmt.Errorf("node %s: %w; its log ends with\n%s", node.ID, err, supervisor.Tail(log, 5))
+		}
+		return nil
 	})
 	return func() error {
 		// After a refused connection, gRPC backs off for longer than a node takes to start, so wait for the port
 		// first.
-		for {
-			if connection, err := new(net.Dialer).DialContext(running, "tcp", node.Address); err == nil {
-				connection.Close()
-				return s.network.WaitReady(running, node.ID)
-			}
-			if err := devnet.Pause(running, 2*time.Millisecond); err != nil {
-				return fmt.Errorf("node %s is not ready: %w", node.ID, err)
-			}
+		if err := p.AwaitPort(running, node.Address, 2*time.Millisecond); err != nil {
+			return fmt.Errorf("node %s is not ready: %w", node.ID, err)
 		}
+		return s.network.WaitReady(running, node.ID)
 	}, nil
 }
 

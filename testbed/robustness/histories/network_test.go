@@ -23,11 +23,11 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/supervisor"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/trustfile"
-	"github.com/lacre-metrology/lacre/testbed/child"
 )
 
 // The roles, as they appear in node ids.
@@ -85,8 +85,8 @@ func (m *machine) succeed(role string, port int) {
 }
 
 type process struct {
+	*supervisor.Process
 	command *exec.Cmd
-	ended   chan struct{}
 }
 
 // A network is the running network of one history.
@@ -97,7 +97,7 @@ type network struct {
 	id       string
 	machines []*machine
 	running  map[string]*process // by node id, and the meter
-	starter  child.Starter
+	starter  supervisor.Starter
 	journal  *os.File // every command with its output
 }
 
@@ -174,14 +174,10 @@ func (n *network) sh(dir, format string, args ...any) string {
 }
 
 func (n *network) spawn(name, text string) {
-	p := &process{n.command(context.Background(), n.dir, fmt.Sprintf("exec %s >>%s.log 2>&1", text, name)),
-		make(chan struct{})}
-	n.must(n.starter.Start(p.command))
-	go func() {
-		_ = p.command.Wait() // stop and alive read the exit code
-		close(p.ended)
-	}()
-	n.running[name] = p
+	command := n.command(context.Background(), n.dir, "exec "+text+" >&2")
+	p, err := n.starter.Spawn(command, filepath.Join(n.dir, name+".log"), nil)
+	n.must(err)
+	n.running[name] = &process{p, command}
 }
 
 // start starts a node, and waits until it listens.
@@ -210,10 +206,10 @@ const exitRemoved = 6
 func (n *network) stop(name string, signal syscall.Signal) {
 	p := n.running[name]
 	delete(n.running, name)
-	_ = p.command.Process.Signal(signal) // it may have ended
-	<-p.ended
+	p.Signal(signal)
+	<-p.Done()
 	if code := p.command.ProcessState.ExitCode(); signal == syscall.SIGTERM && code != 0 && code != exitRemoved {
-		n.t.Fatalf("%s ended with code %d:\n%s", name, code, child.Tail(filepath.Join(n.dir, name+".log"), 5))
+		n.t.Fatalf("%s ended with code %d:\n%s", name, code, supervisor.Tail(filepath.Join(n.dir, name+".log"), 5))
 	}
 }
 
@@ -222,13 +218,9 @@ func (n *network) until(what string, check func() error) {
 	n.t.Helper()
 	testwait.Until(n.t, what, func() error {
 		for name, p := range n.running {
-			select {
-			case <-p.ended:
-				if p.command.ProcessState.ExitCode() != exitRemoved {
-					return testwait.Final(fmt.Errorf("%s has ended with %v:\n%s", name, p.command.ProcessState,
-						child.Tail(filepath.Join(n.dir, name+".log"), 5)))
-				}
-			default:
+			if !p.Running() && p.command.ProcessState.ExitCode() != exitRemoved {
+				return testwait.Final(fmt.Errorf("%s has ended with %v:\n%s", name, p.command.ProcessState,
+					supervisor.Tail(filepath.Join(n.dir, name+".log"), 5)))
 			}
 		}
 		return check()
@@ -240,7 +232,7 @@ func (n *network) systemctl(m *machine, args []string) {
 	if args[0] == "reload" {
 		for id, p := range n.running {
 			if _, err := os.Stat(filepath.Join(m.dir(), "nodes", id)); err == nil {
-				_ = p.command.Process.Signal(syscall.SIGHUP) // a removed replica may have ended
+				p.Signal(syscall.SIGHUP)
 			}
 		}
 		return
