@@ -241,7 +241,7 @@ func (n *network) close() error {
 		p.kill()
 	}
 	for _, l := range n.links {
-		failures = append(failures, l.close())
+		failures = append(failures, l.Close())
 	}
 	n.starter.Close()
 	return errors.Join(failures...)

@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"testing"
 	"time"
+
+	"github.com/lacre-metrology/lacre/testbed/internal/proxy"
 )
 
 // at returns a time in a fictitious run.
@@ -85,10 +87,10 @@ func TestALinkNotesWhenItIsOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer l.close()
+	defer l.Close()
 	l.outages = &o
-	l.set(1, linkState{there: true})
-	l.set(2, linkState{delay: time.Millisecond})
+	l.set(1, proxy.Faults{There: true})
+	l.set(2, proxy.Faults{Delay: time.Millisecond})
 	l.heal(1)
 	l.heal(2)
 	l.heal(2)

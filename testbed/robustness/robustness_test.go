@@ -15,6 +15,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/testbed/internal/proxy"
 )
 
 func TestTheScheduleIsAFunctionOfItsSeed(t *testing.T) {
@@ -249,7 +250,7 @@ func TestLinkCutsEachDirectionAndHeals(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer l.close()
+	defer l.Close()
 	c, err := net.Dial("tcp", l.address()) //nolint:noctx // a local address.
 	if err != nil {
 		t.Fatal(err)
@@ -271,7 +272,7 @@ func TestLinkCutsEachDirectionAndHeals(t *testing.T) {
 	if err := exchange(1); err != nil {
 		t.Fatal(err)
 	}
-	for i, s := range []linkState{{there: true}, {back: true}, {there: true, back: true}} {
+	for i, s := range []proxy.Faults{{There: true}, {Back: true}, {There: true, Back: true}} {
 		l.set(0, s)
 		l.set(1, s) // two faults: the cut ends with the second
 		answered := make(chan error, 1)
@@ -287,7 +288,7 @@ func TestLinkCutsEachDirectionAndHeals(t *testing.T) {
 			t.Errorf("%+v, healed: %v", s, err)
 		}
 	}
-	l.set(2, linkState{there: true, reset: true})
+	l.set(2, proxy.Faults{There: true, Reset: true})
 	if err := exchange(9); err == nil {
 		t.Error("a reset link keeps its connection")
 	}

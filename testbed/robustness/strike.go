@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
+	"github.com/lacre-metrology/lacre/testbed/internal/proxy"
 )
 
 // striker injects the faults of a schedule.
@@ -299,7 +300,7 @@ func (n *network) heal(number int) {
 func (n *network) delay(number int, target string, by time.Duration) {
 	for _, l := range n.links {
 		if l.from == target || l.to == target {
-			l.set(number, linkState{delay: by})
+			l.set(number, proxy.Faults{Delay: by})
 		}
 	}
 }
@@ -336,7 +337,7 @@ func (n *network) cut(number int, f fault, target string) {
 			back = there
 		}
 		if there || back {
-			l.set(number, linkState{there: there, back: back, reset: f.Reset})
+			l.set(number, proxy.Faults{There: there, Back: back, Reset: f.Reset})
 		}
 	}
 }
