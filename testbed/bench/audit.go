@@ -39,14 +39,10 @@ func AuditDefaults() AuditOptions { return AuditOptions{CrossCheck: "always", Sa
 
 // Check reports every invalid setting.
 func (o AuditOptions) Check() error {
-	var faults []error
-	if _, err := sandbox.ParseCrossCheck(o.CrossCheck); err != nil {
-		faults = append(faults, err)
-	}
-	if o.Sample < 1 || o.Sample > 1000 {
-		faults = append(faults, fmt.Errorf("a sample of %d per mille, want 1 to 1000", o.Sample))
-	}
-	return errors.Join(faults...)
+	_, err := sandbox.ParseCrossCheck(o.CrossCheck)
+	f := faults{err}
+	f.add(o.Sample < 1 || o.Sample > 1000, "a sample of %d per mille, want 1 to 1000", o.Sample)
+	return f.join()
 }
 
 // AuditReport is the cost of an audit from disk.
@@ -215,8 +211,6 @@ func (r *AuditReport) Text() string {
 			fmt.Fprintf(&b, "%-36s %12.1f\n", s, r.Stages[s])
 		}
 	}
-	for _, w := range r.Machine.warnings() {
-		fmt.Fprintf(&b, "warning     %s\n", w)
-	}
+	writeLines(&b, "warning", r.Machine.warnings())
 	return b.String()
 }

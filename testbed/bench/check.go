@@ -74,11 +74,7 @@ func (s *sender) compare(onLedger map[uint64]digest.Digest, t *tally) (l Losses)
 	for counter := range onLedger {
 		newest = max(newest, counter)
 	}
-	note := func(format string, args ...any) {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		t.example(fmt.Sprintf("meter %s: ", s.id) + fmt.Sprintf(format, args...))
-	}
+	note := func(format string, args ...any) { t.note("meter %s: %s", s.id, fmt.Sprintf(format, args...)) }
 	for i, signed := range s.samples {
 		counter := uint64(i) + 1
 		found, has := onLedger[counter]

@@ -40,14 +40,10 @@ func EndorserDefaults() EndorserOptions {
 
 // Check reports every invalid setting.
 func (o EndorserOptions) Check() error {
-	var faults []error
-	if o.Batch < 1 || o.Batch > record.MaxClaims {
-		faults = append(faults, fmt.Errorf("batches of %d samples, want 1 to %d", o.Batch, record.MaxClaims))
-	}
-	if o.InFlight < 1 {
-		faults = append(faults, fmt.Errorf("%d calls in flight, want 1 or more", o.InFlight))
-	}
-	return errors.Join(append(faults, o.Options.Check())...)
+	var f faults
+	f.add(o.Batch < 1 || o.Batch > record.MaxClaims, "batches of %d samples, want 1 to %d", o.Batch, record.MaxClaims)
+	f.add(o.InFlight < 1, "%d calls in flight, want 1 or more", o.InFlight)
+	return f.join(o.Options.Check())
 }
 
 // endorsing is the load on endorsers.
@@ -58,10 +54,7 @@ type endorsing struct {
 	window    window
 	endorsers []*endorser
 	next      atomic.Uint64 // index of the next meter
-
-	mu       sync.Mutex // guards the rest
-	failures int64
-	examples []string
+	failures  atomic.Int64
 }
 
 // endorser is one endorser under load.
@@ -214,10 +207,6 @@ func (e *endorsing) judge(one *endorser, module digest.Digest, samples int,
 }
 
 func (e *endorsing) fail(format string, args ...any) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.failures++
-	if len(e.examples) < maxExamples {
-		e.examples = append(e.examples, fmt.Sprintf(format, args...))
-	}
+	e.failures.Add(1)
+	e.run.tally.note(format, args...)
 }

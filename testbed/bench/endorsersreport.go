@@ -32,10 +32,8 @@ func (r *EndorsersReport) Failed() bool { return r.Failures > 0 || r.Claims == 0
 
 // report divides each process's resource usage by the claims that it handled.
 func (e *endorsing) report(g *gauge) (*EndorsersReport, error) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	r := &EndorsersReport{Failures: e.failures, Examples: e.examples, Machine: e.run.machine, Configuration: e.options,
-		Latency: percentiles(e.latencies.take())}
+	r := &EndorsersReport{Failures: e.failures.Load(), Examples: e.run.tally.examples, Machine: e.run.machine,
+		Configuration: e.options, Latency: percentiles(e.latencies.take())}
 	r.Warnings = r.Machine.warnings()
 	stages, err := g.stages()
 	if err != nil {
@@ -78,22 +76,15 @@ func (r *EndorsersReport) Text() string {
 	}
 	fmt.Fprintf(&b, "%-22s %14.1f %14s %12.1f\n\n", r.Generator.Name, r.Generator.CPUMicros, "",
 		float64(r.Generator.PeakBytes)/(1<<20))
-	table := &Report{Processes: []Process{r.Generator}}
-	for _, e := range r.Endorsers {
-		e.Program = "lacre-compute"
-		table.Processes = append(table.Processes, e.Process)
-	}
 	if len(r.Endorsers) == 1 { // each endorser's CPU is per claim of that endorser, so a sum would be meaningless
-		table.stageTable(&b)
+		endorser := r.Endorsers[0].Process
+		endorser.Program = "lacre-compute"
+		(&Report{Processes: []Process{r.Generator, endorser}}).stageTable(&b)
 	}
-	for _, w := range r.Warnings {
-		fmt.Fprintf(&b, "warning     %s\n", w)
-	}
+	writeLines(&b, "warning", r.Warnings)
 	if r.Failed() {
 		fmt.Fprintf(&b, "FAILED      %d failures, %d claims\n", r.Failures, r.Claims)
-		for _, e := range r.Examples {
-			fmt.Fprintf(&b, "            %s\n", e)
-		}
+		writeLines(&b, "", r.Examples)
 	}
 	return b.String()
 }

@@ -54,21 +54,14 @@ func FeedDefaults() FeedOptions {
 
 // Check reports every invalid setting.
 func (o FeedOptions) Check() error {
-	var faults []error
-	if o.Measurements < feedIntervals {
-		faults = append(faults, fmt.Errorf("%d measurements, want %d or more", o.Measurements, feedIntervals))
-	}
-	if o.Batch < 1 || o.Batch > record.MaxClaims {
-		faults = append(faults, fmt.Errorf("submissions of %d measurements, want 1 to %d", o.Batch, record.MaxClaims))
-	}
-	if o.InFlight < 1 {
-		faults = append(faults, fmt.Errorf("%d submissions in flight, want 1 or more", o.InFlight))
-	}
-	if o.RestartAt < 0 || o.RestartAt >= o.Measurements && o.RestartAt > 0 {
-		faults = append(faults, fmt.Errorf("a restart at %d measurements, want fewer than all %d", o.RestartAt,
-			o.Measurements))
-	}
-	return errors.Join(append(faults, o.Options.Check())...)
+	var f faults
+	f.add(o.Measurements < feedIntervals, "%d measurements, want %d or more", o.Measurements, feedIntervals)
+	f.add(o.Batch < 1 || o.Batch > record.MaxClaims, "submissions of %d measurements, want 1 to %d", o.Batch,
+		record.MaxClaims)
+	f.add(o.InFlight < 1, "%d submissions in flight, want 1 or more", o.InFlight)
+	f.add(o.RestartAt < 0 || o.RestartAt >= o.Measurements && o.RestartAt > 0,
+		"a restart at %d measurements, want fewer than all %d", o.RestartAt, o.Measurements)
+	return f.join(o.Options.Check())
 }
 
 // feedIntervals is the number of intervals in which a feed is measured.
@@ -131,7 +124,7 @@ func Feed(ctx context.Context, o FeedOptions) (report *FeedReport, err error) {
 			return err
 		}
 		defer connection.Close() //nolint:errcheck // everything was answered.
-		if err := f.read(); err != nil {
+		if err := f.count(0); err != nil {
 			return err
 		}
 		if o.RestartAt > 0 {
@@ -383,22 +376,11 @@ func (f *feed) batch(begin, end int) (*ledgerv1.SubmitRequest, []digest.Digest, 
 }
 
 // count adds what was fed, and reads the replica's usage after each interval.
-func (f *feed) count(n int64) error {
-	f.mu.Lock()
-	f.fed += n
-	due := f.fed*feedIntervals/int64(f.options.Measurements) >= int64(len(f.reading))
-	f.mu.Unlock()
-	if !due {
-		return nil
-	}
-	return f.read()
-}
-
-func (f *feed) read() error {
+func (f *feed) count(fed int64) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.fed*feedIntervals/int64(f.options.Measurements) < int64(len(f.reading)) {
-		return nil // another goroutine has already read the usage
+	if f.fed += fed; f.fed*feedIntervals/int64(f.options.Measurements) < int64(len(f.reading)) {
+		return nil
 	}
 	now, err := f.sample()
 	if err != nil {

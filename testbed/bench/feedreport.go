@@ -70,11 +70,12 @@ func (f *feed) report() (*FeedReport, error) {
 		first, last := r.Intervals[1], r.Intervals[n-1]
 		r.RateRatio, r.CPURatio = last.RatePerSecond/first.RatePerSecond, last.CPUMicros/max(first.CPUMicros, 0.001)
 	}
-	kept, err := measureSpace(f.run.network)
+	kept, err := measureReplicas(f.run.network)
 	if err != nil {
 		return nil, err
 	}
-	r.KeptSegments, r.KeptIndex = float64(kept.segments)/float64(whole.Until), float64(kept.index)/float64(whole.Until)
+	fed := float64(whole.Until)
+	r.KeptSegments, r.KeptIndex = float64(kept.segments())/fed, float64(kept.Index)/fed
 	r.Machine.LoadAfter, err = loadAverage()
 	return r, err
 }
@@ -173,8 +174,6 @@ func (r *FeedReport) Text() string {
 			r.Sizes[1].Measurements, r.AddedLocalBytes, r.AddedIndexBytes, r.AddedColdBytes, r.RestartRatio)
 	}
 	fmt.Fprintln(&b, "assumed     the replica's files are in the page cache when it restarts")
-	for _, w := range r.Machine.warnings() {
-		fmt.Fprintf(&b, "warning     %s\n", w)
-	}
+	writeLines(&b, "warning", r.Machine.warnings())
 	return b.String()
 }

@@ -16,7 +16,7 @@ type gauge struct {
 	before, after map[string]usage
 	loopback      [2]uint64
 	heights       [2]uint64 // certified heights at the start and the end of the window
-	spaceBefore   space     // before the first measurement
+	spaceBefore   Stored    // before the first measurement
 	profiles      *profiles
 }
 
@@ -98,7 +98,7 @@ func (g *gauge) fill(report *Report) error {
 	}
 	report.account(g.before, g.after, programs, append(order, generatorName), stages)
 	report.BlocksPerSecond = float64(less(g.heights[1], g.heights[0])) / g.run.Duration.Seconds()
-	after, err := measureSpace(g.run.network)
+	after, err := measureReplicas(g.run.network)
 	if err != nil {
 		return err
 	}
@@ -111,6 +111,10 @@ func (g *gauge) fill(report *Report) error {
 	b.Sample, b.Receipt = float64(t.sentBytes.Load())/max(float64(t.begun.Load()),
 		1), float64(t.receiptBytes.Load())/all
 	b.Loopback = float64(g.loopback[1]-g.loopback[0]) / inWindow
-	b.KeptSegments, b.KeptIndex, b.OrderLogTotal = float64(kept.segments)/all, float64(kept.index)/all, after.order
+	b.KeptSegments, b.KeptIndex = float64(max(kept.segments(), 0))/all, float64(max(kept.Index, 0))/all
+	b.OrderLogTotal = uint64(after.Order)
 	return nil
 }
+
+// less returns a-b, or 0 if that is negative.
+func less(a, b uint64) uint64 { return max(a, b) - b }

@@ -216,8 +216,6 @@ func (r *GridReport) Text() string {
 		samplesPerDay)
 	fmt.Fprintf(&b, "            the %s signs statements and samples, verifies receipts and computes the bills\n",
 		generatorName)
-	for _, w := range r.Machine.warnings() {
-		fmt.Fprintf(&b, "warning     %s\n", w)
-	}
+	writeLines(&b, "warning", r.Machine.warnings())
 	return b.String()
 }

@@ -92,47 +92,52 @@ const (
 	maxDelay    = 200 * time.Millisecond // light takes 100 ms through a cable to the other side of the world
 )
 
+// faults collects the invalid settings that a Check method finds.
+type faults []error
+
+func (f *faults) add(bad bool, format string, args ...any) {
+	if bad {
+		*f = append(*f, fmt.Errorf(format, args...))
+	}
+}
+
+// join returns the faults and the results of further checks as one error.
+func (f *faults) join(more ...error) error { return errors.Join(append(*f, more...)...) }
+
 // Check reports every invalid setting.
 func (o Options) Check() error {
-	var faults []error
-	fault := func(bad bool, format string, args ...any) {
-		if bad {
-			faults = append(faults, fmt.Errorf(format, args...))
-		}
-	}
-	fault(o.Clients < 1 || o.Clients > maxClients, "%d clients, want 1 to %d", o.Clients, maxClients)
-	fault(o.of() == nil, "instrument %q is not built in, want one of %s", o.Instrument,
+	var f faults
+	f.add(o.Clients < 1 || o.Clients > maxClients, "%d clients, want 1 to %d", o.Clients, maxClients)
+	f.add(o.of() == nil, "instrument %q is not built in, want one of %s", o.Instrument,
 		strings.Join(instrument.Names(), ", "))
-	fault(o.Rate < 0, "invalid rate %g/s", o.Rate)
-	fault(o.Duration <= 0, "invalid duration %s", o.Duration)
-	fault(o.Warmup < 0 || o.Drain <= 0, "invalid warm-up %s or drain %s", o.Warmup, o.Drain)
-	fault(o.Meters != MetersEd25519 && o.Meters != MetersP256 && o.Meters != MetersMixed,
+	f.add(o.Rate < 0, "invalid rate %g/s", o.Rate)
+	f.add(o.Duration <= 0, "invalid duration %s", o.Duration)
+	f.add(o.Warmup < 0 || o.Drain <= 0, "invalid warm-up %s or drain %s", o.Warmup, o.Drain)
+	f.add(o.Meters != MetersEd25519 && o.Meters != MetersP256 && o.Meters != MetersMixed,
 		"meters %q, want %s, %s or %s", o.Meters, MetersEd25519, MetersP256, MetersMixed)
-	fault(o.Call != CallStream && o.Call != CallUnary, "call %q, want %s or %s", o.Call, CallStream, CallUnary)
-	fault(o.Channels < 2 || o.Channels > sample.MaxChannels, "%d channels, want 2 to %d", o.Channels,
+	f.add(o.Call != CallStream && o.Call != CallUnary, "call %q, want %s or %s", o.Call, CallStream, CallUnary)
+	f.add(o.Channels < 2 || o.Channels > sample.MaxChannels, "%d channels, want 2 to %d", o.Channels,
 		sample.MaxChannels)
-	fault(o.Samples < minSamples || o.Samples > sample.MaxSamplesPerChannel, "%d samples, want %d to %d", o.Samples,
+	f.add(o.Samples < minSamples || o.Samples > sample.MaxSamplesPerChannel, "%d samples, want %d to %d", o.Samples,
 		minSamples, sample.MaxSamplesPerChannel)
-	fault(o.Endorsements < 1 || o.Endorsements > o.Network.Endorsers,
+	f.add(o.Endorsements < 1 || o.Endorsements > o.Network.Endorsers,
 		"%d endorsements, want 1 to %d, the number of endorsers", o.Endorsements, o.Network.Endorsers)
-	fault(o.Backlog < 0 || o.Backlog > 1, "a backlog share of %g, want 0 to 1", o.Backlog)
-	fault(o.Backlog > 0 && o.Outage < minOutage, "an outage of %s, want %s or more", o.Outage, minOutage)
-	fault(o.Backlog > 0 && o.offline() == o.Clients, "all of %d clients have outages, want at least one that has none",
+	f.add(o.Backlog < 0 || o.Backlog > 1, "a backlog share of %g, want 0 to 1", o.Backlog)
+	f.add(o.Backlog > 0 && o.Outage < minOutage, "an outage of %s, want %s or more", o.Outage, minOutage)
+	f.add(o.Backlog > 0 && o.offline() == o.Clients, "all of %d clients have outages, want at least one that has none",
 		o.Clients)
-	fault(o.KillLeaderAfter > 0 && o.Network.Replicas < 4,
+	f.add(o.KillLeaderAfter > 0 && o.Network.Replicas < 4,
 		"the leader of %d replicas cannot be killed, want 4 or more: the others would have no quorum",
 		o.Network.Replicas)
-	fault(o.Profiles < 1, "%d profiles", o.Profiles)
-	fault(o.Delay < 0 || o.Delay > maxDelay, "a delay of %s, want 0 to %s", o.Delay, maxDelay)
-	fault(o.KillLeaderAfter < 0 || o.KillLeaderAfter >= o.Duration,
+	f.add(o.Profiles < 1, "%d profiles", o.Profiles)
+	f.add(o.Delay < 0 || o.Delay > maxDelay, "a delay of %s, want 0 to %s", o.Delay, maxDelay)
+	f.add(o.KillLeaderAfter < 0 || o.KillLeaderAfter >= o.Duration,
 		"the leader is killed after %s, want less than the duration of %s", o.KillLeaderAfter, o.Duration)
-	fault(o.Gateways < 0 || o.Gateways > maxGateways, "%d gateways, want 1 to %d", o.Gateways, maxGateways)
-	if err := pace.Check(o.BlockInterval); err != nil {
-		faults = append(faults, fmt.Errorf("the block interval %w", err))
-	}
-	_, err := o.encoding()
-	faults = append(faults, err, o.Network.Check())
-	return errors.Join(faults...)
+	f.add(o.Gateways < 0 || o.Gateways > maxGateways, "%d gateways, want 1 to %d", o.Gateways, maxGateways)
+	err := pace.Check(o.BlockInterval)
+	f.add(err != nil, "the block interval %w", err)
+	_, err = o.encoding()
+	return f.join(err, o.Network.Check())
 }
 
 func (o Options) encoding() (recordv1.Encoding, error) {

@@ -150,29 +150,22 @@ func ScenariosOn(d Demand) []Demand {
 
 // Check reports every invalid setting.
 func (d Demand) Check() error {
-	var faults []error
-	fault := func(bad bool, format string, args ...any) {
-		if bad {
-			faults = append(faults, fmt.Errorf(format, args...))
-		}
-	}
-	fault(d.Meters < 1, "%d meters, want one or more", d.Meters)
-	fault(!(d.PerDay > 0) || math.IsInf(d.PerDay, 0), "%g measurements of a meter in a day, want more than 0", d.PerDay)
-	fault(!(d.Peak >= 1), "a peak of %g times the mean, want 1 or more", d.Peak)
-	fault(d.Endorsements < 1 || d.Endorsements > d.Network.Endorsers,
+	var f faults
+	f.add(d.Meters < 1, "%d meters, want one or more", d.Meters)
+	f.add(!(d.PerDay > 0) || math.IsInf(d.PerDay, 0), "%g measurements of a meter in a day, want more than 0", d.PerDay)
+	f.add(!(d.Peak >= 1), "a peak of %g times the mean, want 1 or more", d.Peak)
+	f.add(d.Endorsements < 1 || d.Endorsements > d.Network.Endorsers,
 		"%d endorsements, want 1 to %d, the number of endorsers", d.Endorsements, d.Network.Endorsers)
-	fault(d.Cores < 1, "%d cores, want one or more", d.Cores)
-	fault(!(d.Disk > 0), "a disk of %g bytes, want more than 0", d.Disk)
-	fault(!(d.Use > 0 && d.Use <= 1), "a load of %g, want more than 0 and at most 1", d.Use)
-	fault(d.Delay < 0, "a delay of %s, want 0 or more", d.Delay)
-	fault(d.HotDays < 0 || d.ColdDays < 0 || d.RawBytes < 0,
+	f.add(d.Cores < 1, "%d cores, want one or more", d.Cores)
+	f.add(!(d.Disk > 0), "a disk of %g bytes, want more than 0", d.Disk)
+	f.add(!(d.Use > 0 && d.Use <= 1), "a load of %g, want more than 0 and at most 1", d.Use)
+	f.add(d.Delay < 0, "a delay of %s, want 0 or more", d.Delay)
+	f.add(d.HotDays < 0 || d.ColdDays < 0 || d.RawBytes < 0,
 		"%g hot days, %g cold days, %g bytes of raw vector: want none below 0", d.HotDays, d.ColdDays, d.RawBytes)
-	fault(d.Gateways < 0, "%d gateways, want one or more", d.Gateways)
-	if err := pace.Check(d.BlockInterval); err != nil {
-		faults = append(faults, fmt.Errorf("the block interval %w", err))
-	}
-	faults = append(faults, d.Network.Check())
-	return errors.Join(faults...)
+	f.add(d.Gateways < 0, "%d gateways, want one or more", d.Gateways)
+	err := pace.Check(d.BlockInterval)
+	f.add(err != nil, "the block interval %w", err)
+	return f.join(d.Network.Check())
 }
 
 // Plan is the resources that a demand needs. An organisation's figures are summed over all shards, because each

@@ -253,9 +253,7 @@ func (r *Report) outcome(b *strings.Builder) {
 		fmt.Fprintf(b, "broken      %d calls or streams, whose samples were sent again; the last: %s\n", r.Reconnects,
 			r.LastBreak)
 	}
-	for _, w := range r.Warnings {
-		fmt.Fprintf(b, "warning     %s\n", w)
-	}
+	writeLines(b, "warning", r.Warnings)
 	l := r.Losses
 	if r.Verified == 0 {
 		fmt.Fprintf(b, "FAILED      none of %d measurements was verified\n", r.Begun)
@@ -268,7 +266,12 @@ func (r *Report) outcome(b *strings.Builder) {
 	fmt.Fprintf(b,
 		"LOST        %d unanswered, %d acknowledged but not on the ledger, %d gaps, %d differing, %d not verified, %d refused, %d unsent\n",
 		l.Unanswered, l.NotOnLedger, l.Gaps, l.Differing, l.NotVerified, l.Refused, l.Unsent)
-	for _, e := range r.Examples {
-		fmt.Fprintf(b, "            %s\n", e)
+	writeLines(b, "", r.Examples)
+}
+
+// writeLines writes each line after a label, in the columns of a report.
+func writeLines(b *strings.Builder, label string, lines []string) {
+	for _, line := range lines {
+		fmt.Fprintf(b, "%-11s %s\n", label, line)
 	}
 }

@@ -253,7 +253,7 @@ func (r *run) measure(ctx context.Context) (*Report, error) {
 			return r.senders[client].newOutbox(ctx, 0).measure
 		}}
 	var err error
-	if meter.spaceBefore, err = measureSpace(r.network); err != nil {
+	if meter.spaceBefore, err = measureReplicas(r.network); err != nil {
 		return nil, err
 	}
 	if err := l.drive(ctx, r.Options, func() error { return meter.begin(ctx) },

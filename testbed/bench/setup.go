@@ -108,11 +108,7 @@ func (r *run) register(ctx context.Context, client approvalv1.ApprovalServiceCli
 	if err != nil {
 		return err
 	}
-	highest := uint64(0)
-	for _, h := range heights {
-		highest = max(highest, h)
-	}
-	return r.awaitFollowers(ctx, highest)
+	return r.awaitFollowers(ctx, slices.Max(heights))
 }
 
 // awaitFollowers waits until the gateways and the endorsers have reached a height. Until then, they do not know the

@@ -8,10 +8,12 @@ import (
 	"io/fs"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"golang.org/x/time/rate"
 
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
@@ -27,7 +29,8 @@ type Stored struct {
 	unpackedFiles, packedFiles int
 }
 
-func (s Stored) local() int64 { return s.Records + s.Raw + s.Unpacked + s.Index }
+func (s Stored) segments() int64 { return s.Records + s.Raw + s.Unpacked }
+func (s Stored) local() int64    { return s.segments() + s.Index }
 
 func (s Stored) minus(o Stored) Stored {
 	return Stored{Records: s.Records - o.Records, Raw: s.Raw - o.Raw, Unpacked: s.Unpacked - o.Unpacked,
@@ -62,8 +65,21 @@ func coldDir(n *devnet.Network, replica string) string {
 
 // measureStored adds up the files of a replica.
 func measureStored(n *devnet.Network, replica string) (s Stored, err error) {
+	err = s.add(n, replica)
+	return s, err
+}
+
+// measureReplicas adds up the files of all replicas.
+func measureReplicas(n *devnet.Network) (s Stored, err error) {
+	for _, node := range n.ByRole(recordv1.Role_ROLE_REPLICA) {
+		err = errors.Join(err, s.add(n, node.ID))
+	}
+	return s, err
+}
+
+func (s *Stored) add(n *devnet.Network, replica string) error {
 	data := filepath.Join(n.NodeDir(replica), "data")
-	err = eachFile(data, func(path string, bytes int64) {
+	err := eachFile(data, func(path string, bytes int64) {
 		kind := &s.Index
 		switch ext := filepath.Ext(path); {
 		case strings.HasPrefix(path, filepath.Join(data, "raft")+string(filepath.Separator)):
@@ -80,7 +96,15 @@ func measureStored(n *devnet.Network, replica string) (s Stored, err error) {
 		}
 		*kind += bytes
 	})
-	return s, errors.Join(err, eachFile(coldDir(n, replica), func(_ string, bytes int64) { s.Cold += bytes }))
+	return errors.Join(err, eachFile(coldDir(n, replica), func(_ string, bytes int64) { s.Cold += bytes }))
+}
+
+// allocated returns the disk space of a file, as du counts it.
+func allocated(info fs.FileInfo) int64 {
+	if stat, ok := info.Sys().(*syscall.Stat_t); ok {
+		return stat.Blocks * 512 // the unit of st_blocks (stat(2))
+	}
+	return info.Size()
 }
 
 // eachFile calls f with the allocated size of each regular file under root, which need not exist.
@@ -89,7 +113,7 @@ func eachFile(root string, f func(path string, bytes int64)) error {
 		if err == nil && entry.Type().IsRegular() {
 			var info fs.FileInfo
 			if info, err = entry.Info(); err == nil {
-				f(path, int64(allocated(info)))
+				f(path, allocated(info))
 			}
 		}
 		if errors.Is(err, fs.ErrNotExist) {

@@ -66,9 +66,7 @@ func (t *tally) refuse(reason, example string) {
 // unsigned counts a measurement that the generator could not even sign.
 func (t *tally) unsigned(err error) {
 	t.unsent.Add(1)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.example("not sent: " + err.Error())
+	t.note("not sent: %v", err)
 }
 
 // bad counts a receipt or an endorsement set that did not verify.
@@ -87,7 +85,14 @@ func (t *tally) broke(err error) {
 	t.broken = fmt.Sprint(err)
 }
 
-// example keeps a line for the report. The caller holds mu.
+// note keeps a line for the report.
+func (t *tally) note(format string, args ...any) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.example(fmt.Sprintf(format, args...))
+}
+
+// example is like note, but the caller holds mu.
 func (t *tally) example(line string) {
 	if len(t.examples) < maxExamples {
 		t.examples = append(t.examples, line)

@@ -1,6 +1,7 @@
 package try
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -45,18 +46,10 @@ Exit code: 0 on success; 1 if a measurement was lost, refused or wrong.`,
   lacre bench --clients 600 --ordering bft`,
 		Args: base.Exactly(0),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := o.Check(); err != nil {
-				return base.Usage("%w", err)
-			}
 			o.Progress = a.Err
-			report, err := stick.Run(c.Context(), o)
-			if err != nil {
-				return err
-			}
-			if err := a.Print(report, report.Text()); err != nil {
-				return err
-			}
-			return failed(report.Failed(), "%d verified, %+v", report.Verified, report.Losses)
+			return runBench(c.Context(), a, o, stick.Run, func(r *stick.Report) error {
+				return failed(r.Failed(), "%d verified, %+v", r.Verified, r.Losses)
+			})
 		},
 	})
 	f := c.Flags()
@@ -76,6 +69,28 @@ Exit code: 0 on success; 1 if a measurement was lost, refused or wrong.`,
 	c.AddCommand(newBenchTable(a), newBenchEndorsers(a), newBenchOverload(a), newBenchFeed(a), newBenchAudit(a),
 		newBenchPlan(a), newBenchAge(a), newBenchGrid(a))
 	return c
+}
+
+// benchOptions are the settings of a benchmark, and benchReport is its result.
+type (
+	benchOptions interface{ Check() error }
+	benchReport  interface{ Text() string }
+)
+
+// runBench checks the options, runs a benchmark and prints its report. It returns the verdict on that report.
+func runBench[O benchOptions, R benchReport](ctx context.Context, a *base.App, o O,
+	run func(context.Context, O) (R, error), verdict func(R) error) error {
+	if err := o.Check(); err != nil {
+		return base.Usage("%w", err)
+	}
+	report, err := run(ctx, o)
+	if err != nil {
+		return err
+	}
+	if err := a.Print(report, report.Text()); err != nil {
+		return err
+	}
+	return verdict(report)
 }
 
 // failed returns an error with exit code 1 for a failed benchmark, and nil otherwise.
@@ -149,18 +164,10 @@ wrong.`,
   lacre bench overload --clients 1200 --duration 1m --json`,
 		Args: base.Exactly(0),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := o.Check(); err != nil {
-				return base.Usage("%w", err)
-			}
 			o.Progress = a.Err
-			report, err := stick.Overload(c.Context(), o)
-			if err != nil {
-				return err
-			}
-			if err := a.Print(report, report.Text()); err != nil {
-				return err
-			}
-			return failed(report.Failed(), "peak %+v, overload %+v", report.Peak.Losses, report.Overload.Losses)
+			return runBench(c.Context(), a, o, stick.Overload, func(r *stick.OverloadReport) error {
+				return failed(r.Failed(), "peak %+v, overload %+v", r.Peak.Losses, r.Overload.Losses)
+			})
 		},
 	})
 	networkFlags(c.Flags(), &o)
@@ -185,18 +192,10 @@ the load generator shares the same cores.`,
   lacre bench endorsers --endorsers 3 --in-flight 1`,
 		Args: base.Exactly(0),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := o.Check(); err != nil {
-				return base.Usage("%w", err)
-			}
 			o.Progress = a.Err
-			report, err := stick.Endorsers(c.Context(), o)
-			if err != nil {
-				return err
-			}
-			if err := a.Print(report, report.Text()); err != nil {
-				return err
-			}
-			return failed(report.Failed(), "%d claims, %d failures", report.Claims, report.Failures)
+			return runBench(c.Context(), a, o, stick.Endorsers, func(r *stick.EndorsersReport) error {
+				return failed(r.Failed(), "%d claims, %d failures", r.Claims, r.Failures)
+			})
 		},
 	})
 	f := c.Flags()

@@ -40,18 +40,10 @@ listed reason.`,
 			if o.Only, err = regexp.Compile(only); err != nil {
 				return base.Usage("--only: %w", err)
 			}
-			if err := o.Check(); err != nil {
-				return base.Usage("%w", err)
-			}
 			o.Progress = a.Err
-			report, err := age.Run(c.Context(), o)
-			if err != nil {
-				return err
-			}
-			if err := a.Print(report, report.Text()); err != nil {
-				return err
-			}
-			return failed(len(report.Faults()) > 0, "%d faults", len(report.Faults()))
+			return runBench(c.Context(), a, o, age.Run, func(r *age.Report) error {
+				return failed(len(r.Faults()) > 0, "%d faults", len(r.Faults()))
+			})
 		},
 	})
 	f := c.Flags()

@@ -35,15 +35,8 @@ Fewer than 192 samples cannot hold a vehicle, so the results are refusals.`,
   lacre bench feed --measurements 10000000 --network /tmp/large --keep --json`,
 		Args: base.Exactly(0),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := o.Check(); err != nil {
-				return base.Usage("%w", err)
-			}
 			o.Progress = a.Err
-			report, err := stick.Feed(c.Context(), o)
-			if err != nil {
-				return err
-			}
-			return a.Print(report, report.Text())
+			return runBench(c.Context(), a, o, stick.Feed, func(*stick.FeedReport) error { return nil })
 		},
 	})
 	f := c.Flags()
@@ -88,18 +81,10 @@ Endorsers limit the second computation to 5 % of the machine's time
 				}
 				o.Sample = int(math.Round(sample * 1000))
 			}
-			if err := o.Check(); err != nil {
-				return base.Usage("%w", err)
-			}
 			o.Dir, o.Progress = args[0], a.Err
-			report, err := stick.Audit(c.Context(), o)
-			if err != nil {
-				return err
-			}
-			if err := a.Print(report, report.Text()); err != nil {
-				return err
-			}
-			return failed(report.Failed(), "the ledger is %s", report.Verdict)
+			return runBench(c.Context(), a, o, stick.Audit, func(r *stick.AuditReport) error {
+				return failed(r.Failed(), "the ledger is %s", r.Verdict)
+			})
 		},
 	})
 	f := c.Flags()
