@@ -29,8 +29,22 @@ type Scenario struct {
 	Answer   string `json:"answer"`   // the expected response: a reason code, or how the attack is detected
 	Record   string `json:"record"`   // the evidence that remains on the ledger or elsewhere
 
-	run   func(context.Context, *stage) (string, error)
+	run   attempt
 	after bool // runs on the disks, after the network has stopped
+}
+
+// attempt runs an attack and returns what it observed.
+type attempt = func(context.Context, *stage) (string, error)
+
+// withMeter returns an attempt that first registers a meter.
+func withMeter(id string, run func(context.Context, *stage, *sensor) (string, error)) attempt {
+	return func(ctx context.Context, s *stage) (string, error) {
+		m, err := s.sensor(ctx, id)
+		if err != nil {
+			return "", err
+		}
+		return run(ctx, s, m)
+	}
 }
 
 // Result is the outcome of one attempt.

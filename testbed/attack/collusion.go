@@ -119,9 +119,5 @@ func exposed(report *audit.Report, meter string, liars []devnet.Node) (string, e
 
 // audit replays the whole ledger and recomputes every measurement.
 func (s *stage) audit(ctx context.Context) (*audit.Report, error) {
-	client, err := s.ledger("")
-	if err != nil {
-		return nil, err
-	}
-	return audit.Run(ctx, source.Replica(client), audit.Options{Trust: s.trust, Modules: audit.BuiltIn})
+	return audit.Run(ctx, source.Replica(s.ledger), audit.Options{Trust: s.trust, Modules: audit.BuiltIn})
 }

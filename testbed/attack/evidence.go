@@ -25,11 +25,7 @@ var strangerReadsEvidence = Scenario{
 	Answer: string(reason.PermissionDenied) + ", and " + string(reason.InvalidStatement) +
 		" to the registration; only the authority can open the stored bytes",
 	Record: "the authority's own reading, EVIDENCE_READ",
-	run: func(ctx context.Context, s *stage) (string, error) {
-		m, err := s.sensor(ctx, "camera")
-		if err != nil {
-			return "", err
-		}
+	run: withMeter("camera", func(ctx context.Context, s *stage, m *sensor) (string, error) {
 		key, err := evidencekey.Open(s.network.KeyPath(devnet.EvidenceKey),
 			func() (string, error) { return "", errors.New("the development network's is not encrypted") })
 		if err != nil {
@@ -94,7 +90,7 @@ var strangerReadsEvidence = Scenario{
 			return "", err
 		}
 		return seen + "; " + refused + "; recorded: " + event.GetDetail(), nil
-	},
+	}),
 }
 
 // put uploads a sealed piece with the meter's identity.

@@ -59,11 +59,7 @@ func (l *liar) SubmitStream(stream grpc.BidiStreamingServer[ingestv1.SubmitStrea
 var lyingGateway = Scenario{
 	Name: "lying-gateway", Attacker: "a gateway accepts a sample and returns a receipt in which one bit differs",
 	Answer: "the meter's SDK refuses the receipt (alarm BAD_RECEIPT) and keeps the sample until an honest gateway answers", Record: "the measurement, with the receipt that the meter then got",
-	run: func(ctx context.Context, s *stage) (_ string, err error) {
-		m, err := s.sensor(ctx, "lied-to")
-		if err != nil {
-			return "", err
-		}
+	run: withMeter("lied-to", func(ctx context.Context, s *stage, m *sensor) (_ string, err error) {
 		node, err := identity.Generate(filepath.Join(s.network.Dir, "liar.pem"))
 		if err != nil {
 			return "", err
@@ -124,7 +120,7 @@ var lyingGateway = Scenario{
 			err = succeeded("the honest gateway's receipt does not come: the sample is lost")
 		}
 		return seen + "; the honest gateway's receipt was accepted afterwards", errors.Join(err, unit.Close())
-	},
+	}),
 }
 
 // lie records one sample and expects the meter to reject the altered receipt.
@@ -162,11 +158,7 @@ var flood = Scenario{
 	Attacker: "a registered meter sends invalid samples as fast as it can, from eight connections' worth of calls",
 	Answer:   string(reason.Overloaded) + " for it, and an honest meter is served as before",
 	Record:   "none: nothing was accepted",
-	run: func(ctx context.Context, s *stage) (string, error) {
-		m, err := s.sensor(ctx, "flooding")
-		if err != nil {
-			return "", err
-		}
+	run: withMeter("flooding", func(ctx context.Context, s *stage, m *sensor) (string, error) {
 		honest, err := s.sensor(ctx, "beside-a-flood")
 		if err != nil {
 			return "", err
@@ -205,5 +197,5 @@ var flood = Scenario{
 		default:
 			return "", succeeded("8,000 samples at once reached no limit")
 		}
-	},
+	}),
 }

@@ -23,11 +23,7 @@ var rewrittenTail = Scenario{
 	Answer:   "no verifier accepts the certificate: it has one cosignature, and the trust bundle requires three",
 	Record:   "two signatures of one key on inconsistent trees prove it; what other replicas do is shown by the tests of C1 and R2",
 	run: func(ctx context.Context, s *stage) (string, error) {
-		client, err := s.ledger("")
-		if err != nil {
-			return "", err
-		}
-		genuine, err := client.GetCheckpoint(ctx, &ledgerv1.GetCheckpointRequest{})
+		genuine, err := s.ledger.GetCheckpoint(ctx, &ledgerv1.GetCheckpointRequest{})
 		if err != nil {
 			return "", err
 		}

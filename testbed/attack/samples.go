@@ -3,6 +3,7 @@ package attack
 import (
 	"bytes"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -16,29 +17,21 @@ import (
 var tamperedSample = Scenario{
 	Name: "tampered-sample", Attacker: "an attacker between sensor and gateway flips a bit of the signal",
 	Answer: string(reason.DigestMismatch), Record: "none: nothing was accepted",
-	run: func(ctx context.Context, s *stage) (string, error) {
-		m, err := s.sensor(ctx, "tampered")
-		if err != nil {
-			return "", err
-		}
+	run: withMeter("tampered", func(ctx context.Context, _ *stage, m *sensor) (string, error) {
 		request, _, err := m.capture(ctx, m.key)
 		if err != nil {
 			return "", err
 		}
 		request.RawVector[len(request.GetRawVector())/2] ^= 1
 		return m.attempt(ctx, request, reason.DigestMismatch)
-	},
+	}),
 }
 
 var forgedSample = Scenario{
 	Name:     "forged-sample",
 	Attacker: "an attacker with access to the meter's connection, but not to the key in its sealed unit, signs a sample",
 	Answer:   string(reason.BadSignature), Record: "none: nothing was accepted",
-	run: func(ctx context.Context, s *stage) (string, error) {
-		m, err := s.sensor(ctx, "forged")
-		if err != nil {
-			return "", err
-		}
+	run: withMeter("forged", func(ctx context.Context, s *stage, m *sensor) (string, error) {
 		other, err := s.unregistered("forger")
 		if err != nil {
 			return "", err
@@ -48,17 +41,13 @@ var forgedSample = Scenario{
 			return "", err
 		}
 		return m.attempt(ctx, request, reason.BadSignature)
-	},
+	}),
 }
 
 var alteredHeader = Scenario{
 	Name: "altered-header", Attacker: "a gateway moves the capture time of a sample that a meter signed",
 	Answer: string(reason.BadSignature), Record: "none: nothing was accepted",
-	run: func(ctx context.Context, s *stage) (string, error) {
-		m, err := s.sensor(ctx, "altered")
-		if err != nil {
-			return "", err
-		}
+	run: withMeter("altered", func(ctx context.Context, _ *stage, m *sensor) (string, error) {
 		request, signed, err := m.capture(ctx, m.key)
 		if err != nil {
 			return "", err
@@ -69,17 +58,13 @@ var alteredHeader = Scenario{
 			return "", err
 		}
 		return m.attempt(ctx, request, reason.BadSignature)
-	},
+	}),
 }
 
 var replayedSample = Scenario{
 	Name: "replayed-sample", Attacker: "a gateway submits a certified measurement again",
 	Answer: string(reason.Duplicate), Record: "the measurement, once",
-	run: func(ctx context.Context, s *stage) (string, error) {
-		m, err := s.sensor(ctx, "replayed")
-		if err != nil {
-			return "", err
-		}
+	run: withMeter("replayed", func(ctx context.Context, s *stage, m *sensor) (string, error) {
 		bundle, measurement, err := s.bundle(ctx, m.id, 1)
 		if err != nil {
 			return "", err
@@ -92,45 +77,36 @@ var replayedSample = Scenario{
 			return "", err
 		}
 		return wantRefusal(outcomes[1], reason.Duplicate)
-	},
+	}),
 }
 
 var backDated = Scenario{
 	Name: "back-dated", Attacker: "a meter's owner sets its clock back before the block that the sample names",
 	Answer: string(reason.BackDated), Record: "none: nothing was accepted",
-	run: func(ctx context.Context, s *stage) (string, error) {
-		return s.dated(ctx, "back", -30*time.Minute, reason.BackDated)
-	},
+	run: dated("back", -30*time.Minute, reason.BackDated),
 }
 
 var futureDated = Scenario{
 	Name: "future-dated", Attacker: "a meter's owner sets its clock ahead",
 	Answer: string(reason.FutureDated), Record: "none: nothing was accepted",
-	run: func(ctx context.Context, s *stage) (string, error) {
-		return s.dated(ctx, "future", time.Hour, reason.FutureDated)
-	},
+	run: dated("future", time.Hour, reason.FutureDated),
 }
 
-func (s *stage) dated(ctx context.Context, meter string, by time.Duration, want reason.Reason) (string, error) {
-	m, err := s.sensor(ctx, meter)
-	if err != nil {
-		return "", err
-	}
-	request, _, err := m.capture(ctx, m.key, func(h *sample.Header) { h.CapturedAtUnixNano += int64(by) })
-	if err != nil {
-		return "", err
-	}
-	return m.attempt(ctx, request, want)
+// dated returns an attempt with a sample whose capture time is shifted.
+func dated(meter string, by time.Duration, want reason.Reason) attempt {
+	return withMeter(meter, func(ctx context.Context, _ *stage, m *sensor) (string, error) {
+		request, _, err := m.capture(ctx, m.key, func(h *sample.Header) { h.CapturedAtUnixNano += int64(by) })
+		if err != nil {
+			return "", err
+		}
+		return m.attempt(ctx, request, want)
+	})
 }
 
 var unknownMeter = Scenario{
 	Name: "unknown-meter", Attacker: "a meter that no notified body registered sends through another meter's connection",
 	Answer: string(reason.UnknownMeter), Record: "none: nothing was accepted",
-	run: func(ctx context.Context, s *stage) (string, error) {
-		m, err := s.sensor(ctx, "relay")
-		if err != nil {
-			return "", err
-		}
+	run: withMeter("relay", func(ctx context.Context, s *stage, m *sensor) (string, error) {
 		stranger, err := s.unregistered("stranger")
 		if err != nil {
 			return "", err
@@ -140,18 +116,14 @@ var unknownMeter = Scenario{
 			return "", err
 		}
 		return m.attempt(ctx, request, reason.UnknownMeter)
-	},
+	}),
 }
 
 var equivocation = Scenario{
 	Name:     "equivocation",
 	Attacker: "a meter's owner extracts its key and signs a second sample under a counter already used",
 	Answer:   string(reason.Equivocation), Record: "SecurityEvent METER_EQUIVOCATION with both signed headers",
-	run: func(ctx context.Context, s *stage) (string, error) {
-		m, err := s.sensor(ctx, "two-faced")
-		if err != nil {
-			return "", err
-		}
+	run: withMeter("two-faced", func(ctx context.Context, s *stage, m *sensor) (string, error) {
 		request, _, err := m.capture(ctx, m.key,
 			func(h *sample.Header) { h.Counter, h.Previous, h.StatusFlags = 1, digest.Zero, 1 })
 		if err != nil {
@@ -169,20 +141,11 @@ var equivocation = Scenario{
 			return "", err
 		}
 		for _, header := range [][]byte{m.first.GetHeader(), request.GetHeader()} {
-			if !holds(event.GetEvidence(), header) {
+			holds := func(piece []byte) bool { return bytes.Contains(piece, header) }
+			if !slices.ContainsFunc(event.GetEvidence(), holds) {
 				return "", succeeded("the event does not hold both headers")
 			}
 		}
 		return seen + "; recorded by " + event.GetReporter(), nil
-	},
-}
-
-// holds reports whether one of the pieces contains the bytes.
-func holds(pieces [][]byte, content []byte) bool {
-	for _, p := range pieces {
-		if bytes.Contains(p, content) {
-			return true
-		}
-	}
-	return false
+	}),
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"crypto"
 	"fmt"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
@@ -62,24 +60,15 @@ func (s *stage) sensor(ctx context.Context, id string) (*sensor, error) {
 
 // unregistered generates a meter's keys without registering it.
 func (s *stage) unregistered(id string) (*sensor, error) {
-	m := &sensor{stage: s, id: id}
-	dir := s.network.MeterDir(id)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, err
-	}
-	var err error
-	if m.key, err = statement.GenerateKey(filepath.Join(dir, "key.pem"), statement.Ed25519); err != nil {
-		return nil, err
-	}
-	if m.tls, err = identity.Generate(filepath.Join(dir, "tls.pem")); err != nil {
-		return nil, err
-	}
-	connection, err := s.dial(devnet.Gateway, m.tls)
+	key, tls, err := devnet.GenerateMeterKeys(s.network.MeterDir(id), statement.Ed25519)
 	if err != nil {
 		return nil, err
 	}
-	m.ingest = ingestv1.NewIngestServiceClient(connection)
-	return m, nil
+	connection, err := s.dial(devnet.Gateway, tls)
+	if err != nil {
+		return nil, err
+	}
+	return &sensor{stage: s, id: id, key: key, tls: tls, ingest: ingestv1.NewIngestServiceClient(connection)}, nil
 }
 
 // recording returns a recording of a typical value, such as a vehicle at 80 km/h.
@@ -157,10 +146,8 @@ func (m *sensor) honest(ctx context.Context) (*ingestv1.SubmitRequest, error) {
 func patiently(ctx context.Context, ask func() error) error {
 	err := ask()
 	for tries := 0; err != nil && tries < maxTries && !rpcerror.Permanent(reason.Of(err)); tries++ {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(retryAfter):
+		if err := devnet.Pause(ctx, retryAfter); err != nil {
+			return err
 		}
 		err = ask()
 	}
@@ -180,11 +167,7 @@ func (m *sensor) attempt(ctx context.Context, request *ingestv1.SubmitRequest, w
 
 // head returns the newest block that the gateway proves.
 func (s *stage) head(ctx context.Context) (uint64, digest.Digest, error) {
-	connection, err := s.gatewayAsPublic()
-	if err != nil {
-		return 0, digest.Zero, err
-	}
-	response, err := connection.GetHead(ctx, &ingestv1.GetHeadRequest{})
+	response, err := s.gateway.GetHead(ctx, &ingestv1.GetHeadRequest{})
 	if err != nil {
 		return 0, digest.Zero, err
 	}
@@ -197,12 +180,4 @@ func (s *stage) head(ctx context.Context) (uint64, digest.Digest, error) {
 		return 0, digest.Zero, err
 	}
 	return r.GetBlockHeader().GetHeight(), record.HeaderDigest(proof.Extra), nil
-}
-
-func (s *stage) gatewayAsPublic() (ingestv1.IngestServiceClient, error) {
-	connection, err := s.dial(devnet.Gateway, nil)
-	if err != nil {
-		return nil, err
-	}
-	return ingestv1.NewIngestServiceClient(connection), nil
 }

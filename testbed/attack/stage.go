@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/trust"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
+	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/change"
@@ -36,6 +37,8 @@ type stage struct {
 	networkID digest.Digest
 	trust     *trust.Bundle
 	approvals approvalv1.ApprovalServiceClient
+	ledger    ledgerv1.LedgerServiceClient // the first replica, called anonymously
+	gateway   ingestv1.IngestServiceClient // called anonymously
 	module    digest.Digest
 	approval  *envelope.Envelope // the module's approval in force
 
@@ -74,11 +77,14 @@ func raise(ctx context.Context, of *instrument.Instrument, dir string) (s *stage
 	if s.networkID, err = digest.Parse(s.network.NetworkID); err != nil {
 		return nil, err
 	}
-	connection, err := s.dial(devnet.Approval, nil)
-	if err != nil {
+	approvals, errApprovals := s.dial(devnet.Approval, nil)
+	replica, errReplica := s.dial(s.replica().ID, nil)
+	gateway, errGateway := s.dial(devnet.Gateway, nil)
+	if err := errors.Join(errApprovals, errReplica, errGateway); err != nil {
 		return nil, err
 	}
-	s.approvals = approvalv1.NewApprovalServiceClient(connection)
+	s.approvals = approvalv1.NewApprovalServiceClient(approvals)
+	s.ledger, s.gateway = ledgerv1.NewLedgerServiceClient(replica), ingestv1.NewIngestServiceClient(gateway)
 	if err := s.approve(ctx); err != nil {
 		return nil, err
 	}
@@ -113,15 +119,6 @@ func (s *stage) node(node, as string) (*grpc.ClientConn, error) {
 	return s.dial(node, own)
 }
 
-// ledger returns a client of the first replica that uses a node's identity.
-func (s *stage) ledger(as string) (ledgerv1.LedgerServiceClient, error) {
-	connection, err := s.node(s.replica().ID, as)
-	if err != nil {
-		return nil, err
-	}
-	return ledgerv1.NewLedgerServiceClient(connection), nil
-}
-
 func (s *stage) replica() devnet.Node { return s.network.ByRole(recordv1.Role_ROLE_REPLICA)[0] }
 
 func (s *stage) endorsers() []devnet.Node { return s.network.ByRole(recordv1.Role_ROLE_ENDORSER) }
@@ -148,18 +145,14 @@ func (s *stage) approve(ctx context.Context) error {
 	return s.network.Install(ctx, s.network.Endorsers(), s.of.Current().Bytes())
 }
 
-// state submits the next statement on a subject, signed with the keys of the given owners.
+// state submits the next statement on a subject, signed with the key of the given owner.
 func (s *stage) state(ctx context.Context, subject string, draft func(*recordv1.StatementHeader) proto.Message,
-	owners ...string) (*envelope.Envelope, error) {
-	var signers []crypto.Signer
-	for _, owner := range owners {
-		key, err := s.key(owner)
-		if err != nil {
-			return nil, err
-		}
-		signers = append(signers, key)
+	owner string) (*envelope.Envelope, error) {
+	key, err := s.key(owner)
+	if err != nil {
+		return nil, err
 	}
-	return s.stateWith(ctx, subject, draft, signers...)
+	return s.stateWith(ctx, subject, draft, key)
 }
 
 // stateWith is like state() but takes the signers directly.
@@ -182,12 +175,8 @@ func (s *stage) stateWith(ctx context.Context, subject string, draft func(*recor
 
 // known waits until the replica and the gateway in use have seen a certified block.
 func (s *stage) known(ctx context.Context, height uint64) error {
-	client, err := s.ledger("")
-	if err != nil {
-		return err
-	}
 	for {
-		status, err := client.GetStatus(ctx, &ledgerv1.GetStatusRequest{})
+		status, err := s.ledger.GetStatus(ctx, &ledgerv1.GetStatusRequest{})
 		if err != nil {
 			return err
 		}
@@ -198,10 +187,8 @@ func (s *stage) known(ctx context.Context, height uint64) error {
 		if min(seen, status.GetCertifiedHeight()) >= height {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(retryAfter):
+		if err := devnet.Pause(ctx, retryAfter); err != nil {
+			return err
 		}
 	}
 }
@@ -226,11 +213,7 @@ const patience = 3 * time.Minute
 // await waits for a security event on the ledger.
 func (s *stage) await(ctx context.Context, what string,
 	wanted func(*recordv1.EventReport) bool) (*recordv1.EventReport, error) {
-	client, err := s.ledger("")
-	if err != nil {
-		return nil, err
-	}
-	event, err := devnet.AwaitEvent(ctx, client, wanted)
+	event, err := devnet.AwaitEvent(ctx, s.ledger, wanted)
 	if err == nil && event == nil {
 		err = succeeded("%s is not on the ledger", what)
 	}

@@ -56,11 +56,7 @@ var replayedStatement = Scenario{
 	Name:     "replayed-statement",
 	Attacker: "a suspended meter's owner submits the notified body's earlier resumption again",
 	Answer:   string(reason.OutOfSequence), Record: "each statement once, in its chain",
-	run: func(ctx context.Context, s *stage) (string, error) {
-		m, err := s.sensor(ctx, "suspended")
-		if err != nil {
-			return "", err
-		}
+	run: withMeter("suspended", func(ctx context.Context, s *stage, m *sensor) (string, error) {
 		act := func(action recordv1.MeterAction) (resumed func() error, err error) {
 			signed, err := s.state(ctx, record.SubjectMeter(m.id), func(h *recordv1.StatementHeader) proto.Message {
 				return &recordv1.MeterStatus{Header: h, MeterId: m.id, Action: action,
@@ -91,7 +87,7 @@ var replayedStatement = Scenario{
 		}
 		still, err := wantRefusal(m.send(ctx, request), reason.MeterNotInService)
 		return seen + "; and the meter stays suspended: " + still, err
-	},
+	}),
 }
 
 // register generates a node's keys and registers the node. Its organisation and its own key sign the registration.

@@ -24,12 +24,12 @@ import (
 // submit sends records to the ledger as the gateway does. Each outcome is nil for an accepted record, or its
 // refusal.
 func (s *stage) submit(ctx context.Context, request *ledgerv1.SubmitRequest) ([]error, error) {
-	client, err := s.ledger(devnet.Gateway)
+	connection, err := s.node(s.replica().ID, devnet.Gateway)
 	if err != nil {
 		return nil, err
 	}
 	response, err := election.Retry(ctx, func() (*ledgerv1.SubmitResponse, error) {
-		return client.Submit(ctx, request)
+		return ledgerv1.NewLedgerServiceClient(connection).Submit(ctx, request)
 	})
 	if err != nil {
 		return nil, err
@@ -48,13 +48,9 @@ func (s *stage) submit(ctx context.Context, request *ledgerv1.SubmitRequest) ([]
 
 // bundle returns a measurement's bundle and its leaf.
 func (s *stage) bundle(ctx context.Context, meter string, counter uint64) (*recordv1.Bundle, []byte, error) {
-	client, err := s.ledger("")
-	if err != nil {
-		return nil, nil, err
-	}
 	var response *ledgerv1.GetBundleResponse
 	if err := patiently(ctx, func() (err error) {
-		response, err = client.GetBundle(ctx,
+		response, err = s.ledger.GetBundle(ctx,
 			&ledgerv1.GetBundleRequest{Measurement: &ledgerv1.MeasurementKey{MeterId: meter, Counter: counter}})
 		return err
 	}); err != nil {
@@ -132,11 +128,7 @@ func (s *stage) collude(ctx context.Context, request *ingestv1.SubmitRequest, cl
 	if err != nil {
 		return nil, err
 	}
-	client, err := s.ledger("")
-	if err != nil {
-		return nil, err
-	}
-	status, err := client.GetStatus(ctx, &ledgerv1.GetStatusRequest{})
+	status, err := s.ledger.GetStatus(ctx, &ledgerv1.GetStatusRequest{})
 	if err != nil {
 		return nil, err
 	}

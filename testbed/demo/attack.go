@@ -37,27 +37,10 @@ func (d *demo) showReceipt(ctx context.Context) error {
 }
 
 func (d *demo) bundle(ctx context.Context, meterID string, counter uint64) ([]byte, error) {
-	connection, err := d.network.Dial(d.network.ByRole(recordv1.Role_ROLE_REPLICA)[0].ID, nil)
-	if err != nil {
-		return nil, err
-	}
-	defer connection.Close() //nolint:errcheck // everything was answered.
-	response, err := ledgerv1.NewLedgerServiceClient(connection).GetBundle(ctx, &ledgerv1.GetBundleRequest{
+	response, err := d.ledger.GetBundle(ctx, &ledgerv1.GetBundleRequest{
 		Measurement: &ledgerv1.MeasurementKey{MeterId: meterID, Counter: counter}, WithStanding: true,
 	})
 	return response.GetBundle(), err
-}
-
-// attack runs several attacks and expects each to be refused with the right code.
-func (d *demo) attack(ctx context.Context) error {
-	d.say("")
-	if err := d.tamperedSample(ctx); err != nil {
-		return err
-	}
-	if err := d.replayedSample(ctx); err != nil {
-		return err
-	}
-	return d.tamperedModule(ctx)
 }
 
 // dialGatewayAs connects to the gateway with a meter's identity.
@@ -72,6 +55,7 @@ func (d *demo) dialGatewayAs(s *sensor) (*grpc.ClientConn, error) {
 // tamperedSample sends a certified sample again with one bit of its raw vector
 // flipped.
 func (d *demo) tamperedSample(ctx context.Context) error {
+	d.say("")
 	s := d.meters[0]
 	encoded, err := d.bundle(ctx, s.id, 1)
 	if err != nil {
@@ -153,7 +137,9 @@ func (d *demo) tamperedModule(ctx context.Context) error {
 		return nil
 	}
 	d.refused("tampered module", reason.UnknownAlgorithm, refusal)
-	event, err := d.findEvent(ctx, recordv1.EventKind_EVENT_KIND_REFUSED_INSTALLATION)
+	event, err := devnet.AwaitEvent(ctx, d.ledger, func(r *recordv1.EventReport) bool {
+		return r.GetKind() == recordv1.EventKind_EVENT_KIND_REFUSED_INSTALLATION
+	})
 	if err != nil {
 		return err
 	}
@@ -168,17 +154,6 @@ func (d *demo) tamperedModule(ctx context.Context) error {
 func (d *demo) refused(what string, want reason.Reason, got *reason.Error) {
 	d.hold(got.Reason == want, "%s was refused with %q, want %q", what, got.Reason, want)
 	d.say("refused    %s: %v", what, got)
-}
-
-// findEvent waits for a security event of the given kind. It returns nil if no such event appears.
-func (d *demo) findEvent(ctx context.Context, kind recordv1.EventKind) (*recordv1.EventReport, error) {
-	connection, err := d.network.Dial(d.network.ByRole(recordv1.Role_ROLE_REPLICA)[0].ID, nil)
-	if err != nil {
-		return nil, err
-	}
-	defer connection.Close() //nolint:errcheck // everything was answered.
-	return devnet.AwaitEvent(ctx, ledgerv1.NewLedgerServiceClient(connection),
-		func(r *recordv1.EventReport) bool { return r.GetKind() == kind })
 }
 
 func (d *demo) receiptsPattern() string {

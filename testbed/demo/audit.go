@@ -10,19 +10,12 @@ import (
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/audit/source"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
 // audit replays the whole ledger from one replica and recomputes every measurement.
 func (d *demo) audit(ctx context.Context) error {
-	connection, err := d.network.Dial(d.network.ByRole(recordv1.Role_ROLE_REPLICA)[0].ID, nil)
-	if err != nil {
-		return err
-	}
-	defer connection.Close() //nolint:errcheck // everything was answered.
 	started := time.Now()
-	report, err := audit.Run(ctx, source.Replica(ledgerv1.NewLedgerServiceClient(connection)), audit.Options{
+	report, err := audit.Run(ctx, source.Replica(d.ledger), audit.Options{
 		Trust:   d.trust,
 		Modules: audit.BuiltIn,
 	})

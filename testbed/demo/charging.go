@@ -10,7 +10,6 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/energy"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
@@ -69,13 +68,8 @@ func (d *demo) charge(ctx context.Context) error {
 }
 
 func (d *demo) registerCharger(ctx context.Context) error {
-	connection, err := d.network.Dial(devnet.Approval, nil)
-	if err != nil {
-		return err
-	}
-	defer connection.Close() //nolint:errcheck // everything was answered.
 	of := instrument.Named(energy.Name)
-	return d.network.AddMeter(ctx, approvalv1.NewApprovalServiceClient(connection), charger, statement.Ed25519,
+	return d.network.AddMeter(ctx, d.approvals, charger, statement.Ed25519,
 		func(m *statement.Meter) {
 			m.Model, m.Site.Name, m.Module = of.Model, of.Site, of.Current().Digest
 			m.Site.LatitudeE7, m.Site.LongitudeE7, m.Site.Lane = 0, 0, 0

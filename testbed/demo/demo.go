@@ -7,6 +7,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,9 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/trust"
+	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
@@ -51,6 +55,9 @@ type demo struct {
 	meters  []*sensor
 	failed  []string // the checks that failed
 
+	ledger    ledgerv1.LedgerServiceClient // the first replica, called anonymously
+	approvals approvalv1.ApprovalServiceClient
+
 	outcomes []outcome // in the order in which the vehicles were driven
 }
 
@@ -78,6 +85,11 @@ func Run(ctx context.Context, o Options) (err error) {
 			err = fmt.Errorf("stopping the network: %w", failed)
 		}
 	}()
+	disconnect, err := d.connect()
+	if err != nil {
+		return err
+	}
+	defer disconnect()
 	version, err := d.recordVersion(ctx)
 	if err != nil {
 		return err
@@ -95,11 +107,24 @@ func Run(ctx context.Context, o Options) (err error) {
 	})
 }
 
+// connect opens the connections that the steps share, and returns the function that closes them.
+func (d *demo) connect() (disconnect func(), err error) {
+	replica, err := d.network.Dial(d.network.ByRole(recordv1.Role_ROLE_REPLICA)[0].ID, nil)
+	if err != nil {
+		return nil, err
+	}
+	approvals, err := d.network.Dial(devnet.Approval, nil)
+	if err != nil {
+		return nil, errors.Join(err, replica.Close())
+	}
+	d.ledger, d.approvals = ledgerv1.NewLedgerServiceClient(replica), approvalv1.NewApprovalServiceClient(approvals)
+	return func() { _, _ = replica.Close(), approvals.Close() }, nil // everything was answered
+}
+
 // run does all steps on the running network.
 func (d *demo) run(ctx context.Context, started time.Time) error {
-	for _, step := range []func(context.Context) error{d.approve, d.register, d.drive, d.showReceipt,
-		d.charge, d.attack,
-		d.audit} {
+	for _, step := range []func(context.Context) error{d.approve, d.register, d.drive, d.showReceipt, d.charge,
+		d.tamperedSample, d.replayedSample, d.tamperedModule, d.audit} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -122,15 +147,7 @@ func (d *demo) run(ctx context.Context, started time.Time) error {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Meters == 0 {
-		o.Meters = 10
-	}
-	if o.Passes == 0 {
-		o.Passes = 1000
-	}
-	if o.Seed == 0 {
-		o.Seed = 20261122
-	}
+	o.Meters, o.Passes, o.Seed = cmp.Or(o.Meters, 10), cmp.Or(o.Passes, 1000), cmp.Or(o.Seed, 20261122)
 	if o.Out == nil {
 		o.Out = io.Discard
 	}

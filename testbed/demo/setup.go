@@ -7,12 +7,8 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/energy"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/governance"
-	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/statement"
-	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
 // required is how many of the endorsing organisations must compute the same result.
@@ -20,12 +16,7 @@ const required = 2
 
 // recordVersion returns the record version in force, from the configurations that a replica proves.
 func (d *demo) recordVersion(ctx context.Context) (uint32, error) {
-	connection, err := d.network.Dial(d.network.ByRole(recordv1.Role_ROLE_REPLICA)[0].ID, nil)
-	if err != nil {
-		return 0, err
-	}
-	defer connection.Close() //nolint:errcheck // everything was answered.
-	proven, err := change.Fetch(ctx, ledgerv1.NewLedgerServiceClient(connection))
+	proven, err := change.Fetch(ctx, d.ledger)
 	if err != nil {
 		return 0, err
 	}
@@ -39,15 +30,9 @@ func (d *demo) recordVersion(ctx context.Context) (uint32, error) {
 // approve records the notified body's approvals of both instruments' modules, each under a policy that requires two of
 // three endorsers. It then installs the modules at the endorsers.
 func (d *demo) approve(ctx context.Context) error {
-	connection, err := d.network.Dial(devnet.Approval, nil)
-	if err != nil {
-		return err
-	}
-	defer connection.Close() //nolint:errcheck // everything was answered.
-	client := approvalv1.NewApprovalServiceClient(connection)
 
 	for _, of := range []*instrument.Instrument{instrument.Named(energy.Name), instrument.Default()} {
-		terms, answer, err := d.network.ApproveModule(ctx, client, of, required)
+		terms, answer, err := d.network.ApproveModule(ctx, d.approvals, of, required)
 		if err != nil {
 			return err
 		}
@@ -59,19 +44,13 @@ func (d *demo) approve(ctx context.Context) error {
 
 // register generates the meters' keys and registers the meters as the notified body.
 func (d *demo) register(ctx context.Context) error {
-	connection, err := d.network.Dial(devnet.Approval, nil)
-	if err != nil {
-		return err
-	}
-	defer connection.Close() //nolint:errcheck // everything was answered.
-	client := approvalv1.NewApprovalServiceClient(connection)
 	for i := range d.Meters {
 		s := &sensor{id: fmt.Sprintf("meter-%02d", i+1)}
 		kind := statement.Ed25519
 		if i%5 == 0 { // use the key type that secure elements have
 			kind = statement.P256
 		}
-		err := d.network.AddMeter(ctx, client, s.id, kind, func(m *statement.Meter) {
+		err := d.network.AddMeter(ctx, d.approvals, s.id, kind, func(m *statement.Meter) {
 			m.Seal, m.Site.Name = fmt.Sprintf("S-%04d", i+1), fmt.Sprintf("simulated road, km %d", i+1)
 			m.Site.LatitudeE7 += int32(i) * 1000
 		})

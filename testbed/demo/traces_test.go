@@ -76,11 +76,16 @@ func TestOneTraceFromMeterToLedger(t *testing.T) {
 	if err := d.network.WaitReady(ctx); err != nil {
 		t.Fatal(err)
 	}
+	disconnect, err := d.connect()
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, step := range []func(context.Context) error{d.approve, d.register, d.drive} {
 		if err := step(ctx); err != nil {
 			t.Fatal(err)
 		}
 	}
+	disconnect()
 	stop()
 	if err := <-stopped; err != nil { // every node has sent what it had
 		t.Fatal(err)

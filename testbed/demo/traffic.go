@@ -154,11 +154,10 @@ func (d *demo) judge(elapsed time.Duration) {
 			}
 			accepted++
 			failure := math.Abs(float64(p.result.Values[speed.ValueSpeed])/1000 - math.Abs(p.truth.SpeedKmh))
-			if share := failure / campaign.MPE(p.truth.SpeedKmh); share <= 1 {
+			share := failure / campaign.MPE(p.truth.SpeedKmh)
+			if largest = max(largest, share); share <= 1 {
 				within++
-				largest = max(largest, share)
 			} else {
-				largest = max(largest, share)
 				d.hold(false, "meter %s counter %d measured %.3f km/h, the truth is %.3f", s.id, counter,
 					float64(p.result.Values[speed.ValueSpeed])/1000, p.truth.SpeedKmh)
 			}
