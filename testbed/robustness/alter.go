@@ -163,11 +163,7 @@ func (n *network) foundOut(ctx context.Context, s *striker) (found string, err e
 	if len(s.altered) == 0 {
 		return "", nil
 	}
-	p := n.processes[s.damaged]
-	p.mu.Lock()
-	held := p.held
-	p.mu.Unlock()
-	if held {
+	if n.processes[s.damaged].isHeld() {
 		said := supervisor.Tail(n.logPath(s.damaged), 40)
 		for _, line := range strings.Split(said, "\n") {
 			named := slices.ContainsFunc(s.altered,

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -29,13 +28,7 @@ func (n *network) trusted() *trust.Bundle { return n.belief.Load().trust }
 func (n *network) configurations() string { return filepath.Join(n.live(), change.HistoryFile) }
 
 // keptTrust reads the trust bundle in the network's directory.
-func (n *network) keptTrust() (*trust.Bundle, error) {
-	text, err := os.ReadFile(n.TrustPath())
-	if err != nil {
-		return nil, err
-	}
-	return trust.Parse(text)
-}
+func (n *network) keptTrust() (*trust.Bundle, error) { return change.ReadTrust(n.TrustPath()) }
 
 // readTrust makes the clients use the bundle in the network's directory.
 func (n *network) readTrust() error {

@@ -20,12 +20,7 @@ import (
 
 // good returns the replicas that did not exit with DATA_LOSS.
 func (n *network) good() []string {
-	return slices.DeleteFunc(n.replicas(), func(id string) bool {
-		p := n.processes[id]
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		return p.held
-	})
+	return slices.DeleteFunc(n.replicas(), func(id string) bool { return n.processes[id].isHeld() })
 }
 
 // exposed checks that the detectable lies were detected. A replica that was sent different entries must exit with

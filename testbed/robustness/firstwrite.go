@@ -33,12 +33,7 @@ func (r *result) firstWrites(deaths []death, acks []acknowledged,
 		if d.perhaps || r.Liar != "" {
 			continue // there is no bound while a replica lies
 		}
-		var first time.Time
-		for _, a := range acks {
-			if a.signed.After(d.at) && (first.IsZero() || a.at.Before(first)) {
-				first = a.at
-			}
-		}
+		first := firstReceipt(acks, d.at)
 		if first.IsZero() {
 			r.NoWrite++
 			continue
@@ -50,29 +45,36 @@ func (r *result) firstWrites(deaths []death, acks []acknowledged,
 	}
 }
 
+// firstReceipt returns when the first sample that was signed after a time was acknowledged, or zero if none was.
+func firstReceipt(acks []acknowledged, after time.Time) (first time.Time) {
+	for _, a := range acks {
+		if a.signed.After(after) && (first.IsZero() || a.at.Before(first)) {
+			first = a.at
+		}
+	}
+	return first
+}
+
 // summariseFirstWrites prints statistics of the first writes, separately for those with enough nodes available
 // throughout.
 func summariseFirstWrites(all []firstWrite) {
-	list := func(of func(firstWrite) (int64, bool)) (ms []int64) {
-		for _, w := range all {
-			if took, counts := of(w); counts {
-				ms = append(ms, took)
-			}
+	var whole, degraded, restored []int64
+	for _, w := range all {
+		if w.whole() {
+			whole = append(whole, w.Ms)
+		} else {
+			degraded, restored = append(degraded, w.Ms), append(restored, w.WholeMs)
 		}
-		slices.Sort(ms)
-		return ms
 	}
 	for _, group := range []struct {
 		what string
 		ms   []int64
 	}{
-		{"first write after a leader's death with enough nodes available",
-			list(func(w firstWrite) (int64, bool) { return w.Ms, w.whole() })},
-		{"first write after a leader's death with other nodes down",
-			list(func(w firstWrite) (int64, bool) { return w.Ms, !w.whole() })},
-		{"the same, measured from when enough nodes were available again",
-			list(func(w firstWrite) (int64, bool) { return w.WholeMs, !w.whole() })},
+		{"first write after a leader's death with enough nodes available", whole},
+		{"first write after a leader's death with other nodes down", degraded},
+		{"the same, measured from when enough nodes were available again", restored},
 	} {
+		slices.Sort(group.ms)
 		if n := len(group.ms); n > 0 {
 			fmt.Printf("%s, of %d: median %d ms, 99th percentile %d ms, longest %d ms\n",
 				group.what, n, percentile(group.ms, 50), percentile(group.ms, 99), group.ms[n-1])

@@ -263,9 +263,7 @@ func (o *operator) fullCopy(ctx context.Context) error {
 	}
 	defer connection.Close() //nolint:errcheck // everything was answered.
 	return o.until(ctx, spare+" is a full copy", func(ctx context.Context) error {
-		call, cancel := context.WithTimeout(ctx, readTimeout)
-		defer cancel()
-		s, err := ledgerv1.NewLedgerServiceClient(connection).GetStatus(call, &ledgerv1.GetStatusRequest{})
+		s, err := statusOf(ctx, ledgerv1.NewLedgerServiceClient(connection))
 		if err == nil && (s.GetHistoryFrom() > 0 || s.GetAppliedHeight() == 0) {
 			err = fmt.Errorf("it has blocks %d to %d, and the history up to %d", s.GetHistoryFrom(), s.GetAppliedHeight(),
 				s.GetHistoryFetched())
@@ -298,10 +296,7 @@ func (o *operator) peers(ctx context.Context, id string, edit func([]replica.Pee
 			return nil
 		}
 		// SIGHUP would end a process that is not serving yet.
-		call, cancel := context.WithTimeout(ctx, readTimeout)
-		defer cancel()
-		if _, err := ledgerv1.NewLedgerServiceClient(connection).GetStatus(call,
-			&ledgerv1.GetStatusRequest{}); err != nil {
+		if _, err := statusOf(ctx, ledgerv1.NewLedgerServiceClient(connection)); err != nil {
 			return err
 		}
 		p.signal(syscall.SIGHUP)

@@ -72,10 +72,10 @@ func (o *outages) whole(sets [][]string, from, until time.Time) time.Time {
 			if each.from.After(until) || each.over(from) || !each.within(set) {
 				continue
 			}
-			if each.over(until) {
-				since = latest(since, each.until)
-			} else {
+			if !each.over(until) {
 				since = until
+			} else if each.until.After(since) {
+				since = each.until
 			}
 		}
 		if since.Before(best) {
@@ -91,13 +91,6 @@ func (o outage) over(by time.Time) bool { return !o.until.IsZero() && !o.until.A
 // within reports whether all nodes of the outage belong to a set.
 func (o outage) within(set []string) bool {
 	return !slices.ContainsFunc(o.nodes, func(id string) bool { return !slices.Contains(set, id) })
-}
-
-func latest(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }
 
 // reachInterval is how often a starting process is probed.

@@ -134,6 +134,12 @@ func (p *process) isUnsound() bool {
 	return p.unsound
 }
 
+func (p *process) isHeld() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.held
+}
+
 func (p *process) isLost() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -208,39 +214,35 @@ func (p *process) socket() string { return filepath.Join(p.network.live(), p.nod
 // tell sends a fault command to the process. It is not an error if the process is stopped or still starting. It is an
 // error if the process rejects the command.
 func (p *process) tell(command string) error {
-	connection, err := net.DialTimeout("unix", p.socket(), time.Second) //nolint:noctx // bounded by its time-out.
-	if err != nil {
-		return nil // it does not run
-	}
-	defer connection.Close()
-	if err := connection.SetDeadline(time.Now().Add(time.Second)); err != nil {
-		return err
-	}
-	answer := ""
-	if _, err = fmt.Fprintln(connection, command); err == nil {
-		answer, err = bufio.NewReader(connection).ReadString('\n')
-	}
-	if err == nil && answer != "ok\n" {
+	if answer, err := p.send(command); err == nil && answer != "ok\n" {
 		return fmt.Errorf("%s answers %q to the command %q", p.node.ID, answer, command)
 	}
-	return nil // it may have been killed or paused
+	return nil // it may not run, or may have been killed or paused
 }
 
-// ask is like tell, for a command that returns a number.
-func (p *process) ask(command string) (int, error) {
+// ask sends a command that returns a number. It is an error if the process does not answer.
+func (p *process) ask(command string) (n int, err error) {
+	answer, err := p.send(command)
+	if err == nil {
+		_, err = fmt.Sscan(answer, &n)
+	}
+	return n, err
+}
+
+// send writes a command to the fault socket, and returns the line of the answer.
+func (p *process) send(command string) (string, error) {
 	connection, err := net.DialTimeout("unix", p.socket(), time.Second) //nolint:noctx // bounded by its time-out.
 	if err != nil {
-		return 0, err
+		return "", err
 	}
 	defer connection.Close()
 	if err := connection.SetDeadline(time.Now().Add(time.Second)); err != nil {
-		return 0, err
+		return "", err
 	}
-	n := 0
-	if _, err = fmt.Fprintln(connection, command); err == nil {
-		_, err = fmt.Fscan(connection, &n)
+	if _, err := fmt.Fprintln(connection, command); err != nil {
+		return "", err
 	}
-	return n, err
+	return bufio.NewReader(connection).ReadString('\n')
 }
 
 // expect sets which exits are expected from now on. The flag for disk faults (frail) stays set until the next start,

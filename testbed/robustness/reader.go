@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -45,6 +44,13 @@ func (n *network) connect() (clients map[string]ledgerv1.LedgerServiceClient, cl
 		clients[id] = ledgerv1.NewLedgerServiceClient(c)
 	}
 	return clients, closing, nil
+}
+
+// statusOf asks a replica for its status, and waits no longer than readTimeout.
+func statusOf(ctx context.Context, replica ledgerv1.LedgerServiceClient) (*ledgerv1.GetStatusResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	return replica.GetStatus(ctx, &ledgerv1.GetStatusRequest{})
 }
 
 // read reads until ctx ends.
@@ -101,18 +107,9 @@ func (r *reader) one(ctx context.Context, s slot, replica string) {
 }
 
 func (r *reader) verify(text []byte) (*receipt.Receipt, error) {
-	parsed, err := receiptOf(text)
+	parsed, err := receipt.Parse(text)
 	if err != nil {
 		return nil, err
 	}
-	return r.traffic.network.receipt(text, parsed)
-}
-
-// receiptOf returns the sample digest in a receipt, without verifying the receipt.
-func receiptOf(text []byte) (digest.Digest, error) {
-	m, err := receipt.Parse(text)
-	if err != nil {
-		return digest.Zero, err
-	}
-	return m.Sample.Digest, nil
+	return r.traffic.network.receipt(text, parsed.Sample.Digest)
 }

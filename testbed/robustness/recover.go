@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/operate/founding"
 )
 
@@ -160,9 +159,7 @@ func (s *striker) conflict(ctx context.Context, leader string) error {
 			return errors.Join(errors.New("the leader has not lied yet"), err)
 		}
 		for _, id := range rest {
-			call, cancel := context.WithTimeout(ctx, readTimeout)
-			status, err := s.replicas[id].GetStatus(call, &ledgerv1.GetStatusRequest{})
-			cancel()
+			status, err := statusOf(ctx, s.replicas[id])
 			if err != nil {
 				return err
 			}

@@ -66,14 +66,10 @@ func summarise(all []*result, took time.Duration) {
 // waits records how long clients waited, in particular while a leader lied.
 func (r *result) waits(s *striker, acks []acknowledged) {
 	r.Lies = slices.Sorted(maps.Keys(s.told))
-	var first time.Time
 	for _, a := range acks {
 		r.LongestMs = max(r.LongestMs, a.at.Sub(a.signed).Milliseconds())
-		if !s.lied.IsZero() && a.signed.After(s.lied) && (first.IsZero() || a.at.Before(first)) {
-			first = a.at
-		}
 	}
-	if !first.IsZero() {
+	if first := firstReceipt(acks, s.lied); !s.lied.IsZero() && !first.IsZero() {
 		r.LiedMs = first.Sub(s.lied).Milliseconds()
 	}
 }

@@ -51,6 +51,13 @@ type result struct {
 	Violations   []string `json:"violations,omitempty"`
 }
 
+// check records an error, after a prefix, as a violation.
+func (r *result) check(prefix string, err error) {
+	if err != nil {
+		r.Violations = append(r.Violations, prefix+err.Error())
+	}
+}
+
 const (
 	settleTimeout = 90 * time.Second
 	readyTimeout  = 60 * time.Second
@@ -108,7 +115,6 @@ func (n *network) load(ctx context.Context, t *traffic, r *result, seed uint64, 
 	defer end()
 	loading, stop := context.WithCancel(ctx)
 	defer stop()
-	var failures errorList
 	chains, disconnect, err := t.chains()
 	if err != nil {
 		return nil, err
@@ -129,13 +135,14 @@ func (n *network) load(ctx context.Context, t *traffic, r *result, seed uint64, 
 	defer closing()
 	working.Go(func() { chains[0].follow(life) })
 	var loads sync.WaitGroup
+	failures := make([]error, len(chains))
 	for i, c := range chains {
 		random := rand.New(rand.NewPCG(seed, 100+uint64(i))) //nolint:gosec // reproducible, not secret.
 		work := c.measure
 		if i == len(chains)-1 {
 			work = c.equivocate
 		}
-		loads.Go(func() { failures.add(work(loading, life, random)) })
+		loads.Go(func() { failures[i] = work(loading, life, random) })
 	}
 	for i := range readers {
 		rd := &reader{traffic: t, random: rand.New(rand.NewPCG(seed, 200+uint64(i))), replicas: clients, names: n.replicas(), counters: t.newest} //nolint:gosec // reproducible, not secret.
@@ -171,7 +178,7 @@ func (n *network) load(ctx context.Context, t *traffic, r *result, seed uint64, 
 	working.Wait()
 	r.firstWrites(s.deaths, t.acks, n.outages.whole)
 	r.waits(s, t.acks)
-	return s, failures.err()
+	return s, errors.Join(failures...)
 }
 
 // settle waits, after the last fault, until every sample is answered and all replicas agree. Anything that has not
@@ -180,9 +187,7 @@ func (n *network) settle(settling context.Context, t *traffic, s *striker, r *re
 	answered <-chan struct{}) {
 	healed := time.Now()
 	if lineupOf(seed) == mixed && n.ordering == notation.Raft {
-		if err := s.mayNeedRootKeys(settling, answered); err != nil {
-			r.Violations = append(r.Violations, "STUCK: "+err.Error())
-		}
+		r.check("STUCK: ", s.mayNeedRootKeys(settling, answered))
 	}
 	if s.recovered != nil {
 		r.Recovered = s.recovered.String()
@@ -196,28 +201,21 @@ func (n *network) settle(settling context.Context, t *traffic, s *striker, r *re
 	}
 	r.Answered = time.Since(healed).Seconds()
 	r.Liar = strings.Join(s.liars(), " and ")
-	if err := n.exposed(settling, s, r); err != nil {
-		r.Violations = append(r.Violations, err.Error())
-	}
-	if err := s.member.finished(settling); err != nil {
-		r.Violations = append(r.Violations, "STUCK: the change of membership: "+err.Error())
-	}
+	r.check("", n.exposed(settling, s, r))
+	r.check("STUCK: the change of membership: ", s.member.finished(settling))
 	if s.member != nil {
 		r.Membership, r.Changed = s.member.what, time.Since(healed).Seconds()
 	}
 	if t.field != nil {
-		if err := t.field.finish(settling); err != nil {
-			r.Violations = append(r.Violations, err.Error())
-		}
+		r.check("", t.field.finish(settling))
 	}
 	r.Damaged = s.damaged
 	for _, a := range s.altered {
 		r.Altered = append(r.Altered, a.String())
 	}
 	var err error
-	if r.Blocks, err = n.agree(settling, func() []string { return n.sound(n.current(), s) }); err != nil {
-		r.Violations = append(r.Violations, err.Error())
-	}
+	r.Blocks, err = n.agree(settling, func() []string { return n.sound(n.current(), s) })
+	r.check("", err)
 	r.SettleSeconds = time.Since(healed).Seconds()
 }
 
@@ -228,13 +226,10 @@ func (n *network) sound(ids []string, s *striker) []string {
 
 // conclude stops the network and compares its disks with the clients' responses.
 func (n *network) conclude(ctx context.Context, t *traffic, s *striker, r *result) {
-	if err := n.stopAll(); err != nil {
-		r.Violations = append(r.Violations, err.Error())
-	}
+	r.check("", n.stopAll())
 	var err error
-	if r.FoundBy, err = n.foundOut(ctx, s); err != nil {
-		r.Violations = append(r.Violations, err.Error())
-	}
+	r.FoundBy, err = n.foundOut(ctx, s)
+	r.check("", err)
 	found, problems, err := n.inspect(ctx, n.sound(n.good(), s), s.recovered != nil)
 	if err != nil {
 		problems = append(problems, err.Error())
@@ -270,22 +265,4 @@ func (t *traffic) unansweredNow() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.open
-}
-
-// errorList collects errors from several goroutines.
-type errorList struct {
-	mu   sync.Mutex
-	list []error
-}
-
-func (l *errorList) add(err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.list = append(l.list, err)
-}
-
-func (l *errorList) err() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return errors.Join(l.list...)
 }

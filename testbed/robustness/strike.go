@@ -122,7 +122,6 @@ func (s *striker) liars() []string {
 // run injects the faults, at times relative to the given start time. Faults can overlap. Each is healed when its
 // length has passed.
 func (s *striker) run(ctx context.Context, faults []fault, began time.Time) error {
-	heals := make(chan func() error, len(faults))
 	healed := make(chan error, len(faults))
 	running := 0
 	for number, f := range faults {
@@ -134,8 +133,7 @@ func (s *striker) run(ctx context.Context, faults []fault, began time.Time) erro
 			return fmt.Errorf("%s: %w", f, err)
 		}
 		running++
-		time.AfterFunc(f.Length, func() { heals <- heal })
-		go func() { healed <- (<-heals)() }()
+		time.AfterFunc(f.Length, func() { healed <- heal() })
 	}
 	for range running {
 		if err := <-healed; err != nil {
@@ -171,8 +169,6 @@ func (s *striker) strike(ctx context.Context, number int, f fault) (heal func() 
 	case slow:
 		s.network.delay(number, target, f.Delay)
 		return func() error { s.network.heal(number); return nil }, nil
-	}
-	switch f.Kind {
 	case alter:
 		return s.alter(f, p)
 	case member:
@@ -180,11 +176,9 @@ func (s *striker) strike(ctx context.Context, number int, f fault) (heal func() 
 		return func() error { return nil }, nil
 	case conflict:
 		return func() error { return nil }, s.conflict(s.patience, target)
-	}
-	if f.Kind == clock {
+	case clock:
 		return func() error { return p.tell("clock 0s") }, p.tell("clock " + f.Delay.String())
-	}
-	if f.Kind == lie || f.Kind == echo {
+	case lie, echo:
 		if f.Kind == lie {
 			s.told[f.Lie] = true
 			if leading && s.lied.IsZero() {

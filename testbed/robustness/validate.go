@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -29,9 +30,7 @@ func (n *network) agree(ctx context.Context, whom func() []string) (height uint6
 		said := make(map[string]*ledgerv1.GetStatusResponse)
 		good := whom()
 		for _, id := range good {
-			call, cancel := context.WithTimeout(ctx, readTimeout)
-			status, err := clients[id].GetStatus(call, &ledgerv1.GetStatusRequest{})
-			cancel()
+			status, err := statusOf(ctx, clients[id])
 			if err != nil {
 				last = fmt.Errorf("%s: %w", id, err)
 				continue
@@ -143,7 +142,7 @@ func (n *network) inspect(ctx context.Context, good []string, certified bool) (_
 			}
 			if leaves == nil {
 				leaves, of = b.Leaves, id
-			} else if !equalLeaves(leaves, b.Leaves) {
+			} else if !slices.EqualFunc(leaves, b.Leaves, bytes.Equal) {
 				report("FORK: block %d differs between %s and %s", height, id, of)
 			}
 			if len(b.Certificate) == 0 {
@@ -182,18 +181,6 @@ func certifiedBlocks(a *datadir.Archive) (uint64, error) {
 		}
 	}
 	return 0, nil
-}
-
-func equalLeaves(a, b [][]byte) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for i := range a {
-		if !bytes.Equal(a[i], b[i]) {
-			return false
-		}
-	}
-	return true
 }
 
 // add records a leaf. It returns an error for a second leaf with the same counter.
