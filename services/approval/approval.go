@@ -6,6 +6,7 @@
 package approval
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,9 +19,10 @@ import (
 	"github.com/lacre-metrology/lacre/platform/callers"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/identity"
-	"github.com/lacre-metrology/lacre/platform/lifecycle"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
+	"github.com/lacre-metrology/lacre/platform/tracing"
 	"github.com/lacre-metrology/lacre/services/approval/internal/api"
+	"github.com/lacre-metrology/lacre/services/internal/node"
 )
 
 // Config is the approval service's configuration.
@@ -54,13 +56,7 @@ func (c *Config) Validate() error {
 }
 
 // Service is an approval service. Create it with New, then call either Run (once) or Close.
-type Service struct {
-	log      *slog.Logger
-	node     *identity.Node
-	follower *follower.Follower
-	server   *rpcserver.Server
-	admin    *admin.Server
-}
+type Service struct{ node node.Node }
 
 // maxMessageBytes is large enough for a statement or a page of a listing.
 const maxMessageBytes = 4 << 20
@@ -70,38 +66,23 @@ func New(c Config, log *slog.Logger) (_ *Service, err error) {
 	if err := errors.Join(c.Validate(), c.Ledger.Validate()); err != nil {
 		return nil, err
 	}
-	s := &Service{log: log.With("node", c.NodeID)}
-	node, err := identity.LoadBoth(identity.Pair{Key: c.TLSKey, Certificate: c.TLSCertificate}, c.TLSP256)
-	if err != nil {
-		return nil, err
-	}
-	s.node = node
+	s := &Service{node: node.New("approval", c.NodeID, log)}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, s.Close())
 		}
 	}()
-	if s.follower, err = follower.New(c.Ledger, node, s.log); err != nil {
+	n, tls := &s.node, identity.Pair{Key: c.TLSKey, Certificate: c.TLSCertificate}
+	if err := n.Follow(tls, c.TLSP256, c.Ledger, tracing.Config{}); err != nil {
 		return nil, err
 	}
-	s.follower.FetchOnDemand()
-	metrics := admin.NewRegistry()
-	metrics.MustRegister(admin.Certificate(node.NotAfter))
-	metrics.MustRegister(s.follower.Gauges())
-	config := c.Server
-	if config.MaxMessageBytes == 0 {
-		config.MaxMessageBytes = maxMessageBytes
-	}
-	if s.server, err = rpcserver.New(config,
-		rpcserver.Options{Node: node, Registry: s.follower.Registry(), Allow: callers.Approval(), Logger: s.log,
-			Metrics: metrics}); err != nil {
+	c.Server.MaxMessageBytes = cmp.Or(c.Server.MaxMessageBytes, maxMessageBytes)
+	service := approvalv1.ApprovalService_ServiceDesc.ServiceName
+	if err := n.Listen(service, c.Server, rpcserver.Options{Allow: callers.Approval()}); err != nil {
 		return nil, err
 	}
-	approvalv1.RegisterApprovalServiceServer(s.server, api.New(s.follower))
-	s.server.SetServing(approvalv1.ApprovalService_ServiceDesc.ServiceName, false)
-	s.admin, err = admin.New(c.Admin,
-		admin.Options{Service: "approval", NodeID: c.NodeID, Registry: metrics, Ready: s.server.Ready, Logger: s.log})
-	if err != nil {
+	approvalv1.RegisterApprovalServiceServer(n.Server, api.New(n.Follower))
+	if err := n.OpenAdmin(c.Admin, nil); err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -113,49 +94,23 @@ func (s *Service) Reload(c Config) error {
 	if err := errors.Join(c.Validate(), c.Ledger.Validate()); err != nil {
 		return err
 	}
-	return s.follower.SetReplicas(c.Ledger.Replicas)
+	return s.node.Follower.SetReplicas(c.Ledger.Replicas)
 }
 
 // Addr returns the address of the gRPC server.
-func (s *Service) Addr() net.Addr { return s.server.Addr() }
+func (s *Service) Addr() net.Addr { return s.node.Server.Addr() }
 
 // AdminAddr returns the address of the admin port, or nil if there is none.
-func (s *Service) AdminAddr() net.Addr { return s.admin.Addr() }
+func (s *Service) AdminAddr() net.Addr { return s.node.Admin.Addr() }
 
 // Close releases what New opened. Use it only for a service that is never run.
-func (s *Service) Close() error {
-	var failures []error
-	if s.admin != nil {
-		failures = append(failures, s.admin.Close())
-	}
-	if s.server != nil {
-		failures = append(failures, s.server.Close())
-	}
-	return errors.Join(append(failures, s.close())...)
-}
-
-// close closes the connections to the ledger.
-func (s *Service) close() error {
-	if s.follower == nil {
-		return nil
-	}
-	return s.follower.Close()
-}
+func (s *Service) Close() error { return s.node.Close() }
 
 // Run serves until ctx ends.
 func (s *Service) Run(ctx context.Context) (err error) {
-	defer func() { err = errors.Join(err, s.close()) }()
-	run := lifecycle.Runner{Logger: s.log}
-	run.Add("admin", s.admin) // the first to start is the last to stop
-	run.AddFunc("tls files", func(ctx context.Context) error { return s.node.Run(ctx, s.log) })
-	run.AddFunc("follower", s.follower.Run)
-	run.AddFunc("readiness", func(ctx context.Context) error {
-		if err := s.follower.CatchUp(ctx); err != nil {
-			return err
-		}
-		s.server.SetServing(approvalv1.ApprovalService_ServiceDesc.ServiceName, true)
-		return nil
-	})
-	run.AddFunc("grpc", s.server.Run)
+	defer func() { err = errors.Join(err, s.node.Follower.Close()) }()
+	run := s.node.Runner()
+	run.AddFunc("readiness", s.node.Ready)
+	run.AddFunc("grpc", s.node.Server.Run)
 	return run.Run(ctx)
 }

@@ -11,6 +11,7 @@
 package compute
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,13 +26,13 @@ import (
 	"github.com/lacre-metrology/lacre/platform/callers"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/identity"
-	"github.com/lacre-metrology/lacre/platform/lifecycle"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
 	"github.com/lacre-metrology/lacre/platform/tracing"
 	"github.com/lacre-metrology/lacre/sandbox"
 	"github.com/lacre-metrology/lacre/services/compute/internal/api"
 	"github.com/lacre-metrology/lacre/services/compute/internal/endorse"
 	"github.com/lacre-metrology/lacre/services/compute/internal/modules"
+	"github.com/lacre-metrology/lacre/services/internal/node"
 )
 
 // Config is one endorser's configuration.
@@ -75,13 +76,8 @@ func (c *Config) Validate() error {
 
 // Service is an endorser. Create it with New, then call either Run (once) or Close.
 type Service struct {
-	log      *slog.Logger
-	node     *identity.Node
-	follower *follower.Follower
+	node     node.Node
 	engine   *sandbox.Engine
-	server   *rpcserver.Server
-	admin    *admin.Server
-	traces   *tracing.Traces // nil if tracing is off
 	events   *follower.Reporter
 	modules  *modules.Modules
 	endorser *endorse.Endorser
@@ -101,62 +97,39 @@ func New(ctx context.Context, c Config, log *slog.Logger) (_ *Service, err error
 	if err := errors.Join(c.Validate(), c.Ledger.Validate()); err != nil {
 		return nil, err
 	}
-	s := &Service{log: log.With("node", c.NodeID)}
-	node, err := identity.LoadBoth(identity.Pair{Key: c.TLSKey, Certificate: c.TLSCertificate}, c.TLSP256)
-	if err != nil {
-		return nil, err
-	}
-	s.node = node
-	signing, err := identity.ReadKey(c.SigningKey)
-	if err != nil {
-		return nil, err
-	}
-	metrics := admin.NewRegistry()
+	s := &Service{node: node.New("compute", c.NodeID, log)}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, s.Close())
 		}
 	}()
-	if s.traces, err = tracing.New(c.Tracing,
-		tracing.Options{Service: "compute", NodeID: c.NodeID, Metrics: metrics, Logger: s.log}); err != nil {
+	n, tls := &s.node, identity.Pair{Key: c.TLSKey, Certificate: c.TLSCertificate}
+	if err := n.Follow(tls, c.TLSP256, c.Ledger, c.Tracing); err != nil {
 		return nil, err
 	}
-	if s.follower, err = follower.New(c.Ledger, node, s.log, follower.WithTraces(s.traces)); err != nil {
+	signing, err := identity.ReadKey(c.SigningKey)
+	if err != nil {
 		return nil, err
 	}
-	s.follower.FetchOnDemand()
-	s.events = follower.NewReporter(s.follower, signing, s.log)
+	s.events = follower.NewReporter(n.Follower, signing, n.Log)
 	if s.engine, err = sandbox.NewEngine(ctx,
 		sandbox.Config{CrossCheckShare: c.RepeatShare, OnDivergence: s.diverged}); err != nil {
 		return nil, err
 	}
-	if s.modules, err = modules.Open(ctx, c.Modules, s.engine, s.log); err != nil {
+	if s.modules, err = modules.Open(ctx, c.Modules, s.engine, n.Log); err != nil {
 		return nil, err
 	}
-	s.endorser = &endorse.Endorser{NetworkID: s.follower.NetworkID(), NodeID: c.NodeID, Signer: signing,
-		Programs: s.modules, Log: s.log, Traces: s.traces}
-	metrics.MustRegister(admin.Certificate(node.NotAfter))
-	metrics.MustRegister(s.follower.Gauges())
-	metrics.MustRegister(s.gauges())
-	s.endorser.Ran = observe(metrics)
-
-	config := c.Server
-	if config.MaxMessageBytes == 0 {
-		config.MaxMessageBytes = maxMessageBytes
-	}
-	if config.MaxStreams == 0 {
-		config.MaxStreams = maxStreams
-	}
-	if s.server, err = rpcserver.New(config,
-		rpcserver.Options{Node: node, Registry: s.follower.Registry(), Allow: callers.Compute(), Logger: s.log,
-			Metrics: metrics, Traces: s.traces}); err != nil {
+	s.endorser = &endorse.Endorser{NetworkID: n.Follower.NetworkID(), NodeID: c.NodeID, Signer: signing,
+		Programs: s.modules, Log: n.Log, Traces: n.Traces, Ran: observe(n.Metrics)}
+	n.Metrics.MustRegister(s.gauges())
+	c.Server.MaxMessageBytes = cmp.Or(c.Server.MaxMessageBytes, maxMessageBytes)
+	c.Server.MaxStreams = cmp.Or(c.Server.MaxStreams, maxStreams)
+	service := computev1.ComputeService_ServiceDesc.ServiceName
+	if err := n.Listen(service, c.Server, rpcserver.Options{Allow: callers.Compute()}); err != nil {
 		return nil, err
 	}
-	computev1.RegisterComputeServiceServer(s.server, api.New(s.follower, s.events, s.endorser, s.modules, s.log))
-	s.server.SetServing(computev1.ComputeService_ServiceDesc.ServiceName, false)
-	s.admin, err = admin.New(c.Admin,
-		admin.Options{Service: "compute", NodeID: c.NodeID, Registry: metrics, Ready: s.server.Ready, Logger: s.log})
-	if err != nil {
+	computev1.RegisterComputeServiceServer(n.Server, api.New(n.Follower, s.events, s.endorser, s.modules, n.Log))
+	if err := n.OpenAdmin(c.Admin, nil); err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -168,60 +141,32 @@ func (s *Service) Reload(c Config) error {
 	if err := errors.Join(c.Validate(), c.Ledger.Validate()); err != nil {
 		return err
 	}
-	return s.follower.SetReplicas(c.Ledger.Replicas)
+	return s.node.Follower.SetReplicas(c.Ledger.Replicas)
 }
 
 // Addr returns the address of the gRPC server.
-func (s *Service) Addr() net.Addr { return s.server.Addr() }
+func (s *Service) Addr() net.Addr { return s.node.Server.Addr() }
 
 // AdminAddr returns the address of the admin port, or nil if there is none.
-func (s *Service) AdminAddr() net.Addr { return s.admin.Addr() }
+func (s *Service) AdminAddr() net.Addr { return s.node.Admin.Addr() }
 
 // Close releases what New opened. Use it only for a service that is never run.
 func (s *Service) Close() error {
-	var failures []error
-	if s.admin != nil {
-		failures = append(failures, s.admin.Close())
-	}
-	if s.server != nil {
-		failures = append(failures, s.server.Close())
-	}
-	return errors.Join(append(failures, s.traces.Close(), s.close(context.Background()))...)
-}
-
-// close closes the engine and the connections to the ledger.
-func (s *Service) close(ctx context.Context) error {
-	var failed error
+	err := s.node.Close()
 	if s.engine != nil {
-		failed = s.engine.Close(context.WithoutCancel(ctx))
+		err = errors.Join(err, s.engine.Close(context.Background()))
 	}
-	if s.follower != nil {
-		failed = errors.Join(failed, s.follower.Close())
-	}
-	return failed
+	return err
 }
 
 // Run serves until ctx ends. Before it returns, it finishes the batches in flight and records pending events.
 func (s *Service) Run(ctx context.Context) (err error) {
-	defer func() { err = errors.Join(err, s.close(ctx)) }()
-	run := lifecycle.Runner{Logger: s.log}
-	run.Add("admin", s.admin)   // the first to start is the last to stop
-	run.Add("traces", s.traces) // still exports the spans of components that stop before it
-	run.AddFunc("tls files", func(ctx context.Context) error { return s.node.Run(ctx, s.log) })
-	run.AddFunc("follower", s.follower.Run)
+	defer func() { err = errors.Join(err, s.engine.Close(context.WithoutCancel(ctx)), s.node.Follower.Close()) }()
+	run := s.node.Runner()
 	run.AddFunc("events", s.events.Run)
-	run.AddFunc("readiness", s.ready)
-	run.AddFunc("grpc", s.server.Run)
+	run.AddFunc("readiness", s.node.Ready)
+	run.AddFunc("grpc", s.node.Server.Run)
 	return run.Run(ctx)
-}
-
-// ready marks the service as serving once it has caught up with the certified height.
-func (s *Service) ready(ctx context.Context) error {
-	if err := s.follower.CatchUp(ctx); err != nil {
-		return err
-	}
-	s.server.SetServing(computev1.ComputeService_ServiceDesc.ServiceName, true)
-	return nil
 }
 
 // describeDivergence describes how the engines differ. It omits the results, because events are public and
@@ -238,10 +183,10 @@ func describeDivergence(d sandbox.Divergence) string {
 // diverged records that the compiler and the interpreter disagreed. The module then runs only on the interpreter,
 // so this happens once per module unless calls overlap.
 func (s *Service) diverged(d sandbox.Divergence) {
-	s.log.Warn("compiler and interpreter differ; using the interpreter's result", "algorithm", digest.Digest(d.Module),
+	s.node.Log.Warn("compiler and interpreter differ; using the interpreter's result", "algorithm", digest.Digest(d.Module),
 		"compiler", fmt.Sprintf("%.200s", d.Compiled), "interpreter", fmt.Sprintf("%.200s", d.Interpreted))
 	if err := s.modules.Distrust(d.Module); err != nil {
-		s.log.Error(
+		s.node.Log.Error(
 			"cannot save that a module must stay on the interpreter; the setting will be lost on restart",
 			"algorithm", digest.Digest(d.Module), "error", err)
 	}
@@ -252,7 +197,7 @@ func (s *Service) diverged(d sandbox.Divergence) {
 		Detail:  describeDivergence(d),
 	})
 	if err != nil {
-		s.log.Error("a difference between compiler and interpreter could not be recorded", "algorithm",
+		s.node.Log.Error("a difference between compiler and interpreter could not be recorded", "algorithm",
 			digest.Digest(d.Module), "error", err)
 	}
 }

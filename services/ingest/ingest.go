@@ -8,6 +8,7 @@
 package ingest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +27,6 @@ import (
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/identity"
-	"github.com/lacre-metrology/lacre/platform/lifecycle"
 	"github.com/lacre-metrology/lacre/platform/mounted"
 	"github.com/lacre-metrology/lacre/platform/rpcclient"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
@@ -34,6 +34,7 @@ import (
 	"github.com/lacre-metrology/lacre/services/ingest/internal/api"
 	"github.com/lacre-metrology/lacre/services/ingest/internal/evidence"
 	"github.com/lacre-metrology/lacre/services/ingest/internal/gateway"
+	"github.com/lacre-metrology/lacre/services/internal/node"
 )
 
 // Config is one gateway's configuration.
@@ -146,13 +147,8 @@ func checkEndorsers(list []Endorser) (failures []error) {
 
 // Service is a gateway. Create it with New, then call either Run (once) or Close.
 type Service struct {
-	log       *slog.Logger
-	node      *identity.Node
-	follower  *follower.Follower
-	server    *rpcserver.Server
-	admin     *admin.Server
-	traces    *tracing.Traces // nil if tracing is off
-	endorsers endorserPool    // the connections to the endorsers
+	node      node.Node
+	endorsers endorserPool // the connections to the endorsers
 	events    *follower.Reporter
 	gateway   *gateway.Gateway
 	health    *endorserHealth
@@ -173,76 +169,57 @@ func New(c Config, log *slog.Logger) (_ *Service, err error) {
 	if err := errors.Join(c.Validate(), c.Ledger.Validate()); err != nil {
 		return nil, err
 	}
-	s := &Service{log: log.With("node", c.NodeID), collectAfter: c.Evidence.CollectAfter}
+	s := &Service{node: node.New("ingest", c.NodeID, log), collectAfter: c.Evidence.CollectAfter}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, s.Close())
 		}
 	}()
-	node, err := identity.LoadBoth(identity.Pair{Key: c.TLSKey, Certificate: c.TLSCertificate}, c.TLSP256)
-	if err != nil {
+	n, tls := &s.node, identity.Pair{Key: c.TLSKey, Certificate: c.TLSCertificate}
+	if err := n.Follow(tls, c.TLSP256, c.Ledger, c.Tracing); err != nil {
 		return nil, err
 	}
-	s.node = node
 	signing, err := identity.ReadKey(c.SigningKey)
 	if err != nil {
 		return nil, err
 	}
-	metrics := admin.NewRegistry()
-	if s.traces, err = tracing.New(c.Tracing,
-		tracing.Options{Service: "ingest", NodeID: c.NodeID, Metrics: metrics, Logger: s.log}); err != nil {
-		return nil, err
-	}
-	if s.follower, err = follower.New(c.Ledger, node, s.log, follower.WithTraces(s.traces)); err != nil {
-		return nil, err
-	}
-	s.follower.FetchOnDemand()
-	s.endorsers.options = rpcclient.Options{Node: node, MaxMessageBytes: maxMessageBytes, Logger: s.log, Traces: s.traces}
-	s.endorsers.registry = s.follower.Registry()
+	s.endorsers.options = rpcclient.Options{Node: n.Identity, MaxMessageBytes: maxMessageBytes, Logger: n.Log,
+		Traces: n.Traces}
+	s.endorsers.registry = n.Follower.Registry()
 	endorsers, err := s.endorsers.set(c.Endorsers, nil)
 	if err != nil {
 		return nil, err
 	}
-	metrics.MustRegister(admin.Certificate(node.NotAfter))
-	metrics.MustRegister(s.follower.Gauges())
-	metrics.MustRegister(s.gauges())
-	config := c.Server
-	if config.MaxMessageBytes == 0 {
-		config.MaxMessageBytes = maxSampleMessage
-	}
+	n.Metrics.MustRegister(s.gauges())
+	c.Server.MaxMessageBytes = cmp.Or(c.Server.MaxMessageBytes, maxSampleMessage)
 	allow := callers.Ingest()
 	if c.Evidence.Store != "" {
 		maps.Copy(allow, callers.Evidence())
 	}
-	if s.server, err = rpcserver.New(config,
-		rpcserver.Options{Node: node, Registry: s.follower.Registry(), Allow: allow, Logger: s.log, Metrics: metrics,
-			Traces: s.traces, WindowBytes: windowBytes, MobileClients: true}); err != nil {
+	options := rpcserver.Options{Allow: allow, WindowBytes: windowBytes, MobileClients: true}
+	if err := n.Listen(ingestv1.IngestService_ServiceDesc.ServiceName, c.Server, options); err != nil {
 		return nil, err
 	}
-	s.events = follower.NewReporter(s.follower, signing, s.log)
-	s.gateway = gateway.New(s.follower.NetworkID(), c.NodeID, s.follower, s.events, endorsers, s.log)
-	s.gateway.Traces, s.gateway.Took = s.traces, observe(metrics)
+	s.events = follower.NewReporter(n.Follower, signing, n.Log)
+	s.gateway = gateway.New(n.Follower.NetworkID(), c.NodeID, n.Follower, s.events, endorsers, n.Log)
+	s.gateway.Traces, s.gateway.Took = n.Traces, observe(n.Metrics)
 	s.gateway.Interval, s.gateway.StuckAfter = pace.Interval(c.BlockInterval), c.StuckAfter
 	s.gateway.SetAddresses(c.addresses())
-	ingestv1.RegisterIngestServiceServer(s.server, api.New(s.gateway))
+	ingestv1.RegisterIngestServiceServer(n.Server, api.New(s.gateway))
 	if c.Evidence.Store != "" {
 		if s.evidence, err = evidence.OpenMounted(context.Background(), c.Evidence.Store, mounted.Beside(c.SigningKey),
-			s.follower.NetworkID(), s.log); err != nil {
+			n.Follower.NetworkID(), n.Log); err != nil {
 			return nil, err
 		}
-		s.keeper = evidence.NewKeeper(c.NodeID, s.evidence, s.follower, s.events, c.Evidence.MaxBytes, s.log)
-		evidencev1.RegisterEvidenceServiceServer(s.server, api.NewEvidence(s.keeper))
+		s.keeper = evidence.NewKeeper(c.NodeID, s.evidence, n.Follower, s.events, c.Evidence.MaxBytes, n.Log)
+		evidencev1.RegisterEvidenceServiceServer(n.Server, api.NewEvidence(s.keeper))
 	}
-	s.server.SetServing(ingestv1.IngestService_ServiceDesc.ServiceName, false)
-	s.health = newEndorserHealth(s.follower.Snapshot, s.follower.Replicas, s.endorsers.current,
+	s.health = newEndorserHealth(n.Follower.Snapshot, n.Follower.Replicas, s.endorsers.current,
 		func(enough, certification bool) {
-			s.server.SetServing(rpcserver.Endorsers, enough)
-			s.server.SetServing(rpcserver.Certification, certification)
-		}, s.log)
-	s.admin, err = admin.New(c.Admin,
-		admin.Options{Service: "ingest", NodeID: c.NodeID, Registry: metrics, Ready: s.server.Ready, Why: s.health.why,
-			Logger: s.log})
-	if err != nil {
+			n.Server.SetServing(rpcserver.Endorsers, enough)
+			n.Server.SetServing(rpcserver.Certification, certification)
+		}, n.Log)
+	if err := n.OpenAdmin(c.Admin, s.health.why); err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -254,56 +231,39 @@ func (s *Service) Reload(c Config) error {
 	if err := errors.Join(c.Validate(), c.Ledger.Validate()); err != nil {
 		return err
 	}
-	endorsers, err := s.endorsers.set(c.Endorsers, func() error { return s.follower.SetReplicas(c.Ledger.Replicas) })
+	endorsers, err := s.endorsers.set(c.Endorsers, func() error { return s.node.Follower.SetReplicas(c.Ledger.Replicas) })
 	if err != nil {
 		return err
 	}
 	s.gateway.SetEndorsers(endorsers)
 	s.gateway.SetAddresses(c.addresses())
-	s.log.Info("reloaded the endorser addresses", "endorsers", len(endorsers))
+	s.node.Log.Info("reloaded the endorser addresses", "endorsers", len(endorsers))
 	return nil
 }
 
 // Addr returns the address of the gRPC server.
-func (s *Service) Addr() net.Addr { return s.server.Addr() }
+func (s *Service) Addr() net.Addr { return s.node.Server.Addr() }
 
 // AdminAddr returns the address of the admin port, or nil if there is none.
-func (s *Service) AdminAddr() net.Addr { return s.admin.Addr() }
+func (s *Service) AdminAddr() net.Addr { return s.node.Admin.Addr() }
 
 // Close releases what New opened. Use it only for a service that is never run.
-func (s *Service) Close() error {
-	var failures []error
-	if s.admin != nil {
-		failures = append(failures, s.admin.Close())
-	}
-	if s.server != nil {
-		failures = append(failures, s.server.Close())
-	}
-	return errors.Join(append(failures, s.traces.Close(), s.close())...)
-}
+func (s *Service) Close() error { return errors.Join(s.node.Close(), s.close()) }
 
-// close closes the outgoing connections.
+// close closes the connections to the endorsers and to the evidence store.
 func (s *Service) close() error {
-	var failures []error
-	failures = append(failures, s.endorsers.close())
+	err := s.endorsers.close()
 	if s.evidence != nil {
-		failures = append(failures, s.evidence.Close())
+		err = errors.Join(err, s.evidence.Close())
 	}
-	if s.follower != nil {
-		failures = append(failures, s.follower.Close())
-	}
-	return errors.Join(failures...)
+	return err
 }
 
 // Run serves until ctx ends. The gateway then stops accepting samples and answers those in flight, the server
 // stops, and pending events are recorded.
 func (s *Service) Run(ctx context.Context) (err error) {
-	defer func() { err = errors.Join(err, s.close()) }()
-	run := lifecycle.Runner{Logger: s.log}
-	run.Add("admin", s.admin)   // the first to start is the last to stop
-	run.Add("traces", s.traces) // still exports the spans of components that stop before it
-	run.AddFunc("tls files", func(ctx context.Context) error { return s.node.Run(ctx, s.log) })
-	run.AddFunc("follower", s.follower.Run)
+	defer func() { err = errors.Join(err, s.close(), s.node.Follower.Close()) }()
+	run := s.node.Runner()
 	run.AddFunc("events", s.events.Run)
 	if s.keeper != nil {
 		run.AddFunc("evidence", s.keeper.Run)
@@ -312,17 +272,11 @@ func (s *Service) Run(ctx context.Context) (err error) {
 				func(ctx context.Context) error { return s.keeper.RunCollector(ctx, s.collectAfter) })
 		}
 	}
-	run.AddFunc("readiness", func(ctx context.Context) error {
-		if err := s.follower.CatchUp(ctx); err != nil {
-			return err
-		}
-		s.server.SetServing(ingestv1.IngestService_ServiceDesc.ServiceName, true)
-		return nil
-	})
+	run.AddFunc("readiness", s.node.Ready)
 	run.AddFunc("ledger time", s.gateway.Watch)
 	run.AddFunc("attendance", s.health.run)
 	run.AddFunc("stuck meters", s.gateway.LogStuck)
-	run.AddFunc("grpc", s.server.Run)
+	run.AddFunc("grpc", s.node.Server.Run)
 	run.AddFunc("gateway", s.gateway.Run) // the last to start is the first to stop
 	return run.Run(ctx)
 }

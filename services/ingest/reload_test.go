@@ -35,18 +35,18 @@ func TestReloadTakesAllOrNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	replicas, endorsers := s.follower.Replicas(), s.endorsers.current()
+	replicas, endorsers := s.node.Follower.Replicas(), s.endorsers.current()
 	c.Ledger.Replicas = []follower.Endpoint{{Address: addresses[2], SPKI: key}}
 	good := c.Endorsers
 	c.Endorsers = []Endorser{{NodeID: "endorser", Address: "bad%zz:7411", SPKI: key}} // only gRPC refuses it
 	if s.Reload(c) == nil {
 		t.Fatal("an address that nobody can dial is taken")
 	}
-	if !slices.Equal(s.follower.Replicas(), replicas) || !slices.Equal(s.endorsers.current(), endorsers) {
+	if !slices.Equal(s.node.Follower.Replicas(), replicas) || !slices.Equal(s.endorsers.current(), endorsers) {
 		t.Error("a part of the refused configuration is used")
 	}
 	c.Endorsers = good
-	if err := s.Reload(c); err != nil || slices.Equal(s.follower.Replicas(), replicas) {
+	if err := s.Reload(c); err != nil || slices.Equal(s.node.Follower.Replicas(), replicas) {
 		t.Errorf("the corrected configuration is not used: %v", err)
 	}
 }

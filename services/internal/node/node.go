@@ -1,0 +1,108 @@
+// Package node holds the parts that the gateway, the endorser and the approval service have in common: the TLS
+// identity, the follower of the ledger, the gRPC server and the admin port.
+package node
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/lacre-metrology/lacre/platform/admin"
+	"github.com/lacre-metrology/lacre/platform/follower"
+	"github.com/lacre-metrology/lacre/platform/identity"
+	"github.com/lacre-metrology/lacre/platform/lifecycle"
+	"github.com/lacre-metrology/lacre/platform/rpcserver"
+	"github.com/lacre-metrology/lacre/platform/tracing"
+)
+
+// Node is the common part of a service. Call Follow, Listen and OpenAdmin in this order. Then either run the parts and
+// close the Follower, or call Close.
+type Node struct {
+	Log      *slog.Logger
+	Metrics  *prometheus.Registry
+	Identity *identity.Node
+	Traces   *tracing.Traces // nil if tracing is off
+	Follower *follower.Follower
+	Server   *rpcserver.Server
+	Admin    *admin.Server
+
+	kind, id string
+	service  string // the gRPC service whose health shows readiness
+}
+
+// New returns a node of a kind, such as "ingest". It opens nothing.
+func New(kind, id string, log *slog.Logger) Node {
+	return Node{Log: log.With("node", id), Metrics: admin.NewRegistry(), kind: kind, id: id}
+}
+
+// Follow loads the TLS keys and prepares the connections to the ledger.
+func (n *Node) Follow(tls, p256 identity.Pair, ledger follower.Config, traces tracing.Config) (err error) {
+	if n.Identity, err = identity.LoadBoth(tls, p256); err != nil {
+		return err
+	}
+	traced := tracing.Options{Service: n.kind, NodeID: n.id, Metrics: n.Metrics, Logger: n.Log}
+	if n.Traces, err = tracing.New(traces, traced); err != nil {
+		return err
+	}
+	if n.Follower, err = follower.New(ledger, n.Identity, n.Log, follower.WithTraces(n.Traces)); err != nil {
+		return err
+	}
+	n.Follower.FetchOnDemand()
+	n.Metrics.MustRegister(admin.Certificate(n.Identity.NotAfter), n.Follower.Gauges())
+	return nil
+}
+
+// Listen opens the gRPC port, and completes the options with the node's own parts. The named service is reported as
+// not serving until Ready returns.
+func (n *Node) Listen(service string, c rpcserver.Config, o rpcserver.Options) (err error) {
+	o.Node, o.Registry, o.Logger, o.Metrics, o.Traces = n.Identity, n.Follower.Registry(), n.Log, n.Metrics, n.Traces
+	if n.Server, err = rpcserver.New(c, o); err != nil {
+		return err
+	}
+	n.service = service
+	n.Server.SetServing(service, false)
+	return nil
+}
+
+// OpenAdmin opens the admin port. The callback explains why the service is not ready, and may be nil.
+func (n *Node) OpenAdmin(c admin.Config, why func() []string) (err error) {
+	n.Admin, err = admin.New(c,
+		admin.Options{Service: n.kind, NodeID: n.id, Registry: n.Metrics, Ready: n.Server.Ready, Why: why, Logger: n.Log})
+	return err
+}
+
+// Runner returns a runner with the parts that start first and stop last. The caller adds Ready, the server and the
+// service's own parts.
+func (n *Node) Runner() *lifecycle.Runner {
+	run := &lifecycle.Runner{Logger: n.Log}
+	run.Add("admin", n.Admin)
+	run.Add("traces", n.Traces) // still exports the spans of components that stop before it
+	run.AddFunc("tls files", func(ctx context.Context) error { return n.Identity.Run(ctx, n.Log) })
+	run.AddFunc("follower", n.Follower.Run)
+	return run
+}
+
+// Ready marks the service as serving once it has caught up with the certified height.
+func (n *Node) Ready(ctx context.Context) error {
+	if err := n.Follower.CatchUp(ctx); err != nil {
+		return err
+	}
+	n.Server.SetServing(n.service, true)
+	return nil
+}
+
+// Close releases whatever was opened. Use it only for a node that is never run.
+func (n *Node) Close() (err error) {
+	if n.Admin != nil {
+		err = n.Admin.Close()
+	}
+	if n.Server != nil {
+		err = errors.Join(err, n.Server.Close())
+	}
+	if err = errors.Join(err, n.Traces.Close()); n.Follower != nil {
+		err = errors.Join(err, n.Follower.Close())
+	}
+	return err
+}
