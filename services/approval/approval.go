@@ -9,7 +9,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 
@@ -23,6 +22,7 @@ import (
 	"github.com/lacre-metrology/lacre/platform/tracing"
 	"github.com/lacre-metrology/lacre/services/approval/internal/api"
 	"github.com/lacre-metrology/lacre/services/internal/node"
+	"github.com/lacre-metrology/lacre/services/internal/settings"
 )
 
 // Config is the approval service's configuration.
@@ -45,14 +45,10 @@ them and submits them to the ledger.`
 
 // Validate reports every wrong field.
 func (c *Config) Validate() error {
-	var failures []error
-	if err := record.CheckID(c.NodeID); err != nil {
-		failures = append(failures, fmt.Errorf("node_id: %w", err))
-	}
-	if c.TLSKey == "" {
-		failures = append(failures, errors.New("tls_key: is missing"))
-	}
-	return errors.Join(failures...)
+	var p settings.Problems
+	p.Add("node_id", record.CheckID(c.NodeID))
+	p.Require("tls_key", c.TLSKey)
+	return errors.Join(p...)
 }
 
 // Service is an approval service. Create it with New, then call either Run (once) or Close.

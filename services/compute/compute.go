@@ -33,6 +33,7 @@ import (
 	"github.com/lacre-metrology/lacre/services/compute/internal/endorse"
 	"github.com/lacre-metrology/lacre/services/compute/internal/modules"
 	"github.com/lacre-metrology/lacre/services/internal/node"
+	"github.com/lacre-metrology/lacre/services/internal/settings"
 )
 
 // Config is one endorser's configuration.
@@ -58,20 +59,13 @@ software that a notified body approved, and signs the results.`
 
 // Validate reports every wrong field.
 func (c *Config) Validate() error {
-	var failures []error
-	if err := record.CheckID(c.NodeID); err != nil {
-		failures = append(failures, fmt.Errorf("node_id: %w", err))
-	}
-	for _, f := range []struct{ key, value string }{{"tls_key", c.TLSKey}, {"signing_key", c.SigningKey},
-		{"modules", c.Modules}} {
-		if f.value == "" {
-			failures = append(failures, fmt.Errorf("%s: is missing", f.key))
-		}
-	}
-	if c.RepeatShare < 0 || c.RepeatShare > 1 {
-		failures = append(failures, fmt.Errorf("repeat_share: is %v, want 0 to 1", c.RepeatShare))
-	}
-	return errors.Join(failures...)
+	var p settings.Problems
+	p.Add("node_id", record.CheckID(c.NodeID))
+	p.Require("tls_key", c.TLSKey)
+	p.Require("signing_key", c.SigningKey)
+	p.Require("modules", c.Modules)
+	p.If(c.RepeatShare < 0 || c.RepeatShare > 1, "repeat_share", "is %v, want 0 to 1", c.RepeatShare)
+	return errors.Join(p...)
 }
 
 // Service is an endorser. Create it with New, then call either Run (once) or Close.
@@ -183,8 +177,9 @@ func describeDivergence(d sandbox.Divergence) string {
 // diverged records that the compiler and the interpreter disagreed. The module then runs only on the interpreter,
 // so this happens once per module unless calls overlap.
 func (s *Service) diverged(d sandbox.Divergence) {
-	s.node.Log.Warn("compiler and interpreter differ; using the interpreter's result", "algorithm", digest.Digest(d.Module),
-		"compiler", fmt.Sprintf("%.200s", d.Compiled), "interpreter", fmt.Sprintf("%.200s", d.Interpreted))
+	s.node.Log.Warn("compiler and interpreter differ; using the interpreter's result",
+		"algorithm", digest.Digest(d.Module), "compiler", fmt.Sprintf("%.200s", d.Compiled),
+		"interpreter", fmt.Sprintf("%.200s", d.Interpreted))
 	if err := s.modules.Distrust(d.Module); err != nil {
 		s.node.Log.Error(
 			"cannot save that a module must stay on the interpreter; the setting will be lost on restart",

@@ -35,6 +35,7 @@ import (
 	"github.com/lacre-metrology/lacre/services/ingest/internal/evidence"
 	"github.com/lacre-metrology/lacre/services/ingest/internal/gateway"
 	"github.com/lacre-metrology/lacre/services/internal/node"
+	"github.com/lacre-metrology/lacre/services/internal/settings"
 )
 
 // Config is one gateway's configuration.
@@ -84,34 +85,19 @@ values, submits them to the ledger, and returns the receipts.`
 
 // Validate reports every wrong field.
 func (c *Config) Validate() error {
-	var failures []error
-	if err := record.CheckID(c.NodeID); err != nil {
-		failures = append(failures, fmt.Errorf("node_id: %w", err))
-	}
-	for _, f := range []struct{ key, value string }{{"tls_key", c.TLSKey}, {"signing_key", c.SigningKey}} {
-		if f.value == "" {
-			failures = append(failures, fmt.Errorf("%s: is missing", f.key))
-		}
-	}
-	failures = append(failures, checkEndorsers(c.Endorsers)...)
+	var p settings.Problems
+	p.Add("node_id", record.CheckID(c.NodeID))
+	p.Require("tls_key", c.TLSKey)
+	p.Require("signing_key", c.SigningKey)
+	p = append(p, checkEndorsers(c.Endorsers)...)
 	for i, g := range c.Gateways {
-		if err := record.CheckID(g.NodeID); err != nil {
-			failures = append(failures, fmt.Errorf("gateways[%d].node_id: %w", i, err))
-		}
-		if err := config.CheckAddress(g.Address); err != nil {
-			failures = append(failures, fmt.Errorf("gateways[%d].address: %w", i, err))
-		}
+		p.Add(fmt.Sprintf("gateways[%d].node_id", i), record.CheckID(g.NodeID))
+		p.Add(fmt.Sprintf("gateways[%d].address", i), config.CheckAddress(g.Address))
 	}
-	if err := pace.Check(c.BlockInterval); err != nil {
-		failures = append(failures, fmt.Errorf("block_interval: %w", err))
-	}
-	if c.StuckAfter < 0 {
-		failures = append(failures, fmt.Errorf("stuck_after: %s, must not be negative", c.StuckAfter))
-	}
-	if c.Evidence.MaxBytes < 0 {
-		failures = append(failures, fmt.Errorf("evidence.max_bytes: %d, must not be negative", c.Evidence.MaxBytes))
-	}
-	return errors.Join(failures...)
+	p.Add("block_interval", pace.Check(c.BlockInterval))
+	p.If(c.StuckAfter < 0, "stuck_after", "%s, must not be negative", c.StuckAfter)
+	p.If(c.Evidence.MaxBytes < 0, "evidence.max_bytes", "%d, must not be negative", c.Evidence.MaxBytes)
+	return errors.Join(p...)
 }
 
 // addresses returns Gateways in the form that meters receive.
@@ -122,27 +108,20 @@ func (c *Config) addresses() (list []*ingestv1.GatewayAddress) {
 	return list
 }
 
-func checkEndorsers(list []Endorser) (failures []error) {
-	if n := len(list); n == 0 || n > gateway.MaxEndorsers {
-		failures = append(failures, fmt.Errorf("endorsers: %d, want 1 to %d", n, gateway.MaxEndorsers))
-	}
+func checkEndorsers(list []Endorser) (p settings.Problems) {
+	n := len(list)
+	p.If(n == 0 || n > gateway.MaxEndorsers, "endorsers", "%d, want 1 to %d", n, gateway.MaxEndorsers)
 	seen := make(map[string]bool)
 	for i, e := range list {
-		if seen[e.NodeID] {
-			failures = append(failures, fmt.Errorf("endorsers[%d].node_id: %q is listed twice", i, e.NodeID))
-		}
+		key := fmt.Sprintf("endorsers[%d].", i)
+		p.If(seen[e.NodeID], key+"node_id", "%q is listed twice", e.NodeID)
 		seen[e.NodeID] = true
-		if err := record.CheckID(e.NodeID); err != nil {
-			failures = append(failures, fmt.Errorf("endorsers[%d].node_id: %w", i, err))
-		}
-		if err := config.CheckAddressOf(e.Address, config.ComputePort); err != nil {
-			failures = append(failures, fmt.Errorf("endorsers[%d].address: %w", i, err))
-		}
-		if _, err := digest.ParseTyped(e.SPKI); err != nil {
-			failures = append(failures, fmt.Errorf("endorsers[%d].spki: %w", i, err))
-		}
+		p.Add(key+"node_id", record.CheckID(e.NodeID))
+		p.Add(key+"address", config.CheckAddressOf(e.Address, config.ComputePort))
+		_, err := digest.ParseTyped(e.SPKI)
+		p.Add(key+"spki", err)
 	}
-	return failures
+	return p
 }
 
 // Service is a gateway. Create it with New, then call either Run (once) or Close.
@@ -231,7 +210,8 @@ func (s *Service) Reload(c Config) error {
 	if err := errors.Join(c.Validate(), c.Ledger.Validate()); err != nil {
 		return err
 	}
-	endorsers, err := s.endorsers.set(c.Endorsers, func() error { return s.node.Follower.SetReplicas(c.Ledger.Replicas) })
+	endorsers, err := s.endorsers.set(c.Endorsers,
+		func() error { return s.node.Follower.SetReplicas(c.Ledger.Replicas) })
 	if err != nil {
 		return err
 	}

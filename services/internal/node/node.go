@@ -68,8 +68,8 @@ func (n *Node) Listen(service string, c rpcserver.Config, o rpcserver.Options) (
 
 // OpenAdmin opens the admin port. The callback explains why the service is not ready, and may be nil.
 func (n *Node) OpenAdmin(c admin.Config, why func() []string) (err error) {
-	n.Admin, err = admin.New(c,
-		admin.Options{Service: n.kind, NodeID: n.id, Registry: n.Metrics, Ready: n.Server.Ready, Why: why, Logger: n.Log})
+	n.Admin, err = admin.New(c, admin.Options{Service: n.kind, NodeID: n.id, Registry: n.Metrics, Ready: n.Server.Ready,
+		Why: why, Logger: n.Log})
 	return err
 }
 

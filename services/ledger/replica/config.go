@@ -8,7 +8,6 @@ package replica
 
 import (
 	"errors"
-	"fmt"
 	"path/filepath"
 	"time"
 
@@ -19,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
 	"github.com/lacre-metrology/lacre/platform/tracing"
+	"github.com/lacre-metrology/lacre/services/internal/settings"
 )
 
 // The bounds of segment_bytes.
@@ -59,30 +59,21 @@ log with the replicas of other organisations. A block is certified once a quorum
 
 // Validate reports every wrong field.
 func (c *Config) Validate() error {
-	var failures []error
-	if err := record.CheckID(c.NodeID); err != nil {
-		failures = append(failures, fmt.Errorf("node_id: %w", err))
-	}
-	for _, f := range []struct{ key, value string }{
-		{"data_dir", c.DataDir}, {"genesis", c.Genesis}, {"tls_key", c.TLSKey}, {"signing_key", c.SigningKey},
-		{"cosigner_key", c.CosignerKey}, {"log_key", c.LogKey},
-	} {
-		if f.value == "" {
-			failures = append(failures, fmt.Errorf("%s: is missing", f.key))
-		}
-	}
-	if err := config.CheckListen(c.RaftListen); err != nil {
-		failures = append(failures, fmt.Errorf("raft_listen: %w", err))
-	}
-	if err := pace.Check(c.BlockInterval); err != nil {
-		failures = append(failures, fmt.Errorf("block_interval: %w", err))
-	}
-	if n := c.SegmentBytes; n != 0 && (n < minSegmentBytes || n > maxSegmentBytes) {
-		failures = append(failures, fmt.Errorf("segment_bytes: is %d, want 0 or %d to %d", n, minSegmentBytes,
-			maxSegmentBytes))
-	}
-	failures = append(failures, c.Cold.validate(), c.validateExpiry(), c.Tiles.Validate(), ValidatePeers(c.Peers))
-	return errors.Join(failures...)
+	var p settings.Problems
+	p.Add("node_id", record.CheckID(c.NodeID))
+	p.Require("data_dir", c.DataDir)
+	p.Require("genesis", c.Genesis)
+	p.Require("tls_key", c.TLSKey)
+	p.Require("signing_key", c.SigningKey)
+	p.Require("cosigner_key", c.CosignerKey)
+	p.Require("log_key", c.LogKey)
+	p.Add("raft_listen", config.CheckListen(c.RaftListen))
+	p.Add("block_interval", pace.Check(c.BlockInterval))
+	n := c.SegmentBytes
+	p.If(n != 0 && (n < minSegmentBytes || n > maxSegmentBytes), "segment_bytes", "is %d, want 0 or %d to %d", n,
+		minSegmentBytes, maxSegmentBytes)
+	p = append(p, c.Cold.validate(), c.validateExpiry(), c.Tiles.Validate(), ValidatePeers(c.Peers))
+	return errors.Join(p...)
 }
 
 // StoreDir returns the directory of the ledger's store.

@@ -7,6 +7,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/platform/config"
+	"github.com/lacre-metrology/lacre/services/internal/settings"
 )
 
 // Peer holds the addresses of another replica. Its keys are on the ledger.
@@ -19,28 +20,19 @@ type Peer struct {
 
 // ValidatePeers reports every wrong field of a list of peers.
 func ValidatePeers(list []Peer) error {
-	var failures []error
+	var p settings.Problems
 	seen := make(map[string]bool)
-	for i, p := range list {
-		if err := record.CheckID(p.NodeID); err != nil {
-			failures = append(failures, fmt.Errorf("peers[%d].node_id: %w", i, err))
-		}
-		if seen[p.NodeID] {
-			failures = append(failures, fmt.Errorf("peers[%d].node_id: %q is listed twice", i, p.NodeID))
-		}
-		seen[p.NodeID] = true
-		if err := config.CheckAddressOf(p.Address, config.LedgerPort); err != nil {
-			failures = append(failures, fmt.Errorf("peers[%d].address: %w", i, err))
-		}
-		if err := config.CheckAddressOf(p.RaftAddress, config.RaftPort); err != nil {
-			failures = append(failures, fmt.Errorf("peers[%d].raft_address: %w", i, err))
-		}
-		if p.SPKI == "" {
-			continue
-		}
-		if _, err := digest.ParseTyped(p.SPKI); err != nil {
-			failures = append(failures, fmt.Errorf("peers[%d].spki: %w", i, err))
+	for i, peer := range list {
+		key := fmt.Sprintf("peers[%d].", i)
+		p.Add(key+"node_id", record.CheckID(peer.NodeID))
+		p.If(seen[peer.NodeID], key+"node_id", "%q is listed twice", peer.NodeID)
+		seen[peer.NodeID] = true
+		p.Add(key+"address", config.CheckAddressOf(peer.Address, config.LedgerPort))
+		p.Add(key+"raft_address", config.CheckAddressOf(peer.RaftAddress, config.RaftPort))
+		if peer.SPKI != "" {
+			_, err := digest.ParseTyped(peer.SPKI)
+			p.Add(key+"spki", err)
 		}
 	}
-	return errors.Join(failures...)
+	return errors.Join(p...)
 }

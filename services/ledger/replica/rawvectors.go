@@ -2,8 +2,9 @@ package replica
 
 import (
 	"errors"
-	"fmt"
 	"time"
+
+	"github.com/lacre-metrology/lacre/services/internal/settings"
 )
 
 // ColdConfig sets where the raw vectors and records of old segments are kept, and at what age they move there.
@@ -16,20 +17,13 @@ type ColdConfig struct {
 }
 
 func (c *ColdConfig) validate() error {
-	var failures []error
-	if c.After < 0 {
-		failures = append(failures, fmt.Errorf("cold.after: is %s, want 0 or more", c.After))
-	}
-	if c.Records && c.Store == "" {
-		failures = append(failures, errors.New("cold.records: requires cold.store"))
-	}
-	if c.CheckPeriod != 0 && c.CheckPeriod < 10*time.Minute {
-		failures = append(failures, fmt.Errorf("cold.check_period: is %s, want 0 or at least 10m", c.CheckPeriod))
-	}
-	if c.Timeout < 0 {
-		failures = append(failures, fmt.Errorf("cold.timeout: is %s, want 0 or more", c.Timeout))
-	}
-	return errors.Join(failures...)
+	var p settings.Problems
+	p.If(c.After < 0, "cold.after", "is %s, want 0 or more", c.After)
+	p.If(c.Records && c.Store == "", "cold.records", "requires cold.store")
+	p.If(c.CheckPeriod != 0 && c.CheckPeriod < 10*time.Minute, "cold.check_period", "is %s, want 0 or at least 10m",
+		c.CheckPeriod)
+	p.If(c.Timeout < 0, "cold.timeout", "is %s, want 0 or more", c.Timeout)
+	return errors.Join(p...)
 }
 
 // ExpiryConfig sets what this replica does with raw vectors that a decision on the ledger has expired
