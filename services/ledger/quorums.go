@@ -105,11 +105,7 @@ func (r *quorumReader) Block(height uint64) (state.BlockRef, bool, error) {
 // blocks. An honest replica signs no other root.
 func (r *quorumReader) RootAt(size uint64) (digest.Digest, error) {
 	if size > 0 && size < r.store.ColdRecords() {
-		height, err := r.store.HeightOf(size - 1)
-		if err != nil {
-			return digest.Zero, err
-		}
-		block, err := epoch.BlockAt(r.store, height)
+		block, err := epoch.BlockOf(r.store, size-1)
 		if err == nil && block.Size != size {
 			return digest.Zero, fmt.Errorf("no block ends at size %d: %w", size, errInColdStorage)
 		}

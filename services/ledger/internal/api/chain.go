@@ -66,6 +66,19 @@ func (s *Server) chainOf(ctx context.Context, subject string, end state.BlockRef
 	return below(slices.Compact(places), end), ctx.Err()
 }
 
+// chainsOf returns the indices of the statements on distinct subjects up to a block, in ascending order.
+func (s *Server) chainsOf(ctx context.Context, end state.BlockRef, subjects ...string) (places []uint64, err error) {
+	for _, subject := range subjects {
+		chain, err := s.chainOf(ctx, subject, end)
+		if err != nil {
+			return nil, err
+		}
+		places = append(places, chain...)
+	}
+	slices.Sort(places)
+	return places, nil
+}
+
 // registerAt is the register after the block at a height. Get fails with UNSUPPORTED_VERSION below record version 5.
 type registerAt struct {
 	state.View

@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/wire"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/services/ledger/internal/epoch"
 )
 
 // eventPrefixes are the prefixes of the state keys that point to event records, in key order.
@@ -29,12 +30,9 @@ func (s *Server) ListEvents(ctx context.Context, request *ledgerv1.ListEventsReq
 	if len(request.GetIndices()) > 0 {
 		return nil, reason.New(reason.Malformed, "indices require a height")
 	}
-	size := int(request.GetPageSize())
-	if size == 0 {
-		size = defaultPage
-	}
-	if size > maxPage {
-		return nil, reason.New(reason.Malformed, "page size %d, at most %d", size, maxPage)
+	size, err := pageSize(request.GetPageSize())
+	if err != nil {
+		return nil, err
 	}
 	from, err := base64.RawURLEncoding.DecodeString(request.GetPageToken())
 	if err != nil || len(from) > maxEventKey {
@@ -147,11 +145,7 @@ func (s *Server) listedEvent(index uint64, leaf []byte) (*ledgerv1.ListedEvent, 
 	if err := record.Decode(r.GetSecurityEvent().GetReport(), record.MaxBytes, report); err != nil {
 		return nil, err
 	}
-	height, err := s.Store.HeightOf(index)
-	if err != nil {
-		return nil, err
-	}
-	block, _, err := s.Store.Block(height)
+	block, err := epoch.BlockOf(s.Store, index)
 	if err != nil {
 		return nil, err
 	}
@@ -160,7 +154,7 @@ func (s *Server) listedEvent(index uint64, leaf []byte) (*ledgerv1.ListedEvent, 
 		return nil, err
 	}
 	listed := &ledgerv1.ListedEvent{
-		Index: index, Height: height, BlockTimeUnixNano: block.BlockTimeUnixNano,
+		Index: index, Height: block.Height, BlockTimeUnixNano: block.BlockTimeUnixNano,
 		Evidence: uint32(len(report.GetEvidence())), Organisation: node.GetOrganisation(),
 	}
 	report.Evidence = nil

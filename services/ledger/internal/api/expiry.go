@@ -36,20 +36,12 @@ func (s *Server) expiryProof() ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		blocks, err := s.configurationBlocks(height)
+		history, err := s.allConfigurations(height)
 		if err != nil {
 			return nil, err
 		}
-		proof := &recordv1.ProvenExpiry{Configurations: &recordv1.ConfigurationHistory{}, Decision: receipt.Prove(leaf,
-			index, path), Certificate: certificate.Text()}
-		for _, block := range blocks {
-			item, err := s.certifiedConfiguration(block)
-			if err != nil {
-				return nil, err
-			}
-			proof.Configurations.Configurations = append(proof.Configurations.Configurations, item)
-		}
-		return governance.EncodeExpiry(proof)
+		return governance.EncodeExpiry(&recordv1.ProvenExpiry{Configurations: history,
+			Decision: receipt.Prove(leaf, index, path), Certificate: certificate.Text()})
 	}
 	return nil, reason.New(reason.NotCertified, "this replica has no certified expiry decision for raw vectors yet")
 }

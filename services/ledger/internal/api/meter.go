@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/binary"
@@ -18,6 +19,14 @@ const (
 	maxPage     = 1000
 	maxPageSize = 8 << 20 // bytes of records
 )
+
+// pageSize checks the page size of a request, in which 0 selects the default.
+func pageSize(requested uint32) (int, error) {
+	if requested > maxPage {
+		return 0, reason.New(reason.Malformed, "page size %d, at most %d", requested, maxPage)
+	}
+	return int(cmp.Or(requested, defaultPage)), nil
+}
 
 // GetMeter returns a meter's registration, its current standing and the state of its counters.
 func (s *Server) GetMeter(ctx context.Context, request *ledgerv1.GetMeterRequest) (*ledgerv1.GetMeterResponse, error) {
@@ -116,12 +125,9 @@ func (s *Server) page(ctx context.Context, request paged, last uint64,
 	if err := s.admitMeter(ctx, request.GetMeterId(), meter); err != nil {
 		return nil, "", err
 	}
-	size := int(request.GetPageSize())
-	if size == 0 {
-		size = defaultPage
-	}
-	if size > maxPage {
-		return nil, "", reason.New(reason.Malformed, "page size %d, at most %d", size, maxPage)
+	size, err := pageSize(request.GetPageSize())
+	if err != nil {
+		return nil, "", err
 	}
 	p := pager{server: s, meter: request.GetMeterId(), last: chain.GetNewestCounter(), missing: chain.GetMissing(),
 		below: certified.Size}

@@ -26,12 +26,9 @@ func (s *Server) ListMeters(ctx context.Context, request *ledgerv1.ListMetersReq
 	if request.GetCount() {
 		return s.countMeters(ctx, s.Clock().UnixNano())
 	}
-	size := int(request.GetPageSize())
-	if size == 0 {
-		size = defaultPage
-	}
-	if size > maxPage {
-		return nil, reason.New(reason.Malformed, "page size %d, at most %d", size, maxPage)
+	size, err := pageSize(request.GetPageSize())
+	if err != nil {
+		return nil, err
 	}
 	at := request.GetAtUnixNano()
 	if at == 0 {
@@ -50,7 +47,6 @@ func (s *Server) ListMeters(ctx context.Context, request *ledgerv1.ListMetersReq
 	}
 	var ids []string
 	var next string
-	var err error
 	if certificates := request.GetCertificates(); len(certificates) > 0 {
 		ids, next, err = s.withCertificates(ctx, certificates, from, size, at)
 	} else {

@@ -23,15 +23,19 @@ func (r *Replica) Snapshot(stream snapshot.ServerStream) error {
 	if height == 0 {
 		return reason.New(reason.UnsupportedVersion, "the ledger has only the genesis block")
 	}
-	configurations, err := s.allConfigurations(height)
+	history, err := s.allConfigurations(height)
+	if err != nil {
+		return err
+	}
+	configurations, err := governance.Encode(history)
 	if err != nil {
 		return err
 	}
 	return s.Snapshots.Serve(s.falsify(stream), rpcserver.PeerFrom(stream.Context()).ID, configurations)
 }
 
-// allConfigurations returns the encoded history of the configurations up to a certified height.
-func (s *Server) allConfigurations(height uint64) ([]byte, error) {
+// allConfigurations returns the history of the configurations up to a certified height.
+func (s *Server) allConfigurations(height uint64) (*recordv1.ConfigurationHistory, error) {
 	blocks, err := s.configurationBlocks(height)
 	if err != nil {
 		return nil, err
@@ -44,5 +48,5 @@ func (s *Server) allConfigurations(height uint64) ([]byte, error) {
 		}
 		history.Configurations = append(history.Configurations, item)
 	}
-	return governance.Encode(history)
+	return history, nil
 }

@@ -37,19 +37,16 @@ func (g *bundleBuilder) registerProof(b *recordv1.Bundle, height uint64) ([]byte
 func (g *bundleBuilder) standing(ctx context.Context, b *recordv1.Bundle, withOthers bool) (*recordv1.BundleStanding,
 	error) {
 	store, size := g.server.Store, g.certificate.Checkpoint.Size
-	last, err := store.HeightOf(size - 1)
+	end, err := epoch.BlockOf(store, size-1)
 	if err != nil {
 		return nil, err
 	}
-	own, err := store.HeightOf(g.index)
+	block, err := epoch.BlockOf(store, g.index)
 	if err != nil {
 		return nil, err
 	}
-	block, err := epoch.BlockAt(store, own)
-	if err != nil {
-		return nil, err
-	}
-	on, err := g.statementsOn(ctx, last, record.SubjectAlgorithm(g.measurement.Claim.Algorithm))
+	own, last := block.Height, end.Height
+	on, err := g.server.chainsOf(ctx, end, record.SubjectAlgorithm(g.measurement.Claim.Algorithm))
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +73,7 @@ func (g *bundleBuilder) standing(ctx context.Context, b *recordv1.Bundle, withOt
 			here[index] = true
 		}
 	}
-	marks, err := g.marks(ctx, b, last)
+	marks, err := g.marks(ctx, b, end)
 	if err != nil {
 		return nil, err
 	}
@@ -119,8 +116,8 @@ func (g *bundleBuilder) standing(ctx context.Context, b *recordv1.Bundle, withOt
 	return s, err
 }
 
-// marks returns the indices of the corrections and doubts that concern a bundle's measurement, up to a height.
-func (g *bundleBuilder) marks(ctx context.Context, b *recordv1.Bundle, last uint64) ([]uint64, error) {
+// marks returns the indices of the corrections and doubts that concern a bundle's measurement, up to a block.
+func (g *bundleBuilder) marks(ctx context.Context, b *recordv1.Bundle, end state.BlockRef) ([]uint64, error) {
 	meter, module := g.measurement.Sample.MeterID, g.measurement.Claim.Algorithm
 	subjects := []string{record.SubjectCorrection(meter), record.SubjectDoubt(record.SubjectMeter(meter)),
 		record.SubjectDoubt(record.SubjectAlgorithm(module))}
@@ -135,25 +132,7 @@ func (g *bundleBuilder) marks(ctx context.Context, b *recordv1.Bundle, last uint
 		statement := record.ToEnvelope(r.GetStatement()).Digest()
 		subjects = append(subjects, record.SubjectDoubt(record.SubjectStatement(statement)))
 	}
-	return g.statementsOn(ctx, last, subjects...)
-}
-
-// statementsOn returns the indices of the statements on distinct subjects up to a height, ascending.
-func (g *bundleBuilder) statementsOn(ctx context.Context, last uint64, subjects ...string) ([]uint64, error) {
-	end, err := epoch.BlockAt(g.server.Store, last)
-	if err != nil {
-		return nil, err
-	}
-	var indices []uint64
-	for _, subject := range subjects {
-		chain, err := g.server.chainOf(ctx, subject, end)
-		if err != nil {
-			return nil, err
-		}
-		indices = append(indices, chain...)
-	}
-	slices.Sort(indices)
-	return indices, nil
+	return g.server.chainsOf(ctx, end, subjects...)
 }
 
 func (g *bundleBuilder) proveAll(indices []uint64) ([]*recordv1.ProvenRecord, error) {

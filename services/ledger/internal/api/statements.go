@@ -20,16 +20,12 @@ import (
 // ListStatements pages through the statements on one subject or several, each with its proof.
 func (s *Server) ListStatements(ctx context.Context,
 	request *ledgerv1.ListStatementsRequest) (*ledgerv1.ListStatementsResponse, error) {
-	size := int(request.GetPageSize())
-	if size == 0 {
-		size = defaultPage
-	}
-	if size > maxPage {
-		return nil, reason.New(reason.Malformed, "page size %d, at most %d", size, maxPage)
+	size, err := pageSize(request.GetPageSize())
+	if err != nil {
+		return nil, err
 	}
 	from := uint64(0)
 	if token := request.GetPageToken(); token != "" {
-		var err error
 		if from, err = parseToken(token); err != nil {
 			return nil, err
 		}
@@ -82,15 +78,10 @@ func (s *Server) statementsAt(ctx context.Context, request *ledgerv1.ListStateme
 	if err != nil {
 		return nil, err
 	}
-	var places []uint64
-	for _, subject := range slices.Compact(slices.Sorted(slices.Values(request.GetSubjects()))) {
-		chain, err := s.chainOf(ctx, subject, page.end)
-		if err != nil {
-			return nil, err
-		}
-		places = append(places, chain...)
+	places, err := s.chainsOf(ctx, page.end, slices.Compact(slices.Sorted(slices.Values(request.GetSubjects())))...)
+	if err != nil {
+		return nil, err
 	}
-	slices.Sort(places)
 	if request.HeaderOf != nil && request.GetPageToken() == "" {
 		if _, err := page.blockOf(request.GetHeaderOf()); err != nil {
 			return nil, err
@@ -145,16 +136,12 @@ func (p *provenPage) blockOf(index uint64) (state.BlockRef, error) {
 		return state.BlockRef{}, reason.New(reason.NotFound, "record %d is not on the ledger up to block %d", index,
 			p.end.Height)
 	}
-	height, err := p.store.HeightOf(index)
-	if err != nil {
-		return state.BlockRef{}, err
-	}
-	block, err := epoch.BlockAt(p.store, height)
-	if err != nil || p.has[height] {
+	block, err := epoch.BlockOf(p.store, index)
+	if err != nil || p.has[block.Height] {
 		return block, err
 	}
 	header, err := p.prove(block.Size - 1)
-	p.headers, p.has[height] = append(p.headers, header), true
+	p.headers, p.has[block.Height] = append(p.headers, header), true
 	return block, err
 }
 
@@ -192,15 +179,8 @@ func (s *Server) statementsOn(ctx context.Context, subject string, height uint64
 		}
 		others = append(others, record.SubjectDoubt(record.SubjectStatement(e.Digest())))
 	}
-	for _, other := range others {
-		chain, err := s.chainOf(ctx, other, end)
-		if err != nil {
-			return nil, err
-		}
-		places = append(places, chain...)
-	}
-	slices.Sort(places)
-	return places, nil
+	marked, err := s.chainsOf(ctx, end, others...)
+	return slices.Sorted(slices.Values(append(places, marked...))), err
 }
 
 func (s *Server) listedStatement(index uint64, certificate *tlog.Certificate) (*ledgerv1.ListedStatement, error) {
@@ -208,11 +188,7 @@ func (s *Server) listedStatement(index uint64, certificate *tlog.Certificate) (*
 	if err != nil {
 		return nil, err
 	}
-	height, err := s.Store.HeightOf(index)
-	if err != nil {
-		return nil, err
-	}
-	block, err := epoch.BlockAt(s.Store, height)
-	return &ledgerv1.ListedStatement{Record: receipt.Prove(leaf, index, path), Height: height,
+	block, err := epoch.BlockOf(s.Store, index)
+	return &ledgerv1.ListedStatement{Record: receipt.Prove(leaf, index, path), Height: block.Height,
 		BlockTimeUnixNano: block.BlockTimeUnixNano}, err
 }

@@ -53,6 +53,15 @@ func BlockAt(store *storage.Store, height uint64) (state.BlockRef, error) {
 	return ref, err
 }
 
+// BlockOf returns the block that contains a record.
+func BlockOf(store *storage.Store, index uint64) (state.BlockRef, error) {
+	height, err := store.HeightOf(index)
+	if err != nil {
+		return state.BlockRef{}, err
+	}
+	return BlockAt(store, height)
+}
+
 // ConfigOf reads the configuration in a block, which is its first leaf.
 func ConfigOf(store *storage.Store, block state.BlockRef) (*recordv1.NetworkConfig, error) {
 	leaf, err := store.Record(block.FirstIndex)
