@@ -106,14 +106,7 @@ func (b *background) rest(ctx context.Context, worked time.Duration) error {
 	case packing || moving:
 		share = packShareBehind
 	}
-	timer := time.NewTimer(time.Duration(share) * worked)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return sleep(ctx, time.Duration(share)*worked)
 }
 
 // packFull packs the segments that are full now. Those that fill meanwhile wait for the next round, which they

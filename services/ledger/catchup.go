@@ -3,7 +3,6 @@ package ledger
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -99,10 +98,8 @@ func (s *startup) catchUp(ctx context.Context, to syncPoint) error {
 	}
 	s.log.WarnContext(ctx, "not all missing blocks could be fetched; trying again",
 		"height", s.ledger.machine.Head().Block.Height, "to", to.height, "error", err)
-	select {
-	case <-time.After(askInterval):
-		return nil
-	case <-ctx.Done():
-		return errors.Join(ctx.Err(), err)
+	if ended := sleep(ctx, askInterval); ended != nil {
+		return errors.Join(ended, err)
 	}
+	return nil
 }

@@ -80,10 +80,8 @@ func (s *startup) run(ctx context.Context) error {
 				"answers", others.heard, "needed", others.needed, "error", failures,
 				"remedy", "start the other replicas or restore connectivity to them; lacre doctor --config lists them")
 		}
-		select {
-		case <-time.After(askInterval):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := sleep(ctx, askInterval); err != nil {
+			return err
 		}
 	}
 }
