@@ -14,6 +14,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -133,12 +134,10 @@ func After(meter *statev1.Meter, m *recordv1.Correction) (*statev1.Meter, error)
 func Text(meter *statev1.Meter, now time.Time) string {
 	var spans []string
 	for _, s := range meter.GetVerifications() {
-		spans = append(spans, fmt.Sprintf("from %s until %s", date(s.GetFromUnixNano()), date(s.GetUntilUnixNano())))
+		spans = append(spans, "from "+notation.Second(s.GetFromUnixNano())+" until "+notation.Second(s.GetUntilUnixNano()))
 	}
 	return fmt.Sprintf("%s; verified %s", state.MeterStandingAt(meter, now.UnixNano()), strings.Join(spans, ", "))
 }
-
-func date(unixNano int64) string { return time.Unix(0, unixNano).UTC().Format(time.RFC3339) }
 
 // Doubt drafts a statement that puts further captures in doubt. It takes the subject of the doubt and the span to add,
 // along with a reason. If the span is nil, the statement lifts all doubt. The given list holds the earlier doubts on

@@ -49,9 +49,7 @@ func (x *examination) withoutEnded(ctx context.Context, contacts []*contact, sna
 			if c.status != nil {
 				x.answered--
 			}
-			if c.connection != nil {
-				_ = c.connection.Close() // no call is in flight
-			}
+			c.close()
 			return true
 		})
 		for _, n := range x.nodes {

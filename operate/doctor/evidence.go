@@ -7,8 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
-	"syscall"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -87,19 +87,8 @@ func (x *examination) localEvidence(n *node) {
 	if usable := x.localStore(n.ID, "evidence", n.evidence, true); !usable || strings.Contains(n.evidence, "://") {
 		return
 	}
-	var fs syscall.Statfs_t
-	if err := syscall.Statfs(n.evidence, &fs); err != nil {
-		x.add(n.ID, "evidence_disk", Skipped, "", "free space of %s: %v", n.evidence, err)
-		return
-	}
-	free, total := fs.Bavail*uint64(fs.Bsize), fs.Blocks*uint64(fs.Bsize) // same thresholds as for a replica's disk
-	level := OK
-	if free < warnFreeBytes || free < total/20 {
-		level = Warn
-	}
-	x.add(n.ID, "evidence_disk", level, "give the store more space: a gateway with a full store refuses evidence, and "+
-		"meters keep the evidence only until their own storage is full",
-		"%.1f GB of %.1f GB free at %s", float64(free)/1e9, float64(total)/1e9, n.evidence)
+	x.localDisk(n, "evidence_disk", n.evidence, "give the store more space: a gateway with a full store refuses "+
+		"evidence, and meters keep the evidence only until their own storage is full")
 }
 
 // namedPiece is a piece of evidence and a measurement that names it.
@@ -121,12 +110,7 @@ func (x *examination) keepsEvidence(contacts []*contact) bool {
 			}
 		}
 	}
-	for _, c := range contacts {
-		if c.Role == recordv1.Role_ROLE_GATEWAY && !known {
-			return true
-		}
-	}
-	return false
+	return !known && slices.ContainsFunc(contacts, func(c *contact) bool { return c.Role == recordv1.Role_ROLE_GATEWAY })
 }
 
 // namedPieces returns the evidence that measurements name, and the first block that it read. It tries each

@@ -109,22 +109,23 @@ func (x *examination) localData(n *node) {
 		return
 	}
 	x.add(n.ID, "data_dir", OK, "", "%s exists and can be written", n.dataDir)
-	x.localDisk(n)
+	x.localDisk(n, "disk", n.dataDir,
+		"give the ledger more space: a replica with a full disk neither answers nor cosigns")
 	x.localLock(n, store)
 }
 
-func (x *examination) localDisk(n *node) {
-	free, total, err := durable.Space(n.dataDir)
+// localDisk checks the free space in a directory.
+func (x *examination) localDisk(n *node, check, dir, remedy string) {
+	free, total, err := durable.Space(dir)
 	if err != nil {
-		x.add(n.ID, "disk", Skipped, "", "%v", err)
+		x.add(n.ID, check, Skipped, "", "%v", err)
 		return
 	}
 	level := OK
 	if free < warnFreeBytes || free < total/20 {
 		level = Warn
 	}
-	x.add(n.ID, "disk", level, "give the ledger more space: a replica with a full disk neither answers nor cosigns",
-		"%.1f GB of %.1f GB free at %s", float64(free)/1e9, float64(total)/1e9, n.dataDir)
+	x.add(n.ID, check, level, remedy, "%.1f GB of %.1f GB free at %s", float64(free)/1e9, float64(total)/1e9, dir)
 }
 
 // localLock reports which process holds the store's lock, which is free while the replica is down. It
@@ -169,15 +170,19 @@ func (x *examination) localSite(n *node) {
 		x.add(n.ID, "certificate", Fail, remedy, "%v", err)
 		return
 	}
-	until, level := certificate.Leaf.NotAfter, OK
+	x.expiry(n, n.site.TLSCertificate, certificate.Leaf.NotAfter, warnSiteExpiry, remedy)
+}
+
+// expiry adds an item on the end of a certificate. It warns if less time is left than the margin.
+func (x *examination) expiry(n *node, files string, until time.Time, margin time.Duration, remedy string) {
+	level := OK
 	switch left := until.Sub(x.Now()); {
 	case left <= 0:
 		level = Fail
-	case left < warnSiteExpiry:
+	case left < margin:
 		level = Warn
 	}
-	x.add(n.ID, "certificate", level, remedy, "%s: valid until %s", n.site.TLSCertificate,
-		until.UTC().Format(time.RFC3339))
+	x.add(n.ID, "certificate", level, remedy, "%s: valid until %s", files, until.UTC().Format(time.RFC3339))
 }
 
 // localCertificate checks the certificates that a node presents to third-party TLS clients.
@@ -198,15 +203,7 @@ func (x *examination) localCertificate(n *node) {
 	if len(files) == 0 {
 		return
 	}
-	level := OK
-	switch left := certified.NotAfter().Sub(x.Now()); {
-	case left <= 0:
-		level = Fail
-	case left < warnExpiry:
-		level = Warn
-	}
-	x.add(n.ID, "certificate", level,
+	x.expiry(n, strings.Join(files, ", "), certified.NotAfter(), warnExpiry,
 		"renew it with `lacre certificate issue DIR "+n.ID+"` on the machine that has the organisation's CA key. Lacre "+
-			"ignores the certificate's expiry (rule N1), but other TLS tools do not",
-		"%s: valid until %s", strings.Join(files, ", "), certified.NotAfter().UTC().Format(time.RFC3339))
+			"ignores the certificate's expiry (rule N1), but other TLS tools do not")
 }

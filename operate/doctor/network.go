@@ -53,9 +53,7 @@ func (x *examination) network(ctx context.Context) {
 	contacts := x.contacts()
 	defer func() {
 		for _, c := range contacts {
-			if c.connection != nil {
-				_ = c.connection.Close() // no call is in flight
-			}
+			c.close()
 		}
 	}()
 	var replicas []*contact
@@ -145,8 +143,8 @@ func (x *examination) distinct(contacts []*contact) (kept []*contact) {
 		})
 		if !answered || !local && c.probed.spki != c.SPKI {
 			kept = append(kept, c)
-		} else if c.connection != nil {
-			_ = c.connection.Close() // no call is in flight
+		} else {
+			c.close()
 		}
 	}
 	return kept
@@ -169,6 +167,13 @@ func (c *contact) connect() {
 	c.connection, _ = rpcclient.Dial(c.Address, rpcclient.Options{ // the port check reports a failure
 		Node: c.as, Server: identity.Pin(identity.SPKI(spki)), Logger: slog.New(slog.DiscardHandler),
 	})
+}
+
+// close closes the connection, if there is one. No call may be in flight.
+func (c *contact) close() {
+	if c.connection != nil {
+		_ = c.connection.Close()
+	}
 }
 
 // status counts a replica's answer and checks its network id.

@@ -104,11 +104,10 @@ func (x *examination) load() error {
 func (x *examination) loadNode(path string) {
 	const remedy = "correct the file; `lacre config example SERVICE` shows every key"
 	text, err := config.Read(path)
-	if err != nil {
-		x.add(path, "config", Fail, remedy, "%v", err)
-		return
+	var service string
+	if err == nil {
+		service, err = serviceconfig.Detect(text)
 	}
-	service, err := serviceconfig.Detect(text)
 	if err != nil {
 		x.add(path, "config", Fail, remedy, "%v", err)
 		return

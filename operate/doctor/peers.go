@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"encoding/hex"
 	"path/filepath"
 	"slices"
@@ -53,10 +54,7 @@ func peersOf(n *node) []founding.Node {
 	registered := founders(n.genesis)
 	var list []founding.Node
 	for _, p := range n.peers {
-		spki := p.SPKI
-		if spki == "" {
-			spki = registered[p.NodeID]
-		}
+		spki := cmp.Or(p.SPKI, registered[p.NodeID])
 		list = append(list, founding.Node{ID: p.NodeID, Role: recordv1.Role_ROLE_REPLICA, Address: p.Address, SPKI: spki})
 	}
 	return list
@@ -86,9 +84,7 @@ func (x *examination) peers(known []*contact, snapshot *follower.Snapshot) (left
 				if c := known[at]; !c.founder || c.SPKI == spki {
 					continue
 				}
-				if known[at].connection != nil {
-					_ = known[at].connection.Close() // it was dialled with an old key and never answered
-				}
+				known[at].close() // it was dialled with an old key and never answered
 				known = slices.Delete(slices.Clone(known), at, at+1)
 			}
 			list = append(list, &contact{Node: founding.Node{ID: p.NodeID, Role: recordv1.Role_ROLE_REPLICA, Address: p.Address,

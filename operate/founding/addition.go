@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	keyfile "github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
@@ -104,21 +105,19 @@ func addedPath(dir, id string) string { return filepath.Join(NodeDir(dir, id), i
 func (k *keymaker) node(dir string, by authorities, n PlannedNode, now time.Time) (MemberNode, []file, error) {
 	node := MemberNode{ID: n.ID, Role: RoleName(n.Role), Address: n.Address, RaftAddress: n.RaftAddress}
 	at := func(name string) string { return filepath.Join(NodeDir(dir, n.ID), name) }
-	tls := k.make("TLS key", at(tlsFiles.Key))
-	node.TLSKey, node.SigningKey = publicOf(tls), publicOf(k.make("signing key", at("signing.pem")))
-	if n.Role == recordv1.Role_ROLE_REPLICA {
-		node.CosignerKey, node.LogKey = publicOf(k.make("cosigner key", at("cosigner.pem"))),
-			publicOf(k.make("log key", at("log.pem")))
-	}
-	if k.err != nil {
-		return node, nil, k.err
+	for _, f := range node.keys() {
+		key, err := generateKey(at(f.file), keyfile.Ed25519, "")
+		if err != nil {
+			return node, nil, fmt.Errorf("%s: %w", f.use, err)
+		}
+		*f.public, k.signers = publicOf(key), append(k.signers, key)
 	}
 	var err error
 	if node.SPKI, err = spkiOf(node.TLSKey.Key); err != nil {
 		return node, nil, err
 	}
 	if by.p256 != nil {
-		if err := newP256(at(p256Files.Key)); err != nil {
+		if _, err := keyfile.GenerateKey(at(p256Files.Key), keyfile.P256); err != nil {
 			return node, nil, fmt.Errorf("P-256 TLS key: %w", err)
 		}
 	}

@@ -40,7 +40,7 @@ type authorities struct {
 
 // newAuthority creates an authority and writes its key and certificate.
 func newAuthority(dir, organisation, suffix, passphrase string, now time.Time) (*identity.Authority, error) {
-	key, err := offlineKey(caKeyPath(dir, organisation+suffix), keyfile.P256, passphrase)
+	key, err := generateKey(caKeyPath(dir, organisation+suffix), keyfile.P256, passphrase)
 	if err != nil {
 		return nil, fmt.Errorf("key of the CA: %w", err)
 	}
@@ -214,7 +214,7 @@ func (a *authorities) addKey(dir, organisation, id string, now time.Time) (err e
 		}
 	}
 	at := func(name string) string { return filepath.Join(NodeDir(dir, id), name) }
-	if err := newP256(at(p256Files.Key)); err != nil && !errors.Is(err, fs.ErrExist) {
+	if _, err := keyfile.GenerateKey(at(p256Files.Key), keyfile.P256); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	return durable.OwnLike(at(p256Files.Key), at(tlsFiles.Key))
@@ -228,10 +228,7 @@ func ownNode(dir, id string) (*Member, *MemberNode, error) {
 	}
 	var ids []string
 	members := make(map[string]*Member)
-	for _, name := range names {
-		if !strings.HasSuffix(name, memberSuffix) {
-			continue
-		}
+	for _, name := range memberFiles(names) {
 		m, _, err := ReadMember(filepath.Join(dir, name))
 		if err != nil {
 			return nil, nil, err

@@ -15,7 +15,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
-	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/wire"
@@ -213,21 +212,13 @@ func (d *Draft) derive() (err error) {
 	d.network = state.NetworkID(d.configuration.payload)
 	for _, m := range d.Members {
 		for _, n := range m.Nodes {
-			signing, err := signature.NewKey(signature.Ed25519ZIP215, n.SigningKey.Raw())
+			r, err := m.Registration(&n)
 			if err != nil {
 				return err
 			}
-			spki, err := digest.Parse(n.SPKI)
-			if err != nil {
-				return err
-			}
-			s := statement{organisation: m.Organisation, what: "registration of node " + n.ID,
-				message: &recordv1.NodeRegistration{
-					Header: &recordv1.StatementHeader{NetworkId: d.network.Bytes(), Subject: record.SubjectNode(n.ID), Sequence: 1,
-						IssuedAtUnixNano: d.Terms.IssuedAtUnixNano},
-					NodeId: n.ID, Organisation: m.Organisation, Role: recordv1.Role(n.Role), Key: signing.Bytes(),
-					TlsSpki: spki.Bytes(),
-				}}
+			r.Header = &recordv1.StatementHeader{NetworkId: d.network.Bytes(), Subject: record.SubjectNode(n.ID), Sequence: 1,
+				IssuedAtUnixNano: d.Terms.IssuedAtUnixNano}
+			s := statement{message: r, organisation: m.Organisation, what: "registration of node " + n.ID}
 			if s.payload, err = wire.Encode(s.message); err != nil {
 				return err
 			}
@@ -312,6 +303,14 @@ func (d *Draft) Book() *Book {
 	return b
 }
 
+// organisations returns the ids of the members.
+func (d *Draft) organisations() (ids []string) {
+	for _, m := range d.Members {
+		ids = append(ids, m.Organisation)
+	}
+	return ids
+}
+
 // member returns an organisation's entry, or nil.
 func (d *Draft) member(organisation string) *Member {
 	for _, m := range d.Members {
@@ -361,12 +360,8 @@ func (d *Draft) Text() string {
 			fmt.Fprintf(&b, "  reads evidence encrypted to X25519 %s\n", m.EvidenceKey)
 		}
 		for _, node := range m.Nodes {
-			role, err := node.Role.MarshalText()
-			if err != nil {
-				role = []byte("?")
-			}
-			fmt.Fprintf(&b, "  %s %s at %s\n    TLS      SPKI %s\n    signing  %x\n", role, node.ID, node.Address, node.SPKI,
-				node.SigningKey.Raw())
+			fmt.Fprintf(&b, "  %s %s at %s\n    TLS      SPKI %s\n    signing  %x\n", node.Role, node.ID, node.Address,
+				node.SPKI, node.SigningKey.Raw())
 			if node.RaftAddress != "" {
 				fmt.Fprintf(&b, "    cosigner %x\n    log      %x\n    ordering engine at %s\n", node.CosignerKey.Raw(),
 					node.LogKey.Raw(), node.RaftAddress)

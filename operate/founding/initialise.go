@@ -2,8 +2,6 @@ package founding
 
 import (
 	"crypto"
-	"crypto/ed25519"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -17,7 +15,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/signature"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	keyfile "github.com/lacre-metrology/lacre/operate/statement"
-	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
 // Plan describes an organisation and the nodes that it will run.
@@ -47,11 +44,8 @@ func CheckEmpty(dir string) error {
 	if err != nil || len(names) == 0 {
 		return err
 	}
-	for _, name := range names {
-		organisation, ok := strings.CutSuffix(name, memberSuffix)
-		if !ok {
-			continue
-		}
+	if found := memberFiles(names); len(found) > 0 {
+		organisation := strings.TrimSuffix(found[0], memberSuffix)
 		joined := `which has not joined a network yet ("lacre network sync" or "lacre init --network" joins one)`
 		if b, err := ReadBook(dir); err == nil {
 			joined = "which has joined network " + b.Name + ", id " + b.NetworkID
@@ -103,15 +97,15 @@ func Initialise(dir string, plan Plan, now time.Time) (*Member, error) {
 // is written.
 func (p *Plan) rootKey(dir string) (crypto.Signer, error) {
 	if p.RootKey == nil {
-		return offlineKey(rootKeyPath(dir, p.Organisation), keyfile.Ed25519, p.Passphrase)
+		return generateKey(rootKeyPath(dir, p.Organisation), keyfile.Ed25519, p.Passphrase)
 	}
 	public := publicOf(p.RootKey).Key
 	probe := &envelope.Envelope{PayloadType: MemberType, Payload: []byte("{}")}
 	return p.RootKey, errors.Join(probe.Sign(p.RootKey, public.Kind()), probe.Verify(signature.Direct{}, public))
 }
 
-// offlineKey generates a key that no node needs.
-func offlineKey(path string, kind keyfile.KeyKind, passphrase string) (crypto.Signer, error) {
+// generateKey generates a key file and its directory. The file is encrypted unless the passphrase is empty.
+func generateKey(path string, kind keyfile.KeyKind, passphrase string) (crypto.Signer, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return nil, err
 	}
@@ -121,27 +115,8 @@ func offlineKey(path string, kind keyfile.KeyKind, passphrase string) (crypto.Si
 	return keyfile.GenerateEncryptedKey(path, kind, passphrase)
 }
 
-// keymaker creates the key files of nodes and collects the signers of the member file. It keeps the first
-// error.
-type keymaker struct {
-	signers []crypto.Signer
-	err     error
-}
-
-func (k *keymaker) make(what, path string) ed25519.PrivateKey {
-	_, key, err := ed25519.GenerateKey(rand.Reader)
-	if k.err == nil && err == nil {
-		err = os.MkdirAll(filepath.Dir(path), 0o700)
-	}
-	if k.err == nil && err == nil {
-		err = identity.WriteKey(path, key)
-	}
-	if k.err == nil && err != nil {
-		k.err = fmt.Errorf("%s: %w", what, err)
-	}
-	k.signers = append(k.signers, key)
-	return key
-}
+// keymaker creates the key files of nodes and collects the signers of the member file.
+type keymaker struct{ signers []crypto.Signer }
 
 // sign returns the member file, signed by every key in it.
 func (k *keymaker) sign(m *Member) ([]byte, error) {

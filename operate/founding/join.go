@@ -9,10 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/lacre-metrology/lacre/core/receipt"
-	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
@@ -28,12 +26,7 @@ func own(dir string) (*Member, []byte, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	var found []string
-	for _, name := range names {
-		if strings.HasSuffix(name, memberSuffix) {
-			found = append(found, name)
-		}
-	}
+	found := memberFiles(names)
 	switch len(found) {
 	case 0:
 		return nil, nil, fmt.Errorf("%s has no member file: create it with \"lacre init %s --organisation ID ...\"", dir,
@@ -140,21 +133,12 @@ func assembled(networkDir, networkID string) (*Draft, Files, *Report, error) {
 func hasKeys(dir string, m *Member) error {
 	var failures []error
 	for _, n := range m.Nodes {
-		keys := []struct {
-			file string
-			want PublicKey
-		}{{tlsFiles.Key, n.TLSKey}, {"signing.pem", n.SigningKey}}
-		if recordv1.Role(n.Role) == recordv1.Role_ROLE_REPLICA {
-			keys = append(keys, []struct {
-				file string
-				want PublicKey
-			}{{"cosigner.pem", n.CosignerKey}, {"log.pem", n.LogKey}}...)
-		}
-		for _, k := range keys {
+		for _, k := range n.keys() {
 			path := filepath.Join(NodeDir(dir, n.ID), k.file)
 			key, err := identity.ReadKey(path)
-			if err == nil && publicOf(key) != k.want {
-				err = fmt.Errorf("%s has the public key %x, but the member file has %x", path, publicOf(key).Raw(), k.want.Raw())
+			if err == nil && publicOf(key) != *k.public {
+				err = fmt.Errorf("%s has the public key %x, but the member file has %x", path, publicOf(key).Raw(),
+					k.public.Raw())
 			}
 			failures = append(failures, err)
 		}
@@ -210,7 +194,7 @@ func (b *Book) configText(dir string, n Node, operator Admin, pinned bool) (any,
 		return nil, nil, err
 	}
 	if _, err := os.Stat(filepath.Join(NodeDir(dir, n.ID), p256Files.Key)); err == nil {
-		*p256Of(c) = p256Here
+		*commonOf(c).p256 = p256Here
 	}
 	if err := config.Validate(c); err != nil {
 		return nil, nil, fmt.Errorf("configuration of %s: %w", n.ID, err)
@@ -248,9 +232,5 @@ func createSame(files ...file) error {
 
 // Install sets up the nodes of all organisations in one directory. It is meant for development networks.
 func (f *Founded) Install(dir string, operator Admin) error {
-	organisations := make([]string, len(f.Draft.Members))
-	for i, m := range f.Draft.Members {
-		organisations[i] = m.Organisation
-	}
-	return f.install(dir, operator, organisations...)
+	return f.install(dir, operator, f.Draft.organisations()...)
 }

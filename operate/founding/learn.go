@@ -289,7 +289,7 @@ func (b *Book) learn(nodes []Node, gone []string) error {
 			switch {
 			case other.ID == n.ID && (other.Organisation != n.Organisation || other.Role != n.Role):
 				return fmt.Errorf("node %s is a %s of %s in this directory, but a %s of %s in the member file", n.ID,
-					roleText(other.Role), other.Organisation, roleText(n.Role), n.Organisation)
+					RoleName(other.Role), other.Organisation, RoleName(n.Role), n.Organisation)
 			case other.ID == n.ID:
 				n.TilesAddress = other.TilesAddress
 				b.Nodes[i] = n
@@ -320,11 +320,3 @@ func (e *addressError) Error() string {
 
 // SameAddress marks the error for callers that can ask the ledger which node has ended.
 func (*addressError) SameAddress() {}
-
-func roleText(r recordv1.Role) string {
-	text, err := RoleName(r).MarshalText()
-	if err != nil {
-		return err.Error()
-	}
-	return string(text)
-}

@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/envelope"
@@ -124,14 +123,28 @@ func (r *RoleName) UnmarshalText(text []byte) error {
 	return nil
 }
 
+// A nodeKey is one of a node's keys, with the name of its private key's file.
+type nodeKey struct {
+	use, file string
+	public    *PublicKey
+}
+
+// keys returns the keys that a node of this role has.
+func (n *MemberNode) keys() []nodeKey {
+	keys := []nodeKey{{"TLS key", tlsFiles.Key, &n.TLSKey}, {"signing key", "signing.pem", &n.SigningKey}}
+	if n.Role == RoleName(recordv1.Role_ROLE_REPLICA) {
+		keys = append(keys, nodeKey{"cosigner key", "cosigner.pem", &n.CosignerKey},
+			nodeKey{"log key", "log.pem", &n.LogKey})
+	}
+	return keys
+}
+
 // keys returns the member's keys, each with its use.
 func (m *Member) keys() []usedKey {
 	keys := []usedKey{{"root key of " + m.Organisation, m.RootKey.Key}}
 	for _, n := range m.Nodes {
-		keys = append(keys, usedKey{"TLS key of " + n.ID, n.TLSKey.Key}, usedKey{"signing key of " + n.ID, n.SigningKey.Key})
-		if n.Role == RoleName(recordv1.Role_ROLE_REPLICA) {
-			keys = append(keys, usedKey{"cosigner key of " + n.ID, n.CosignerKey.Key}, usedKey{"log key of " + n.ID,
-				n.LogKey.Key})
+		for _, k := range n.keys() {
+			keys = append(keys, usedKey{k.use + " of " + n.ID, k.public.Key})
 		}
 	}
 	return keys
@@ -154,11 +167,7 @@ func (m *Member) checkIDs() error {
 // check returns all problems with the member other than those that checkIDs finds.
 func (m *Member) check() error {
 	var failures []error
-	fail := func(err error) {
-		if err != nil {
-			failures = append(failures, err)
-		}
-	}
+	fail := func(err error) { failures = append(failures, err) }
 	_, err := x509.ParseCertificate(m.CACertificate)
 	fail(err)
 	if m.EvidenceKey != "" {
@@ -296,23 +305,21 @@ func checkDistinct(members []*Member, others ...usedKey) error {
 		}
 		uses[value] = what
 	}
-	keys, addresses := slices.Clone(others), []usedAddress(nil)
+	for _, k := range others {
+		take(k.use, pointOf(k.key))
+	}
 	for _, m := range members {
-		keys = append(keys, m.keys()...)
+		for _, k := range m.keys() {
+			take(k.use, pointOf(k.key))
+		}
+	}
+	for _, m := range members {
 		for _, n := range m.Nodes {
-			addresses = append(addresses, usedAddress{"address " + n.Address + " of " + n.ID, n.Address})
+			take("address "+n.Address+" of "+n.ID, n.Address)
 			if n.RaftAddress != "" {
-				addresses = append(addresses, usedAddress{"raft address " + n.RaftAddress + " of " + n.ID, n.RaftAddress})
+				take("raft address "+n.RaftAddress+" of "+n.ID, n.RaftAddress)
 			}
 		}
 	}
-	for _, k := range keys {
-		take(k.use, pointOf(k.key))
-	}
-	for _, a := range addresses {
-		take(a.use, a.address)
-	}
 	return errors.Join(failures...)
 }
-
-type usedAddress struct{ use, address string }

@@ -1,9 +1,6 @@
 package founding
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -13,7 +10,9 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/durable"
+	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/identity"
+	"github.com/lacre-metrology/lacre/platform/rpcserver"
 	"github.com/lacre-metrology/lacre/services/approval"
 	"github.com/lacre-metrology/lacre/services/compute"
 	"github.com/lacre-metrology/lacre/services/ingest"
@@ -23,15 +22,6 @@ import (
 // p256Here holds the paths of a node's P-256 files as they appear in its configuration.
 var p256Here = identity.Pair{Key: config.Here + "/" + p256Files.Key,
 	Certificate: config.Here + "/" + p256Files.Certificate}
-
-// newP256 generates a P-256 key file. It fails if the file exists.
-func newP256(path string) error {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return err
-	}
-	return identity.WriteKey(path, key)
-}
 
 // empty returns an empty configuration for a role, to decode into. It returns nil for a role without a
 // service.
@@ -49,19 +39,26 @@ func empty(role recordv1.Role) any {
 	return nil
 }
 
-// p256Of returns the P-256 field of a configuration, or nil if c is not one of the types that empty() returns.
-func p256Of(c any) *identity.Pair {
+// common points to the fields that the configurations of all roles have.
+type common struct {
+	server *rpcserver.Config
+	p256   *identity.Pair
+	ledger *follower.Config // nil for a replica
+}
+
+// commonOf returns the common fields of a configuration of one of the types that empty returns.
+func commonOf(c any) common {
 	switch c := c.(type) {
 	case *replica.Config:
-		return &c.TLSP256
+		return common{&c.Server, &c.TLSP256, nil}
 	case *compute.Config:
-		return &c.TLSP256
+		return common{&c.Server, &c.TLSP256, &c.Ledger}
 	case *ingest.Config:
-		return &c.TLSP256
+		return common{&c.Server, &c.TLSP256, &c.Ledger}
 	case *approval.Config:
-		return &c.TLSP256
+		return common{&c.Server, &c.TLSP256, &c.Ledger}
 	}
-	return nil
+	return common{}
 }
 
 // P256Pin returns the hexadecimal SHA-256 of the SubjectPublicKeyInfo of a node's P-256 key in dir, or ""
@@ -112,10 +109,10 @@ func nameP256(dir string, n *MemberNode) (path string, err error) {
 	if err := config.Decode(text, c); err != nil {
 		return "", fmt.Errorf("configuration %s: %w", path, err)
 	}
-	if p256Of(c).Key != "" {
+	if commonOf(c).p256.Key != "" {
 		return "", nil
 	}
-	*p256Of(c) = p256Here
+	*commonOf(c).p256 = p256Here
 	if text, err = config.Example(c); err != nil {
 		return "", err
 	}

@@ -1,6 +1,8 @@
 package founding
 
 import (
+	"crypto"
+	"crypto/ed25519"
 	"crypto/x509"
 	"errors"
 	"os"
@@ -9,6 +11,7 @@ import (
 	"time"
 
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	keyfile "github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/services/approval"
 	"github.com/lacre-metrology/lacre/services/ledger/replica"
@@ -18,9 +21,12 @@ import (
 func early(t *testing.T, id string, nodes ...PlannedNode) organisation {
 	t.Helper()
 	o := organisation{id: id, dir: filepath.Join(t.TempDir(), id)}
-	k := &keymaker{}
-	root, ca := k.make("root key", rootKeyPath(o.dir, id)), k.make("CA key", caKeyPath(o.dir, id))
-	k.signers = k.signers[:1]
+	root, errRoot := generateKey(rootKeyPath(o.dir, id), keyfile.Ed25519, "")
+	ca, errCA := generateKey(caKeyPath(o.dir, id), keyfile.Ed25519, "")
+	if err := errors.Join(errRoot, errCA); err != nil {
+		t.Fatal(err)
+	}
+	k := &keymaker{signers: []crypto.Signer{root}}
 	authority, err := identity.NewAuthority(id, ca, testTime)
 	if err != nil {
 		t.Fatal(err)
@@ -40,7 +46,7 @@ func early(t *testing.T, id string, nodes ...PlannedNode) organisation {
 	if err := create(append(files, file{MemberPath(o.dir, id), o.member, 0o644})...); err != nil {
 		t.Fatal(err)
 	}
-	o.root = root
+	o.root, _ = root.(ed25519.PrivateKey)
 	return o
 }
 

@@ -1,6 +1,7 @@
 package founding
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,9 +13,6 @@ import (
 
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/platform/config"
-	"github.com/lacre-metrology/lacre/platform/follower"
-	"github.com/lacre-metrology/lacre/services/approval"
-	"github.com/lacre-metrology/lacre/services/compute"
 	"github.com/lacre-metrology/lacre/services/ingest"
 	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
@@ -78,12 +76,7 @@ func (p places) of(r Registered) (Node, bool) {
 		if known.ID != r.ID && (known.ID != "" || known.SPKI != r.SPKI) {
 			continue
 		}
-		if n.Address == "" {
-			n.Address = known.Address
-		}
-		if n.TilesAddress == "" {
-			n.TilesAddress = known.TilesAddress
-		}
+		n.Address, n.TilesAddress = cmp.Or(n.Address, known.Address), cmp.Or(n.TilesAddress, known.TilesAddress)
 		if n.RaftAddress == "" && r.Role == recordv1.Role_ROLE_REPLICA {
 			n.RaftAddress = known.RaftAddress
 		}
@@ -135,15 +128,15 @@ func placesIn(dir string) (places, error) {
 // placesOf returns the addresses in a node's configuration. It infers the service from the configuration's
 // keys.
 func placesOf(text []byte) (list places) {
-	follows := func(c follower.Config) {
-		for _, r := range c.Replicas {
-			list = append(list, Node{Address: r.Address, SPKI: r.SPKI})
-		}
-	}
 	for _, role := range NodeRoles {
 		c := empty(role)
 		if config.Decode(text, c) != nil {
 			continue // another service's file, or a damaged one, which the node itself reports
+		}
+		if ledger := commonOf(c).ledger; ledger != nil {
+			for _, r := range ledger.Replicas {
+				list = append(list, Node{Address: r.Address, SPKI: r.SPKI})
+			}
 		}
 		switch own := c.(type) {
 		case *replica.Config:
@@ -151,15 +144,10 @@ func placesOf(text []byte) (list places) {
 			for _, p := range own.Peers {
 				list = append(list, Node{ID: p.NodeID, Address: p.Address, RaftAddress: p.RaftAddress})
 			}
-		case *compute.Config:
-			follows(own.Ledger)
 		case *ingest.Config:
-			follows(own.Ledger)
 			for _, e := range own.Endorsers {
 				list = append(list, Node{ID: e.NodeID, Address: e.Address})
 			}
-		case *approval.Config:
-			follows(own.Ledger)
 		}
 		return list
 	}

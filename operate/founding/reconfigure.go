@@ -10,8 +10,6 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/follower"
-	"github.com/lacre-metrology/lacre/services/approval"
-	"github.com/lacre-metrology/lacre/services/compute"
 	"github.com/lacre-metrology/lacre/services/ingest"
 	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
@@ -34,17 +32,15 @@ func (b *Book) reconfigure(n Node, text []byte, before, wanted []Node) (again []
 	if i := slices.IndexFunc(before, func(o Node) bool { return o.ID == n.ID }); i >= 0 {
 		moved = move(c, before[i], n)
 	}
+	if ledger := commonOf(c).ledger; ledger != nil {
+		ledger.Replicas = b.replicas(ledger.Replicas, before, wanted)
+	}
 	switch own := c.(type) {
 	case *replica.Config:
 		own.Peers = b.peers(n, own.Peers, before, wanted)
-	case *compute.Config:
-		own.Ledger.Replicas = b.replicas(own.Ledger.Replicas, before, wanted)
 	case *ingest.Config:
-		own.Ledger.Replicas = b.replicas(own.Ledger.Replicas, before, wanted)
 		own.Endorsers = b.endorsers(own.Endorsers, before, wanted)
 		own.Gateways = b.gateways(n, own.Gateways, before)
-	case *approval.Config:
-		own.Ledger.Replicas = b.replicas(own.Ledger.Replicas, before, wanted)
 	}
 	again, err = config.Example(c)
 	if err != nil || bytes.Equal(again, was) {
@@ -146,17 +142,10 @@ func move(c any, from, to Node) (moved bool) {
 			*listen, moved = next, true
 		}
 	}
-	switch own := c.(type) {
-	case *replica.Config:
-		follow(&own.Server.Listen, from.Address, to.Address)
+	follow(&commonOf(c).server.Listen, from.Address, to.Address)
+	if own, ok := c.(*replica.Config); ok {
 		follow(&own.RaftListen, from.RaftAddress, to.RaftAddress)
 		own.Loopback = own.Loopback && onLoopback(to.Address) && onLoopback(to.RaftAddress)
-	case *compute.Config:
-		follow(&own.Server.Listen, from.Address, to.Address)
-	case *ingest.Config:
-		follow(&own.Server.Listen, from.Address, to.Address)
-	case *approval.Config:
-		follow(&own.Server.Listen, from.Address, to.Address)
 	}
 	return moved
 }

@@ -23,12 +23,8 @@ import (
 func Sign(d *Draft, root crypto.Signer, own []byte) (organisation string, file []byte, err error) {
 	m := d.memberOf(root.Public())
 	if m == nil {
-		ids := make([]string, len(d.Members))
-		for i, member := range d.Members {
-			ids[i] = member.Organisation
-		}
-		return "", nil, fmt.Errorf("the key is not the root key of any organisation in the draft (%s)", strings.Join(ids,
-			", "))
+		return "", nil, fmt.Errorf("the key is not the root key of any organisation in the draft (%s)",
+			strings.Join(d.organisations(), ", "))
 	}
 	if own != nil {
 		if err := d.hasEntry(m.Organisation, own); err != nil {

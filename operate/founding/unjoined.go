@@ -21,11 +21,8 @@ func Unjoined(dir string) string {
 		return fmt.Sprintf("the directory does not exist or is empty; \"lacre dev --network %s\" creates a development "+
 			"network in it", shell.Quoted(dir))
 	}
-	for _, name := range names {
-		organisation, ok := strings.CutSuffix(name, memberSuffix)
-		if !ok {
-			continue
-		}
+	if found := memberFiles(names); len(found) > 0 {
+		organisation := strings.TrimSuffix(found[0], memberSuffix)
 		if _, err := os.Stat(filepath.Join(dir, GenesisFile)); err == nil {
 			return fmt.Sprintf("it is the directory of organisation %s, which has joined a network. Keep it, because it has "+
 				"the organisation's keys; copy %s into it from the directory that the founders distributed",

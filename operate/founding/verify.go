@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
@@ -205,7 +204,7 @@ func (v *verification) genesis(text []byte) (string, error) {
 			"changed after signing", g.GetBlockTimeUnixNano(), issued)
 	}
 	return fmt.Sprintf("%d statements, valid by the ledger's rules, issued %s", len(v.signed),
-		time.Unix(0, g.GetBlockTimeUnixNano()).UTC().Format(time.RFC3339)), v.about()
+		notation.Second(g.GetBlockTimeUnixNano())), v.about()
 }
 
 // about copies the details of the configuration into the report.

@@ -25,7 +25,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
-	"github.com/lacre-metrology/lacre/core/trust"
 	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/change"
@@ -63,19 +62,7 @@ func FromHistory(file []byte, network digest.Digest) (*Basis, error) {
 		return nil, fmt.Errorf("the configurations are for network %s, but the statement is for %s",
 			e.Digest().Short(), network.Short())
 	}
-	founding := new(recordv1.NetworkConfig)
-	if err := record.Decode(e.Payload, record.MaxBytes, founding); err != nil {
-		return nil, err
-	}
-	policy, err := state.PolicyOf(founding, network)
-	if err != nil {
-		return nil, err
-	}
-	pinned, err := trust.New(trust.Epoch{Policy: policy})
-	if err != nil {
-		return nil, err
-	}
-	verified, err := governance.Verify(h, pinned)
+	verified, err := governance.VerifyFrom(h, network)
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package typeapproval
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/lacre-metrology/lacre/core/policy"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -12,13 +13,12 @@ import (
 // suggested correction if there is one. The ledger refuses an approval that names such an organisation.
 func Strangers(p policy.Policy, network *recordv1.NetworkConfig) []string {
 	var members []string
-	known := map[string]bool{}
 	for _, o := range network.GetOrganisations() {
-		members, known[o.GetId()] = append(members, o.GetId()), true
+		members = append(members, o.GetId())
 	}
 	var strangers []string
 	for _, id := range p.Organisations() {
-		if known[id] {
+		if slices.Contains(members, id) {
 			continue
 		}
 		text := fmt.Sprintf("%q", id)
