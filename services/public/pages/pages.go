@@ -19,7 +19,7 @@
 //		mux.Handle("GET /api/NAME/{id}", s.answers(10*time.Second, func(r *http.Request) (any, error) {...}))
 //	}
 //
-// list the method in internal/web/routes.go, and describe the route in internal/web/openapi.yaml. In the handler, use
+// list the method in internal/web/server.go, and describe the route in internal/web/openapi.yaml. In the handler, use
 // s.ask to call a replica.
 package pages
 

@@ -122,8 +122,7 @@ func refusal(err error) (int, refused) {
 		status = http.StatusForbidden
 	}
 	said := refused{Reason: string(why)}
-	var refusal *reason.Error
-	if errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*reason.Error](err); ok {
 		said.Detail = refusal.Detail
 	}
 	return status, said

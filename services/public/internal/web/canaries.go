@@ -6,7 +6,6 @@ import (
 	"context"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -50,15 +49,12 @@ func (s *Server) canaries(ctx context.Context) (any, error) {
 		state *statev1.Canary
 	}
 	var all []known
-	var failed error
-	snapshot.Keys(state.PrefixCanary, func(key string) {
-		id := strings.TrimPrefix(key, state.PrefixCanary)
+	for _, id := range snapshot.IDs(state.PrefixCanary) {
 		c, err := state.GetCanary(snapshot, id)
-		failed = cmp.Or(failed, err)
+		if err != nil {
+			return nil, err
+		}
 		all = append(all, known{id, c})
-	})
-	if failed != nil {
-		return nil, failed
 	}
 	slices.SortFunc(all, func(a, b known) int {
 		return cmp.Compare(b.state.GetLast().GetIndex(), a.state.GetLast().GetIndex())

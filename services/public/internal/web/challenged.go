@@ -113,7 +113,8 @@ func (s *Server) flagged(meters []*listed) map[string]string {
 	if err != nil {
 		return found
 	}
-	for _, day := range newest(index, len(index.Provisional)+1) {
+	days, _ := newest(index, len(index.Provisional)+1) // the statistics page reports a malformed index
+	for _, day := range days {
 		outliers, err := files.Outliers(day)
 		midnight, dayErr := daily.ParseDay(day)
 		if err != nil || dayErr != nil {

@@ -75,12 +75,7 @@ func (s *Server) proves(ctx context.Context, height uint64, c *tlog.Certificate)
 // at the same block, so each must prove that its tree extends the smallest one (RFC 6962, section 2.1.2). The
 // result is nil if no checkpoint is proven.
 func (s *Server) compare(ctx context.Context, shown []*checkpoint) *tlog.Checkpoint {
-	var proven []*checkpoint
-	for _, c := range shown {
-		if c.proven {
-			proven = append(proven, c)
-		}
-	}
+	proven := slices.DeleteFunc(slices.Clone(shown), func(c *checkpoint) bool { return !c.proven })
 	slices.SortStableFunc(proven, func(a, b *checkpoint) int {
 		return cmp.Compare(a.certificate.Checkpoint.Size, b.certificate.Checkpoint.Size)
 	})

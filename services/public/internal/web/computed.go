@@ -1,11 +1,10 @@
 package web
 
 import (
-	"cmp"
 	"errors"
 	"io/fs"
+	"maps"
 	"slices"
-	"time"
 
 	"github.com/lacre-metrology/lacre/audit/daily"
 )
@@ -34,7 +33,7 @@ func (s *Server) computed() (*computed, error) {
 	if err != nil {
 		return nil, err
 	}
-	days, err := newestDays(index, computedDays)
+	days, err := newest(index, computedDays)
 	if err != nil {
 		return nil, err
 	}
@@ -53,29 +52,8 @@ func (s *Server) computed() (*computed, error) {
 	}
 	const midnight = "T00:00:00Z"
 	result.From, result.Until = days[0]+midnight, days[len(days)-1]+midnight
-	for organisation, n := range sums {
-		result.Computed = append(result.Computed, daily.Computed{Organisation: organisation, Measurements: n})
+	for _, o := range slices.Sorted(maps.Keys(sums)) {
+		result.Computed = append(result.Computed, daily.Computed{Organisation: o, Measurements: sums[o]})
 	}
-	slices.SortFunc(result.Computed, func(a, b daily.Computed) int { return cmp.Compare(a.Organisation, b.Organisation) })
 	return result, nil
-}
-
-// newestDays returns the newest n days of an index in ascending order, including provisional days.
-func newestDays(index *daily.Index, n int) ([]string, error) {
-	days := slices.Clone(index.Provisional)
-	for _, span := range slices.Backward(index.Spans) {
-		first, err := daily.ParseDay(span.First)
-		if err != nil {
-			return nil, err
-		}
-		last, err := daily.ParseDay(span.Last)
-		if err != nil {
-			return nil, err
-		}
-		for day := last; !day.Before(first) && len(days) < n; day = day.AddDate(0, 0, -1) {
-			days = append(days, day.Format(time.DateOnly))
-		}
-	}
-	slices.Sort(days)
-	return days[max(0, len(days)-n):], nil
 }

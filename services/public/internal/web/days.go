@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"net/http"
@@ -41,7 +42,8 @@ func (s *Server) days(r *http.Request) (any, error) {
 		return nil, reason.New(reason.NotReady, "the daily files cannot be read: %v", err)
 	}
 	days := []meterDay{}
-	for _, day := range newest(index, daysShown) {
+	shown, _ := newest(index, daysShown) // the page shows the days that can be read
+	for _, day := range shown {
 		file, err := files.Meter(day, id)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // the meter was not in service
@@ -55,13 +57,15 @@ func (s *Server) days(r *http.Request) (any, error) {
 	return answer, nil
 }
 
-// newest returns the last count days of an index, in ascending order.
-func newest(index *daily.Index, count int) []string {
-	days := slices.Clone(index.Provisional)
+// newest returns the last count days of an index in ascending order, including provisional days. If a span of the
+// index is malformed, it returns the days of the other spans with an error.
+func newest(index *daily.Index, count int) (days []string, malformed error) {
+	days = slices.Clone(index.Provisional)
 	for _, span := range slices.Backward(index.Spans) {
-		first, err := daily.ParseDay(span.First)
-		last, err2 := daily.ParseDay(span.Last)
-		if err != nil || err2 != nil {
+		first, errFirst := daily.ParseDay(span.First)
+		last, errLast := daily.ParseDay(span.Last)
+		if err := cmp.Or(errFirst, errLast); err != nil {
+			malformed = cmp.Or(malformed, err)
 			continue
 		}
 		for day := last; !day.Before(first) && len(days) < count; day = day.AddDate(0, 0, -1) {
@@ -70,5 +74,5 @@ func newest(index *daily.Index, count int) []string {
 	}
 	slices.Sort(days)
 	days = slices.Compact(days)
-	return days[max(0, len(days)-count):]
+	return days[max(0, len(days)-count):], malformed
 }

@@ -217,11 +217,12 @@ func TestTheNewestDaysAreFound(t *testing.T) {
 	index := &daily.Index{Spans: []daily.DaySpan{{First: "2026-01-01", Last: "2026-02-27"},
 		{First: "2026-03-02", Last: "2026-03-03"}},
 		Provisional: []string{"2026-03-04"}}
-	if got, want := newest(index, 5), []string{"2026-02-26", "2026-02-27", "2026-03-02", "2026-03-03",
+	got, _ := newest(index, 5)
+	if want := []string{"2026-02-26", "2026-02-27", "2026-03-02", "2026-03-03",
 		"2026-03-04"}; !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
-	if got := newest(&daily.Index{}, 5); len(got) != 0 {
+	if got, _ := newest(&daily.Index{}, 5); len(got) != 0 {
 		t.Errorf("of nothing: %v", got)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/internal/objections"
@@ -76,9 +77,7 @@ func (s *Server) periods(ctx context.Context, ledger *follower.Snapshot, m *regi
 	found, err := index.Periods(m.id, span, ledger.Head().BlockTimeUnixNano)
 	var list []period
 	for _, p := range found {
-		list = append(list, period{instant(p.From), instant(p.Until), p.Assessment, string(p.Standing)})
+		list = append(list, period{notation.Moment(p.From), notation.Moment(p.Until), p.Assessment, string(p.Standing)})
 	}
 	return list, err
 }
-
-func instant(unixNano int64) string { return time.Unix(0, unixNano).UTC().Format(time.RFC3339Nano) }

@@ -11,6 +11,7 @@
 package web
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -62,14 +63,11 @@ type Server struct {
 
 // New returns a Server. It does not contact any replica.
 func New(options Options) (*Server, error) {
-	s := &Server{log: options.Logger, ledger: options.Ledger, daily: options.Daily, witnessFiles: options.Witnesses,
-		behindProxy: options.BehindProxy, calls: newCalls(),
+	s := &Server{log: cmp.Or(options.Logger, slog.Default()), ledger: options.Ledger, daily: options.Daily,
+		witnessFiles: options.Witnesses, behindProxy: options.BehindProxy, calls: newCalls(),
 		fresh: newFresh(), visits: newVisits(), counted: newCounted(options.Metrics),
 		directory: directory{sem: make(chan struct{}, 1)}, siteReads: make(chan struct{}, 1),
 		trendReads: make(chan struct{}, maxTrendReads)}
-	if s.log == nil {
-		s.log = slog.Default()
-	}
 	if s.verifier = options.Verifier; s.verifier == nil {
 		s.verifier = page.Files
 	}
@@ -119,14 +117,15 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.inside.ServeHTTP(w, r)
 }
 
-// routes sets up every path.
+// routes sets up every path. Each area of the API has its own file.
 func (s *Server) routes(mux *http.ServeMux, files fs.FS) error {
 	static, err := newStatic(files)
 	if err != nil {
 		return fmt.Errorf("pages: %w", err)
 	}
 	mux.Handle("GET /", static)
-	for _, add := range areas(s) {
+	for _, add := range []func(*http.ServeMux){s.routesLedger, s.routesMeters, s.routesTrust, s.routesBundle,
+		s.routesCurrent, s.routesStation, s.routesVerifier, s.routesDaily, s.routesTrends, s.routesOpenAPI} {
 		add(mux)
 	}
 	return nil

@@ -2,6 +2,7 @@ package web
 
 import (
 	"cmp"
+	"maps"
 	"net/http"
 	"slices"
 
@@ -69,10 +70,7 @@ func (s *Server) sites(r *http.Request) (any, error) {
 		one.Meters = append(one.Meters, siteItem{judgement: v, Meter: m.id, Lane: where.Lane, Standing: string(m.standing),
 			Instrument: register.modules[m.algorithm.Value()].terms.ModuleName})
 	}
-	sites := make([]*site, 0, len(found))
-	for _, one := range found {
-		sites = append(sites, one)
-	}
+	sites := slices.AppendSeq(make([]*site, 0, len(found)), maps.Values(found))
 	slices.SortFunc(sites, func(a, b *site) int {
 		return cmp.Or(cmp.Compare(a.order, b.order), cmp.Compare(a.Meters[0].Meter, b.Meters[0].Meter))
 	})

@@ -94,9 +94,14 @@ type body struct {
 // worthPacking is the minimum size at which compression saves a packet.
 const worthPacking = 1 << 10
 
-func newBody(contentType string, content []byte) *body {
+// tagOf returns the ETag of content, without quotation marks.
+func tagOf(content []byte) string {
 	sum := sha256.Sum256(content)
-	b := &body{contentType: contentType, plain: content, tag: base64.RawURLEncoding.EncodeToString(sum[:16])}
+	return base64.RawURLEncoding.EncodeToString(sum[:16])
+}
+
+func newBody(contentType string, content []byte) *body {
+	b := &body{contentType: contentType, plain: content, tag: tagOf(content)}
 	if len(content) < worthPacking {
 		return b
 	}

@@ -5,7 +5,6 @@ import (
 	"compress/gzip"
 	"context"
 	"crypto/sha256"
-	"encoding/base64"
 	"fmt"
 	"io"
 	"io/fs"
@@ -23,8 +22,14 @@ const chargingProgram = "charging.wasm.gz"
 
 // routesVerifier serves the in-browser verifier, and the single-file page that embeds it.
 func (s *Server) routesVerifier(mux *http.ServeMux) {
-	serve := func(pattern string, read func() (*body, error)) {
-		read = sync.OnceValues(read)
+	serve := func(pattern string, files fs.FS, name string, as func([]byte) (*body, error)) {
+		read := sync.OnceValues(func() (*body, error) {
+			content, err := fs.ReadFile(files, name)
+			if err != nil {
+				return nil, err
+			}
+			return as(content)
+		})
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			found, err := read()
 			if err != nil {
@@ -35,40 +40,21 @@ func (s *Server) routesVerifier(mux *http.ServeMux) {
 			found.serve(w, r, "public, no-cache")
 		})
 	}
-	serve("GET /check/verifier.wasm", func() (*body, error) {
-		packed, err := fs.ReadFile(s.verifier, page.Program)
-		if err != nil {
-			return nil, err
-		}
-		return unpacked("application/wasm", packed)
-	})
+	serve("GET /check/verifier.wasm", s.verifier, page.Program, unpacked)
 	// Browsers decode a Content-Encoding before a script sees the bytes, so a script can resume a download only if
 	// the file is served as a plain gzip archive.
-	serve("GET /check/verifier.wasm.gz", func() (*body, error) {
-		packed, err := fs.ReadFile(s.verifier, page.Program)
-		return archive(packed), err
-	})
-	serve("GET /check/wasm_exec.js", func() (*body, error) {
-		script, err := fs.ReadFile(s.verifier, page.Glue)
-		return newBody(contentType(page.Glue), script), err
-	})
+	gzipped := func(packed []byte) (*body, error) { return archive(packed), nil }
+	script := func(text []byte) (*body, error) { return newBody(contentType(page.Glue), text), nil }
+	serve("GET /check/verifier.wasm.gz", s.verifier, page.Program, gzipped)
+	serve("GET /check/wasm_exec.js", s.verifier, page.Glue, script)
 	// The page for charging records runs its own program with the same loader, which asks for these three names.
 	program := s.verifier
 	if _, err := fs.Stat(program, chargingProgram); err != nil {
 		program = page.Files
 	}
-	serve("GET /charging/verifier.wasm.gz", func() (*body, error) {
-		packed, err := fs.ReadFile(program, chargingProgram)
-		return archive(packed), err
-	})
-	serve("GET /charging/wasm_exec.js", func() (*body, error) {
-		script, err := fs.ReadFile(program, page.Glue)
-		return newBody(contentType(page.Glue), script), err
-	})
-	serve("GET /charging/worker.js", func() (*body, error) {
-		script, err := fs.ReadFile(pages.Files, "check/worker.js")
-		return newBody(contentType("worker.js"), script), err
-	})
+	serve("GET /charging/verifier.wasm.gz", program, chargingProgram, gzipped)
+	serve("GET /charging/wasm_exec.js", program, page.Glue, script)
+	serve("GET /charging/worker.js", pages.Files, "check/worker.js", script)
 	mux.Handle("GET /check.html", s.answers(time.Minute, func(r *http.Request) (any, error) {
 		content, err := s.checkPage(r.Context())
 		return &file{contentType: "text/html; charset=utf-8", name: "check.html", content: content}, err
@@ -90,8 +76,8 @@ func (s *Server) checkPage(ctx context.Context) ([]byte, error) {
 	return onefile.Check(s.verifier, history.Trust.Bytes())
 }
 
-// unpacked returns a body for content that is already compressed with gzip.
-func unpacked(contentType string, packed []byte) (*body, error) {
+// unpacked returns a body for a WebAssembly program that is already compressed with gzip.
+func unpacked(packed []byte) (*body, error) {
 	reader, err := gzip.NewReader(bytes.NewReader(packed))
 	if err != nil {
 		return nil, fmt.Errorf("unpack: %w", err)
@@ -100,13 +86,10 @@ func unpacked(contentType string, packed []byte) (*body, error) {
 	if err != nil {
 		return nil, fmt.Errorf("unpack: %w", err)
 	}
-	sum := sha256.Sum256(plain)
-	return &body{contentType: contentType, plain: plain, small: packed,
-		tag: base64.RawURLEncoding.EncodeToString(sum[:16])}, nil
+	return &body{contentType: "application/wasm", plain: plain, small: packed, tag: tagOf(plain)}, nil
 }
 
 // archive returns a body that serves a gzip file as it is, for lacre.download in pages/shared/download.js.
 func archive(packed []byte) *body {
-	sum := sha256.Sum256(packed)
-	return &body{contentType: "application/gzip", plain: packed, tag: base64.RawURLEncoding.EncodeToString(sum[:16])}
+	return &body{contentType: "application/gzip", plain: packed, tag: tagOf(packed)}
 }
