@@ -14,7 +14,6 @@ import (
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/audit/source"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -27,9 +26,7 @@ import (
 
 // auditRun holds the flags of "audit".
 type auditRun struct {
-	base.Target
-	trust   base.TrustFlags
-	ledger  string
+	base.ReplayRun
 	tiles   string
 	save    string // directory for a copy of the tiles
 	cold    string // cold storage of a data directory
@@ -38,8 +35,6 @@ type auditRun struct {
 	seed    uint64
 	repeat  string // when to repeat a computation on the interpreter
 	modules []string
-	state   string
-	resume  bool
 	sampled bool // --sample was given
 }
 
@@ -100,9 +95,7 @@ could not be checked.`,
 		},
 	})
 	r.Flags(c)
-	r.trust.Flags(c)
 	f := c.Flags()
-	base.LedgerVar(f, &r.ledger)
 	base.Alias(f, "ledger", "from")
 	f.StringVar(&r.tiles, "tiles", "", "URL or directory of static files to read the records from")
 	f.StringVar(&r.save, "save-tiles", "", "with --tiles: directory to save a copy of the files in")
@@ -116,8 +109,7 @@ could not be checked.`,
 		"when the interpreter repeats a computation: always, budgeted or never")
 	f.StringArrayVar(&r.modules, "module", nil,
 		"file of a module that is not built in, or your copy of a withheld one (repeatable)")
-	f.StringVar(&r.state, "state", "", "file to save the state in (default with --resume: "+defaultAuditState+")")
-	f.BoolVar(&r.resume, "resume", false, "continue from the saved state")
+	r.StateFlags(c, defaultAuditState, "continue from the saved state")
 	c.AddCommand(newAuditReport(a))
 	return c
 }
@@ -134,9 +126,9 @@ func runAudit(ctx context.Context, a *base.App, r *auditRun) error {
 	var ended error // why the audit stopped early
 	if r.tiles != "" {
 		outcome.Report, ended = r.copied(ctx, a, options, follow)
-	} else if info, err := os.Stat(r.ledger); r.ledger != "" && err == nil && info.IsDir() {
+	} else if info, err := os.Stat(r.Ledger); r.Ledger != "" && err == nil && info.IsDir() {
 		rehashed := progress.New(a.Err, "blocks re-hashed")
-		outcome, ended = source.AuditDirectory(ctx, r.ledger, r.cold, options,
+		outcome, ended = source.AuditDirectory(ctx, r.Ledger, r.cold, options,
 			func(done, of uint64) { rehashed.Set(int(done), int(of)) }, func(done, of uint64) {
 				rehashed.Stop()
 				follow(done, of)
@@ -151,23 +143,20 @@ func runAudit(ctx context.Context, a *base.App, r *auditRun) error {
 		})
 	}
 	bar.Stop()
-	if r.state == "" && ended != nil {
-		r.state = spareState(a, outcome)
+	if r.State == "" && ended != nil && outcome.Report != nil && outcome.State != nil {
+		r.State = spareState(a, defaultAuditState)
 	}
-	return concludeAudit(a, r.state, outcome, ended)
+	return concludeAudit(a, r.State, outcome, ended)
 }
 
-// spareState returns the default state file for an audit that was run without --state and stopped early. It returns ""
-// if there is no state to save or the file already exists.
-func spareState(a *base.App, outcome *source.Audited) string {
-	if outcome.Report == nil || outcome.State == nil {
+// spareState returns the default state file, for a replay that was run without --state and stopped early. It returns
+// "" if that file already exists.
+func spareState(a *base.App, byDefault string) string {
+	if _, err := os.Lstat(byDefault); !errors.Is(err, fs.ErrNotExist) {
+		a.Say("the state was not saved, because %s already exists: give --state FILE next time", byDefault)
 		return ""
 	}
-	if _, err := os.Lstat(defaultAuditState); !errors.Is(err, fs.ErrNotExist) {
-		a.Say("the state was not saved, because %s already exists: give --state FILE next time", defaultAuditState)
-		return ""
-	}
-	return defaultAuditState
+	return byDefault
 }
 
 // concludeAudit prints the report and saves the state, even if the audit stopped early.
@@ -224,38 +213,23 @@ func (r *auditRun) options() (o audit.Options, err error) {
 	if r.save != "" && r.tiles == "" {
 		return o, base.Usage("--save-tiles needs --tiles, which names the files to copy")
 	}
-	if o.Trust, err = r.trust.Required(&r.Target); err != nil {
+	if o.Trust, err = r.Trust.Required(&r.Target); err != nil {
 		return o, err
 	}
-	known, escrow := base.BuiltInModules(), base.ModuleSet{}
-	for _, file := range r.modules {
-		module, err := drafting.ReadModule(file)
-		if err != nil {
-			return o, err
-		}
-		known.Add(module)
-		escrow.Add(module)
-	}
-	o.Modules, o.Escrow = known.Find, escrow.Find
-	if r.resume && r.state == "" {
-		r.state = defaultAuditState
-	}
-	if err := base.CheckOutputs([]string{r.state}, append([]string{r.trust.File}, r.modules...)...); err != nil {
+	given, err := base.ReadModules(r.modules)
+	if err != nil {
 		return o, err
 	}
-	if r.resume {
-		if o.Resume, err = base.ReadState(r.state); err != nil {
-			return o, err
-		}
-	}
-	return o, nil
+	o.Modules, o.Escrow = given.FindOrBuiltIn, given.Find
+	o.Resume, err = r.Resumed(r.modules...)
+	return o, err
 }
 
 // atReplica calls f with the replica that --ledger names, or with the network's replicas. It prints which replica
 // serves the ledger and why another failed. A replica that reports damage ends the audit.
 func (r *auditRun) atReplica(ctx context.Context, a *base.App,
 	f func(context.Context, ledgerv1.LedgerServiceClient) error) (damage error) {
-	if err := r.At(r.ledger); err != nil {
+	if err := r.At(r.Ledger); err != nil {
 		return err
 	}
 	ctx, stop := context.WithCancel(ctx)

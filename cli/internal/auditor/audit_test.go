@@ -77,7 +77,7 @@ func TestInterruptedAuditTellsAndKeeps(t *testing.T) {
 		var out, hints bytes.Buffer
 		a := &base.App{Out: &out, Err: &hints}
 		if state == "" {
-			state = spareState(a, &outcome)
+			state = spareState(a, defaultAuditState)
 		}
 		err := concludeAudit(a, state, &outcome, ended)
 		return out.String() + hints.String(), err

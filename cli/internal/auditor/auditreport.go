@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"math"
-	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -107,16 +105,12 @@ func (r *auditReport) options(ctx context.Context) (o overview.Options, err erro
 			return o, err
 		}
 	}
-	known := base.BuiltInModules()
-	for _, file := range r.modules {
-		module, err := drafting.ReadModule(file)
-		if err != nil {
-			return o, err
-		}
-		known.Add(module)
+	given, err := base.ReadModules(r.modules)
+	if err != nil {
+		return o, err
 	}
 	permille := int(math.Round(r.sample * 1000))
-	o.Audit = audit.Options{Modules: known.Find, SamplePermille: permille, LedgerOnly: permille == 0,
+	o.Audit = audit.Options{Modules: given.FindOrBuiltIn, SamplePermille: permille, LedgerOnly: permille == 0,
 		Engine: sandbox.Config{CrossCheck: sandbox.CrossCheckBudgeted}}
 	o.Audit.Trust, o.Audit.Resume, err = r.Begin(ctx)
 	return o, err
@@ -181,11 +175,9 @@ func keepUnfinished(a *base.App, path string, replayed *audit.Report) error {
 		return nil
 	}
 	if path == "" {
-		if _, err := os.Lstat(defaultReportState); !errors.Is(err, fs.ErrNotExist) {
-			a.Say("the state was not saved, because %s already exists: give --state FILE next time", defaultReportState)
+		if path = spareState(a, defaultReportState); path == "" {
 			return nil
 		}
-		path = defaultReportState
 	}
 	if err := base.WriteWhole(path, replayed.State.Bytes(), 0o600); err != nil {
 		return fmt.Errorf("the state could not be saved: %w", err)

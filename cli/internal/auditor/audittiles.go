@@ -28,7 +28,7 @@ func (r *auditRun) copied(ctx context.Context, a *base.App, o audit.Options,
 	if r.save == "" {
 		return r.overTiles(ctx, a, reader, o, audited)
 	}
-	if _, err := os.Stat(filepath.Join(r.save, "checkpoint")); r.resume && errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(filepath.Join(r.save, "checkpoint")); r.Resume && errors.Is(err, fs.ErrNotExist) {
 		return nil,
 			base.Usage("--save-tiles %s has no copy yet, and --resume reads only what is new: audit once without --resume",
 				r.save)
@@ -50,12 +50,12 @@ func (r *auditRun) overTiles(ctx context.Context, a *base.App, reader tiles.Read
 	}
 	o.Blocks = records.Count()
 	o.Progress = func(p audit.Progress) { audited(min(p.Height+1, o.Blocks), o.Blocks) }
-	if r.ledger == "" {
+	if r.Ledger == "" {
 		o.LedgerOnly = true
 		return audit.Run(ctx, records, o)
 	}
-	if info, err := os.Stat(r.ledger); err == nil && info.IsDir() {
-		archive, err := datadir.OpenArchiveWith(r.ledger, datadir.ArchiveOptions{Cold: r.cold})
+	if info, err := os.Stat(r.Ledger); err == nil && info.IsDir() {
+		archive, err := datadir.OpenArchiveWith(r.Ledger, datadir.ArchiveOptions{Cold: r.cold})
 		if err != nil {
 			return nil, err
 		}

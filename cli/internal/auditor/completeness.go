@@ -156,10 +156,7 @@ func runCompleteness(ctx context.Context, a *base.App, r *completenessRun, meter
 // judged prints the combined result of the files of one period and returns its exit status.
 func judged(a *base.App, results []*completeness.Result) error {
 	result := completeness.Join(results)
-	if err := a.Print(result, result.String()); err != nil {
-		return err
-	}
-	return base.Exit(base.ExitOf(result.Verdict))
+	return a.Conclude(result, result.String(), base.ExitOf(result.Verdict))
 }
 
 // completeForm recognises a completeness file.

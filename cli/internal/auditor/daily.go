@@ -286,13 +286,7 @@ func runDailyCheck(ctx context.Context, a *base.App, r *dailyRun, dir string) er
 		fmt.Fprintf(&b, "different: %s\n", name)
 	}
 	fmt.Fprintf(&b, "%d days compared, %d files differ\n", result.Days, len(result.Different))
-	if err := a.Print(result, b.String()); err != nil {
-		return err
-	}
-	if len(result.Different) > 0 {
-		return base.Exit(base.ExitRefuted)
-	}
-	return nil
+	return a.Conclude(result, b.String(), base.RefutedIf(len(result.Different) > 0))
 }
 
 // dailyOdd is the output of "daily outliers".

@@ -110,11 +110,8 @@ func runMonitor(ctx context.Context, a *base.App, r *monitorRun) error {
 	if err != nil {
 		return err
 	}
-	if o.Trust, err = r.trust.Read(network); err != nil {
+	if o.Trust, err = r.trust.Required(&r.Target); err != nil {
 		return err
-	}
-	if o.Trust == nil {
-		return base.NoNetwork(base.TrustAlone)
 	}
 	if r.daily != "" {
 		files := daily.Open(os.DirFS(r.daily))

@@ -72,15 +72,8 @@ an independent source, or pass that digest with --pin.`,
 
 func fetchTrust(ctx context.Context, t *base.Target, f *base.TrustFlags) (bundle *trust.Bundle, err error) {
 	if f.File != "" || t.Server == "" {
-		n, err := t.Network()
-		if err != nil {
-			return nil, err
-		}
-		bundle, err := f.Read(n)
-		if err == nil && bundle == nil {
-			err = base.Usage("no trust bundle: give --trust FILE, --network DIR, or --server HOST:PORT with --spki HEX")
-		}
-		return bundle, err
+		return f.RequiredOr(t,
+			base.Usage("no trust bundle: give --trust FILE, --network DIR, or --server HOST:PORT with --spki HEX"))
 	}
 	err = t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		response, err := client.GetTrust(ctx, &ledgerv1.GetTrustRequest{})

@@ -1,6 +1,7 @@
 package base
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -58,11 +59,7 @@ func (t *Target) Where(c *cobra.Command) {
 
 // Network loads the network directory. It returns nil if there is none.
 func (t *Target) Network() (*netdir.Network, error) {
-	dir := t.Dir
-	if dir == "" {
-		dir = DefaultNetworkDir
-	}
-	dir, err := filepath.Abs(dir)
+	dir, err := filepath.Abs(cmp.Or(t.Dir, DefaultNetworkDir))
 	if err != nil {
 		return nil, err
 	}

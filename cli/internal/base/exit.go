@@ -1,6 +1,7 @@
 package base
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,6 +63,19 @@ func Exit(code int) error {
 		return nil
 	}
 	return &ExitError{Code: code}
+}
+
+// RefutedIf returns the exit code of a check that can only pass or fail.
+func RefutedIf(failed bool) int {
+	if failed {
+		return ExitRefuted
+	}
+	return ExitOK
+}
+
+// Conclude prints the result of a check as Print does, and returns an error that sets the exit code.
+func (a *App) Conclude(value any, text string, code int) error {
+	return cmp.Or(a.Print(value, text), Exit(code))
 }
 
 // Undecided marks a check that got no answer as undecidable, whatever the cause. An interruption keeps its own exit

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -23,11 +24,7 @@ const BuiltIn = "speed"
 func (t *Target) ApprovedModule(ctx context.Context, name string) ([]byte, error) {
 	if i := instrument.Named(name); i != nil && len(i.Modules) > 1 && t.Server == "" {
 		for _, m := range i.Modules {
-			var terms *approval.Approval
-			err := t.Approver(ctx, func(ctx context.Context, client approvalv1.ApprovalServiceClient) (err error) {
-				terms, err = typeapproval.Find(ctx, client, m.Digest)
-				return err
-			})
+			terms, err := t.Approval(ctx, m.Digest)
 			if err != nil {
 				return nil, err
 			}
@@ -39,22 +36,38 @@ func (t *Target) ApprovedModule(ctx context.Context, name string) ([]byte, error
 	return drafting.ReadModule(name)
 }
 
+// Approval returns the approval of a module, or nil if the network has none.
+func (t *Target) Approval(ctx context.Context, module digest.Digest) (terms *approval.Approval, err error) {
+	err = t.Approver(ctx, func(ctx context.Context, client approvalv1.ApprovalServiceClient) error {
+		terms, err = typeapproval.Find(ctx, client, module)
+		return err
+	})
+	return terms, err
+}
+
 // ModuleSet holds the available modules by SHA-256.
 type ModuleSet map[digest.Digest][]byte
 
-// BuiltInModules returns all built-in modules, including old versions.
-func BuiltInModules() ModuleSet {
-	known := ModuleSet{}
-	for _, i := range instrument.All() {
-		for _, m := range i.Modules {
-			known[m.Digest] = m.Bytes()
+// ReadModules reads modules by their files or built-in names.
+func ReadModules(names []string) (ModuleSet, error) {
+	m := ModuleSet{}
+	for _, name := range names {
+		module, err := drafting.ReadModule(name)
+		if err != nil {
+			return nil, err
 		}
+		m[digest.Plain(module)] = module
 	}
-	return known
+	return m, nil
 }
 
-// Add adds a module under its digest.
-func (m ModuleSet) Add(module []byte) { m[digest.Plain(module)] = module }
+// FindOrBuiltIn is like Find, but also finds all built-in modules, including old versions.
+func (m ModuleSet) FindOrBuiltIn(d digest.Digest) ([]byte, bool) {
+	if module, ok := m[d]; ok {
+		return module, true
+	}
+	return audit.BuiltIn(d)
+}
 
 // Find returns the module that has digest d.
 func (m ModuleSet) Find(d digest.Digest) ([]byte, bool) {
@@ -82,18 +95,14 @@ func (t *Target) Approved(ctx context.Context, module string) (digest.Digest, er
 	return t.Desk(nil).Approved(ctx, module)
 }
 
-// ReadSchema reads a schema file for a command that signs nothing. It warns about fields that lack a scale.
-func (a *App) ReadSchema(file string) (approval.Schema, error) {
-	for _, question := range typeapproval.Unscaled(file) {
-		a.Say("warning: %s", question)
-	}
-	return typeapproval.ReadSchema(file)
-}
-
-// SchemaOf returns a module's schema, either from file or the built-in one.
+// SchemaOf returns a module's schema, either from file or the built-in one. It is for commands that sign nothing, so
+// it only warns about fields that lack a scale.
 func (a *App) SchemaOf(module []byte, file string) (*approval.Schema, error) {
 	if file != "" {
-		schema, err := a.ReadSchema(file)
+		for _, question := range typeapproval.Unscaled(file) {
+			a.Say("warning: %s", question)
+		}
+		schema, err := typeapproval.ReadSchema(file)
 		if err != nil {
 			return nil, fmt.Errorf("schema %s: %w", file, err)
 		}

@@ -155,6 +155,3 @@ func DegreesE7(degrees float64) int32 { return int32(math.Round(degrees * 1e7)) 
 
 // Millihertz converts hertz to millihertz.
 func Millihertz(hz float64) uint64 { return uint64(math.Round(hz * 1000)) }
-
-// TimeOf formats a time for display.
-func TimeOf(unixNano int64) string { return notation.Second(unixNano) }

@@ -32,7 +32,7 @@ type ReplayRun struct {
 	Owners         string // file of the meters' owners
 	State          string
 	stateByDefault string // state file that --resume uses
-	resume         bool
+	Resume         bool
 	// Seeker is a client of the open ledger, for readers that need only the blocks of a period. It is nil if the user
 	// asked for a saved state, which needs a replay.
 	Seeker ledgerv1.LedgerServiceClient
@@ -42,7 +42,7 @@ type ReplayRun struct {
 func (r *ReplayRun) Flags(c *cobra.Command) {
 	r.Target.Flags(c)
 	r.Trust.Flags(c)
-	LedgerVar(c.Flags(), &r.Ledger)
+	c.Flags().StringVar(&r.Ledger, "ledger", "", "a replica's data directory, or HOST:PORT of a running one")
 }
 
 // Period declares --from and --until.
@@ -56,15 +56,17 @@ func (r *ReplayRun) Period(f *pflag.FlagSet) {
 func (r *ReplayRun) StateFlags(c *cobra.Command, byDefault, resume string) {
 	r.stateByDefault = byDefault
 	c.Flags().StringVar(&r.State, "state", "", "file to save the state in (default with --resume: "+byDefault+")")
-	c.Flags().BoolVar(&r.resume, "resume", false, resume)
+	c.Flags().BoolVar(&r.Resume, "resume", false, resume)
 }
 
-// resumed returns the state to resume from, or nil to start at the genesis block.
-func (r *ReplayRun) resumed() (*audit.State, error) {
-	if r.resume && r.State == "" {
+// Resumed returns the state to resume from, or nil to start at the genesis block. The state must not overwrite the
+// trust bundle, the list of owners or one of the given inputs.
+func (r *ReplayRun) Resumed(inputs ...string) (*audit.State, error) {
+	if r.Resume && r.State == "" {
 		r.State = r.stateByDefault
 	}
-	if err := CheckOutputs([]string{r.State}, r.Trust.File, r.Owners); err != nil || !r.resume {
+	inputs = append([]string{r.Trust.File, r.Owners}, inputs...)
+	if err := CheckOutputs([]string{r.State}, inputs...); err != nil || !r.Resume {
 		return nil, err
 	}
 	return ReadState(r.State)
@@ -76,7 +78,7 @@ func (r *ReplayRun) Begin(ctx context.Context) (bundle *trust.Bundle, from *audi
 	if bundle, err = r.Trust.Required(&r.Target); err != nil {
 		return nil, nil, err
 	}
-	if from, err = r.resumed(); err != nil {
+	if from, err = r.Resumed(); err != nil {
 		return nil, nil, err
 	}
 	bundle, err = r.Newer(ctx, r.Ledger, bundle)
@@ -137,11 +139,6 @@ func (a *App) KeepState(path string, s *audit.State) error {
 	}
 	a.Say("state saved in %s; --resume continues at block %d", path, s.Next())
 	return nil
-}
-
-// LedgerVar declares --ledger.
-func LedgerVar(f *pflag.FlagSet, into *string) {
-	f.StringVar(into, "ledger", "", "a replica's data directory, or HOST:PORT of a running one")
 }
 
 // At selects the replica at the address given by --ledger. The value must not be a directory.

@@ -1,8 +1,10 @@
 package base
 
 import (
+	"context"
 	"errors"
 
+	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/core/receipt"
 )
@@ -28,6 +30,17 @@ func (a *App) SayStale(path string, stale []measurements.Stale) {
 	for _, s := range stale {
 		a.Say("  %s", s)
 	}
+}
+
+// Judged is like JudgedRow for a listing that also has a replica prove statements.
+func Judged(ctx context.Context, err error) error {
+	switch {
+	case errors.Is(err, history.ErrRefuted):
+		return &ExitError{Code: ExitRefuted, Err: err}
+	case errors.Is(err, history.ErrUndecided):
+		return Undecided(ctx, err)
+	}
+	return JudgedRow(err)
 }
 
 // JudgedRow attaches the matching exit code to the error that ended a listing.

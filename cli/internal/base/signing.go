@@ -19,6 +19,8 @@ import (
 	"golang.org/x/term"
 
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
@@ -62,6 +64,11 @@ func (s *Signing) Each(ctx context.Context, a *App, use func(name string, signer
 		}
 	}
 	return nil
+}
+
+// Sign signs a statement with every key. If basis is not nil, it must authorise the keys.
+func (s *Signing) Sign(ctx context.Context, a *App, basis *signers.Basis, e *envelope.Envelope) error {
+	return s.Each(ctx, a, func(name string, key crypto.Signer) error { return signers.Sign(basis, e, name, key) })
 }
 
 // RootKey locates an organisation's root key: a file or an external signer program.

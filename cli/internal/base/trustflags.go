@@ -51,13 +51,18 @@ func (t *TrustFlags) Read(n *netdir.Network) (*trust.Bundle, error) {
 
 // Required is like Read for the target's network, but fails if there is no bundle.
 func (t *TrustFlags) Required(of *Target) (*trust.Bundle, error) {
+	return t.RequiredOr(of, NoNetwork(TrustAlone))
+}
+
+// RequiredOr is like Required, with the error to return if there is no bundle.
+func (t *TrustFlags) RequiredOr(of *Target, missing error) (*trust.Bundle, error) {
 	network, err := of.Network()
 	if err != nil {
 		return nil, err
 	}
 	bundle, err := t.Read(network)
 	if err == nil && bundle == nil {
-		err = NoNetwork(TrustAlone)
+		err = missing
 	}
 	return bundle, err
 }
@@ -104,14 +109,8 @@ func (t *Target) Newer(ctx context.Context, ledger string, bundle *trust.Bundle)
 // the flags or the network directory.
 func (t *Target) VerifiedHistory(ctx context.Context, f *TrustFlags,
 	file string) (*recordv1.ConfigurationHistory, *governance.History, error) {
-	n, err := t.Network()
-	if err != nil {
-		return nil, nil, err
-	}
-	pinned, err := f.Read(n)
-	if err == nil && pinned == nil {
-		err = Usage("a trust bundle is needed to verify the configuration: give --trust FILE, or --network DIR")
-	}
+	pinned, err := f.RequiredOr(t,
+		Usage("a trust bundle is needed to verify the configuration: give --trust FILE, or --network DIR"))
 	if err != nil {
 		return nil, nil, err
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/account"
 	"github.com/lacre-metrology/lacre/audit/affected"
-	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
@@ -19,12 +18,11 @@ import (
 
 // affectedRun is the command line of `affected`.
 type affectedRun struct {
-	base.Target
-	trust               base.TrustFlags
-	ledger, owners, out string
-	csv                 bool
-	question            affected.Question
-	options             affected.Options
+	base.ReplayRun // target, trust, ledger and owners
+	out            string
+	csv            bool
+	question       affected.Question
+	options        affected.Options
 }
 
 // NewAffected returns the command "lacre affected".
@@ -65,7 +63,6 @@ flight is reported, but does not count as missing.`,
 		RunE: func(c *cobra.Command, _ []string) error { return runAffected(c.Context(), a, &r) },
 	})
 	r.Flags(c)
-	r.trust.Flags(c)
 	f := c.Flags()
 	f.StringVar(&r.question.Module, "module", "", "module that computed the values: SHA-256 (or a prefix), or name and "+
 		"version")
@@ -77,9 +74,8 @@ flight is reported, but does not count as missing.`,
 	base.MomentVar(f, &r.question.FromUnixNano, "from", "earliest capture time")
 	base.MomentVar(f, &r.question.UntilUnixNano, "until", "end of the period, not included")
 	base.Alias(f, "until", "to")
-	base.LedgerVar(f, &r.ledger)
 	base.Alias(f, "ledger", "data")
-	f.StringVar(&r.owners, "owners", "", "CSV file of METER,OWNER")
+	f.StringVar(&r.Owners, "owners", "", "CSV file of METER,OWNER")
 	f.BoolVar(&r.csv, "csv", false, "print CSV instead of text")
 	f.StringVar(&r.out, "out", "", "file to add the rows to, with --csv or --json")
 	return c
@@ -97,16 +93,15 @@ func checkAffected(a *base.App, r *affectedRun) error {
 		return base.Usage("give --csv or --json with --out: a text table cannot be continued")
 	}
 	if err := errors.Join(drafting.CheckPeriod(q.FromUnixNano, q.UntilUnixNano),
-		base.CheckOutputs([]string{r.out}, r.trust.File,
-			r.owners)); err != nil {
+		base.CheckOutputs([]string{r.out}, r.Trust.File, r.Owners)); err != nil {
 		return err
 	}
 	var err error
-	if r.options.Trust, err = r.trust.Required(&r.Target); err != nil {
+	if r.options.Trust, err = r.Trust.Required(&r.Target); err != nil {
 		return err
 	}
-	if r.owners != "" {
-		r.options.Owners, err = account.ReadOwners(r.owners)
+	if r.Owners != "" {
+		r.options.Owners, err = account.ReadOwners(r.Owners)
 	}
 	return err
 }
@@ -116,7 +111,7 @@ func runAffected(ctx context.Context, a *base.App, r *affectedRun) error {
 		return err
 	}
 	var total *affected.Total
-	err := r.Ask(ctx, r.ledger, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
+	err := r.Ask(ctx, r.Ledger, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		start, height, err := base.StartOfList(ctx, client)
 		if err != nil {
 			return err
@@ -138,19 +133,15 @@ func runAffected(ctx context.Context, a *base.App, r *affectedRun) error {
 		total, err = listAffected(ctx, a, r, scope, client)
 		return err
 	})
-	switch {
-	case errors.Is(err, affected.ErrNothing):
+	if errors.Is(err, affected.ErrNothing) {
 		a.Say("no measurement is affected: %v", err)
 		return nil
-	case errors.Is(err, history.ErrRefuted):
-		return &base.ExitError{Code: base.ExitRefuted, Err: err}
-	case errors.Is(err, history.ErrUndecided):
-		return base.Undecided(ctx, err)
-	case err != nil:
-		return base.JudgedRow(err)
+	}
+	if err != nil {
+		return base.Judged(ctx, err)
 	}
 	if n := len(total.Unowned); n > 0 {
-		a.Say("warning: %s does not name the owner of %d meters: %s", r.owners, n, strings.Join(total.Unowned[:min(n, 20)],
+		a.Say("warning: %s does not name the owner of %d meters: %s", r.Owners, n, strings.Join(total.Unowned[:min(n, 20)],
 			", "))
 	}
 	total.Zone = a.Zone.Given

@@ -21,22 +21,20 @@ import (
 
 // approvalDraft is the command line of `approval draft`.
 type approvalDraft struct {
-	base.Target
-	networkID, predecessor string
-	sequence               uint64
-	body, manufacturer     string
-	key, public            string // the manufacturer's private key file, or its public key
-	passphraseFile         string // file with the passphrase of the private key
-	module, schema, renew  string
-	fuelLimit              uint64
-	validFrom, validUntil  time.Time
-	report, out            string
-	require                int
-	of                     []string
-	policy                 string
-	withheld               bool
-	fitting                base.Fitting
-	changed                func(flag string) bool // reports whether the flag was given on the command line
+	statements.Drafting
+	body, manufacturer    string
+	key, public           string // the manufacturer's private key file, or its public key
+	passphraseFile        string // file with the passphrase of the private key
+	module, schema, renew string
+	fuelLimit             uint64
+	validFrom, validUntil time.Time
+	report                string
+	require               int
+	of                    []string
+	policy                string
+	withheld              bool
+	fitting               base.Fitting
+	changed               func(flag string) bool // reports whether the flag was given on the command line
 }
 
 // NewApprovalDraft returns the command "lacre approval draft".
@@ -72,20 +70,17 @@ disclosure. A different module needs a new approval.`,
 		Args: base.Exactly(0),
 		RunE: func(c *cobra.Command, _ []string) error {
 			d.changed = c.Flags().Changed
-			return runDraft(c.Context(), a, &d)
+			return d.Run(a, func(desk *drafting.Desk) (*drafting.Draft, error) {
+				return d.draft(c.Context(), a, desk)
+			})
 		},
 	}
-	d.Flags(c)
+	d.OfflineFlags(c, "module", 1)
 	d.termFlags(c.Flags())
 	d.fitting.Flags(c.Flags())
 	f := c.Flags()
-	base.DigestVar(f, &d.networkID, "network-id", "network id (digest of the genesis configuration), for drafting "+
-		"offline")
-	f.Uint64Var(&d.sequence, "sequence", 1, "with --network-id: number of this statement about the module")
-	base.DigestVar(f, &d.predecessor, "predecessor",
-		"with --network-id: digest of the previous statement, if --sequence is above 1")
+	f.Lookup("predecessor").Usage += ", if --sequence is above 1"
 	f.StringVar(&d.renew, "renew", "", "file of the approval to renew")
-	f.StringVar(&d.out, "out", "", "file to write (default: stdout)")
 	return c
 }
 
@@ -122,27 +117,17 @@ func (d *approvalDraft) termFlags(f *pflag.FlagSet) {
 var fixed = []string{"module", "schema", "fuel-limit", "manufacturer", "manufacturer-key", "manufacturer-public",
 	"from"}
 
-func runDraft(ctx context.Context, a *base.App, d *approvalDraft) error {
-	desk, err := statements.OfflineDesk(a, &d.Target, statements.Answered{}, d.networkID, d.sequence, d.predecessor)
-	if err != nil {
-		return err
-	}
+func (d *approvalDraft) draft(ctx context.Context, a *base.App, desk *drafting.Desk) (*drafting.Draft, error) {
 	terms, err := d.terms()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	var draft *drafting.Draft
 	if d.renew != "" {
-		draft, err = desk.DraftRenewal(ctx, d.renew, terms)
-	} else {
-		draft, err = desk.DraftApproval(ctx, drafting.Approval{Terms: terms, Module: d.module, Schema: d.schema,
-			FuelLimit: ifGiven(d.changed("fuel-limit"), d.fuelLimit), From: d.validFrom, Trial: d.fitting.Trial(a),
-			Manufacturer: d.manufacturer, ManufacturerKey: func() (signature.Key, error) { return d.manufacturerKey(a) }})
+		return desk.DraftRenewal(ctx, d.renew, terms)
 	}
-	if err != nil {
-		return err
-	}
-	return statements.Write(a, d.out, draft)
+	return desk.DraftApproval(ctx, drafting.Approval{Terms: terms, Module: d.module, Schema: d.schema,
+		FuelLimit: ifGiven(d.changed("fuel-limit"), d.fuelLimit), From: d.validFrom, Trial: d.fitting.Trial(a),
+		Manufacturer: d.manufacturer, ManufacturerKey: func() (signature.Key, error) { return d.manufacturerKey(a) }})
 }
 
 // terms returns the terms that the flags give. The flags' defaults apply to a first approval, not to a renewal.
@@ -173,7 +158,7 @@ func (d *approvalDraft) manufacturerKey(a *base.App) (key signature.Key, err err
 		}
 		return public.Key, nil
 	}
-	if d.key == "" && d.networkID == "" {
+	if d.key == "" && d.NetworkID == "" {
 		network, err := d.Network()
 		if err != nil {
 			return key, err

@@ -1,9 +1,9 @@
 package body
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -11,6 +11,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/operate/change"
@@ -76,21 +77,15 @@ func runHistory(ctx context.Context, a *base.App, t *base.Target, tr *base.Trust
 		h, err = base.Present(client).History(ctx, bundle, subject)
 		return err
 	})
-	if errors.Is(err, history.ErrRefuted) {
-		return &base.ExitError{Code: base.ExitRefuted, Err: err}
-	}
-	if errors.Is(err, history.ErrUndecided) {
-		return base.Undecided(ctx, err)
-	}
 	if err != nil {
-		return err
+		return base.Judged(ctx, err)
 	}
 	v := struct {
 		Subject         string         `json:"subject"`
 		Statements      []historyEntry `json:"statements"`
 		CertifiedHeight uint64         `json:"certified_height"`
 		BlockTime       string         `json:"block_time"` // time of the statement's block
-	}{subject, []historyEntry{}, h.CertifiedHeight, base.TimeOf(h.BlockTimeUnixNano)}
+	}{subject, []historyEntry{}, h.CertifiedHeight, notation.Second(h.BlockTimeUnixNano)}
 	var b strings.Builder
 	for _, e := range h.Entries {
 		text, err := statement.Text(e.Envelope)
@@ -98,7 +93,7 @@ func runHistory(ctx context.Context, a *base.App, t *base.Target, tr *base.Trust
 			return err
 		}
 		entry := historyEntry{
-			Index: e.Index, Height: e.Height, BlockTime: base.TimeOf(e.BlockTimeUnixNano),
+			Index: e.Index, Height: e.Height, BlockTime: notation.Second(e.BlockTimeUnixNano),
 			Statement: e.Envelope.Digest().String(),
 			Type:      e.Envelope.PayloadType, Payload: base64.StdEncoding.EncodeToString(e.Envelope.Payload), Text: text,
 		}
@@ -106,10 +101,7 @@ func runHistory(ctx context.Context, a *base.App, t *base.Target, tr *base.Trust
 			entry.Statement)
 		for _, s := range e.Signers {
 			entry.SignedBy = append(entry.SignedBy, historySigner(s))
-			who := s.Who
-			if who == "" {
-				who = "a key that the ledger names, such as a meter's"
-			}
+			who := cmp.Or(s.Who, "a key that the ledger names, such as a meter's")
 			fmt.Fprintf(&b, "  signed by %s, key %s\n", who, s.KeyID)
 		}
 		b.WriteString("  " + strings.ReplaceAll(strings.TrimRight(text, "\n"), "\n", "\n  ") + "\n\n")

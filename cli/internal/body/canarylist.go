@@ -10,7 +10,6 @@ import (
 	"github.com/lacre-metrology/lacre/audit/canary"
 	"github.com/lacre-metrology/lacre/audit/runner"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/notation"
 )
 
@@ -68,15 +67,11 @@ func runCanaryList(ctx context.Context, a *base.App, r *canaryList) error {
 	if o.Trust, o.Resume, err = r.Begin(ctx); err != nil {
 		return err
 	}
-	known := base.BuiltInModules()
-	for _, file := range r.modules {
-		module, err := drafting.ReadModule(file)
-		if err != nil {
-			return err
-		}
-		known.Add(module)
+	given, err := base.ReadModules(r.modules)
+	if err != nil {
+		return err
 	}
-	o.Modules = known.Find
+	o.Modules = given.FindOrBuiltIn
 	engine, err := runner.New(ctx)
 	if err != nil {
 		return err

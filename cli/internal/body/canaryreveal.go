@@ -48,14 +48,8 @@ Exit code: 0 all results match; 1 some do not.`,
 			if draft == "" {
 				return base.Usage("--draft FILE is missing: where to write the reveal")
 			}
-			network, err := t.Network()
-			if err != nil {
-				return err
-			}
-			bundle, err := trusted.Read(network)
-			if err == nil && bundle == nil {
-				err = base.Usage("--trust FILE is missing: receipts can only be verified with a trust bundle")
-			}
+			bundle, err := trusted.RequiredOr(&t,
+				base.Usage("--trust FILE is missing: receipts can only be verified with a trust bundle"))
 			if err != nil {
 				return err
 			}
@@ -115,8 +109,5 @@ func revealCanary(ctx context.Context, a *base.App, t *base.Target, test *canary
 	}
 	fmt.Fprintf(&text, "%d of %d match; wrote the draft of the reveal, to be signed, to %s\n", len(lines)-bad,
 		len(lines), draft)
-	if err := a.Print(lines, text.String()); err != nil || bad == 0 {
-		return err
-	}
-	return base.Exit(base.ExitRefuted)
+	return a.Conclude(lines, text.String(), base.RefutedIf(bad > 0))
 }

@@ -8,28 +8,23 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
-	"github.com/lacre-metrology/lacre/core/digest"
 )
 
 // doubting is the command line of `meter doubt` and `approval doubt`.
 type doubting struct {
-	base.Target
-	networkID, reason, out string
-	from, until            int64 // Unix nanoseconds; 0: not given
-	none                   bool
+	statements.Drafting
+	doubt drafting.Doubt
 }
 
 func (d *doubting) flags(c *cobra.Command) {
 	d.Flags(c)
 	f := c.Flags()
-	base.DigestVar(f, &d.networkID, "network-id",
-		"digest of the genesis configuration; needed without a network directory")
-	base.MomentVar(f, &d.from, "from", "first capture time that is in doubt")
-	base.MomentVar(f, &d.until, "until", "end of the period in doubt, not included (default: until further notice)")
-	f.BoolVar(&d.none, "none", false, "lift all doubts after an examination; every notified body that signed them must "+
-		"sign")
-	f.StringVar(&d.reason, "reason", "", "reason to record on the ledger, at most 256 bytes")
-	f.StringVar(&d.out, "out", "", "file to write (default: stdout)")
+	base.MomentVar(f, &d.doubt.FromUnixNano, "from", "first capture time that is in doubt")
+	base.MomentVar(f, &d.doubt.UntilUnixNano, "until",
+		"end of the period in doubt, not included (default: until further notice)")
+	f.BoolVar(&d.doubt.None, "none", false,
+		"lift all doubts after an examination; every notified body that signed them must sign")
+	f.StringVar(&d.doubt.Reason, "reason", "", "reason to record on the ledger, at most 256 bytes")
 }
 
 const doubtText = `Writes a draft for the notified body to sign ("lacre statement sign") and submit
@@ -45,7 +40,6 @@ the draft. The command reports who must sign.`
 // NewMeterDoubt returns the command "lacre meter doubt".
 func NewMeterDoubt(a *base.App) *cobra.Command {
 	var d doubting
-	var number uint64
 	c := &cobra.Command{
 		Use:   "doubt METER --from DATE [--until DATE] --reason TEXT",
 		Short: "Draft a statement that puts a meter's measurements in doubt",
@@ -58,11 +52,13 @@ its number from "lacre meter history".`,
   lacre meter doubt my-meter --none --reason "examined: within the limits" --out clear.json`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			return runDoubt(c.Context(), a, &d, args[0], number, digest.Zero)
+			d.doubt.Meter = args[0]
+			return d.run(c.Context(), a)
 		},
 	}
 	d.flags(c)
-	c.Flags().Uint64Var(&number, "statement", 0, "only measurements that depend on this statement about the meter")
+	c.Flags().Uint64Var(&d.doubt.Statement, "statement", 0,
+		"only measurements that depend on this statement about the meter")
 	return c
 }
 
@@ -76,25 +72,17 @@ func NewApprovalDoubt(a *base.App) *cobra.Command {
 		Example: `  lacre approval doubt "speed 1.2.0" --from 2026-03-01 --reason "wrong below 20 km/h" --out doubt.json
   lacre approval doubt "speed 1.2.0" --none --reason "examined: within the limits" --out clear.json`,
 		Args: base.Exactly(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			module, err := d.Approved(c.Context(), args[0])
-			if err != nil {
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			if d.doubt.Module, err = d.Approved(c.Context(), args[0]); err != nil {
 				return err
 			}
-			return runDoubt(c.Context(), a, &d, "", 0, module)
+			return d.run(c.Context(), a)
 		},
 	}
 	d.flags(c)
 	return c
 }
 
-func runDoubt(ctx context.Context, a *base.App, d *doubting, meter string, number uint64, module digest.Digest) error {
-	draft, err := newDesk(a, &d.Target, d.networkID, statements.Answered{}).DraftDoubt(ctx, drafting.Doubt{
-		Meter: meter, Statement: number, Module: module, Reason: d.reason,
-		FromUnixNano: d.from, UntilUnixNano: d.until, None: d.none,
-	})
-	if err != nil {
-		return err
-	}
-	return statements.Write(a, d.out, draft)
+func (d *doubting) run(ctx context.Context, a *base.App) error {
+	return d.Run(a, func(desk *drafting.Desk) (*drafting.Draft, error) { return desk.DraftDoubt(ctx, d.doubt) })
 }

@@ -27,15 +27,13 @@ import (
 
 // meterBatch is the command line of `meter batch`.
 type meterBatch struct {
-	base.Target
-	networkID, out string
+	statements.Drafting
 	sheet          string
 	stationKeys    string
 	keygen         bool
 	dateOrder      string
 	forAll, ignore []string
 	columns        []string
-	answers        statements.Answered
 	directory      func() (*netdir.Network, error) // calls target.network once
 }
 
@@ -75,9 +73,6 @@ wrong, such as one certificate for two meters, it asks for confirmation.`,
 	}
 	m.Flags(c)
 	f := c.Flags()
-	base.DigestVar(f, &m.networkID, "network-id",
-		"digest of the genesis configuration; needed without a network directory")
-	f.StringVar(&m.out, "out", "", "file to write (default: stdout)")
 	f.StringArrayVar(&m.forAll, "for-all", nil, "default for a column, as COLUMN=VALUE (repeat)")
 	f.StringArrayVar(&m.ignore, "ignore", nil, "column to leave out (repeat)")
 	f.StringArrayVar(&m.columns, "column", nil, "what a heading means, as HEADING=COLUMN (repeat)")
@@ -87,7 +82,7 @@ wrong, such as one certificate for two meters, it asks for confirmation.`,
 	f.StringVar(&m.stationKeys, "station-keys", "", "table with the columns \"serial\" and \"station key\" that "+
 		"confirms the keys of charging stations")
 	f.BoolVar(&m.keygen, "keygen", false, "generate missing meter keys, like \"lacre meter keygen\"")
-	m.answers.Flags(f)
+	m.Answers.Flags(f)
 	return c
 }
 
@@ -131,11 +126,15 @@ func runMeterBatch(ctx context.Context, a *base.App, m *meterBatch, change, tabl
 	rows.Heading = func(heading, known string, _ []string) string {
 		return cmp.Or(meanings[strings.ToLower(heading)], known)
 	}
-	draft, err := newDesk(a, &m.Target, m.networkID, m.answers).DraftBatch(ctx, d)
+	desk, err := m.Desk(a)
 	if err != nil {
 		return err
 	}
-	if err := a.WriteFile(m.out, draft.File); err != nil {
+	draft, err := desk.DraftBatch(ctx, d)
+	if err != nil {
+		return err
+	}
+	if err := a.WriteFile(m.Out, draft.File); err != nil {
 		return err
 	}
 	return m.tellMeters(draft)

@@ -1,6 +1,7 @@
 package body
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -219,11 +220,8 @@ func (m *meterCompare) present(a *base.App, report *comparison.Report) error {
 		}
 		defer a.Say("keep the report (--out), and draft a suspension that names it with:\n  %s", printed.Suspend)
 	}
-	if err := a.Print(printed, text); err != nil {
-		return err
-	}
-	return base.Exit(map[comparison.Verdict]int{comparison.Pass: base.ExitOK, comparison.Fail: base.ExitRefuted,
-		comparison.Inconclusive: base.ExitUndecidable}[report.Verdict])
+	return a.Conclude(printed, text, map[comparison.Verdict]int{comparison.Pass: base.ExitOK,
+		comparison.Fail: base.ExitRefuted, comparison.Inconclusive: base.ExitUndecidable}[report.Verdict])
 }
 
 func (m *meterCompare) recordings(ctx context.Context, a *base.App, table *comparison.Table,
@@ -292,11 +290,7 @@ func comparisonText(r *comparison.Report) string {
 			p.Measurement)
 	}
 	for _, o := range r.Omissions[:r.Counts.NotJudged] {
-		name := o.Measurement
-		if name == "" {
-			name = o.Key
-		}
-		fmt.Fprintf(&b, "%s: line %d, %s: %s\n", o.Kind, o.Line, name, o.Cause)
+		fmt.Fprintf(&b, "%s: line %d, %s: %s\n", o.Kind, o.Line, cmp.Or(o.Measurement, o.Key), o.Cause)
 	}
 	for i, o := range r.Omissions[r.Counts.NotJudged:] {
 		if i == mostUnpaired {

@@ -14,11 +14,11 @@ import (
 
 // meterCorrect is the command line of `meter correct`.
 type meterCorrect struct {
-	base.Target
+	statements.Drafting
 	parameterFlags
-	order                               correct.Order
-	networkID, certificate, report, out string
-	from, until                         int64 // Unix nanoseconds; 0: not given
+	order  correct.Order
+	right  drafting.Certificate
+	report string
 }
 
 // NewMeterCorrect returns the command "lacre meter correct".
@@ -58,53 +58,44 @@ use "lacre meter status resealed" instead.`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			k.order.Meter = args[0]
-			return runMeterCorrect(c.Context(), a, &k, c.Flags().Changed)
+			return k.Run(a, func(desk *drafting.Desk) (*drafting.Draft, error) {
+				return k.draft(c.Context(), a, desk, c.Flags().Changed)
+			})
 		},
 	}
 	k.Flags(c)
 	f := c.Flags()
-	base.DigestVar(f, &k.networkID, "network-id",
-		"digest of the genesis configuration; needed without a network directory")
 	f.Uint64Var(&k.order.Number, "statement", 0, "number of the wrong statement in \"lacre meter history\"")
 	f.Uint64Var(&k.order.Right, "right", 0, "number of the statement with the correct parameters")
-	f.StringVar(&k.certificate, "certificate", "", "number of the correct verification certificate")
+	f.StringVar(&k.right.Number, "certificate", "", "number of the correct verification certificate")
 	f.StringVar(&k.report, "report", "", reportHelp)
-	base.MomentVar(f, &k.from, "from", "first capture time that the correct certificate covers")
-	base.MomentVar(f, &k.until, "until", "end of the correct certificate's validity, not included")
+	base.MomentVar(f, &k.right.FromUnixNano, "from", "first capture time that the correct certificate covers")
+	base.MomentVar(f, &k.right.UntilUnixNano, "until", "end of the correct certificate's validity, not included")
 	f.StringVar(&k.order.Reason, "reason", "", "description of the mistake, recorded on the ledger; at most 256 bytes")
-	f.StringVar(&k.out, "out", "", "file to write (default: stdout)")
 	k.declare(f)
 	return c
 }
 
-func runMeterCorrect(ctx context.Context, a *base.App, k *meterCorrect, given func(flag string) bool) (err error) {
-	desk := newDesk(a, &k.Target, k.networkID, statements.Answered{})
+func (k *meterCorrect) draft(ctx context.Context, a *base.App, desk *drafting.Desk,
+	given func(flag string) bool) (_ *drafting.Draft, err error) {
 	if slices.ContainsFunc([]string{"parameter", "values", "module", "rate", "site", "latitude", "longitude", "lane",
 		"seal", "table", "at"}, given) {
 		if slices.ContainsFunc([]string{"right", "certificate", "report", "from", "until"}, given) {
-			return base.Usage("give the right parameters, --right or a verification, but only one of these")
+			return nil, base.Usage("give the right parameters, --right or a verification, but only one of these")
 		}
 		change, err := k.change(k.order.Meter, k.order.Reason, given)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		change.Postpone = true
-		draft, err := desk.DraftParameters(ctx, change)
-		if err == nil {
-			draft, err = desk.DraftCorrectedParameters(ctx, draft, k.order.Number)
-		}
+		right, err := desk.DraftParameters(ctx, change)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		return statements.Write(a, k.out, draft)
+		return desk.DraftCorrectedParameters(ctx, right, k.order.Number)
 	}
-	if k.certificate, err = withReport(a, k.certificate, k.report, k.order.Meter); err != nil {
-		return err
+	if k.right.Number, err = withReport(a, k.right.Number, k.report, k.order.Meter); err != nil {
+		return nil, err
 	}
-	draft, err := desk.DraftCorrection(ctx, k.order,
-		drafting.Certificate{Number: k.certificate, FromUnixNano: k.from, UntilUnixNano: k.until})
-	if err != nil {
-		return err
-	}
-	return statements.Write(a, k.out, draft)
+	return desk.DraftCorrection(ctx, k.order, k.right)
 }

@@ -1,8 +1,6 @@
 package body
 
 import (
-	"context"
-
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -10,12 +8,6 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
 )
-
-// meterParameters is the command line of `meter parameters`.
-type meterParameters struct {
-	statements.Drafting
-	parameterFlags
-}
 
 // parameterFlags are the flags that give new parameters.
 type parameterFlags struct {
@@ -30,7 +22,9 @@ type parameterFlags struct {
 
 // NewMeterParameters returns the command "lacre meter parameters".
 func NewMeterParameters(a *base.App) *cobra.Command {
-	var p meterParameters
+	var d statements.Drafting
+	var p parameterFlags
+	var reason string
 	c := &cobra.Command{
 		Use:   "parameters METER",
 		Short: "Draft a change of a meter's parameters",
@@ -48,15 +42,18 @@ to sign. Without a terminal, the default stays now, with a warning: give --at.`,
   lacre meter parameters my-meter --module "speed 2.0.0" --at 2026-06-01T00:00:00Z --out parameters.json`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			return runMeterParameters(c.Context(), a, &p, args[0], c.Flags().Changed)
+			change, err := p.change(args[0], reason, c.Flags().Changed)
+			if err != nil {
+				return err
+			}
+			return d.Run(a, func(desk *drafting.Desk) (*drafting.Draft, error) {
+				return desk.DraftParameters(c.Context(), change)
+			})
 		},
 	}
-	p.Target.Flags(c)
+	d.Flags(c)
 	f := c.Flags()
-	base.DigestVar(f, &p.NetworkID, "network-id",
-		"digest of the genesis configuration; needed without a network directory")
-	f.StringVar(&p.Out, "out", "", "file to write (default: stdout)")
-	f.StringVar(&p.Reason, "reason", "", "reason to record on the ledger, at most 256 bytes")
+	f.StringVar(&reason, "reason", "", "reason to record on the ledger, at most 256 bytes")
 	p.declare(f)
 	return c
 }
@@ -92,17 +89,4 @@ func (p *parameterFlags) change(id, reason string, given func(flag string) bool)
 		LongitudeE7:          ifGiven(given("longitude"), base.DegreesE7(p.longitude)),
 		Lane:                 ifGiven(given("lane"), p.lane),
 	}, err
-}
-
-func runMeterParameters(ctx context.Context, a *base.App, p *meterParameters, id string,
-	given func(flag string) bool) error {
-	change, err := p.change(id, p.Reason, given)
-	if err != nil {
-		return err
-	}
-	draft, err := newDesk(a, &p.Target, p.NetworkID, statements.Answered{}).DraftParameters(ctx, change)
-	if err != nil {
-		return err
-	}
-	return statements.Write(a, p.Out, draft)
 }

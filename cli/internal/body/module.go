@@ -59,13 +59,7 @@ Exit code: 0 the module conforms to the profile; 1 it does not.`,
 				return err
 			}
 			i := inspect(args[0], module)
-			if err := a.Print(i, i.text()); err != nil {
-				return err
-			}
-			if !i.Valid {
-				return base.Exit(base.ExitRefuted)
-			}
-			return nil
+			return a.Conclude(i, i.text(), base.RefutedIf(!i.Valid))
 		},
 	})
 }

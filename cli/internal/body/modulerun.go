@@ -134,8 +134,5 @@ func runModule(ctx context.Context, a *base.App, r *moduleRun, file string) erro
 		ran.FuelLimit = fit.FuelLimit(results)
 		fmt.Fprintf(&b, "\nfor the approval: --fuel-limit %d\n", ran.FuelLimit)
 	}
-	if err := a.Print(ran, b.String()); err != nil || !wrong {
-		return err
-	}
-	return base.Exit(base.ExitRefuted)
+	return a.Conclude(ran, b.String(), base.RefutedIf(wrong))
 }

@@ -155,11 +155,11 @@ func runModuleTest(ctx context.Context, a *base.App, m *moduleTest, module []byt
 // compareSchema checks the module against its schema. The first result is false only if the schema matches and belongs
 // to a built-in instrument; the caller then runs that instrument's type test.
 func compareSchema(ctx context.Context, a *base.App, m *moduleTest, module []byte) (done bool, err error) {
-	schema, err := a.ReadSchema(m.schema)
+	schema, err := a.SchemaOf(module, m.schema)
 	if err != nil {
-		return true, fmt.Errorf("schema %s: %w", m.schema, err)
+		return true, err
 	}
-	r, err := m.fitting.Check(ctx, a, module, &schema, m.fuelLimit)
+	r, err := m.fitting.Check(ctx, a, module, schema, m.fuelLimit)
 	if err != nil {
 		return true, err
 	}
@@ -167,11 +167,8 @@ func compareSchema(ctx context.Context, a *base.App, m *moduleTest, module []byt
 		a.Say("the module's results match the schema: %s", r.Detail)
 		return false, nil
 	}
-	if err := a.Print(r, fmt.Sprintf("module   SHA-256 %s\nresults  %s\n%s\n", digest.Plain(module), r.Detail,
-		r.Verdict)); err != nil {
-		return true, err
-	}
-	return true, base.Exit(base.ExitOf(r.Verdict))
+	text := fmt.Sprintf("module   SHA-256 %s\nresults  %s\n%s\n", digest.Plain(module), r.Detail, r.Verdict)
+	return true, a.Conclude(r, text, base.ExitOf(r.Verdict))
 }
 
 func printTest(a *base.App, m *moduleTest, report *typetest.Report) error {
@@ -190,11 +187,5 @@ func printTest(a *base.App, m *moduleTest, report *typetest.Report) error {
 			return err
 		}
 	}
-	if err := a.Print(report, report.String()); err != nil {
-		return err
-	}
-	if !report.Held {
-		return base.Exit(base.ExitRefuted)
-	}
-	return nil
+	return a.Conclude(report, report.String(), base.RefutedIf(!report.Held))
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/operate/nationaltable"
 )
@@ -27,9 +28,8 @@ submit".`,
 }
 
 func newTableDraft(a *base.App) *cobra.Command {
-	var t base.Target
+	var d statements.Drafting
 	var from int64 // Unix nanoseconds
-	var out string
 	c := &cobra.Command{
 		Use:   "draft FILE",
 		Short: "Draft the next version of a table",
@@ -48,17 +48,15 @@ run ahead. Choose a start time that leaves enough time to sign and submit it.`,
 			if err != nil {
 				return err
 			}
-			draft, err := statements.NewDesk(a, &t, statements.Answered{}).DraftTable(c.Context(), m, from)
-			if err != nil {
-				return err
-			}
-			return statements.Write(a, out, draft)
+			return d.Run(a, func(desk *drafting.Desk) (*drafting.Draft, error) {
+				return desk.DraftTable(c.Context(), m, from)
+			})
 		},
 	}
-	t.Flags(c)
+	d.Target.Flags(c)
 	base.MomentVar(c.Flags(), &from, "from", "first capture time to which the version applies")
 	base.Alias(c.Flags(), "from", "valid-from")
-	c.Flags().StringVar(&out, "out", "", "file to write (default: stdout)")
+	c.Flags().StringVar(&d.Out, "out", "", "file to write (default: stdout)")
 	return c
 }
 

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -297,6 +296,3 @@ never a person.`,
 	c.Flags().StringVar(&out, "out", "", "file to write the content to, created with mode 0600")
 	return c
 }
-
-// now returns the time to put in statements and reports.
-func now() time.Time { return time.Now() }

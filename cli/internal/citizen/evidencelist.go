@@ -60,10 +60,7 @@ Exit code: 0 if no piece is absent; 1 otherwise.`,
 			if unknown {
 				a.Say("this replica does not report later objections to the values")
 			}
-			if err := a.Print(list, b.String()); err != nil || absent == 0 {
-				return err
-			}
-			return base.Exit(base.ExitRefuted)
+			return a.Conclude(list, b.String(), base.RefutedIf(absent > 0))
 		},
 	})
 	t.Flags(c)

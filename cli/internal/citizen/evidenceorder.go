@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
@@ -57,7 +58,7 @@ func (o *order) submit(ctx context.Context, a *base.App, subject string,
 		if err != nil {
 			return err
 		}
-		signed, err := record.NewStatement(draft(place.Header(subject, now())), by...)
+		signed, err := record.NewStatement(draft(place.Header(subject, time.Now())), by...)
 		if err != nil {
 			return err
 		}

@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/audit/bills"
-	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
@@ -162,12 +161,10 @@ func runBill(ctx context.Context, a *base.App, r *billRun, meters []string) erro
 		return r.print(a, b)
 	})
 	switch {
-	case errors.Is(err, history.ErrRefuted), errors.Is(err, blocks.ErrRefuted):
+	case errors.Is(err, blocks.ErrRefuted):
 		return &base.ExitError{Code: base.ExitRefuted, Err: err}
-	case errors.Is(err, history.ErrUndecided):
-		return base.Undecided(ctx, err)
 	case err != nil:
-		return base.JudgedRow(err)
+		return base.Judged(ctx, err)
 	case !complete:
 		return base.Exit(base.ExitUndecidable)
 	}

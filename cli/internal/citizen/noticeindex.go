@@ -54,10 +54,7 @@ func (r *indexRow) cells() []any {
 		}
 		return strconv.FormatUint(n, 10)
 	}
-	a := r.Assessment
-	if a == nil {
-		a = new(receipt.Assessment)
-	}
+	a := cmp.Or(r.Assessment, new(receipt.Assessment))
 	caveats := make([]string, len(a.Caveats))
 	for i, c := range a.Caveats {
 		caveats[i] = string(c)

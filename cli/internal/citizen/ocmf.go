@@ -1,7 +1,6 @@
 package citizen
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -48,10 +47,7 @@ Exit code: 0 if genuine; 1 if not genuine; 2 if undecidable.`,
 				return err
 			}
 			report := charging.Verify(records, public)
-			if err := a.Print(report, report.String()); err != nil {
-				return err
-			}
-			return base.Concluded(context.Background(), report.Verdict)
+			return a.Conclude(report, report.String(), base.ExitOf(report.Verdict))
 		},
 	})
 	chargingKeyFlag(c, &key)

@@ -3,6 +3,7 @@ package citizen
 import (
 	"errors"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -65,7 +66,7 @@ func languageFlag(c *cobra.Command, language *string) {
 
 // reportPage returns the printable report on a verified file, dated now.
 func reportPage(checked *receiptfile.Verified, e receiptpage.Examination) ([]byte, error) {
-	e.Made = now()
+	e.Made = time.Now()
 	page, err := receiptpage.HTML(checked, e)
 	// Names and reasons are untrusted, so remove characters that could reorder the displayed text.
 	return []byte(base.Plain(string(page))), err

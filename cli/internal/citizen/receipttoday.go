@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -38,7 +39,7 @@ func (t *todayFlags) consult(ctx context.Context, x *examined) error {
 	var statementsErr error // such as an unknown meter, which must not hide that the file is forged
 	snapshot, err := t.Certified(ctx, r.Sample.NetworkID.String(), seen)
 	if err == nil {
-		x.Today, standing, statementsErr = history.Since(snapshot, seen, r, now().UnixNano())
+		x.Today, standing, statementsErr = history.Since(snapshot, seen, r, time.Now().UnixNano())
 		err = t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
 			trusted = change.Newer(ctx, client, trusted)
 			current, err = history.Current(ctx, client, snapshot, x.checked.Sizes())

@@ -115,14 +115,8 @@ func (m *MeterFlags) openAs(ctx context.Context, dir string, s *meter.Registrati
 	if err != nil {
 		return nil, err
 	}
-	n, err := m.Network()
-	if err != nil {
-		return nil, err
-	}
-	bundle, err := m.Trust.Read(n)
-	if err == nil && bundle == nil {
-		err = base.Usage("without a network directory, give --trust FILE: the meter needs it to verify receipts")
-	}
+	bundle, err := m.Trust.RequiredOr(&m.Target,
+		base.Usage("without a network directory, give --trust FILE: the meter needs it to verify receipts"))
 	if err != nil {
 		return nil, err
 	}

@@ -122,10 +122,7 @@ func runConformance(a *base.App, args []string, vectors bool) error {
 		case conformance.OK:
 		}
 	}
-	if err := a.Print(outcomes, text.String()); err != nil {
-		return err
-	}
-	return base.Exit(code)
+	return a.Conclude(outcomes, text.String(), code)
 }
 
 func readSubmission(file string) (*conformance.Submission, error) {

@@ -24,6 +24,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/services/public/pages"
@@ -151,11 +152,7 @@ func (l *language) zoneName() string {
 
 // count formats a number with a separator for thousands.
 func (l *language) count(n int) string {
-	text := strconv.Itoa(n)
-	for at := len(text) - 3; at > 0; at -= 3 {
-		text = text[:at] + l.say("layout.thousands") + text[at:]
-	}
-	return text
+	return strings.ReplaceAll(notation.Grouped(uint64(n)), ",", l.say("layout.thousands"))
 }
 
 // tones maps good and bad terms to the CSS classes that colour them. All other terms get the class "doubt".

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/history"
-	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -94,12 +93,8 @@ func moduleName(ledger state.View, text string) string {
 	if err != nil {
 		return text
 	}
-	module, err := state.GetAlgorithm(ledger, id)
-	if err != nil || module == nil {
-		return text
-	}
-	terms, err := approval.ParseAccepted(module.GetApprovalPayload())
-	if err != nil {
+	terms, err := typeapproval.Approved(ledger, id)
+	if err != nil || terms == nil {
 		return text
 	}
 	return terms.ModuleName + " " + terms.ModuleVersion + ", " + text

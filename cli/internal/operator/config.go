@@ -113,13 +113,7 @@ func runValidate(a *base.App, service, file string, withFiles bool) error {
 	if judged.Valid {
 		fmt.Fprintf(&b, "%s: no problem found, for lacre-%s\n", file, service)
 	}
-	if err := a.Print(judged, b.String()); err != nil {
-		return err
-	}
-	if !judged.Valid {
-		return base.Exit(base.ExitRefuted)
-	}
-	return nil
+	return a.Conclude(judged, b.String(), base.RefutedIf(!judged.Valid))
 }
 
 // NewPorts returns the help topic on ports.

@@ -97,10 +97,7 @@ func runDoctor(ctx context.Context, a *base.App, e *examine) error {
 	if err != nil {
 		return base.Usage("%w", err)
 	}
-	if err := a.Print(report, report.Text()); err != nil {
-		return err
-	}
-	return base.Exit(exitOfNetwork(report.Verdict))
+	return a.Conclude(report, report.Text(), exitOfNetwork(report.Verdict))
 }
 
 func exitOfNetwork(v doctor.Verdict) int {

@@ -9,9 +9,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
-	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
 
 // NewLedger returns the command "lacre ledger".
@@ -62,9 +60,9 @@ unregistered nodes. The command never overwrites a file.`,
 			if err != nil {
 				return base.Usage("--network-id: %w", err)
 			}
-			var c replica.Config
-			if err := config.Load(args[0], &c); err != nil {
-				return base.Usage("%w", err)
+			c, err := loadReplica(args[0])
+			if err != nil {
+				return err
 			}
 			join := datadir.Join
 			if snapshot {

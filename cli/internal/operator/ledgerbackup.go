@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -106,9 +107,8 @@ func runBackup(ctx context.Context, a *base.App, p *base.Patience, from, to, col
 // tellBytes periodically prints the number of bytes copied. The total is not known in advance.
 func tellBytes(a *base.App, copied *atomic.Int64) (stop func()) {
 	ticker, done := time.NewTicker(2*time.Second), make(chan struct{})
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
+	var telling sync.WaitGroup
+	telling.Go(func() {
 		for {
 			select {
 			case <-ticker.C:
@@ -117,11 +117,11 @@ func tellBytes(a *base.App, copied *atomic.Int64) (stop func()) {
 				return
 			}
 		}
-	}()
+	})
 	return func() {
 		ticker.Stop()
 		close(done)
-		<-ended
+		telling.Wait()
 	}
 }
 

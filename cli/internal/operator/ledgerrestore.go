@@ -7,9 +7,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
-	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
 
 func newLedgerRestore(a *base.App) *cobra.Command {
@@ -31,9 +29,9 @@ which it resumes signing.`,
 			if err != nil {
 				return base.Usage("--network-id: %w", err)
 			}
-			var c replica.Config
-			if err := config.Load(to, &c); err != nil {
-				return base.Usage("%w", err)
+			c, err := loadReplica(to)
+			if err != nil {
+				return err
 			}
 			b, err := datadir.Restore(c, args[0], want)
 			if err != nil {

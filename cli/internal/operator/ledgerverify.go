@@ -67,17 +67,12 @@ index is also damaged.`,
 					"info\" lists them)", report.Expired, report.ExpiredFrom, report.ExpiredTo)
 			}
 			text += ": "
-			code := base.ExitOK
 			if len(report.Problems) == 0 {
 				text += "whole\n"
 			} else {
-				code = base.ExitRefuted
 				text += fmt.Sprintf("%d problems\n  %s\n", len(report.Problems), strings.Join(report.Problems, "\n  "))
 			}
-			if err := a.Print(report, text); err != nil {
-				return err
-			}
-			return base.Exit(code)
+			return a.Conclude(report, text, base.RefutedIf(len(report.Problems) > 0))
 		},
 	})
 	c.Flags().StringVar(&options.Cold, "cold", "", "cold storage of the replica, as its configuration names it")

@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/operate/typeapproval"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
@@ -93,12 +94,12 @@ func install(ctx context.Context, t *base.Target, tlsKey string, module []byte) 
 	if err != nil {
 		return installed, err
 	}
-	may, err := contracted(ctx, t, digest.Plain(module))
+	terms, err := t.Approval(ctx, digest.Plain(module))
 	if err != nil {
 		return installed, err
 	}
 	for _, node := range n.ByRole(recordv1.Role_ROLE_ENDORSER) {
-		if !may(node.Organisation) {
+		if !typeapproval.MayHold(terms, node.Organisation) {
 			continue
 		}
 		spki, err := digest.Parse(node.SPKI)

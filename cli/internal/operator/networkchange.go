@@ -3,7 +3,6 @@ package operator
 import (
 	"cmp"
 	"context"
-	"crypto"
 	"fmt"
 	"strings"
 	"time"
@@ -152,7 +151,8 @@ func runChangeDraft(ctx context.Context, a *base.App, d *changeDraft) error {
 	if err := d.keep(ctx, history, config); err != nil {
 		return err
 	}
-	d.warnOfLoss(ctx, a, history.InForce(), config)
+	causes, err := d.losses(ctx, history.InForce(), config)
+	warnOfLoss(a, causes, err)
 	basis := &signers.Basis{Config: history.InForce()}
 	if len(d.Keys)+len(d.Programs) > 0 {
 		e, err := draftSigned(ctx, a, &d.Signing, d.out, basis, config)
@@ -190,9 +190,7 @@ func draftSigned(ctx context.Context, a *base.App, keys *base.Signing, out strin
 	if err != nil {
 		return nil, err
 	}
-	if err := keys.Each(ctx, a, func(name string, signer crypto.Signer) error {
-		return signers.Sign(basis, e, name, signer)
-	}); err != nil {
+	if err := keys.Sign(ctx, a, basis, e); err != nil {
 		return nil, err
 	}
 	signed, err := e.Encode()

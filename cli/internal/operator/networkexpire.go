@@ -79,14 +79,8 @@ func runExpireDraft(ctx context.Context, a *base.App, d *expireDraft) error {
 	case d.order.BeforeUnixNano != 0 && d.order.BelowHeight != 0:
 		return base.Usage("give --before or --below, not both")
 	}
-	n, err := d.Network()
-	if err != nil {
-		return err
-	}
-	bundle, err := d.trust.Read(n)
-	if err == nil && bundle == nil {
-		err = base.Usage("a trust bundle is needed to verify the block: give --trust FILE, or --network DIR")
-	}
+	bundle, err := d.trust.RequiredOr(&d.Target,
+		base.Usage("a trust bundle is needed to verify the block: give --trust FILE, or --network DIR"))
 	if err != nil {
 		return err
 	}
@@ -110,7 +104,7 @@ func runExpireDraft(ctx context.Context, a *base.App, d *expireDraft) error {
 		return err
 	}
 	a.Say("it covers the raw vectors of all blocks up to %d, of %s; each key holder signs it: \"lacre statement sign %s --key KEY.pem --network DIR --out SIGNED\"",
-		last.Height, base.TimeOf(last.UnixNano), d.out)
+		last.Height, notation.Second(last.UnixNano), d.out)
 	return printChange(ctx, a, e, signers.InForce(snapshot))
 }
 

@@ -18,9 +18,7 @@ import (
 
 // warnOfLoss warns if a drafted configuration stops measurements or leaves no redundancy. A failure of this check does
 // not prevent drafting.
-func (d *changeDraft) warnOfLoss(ctx context.Context, a *base.App, before *state.Config,
-	next *recordv1.NetworkConfig) {
-	causes, err := d.losses(ctx, before, next)
+func warnOfLoss(a *base.App, causes []health.Cause, err error) {
 	if err != nil {
 		a.Say("not checked whether the network can measure after this change: %v", err)
 	}
@@ -29,7 +27,7 @@ func (d *changeDraft) warnOfLoss(ctx context.Context, a *base.App, before *state
 	}
 }
 
-// warnOfLossIn is like warnOfLoss for a signer who is connected to the ledger.
+// warnOfLossIn calls warnOfLoss for a signer who is connected to the ledger.
 func warnOfLossIn(ctx context.Context, a *base.App, t *base.Target, e *envelope.Envelope, known *signers.Basis) {
 	next, err := drafting.ConfigurationOf(e)
 	if err != nil || next == nil || known == nil || known.Certified == nil {
@@ -40,12 +38,7 @@ func warnOfLossIn(ctx context.Context, a *base.App, t *base.Target, e *envelope.
 	if err == nil {
 		causes, err = health.Leaving(known.Config.Message, next, nil, ledger, time.Now())
 	}
-	if err != nil {
-		a.Say("not checked whether the network can measure after this change: %v", err)
-	}
-	for _, c := range causes {
-		a.Say("warning: %s", c.Warning())
-	}
+	warnOfLoss(a, causes, err)
 }
 
 // withMeters returns a ledger that knows which modules the meters use. If the snapshot does not include the meters, it

@@ -382,9 +382,7 @@ func (s *syncing) signChange(ctx context.Context, desk *drafting.Desk, basis *si
 		return err
 	}
 	if keys, wanted := s.keysFor(basis, list[i]); wanted || len(list[i].Signatures) == 0 {
-		err = keys.Each(ctx, s.a, func(name string, key crypto.Signer) error {
-			return signers.Sign(basis, list[i], name, key)
-		})
+		err = keys.Sign(ctx, s.a, basis, list[i])
 	}
 	signed, failed := list[i].Encode()
 	if err := cmp.Or(err, failed); err != nil {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/operate/founding"
 )
 
@@ -33,17 +32,7 @@ The id does not cover node registrations, so also compare the SHA-256 of the gen
 				return err
 			}
 			r := founding.Verify(files, networkID)
-			if err := a.Print(r, r.Text()); err != nil {
-				return err
-			}
-			switch r.Verdict {
-			case receipt.Verified:
-				return nil
-			case receipt.Refuted:
-				return base.Exit(base.ExitRefuted)
-			default:
-				return base.Exit(base.ExitUndecidable)
-			}
+			return a.Conclude(r, r.Text(), base.ExitOf(r.Verdict))
 		},
 	})
 	base.DigestVar(c.Flags(), &networkID, "network-id", "the network's id, as \"lacre network sign\" printed it")

@@ -2,7 +2,6 @@ package operator
 
 import (
 	"context"
-	"crypto"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -23,7 +22,6 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/election"
 	"github.com/lacre-metrology/lacre/operate/founding"
-	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
@@ -101,9 +99,7 @@ func conclude(ctx context.Context, a *base.App, d *nodeDraft, m proto.Message, n
 	if nodeKey != "" {
 		with.Keys = append(slices.Clone(with.Keys), nodeKey)
 	}
-	if err := with.Each(ctx, a, func(name string, signer crypto.Signer) error {
-		return signers.Sign(nil, e, name, signer)
-	}); err != nil {
+	if err := with.Sign(ctx, a, nil, e); err != nil {
 		return err
 	}
 	return statements.SubmitSigned(ctx, a, &d.Target, e)

@@ -3,7 +3,6 @@ package operator
 import (
 	"cmp"
 	"context"
-	"crypto"
 	"errors"
 	"fmt"
 	"time"
@@ -139,9 +138,7 @@ func writeRecovery(ctx context.Context, a *base.App, d *recoveryDraft, r *recove
 		return b[0], a.CreateFile(d.out, file)
 	}
 	basis := &signers.Basis{Config: r.Before}
-	if err := d.Each(ctx, a, func(name string, signer crypto.Signer) error {
-		return signers.Sign(basis, b[0], name, signer)
-	}); err != nil {
+	if err := d.Sign(ctx, a, basis, b[0]); err != nil {
 		return nil, err
 	}
 	if file, err = b.EncodeWith(notes); err == nil {

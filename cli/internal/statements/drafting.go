@@ -71,25 +71,57 @@ func offlinePlace(networkID string, sequence uint64, predecessor string) (p stat
 	return p, nil
 }
 
-// Drafting holds the flags that give the position and the output file of a statement about a meter.
+// Drafting holds the flags of a command that writes the draft of a notified body's statement.
 type Drafting struct {
 	base.Target
-	NetworkID, predecessor, Reason, Out string
-	sequence                            uint64
+	Answers        Answered
+	NetworkID, Out string
+
+	offline     bool // --network-id selects drafting without a connection
+	predecessor string
+	sequence    uint64
 }
 
-// Flags declares --out, the flags of base.Target, and those for drafting offline.
+// Flags declares --out, --network-id and the flags of base.Target, for a statement that needs a connection.
 func (d *Drafting) Flags(c *cobra.Command) {
+	d.flags(c, "digest of the genesis configuration; needed without a network directory")
+}
+
+// OfflineFlags is like Flags for a statement that can be drafted offline. The last arguments are the kind of its
+// subject and the default of --sequence.
+func (d *Drafting) OfflineFlags(c *cobra.Command, subject string, sequence uint64) {
+	d.flags(c, "network id (digest of the genesis configuration), for drafting offline")
+	d.offline = true
+	c.Flags().Uint64Var(&d.sequence, "sequence", sequence,
+		"with --network-id: number of this statement about the "+subject)
+	base.DigestVar(c.Flags(), &d.predecessor, "predecessor", "with --network-id: digest of the previous statement")
+}
+
+func (d *Drafting) flags(c *cobra.Command, networkIDUsage string) {
 	d.Target.Flags(c)
-	f := c.Flags()
-	base.DigestVar(f, &d.NetworkID, "network-id", "network id (digest of the genesis configuration), for drafting "+
-		"offline")
-	f.Uint64Var(&d.sequence, "sequence", 2, "with --network-id: number of this statement about the meter")
-	base.DigestVar(f, &d.predecessor, "predecessor", "with --network-id: digest of the previous statement")
-	f.StringVar(&d.Out, "out", "", "file to write (default: stdout)")
+	base.DigestVar(c.Flags(), &d.NetworkID, "network-id", networkIDUsage)
+	c.Flags().StringVar(&d.Out, "out", "", "file to write (default: stdout)")
 }
 
 // Desk returns the desk that the flags describe.
-func (d *Drafting) Desk(a *base.App, answers Answered) (*drafting.Desk, error) {
-	return OfflineDesk(a, &d.Target, answers, d.NetworkID, d.sequence, d.predecessor)
+func (d *Drafting) Desk(a *base.App) (*drafting.Desk, error) {
+	if d.offline {
+		return OfflineDesk(a, &d.Target, d.Answers, d.NetworkID, d.sequence, d.predecessor)
+	}
+	desk := NewDesk(a, &d.Target, d.Answers)
+	desk.NetworkID = d.NetworkID
+	return desk, nil
+}
+
+// Run calls f with that desk, and writes the draft that f returns.
+func (d *Drafting) Run(a *base.App, f func(*drafting.Desk) (*drafting.Draft, error)) error {
+	desk, err := d.Desk(a)
+	if err != nil {
+		return err
+	}
+	draft, err := f(desk)
+	if err != nil {
+		return err
+	}
+	return Write(a, d.Out, draft)
 }
