@@ -1,6 +1,7 @@
 package meter
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/tls"
 	"errors"
@@ -100,23 +101,13 @@ func (c Config) withDefaults() (Config, error) {
 			faults = append(faults, fmt.Errorf(format, args...))
 		}
 	}
-	if c.MaxBytes == 0 {
-		c.MaxBytes = defaultMaxBytes
-	}
-	if c.MaxEvidenceBytes == 0 {
-		c.MaxEvidenceBytes = defaultMaxEvidence
-	}
-	if c.MaxInFlight == 0 {
-		c.MaxInFlight = defaultMaxInFlight
-	}
-	if c.Heartbeat == 0 {
-		c.Heartbeat = defaultHeartbeat
-	}
+	c.MaxBytes = cmp.Or(c.MaxBytes, defaultMaxBytes)
+	c.MaxEvidenceBytes = cmp.Or(c.MaxEvidenceBytes, defaultMaxEvidence)
+	c.MaxInFlight = cmp.Or(c.MaxInFlight, defaultMaxInFlight)
+	c.Heartbeat = cmp.Or(c.Heartbeat, defaultHeartbeat)
 	fault(c.Heartbeat > 0 && c.Heartbeat < leastHeartbeat, "Heartbeat is %v, want at least %v", c.Heartbeat,
 		leastHeartbeat)
-	if c.FirstCounter == 0 {
-		c.FirstCounter = 1
-	}
+	c.FirstCounter = cmp.Or(c.FirstCounter, 1)
 	fault(c.NetworkID.IsZero(), "NetworkID is missing")
 	if err := record.CheckID(c.MeterID); err != nil {
 		faults = append(faults, fmt.Errorf("MeterID: %w", err))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 )
 
 // askTimeEvery is the number of requests for the newest block between two requests for the time.
@@ -70,7 +71,7 @@ func (s *sender) follow(
 		if placed != nil { // samples are waiting for the position
 			pause = min(pause, s.timing.retry.delay(attempt))
 		}
-		rested = sleep(ctx, pause) && placed == nil && idle.rest(ctx, head.GetProof())
+		rested = sleep.For(ctx, pause) == nil && placed == nil && idle.rest(ctx, head.GetProof())
 	}
 }
 

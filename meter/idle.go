@@ -12,6 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 )
 
 // idler lets a meter that records nothing stop polling for heads, as long as its gateway announces changes
@@ -71,7 +72,7 @@ func (i *idler) listen(ctx context.Context) {
 		if failures++; err == nil {
 			failures, request.Version = 0, response.GetVersion()
 		}
-		if !sleep(ctx, i.sender.timing.retry.delay(failures)) {
+		if sleep.For(ctx, i.sender.timing.retry.delay(failures)) != nil {
 			return
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 )
 
 // uplink observes the connection of one session, to distinguish a dead gateway from a slow link (docs/adr/0036). It
@@ -194,7 +195,7 @@ func (s *sender) watch(ctx context.Context, cancel context.CancelCauseFunc, conn
 	defer probes.Wait()
 	var probing atomic.Bool
 	begun, judge := time.Now(), silence{timing: s.timing}
-	for pause := s.timing.watch; sleep(ctx, pause); {
+	for pause := s.timing.watch; sleep.For(ctx, pause) == nil; {
 		waiting, bytes := s.meter.schedule.due()
 		if waiting = waiting || l.calls.Load() > 0; !waiting {
 			judge, pause = silence{timing: s.timing}, 2*s.timing.watch
@@ -249,15 +250,5 @@ func (s *sender) remember(endpoint string, l *uplink, err error) {
 		s.misses[endpoint] = l.misses.Load() + 1
 	} else {
 		delete(s.misses, endpoint)
-	}
-}
-
-// sleep reports whether d passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }

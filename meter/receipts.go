@@ -1,6 +1,7 @@
 package meter
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,10 +37,7 @@ type Refused struct {
 type RefusedError struct{ Refused Refused }
 
 func (e *RefusedError) Error() string {
-	by := e.Refused.Endpoint
-	if by == "" {
-		by = "the meter itself"
-	}
+	by := cmp.Or(e.Refused.Endpoint, "the meter itself")
 	text := fmt.Sprintf("sample %d was refused by %s: %v", e.Refused.Counter, by, e.Unwrap())
 	if remedy := remedies[e.Refused.Reason]; remedy != "" {
 		text += "; " + remedy

@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/meter/internal/outbox"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/reach"
@@ -88,10 +89,7 @@ func (s *sender) run(ctx context.Context) {
 		if failures++; useful || time.Since(begun) > 2*s.timing.progress {
 			failures = 0
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(s.timing.reconnect.delay(failures)):
-		}
+		_ = sleep.For(ctx, s.timing.reconnect.delay(failures)) // the loop ends with ctx
 	}
 }
 

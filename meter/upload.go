@@ -14,6 +14,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 )
 
 const (
@@ -124,7 +125,7 @@ func (u *uploader) read(f io.ReaderAt, piece *evidencev1.Piece, offset uint64) (
 func (u *uploader) paced(ctx context.Context, n int, call func(context.Context) error) error {
 	const looks = 8 // how many times to check for waiting samples in the time that one part takes
 	for range yieldFactor * looks {
-		if due, _ := u.sender.meter.schedule.due(); !due || !sleep(ctx, u.took/looks) {
+		if due, _ := u.sender.meter.schedule.due(); !due || sleep.For(ctx, u.took/looks) != nil {
 			break
 		}
 	}

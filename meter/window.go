@@ -1,6 +1,9 @@
 package meter
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Window limits the number of samples in flight to a gateway. Like TCP's congestion window (RFC 5681, additive
 // increase and multiplicative decrease), it halves when the gateway reports overload, and grows by one for each full
@@ -16,9 +19,7 @@ type Window struct {
 // NewWindow returns a Window with the given initial and maximum size. If that size is 0, the default of
 // Config.MaxInFlight applies.
 func NewWindow(most int) *Window {
-	if most == 0 {
-		most = defaultMaxInFlight
-	}
+	most = cmp.Or(most, defaultMaxInFlight)
 	return &Window{most: float64(most), size: float64(most)}
 }
 

@@ -285,11 +285,7 @@ func (d *Drafting) verification(l *line) *recordv1.Verification {
 // module returns the module that a line names, or the given default if the line names none. It returns false after
 // recording a fault.
 func (d *Drafting) module(l *line, otherwise string) (typeapproval.Module, bool) {
-	text := l.moduleText(d.Modules)
-	if text == "" {
-		text = otherwise
-	}
-	module, err := typeapproval.Choose(d.Modules, text)
+	module, err := typeapproval.Choose(d.Modules, cmp.Or(l.moduleText(d.Modules), otherwise))
 	if err != nil {
 		l.fault("module", "%v", err)
 	}

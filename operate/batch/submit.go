@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/platform/outcome"
 )
 
@@ -147,9 +148,7 @@ func (s *sender) send(ctx context.Context, b Batch) (*approvalv1.SubmitStatement
 		if !temporary(err) || tries == maxTries {
 			return response, err
 		}
-		select {
-		case <-time.After(retryDelay):
-		case <-ctx.Done():
+		if sleep.For(ctx, retryDelay) != nil {
 			return nil, ctx.Err()
 		}
 	}

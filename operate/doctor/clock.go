@@ -7,6 +7,7 @@ import (
 	"time"
 
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 )
 
 const (
@@ -34,10 +35,7 @@ func (x *examination) clocks(ctx context.Context, replicas []*contact) {
 	if len(doubted) == 0 {
 		return
 	}
-	select {
-	case <-time.After(nextStamp):
-	case <-ctx.Done():
-	}
+	_ = sleep.For(ctx, nextStamp) // if ctx has ended, the queries below fail
 	ctx, cancel := context.WithTimeout(ctx, x.Timeout)
 	defer cancel()
 	before := make([]*ledgerv1.GetStatusResponse, len(doubted))

@@ -14,6 +14,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -106,9 +107,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if o.Timeout == 0 {
-		o.Timeout = 3 * time.Second
-	}
+	o.Timeout = cmp.Or(o.Timeout, 3*time.Second)
 	x := &examination{Options: o}
 	if err := x.load(); err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"slices"
@@ -169,8 +170,6 @@ func (r *Report) told(i Item) bool {
 	if i.Check == "ready" && i.Remedy == seeAnswer {
 		return len(r.Answer.Causes) > 0
 	}
-	if part == "" {
-		part = i.Check
-	}
+	part = cmp.Or(part, i.Check)
 	return slices.ContainsFunc(r.Answer.Causes, func(c health.Cause) bool { return c.Part == part })
 }

@@ -277,12 +277,7 @@ func (x *examination) outgrown(bundle *trust.Bundle, snapshot *follower.Snapshot
 func (x *examination) consistency(ctx context.Context, replicas []*contact) {
 	const remedy = "treat it as an attack until it is explained: either a quorum signed two trees, or a disk was " +
 		"changed. Do not restart either replica, and keep the logs of all replicas; see docs/operate/incidents.md#data-loss"
-	var shown []*contact
-	for _, c := range replicas {
-		if c.certificate != nil {
-			shown = append(shown, c)
-		}
-	}
+	shown := slices.DeleteFunc(slices.Clone(replicas), func(c *contact) bool { return c.certificate == nil })
 	slices.SortStableFunc(shown, func(a, b *contact) int {
 		return cmp.Compare(a.certificate.Checkpoint.Size, b.certificate.Checkpoint.Size)
 	})

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"crypto"
 	"encoding/hex"
 	"errors"
@@ -119,9 +120,7 @@ func (x *examination) loadNode(path string) {
 	}
 	n := &node{Path: path, Service: service, keys: make(map[string]crypto.Signer)}
 	err = n.decode(text)
-	if n.ID == "" {
-		n.ID = path
-	}
+	n.ID = cmp.Or(n.ID, path)
 	x.judge(n.ID, "config", err, remedy, "%s is a valid configuration of %s", path, service)
 	x.nodes = append(x.nodes, n)
 }

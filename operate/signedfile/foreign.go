@@ -12,7 +12,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/signature"
-	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
 // form is DSSE's JSON envelope.
@@ -28,24 +27,7 @@ type formSignature struct {
 }
 
 // ReadAny reads a file of a signed statement, as ParseAny does.
-func ReadAny(path string) (*envelope.Envelope, error) {
-	b, err := userfile.Read(path, MaxFileBytes)
-	if err != nil {
-		return nil, err
-	}
-	values, err := Values(b)
-	if err == nil && len(values) != 1 {
-		err = fmt.Errorf("it has %d JSON values, want one", len(values))
-	}
-	var e *envelope.Envelope
-	if err == nil {
-		e, err = ParseAny(values[0])
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s is not a signed statement: %w", path, err)
-	}
-	return e, nil
-}
+func ReadAny(path string) (*envelope.Envelope, error) { return read(path, ParseAny) }
 
 // ParseAny parses an envelope in the ledger's canonical form or in any other form that DSSE allows: either
 // base64 alphabet, optional padding, unknown or reordered members, and arbitrary or missing key IDs. It

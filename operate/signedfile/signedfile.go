@@ -29,12 +29,14 @@ const MaxFileBytes = 10 * envelope.MaxEncoded
 const MaxValues = 100_000
 
 // Read reads a file of a signed statement, as Parse does.
-func Read(path string) (*envelope.Envelope, error) {
+func Read(path string) (*envelope.Envelope, error) { return read(path, envelope.Parse) }
+
+func read(path string, parseValue func([]byte) (*envelope.Envelope, error)) (*envelope.Envelope, error) {
 	b, err := userfile.Read(path, MaxFileBytes)
 	if err != nil {
 		return nil, err
 	}
-	e, err := Parse(b)
+	e, err := parse(b, parseValue)
 	if err != nil {
 		return nil, fmt.Errorf("%s is not a signed statement: %w", path, err)
 	}
@@ -43,7 +45,9 @@ func Read(path string) (*envelope.Envelope, error) {
 
 // Parse parses a signed statement. It tolerates a byte-order mark, any line endings, empty lines,
 // indentation and wrapped lines.
-func Parse(file []byte) (*envelope.Envelope, error) {
+func Parse(file []byte) (*envelope.Envelope, error) { return parse(file, envelope.Parse) }
+
+func parse(file []byte, parseValue func([]byte) (*envelope.Envelope, error)) (*envelope.Envelope, error) {
 	values, err := Values(file)
 	if err != nil {
 		return nil, err
@@ -51,7 +55,7 @@ func Parse(file []byte) (*envelope.Envelope, error) {
 	if len(values) != 1 {
 		return nil, fmt.Errorf("it has %d JSON values, want one", len(values))
 	}
-	return envelope.Parse(values[0])
+	return parseValue(values[0])
 }
 
 // Values splits a file into at most MaxValues compact JSON values, such as consecutive envelopes. It

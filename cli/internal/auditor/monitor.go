@@ -22,6 +22,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/rpcclient"
@@ -216,9 +217,7 @@ func followReplicas(ctx context.Context, a *base.App, r *monitorRun, m *monitor.
 		if said = ""; failed != nil {
 			said = failed.Error()
 		}
-		select {
-		case <-time.After(r.every):
-		case <-ctx.Done():
+		if sleep.For(ctx, r.every) != nil {
 			return r.save(m, true)
 		}
 	}

@@ -112,23 +112,20 @@ func Finish(stderr io.Writer, err error) int {
 	}
 	code := ExitFailed
 	var coded *ExitError
-	var input *drafting.InputError
-	var mismatch *drafting.MismatchError
-	var changed *userfile.ChangedError
 	switch why := reason.Of(err); {
 	case errors.As(err, &coded):
 		code = coded.Code
 		if coded.Err == nil {
 			return code
 		}
-	case errors.As(err, &input):
+	case errors.As(err, new(*drafting.InputError)):
 		code = ExitUsage
-	case errors.As(err, &mismatch):
+	case errors.As(err, new(*drafting.MismatchError)):
 		code = ExitRefuted
 	case errors.Is(err, context.Canceled):
 		io.WriteString(stderr, "lacre: interrupted\n") //nolint:errcheck // the exit code says so too.
 		return ExitInterrupted
-	case errors.As(err, &changed):
+	case errors.As(err, new(*userfile.ChangedError)):
 		code = ExitUndecidable
 	case why == reason.DataLoss:
 		code = ExitDataLoss

@@ -132,11 +132,10 @@ func (t *Fitting) Trial(a *App) drafting.Trial {
 // TypeTestBench loads a module for testing. If the module cannot run, the error has the exit code ExitRefuted.
 func TypeTestBench(ctx context.Context, module []byte, twin bool) (*typetest.Bench, error) {
 	bench, err := typetest.New(ctx, module, twin)
-	var refused *typetest.ModuleError
 	switch {
 	case errors.Is(err, typetest.ErrTwin):
 		return nil, Usage("--twin: %w", err)
-	case errors.As(err, &refused):
+	case errors.As(err, new(*typetest.ModuleError)):
 		return nil, &ExitError{Code: ExitRefuted, Err: err}
 	}
 	return bench, err

@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/rpcclient"
 )
@@ -51,9 +52,7 @@ func (t *Target) Certified(ctx context.Context, networkID string,
 	wait, _ := t.Limit() // connect has checked it
 	snapshot, err := Present(client).Current(ctx, want, seen...)
 	for end := time.Now().Add(wait); starting(err) && time.Now().Before(end); {
-		select {
-		case <-time.After(readyEvery):
-		case <-ctx.Done():
+		if sleep.For(ctx, readyEvery) != nil {
 			return nil, ctx.Err()
 		}
 		snapshot, err = Present(client).Current(ctx, want, seen...)

@@ -47,9 +47,8 @@ func Judged(ctx context.Context, err error) error {
 func JudgedRow(err error) error {
 	var row *measurements.RowError
 	var bundle *receipt.BundleError
-	var unknown *measurements.UnknownValueError
 	switch {
-	case errors.As(err, &unknown):
+	case errors.As(err, new(*measurements.UnknownValueError)):
 		return Usage("--sum: %w", err)
 	case errors.As(err, &row):
 		return &ExitError{Code: ExitOf(row.Verdict), Err: err}

@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/sample"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/meter"
 )
 
@@ -73,9 +74,7 @@ mark that makes "lacre notice --key" withhold the notice.`,
 				func(_ *meter.Registration, i int) (metering.SentSample, [][]int16, error) {
 					if i > 0 && every > 0 {
 						pause := time.Duration(rand.ExpFloat64() * float64(every)) //nolint:gosec // when a vehicle passes is no secret.
-						select {
-						case <-time.After(pause):
-						case <-c.Context().Done():
+						if sleep.For(c.Context(), pause) != nil {
 							return metering.SentSample{}, nil, c.Context().Err()
 						}
 					}
@@ -125,9 +124,7 @@ func learn(ctx context.Context, m *metering.MeterFlags, id string, height uint64
 	}
 	defer func() { err = errors.Join(err, opened.Close()) }()
 	for opened.Stats().Known.Height < height {
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
+		if sleep.For(ctx, 50*time.Millisecond) != nil {
 			return fmt.Errorf("meter %s has not yet seen the commitment: it knows block %d, and the commitment "+
 				"is in block %d: %w", id, opened.Stats().Known.Height, height, ctx.Err())
 		}

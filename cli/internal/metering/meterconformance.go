@@ -103,8 +103,7 @@ func runConformance(a *base.App, args []string, vectors bool) error {
 	code := base.ExitOK
 	for i, file := range files {
 		submission, err := readSubmission(file)
-		var path *fs.PathError
-		if errors.As(err, &path) {
+		if errors.As(err, new(*fs.PathError)) {
 			return err
 		}
 		if err != nil {

@@ -195,8 +195,7 @@ func answers(ctx context.Context, opened *meter.Meter, s *meter.Registration, se
 // wait waits for the sample's result and stores it in s.
 func (s *SentSample) wait(ctx context.Context, m *meter.Meter, registered *meter.Registration) error {
 	got, err := m.Wait(ctx, s.ticket)
-	var refusal *meter.RefusedError
-	if errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*meter.RefusedError](err); ok {
 		s.Refused = string(refusal.Refused.Reason) + ": " + refusal.Refused.Detail
 		return nil
 	}

@@ -37,6 +37,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/operate/register"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
@@ -136,10 +137,7 @@ func (o *Office) Serve(ctx context.Context) error {
 			o.Desk.Network.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 				return o.register.Reload(ctx, client, time.Now())
 			})
-			select {
-			case <-time.After(reloadEvery):
-			case <-ctx.Done():
-			}
+			_ = sleep.For(ctx, reloadEvery) // the loop ends with ctx
 		}
 	})
 	if err := server.Serve(o.listener); !errors.Is(err, http.ErrServerClosed) {

@@ -47,12 +47,10 @@ func (d *changeDraft) keep(ctx context.Context, h *governance.History, next *rec
 		}
 		err = d.keeping.Apply(list, organisations, next)
 	}
-	var choice *change.KeepError
-	var others *change.OtherNodesError
 	switch {
-	case errors.As(err, &choice):
+	case errors.As(err, new(*change.KeepError)):
 		return base.Usage("%w", err)
-	case errors.As(err, &others):
+	case errors.As(err, new(*change.OtherNodesError)):
 		return &base.ExitError{Code: base.ExitRefuted, Err: err}
 	}
 	return err

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
@@ -142,10 +143,8 @@ func waitAble(ctx context.Context, a *base.App, n *netdir.Network, ids []string)
 func endedNodes(ctx context.Context, n *netdir.Network) (ids []string) {
 	from := base.Target{Dir: n.Dir}
 	for len(ids) == 0 {
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, askEndedEvery) != nil {
 			return nil
-		case <-time.After(askEndedEvery):
 		}
 		registered, _ := registeredNodes(ctx, &from, new(base.TrustFlags)) // the wait reports replicas that do not answer
 		for _, r := range registered {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/operate/doctor"
 	"github.com/lacre-metrology/lacre/operate/health"
 	"github.com/lacre-metrology/lacre/platform/endorsing"
@@ -70,9 +71,7 @@ that it has stopped for some or all meters. Both exit with 2 if that is unknown.
 				if err != nil || !watch {
 					return errors.Join(err, verdict)
 				}
-				select {
-				case <-time.After(every):
-				case <-c.Context().Done():
+				if sleep.For(c.Context(), every) != nil {
 					return c.Context().Err()
 				}
 			}
