@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"strconv"
+	"regexp"
 	"strings"
 	"time"
 
@@ -109,6 +109,9 @@ func nodeAddress(text string) (string, error) {
 	return "", fmt.Errorf("%q has no port: want HOST:PORT; the usual ports are %s", text, strings.Join(usual, ", "))
 }
 
+// numeric matches the types of the flags that take a number or a list of numbers.
+var numeric = regexp.MustCompile(`^(u?int|float)\d*(Slice)?$`)
+
 // WrongFlag rewrites a flag parsing error to name the flag. The parser's message already quotes the value.
 func WrongFlag(_ *cobra.Command, err error) error {
 	wrong, ok := errors.AsType[*pflag.InvalidValueError](err)
@@ -119,7 +122,7 @@ func WrongFlag(_ *cobra.Command, err error) error {
 	if isNotation(flag) {
 		return Usage("--%s: %w", flag.Name, errors.Unwrap(wrong))
 	}
-	if number, ok := errors.AsType[*strconv.NumError](err); ok && number.Func != "ParseBool" {
+	if numeric.MatchString(flag.Value.Type()) {
 		_, means := pflag.UnquoteUsage(flag)
 		return Usage("--%s is %q; want a number without a unit: %s", flag.Name, wrong.GetValue(), means)
 	}
