@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
-	"github.com/lacre-metrology/lacre/internal/ocmf2/account"
+	"github.com/lacre-metrology/lacre/audit/internal/station/account"
 )
 
 // page is a record with the module's result for that record alone.

@@ -8,8 +8,8 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
+	"github.com/lacre-metrology/lacre/audit/internal/station/account"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/internal/ocmf2/account"
 )
 
 // Ledger summarises the measurements of one station that are on the ledger, using about 250 bytes per measurement. The

@@ -7,7 +7,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
-	"github.com/lacre-metrology/lacre/internal/ocmf2/account"
+	"github.com/lacre-metrology/lacre/audit/internal/station/account"
 )
 
 // Session is one charging session of a station.

@@ -15,7 +15,7 @@
 //
 // Known holes: an extract has no signature; the value signatures_checked is then 0. The module sees one recording at a
 // time, so it cannot detect pages that were combined across a restart of the page counter. The importer and the bill
-// check that (package account).
+// check that (package audit/internal/station/account).
 package ocmf2
 
 import (

@@ -10,11 +10,11 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
+	"github.com/lacre-metrology/lacre/audit/internal/station/account"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/ocmf2/account"
 )
 
 // Station is the part of a bill that only charging stations have.
