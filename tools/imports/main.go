@@ -1,4 +1,4 @@
-// Command imports checks that imports follow the direction of the architecture (docs/architecture.md, Layout), and
+// Command imports checks that imports follow the layers in the layout table of docs/architecture.md, and
 // that core stays pure. It runs in the repository's root and prints each violation.
 package main
 
@@ -10,21 +10,35 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"strings"
 )
 
+const page = "docs/architecture.md"
+
 func main() {
-	packages, err := list()
-	if err != nil {
+	if err := run(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	faults := check(packages)
-	for _, fault := range faults {
-		fmt.Fprintln(os.Stderr, fault)
+}
+
+func run() error {
+	text, err := os.ReadFile(page)
+	if err != nil {
+		return err
 	}
-	if len(faults) > 0 {
-		os.Exit(1)
+	all, err := parseLayers(string(text))
+	if err != nil {
+		return fmt.Errorf("%s: %w", page, err)
 	}
+	packages, err := list()
+	if err != nil {
+		return err
+	}
+	if faults := all.check(packages); len(faults) > 0 {
+		return errors.New(strings.Join(faults, "\n"))
+	}
+	return nil
 }
 
 // listed is the part of `go list -json` that is read.

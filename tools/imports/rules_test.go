@@ -1,9 +1,47 @@
 package main
 
 import (
+	"os"
 	"strings"
 	"testing"
 )
+
+// layout returns the project's layers.
+func layout(t *testing.T) layers {
+	t.Helper()
+	text, err := os.ReadFile("../../" + page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	all, err := parseLayers(string(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+func TestATableMustListLayersFromTheBottom(t *testing.T) {
+	for table, want := range map[string]string{
+		"| `a` | x | `b` |\n| `b` | x | nothing |\n": "not a lower layer",
+		"| `a` | x | all below except `c` |\n":       "not a lower layer",
+		"":                                           "no table",
+	} {
+		if _, err := parseLayers("\n## Layout\n" + table); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %q", table, err, want)
+		}
+	}
+}
+
+func TestOnlyTheTrialCommandsImportTheTestbed(t *testing.T) {
+	for from, allowed := range map[string]bool{
+		"cli/internal/try": true, "cli/internal/base": false, "cli/internal/command": false, "operate/doctor": false,
+	} {
+		faults := layout(t).check([]listed{{ImportPath: prefix + from, Imports: []string{prefix + "testbed/devnet"}}})
+		if (len(faults) == 0) != allowed {
+			t.Errorf("%s: %v", from, faults)
+		}
+	}
+}
 
 func TestRules(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -19,12 +57,17 @@ func TestRules(t *testing.T) {
 		"a service from outside": {"cli/internal/command", "services/ledger", ""},
 		"one service":            {"services/ledger/internal/api", "services/ledger", ""},
 		"another service":        {"services/ledger/internal/api", "services/compute", "services/ledger may import only"},
+		"a reader and a node":    {"services/public", "services/ledger", "services/public may import only"},
+		"a helper":               {"internal/blocks", "platform/durable", "internal may import only"},
+		"the commands":           {"testbed/demo", "cli/internal/base", "testbed may import only"},
+		"a forwarder":            {"sandbox/audit", "audit", ""},
+		"beside the forwarder":   {"sandbox/fuel", "audit", "sandbox may import only"},
 		"a test's network":       {"operate/doctor", "testbed/devnet", ""},
 		"a folder without a row": {"elsewhere/one", "core", "not decided"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := listed{ImportPath: prefix + c.from, TestImports: []string{strings.TrimPrefix(prefix+c.imports, prefix+"../")}}
-			got := strings.Join(check([]listed{p}), "\n")
+			got := strings.Join(layout(t).check([]listed{p}), "\n")
 			if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 				t.Errorf("found %q, want %q", got, c.want)
 			}
@@ -37,7 +80,7 @@ func TestCoreReachesNoNetwork(t *testing.T) {
 		"net/http": true, "google.golang.org/grpc/codes": true, "google.golang.org/grpcx": false, "crypto/sha256": false,
 	} {
 		for _, from := range []string{"core/state", "platform/identity"} {
-			faults := check([]listed{{ImportPath: prefix + from, Deps: []string{dependency}}})
+			faults := layout(t).check([]listed{{ImportPath: prefix + from, Deps: []string{dependency}}})
 			if want := impure && from == "core/state"; (len(faults) > 0) != want {
 				t.Errorf("%s reaches %s: %v", from, dependency, faults)
 			}
