@@ -13,7 +13,9 @@ const prefix = "github.com/lacre-metrology/lacre/"
 var forwarders = map[string]string{"sandbox/audit": "audit"}
 
 // testsMayAlso lists imports that only a folder's tests may use, such as a network to test a tool against.
-var testsMayAlso = map[string][]string{"audit": {"testbed"}, "operate": {"testbed"}, "cli": {"testbed"}}
+var testsMayAlso = map[string][]string{
+	"audit": {"testbed"}, "operate": {"testbed"}, "cli": {"testbed", "cli/internal/command"},
+}
 
 // everyTestMay lists the helpers that the tests of any folder may import.
 var everyTestMay = []string{"internal/testrand", "internal/testshort", "internal/testwait"}
