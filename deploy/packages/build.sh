@@ -44,7 +44,7 @@ gzip -9n "$common"/usr/share/man/man?/*
 "$here/lacre" completion bash >"$common/usr/share/bash-completion/completions/lacre"
 "$here/lacre" completion fish >"$common/usr/share/fish/vendor_completions.d/lacre.fish"
 "$here/lacre" completion zsh >"$work/_lacre" # its folder depends on the distribution
-cp -r README.md CHANGELOG.md docs "$doc"
+cp -r README.md CHANGELOG.md SECURITY.md docs "$doc"
 cp -r deploy/config deploy/monitoring deploy/ceremony.sh "$doc/deploy"
 install -D -m 0644 -t "$common/usr/share/lacre/monitoring" deploy/monitoring/{alerts,monitor,machine,central,web}.yaml deploy/monitoring/dashboard.json
 {
@@ -75,6 +75,7 @@ for arch in "$@"; do
   root=$work/$arch
   cp -r "$common" "$root"
   if [ "$arch" = "$(go env GOHOSTARCH)" ]; then cp -r "$here" "$root/usr/bin"; else build "$arch" "$root/usr/bin"; fi
+  deploy/packages/sbom.sh "$version" "$root"/usr/bin/* >"$root/usr/share/doc/lacre/sbom.cdx.json"
   chmod -R u=rwX,go=rX "$root" "${extra[@]}"
   find "$root" "${extra[@]}" -exec touch --no-dereference --date "@$SOURCE_DATE_EPOCH" {} +
   for packager in deb rpm; do
