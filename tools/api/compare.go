@@ -39,9 +39,13 @@ func compare(baseline, current []*types.Package, listed []string) error {
 	return errors.Join(failures...)
 }
 
-var row = regexp.MustCompile("(?m)^\\|.*\\| \\[`([^`]+)`\\]\\(")
+var (
+	row  = regexp.MustCompile("(?m)^\\|.*\\| \\[`([^`]+)`\\]\\(") // a package for users
+	item = regexp.MustCompile("(?m)^- \\[`([^`]+)`\\]\\(")        // a package that Lacre's own programs share
+)
 
-// documented returns the packages in the page's table, and an error for each one that lacks a runnable example.
+// documented returns the packages in the page's table and list, and an error for each one in the table that lacks a
+// runnable example.
 func documented(repository fs.FS) (listed []string, err error) {
 	text, err := fs.ReadFile(repository, page)
 	if err != nil {
@@ -54,6 +58,9 @@ func documented(repository fs.FS) (listed []string, err error) {
 		if failure != nil || !bytes.Contains(example, []byte("// Output:")) {
 			err = errors.Join(err, fmt.Errorf("%s lists %s, which needs an example_test.go with checked output", page, dir))
 		}
+	}
+	for _, match := range item.FindAllSubmatch(text, -1) {
+		listed = append(listed, string(match[1]))
 	}
 	return listed, err
 }

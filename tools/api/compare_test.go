@@ -75,11 +75,11 @@ func TestCompare(t *testing.T) {
 
 func TestListedPackagesNeedExamples(t *testing.T) {
 	listed, err := documented(fstest.MapFS{
-		page:                {Data: []byte("| Task | [`a`](a) | x |\n|  | [`b/c`](b/c) | y |\n")},
+		page:                {Data: []byte("| Task | [`a`](a) | x |\n|  | [`b/c`](b/c) | y |\n- [`d`](d): z\n")},
 		"a/example_test.go": {Data: []byte("// Output: 1")},
 	})
-	if !slices.Equal(listed, []string{"a", "b/c"}) || err == nil || !strings.Contains(err.Error(), "lists b/c") ||
+	if !slices.Equal(listed, []string{"a", "b/c", "d"}) || err == nil || !strings.Contains(err.Error(), "lists b/c") ||
 		strings.Contains(err.Error(), "lists a") {
-		t.Errorf("got %q, %v; want a and b/c, and an error about b/c", listed, err)
+		t.Errorf("got %q, %v; want a, b/c and d, and an error about b/c", listed, err)
 	}
 }
