@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/hex"
 	"slices"
-	"strings"
 
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -27,18 +26,17 @@ func (x *examination) withoutEnded(ctx context.Context, contacts []*contact, sna
 	}
 	config, configurations := snapshot.Config(), x.configurations(ctx, contacts, snapshot)
 	contacts = slices.Clone(contacts)
-	snapshot.Keys(state.PrefixNode, func(key string) {
-		id := strings.TrimPrefix(key, state.PrefixNode)
+	for _, id := range snapshot.IDs(state.PrefixNode) {
 		entry, err := state.GetNode(snapshot, id)
 		if err != nil || config.Replica(id) != nil { // a revoked replica counts until it is removed
-			return
+			continue
 		}
 		why := "was removed from the replicas"
 		if end := config.Ended(entry); end != nil {
 			why = end.Why
 		} else if entry.GetRole() != int32(recordv1.Role_ROLE_REPLICA) ||
 			!change.Removed(configurations, id, entry.GetRegistrationIndex()) {
-			return
+			continue
 		}
 		spki, known, runs := hex.EncodeToString(entry.GetTlsSpki()), false, false
 		contacts = slices.DeleteFunc(contacts, func(c *contact) bool {
@@ -65,7 +63,7 @@ func (x *examination) withoutEnded(ctx context.Context, contacts []*contact, sna
 		if known {
 			x.add(id, "ended", OK, "", "it %s, so it is not checked", why)
 		}
-	})
+	}
 	return contacts
 }
 

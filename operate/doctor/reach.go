@@ -45,14 +45,13 @@ func (x *examination) weigh(ctx context.Context, n health.Network, contacts []*c
 			}
 		}
 	}
-	s.Keys(state.PrefixNode, func(key string) { // the ledger has no addresses, so a gateway may be unknown here
-		id := strings.TrimPrefix(key, state.PrefixNode)
+	for _, id := range s.IDs(state.PrefixNode) { // the ledger has no addresses, so a gateway may be unknown here
 		entry, err := state.GetNode(s, id)
 		if err == nil && entry.GetRole() == int32(recordv1.Role_ROLE_GATEWAY) && s.Config().Ended(entry) == nil &&
 			!down[id] && !slices.ContainsFunc(n.Gateways, func(g health.Gateway) bool { return g.ID == id && g.Answers }) {
 			unseen, n.Gateways = append(unseen, id), append(n.Gateways, health.Gateway{ID: id, Answers: true})
 		}
-	})
+	}
 	a := health.Judge(n)
 	if measured {
 		a.Verdict, a.Rests = health.Partly, []string{"measurements were certified while this command ran"}

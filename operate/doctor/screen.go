@@ -3,7 +3,7 @@ package doctor
 import (
 	"cmp"
 	"fmt"
-	"iter"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -103,8 +103,7 @@ func (x *examination) replicas(contacts []*contact) []Replica {
 		}
 		ago, ever := heard[id]
 		if ever {
-			seconds := ago.Seconds()
-			r.Cosigned = &seconds
+			r.Cosigned = new(ago.Seconds())
 		}
 		judged := x.reports.judge(id)
 		r.Signs, r.Unconfirmed, r.Why = judged.Signs && !judged.Unconfirmed, judged.Unconfirmed, judged.Why
@@ -128,17 +127,6 @@ func (x *examination) replicas(contacts []*contact) []Replica {
 	}
 	slices.SortFunc(list, func(a, b Replica) int { return cmp.Compare(a.ID, b.ID) })
 	return list
-}
-
-// readers yields the readers of measurements as reported by each replica that answered.
-func (r *Report) readers() iter.Seq[string] {
-	return func(yield func(string) bool) {
-		for _, p := range r.Replicas {
-			if p.Readers != "" && !yield(p.Readers) {
-				return
-			}
-		}
-	}
 }
 
 // Problems returns the failures, followed by the warnings.
@@ -188,8 +176,11 @@ func (r *Report) Details() string {
 // problems with their remedies.
 func (r *Report) Screen(now time.Time) string {
 	var b strings.Builder
-	answer, full := 0, 0
+	answer, full, audiences := 0, 0, map[string]bool{}
 	for _, p := range r.Replicas {
+		if p.Readers != "" {
+			audiences[p.Readers] = true
+		}
 		if p.Answers {
 			answer++
 		}
@@ -217,7 +208,7 @@ func (r *Report) Screen(now time.Time) string {
 			fmt.Fprintf(&b, "%9s %9s %5s %6s %11s  %s\n", "-", "-", "-", "-", p.cosigned(), "-")
 		}
 	}
-	for _, readers := range slices.Compact(slices.Sorted(r.readers())) {
+	for _, readers := range slices.Sorted(maps.Keys(audiences)) {
 		fmt.Fprintf(&b, "\nreaders of measurements: %s\n", readers)
 		if strings.Contains(readers, founding.Concerned) {
 			b.WriteString("  concerned: the meter, anyone with the code of a notice, observers, authorities and replicas\n")

@@ -18,7 +18,6 @@ import (
 // NewShow returns the command "lacre statement show".
 func NewShow(a *base.App) *cobra.Command {
 	var alone, full bool
-	var approved string
 	var j Judging
 	var compare comparing
 	c := a.Reading(&cobra.Command{
@@ -43,7 +42,7 @@ statement.`,
   lacre statement show half.dsse --digest`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			file, err := compare.read(args[0], approved)
+			file, err := compare.read(args[0])
 			if err != nil {
 				return err
 			}
@@ -75,7 +74,6 @@ statement.`,
 	})
 	c.Flags().BoolVar(&full, "full", false, "print every field of a recovery, or of each statement in a file with many")
 	c.Flags().BoolVar(&alone, "digest", false, "print only the digest")
-	base.ApprovalFlag(c.Flags(), &approved)
 	j.Target.Flags(c)
 	c.Flags().BoolVar(&j.online, "online", false, "compare with the certified ledger (needs a connection)")
 	base.Alias(c.Flags(), "online", "follow")
@@ -163,16 +161,17 @@ func namedKeys(ids []string) []string {
 	return named
 }
 
-// comparing holds --previous, the statement to compare with.
-type comparing struct{ previous string }
+// comparing holds --previous and --approval, the files with which a statement is displayed.
+type comparing struct{ previous, approval string }
 
 func (c *comparing) flags(f *pflag.FlagSet) {
+	base.ApprovalFlag(f, &c.approval)
 	f.StringVar(&c.previous, "previous", "", "file of the previous statement, for marking changes (default: the ledger "+
 		"state recorded in the draft; --online reads the ledger itself)")
 }
 
-// read reads a draft or a signed file. The second argument is the value of --approval.
-func (c *comparing) read(path, approved string) (drafting.File, error) {
+// read reads a draft or a signed file.
+func (c *comparing) read(path string) (drafting.File, error) {
 	b, notes, err := batch.ReadNoted(path)
-	return drafting.File{Name: path, Batch: b, Notes: notes, Previous: c.previous, Approval: approved}, err
+	return drafting.File{Name: path, Batch: b, Notes: notes, Previous: c.previous, Approval: c.approval}, err
 }

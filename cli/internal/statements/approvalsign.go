@@ -19,7 +19,6 @@ type signRun struct {
 	Judging
 	fitting             base.Fitting
 	digest, out, module string
-	approval            string
 	fingerprint         string
 	comparing           comparing
 	answers             Answered
@@ -77,7 +76,6 @@ has, or a meter whose site and seal are not shown.`,
 	f.StringVar(&s.fingerprint, "fingerprint", "", "40-digit fingerprint of the statement, instead of --digest")
 	f.StringVar(&s.out, "out", "", "file to write (default: stdout)")
 	f.BoolVar(&s.newKey, "new-key", false, "allow a key that is newer than the locally known configuration")
-	base.ApprovalFlag(f, &s.approval)
 	f.BoolVar(&s.submitNow, "submit", false,
 		"submit the signed statement and wait for certification, instead of writing a file")
 	s.fitting.Flags(f)
@@ -95,7 +93,7 @@ func runSign(ctx context.Context, a *base.App, s *signRun, path string) error {
 	if s.fingerprint != "" && (s.digest != "" || !drafting.IsFingerprint(s.fingerprint)) {
 		return base.Usage("--fingerprint takes 40 digits, as \"lacre statement show\" prints them, and replaces --digest")
 	}
-	file, err := s.comparing.read(path, s.approval)
+	file, err := s.comparing.read(path)
 	if err != nil {
 		return err
 	}

@@ -38,20 +38,18 @@ func (j *Judging) Flags(c *cobra.Command) {
 
 // Desk returns a desk that uses the flags to determine who may sign, and that talks to the user on stderr.
 func (j *Judging) Desk(a *base.App, answers Answered) *drafting.Desk {
-	desk := j.Target.Desk(terminal{a, answers})
-	desk.Authority = j.authority()
-	return desk
+	return j.desk(terminal{a, answers})
 }
 
-func (j *Judging) authority() drafting.Authority {
-	return drafting.Authority{Founding: j.founding, Configurations: j.configurations, Online: j.online}
+func (j *Judging) desk(user drafting.User) *drafting.Desk {
+	desk := j.Target.Desk(user)
+	desk.Authority = drafting.Authority{Founding: j.founding, Configurations: j.configurations, Online: j.online}
+	return desk
 }
 
 // Judge returns the configuration that determines who may sign statements; see [drafting.Desk.Signers].
 func (j *Judging) Judge(ctx context.Context, all ...*envelope.Envelope) (*signers.Basis, error) {
-	desk := j.Target.Desk(nil)
-	desk.Authority = j.authority()
-	return desk.Signers(ctx, all...)
+	return j.desk(nil).Signers(ctx, all...)
 }
 
 // founding returns the signers from a genesis file or network directory, or nil if there is neither. The second result
