@@ -3,20 +3,20 @@ package approval
 import (
 	"fmt"
 	"math/big"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lacre-metrology/lacre/core/internal/pattern"
 )
 
 // quantity matches a number as people write it, and its unit.
-var quantity = regexp.MustCompile(`^([-+]?)(\d+)(?:\.(\d+))?(?:[eE]([-+]?\d{1,3}))?(?:\s*([^\s\d.,].*)|\s+(1\s*/.+))?$`)
-
-// typography replaces characters that word processors and spreadsheets write.
-var typography = strings.NewReplacer("−", "-", "\u00a0", " ", "\u202f", " ", "\u2009", " ")
+var quantity = pattern.Lazy{
+	Text: `^([-+]?)(\d+)(?:\.(\d+))?(?:[eE]([-+]?\d{1,3}))?(?:\s*([^\s\d.,].*)|\s+(1\s*/.+))?$`,
+}
 
 // reciprocal matches "1/K" as people also write it: "/K", "K-1", "K^-1" and "K⁻¹".
-var reciprocal = regexp.MustCompile(`^(?:1?\s*/\s*(.+)|(\pL+)(?:\^?-1|⁻¹))$`)
+var reciprocal = pattern.Lazy{Text: `^(?:1?\s*/\s*(.+)|(\pL+)(?:\^?-1|⁻¹))$`}
 
 // readable lists the units that equal another unit times a power of ten but are not written with an SI prefix.
 var readable = map[string]struct {
@@ -45,7 +45,9 @@ func (f Field) Parse(text string) (int64, error) {
 		}
 		return int64(number), nil
 	}
-	part := quantity.FindStringSubmatch(strings.TrimSpace(typography.Replace(text)))
+	// Word processors and spreadsheets write these characters.
+	typography := strings.NewReplacer("−", "-", "\u00a0", " ", "\u202f", " ", "\u2009", " ")
+	part := quantity.Match(strings.TrimSpace(typography.Replace(text)))
 	if part == nil {
 		return 0, fmt.Errorf("%s: %.80q is not a number with a unit: write it as in \"%s\", with a point before the fraction "+
 			"and no thousands separators", f.Name, text, f.example())
@@ -97,7 +99,7 @@ func base(unit string) (of string, power int) {
 	if r, ok := readable[unit]; ok {
 		return r.of, r.power
 	}
-	if part := reciprocal.FindStringSubmatch(unit); part != nil {
+	if part := reciprocal.Match(unit); part != nil {
 		return "1/" + part[1] + part[2], 0
 	}
 	if above, below, ok := strings.Cut(unit, "/"); ok {

@@ -2,9 +2,10 @@ package policy
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/lacre-metrology/lacre/core/internal/pattern"
 )
 
 // Parse parses and checks a policy in text form. It accepts the output of String, with or without the outermost
@@ -71,12 +72,12 @@ func (r *reader) policy(depth int) (Policy, error) {
 		r.at += len(id) + 1
 		return Organisation(id), nil
 	}
-	if words := counted.FindStringSubmatch(r.skip()); words != nil {
+	if words := counted.Match(r.skip()); words != nil {
 		return r.outOf(words, depth)
 	}
-	if id := plainID.FindString(r.skip()); id != "" {
-		r.at += len(id)
-		return Organisation(id), nil
+	if id := plainID.Match(r.skip()); id != nil {
+		r.at += len(id[0])
+		return Organisation(id[0]), nil
 	}
 	for name, threshold := range map[string]func(n int) int{"AND": func(n int) int { return n },
 		"OR": func(int) int { return 1 }} {
@@ -103,8 +104,8 @@ func (r *reader) policy(depth int) (Policy, error) {
 }
 
 var (
-	counted = regexp.MustCompile(`^([0-9]+)\s+(?i:of)\b`)
-	plainID = regexp.MustCompile(`^[a-z0-9][-.a-z0-9]*`)
+	counted = pattern.Lazy{Text: `^([0-9]+)\s+(?i:of)\b`}
+	plainID = pattern.Lazy{Text: `^[a-z0-9][-.a-z0-9]*`}
 )
 
 // outOf reads what follows "2 of".
