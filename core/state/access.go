@@ -3,6 +3,8 @@ package state
 import (
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -74,7 +76,7 @@ func IndexOf(view View, meter string, counter uint64) (index uint64, ok bool, er
 // S4). They are 1 and the zero digest if the subject has no statement yet. The error is a *reason.Error if the
 // string is not a subject.
 func NextStatement(view View, subject string) (sequence uint64, predecessor digest.Digest, err error) {
-	last, err := newReader(view).lastStatement(subject)
+	last, err := LastStatement(view, subject)
 	if err != nil || last == nil {
 		return 1, digest.Zero, err
 	}
@@ -88,7 +90,14 @@ func NextStatement(view View, subject string) (sequence uint64, predecessor dige
 // LastStatement returns the newest statement on a subject, or nil if there is none. The error is a *reason.Error if the
 // string is not a subject.
 func LastStatement(view View, subject string) (*statev1.StatementRef, error) {
-	return newReader(view).lastStatement(subject)
+	key, value, err := chainOf(subject)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := load(view, key, value); err != nil {
+		return nil, err
+	}
+	return newestIn(value, subject), nil
 }
 
 // TLSSubject returns the subject of the node or meter whose TLS key has the given SubjectPublicKeyInfo digest (rule
@@ -153,46 +162,58 @@ func (r *reader) indexOf(meter string, counter uint64) (uint64, bool, error) {
 	return plusOne - 1, plusOne != 0, nil
 }
 
-// lastStatement returns the newest statement on a subject, or nil if there is none.
+// lastStatement is like LastStatement but includes the block's writes.
 func (r *reader) lastStatement(subject string) (*statev1.StatementRef, error) {
+	if key, _, err := chainOf(subject); err == nil && r.cells[key] != nil {
+		if value, ok := r.cells[key].message.(chained); ok {
+			return newestIn(value, subject), nil
+		}
+	}
+	return LastStatement(r.view, subject)
+}
+
+// chained is a state value that records the newest statement on its subject.
+type chained interface {
+	proto.Message
+	GetLast() *statev1.StatementRef
+}
+
+// newestIn returns the newest statement on a subject, given the state value that chainOf names.
+func newestIn(value chained, subject string) *statev1.StatementRef {
+	if meter, ok := value.(*statev1.Meter); ok && strings.HasPrefix(subject, record.SubjectCorrection("")) {
+		return meter.GetLastCorrection()
+	}
+	return value.GetLast()
+}
+
+// chainOf returns the key of the state value that records the newest statement on a subject, and an empty value of
+// that type.
+func chainOf(subject string) (key string, empty chained, err error) {
 	kind, id, _ := strings.Cut(subject, "/")
 	switch {
 	case subject == record.SubjectNetwork:
-		v, err := message[statev1.Config](r, KeyConfig)
-		return v.GetLast(), err
+		return KeyConfig, new(statev1.Config), nil
 	case subject == record.SubjectRawVectors:
-		v, err := r.newestExpiry()
-		return v.GetLast(), err
+		return KeyExpiry, new(statev1.RawExpiry), nil
 	case kind == "node" && record.CheckID(id) == nil:
-		v, err := r.node(id)
-		return v.GetLast(), err
-	case kind == "meter" && record.CheckID(id) == nil:
-		v, err := r.meter(id)
-		return v.GetLast(), err
+		return NodeKey(id), new(statev1.Node), nil
+	case (kind == "meter" || kind == "correction") && record.CheckID(id) == nil:
+		return MeterKey(id), new(statev1.Meter), nil
 	case kind == "table" && record.CheckID(id) == nil:
-		v, err := message[statev1.Table](r, TableKey(id))
-		return v.GetLast(), err
+		return TableKey(id), new(statev1.Table), nil
 	case kind == "canary" && record.CheckID(id) == nil:
-		v, err := message[statev1.Canary](r, CanaryKey(id))
-		return v.GetLast(), err
-	case kind == "correction" && record.CheckID(id) == nil:
-		v, err := r.meter(id)
-		return v.GetLastCorrection(), err
+		return CanaryKey(id), new(statev1.Canary), nil
 	case kind == "doubt" && checkAbout(id) == nil:
-		v, err := message[statev1.Doubts](r, DoubtKey(id))
-		return v.GetLast(), err
+		return DoubtKey(id), new(statev1.Doubts), nil
 	case kind == "algorithm":
 		if module, err := digest.Parse(id); err == nil {
-			v, err := message[statev1.Algorithm](r, AlgorithmKey(module))
-			return v.GetLast(), err
+			return AlgorithmKey(module), new(statev1.Algorithm), nil
 		}
 	case kind == "evidence":
 		if piece, err := digest.Parse(id); err == nil {
-			v, err := r.erased(piece)
-			return v.GetLast(), err
+			return EvidenceKey(piece), new(statev1.ErasedEvidence), nil
 		}
 	}
-	return nil, reason.New(reason.Malformed,
-		"%.80q is not network, raw-vectors, node/ID, algorithm/HEX, meter/ID, table/ID, evidence/HEX, canary/ID, correction/ID or doubt/SUBJECT",
-		subject)
+	return "", nil, reason.New(reason.Malformed, "%.80q is not network, raw-vectors, node/ID, algorithm/HEX, meter/ID, "+
+		"table/ID, evidence/HEX, canary/ID, correction/ID or doubt/SUBJECT", subject)
 }

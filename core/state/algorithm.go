@@ -20,7 +20,7 @@ const maxSpans = 256
 // identity or the meaning of its results.
 type algorithmApproval struct{ *approval.Approval }
 
-func (a algorithmApproval) check(*statement) error {
+func (a algorithmApproval) check(*link) error {
 	if a.ProfileVersion != claim.ProfileVersion {
 		return reason.New(reason.InvalidStatement, "sandbox profile %d, but this record version supports %d",
 			a.ProfileVersion, claim.ProfileVersion)
@@ -50,7 +50,7 @@ func (a algorithmApproval) apply(b *Block, st *statement, ref *statev1.Statement
 	return b.changeAlgorithm(a.Module, a, st, ref)
 }
 
-func (a algorithmApproval) after(old *approved, st *statement, ref *statev1.StatementRef) (*statev1.Algorithm, error) {
+func (a algorithmApproval) after(old *approved, st *link, ref *statev1.StatementRef) (*statev1.Algorithm, error) {
 	value := &statev1.Algorithm{
 		Last: ref, Approval: st.digest.Bytes(), ApprovalPayload: st.envelope.Payload, ApprovalIndex: ref.GetIndex(),
 	}
@@ -79,7 +79,7 @@ func sameModule(a, b *approval.Approval) bool {
 // algorithmStatus suspends, resumes, withdraws or supersedes an approval.
 type algorithmStatus struct{ *recordv1.AlgorithmStatus }
 
-func (a algorithmStatus) check(st *statement) error {
+func (a algorithmStatus) check(st *link) error {
 	module, err := record.Digest32("algorithm", a.GetAlgorithm())
 	if err != nil {
 		return err
@@ -157,7 +157,7 @@ func (a algorithmStatus) apply(b *Block, st *statement, ref *statev1.StatementRe
 	return b.changeAlgorithm(digest.Digest(a.GetAlgorithm()), a, st, ref)
 }
 
-func (a algorithmStatus) after(old *approved, _ *statement, ref *statev1.StatementRef) (*statev1.Algorithm, error) {
+func (a algorithmStatus) after(old *approved, _ *link, ref *statev1.StatementRef) (*statev1.Algorithm, error) {
 	module := digest.Digest(a.GetAlgorithm())
 	if old == nil {
 		return nil, reason.New(reason.UnknownAlgorithm, "module %s was never approved", module.Short())

@@ -14,7 +14,7 @@ import (
 // the reason to refuse the statement. It considers only the statements on that module. The old state is nil before the
 // first approval.
 type algorithmBody interface {
-	after(old *approved, st *statement, ref *statev1.StatementRef) (*statev1.Algorithm, error)
+	after(old *approved, st *link, ref *statev1.StatementRef) (*statev1.Algorithm, error)
 }
 
 // changeAlgorithm applies the statement to the module and writes the result.
@@ -24,7 +24,7 @@ func (b *Block) changeAlgorithm(module digest.Digest, body algorithmBody, st *st
 	if err != nil {
 		return err
 	}
-	value, err := body.after(old, st, ref)
+	value, err := body.after(old, st.link, ref)
 	if err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func withdrawnError(module digest.Digest) error {
 // the next in the module's chain (rule S4) and is consistent with the earlier ones. It does not check signatures,
 // block times or other modules; the ledger has done that. Errors are *reason.Error.
 func AlgorithmAfter(old *statev1.Algorithm, e *envelope.Envelope, index uint64) (*statev1.Algorithm, error) {
-	st := &statement{envelope: e, digest: e.Digest()}
+	st := &link{envelope: e, digest: e.Digest()}
 	var body algorithmBody
 	switch e.PayloadType {
 	case record.TypeApproval:
@@ -79,10 +79,7 @@ func AlgorithmAfter(old *statev1.Algorithm, e *envelope.Envelope, index uint64) 
 		body = algorithmApproval{a}
 	case record.TypeAlgorithmStatus:
 		m := new(recordv1.AlgorithmStatus)
-		if err := record.Decode(e.Payload, record.MaxBytes, m); err != nil {
-			return nil, err
-		}
-		if err := st.readHeader(m.GetHeader()); err != nil {
+		if err := st.decode(e.Payload, m); err != nil {
 			return nil, err
 		}
 		if err := (algorithmStatus{m}).check(st); err != nil {
@@ -103,11 +100,11 @@ func AlgorithmAfter(old *statev1.Algorithm, e *envelope.Envelope, index uint64) 
 		}
 		before = &approved{state: old, terms: terms}
 	}
-	return body.after(before, st, &statev1.StatementRef{Sequence: st.sequence, Digest: st.digest.Bytes(), Index: index})
+	return body.after(before, st, st.ref(index))
 }
 
 // follows checks that the statement is the next in its subject's chain (rule S4).
-func (st *statement) follows(last *statev1.StatementRef) error {
+func (st *link) follows(last *statev1.StatementRef) error {
 	predecessor := digest.Zero
 	if last != nil {
 		predecessor = digest.Digest(last.GetDigest())

@@ -25,7 +25,7 @@ const (
 // canaryCommitment starts a canary test.
 type canaryCommitment struct{ *recordv1.CanaryCommitment }
 
-func (c canaryCommitment) check(st *statement) error {
+func (c canaryCommitment) check(st *link) error {
 	if err := record.CheckID(c.GetCanaryId()); err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func (c canaryCommitment) apply(b *Block, _ *statement, ref *statev1.StatementRe
 // canaryReveal opens a commitment.
 type canaryReveal struct{ *recordv1.CanaryReveal }
 
-func (c canaryReveal) check(st *statement) error {
+func (c canaryReveal) check(st *link) error {
 	if err := record.CheckID(c.GetCanaryId()); err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ type correction struct{ *recordv1.Correction }
 
 func (correction) since() uint32 { return correctionsSince }
 
-func (c correction) check(st *statement) error {
+func (c correction) check(st *link) error {
 	if err := record.CheckID(c.GetMeterId()); err != nil {
 		return err
 	}
@@ -61,16 +61,10 @@ func (c correction) wrong() (*envelope.Envelope, headed, error) {
 		return nil, nil, reason.New(reason.Malformed, "the record that is corrected is not a statement")
 	}
 	e := record.ToEnvelope(r.GetStatement())
-	var m headed
+	m, _ := record.NewMessage(e.PayloadType).(headed)
 	switch e.PayloadType {
-	case record.TypeMeterRegistration:
-		m = new(recordv1.MeterRegistration)
-	case record.TypeMeterParameters:
-		m = new(recordv1.MeterParameters)
-	case record.TypeMeterStatus:
-		m = new(recordv1.MeterStatus)
-	case record.TypeMeterReverification:
-		m = new(recordv1.MeterReverification)
+	case record.TypeMeterRegistration, record.TypeMeterParameters, record.TypeMeterStatus,
+		record.TypeMeterReverification:
 	default:
 		return nil, nil, reason.New(reason.InvalidStatement,
 			"a statement of type %.80q cannot be corrected; only a meter's registration, parameters and status can be "+
@@ -200,7 +194,7 @@ func (b *Block) proveLeaf(p *recordv1.ProvenRecord, height uint64) error {
 }
 
 // after returns the meter's new state, in which the correction replaces the effect of the statement that it corrects.
-func (c correction) after(old *statev1.Meter, _ *statement, ref *statev1.StatementRef) (*statev1.Meter, error) {
+func (c correction) after(old *statev1.Meter, _ *link, ref *statev1.StatementRef) (*statev1.Meter, error) {
 	e, wrong, err := c.wrong()
 	if err != nil {
 		return nil, err

@@ -47,7 +47,7 @@ func checkAbout(about string) error {
 	return reason.New(reason.Malformed, "%.80q is not meter/ID, algorithm/HEX or statement/HEX", about)
 }
 
-func (d doubt) check(st *statement) error {
+func (d doubt) check(st *link) error {
 	if err := checkAbout(d.GetAbout()); err != nil {
 		return err
 	}

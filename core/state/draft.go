@@ -36,14 +36,13 @@ func CheckMeterDraft(view View, m proto.Message, chain *statev1.MeterChain, nowU
 	if err := CheckForm(m, b.recordVersion(st)); err != nil {
 		return err
 	}
-	if err := st.body.check(st); err != nil {
+	if err := st.body.check(st.link); err != nil {
 		return err
 	}
 	if _, err := st.body.authority(b.reader, b.config); err != nil {
 		return err
 	}
-	return st.body.apply(b, st, &statev1.StatementRef{Sequence: st.sequence, Digest: st.digest.Bytes(),
-		Index: math.MaxInt64})
+	return st.body.apply(b, st, st.ref(math.MaxInt64))
 }
 
 // MeterDraftRanges returns the keys outside ResidentRanges that CheckMeterDraft reads for a statement, so that a

@@ -22,7 +22,7 @@ import (
 // and does not block the rightful order (docs/adr/0012).
 type evidenceErasure struct{ *recordv1.EvidenceErasure }
 
-func (e evidenceErasure) check(st *statement) error {
+func (e evidenceErasure) check(st *link) error {
 	piece, err := record.Digest32("evidence", e.GetEvidence())
 	if err != nil {
 		return err

@@ -21,7 +21,7 @@ import (
 // allows them to expire sooner. Like the decision itself, both changes need a majority of the root keys.
 type rawVectorExpiry struct{ *recordv1.RawVectorExpiry }
 
-func (e rawVectorExpiry) check(st *statement) error {
+func (e rawVectorExpiry) check(st *link) error {
 	if err := st.wantSubject(record.SubjectRawVectors); err != nil {
 		return err
 	}

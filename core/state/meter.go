@@ -31,7 +31,7 @@ func (m meterRegistration) allowedSince() uint32 {
 	return 1
 }
 
-func (m meterRegistration) check(st *statement) error {
+func (m meterRegistration) check(st *link) error {
 	if err := checkMeter(st, m.GetMeterId(), m.GetTlsSpki()); err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (m meterRegistration) check(st *statement) error {
 }
 
 // checkMeter checks the id and subject of a statement on a meter, and the digest of its TLS key if it has one.
-func checkMeter(st *statement, id string, spki []byte) error {
+func checkMeter(st *link, id string, spki []byte) error {
 	if err := record.CheckID(id); err != nil {
 		return err
 	}
@@ -106,12 +106,12 @@ func (m meterRegistration) apply(b *Block, st *statement, ref *statev1.Statement
 	if err := b.ownMeterKeys(st.subject, m.GetKey(), m.GetTlsSpki()); err != nil {
 		return err
 	}
-	b.putMeter(m.GetMeterId(), m.first(st, ref))
+	b.putMeter(m.GetMeterId(), m.first(st.link, ref))
 	return b.indexStationKey(m.GetMeterId(), digest.Digest(m.GetAlgorithm()), m.GetParameters())
 }
 
 // first returns the meter's state after its registration.
-func (m meterRegistration) first(st *statement, ref *statev1.StatementRef) *statev1.Meter {
+func (m meterRegistration) first(st *link, ref *statev1.StatementRef) *statev1.Meter {
 	return &statev1.Meter{
 		Last: ref, Statements: []uint64{ref.GetIndex()},
 		Registration: st.digest.Bytes(), RegistrationPayload: st.envelope.Payload, RegistrationIndex: ref.GetIndex(),
@@ -142,7 +142,7 @@ func (b *Block) ownMeterKeys(subject string, key, spki []byte) error {
 // meterStatus changes the standing of a meter.
 type meterStatus struct{ *recordv1.MeterStatus }
 
-func (m meterStatus) check(st *statement) error {
+func (m meterStatus) check(st *link) error {
 	if err := checkMeter(st, m.GetMeterId(), nil); err != nil {
 		return err
 	}
@@ -197,11 +197,11 @@ func (m meterStatus) apply(b *Block, st *statement, ref *statev1.StatementRef) e
 	return b.changeMeter(m.GetMeterId(), m, st, ref)
 }
 
-func (m meterStatus) after(old *statev1.Meter, _ *statement, ref *statev1.StatementRef) (*statev1.Meter, error) {
+func (m meterStatus) after(old *statev1.Meter, _ *link, ref *statev1.StatementRef) (*statev1.Meter, error) {
 	value, err := next(old, ref), error(nil)
 	// A barred or decommissioned meter accepts a new status only if that status adds a different reason for the meter
 	// to be out of service.
-	ended := old.GetBarred() || old.GetDecommissionedAtUnixNano() != 0
+	ended := isEnded(old)
 	switch action := m.GetAction(); action {
 	case recordv1.MeterAction_METER_ACTION_SEAL_BROKEN:
 		ended, value.Barred = old.GetBarred(), true
@@ -226,7 +226,7 @@ func (m meterStatus) after(old *statev1.Meter, _ *statement, ref *statev1.Statem
 // meterKeyRollover gives a meter a new key from a given counter onwards (rule S3).
 type meterKeyRollover struct{ *recordv1.MeterKeyRollover }
 
-func (m meterKeyRollover) check(st *statement) error {
+func (m meterKeyRollover) check(st *link) error {
 	if err := checkMeter(st, m.GetMeterId(), m.GetTlsSpki()); err != nil {
 		return err
 	}
@@ -267,7 +267,7 @@ func (m meterKeyRollover) apply(b *Block, st *statement, ref *statev1.StatementR
 	if err != nil {
 		return err
 	}
-	value, err := m.after(old, st, ref) // the authority method found the old key, so the meter exists
+	value, err := m.after(old, st.link, ref) // the authority method found the old key, so the meter exists
 	if err != nil {
 		return err
 	}
@@ -278,7 +278,7 @@ func (m meterKeyRollover) apply(b *Block, st *statement, ref *statev1.StatementR
 	return nil
 }
 
-func (m meterKeyRollover) after(old *statev1.Meter, _ *statement, ref *statev1.StatementRef) (*statev1.Meter, error) {
+func (m meterKeyRollover) after(old *statev1.Meter, _ *link, ref *statev1.StatementRef) (*statev1.Meter, error) {
 	invalid := func(format string, args ...any) error { return reason.New(reason.InvalidStatement, format, args...) }
 	last := old.GetKeys()[len(old.GetKeys())-1]
 	switch {

@@ -1,11 +1,13 @@
 package state
 
 import (
+	"google.golang.org/protobuf/proto"
+
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
-	"google.golang.org/protobuf/proto"
 )
 
 // MaxRollovers is the maximum number of keys that a meter can have, not counting the first. The limit ensures that a
@@ -45,7 +47,24 @@ func MeterStandingAt(meter *statev1.Meter, capturedAtUnixNano int64) MeterStandi
 // meterBody is a statement that changes a meter. Its method (after) returns the meter's new state, or the reason to
 // refuse the statement. It considers only the statements on that meter.
 type meterBody interface {
-	after(old *statev1.Meter, st *statement, ref *statev1.StatementRef) (*statev1.Meter, error)
+	after(old *statev1.Meter, st *link, ref *statev1.StatementRef) (*statev1.Meter, error)
+}
+
+// meterBodyOf returns the rules for a statement that changes a registered meter, or nil for any other content.
+func meterBodyOf(content any) meterBody {
+	switch m := content.(type) {
+	case *recordv1.MeterStatus:
+		return meterStatus{m}
+	case *recordv1.MeterParameters:
+		return meterParameters{m}
+	case *recordv1.MeterKeyRollover:
+		return meterKeyRollover{m}
+	case *recordv1.MeterReverification:
+		return meterReverification{m}
+	case *recordv1.Correction:
+		return correction{m}
+	}
+	return nil
 }
 
 // changeMeter applies the statement to the meter and writes the result.
@@ -57,7 +76,7 @@ func (b *Block) changeMeter(id string, body meterBody, st *statement, ref *state
 	if old == nil {
 		return unknownMeter(id)
 	}
-	value, err := body.after(old, st, ref)
+	value, err := body.after(old, st.link, ref)
 	if err != nil {
 		return err
 	}
@@ -94,38 +113,28 @@ func outOfService(id string, meter *statev1.Meter) error {
 // signatures or anything that depends on other state (approvals, counters, other keys); the ledger has done that.
 // Errors are *reason.Error.
 func MeterAfter(old *statev1.Meter, e *envelope.Envelope, index uint64) (*statev1.Meter, error) {
-	makeBody, ok := protobufStatements[e.PayloadType]
+	m, ok := record.NewMessage(e.PayloadType).(headed)
 	if !ok {
 		return nil, reason.New(reason.Malformed, "%q is not a statement about a meter", e.PayloadType)
 	}
-	m, body := makeBody()
-	if err := record.Decode(e.Payload, record.MaxBytes, m); err != nil {
-		return nil, err
-	}
-	st := &statement{envelope: e, digest: e.Digest(), body: body}
-	if err := st.readHeader(m.GetHeader()); err != nil {
+	st := &link{envelope: e, digest: e.Digest()}
+	if err := st.decode(e.Payload, m); err != nil {
 		return nil, err
 	}
 	last := old.GetLast()
-	if _, corrects := body.(correction); corrects {
+	if _, corrects := m.(*recordv1.Correction); corrects {
 		last = old.GetLastCorrection() // corrections form a separate chain
 	}
 	if err := st.follows(last); err != nil {
 		return nil, err
 	}
-	ref := &statev1.StatementRef{Sequence: st.sequence, Digest: st.digest.Bytes(), Index: index}
-	switch body := body.(type) {
-	case meterRegistration:
-		if old == nil {
-			return body.first(st, ref), nil
-		}
-	case meterBody:
-		if old != nil {
-			return body.after(old, st, ref)
-		}
+	if registration, ok := m.(*recordv1.MeterRegistration); ok && old == nil {
+		return meterRegistration{registration}.first(st, st.ref(index)), nil
+	}
+	if body := meterBodyOf(m); body != nil && old != nil {
+		return body.after(old, st, st.ref(index))
 	}
 	return nil, reason.New(reason.WrongPlace,
 		"statement %d on %s is of type %q; a meter's first statement, and only the first, must be its registration",
-		st.sequence, st.subject,
-		e.PayloadType)
+		st.sequence, st.subject, e.PayloadType)
 }

@@ -37,7 +37,7 @@ const (
 // networkConfig is the statement on "network" (rule C6).
 type networkConfig struct{ *recordv1.NetworkConfig }
 
-func (c networkConfig) check(st *statement) error {
+func (c networkConfig) check(st *link) error {
 	if err := st.wantSubject(record.SubjectNetwork); err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ import (
 // TLS key. The signing key never changes, so old endorsements still verify under the registration in force.
 type nodeRegistration struct{ *recordv1.NodeRegistration }
 
-func (n nodeRegistration) check(st *statement) error {
+func (n nodeRegistration) check(st *link) error {
 	if err := record.CheckID(n.GetNodeId()); err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func (n nodeRegistration) apply(b *Block, st *statement, ref *statev1.StatementR
 // nodeRevocation ends a node's registration, with effect for all later records (rule S2).
 type nodeRevocation struct{ *recordv1.NodeRevocation }
 
-func (n nodeRevocation) check(st *statement) error {
+func (n nodeRevocation) check(st *link) error {
 	if err := record.CheckID(n.GetNodeId()); err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import "encoding/binary"
 const pageTag = 1<<3 | 2 // field 1, a packed list
 
 // emptyPage is a page without measurements.
-var emptyPage = append([]byte{pageTag, CountersPerPage}, make([]byte, CountersPerPage)...)
+var emptyPage = (&[2 + CountersPerPage]byte{pageTag, CountersPerPage})[:]
 
 // splitPage returns the number stored for a counter, and the encoded numbers before and after it. It returns ok ==
 // false if the page is malformed.

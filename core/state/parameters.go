@@ -75,7 +75,7 @@ func (b *Block) fitsApproval(m versioned) error {
 // S2).
 type meterParameters struct{ *recordv1.MeterParameters }
 
-func (m meterParameters) check(st *statement) error {
+func (m meterParameters) check(st *link) error {
 	if err := checkMeter(st, m.GetMeterId(), nil); err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func (m meterParameters) apply(b *Block, st *statement, ref *statev1.StatementRe
 	return b.indexStationKey(id, digest.Digest(m.GetAlgorithm()), m.GetParameters())
 }
 
-func (m meterParameters) after(old *statev1.Meter, st *statement, ref *statev1.StatementRef) (*statev1.Meter, error) {
+func (m meterParameters) after(old *statev1.Meter, st *link, ref *statev1.StatementRef) (*statev1.Meter, error) {
 	id, from, versions := m.GetMeterId(), m.GetEffectiveAtUnixNano(), old.GetParameters()
 	invalid := func(format string, args ...any) error { return reason.New(reason.InvalidStatement, format, args...) }
 	switch count := len(versions); {

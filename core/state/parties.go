@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
@@ -43,7 +44,7 @@ func PartiesIn(view View, e *envelope.Envelope) ([]Party, error) {
 }
 
 func parties(r *reader, config *Config, e *envelope.Envelope) ([]Party, error) {
-	st, err := parseStatement(&recordv1.Envelope{PayloadType: e.PayloadType, Payload: e.Payload, Signatures: placeholder})
+	st, err := parseStatement(asDraft(e))
 	if err != nil {
 		return nil, err
 	}
@@ -65,9 +66,12 @@ func parties(r *reader, config *Config, e *envelope.Envelope) ([]Party, error) {
 	return list, nil
 }
 
-// placeholder is a dummy signature for a draft, because a statement without signatures cannot be encoded. Parsing
-// does not verify it.
-var placeholder = []*recordv1.EnvelopeSignature{{KeyId: digest.Zero.String(), Signature: make([]byte, signature.Size)}}
+// asDraft replaces the signatures with a dummy, because an envelope without signatures is malformed. Parsing does not
+// verify it.
+func asDraft(e *envelope.Envelope) *envelope.Envelope {
+	dummy := envelope.Signature{KeyID: digest.Zero.String(), Sig: make([]byte, signature.Size)}
+	return &envelope.Envelope{PayloadType: e.PayloadType, Payload: e.Payload, Signatures: []envelope.Signature{dummy}}
+}
 
 // checkSigned checks that each signature is from a key in the ring and verifies.
 func checkSigned(e *envelope.Envelope, ring keyring) error {
@@ -86,12 +90,7 @@ func checkSigned(e *envelope.Envelope, ring keyring) error {
 func partyOf(group signers, e *envelope.Envelope) Party {
 	p := Party{Who: group.who, Missing: -1}
 	for _, set := range group.sets {
-		have := 0
-		for _, key := range set.keys {
-			if !key.IsZero() && signedBy(e, key) {
-				have++
-			}
-		}
+		have := set.signatures(e)
 		p.Keys = append(p.Keys, set.keys...)
 		if missing := max(0, set.atLeast-have); p.Missing < 0 || missing < p.Missing {
 			p.Missing, p.Signed = missing, have
@@ -103,17 +102,12 @@ func partyOf(group signers, e *envelope.Envelope) Party {
 
 func signedBy(e *envelope.Envelope, key signature.Key) bool {
 	id := key.ID()
-	for _, s := range e.Signatures {
-		if s.KeyID == id {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(e.Signatures, func(s envelope.Signature) bool { return s.KeyID == id })
 }
 
 // SubjectOf returns the subject of a statement. The error is a *reason.Error if e is not a statement.
 func SubjectOf(e *envelope.Envelope) (string, error) {
-	st, err := parseStatement(&recordv1.Envelope{PayloadType: e.PayloadType, Payload: e.Payload, Signatures: placeholder})
+	st, _, err := readLink(asDraft(e))
 	if err != nil {
 		if e.PayloadType == record.TypeNetworkConfig {
 			err = cmp.Or(CheckNamedVersion(e.Payload), err)

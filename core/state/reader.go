@@ -1,8 +1,6 @@
 package state
 
 import (
-	"fmt"
-
 	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -68,9 +66,9 @@ func (c *cell) encode() ([]byte, error) {
 func (r *reader) raw(key string) ([]byte, error) {
 	c, ok := r.cells[key]
 	if !ok {
-		value, err := r.view.Get([]byte(key))
+		value, err := fetch(r.view, key)
 		if err != nil {
-			return nil, fmt.Errorf("read state %q: %w", key, err)
+			return nil, err
 		}
 		c = &cell{key: key, present: value != nil, raw: value}
 		r.note(c)
@@ -96,12 +94,9 @@ func (r *reader) put(key string, m proto.Message, raw []byte) {
 
 // read returns a decoded value from the view, or the zero T if there is none. The caller must not modify it.
 func read[T any](r *reader, key string, decode func(value []byte) (T, error)) (what T, err error) {
-	value, err := r.view.Get([]byte(key))
-	if err != nil {
-		return what, fmt.Errorf("read state %q: %w", key, err)
-	}
-	if value == nil {
-		return what, nil
+	value, err := fetch(r.view, key)
+	if err != nil || value == nil {
+		return what, err
 	}
 	if what, err = once(r.memory, key, value, func() (T, error) { return decode(value) }); err != nil {
 		return what, corrupt("%q: %w", key, err)

@@ -235,7 +235,7 @@ func (b *Block) onChain(p *recordv1.RecoveryPoint) (bool, error) {
 }
 
 // checkRecoveryForm makes the checks on a recovery that need no state.
-func (c networkConfig) checkRecoveryForm(st *statement) error {
+func (c networkConfig) checkRecoveryForm(st *link) error {
 	r := c.GetRecovery()
 	if r == nil {
 		return nil

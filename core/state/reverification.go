@@ -22,7 +22,7 @@ func (meterReverification) since() uint32 { return reverificationSince }
 
 func (m meterReverification) hasKey() bool { return len(m.GetKey()) > 0 }
 
-func (m meterReverification) check(st *statement) error {
+func (m meterReverification) check(st *link) error {
 	if err := checkMeter(st, m.GetMeterId(), m.GetTlsSpki()); err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (m meterReverification) apply(b *Block, st *statement, ref *statev1.Stateme
 	if old == nil {
 		return unknownMeter(m.GetMeterId())
 	}
-	value, err := m.after(old, st, ref)
+	value, err := m.after(old, st.link, ref)
 	if err != nil {
 		return err
 	}
@@ -99,8 +99,7 @@ func (m meterReverification) checkFirstCounter(b *Block, meter *statev1.Meter) e
 }
 
 // The method does not know the statement's block, so the apply method adds the block's height and time.
-func (m meterReverification) after(old *statev1.Meter, st *statement,
-	ref *statev1.StatementRef) (*statev1.Meter, error) {
+func (m meterReverification) after(old *statev1.Meter, st *link, ref *statev1.StatementRef) (*statev1.Meter, error) {
 	id, from := m.GetMeterId(), m.GetVerification().GetValidFromUnixNano()
 	if old.GetDecommissionedAtUnixNano() != 0 {
 		return nil, outOfService(id, old)
@@ -149,7 +148,7 @@ func (m meterReverification) checkSeal(old *statev1.Meter) error {
 
 // checkKeptKey refuses to keep a key that was reported compromised. The state does not record which kind of report
 // barred a meter, so the statement includes the reports. Their digests link them to the statement's predecessor.
-func (m meterReverification) checkKeptKey(old *statev1.Meter, st *statement) error {
+func (m meterReverification) checkKeptKey(old *statev1.Meter, st *link) error {
 	compromised := reason.New(reason.InvalidStatement,
 		"the key of meter %s was reported compromised; the re-verification must give a new key", m.GetMeterId())
 	if old.GetKeyCompromised() {
@@ -233,7 +232,7 @@ func (st *statement) checkIntact(inForce uint32) error {
 	if !ok || !m.statesIntact() || inForce >= reverificationSince {
 		return nil
 	}
-	if err := checkMeter(st, m.GetMeterId(), nil); err != nil {
+	if err := checkMeter(st.link, m.GetMeterId(), nil); err != nil {
 		return err
 	}
 	return reason.New(reason.InvalidStatement, "%v has no effective time before record version %d; the network is at "+

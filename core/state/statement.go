@@ -20,16 +20,26 @@ import (
 // MaxReason bounds the human-readable text of a statement, in bytes.
 const MaxReason = 256
 
-// statement is a decoded administrative record.
-type statement struct {
+// link is a statement's identity and its position in the chain of its subject (rule S4).
+type link struct {
 	envelope    *envelope.Envelope
 	digest      digest.Digest
 	network     digest.Digest // zero only in a first configuration
 	subject     string
 	sequence    uint64
 	predecessor digest.Digest // zero only in the first statement on a subject
-	body        statementBody
-	proofs      [][]byte // came with a canary reveal; see ParseProven
+}
+
+// ref returns the reference that the state keeps for the statement, which is the leaf at index.
+func (st *link) ref(index uint64) *statev1.StatementRef {
+	return &statev1.StatementRef{Sequence: st.sequence, Digest: st.digest.Bytes(), Index: index}
+}
+
+// statement is a decoded administrative record.
+type statement struct {
+	*link
+	body   statementBody
+	proofs [][]byte // came with a canary reveal; see ParseProven
 }
 
 // statementBody is one kind of statement. Errors are *reason.Error, or failures
@@ -40,7 +50,7 @@ type statementBody interface {
 	authority(r *reader, config *Config) ([]signers, error)
 	// check makes the checks that need no state. It validates keys, which is expensive, so it runs after the
 	// signatures are verified.
-	check(st *statement) error
+	check(st *link) error
 	// apply checks the statement against the state, and writes only if it accepts the statement.
 	apply(b *Block, st *statement, ref *statev1.StatementRef) error
 }
@@ -63,16 +73,18 @@ type keySet struct {
 	atLeast int
 }
 
-// signed reports whether the envelope lists signatures from enough keys. It does not verify them.
-func (s keySet) signed(e *envelope.Envelope) bool {
-	have := 0
+// signatures counts the keys of the set from which the envelope lists a signature. It does not verify them.
+func (s keySet) signatures(e *envelope.Envelope) (have int) {
 	for _, key := range s.keys {
 		if !key.IsZero() && signedBy(e, key) {
 			have++
 		}
 	}
-	return have >= s.atLeast
+	return have
 }
+
+// signed reports whether the envelope lists signatures from enough keys.
+func (s keySet) signed(e *envelope.Envelope) bool { return s.signatures(e) >= s.atLeast }
 
 // oneOf returns a group that any one of the keys satisfies.
 func oneOf(who string, keys ...signature.Key) signers {
@@ -92,106 +104,73 @@ type headed interface {
 	GetHeader() *recordv1.StatementHeader
 }
 
-// protobufStatements are the statements that are protobuf messages.
-var protobufStatements = map[string]func() (headed, statementBody){
-	record.TypeNetworkConfig: func() (headed, statementBody) {
-		m := new(recordv1.NetworkConfig)
-		return m, networkConfig{m}
-	},
-	record.TypeNodeRegistration: func() (headed, statementBody) {
-		m := new(recordv1.NodeRegistration)
-		return m, nodeRegistration{m}
-	},
-	record.TypeNodeRevocation: func() (headed, statementBody) {
-		m := new(recordv1.NodeRevocation)
-		return m, nodeRevocation{m}
-	},
-	record.TypeAlgorithmStatus: func() (headed, statementBody) {
-		m := new(recordv1.AlgorithmStatus)
-		return m, algorithmStatus{m}
-	},
-	record.TypeMeterRegistration: func() (headed, statementBody) {
-		m := new(recordv1.MeterRegistration)
-		return m, meterRegistration{m}
-	},
-	record.TypeMeterParameters: func() (headed, statementBody) {
-		m := new(recordv1.MeterParameters)
-		return m, meterParameters{m}
-	},
-	record.TypeMeterStatus: func() (headed, statementBody) {
-		m := new(recordv1.MeterStatus)
-		return m, meterStatus{m}
-	},
-	record.TypeNationalTable: func() (headed, statementBody) {
-		m := new(recordv1.NationalTable)
-		return m, nationalTable{m}
-	},
-	record.TypeCanaryCommitment: func() (headed, statementBody) {
-		m := new(recordv1.CanaryCommitment)
-		return m, canaryCommitment{m}
-	},
-	record.TypeCanaryReveal: func() (headed, statementBody) {
-		m := new(recordv1.CanaryReveal)
-		return m, canaryReveal{m}
-	},
-	record.TypeMeterKeyRollover: func() (headed, statementBody) {
-		m := new(recordv1.MeterKeyRollover)
-		return m, meterKeyRollover{m}
-	},
-	record.TypeMeterReverification: func() (headed, statementBody) {
-		m := new(recordv1.MeterReverification)
-		return m, meterReverification{m}
-	},
-	record.TypeEvidenceErasure: func() (headed, statementBody) {
-		m := new(recordv1.EvidenceErasure)
-		return m, evidenceErasure{m}
-	},
-	record.TypeRawVectorExpiry: func() (headed, statementBody) {
-		m := new(recordv1.RawVectorExpiry)
-		return m, rawVectorExpiry{m}
-	},
-	record.TypeCorrection: func() (headed, statementBody) {
-		m := new(recordv1.Correction)
-		return m, correction{m}
-	},
-	record.TypeDoubt: func() (headed, statementBody) {
-		m := new(recordv1.Doubt)
-		return m, doubt{m}
-	},
+// bodyOf returns the rules for the content that readLink returned.
+func bodyOf(content any) statementBody {
+	switch m := content.(type) {
+	case *approval.Approval:
+		return algorithmApproval{m}
+	case *recordv1.NetworkConfig:
+		return networkConfig{m}
+	case *recordv1.NodeRegistration:
+		return nodeRegistration{m}
+	case *recordv1.NodeRevocation:
+		return nodeRevocation{m}
+	case *recordv1.AlgorithmStatus:
+		return algorithmStatus{m}
+	case *recordv1.MeterRegistration:
+		return meterRegistration{m}
+	case *recordv1.NationalTable:
+		return nationalTable{m}
+	case *recordv1.CanaryCommitment:
+		return canaryCommitment{m}
+	case *recordv1.CanaryReveal:
+		return canaryReveal{m}
+	case *recordv1.EvidenceErasure:
+		return evidenceErasure{m}
+	case *recordv1.RawVectorExpiry:
+		return rawVectorExpiry{m}
+	case *recordv1.Doubt:
+		return doubt{m}
+	}
+	body, _ := meterBodyOf(content).(statementBody) // every other statement changes a registered meter
+	return body
 }
 
-func parseStatement(m *recordv1.Envelope) (*statement, error) {
-	e := record.ToEnvelope(m)
-	if err := e.Check(); err != nil {
-		return nil, reason.New(reason.Malformed, "%v", err)
+func parseStatement(e *envelope.Envelope) (*statement, error) {
+	st, content, err := readLink(e)
+	if err != nil {
+		return nil, err
 	}
-	st := &statement{envelope: e, digest: e.Digest()}
+	return &statement{link: st, body: bodyOf(content)}, nil
+}
+
+// readLink decodes a statement. The content is an *approval.Approval or a protobuf message.
+func readLink(e *envelope.Envelope) (st *link, content any, err error) {
+	if err := e.Check(); err != nil {
+		return nil, nil, reason.New(reason.Malformed, "%v", err)
+	}
+	st = &link{envelope: e, digest: e.Digest()}
 	if e.PayloadType == record.TypeApproval {
 		a, err := approval.Parse(e.Payload)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		st.network, st.subject, st.sequence, st.predecessor = a.NetworkID, a.Subject(), a.Sequence, a.Predecessor
-		st.body = algorithmApproval{a}
-	} else {
-		makeBody, ok := protobufStatements[e.PayloadType]
-		if !ok {
-			return nil, reason.New(reason.Malformed, "no statement has the type %q", e.PayloadType)
-		}
-		m, body := makeBody()
-		if err := record.Decode(e.Payload, record.MaxBytes, m); err != nil {
-			return nil, err
-		}
-		st.body = body
-		if err := st.readHeader(m.GetHeader()); err != nil {
-			return nil, err
-		}
+		return st, a, nil
 	}
-	return st, nil
+	m, ok := record.NewMessage(e.PayloadType).(headed)
+	if !ok {
+		return nil, nil, reason.New(reason.Malformed, "no statement has the type %q", e.PayloadType)
+	}
+	return st, m, st.decode(e.Payload, m)
 }
 
-// readHeader reads the position of a protobuf statement in its subject's chain (rule S4).
-func (st *statement) readHeader(h *recordv1.StatementHeader) error {
+// decode decodes a protobuf statement into m, and reads its position from its header.
+func (st *link) decode(payload []byte, m headed) error {
+	if err := record.Decode(payload, record.MaxBytes, m); err != nil {
+		return err
+	}
+	h := m.GetHeader()
 	st.subject, st.sequence = h.GetSubject(), h.GetSequence()
 	if st.sequence == 0 {
 		return reason.New(reason.Malformed, "statement on %.80q has no sequence number; sequences begin at 1", st.subject)
@@ -207,7 +186,7 @@ func (st *statement) readHeader(h *recordv1.StatementHeader) error {
 			return err
 		}
 	}
-	if st.config() != nil && st.sequence == 1 {
+	if _, isConfig := m.(*recordv1.NetworkConfig); isConfig && st.sequence == 1 {
 		if len(h.GetNetworkId()) != 0 {
 			return reason.New(reason.Malformed, "a genesis configuration founds its network and cannot name it")
 		}
@@ -225,7 +204,7 @@ func CheckStatement(m proto.Message) error {
 	if err != nil {
 		return err
 	}
-	return st.body.check(st)
+	return st.body.check(st.link)
 }
 
 // unsigned decodes a draft statement, which has no signatures.
@@ -234,13 +213,9 @@ func unsigned(m proto.Message) (*statement, error) {
 	if err != nil {
 		return nil, err
 	}
-	into, body := protobufStatements[record.TypeOf(m)]()
-	if err := record.Decode(payload, record.MaxBytes, into); err != nil {
-		return nil, err
-	}
-	st := &statement{body: body}
-	err = st.readHeader(into.GetHeader())
-	return st, err
+	into, _ := record.NewMessage(record.TypeOf(m)).(headed) // TypeOf panics unless m is a statement
+	st := &statement{link: new(link), body: bodyOf(into)}
+	return st, st.decode(payload, into)
 }
 
 // config returns the statement's configuration, or nil if it is another kind of statement.
@@ -252,7 +227,7 @@ func (st *statement) config() *recordv1.NetworkConfig {
 }
 
 // wantSubject checks that the statement's header has the given subject.
-func (st *statement) wantSubject(subject string) error {
+func (st *link) wantSubject(subject string) error {
 	if st.subject != subject {
 		return reason.New(reason.Malformed, "statement has the subject %.80q, but its content is about %q",
 			st.subject, subject)
@@ -263,8 +238,7 @@ func (st *statement) wantSubject(subject string) error {
 // submitStatement accepts or refuses one administrative record (rule S4).
 func (b *Block) submitStatement(it *item) (Outcome, error) {
 	st := it.statement
-	ref := &statev1.StatementRef{Sequence: st.sequence, Digest: st.digest.Bytes(), Index: b.nextIndex()}
-	if err := b.judgeStatement(st, ref); err != nil {
+	if err := b.judgeStatement(st, st.ref(b.nextIndex())); err != nil {
 		return settle(err)
 	}
 	index := b.append(it.bytes, it.hash)
@@ -307,7 +281,7 @@ func (b *Block) judgeStatement(st *statement, ref *statev1.StatementRef) error {
 	if err := st.checkIntact(b.recordVersion(st)); err != nil {
 		return err
 	}
-	if err := st.body.check(st); err != nil {
+	if err := st.body.check(st.link); err != nil {
 		return err
 	}
 	if err := proven(st.envelope, groups, needed); err != nil {
@@ -466,11 +440,7 @@ func checkKey(what string, tagged []byte, kinds ...signature.Kind) error {
 	if err != nil {
 		return reason.New(reason.Malformed, "%s: %v", what, err)
 	}
-	allowed := false
-	for _, kind := range kinds {
-		allowed = allowed || key.Kind() == kind
-	}
-	if !allowed {
+	if !slices.Contains(kinds, key.Kind()) {
 		return reason.New(reason.WeakKey, "%s is of kind %v, want one of %v", what, key.Kind(), kinds)
 	}
 	if err := signature.CheckKey(key); err != nil {

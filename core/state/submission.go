@@ -87,7 +87,7 @@ func parseItem(b []byte) item {
 	it.hash = tlog.LeafHash(b) // only after Parse has bounded the size
 	switch body := r.GetBody().(type) {
 	case *recordv1.Record_Statement:
-		it.statement, it.err = parseStatement(body.Statement)
+		it.statement, it.err = parseStatement(record.ToEnvelope(body.Statement))
 	case *recordv1.Record_EndorsementSet:
 		it.set, it.err = parseEndorsementSet(b, body.EndorsementSet)
 	case *recordv1.Record_Measurement:

@@ -39,7 +39,7 @@ func (t nationalTable) since() uint32 {
 	return 1
 }
 
-func (t nationalTable) check(st *statement) error {
+func (t nationalTable) check(st *link) error {
 	if err := record.CheckID(t.GetTableId()); err != nil {
 		return err
 	}
@@ -141,5 +141,9 @@ func tableOf(v *statev1.Version) (*recordv1.NationalTable, error) {
 
 // GetTable returns a national table, or nil and no error if there is none.
 func GetTable(view View, id string) (*statev1.Table, error) {
-	return message[statev1.Table](newReader(view), TableKey(id))
+	table := new(statev1.Table)
+	if found, err := load(view, TableKey(id), table); err != nil || !found {
+		return nil, err
+	}
+	return table, nil
 }

@@ -1,6 +1,12 @@
 package state
 
-import "github.com/lacre-metrology/lacre/core/digest"
+import (
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/lacre-metrology/lacre/core/digest"
+)
 
 // BlockRef describes one applied block.
 type BlockRef struct {
@@ -47,4 +53,25 @@ type Scanner interface {
 type Write struct {
 	Key   []byte
 	Value []byte
+}
+
+// fetch returns a state value, or nil if there is none.
+func fetch(view View, key string) ([]byte, error) {
+	value, err := view.Get([]byte(key))
+	if err != nil {
+		return nil, fmt.Errorf("read state %q: %w", key, err)
+	}
+	return value, nil
+}
+
+// load decodes a state value into m. Unlike a reader, it uses no cache.
+func load(view View, key string, m proto.Message) (found bool, err error) {
+	value, err := fetch(view, key)
+	if err != nil || value == nil {
+		return false, err
+	}
+	if err := proto.Unmarshal(value, m); err != nil {
+		return false, corrupt("%q: %w", key, err)
+	}
+	return true, nil
 }
