@@ -38,15 +38,6 @@ const (
 	MaxCorrections = 512 // corrections and doubts
 )
 
-// Prove returns a bundle item: a leaf with its index and inclusion proof.
-func Prove(leaf []byte, index uint64, path []digest.Digest) *recordv1.ProvenRecord {
-	p := &recordv1.ProvenRecord{Record: leaf, Index: index}
-	for i := range path {
-		p.Proof = append(p.Proof, path[i].Bytes())
-	}
-	return p
-}
-
 // BuildBundle sets the bundle's version and returns its canonical encoding. Errors are *reason.Error: TooLarge,
 // Malformed or NotCanonical.
 func BuildBundle(b *recordv1.Bundle) ([]byte, error) {

@@ -47,34 +47,6 @@ type Receipt struct {
 	*Measurement
 }
 
-// Build returns the receipt of the Measurement leaf at index in the certificate's tree; path is its inclusion
-// proof. The caller is responsible for verifying the certificate. Build verifies the path, so that a ledger never
-// returns an invalid receipt. Errors are *reason.Error for the record, and *tlog.FormatError, *tlog.RootError or
-// *tlog.ProofShapeError for the proof.
-func Build(leaf []byte, index uint64, path []digest.Digest, certificate *tlog.Certificate) ([]byte, error) {
-	if _, err := ParseMeasurement(leaf); err != nil {
-		return nil, err
-	}
-	proof, err := tlog.NewProof(leaf, index, path, certificate)
-	if err != nil {
-		return nil, err
-	}
-	if err := checkInclusion(leaf, index, path, certificate.Checkpoint); err != nil {
-		return nil, err
-	}
-	return proof.Text(), nil
-}
-
-// BuildBy is like Build but uses a prover, which reuses most of the proof for consecutive leaves. The leaf must
-// come from the prover's ledger, which has validated it. BuildBy checks only its kind.
-func BuildBy(prover *tlog.Prover, leaf []byte, index uint64) ([]byte, error) {
-	if kind := record.Kind(leaf); kind != record.KindMeasurement {
-		return nil, reason.New(reason.WrongPlace, "leaf %d is a record of kind %d, a Measurement is of kind %d", index, kind,
-			record.KindMeasurement)
-	}
-	return prover.Prove(leaf, index)
-}
-
 // Parse parses the output of Build and rejects any other input. It checks only the format. The errors are a
 // *tlog.FormatError, or a *reason.Error for the record.
 func Parse(text []byte) (*Receipt, error) {

@@ -9,46 +9,10 @@ import (
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
-	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
 // MaxRegisterProofBytes is the size limit of the register proof that accompanies a bundle.
 const MaxRegisterProofBytes = 1 << 20
-
-// RegisterRanges returns the keys that the register proof for a bundle must cover: the meter, its module, its
-// national table, and the doubts about the meter, the module and the meter's statements. It verifies nothing.
-func RegisterRanges(m *Measurement, b *recordv1.Bundle) ([]state.KeyRange, error) {
-	var onMeter []Stated
-	keys := []string{state.MeterKey(m.Sample.MeterID), state.AlgorithmKey(m.Claim.Algorithm)}
-	for _, p := range slices.Concat([]*recordv1.ProvenRecord{b.GetRegistration(), b.GetParameters()}, b.GetHistory()) {
-		if p == nil {
-			continue
-		}
-		r, err := record.Parse(p.GetRecord())
-		if err != nil {
-			return nil, err
-		}
-		e := record.ToEnvelope(r.GetStatement())
-		onMeter = append(onMeter, Stated{Envelope: e})
-		statement, err := DecodeOnMeter(e)
-		if err != nil {
-			return nil, err
-		}
-		if parameters, ok := statement.(interface{ GetNationalTable() string }); ok &&
-			e.Digest() == m.Claim.Registration && parameters.GetNationalTable() != "" {
-			keys = append(keys, state.TableKey(parameters.GetNationalTable()))
-		}
-	}
-	for _, subject := range doubtable(m, onMeter) {
-		keys = append(keys, state.DoubtKey(subject))
-	}
-	slices.Sort(keys)
-	ranges := make([]state.KeyRange, len(keys))
-	for i, key := range keys {
-		ranges[i] = state.OneKey(key)
-	}
-	return ranges, nil
-}
 
 // doubtable returns the subjects whose doubts can mark the measurement. A doubt about a key rollover never marks a
 // measurement.

@@ -1,9 +1,6 @@
 package record
 
 import (
-	"crypto"
-	"crypto/ecdsa"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -12,8 +9,6 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
-	"github.com/lacre-metrology/lacre/core/signature"
-	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
@@ -83,15 +78,6 @@ func StatementDigest(payloadType string, payload []byte) digest.Digest {
 	return e.Digest()
 }
 
-// FromEnvelope encodes a signed statement as a leaf.
-func FromEnvelope(e *envelope.Envelope) ([]byte, error) {
-	m := &recordv1.Envelope{PayloadType: e.PayloadType, Payload: e.Payload}
-	for _, s := range e.Signatures {
-		m.Signatures = append(m.Signatures, &recordv1.EnvelopeSignature{KeyId: s.KeyID, Signature: s.Sig})
-	}
-	return Encode(&recordv1.Record{Body: &recordv1.Record_Statement{Statement: m}})
-}
-
 // ToEnvelope returns the DSSE envelope of a statement leaf.
 func ToEnvelope(m *recordv1.Envelope) *envelope.Envelope {
 	e := &envelope.Envelope{PayloadType: m.GetPayloadType(), Payload: m.GetPayload()}
@@ -150,29 +136,4 @@ func TypeOf(m proto.Message) string {
 		return payloadType
 	}
 	panic("record: " + string(name) + " is not a statement")
-}
-
-// NewStatement encodes a protobuf statement and signs it with each signer:
-// Ed25519 or ECDSA P-256. To add a signature later, call envelope.Sign.
-func NewStatement(m proto.Message, signers ...crypto.Signer) (*envelope.Envelope, error) {
-	payload, err := wire.Encode(m)
-	if err != nil {
-		return nil, err
-	}
-	return SignStatement(TypeOf(m), payload, signers...)
-}
-
-// SignStatement signs an encoded statement with each signer.
-func SignStatement(payloadType string, payload []byte, signers ...crypto.Signer) (*envelope.Envelope, error) {
-	e := &envelope.Envelope{PayloadType: payloadType, Payload: payload}
-	for _, signer := range signers {
-		kind := signature.Ed25519
-		if _, ok := signer.Public().(*ecdsa.PublicKey); ok {
-			kind = signature.P256
-		}
-		if err := e.Sign(signer, kind); err != nil {
-			return nil, fmt.Errorf("sign %s: %w", payloadType, err)
-		}
-	}
-	return e, nil
 }

@@ -1,9 +1,7 @@
 package signature
 
 import (
-	"crypto"
 	"crypto/ecdsa"
-	"crypto/ed25519"
 	"crypto/elliptic"
 	"fmt"
 
@@ -62,26 +60,6 @@ func ParseKey(tagged []byte) (Key, error) {
 		return Key{}, &KeyError{Kind: kind, Reason: fmt.Sprintf("point starts with %#02x, want 0x04 (uncompressed)", raw[0])}
 	}
 	return Key{tagged: string(tagged)}, nil
-}
-
-// KeyOf tags the public key of a signer. Both Ed25519 kinds need an ed25519.PublicKey, and P256 needs a P-256
-// *ecdsa.PublicKey. For any other key, KeyOf returns a *KeyError.
-func KeyOf(kind Kind, public crypto.PublicKey) (Key, error) {
-	switch p := public.(type) {
-	case ed25519.PublicKey:
-		if kind == Ed25519 || kind == Ed25519ZIP215 {
-			return NewKey(kind, p)
-		}
-	case *ecdsa.PublicKey:
-		if kind == P256 && p.Curve == elliptic.P256() {
-			raw, err := p.Bytes()
-			if err != nil {
-				return Key{}, &KeyError{Kind: kind, Reason: err.Error()}
-			}
-			return NewKey(kind, raw)
-		}
-	}
-	return Key{}, &KeyError{Kind: kind, Reason: fmt.Sprintf("a %T cannot be used as such a key", public)}
 }
 
 // Kind returns the predicate under which the key verifies, or 0 for the zero Key.

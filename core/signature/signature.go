@@ -17,11 +17,13 @@
 package signature
 
 import (
+	"bytes"
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/elliptic"
 	"crypto/sha256"
 	"fmt"
+	"math/big"
 
 	voi "github.com/oasisprotocol/curve25519-voi/primitives/ed25519"
 )
@@ -110,4 +112,43 @@ func verifyP256(key Key, message, sig []byte) bool {
 	}
 	hash := sha256.Sum256(message)
 	return ecdsa.VerifyASN1(public, hash[:], ToDER(sig))
+}
+
+// p256Order is n, the order of the base point of P-256 (FIPS 186-5 by way of
+// SP 800-186, section 3.2.1.3), big-endian; p256HalfOrder is floor(n/2).
+var (
+	p256Order = [32]byte{
+		0xff, 0xff, 0xff, 0xff, 0x00, 0x00, 0x00, 0x00, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff,
+		0xbc, 0xe6, 0xfa, 0xad, 0xa7, 0x17, 0x9e, 0x84, 0xf3, 0xb9, 0xca, 0xc2, 0xfc, 0x63, 0x25, 0x51,
+	}
+	p256HalfOrder = func() (half [32]byte) {
+		n := new(big.Int).SetBytes(p256Order[:])
+		n.Rsh(n, 1).FillBytes(half[:])
+		return half
+	}()
+)
+
+// isLowS reports whether s <= floor(n/2) for a big-endian s of 32 bytes.
+func isLowS(s []byte) bool { return bytes.Compare(s, p256HalfOrder[:]) <= 0 }
+
+// ToDER writes r || s, of Size bytes, as the ASN.1 DER that crypto/ecdsa and most other libraries read (SEC 1
+// appendix C.8). It does not reject zero or oversized values. Signature verification rejects those.
+func ToDER(sig []byte) []byte {
+	out := make([]byte, 2, 2+2*(2+33))
+	out = appendDERInteger(out, sig[:32])
+	out = appendDERInteger(out, sig[32:])
+	out[0], out[1] = 0x30, byte(len(out)-2)
+	return out
+}
+
+func appendDERInteger(out, bigEndian []byte) []byte {
+	for len(bigEndian) > 1 && bigEndian[0] == 0 {
+		bigEndian = bigEndian[1:]
+	}
+	if bigEndian[0]&0x80 != 0 { // a leading zero keeps the integer positive
+		out = append(out, 0x02, byte(len(bigEndian)+1), 0)
+	} else {
+		out = append(out, 0x02, byte(len(bigEndian)))
+	}
+	return append(out, bigEndian...)
 }

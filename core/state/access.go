@@ -1,15 +1,9 @@
 package state
 
 import (
-	"strings"
-
-	"google.golang.org/protobuf/proto"
-
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
-	"github.com/lacre-metrology/lacre/core/record"
-	"github.com/lacre-metrology/lacre/core/signature"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
 
@@ -72,34 +66,6 @@ func IndexOf(view View, meter string, counter uint64) (index uint64, ok bool, er
 	return lookup(view).indexOf(meter, counter)
 }
 
-// NextStatement returns the sequence number and predecessor that the next statement on a subject must carry (rule
-// S4). They are 1 and the zero digest if the subject has no statement yet. The error is a *reason.Error if the
-// string is not a subject.
-func NextStatement(view View, subject string) (sequence uint64, predecessor digest.Digest, err error) {
-	last, err := LastStatement(view, subject)
-	if err != nil || last == nil {
-		return 1, digest.Zero, err
-	}
-	predecessor, err = digest.FromBytes(last.GetDigest())
-	if err != nil {
-		return 0, digest.Zero, corrupt("newest statement on %s: %w", subject, err)
-	}
-	return last.GetSequence() + 1, predecessor, nil
-}
-
-// LastStatement returns the newest statement on a subject, or nil if there is none. The error is a *reason.Error if the
-// string is not a subject.
-func LastStatement(view View, subject string) (*statev1.StatementRef, error) {
-	key, value, err := chainOf(subject)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := load(view, key, value); err != nil {
-		return nil, err
-	}
-	return newestIn(value, subject), nil
-}
-
 // TLSSubject returns the subject of the node or meter whose TLS key has the given SubjectPublicKeyInfo digest (rule
 // N1), or "" if the key is unknown. It also finds a key that its owner has replaced, so the caller must compare the
 // digest with the owner's tls_spki.
@@ -114,28 +80,6 @@ func FirstCounter(meter *statev1.Meter) uint64 {
 		return 0 // no transition writes a meter without a key
 	}
 	return meter.GetKeys()[0].GetFirstCounter()
-}
-
-// MeterKeyAt returns the key that signs the given counter of a meter. It returns false for a counter below the
-// meter's first.
-func MeterKeyAt(meter *statev1.Meter, counter uint64) (signature.Key, bool) {
-	keys := meter.GetKeys()
-	for i := len(keys) - 1; i >= 0; i-- {
-		if counter >= keys[i].GetFirstCounter() {
-			return storedKey(keys[i].GetKey()), true
-		}
-	}
-	return signature.Key{}, false
-}
-
-// Covers reports whether one of the spans contains a time.
-func Covers(spans []*statev1.Span, unixNano int64) bool {
-	for _, s := range spans {
-		if unixNano >= s.GetFromUnixNano() && (s.GetUntilUnixNano() == 0 || unixNano < s.GetUntilUnixNano()) {
-			return true
-		}
-	}
-	return false
 }
 
 func (r *reader) node(id string) (*statev1.Node, error) {
@@ -170,50 +114,4 @@ func (r *reader) lastStatement(subject string) (*statev1.StatementRef, error) {
 		}
 	}
 	return LastStatement(r.view, subject)
-}
-
-// chained is a state value that records the newest statement on its subject.
-type chained interface {
-	proto.Message
-	GetLast() *statev1.StatementRef
-}
-
-// newestIn returns the newest statement on a subject, given the state value that chainOf names.
-func newestIn(value chained, subject string) *statev1.StatementRef {
-	if meter, ok := value.(*statev1.Meter); ok && strings.HasPrefix(subject, record.SubjectCorrection("")) {
-		return meter.GetLastCorrection()
-	}
-	return value.GetLast()
-}
-
-// chainOf returns the key of the state value that records the newest statement on a subject, and an empty value of
-// that type.
-func chainOf(subject string) (key string, empty chained, err error) {
-	kind, id, _ := strings.Cut(subject, "/")
-	switch {
-	case subject == record.SubjectNetwork:
-		return KeyConfig, new(statev1.Config), nil
-	case subject == record.SubjectRawVectors:
-		return KeyExpiry, new(statev1.RawExpiry), nil
-	case kind == "node" && record.CheckID(id) == nil:
-		return NodeKey(id), new(statev1.Node), nil
-	case (kind == "meter" || kind == "correction") && record.CheckID(id) == nil:
-		return MeterKey(id), new(statev1.Meter), nil
-	case kind == "table" && record.CheckID(id) == nil:
-		return TableKey(id), new(statev1.Table), nil
-	case kind == "canary" && record.CheckID(id) == nil:
-		return CanaryKey(id), new(statev1.Canary), nil
-	case kind == "doubt" && checkAbout(id) == nil:
-		return DoubtKey(id), new(statev1.Doubts), nil
-	case kind == "algorithm":
-		if module, err := digest.Parse(id); err == nil {
-			return AlgorithmKey(module), new(statev1.Algorithm), nil
-		}
-	case kind == "evidence":
-		if piece, err := digest.Parse(id); err == nil {
-			return EvidenceKey(piece), new(statev1.ErasedEvidence), nil
-		}
-	}
-	return "", nil, reason.New(reason.Malformed, "%.80q is not network, raw-vectors, node/ID, algorithm/HEX, meter/ID, "+
-		"table/ID, evidence/HEX, canary/ID, correction/ID or doubt/SUBJECT", subject)
 }

@@ -1,24 +1,13 @@
 package state
 
 import (
-	"google.golang.org/protobuf/proto"
-
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
-	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
-
-// maxSpans bounds the suspensions and verifications that a state value keeps.
-const maxSpans = 256
-
-// algorithmApproval is an in-toto type approval. A second approval of the same module renews the first. A renewal
-// may change the policy, the end of validity, the test report and the disclosure. It may not change the module's
-// identity or the meaning of its results.
-type algorithmApproval struct{ *approval.Approval }
 
 func (a algorithmApproval) check(*link) error {
 	if a.ProfileVersion != claim.ProfileVersion {
@@ -48,77 +37,6 @@ func (a algorithmApproval) apply(b *Block, st *statement, ref *statev1.Statement
 			moment(b.blockTimeUnixNano))
 	}
 	return b.changeAlgorithm(a.Module, a, st, ref)
-}
-
-func (a algorithmApproval) after(old *approved, st *link, ref *statev1.StatementRef) (*statev1.Algorithm, error) {
-	value := &statev1.Algorithm{
-		Last: ref, Approval: st.digest.Bytes(), ApprovalPayload: st.envelope.Payload, ApprovalIndex: ref.GetIndex(),
-	}
-	if old == nil {
-		return value, nil
-	}
-	if old.state.GetWithdrawn() {
-		return nil, withdrawnError(a.Module)
-	}
-	if !sameModule(old.terms, a.Approval) {
-		return nil, reason.New(reason.InvalidStatement,
-			"the manufacturer, name, version, profile, fuel limit, schema and start of validity of module %s cannot change",
-			a.Module.Short())
-	}
-	value.Suspensions = old.state.GetSuspensions()
-	value.SupersededAtUnixNano, value.Successor = old.state.GetSupersededAtUnixNano(), old.state.GetSuccessor()
-	return value, nil
-}
-
-func sameModule(a, b *approval.Approval) bool {
-	return a.Manufacturer == b.Manufacturer && a.ModuleName == b.ModuleName && a.ModuleVersion == b.ModuleVersion &&
-		a.ProfileVersion == b.ProfileVersion && a.FuelLimit == b.FuelLimit && a.Schema.Equal(&b.Schema) &&
-		a.NotBeforeUnix == b.NotBeforeUnix
-}
-
-// algorithmStatus suspends, resumes, withdraws or supersedes an approval.
-type algorithmStatus struct{ *recordv1.AlgorithmStatus }
-
-func (a algorithmStatus) check(st *link) error {
-	module, err := record.Digest32("algorithm", a.GetAlgorithm())
-	if err != nil {
-		return err
-	}
-	if err := st.wantSubject(record.SubjectAlgorithm(module)); err != nil {
-		return err
-	}
-	switch a.GetAction() {
-	case recordv1.AlgorithmAction_ALGORITHM_ACTION_SUSPEND, recordv1.AlgorithmAction_ALGORITHM_ACTION_RESUME:
-		if err := checkEffective(a.GetEffectiveAtUnixNano()); err != nil {
-			return err
-		}
-	case recordv1.AlgorithmAction_ALGORITHM_ACTION_WITHDRAW:
-		if a.GetEffectiveAtUnixNano() != 0 {
-			return reason.New(reason.InvalidStatement, "a withdrawal takes effect with its block; leave out the effective time")
-		}
-	case recordv1.AlgorithmAction_ALGORITHM_ACTION_SUPERSEDE:
-		if err := a.checkSuccessor(module); err != nil {
-			return err
-		}
-	default:
-		return reason.New(reason.Malformed, "algorithm status without an action")
-	}
-	if n := len(a.GetSuccessor()); n > 0 && a.GetAction() != recordv1.AlgorithmAction_ALGORITHM_ACTION_SUPERSEDE {
-		return reason.New(reason.Malformed,
-			"the statement has a successor of %d bytes, but only a supersession names a successor", n)
-	}
-	return checkText("reason", a.GetReason(), MaxReason)
-}
-
-func (a algorithmStatus) checkSuccessor(module digest.Digest) error {
-	successor, err := record.Digest32("successor", a.GetSuccessor())
-	switch {
-	case err != nil:
-		return err
-	case successor == module:
-		return reason.New(reason.InvalidStatement, "module %s cannot supersede itself; name another module", module.Short())
-	}
-	return checkEffective(a.GetEffectiveAtUnixNano())
 }
 
 func (a algorithmStatus) authority(_ *reader, config *Config) ([]signers, error) {
@@ -157,37 +75,43 @@ func (a algorithmStatus) apply(b *Block, st *statement, ref *statev1.StatementRe
 	return b.changeAlgorithm(digest.Digest(a.GetAlgorithm()), a, st, ref)
 }
 
-func (a algorithmStatus) after(old *approved, _ *link, ref *statev1.StatementRef) (*statev1.Algorithm, error) {
-	module := digest.Digest(a.GetAlgorithm())
-	if old == nil {
-		return nil, reason.New(reason.UnknownAlgorithm, "module %s was never approved", module.Short())
+// changeAlgorithm applies the statement to the module and writes the result.
+func (b *Block) changeAlgorithm(module digest.Digest, body algorithmBody, st *statement,
+	ref *statev1.StatementRef) error {
+	old, err := b.algorithm(module)
+	if err != nil {
+		return err
 	}
-	if old.state.GetWithdrawn() {
-		return nil, withdrawnError(module)
+	value, err := body.after(old, st.link, ref)
+	if err != nil {
+		return err
 	}
-	value, err := proto.CloneOf(old.state), error(nil)
-	value.Last = ref
-	switch a.GetAction() {
-	case recordv1.AlgorithmAction_ALGORITHM_ACTION_SUSPEND:
-		value.Suspensions, err = suspend(value.GetSuspensions(), a.GetEffectiveAtUnixNano())
-	case recordv1.AlgorithmAction_ALGORITHM_ACTION_RESUME:
-		value.Suspensions, err = resume(value.GetSuspensions(), a.GetEffectiveAtUnixNano())
-	case recordv1.AlgorithmAction_ALGORITHM_ACTION_SUPERSEDE:
-		if at := value.GetSupersededAtUnixNano(); at != 0 {
-			return nil, reason.New(reason.InvalidStatement, "already superseded from %s by module %s", moment(at),
-				shortOf(value.GetSuccessor()))
+	if a, ok := body.(algorithmStatus); ok && a.GetAction() == recordv1.AlgorithmAction_ALGORITHM_ACTION_SUPERSEDE {
+		if err := b.successorServes(digest.Digest(a.GetSuccessor())); err != nil {
+			return err
 		}
-		value.SupersededAtUnixNano, value.Successor = a.GetEffectiveAtUnixNano(), a.GetSuccessor()
-	default:
-		value.Withdrawn = true
 	}
-	return value, err
+	b.putMessage(AlgorithmKey(module), value)
+	return nil
 }
 
-// approved is an approved module with the terms of its approval.
-type approved struct {
-	state *statev1.Algorithm
-	terms *approval.Approval
+// successorServes checks that successor can replace another module from a given capture time onwards. The check is
+// made only once: if the successor is superseded later, a statement on the successor names its replacement.
+func (b *Block) successorServes(successor digest.Digest) error {
+	next, err := b.algorithm(successor)
+	switch {
+	case err != nil:
+		return err
+	case next == nil:
+		return reason.New(reason.UnknownAlgorithm, "the successor %s was never approved; have it approved first",
+			successor.Short())
+	case next.state.GetWithdrawn():
+		return reason.New(reason.AlgorithmNotInForce, "the approval of the successor %s was withdrawn", successor.Short())
+	case next.state.GetSupersededAtUnixNano() != 0: // prevents a cycle of successors with no module in force
+		return reason.New(reason.AlgorithmNotInForce, "the successor %s is itself superseded by module %s; name that one",
+			successor.Short(), shortOf(next.state.GetSuccessor()))
+	}
+	return nil
 }
 
 // algorithm reads an approved module. It returns nil if there is none.
@@ -210,4 +134,31 @@ func (r *reader) algorithm(module digest.Digest) (*approved, error) {
 	a := &approved{state: value, terms: terms}
 	r.approved[module] = a
 	return a, nil
+}
+
+// inForce refuses a capture for which the approval is not in force.
+func (a *approved) inForce(capturedAtUnixNano int64) error {
+	refuse := func(format string, args ...any) error {
+		return reason.New(reason.AlgorithmNotInForce, format, args...)
+	}
+	standing := AlgorithmStanding(a.state, a.terms, capturedAtUnixNano)
+	if standing == InForce {
+		return nil
+	}
+	module := a.terms.Module.Short()
+	switch standing {
+	case Withdrawn:
+		return refuse("the approval of module %s was withdrawn", module)
+	case Superseded:
+		return refuse("captured at %s, but module %s is superseded from %s by module %s; record meter parameters for "+
+			"the new module",
+			moment(capturedAtUnixNano), module, moment(a.state.GetSupersededAtUnixNano()), shortOf(a.state.GetSuccessor()))
+	case Suspended:
+		return refuse("captured at %s, while the approval of module %s was suspended", moment(capturedAtUnixNano), module)
+	default:
+		from, until := validity(a.terms)
+		return refuse("captured at %s, but the approval is valid from %s until %s",
+			moment(capturedAtUnixNano), moment(from),
+			moment(until))
+	}
 }

@@ -1,6 +1,8 @@
 package state
 
 import (
+	"google.golang.org/protobuf/proto"
+
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
@@ -10,54 +12,56 @@ import (
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
 
+// Standing is the status of an approval with respect to a capture.
+type Standing string
+
+// The standings of an approval. Withdrawn applies regardless of the capture time and takes precedence. The others are
+// evaluated as of the capture time (rule S2).
+const (
+	InForce     Standing = "in force"
+	Withdrawn   Standing = "withdrawn"
+	NotYetValid Standing = "not yet valid"
+	Expired     Standing = "expired"
+	Superseded  Standing = "superseded"
+	Suspended   Standing = "suspended"
+)
+
+// AlgorithmStanding returns the standing of an approval with the given terms for a capture. It is the only
+// implementation of this decision, used both by the transition and by code that lists approvals at a given time.
+func AlgorithmStanding(value *statev1.Algorithm, terms *approval.Approval, capturedAtUnixNano int64) Standing {
+	from, until := validity(terms)
+	supersededAt := value.GetSupersededAtUnixNano()
+	switch {
+	case value.GetWithdrawn():
+		return Withdrawn
+	case capturedAtUnixNano < from:
+		return NotYetValid
+	case capturedAtUnixNano >= until:
+		return Expired
+	case supersededAt != 0 && capturedAtUnixNano >= supersededAt:
+		return Superseded
+	case Covers(value.GetSuspensions(), capturedAtUnixNano):
+		return Suspended
+	}
+	return InForce
+}
+
+// validity returns the approval's period of validity in nanoseconds. The end is exclusive.
+func validity(terms *approval.Approval) (from, until int64) {
+	return terms.NotBeforeUnix * 1_000_000_000, terms.NotAfterUnix * 1_000_000_000
+}
+
+// approved is an approved module with the terms of its approval.
+type approved struct {
+	state *statev1.Algorithm
+	terms *approval.Approval
+}
+
 // algorithmBody is a statement that changes an approved module. Its method (after) returns the module's new state, or
 // the reason to refuse the statement. It considers only the statements on that module. The old state is nil before the
 // first approval.
 type algorithmBody interface {
 	after(old *approved, st *link, ref *statev1.StatementRef) (*statev1.Algorithm, error)
-}
-
-// changeAlgorithm applies the statement to the module and writes the result.
-func (b *Block) changeAlgorithm(module digest.Digest, body algorithmBody, st *statement,
-	ref *statev1.StatementRef) error {
-	old, err := b.algorithm(module)
-	if err != nil {
-		return err
-	}
-	value, err := body.after(old, st.link, ref)
-	if err != nil {
-		return err
-	}
-	if a, ok := body.(algorithmStatus); ok && a.GetAction() == recordv1.AlgorithmAction_ALGORITHM_ACTION_SUPERSEDE {
-		if err := b.successorServes(digest.Digest(a.GetSuccessor())); err != nil {
-			return err
-		}
-	}
-	b.putMessage(AlgorithmKey(module), value)
-	return nil
-}
-
-// successorServes checks that successor can replace another module from a given capture time onwards. The check is
-// made only once: if the successor is superseded later, a statement on the successor names its replacement.
-func (b *Block) successorServes(successor digest.Digest) error {
-	next, err := b.algorithm(successor)
-	switch {
-	case err != nil:
-		return err
-	case next == nil:
-		return reason.New(reason.UnknownAlgorithm, "the successor %s was never approved; have it approved first",
-			successor.Short())
-	case next.state.GetWithdrawn():
-		return reason.New(reason.AlgorithmNotInForce, "the approval of the successor %s was withdrawn", successor.Short())
-	case next.state.GetSupersededAtUnixNano() != 0: // prevents a cycle of successors with no module in force
-		return reason.New(reason.AlgorithmNotInForce, "the successor %s is itself superseded by module %s; name that one",
-			successor.Short(), shortOf(next.state.GetSuccessor()))
-	}
-	return nil
-}
-
-func withdrawnError(module digest.Digest) error {
-	return reason.New(reason.InvalidStatement, "the approval of module %s was withdrawn permanently", module.Short())
 }
 
 // AlgorithmAfter returns the state of a module after its next statement, as the transition computes it. The old state
@@ -103,15 +107,109 @@ func AlgorithmAfter(old *statev1.Algorithm, e *envelope.Envelope, index uint64) 
 	return body.after(before, st, st.ref(index))
 }
 
-// follows checks that the statement is the next in its subject's chain (rule S4).
-func (st *link) follows(last *statev1.StatementRef) error {
-	predecessor := digest.Zero
-	if last != nil {
-		predecessor = digest.Digest(last.GetDigest())
+// algorithmApproval is an in-toto type approval. A second approval of the same module renews the first. A renewal
+// may change the policy, the end of validity, the test report and the disclosure. It may not change the module's
+// identity or the meaning of its results.
+type algorithmApproval struct{ *approval.Approval }
+
+func (a algorithmApproval) after(old *approved, st *link, ref *statev1.StatementRef) (*statev1.Algorithm, error) {
+	value := &statev1.Algorithm{
+		Last: ref, Approval: st.digest.Bytes(), ApprovalPayload: st.envelope.Payload, ApprovalIndex: ref.GetIndex(),
 	}
-	if want := last.GetSequence() + 1; st.sequence != want || st.predecessor != predecessor {
-		return reason.New(reason.OutOfSequence, "got statement %d on %s after %s, but the next is %d after %s",
-			st.sequence, st.subject, st.predecessor.Short(), want, predecessor.Short())
+	if old == nil {
+		return value, nil
 	}
-	return nil
+	if old.state.GetWithdrawn() {
+		return nil, withdrawnError(a.Module)
+	}
+	if !sameModule(old.terms, a.Approval) {
+		return nil, reason.New(reason.InvalidStatement,
+			"the manufacturer, name, version, profile, fuel limit, schema and start of validity of module %s cannot change",
+			a.Module.Short())
+	}
+	value.Suspensions = old.state.GetSuspensions()
+	value.SupersededAtUnixNano, value.Successor = old.state.GetSupersededAtUnixNano(), old.state.GetSuccessor()
+	return value, nil
+}
+
+func sameModule(a, b *approval.Approval) bool {
+	return a.Manufacturer == b.Manufacturer && a.ModuleName == b.ModuleName && a.ModuleVersion == b.ModuleVersion &&
+		a.ProfileVersion == b.ProfileVersion && a.FuelLimit == b.FuelLimit && a.Schema.Equal(&b.Schema) &&
+		a.NotBeforeUnix == b.NotBeforeUnix
+}
+
+// algorithmStatus suspends, resumes, withdraws or supersedes an approval.
+type algorithmStatus struct{ *recordv1.AlgorithmStatus }
+
+func (a algorithmStatus) check(st *link) error {
+	module, err := record.Digest32("algorithm", a.GetAlgorithm())
+	if err != nil {
+		return err
+	}
+	if err := st.wantSubject(record.SubjectAlgorithm(module)); err != nil {
+		return err
+	}
+	switch a.GetAction() {
+	case recordv1.AlgorithmAction_ALGORITHM_ACTION_SUSPEND, recordv1.AlgorithmAction_ALGORITHM_ACTION_RESUME:
+		if err := checkEffective(a.GetEffectiveAtUnixNano()); err != nil {
+			return err
+		}
+	case recordv1.AlgorithmAction_ALGORITHM_ACTION_WITHDRAW:
+		if a.GetEffectiveAtUnixNano() != 0 {
+			return reason.New(reason.InvalidStatement, "a withdrawal takes effect with its block; leave out the effective time")
+		}
+	case recordv1.AlgorithmAction_ALGORITHM_ACTION_SUPERSEDE:
+		if err := a.checkSuccessor(module); err != nil {
+			return err
+		}
+	default:
+		return reason.New(reason.Malformed, "algorithm status without an action")
+	}
+	if n := len(a.GetSuccessor()); n > 0 && a.GetAction() != recordv1.AlgorithmAction_ALGORITHM_ACTION_SUPERSEDE {
+		return reason.New(reason.Malformed,
+			"the statement has a successor of %d bytes, but only a supersession names a successor", n)
+	}
+	return checkText("reason", a.GetReason(), MaxReason)
+}
+
+func (a algorithmStatus) checkSuccessor(module digest.Digest) error {
+	successor, err := record.Digest32("successor", a.GetSuccessor())
+	switch {
+	case err != nil:
+		return err
+	case successor == module:
+		return reason.New(reason.InvalidStatement, "module %s cannot supersede itself; name another module", module.Short())
+	}
+	return checkEffective(a.GetEffectiveAtUnixNano())
+}
+
+func (a algorithmStatus) after(old *approved, _ *link, ref *statev1.StatementRef) (*statev1.Algorithm, error) {
+	module := digest.Digest(a.GetAlgorithm())
+	if old == nil {
+		return nil, reason.New(reason.UnknownAlgorithm, "module %s was never approved", module.Short())
+	}
+	if old.state.GetWithdrawn() {
+		return nil, withdrawnError(module)
+	}
+	value, err := proto.CloneOf(old.state), error(nil)
+	value.Last = ref
+	switch a.GetAction() {
+	case recordv1.AlgorithmAction_ALGORITHM_ACTION_SUSPEND:
+		value.Suspensions, err = suspend(value.GetSuspensions(), a.GetEffectiveAtUnixNano())
+	case recordv1.AlgorithmAction_ALGORITHM_ACTION_RESUME:
+		value.Suspensions, err = resume(value.GetSuspensions(), a.GetEffectiveAtUnixNano())
+	case recordv1.AlgorithmAction_ALGORITHM_ACTION_SUPERSEDE:
+		if at := value.GetSupersededAtUnixNano(); at != 0 {
+			return nil, reason.New(reason.InvalidStatement, "already superseded from %s by module %s", moment(at),
+				shortOf(value.GetSuccessor()))
+		}
+		value.SupersededAtUnixNano, value.Successor = a.GetEffectiveAtUnixNano(), a.GetSuccessor()
+	default:
+		value.Withdrawn = true
+	}
+	return value, err
+}
+
+func withdrawnError(module digest.Digest) error {
+	return reason.New(reason.InvalidStatement, "the approval of module %s was withdrawn permanently", module.Short())
 }

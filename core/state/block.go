@@ -12,17 +12,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 )
 
-// Errors returned by Begin. Both leave the ledger unchanged. The error determines what the host does with the ordered
-// entry, and every replica does the same (rule C5).
-var (
-	// ErrTooFarAhead means that the block would exceed the limit on uncertified blocks, or that the head block
-	// introduced a configuration that both quorums have not yet certified (rule C6). The entry has no effect.
-	ErrTooFarAhead = errors.New("the ledger has reached its limit of uncertified blocks")
-	// ErrBadProposal means that the proposal's certificate does not belong to this ledger. The entry is applied as
-	// an empty block; see BeginEmpty.
-	ErrBadProposal = errors.New("bad proposal")
-)
-
 // Options are the inputs to a transition other than the state.
 type Options struct {
 	// Verifier checks signatures and may cache the results (rule B4). If it is nil, every signature is verified
@@ -312,9 +301,4 @@ func settle(err error) (Outcome, error) {
 		return refusal(e), nil
 	}
 	return Outcome{}, err
-}
-
-// corrupt returns the error for state that no transition could have written.
-func corrupt(format string, args ...any) error {
-	return fmt.Errorf("corrupt state: "+format, args...)
 }

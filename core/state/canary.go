@@ -2,7 +2,6 @@ package state
 
 import (
 	"bytes"
-	"cmp"
 
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -16,11 +15,6 @@ import (
 // from a meter that looks like any other. The body commits to the results before the first sample, so it cannot
 // adjust them afterwards. Later it opens the commitment, and the transition checks the body's verdicts against the
 // ledger.
-
-const (
-	maxCanaryVectors = 256
-	canarySaltBytes  = 32
-)
 
 // canaryCommitment starts a canary test.
 type canaryCommitment struct{ *recordv1.CanaryCommitment }
@@ -143,37 +137,3 @@ func (h *history) judgeCanary(v *recordv1.CanaryVector, committed uint64) (recor
 
 // CanaryCommitment returns the digest by which a notified body commits to the exact bytes of a CanaryExpectation.
 func CanaryCommitment(expectation []byte) digest.Digest { return digest.Of(digest.Canary, expectation) }
-
-// ParseCanaryExpectation decodes the expectation that a commitment covers. Errors are *reason.Error.
-func ParseCanaryExpectation(b []byte) (*recordv1.CanaryExpectation, error) {
-	e := new(recordv1.CanaryExpectation)
-	if err := record.Decode(b, record.MaxBytes, e); err != nil {
-		return nil, err
-	}
-	if n := len(e.GetSalt()); n != canarySaltBytes {
-		return nil, reason.New(reason.Malformed, "salt of %d bytes, want %d", n, canarySaltBytes)
-	}
-	if n := len(e.GetVectors()); n == 0 || n > maxCanaryVectors {
-		return nil, reason.New(reason.Malformed, "%d vectors, want 1 to %d", n, maxCanaryVectors)
-	}
-	for i, v := range e.GetVectors() {
-		if err := record.CheckID(v.GetMeterId()); err != nil {
-			return nil, err
-		}
-		if _, err := record.Digest32("raw_digest", v.GetRawDigest()); err != nil {
-			return nil, err
-		}
-		if _, err := claim.ParseResult(v.GetResult()); err != nil {
-			return nil, err
-		}
-		if i == 0 {
-			continue
-		}
-		last := e.GetVectors()[i-1]
-		if cmp.Or(cmp.Compare(last.GetMeterId(), v.GetMeterId()), cmp.Compare(last.GetCounter(), v.GetCounter())) >= 0 {
-			return nil, reason.New(reason.Malformed, "counter %d of meter %s after counter %d of meter %s, want them ascending",
-				v.GetCounter(), v.GetMeterId(), last.GetCounter(), last.GetMeterId())
-		}
-	}
-	return e, nil
-}

@@ -114,18 +114,23 @@ func rootKeys(m *recordv1.NetworkConfig) []signature.Key {
 	return keys
 }
 
-// storedKey parses a key that was checked when it was accepted. If parsing fails, it returns the zero key, which
-// verifies nothing.
-func storedKey(tagged []byte) signature.Key {
-	key, err := signature.ParseKey(tagged)
-	if err != nil {
-		return signature.Key{}
-	}
-	return key
-}
-
 // NetworkID returns the identity of the network that a genesis configuration founds. The identity is the
 // configuration's statement digest, so it is known before the ledger exists.
 func NetworkID(genesisConfig []byte) digest.Digest {
 	return record.StatementDigest(record.TypeNetworkConfig, genesisConfig)
+}
+
+// CheckVersion checks that this code can continue after the view's newest block. It returns an error with
+// reason.UnsupportedVersion if the configuration in force names an unknown record version. Call it first when
+// opening a ledger.
+func CheckVersion(view View) error {
+	config, err := GetConfig(view)
+	if err != nil || config == nil {
+		return err
+	}
+	return checkVersion(config.Message)
+}
+
+func checkVersion(m *recordv1.NetworkConfig) error {
+	return CheckRecordVersion(uint64(m.GetRecordVersion()))
 }

@@ -33,20 +33,6 @@ type doubt struct{ *recordv1.Doubt }
 
 func (doubt) since() uint32 { return correctionsSince }
 
-// checkAbout checks that its argument is the subject of a meter, a module or a statement.
-func checkAbout(about string) error {
-	kind, id, _ := strings.Cut(about, "/")
-	switch kind {
-	case "meter":
-		return record.CheckID(id)
-	case "algorithm", "statement":
-		if _, err := digest.Parse(id); err == nil {
-			return nil
-		}
-	}
-	return reason.New(reason.Malformed, "%.80q is not meter/ID, algorithm/HEX or statement/HEX", about)
-}
-
 func (d doubt) check(st *link) error {
 	if err := checkAbout(d.GetAbout()); err != nil {
 		return err

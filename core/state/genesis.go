@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/record"
 )
 
 // Genesis builds block 0 of a new ledger from statements. The first is the network's configuration, signed by a
@@ -61,4 +62,15 @@ func (nothing) Get([]byte) ([]byte, error)           { return nil, nil }
 func (nothing) Block(uint64) (BlockRef, bool, error) { return BlockRef{}, false, nil }
 func (nothing) Record(index uint64) ([]byte, error) {
 	return nil, fmt.Errorf("leaf %d of an empty ledger", index)
+}
+
+// checkFounding applies CheckNamedVersion to the configuration of a refused genesis block.
+func checkFounding(leaves [][]byte) error {
+	if len(leaves) == 0 {
+		return nil
+	}
+	if r, err := record.Parse(leaves[0]); err == nil && r.GetStatement().GetPayloadType() == record.TypeNetworkConfig {
+		return CheckNamedVersion(r.GetStatement().GetPayload())
+	}
+	return nil
 }

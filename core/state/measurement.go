@@ -299,9 +299,6 @@ func (b *Block) checkTime(knownHeight uint64, knownBlock digest.Digest, atUnixNa
 	return nil
 }
 
-// moment formats a time for a refusal message.
-func moment(unixNano int64) string { return time.Unix(0, unixNano).UTC().Format(time.RFC3339Nano) }
-
 // checkStanding checks the standing of the meter and the approval. A broken seal, a compromised key and a withdrawal
 // apply regardless of when the capture was made. Everything else is evaluated as of the capture time (rule S2).
 func checkStanding(meter *statev1.Meter, algorithm *approved, s *sample.Sample) error {

@@ -1,8 +1,6 @@
 package state
 
 import (
-	"bytes"
-
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -16,10 +14,6 @@ const (
 	maxMeterText = 128     // maximum length in bytes of a model, certificate, seal or site
 	maxCounter   = 1 << 62 // small enough that arithmetic on counters never overflows
 )
-
-// meterRegistration puts a meter into service. It is the first statement on the meter, and no later registration
-// can overwrite it.
-type meterRegistration struct{ *recordv1.MeterRegistration }
 
 // singleChannelSince is the first record version whose meters may have one channel.
 const singleChannelSince = 4
@@ -75,6 +69,23 @@ func checkMeter(st *link, id string, spki []byte) error {
 	return checkSPKI(spki)
 }
 
+// changeMeter applies the statement to the meter and writes the result.
+func (b *Block) changeMeter(id string, body meterBody, st *statement, ref *statev1.StatementRef) error {
+	old, err := b.meter(id)
+	if err != nil {
+		return err
+	}
+	if old == nil {
+		return unknownMeter(id)
+	}
+	value, err := body.after(old, st.link, ref)
+	if err != nil {
+		return err
+	}
+	b.putMeter(id, value)
+	return nil
+}
+
 func unknownMeter(id string) error {
 	return reason.New(reason.UnknownMeter, "meter %s is not registered", id)
 }
@@ -91,10 +102,6 @@ func checkVerification(v *recordv1.Verification) error {
 	return checkText("certificate", v.GetCertificate(), maxMeterText)
 }
 
-func spanOf(v *recordv1.Verification) *statev1.Span {
-	return &statev1.Span{FromUnixNano: v.GetValidFromUnixNano(), UntilUnixNano: v.GetValidUntilUnixNano()}
-}
-
 func (m meterRegistration) authority(_ *reader, config *Config) ([]signers, error) {
 	return []signers{notifiedBodies(config)}, nil
 }
@@ -108,17 +115,6 @@ func (m meterRegistration) apply(b *Block, st *statement, ref *statev1.Statement
 	}
 	b.putMeter(m.GetMeterId(), m.first(st.link, ref))
 	return b.indexStationKey(m.GetMeterId(), digest.Digest(m.GetAlgorithm()), m.GetParameters())
-}
-
-// first returns the meter's state after its registration.
-func (m meterRegistration) first(st *link, ref *statev1.StatementRef) *statev1.Meter {
-	return &statev1.Meter{
-		Last: ref, Statements: []uint64{ref.GetIndex()},
-		Registration: st.digest.Bytes(), RegistrationPayload: st.envelope.Payload, RegistrationIndex: ref.GetIndex(),
-		Keys:          []*statev1.MeterKey{{Key: m.GetKey(), FirstCounter: m.GetFirstCounter(), Index: ref.GetIndex()}},
-		TlsSpki:       m.GetTlsSpki(),
-		Verifications: []*statev1.Span{spanOf(m.GetVerification())},
-	}
 }
 
 // ownMeterKeys records the meter as the owner of both keys. If a key has another owner, the error names that owner.
@@ -138,9 +134,6 @@ func (b *Block) ownMeterKeys(subject string, key, spki []byte) error {
 	b.putRaw(signedByKey(key), []byte(subject))
 	return nil
 }
-
-// meterStatus changes the standing of a meter.
-type meterStatus struct{ *recordv1.MeterStatus }
 
 func (m meterStatus) check(st *link) error {
 	if err := checkMeter(st, m.GetMeterId(), nil); err != nil {
@@ -197,35 +190,6 @@ func (m meterStatus) apply(b *Block, st *statement, ref *statev1.StatementRef) e
 	return b.changeMeter(m.GetMeterId(), m, st, ref)
 }
 
-func (m meterStatus) after(old *statev1.Meter, _ *link, ref *statev1.StatementRef) (*statev1.Meter, error) {
-	value, err := next(old, ref), error(nil)
-	// A barred or decommissioned meter accepts a new status only if that status adds a different reason for the meter
-	// to be out of service.
-	ended := isEnded(old)
-	switch action := m.GetAction(); action {
-	case recordv1.MeterAction_METER_ACTION_SEAL_BROKEN:
-		ended, value.Barred = old.GetBarred(), true
-	case recordv1.MeterAction_METER_ACTION_KEY_COMPROMISED:
-		// Correcting the report of a broken seal must not also lift this bar.
-		ended, value.Barred, value.KeyCompromised = old.GetKeyCompromised(), true, old.GetBarred()
-	case recordv1.MeterAction_METER_ACTION_DECOMMISSION:
-		ended, value.DecommissionedAtUnixNano = old.GetDecommissionedAtUnixNano() != 0, m.GetEffectiveAtUnixNano()
-	case recordv1.MeterAction_METER_ACTION_SUSPEND:
-		value.Suspensions, err = suspend(old.GetSuspensions(), m.GetEffectiveAtUnixNano())
-	case recordv1.MeterAction_METER_ACTION_RESUME:
-		value.Suspensions, err = resume(old.GetSuspensions(), m.GetEffectiveAtUnixNano())
-	case recordv1.MeterAction_METER_ACTION_VERIFIED:
-		value.Verifications, err = replaceFrom(old.GetVerifications(), spanOf(m.GetVerification()))
-	}
-	if ended {
-		return nil, outOfService(m.GetMeterId(), old)
-	}
-	return value, err
-}
-
-// meterKeyRollover gives a meter a new key from a given counter onwards (rule S3).
-type meterKeyRollover struct{ *recordv1.MeterKeyRollover }
-
 func (m meterKeyRollover) check(st *link) error {
 	if err := checkMeter(st, m.GetMeterId(), m.GetTlsSpki()); err != nil {
 		return err
@@ -275,47 +239,5 @@ func (m meterKeyRollover) apply(b *Block, st *statement, ref *statev1.StatementR
 		return err
 	}
 	b.putMeter(m.GetMeterId(), value)
-	return nil
-}
-
-func (m meterKeyRollover) after(old *statev1.Meter, _ *link, ref *statev1.StatementRef) (*statev1.Meter, error) {
-	invalid := func(format string, args ...any) error { return reason.New(reason.InvalidStatement, format, args...) }
-	last := old.GetKeys()[len(old.GetKeys())-1]
-	switch {
-	case isEnded(old):
-		return nil, outOfService(m.GetMeterId(), old)
-	case m.GetFirstCounter() <= last.GetFirstCounter():
-		return nil, invalid("new key from counter %d, but the current key starts at %d", m.GetFirstCounter(),
-			last.GetFirstCounter())
-	}
-	value := next(old, ref)
-	if err := addKey(value, m, ref); err != nil {
-		return nil, err
-	}
-	return value, nil
-}
-
-// newKey is a statement that gives a meter a new key.
-type newKey interface {
-	GetMeterId() string
-	GetKey() []byte
-	GetFirstCounter() uint64
-	GetTlsSpki() []byte
-}
-
-// addKey appends a key, which the meter must not have had before.
-func addKey(value *statev1.Meter, m newKey, ref *statev1.StatementRef) error {
-	if len(value.GetKeys()) > MaxRollovers {
-		return reason.New(reason.InvalidStatement, "meter %s already had %d rollovers, which is the limit", m.GetMeterId(),
-			MaxRollovers)
-	}
-	for _, k := range value.GetKeys() {
-		if bytes.Equal(k.GetKey(), m.GetKey()) {
-			return reason.New(reason.KeyInUse, "meter %s had this key before", m.GetMeterId())
-		}
-	}
-	value.Keys = append(value.Keys, &statev1.MeterKey{Key: m.GetKey(), FirstCounter: m.GetFirstCounter(),
-		Index: ref.GetIndex()})
-	value.TlsSpki = m.GetTlsSpki()
 	return nil
 }

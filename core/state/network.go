@@ -22,10 +22,6 @@ const (
 	MaxOrganisations = 64
 	MaxBodies        = 64
 	MaxBodyKeys      = 16 // per notified body
-	// RecordVersion is the newest version of the record formats that this code supports. All earlier versions are
-	// supported too. A configuration is allowed to name a later version, but this code then builds no blocks after
-	// the one that contains that configuration (see Begin and docs/adr/0008).
-	RecordVersion = 5
 
 	minFutureBoundNano = 10_000_000_000                    // rule S2
 	maxBoundNano       = 10 * 366 * 86_400 * 1_000_000_000 // ten years

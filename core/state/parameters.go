@@ -5,13 +5,11 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
-	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
 
 const (
-	maxVersions  = 64 // parameter versions per meter after its registration; the state keeps each message
 	maxLatitude  = 90 * 10_000_000
 	maxLongitude = 180 * 10_000_000
 )
@@ -71,10 +69,6 @@ func (b *Block) fitsApproval(m versioned) error {
 	return nil
 }
 
-// meterParameters is a new version of a meter's parameters. The capture time determines which version applies (rule
-// S2).
-type meterParameters struct{ *recordv1.MeterParameters }
-
 func (m meterParameters) check(st *link) error {
 	if err := checkMeter(st, m.GetMeterId(), nil); err != nil {
 		return err
@@ -124,58 +118,6 @@ func (m meterParameters) apply(b *Block, st *statement, ref *statev1.StatementRe
 	return b.indexStationKey(id, digest.Digest(m.GetAlgorithm()), m.GetParameters())
 }
 
-func (m meterParameters) after(old *statev1.Meter, st *link, ref *statev1.StatementRef) (*statev1.Meter, error) {
-	id, from, versions := m.GetMeterId(), m.GetEffectiveAtUnixNano(), old.GetParameters()
-	invalid := func(format string, args ...any) error { return reason.New(reason.InvalidStatement, format, args...) }
-	switch count := len(versions); {
-	case isEnded(old):
-		return nil, outOfService(id, old)
-	case m.GetVersion() != NextVersion(old):
-		return nil, invalid("version %d of the parameters of meter %s, but the next is %d",
-			m.GetVersion(), id, NextVersion(old))
-	case count >= maxVersions:
-		return nil, invalid("meter %s already has %d versions of its parameters after the registration, which is the limit",
-			id, count)
-	case count > 0 && from <= versions[count-1].GetFromUnixNano():
-		return nil, overlapping("version %d is effective from %s, but the previous version is effective from %s; want "+
-			"a later time",
-			m.GetVersion(),
-			moment(from), moment(versions[count-1].GetFromUnixNano()))
-	}
-	value := next(old, ref)
-	value.Parameters = append(value.Parameters, &statev1.Version{
-		FromUnixNano: from, Statement: st.digest.Bytes(), Payload: st.envelope.Payload, Index: ref.GetIndex(),
-	})
-	return value, nil
-}
-
-// NextVersion returns the number of a meter's next version of parameters. The numbers of versions that a correction
-// dropped are not reused.
-func NextVersion(meter *statev1.Meter) uint32 {
-	return uint32(len(meter.GetParameters())) + meter.GetDroppedParameters() + 2 // the registration is version 1
-}
-
-// VersionAt returns the version in force at the given time: the last version that began at or before that time. It
-// returns nil if no version had begun.
-func VersionAt(versions []*statev1.Version, unixNano int64) *statev1.Version {
-	for i := len(versions) - 1; i >= 0; i-- {
-		if versions[i].GetFromUnixNano() <= unixNano {
-			return versions[i]
-		}
-	}
-	return nil
-}
-
-// ParametersAt returns the parameters in force at a capture of a meter. Endorsers compute with them, the transition
-// checks claims against them, and audits recompute with them.
-func ParametersAt(meter *statev1.Meter, capturedAtUnixNano int64) (*claim.Parameters, error) {
-	p, err := decodeParameters(meter, VersionAt(meter.GetParameters(), capturedAtUnixNano))
-	if err != nil {
-		return nil, err
-	}
-	return withSealAt(p, meter, capturedAtUnixNano), nil
-}
-
 // GetParameters is like ParametersAt, for a meter read from view.
 func GetParameters(view View, meter *Enrolled, capturedAtUnixNano int64) (*claim.Parameters, error) {
 	p, err := lookup(view).enrolledParameters(meter, capturedAtUnixNano)
@@ -197,35 +139,4 @@ func (r *reader) parametersAt(meter *statev1.Meter, capturedAtUnixNano int64) (*
 		error) {
 		return decodeParameters(meter, version)
 	})
-}
-
-// decodeParameters decodes a version. A nil version means the parameters of the registration.
-func decodeParameters(meter *statev1.Meter, version *statev1.Version) (*claim.Parameters, error) {
-	registration := new(recordv1.MeterRegistration)
-	if err := wire.Decode(meter.GetRegistrationPayload(), registration); err != nil {
-		return nil, corrupt("registration of a meter: %w", err)
-	}
-	statement, err := digest.FromBytes(meter.GetRegistration())
-	if err != nil {
-		return nil, corrupt("registration of meter %s: %w", registration.GetMeterId(), err)
-	}
-	first, err := claim.FirstParameters(registration, statement)
-	if err != nil {
-		return nil, corrupt("registration of meter %s: %w", registration.GetMeterId(), err)
-	}
-	if version == nil {
-		return first, nil
-	}
-	m := new(recordv1.MeterParameters)
-	if err := wire.Decode(version.GetPayload(), m); err != nil {
-		return nil, corrupt("parameters of meter %s: %w", registration.GetMeterId(), err)
-	}
-	if statement, err = digest.FromBytes(version.GetStatement()); err != nil {
-		return nil, corrupt("parameters of meter %s: %w", registration.GetMeterId(), err)
-	}
-	p, err := claim.LaterParameters(registration, m, statement)
-	if err != nil {
-		return nil, corrupt("parameters of meter %s: %w", registration.GetMeterId(), err)
-	}
-	return p, nil
 }

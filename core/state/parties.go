@@ -1,13 +1,10 @@
 package state
 
 import (
-	"cmp"
 	"slices"
 
-	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
-	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
@@ -66,13 +63,6 @@ func parties(r *reader, config *Config, e *envelope.Envelope) ([]Party, error) {
 	return list, nil
 }
 
-// asDraft replaces the signatures with a dummy, because an envelope without signatures is malformed. Parsing does not
-// verify it.
-func asDraft(e *envelope.Envelope) *envelope.Envelope {
-	dummy := envelope.Signature{KeyID: digest.Zero.String(), Sig: make([]byte, signature.Size)}
-	return &envelope.Envelope{PayloadType: e.PayloadType, Payload: e.Payload, Signatures: []envelope.Signature{dummy}}
-}
-
 // checkSigned checks that each signature is from a key in the ring and verifies.
 func checkSigned(e *envelope.Envelope, ring keyring) error {
 	for _, s := range e.Signatures {
@@ -103,18 +93,6 @@ func partyOf(group signers, e *envelope.Envelope) Party {
 func signedBy(e *envelope.Envelope, key signature.Key) bool {
 	id := key.ID()
 	return slices.ContainsFunc(e.Signatures, func(s envelope.Signature) bool { return s.KeyID == id })
-}
-
-// SubjectOf returns the subject of a statement. The error is a *reason.Error if e is not a statement.
-func SubjectOf(e *envelope.Envelope) (string, error) {
-	st, _, err := readLink(asDraft(e))
-	if err != nil {
-		if e.PayloadType == record.TypeNetworkConfig {
-			err = cmp.Or(CheckNamedVersion(e.Payload), err)
-		}
-		return "", err
-	}
-	return st.subject, nil
 }
 
 // GenesisConfig builds the genesis block as every replica does and returns its configuration.

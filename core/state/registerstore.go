@@ -9,6 +9,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/internal/trie"
+	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/tlog"
 )
 
@@ -167,4 +168,60 @@ func (b *Block) collectRegister() (map[string]digest.Digest, error) {
 		b.putRaw(EventKey(index), tlog.LeafHash(leaf).Bytes())
 	}
 	return values, b.indexEarlierStationKeys(view)
+}
+
+// KeyRange is the state keys from From up to but excluding Until. An empty Until means that there is no upper bound.
+type KeyRange struct{ From, Until string }
+
+// OneKey returns the range that contains only key.
+func OneKey(key string) KeyRange { return KeyRange{key, key + "\x00"} }
+
+// WithPrefix returns the range of the keys that start with prefix.
+func WithPrefix(prefix string) KeyRange {
+	for i := len(prefix) - 1; i >= 0; i-- {
+		if prefix[i] < 0xff {
+			return KeyRange{prefix, prefix[:i] + string([]byte{prefix[i] + 1})}
+		}
+	}
+	return KeyRange{From: prefix}
+}
+
+// Contains reports whether key is in the range.
+func (r KeyRange) Contains(key string) bool { return trie.Range(r).Contains(key) }
+
+// CommitsToRegister reports whether the header of a block commits to the register, where c is the configuration in
+// force after that block. The block that raises the record version follows the rules of the previous version.
+func (c *Config) CommitsToRegister(height uint64) bool {
+	inForce := c.Message
+	if c.Height == height && c.Previous != nil {
+		inForce = c.Previous
+	}
+	return inForce.GetRecordVersion() >= RegisterSince
+}
+
+// ProveRegister returns a proof of the given ranges of the register as it was after a block. The view must be that of
+// a replica or an auditor: it must have applied the writes of every block.
+//
+// A proof that reaches maxBytes ends after the current entry, and Register.Missing returns what it leaves out. The
+// error has reason.UnsupportedVersion if the block's header does not commit to the register.
+func ProveRegister(view View, height uint64, ranges []KeyRange, maxBytes int) ([]byte, error) {
+	stored := storedRegister{view}
+	writes, root, ok, err := stored.root(height)
+	if err != nil {
+		return nil, err
+	}
+	if !ok {
+		return nil, reason.New(reason.UnsupportedVersion,
+			"block %d does not commit to the register; only blocks under record version %d or later do", height,
+			RegisterSince)
+	}
+	wanted := make([]trie.Range, len(ranges))
+	for i, r := range ranges {
+		wanted[i] = trie.Range(r)
+	}
+	var branches *trie.Branches
+	if memory := lookup(view).memory; memory != nil {
+		branches = &memory.branches
+	}
+	return trie.Prove(writes.Bytes(), stored, branches, root, wanted, maxBytes, stored.value)
 }

@@ -1,26 +1,12 @@
 package state
 
 import (
-	"bytes"
-	"slices"
-
-	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/reason"
-	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
 
-// reverificationSince is the first record version in which a barred meter can return to service, and in which the
-// report of a broken seal can state when the seal was last seen intact.
-const reverificationSince = 5
-
-// meterReverification returns a barred meter to service under a new seal (rule S9).
-type meterReverification struct{ *recordv1.MeterReverification }
-
 func (meterReverification) since() uint32 { return reverificationSince }
-
-func (m meterReverification) hasKey() bool { return len(m.GetKey()) > 0 }
 
 func (m meterReverification) check(st *link) error {
 	if err := checkMeter(st, m.GetMeterId(), m.GetTlsSpki()); err != nil {
@@ -98,93 +84,6 @@ func (m meterReverification) checkFirstCounter(b *Block, meter *statev1.Meter) e
 	return nil
 }
 
-// The method does not know the statement's block, so the apply method adds the block's height and time.
-func (m meterReverification) after(old *statev1.Meter, st *link, ref *statev1.StatementRef) (*statev1.Meter, error) {
-	id, from := m.GetMeterId(), m.GetVerification().GetValidFromUnixNano()
-	if old.GetDecommissionedAtUnixNano() != 0 {
-		return nil, outOfService(id, old)
-	}
-	if !old.GetBarred() {
-		return nil, reason.New(reason.InvalidStatement,
-			"meter %s is not barred; report its broken seal first, or record an ordinary verification", id)
-	}
-	if err := m.checkSeal(old); err != nil {
-		return nil, err
-	}
-	value := next(old, ref)
-	r := &statev1.Reverification{Statement: ref, FromUnixNano: from, Seal: m.GetSeal(),
-		LowestCounter: max(m.GetFirstCounter(), newestReverification(old).GetLowestCounter())}
-	var err error
-	if m.hasKey() {
-		err = addKey(value, m, ref)
-	} else {
-		err = m.checkKeptKey(old, st)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if value.Verifications, err = replaceFrom(old.GetVerifications(), spanOf(m.GetVerification())); err != nil {
-		return nil, err
-	}
-	value.Barred, value.KeyCompromised = false, false
-	value.Reverifications = append(value.Reverifications, r)
-	return value, nil
-}
-
-// checkSeal refuses a new seal that has the same number as the seal being replaced, or as the seal of an earlier
-// re-verification.
-func (m meterReverification) checkSeal(old *statev1.Meter) error {
-	inForce, err := ParametersAt(old, m.GetVerification().GetValidFromUnixNano())
-	if err != nil {
-		return err
-	}
-	if inForce.Seal == m.GetSeal() || slices.ContainsFunc(old.GetReverifications(),
-		func(r *statev1.Reverification) bool { return r.GetSeal() == m.GetSeal() }) {
-		return reason.New(reason.InvalidStatement, "meter %s had seal %q before; give the number of the new seal",
-			m.GetMeterId(), m.GetSeal())
-	}
-	return nil
-}
-
-// checkKeptKey refuses to keep a key that was reported compromised. The state does not record which kind of report
-// barred a meter, so the statement includes the reports. Their digests link them to the statement's predecessor.
-func (m meterReverification) checkKeptKey(old *statev1.Meter, st *link) error {
-	compromised := reason.New(reason.InvalidStatement,
-		"the key of meter %s was reported compromised; the re-verification must give a new key", m.GetMeterId())
-	if old.GetKeyCompromised() {
-		return compromised
-	}
-	want, status := st.predecessor[:], new(recordv1.MeterStatus)
-	for _, payload := range slices.Backward(m.GetReports()) {
-		if got := record.StatementDigest(record.TypeMeterStatus, payload); !bytes.Equal(got[:], want) {
-			return reason.New(reason.InvalidStatement, "a report is statement %s, but the chain of meter %s has %s there",
-				got.Short(), m.GetMeterId(), shortOf(want))
-		}
-		status = new(recordv1.MeterStatus)
-		if err := record.Decode(payload, record.MaxBytes, status); err != nil {
-			return err
-		}
-		if status.GetAction() == recordv1.MeterAction_METER_ACTION_KEY_COMPROMISED {
-			return compromised
-		}
-		want = status.GetHeader().GetPredecessor()
-	}
-	if status.GetAction() != recordv1.MeterAction_METER_ACTION_SEAL_BROKEN {
-		return reason.New(reason.InvalidStatement,
-			"a re-verification that keeps the key of meter %s must carry the report of its broken seal", m.GetMeterId())
-	}
-	return nil
-}
-
-// newestReverification returns the meter's last re-verification, or nil.
-func newestReverification(meter *statev1.Meter) *statev1.Reverification {
-	all := meter.GetReverifications()
-	if len(all) == 0 {
-		return nil
-	}
-	return all[len(all)-1]
-}
-
 // checkReverified refuses a sample or a heartbeat that may have been signed before the meter's newest re-verification,
 // or whose counter belongs to a key that a re-verification replaced (rule S9).
 func checkReverified(meter *statev1.Meter, id string, knownHeight, counter uint64) error {
@@ -199,23 +98,6 @@ func checkReverified(meter *statev1.Meter, id string, knownHeight, counter uint6
 			counter, id, r.GetLowestCounter())
 	}
 	return nil
-}
-
-// withSealAt returns the parameters in force at a capture time. If a re-verification followed those parameters, the
-// result has the seal from that re-verification.
-func withSealAt(p *claim.Parameters, meter *statev1.Meter, capturedAtUnixNano int64) *claim.Parameters {
-	for _, r := range slices.Backward(meter.GetReverifications()) {
-		if r.GetFromUnixNano() > capturedAtUnixNano {
-			continue
-		}
-		if VersionAt(meter.GetParameters(), capturedAtUnixNano).GetIndex() > r.GetStatement().GetIndex() {
-			return p
-		}
-		resealed := *p
-		resealed.Seal = r.GetSeal()
-		return &resealed
-	}
-	return p
 }
 
 // statesIntact reports whether the status reports a broken seal and gives the time at which the seal was last seen

@@ -133,13 +133,6 @@ func DigestWrites(writes []Write) digest.Digest {
 	return digest.OfFields(digest.StateWrites, fields...)
 }
 
-// ChainAdmin extends the running digest of administrative records (rule S6) by one statement leaf. The running digest
-// starts as the zero digest.
-func ChainAdmin(running digest.Digest, leaf []byte) digest.Digest {
-	added := record.Digest(leaf)
-	return digest.Of(digest.AdminChain, running[:], added[:])
-}
-
 // writes encodes what the block changed.
 func (b *Block) writes() ([]Write, error) {
 	slices.SortFunc(b.dirty, func(x, y *cell) int { return strings.Compare(x.key, y.key) })

@@ -10,6 +10,19 @@ import (
 // The spans of a state value are in ascending order and do not overlap. Only the last may be open. The functions
 // below return a new list and do not modify the old one.
 
+// maxSpans bounds the suspensions and verifications that a state value keeps.
+const maxSpans = 256
+
+// Covers reports whether one of the spans contains a time.
+func Covers(spans []*statev1.Span, unixNano int64) bool {
+	for _, s := range spans {
+		if unixNano >= s.GetFromUnixNano() && (s.GetUntilUnixNano() == 0 || unixNano < s.GetUntilUnixNano()) {
+			return true
+		}
+	}
+	return false
+}
+
 // suspend opens a span.
 func suspend(spans []*statev1.Span, from int64) ([]*statev1.Span, error) {
 	if n := len(spans); n > 0 {

@@ -3,6 +3,7 @@ package state
 import (
 	"bytes"
 	"slices"
+	"strconv"
 
 	"google.golang.org/protobuf/proto"
 
@@ -16,24 +17,6 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
-
-// MaxReason bounds the human-readable text of a statement, in bytes.
-const MaxReason = 256
-
-// link is a statement's identity and its position in the chain of its subject (rule S4).
-type link struct {
-	envelope    *envelope.Envelope
-	digest      digest.Digest
-	network     digest.Digest // zero only in a first configuration
-	subject     string
-	sequence    uint64
-	predecessor digest.Digest // zero only in the first statement on a subject
-}
-
-// ref returns the reference that the state keeps for the statement, which is the leaf at index.
-func (st *link) ref(index uint64) *statev1.StatementRef {
-	return &statev1.StatementRef{Sequence: st.sequence, Digest: st.digest.Bytes(), Index: index}
-}
 
 // statement is a decoded administrative record.
 type statement struct {
@@ -98,12 +81,6 @@ func proofOfPossession(who string, tagged []byte) signers {
 	return g
 }
 
-// headed is a message with a statement header.
-type headed interface {
-	proto.Message
-	GetHeader() *recordv1.StatementHeader
-}
-
 // bodyOf returns the rules for the content that readLink returned.
 func bodyOf(content any) statementBody {
 	switch m := content.(type) {
@@ -144,58 +121,6 @@ func parseStatement(e *envelope.Envelope) (*statement, error) {
 	return &statement{link: st, body: bodyOf(content)}, nil
 }
 
-// readLink decodes a statement. The content is an *approval.Approval or a protobuf message.
-func readLink(e *envelope.Envelope) (st *link, content any, err error) {
-	if err := e.Check(); err != nil {
-		return nil, nil, reason.New(reason.Malformed, "%v", err)
-	}
-	st = &link{envelope: e, digest: e.Digest()}
-	if e.PayloadType == record.TypeApproval {
-		a, err := approval.Parse(e.Payload)
-		if err != nil {
-			return nil, nil, err
-		}
-		st.network, st.subject, st.sequence, st.predecessor = a.NetworkID, a.Subject(), a.Sequence, a.Predecessor
-		return st, a, nil
-	}
-	m, ok := record.NewMessage(e.PayloadType).(headed)
-	if !ok {
-		return nil, nil, reason.New(reason.Malformed, "no statement has the type %q", e.PayloadType)
-	}
-	return st, m, st.decode(e.Payload, m)
-}
-
-// decode decodes a protobuf statement into m, and reads its position from its header.
-func (st *link) decode(payload []byte, m headed) error {
-	if err := record.Decode(payload, record.MaxBytes, m); err != nil {
-		return err
-	}
-	h := m.GetHeader()
-	st.subject, st.sequence = h.GetSubject(), h.GetSequence()
-	if st.sequence == 0 {
-		return reason.New(reason.Malformed, "statement on %.80q has no sequence number; sequences begin at 1", st.subject)
-	}
-	if (st.sequence == 1) != (len(h.GetPredecessor()) == 0) {
-		return reason.New(reason.Malformed, "statement %d on %.80q with a predecessor of %d bytes; every statement except "+
-			"the first needs a predecessor",
-			st.sequence, st.subject, len(h.GetPredecessor()))
-	}
-	var err error
-	if st.sequence > 1 {
-		if st.predecessor, err = record.Digest32("predecessor", h.GetPredecessor()); err != nil {
-			return err
-		}
-	}
-	if _, isConfig := m.(*recordv1.NetworkConfig); isConfig && st.sequence == 1 {
-		if len(h.GetNetworkId()) != 0 {
-			return reason.New(reason.Malformed, "a genesis configuration founds its network and cannot name it")
-		}
-		return nil
-	}
-	st.network, err = record.Digest32("network_id", h.GetNetworkId())
-	return err
-}
-
 // CheckStatement makes the checks on an unsigned protobuf statement that need no state: the form of its header, its
 // subject, its keys and its bounds. For a configuration it also checks the quorum arithmetic of rule C6. It panics
 // if m is not a statement.
@@ -222,15 +147,6 @@ func unsigned(m proto.Message) (*statement, error) {
 func (st *statement) config() *recordv1.NetworkConfig {
 	if c, ok := st.body.(networkConfig); ok {
 		return c.NetworkConfig
-	}
-	return nil
-}
-
-// wantSubject checks that the statement's header has the given subject.
-func (st *link) wantSubject(subject string) error {
-	if st.subject != subject {
-		return reason.New(reason.Malformed, "statement has the subject %.80q, but its content is about %q",
-			st.subject, subject)
 	}
 	return nil
 }
@@ -474,9 +390,12 @@ func checkSPKI(spki []byte) error {
 	return nil
 }
 
-func checkText(what, text string, limit int) error {
-	if len(text) > limit {
-		return reason.New(reason.TooLarge, "%s has %d bytes, the limit is %d", what, len(text), limit)
+// orZero returns the stored digest, or the zero digest if the argument is empty.
+func orZero(stored []byte) []byte {
+	if len(stored) == 0 {
+		return digest.Zero[:]
 	}
-	return nil
+	return stored
 }
+
+func itoa(n int) string { return strconv.Itoa(n) }

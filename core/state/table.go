@@ -138,12 +138,3 @@ func tableOf(v *statev1.Version) (*recordv1.NationalTable, error) {
 	}
 	return t, nil
 }
-
-// GetTable returns a national table, or nil and no error if there is none.
-func GetTable(view View, id string) (*statev1.Table, error) {
-	table := new(statev1.Table)
-	if found, err := load(view, TableKey(id), table); err != nil || !found {
-		return nil, err
-	}
-	return table, nil
-}

@@ -3,7 +3,6 @@ package tlog
 import (
 	"bytes"
 	"slices"
-	"strings"
 )
 
 // MaxCosignatures is the maximum number of cosignatures in a certificate, and of witnesses in a policy.
@@ -18,20 +17,6 @@ type Certificate struct {
 	Checkpoint   Checkpoint
 	Log          LogSignature
 	Cosignatures []Cosignature // ascending by distinct name
-}
-
-// NewCertificate sorts the cosignatures and checks the form (*FormatError). It does not retain the caller's slices.
-// To select exactly the q cosignatures that a policy requires, use Policy.Assemble.
-func NewCertificate(checkpoint Checkpoint, log LogSignature, cosignatures []Cosignature) (*Certificate, error) {
-	c := &Certificate{Checkpoint: checkpoint, Log: log, Cosignatures: slices.Clone(cosignatures)}
-	slices.SortFunc(c.Cosignatures, func(a, b Cosignature) int { return strings.Compare(a.Name, b.Name) })
-	if err := c.check(); err != nil {
-		return nil, err
-	}
-	if n := len(c.Text()); n > MaxCertificateSize {
-		return nil, malformed("certificate", 0, "%d bytes, at most %d", n, MaxCertificateSize)
-	}
-	return c, nil
 }
 
 // check validates what the text format alone does not enforce.

@@ -3,10 +3,10 @@ package tlog
 import (
 	"errors"
 	"fmt"
-	"math/bits"
+
+	"github.com/transparency-dev/merkle/proof"
 
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/transparency-dev/merkle/proof"
 )
 
 // Nodes reads the stored hashes of perfect subtrees. Node returns exactly what Range.AppendVisit reported for the
@@ -14,10 +14,6 @@ import (
 type Nodes interface {
 	Node(id NodeID) (digest.Digest, error)
 }
-
-// maxProofHashes is the length of the longest path in a tree of MaxTreeSize leaves, plus one hash for a consistency
-// proof.
-const maxProofHashes = 64
 
 // InclusionProof returns the audit path of RFC 6962 section 2.1.1 for the leaf at index in the tree of the given
 // size, from the leaf's sibling upwards.
@@ -60,43 +56,6 @@ func collect(nodes Nodes, want proof.Nodes, what string) ([]digest.Digest, error
 	return path, nil
 }
 
-// VerifyInclusion checks that the leaf is at index in the tree with the given size and root. The error is a
-// *RootError or a *ProofShapeError.
-func VerifyInclusion(leafHash digest.Digest, index, size uint64, path []digest.Digest, root digest.Digest) error {
-	if index >= size {
-		return &ProofShapeError{What: leafName(index, size), Reason: "the tree ends before it"}
-	}
-	inner, border := pathLength(index, size)
-	if len(path) != inner+border {
-		return &ProofShapeError{What: leafName(index, size), Reason: fmt.Sprintf("%d hashes, want %d", len(path),
-			inner+border)}
-	}
-	got := leafHash
-	for level, sibling := range path {
-		got = above(got, sibling, index, level, inner)
-	}
-	if got != root {
-		return &RootError{What: leafName(index, size), Got: got, Want: root}
-	}
-	return nil
-}
-
-// pathLength returns the number of hashes in a leaf's path. The first result counts one sibling for each level below
-// the point where the path joins the last leaf's path. The second result counts the siblings above that point, which
-// are all on the left.
-func pathLength(index, size uint64) (inner, border int) {
-	inner = bits.Len64(index ^ (size - 1))
-	return inner, bits.OnesCount64(index >> inner)
-}
-
-// The function returns the parent of a node on the path from the leaf at index to the root.
-func above(node, sibling digest.Digest, index uint64, level, inner int) digest.Digest {
-	if level < inner && index>>level&1 == 0 {
-		return NodeHash(node, sibling)
-	}
-	return NodeHash(sibling, node)
-}
-
 // VerifyConsistency checks that the tree (size1, root1) is a prefix of the tree (size2, root2). Unlike the merkle
 // module it also checks the root of an empty first tree. The error is a *RootError or a *ProofShapeError.
 func VerifyConsistency(size1, size2 uint64, path []digest.Digest, root1, root2 digest.Digest) error {
@@ -133,8 +92,6 @@ func raw(path []digest.Digest) [][]byte {
 	}
 	return out
 }
-
-func leafName(index, size uint64) string { return fmt.Sprintf("record %d of %d", index, size) }
 
 func treeName(size1, size2 uint64) string {
 	return fmt.Sprintf("a tree of %d leaves as a prefix of one of %d", size1, size2)

@@ -1,7 +1,6 @@
 package tlog
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
@@ -43,48 +42,6 @@ type Group struct {
 	Name      string
 	Threshold string   // "any", "all" or a decimal number from 1 to len(Members)
 	Members   []string // names of witnesses or earlier groups; a name can be a member only once in the whole policy
-}
-
-// QuorumGroup is the name of the group in a policy of NewQuorumPolicy.
-const QuorumGroup = "replicas"
-
-// NewQuorumPolicy returns the usual policy of an epoch, which requires any one of the logs and q of the replicas.
-// Each replica takes the name of its key.
-func NewQuorumPolicy(logs, replicas []VerifierKey, q int) (*Policy, error) {
-	group := Group{Name: QuorumGroup, Threshold: strconv.Itoa(q)}
-	var witnesses []Witness
-	for _, key := range replicas {
-		witnesses = append(witnesses, Witness{Name: key.Name, Key: key})
-		group.Members = append(group.Members, key.Name)
-	}
-	slices.Sort(group.Members)
-	return NewPolicy(logs, witnesses, []Group{group}, QuorumGroup)
-}
-
-// NewPolicy copies its arguments, sorts the logs and witnesses, and validates the resulting policy. The error is a
-// *FormatError or a *signature.KeyError.
-func NewPolicy(logs []VerifierKey, witnesses []Witness, groups []Group, quorum string) (*Policy, error) {
-	return newPolicy(logs, witnesses, groups, quorum, false)
-}
-
-// NewWitnessPolicy is like NewPolicy, but also accepts witnesses with an MLDSAKey. It is for package witness, and
-// never defines who certifies a ledger.
-func NewWitnessPolicy(logs []VerifierKey, witnesses []Witness, groups []Group, quorum string) (*Policy, error) {
-	return newPolicy(logs, witnesses, groups, quorum, true)
-}
-
-func newPolicy(logs []VerifierKey, witnesses []Witness, groups []Group, quorum string, mldsa bool) (*Policy, error) {
-	p := &Policy{Logs: slices.Clone(logs), Witnesses: slices.Clone(witnesses), Quorum: quorum}
-	slices.SortFunc(p.Logs, func(a, b VerifierKey) int { return strings.Compare(a.String(), b.String()) })
-	slices.SortFunc(p.Witnesses, func(a, b Witness) int { return strings.Compare(a.Name, b.Name) })
-	for _, g := range groups {
-		g.Members = slices.Clone(g.Members)
-		p.Groups = append(p.Groups, g)
-	}
-	if err := p.check(mldsa); err != nil {
-		return nil, err
-	}
-	return p, nil
 }
 
 // Origin returns the origin of the log that the policy applies to.
@@ -299,33 +256,4 @@ func (p *Policy) quorumText() string {
 		}
 	}
 	return ""
-}
-
-// Assemble builds a certificate from signatures that the caller has already verified. It drops cosignatures of
-// unknown witnesses and those that the quorum does not need, starting with the last by name. It returns a
-// *PolicyError if the quorum is not reached.
-func (p *Policy) Assemble(checkpoint Checkpoint, log LogSignature, collected []Cosignature) (*Certificate, error) {
-	byName := make(map[string]Cosignature)
-	cosigned := make(map[string]bool)
-	for _, s := range collected {
-		if w, ok := p.Witness(s.Name); ok {
-			byName[w.Name], cosigned[w.Name] = s, true
-		}
-	}
-	if !p.Reached(cosigned) {
-		return nil, &PolicyError{Origin: checkpoint.Origin, Size: checkpoint.Size,
-			Reason: strconv.Itoa(len(cosigned)) + " cosignatures do not reach quorum " + p.Quorum + p.quorumText()}
-	}
-	var kept []Cosignature
-	for _, w := range slices.Backward(p.Witnesses) {
-		if !cosigned[w.Name] {
-			continue
-		}
-		cosigned[w.Name] = false
-		if !p.Reached(cosigned) {
-			cosigned[w.Name] = true
-			kept = append(kept, byName[w.Name])
-		}
-	}
-	return NewCertificate(checkpoint, log, kept)
 }

@@ -29,16 +29,6 @@ type Proof struct {
 	Certificate *Certificate
 }
 
-// NewProof returns a proof after checking that the index is within the tree and that the limits are respected. It
-// retains the caller's slices.
-func NewProof(extra []byte, index uint64, path []digest.Digest, certificate *Certificate) (*Proof, error) {
-	p := &Proof{Extra: extra, Index: index, Path: path, Certificate: certificate}
-	if err := p.check(); err != nil {
-		return nil, err
-	}
-	return p, nil
-}
-
 func (p *Proof) check() error {
 	if err := p.checkPlace(); err != nil {
 		return err

@@ -1,8 +1,6 @@
 package tlog
 
 import (
-	"crypto"
-	"crypto/ed25519"
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
@@ -30,62 +28,6 @@ type Cosignature struct {
 	KeyID         uint32
 	TimestampUnix uint64 // seconds since the Epoch, 1 to 2^63-1
 	Bytes         [signature.Size]byte
-}
-
-// SignLog signs the checkpoint with signer as the log key. The key's name is the origin.
-func SignLog(signer crypto.Signer, checkpoint Checkpoint) (LogSignature, error) {
-	key, err := signerKey(signer, checkpoint.Origin, LogKey)
-	if err != nil {
-		return LogSignature{}, err
-	}
-	if err := checkpoint.Check(); err != nil {
-		return LogSignature{}, err
-	}
-	s := LogSignature{Name: key.Name, KeyID: key.ID()}
-	sig, err := signature.Sign(signer, signature.Ed25519, checkpoint.Body())
-	if err != nil {
-		return LogSignature{}, err
-	}
-	copy(s.Bytes[:], sig)
-	return s, nil
-}
-
-// Cosign signs the checkpoint as the named cosigner, with a time stamp in seconds since the Epoch. The caller must
-// enforce rule C1: never sign two roots for one size, or an inconsistent tree.
-func Cosign(signer crypto.Signer, name string, checkpoint Checkpoint, timestampUnix uint64) (Cosignature, error) {
-	key, err := signerKey(signer, name, CosignerKey)
-	if err != nil {
-		return Cosignature{}, err
-	}
-	if err := checkpoint.Check(); err != nil {
-		return Cosignature{}, err
-	}
-	if timestampUnix == 0 || timestampUnix > maxTimestamp {
-		return Cosignature{}, malformed("cosignature", 0, "time stamp %d is outside 1..%d", timestampUnix,
-			uint64(maxTimestamp))
-	}
-	s := Cosignature{Name: key.Name, KeyID: key.ID(), TimestampUnix: timestampUnix}
-	sig, err := signature.Sign(signer, signature.Ed25519, cosignedMessage(checkpoint, timestampUnix))
-	if err != nil {
-		return Cosignature{}, err
-	}
-	copy(s.Bytes[:], sig)
-	return s, nil
-}
-
-// signerKey returns the signer's verifier key. It skips the expensive Check, which is meant for other parties'
-// keys; a policy cannot contain a bad key anyway.
-func signerKey(signer crypto.Signer, name string, keyType KeyType) (VerifierKey, error) {
-	public, ok := signer.Public().(ed25519.PublicKey)
-	if !ok || len(public) != ed25519.PublicKeySize {
-		return VerifierKey{}, malformed("verifier key", 0, "a %T of the signer cannot be a %v, want Ed25519",
-			signer.Public(), keyType)
-	}
-	if !validName(name) {
-		return VerifierKey{}, malformed("verifier key", 0,
-			"name %q is not 1 to %d printable ASCII characters without space and plus", name, MaxNameSize)
-	}
-	return VerifierKey{Name: name, Type: keyType, Public: [ed25519.PublicKeySize]byte(public)}, nil
 }
 
 // maxTimestamp is the specification's limit, 2^63-1.

@@ -8,51 +8,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 )
 
-// bitWriter appends bits, most significant first.
-type bitWriter struct {
-	b   []byte
-	acc uint64 // the low n bits wait to be written; the bits above are stale
-	n   uint   // number of pending bits; less than 32 between calls
-}
-
-// put writes the low width bits of v. The other bits must be zero, and width must be at most 32.
-func (w *bitWriter) put(v uint32, width uint) {
-	w.acc = w.acc<<width | uint64(v)
-	w.n += width
-	if w.n >= 32 {
-		w.n -= 32
-		w.b = binary.BigEndian.AppendUint32(w.b, uint32(w.acc>>w.n))
-	}
-}
-
-// putRice writes the Rice code of u, or its escape.
-func (w *bitWriter) putRice(u uint32, k uint) {
-	q := uint(u >> k)
-	if q >= escapeZeros {
-		w.put(0, escapeZeros)
-		w.put(u, escapeBits)
-		return
-	}
-	low := 1<<k | u&(1<<k-1)
-	if q+1+k > 32 {
-		w.put(0, q)
-		q = 0
-	}
-	w.put(low, q+1+k)
-}
-
-// finish pads the last byte with zero bits and returns the bytes.
-func (w *bitWriter) finish() []byte {
-	for w.n >= 8 {
-		w.n -= 8
-		w.b = append(w.b, byte(w.acc>>w.n))
-	}
-	if w.n > 0 {
-		w.b = append(w.b, byte(w.acc<<(8-w.n)))
-	}
-	return w.b
-}
-
 // bitReader takes bits, most significant first.
 type bitReader struct {
 	b   []byte

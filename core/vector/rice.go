@@ -2,7 +2,6 @@ package vector
 
 import (
 	"encoding/binary"
-	"math"
 	"math/bits"
 	"slices"
 
@@ -33,83 +32,6 @@ func (h *history) step(x int32) {
 	h.e = d - h.d
 	h.d = d
 	h.v = x
-}
-
-func zigzag(r int32) uint32   { return uint32(r<<1) ^ uint32(r>>31) }
-func unzigzag(u uint32) int32 { return int32(u>>1) ^ -int32(u&1) }
-
-func encodeRice(samples [][]int16, n int) []byte {
-	w := bitWriter{b: make([]byte, 0, len(samples)*n+len(samples)*4)}
-	for _, channel := range samples {
-		w.put(uint32(uint16(channel[0])), sampleBits)
-		h := history{v: int32(channel[0])}
-		for rest := channel[1:]; len(rest) > 0; {
-			block := rest[:min(blockLength, len(rest))]
-			encodeBlock(&w, &h, block)
-			rest = rest[len(block):]
-		}
-	}
-	return w.finish()
-}
-
-// encodeBlock encodes one block. It chooses the order whose residuals have the smallest sum, which is optimal
-// except for rare ties in length. It then chooses the best parameter near the optimum for a geometric distribution
-// with that mean.
-func encodeBlock(w *bitWriter, h *history, block []int16) {
-	var residuals [4][blockLength]uint32
-	var sums [4]uint32 // 64 residuals below 2^19 stay below 2^25
-	for i, sample := range block {
-		x := int32(sample)
-		u0, u1 := zigzag(x), zigzag(x-h.v)
-		u2, u3 := zigzag(x-h.v-h.d), zigzag(x-h.v-h.d-h.e)
-		residuals[0][i], residuals[1][i], residuals[2][i], residuals[3][i] = u0, u1, u2, u3
-		sums[0] += u0
-		sums[1] += u1
-		sums[2] += u2
-		sums[3] += u3
-		h.step(x)
-	}
-	order := 0
-	for p := 1; p < len(sums); p++ {
-		if sums[p] < sums[order] {
-			order = p
-		}
-	}
-	chosen := residuals[order][:len(block)]
-	k, cost := parameter(chosen, sums[order])
-	if cost >= sampleBits*len(block) {
-		w.put(verbatim, orderBits+parameterLen)
-		for _, x := range block {
-			w.put(uint32(uint16(x)), sampleBits)
-		}
-		return
-	}
-	w.put(uint32(order)<<parameterLen|uint32(k), orderBits+parameterLen)
-	for _, u := range chosen {
-		w.putRice(u, k)
-	}
-}
-
-// parameter returns the k with the shortest codes, and their length in bits. A few outliers raise the mean, so it
-// tries more values below the guess than above. The smallest sum is at most that of order 0, so the mean is below
-// 2^16, the guess is at most 15, and at least one k is tried.
-func parameter(residuals []uint32, sum uint32) (best uint, cost int) {
-	guess := bits.Len32(sum/uint32(len(residuals))) - 1
-	cost = math.MaxInt
-	for k := max(0, guess-2); k <= min(maxParameter, guess+1); k++ {
-		c := 0
-		for _, u := range residuals {
-			if q := u >> uint(k); q < escapeZeros {
-				c += int(q) + 1 + k
-			} else {
-				c += escapeZeros + escapeBits
-			}
-		}
-		if c < cost {
-			best, cost = uint(k), c
-		}
-	}
-	return best, cost
 }
 
 // riceChannelMinBits returns the minimum number of bits for a channel of n samples. Every residual takes at least
@@ -241,3 +163,5 @@ func mask(on bool) int32 {
 func ends(sample int) *reason.Error {
 	return reason.New(reason.Malformed, "the bytes end before sample %d", sample)
 }
+
+func unzigzag(u uint32) int32 { return int32(u>>1) ^ -int32(u&1) }

@@ -57,37 +57,6 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
-// Encode encodes samples, given as one slice for each channel. All slices must have the same length. Errors are
-// *reason.Error: Malformed for a shape that no header can have, TooLarge when the result exceeds
-// record.MaxRawVectorBytes.
-func Encode(enc recordv1.Encoding, samples [][]int16) ([]byte, error) {
-	n := 0
-	if len(samples) > 0 {
-		n = len(samples[0])
-	}
-	if err := checkShape(uint64(len(samples)), uint64(n)); err != nil {
-		return nil, err
-	}
-	for i, channel := range samples {
-		if len(channel) != n {
-			return nil, reason.New(reason.Malformed, "channel %d has %d samples, channel 0 has %d", i, len(channel), n)
-		}
-	}
-	var b []byte
-	switch enc {
-	case recordv1.Encoding_ENCODING_INT16:
-		b = encodeInt16(samples, n)
-	case recordv1.Encoding_ENCODING_RICE:
-		b = encodeRice(samples, n)
-	default:
-		return nil, unknownEncoding(enc)
-	}
-	if len(b) > record.MaxRawVectorBytes {
-		return nil, reason.New(reason.TooLarge, "raw vector has %d bytes, the limit is %d", len(b), record.MaxRawVectorBytes)
-	}
-	return b, nil
-}
-
 // Decode decodes a vector whose dimensions come from the sample header. It returns one slice for each channel, each
 // of length samplesPerChannel. The slices share one array. Errors are those of AppendPlain.
 func Decode(enc recordv1.Encoding, channels, samplesPerChannel uint32, b []byte) ([][]int16, error) {
@@ -154,14 +123,4 @@ func newSamples(channels, n int) [][]int16 {
 		samples[i] = all[i*n : (i+1)*n : (i+1)*n]
 	}
 	return samples
-}
-
-func encodeInt16(samples [][]int16, n int) []byte {
-	b := make([]byte, 0, 2*len(samples)*n)
-	for _, channel := range samples {
-		for _, x := range channel {
-			b = binary.LittleEndian.AppendUint16(b, uint16(x))
-		}
-	}
-	return b
 }

@@ -2,7 +2,6 @@ package trie
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"sync"
 
@@ -18,10 +17,6 @@ type Store interface {
 
 // chunkBytes is the size at which a chunk is full. Every node starts below this offset.
 const chunkBytes = 8 << 10
-
-// maxDepth bounds recursion over damaged or hostile input. A trie is at most nine levels deep for each byte of its
-// longest key.
-const maxDepth = 2048
 
 // Ref identifies a stored node.
 type Ref struct {
@@ -52,14 +47,6 @@ type node struct {
 	value       digest.Digest
 	left, right Ref
 }
-
-// The first byte of a node, in chunks and in proofs.
-const (
-	tagHidden = iota // proofs only: the hash of a subtree
-	tagBranch
-	tagLeaf  // key and digest of the value
-	tagValue // proofs only: key and value
-)
 
 // writer appends nodes to the chunks of one version.
 type writer struct {
@@ -173,64 +160,4 @@ func (b *Branches) node(r *reader, at Ref, depth int) (node, error) {
 	return n, err
 }
 
-// decoder reads from a byte string. After the first error it returns zero values.
-type decoder struct {
-	rest []byte
-	err  error
-}
-
-func (d *decoder) fail(problem string) {
-	if d.rest = nil; d.err == nil {
-		d.err = errors.New(problem)
-	}
-}
-
-func (d *decoder) take(n uint64) []byte {
-	if n > uint64(len(d.rest)) {
-		d.fail("the data ends early")
-		return nil
-	}
-	b := d.rest[:n:n]
-	d.rest = d.rest[n:]
-	return b
-}
-
-func (d *decoder) tag() byte {
-	if b := d.take(1); b != nil {
-		return b[0]
-	}
-	return tagHidden
-}
-
-func (d *decoder) number() uint64 {
-	value, n := binary.Uvarint(d.rest)
-	if n <= 0 || n > 1 && d.rest[n-1] == 0 {
-		d.fail("a number is not a minimal varint")
-		return 0
-	}
-	d.rest = d.rest[n:]
-	return value
-}
-
-// field reads a length, which must be at least 1, and then that many bytes.
-func (d *decoder) field() []byte {
-	b := d.take(d.number())
-	if len(b) == 0 {
-		d.fail("a key or value is empty")
-	}
-	return b
-}
-
-func (d *decoder) digest() (value digest.Digest) {
-	copy(value[:], d.take(digest.Size))
-	return value
-}
-
 func (d *decoder) ref() Ref { return Ref{Hash: d.digest(), version: d.number(), offset: d.number()} }
-
-func (d *decoder) end() error {
-	if len(d.rest) > 0 {
-		d.fail("bytes follow the end")
-	}
-	return d.err
-}

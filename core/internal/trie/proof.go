@@ -1,11 +1,35 @@
 package trie
 
 import (
-	"cmp"
+	"encoding/binary"
+	"errors"
 	"slices"
 	"sort"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+)
+
+// ValueDigest returns the digest by which a leaf commits to a value.
+func ValueDigest(value []byte) digest.Digest { return digest.Of(digest.RegisterValue, value) }
+
+func leafHash(key string, value digest.Digest) digest.Digest {
+	return digest.Of(digest.RegisterLeaf, value[:], []byte(key))
+}
+
+func branchHash(split string, left, right digest.Digest) digest.Digest {
+	return digest.Of(digest.RegisterBranch, left[:], right[:], []byte(split))
+}
+
+// maxDepth bounds recursion over damaged or hostile input. A trie is at most nine levels deep for each byte of its
+// longest key.
+const maxDepth = 2048
+
+// The first byte of a node, in chunks and in proofs.
+const (
+	tagHidden = iota // proofs only: the hash of a subtree
+	tagBranch
+	tagLeaf  // key and digest of the value
+	tagValue // proofs only: key and value
 )
 
 // Range is the keys from From up to but excluding Until. An empty Until means that there is no upper bound.
@@ -17,23 +41,6 @@ func (r Range) endsAfter(key string) bool { return r.Until == "" || key < r.Unti
 // Contains reports whether key is in the range.
 func (r Range) Contains(key string) bool { return key >= r.From && r.endsAfter(key) }
 
-// disjoint returns sorted, disjoint, non-empty ranges that cover the same keys as the given ranges.
-func disjoint(ranges []Range) []Range {
-	sorted := slices.SortedFunc(slices.Values(ranges), func(a, b Range) int { return cmp.Compare(a.From, b.From) })
-	var out []Range
-	for _, r := range sorted {
-		last := len(out) - 1
-		switch {
-		case !r.endsAfter(r.From):
-		case last < 0 || out[last].Until != "" && out[last].Until < r.From:
-			out = append(out, r)
-		case out[last].Until != "" && r.endsAfter(out[last].Until):
-			out[last].Until = r.Until
-		}
-	}
-	return out
-}
-
 // firstOverlap returns the first of the sorted, disjoint ranges that shares a key with r.
 func firstOverlap(ranges []Range, r Range) (Range, bool) {
 	at := sort.Search(len(ranges), func(i int) bool { return ranges[i].endsAfter(r.From) })
@@ -41,63 +48,6 @@ func firstOverlap(ranges []Range, r Range) (Range, bool) {
 		return Range{}, false
 	}
 	return ranges[at], true
-}
-
-// Prove appends to proof the trie at root, with every subtree outside the ranges replaced by its hash. Prove calls the
-// callback to get the value of an entry.
-//
-// Once the proof has reached maxBytes and has at least one leaf, Prove also replaces all remaining subtrees by their
-// hashes. Such a proof covers the beginning of the ranges, and Proven.Missing returns the rest. The cache of
-// branches may be nil.
-func Prove(proof []byte, store Store, branches *Branches, root Ref, ranges []Range, maxBytes int,
-	value func(Entry) ([]byte, error)) ([]byte, error) {
-	p := prover{reader: newReader(store), branches: branches, ranges: disjoint(ranges), maxBytes: maxBytes,
-		value: value}
-	p.out = slices.Grow(proof, max(0, min(maxBytes, len(p.ranges)*usualBytes)))
-	if err := p.walk(root, Range{}, 0); err != nil {
-		return nil, err
-	}
-	return p.out, nil
-}
-
-// usualBytes is about what one of a million keys adds to a proof, with its path and the value of a meter.
-const usualBytes = 1536
-
-type prover struct {
-	*reader
-	branches *Branches
-	out      []byte
-	ranges   []Range
-	maxBytes int
-	value    func(Entry) ([]byte, error)
-	hasLeaf  bool
-}
-
-// walk appends the subtree that is responsible for the keys in span.
-func (p *prover) walk(at Ref, span Range, depth int) error {
-	if _, wanted := firstOverlap(p.ranges, span); !wanted || p.hasLeaf && len(p.out) >= p.maxBytes {
-		p.out = append(append(p.out, tagHidden), at.Hash[:]...)
-		return nil
-	}
-	n, err := p.branches.node(p.reader, at, depth)
-	if err != nil {
-		return err
-	}
-	if !n.leaf {
-		p.out = appendField(append(p.out, tagBranch), n.key)
-		if err := p.walk(n.left, Range{span.From, n.key}, depth+1); err != nil {
-			return err
-		}
-		return p.walk(n.right, Range{n.key, span.Until}, depth+1)
-	}
-	p.hasLeaf = true
-	if _, wanted := firstOverlap(p.ranges, only(n.key)); !wanted {
-		p.out = append(appendField(append(p.out, tagLeaf), n.key), n.value[:]...)
-		return nil
-	}
-	value, err := p.value(Entry{n.key, n.value})
-	p.out = appendField(appendField(append(p.out, tagValue), n.key), value)
-	return err
 }
 
 func only(key string) Range { return Range{key, key + "\x00"} }
@@ -178,4 +128,64 @@ func (p *Proven) Each(r Range, visit func(key string, value []byte) error) error
 		}
 	}
 	return nil
+}
+
+// decoder reads from a byte string. After the first error it returns zero values.
+type decoder struct {
+	rest []byte
+	err  error
+}
+
+func (d *decoder) fail(problem string) {
+	if d.rest = nil; d.err == nil {
+		d.err = errors.New(problem)
+	}
+}
+
+func (d *decoder) take(n uint64) []byte {
+	if n > uint64(len(d.rest)) {
+		d.fail("the data ends early")
+		return nil
+	}
+	b := d.rest[:n:n]
+	d.rest = d.rest[n:]
+	return b
+}
+
+func (d *decoder) tag() byte {
+	if b := d.take(1); b != nil {
+		return b[0]
+	}
+	return tagHidden
+}
+
+func (d *decoder) number() uint64 {
+	value, n := binary.Uvarint(d.rest)
+	if n <= 0 || n > 1 && d.rest[n-1] == 0 {
+		d.fail("a number is not a minimal varint")
+		return 0
+	}
+	d.rest = d.rest[n:]
+	return value
+}
+
+// field reads a length, which must be at least 1, and then that many bytes.
+func (d *decoder) field() []byte {
+	b := d.take(d.number())
+	if len(b) == 0 {
+		d.fail("a key or value is empty")
+	}
+	return b
+}
+
+func (d *decoder) digest() (value digest.Digest) {
+	copy(value[:], d.take(digest.Size))
+	return value
+}
+
+func (d *decoder) end() error {
+	if len(d.rest) > 0 {
+		d.fail("bytes follow the end")
+	}
+	return d.err
 }

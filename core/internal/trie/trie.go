@@ -25,17 +25,6 @@ type Entry struct {
 	Value digest.Digest // see ValueDigest
 }
 
-// ValueDigest returns the digest by which a leaf commits to a value.
-func ValueDigest(value []byte) digest.Digest { return digest.Of(digest.RegisterValue, value) }
-
-func leafHash(key string, value digest.Digest) digest.Digest {
-	return digest.Of(digest.RegisterLeaf, value[:], []byte(key))
-}
-
-func branchHash(split string, left, right digest.Digest) digest.Digest {
-	return digest.Of(digest.RegisterBranch, left[:], right[:], []byte(split))
-}
-
 // The trie reads a key as nine bits for each byte: a one, then the byte's bits from the most significant. Zeros
 // follow the last byte. A key therefore sorts before any longer key that starts with it, as strings do.
 const bitsPerByte = 9
