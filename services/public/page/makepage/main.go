@@ -100,6 +100,9 @@ func compile(source string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if content, err = joinData(content); err != nil {
+		return nil, err
+	}
 	var packed bytes.Buffer
 	writer, err := gzip.NewWriterLevel(&packed, gzip.BestCompression)
 	if err != nil {
