@@ -57,7 +57,7 @@ RACE := -race -gcflags=all=-dwarf=false
 COMMANDS := $(wildcard services/*/cmd/*) $(wildcard cli/cmd/lacre)
 BASELINE := proto/baseline.binpb
 PLUGINS := bin/protoc-gen-go bin/protoc-gen-go-grpc
-TOOL_SOURCES := $(wildcard tools/api/*.go tools/imports/*.go tools/docs/*.go tools/fuzz/*.go)
+TOOL_SOURCES := $(wildcard tools/api/*.go tools/imports/*.go tools/docs/*.go tools/fuzz/*.go tools/reach/*.go)
 
 ##@ Build and run
 
@@ -315,7 +315,7 @@ tidy: ## run go mod tidy on the main module and examples/verify-go
 	cd examples/verify-go && GOWORK=off go mod tidy
 
 .PHONY: verify
-verify: verify-imports verify-generated verify-proto verify-api verify-pure verify-module-digest verify-page verify-docs verify-deploy ## run all verify-* checks; modifies no source files
+verify: verify-imports verify-generated verify-proto verify-api verify-pure verify-module-digest verify-page verify-docs verify-reach verify-deploy ## run all verify-* checks; modifies no source files
 
 .PHONY: verify-imports
 verify-imports: bin/imports ## check import directions, that core is pure, and that every go.mod is tidy
@@ -364,6 +364,10 @@ verify-page: ## check that the browser verifier matches the source, and type-che
 verify-docs: bin/docs ## check that links, decision records, make targets and tests named in the documentation exist
 	bin/docs
 
+.PHONY: verify-reach
+verify-reach: bin/reach ## check the list of the verifier's files in docs/inspect.md, and their length
+	bin/reach
+
 .PHONY: verify-deploy
 verify-deploy: ## check the example configurations, and the metrics and runbooks that alerts and the dashboard refer to
 	go test -vet=off -count=1 -run "TestDeployExamples|TestAlerts|TestDashboard" ./operate/serviceconfig
@@ -371,7 +375,7 @@ verify-deploy: ## check the example configurations, and the metrics and runbooks
 ##@ Tools (pinned in tools/, outside the workspace)
 
 .PHONY: tools
-tools: bin/api bin/buf bin/golangci-lint bin/imports bin/docs bin/fuzz $(PLUGINS) ## build the tools for `verify`, `lint` and `fuzz` into bin/
+tools: bin/api bin/buf bin/golangci-lint bin/imports bin/docs bin/fuzz bin/reach $(PLUGINS) ## build the tools for `verify`, `lint` and `fuzz` into bin/
 
 bin/buf: tools/buf/go.mod tools/buf/go.sum
 	cd tools/buf && GOWORK=off GOBIN='$(CURDIR)/bin' go install tool
@@ -393,5 +397,5 @@ $(PLUGINS) bin/govulncheck bin/benchstat: tools/go.mod tools/go.sum
 	cd tools && GOWORK=off go build -o '$(CURDIR)/$@' $(PACKAGE)
 	@touch $@
 
-bin/api bin/imports bin/docs bin/fuzz &: tools/go.mod tools/go.sum $(TOOL_SOURCES)
-	cd tools && GOWORK=off go build -o '$(CURDIR)/bin/' ./api ./imports ./docs ./fuzz
+bin/api bin/imports bin/docs bin/fuzz bin/reach &: tools/go.mod tools/go.sum $(TOOL_SOURCES)
+	cd tools && GOWORK=off go build -o '$(CURDIR)/bin/' ./api ./imports ./docs ./fuzz ./reach
