@@ -15,7 +15,7 @@
 package completeness
 
 import (
-	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/internal/proven"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/wire"
@@ -30,7 +30,6 @@ const (
 	MaxMeasurements = 1024 // a longer span needs several files
 	MaxRollovers    = 64
 	MaxBytes        = 64 << 20 // larger than a file in which every item has its maximum size
-	maxPathHashes   = 64
 )
 
 // Build sets the file's version and returns its canonical encoding. Errors are *reason.Error: TooLarge, Malformed
@@ -75,16 +74,8 @@ func check(c *recordv1.Completeness) error {
 	}
 	items := append([]*recordv1.ProvenRecord{c.GetRegistration()}, c.GetRollovers()...)
 	for _, p := range append(items, c.GetMeasurements()...) {
-		if n := len(p.GetRecord()); n == 0 || n > record.MaxBytes {
-			return reason.New(reason.TooLarge, "file has a record of %d bytes, want 1 to %d", n, record.MaxBytes)
-		}
-		if n := len(p.GetProof()); n > maxPathHashes {
-			return reason.New(reason.TooLarge, "file has a proof of %d hashes, at most %d", n, maxPathHashes)
-		}
-		for _, h := range p.GetProof() {
-			if len(h) != digest.Size {
-				return reason.New(reason.Malformed, "file has a proof with a hash of %d bytes, want %d", len(h), digest.Size)
-			}
+		if err := proven.Check(p, "file"); err != nil {
+			return err
 		}
 	}
 	return nil

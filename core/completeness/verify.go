@@ -8,6 +8,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/internal/proven"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -153,26 +154,9 @@ type verifier struct {
 	keys       statev1.Meter // the meter's keys, arranged as in the ledger's state (rule S3)
 }
 
-// open verifies an item's inclusion in the checkpoint's tree and returns its record.
-func (v *verifier) open(p *recordv1.ProvenRecord, what string) (*recordv1.Record, error) {
-	path := make([]digest.Digest, len(p.GetProof()))
-	for i, h := range p.GetProof() {
-		path[i] = digest.Digest(h) // Parse checked the length
-	}
-	if err := tlog.VerifyInclusion(tlog.LeafHash(p.GetRecord()), p.GetIndex(), v.checkpoint.Size, path,
-		v.checkpoint.Root); err != nil {
-		return nil, fmt.Errorf("%s: %w", what, err)
-	}
-	r, err := record.Parse(p.GetRecord())
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", what, err)
-	}
-	return r, nil
-}
-
 // statement opens a statement of m's type and decodes it into m.
 func (v *verifier) statement(p *recordv1.ProvenRecord, what string, m proto.Message) error {
-	r, err := v.open(p, what)
+	r, err := proven.Open(p, what, v.checkpoint)
 	if err != nil {
 		return err
 	}
@@ -312,7 +296,7 @@ func (v *verifier) count(m *receipt.Measurement) {
 // measurement opens a measurement and checks that it belongs to this meter and carries the meter's signature.
 func (v *verifier) measurement(p *recordv1.ProvenRecord) (*receipt.Measurement, error) {
 	what := fmt.Sprintf("measurement at record %d", p.GetIndex())
-	if _, err := v.open(p, what); err != nil {
+	if _, err := proven.Open(p, what, v.checkpoint); err != nil {
 		return nil, err
 	}
 	m, err := receipt.ParseMeasurement(p.GetRecord())

@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/internal/proven"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -29,7 +29,6 @@ const (
 	MaxHistory     = 1024     // other statements on one meter; the ledger accepts fewer
 	MaxModuleBytes = 64 << 10 // the sandbox profile's bound on a module
 	MaxBundleBytes = 10 << 20 // larger than a bundle in which every item has its maximum size
-	maxPathHashes  = 64       // hashes in an inclusion proof
 
 	MaxAlgorithm = 256 // statements on the module, except the approval
 	MaxBlocks    = 512 // block headers
@@ -138,27 +137,12 @@ func checkBundle(b *recordv1.Bundle) error {
 		standing.GetOthers(), standing.GetCorrections(),
 	} {
 		for _, p := range list {
-			if err := checkProven(p); err != nil {
+			if p == nil {
+				continue // the item is absent, so its step will be undecidable
+			}
+			if err := proven.Check(p, "bundle"); err != nil {
 				return err
 			}
-		}
-	}
-	return nil
-}
-
-func checkProven(p *recordv1.ProvenRecord) error {
-	if p == nil { // the item is absent, so its step will be undecidable
-		return nil
-	}
-	if n := len(p.GetRecord()); n == 0 || n > record.MaxBytes {
-		return reason.New(reason.TooLarge, "bundle has a record of %d bytes, want 1 to %d", n, record.MaxBytes)
-	}
-	if n := len(p.GetProof()); n > maxPathHashes {
-		return reason.New(reason.TooLarge, "bundle has a proof of %d hashes, at most %d", n, maxPathHashes)
-	}
-	for _, h := range p.GetProof() {
-		if len(h) != digest.Size {
-			return reason.New(reason.Malformed, "bundle has a proof with a hash of %d bytes, want %d", len(h), digest.Size)
 		}
 	}
 	return nil

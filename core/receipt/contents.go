@@ -3,16 +3,18 @@ package receipt
 import (
 	"fmt"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/internal/proven"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"google.golang.org/protobuf/proto"
 )
 
 // Contents holds the decoded parts of a bundle. A part is nil unless the step that checks it was verified.
@@ -44,18 +46,7 @@ func open(p *recordv1.ProvenRecord, what string, c tlog.Checkpoint) (*recordv1.R
 	if p == nil {
 		return nil, lack("the bundle has no %s", what)
 	}
-	path := make([]digest.Digest, len(p.GetProof()))
-	for i, h := range p.GetProof() {
-		path[i] = digest.Digest(h) // ParseBundle checked the length
-	}
-	if err := checkInclusion(p.GetRecord(), p.GetIndex(), path, c); err != nil {
-		return nil, fmt.Errorf("%s: %w", what, err)
-	}
-	r, err := record.Parse(p.GetRecord())
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", what, err)
-	}
-	return r, nil
+	return proven.Open(p, what, c)
 }
 
 // openEnvelope is like open for an administrative statement.

@@ -10,7 +10,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/record"
-	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
@@ -206,16 +205,11 @@ func correctionsOf(list []Stated) []Stated {
 
 // decodeMark decodes a Correction or a Doubt. It returns nil and an error for any other statement.
 func decodeMark(e *envelope.Envelope) (StatementOnMeter, error) {
-	var m StatementOnMeter
-	switch e.PayloadType {
-	case record.TypeCorrection:
-		m = new(recordv1.Correction)
-	case record.TypeDoubt:
-		m = new(recordv1.Doubt)
-	default:
+	if e.PayloadType != record.TypeCorrection && e.PayloadType != record.TypeDoubt {
 		return nil, fmt.Errorf("a statement of type %q is neither a correction nor a doubt", e.PayloadType)
 	}
-	if err := wire.Decode(e.Payload, m); err != nil {
+	m, err := DecodeOnMeter(e)
+	if err != nil {
 		return nil, err
 	}
 	return m, nil

@@ -2,6 +2,7 @@ package receipt
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -200,15 +201,7 @@ func (c *checker) onAlgorithm(items []*recordv1.ProvenRecord) ([]Stated, error) 
 	return list, nil
 }
 
-func byIndex(a, b *recordv1.ProvenRecord) int {
-	switch {
-	case a.GetIndex() < b.GetIndex():
-		return -1
-	case a.GetIndex() > b.GetIndex():
-		return 1
-	}
-	return 0
-}
+func byIndex(a, b *recordv1.ProvenRecord) int { return cmp.Compare(a.GetIndex(), b.GetIndex()) }
 
 // placeOnAlgorithm returns the sequence number and predecessor of a statement, which must be on the claim's module.
 func (c *checker) placeOnAlgorithm(e *envelope.Envelope) (sequence uint64, predecessor digest.Digest, err error) {

@@ -86,21 +86,11 @@ func (b *Block) Len() int { return int(b.count) }
 // The error is ErrTooFarAhead, ErrBadProposal, a *reason.Error with UnsupportedVersion, or a failure to read the
 // view.
 func Begin(view View, head BlockRef, opts Options, certifiedHeight uint64, certificate []byte) (*Block, error) {
-	b := newBlock(view, opts)
-	b.head, b.height, b.blockTimeUnixNano = head, head.Height+1, head.BlockTimeUnixNano
-	b.admin = head.Admin
-	config, err := b.loadConfig()
+	b, err := blockAfter(view, head, opts)
 	if err != nil {
 		return nil, err
 	}
-	if config == nil {
-		return nil, corrupt("no configuration at height %d", head.Height)
-	}
-	if err := checkVersion(config.Message); err != nil {
-		return nil, err
-	}
-	b.config = config
-	b.certifiedHeight = head.CertifiedHeight
+	config := b.config
 	if certifiedHeight > head.Height {
 		return nil, fmt.Errorf("%w: certificate of height %d, the head has %d", ErrBadProposal, certifiedHeight, head.Height)
 	}
@@ -134,6 +124,24 @@ func Begin(view View, head BlockRef, opts Options, certifiedHeight uint64, certi
 // nothing to it before Seal. The error is ErrTooFarAhead or a failure to read the view.
 func BeginEmpty(view View, head BlockRef, opts Options) (*Block, error) {
 	return Begin(view, head, opts, head.CertifiedHeight, nil)
+}
+
+// blockAfter starts the block that follows head, with the time and the certified height of head.
+func blockAfter(view View, head BlockRef, opts Options) (*Block, error) {
+	b := newBlock(view, opts)
+	config, err := b.loadConfig()
+	if err != nil {
+		return nil, err
+	}
+	if config == nil {
+		return nil, corrupt("no configuration at height %d", head.Height)
+	}
+	if err := checkVersion(config.Message); err != nil {
+		return nil, err
+	}
+	b.head, b.height, b.blockTimeUnixNano, b.admin = head, head.Height+1, head.BlockTimeUnixNano, head.Admin
+	b.config, b.certifiedHeight = config, head.CertifiedHeight
+	return b, nil
 }
 
 func newBlock(view View, opts Options) *Block {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/lacre-metrology/lacre/core/reason"
 )
 
 // Errors returned by Begin. Both leave the ledger unchanged. The error determines what the host does with the ordered
@@ -21,6 +23,11 @@ var (
 // corrupt returns the error for state that no transition could have written.
 func corrupt(format string, args ...any) error {
 	return fmt.Errorf("corrupt state: "+format, args...)
+}
+
+// invalid refuses a statement whose content the rules do not allow.
+func invalid(format string, args ...any) error {
+	return reason.New(reason.InvalidStatement, format, args...)
 }
 
 // shortOf formats the first bytes of a stored digest.

@@ -29,7 +29,6 @@ func (m meterRegistration) check(st *link) error {
 	if err := checkMeter(st, m.GetMeterId(), m.GetTlsSpki()); err != nil {
 		return err
 	}
-	invalid := func(format string, args ...any) error { return reason.New(reason.InvalidStatement, format, args...) }
 	switch {
 	case st.sequence != 1:
 		return reason.New(reason.AlreadyRegistered,

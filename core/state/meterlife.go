@@ -177,7 +177,6 @@ func (m meterStatus) after(old *statev1.Meter, _ *link, ref *statev1.StatementRe
 type meterKeyRollover struct{ *recordv1.MeterKeyRollover }
 
 func (m meterKeyRollover) after(old *statev1.Meter, _ *link, ref *statev1.StatementRef) (*statev1.Meter, error) {
-	invalid := func(format string, args ...any) error { return reason.New(reason.InvalidStatement, format, args...) }
 	last := old.GetKeys()[len(old.GetKeys())-1]
 	switch {
 	case isEnded(old):
@@ -226,7 +225,6 @@ type meterParameters struct{ *recordv1.MeterParameters }
 
 func (m meterParameters) after(old *statev1.Meter, st *link, ref *statev1.StatementRef) (*statev1.Meter, error) {
 	id, from, versions := m.GetMeterId(), m.GetEffectiveAtUnixNano(), old.GetParameters()
-	invalid := func(format string, args ...any) error { return reason.New(reason.InvalidStatement, format, args...) }
 	switch count := len(versions); {
 	case isEnded(old):
 		return nil, outOfService(id, old)

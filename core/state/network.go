@@ -49,7 +49,6 @@ func (c networkConfig) check(st *link) error {
 	if err := c.checkRecoveryForm(st); err != nil {
 		return err
 	}
-	invalid := func(format string, args ...any) error { return reason.New(reason.InvalidStatement, format, args...) }
 	if err := c.checkReaders(); err != nil {
 		return err
 	}

@@ -31,7 +31,6 @@ func (c networkConfig) since() uint32 {
 
 // checkReaders validates the settings that determine who may read measurements.
 func (c networkConfig) checkReaders() error {
-	invalid := func(format string, args ...any) error { return reason.New(reason.InvalidStatement, format, args...) }
 	if len(c.GetVisibility()) > MaxObservers || len(c.GetObservers()) > MaxObservers {
 		return invalid("%d instruments and %d observers, want at most %d of each", len(c.GetVisibility()),
 			len(c.GetObservers()), MaxObservers)

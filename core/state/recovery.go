@@ -21,19 +21,11 @@ import (
 // continue from the head block. The block has the same time as head. Each surviving replica builds the block itself,
 // and the new replicas certify it.
 func BeginRecovery(view View, head BlockRef, opts Options) (*Block, error) {
-	b := newBlock(view, opts)
-	config, err := b.loadConfig()
+	b, err := blockAfter(view, head, opts)
 	if err != nil {
 		return nil, err
 	}
-	if config == nil {
-		return nil, corrupt("no configuration at height %d", head.Height)
-	}
-	if err := checkVersion(config.Message); err != nil {
-		return nil, err
-	}
-	b.head, b.height, b.blockTimeUnixNano, b.admin = head, head.Height+1, head.BlockTimeUnixNano, head.Admin
-	b.config, b.certifiedHeight, b.recovering = config, head.CertifiedHeight, true
+	b.recovering = true
 	return b, nil
 }
 
@@ -252,7 +244,6 @@ func (c networkConfig) checkRecoveryForm(st *link) error {
 // checkRecovery checks a recovery against the ledger that it continues.
 func (c networkConfig) checkRecovery(b *Block) error {
 	r := c.GetRecovery()
-	invalid := func(format string, args ...any) error { return reason.New(reason.InvalidStatement, format, args...) }
 	if h := b.head; r.GetHeight() != h.Height || !bytes.Equal(r.GetHeader(), h.Header[:]) || r.GetSize() != h.Size ||
 		!bytes.Equal(r.GetRoot(), h.Root[:]) {
 		return invalid("the recovery continues block %d, header %s, but this ledger has block %d, header %s", r.GetHeight(),

@@ -125,7 +125,6 @@ func (c networkConfig) succeed(b *Block, index uint64) (*succession, error) {
 		s.addRootKey(id, index)
 	}
 	s.kept = make(map[string]*statev1.Node, len(c.GetKeptNodes()))
-	invalid := func(format string, args ...any) error { return reason.New(reason.InvalidStatement, format, args...) }
 	for _, k := range c.GetKeptNodes() {
 		node, err := b.node(k.GetNodeId())
 		if err != nil {

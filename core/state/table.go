@@ -46,7 +46,6 @@ func (t nationalTable) check(st *link) error {
 	if err := st.wantSubject(record.SubjectTable(t.GetTableId())); err != nil {
 		return err
 	}
-	invalid := func(format string, args ...any) error { return reason.New(reason.InvalidStatement, format, args...) }
 	switch {
 	case uint64(t.GetVersion()) != st.sequence:
 		return invalid("version %d by statement %d on table %s; the version must equal the statement number", t.GetVersion(),
