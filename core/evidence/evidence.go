@@ -28,11 +28,10 @@
 package evidence
 
 import (
-	"crypto/ecdh"
 	"crypto/hpke"
-	"fmt"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/internal/evidencekey"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/sample"
@@ -41,7 +40,7 @@ import (
 // The parts of the sealed form, in bytes.
 const (
 	magic       = "lacre evidence 1"
-	KeySize     = 32 // an X25519 key
+	KeySize     = evidencekey.Size // an X25519 key
 	HeaderBytes = len(magic) + 2*KeySize
 	ChunkBytes  = 64 << 10 // bytes of content in a full chunk
 	tagBytes    = 16
@@ -84,44 +83,8 @@ func aead() hpke.AEAD { return hpke.ChaCha20Poly1305() }
 // point that is not of small order (RFC 7748, 6.1), so that it yields a shared secret. Errors are *reason.Error:
 // Malformed or WeakKey.
 func CheckKey(public []byte) error {
-	_, err := parseKey(public)
+	_, err := evidencekey.Parse(public)
 	return err
-}
-
-func parseKey(public []byte) (*ecdh.PublicKey, error) {
-	key, err := ecdh.X25519().NewPublicKey(public)
-	if err != nil {
-		return nil, reason.New(reason.Malformed, "evidence key has %d bytes, want the %d of X25519", len(public), KeySize)
-	}
-	if !canonical(public) {
-		return nil, reason.New(reason.WeakKey, "evidence key %x.. is not the canonical encoding of its point", public[:4])
-	}
-	// Any scalar detects a point of small order, because scalars are multiples of the cofactor.
-	probe, err := ecdh.X25519().NewPrivateKey(append(make([]byte, KeySize-1), 1))
-	if err != nil {
-		return nil, fmt.Errorf("X25519: %w", err)
-	}
-	if _, err := probe.ECDH(key); err != nil {
-		return nil, reason.New(reason.WeakKey, "evidence key %x.. is of small order: the shared secret would be predictable",
-			public[:4])
-	}
-	return key, nil
-}
-
-// canonical reports whether the u-coordinate is below 2^255 - 19 and the unused bit is clear.
-func canonical(public []byte) bool {
-	if public[31] < 0x7f {
-		return true
-	}
-	if public[31] > 0x7f {
-		return false
-	}
-	for i := 30; i > 0; i-- {
-		if public[i] != 0xff {
-			return true
-		}
-	}
-	return public[0] < 0xed
 }
 
 // Recipient returns the public key that a piece names as its recipient. The argument must hold at least the first

@@ -9,6 +9,7 @@ import (
 	"io"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/internal/evidencekey"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/sample"
 )
@@ -22,7 +23,7 @@ func Seal(to io.Writer, recipient []byte, c Context, content io.Reader) (sample.
 	if err != nil {
 		return none, err
 	}
-	key, err := parseKey(recipient)
+	key, err := evidencekey.Parse(recipient)
 	if err != nil {
 		return none, err
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/core/evidence"
+	"github.com/lacre-metrology/lacre/core/internal/evidencekey"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -30,9 +30,9 @@ func (e evidenceErasure) check(st *link) error {
 	if err := st.wantSubject(record.SubjectEvidence(piece)); err != nil {
 		return err
 	}
-	if n := len(e.GetEvidenceKey()); n != evidence.KeySize {
+	if n := len(e.GetEvidenceKey()); n != evidencekey.Size {
 		return reason.New(reason.Malformed, "evidence_key has %d bytes, want %d: the key to which the evidence is sealed",
-			n, evidence.KeySize)
+			n, evidencekey.Size)
 	}
 	if e.GetRule() == "" {
 		return reason.New(reason.Malformed, "an erasure must name the legal rule that requires or allows it")

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/core/evidence"
+	"github.com/lacre-metrology/lacre/core/internal/evidencekey"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
@@ -92,7 +92,7 @@ func (c networkConfig) checkOrganisations() error {
 		if len(o.GetEvidenceKey()) == 0 {
 			continue
 		}
-		if err := evidence.CheckKey(o.GetEvidenceKey()); err != nil {
+		if _, err := evidencekey.Parse(o.GetEvidenceKey()); err != nil {
 			return fmt.Errorf("organisation %s: %w", o.GetId(), err)
 		}
 		if err := evidenceKeys.take(o.GetEvidenceKey()); err != nil {
