@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
+	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 )
 
 // Key is a station's public key.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 )
 
 // Pages holds the pagination and register readings of a session on the ledger.

@@ -26,7 +26,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
+	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 )
 
 // Record is one signed record.

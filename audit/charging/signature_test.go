@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/audit/charging"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 )
 
 func padded(n *big.Int, width int) []byte { return n.FillBytes(make([]byte, width)) }

@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"slices"
 
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
+	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 )
 
 // payloadHashes returns the hash of the payload, and of each form that it may have had before its line ends changed.

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/audit/internal/station/account"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 )
 
 // Checked is one record with its verdict.

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
 	"github.com/lacre-metrology/lacre/audit/charging"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 )
 
 // A charging station's key is a parameter of its module. A table prefilled from records has only the digest

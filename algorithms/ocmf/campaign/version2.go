@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/internal/sim2"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	station "github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
+	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 )
 
 // Version2 returns the type test of version 2 of the module. Run and Repeat implement the test of version 1.0.0.

@@ -25,8 +25,8 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/algorithms/internal/twin"
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/internal/scan"
+	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 )
 
 const extractMark = "EXTRACT"

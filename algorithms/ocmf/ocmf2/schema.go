@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
+	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 )
 
 // The name and the version are in the custom section `lacre.module`.

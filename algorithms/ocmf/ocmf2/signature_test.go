@@ -14,8 +14,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
+	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 

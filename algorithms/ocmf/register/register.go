@@ -11,11 +11,11 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/campaign"
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
 	_ "github.com/lacre-metrology/lacre/algorithms/ocmf/describe" // adds the entry that init completes
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/internal/sim2"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
+	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 )
 
 func init() {

@@ -4,7 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
+	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 )
 
 // KeyOn returns the key of the named simulated station on any curve. On P-256 it equals Key.

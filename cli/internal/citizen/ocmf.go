@@ -9,11 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/audit/charging"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 	"github.com/lacre-metrology/lacre/audit/charging"
+	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 	"github.com/lacre-metrology/lacre/meter"
 )
 

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 	"github.com/lacre-metrology/lacre/audit/charging"
+	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 )
 
 // Whichever meters of a key are registered, the survey proposes the others, and then each meter gets its own records.

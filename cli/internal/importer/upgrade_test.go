@@ -14,12 +14,12 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 	"github.com/lacre-metrology/lacre/audit/charging"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 	"github.com/lacre-metrology/lacre/meter"
 )
 

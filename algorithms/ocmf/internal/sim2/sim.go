@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/curve"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	station "github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
+	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 )
 
 // Text signs payloads and returns them as the module takes them.
