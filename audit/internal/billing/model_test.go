@@ -197,7 +197,11 @@ func TestBillsAgreeWithTheTruth(t *testing.T) {
 	if *deliveries > 0 || os.Getenv(testseed.Variable) != "" {
 		seed, checks = testseed.New(t), max(checks, (*deliveries+2)/3)
 	}
-	for name, value := range map[string]any{"rapid.checks": checks, "rapid.nofailfile": true,
+	asked := checks
+	if testing.Short() {
+		asked *= 5 // rapid then runs a fifth of the checks, which are too few to cover every quirk
+	}
+	for name, value := range map[string]any{"rapid.checks": asked, "rapid.nofailfile": true,
 		"rapid.seed": rand.New(rand.NewPCG(seed, 0)).Uint64()} {
 		if err := flag.Set(name, fmt.Sprint(value)); err != nil {
 			t.Fatal(err)
