@@ -3,6 +3,8 @@
 // Sources: OCMF 1.4, table 22; SEC 2 and RFC 5639 for the curves; SEC 1 for ECDSA and the encodings of keys.
 //
 // The arithmetic is not constant-time. It handles only public values and the published keys of simulated stations.
+//
+// The package cannot move, because the released method charging.Key.Point returns a [Key].
 package curve
 
 import (
