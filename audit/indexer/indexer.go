@@ -29,6 +29,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/objections"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -97,10 +98,8 @@ func Read(ctx context.Context, client ledgerv1.LedgerServiceClient, o Options, t
 		case err != nil && ctx.Err() == nil:
 			o.Failed(err)
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, o.Every) != nil {
 			return nil // the normal way to stop polling
-		case <-time.After(o.Every):
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 )
 
 // Start is the moment at which reading began. A counter that reaches the ledger later counts as in flight, not
@@ -73,9 +74,7 @@ func (r *Reader) arrives(ctx context.Context, s Span, before *receipt.Receipt) (
 		case err != nil || !start.follows(before) || !time.Now().Before(deadline):
 			return false, err
 		}
-		select {
-		case <-time.After(pollEvery):
-		case <-ctx.Done():
+		if sleep.For(ctx, pollEvery) != nil {
 			return false, ctx.Err()
 		}
 	}

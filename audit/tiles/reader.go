@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/lacre-metrology/lacre/internal/sleep"
 )
 
 // Folder returns a Reader for the files of a directory.
@@ -80,9 +82,7 @@ func (w *web) Read(ctx context.Context, path string, limit int64) ([]byte, error
 		if err == nil || lasting || attempt == attempts || ctx.Err() != nil {
 			return b, err
 		}
-		select {
-		case <-time.After(min(max(wait, asked), maxWait)):
-		case <-ctx.Done():
+		if sleep.For(ctx, min(max(wait, asked), maxWait)) != nil {
 			return nil, ctx.Err()
 		}
 		wait *= 2

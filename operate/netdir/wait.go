@@ -14,6 +14,7 @@ import (
 
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/operate/health"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
 )
@@ -66,9 +67,7 @@ func (n *Network) waitReady(ctx context.Context, node Node) error {
 		case ctx.Err() == nil: // otherwise the error only reports that the wait ended
 			last = err
 		}
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
+		if sleep.For(ctx, 10*time.Millisecond) != nil {
 			return fmt.Errorf("%w: %w", ctx.Err(), last)
 		}
 	}
@@ -121,9 +120,7 @@ func (n *Network) waitAble(ctx context.Context, node Node, lacks string) error {
 		if ctx.Err() == nil && status.Code(err) != codes.DeadlineExceeded { // otherwise the wait has just ended
 			why = err
 		}
-		select {
-		case <-time.After(250 * time.Millisecond):
-		case <-ctx.Done():
+		if sleep.For(ctx, 250*time.Millisecond) != nil {
 			return fmt.Errorf("%w: %w", ctx.Err(), why)
 		}
 	}

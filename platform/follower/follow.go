@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 )
 
 // watch ends a stream whose replica is unreachable. It probes the replica whenever the stream has been idle for a
@@ -74,10 +75,7 @@ func (f *Follower) Run(ctx context.Context) error {
 				chain, kept = f.discard(ctx, chain), nil
 			}
 		}
-		select {
-		case <-time.After(retryAfter):
-		case <-ctx.Done():
-		}
+		_ = sleep.For(ctx, retryAfter) // the loop ends with ctx
 	}
 	for ctx.Err() == nil && final == nil {
 		replicas := f.replicas.Load()

@@ -39,6 +39,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/registry"
@@ -243,10 +244,7 @@ func (f *Follower) CatchUp(ctx context.Context) error {
 			}
 		}
 		f.log.WarnContext(ctx, "the certified height is not followed yet", "error", err)
-		select {
-		case <-time.After(retryAfter):
-		case <-ctx.Done():
-		}
+		_ = sleep.For(ctx, retryAfter) // the loop ends with ctx
 	}
 	return ctx.Err()
 }

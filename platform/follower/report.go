@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/sample"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
 )
 
@@ -89,9 +90,7 @@ func (r *Reporter) deliver(ctx context.Context, report *recordv1.EventReport) bo
 		}
 		r.log.WarnContext(ctx, "a security event is not recorded yet", "kind", report.GetKind(), "subject",
 			report.GetSubject(), "error", err)
-		select {
-		case <-time.After(max(retryAfter, rpcerror.Delay(err))):
-		case <-ctx.Done():
+		if sleep.For(ctx, max(retryAfter, rpcerror.Delay(err))) != nil {
 			return false
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 )
 
 const (
@@ -162,9 +163,7 @@ func (f *Follower) confirms(ctx context.Context, client ledgerv1.LedgerServiceCl
 			return err == nil && bytes.Equal(response.GetHeader().GetRecord(), s.leaf) &&
 				response.GetCertifiedHeight() <= s.head.Height+f.behind
 		}
-		select {
-		case <-time.After(confirmPause):
-		case <-ctx.Done():
+		if sleep.For(ctx, confirmPause) != nil {
 			return false
 		}
 	}

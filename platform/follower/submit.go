@@ -9,6 +9,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/platform/outcome"
 )
 
@@ -254,9 +255,7 @@ func (f *Follower) ask(ctx context.Context, at int, c *contact, request *ledgerv
 // status probe or knows no leader.
 func (f *Follower) lost(ctx context.Context, c *contact) bool {
 	for {
-		select {
-		case <-time.After(c.atLeast(f.doubt, doubtTrips)):
-		case <-ctx.Done():
+		if sleep.For(ctx, c.atLeast(f.doubt, doubtTrips)) != nil {
 			return false
 		}
 		status, err := c.status(ctx, f.ping)

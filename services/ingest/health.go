@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/platform/endorsing"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
@@ -82,9 +83,7 @@ func (a *endorserHealth) run(ctx context.Context) error {
 		} else if a.stalled.Load() {
 			wait = stalledPollInterval
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if sleep.For(ctx, wait) != nil {
 			return ctx.Err()
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/indexer"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/operate/change"
 )
 
@@ -26,10 +27,7 @@ func (n *Network) keepDaily(ctx context.Context, log *slog.Logger) {
 		if err := n.writeDaily(ctx, log); err != nil && ctx.Err() == nil {
 			log.WarnContext(ctx, "the daily files cannot be written", "error", err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(dailyEvery):
-		}
+		_ = sleep.For(ctx, dailyEvery) // the loop ends with ctx
 	}
 }
 

@@ -24,6 +24,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks/blockstest"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/internal/testshort"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -41,7 +42,7 @@ func consume(t *testing.T, db *dbtest.Database) func(n int) []string {
 	var polling sync.WaitGroup
 	t.Cleanup(func() { stop(); polling.Wait() })
 	polling.Go(func() {
-		for cursor := int64(0); ctx.Err() == nil; wait(ctx, 2*time.Millisecond) {
+		for cursor := int64(0); ctx.Err() == nil; _ = sleep.For(ctx, 2*time.Millisecond) {
 			rows, err := db.Query(`SELECT c.cursor, m.record IS NOT NULL FROM changes c
 				LEFT JOIN measurements m ON m.record = c.cursor WHERE c.cursor > $1 ORDER BY c.cursor LIMIT 50`,
 				cursor)
@@ -173,7 +174,7 @@ func TestConcurrentJobs(t *testing.T) {
 		var jobs sync.WaitGroup
 		for range 2 {
 			jobs.Go(func() {
-				for ; ctx.Err() == nil; wait(ctx, 10*time.Millisecond) {
+				for ; ctx.Err() == nil; _ = sleep.For(ctx, 10*time.Millisecond) {
 					if _, err := db.Exec(queries["poll"]); err != nil { // a second ticket would violate the key
 						t.Error(err)
 					}

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/services/mirror/internal/store"
 )
 
@@ -51,7 +52,7 @@ func (s *Service) mirror(ctx context.Context) error {
 		}
 		s.database.fail(err)
 		s.log.WarnContext(ctx, "the database cannot be written, trying again", "error", err)
-		wait(ctx, pause)
+		_ = sleep.For(ctx, pause) // the next session notices cancellation
 	}
 }
 
@@ -61,13 +62,6 @@ type fatalError struct{ error }
 func (h *health) fail(err error) {
 	h.failures.Add(1)
 	h.problem.Store(new(err.Error()))
-}
-
-func wait(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }
 
 // session mirrors the ledger over one connection to the database. The next batch is read while one is written.

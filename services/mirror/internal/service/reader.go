@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/internal/failover"
 	"github.com/lacre-metrology/lacre/internal/objections"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/services/mirror/internal/store"
 )
@@ -79,7 +80,7 @@ func (r *reader) run(ctx context.Context) error {
 			pause = firstPause
 		}
 		if failed != nil {
-			wait(ctx, pause)
+			_ = sleep.For(ctx, pause) // the loop ends with ctx
 			pause = min(2*pause, longestPause)
 		}
 	}
