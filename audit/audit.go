@@ -110,9 +110,7 @@ func Run(ctx context.Context, source Source, options Options) (*Report, error) {
 		a.state = options.Resume.clone()
 		a.continues()
 	}
-	if a.SamplePermille == 0 {
-		a.SamplePermille = 1000
-	}
+	a.SamplePermille = cmp.Or(a.SamplePermille, 1000)
 	if a.Seed == 0 {
 		var b [8]byte
 		rand.Read(b[:]) // never fails

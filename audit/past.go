@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -73,15 +74,9 @@ func (a *auditor) continues() {
 		a.absences.blocks = append(a.absences.blocks, absent{height: b[0], count: b[1]})
 	}
 	if open := before.Open; open != nil {
-		if a.SamplePermille == 0 {
-			a.SamplePermille = open.SamplePermille
-		}
-		if a.Seed == 0 {
-			a.Seed = open.Seed
-		}
-		if a.Since == 0 {
-			a.Since = open.Since
-		}
+		a.SamplePermille = cmp.Or(a.SamplePermille, open.SamplePermille)
+		a.Seed = cmp.Or(a.Seed, open.Seed)
+		a.Since = cmp.Or(a.Since, open.Since)
 	}
 }
 

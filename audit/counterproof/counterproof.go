@@ -261,10 +261,7 @@ func (r *run) count(change func(*tally)) {
 
 // compare runs the module on one recording.
 func (r *run) compare(program *sandbox.Program, j job) {
-	limit := r.FuelLimit
-	if limit == 0 {
-		limit = j.Claim.FuelLimit
-	}
+	limit := cmp.Or(r.FuelLimit, j.Claim.FuelLimit)
 	result, err := program.Run(j.input, limit)
 	if err != nil {
 		r.fail(err)

@@ -23,6 +23,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -100,7 +101,7 @@ func Open(c Config) (_ *Feeder, err error) {
 		return nil, fmt.Errorf("the witness policy is for %s, but the trust bundle is for %s", c.Policy.Origin(),
 			c.Trust.Origin())
 	}
-	if !named(c.Policy, public.KeyID) {
+	if !slices.ContainsFunc(c.Policy.Logs, func(key tlog.VerifierKey) bool { return key.ID() == public.KeyID }) {
 		return nil, fmt.Errorf("the witness policy does not list the feeder's log key, whose ID is %08x: add the line "+
 			"that \"lacre witness key\" prints", public.KeyID)
 	}
@@ -133,15 +134,6 @@ func Open(c Config) (_ *Feeder, err error) {
 		return nil, err
 	}
 	return f, nil
-}
-
-func named(p *witness.Policy, id uint32) bool {
-	for _, key := range p.Logs {
-		if key.ID() == id {
-			return true
-		}
-	}
-	return false
 }
 
 // restore loads the state from disk. A damaged state is an error, because ignoring it would skip

@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -35,10 +36,7 @@ func NewMetrics(registry prometheus.Registerer) *Metrics {
 	}
 	registry.MustRegister(x.findings, x.open, x.signed, x.height, x.looked)
 	for _, kind := range Kinds() {
-		severity := severities[kind]
-		if severity == "" {
-			severity = Warning
-		}
+		severity := cmp.Or(severities[kind], Warning)
 		x.findings.WithLabelValues(string(kind), string(severity))
 		x.open.WithLabelValues(string(kind))
 	}

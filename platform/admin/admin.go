@@ -20,6 +20,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -121,9 +122,7 @@ func New(config Config, options Options) (*Server, error) {
 	if options.Registry == nil {
 		return nil, errors.New("admin: no metrics registry")
 	}
-	if options.Logger == nil {
-		options.Logger = slog.Default()
-	}
+	options.Logger = cmp.Or(options.Logger, slog.Default())
 	s := &Server{options: options, public: config.Public}
 	s.http = &http.Server{
 		Handler: s.guard(s.routes()), ReadTimeout: readTimeout, ReadHeaderTimeout: readTimeout,

@@ -9,6 +9,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -149,9 +150,4 @@ func (r *Runner) abandon(grace time.Duration) error {
 	return fmt.Errorf("not stopped within %s: %s", grace, strings.Join(names, ", "))
 }
 
-func (r *Runner) logger() *slog.Logger {
-	if r.Logger == nil {
-		return slog.Default()
-	}
-	return r.Logger
-}
+func (r *Runner) logger() *slog.Logger { return cmp.Or(r.Logger, slog.Default()) }

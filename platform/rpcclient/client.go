@@ -11,6 +11,7 @@
 package rpcclient
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -69,15 +70,9 @@ func Dial(target string, options Options) (*grpc.ClientConn, error) {
 	if options.Server == nil {
 		return nil, fmt.Errorf("dial %s: no check of the server's key is configured", target)
 	}
-	if options.MaxMessageBytes == 0 {
-		options.MaxMessageBytes = DefaultMaxMessageBytes
-	}
-	if options.UnaryTimeout == 0 {
-		options.UnaryTimeout = DefaultUnaryTimeout
-	}
-	if options.Logger == nil {
-		options.Logger = slog.Default()
-	}
+	options.MaxMessageBytes = cmp.Or(options.MaxMessageBytes, DefaultMaxMessageBytes)
+	options.UnaryTimeout = cmp.Or(options.UnaryTimeout, DefaultUnaryTimeout)
+	options.Logger = cmp.Or(options.Logger, slog.Default())
 	path, err := reach.New(target)
 	if err != nil {
 		return nil, fmt.Errorf("dial %s: %w", target, err)

@@ -14,6 +14,7 @@
 package rpcserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,18 +70,10 @@ func (c Config) Validate() error {
 }
 
 func (c Config) withDefaults() Config {
-	if c.MaxMessageBytes == 0 {
-		c.MaxMessageBytes = DefaultMaxMessageBytes
-	}
-	if c.MaxStreams == 0 {
-		c.MaxStreams = 1024
-	}
-	if c.UnaryTimeout == 0 {
-		c.UnaryTimeout = 30 * time.Second
-	}
-	if c.StopGrace == 0 {
-		c.StopGrace = 10 * time.Second
-	}
+	c.MaxMessageBytes = cmp.Or(c.MaxMessageBytes, DefaultMaxMessageBytes)
+	c.MaxStreams = cmp.Or(c.MaxStreams, 1024)
+	c.UnaryTimeout = cmp.Or(c.UnaryTimeout, 30*time.Second)
+	c.StopGrace = cmp.Or(c.StopGrace, 10*time.Second)
 	return c
 }
 
@@ -123,9 +116,7 @@ func New(config Config, options Options) (*Server, error) {
 	if options.Node == nil {
 		return nil, errors.New("rpc server: no node key")
 	}
-	if options.Logger == nil {
-		options.Logger = slog.Default()
-	}
+	options.Logger = cmp.Or(options.Logger, slog.Default())
 	s := &Server{config: config.withDefaults(), options: options, allow: options.Allow.clone(),
 		health: health.NewServer(), draining: make(chan struct{})}
 	s.metrics = grpcprometheus.NewServerMetrics(grpcprometheus.WithServerHandlingTimeHistogram())

@@ -13,6 +13,7 @@
 package tracing
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -107,9 +108,7 @@ func New(c Config, o Options) (*Traces, error) {
 	if c.Endpoint == "" {
 		return nil, nil //nolint:nilnil // a nil *Traces is usable and disables tracing.
 	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 	security, err := c.security()
 	if err != nil {
 		return nil, fmt.Errorf("tracing: %w", err)
@@ -130,9 +129,7 @@ func New(c Config, o Options) (*Traces, error) {
 			return nil, errors.Join(fmt.Errorf("tracing: %w", err), client.Shutdown(context.Background()))
 		}
 	}
-	if c.Ratio == 0 {
-		c.Ratio = DefaultRatio
-	}
+	c.Ratio = cmp.Or(c.Ratio, DefaultRatio)
 	provider := sdktrace.NewTracerProvider(
 		sdktrace.WithSampler(newSampler(c.Ratio)),
 		sdktrace.WithSpanProcessor(counter{counted}),

@@ -8,6 +8,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -38,8 +39,7 @@ func Documented(t *testing.T, registry *prometheus.Registry, prefix, page string
 		registered = append(registered, described.FindStringSubmatch(d.String())[1])
 	}
 	own := func(names []string) []string {
-		names = slices.DeleteFunc(names,
-			func(n string) bool { return len(n) < len(prefix) || n[:len(prefix)] != prefix })
+		names = slices.DeleteFunc(names, func(n string) bool { return !strings.HasPrefix(n, prefix) })
 		slices.Sort(names)
 		return slices.Compact(names)
 	}

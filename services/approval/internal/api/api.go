@@ -11,6 +11,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -158,9 +159,7 @@ func page(ctx context.Context, snapshot *follower.Snapshot, prefix string, size 
 	if size > maxPage {
 		return "", reason.New(reason.Malformed, "page size %d, at most %d", size, maxPage)
 	}
-	if size == 0 {
-		size = defaultPage
-	}
+	size = cmp.Or(size, defaultPage)
 	ids, view, err := firstItems(ctx, snapshot, prefix, string(after), int(size)+1)
 	if err != nil {
 		return "", err
