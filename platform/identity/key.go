@@ -170,7 +170,7 @@ const maxPEMBytes = 1 << 20
 
 // ReadKey reads a private key, which must be Ed25519. Its errors are those of Load.
 func ReadKey(path string) (ed25519.PrivateKey, error) {
-	parsed, err := readKey(path)
+	parsed, err := ReadTLSKey(path)
 	if err != nil {
 		return nil, err
 	}
@@ -182,9 +182,7 @@ func ReadKey(path string) (ed25519.PrivateKey, error) {
 }
 
 // ReadTLSKey reads a node's private TLS key, Ed25519 or P-256. Its errors are those of Load.
-func ReadTLSKey(path string) (crypto.Signer, error) { return readKey(path) }
-
-func readKey(path string) (crypto.Signer, error) {
+func ReadTLSKey(path string) (crypto.Signer, error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return nil, fmt.Errorf("read node key: %w", err)

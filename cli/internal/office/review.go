@@ -67,7 +67,7 @@ func (r *request) inspect(b batch.Batch, notes []*batch.Note, module string) (*r
 	}
 	v.nameModules(known.Ledger)
 	v.tabulate()
-	if err := v.begin(r); err != nil {
+	if v.waiting, err = r.standing(v.batch); err != nil {
 		return nil, err
 	}
 	v.Notes, v.Questions = distinct(r.notes), distinct(r.questions)

@@ -27,12 +27,6 @@ type progress struct {
 	replaces digest.Digest // overtaken statements, which leave the inbox when this draft enters it
 }
 
-// begin finds out how far the signing of a new review has come.
-func (v *review) begin(r *request) (err error) {
-	v.waiting, err = r.standing(v.batch)
-	return err
-}
-
 // standing returns the state of the statements and the signatures that they still need.
 func (r *request) standing(b batch.Batch) (*waiting, error) {
 	pending, err := r.desk.Pending(r.Context(), &batch.Folder{Holders: r.office.KeyNames,
