@@ -63,23 +63,33 @@ func (n *Network) openSite(log *slog.Logger) (*public.Service, error) {
 		return nil, err
 	}
 	c = public.Config{Server: public.Server{Listen: free[0]}, Daily: config.Here + "/../../" + DailyDir,
-		Ledger: follower.Config{NetworkID: n.NetworkID, State: config.Here +
-			"/ledger.state"}, Admin: admin.Config{Listen: free[1]}}
-	for _, replica := range n.ByRole(recordv1.Role_ROLE_REPLICA) {
-		c.Ledger.Replicas = append(c.Ledger.Replicas, follower.Endpoint{Address: replica.Address, SPKI: replica.SPKI})
-	}
-	text, err := config.Example(&c)
-	if err != nil {
-		return nil, err
-	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return nil, err
-	}
-	if err := durable.WriteFile(path, text, 0o644); err != nil {
+		Ledger: n.followerConfig(config.Here + "/ledger.state"), Admin: admin.Config{Listen: free[1]}}
+	if err := writeConfig(path, &c); err != nil {
 		return nil, err
 	}
 	if err := config.Place(path, &c); err != nil {
 		return nil, err
 	}
 	return public.New(c, log)
+}
+
+// followerConfig returns the settings for following all replicas of the network. An empty stateFile saves no state.
+func (n *Network) followerConfig(stateFile string) follower.Config {
+	c := follower.Config{NetworkID: n.NetworkID, State: stateFile}
+	for _, replica := range n.ByRole(recordv1.Role_ROLE_REPLICA) {
+		c.Replicas = append(c.Replicas, follower.Endpoint{Address: replica.Address, SPKI: replica.SPKI})
+	}
+	return c
+}
+
+// writeConfig writes a service's configuration with its comments, and creates the folder if necessary.
+func writeConfig(path string, c any) error {
+	text, err := config.Example(c)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	return durable.WriteFile(path, text, 0o644)
 }
