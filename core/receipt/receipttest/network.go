@@ -4,6 +4,7 @@
 package receipttest
 
 import (
+	"cmp"
 	"crypto"
 	"fmt"
 	"testing"
@@ -215,9 +216,7 @@ func (n *Network) Measure(endorsers []int, captures ...Capture) []uint64 {
 func (n *Network) capture(c Capture) (*statetest.Capture, *claim.Claim) {
 	n.TB.Helper()
 	m := n.meters[c.Meter]
-	if c.Encoding == recordv1.Encoding_ENCODING_UNSPECIFIED {
-		c.Encoding = recordv1.Encoding_ENCODING_INT16
-	}
+	c.Encoding = cmp.Or(c.Encoding, recordv1.Encoding_ENCODING_INT16)
 	raw, err := vector.Encode(c.Encoding, c.Samples)
 	n.must(err)
 	taken := m.Capture(func(h *sample.Header) {

@@ -1,6 +1,7 @@
 package statetest
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/ed25519"
@@ -111,18 +112,14 @@ func OrganisationID(i int) string { return fmt.Sprintf("org-%02d", i) }
 // New returns a network with its genesis block applied and nothing approved yet.
 func New(tb testing.TB, o Options) *Network {
 	tb.Helper()
-	if o.Organisations == 0 {
-		o.Organisations = 4
-	}
+	o.Organisations = cmp.Or(o.Organisations, 4)
 	if o.Limits == nil {
 		o.Limits = &recordv1.Limits{
 			LatenessBoundNano: 24 * 3600 * Second, FutureBoundNano: 10 * Second,
 			MaxMissingRanges: 8, MaxUncertifiedBlocks: 8,
 		}
 	}
-	if o.RecordVersion == 0 {
-		o.RecordVersion = 1
-	}
+	o.RecordVersion = cmp.Or(o.RecordVersion, 1)
 	n := &Network{
 		TB: tb, Store: NewStore(), NowUnix: GenesisUnix, Policy: o.Policy,
 		Gateway: Node{ID: "gateway-00", Organisation: OrganisationID(0), Role: recordv1.Role_ROLE_GATEWAY,

@@ -9,6 +9,7 @@ package statetest
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -60,9 +61,7 @@ func (s *Store) Clone() *Store {
 	c := NewStore()
 	c.tree = s.tree.Clone()
 	c.Leaves, c.Hashes, c.Blocks = slices.Clone(s.Leaves), slices.Clone(s.Hashes), slices.Clone(s.Blocks)
-	for k, v := range s.Values {
-		c.Values[k] = v
-	}
+	maps.Copy(c.Values, s.Values)
 	return c
 }
 
@@ -130,11 +129,7 @@ func (s *Store) Nodes() tlog.Nodes {
 
 // Writes returns all state values, sorted by key.
 func (s *Store) Writes() []state.Write {
-	keys := make([]string, 0, len(s.Values))
-	for k := range s.Values {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
+	keys := slices.Sorted(maps.Keys(s.Values))
 	writes := make([]state.Write, len(keys))
 	for i, k := range keys {
 		writes[i] = state.Write{Key: []byte(k), Value: s.Values[k]}
