@@ -68,8 +68,11 @@ func New(c Config, log *slog.Logger) (_ *Service, err error) {
 			err = errors.Join(err, s.Close())
 		}
 	}()
-	n, tls := &s.node, identity.Pair{Key: c.TLSKey, Certificate: c.TLSCertificate}
-	if err := n.Follow(tls, c.TLSP256, c.Ledger, tracing.Config{}); err != nil {
+	n := &s.node
+	if err := n.LoadIdentity(c.TLSKey, c.TLSCertificate, c.TLSP256); err != nil {
+		return nil, err
+	}
+	if err := n.Follow(c.Ledger, tracing.Config{}); err != nil {
 		return nil, err
 	}
 	c.Server.MaxMessageBytes = cmp.Or(c.Server.MaxMessageBytes, maxMessageBytes)

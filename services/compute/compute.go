@@ -97,12 +97,15 @@ func New(ctx context.Context, c Config, log *slog.Logger) (_ *Service, err error
 			err = errors.Join(err, s.Close())
 		}
 	}()
-	n, tls := &s.node, identity.Pair{Key: c.TLSKey, Certificate: c.TLSCertificate}
-	if err := n.Follow(tls, c.TLSP256, c.Ledger, c.Tracing); err != nil {
+	n := &s.node
+	if err := n.LoadIdentity(c.TLSKey, c.TLSCertificate, c.TLSP256); err != nil {
 		return nil, err
 	}
 	signing, err := identity.ReadKey(c.SigningKey)
 	if err != nil {
+		return nil, err
+	}
+	if err := n.Follow(c.Ledger, c.Tracing); err != nil {
 		return nil, err
 	}
 	s.events = follower.NewReporter(n.Follower, signing, n.Log)

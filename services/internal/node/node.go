@@ -17,8 +17,8 @@ import (
 	"github.com/lacre-metrology/lacre/platform/tracing"
 )
 
-// Node is the common part of a service. Call Follow, Listen and OpenAdmin in this order. Then either run the parts and
-// close the Follower, or call Close.
+// Node is the common part of a service. Call LoadIdentity, Follow, Listen and OpenAdmin in this order. Then either run
+// the parts and close the Follower, or call Close.
 type Node struct {
 	Log      *slog.Logger
 	Metrics  *prometheus.Registry
@@ -37,11 +37,14 @@ func New(kind, id string, log *slog.Logger) Node {
 	return Node{Log: log.With("node", id), Metrics: admin.NewRegistry(), kind: kind, id: id}
 }
 
-// Follow loads the TLS keys and prepares the connections to the ledger.
-func (n *Node) Follow(tls, p256 identity.Pair, ledger follower.Config, traces tracing.Config) (err error) {
-	if n.Identity, err = identity.LoadBoth(tls, p256); err != nil {
-		return err
-	}
+// LoadIdentity loads the TLS keys and their certificates.
+func (n *Node) LoadIdentity(key, certificate string, p256 identity.Pair) (err error) {
+	n.Identity, err = identity.LoadBoth(identity.Pair{Key: key, Certificate: certificate}, p256)
+	return err
+}
+
+// Follow prepares the connections to the ledger and to the collector of traces.
+func (n *Node) Follow(ledger follower.Config, traces tracing.Config) (err error) {
 	traced := tracing.Options{Service: n.kind, NodeID: n.id, Metrics: n.Metrics, Logger: n.Log}
 	if n.Traces, err = tracing.New(traces, traced); err != nil {
 		return err
