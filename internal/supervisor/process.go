@@ -35,7 +35,8 @@ func (s *Starter) Spawn(command *exec.Cmd, log string, ended func(*os.ProcessSta
 	p := &Process{command: command, done: make(chan struct{})}
 	go func() {
 		defer close(p.done)
-		if p.err = command.Wait(); ended != nil {
+		p.err = command.Wait()
+		if ended != nil {
 			ended(command.ProcessState)
 		}
 	}()

@@ -199,7 +199,8 @@ func launch(name string, arguments ...string) (*program, error) {
 	if p.Process, err = running.starter.Spawn(command, p.log, nil); err != nil {
 		return nil, err
 	}
-	running.programs, running.stops = append(running.programs, p), append(running.stops, p.stop)
+	running.programs = append(running.programs, p)
+	running.stops = append(running.stops, p.stop)
 	return p, nil
 }
 

@@ -110,7 +110,8 @@ func (k *keymaker) node(dir string, by authorities, n PlannedNode, now time.Time
 		if err != nil {
 			return node, nil, fmt.Errorf("%s: %w", f.use, err)
 		}
-		*f.public, k.signers = publicOf(key), append(k.signers, key)
+		*f.public = publicOf(key)
+		k.signers = append(k.signers, key)
 	}
 	var err error
 	if node.SPKI, err = spkiOf(node.TLSKey.Key); err != nil {

@@ -76,7 +76,8 @@ func (p places) of(r Registered) (Node, bool) {
 		if known.ID != r.ID && (known.ID != "" || known.SPKI != r.SPKI) {
 			continue
 		}
-		n.Address, n.TilesAddress = cmp.Or(n.Address, known.Address), cmp.Or(n.TilesAddress, known.TilesAddress)
+		n.Address = cmp.Or(n.Address, known.Address)
+		n.TilesAddress = cmp.Or(n.TilesAddress, known.TilesAddress)
 		if n.RaftAddress == "" && r.Role == recordv1.Role_ROLE_REPLICA {
 			n.RaftAddress = known.RaftAddress
 		}

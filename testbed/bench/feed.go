@@ -379,7 +379,8 @@ func (f *feed) batch(begin, end int) (*ledgerv1.SubmitRequest, []digest.Digest, 
 func (f *feed) count(fed int64) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.fed += fed; f.fed*feedIntervals/int64(f.options.Measurements) < int64(len(f.reading)) {
+	f.fed += fed
+	if f.fed*feedIntervals/int64(f.options.Measurements) < int64(len(f.reading)) {
 		return nil
 	}
 	now, err := f.sample()

@@ -147,7 +147,9 @@ func (d *demo) run(ctx context.Context, started time.Time) error {
 }
 
 func (o Options) withDefaults() Options {
-	o.Meters, o.Passes, o.Seed = cmp.Or(o.Meters, 10), cmp.Or(o.Passes, 1000), cmp.Or(o.Seed, 20261122)
+	o.Meters = cmp.Or(o.Meters, 10)
+	o.Passes = cmp.Or(o.Passes, 1000)
+	o.Seed = cmp.Or(o.Seed, 20261122)
 	if o.Out == nil {
 		o.Out = io.Discard
 	}

@@ -155,7 +155,8 @@ func (d *demo) judge(elapsed time.Duration) {
 			accepted++
 			failure := math.Abs(float64(p.result.Values[speed.ValueSpeed])/1000 - math.Abs(p.truth.SpeedKmh))
 			share := failure / campaign.MPE(p.truth.SpeedKmh)
-			if largest = max(largest, share); share <= 1 {
+			largest = max(largest, share)
+			if share <= 1 {
 				within++
 			} else {
 				d.hold(false, "meter %s counter %d measured %.3f km/h, the truth is %.3f", s.id, counter,

@@ -52,8 +52,11 @@ func (r *Runner) Run(ctx context.Context, n int, job func(ctx context.Context, i
 				if err != nil {
 					first = cmp.Or(first, err)
 					cancel()
-				} else if r.done += finished; r.Progress != nil {
-					r.Progress(r.done, r.Total)
+				} else {
+					r.done += finished
+					if r.Progress != nil {
+						r.Progress(r.done, r.Total)
+					}
 				}
 				mu.Unlock()
 			}

@@ -100,7 +100,7 @@ func (w *noticeWriter) decide(ctx context.Context, l listed, row *indexRow) erro
 	}
 	// A replica that is cut off from the others can still prove that there was no objection when it last had contact,
 	// so check the age of the proof.
-	if asOf, err := time.Parse(time.RFC3339Nano, assessment.AsOf); err != nil || time.Now().Sub(asOf) > w.stale {
+	if asOf, err := time.Parse(time.RFC3339Nano, assessment.AsOf); err != nil || time.Since(asOf) > w.stale {
 		return base.Undecided(ctx, fmt.Errorf("the replica knows the objections only up to %s, which is more than "+
 			"%s ago (--stale); ask another one with --server, or check this machine's clock", assessment.AsOf, w.stale))
 	}

@@ -104,7 +104,8 @@ func (n *Node) Close() (err error) {
 	if n.Server != nil {
 		err = errors.Join(err, n.Server.Close())
 	}
-	if err = errors.Join(err, n.Traces.Close()); n.Follower != nil {
+	err = errors.Join(err, n.Traces.Close())
+	if n.Follower != nil {
 		err = errors.Join(err, n.Follower.Close())
 	}
 	return err
