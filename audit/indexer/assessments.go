@@ -109,7 +109,7 @@ func (r *run) fetchTested(ctx context.Context, b *block) error {
 		for _, s := range signals {
 			for _, d := range r.days {
 				counted := d.meters[s.GetMeterId()]
-				if counted == nil || !counted.counters.Has(s.GetCounter()) {
+				if counted == nil || !counted.counters.has(s.GetCounter()) {
 					continue
 				}
 				s.Recorded = true

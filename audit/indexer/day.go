@@ -1,11 +1,11 @@
 package indexer
 
 import (
+	"sort"
 	"time"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/audit/daily"
-	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/internal/objections"
@@ -78,7 +78,7 @@ type meterDay struct {
 	measured, refused, late uint64
 	disputed                uint64
 	odd                     map[string]uint64 // disputes, by outvoted organisation
-	counters                measurements.Counters
+	counters                spans
 	tally                   objections.Tally
 	singles                 []single // may have duplicates
 	hours                   [24]daily.Hour
@@ -100,7 +100,7 @@ type moduleDay struct {
 // take counts a measurement of this day.
 func (m *meterDay) take(one *measurement, by *module, organisations []string) {
 	at := one.captured % dayNano
-	m.counters = m.counters.With(measurements.Span{First: one.counter, Last: one.counter})
+	m.counters = m.counters.with(one.counter)
 	m.taken.set(int(at / minuteNano))
 	m.alive.set(int(at / minuteNano))
 	if m.modules == nil {
@@ -159,9 +159,41 @@ func (m *minutes) longest(from, until int) int {
 	return longest
 }
 
+// spans is a set of counters, as ascending, non-adjacent ranges. Unlike measurements.Counters, it changes in place,
+// so that a backlog that arrives out of order does not copy the set for every measurement.
+type spans []daily.CounterSpan
+
+func (s spans) has(counter uint64) bool {
+	at := sort.Search(len(s), func(i int) bool { return s[i].Last >= counter })
+	return at < len(s) && s[at].First <= counter
+}
+
+// with adds a counter.
+func (s spans) with(counter uint64) spans {
+	at := len(s) // first span with Last >= counter; usually the last span grows
+	if at > 0 && s[at-1].Last >= counter {
+		at = sort.Search(at, func(i int) bool { return s[i].Last >= counter })
+	}
+	switch before, after := at > 0 && s[at-1].Last+1 == counter, at < len(s) && s[at].First <= counter+1; {
+	case after && s[at].First <= counter: // already present
+	case before && after:
+		s[at-1].Last = s[at].Last
+		return append(s[:at], s[at+1:]...)
+	case before:
+		s[at-1].Last = counter
+	case after:
+		s[at].First = counter
+	default:
+		s = append(s, daily.CounterSpan{})
+		copy(s[at+1:], s[at:])
+		s[at] = daily.CounterSpan{First: counter, Last: counter}
+	}
+	return s
+}
+
 // missing counts the counters between the spans and lists the first
 // daily.MaxListed gaps.
-func missing(s measurements.Counters) (count uint64, list []daily.CounterSpan) {
+func (s spans) missing() (count uint64, list []daily.CounterSpan) {
 	list = []daily.CounterSpan{}
 	for i := 1; i < len(s); i++ {
 		between := daily.CounterSpan{First: s[i-1].Last + 1, Last: s[i].First - 1}

@@ -198,7 +198,7 @@ func (r *run) meter(view *follower.Snapshot, d *day, id string, head daily.Head)
 	if n := len(counted.counters); n > 0 {
 		f.FirstCounter, f.LastCounter = counted.counters[0].First, counted.counters[n-1].Last
 	}
-	f.Missing, f.MissingCounters = missing(counted.counters)
+	f.Missing, f.MissingCounters = counted.counters.missing()
 	counted.modulesInto(f)
 	from, until := d.since(meter.GetRegistrationIndex()), int(end%dayNano/minuteNano)+1
 	if end < d.number*dayNano { // the day has begun by a meter's clock, but not by block time
