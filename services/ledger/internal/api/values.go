@@ -8,6 +8,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
 
 // ListMeasuredValues pages through a meter's measurements as decoded values. It decodes them as every verifier does,
@@ -19,7 +20,7 @@ func (s *Server) ListMeasuredValues(ctx context.Context,
 	if err != nil {
 		return nil, err
 	}
-	v := values{server: s, receipts: request.GetWithReceipts()}
+	v := values{server: s, receipts: request.GetWithReceipts(), tables: map[string]*statev1.Table{}}
 	v.reader.BundleWithRegister = v.bundle
 	tested, err := s.testedCounters(request.GetMeterId())
 	if err != nil {
@@ -50,6 +51,8 @@ type values struct {
 	receipts bool
 	reader   receipt.Reader
 	index    uint64 // index of the measurement being read
+
+	tables map[string]*statev1.Table // by id; read after the page was listed, so they cover all of it
 
 	by     *tlog.Certificate // first certificate that covers the record whose index is in the next field
 	from   uint64            // index for which the certificate above was looked up
@@ -115,9 +118,12 @@ func (v *values) table(m *receipt.Measurement) (uint32, error) {
 	if err != nil || parameters.NationalTable == "" {
 		return 0, err
 	}
-	table, err := state.GetTable(v.server.Store, parameters.NationalTable)
-	if err != nil {
-		return 0, err
+	table, ok := v.tables[parameters.NationalTable]
+	if !ok {
+		if table, err = state.GetTable(v.server.Store, parameters.NationalTable); err != nil {
+			return 0, err
+		}
+		v.tables[parameters.NationalTable] = table
 	}
 	versions := table.GetVersions() // the first is version 1
 	return uint32(slices.Index(versions, state.VersionAt(versions, captured)) + 1), nil
