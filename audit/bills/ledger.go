@@ -19,14 +19,19 @@ import (
 	"github.com/lacre-metrology/lacre/internal/objections"
 )
 
-// The types of the billing engine that a caller needs.
 type (
-	Options  = billing.Options  // the period and the values to bill
-	Bill     = billing.Bill     // the bill of one meter, or of meters that replaced one another
-	Sum      = billing.Sum      // the amounts of a bill or of one of its steps
-	Register = billing.Register // one of those amounts
-	Every    = billing.Every    // the length of a bill's steps
-	CSV      = billing.CSV      // a writer of bills as a table
+	// Options selects the period and the values to bill.
+	Options = billing.Options
+	// Bill is the bill of one meter, or of meters that replaced one another.
+	Bill = billing.Bill
+	// Sum holds the amounts of a bill or of one of its steps.
+	Sum = billing.Sum
+	// Register is one amount of a Sum.
+	Register = billing.Register
+	// Every is the length of a bill's steps.
+	Every = billing.Every
+	// CSV writes bills as a table.
+	CSV = billing.CSV
 )
 
 // ParseEvery parses "day", "month", "hour", or a number of minutes that divides an hour, such as "15m".

@@ -58,7 +58,8 @@ func readLink(e *envelope.Envelope) (st *link, content any, err error) {
 	if !ok {
 		return nil, nil, reason.New(reason.Malformed, "no statement has the type %q", e.PayloadType)
 	}
-	return st, m, st.decode(e.Payload, m)
+	err = st.decode(e.Payload, m)
+	return st, m, err
 }
 
 // decode decodes a protobuf statement into m, and reads its position from its header.
@@ -162,8 +163,8 @@ func NextStatement(view View, subject string) (sequence uint64, predecessor dige
 	return last.GetSequence() + 1, predecessor, nil
 }
 
-// LastStatement returns the newest statement on a subject, or nil if there is none. The error is a *reason.Error if the
-// string is not a subject.
+// LastStatement returns the newest statement on a subject, or nil if there is none. The error is a *reason.Error if
+// the string is not a subject.
 func LastStatement(view View, subject string) (*statev1.StatementRef, error) {
 	key, value, err := chainOf(subject)
 	if err != nil {

@@ -113,6 +113,9 @@ func bodyOf(content any) statementBody {
 	return body
 }
 
+// The type assertion in bodyOf succeeds for every statement that changes a registered meter.
+var _ = []statementBody{meterStatus{}, meterParameters{}, meterKeyRollover{}, meterReverification{}, correction{}}
+
 func parseStatement(e *envelope.Envelope) (*statement, error) {
 	st, content, err := readLink(e)
 	if err != nil {
@@ -140,7 +143,8 @@ func unsigned(m proto.Message) (*statement, error) {
 	}
 	into, _ := record.NewMessage(record.TypeOf(m)).(headed) // TypeOf panics unless m is a statement
 	st := &statement{link: new(link), body: bodyOf(into)}
-	return st, st.decode(payload, into)
+	err = st.decode(payload, into)
+	return st, err
 }
 
 // config returns the statement's configuration, or nil if it is another kind of statement.

@@ -17,8 +17,8 @@ type Process struct {
 	err     error         // the result of command.Wait; written before done is closed
 }
 
-// Spawn starts a command, appends its standard error to a log file, and waits for it in the background. If ended is not
-// nil, it is called once when the process has exited, and returns before the methods of Process report the exit.
+// Spawn starts a command, appends its standard error to a log file, and waits for it in the background. If ended is
+// not nil, it is called once when the process has exited, and returns before the methods of Process report the exit.
 func (s *Starter) Spawn(command *exec.Cmd, log string, ended func(*os.ProcessState)) (*Process, error) {
 	if err := os.MkdirAll(filepath.Dir(log), 0o700); err != nil {
 		return nil, err
@@ -68,7 +68,8 @@ func (p *Process) Wait() error {
 	return p.err
 }
 
-// Await waits for a process that was signalled to stop. After the grace period, it kills the process and returns false.
+// Await waits for a process that was signalled to stop. After the grace period, it kills the process and returns
+// false.
 func (p *Process) Await(grace time.Duration) bool {
 	if p.exitsWithin(grace) {
 		return true

@@ -15,7 +15,6 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/evidence"
 	"github.com/lacre-metrology/lacre/core/sample"
-	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/meter"
 )
 
@@ -110,7 +109,9 @@ func delivered(ctx context.Context, a *base.App, m *meter.Meter) error {
 		if err != nil || len(left) == 0 {
 			return err
 		}
-		if sleep.For(ctx, 50*time.Millisecond) != nil {
+		select {
+		case <-time.After(50 * time.Millisecond):
+		case <-ctx.Done():
 			a.Say("%d pieces of evidence wait in the outbox; the next \"lacre meter send\" sends them", len(left))
 			return nil
 		}
