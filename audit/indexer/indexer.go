@@ -99,7 +99,7 @@ func Read(ctx context.Context, client ledgerv1.LedgerServiceClient, o Options, t
 			o.Failed(err)
 		}
 		if sleep.For(ctx, o.Every) != nil {
-			return nil // the normal way to stop polling
+			return nil //nolint:nilerr // the normal way to stop polling.
 		}
 	}
 }
