@@ -4,6 +4,8 @@ package histories
 // on, and waits.
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,6 +16,7 @@ import (
 	"syscall"
 
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 )
 
@@ -75,16 +78,25 @@ func (n *network) replaceEndorser(args []string) {
 func (n *network) replaceGateway([]string) {
 	m := n.machine("operator")
 	r := n.open("changes/replace-a-node.md", "A gateway", cast{"operator": one(m)})
-	known := func() int64 {
-		info, err := os.Stat(n.dir + "/meter/meters/north/outbox/network.json")
-		n.must(err)
-		return info.Size()
-	}
-	before := known()
 	r.block()
-	n.until("the meter knows the new gateway", func() error { return testwait.Want(known() != before, "it does not") })
+	n.until("the meter knows the new gateway", func() error {
+		return testwait.Want(n.meterKnows(m.nextID(gateway)), "it does not")
+	})
 	r.rest()
 	m.succeed(gateway, m.nodes[gateway].port)
+}
+
+// meterKnows reports whether the meter has saved the proof of a gateway's registration.
+func (n *network) meterKnows(id string) bool {
+	text, err := os.ReadFile(n.dir + "/meter/meters/north/outbox/network.json")
+	n.must(err)
+	var saved struct{ Gateways [][]byte }
+	n.must(json.Unmarshal(text, &saved))
+	return slices.ContainsFunc(saved.Gateways, func(text []byte) bool {
+		proof, err := tlog.ParseProof(text)
+		n.must(err)
+		return bytes.Contains(proof.Extra, []byte(id))
+	})
 }
 
 func (n *network) moveReplica(args []string) {
