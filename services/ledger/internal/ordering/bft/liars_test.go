@@ -16,8 +16,7 @@ func TestTheOrderGoesOnWhileTheLeaderLies(t *testing.T) {
 	t.Parallel()
 	for _, lie := range []fault.Lie{fault.Equivocate, fault.Idle, fault.Censor, fault.Duplicate, fault.BadVote,
 		fault.HigherTerm} {
-		t.Run(string(lie), func(t *testing.T) {
-			t.Parallel()
+		t.Run(string(lie), func(t *testing.T) { // not in parallel, because a lie applies to every liar in the process
 			c := newCluster(t, "a", "b", "c", "d")
 			liar := slices.MinFunc(c.ids, func(a, b string) int { // it leads first
 				if numberOf(a) < numberOf(b) {
