@@ -1,6 +1,6 @@
-// Tests of the web site in a real browser, outside go.work: what they depend on is nobody else's matter. Of this
-// repository they import only the supervisor: they start its programs and look at the pages, as a visitor would. Run
-// them with `make browser`.
+// Tests of the web site in a real browser. The module is outside go.work, so that its dependencies stay out of the
+// product. The tests start the programs with internal/supervisor, their only import from this repository, and read
+// the pages as a visitor would. Run them with `make browser`.
 module github.com/lacre-metrology/lacre/interop/browser
 
 go 1.26.0
