@@ -22,7 +22,7 @@ const (
 	OutcomeCanary       Outcome = "canary"       // a notified body has revealed it as a test signal
 	OutcomeContested    Outcome = "contested"    // a statement objects to the value
 	OutcomeCorrected    Outcome = "corrected"    // the value was computed with parameters that were later corrected
-	OutcomeUnknown      Outcome = "unknown"      // genuine, but some later statements may be missing
+	OutcomeUnknown      Outcome = "unknown"      // later statements may be missing, or see CaveatSignersReplaced
 	OutcomeUnchallenged Outcome = "unchallenged" // genuine, and no statement objects to the value
 )
 
@@ -49,6 +49,7 @@ const (
 	CaveatRegistrationCorrected Caveat = "registrationCorrected"
 	CaveatPeriodUnknown         Caveat = "periodUnknown"
 	CaveatLedgerUnconfirmed     Caveat = "ledgerUnconfirmed"
+	CaveatSignersReplaced       Caveat = "signersReplaced"
 )
 
 var caveatTexts = map[Caveat]string{
@@ -58,6 +59,8 @@ var caveatTexts = map[Caveat]string{
 	CaveatImporterOnly:          "Only the importer has checked the charging station's signature.",
 	CaveatRegistrationCorrected: "The meter's description, such as its site, was corrected later.",
 	CaveatLedgerUnconfirmed:     "It could not be confirmed that today's ledger contains this record.",
+	CaveatSignersReplaced: "Anyone who obtained the retired keys could have forged this record. To settle this, run " +
+		"\"lacre receipt renew\" on the file, verify it with --today, or fetch it again.",
 	CaveatPeriodUnknown: "The times in the record are unusable, so objections were checked only for the time of " +
 		"signing.",
 	CaveatCountsOnly: "Only the conversion of counts to energy can be recomputed. The meter is trusted to have " +
@@ -127,6 +130,9 @@ func Assess(f Facts) Assessment {
 func assessGenuine(f Facts) Assessment {
 	a := Assessment{Use: NoValue, Show: CertifiedValue, Refusal: f.Refusal, AsOf: f.AsOf,
 		Caveats: slices.Clone(f.Caveats)}
+	if a.Unsettled() {
+		a.AsOf = ""
+	}
 	var contesting, revealing, correcting []Objection
 	for _, o := range f.Objections {
 		switch {
@@ -153,7 +159,7 @@ func assessGenuine(f Facts) Assessment {
 		{OutcomeCanary, len(revealing) > 0},
 		{OutcomeContested, len(contesting) > 0},
 		{OutcomeCorrected, len(correcting) > 0},
-		{OutcomeUnknown, f.AsOf == ""},
+		{OutcomeUnknown, a.AsOf == ""},
 	} {
 		if rule.applies {
 			outcomes = append(outcomes, rule.outcome)
@@ -169,7 +175,7 @@ func assessGenuine(f Facts) Assessment {
 	case len(correcting) > 0:
 		a.Show = RecalculatedValue
 	}
-	if !f.Late && len(contesting) == 0 {
+	if !f.Late && len(contesting) == 0 && !a.Unsettled() {
 		a.Use = a.Show
 	}
 	return a
@@ -177,6 +183,9 @@ func assessGenuine(f Facts) Assessment {
 
 // Applies reports whether an outcome is the assessment's Outcome or among the others that apply.
 func (a *Assessment) Applies(o Outcome) bool { return a.Outcome == o || slices.Contains(a.Also, o) }
+
+// Unsettled reports whether retired keys may have forged the record (rule B6). OutcomeUnknown then applies.
+func (a *Assessment) Unsettled() bool { return slices.Contains(a.Caveats, CaveatSignersReplaced) }
 
 // HeadlineIn returns the outcome and its reason as one English line without a final period. Dates are in the given
 // time zone.
@@ -203,6 +212,9 @@ func (a *Assessment) Line(o Outcome, zone *time.Location) string {
 		}
 		return "Corrected: the meter's parameters were wrong"
 	case OutcomeUnknown:
+		if a.Unsettled() {
+			return "Not confirmed: the keys that signed this record have been replaced"
+		}
 		if a.Outcome != OutcomeUnknown {
 			return "Later objections could not be checked completely"
 		}
@@ -252,7 +264,7 @@ func FactsOf(report *Report, s *Summary) Facts {
 	if s.Refused {
 		f.Refusal = s.CodeName
 	}
-	current := report.Step(StepCurrentLedger)
+	current, signers := report.Step(StepCurrentLedger), report.Step(StepSigners)
 	unconfirmed := current.Name != "" && current.Verdict != Verified
 	if s.Standing != nil {
 		if f.Objections = s.Standing.Objections; s.Standing.Whole && !unconfirmed {
@@ -270,6 +282,7 @@ func FactsOf(report *Report, s *Summary) Facts {
 		caveat  Caveat
 		applies bool
 	}{
+		{CaveatSignersReplaced, signers.Name != "" && signers.Verdict != Verified},
 		{CaveatDevelopment, tlog.Development(s.Ledger.Origin) != ""},
 		{CaveatClock, !s.synchronised()},
 		{CaveatStatusFlags, s.StatusFlags != 0},

@@ -62,6 +62,8 @@ const (
 	StepStanding = "standing since"
 	// StepCurrentLedger appears only if the verifier was asked to compare the file with today's ledger.
 	StepCurrentLedger = "current ledger"
+	// StepSigners appears only if the keys that certified the file have been replaced (rule B6).
+	StepSigners = "signing keys"
 )
 
 // Step is one check, with its verdict and a description of what was compared.

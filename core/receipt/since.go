@@ -137,7 +137,7 @@ func (c *checker) blocks(items []*recordv1.ProvenRecord) (provenBlocks, error) {
 		if h == nil || end(h) != p.GetIndex() {
 			return nil, fmt.Errorf("record %d is not the header of a block that ends there", p.GetIndex())
 		}
-		blocks[i] = h
+		blocks[i], c.lastBlockUnixNano = h, h.GetBlockTimeUnixNano()
 	}
 	return blocks, nil
 }

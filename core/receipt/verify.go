@@ -43,8 +43,22 @@ func (v Verifier) Receipt(text []byte) (*Receipt, Report) {
 	r := v.receipt(text, &report)
 	report.Steps = append(report.Steps, Step{Name: StepMeterSignature, Optional: true,
 		Detail: "the meter's registration is not in a receipt; a bundle has it"})
+	if v.replaced(r, &report) {
+		report.Steps = append(report.Steps, ReplacedSigners())
+	}
 	report.conclude()
 	return r, report
+}
+
+// replaced reports whether r has a valid certificate whose signers have been replaced.
+func (v Verifier) replaced(r *Receipt, report *Report) bool {
+	return r != nil && report.Step(StepCertificate).Verdict == Verified && v.Trust.Replaced(r.Proof.Certificate)
+}
+
+// ReplacedSigners returns StepSigners for a file that no later proof has settled.
+func ReplacedSigners() Step {
+	return Step{Name: StepSigners, Optional: true,
+		Detail: "they have been replaced, and nothing shows that they signed this tree while they were in force"}
 }
 
 // receipt appends the first four steps to the report. It returns nil unless the steps that check the receipt's form

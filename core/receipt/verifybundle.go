@@ -2,6 +2,7 @@ package receipt
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -79,6 +80,13 @@ func (v Verifier) BundleWithRegister(encoded, registerProof []byte) (*Contents, 
 	if b.GetStanding() != nil {
 		report.Steps = append(report.Steps, c.step(StepStanding, c.standing))
 	}
+	if v.replaced(r, &report) {
+		report.Steps = append(report.Steps, ReplacedSigners())
+		// Retired keys can sign a real tree again with today's date, so only a time inside the tree counts.
+		if lives := c.contents.Lives; lives != nil {
+			lives.KnownUnixNano = cmp.Or(c.lastBlockUnixNano, r.Sample.CapturedAtUnixNano)
+		}
+	}
 	report.conclude()
 	return c.contents, report
 }
@@ -103,7 +111,8 @@ type checker struct {
 	checkpoint tlog.Checkpoint
 	contents   *Contents
 
-	registerProof []byte // empty if there is no register proof
+	registerProof     []byte // empty if there is no register proof
+	lastBlockUnixNano int64  // time of the last proven block header, or 0
 }
 
 func (c *checker) step(name string, check func() (string, error)) Step {
