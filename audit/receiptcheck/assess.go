@@ -36,6 +36,10 @@ func (v *Verified) Lead(zone *time.Location) string {
 	for _, caveat := range a.Caveats {
 		fmt.Fprintf(&b, "Note: %s\n", caveat.Text())
 	}
+	if e := v.Existed; e != nil {
+		fmt.Fprintf(&b, "This record existed by %s, according to %s.\n",
+			e.By.In(zone).Format("2 January 2006, 15:04:05 MST"), e.Authority)
+	}
 	return b.String()
 }
 

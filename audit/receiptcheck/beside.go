@@ -12,10 +12,7 @@ import (
 // second result gives the reason. The standing file never changes a verdict.
 func beside(file File, registerProof []byte, verifier receipt.Verifier, r *receipt.Receipt,
 	verdict receipt.Verdict) (c *receipt.Contents, unused string) {
-	if file.Beside == nil {
-		return nil, ""
-	}
-	name, content, err := file.Beside()
+	name, content, err := read(file.Beside)
 	if content == nil && err == nil {
 		return nil, ""
 	}

@@ -1,4 +1,4 @@
-// Package receiptcheck verifies the contents of receipt and bundle files. Both the command line (package
+// Package receiptcheck verifies the contents of receipts, bundles and case files. Both the command line (package
 // receiptfile) and the public page in a browser (services/public) use it.
 //
 // Source: docs/reference/receipts.md; package core/receipt, which is the one verifier.
@@ -17,6 +17,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -39,6 +40,20 @@ type Options struct {
 	Schema func(module digest.Digest) (schema *approval.Schema, from string)
 	// Runner re-executes modules. It may be nil.
 	Runner receipt.Runner
+	// Authorities verifies a time stamp against the authorities that the user trusts; use the method
+	// timestamp.Authorities.Verify. If it is nil, no time stamp counts.
+	Authorities func(data, response []byte) (authority string, date, end time.Time, err error)
+	// Retirements is the content of the network's retirements file, or nil. A time stamp needs it to settle a tree.
+	Retirements []byte
+	// Now decides whether an authority's certificate has expired. The default is the current time.
+	Now time.Time
+}
+
+func (o *Options) now() time.Time {
+	if o.Now.IsZero() {
+		return time.Now()
+	}
+	return o.Now
 }
 
 // File is a file to verify.
@@ -49,6 +64,16 @@ type File struct {
 	Beside func() (name string, content []byte, err error)
 	// Register is like Beside, for the file with the register proof (see RegisterFile).
 	Register func() (name string, content []byte, err error)
+	// Renewal is like Beside, for the file that "lacre receipt renew" writes.
+	Renewal func() (name string, content []byte, err error)
+}
+
+// read calls one of File's optional functions.
+func read(companion func() (string, []byte, error)) (name string, content []byte, err error) {
+	if companion == nil {
+		return "", nil, nil
+	}
+	return companion()
 }
 
 // Verified is the outcome for a file.
@@ -69,8 +94,14 @@ type Verified struct {
 	// Unused explains why the accompanying standing file or register file was ignored, or which statements the
 	// register file proves to be missing. It is empty if there is nothing to report.
 	Unused string
+	// Ignored explains why a renewal file, a time stamp, the retirements file or a case file's module was not used.
+	Ignored []string
+	// Existed is nil unless a trusted authority has time-stamped the record.
+	Existed *Existed
+	// Case is nil unless the file is a case file.
+	Case *Case
 
-	trees []tlog.Checkpoint // of the file and, if it is used, of the standing file
+	certificates []*tlog.Certificate // of the file and, if it is used, of the standing file
 }
 
 // ErrNoRawVector indicates that re-execution was requested for a receipt. Only a bundle
@@ -81,8 +112,15 @@ var ErrNoRawVector = errors.New("a receipt has no raw vector to run a module on"
 // names.
 var ErrOtherApproval = errors.New("another approval")
 
-// Verify verifies a receipt or a bundle.
+// Verify verifies a receipt, a bundle or a case file. A case file's companion files are those inside it.
 func Verify(file File, o Options) (*Verified, error) {
+	if IsCase(file.Content) {
+		return verifyCase(file, o)
+	}
+	return verify(file, o)
+}
+
+func verify(file File, o Options) (*Verified, error) {
 	content, changed, err := restore(file)
 	if err != nil {
 		return nil, err
@@ -124,7 +162,7 @@ func Verify(file File, o Options) (*Verified, error) {
 		return v, nil
 	}
 	s := receipt.Describe(v.Receipt, contents)
-	v.Summary, v.Contents, v.trees = &s, contents, []tlog.Checkpoint{v.Receipt.Proof.Certificate.Checkpoint}
+	v.Summary, v.Contents, v.certificates = &s, contents, []*tlog.Certificate{v.Receipt.Proof.Certificate}
 	var lives *receipt.Lives
 	if contents != nil {
 		lives = contents.Lives
@@ -137,7 +175,7 @@ func Verify(file File, o Options) (*Verified, error) {
 		if also, v.Unused = beside(file, register.proof, verifier, v.Receipt, v.Verdict); also != nil {
 			told := receipt.Describe(also.Receipt, also)
 			v.Summary.Standing, v.Summary.Bounds = told.Standing, told.Bounds
-			lives, source, v.trees = also.Lives, also, append(v.trees, also.Receipt.Proof.Certificate.Checkpoint)
+			lives, source, v.certificates = also.Lives, also, append(v.certificates, also.Receipt.Proof.Certificate)
 			if also.Register != nil { // it proves which version of the national table was in force
 				v.Summary.Considered = told.Considered
 			}
@@ -147,6 +185,9 @@ func Verify(file File, o Options) (*Verified, error) {
 		}
 	}
 	v.Unused = cmp.Or(v.Unused, register.problem(source))
+	if v.Verdict == receipt.Verified {
+		v.renew(file, o)
+	}
 	v.Recalculate(verifier.Runner, lives)
 	if contents == nil || contents.Approval == nil {
 		err = v.name(o)

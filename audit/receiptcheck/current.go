@@ -29,7 +29,7 @@ type Prefix struct {
 // Sizes returns the tree sizes for which Confirm needs a Prefix. It is empty unless the file is verified.
 func (v *Verified) Sizes() (sizes []uint64) {
 	if v.Verdict == receipt.Verified {
-		for _, tree := range v.trees {
+		for _, tree := range v.Trees() {
 			sizes = append(sizes, tree.Size)
 		}
 	}
@@ -48,14 +48,22 @@ func (v *Verified) Confirm(trusted *trust.Bundle, current Current, unavailable e
 	}
 	step, err := receipt.Step{Name: receipt.StepCurrentLedger, Verdict: receipt.Verified}, unavailable
 	if err == nil {
-		step.Detail, err = current.contains(trusted, v.trees)
+		step.Detail, err = current.contains(trusted, v.Trees())
 	}
 	switch {
 	case errors.Is(err, errOtherTree):
 		step.Verdict, step.Detail, err = receipt.Refuted, err.Error(), nil
-		v.Verdict, v.Conclusion = receipt.Refuted, step.Name+": "+step.Detail
+		v.Verdict, v.Conclusion, v.Existed = receipt.Refuted, step.Name+": "+step.Detail, nil
 	case err != nil:
 		step.Verdict, step.Detail, step.Optional = receipt.Undecidable, err.Error(), true
+	}
+	// trusted may be newer than the bundle that verified the file.
+	switch signers := v.Step(receipt.StepSigners); {
+	case signers.Verdict == receipt.Verified || trusted == nil || !slices.ContainsFunc(v.certificates, trusted.Replaced):
+	case step.Verdict == receipt.Verified:
+		v.setStep(settledBy(byNewestKeys))
+	default:
+		v.setStep(receipt.ReplacedSigners())
 	}
 	v.Steps = append(v.Steps, step)
 	return err

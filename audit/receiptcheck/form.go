@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/audit/internal/renewal"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/witness"
@@ -47,6 +48,11 @@ func restore(file File) (content []byte, changed string, err error) {
 	if IsRegisterFile(file.Content) {
 		return nil, "", &UnknownError{file.Name, "it is the register proof for a receipt or a bundle; verify the file " +
 			"that it came with"}
+	}
+	for _, header := range []string{renewal.Header, renewal.RetirementsHeader} {
+		if bytes.HasPrefix(file.Content, []byte(strings.TrimSpace(header))) {
+			return nil, "", &UnknownError{file.Name, "it has later proofs for a receipt or a bundle; verify that file"}
+		}
 	}
 	content, changed = form.Restore(file.Content)
 	if changed != "" || !IsBundle(content) || len(content) > 0 && content[0] == bundleBegins {

@@ -32,10 +32,7 @@ type registerFile struct {
 }
 
 func readRegister(file File) registerFile {
-	if file.Register == nil {
-		return registerFile{}
-	}
-	name, content, err := file.Register()
+	name, content, err := read(file.Register)
 	proof, ok := bytes.CutPrefix(content, []byte(registerMagic))
 	switch {
 	case err != nil || content == nil:

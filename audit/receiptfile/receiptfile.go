@@ -1,4 +1,4 @@
-// Package receiptfile verifies receipt and bundle files offline.
+// Package receiptfile verifies receipts, bundles and case files offline.
 //
 // Source: docs/reference/receipts.md. Package receiptcheck verifies the contents; this package reads the files and
 // supplies the sandbox.
@@ -7,7 +7,9 @@ package receiptfile
 import (
 	"context"
 	"errors"
+	"io"
 	"io/fs"
+	"os"
 
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/runner"
@@ -43,13 +45,40 @@ func WithModule(bundle, module []byte) ([]byte, error) {
 	return receiptcheck.WithModule(bundle, module)
 }
 
-// Verify verifies a receipt or bundle file, together with its standing file and register file if they exist.
-func Verify(ctx context.Context, file string, o Options) (*Verified, error) {
+// Open reads a receipt, a bundle or a case file. The files beside it are read on demand.
+func Open(file string) (receiptcheck.File, error) {
 	content, err := userfile.Read(file, receipt.MaxBundleBytes)
+	if err != nil && isCase(file) {
+		content, err = userfile.Read(file, receiptcheck.MaxCaseBytes)
+	}
+	return receiptcheck.File{
+		Name: file, Content: content, Beside: optional(file+StandingSuffix, receipt.MaxBundleBytes),
+		Register: optional(RegisterName(file), int64(receiptcheck.MaxRegisterFileBytes)),
+		Renewal:  optional(file+RenewalSuffix, receiptcheck.MaxRenewalBytes),
+	}, err
+}
+
+// isCase reports whether a regular file begins like a case file.
+func isCase(file string) bool {
+	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	f, err := os.Open(file)
+	if err != nil {
+		return false
+	}
+	defer f.Close() //nolint:errcheck // it was only read.
+	begins, err := io.ReadAll(io.LimitReader(f, 4))
+	return err == nil && receiptcheck.IsCase(begins)
+}
+
+// Verify verifies a case file, or a receipt or bundle together with the standing, register and renewal files beside it.
+func Verify(ctx context.Context, file string, o Options) (*Verified, error) {
+	opened, err := Open(file)
 	if err != nil {
 		return nil, err
 	}
-	if o.Runner == nil && IsBundle(content) { // a receipt has nothing to run
+	if o.Runner == nil && IsBundle(opened.Content) { // a receipt has nothing to run
 		engine, err := runner.New(ctx)
 		if err != nil {
 			return nil, err
@@ -57,10 +86,7 @@ func Verify(ctx context.Context, file string, o Options) (*Verified, error) {
 		defer engine.Close() //nolint:errcheck // all results are already computed.
 		o.Runner = engine
 	}
-	return receiptcheck.Verify(receiptcheck.File{
-		Name: file, Content: content, Beside: optional(file+StandingSuffix, receipt.MaxBundleBytes),
-		Register: optional(RegisterName(file), int64(receiptcheck.MaxRegisterFileBytes)),
-	}, o)
+	return receiptcheck.Verify(opened, o)
 }
 
 // Learn updates a verified file with the newest statements on its meter and module, and recalculates its value if they

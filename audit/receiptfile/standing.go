@@ -14,6 +14,10 @@ import (
 // self-contained version 2 bundle without raw vector and module.
 const StandingSuffix = ".standing"
 
+// RenewalSuffix is the suffix of the renewal file, which connects a receipt or a bundle to newer keys and to time
+// stamps.
+const RenewalSuffix = ".renewal"
+
 // RegisterName returns the name of the register file for a receipt, a bundle or a standing file. The register file
 // proves that the standing is complete. It is a separate file because older verifiers refuse new fields in a bundle.
 func RegisterName(file string) string { return strings.TrimSuffix(file, StandingSuffix) + ".register" }

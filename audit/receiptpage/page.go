@@ -42,6 +42,8 @@ type Examination struct {
 	Zone *time.Location
 	// Language is the language of the page: "en" or "pt-BR". The default is English.
 	Language string
+	// Authorities and Retirements are the files with which time stamps were checked. They may be empty.
+	Authorities, Retirements string
 }
 
 //go:embed report.html.tmpl
@@ -178,8 +180,11 @@ func (e *Examination) command() string {
 	if e.Trust != nil {
 		words = append(words, "--pin", e.Trust.Digest().String())
 	}
-	if e.Module != "" {
-		words = append(words, "--module", quoted(filepath.Base(e.Module)))
+	for _, flag := range [][2]string{{"--module", e.Module}, {"--authorities", e.Authorities},
+		{"--retirements", e.Retirements}} {
+		if flag[1] != "" {
+			words = append(words, flag[0], quoted(filepath.Base(flag[1])))
+		}
 	}
 	return strings.Join(words, " ")
 }
