@@ -1,7 +1,8 @@
 // Package feeder submits a network's checkpoints to witnesses for cosigning. A witness knows one key per log, but a
-// network has one per replica. The network therefore names a feeder, which holds a single long-lived key.
+// network has one per replica. The network therefore names a feeder, which holds a single long-lived key. The feeder
+// also has checkpoints time-stamped, with or without witnesses. Renewal connects a receipt to those time stamps.
 //
-// Source: C2SP tlog-witness (add-checkpoint), tlog-cosignature; docs/operate/witnesses.md.
+// Source: C2SP tlog-witness (add-checkpoint), tlog-cosignature; RFC 3161; docs/operate/witnesses.md.
 //
 // Invariants:
 //   - The feeder signs a checkpoint only if the trust bundle accepts it and it provably extends the previously signed
@@ -10,7 +11,8 @@
 //   - The feeder is trusted only for liveness: verifiers check certificates against the trust bundle and cosignatures
 //     against the witnesses' keys. A second feeder with the same key, or one started from an old copy of its
 //     directory, signs the same ledger. This is logged but harmless.
-//   - A failing, dishonest or slow witness does not prevent submission to the others.
+//   - A failing, dishonest or slow witness does not prevent submission to the others, or time stamps.
+//   - Each time stamp covers all earlier ones, and a published stamp never changes.
 package feeder
 
 import (
@@ -59,7 +61,8 @@ type Config struct {
 	Dir      string          // state directory; must exist
 	Key      crypto.Signer   // Ed25519; the policy's log line has the public key
 	Trust    *trust.Bundle   // extended with the configurations that replicas prove
-	Policy   *witness.Policy // only witnesses with a URL are contacted
+	Policy   *witness.Policy // only witnesses with a URL are contacted; if nil, Key is not needed
+	Stamping *Stamping       // nil for no time stamps
 	Replicas []Replica
 	HTTP     *http.Client // default: times out after answerTimeout, follows no redirects
 	Log      *slog.Logger
@@ -76,6 +79,7 @@ type Feeder struct {
 	verifier  *signature.Cache
 	signed    *signed // nil until a checkpoint is signed
 	witnesses []*witnessState
+	stamps    *stamper // nil without Stamping
 
 	mu        sync.Mutex
 	published []byte // guarded by mu
@@ -91,19 +95,32 @@ func (s *signed) text() []byte {
 	return (&witness.Signatures{Feeder: s.feeder}).Behind(s.certificate.Text())
 }
 
-// Open locks the directory and loads the previously signed checkpoint.
-func Open(c Config) (_ *Feeder, err error) {
+func (c *Config) check() error {
+	if c.Policy == nil && c.Stamping == nil {
+		return errors.New("the feeder needs witnesses, time-stamping authorities or both")
+	}
+	if c.Policy == nil {
+		return nil
+	}
 	public, err := tlog.SignLog(c.Key, tlog.Checkpoint{Origin: c.Trust.Origin(), Root: tlog.EmptyRoot()})
 	if err != nil {
-		return nil, fmt.Errorf("feeder's key: %w", err)
+		return fmt.Errorf("feeder's key: %w", err)
 	}
 	if c.Policy.Origin() != c.Trust.Origin() {
-		return nil, fmt.Errorf("the witness policy is for %s, but the trust bundle is for %s", c.Policy.Origin(),
+		return fmt.Errorf("the witness policy is for %s, but the trust bundle is for %s", c.Policy.Origin(),
 			c.Trust.Origin())
 	}
 	if !slices.ContainsFunc(c.Policy.Logs, func(key tlog.VerifierKey) bool { return key.ID() == public.KeyID }) {
-		return nil, fmt.Errorf("the witness policy does not list the feeder's log key, whose ID is %08x: add the line "+
+		return fmt.Errorf("the witness policy does not list the feeder's log key, whose ID is %08x: add the line "+
 			"that \"lacre witness key\" prints", public.KeyID)
+	}
+	return nil
+}
+
+// Open locks the directory, and loads the previously signed checkpoint and the time stamps.
+func Open(c Config) (_ *Feeder, err error) {
+	if err := c.check(); err != nil {
+		return nil, err
 	}
 	lock, err := durable.LockDir(c.Dir, "lacre witness feed")
 	if err != nil {
@@ -122,6 +139,14 @@ func Open(c Config) (_ *Feeder, err error) {
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	}
 	f := &Feeder{Config: c, lock: lock, verifier: signature.NewCache(1 << 10)}
+	if c.Stamping != nil {
+		if err := f.openStamps(); err != nil {
+			return nil, err
+		}
+	}
+	if c.Policy == nil {
+		return f, nil
+	}
 	for _, w := range c.Policy.Witnesses {
 		if url := c.Policy.URLs[w.Name]; url != "" {
 			f.witnesses = append(f.witnesses, &witnessState{Witness: w, url: url})

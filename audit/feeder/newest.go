@@ -70,8 +70,8 @@ func (f *Feeder) newest(ctx context.Context) (*tlog.Certificate, error) {
 	return best, nil
 }
 
-// ask fetches one replica's newest certificate. If the trust bundle rejects it, ask tries again with the
-// newer configurations that the replica can prove.
+// ask fetches one replica's newest certificate. If the trust bundle rejects it or is outdated, ask tries again with
+// the newer configurations that the replica can prove.
 func (f *Feeder) ask(ctx context.Context, r Replica) (t checkpointReply) {
 	response, err := r.Client.GetCheckpoint(ctx, &ledgerv1.GetCheckpointRequest{})
 	if err != nil {
@@ -82,16 +82,31 @@ func (f *Feeder) ask(ctx context.Context, r Replica) (t checkpointReply) {
 		return checkpointReply{err: err}
 	}
 	refused := f.Trust.Check(f.verifier, c)
+	known := checkpointReply{err: refused}
 	if refused == nil {
-		return checkpointReply{certificate: c, trust: f.Trust}
+		known = checkpointReply{certificate: c, trust: f.Trust}
+		if !f.epochEnded(ctx, r) {
+			return known
+		}
 	}
 	history, err := follower.Configurations(ctx, r.Client)
 	if err != nil {
-		return checkpointReply{err: refused}
+		return known
 	}
 	verified, err := governance.Verify(history, f.Trust)
 	if err != nil || verified.Trust.Check(f.verifier, c) != nil {
-		return checkpointReply{err: refused}
+		return known
 	}
 	return checkpointReply{certificate: c, trust: verified.Trust}
+}
+
+// epochEnded reports whether a replica claims a newer configuration, which makes a time stamp due. The old trust bundle
+// still accepts the certificates if enough keys remain.
+func (f *Feeder) epochEnded(ctx context.Context, r Replica) bool {
+	if f.stamps == nil {
+		return false
+	}
+	next := uint64(len(f.Trust.Epochs())) + 1
+	_, err := r.Client.ListConfigurations(ctx, &ledgerv1.ListConfigurationsRequest{FromSequence: next})
+	return err == nil
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/witness"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
@@ -21,6 +22,9 @@ type Round struct {
 	Root      digest.Digest `json:"root"`
 	Reached   bool          `json:"reached"` // enough witnesses cosigned it, and it is published
 	Witnesses []Answer      `json:"witnesses"`
+	Stamped   *Stamped      `json:"timestamps,omitempty"` // nil without Config.Stamping, or if no replica responded
+
+	witnessed []byte // the certificate with all cosignatures, even if they are too few
 }
 
 // Answer is the status of one witness.
@@ -46,9 +50,17 @@ func (r *Round) String() string {
 		}
 		fmt.Fprintf(&b, "witness     %s: %s\n", w.Name, said)
 	}
+	if s := r.Stamped; s != nil {
+		for _, problem := range s.Problems {
+			fmt.Fprintf(&b, "time stamp  %s\n", problem)
+		}
+		if s.Count > 0 {
+			fmt.Fprintf(&b, "time stamp  number %d, of %d records, dated %s\n", s.Count-1, s.Size, s.Date.Format(time.RFC3339))
+		}
+	}
 	if r.Reached {
 		b.WriteString("published: enough witnesses cosigned\n")
-	} else {
+	} else if len(r.Witnesses) > 0 || r.Stamped == nil {
 		b.WriteString("not published: too few witnesses cosigned\n")
 	}
 	return b.String()
@@ -56,10 +68,30 @@ func (r *Round) String() string {
 
 // Feed runs one round. It signs the newest certified checkpoint if that is new, submits it to every witness, and
 // publishes the result once the policy's quorum is reached. An unchanged checkpoint is submitted too, because
-// fresh time stamps show that it is still the newest. Feed can return both a Round and an error, for example if no
-// new checkpoint could be signed.
+// fresh time stamps show that it is still the newest. Feed then asks the authorities for a time stamp, if one is due.
+// It can return both a Round and an error, for example if no new checkpoint could be signed.
 func (f *Feeder) Feed(ctx context.Context) (*Round, error) {
 	c, err := f.newest(ctx)
+	var round *Round
+	if f.Policy != nil {
+		round, err = f.witness(ctx, c, err)
+	}
+	if f.stamps == nil || c == nil || errors.As(err, new(*ForkError)) {
+		return round, err
+	}
+	if round == nil {
+		round = &Round{Size: c.Checkpoint.Size, Root: c.Checkpoint.Root, Witnesses: []Answer{}}
+	}
+	text := c.Text()
+	if round.witnessed != nil && round.Root == c.Checkpoint.Root {
+		text = round.witnessed
+	}
+	round.Stamped = f.stamp(ctx, c, text)
+	return round, err
+}
+
+// witness runs the witnesses' part of a round. c and err are the results of newest.
+func (f *Feeder) witness(ctx context.Context, c *tlog.Certificate, err error) (*Round, error) {
 	if err == nil && (f.signed == nil || c.Checkpoint.Size >= f.signed.certificate.Checkpoint.Size &&
 		c.Checkpoint != f.signed.certificate.Checkpoint) {
 		err = f.sign(ctx, c)
@@ -96,16 +128,16 @@ func (f *Feeder) publish() (*Round, error) {
 	if err != nil {
 		return r, err
 	}
+	r.witnessed = signatures.Behind(f.signed.certificate.Text())
 	if r.Reached = f.Policy.Judge(f.verifier, checkpoint, signatures).Reached; !r.Reached {
 		return r, nil
 	}
-	text := signatures.Behind(f.signed.certificate.Text())
-	if err := durable.WriteFile(filepath.Join(f.Dir, PublicDir, CheckpointFile), text, 0o644); err != nil {
+	if err := durable.WriteFile(filepath.Join(f.Dir, PublicDir, CheckpointFile), r.witnessed, 0o644); err != nil {
 		return r, err
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.published = text
+	f.published = r.witnessed
 	return r, nil
 }
 
@@ -154,6 +186,8 @@ func (f *Feeder) Handler() http.Handler {
 		defer f.mu.Unlock()
 		return f.published
 	})
-	serve("/"+PolicyFile, f.Policy.Text)
+	if f.Policy != nil {
+		serve("/"+PolicyFile, f.Policy.Text)
+	}
 	return mux
 }

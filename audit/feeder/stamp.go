@@ -1,0 +1,222 @@
+package feeder
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"math/big"
+	"net/http"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/lacre-metrology/lacre/audit/internal/renewal"
+	"github.com/lacre-metrology/lacre/audit/timestamp"
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/tlog"
+	"github.com/lacre-metrology/lacre/core/trust"
+	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/failover"
+)
+
+// Stamping configures a Feeder's time stamps.
+type Stamping struct {
+	URLs        []*url.URL             // of 1 to 8 authorities (RFC 3161 over HTTP); a password in one is never shown
+	Authorities *timestamp.Authorities // a response is kept only if these accept it
+	Hash        crypto.Hash            // default: SHA-256
+	Every       time.Duration          // one stamp is made in each such period; default: each day in UTC
+}
+
+// Stamped is the state of the time stamps after a round.
+type Stamped struct {
+	Count int       `json:"count"`         // number of stamps in the folder
+	Size  uint64    `json:"size"`          // number of records in the newest stamp's checkpoint
+	Date  time.Time `json:"date,omitzero"` // of the newest stamp
+	// Problems lists the authorities that failed when they were last asked, and any failure to write the files.
+	Problems []string `json:"problems,omitempty"`
+}
+
+// maxClockSkew bounds the difference between an authority's clock and the feeder's. A stamp that is dated far ahead
+// would postpone all later ones.
+const maxClockSkew = 10 * time.Minute
+
+// stamper is the feeder's state for time stamps.
+type stamper struct {
+	*stampFolder
+	indexed  int       // number of stamps in the published index
+	retired  int       // number of epochs in the published retirements file
+	problems []error   // of the last attempt
+	failures int       // number of consecutive attempts that stored no stamp
+	retry    time.Time // earliest time of the next attempt
+}
+
+func (f *Feeder) openStamps() error {
+	if n := len(f.Stamping.URLs); n == 0 || n > renewal.MaxResponses || f.Stamping.Authorities == nil {
+		return fmt.Errorf("time stamps need the URLs of 1 to %d authorities, and their certificates", renewal.MaxResponses)
+	}
+	folder, err := openStampFolder(filepath.Join(f.Dir, PublicDir, TimestampsDir))
+	if err == nil {
+		f.stamps = &stamper{stampFolder: folder, indexed: folder.Len()}
+	}
+	return err
+}
+
+// stamp time-stamps a certified checkpoint if a stamp is due, and updates the other published files. text is the
+// certificate with any cosignatures. An authority that fails while another responds is asked again for the next stamp.
+func (f *Feeder) stamp(ctx context.Context, c *tlog.Certificate, text []byte) *Stamped {
+	s := f.stamps
+	if f.stampDue(c.Checkpoint.Size) && !time.Now().Before(s.retry) {
+		before := s.Len()
+		s.problems = f.obtain(ctx, renewal.Statement(s.tree.Size(), s.tree.Root(), text))
+		if s.Len() > before {
+			s.failures = 0
+		} else {
+			s.retry = time.Now().Add(min(retryFirst<<min(s.failures, 10), retryMost))
+			s.failures++
+		}
+		if err := errors.Join(s.problems...); err != nil {
+			f.Log.WarnContext(ctx, "a time stamp was not obtained", "error", err)
+		}
+	}
+	unpublished := errors.Join(s.publishIndex(), f.publishRetirements(ctx, c))
+	if unpublished != nil {
+		f.Log.WarnContext(ctx, "cannot update the folder of time stamps", "error", unpublished)
+	}
+	return s.status(unpublished)
+}
+
+func (s *stamper) status(unpublished error) *Stamped {
+	status := &Stamped{Count: s.Len()}
+	if s.Len() > 0 {
+		newest := s.entries[s.Len()-1]
+		status.Size, status.Date = newest.size, time.Unix(newest.dateUnix, 0).UTC()
+	}
+	for _, err := range append(slices.Clone(s.problems), unpublished) {
+		if err != nil {
+			status.Problems = append(status.Problems, err.Error())
+		}
+	}
+	return status
+}
+
+// stampDue reports whether the current period has no stamp yet, or an epoch has ended since the newest stamp.
+func (f *Feeder) stampDue(size uint64) bool {
+	newest := f.stamps.status(nil)
+	ended := func(e trust.Epoch) bool { return newest.Size <= e.LastSize && e.LastSize <= size }
+	return newest.Date.Before(time.Now().Truncate(cmp.Or(f.Stamping.Every, 24*time.Hour))) ||
+		size > newest.Size && slices.ContainsFunc(f.Trust.Epochs(), ended)
+}
+
+// obtain sends a statement to all authorities, and stores it if any of them responds. Entries of the result may be nil.
+func (f *Feeder) obtain(ctx context.Context, statement []byte) []error {
+	responses, problems := make([][]byte, len(f.Stamping.URLs)), make([]error, len(f.Stamping.URLs))
+	var wait sync.WaitGroup
+	for i, address := range f.Stamping.URLs {
+		wait.Go(func() {
+			var err error
+			if responses[i], err = f.askAuthority(ctx, address, statement); err != nil {
+				problems[i] = fmt.Errorf("%s%s: %w", address.Host, address.Path, err)
+			}
+		})
+	}
+	wait.Wait()
+	responses = slices.DeleteFunc(responses, func(r []byte) bool { return r == nil })
+	if len(responses) == 0 {
+		return problems
+	}
+	stamp, err := renewal.NewStamp(statement, responses)
+	if err == nil {
+		err = f.stamps.append(stamp)
+	}
+	return append(problems, err)
+}
+
+// askAuthority returns an authority's verified response to a statement.
+func (f *Feeder) askAuthority(ctx context.Context, address *url.URL, statement []byte) ([]byte, error) {
+	nonce, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 64))
+	if err != nil {
+		return nil, err
+	}
+	query, err := timestamp.Request(statement, cmp.Or(f.Stamping.Hash, crypto.SHA256), nonce)
+	if err != nil {
+		return nil, err
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address.String(), bytes.NewReader(query))
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Content-Type", "application/timestamp-query")
+	answer, err := f.HTTP.Do(request)
+	if err != nil {
+		return nil, cmp.Or(errors.Unwrap(err), err) // without the URL, whose query may have a secret
+	}
+	defer answer.Body.Close() // the body is only read
+	if answer.StatusCode/100 != 2 {
+		return nil, fmt.Errorf("the authority returned %d %s; check its URL and your account", answer.StatusCode,
+			http.StatusText(answer.StatusCode))
+	}
+	response, err := io.ReadAll(io.LimitReader(answer.Body, renewal.MaxResponseBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	token, err := timestamp.Parse(statement, response)
+	switch {
+	case err != nil:
+		return nil, err
+	case token.Nonce == nil || token.Nonce.Cmp(nonce) != 0:
+		return nil, errors.New("the token lacks the request's nonce")
+	case time.Since(token.Date).Abs() > maxClockSkew:
+		return nil, fmt.Errorf("the token is dated %s, but this machine's time is %s; check both clocks",
+			token.Date.Format(time.RFC3339), time.Now().UTC().Format(time.RFC3339))
+	}
+	if _, _, _, err := f.Stamping.Authorities.Verify(statement, response); err != nil {
+		return nil, fmt.Errorf("%w; check the file of authorities", err)
+	}
+	return response, nil
+}
+
+func (s *stamper) publishIndex() error {
+	if s.indexed == s.Len() {
+		return nil
+	}
+	err := s.write(indexFile, s.index())
+	if err == nil {
+		s.indexed = s.Len()
+	}
+	return err
+}
+
+// publishRetirements writes the retirements file once the newest epoch has certified a checkpoint.
+func (f *Feeder) publishRetirements(ctx context.Context, c *tlog.Certificate) error {
+	epochs := f.Trust.Epochs()
+	ended := epochs[:len(epochs)-1]
+	if len(ended) == f.stamps.retired || c.Checkpoint.Size <= ended[len(ended)-1].LastSize {
+		return nil
+	}
+	r := renewal.Retirements{Certificate: c, Headers: make(map[uint64]renewal.Leaf)}
+	head, ring := state.BlockRef{Size: c.Checkpoint.Size, Root: c.Checkpoint.Root}, new(failover.Ring)
+	for _, e := range ended {
+		err := ring.Try(ctx, len(f.Replicas), func(i int) (string, error) {
+			ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+			defer cancel()
+			leaf, path, err := blocks.At(f.Replicas[i].Client, head).Record(ctx, e.LastSize-1)
+			r.Headers[e.LastSize-1] = renewal.Leaf{Record: leaf, Path: path}
+			return f.Replicas[i].Name, err
+		})
+		if err != nil {
+			return fmt.Errorf("no replica proves when the epoch up to size %d ended: %w", e.LastSize, err)
+		}
+	}
+	err := f.stamps.write(retirementsFile, r.Bytes())
+	if err == nil {
+		f.stamps.retired = len(ended)
+	}
+	return err
+}
