@@ -13,7 +13,9 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/runner"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/sitelink"
+	"github.com/lacre-metrology/lacre/core/digest"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/operate/change"
@@ -29,6 +31,9 @@ type noticeRun struct {
 	out, url string
 	stale    time.Duration
 	withdraw bool
+
+	timestamps, authorities string
+	modules                 []string
 }
 
 // NewNotice returns the command "lacre notice".
@@ -43,7 +48,8 @@ folder with everything needed to send a notice about it:
   code.txt, link.txt  the notice code, and the link that checks it on the web site
   qr.svg, qr.png      the link as a QR code
   report.html         the printable report
-  bundle, bundle.*    the bundle, its later statements and its register proof
+  bundle, bundle.*    the bundle, its later statements and its proofs
+  case.zip            one file for a court: the bundle's files, module and report
   evidence-1.jpg      with --key: the decrypted evidence (mode 0600)
 
 FILE is a table with the columns "meter" and "counter", as written by psql,
@@ -86,6 +92,9 @@ be checked; 3 if one failed for another reason.`,
 	f.StringVar(&r.url, "url", "", "address of the network's public web site, such as https://radar.example")
 	f.StringVar(&r.out, "out", "", "directory for the notices; created if it does not exist")
 	f.BoolVar(&r.withdraw, "withdraw", false, "withdraw the listed notices, whatever their assessment")
+	f.StringArrayVar(&r.modules, "module", nil, "`file` of a module that is not built in, for case.zip; may be repeated")
+	base.TimestampsFlag(f, &r.timestamps)
+	base.AuthoritiesFlag(f, &r.authorities)
 	r.reader.flags(f)
 	languageFlag(c, &r.language)
 	r.zone.Register(f, "for the times in the reports (default: this computer's)")
@@ -153,6 +162,9 @@ func runNotice(ctx context.Context, a *base.App, r *noticeRun, args []string) er
 	if w.trust, err = r.trust.Required(&r.Target); err != nil {
 		return err
 	}
+	if err := r.prepareCases(ctx, w); err != nil {
+		return err
+	}
 	if r.reader.key != "" {
 		network, err := r.Required()
 		if err != nil {
@@ -183,6 +195,22 @@ func runNotice(ctx context.Context, a *base.App, r *noticeRun, args []string) er
 				return writeNotices(ctx, a, w, list)
 			})
 	})
+}
+
+// prepareCases reads what the case files need besides the replica's answers.
+func (r *noticeRun) prepareCases(ctx context.Context, w *noticeWriter) (err error) {
+	w.authorities, w.modules = r.authorities, make(map[digest.Digest][]byte)
+	for _, name := range r.modules {
+		module, err := drafting.ReadModule(name)
+		if err != nil {
+			return err
+		}
+		w.modules[digest.Plain(module)] = module
+	}
+	if w.stamps, err = r.Timestamps(ctx, r.timestamps); err != nil {
+		return err
+	}
+	return trustAuthorities(&w.options, r.authorities)
 }
 
 // writeNotices processes the list in order, prints the index, and returns the exit status.

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/audit/receiptfile"
+	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
@@ -22,11 +22,12 @@ const (
 // Names in a notice's folder.
 const (
 	codeFile     = "code.txt"
-	bundleFile   = "bundle"
-	standingFile = bundleFile + receiptfile.StandingSuffix
+	caseFile     = "case.zip"
+	bundleFile   = receiptcheck.CaseBundle
+	standingFile = receiptcheck.CaseStanding
+	registerFile = receiptcheck.CaseRegister
+	renewalFile  = receiptcheck.CaseRenewal
 )
-
-var registerFile = receiptfile.RegisterName(bundleFile)
 
 // evidenceExtensions is fixed so that file names depend neither on the machine nor on text that a meter chose.
 var evidenceExtensions = map[string]string{"image/jpeg": ".jpg", "image/png": ".png", "image/webp": ".webp",

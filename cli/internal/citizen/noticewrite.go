@@ -11,11 +11,14 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
 	"github.com/lacre-metrology/lacre/audit/receiptpage"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/sitelink"
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/evidence"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
@@ -38,6 +41,11 @@ type noticeWriter struct {
 	reader    *evidenceReader   // nil without --key
 	reveals   *objections.Index // nil until the first bundle has arrived
 	withdraw  bool              // withdraw every notice, and ask no replica
+
+	stamps      *feeder.Timestamps       // nil if there are none
+	authorities string                   // the file given by --authorities
+	options     receiptcheck.Options     // has those authorities
+	modules     map[digest.Digest][]byte // given by --module
 
 	// Once a node is unreachable, later rows fail at once with the same error, and do not wait for the timeout again.
 	replicaLost, gatewayLost error
@@ -78,6 +86,10 @@ func (w *noticeWriter) decide(ctx context.Context, l listed, row *indexRow) erro
 		return &base.ExitError{Code: base.ExitOf(checked.Verdict),
 			Err: fmt.Errorf("the bundle is %s: %s", checked.Verdict, checked.Conclusion)}
 	}
+	if assessment.Unsettled() {
+		return base.Undecided(ctx, errors.New("the replica's answer is signed with keys that have been replaced; ask "+
+			"another one with --server"))
+	}
 	// Without a register proof, a replica could omit a doubt statement that was recorded before the measurement.
 	unproven := checked.Unused != "" || files[registerFile] == nil && checked.Contents.LacksRegister()
 	if outcome := assessment.Outcome; outcome == receipt.OutcomeUnknown ||
@@ -110,8 +122,7 @@ func (w *noticeWriter) decide(ctx context.Context, l listed, row *indexRow) erro
 	if files["qr.svg"], files["qr.png"], err = sitelink.QR(link); err != nil {
 		return err
 	}
-	examination := receiptpage.Examination{File: bundleFile, Trust: w.trust, Zone: w.zone, Language: w.language}
-	if files["report.html"], err = reportPage(checked, examination); err != nil {
+	if err := w.addCase(ctx, checked, files); err != nil {
 		return err
 	}
 	dir := cmp.Or(earlier, folder.partial())
@@ -201,12 +212,7 @@ func (w *noticeWriter) fetch(ctx context.Context, l listed) (*receiptcheck.Verif
 	}
 	files := map[string][]byte{bundleFile: bundle, standingFile: standing,
 		registerFile: receiptcheck.RegisterFile(answer.GetRegisterProof())}
-	read := func(name string) func() (string, []byte, error) {
-		return func() (string, []byte, error) { return name, files[name], nil }
-	}
-	checked, err := receiptcheck.Verify(
-		receiptcheck.File{Name: bundleFile, Content: bundle, Beside: read(standingFile), Register: read(registerFile)},
-		receiptcheck.Options{Trust: w.trust, Runner: w.runner, Schema: receiptcheck.BuiltIn})
+	checked, err := w.verify(files)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -216,6 +222,46 @@ func (w *noticeWriter) fetch(ctx context.Context, l listed) (*receiptcheck.Verif
 			r.Sample.Counter, r.Sample.MeterID, l.counter, l.meter)}
 	}
 	return checked, files, nil
+}
+
+// verify verifies a notice's files, and recomputes the value if the module is built in or was given.
+func (w *noticeWriter) verify(files map[string][]byte) (*receiptcheck.Verified, error) {
+	o := w.options
+	o.Trust, o.Runner, o.Schema = w.trust, w.runner, receiptcheck.BuiltIn
+	o.Module = func(claimed digest.Digest) ([]byte, error) {
+		if _, builtIn := instrument.ByModule(claimed); builtIn != nil {
+			return builtIn.Bytes(), nil
+		}
+		return w.modules[claimed], nil
+	}
+	return receiptcheck.Verify((&receiptcheck.Case{Entries: files}).File(), o)
+}
+
+// addCase adds the time stamps, the report and the case file to the files of an unchallenged measurement.
+func (w *noticeWriter) addCase(ctx context.Context, checked *receiptcheck.Verified,
+	files map[string][]byte) (err error) {
+	if w.stamps != nil {
+		request := feeder.Renewal{Trust: w.trust, Index: checked.Receipt.Proof.Index, Trees: checked.Trees(),
+			Stamps: w.stamps}
+		if files[renewalFile], _, err = request.Fetch(ctx, w.replica); err != nil {
+			return fmt.Errorf("cannot add the time stamps: %w", err)
+		}
+		if checked, err = w.verify(files); err != nil {
+			return err
+		}
+	}
+	e := receiptpage.Examination{File: bundleFile, Trust: w.trust, Authorities: w.authorities, Zone: w.zone,
+		Language: w.language}
+	if known, _ := instrument.ByModule(checked.Receipt.Claim.Algorithm); known != nil {
+		e.Module = known.Name
+	} else if checked.Contents.Module != nil {
+		e.Module = receiptcheck.CaseModule
+	}
+	if files[reportFile], err = reportPage(checked, e); err != nil {
+		return err
+	}
+	files[caseFile], err = packCase((&receiptcheck.Case{Entries: files}).File(), checked, files[reportFile])
+	return err
 }
 
 // write fills dir and returns the names of the decrypted evidence in it. It writes the notice code first, so that a

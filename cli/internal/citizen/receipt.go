@@ -10,6 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/audit/history"
+	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
@@ -18,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
+	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
 // NewReceipt returns the command "lacre receipt".
@@ -25,7 +27,8 @@ func NewReceipt(a *base.App) *cobra.Command {
 	return base.Group(&cobra.Command{
 		Use:   "receipt",
 		Short: "Fetch the proof of a measurement and verify it offline",
-	}, newReceiptGet(a), newReceiptVerify(a), newReceiptShow(a), newReceiptReport(a), newReceiptCode(a))
+	}, newReceiptGet(a), newReceiptVerify(a), newReceiptShow(a), newReceiptReport(a), newReceiptRenew(a),
+		newReceiptCode(a))
 }
 
 // receiptRun holds the flags that control how a receipt or bundle is verified.
@@ -33,6 +36,8 @@ type receiptRun struct {
 	trust            base.TrustFlags
 	today            todayFlags
 	module, approval string
+	authorities      string
+	retirements      string
 	zone             base.ZoneFlag
 	unchallenged     bool
 	builtIn          bool // without --module, recompute the result with the built-in module
@@ -44,16 +49,19 @@ func (r *receiptRun) flags(c *cobra.Command) {
 	c.Flags().StringVar(&r.module, "module", "",
 		"module to recompute the result with: a file, or "+base.ModuleNames()+" (bundles only)")
 	base.ApprovalFlag(c.Flags(), &r.approval)
+	base.AuthoritiesFlag(c.Flags(), &r.authorities)
+	c.Flags().StringVar(&r.retirements, "retirements", "",
+		"the network's retirements `file`, with which a time stamp can settle replaced signers")
 	r.zone.Register(c.Flags(), "for the outcome's date and the report's times (default: this computer's)")
 	c.Flags().BoolVar(&r.unchallenged, "require-unchallenged", false,
-		"exit with 1 unless the outcome is unchallenged, or with 2 if later objections could not be checked")
+		"exit with 1 unless the outcome is unchallenged, or with 2 if it is unknown")
 }
 
 func newReceiptVerify(a *base.App) *cobra.Command {
 	var r receiptRun
 	c := a.Reading(&cobra.Command{
 		Use:   "verify FILE",
-		Short: "Verify a receipt or a bundle, offline",
+		Short: "Verify a receipt, a bundle or a case file, offline",
 		Long: `Verifies a receipt (C2SP tlog-proof) or a bundle step by step, using only the
 file and the trust bundle. A receipt proves that the measurement is certified. A
 bundle also proves that endorsers signed its result and, together with the
@@ -65,15 +73,21 @@ unless you give --require-unchallenged.
 
 Later statements are read from FILE.standing, and FILE.register proves that none
 is missing. "lacre receipt get" and "lacre bundle get" write both files beside
-FILE; keep the three together. With --today, a replica must also prove that
-today's ledger has the record, and supplies the newest statements. This detects
-a file made with retired replica keys. Otherwise no connection is opened.
+FILE; keep them together, or in a case file (a ZIP archive). With --today, a
+replica must also prove that today's ledger has the record, and supplies the
+newest statements. Otherwise no connection is opened.
+
+If the keys that signed FILE have been replaced, the outcome is unknown until
+--today or "lacre receipt renew" settles it. Only an up-to-date trust bundle
+reveals this. With --authorities, the time stamps in FILE.renewal show by when
+the record existed.
 
 Exit code: 0 if verified; 1 if refuted; 2 if undecidable, for example because
 the trust bundle may be older than the certificate, no replica proved --today,
 or a program changed the file's line endings.`,
 		Example: `  lacre receipt verify receipt.tlog --trust trust
   lacre receipt verify bundle --trust trust --module speed.wasm
+  lacre receipt verify case.zip --trust trust --authorities authorities.pem
   lacre receipt verify bundle --trust trust --pin DIGEST --module speed --json
   lacre receipt verify bundle --trust trust --today --server ledger.example:7401 --spki HEX`,
 		Args: base.Exactly(1),
@@ -121,6 +135,10 @@ type verdict struct {
 	Against []string `json:"against,omitempty"`
 	// Development is a warning that the file comes from a development network.
 	Development string `json:"development,omitempty"`
+	// Existed is the date that a trusted authority attests.
+	Existed *receiptcheck.Existed `json:"existed,omitempty"`
+	// Unchecked lists the files in a case file that were not read, such as its report.
+	Unchecked []string `json:"unchecked,omitempty"`
 	receipt.Report
 	Summary *receipt.Summary `json:"summary,omitempty"` // as much of it as could be decoded
 	Today   *history.Today   `json:"today,omitempty"`   // set with --today
@@ -149,21 +167,38 @@ func runVerify(ctx context.Context, a *base.App, file string, r *receiptRun, ste
 	return concludeReceipt(ctx, a, x)
 }
 
-// examineReceipt verifies a file according to the flags in r.
-func examineReceipt(ctx context.Context, a *base.App, file string, r *receiptRun) (x *examined, err error) {
-	var o receiptfile.Options
+// options reads the files that the flags name.
+func (r *receiptRun) options() (o receiptfile.Options, err error) {
+	o.Schema = statement.BuiltIn
 	if o.Trust, err = r.trust.Read(nil); err != nil {
-		return nil, err
+		return o, err
 	}
 	if r.module != "" {
 		o.Module = func(claimed digest.Digest) ([]byte, error) { return drafting.ModuleOf(r.module, claimed) }
 	}
 	if r.approval != "" {
 		if o.Approval, err = typeapproval.ReadPayload(r.approval); err != nil {
-			return nil, err
+			return o, err
 		}
 	}
-	o.Schema = statement.BuiltIn
+	if r.retirements != "" {
+		if r.authorities == "" {
+			return o, base.Usage("--retirements is compared with time stamps: give --authorities too")
+		}
+		if o.Retirements, err = userfile.Read(r.retirements, receiptcheck.MaxRenewalBytes); err != nil {
+			return o, fmt.Errorf("--retirements: %w", err)
+		}
+	}
+	err = trustAuthorities(&o, r.authorities)
+	return o, err
+}
+
+// examineReceipt verifies a file according to the flags in r.
+func examineReceipt(ctx context.Context, a *base.App, file string, r *receiptRun) (x *examined, err error) {
+	o, err := r.options()
+	if err != nil {
+		return nil, err
+	}
 	checked, err := receiptfile.Verify(ctx, file, o)
 	unknown := (*receiptfile.UnknownError)(nil)
 	switch {
@@ -187,10 +222,16 @@ func examineReceipt(ctx context.Context, a *base.App, file string, r *receiptRun
 	if checked.Unused != "" {
 		a.Say("%s", checked.Unused)
 	}
+	for _, note := range checked.Ignored {
+		a.Say("%s", note)
+	}
 	x = &examined{verdict: verdict{File: file, Kind: "receipt", Report: checked.Report, Summary: checked.Summary},
 		checked: checked, trust: o.Trust, strict: r.unchallenged}
 	if checked.Bundle {
 		x.Kind = "bundle"
+	}
+	if checked.Case != nil {
+		x.Unchecked = checked.Case.Others
 	}
 	if r.today.ask && x.Verdict == receipt.Verified {
 		if err := r.today.consult(ctx, x); err != nil {
@@ -198,6 +239,7 @@ func examineReceipt(ctx context.Context, a *base.App, file string, r *receiptRun
 		}
 	}
 	x.Against, x.Development, x.Assessment = checked.Against(), checked.Development, checked.Assessment()
+	x.Existed = checked.Existed
 	return x, nil
 }
 
@@ -212,6 +254,10 @@ func concludeReceipt(ctx context.Context, a *base.App, x *examined) error {
 	}
 	if s := x.Summary; s != nil && len(s.Measured) > 0 && s.Measured[0].Name == "" {
 		a.Say("the values have no names or units, because those are in the module's approval: give it with --approval FILE")
+	}
+	if len(x.Unchecked) > 0 {
+		a.Say("not checked in the case file: %.80q; rely only on a report that you write with \"lacre receipt report\"",
+			x.Unchecked)
 	}
 	if x.trust == nil {
 		a.Say("give --trust FILE: the trust bundle lists the keys that may certify; \"lacre trust show\" prints its digest")

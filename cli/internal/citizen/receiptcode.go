@@ -7,12 +7,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/notice"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
 // oneMeasurement accepts the arguments METER COUNTER or a single notice code.
@@ -54,15 +54,23 @@ func newReceiptCode(a *base.App) *cobra.Command {
 	return a.Reading(&cobra.Command{
 		Use:   "code FILE",
 		Short: "Print the notice code of a measurement",
-		Long: `Prints the notice code of a receipt or bundle, without verifying the file.
+		Long: `Prints the notice code of a receipt, bundle or case file, without verifying it.
 Anyone who has the code can read that one measurement, even in a network that
 does not publish measurements.`,
 		Example: `  lacre receipt code receipt.tlog`,
 		Args:    base.Exactly(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			content, err := userfile.Read(args[0], receipt.MaxBundleBytes)
+			file, err := receiptfile.Open(args[0])
 			if err != nil {
 				return err
+			}
+			content := file.Content
+			if receiptcheck.IsCase(content) {
+				unpacked, err := receiptcheck.OpenCase(content)
+				if err != nil {
+					return err
+				}
+				content = unpacked.File().Content
 			}
 			if receiptfile.IsBundle(content) {
 				b, err := receipt.ParseBundle(content)

@@ -1,12 +1,15 @@
 package citizen
 
 import (
+	"crypto/sha256"
 	"errors"
+	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
 	"github.com/lacre-metrology/lacre/audit/receiptpage"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
@@ -15,6 +18,7 @@ import (
 func newReceiptReport(a *base.App) *cobra.Command {
 	r := receiptRun{builtIn: true}
 	var out, language string
+	var pack bool
 	c := &cobra.Command{
 		Use:   "report FILE",
 		Short: "Write a printable report on a measurement, suitable for a court",
@@ -27,22 +31,41 @@ objections, what the record cannot prove, and how to repeat the check. A bundle
 gives a fuller report than a receipt, and its result is recomputed if the module
 is built in. A report is written even if the file is refuted.
 
+With --zip, the command writes a case file instead: one ZIP archive with the
+bundle, the files beside it, the module, the report and instructions.
+
 Exit code: 0 if verified; 1 if refuted; 2 if undecidable.`,
 		Example: `  lacre receipt report bundle --trust trust --lang pt-BR --zone America/Sao_Paulo --out report.html
+  lacre receipt report bundle --trust trust --zip --out case.zip
   lacre receipt report receipt.tlog --trust trust --today --out report.html`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
+			switch {
+			case pack && out == "":
+				return base.Usage("give --out FILE: a case file is binary")
+			case pack && r.today.ask:
+				return base.Usage("a case file cannot hold the answer to --today; fetch the bundle again instead")
+			case !pack && strings.EqualFold(filepath.Ext(out), ".zip"):
+				a.Say("warning: %s will be an HTML page; give --zip for a case file", out)
+			}
 			x, err := examineReceipt(c.Context(), a, args[0], &r)
 			if err != nil {
 				return err
 			}
-			page, err := reportPage(x.checked, receiptpage.Examination{File: args[0], Module: r.module,
-				Trust: x.trust, Zone: r.zone.Display(), Language: language})
+			render := reportPage
+			if pack {
+				render = reportCase
+			}
+			page, err := render(x.checked, receiptpage.Examination{File: args[0], Module: r.module, Trust: x.trust,
+				Authorities: r.authorities, Retirements: r.retirements, Zone: r.zone.Display(), Language: language})
 			if err != nil {
 				return err
 			}
 			if err := a.WriteFile(out, page); err != nil {
 				return err
+			}
+			if pack && moduleOf(x.checked) == nil {
+				a.Say("the case file has no module, so its value cannot be recomputed; give --module FILE")
 			}
 			return concludeReceipt(c.Context(), a, x)
 		},
@@ -50,6 +73,7 @@ Exit code: 0 if verified; 1 if refuted; 2 if undecidable.`,
 	r.flags(c)
 	languageFlag(c, &language)
 	c.Flags().StringVar(&out, "out", "", "file to write (default: stdout)")
+	c.Flags().BoolVar(&pack, "zip", false, "write a case file, which has the report and all the evidence")
 	return c
 }
 
@@ -70,4 +94,32 @@ func reportPage(checked *receiptfile.Verified, e receiptpage.Examination) ([]byt
 	page, err := receiptpage.HTML(checked, e)
 	// Names and reasons are untrusted, so remove characters that could reorder the displayed text.
 	return []byte(base.Plain(string(page))), err
+}
+
+// reportCase is like reportPage but returns a case file. The report in it describes the entry "bundle".
+func reportCase(checked *receiptfile.Verified, e receiptpage.Examination) ([]byte, error) {
+	if !checked.Bundle {
+		return nil, base.Usage("--zip needs a bundle, and %s is a receipt: get one with \"lacre bundle get\"", e.File)
+	}
+	file, err := receiptfile.Open(e.File)
+	if err != nil {
+		return nil, err
+	}
+	if sha256.Sum256(file.Content) != checked.SHA256 {
+		return nil, base.Usage("%s is a pipe, or changed while it was checked; --zip needs a regular file", e.File)
+	}
+	if checked.Case != nil {
+		file = checked.Case.File()
+	}
+	entry := *checked
+	entry.Case = nil
+	entry.SHA256, entry.Bytes, e.File = sha256.Sum256(file.Content), len(file.Content), bundleFile
+	if moduleOf(checked) != nil {
+		e.Module = receiptcheck.CaseModule
+	}
+	page, err := reportPage(&entry, e)
+	if err != nil {
+		return nil, err
+	}
+	return packCase(file, checked, page)
 }
