@@ -35,6 +35,10 @@ func (r Renewal) Fetch(ctx context.Context, client ledgerv1.LedgerServiceClient)
 		return nil, 0, err
 	}
 	if earlier, err := renewal.Parse(r.Earlier); err == nil { // a damaged file proves nothing, so nothing is lost
+		if c := earlier.Certificate; c.Checkpoint.Size > b.today.Head.Size && earlier.BeginsWith(c.Checkpoint, r.Trees[0]) {
+			return nil, 0, fmt.Errorf("the replica has %d records, but the renewal file already proves %d; ask another "+
+				"replica, or delete that file if a recovery has abandoned records", b.today.Head.Size, c.Checkpoint.Size)
+		}
 		b.file.Stamps, b.file.Covers = earlier.Stamps, earlier.Covers
 	}
 	if r.Stamps != nil {
