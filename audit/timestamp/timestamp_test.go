@@ -1,0 +1,221 @@
+package timestamp
+
+import (
+	"bytes"
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
+	"encoding/pem"
+	"math/big"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/smallstep/pkcs7"
+
+	"github.com/lacre-metrology/lacre/internal/devtsa"
+	"github.com/lacre-metrology/lacre/internal/rfc3161"
+	"github.com/lacre-metrology/lacre/internal/testshort"
+)
+
+var data = []byte("a statement")
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func newKey() crypto.Signer { return must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)) }
+
+func inYears(n int) time.Time { return today.AddDate(n, 0, 0) }
+
+var today = time.Now().UTC().Truncate(24 * time.Hour)
+
+func newAuthority() *devtsa.Authority { return must(devtsa.New("test", newKey(), inYears(9))) }
+
+func respond(a *devtsa.Authority) []byte {
+	return must(a.Respond(must(Request(data, crypto.SHA256, big.NewInt(7)))))
+}
+
+// issue returns a certificate for time stamps, with the given changes. It is self-signed if the issuer is nil.
+func issue(issuer *devtsa.Authority, change func(*x509.Certificate)) *devtsa.Authority {
+	a := newAuthority()
+	template := &x509.Certificate{Subject: pkix.Name{CommonName: "Unit\n1", Organization: []string{"Clocks"}},
+		NotBefore: inYears(-1), NotAfter: inYears(9), ExtraExtensions: a.Certificate.Extensions}
+	change(template)
+	if issuer == nil {
+		issuer = &devtsa.Authority{Key: a.Key, Certificate: template}
+	}
+	der := must(x509.CreateCertificate(rand.Reader, template, issuer.Certificate, a.Key.Public(), issuer.Key))
+	a.Certificate = must(x509.ParseCertificate(der))
+	return a
+}
+
+func TestTrustEndsWithTheChainOrAtTheUsersDate(t *testing.T) {
+	ca := func(name string, years int) func(*x509.Certificate) {
+		return func(c *x509.Certificate) {
+			c.Subject.CommonName, c.NotAfter = name, inYears(years)
+			c.IsCA, c.BasicConstraintsValid, c.ExtraExtensions = true, true, nil
+		}
+	}
+	root := issue(nil, ca("root", 20))
+	middle := issue(root, ca("middle", 5))
+	unit := issue(middle, func(*x509.Certificate) {})
+	until := func(years int) []byte { return []byte("until " + inYears(years).Format(time.DateOnly) + "\n") }
+	for name, c := range map[string]struct {
+		file  [][]byte
+		years int // 0 if the response is refused
+	}{
+		"the chain":               {[][]byte{root.PEM(), middle.PEM()}, 5},
+		"the signer in DER":       {[][]byte{unit.Certificate.Raw}, 9},
+		"a limit on the root":     {[][]byte{unit.PEM(), middle.PEM(), until(2), root.PEM()}, 2},
+		"a limit on a duplicate":  {[][]byte{until(2), unit.PEM(), until(3), unit.PEM(), unit.PEM()}, 2},
+		"a limit on another":      {[][]byte{until(2), newAuthority().PEM(), unit.PEM()}, 9},
+		"a limit beyond expiry":   {[][]byte{until(30), unit.PEM()}, 9},
+		"a limit that has passed": {[][]byte{until(-1), unit.PEM()}, 0},
+		"a gap in the chain":      {[][]byte{root.PEM()}, 0},
+		"a namesake":              {[][]byte{issue(nil, ca("middle", 5)).PEM()}, 0},
+		"joined on Windows": {[][]byte{[]byte("subject=x\r\n"), bytes.TrimSpace(root.PEM()), []byte("\ufeff"),
+			bytes.ToUpper(until(2)), bytes.ReplaceAll(middle.PEM(), []byte("\n"), []byte(" \r\n\r\n  "))}, 2},
+	} {
+		who, _, end, err := must(ParseAuthorities(slices.Concat(c.file...))).Verify(data, respond(unit))
+		if (err != nil) != (c.years == 0) || err == nil && (who != "Unit 1 (Clocks)" || !end.Equal(inYears(c.years))) {
+			t.Errorf("%s: %q until %v, %v; want %d years", name, who, end, err, c.years)
+		}
+	}
+}
+
+func TestBadFilesOfAuthorities(t *testing.T) {
+	good := string(newAuthority().PEM())
+	for _, text := range []string{"", "no certificate", good[:200], good[:200] + "\n" + good, good[5:] + good,
+		"until 01/02/2030\n" + good, good + "until 2030-01-01\n", "until 2030-01-01\nuntil 2031-01-01\n" + good,
+		good + strings.Repeat(" ", MaxAuthoritiesBytes)} {
+		if _, err := ParseAuthorities([]byte(text)); err == nil {
+			t.Errorf("%.80q is accepted", text)
+		}
+	}
+}
+
+func TestUnfitResponsesAreRefused(t *testing.T) {
+	a := newAuthority()
+	sha1 := rfc3161.Imprint{Hash: pkix.AlgorithmIdentifier{Algorithm: pkcs7.OIDDigestAlgorithmSHA1}, Digest: data}
+	var refusal rfc3161.Response
+	refusal.Status.Code, refusal.Status.Text = 2, []string{"no credit"}
+	weak := must(rsa.GenerateKey(rand.Reader, 1024)) //nolint:gosec // it must be refused.
+	// Each value claims the rest of the input, beyond the end of its parent.
+	var overlapping []byte
+	for range 25 {
+		overlapping = append([]byte{0x30, 2, 0x30, byte(len(overlapping))}, overlapping...)
+	}
+	for want, response := range map[string][]byte{
+		"for data with digest": must(a.Respond(must(Request([]byte("other"), crypto.SHA384, nil)))),
+		"want SHA-256":         must(a.Respond(must(asn1.Marshal(rfc3161.Request{Version: 1, Imprint: sha1})))),
+		"no credit":            must(asn1.Marshal(refusal)),
+		"1024 bits":            respond(must(devtsa.New("weak", weak, inYears(1)))),
+		"signature":            respond(&devtsa.Authority{Key: newKey(), Certificate: a.Certificate}),
+		"not an RFC 3161":      append(respond(a), 5, 0),
+		"in DER": must(asn1.Marshal(rfc3161.Response{
+			Token: asn1.RawValue{Tag: asn1.TagSequence, IsCompound: true, Bytes: overlapping}})),
+		"not reserved": respond(issue(nil, func(c *x509.Certificate) { c.ExtraExtensions = nil })),
+		"reserved for time stamps": respond(issue(nil, func(c *x509.Certificate) { // not critical
+			c.ExtraExtensions, c.ExtKeyUsage = nil, []x509.ExtKeyUsage{x509.ExtKeyUsageTimeStamping}
+		})),
+	} {
+		if _, err := Parse(data, response); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
+}
+
+// flipEachByte checks that no changed response is accepted with another meaning. CMS leaves some bytes unsigned.
+func flipEachByte(t *testing.T, a *devtsa.Authority, response []byte) {
+	t.Helper()
+	trusted := must(ParseAuthorities(a.PEM()))
+	who, date, end, err := trusted.Verify(data, response)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range response {
+		changed := bytes.Clone(response)
+		changed[i] ^= 1 << (i % 8)
+		w, d, e, err := trusted.Verify(data, changed)
+		inSignature := i >= len(response)-64
+		if err == nil && (inSignature || w != who || !d.Equal(date) || !e.Equal(end)) {
+			t.Errorf("with byte %d changed: %q, %v, %v", i, w, d, e)
+		}
+	}
+}
+
+func TestAChangedResponseGivesNoOtherDate(t *testing.T) {
+	a := newAuthority()
+	flipEachByte(t, a, respond(a))
+}
+
+// "openssl ts" cannot sign with RSA-PSS, but "openssl cms" can sign the same content.
+func TestPSSAndAccuracy(t *testing.T) {
+	testshort.StartsProcesses(t)
+	if _, err := exec.LookPath("openssl"); err != nil && os.Getenv("REQUIRE_OPENSSL") == "" {
+		t.Skip("openssl is not installed. REQUIRE_OPENSSL=1 makes this a failure") //nolint:forbidigo // the gate sets it.
+	}
+	a := must(devtsa.New("PSS", must(rsa.GenerateKey(rand.Reader, 2048)), inYears(9)))
+	signer := filepath.Join(t.TempDir(), "signer.pem")
+	key := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(a.Key))})
+	must(0, os.WriteFile(signer, append(key, a.PEM()...), 0o600))
+	var request rfc3161.Request
+	must(asn1.Unmarshal(must(Request(data, crypto.SHA512, nil)), &request))
+	info := rfc3161.Info{Version: 1, Policy: asn1.ObjectIdentifier{2, 999}, Imprint: request.Imprint,
+		Serial: big.NewInt(1), Time: inYears(1)}
+	info.Accuracy.Seconds, info.Accuracy.Millis = 2, 500
+	sign := func(flags string) []byte {
+		args := strings.Fields("cms -keyopt rsa_padding_mode:pss -keyopt rsa_pss_saltlen:digest -sign -binary -nodetach " +
+			"-md sha384 -outform DER " + flags)
+		c := exec.CommandContext(t.Context(), "openssl", slices.Insert(args, 1, "-signer", signer)...)
+		c.Stdin, c.Stderr = bytes.NewReader(must(asn1.Marshal(info))), t.Output()
+		return must(asn1.Marshal(rfc3161.Response{Token: asn1.RawValue{FullBytes: must(c.Output())}}))
+	}
+	kind := "-econtent_type " + rfc3161.OIDInfo.String()
+	response := sign("-cades " + kind)
+	if got, want := must(Parse(data, response)).Date, info.Time.Add(3*time.Second); !got.Equal(want) {
+		t.Errorf("the date is %v, want %v", got, want)
+	}
+	flipEachByte(t, a, response)
+	for _, flags := range []string{"-cades", kind, "-noattr " + kind, "-cades -nocerts " + kind} {
+		if _, err := Parse(data, sign(flags)); err == nil {
+			t.Errorf("a token made with %s is accepted", flags)
+		}
+	}
+}
+
+func FuzzResponse(f *testing.F) {
+	f.Add(respond(newAuthority()))
+	stranger := must(ParseAuthorities(newAuthority().PEM()))
+	f.Fuzz(func(t *testing.T, response []byte) {
+		if _, _, _, err := stranger.Verify(data, response); err == nil {
+			t.Error("an authority that signed nothing vouches for the response")
+		}
+	})
+}
+
+func FuzzAuthorities(f *testing.F) {
+	f.Add(append([]byte("until 2030-01-01\n"), newAuthority().PEM()...))
+	f.Add(newAuthority().Certificate.Raw)
+	response := respond(newAuthority())
+	f.Fuzz(func(t *testing.T, content []byte) {
+		if a, err := ParseAuthorities(content); err == nil {
+			if _, _, _, err := a.Verify(data, response); err == nil {
+				t.Error("a stranger's response is accepted")
+			}
+		}
+	})
+}
