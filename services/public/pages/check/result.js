@@ -4,7 +4,7 @@
 var lacre = lacre || {};
 
 lacre.result = (() => {
-  const { el, checkWords: t } = lacre;
+  const { el, checkWords: t } = lacre, { unsettled } = lacre.assessment;
   /** @typedef {Parameters<typeof t>[0]} Word */
   /** @typedef {Record<string, string | number>} Facts */
 
@@ -61,6 +61,10 @@ lacre.result = (() => {
    */
   const explanation = (a, found) => {
     const step = decisive(a), name = step ? t(key(step.name)) : "";
+    if (unsettled(found)) {
+      const failed = found.caveats?.includes("ledgerUnconfirmed") ? " " + t("unconfirmedWhy") : "";
+      return t(lacre.root ? "unsettledWhy" : "unsettledOfflineWhy") + failed;
+    }
     switch (found.outcome) {
       case "forged":
         return step?.name === "current ledger" ? t("notInLedger") : t("badWhy", { step: name });
@@ -96,10 +100,13 @@ lacre.result = (() => {
   };
 
   /**
-   * Describes how a genuine record was checked.
+   * Describes how a verified record was checked.
    * @param {Answer} a
    */
   const method = (a) => {
+    if (unsettled(a.assessment)) {
+      return t("unsettledChecked");
+    }
     /** @param {string} name */
     const passed = (name) => a.report?.steps.find((step) => step.name === name)?.verdict === "verified";
     return t(passed("re-execution") ? "computed" : passed("endorsements") ? "endorsed" : "certified", facts(a));
@@ -217,21 +224,31 @@ lacre.result = (() => {
   };
 
   /**
+   * Returns the text key of a step's heading.
+   * @param {Answer} a
+   * @param {Step} step
+   */
+  const heading = (a, step) =>
+    step.name === "canonical form" && unsettled(a.assessment) ? "unsettledForm" : key(step.name);
+
+  /**
    * Returns the text key that describes a step that passed.
    * @param {Answer} a
    * @param {Step} step
    */
   const compared = (a, step) => step.name === "national table" && !a.summary?.considered?.table ? "noTable" :
-    /** @type {Word} */ (key(step.name) + "Ok");
+    /** @type {Word} */ (heading(a, step) + "Ok");
 
   /** @param {Answer} a */
   const steps = (a) => el("section", { class: "card" }, el("h2", null, t("steps")),
+    unsettled(a.assessment) && el("p", null, t("unsettledSteps")),
     el("ol", { class: "checks" }, (a.report?.steps || []).map((step) => el("li", { class: step.verdict },
       el("span", { role: "img", "aria-label": t(step.verdict) },
         { verified: "✓", refuted: "✗", undecidable: "?" }[step.verdict]),
-      el("div", null, el("h3", null, t(key(step.name))),
+      el("div", null, el("h3", null, t(heading(a, step))),
         step.verdict === "verified" ? el("p", null, t(compared(a, step), facts(a))) :
-          el("p", null, t("technical"), el("span", { lang: "en" }, lacre.said(step.detail))))))));
+          step.name === "signing keys" ? el("p", null, t("signingKeysOpen")) :
+            el("p", null, t("technical"), el("span", { lang: "en" }, lacre.said(step.detail))))))));
 
   /** @param {Answer} a */
   const limits = (a) => el("section", { class: "card" }, el("h2", null, t("provesNot")),
@@ -247,7 +264,8 @@ lacre.result = (() => {
     const s = a.summary, sound = a.report?.verdict !== "refuted";
     return [
       a.against?.length ? el("section", { class: "card against" }, el("h2", null, t("against")),
-        el("ul", null, a.against.map(lacre.objection)), el("p", { class: "quiet" }, t("againstNote"))) : null,
+        el("ul", null, a.against.map(lacre.objection)),
+        !unsettled(a.assessment) && el("p", { class: "quiet" }, t("againstNote"))) : null,
       a.signals && sound ? signals(a.signals) : null,
       a.report ? steps(a) : null,
       s && sound ? limits(a) : null,

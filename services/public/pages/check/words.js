@@ -133,6 +133,20 @@ lacre.checkWords = lacre.words({
     meterHistoryOk: "Every earlier statement about the meter is included, and each links to the previous one.",
     standingSince: "Later statements are known",
     standingSinceOk: "Up to {time}.",
+    signingKeys: "Retired keys did not forge the record",
+    signingKeysOk: "The keys have been replaced, but a later proof shows that this record is in the real ledger.",
+    signingKeysOpen: "Not confirmed. Nothing shows that the keys signed this file while they were in force.",
+    timeStamp: "An authority attests the record's date",
+    unsettledWhy: "This is common for an old file, but do not rely on the value yet. To settle this, click “Compare " +
+      "with today's ledger”, fetch the record again with the code on your notice, or run “lacre receipt renew” on " +
+      "the file.",
+    unsettledOfflineWhy: "This is common for an old file, but do not rely on the value yet. To settle this, compare " +
+      "the file with today's ledger on the network's web site, fetch it again, or run “lacre receipt renew” on it.",
+    unsettledChecked: "The signatures match keys that the network has since retired. This alone does not show who " +
+      "made them, or when.",
+    unsettledSteps: "These checks rely on the retired keys, so a file that was forged with those keys passes them too.",
+    unsettledForm: "The file has the right format",
+    unsettledFormOk: "It has {bytes} bytes.",
     currentLedger: "Today's ledger contains this record",
     currentLedgerOk: "The organisations' current keys certified a ledger that begins with the one in this file.",
     notInLedger: "Today's certified ledger differs from the one in this file. Do not rely on the file.",
@@ -298,6 +312,22 @@ lacre.checkWords = lacre.words({
     meterHistoryOk: "Todas as declarações anteriores estão aqui, cada uma ligada à que a precede.",
     standingSince: "As declarações posteriores são conhecidas",
     standingSinceOk: "Até {time}.",
+    signingKeys: "O registro não foi forjado com chaves desativadas",
+    signingKeysOk: "As chaves foram substituídas, mas uma prova posterior mostra que este registro consta do livro " +
+      "verdadeiro.",
+    signingKeysOpen: "Não confirmado. Nada mostra que as chaves assinaram este arquivo enquanto estavam em vigor.",
+    timeStamp: "Uma autoridade atesta a data do registro",
+    unsettledWhy: "Isso é comum em arquivos antigos, mas não use o valor ainda. Para resolver a dúvida, clique em " +
+      "“Comparar com o livro de registros de hoje”, consulte o código da notificação ou execute " +
+      "“lacre receipt renew” com o arquivo.",
+    unsettledOfflineWhy: "Isso é comum em arquivos antigos, mas não use o valor ainda. Para resolver a dúvida, " +
+      "compare o arquivo com o livro de hoje no site da rede, baixe-o de novo ou execute “lacre receipt renew”.",
+    unsettledChecked: "As assinaturas conferem com chaves que a rede já desativou. Isso, por si só, não mostra quem " +
+      "as fez nem quando.",
+    unsettledSteps: "Estas conferências dependem das chaves desativadas; um arquivo forjado com essas chaves também " +
+      "passaria por elas.",
+    unsettledForm: "O arquivo tem o formato correto",
+    unsettledFormOk: "Ele tem {bytes} bytes.",
     currentLedger: "O livro de registros de hoje contém este registro",
     currentLedgerOk: "As chaves atuais das organizações certificaram um livro que começa com o deste arquivo.",
     notInLedger: "O livro de registros certificado de hoje é diferente do que está neste arquivo. Não confie nele.",

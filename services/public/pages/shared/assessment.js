@@ -32,6 +32,7 @@ lacre.assessmentWords = lacre.words({
     correctedNoValue: "Corrected: do not use the certified value",
     unknown: "Genuine. Later objections could not be checked",
     alsoUnknown: "Later objections could not be checked completely",
+    unsettled: "Not confirmed: the keys that signed this record have been replaced",
     unchallenged: "Genuine, and unchallenged as of {day}",
     periodUnchallenged: "Unchallenged as of {day}",
     device: "meter",
@@ -65,6 +66,7 @@ lacre.assessmentWords = lacre.words({
     registrationCorrected: "The {device}'s description, such as its site, was corrected later",
     periodUnknown: "The times in the record are unusable, so objections were checked only for the time of signing",
     ledgerUnconfirmed: "It could not be confirmed that today's ledger contains this record",
+    signersReplaced: "Anyone who obtained the retired keys could have forged this record",
     why: "Stated reason: ",
   },
   "pt-BR": {
@@ -78,6 +80,7 @@ lacre.assessmentWords = lacre.words({
     correctedNoValue: "Medição corrigida: não use o valor certificado",
     unknown: "Medição autêntica. Não foi possível conferir se houve contestação",
     alsoUnknown: "Não foi possível conferir se há outras contestações",
+    unsettled: "Autenticidade não confirmada: as chaves que assinaram este registro foram substituídas",
     unchallenged: "Medição autêntica, sem contestação até {day}",
     periodUnchallenged: "Sem contestação até {day}",
     device: "medidor",
@@ -112,6 +115,7 @@ lacre.assessmentWords = lacre.words({
     periodUnknown: "Os horários do registro não são confiáveis, por isso só se conferiu se há contestação para o " +
       "momento da assinatura",
     ledgerUnconfirmed: "Não foi possível confirmar que o livro de registros de hoje contém este registro",
+    signersReplaced: "Quem tiver obtido as chaves desativadas pode ter forjado este registro",
     why: "Motivo declarado: ",
   },
 });
@@ -145,6 +149,12 @@ lacre.assessment = (() => {
   };
 
   /**
+   * Reports whether retired keys may have forged the record. No text may then call it genuine or unaltered.
+   * @param {Assessment} [a]
+   */
+  const unsettled = (a) => Boolean(a?.caveats?.includes("signersReplaced"));
+
+  /**
    * Returns the line for one of the outcomes that apply.
    * @param {Assessment} a
    * @param {string} [instrument]
@@ -159,7 +169,7 @@ lacre.assessment = (() => {
       case "corrected":
         return named(a.show === "recalculated" ? outcome : "correctedNoValue", instrument);
       case "unknown":
-        return t(outcome === a.outcome ? outcome : "alsoUnknown");
+        return t(unsettled(a) ? "unsettled" : outcome === a.outcome ? outcome : "alsoUnknown");
       default:
         return t(outcome, { day: lacre.day(a.asOf || "") });
     }
@@ -193,5 +203,5 @@ lacre.assessment = (() => {
   /** @param {Assessment} a */
   const colour = (a) => colours[a.outcome];
 
-  return { colour, device, line, reasons, caveats, periodLine, hours };
+  return { colour, device, line, reasons, caveats, periodLine, hours, unsettled };
 })();
