@@ -43,7 +43,7 @@ func newOrderer(
 	o.cutter = propose.NewCutter(&o.engine, l.collector, func() propose.Head {
 		head := l.machine.Head()
 		return propose.Head{Height: head.Block.Height, MaxUncertified: head.MaxUncertified, Config: head.Config,
-			Raised: head.Raised, Unsupported: head.Unsupported}
+			Raised: head.Raised, Retired: head.Retired, Unsupported: head.Unsupported}
 	}, log)
 	o.cutter.Pace(pace.Interval(c.BlockInterval), func(ctx context.Context) string { return rpcserver.PeerFrom(ctx).ID })
 	listener, err := sockets.Listen(net.ListenConfig{}, c.RaftListen)

@@ -88,6 +88,7 @@ type Head struct {
 	MaxUncertified uint32 // maximum number of blocks that may be applied but not yet certified
 	Config         bool   // the block has a configuration, so no block follows until it is certified (C6)
 	Raised         bool   // the block raised the record version; only the next block commits to the register (S8)
+	Retired        bool   // the block retired keys; verifiers see the new keys only on the next block (B6)
 	Unsupported    bool   // the block raised the record version to one that this build does not support (C5)
 }
 
@@ -406,13 +407,13 @@ func (c *Cutter) finish(it *item, a answer) {
 // permanently lack cosignatures because a replica was not allowed to sign (C7). Certifying a block on top of it also
 // certifies those below. The leader nudges first. The other replicas wait a little longer, in case the leader does not
 // nudge. nudge also proposes after a block that raised the record version, so that an idle network commits to its
-// register too.
+// register too, and after a block that retired keys, so that it serves a certificate by the new ones.
 func (c *Cutter) nudge(ctx context.Context) {
 	head := c.head()
 	certified := c.certificates.Fresh().Block.Height
 	c.mu.Lock()
 	idle := c.inFlight == 0
-	if c.stuckAt == head.Height && (head.Height > certified || head.Raised) {
+	if c.stuckAt == head.Height && (head.Height > certified || head.Raised || head.Retired) {
 		c.stuck++
 	} else {
 		c.stuckAt, c.stuck = head.Height, 0
