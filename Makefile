@@ -183,7 +183,7 @@ curl: build bin/buf ## run every call in docs/reference/api.md using only buf cu
 	tools/curl.sh bin/lacre bin/buf
 
 .PHONY: interop-py
-interop-py: ## test the Python verifier and meter against the test vectors and the Go implementation (needs python3-cryptography)
+interop-py: ## test the Python verifier and meter (needs python3-cryptography, python3-asn1crypto, mypy and openssl)
 	examples/verify-py/interop.sh $(DIFFER)
 
 .PHONY: browser

@@ -15,6 +15,7 @@ import struct
 import subprocess
 import sys
 
+import casefile
 import tlog
 import verify
 import wire
@@ -142,7 +143,7 @@ def compare(program, trust_file, cases, count, proof_of=None):
     command, proof = [program, trust_file], b""
     if proof_of:
         command.append(os.path.join(RECEIPTS, proof_of + ".register"))
-        proof = verify.read_register_proof(os.path.join(RECEIPTS, proof_of))
+        proof = verify.register_proof(casefile.load(os.path.join(RECEIPTS, proof_of)))
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as pipe:
         for name, data in cases:
             report = verify.Verifier(data, trust, proof).run()

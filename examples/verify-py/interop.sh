@@ -9,7 +9,9 @@ made=$(mktemp -d)
 trap 'rm -rf "$made"' EXIT
 python=(/usr/bin/python3 -B) # Debian's, which has python3-cryptography; another python3 on the PATH may not
 
+(cd "$here" && "${python[@]}" -m mypy --cache-dir "$made/mypy")
 "${python[@]}" "$here/test_vectors.py"
+"${python[@]}" "$here/test_stamps.py"
 go build -o "$made/" examples/verify-py/judge.go
 "${python[@]}" "$here/differ.py" "$made/judge" "$@"
 
@@ -64,3 +66,18 @@ for want in "true $receipts/register.bundle" "false $made/alone"; do
   grep -q "\"whole\": ${want%% *}" "$made/out"
 done
 echo "register files agree"
+
+# Both read case files, and warn in their first lines until a renewal settles replaced signers.
+renewals=core/testdata/renewal
+expect 2 "$renewals/cut.zip" --trust "$renewals/newest.trust"
+for want in "1 2026.zip" "1 standing.zip" "0 2046.zip"; do
+  arguments=("$renewals/${want#* }" --trust "$renewals/newest.trust")
+  expect 0 "${arguments[@]}"
+  "${python[@]}" "$here/verify.py" "${arguments[@]}" >"$made/python"
+  for out in "$made/out" "$made/python"; do
+    got=$(head -n 3 "$out" | grep -c '^Not confirmed: the keys that signed this record have been replaced' || true)
+    [ "$got" = "${want%% *}" ] || { echo "${want#* }: $got warnings, want ${want%% *}" && cat "$out" && exit 1; }
+    [ "$got" = 0 ] || grep -q 'lacre receipt renew' "$out"
+  done
+done
+echo "case files agree"

@@ -154,6 +154,14 @@ def against(on_meter, on_module, index, captured_at_unix_nano, recorded_unix_nan
 
 class Since:
     """Step 15, of a bundle that has the part standing: a part of the Verifier."""
+    bundle: dict[str, Any]
+    header: dict[str, Any]
+    claim: dict[str, Any]
+    parameters: dict[str, Any]
+    on_meter: list[Stated]
+    marks: list[Stated]
+    register_proof: bytes
+    table_version: int
 
     def standing_since(self):
         self.have("bundle", "measurement")
@@ -164,6 +172,7 @@ class Since:
             b = parse_record(self.proven(item, "header"), "block_header")
             need(b["first_index"] + b["record_count"] == item["index"], "record %d is not the header of a block that ends there" % item["index"])
             blocks.append(b)
+        self.blocks = blocks
         self.ascending(since["algorithm"])
         if self.bundle["approval"] is None:
             raise Missing("the bundle has no approval")

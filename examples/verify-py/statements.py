@@ -2,6 +2,7 @@
 import calendar
 import json
 import re
+from typing import Any
 import time
 
 import raw
@@ -76,7 +77,7 @@ def parse_any_record(data):
     return wire.decode("Record", data)
 
 
-def parse_record(data, body):
+def parse_record(data: bytes, body: str) -> Any:
     """The body of a leaf, which must be of the named kind."""
     record = parse_any_record(data)
     need(record[body] is not None, "not a record of a %s" % body)
@@ -294,9 +295,9 @@ def parse_approval(data):
     return p
 
 
-def payload_type(item: dict) -> str:
+def payload_type(item: dict[str, Any]) -> str:
     """Returns the type of the statement in a ProvenRecord, or "" for another record. It verifies nothing."""
     try:
-        return parse_record(item["record"], "statement")["payload_type"]
+        return str(parse_record(item["record"], "statement")["payload_type"])
     except Refused:
         return ""

@@ -9,10 +9,12 @@ import json
 import os
 import tempfile
 import unittest
+from datetime import datetime
 
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ed25519
 
+import casefile
 import completeness
 import crypto
 import evidence
@@ -27,9 +29,10 @@ import wire
 from wire import Refused
 
 TESTDATA = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "core", "testdata")
+RENEWAL_FILES = ("file", "trust", "authorities", "retirements")  # the fields of a renewal case that name files
 
 
-def read(name):
+def read(name: str) -> bytes:
     return verify.read(os.path.join(TESTDATA, *name.split("/")))
 
 
@@ -202,6 +205,12 @@ class Vectors(unittest.TestCase):
         left = tlog.node_hash(tlog.node_hash(hashes[0], hashes[1]), tlog.node_hash(hashes[2], hashes[3]))
         self.assertEqual(consistency, [hashes[2], hashes[3], tlog.node_hash(hashes[0], hashes[1]), tlog.tree_hash(hashes[4:])])
         self.assertEqual(tlog.node_hash(left, consistency[3]).hex(), v["roots_of_1_to_7"][6])
+        old, new = tlog.tree_hash(hashes[:3]), tlog.tree_hash(hashes)
+        self.assertTrue(tlog.consistent(3, old, 7, new, consistency))
+        self.assertTrue(tlog.consistent(4, left, 7, new, consistency[3:]))
+        for wrong in ((3, left, 7, new, consistency), (3, old, 7, left, consistency), (0, old, 7, new, consistency),
+                      (3, old, 7, left, consistency[:3]), (3, old, 4, new, consistency), (3, old, 7, new, [])):
+            self.assertFalse(tlog.consistent(*wrong))
         peaks = [left, tlog.node_hash(hashes[4], hashes[5]), hashes[6]]
         self.assertEqual(v["compact_range_of_7"], (crypto.u64be(7) + b"".join(peaks)).hex())
 
@@ -414,6 +423,25 @@ class Vectors(unittest.TestCase):
                 self.assertEqual(report["kind"], case["kind"])
                 self.assertEqual((report["verdict"], [s["verdict"] for s in report["steps"]]), (case["verdict"], case["steps"]), report)
 
+    def test_renewal(self) -> None:
+        for case in load("renewal/cases.json"):
+            with self.subTest(case.pop("name")):
+                now = datetime.fromisoformat(case.pop("now")).timestamp()
+                paths = {key: os.path.join(TESTDATA, "renewal", case.pop(key)) for key in RENEWAL_FILES if key in case}
+                if case["verdict"] == "none":
+                    self.assertRaises(Refused, casefile.load, paths["file"])
+                    continue
+                trust = tlog.TrustBundle(verify.read(paths["trust"]))
+                accept = verify.read_authorities(paths["authorities"]) if "authorities" in paths else None
+                retirements = verify.read(paths["retirements"]) if "retirements" in paths else None
+                report = verify.check(casefile.load(paths["file"]), trust, accept, retirements, now)
+                got = {k: report[k] for k in ("verdict", "existed_by", "authority", "known_until") if k in report}
+                got.update({"signing_keys": s["verdict"] for s in report["steps"] if s["name"] == verify.KEYS})
+                # This verifier reports no outcome, but its findings must imply the vector's.
+                clear = report["whole"] and not report["against"] and got.get("signing_keys") != "undecidable"
+                self.assertEqual(clear, case.pop("outcome") == "unchallenged")
+                self.assertEqual(got, case)
+
     def test_forms(self):
         readers = {
             "sample-header": statements.parse_header, "claim": statements.parse_claim, "measurement": statements.parse_measurement,
@@ -439,10 +467,12 @@ class Vectors(unittest.TestCase):
 
     def test_every_file_is_used(self):
         source = verify.read(os.path.abspath(__file__)).decode()
+        listed = {"renewal/" + case[k] for case in load("renewal/cases.json") for k in RENEWAL_FILES if k in case}
         for folder, _, files in os.walk(TESTDATA):
             for file in files:
                 name = os.path.relpath(os.path.join(folder, file), TESTDATA).replace(os.sep, "/")
-                self.assertTrue(name == "README.md" or '"%s"' % name in source, "%s is read by no test" % name)
+                used = name in listed or '"%s"' % name in source
+                self.assertTrue(name == "README.md" or used, "%s is read by no test" % name)
 
 
 if __name__ == "__main__":

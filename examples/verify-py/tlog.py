@@ -7,6 +7,7 @@ import base64
 import binascii
 import re
 from collections import namedtuple
+from typing import Optional
 
 from crypto import ED25519, check_key, digest, sha256, u64be, verify
 from wire import Refused, need
@@ -15,15 +16,15 @@ MAX_63 = 2**63 - 1
 MAX_PROOF = 114893
 
 
-def leaf_hash(leaf):
+def leaf_hash(leaf: bytes) -> bytes:
     return sha256(b"\x00" + leaf)
 
 
-def node_hash(left, right):
+def node_hash(left: bytes, right: bytes) -> bytes:
     return sha256(b"\x01" + left + right)
 
 
-def tree_hash(hashes):
+def tree_hash(hashes: list[bytes]) -> bytes:
     """The RFC 6962 root over leaf hashes."""
     if not hashes:
         return sha256(b"")
@@ -33,7 +34,7 @@ def tree_hash(hashes):
     return node_hash(tree_hash(hashes[:k]), tree_hash(hashes[k:]))
 
 
-def check_inclusion(leaf, index, size, proof, root):
+def check_inclusion(leaf: bytes, index: int, size: int, proof: list[bytes], root: bytes) -> None:
     """RFC 9162, section 2.1.3.2, or Refused."""
     need(index < size, "index %d is not below the size %d" % (index, size))
     fn, sn, r = index, size - 1, leaf
@@ -50,7 +51,30 @@ def check_inclusion(leaf, index, size, proof, root):
     need(r == root, "inclusion proof leads to %s, the root is %s" % (r.hex(), root.hex()))
 
 
-def b64(text, length=None):
+def consistent(old_size: int, old_root: bytes, size: int, root: bytes, proof: list[bytes]) -> bool:
+    """Reports whether a consistency proof verifies (RFC 9162, section 2.1.4.2)."""
+    if not (0 < old_size < size and proof):
+        return False
+    if old_size & (old_size - 1) == 0:
+        proof = [old_root] + proof
+    fn, sn = old_size - 1, size - 1
+    while fn & 1:
+        fn, sn = fn >> 1, sn >> 1
+    old = new = proof[0]
+    for p in proof[1:]:
+        if sn == 0:
+            return False
+        if fn & 1 or fn == sn:
+            old, new = node_hash(p, old), node_hash(p, new)
+            while not fn & 1 and fn:
+                fn, sn = fn >> 1, sn >> 1
+        else:
+            new = node_hash(new, p)
+        fn, sn = fn >> 1, sn >> 1
+    return (sn, old, new) == (0, old_root, root)
+
+
+def b64(text: str, length: Optional[int] = None) -> bytes:
     """Standard base64 with padding, in its one form."""
     try:
         data = base64.b64decode(text, validate=True)
@@ -61,13 +85,13 @@ def b64(text, length=None):
     return data
 
 
-def decimal(text, largest=MAX_63):
+def decimal(text: str, largest: int = MAX_63) -> int:
     need(re.fullmatch(r"0|[1-9][0-9]{0,18}", text, re.ASCII), "not a decimal number: %.40s" % text)
     need(int(text) <= largest, "number above %d" % largest)
     return int(text)
 
 
-def lines(data):
+def lines(data: bytes) -> list[str]:
     """The lines of a text in UTF-8 that ends in a newline."""
     try:
         text = data.decode("utf-8")
@@ -77,7 +101,7 @@ def lines(data):
     return text[:-1].split("\n")
 
 
-def check_name(name):
+def check_name(name: str) -> str:
     need(re.fullmatch(r"[!-*,-~]{1,200}", name), "not a key name: %.40s" % name)
     return name
 
@@ -93,7 +117,7 @@ Certificate = namedtuple("Certificate", "origin size root body log cosignatures"
 Signature = namedtuple("Signature", "name key_id time signature")
 
 
-def parse_certificate(data):
+def parse_certificate(data: bytes) -> Certificate:
     need(len(data) <= 24576, "certificate of %d bytes" % len(data))
     text = lines(data)
     need(len(text) >= 6 and text[3] == "", "a certificate is three lines, an empty one, and signatures")
@@ -105,7 +129,7 @@ def parse_certificate(data):
         need(len(fields) == 3 and fields[0] == "\u2014", "not a signature line: %.40s" % line)
         blob = b64(fields[2], 68 if i == 0 else 76)
         time = None if i == 0 else int.from_bytes(blob[4:12], "big")
-        need(i == 0 or 1 <= time <= MAX_63, "cosignature at %s" % time)
+        need(time is None or 1 <= time <= MAX_63, "cosignature at %s" % time)
         signatures.append(Signature(check_name(fields[1]), blob[:4], time, blob[-64:]))
     log, cosignatures = signatures[0], signatures[1:]
     need(log.name == origin, "the first signature is by %s, not by the log %s" % (log.name, origin))
@@ -175,14 +199,25 @@ def parse_policy(text):
     return Policy(logs[0][0], [(name, key) for name, key, _ in logs], witnesses, groups, quorum)
 
 
-def _reached(policy, name, signed):
+def _reached(policy: Policy, name: str, signed: set[str]) -> bool:
     if name in policy.witnesses:
         return name in signed
     threshold, members = policy.groups[name]
-    return sum(_reached(policy, m, signed) for m in members) >= threshold
+    return bool(sum(_reached(policy, m, signed) for m in members) >= threshold)
 
 
-def check_certificate(policy, c):
+def _cosigned(key: bytes, c: Certificate, s: Signature) -> bool:
+    return bool(verify(bytes([ED25519]) + key, b"cosignature/v1\ntime %d\n" % s.time + c.body, s.signature))
+
+
+def has_quorum(policy: Policy, c: Certificate) -> bool:
+    """Reports whether a quorum of the policy cosigned the certificate. All other signatures are ignored."""
+    signed = {member for member, (name, key) in policy.witnesses.items() for s in c.cosignatures
+              if s.name == name and s.key_id == note_key_id(name, COSIGNER, key) and _cosigned(key, c, s)}
+    return _reached(policy, policy.quorum, signed)
+
+
+def check_certificate(policy: Policy, c: Certificate) -> None:
     """Refused unless the policy accepts the certificate (docs/formats.md, "Policies")."""
     need(c.origin == policy.origin, "certificate of %s, the policy is about %s" % (c.origin, policy.origin))
     need(any(c.log.key_id == note_key_id(name, LOG, key) and verify(bytes([ED25519]) + key, c.body, c.log.signature)
@@ -193,8 +228,7 @@ def check_certificate(policy, c):
         need(s.name in by_key_name, "cosignature by %s, which the policy does not know" % s.name)
         member, key = by_key_name[s.name]
         need(s.key_id == note_key_id(s.name, COSIGNER, key), "key ID of %s" % s.name)
-        message = b"cosignature/v1\ntime %d\n" % s.time + c.body
-        need(verify(bytes([ED25519]) + key, message, s.signature), "cosignature of %s does not verify" % s.name)
+        need(_cosigned(key, c, s), "cosignature of %s does not verify" % s.name)
         signed.add(member)
     need(_reached(policy, policy.quorum, signed), "%d cosignatures do not reach the quorum" % len(signed))
     need(not any(_reached(policy, policy.quorum, signed - {m}) for m in signed), "a surplus cosignature")
@@ -206,11 +240,12 @@ def check_certificate(policy, c):
 class TrustBundle:
     """The verifier's trust anchor: epochs of (last tree size or 0, policy)."""
 
-    def __init__(self, data):
+    def __init__(self, data: bytes) -> None:
         need(len(data) <= 8388608, "trust bundle of %d bytes" % len(data))
         text = lines(data)
         need(text[0] == "lacre/trust/v1", "not a trust bundle")
-        self.digest, self.epochs, at = digest("trustbundle", data), [], 1
+        self.epochs: list[tuple[int, Policy]] = []
+        self.digest, at = digest("trustbundle", data), 1
         while at < len(text):
             fields = text[at].split(" ")
             need(len(fields) == 3 and fields[0] == "epoch", "epoch LAST LINES")
@@ -224,7 +259,7 @@ class TrustBundle:
         self.origin = self.epochs[0][1].origin
         need(all(p.origin == self.origin for _, p in self.epochs), "several origins")
 
-    def policy(self, size):
+    def policy(self, size: int) -> Optional[Policy]:
         """The policy for a tree size; None beyond the end of a closed bundle."""
         return next((p for last, p in self.epochs if last == 0 or last >= size), None)
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Verifies a Lacre receipt or bundle offline, written from docs/formats.md ("Receipts", "Bundles") and nothing else.
 
-usage: verify.py RECEIPT|BUNDLE --trust TRUST [--pin HEX] [--json]
+usage: verify.py RECEIPT|BUNDLE|CASE --trust TRUST [--pin HEX] [--authorities PEM] [--retirements FILE] [--json]
 
 Exit codes: 0 verified, 1 refuted (or another trust bundle than the pinned one), 2 undecidable, 3 a file could not be read,
 64 wrong usage.
@@ -9,15 +9,18 @@ It runs no module: re-execution (step 12) stops at the claim's input digest, and
 """
 import argparse
 import json
-import os
 import re
+import shlex
 import sys
+import time
 from typing import Any, Optional
 
+import casefile
 import crypto
 import marks
 import raw
 import register
+import renewal
 import standing
 import table
 import tlog
@@ -32,13 +35,14 @@ EXIT = {VERIFIED: 0, REFUTED: 1, UNDECIDABLE: 2}
 STEPS = ["canonical form", "inclusion", "certificate", "record form", "configuration", "registration", "meter signature",
          "approval", "endorsements", "raw vector", "module", "re-execution", "national table", "meter history"]
 SINCE = "standing since"  # the last step of a bundle that has the part standing
+KEYS = "signing keys"  # the additional step of a file whose signers have been replaced
 RECEIPT_STEPS = ["canonical form", "inclusion", "certificate", "record form", "meter signature"]
 REPORTED = RECEIPT_STEPS + [s for s in STEPS if s not in RECEIPT_STEPS]
 OPTIONAL = {"raw vector", "module", "re-execution", "national table", SINCE}
 
 
 def parse_bundle(data):
-    need(len(data) <= 10485760, "bundle of %d bytes" % len(data))
+    need(len(data) <= casefile.MAX_BUNDLE, "bundle of %d bytes" % len(data))
     b = wire.decode("Bundle", data)
     if any(payload_type(item) == REVERIFICATION for item in b["history"]):
         need(b["registration"] is None, "with a re-verification, the registration is the first item of the history")
@@ -63,8 +67,10 @@ class Verifier(standing.Since):
     """Runs the steps over one file. Each step is a method; what it learns it leaves in an attribute, which is None until
     then and makes the steps that need it undecidable."""
 
-    def __init__(self, data, trust=None, register_proof=b""):
+    def __init__(self, data, trust=None, register_proof=b"", case_module=b""):
         self.data, self.trust, self.register_proof = data, trust, register_proof
+        self.case_module = case_module  # module.wasm of a case file
+        self.blocks = []  # the proven headers of the part standing
         self.table_version = 0  # of the verified national table
         self.kind = "receipt" if data.startswith(b"c2sp.org/") else "bundle"
         self.receipt = self.bundle = self.measurement = self.header = self.claim = None
@@ -241,7 +247,7 @@ class Verifier(standing.Since):
         need(crypto.verify(in_force[-1], signed, self.measurement["signature"]), "the meter's signature does not verify")
         return "signed by key %s.." % crypto.key_id(in_force[-1])[:8]
 
-    def reverified_key(self, keys: list, item: dict) -> None:
+    def reverified_key(self, keys: list[tuple[int, int, bytes]], item: dict[str, Any]) -> None:
         """Appends the key of a re-verification, if it gives one. The old key does not sign it."""
         s = self.statement(item, REVERIFICATION)
         if s.body["key"]:
@@ -307,6 +313,8 @@ class Verifier(standing.Since):
     def module(self):
         self.have("bundle", "claim")
         if not self.bundle["module"]:
+            if self.case_module and crypto.sha256(self.case_module) == self.claim["algorithm"]:
+                return "%d bytes, from the case file" % len(self.case_module)
             raise Missing("the bundle has no module")
         need(crypto.sha256(self.bundle["module"]) == self.claim["algorithm"], "another module")
         return "%d bytes" % len(self.bundle["module"])
@@ -386,26 +394,96 @@ class Verifier(standing.Since):
         raise Refused("other parameters were in force at the capture")
 
 
-def read(path):
+def read(path: str) -> bytes:
     with open(path, "rb") as file:
         return file.read()
 
 
-def read_register_proof(path: str) -> bytes:
-    """Returns the proof in the register file for a receipt, bundle or standing file; empty without one."""
-    path = path.removesuffix(".standing") + ".register"
-    content = read(path) if os.path.exists(path) else b""
-    return content[len(register.MAGIC):] if content.startswith(register.MAGIC) else b""
+def register_proof(files: casefile.Files) -> bytes:
+    """Returns the proof in the register file; empty without one."""
+    return files.register[len(register.MAGIC):] if files.register.startswith(register.MAGIC) else b""
 
 
-def beside(path: str, verifier: Verifier, report: dict[str, Any]) -> Optional[dict[str, Any]]:
-    """Returns the report on a standing file, if it is as well verified as the report's file and of its measurement."""
-    if not os.path.exists(path) or report["verdict"] == REFUTED or not verifier.header:
-        return None
-    other = Verifier(read(path), verifier.trust, verifier.register_proof)
-    theirs = other.run()
-    same = theirs["verdict"] == report["verdict"] and other.claim and other.claim["sample"] == verifier.claim["sample"]
-    return theirs if same and other.receipt.certificate.size >= verifier.receipt.certificate.size else None
+def read_authorities(path: str) -> renewal.Accept:
+    try:
+        import authorities
+    except ModuleNotFoundError as err:
+        raise Refused("--authorities needs python3-asn1crypto: %s" % err) from None
+    return authorities.Authorities(casefile.read(path, authorities.MAX_FILE)).accept
+
+
+def use_standing(data: bytes, verifier: Verifier, report: dict[str, Any]) -> Verifier:
+    """Updates the report from a standing file, if it is usable. Returns the verifier that has the later statements."""
+    if not data or report["verdict"] == REFUTED:
+        return verifier
+    other = Verifier(data, verifier.trust, verifier.register_proof)
+    theirs, old = other.run(), verifier.receipt
+    if (theirs["verdict"] != report["verdict"] or not other.has_standing or
+            (report["whole"] and not theirs["whole"]) or
+            (other.receipt.leaf, other.receipt.index) != (old.leaf, old.index) or
+            other.receipt.certificate.size < old.certificate.size):
+        report["notes"].append("the standing file is ignored: it is of another record, older, or less well verified")
+        return verifier
+    report["against"], report["whole"] = theirs["against"], theirs["whole"]
+    return other
+
+
+def known_until(verifier: Verifier) -> int:
+    """Returns the time, in nanoseconds, up to which a verified file can show later statements."""
+    if not renewal.replaced(verifier.trust, verifier.receipt.certificate):
+        return min(int(tlog.median_time(verifier.receipt.certificate)) * 10**9, tlog.MAX_63)
+    if verifier.blocks:
+        return int(verifier.blocks[-1]["block_time_unix_nano"])
+    return int(verifier.header["captured_at_unix_nano"])
+
+
+def check(files: casefile.Files, trust: Optional[tlog.TrustBundle], accept: Optional[renewal.Accept],
+          retirements: Optional[bytes], now: float) -> dict[str, Any]:
+    """Returns the report on a receipt or bundle with its companion files. now is in seconds since 1970."""
+    verifier = Verifier(files.main, trust, register_proof(files), files.module)
+    report: dict[str, Any] = verifier.run()
+    notes = report["notes"] = ["the printable report in the case file is not checked"] if files.is_case else []
+    newest = use_standing(files.standing, verifier, report)
+    if trust is None or verifier.receipt is None:
+        return report
+    renewed, header_times = None, {}
+    if report["verdict"] == VERIFIED:
+        report["known_until"] = marks.date(known_until(newest))
+        try:
+            renewed = renewal.Renewal(files.renewal) if files.renewal else None
+        except Refused as err:
+            notes.append("the renewal file is ignored: %s" % err)
+        try:
+            header_times = {} if retirements is None else renewal.parse_retirements(retirements, trust)
+        except Refused as err:
+            notes.append("the retirements file is ignored: %s" % err)
+    if renewed and renewed.stamps:
+        notes += renewed.date_stamps(accept, now) if accept else ["time stamps are not checked without --authorities"]
+        if dated := renewed.existed_by(verifier.receipt.certificate, verifier.receipt.index):
+            report["existed_by"], report["authority"] = marks.date(dated.date * 10**9), dated.authority
+    if trees := [v.receipt.certificate for v in {verifier, newest} if renewal.replaced(trust, v.receipt.certificate)]:
+        settled = renewed and all(renewed.settles(tree, trust, header_times) for tree in trees)
+        detail = "replaced, but the renewal file confirms the record" if settled else "replaced, and not confirmed"
+        report["steps"].append({"name": KEYS, "verdict": VERIFIED if settled else UNDECIDABLE, "detail": detail,
+                                "optional": True})
+    return report
+
+
+def print_report(path: str, report: dict[str, Any]) -> None:
+    if report["verdict"] != REFUTED and any(s["name"] == KEYS and s["verdict"] != VERIFIED for s in report["steps"]):
+        print("Not confirmed: the keys that signed this record have been replaced.")
+        print("To settle this, run: lacre receipt renew " + shlex.quote(path))
+    for step in report["steps"]:
+        print("%-12s %-16s %s" % (step["verdict"], step["name"], step["detail"]))
+    for note in report["notes"]:
+        print("Note: " + "".join(c if c.isprintable() else "?" for c in note))  # a note may quote an untrusted file
+    if "existed_by" in report:
+        print("This record existed by %s, according to %s." % (report["existed_by"], report["authority"]))
+    if "development" in report:
+        print("AGAINST THE VALUE: " + DEVELOPMENT)
+    for text in report["against"] if report["verdict"] != REFUTED else []:
+        print("AGAINST THE VALUE: " + text)
+    print("%s: %s" % (report["verdict"], report["conclusion"]))
 
 
 class Arguments(argparse.ArgumentParser):
@@ -420,39 +498,34 @@ DEVELOPMENT = "development network: one machine holds all its keys, so it proves
 
 
 def main(arguments):
-    parser = Arguments(prog="verify.py", description="Verifies a Lacre receipt or bundle, offline.")
-    parser.add_argument("file", metavar="RECEIPT|BUNDLE")
+    parser = Arguments(prog="verify.py", description="Verifies a Lacre receipt, bundle or case file, offline.")
+    parser.add_argument("file", metavar="RECEIPT|BUNDLE|CASE")
     parser.add_argument("--trust", metavar="TRUST", help="file of the trust bundle; without it the certificate is undecidable")
     parser.add_argument("--pin", metavar="HEX", help="digest that the trust bundle must have")
+    parser.add_argument("--authorities", metavar="PEM", help="certificates of the time-stamping authorities to trust")
+    parser.add_argument("--retirements", metavar="FILE", help="file that proves when the network replaced its keys")
     parser.add_argument("--json", action="store_true", help="print one JSON value instead of text")
     given = parser.parse_args(arguments)
     if given.pin and not (given.trust and re.fullmatch("[0-9a-f]{64}", given.pin)):
         parser.error("--pin wants 64 hexadecimal digits, and --trust")
     try:
-        data, register_proof = read(given.file), read_register_proof(given.file)
+        files = casefile.load(given.file)
+        accept = read_authorities(given.authorities) if given.authorities else None
+        retirements = casefile.read(given.retirements, renewal.MAX_FILE) if given.retirements else None
         trust = tlog.TrustBundle(read(given.trust)) if given.trust else None
     except (OSError, Refused) as err:
         print("verify.py: %s" % err, file=sys.stderr)
-        return 3
+        return EXIT[UNDECIDABLE] if isinstance(err, casefile.Unusable) else 3
     if given.pin and given.pin != trust.digest.hex():
         print("verify.py: the trust bundle has digest %s, the pin is %s" % (trust.digest.hex(), given.pin), file=sys.stderr)
         return EXIT[REFUTED]
-    verifier = Verifier(data, trust, register_proof)
-    report = verifier.run()
-    if not report["whole"] and (standing_file := beside(given.file + ".standing", verifier, report)):
-        report["against"], report["whole"] = standing_file["against"], standing_file["whole"]
+    report = check(files, trust, accept, retirements, time.time())
     if trust and re.fullmatch("dev[.]lacre/[0-9a-f]{16}", trust.origin):
         report["development"] = DEVELOPMENT
     if given.json:
         print(json.dumps({"file": given.file, **report}, indent=2, ensure_ascii=False))
     else:
-        for step in report["steps"]:
-            print("%-12s %-16s %s" % (step["verdict"], step["name"], step["detail"]))
-        if "development" in report:
-            print("AGAINST THE VALUE: " + DEVELOPMENT)
-        for text in report["against"] if report["verdict"] != REFUTED else []:
-            print("AGAINST THE VALUE: " + text)
-        print("%s: %s" % (report["verdict"], report["conclusion"]))
+        print_report(given.file, report)
     return EXIT[report["verdict"]]
 
 

@@ -242,11 +242,12 @@ def fields(data: bytes, number: int) -> list[Any]:
         tag, at = varint(data, at, len(data))
         value, at = varint(data, at, len(data))
         need(tag & 7 in (0, 2), "wire type %d" % (tag & 7))
+        start = at
         if tag & 7 == 2:
-            value, at = data[at:at + value], at + value
+            at += value
             need(at <= len(data), "length past the end")
         if tag >> 3 == number:
-            found.append(value)
+            found.append(data[start:at] if tag & 7 == 2 else value)
     return found
 
 
