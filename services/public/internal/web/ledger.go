@@ -40,6 +40,7 @@ type standing struct {
 	Replicas    []replicaStanding `json:"replicas"`
 	Cosigners   []cosigner        `json:"cosigners"` // cosigners of the newest checkpoint
 	Witnesses   []witnessed       `json:"witnesses"` // witnesses from outside the network
+	Timestamp   *stamp            `json:"timestamp,omitempty"`
 }
 
 // States of a replica. The overall verdict is the worst state among "same", "silent" and "different".
@@ -94,6 +95,9 @@ func (s *Server) standing(ctx context.Context) (*standing, error) {
 		result.Replicas = append(result.Replicas, row)
 	}
 	result.Verdict = verdict(result.Replicas)
+	if result.Timestamp, err = s.newestStamp(); err != nil {
+		s.log.WarnContext(ctx, "cannot read the index of the time stamps", "error", err)
+	}
 	var contradicted bool
 	if result.Witnesses, contradicted = s.witnesses(ctx, history.Trust, shown); contradicted {
 		result.Verdict = different

@@ -411,8 +411,29 @@ paths:
             application/json: {schema: {$ref: "#/components/schemas/Counterproof"}}
         "429": {$ref: "#/components/responses/TooManyRequests"}
         default: {$ref: "#/components/responses/Error"}
+  /timestamps/{name}:
+    get:
+      operationId: getTimestampFile
+      summary: A file of the ledger's time stamps
+      description: The site does not verify these files. docs/formats.md specifies them under "Time stamps".
+      parameters:
+        - $ref: "#/components/parameters/name"
+      responses:
+        "200":
+          description: OK
+          content:
+            text/plain: {}
+            application/timestamp-reply: {}
+        "429": {$ref: "#/components/responses/TooManyRequests"}
+        default: {$ref: "#/components/responses/Error"}
 components:
   parameters:
+    name:
+      name: name
+      in: path
+      required: true
+      schema: {type: string}
+      description: index, retirements, a statement such as 000012.txt, or a response such as 000012-1.tsr.
     id:
       name: id
       in: path
@@ -532,6 +553,15 @@ components:
         replicas: {type: array, items: {$ref: "#/components/schemas/Replica"}}
         cosigners: {type: array, items: {$ref: "#/components/schemas/Cosigner"}}
         witnesses: {type: array, items: {$ref: "#/components/schemas/Witness"}}
+        timestamp: {$ref: "#/components/schemas/Timestamp"}
+    Timestamp:
+      type: object
+      description: The newest time stamp according to the feeder's index. The site does not verify it.
+      required: [file, tree_size, time]
+      properties:
+        file: {type: string, description: The name of the statement under /timestamps.}
+        tree_size: {type: string}
+        time: {type: string, format: date-time}
     Tree:
       type: object
       required: [tree_size, root_hash]

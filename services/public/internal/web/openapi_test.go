@@ -313,6 +313,7 @@ func documentedSite(t *testing.T) (*bench, notice.Code) {
 		replica.OnBundle = func(*ledgerv1.GetBundleRequest) ([]byte, error) { return content, nil }
 	})
 	s.daily = os.DirFS("testdata/daily")
+	s.witnessFiles = stampFiles()
 	return s, notice.Code{MeterID: r.Sample.MeterID, Counter: r.Sample.Counter,
 		Check: notice.CheckOf(r.Message.GetSignature())}
 }
@@ -369,6 +370,9 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 	for _, sizes := range []string{"[]", "[0]", "[-1]", "[1,2,3]"} {
 		check("/api/current", `{"sizes":`+sizes+"}", http.StatusBadRequest)
 	}
+	check("/timestamps/index", "", http.StatusOK)
+	check("/timestamps/000001-1.tsr", "", http.StatusOK)
+	check("/timestamps/000009.txt", "", http.StatusNotFound)
 	check("/api/meters/absent", "", http.StatusNotFound)
 	check("/daily/days/2020-01-01/summary.json", "", http.StatusNotFound)
 	if err := fs.WalkDir(s.daily, ".", func(name string, entry fs.DirEntry, err error) error {

@@ -30,7 +30,7 @@ import (
 type Options struct {
 	Ledger *follower.Follower // the certified statements, and the replicas to ask
 	Daily  fs.FS              // the daily files; nil means none
-	// Witnesses contains the files "checkpoint" and "witnesses", which the network's feeder publishes. It may be nil.
+	// Witnesses is the feeder's public directory, with "checkpoint", "witnesses" and "timestamps". It may be nil.
 	Witnesses fs.FS
 	Verifier  fs.FS                // has the files of package page; nil means the built-in ones
 	Metrics   *prometheus.Registry // nil means none
@@ -125,7 +125,8 @@ func (s *Server) routes(mux *http.ServeMux, files fs.FS) error {
 	}
 	mux.Handle("GET /", static)
 	for _, add := range []func(*http.ServeMux){s.routesLedger, s.routesMeters, s.routesTrust, s.routesBundle,
-		s.routesCurrent, s.routesStation, s.routesVerifier, s.routesDaily, s.routesTrends, s.routesOpenAPI} {
+		s.routesCurrent, s.routesStation, s.routesVerifier, s.routesDaily, s.routesTrends, s.routesOpenAPI,
+		s.routesTimestamps} {
 		add(mux)
 	}
 	return nil

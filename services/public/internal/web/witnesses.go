@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"errors"
 	"io/fs"
 
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -28,7 +29,7 @@ const (
 func (s *Server) witnesses(ctx context.Context, bundle *trust.Bundle, shown []*checkpoint) (list []witnessed,
 	contradicted bool) {
 	list = []witnessed{}
-	if s.witnessFiles == nil {
+	if s.witnessFiles == nil || s.onlyStamps() {
 		return list, false
 	}
 	report, err := s.witnessReport(bundle)
@@ -58,6 +59,15 @@ func (s *Server) witnesses(ctx context.Context, bundle *trust.Bundle, shown []*c
 		}
 	}
 	return list, false
+}
+
+// onlyStamps reports whether the directory is that of a feeder without witnesses. A wrong directory has no index.
+func (s *Server) onlyStamps() bool {
+	absent := func(name string) bool {
+		_, err := fs.Stat(s.witnessFiles, name)
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	return absent(witnessedFile) && absent(policyFile) && !absent("timestamps/index")
 }
 
 func (s *Server) witnessReport(bundle *trust.Bundle) (*witness.Report, error) {

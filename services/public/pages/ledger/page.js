@@ -25,6 +25,7 @@
    * @property {Replica[]} replicas
    * @property {{node_id: string, time: string}[]} cosigners
    * @property {{name: string, tree_size: string, time: string}[]} [witnesses]
+   * @property {{file: string, tree_size: string, time: string}} [timestamp]
    */
   /** @typedef {{kind: string, subject: string, detail: string, organisation: string, block_time: string}} Report */
   /**
@@ -116,6 +117,16 @@
           t("witnessed", { entries: number(witness.tree_size), time: time(witness.time) }))))) :
         el("p", { class: "quiet" }, t("witnessesNone"))));
 
+  /** @param {Standing} standing */
+  const stamped = ({ timestamp }) => timestamp && el("section", { class: "card", id: "timestamp" },
+    el("h2", null, t("stamp")),
+    el("p", null, el("a", { href: lacre.root + "timestamps/" + timestamp.file },
+      t("witnessed", { entries: number(timestamp.tree_size), time: time(timestamp.time) }))),
+    el("p", { class: "quiet" }, t("stampNote")),
+    el("p", null,
+      el("a", { href: lacre.root + "timestamps/" + timestamp.file.replace(".txt", "-1.tsr") }, t("stampResponse")),
+      " · ", el("a", { href: lacre.root + "timestamps/index" }, t("stampIndex"))));
+
   const events = () => el("section", { class: "card" }, el("h2", null, t("events")),
     shown(told.events, ({ total, newest }) => total === 0 ? el("p", null, badge("good", t("eventsNone"))) :
       table({
@@ -201,8 +212,8 @@
       return [
         el("h1", null, t("title")), el("p", { class: "lead" }, t("lead")),
         standing ? verdict(standing) : el("section", { class: "card" }, shown(told.ledger, () => null)),
-        standing && copies(standing), standing && signed(standing), events(), canaries(), computed(),
-        standing && yourself(standing),
+        standing && copies(standing), standing && signed(standing), standing && stamped(standing),
+        events(), canaries(), computed(), standing && yourself(standing),
       ];
     },
   });

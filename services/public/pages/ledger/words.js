@@ -42,6 +42,11 @@ lacre.ledgerWords = lacre.words({
     witnessed: "{entries} entries, {time}",
     witnessesNone: "No witness has signed yet. A witness is a party outside the network that confirms that entries " +
       "are only ever appended.",
+    stamp: "Newest time stamp",
+    stampNote: "Not verified by this site. With a time stamp, an authority attests that the entries existed by that " +
+      "time. You decide which authorities to trust.",
+    stampResponse: "The authority's response",
+    stampIndex: "List of all time stamps",
     signedAt: "Signed",
     who: "Who",
     check: "Check it yourself",
@@ -128,6 +133,11 @@ lacre.ledgerWords = lacre.words({
     witnessed: "{entries} registros, {time}",
     witnessesNone: "Nenhuma testemunha assinou ainda. Uma testemunha é alguém de fora da rede que confirma que " +
       "nenhum registro foi alterado ou apagado.",
+    stamp: "Carimbo do tempo mais recente",
+    stampNote: "Não conferido por este site. Com um carimbo do tempo, uma autoridade atesta que os registros já " +
+      "existiam naquele momento. Você decide em quais autoridades confiar.",
+    stampResponse: "Resposta da autoridade",
+    stampIndex: "Lista de todos os carimbos",
     signedAt: "Assinado",
     who: "Quem",
     check: "Confira você mesmo",
