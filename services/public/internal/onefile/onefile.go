@@ -29,6 +29,17 @@ var (
 	script = regexp.MustCompile(`<script defer src="([^"]+)"></script>\n`)
 )
 
+// Charging is the file of package page that checks charging records and time stamps.
+const Charging = "charging.wasm.gz"
+
+// WithCharging returns verifier if it has the file Charging, and otherwise the built-in files.
+func WithCharging(verifier fs.FS) fs.FS {
+	if _, err := fs.Stat(verifier, Charging); err != nil {
+		return page.Files
+	}
+	return verifier
+}
+
 // Check builds the HTML file. The given file system contains the files of package page.
 func Check(verifier fs.FS, trust []byte) ([]byte, error) {
 	var failure error
@@ -50,7 +61,7 @@ func Check(verifier fs.FS, trust []byte) ([]byte, error) {
 		scripts.WriteString(";\n")
 	}
 	worker := append(read(verifier, page.Glue), append([]byte("\n;\n"), read(pages.Files, folder+"/worker.js")...)...)
-	program := read(verifier, page.Program)
+	program, stamps := read(verifier, page.Program), read(WithCharging(verifier), Charging)
 	if failure != nil {
 		return nil, fmt.Errorf("single-file page: %w", failure)
 	}
@@ -64,7 +75,7 @@ func Check(verifier fs.FS, trust []byte) ([]byte, error) {
 	for _, data := range []struct {
 		id      string
 		content []byte
-	}{{"verifier", program}, {"worker", worker}, {"trust", trust}} {
+	}{{"verifier", program}, {"stamps", stamps}, {"worker", worker}, {"trust", trust}} {
 		head += `<script type="text/plain" id="` + data.id + `">` + base64.StdEncoding.EncodeToString(data.content) + "</script>\n"
 	}
 	html = strings.Replace(html, "</head>", head+"</head>", 1)

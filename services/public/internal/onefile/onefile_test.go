@@ -13,7 +13,8 @@ import (
 
 func TestFileHoldsEverythingAndAsksNobody(t *testing.T) {
 	program, certifiers := []byte("program </script>"), []byte("trust <b>bundle</b>")
-	files := fstest.MapFS{page.Program: {Data: program}, page.Glue: {Data: []byte("glue")}}
+	files := fstest.MapFS{page.Program: {Data: program}, page.Glue: {Data: []byte("glue")},
+		Charging: {Data: []byte("second")}}
 	html, err := Check(files, certifiers)
 	if err != nil {
 		t.Fatal(err)
@@ -21,7 +22,7 @@ func TestFileHoldsEverythingAndAsksNobody(t *testing.T) {
 	if again, err := Check(files, certifiers); err != nil || !bytes.Equal(html, again) {
 		t.Errorf("the same release gives two files, whose digests differ: %v", err)
 	}
-	for id, want := range map[string][]byte{"verifier": program, "trust": certifiers} {
+	for id, want := range map[string][]byte{"verifier": program, "stamps": []byte("second"), "trust": certifiers} {
 		found := regexp.MustCompile(`<script type="text/plain" id="` + id + `">([^<]*)</script>`).FindSubmatch(html)
 		if found == nil {
 			t.Errorf("%s is not in the file", id)

@@ -17,9 +17,6 @@ import (
 	"github.com/lacre-metrology/lacre/services/public/pages"
 )
 
-// chargingProgram is the file of package page that checks charging records.
-const chargingProgram = "charging.wasm.gz"
-
 // routesVerifier serves the in-browser verifier, and the single-file page that embeds it.
 func (s *Server) routesVerifier(mux *http.ServeMux) {
 	serve := func(pattern string, files fs.FS, name string, as func([]byte) (*body, error)) {
@@ -47,12 +44,11 @@ func (s *Server) routesVerifier(mux *http.ServeMux) {
 	script := func(text []byte) (*body, error) { return newBody(contentType(page.Glue), text), nil }
 	serve("GET /check/verifier.wasm.gz", s.verifier, page.Program, gzipped)
 	serve("GET /check/wasm_exec.js", s.verifier, page.Glue, script)
-	// The page for charging records runs its own program with the same loader, which asks for these three names.
-	program := s.verifier
-	if _, err := fs.Stat(program, chargingProgram); err != nil {
-		program = page.Files
-	}
-	serve("GET /charging/verifier.wasm.gz", program, chargingProgram, gzipped)
+	// The page for charging records runs its own program with the same loader, which asks for these names.
+	// The check page loads that program too, but only to verify time stamps.
+	program := onefile.WithCharging(s.verifier)
+	serve("GET /charging/verifier.wasm", program, onefile.Charging, unpacked)
+	serve("GET /charging/verifier.wasm.gz", program, onefile.Charging, gzipped)
 	serve("GET /charging/wasm_exec.js", program, page.Glue, script)
 	serve("GET /charging/worker.js", pages.Files, "check/worker.js", script)
 	mux.Handle("GET /check.html", s.answers(time.Minute, func(r *http.Request) (any, error) {

@@ -11,6 +11,7 @@ package answer
 import (
 	"encoding/json"
 	"errors"
+	"time"
 
 	_ "github.com/lacre-metrology/lacre/algorithms/builtin" // fills the registry of instruments
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
@@ -39,6 +40,10 @@ type Answer struct {
 	Why string `json:"why,omitempty"`
 	// Unused explains in English why a companion file was ignored, or which data is missing according to that file.
 	Unused string `json:"unused,omitempty"`
+	// Ignored explains in English why other files or time stamps were not used.
+	Ignored []string              `json:"ignored,omitempty"`
+	Case    bool                  `json:"case,omitempty"` // the file is a ZIP archive; no report in it is checked
+	Existed *receiptcheck.Existed `json:"existed,omitempty"`
 
 	// Sizes lists the trees that Today compares with the ledger. It is empty if that is done or impossible.
 	Sizes []uint64 `json:"sizes,omitempty"`
@@ -81,36 +86,57 @@ func Files(name string, content, standing, register, trusted []byte, runner rece
 // Today is like Files, and also compares the file with today's ledger unless current is nil. current is the server's
 // response for Answer.Sizes: a receiptcheck.Current in JSON. It is empty if the server did not respond.
 func Today(name string, content, standing, register, trusted, current []byte, runner receipt.Runner) Answer {
-	a := Answer{Kind: KindUnknown, Bytes: len(content)}
-	if bundle, err := parseTrust(content); bundle != nil || err != nil {
+	return Check(Question{Name: name, Content: content, Standing: standing, Register: register, Trust: trusted,
+		Current: current, Runner: runner})
+}
+
+// Question is a receipt, bundle or case file with everything that accompanies it. Only Content is required.
+type Question struct {
+	Name                                 string
+	Content, Standing, Register, Renewal []byte
+	Trust, Current                       []byte // as for Today
+
+	// The remaining fields are those of receiptcheck.Options.
+	Runner      receipt.Runner
+	Authorities func(data, response []byte) (authority string, date, end time.Time, err error)
+	Retirements []byte
+	Now         time.Time
+}
+
+// Check is like Today, and also uses a renewal file and time stamps.
+func Check(q Question) Answer {
+	a := Answer{Kind: KindUnknown, Bytes: len(q.Content), Case: receiptcheck.IsCase(q.Content)}
+	if bundle, err := parseTrust(q.Content); bundle != nil || err != nil {
 		a.Kind = KindTrust
 		return a.trustedBy(bundle, err)
 	}
-	o := receiptcheck.Options{Runner: runner, Schema: receiptcheck.BuiltIn}
-	if len(trusted) > 0 {
-		bundle, err := trust.Parse(trusted)
+	o := receiptcheck.Options{Runner: q.Runner, Schema: receiptcheck.BuiltIn, Authorities: q.Authorities,
+		Retirements: q.Retirements, Now: q.Now}
+	if len(q.Trust) > 0 {
+		bundle, err := trust.Parse(q.Trust)
 		if a = a.trustedBy(bundle, err); err != nil {
 			return a
 		}
 		o.Trust = bundle
 	}
-	if module := missingModule(content); module != nil {
+	if module := missingModule(q.Content); module != nil {
 		o.Module = func(digest.Digest) ([]byte, error) { return module, nil }
 	}
 	v, err := receiptcheck.Verify(receiptcheck.File{
-		Name: name, Content: content,
-		Beside:   func() (string, []byte, error) { return "the standing file", standing, nil },
-		Register: func() (string, []byte, error) { return "the register file", register, nil },
+		Name: q.Name, Content: q.Content,
+		Beside:   func() (string, []byte, error) { return "the standing file", q.Standing, nil },
+		Register: func() (string, []byte, error) { return "the register file", q.Register, nil },
+		Renewal:  func() (string, []byte, error) { return "the renewal file", q.Renewal, nil },
 	}, o)
 	if err != nil {
 		a.Why = err.Error()
 		return a
 	}
-	if current == nil {
+	if q.Current == nil {
 		a.Sizes = v.Sizes()
 	} else {
 		var proof receiptcheck.Current
-		if json.Unmarshal(current, &proof) != nil {
+		if json.Unmarshal(q.Current, &proof) != nil {
 			err = errors.New("the server sent no proof")
 		}
 		_ = v.Confirm(o.Trust, proof, err) // the report has the failure
@@ -119,7 +145,7 @@ func Today(name string, content, standing, register, trusted, current []byte, ru
 		a.Kind = KindBundle
 	}
 	a.SHA256, a.Report, a.Summary, a.Against = v.SHA256[:], &v.Report, v.Summary, v.Objections()
-	a.Development, a.Unused = v.Development != "", v.Unused
+	a.Development, a.Unused, a.Ignored, a.Existed = v.Development != "", v.Unused, v.Ignored, v.Existed
 	assessment := v.Assessment()
 	a.Assessment = &assessment
 	if v.Receipt == nil {
@@ -165,6 +191,11 @@ func parseTrust(content []byte) (*trust.Bundle, error) {
 // missingModule returns the built-in module that a bundle names but does not include, or nil if there is none. The
 // module's digest is checked like that of any other module.
 func missingModule(content []byte) []byte {
+	if receiptcheck.IsCase(content) {
+		if c, err := receiptcheck.OpenCase(content); err == nil {
+			content = c.Entries[receiptcheck.CaseBundle]
+		}
+	}
 	if !receiptcheck.IsBundle(content) {
 		return nil
 	}

@@ -2,6 +2,7 @@
 
 // Command charging checks charging records in a browser. It runs in the same worker script as ../verifier, which calls
 // lacreVerify(name, content, trust, standing, register, key) with Uint8Arrays and gets the JSON of a station.Answer.
+// It also verifies time stamps for ../verifier, whose download would otherwise be 0.3 MB larger.
 package main
 
 import (
@@ -9,6 +10,7 @@ import (
 	"syscall/js"
 	"time"
 
+	"github.com/lacre-metrology/lacre/audit/timestamp"
 	"github.com/lacre-metrology/lacre/services/public/internal/station"
 )
 
@@ -27,8 +29,32 @@ func main() {
 		}
 		return string(text)
 	}))
+	exportTimeStamps()
 	js.Global().Call("lacreReady")
 	select {}
+}
+
+// exportTimeStamps defines lacreAuthorities(file), which sets the trusted authorities, and lacreTimeStamp(data,
+// response), which verifies a response against them. Both return an error as a string.
+func exportTimeStamps() {
+	var trusted *timestamp.Authorities
+	js.Global().Set("lacreAuthorities", js.FuncOf(func(_ js.Value, arguments []js.Value) any {
+		var err error
+		if trusted, err = timestamp.ParseAuthorities(fromJS(arguments[0])); err != nil {
+			return err.Error()
+		}
+		return ""
+	}))
+	js.Global().Set("lacreTimeStamp", js.FuncOf(func(_ js.Value, arguments []js.Value) any {
+		if trusted == nil {
+			return "no authority is trusted"
+		}
+		authority, date, end, err := trusted.Verify(fromJS(arguments[0]), fromJS(arguments[1]))
+		if err != nil {
+			return err.Error()
+		}
+		return map[string]any{"authority": authority, "dateUnix": date.Unix(), "endUnix": end.Unix()}
+	}))
 }
 
 // fromJS copies a Uint8Array. It returns nil for null.

@@ -3,8 +3,9 @@
 
 (() => {
   const { el, checkWords: t, result, verifier } = lacre;
-  const mostBytes = 64 << 20; // limit for a file; a bundle is far smaller
-  const registerMagic = "lacre/register-proof/v1\n"; // the first line of a register file
+  const mostBytes = 64 << 20; // limit for the files of one check; a case file has at most half of this
+
+  /** @typedef {{name: string, content: Uint8Array}} Given a file from the reader */
 
   /** @type {{busy: "" | "loading" | "fetching" | "checking", failure: string, name: string,
    *   content?: Uint8Array, beside: Beside, today?: boolean, answer?: Answer}} */
@@ -21,6 +22,18 @@
   const network = verifier.trust ? Promise.resolve(verifier.trust) : lacre.fetch("/api/trust")
     .then((answer) => answer.arrayBuffer()).then((bytes) => new Uint8Array(bytes), () => null);
   let code = "";
+  /**
+   * The retirements file, which applies to every later check.
+   * @type {Given | undefined}
+   */
+  let retirements;
+  /**
+   * The reader's file of authorities. It has a separate control, so that a file that merely came with the evidence
+   * is never trusted.
+   * @type {{state: "None" | "Loading" | "Used" | "Invalid" | "Failed", name?: string, problem?: string}}
+   */
+  let authorities = { state: "None" };
+  let stampsOpen = false;
 
   // the digest of the single-file page, once the server has returned it
   const sum = el("code");
@@ -60,16 +73,22 @@
    * @param {Uint8Array} content
    * @param {Beside} beside
    * @param {boolean} [today] also compare the file with today's ledger
+   * @returns {Promise<void>}
    */
   const judge = async (name, content, beside, today = false) => {
     show({ busy: "loading", failure: "", answer: undefined, name, content, beside, today });
     try {
       const trusted = own || await network;
-      let answer = await verifier.judge(name, content, trusted, beside);
+      const chosen = authorities;
+      const all = { ...beside, retirements: retirements?.content, timeStamps: chosen.state === "Used" };
+      let answer = await verifier.judge(name, content, trusted, all);
       if (today && answer.sizes) {
         show({ busy: "checking" });
         const current = await fetchCurrent(answer.sizes);
-        answer = await verifier.judge(name, content, trusted, { ...beside, current });
+        answer = await verifier.judge(name, content, trusted, { ...all, current });
+      }
+      if (chosen !== authorities) { // they changed during the check
+        return judge(name, content, beside, today);
       }
       if (answer.kind === "trust" && answer.trust) {
         own = content;
@@ -86,7 +105,8 @@
    */
   const forwardCharging = (content) => {
     const text = new TextDecoder(content[0] === 0xff ? "utf-16" : "utf-8").decode(content.subarray(0, 5 << 20));
-    if (/c2sp\.org|^lacre/.test(text) || !/OCMF\||T0NNRn|4f434d467c|signed_?(meter)?_?data|AP;\d;\d;/i.test(text)) {
+    if (/c2sp\.org|^lacre|^PK\x03\x04/.test(text) ||
+      !/OCMF\||T0NNRn|4f434d467c|signed_?(meter)?_?data|AP;\d;\d;/i.test(text)) {
       return false;
     }
     show({ busy: "", answer: undefined, failure: t("charging") });
@@ -101,22 +121,64 @@
     return true;
   };
 
+  /** Repeats the last check, if its result is shown. */
+  const refresh = () => now.content && now.answer?.report ?
+    judge(now.name, now.content, now.beside, now.today) : lacre.redraw();
+
   /**
-   * Checks a receipt or bundle with its standing file and register file. A register file alone is added to the file
+   * Returns the purpose of a file. "main" is anything that does not merely accompany another file.
+   * @param {Given} file
+   */
+  const role = ({ name, content }) => {
+    const start = new TextDecoder().decode(content.subarray(0, 256)).trimStart();
+    const header = /^lacre\/(register|renewal|retirements)(?:-proof)?\/v1\s/.exec(start);
+    if (!header && (/\.(pem|crt|cer|der)$/i.test(name) || start.startsWith("-----BEGIN CERTIFICATE"))) {
+      return "authorities";
+    }
+    return (header || /\.(standing|renewal)$/.exec(name))?.[1] || "main";
+  };
+
+  /**
+   * Checks a file with those that accompany it. A register, renewal or retirements file alone is added to the file
    * that was checked last.
-   * @param {{name: string, content: Uint8Array}[]} files
+   * @param {Given[]} files
    */
   const judgeTogether = (files) => {
-    const register = files.find(({ content }) =>
-      new TextDecoder().decode(content.subarray(0, registerMagic.length)) === registerMagic);
-    const standing = files.find(({ name }) => name.endsWith(".standing"));
-    const main = files.find((file) => file !== register && file !== standing) || standing;
+    /** @param {string} wanted */
+    const find = (wanted) => files.find((file) => role(file) === wanted);
+    const standing = find("standing"), register = find("register")?.content, renewal = find("renewal")?.content;
+    // An unpacked case file also has a report and a README.
+    const main = files.find(({ name }) => name === "bundle") || find("main") || standing;
+    retirements = find("retirements") || retirements;
+    stampsOpen = stampsOpen || Boolean(find("retirements") || find("authorities"));
     if (main) {
       return forwardCharging(main.content) ? undefined : judge(main.name, main.content,
-        { standing: main === standing ? undefined : standing?.content, register: register?.content });
+        { standing: main === standing ? undefined : standing?.content, register, renewal });
     }
-    return now.content ? judge(now.name, now.content, { ...now.beside, register: files[0].content }) :
-      judge(files[0].name, files[0].content, {});
+    if (now.content) {
+      return judge(now.name, now.content,
+        { ...now.beside, register: register || now.beside.register, renewal: renewal || now.beside.renewal },
+        now.today);
+    }
+    return register || renewal ? judge(files[0].name, files[0].content, {}) : show({ busy: "" });
+  };
+
+  /** @param {File} [file] the authorities to trust; none if it is absent */
+  const trustAuthorities = async (file) => {
+    authorities = { state: file ? "Loading" : "None", name: file?.name };
+    if (file) {
+      lacre.redraw();
+      try {
+        const problem = await verifier.setAuthorities(new Uint8Array(await file.slice(0, mostBytes).arrayBuffer()));
+        authorities = { state: problem ? "Invalid" : "Used", name: file.name, problem };
+      } catch {
+        authorities = { state: "Failed", name: file.name };
+      }
+    }
+    await refresh();
+    if (!now.answer?.existed) {
+      document.getElementById("authorities-state")?.focus();
+    }
   };
 
   /** @param {FileList | undefined} list */
@@ -184,6 +246,25 @@
     document.addEventListener(name, over); // anywhere on the page, or the browser would open the file
   }
 
+  /** Returns the state of the reader's authorities, and why they do not date the record. */
+  const authoritiesState = () => el("p",
+    { id: "authorities-state", tabindex: "-1", "data-state": authorities.state },
+    t(`authorities${authorities.state}`, { name: authorities.name || "" }),
+    authorities.problem && [" ", t("technical"), el("span", { lang: "en" }, lacre.said(authorities.problem))],
+    authorities.state === "Used" && now.answer?.report && !now.answer.existed && " " + t("noStamp"));
+
+  const stamps = () => el("details",
+    { class: "stamps", open: stampsOpen, toggle: (event) => { stampsOpen = event.target.open; } },
+    el("summary", null, t("stamps")), el("p", { class: "quiet" }, t("stampsWhy")), authoritiesState(),
+    authorities.state === "Loading" ? downloaded : el("p", { class: "actions" },
+      el("label", null,
+        el("input", { type: "file", id: "authorities", change: (event) => trustAuthorities(event.target.files[0]) }),
+        el("span", { class: "button second" }, t("chooseAuthorities"))),
+      authorities.state === "Used" && el("button",
+        { class: "button second", type: "button", id: "distrust", click: () => trustAuthorities() }, t("distrust"))),
+    el("p", { class: "quiet" },
+      retirements ? t("retirementsGiven", { name: retirements.name }) : t("retirementsHint")));
+
   const ask = () => el("section", { class: "card ask screen" },
     lacre.root && el("form", {
       class: "field", submit: (event) => {
@@ -199,7 +280,8 @@
     el("div", { class: "drop" }, el("p", null, t(lacre.root ? "drop" : "dropAlone")),
       el("label", null, el("input", { type: "file", multiple: true, change: (event) => take(event.target.files) }),
         el("span", { class: "button second" }, t("choose"))),
-      el("p", { class: "quiet" }, t("stays"))));
+      el("p", { class: "quiet" }, t("stays"))),
+    stamps());
 
   /**
    * Returns a button that saves one of the files that were checked, or null if there is no such file.
@@ -219,21 +301,23 @@
   const court = (a) => {
     const sum = Array.from(atob(a.sha256 || ""),
       (letter) => letter.charCodeAt(0).toString(16).padStart(2, "0")).join("");
-    const name = /^[\w.-]+$/.test(now.name) ? now.name : "FILE"; // safe to use unquoted in a shell
+    const safe = (name = "") => /^[\w.-]+$/.test(name) ? name : "FILE"; // to use unquoted in a shell
     return el("section", { class: "card" }, el("h2", null, t("court")),
       el("dl", { class: "facts" },
         result.fact(t("file"), lacre.said(now.name)),
         result.fact(t("digest"), el("code", null, sum)),
         a.trust && result.fact(t("trust") + (own ? ` (${t("ownTrust")})` : ""), el("code", null, a.trust.digest)),
         a.summary && result.fact(t("record"), t("recordText", result.facts(a))),
-        result.fact(t("repeat"), el("code", null, `lacre receipt verify ${name} --trust trust`,
-          a.trust && ` --pin ${a.trust.digest}`, now.today && " --today"))),
+        result.fact(t("repeat"), el("code", null, `lacre receipt verify ${safe(now.name)} --trust trust`,
+          a.trust && ` --pin ${a.trust.digest}`, now.today && " --today",
+          authorities.state === "Used" && ` --authorities ${safe(authorities.name)}`,
+          retirements && ` --retirements ${safe(retirements.name)}`))),
       el("p", { class: "quiet" }, t("trustHint")),
       el("p", { class: "actions screen" },
         el("button", { class: "button", type: "button", click: () => print() }, t("print")),
         save(t("save"), now.name, now.content),
         save(t("saveRegister"), now.name.replace(/\.standing$/, "") + ".register", now.beside.register)),
-      now.beside.register && !a.unused && a.summary?.standing?.whole ?
+      now.beside.register && !a.case && !a.unused && a.summary?.standing?.whole ?
         el("p", { class: "quiet" }, t("keepTogether")) : null);
   };
 
@@ -265,7 +349,11 @@
     if (!a) {
       return [];
     }
-    return [result.card(a), compare(a), ...result.details(a), a.report ? court(a) : null];
+    const card = result.card(a), { standing, register, renewal } = now.beside;
+    if (a.case && (standing || register || renewal)) {
+      card.append(el("p", { class: "quiet" }, t("besideCase")));
+    }
+    return [card, compare(a), ...result.details(a), a.report ? court(a) : null];
   };
 
   /** Puts a result before the form, so that it is on the first screen of a phone. */

@@ -44,6 +44,7 @@ lacre.result = (() => {
       body: approved.notifiedBody || "–", table: `${table.id} ${table.version}`,
       endorsers: join((s.endorsers || []).map((/** @type {{organisation: string}} */ one) => one.organisation)),
       time: lacre.time(s.standing?.checkpoint || ledger.cosigned || "–"),
+      expires: lacre.time(a.existed?.expires || "–"),
       signed: a.certifiers?.signed ?? "–", all: a.certifiers?.all ?? "–",
     };
   };
@@ -93,7 +94,8 @@ lacre.result = (() => {
     }
     const found = a.assessment;
     if (!found) {
-      return { state: "doubt", title: t("unknownTitle"), why: a.kind === "unknown" ? t("unknown") : t("changed") };
+      return { state: "doubt", title: t("unknownTitle"),
+        why: t(a.case ? "badCase" : a.kind === "unknown" ? "unknown" : "changed") };
     }
     return { state: lacre.assessment.colour(found), title: lacre.assessment.line(found, a.instrument),
       why: explanation(a, found) };
@@ -198,7 +200,11 @@ lacre.result = (() => {
       el("div", { class: "answer" },
         usable(a), found && lacre.assessment.reasons(found, a.instrument), why && el("p", { class: "why" }, why),
         unusable(a), found && lacre.assessment.caveats(found, a.instrument)),
-      [a.why, a.unused].map((text) =>
+      a.existed && el("p", { class: "existed" },
+        t("existed", { time: lacre.time(a.existed.by), authority: a.existed.authority }),
+        unsettled(found) && " " + t("existedOnly")),
+      a.case && found && el("p", null, t("caseReport")),
+      [a.why, a.unused, ...a.ignored || []].map((text) =>
         text && el("p", { class: "quiet" }, t("technical"), el("span", { lang: "en" }, lacre.said(text)))),
       proved && [circumstances(a), el("p", { class: "quiet" }, method(a))]);
   };
@@ -224,19 +230,20 @@ lacre.result = (() => {
   };
 
   /**
-   * Returns the text key of a step's heading.
+   * Returns the text key of a step's heading. A case file is not called intact, because no signature covers it all.
    * @param {Answer} a
    * @param {Step} step
    */
   const heading = (a, step) =>
-    step.name === "canonical form" && unsettled(a.assessment) ? "unsettledForm" : key(step.name);
+    step.name === "canonical form" && (a.case || unsettled(a.assessment)) ? "formOnly" : key(step.name);
 
   /**
    * Returns the text key that describes a step that passed.
    * @param {Answer} a
    * @param {Step} step
    */
-  const compared = (a, step) => step.name === "national table" && !a.summary?.considered?.table ? "noTable" :
+  const compared = (a, step) => step.name === "time stamp" && !a.existed ? "existedOnly" :
+    step.name === "national table" && !a.summary?.considered?.table ? "noTable" :
     /** @type {Word} */ (heading(a, step) + "Ok");
 
   /** @param {Answer} a */
@@ -248,7 +255,8 @@ lacre.result = (() => {
       el("div", null, el("h3", null, t(heading(a, step))),
         step.verdict === "verified" ? el("p", null, t(compared(a, step), facts(a))) :
           step.name === "signing keys" ? el("p", null, t("signingKeysOpen")) :
-            el("p", null, t("technical"), el("span", { lang: "en" }, lacre.said(step.detail))))))));
+            el("p", null, step.name === "time stamp" && t("timeStampOpen") + " ",
+              t("technical"), el("span", { lang: "en" }, lacre.said(step.detail))))))));
 
   /** @param {Answer} a */
   const limits = (a) => el("section", { class: "card" }, el("h2", null, t("provesNot")),

@@ -3,8 +3,8 @@
 
 var lacre = lacre || {};
 
-/** @typedef {{standing?: Uint8Array, register?: Uint8Array, key?: Uint8Array, current?: Uint8Array}} Beside what
- *   accompanies a file */
+/** @typedef {{standing?: Uint8Array, register?: Uint8Array, key?: Uint8Array, current?: Uint8Array,
+ *   renewal?: Uint8Array, retirements?: Uint8Array, timeStamps?: boolean}} Beside what accompanies a file */
 /** @typedef {{text: string, unit: string}} Quantity */
 /** @typedef {{Measured: string, Uncertainty: string, Considered: string}} Figure core/receipt; each has its unit */
 /** @typedef {Record<string, string>} Texts in each language */
@@ -18,6 +18,9 @@ var lacre = lacre || {};
  * @property {number} bytes
  * @property {string} [why]
  * @property {string} [unused]
+ * @property {string[]} [ignored]
+ * @property {boolean} [case] the file is a ZIP archive
+ * @property {{by: string, authority: string, expires: string}} [existed]
  * @property {number[]} [sizes] of the trees that can be compared with today's ledger
  * @property {{verdict: Step["verdict"], conclusion: string, steps: Step[]}} [report]
  * @property {any} [summary] core/receipt, Summary
@@ -47,7 +50,7 @@ var lacre = lacre || {};
  */
 
 lacre.verifier = (() => {
-  /** @type {Map<number, {resolve: (answer: Answer) => void, reject: (error: Error) => void}>} */
+  /** @type {Map<number, {resolve: (answer: any) => void, reject: (error: Error) => void}>} */
   const waiting = new Map();
   let last = 0;
 
@@ -60,12 +63,19 @@ lacre.verifier = (() => {
   /** @param {string} text */
   const bytes = (text) => Uint8Array.from(atob(text), (letter) => letter.charCodeAt(0));
 
-  const packed = inside("verifier"), code = inside("worker"), trust = inside("trust");
+  const code = inside("worker"), trust = inside("trust");
 
   /** The page sets this to follow the download. */
   const listener = { progress: (/** @type {number} */ _percent) => {} };
-  const program = packed ? () => lacre.gunzip([/** @type {any} */ (bytes(packed))]) :
-    lacre.download("verifier.wasm", (percent) => listener.progress(percent));
+
+  /**
+   * Returns a function that loads a program, from the single-file page or from the server.
+   * @param {string} id
+   * @param {string} address
+   */
+  const loader = (id, address) => code ? () => lacre.gunzip([/** @type {any} */ (bytes(inside(id)))]) :
+    lacre.download(address, (percent) => listener.progress(percent));
+  const program = loader("verifier", "verifier.wasm"), second = loader("stamps", "../charging/verifier.wasm");
 
   /**
    * The worker's script with Go's support code. It is fetched here so that a failed request is a DownloadError.
@@ -114,6 +124,19 @@ lacre.verifier = (() => {
   ready().catch(() => {}); // judge reports the failure
 
   /**
+   * Sends a message to the worker and returns its answer.
+   * @param {object} message
+   * @returns {Promise<any>}
+   */
+  const call = async (message) => {
+    const worker = await ready();
+    return new Promise((resolve, reject) => {
+      waiting.set(++last, { resolve, reject });
+      worker.postMessage({ id: last, ...message });
+    });
+  };
+
+  /**
    * Checks a file.
    * @param {string} name
    * @param {Uint8Array} content
@@ -121,12 +144,23 @@ lacre.verifier = (() => {
    * @param {Beside} beside
    * @returns {Promise<Answer>}
    */
-  const judge = async (name, content, trusted, beside) => {
-    const worker = await ready();
-    return new Promise((resolve, reject) => {
-      waiting.set(++last, { resolve, reject });
-      worker.postMessage({ id: last, name, content, trust: trusted, ...beside });
+  const judge = (name, content, trusted, beside) =>
+    call({ name, content, trust: trusted, nowUnixMilli: Date.now(), ...beside });
+
+  /** @type {Promise<unknown> | undefined} */
+  let secondStarted;
+  /**
+   * Sets the authorities for checks with Beside.timeStamps. The first call loads the program for time stamps.
+   * @param {Uint8Array} authorities
+   * @returns {Promise<string>} why the file cannot be used, in English; empty if it can
+   */
+  const setAuthorities = async (authorities) => {
+    secondStarted = secondStarted || second().then((loaded) => call({ second: loaded, authorities })).catch((error) => {
+      secondStarted = undefined;
+      throw error;
     });
+    await secondStarted;
+    return call({ authorities });
   };
-  return { judge, listener, bytes, trust: trust ? bytes(trust) : null };
+  return { judge, setAuthorities, listener, bytes, trust: trust ? bytes(trust) : null };
 })();

@@ -137,6 +137,28 @@ lacre.checkWords = lacre.words({
     signingKeysOk: "The keys have been replaced, but a later proof shows that this record is in the real ledger.",
     signingKeysOpen: "Not confirmed. Nothing shows that the keys signed this file while they were in force.",
     timeStamp: "An authority attests the record's date",
+    timeStampOk: "The trust in the file's last authority ends on {expires}. Renew the file before then.",
+    timeStampOpen: "This needs a valid time stamp of an authority that you choose under “Time stamps”.",
+    existed: "This record existed by {time}, according to {authority}.",
+    existedOnly: "A forgery can be time-stamped too.",
+    stamps: "Time stamps",
+    stampsWhy: "A time stamp shows by when a record existed. To check it, choose a file with the certificates of the " +
+      "authorities that you trust. Get them from those authorities, not from the sender of the record.",
+    chooseAuthorities: "Choose authorities",
+    distrust: "Stop trusting them",
+    authoritiesNone: "No authority is trusted. Only a file that you choose with this button counts.",
+    authoritiesLoading: "Loading the checker for time stamps (about 3 MB) …",
+    authoritiesUsed: "You trust the authorities in {name}.",
+    authoritiesInvalid: "{name} cannot be used, so no authority is trusted.",
+    authoritiesFailed: "{name} or the checker for time stamps could not be loaded. Check your connection, and " +
+      "choose the file again.",
+    noStamp: "No valid time stamp of theirs was found for this record.",
+    retirementsHint: "If the keys have been replaced, also drop the network's file “retirements” on this page. It " +
+      "shows whether a time stamp is older than the replacement.",
+    retirementsGiven: "Retirements file: {name}.",
+    caseReport: "This is a case file. The report inside it was not checked, so compare it with this page.",
+    besideCase: "The separate .standing, .register and .renewal files were not used, because a case file has its own.",
+    badCase: "This ZIP archive is damaged, too large or not a case file. Ask for the original file.",
     unsettledWhy: "This is common for an old file, but do not rely on the value yet. To settle this, click “Compare " +
       "with today's ledger”, fetch the record again with the code on your notice, or run “lacre receipt renew” on " +
       "the file.",
@@ -145,8 +167,8 @@ lacre.checkWords = lacre.words({
     unsettledChecked: "The signatures match keys that the network has since retired. This alone does not show who " +
       "made them, or when.",
     unsettledSteps: "These checks rely on the retired keys, so a file that was forged with those keys passes them too.",
-    unsettledForm: "The file has the right format",
-    unsettledFormOk: "It has {bytes} bytes.",
+    formOnly: "The file has the right format",
+    formOnlyOk: "It has {bytes} bytes.",
     currentLedger: "Today's ledger contains this record",
     currentLedgerOk: "The organisations' current keys certified a ledger that begins with the one in this file.",
     notInLedger: "Today's certified ledger differs from the one in this file. Do not rely on the file.",
@@ -317,6 +339,29 @@ lacre.checkWords = lacre.words({
       "verdadeiro.",
     signingKeysOpen: "Não confirmado. Nada mostra que as chaves assinaram este arquivo enquanto estavam em vigor.",
     timeStamp: "Uma autoridade atesta a data do registro",
+    timeStampOk: "A confiança na última autoridade do arquivo termina em {expires}. Renove o arquivo antes disso.",
+    timeStampOpen: "É preciso um carimbo válido de uma autoridade que você escolher em “Carimbos do tempo”.",
+    existed: "Este registro já existia em {time}, segundo {authority}.",
+    existedOnly: "Um registro forjado também pode receber um carimbo do tempo.",
+    stamps: "Carimbos do tempo",
+    stampsWhy: "Um carimbo do tempo mostra que o registro já existia em certa data. Para conferi-lo, escolha um " +
+      "arquivo com os certificados das autoridades em que você confia. Obtenha-os com elas, e não com quem enviou " +
+      "o registro.",
+    chooseAuthorities: "Escolher autoridades",
+    distrust: "Deixar de confiar nelas",
+    authoritiesNone: "Nenhuma autoridade foi escolhida. Só vale o arquivo que você escolher com este botão.",
+    authoritiesLoading: "Carregando o verificador de carimbos do tempo (cerca de 3 MB) …",
+    authoritiesUsed: "Você confia nas autoridades de {name}.",
+    authoritiesInvalid: "Não é possível usar {name}; por isso, nenhuma autoridade é aceita.",
+    authoritiesFailed: "Não foi possível carregar {name} ou o verificador de carimbos. Verifique sua conexão e " +
+      "escolha o arquivo de novo.",
+    noStamp: "Não foi encontrado nenhum carimbo válido delas para este registro.",
+    retirementsHint: "Se as chaves foram substituídas, arraste também para esta página o arquivo “retirements” da " +
+      "rede. Ele mostra se o carimbo é anterior à substituição.",
+    retirementsGiven: "Arquivo com as datas de desativação: {name}.",
+    caseReport: "Este é um dossiê em ZIP. O relatório contido nele não foi conferido: compare-o com esta página.",
+    besideCase: "Os arquivos avulsos .standing, .register e .renewal não foram usados: só valem os que estão no ZIP.",
+    badCase: "Este arquivo ZIP está danificado, é grande demais ou não é um dossiê. Peça o arquivo original.",
     unsettledWhy: "Isso é comum em arquivos antigos, mas não use o valor ainda. Para resolver a dúvida, clique em " +
       "“Comparar com o livro de registros de hoje”, consulte o código da notificação ou execute " +
       "“lacre receipt renew” com o arquivo.",
@@ -326,8 +371,8 @@ lacre.checkWords = lacre.words({
       "as fez nem quando.",
     unsettledSteps: "Estas conferências dependem das chaves desativadas; um arquivo forjado com essas chaves também " +
       "passaria por elas.",
-    unsettledForm: "O arquivo tem o formato correto",
-    unsettledFormOk: "Ele tem {bytes} bytes.",
+    formOnly: "O arquivo tem o formato correto",
+    formOnlyOk: "Ele tem {bytes} bytes.",
     currentLedger: "O livro de registros de hoje contém este registro",
     currentLedgerOk: "As chaves atuais das organizações certificaram um livro que começa com o deste arquivo.",
     notInLedger: "O livro de registros certificado de hoje é diferente do que está neste arquivo. Não confie nele.",

@@ -1,12 +1,15 @@
 "use strict";
 // Runs the verifier, a Go program, in a worker so that the page stays responsive. Go's wasm_exec.js precedes this
-// script. The first message carries the program's bytes, and each later message a file to check.
+// script. The first message carries the program's bytes, and each later message a file to check or a file of
+// authorities. The first file of authorities comes with a second program, which verifies time stamps.
 
 (() => {
   /** @type {any} */
   const scope = globalThis;
   /** @type {Promise<void> | undefined} */
   let ready;
+  /** @type {Function} the first program's lacreVerify; the second program defines that name too */
+  let verify;
 
   /** @param {ArrayBuffer} program */
   const start = async (program) => {
@@ -23,12 +26,16 @@
       if (data.program) {
         ready = start(data.program);
         await ready;
+        verify = scope.lacreVerify;
         scope.postMessage({ ready: true });
         return;
       }
       await ready;
-      const answer = scope.lacreVerify(data.name, data.content, data.trust, data.standing, data.register, data.key,
-        data.current);
+      if (data.second) {
+        await start(data.second);
+      }
+      const answer = data.authorities ? JSON.stringify(scope.lacreAuthorities(data.authorities)) :
+        verify(data.name, data.content, data.trust, data.standing, data.register, data.key, data.current, data);
       scope.postMessage(answer === undefined ?
         { id: data.id, failure: "the verifier ended" } : { id: data.id, answer });
     } catch (error) {
