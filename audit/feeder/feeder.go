@@ -83,6 +83,7 @@ type Feeder struct {
 
 	mu        sync.Mutex
 	published []byte // guarded by mu
+	metrics   []byte // guarded by mu
 }
 
 // signed is a checkpoint with the feeder's signature.

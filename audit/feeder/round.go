@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -163,7 +165,7 @@ func (f *Feeder) Run(ctx context.Context, interval time.Duration) {
 	}
 }
 
-// Handler serves what is in PublicDir: /checkpoint and /witnesses.
+// Handler serves what is in PublicDir: /checkpoint, /witnesses and /timestamps/NAME. It also serves /metrics.
 func (f *Feeder) Handler() http.Handler {
 	mux := http.NewServeMux()
 	serve := func(path string, content func() []byte) {
@@ -189,5 +191,20 @@ func (f *Feeder) Handler() http.Handler {
 	if f.Policy != nil {
 		serve("/"+PolicyFile, f.Policy.Text)
 	}
+	serve("/metrics", func() []byte {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		return append([]byte{}, f.metrics...) // empty, but not missing, without time stamps
+	})
+	stamps := os.DirFS(filepath.Join(f.Dir, PublicDir, TimestampsDir))
+	mux.HandleFunc("GET /"+TimestampsDir+"/{name}", func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Access-Control-Allow-Origin", "*")
+		w.Header().Set("Cache-Control", "no-cache")
+		if name := r.PathValue("name"); fs.ValidPath(name) && name[0] != '.' { // not a temporary file
+			http.ServeFileFS(w, r, stamps, name)
+		} else {
+			http.NotFound(w, r)
+		}
+	})
 	return mux
 }

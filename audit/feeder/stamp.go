@@ -34,6 +34,8 @@ type Stamping struct {
 	Every       time.Duration          // one stamp is made in each such period; default: each day in UTC
 }
 
+func (s *Stamping) period() time.Duration { return cmp.Or(s.Every, 24*time.Hour) }
+
 // Stamped is the state of the time stamps after a round.
 type Stamped struct {
 	Count int       `json:"count"`         // number of stamps in the folder
@@ -54,6 +56,7 @@ type stamper struct {
 	retired  int       // number of epochs in the published retirements file
 	problems []error   // of the last attempt
 	failures int       // number of consecutive attempts that stored no stamp
+	missed   []int     // number of consecutive failures of each authority
 	retry    time.Time // earliest time of the next attempt
 }
 
@@ -63,7 +66,8 @@ func (f *Feeder) openStamps() error {
 	}
 	folder, err := openStampFolder(filepath.Join(f.Dir, PublicDir, TimestampsDir))
 	if err == nil {
-		f.stamps = &stamper{stampFolder: folder, indexed: folder.Len()}
+		f.stamps = &stamper{stampFolder: folder, indexed: folder.Len(), missed: make([]int, len(f.Stamping.URLs))}
+		f.updateMetrics(nil)
 	}
 	return err
 }
@@ -89,7 +93,28 @@ func (f *Feeder) stamp(ctx context.Context, c *tlog.Certificate, text []byte) *S
 	if unpublished != nil {
 		f.Log.WarnContext(ctx, "cannot update the folder of time stamps", "error", unpublished)
 	}
+	f.updateMetrics(unpublished)
 	return s.status(unpublished)
+}
+
+// updateMetrics renders the metrics in Prometheus's text format, so that a scrape never waits for a round.
+func (f *Feeder) updateMetrics(unpublished error) {
+	const gauge = "# TYPE lacre_feeder_%[1]s gauge\nlacre_feeder_%[1]s %[2]d\n"
+	stale := 0
+	if unpublished != nil {
+		stale = 1
+	}
+	text := fmt.Appendf(nil, gauge, "stamp_time_seconds", max(f.stamps.status(nil).Date.Unix(), 0))
+	text = fmt.Appendf(text, gauge, "stamp_period_seconds", f.Stamping.period()/time.Second)
+	text = fmt.Appendf(text, gauge, "folder_stale", stale)
+	text = append(text, "# TYPE lacre_feeder_authority_failures gauge\n"...)
+	for i, address := range f.Stamping.URLs {
+		text = fmt.Appendf(text, "lacre_feeder_authority_failures{authority=%q,position=\"%d\"} %d\n", address.Host,
+			i+1, f.stamps.missed[i])
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.metrics = text
 }
 
 func (s *stamper) status(unpublished error) *Stamped {
@@ -110,7 +135,7 @@ func (s *stamper) status(unpublished error) *Stamped {
 func (f *Feeder) stampDue(size uint64) bool {
 	newest := f.stamps.status(nil)
 	ended := func(e trust.Epoch) bool { return newest.Size <= e.LastSize && e.LastSize <= size }
-	return newest.Date.Before(time.Now().Truncate(cmp.Or(f.Stamping.Every, 24*time.Hour))) ||
+	return newest.Date.Before(time.Now().Truncate(f.Stamping.period())) ||
 		size > newest.Size && slices.ContainsFunc(f.Trust.Epochs(), ended)
 }
 
@@ -123,6 +148,9 @@ func (f *Feeder) obtain(ctx context.Context, statement []byte) []error {
 			var err error
 			if responses[i], err = f.askAuthority(ctx, address, statement); err != nil {
 				problems[i] = fmt.Errorf("%s%s: %w", address.Host, address.Path, err)
+				f.stamps.missed[i]++
+			} else {
+				f.stamps.missed[i] = 0
 			}
 		})
 	}
