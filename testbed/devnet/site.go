@@ -1,6 +1,7 @@
 package devnet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -10,6 +11,7 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/lacre-metrology/lacre/audit/feeder"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/admin"
@@ -24,7 +26,7 @@ import (
 const Site = "site"
 
 // WithSite runs the web site (lacre-public) of a running network, and calls the callback with its address. It serves
-// the site and updates the daily files until the callback returns.
+// the site, updates the daily files and time-stamps the ledger until the callback returns.
 func (n *Network) WithSite(ctx context.Context, log *slog.Logger,
 	use func(ctx context.Context, url string) error) error {
 	site, err := n.openSite(log)
@@ -37,7 +39,7 @@ func (n *Network) WithSite(ctx context.Context, log *slog.Logger,
 	go func() { ended <- site.Run(running) }()
 	var daily sync.WaitGroup
 	daily.Go(func() { n.keepDaily(running, log) })
-	err = use(ctx, "http://"+site.Addr().String()+"/")
+	err = n.withStamps(ctx, log, func() error { return use(ctx, "http://"+site.Addr().String()+"/") })
 	stop()
 	daily.Wait()
 	return errors.Join(err, <-ended)
@@ -53,6 +55,7 @@ func (n *Network) openSite(log *slog.Logger) (*public.Service, error) {
 	case err != nil:
 		return nil, err
 	default:
+		c.Witnesses = cmp.Or(c.Witnesses, filepath.Join(n.Dir, feederDir, feeder.PublicDir)) // empty in older networks
 		site, err := public.New(c, log)
 		if !errors.Is(err, syscall.EADDRINUSE) {
 			return site, err
@@ -63,7 +66,8 @@ func (n *Network) openSite(log *slog.Logger) (*public.Service, error) {
 		return nil, err
 	}
 	c = public.Config{Server: public.Server{Listen: free[0]}, Daily: config.Here + "/../../" + DailyDir,
-		Ledger: n.followerConfig(config.Here + "/ledger.state"), Admin: admin.Config{Listen: free[1]}}
+		Ledger: n.followerConfig(config.Here + "/ledger.state"), Admin: admin.Config{Listen: free[1]},
+		Witnesses: config.Here + "/../../" + feederDir + "/" + feeder.PublicDir}
 	if err := writeConfig(path, &c); err != nil {
 		return nil, err
 	}

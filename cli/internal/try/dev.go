@@ -36,7 +36,8 @@ func NewDev(a *base.App) *cobra.Command {
 		Short: "Run a development network on this machine",
 		Long: `Starts a network like that of "lacre demo", with its web site, and runs until
 you press Ctrl-C. It prints the site's address and some commands to try. The
-next start resumes the same network.
+next start resumes the same network. A local authority, which has no legal
+effect, time-stamps the ledger each minute.
 
 With --ready, the network can be used at once. The built-in speed module is
 approved and installed, simulated vehicles pass the meter "` + devnet.RoadMeter + `" at intervals,
@@ -150,7 +151,8 @@ func printNetwork(a *base.App, n *devnet.Network, created bool, site string) err
 			Meters   []devMeter        `json:"meters"`
 			Site     string            `json:"site"`
 			Mirror   string            `json:"mirror_config"`
-		}{n, pins, n.Dir, created, n.TrustPath(), bundle.Digest().String(), meters, site, mirror})
+			TSA      string            `json:"authorities"`
+		}{n, pins, n.Dir, created, n.TrustPath(), bundle.Digest().String(), meters, site, mirror, n.AuthoritiesPath()})
 	}
 	var b strings.Builder
 	word := "continues"
@@ -166,6 +168,8 @@ func printNetwork(a *base.App, n *devnet.Network, created bool, site string) err
 		}
 	}
 	fmt.Fprintf(&b, "\ntrust    %s\n         digest %s\n", n.TrustPath(), bundle.Digest())
+	fmt.Fprintf(&b, "stamps   each minute, by a local authority with no legal effect; to trust it, give\n"+
+		"         --authorities %s\n", shell.Quoted(n.AuthoritiesPath()))
 	for _, m := range meters {
 		fmt.Fprintf(&b, "meter    %s, keys in %s\n", m.ID, m.Dir)
 	}
