@@ -15,10 +15,10 @@ from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, padding, rsa
 
-from renewal import Response
+from renewal import MAX_RESPONSE, Response
 from wire import Refused, need
 
-MAX_FILE, MAX_RESPONSE, MAX_DEPTH = 1 << 20, 32768, 32
+MAX_FILE, MAX_DEPTH = 1 << 20, 32
 MAX_ISSUERS = 100  # candidates tried for one response; certificates that issue each other form very many paths
 HASHES = {"sha256": hashes.SHA256(), "sha384": hashes.SHA384(), "sha512": hashes.SHA512()}
 UNDERSTOOD = {"basic_constraints", "key_usage", "extended_key_usage", "subject_alt_name", "certificate_policies"}

@@ -8,7 +8,7 @@ from statements import parse_record
 from tlog import Certificate, Policy, TrustBundle, b64, decimal
 from wire import Refused, need
 
-MAX_FILE, MAX_LINES = 16 << 20, 4096
+MAX_FILE, MAX_LINES, MAX_RESPONSE = 16 << 20, 4096, 32768
 
 
 class Response(NamedTuple):
@@ -56,6 +56,7 @@ class Stamp:
         need(row[0] == "stamp" and 3 <= len(row) <= 10 and all(row), "not a stamp line")
         self.leaf_hash = tlog.leaf_hash(" ".join(row).encode() + b"\n")
         self.statement, self.responses = b64(row[1]), [b64(field) for field in row[2:]]
+        need(all(len(r) <= MAX_RESPONSE for r in self.responses), "a response has more than %d bytes" % MAX_RESPONSE)
         text = tlog.lines(self.statement)
         need(len(text) > 2 and text[0] == "lacre/timestamp/v1", "not a time-stamp statement")
         earlier = text[1].split(" ")

@@ -414,12 +414,11 @@ def read_authorities(path: str) -> renewal.Accept:
 
 def use_standing(data: bytes, verifier: Verifier, report: dict[str, Any]) -> Verifier:
     """Updates the report from a standing file, if it is usable. Returns the verifier that has the later statements."""
-    if not data or report["verdict"] == REFUTED:
+    if not data or report["verdict"] == REFUTED or report["whole"]:
         return verifier
     other = Verifier(data, verifier.trust, verifier.register_proof)
     theirs, old = other.run(), verifier.receipt
     if (theirs["verdict"] != report["verdict"] or not other.has_standing or
-            (report["whole"] and not theirs["whole"]) or
             (other.receipt.leaf, other.receipt.index) != (old.leaf, old.index) or
             other.receipt.certificate.size < old.certificate.size):
         report["notes"].append("the standing file is ignored: it is of another record, older, or less well verified")
