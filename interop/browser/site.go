@@ -139,6 +139,7 @@ func start() (*Site, error) {
 			configuration += fmt.Sprintf("    - address: %s\n      spki: %s\n", node.Address, node.SPKI)
 		}
 	}
+	configuration += "witnesses: " + filepath.Join(dir, "feeder", "public") + "\n"
 	site := Site{Dir: dir, Trust: told.Trust, configuration: configuration}
 	return site.serve(folder, filepath.Join(dir, "daily")) // lacre dev writes the daily files there
 }
