@@ -43,16 +43,22 @@ func (f *Feeder) newest(ctx context.Context) (*tlog.Certificate, error) {
 		})
 	}
 	wait.Wait()
+	for _, a := range answers {
+		if a.err == nil && len(a.trust.Epochs()) > len(f.Trust.Epochs()) {
+			f.Trust = a.trust
+		}
+	}
 	var best *tlog.Certificate
 	var failures []error
 	for i, a := range answers {
+		if a.err == nil { // another replica may just have proven that its signers are retired
+			a.err = f.Trust.Check(f.verifier, a.certificate)
+		}
 		if a.err != nil {
+			answers[i].certificate = nil
 			f.Log.WarnContext(ctx, "a replica's checkpoint was not used", "replica", f.Replicas[i].Name, "error", a.err)
 			failures = append(failures, fmt.Errorf("%s: %w", f.Replicas[i].Name, a.err))
 			continue
-		}
-		if len(a.trust.Epochs()) > len(f.Trust.Epochs()) {
-			f.Trust = a.trust
 		}
 		for j := range i { // look for equal sizes with different roots
 			if b := answers[j].certificate; b != nil && b.Checkpoint.Size == a.certificate.Checkpoint.Size &&

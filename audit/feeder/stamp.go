@@ -57,6 +57,7 @@ type stamper struct {
 	problems []error   // of the last attempt
 	failures int       // number of consecutive attempts that stored no stamp
 	missed   []int     // number of consecutive failures of each authority
+	stored   time.Time // when this process last stored a stamp; the authority's clock may be behind
 	retry    time.Time // earliest time of the next attempt
 }
 
@@ -80,7 +81,7 @@ func (f *Feeder) stamp(ctx context.Context, c *tlog.Certificate, text []byte) *S
 		before := s.Len()
 		s.problems = f.obtain(ctx, renewal.Statement(s.tree.Size(), s.tree.Root(), text))
 		if s.Len() > before {
-			s.failures = 0
+			s.failures, s.stored = 0, time.Now()
 		} else {
 			s.retry = time.Now().Add(min(retryFirst<<min(s.failures, 10), retryMost))
 			s.failures++
@@ -135,7 +136,8 @@ func (s *stamper) status(unpublished error) *Stamped {
 func (f *Feeder) stampDue(size uint64) bool {
 	newest := f.stamps.status(nil)
 	ended := func(e trust.Epoch) bool { return newest.Size <= e.LastSize && e.LastSize <= size }
-	return newest.Date.Before(time.Now().Truncate(f.Stamping.period())) ||
+	start := time.Now().Truncate(f.Stamping.period())
+	return newest.Date.Before(start) && f.stamps.stored.Before(start) ||
 		size > newest.Size && slices.ContainsFunc(f.Trust.Epochs(), ended)
 }
 
