@@ -271,3 +271,27 @@ groups:
         annotations:
           summary: Mirror {{ $labels.instance }} has repeated failures of a {{ $labels.of }}.
           runbook: mirror.md#if-the-mirror-is-not-ready
+  - name: lacre-timestamps
+    interval: 1m # one rule reads a week of samples, so that it outlasts a dead feeder
+    rules:
+      - alert: LacreTimeStampsStopped
+        expr: time() - max(last_over_time(lacre_feeder_stamp_time_seconds[7d])) > 3600 + (max(lacre_feeder_stamp_period_seconds) or max(last_over_time(lacre_feeder_stamp_period_seconds[7d])))
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The ledger is not being time-stamped; new records have no independent date.
+          runbook: timestamps.md#if-time-stamps-stop
+      - alert: LacreTimeStampAuthorityFails
+        expr: lacre_feeder_authority_failures >= 2
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The time-stamping authority {{ $labels.authority }} keeps failing.
+          runbook: timestamps.md#if-time-stamps-stop
+      - alert: LacreTimeStampsUnpublished
+        expr: lacre_feeder_folder_stale == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The feeder cannot update its folder of time stamps.
+          runbook: timestamps.md#if-time-stamps-stop

@@ -496,3 +496,87 @@ tests:
             exp_annotations:
               summary: Mirror m has repeated failures of a database.
               runbook: mirror.md#if-the-mirror-is-not-ready
+  - name: hourly time stamps stop after the second
+    interval: 1m
+    input_series:
+      - {series: 'lacre_feeder_stamp_time_seconds', values: '1+0x59 3600+0x150'}
+      - {series: 'lacre_feeder_stamp_period_seconds', values: '3600+0x210'}
+    alert_rule_test:
+      - {eval_time: 190m, alertname: LacreTimeStampsStopped, exp_alerts: []}
+      - eval_time: 200m
+        alertname: LacreTimeStampsStopped
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: The ledger is not being time-stamped; new records have no independent date.
+              runbook: timestamps.md#if-time-stamps-stop
+  - name: the feeder dies
+    interval: 1m
+    input_series:
+      - {series: 'lacre_feeder_stamp_time_seconds', values: '1+0x5 stale'}
+      - {series: 'lacre_feeder_stamp_period_seconds', values: '3600+0x5 stale'}
+    alert_rule_test:
+      - {eval_time: 130m, alertname: LacreTimeStampsStopped, exp_alerts: []}
+      - eval_time: 140m
+        alertname: LacreTimeStampsStopped
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: The ledger is not being time-stamped; new records have no independent date.
+              runbook: timestamps.md#if-time-stamps-stop
+  - name: the feeder never obtains a stamp # it reports 0, which is decades ago, but this test's clock starts at 0
+    interval: 1m
+    input_series:
+      - {series: 'lacre_feeder_stamp_time_seconds', values: '-1700000000+0x30'}
+      - {series: 'lacre_feeder_stamp_period_seconds', values: '86400+0x30'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: LacreTimeStampsStopped, exp_alerts: []}
+      - eval_time: 20m
+        alertname: LacreTimeStampsStopped
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: The ledger is not being time-stamped; new records have no independent date.
+              runbook: timestamps.md#if-time-stamps-stop
+  - name: the feeder moves to another machine
+    interval: 1m
+    input_series:
+      - {series: 'lacre_feeder_stamp_time_seconds{instance="old"}', values: '1 stale'}
+      - {series: 'lacre_feeder_stamp_period_seconds{instance="old"}', values: '60 stale'}
+      - {series: 'lacre_feeder_stamp_time_seconds{instance="new"}', values: '0+60x90'}
+      - {series: 'lacre_feeder_stamp_period_seconds{instance="new"}', values: '60+0x90'}
+    alert_rule_test:
+      - {eval_time: 90m, alertname: LacreTimeStampsStopped, exp_alerts: []}
+  - name: a network has no time stamps
+    interval: 1m
+    input_series:
+      - {series: 'up{job="lacre"}', values: '1+0x90'}
+    alert_rule_test:
+      - {eval_time: 90m, alertname: LacreTimeStampsStopped, exp_alerts: []}
+  - name: one authority keeps failing, and another fails once
+    interval: 1m
+    input_series:
+      - {series: 'lacre_feeder_authority_failures{authority="a"}', values: '1+0x20 2+0x20'}
+      - {series: 'lacre_feeder_authority_failures{authority="b"}', values: '1+0x41'}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: LacreTimeStampAuthorityFails, exp_alerts: []}
+      - eval_time: 40m
+        alertname: LacreTimeStampAuthorityFails
+        exp_alerts:
+          - exp_labels: {severity: warning, authority: a}
+            exp_annotations:
+              summary: The time-stamping authority a keeps failing.
+              runbook: timestamps.md#if-time-stamps-stop
+  - name: the index of time stamps cannot be written
+    interval: 1m
+    input_series:
+      - {series: 'lacre_feeder_folder_stale', values: '0+0x20 1+0x20'}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: LacreTimeStampsUnpublished, exp_alerts: []}
+      - eval_time: 40m
+        alertname: LacreTimeStampsUnpublished
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: The feeder cannot update its folder of time stamps.
+              runbook: timestamps.md#if-time-stamps-stop

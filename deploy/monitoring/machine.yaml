@@ -16,5 +16,6 @@ scrape_configs:
           - 127.0.0.1:7423 # ingest
           - 127.0.0.1:7433 # approval
           - 127.0.0.1:7443 # public
+          # - 127.0.0.1:7451 # feeder; needed for the alerts on time stamps
           # - 127.0.0.1:7463 # mirror
 # alerting: {alertmanagers: [{static_configs: [{targets: ["127.0.0.1:9093"]}]}]}
