@@ -155,7 +155,7 @@ lacre.verifier = (() => {
    * @returns {Promise<string>} why the file cannot be used, in English; empty if it can
    */
   const setAuthorities = async (authorities) => {
-    secondStarted = secondStarted || second().then((loaded) => call({ second: loaded, authorities })).catch((error) => {
+    secondStarted = secondStarted || second().then((wasm) => call({ second: wasm, authorities })).catch((error) => {
       secondStarted = undefined;
       throw error;
     });

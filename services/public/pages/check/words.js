@@ -142,8 +142,8 @@ lacre.checkWords = lacre.words({
     existed: "This record existed by {time}, according to {authority}.",
     existedOnly: "A forgery can be time-stamped too.",
     stamps: "Time stamps",
-    stampsWhy: "A time stamp shows by when a record existed. To check it, choose a file with the certificates of the " +
-      "authorities that you trust. Get them from those authorities, not from the sender of the record.",
+    stampsWhy: "A time stamp shows by when a record existed. To check it, choose a file with the certificates of " +
+      "the authorities that you trust. Get them from those authorities, not from the sender of the record.",
     chooseAuthorities: "Choose authorities",
     distrust: "Stop trusting them",
     authoritiesNone: "No authority is trusted. Only a file that you choose with this button counts.",
@@ -166,7 +166,7 @@ lacre.checkWords = lacre.words({
       "the file with today's ledger on the network's web site, fetch it again, or run “lacre receipt renew” on it.",
     unsettledChecked: "The signatures match keys that the network has since retired. This alone does not show who " +
       "made them, or when.",
-    unsettledSteps: "These checks rely on the retired keys, so a file that was forged with those keys passes them too.",
+    unsettledSteps: "These checks rely on the retired keys, so a file forged with those keys passes them too.",
     formOnly: "The file has the right format",
     formOnlyOk: "It has {bytes} bytes.",
     currentLedger: "Today's ledger contains this record",
