@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/operate/serviceconfig"
 	"github.com/lacre-metrology/lacre/platform/cause"
@@ -25,12 +27,13 @@ import (
 // backedUp is what `ledger backup` prints.
 type backedUp struct {
 	*backup.Manifest
-	Dir   string `json:"dir"`
-	Bytes int64  `json:"bytes"` // copied in this run
+	Dir    string `json:"dir"`
+	Bytes  int64  `json:"bytes"` // copied in this run
+	Stamps int    `json:"timestamps,omitempty"`
 }
 
 func newLedgerBackup(a *base.App) *cobra.Command {
-	var from, to, cold string
+	var from, to, cold, stamps string
 	var p base.Patience
 	c := a.Reading(&cobra.Command{
 		Use:   "backup",
@@ -48,7 +51,12 @@ it like the replica.
 
 If the replica has moved raw vectors or records to cold storage, give --cold the
 value of cold.store from its configuration. The backup then gets its own copy of
-those objects. Without --cold it depends on that storage.`,
+those objects. Without --cold it depends on that storage.
+
+Time stamps are copied to DIR/timestamps, from --timestamps or else from the
+feeder in the network's directory: the one that contains --ledger,
+/var/lib/lacre or ` + base.DefaultNetworkDir + `. If that fails, the exit code is 3, but the
+backup of the ledger is complete.`,
 		Example: `  lacre ledger backup --ledger 127.0.0.1:7403 --out /backup/replica-institute
   lacre ledger backup --ledger /var/lib/lacre/ledger --out /backup/replica-institute --json
   lacre ledger verify /backup/replica-institute`,
@@ -60,20 +68,21 @@ those objects. Without --cold it depends on that storage.`,
 			if cold == "" && backup.ColdCopy(to) != "" {
 				return base.Usage("%s has its own copy of cold storage: give --cold, so that the copy stays complete", to)
 			}
-			return runBackup(c.Context(), a, &p, from, to, cold)
+			return runBackup(c.Context(), a, &p, from, to, cold, stamps)
 		},
 	})
 	c.Flags().StringVar(&from, "ledger", "",
 		"HOST:PORT of a running replica's admin port, or the data directory of a stopped one")
 	c.Flags().StringVar(&to, "out", "", "directory of the backup")
 	c.Flags().StringVar(&cold, "cold", "", "cold storage of the replica, whose objects are copied too")
+	base.TimestampsFlag(c.Flags(), &stamps)
 	base.Alias(c.Flags(), "ledger", "from")
 	base.Alias(c.Flags(), "out", "to")
 	p.Flags(c)
 	return c
 }
 
-func runBackup(ctx context.Context, a *base.App, p *base.Patience, from, to, cold string) error {
+func runBackup(ctx context.Context, a *base.App, p *base.Patience, from, to, cold, stamps string) error {
 	held, err := backup.Held(to)
 	if err != nil {
 		return err
@@ -101,7 +110,35 @@ func runBackup(ctx context.Context, a *base.App, p *base.Patience, from, to, col
 		a.Say("the backup depends on the replica's cold storage; to include that, run the command again with --cold")
 	}
 	a.Say("to check every byte of it, run \"lacre ledger verify %s\"", to)
-	return a.Print(backedUp{Manifest: b, Dir: to, Bytes: copied.Load()}, text)
+	result := backedUp{Manifest: b, Dir: to, Bytes: copied.Load()}
+	folder := filepath.Join(to, feeder.TimestampsDir)
+	source, err := findStamps(ctx, stamps, from, b.NetworkID)
+	if source != nil {
+		if err = source.CopyTo(folder); err == nil {
+			result.Stamps = source.Len()
+			text += fmt.Sprintf("time stamps %d\n", result.Stamps)
+		}
+	} else if _, missing := os.Stat(folder); err == nil && missing == nil {
+		err = fmt.Errorf("%s was not updated, because no feeder was found; give --timestamps", folder)
+	}
+	if err != nil {
+		err = fmt.Errorf("the ledger is backed up, but its time stamps are not: %w", err)
+	}
+	return errors.Join(a.Print(result, text), err)
+}
+
+// findStamps opens the time stamps at a location, or else those of this network's local feeder. It may return nil.
+func findStamps(ctx context.Context, location, ledger, networkID string) (*feeder.Timestamps, error) {
+	if location != "" {
+		return feeder.OpenTimestamps(ctx, location)
+	}
+	for _, dir := range []string{filepath.Join(ledger, "..", "..", ".."), "/var/lib/lacre", base.DefaultNetworkDir} {
+		t := base.Target{Dir: dir}
+		if n, err := t.Network(); err == nil && n.NetworkID == networkID {
+			return t.Timestamps(ctx, "")
+		}
+	}
+	return nil, nil
 }
 
 // tellBytes periodically prints the number of bytes copied. The total is not known in advance.
