@@ -30,7 +30,7 @@ type Scenario struct {
 	Record   string `json:"record"`   // the evidence that remains on the ledger or elsewhere
 
 	run   attempt
-	after bool // runs on the disks, after the network has stopped
+	after bool // runs after the shared network has stopped, on its disks or on a separate network
 }
 
 // attempt runs an attack and returns what it observed.
@@ -61,7 +61,7 @@ func All() []Scenario {
 		tamperedSample, forgedSample, alteredHeader, replayedSample, backDated, futureDated, unknownMeter,
 		equivocation,
 		maliciousModule, oneColludes, forgedApproval, replayedStatement, stolenNodeKey, lyingGateway,
-		rewrittenTail, strangerReadsEvidence, flood, manyCollude, tamperedDisk,
+		rewrittenTail, strangerReadsEvidence, flood, manyCollude, retiredKeys, tamperedDisk,
 	}
 }
 

@@ -49,15 +49,26 @@ type stage struct {
 // raise founds a network in dir, starts it, and records an approval of the module under a policy that requires two of
 // three endorsing organisations.
 func raise(ctx context.Context, of *instrument.Instrument, dir string) (s *stage, err error) {
-	s = &stage{of: of, module: of.Current().Digest, connections: make(map[string]*grpc.ClientConn)}
+	s = &stage{of: of, module: of.Current().Digest}
 	if s.network, _, err = devnet.LoadOrCreate(dir, time.Now()); err != nil {
 		return nil, err
 	}
-	end, err := s.network.Start(ctx, slog.New(slog.DiscardHandler))
-	if err != nil {
+	if err := s.start(ctx); err != nil {
 		return nil, err
 	}
-	connections := s.connections
+	if err := s.approve(ctx); err != nil {
+		return nil, errors.Join(err, s.stop())
+	}
+	return s, nil
+}
+
+// start runs the network and connects to it.
+func (s *stage) start(ctx context.Context) (err error) {
+	end, err := s.network.Start(ctx, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return err
+	}
+	connections := make(map[string]*grpc.ClientConn)
 	stop := sync.OnceValue(func() error {
 		var failures []error
 		for _, c := range connections {
@@ -65,30 +76,27 @@ func raise(ctx context.Context, of *instrument.Instrument, dir string) (s *stage
 		}
 		return errors.Join(append(failures, end())...)
 	})
-	s.stop = stop
+	s.connections, s.stop = connections, stop
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, stop())
 		}
 	}()
 	if s.trust, err = change.ReadTrust(s.network.TrustPath()); err != nil {
-		return nil, err
+		return err
 	}
 	if s.networkID, err = digest.Parse(s.network.NetworkID); err != nil {
-		return nil, err
+		return err
 	}
 	approvals, errApprovals := s.dial(devnet.Approval, nil)
 	replica, errReplica := s.dial(s.replica().ID, nil)
 	gateway, errGateway := s.dial(devnet.Gateway, nil)
 	if err := errors.Join(errApprovals, errReplica, errGateway); err != nil {
-		return nil, err
+		return err
 	}
 	s.approvals = approvalv1.NewApprovalServiceClient(approvals)
 	s.ledger, s.gateway = ledgerv1.NewLedgerServiceClient(replica), ingestv1.NewIngestServiceClient(gateway)
-	if err := s.approve(ctx); err != nil {
-		return nil, err
-	}
-	return s, nil
+	return nil
 }
 
 // dial connects to a node. The stage owns the connection.
@@ -175,8 +183,12 @@ func (s *stage) stateWith(ctx context.Context, subject string, draft func(*recor
 
 // known waits until the replica and the gateway in use have seen a certified block.
 func (s *stage) known(ctx context.Context, height uint64) error {
+	return s.knownTo(ctx, s.ledger, height)
+}
+
+func (s *stage) knownTo(ctx context.Context, replica ledgerv1.LedgerServiceClient, height uint64) error {
 	for {
-		status, err := s.ledger.GetStatus(ctx, &ledgerv1.GetStatusRequest{})
+		status, err := replica.GetStatus(ctx, &ledgerv1.GetStatusRequest{})
 		if err != nil {
 			return err
 		}
