@@ -24,7 +24,8 @@ func (v *Verifier) Receipt(text []byte, want digest.Digest) (*receipt.Receipt, e
 
 // Bundle verifies a bundle and all endorsements of its result, without rerunning the module. Later objections to
 // the value do not make verification fail: check receipt.Describe(contents.Receipt, contents).Standing.Against
-// before using the value.
+// before using the value. Neither do replaced signers (rule B6): if trust.Bundle.Replaced reports true for the
+// receipt's certificate, fetch the bundle again.
 func (v *Verifier) Bundle(encoded []byte) (*receipt.Contents, error) {
 	contents, report := receipt.Verifier{Trust: v.inner.trust.Load(), TrustMayBeOld: true,
 		Signatures: v.inner.cache}.Bundle(encoded)

@@ -68,6 +68,7 @@ func (r *Result) append(next *Result) {
 	for _, m := range next.Missing {
 		r.miss(m)
 	}
+	r.Unconfirmed = cmp.Or(r.Unconfirmed, next.Unconfirmed)
 	r.Since = cmp.Or(r.Since, next.Since)
 	r.Until = cmp.Or(next.Until, r.Until)
 	if next.TreeSize > r.TreeSize {

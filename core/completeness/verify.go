@@ -36,10 +36,12 @@ type Result struct {
 	Missing    []Range         `json:"missing"` // counters that are not in the file
 	Since      string          `json:"since,omitempty"`
 	// capture times of the first and last measurements, in RFC 3339
-	Until       string `json:"until,omitempty"`
-	Origin      string `json:"origin,omitempty"`
-	TreeSize    uint64 `json:"treeSize,omitempty"`
-	Cosigned    string `json:"cosigned,omitempty"` // lower median of the cosignatures' times
+	Until    string `json:"until,omitempty"`
+	Origin   string `json:"origin,omitempty"`
+	TreeSize uint64 `json:"treeSize,omitempty"`
+	Cosigned string `json:"cosigned,omitempty"` // lower median of the cosignatures' times
+	// Unconfirmed is a notice that only replaced keys certify the file (rule B6). It does not affect the verdict.
+	Unconfirmed string `json:"unconfirmed,omitempty"`
 	edges       edges
 	certificate string // why the certifiers are unknown; "" if they are known
 }
@@ -100,6 +102,10 @@ func (j Judge) Verify(encoded []byte) *Result {
 		r.Verdict, r.Conclusion = receipt.Undecidable, r.certificate
 	default:
 		r.conclude()
+		if j.Trust.Replaced(certificate) {
+			r.Unconfirmed = "Not confirmed: the keys that signed this proof have been replaced, and anyone who obtained " +
+				"them could have forged it. To settle this, fetch it again with \"lacre completeness prove\"."
+		}
 	}
 	return r
 }
@@ -318,6 +324,9 @@ func (v *verifier) measurement(p *recordv1.ProvenRecord) (*receipt.Measurement, 
 // String returns the result as human-readable lines.
 func (r *Result) String() string {
 	var b strings.Builder
+	if r.Unconfirmed != "" {
+		fmt.Fprintln(&b, r.Unconfirmed)
+	}
 	if r.Meter != "" {
 		fmt.Fprintf(&b, "meter     %s, counters %d to %d: %d samples (%d refused, %d late)\n", r.Meter, r.First, r.Last,
 			r.Present, r.Refused, r.Late)

@@ -63,6 +63,7 @@ type Reader struct {
 type read struct {
 	*Contents
 	objections *ObjectionSet
+	signers    Step // the bundle's StepSigners, if it has one
 }
 
 // terms identifies the statements needed to interpret a measurement.
@@ -85,6 +86,9 @@ func (e *BundleError) Error() string {
 // Read interprets the measurement at index. table is the version of the national table that was in force on the
 // ledger at the capture, or 0 for none; the record does not name it. Read returns an error if that version did not
 // cover the capture, or if a register proof or another bundle shows that the version was replaced (rule S6).
+//
+// The reading is unsettled if the bundle's signers have been replaced (rule B6). The caller must verify m's own
+// receipt, and settle it if its signers have been replaced.
 func (r *Reader) Read(ctx context.Context, m *Measurement, index uint64, table uint32) (*Reading, error) {
 	c, err := r.contents(ctx, m, table)
 	if err != nil {
@@ -102,7 +106,7 @@ func (r *Reader) Read(ctx context.Context, m *Measurement, index uint64, table u
 			reading.Measured[i].Uncertainty = u.Text
 		}
 	}
-	if c.Lives == nil || !c.Lives.Whole || r.BundleWithRegister != nil && c.LacksRegister() {
+	if c.Lives == nil || !c.Lives.Whole || c.signers.Name != "" || r.BundleWithRegister != nil && c.LacksRegister() {
 		reading.StandingUnknown = true
 	}
 	standing := &Standing{Whole: !reading.StandingUnknown}
@@ -115,7 +119,7 @@ func (r *Reader) Read(ctx context.Context, m *Measurement, index uint64, table u
 		Disposition: strings.TrimPrefix(m.Message.GetDisposition().String(), "DISPOSITION_"),
 		ClockSync:   words(m.Sample.ClockSync.String(), "CLOCK_SYNC_"), StatusFlags: m.Sample.StatusFlags}
 	s.Ledger.Origin = c.Receipt.Proof.Certificate.Checkpoint.Origin
-	report := &Report{Verdict: Verified}
+	report := &Report{Verdict: Verified, Steps: []Step{c.signers}}
 	if r.Verifier.Trust == nil {
 		report = &Report{Verdict: Undecidable, Conclusion: "no trust bundle was given"}
 	}
@@ -176,13 +180,13 @@ func (r *Reader) open(bundle, registerProof []byte, m *Measurement) (*read, erro
 		return nil, fail(Undecidable, "it does not show the approval and the meter's parameters")
 	}
 	if c.Lives == nil {
-		return &read{Contents: c}, nil
+		return &read{Contents: c, signers: report.Step(StepSigners)}, nil
 	}
 	lives := *c.Lives
 	lives.RecordedUnixNano, c.Lives = 0, &lives // that time applies to this measurement only
 	lives.Reveals = slices.Concat(lives.Reveals, r.Reveals)
 	objections, err := NewObjectionSet(m.Sample.MeterID, m.Claim.Algorithm, &lives)
-	return &read{c, objections}, err
+	return &read{c, objections, report.Step(StepSigners)}, err
 }
 
 // covers checks, as far as the reader's data allow, that the national table is the one in force at the capture.

@@ -23,6 +23,8 @@ type Report struct {
 	*Judgement
 	Receipt    *receipt.Report `json:"receipt,omitempty"` // set if the text is a witnessed receipt
 	Checkpoint tlog.Checkpoint `json:"-"`                 // the zero value if the text has no checkpoint
+	// Unconfirmed is a notice that only replaced keys certify the text (rule B6). It does not affect the verdict.
+	Unconfirmed string `json:"unconfirmed,omitempty"`
 }
 
 // Verify checks that the network certified the content of a witnessed text, and that enough of the policy's
@@ -64,6 +66,9 @@ func (r *Report) conclude(bundle *trust.Bundle, c *tlog.Certificate) {
 	newer := ""
 	if refused != nil {
 		newer = bundle.MayBeOld(signature.Direct{}, c)
+	} else if bundle.Replaced(c) {
+		r.Unconfirmed = "Not confirmed: the keys that certified this checkpoint have been replaced. To settle this, " +
+			"run \"lacre witness verify\" with --today."
 	}
 	switch {
 	case newer != "":
@@ -85,6 +90,9 @@ func (r *Report) conclude(bundle *trust.Bundle, c *tlog.Certificate) {
 // String returns the report as human-readable lines.
 func (r *Report) String() string {
 	var b strings.Builder
+	if r.Unconfirmed != "" {
+		fmt.Fprintln(&b, r.Unconfirmed)
+	}
 	if r.Judgement != nil {
 		fmt.Fprintf(&b, "ledger      %d records, root %s\n", r.Size, r.Root)
 		for _, w := range r.Witnesses {

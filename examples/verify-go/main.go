@@ -48,6 +48,9 @@ func check(trustFile string, receipts []string) (allVerified bool, err error) {
 			return false, err
 		}
 		r, report := receipt.Verify(text, trusted)
+		if report.Step(receipt.StepSigners).Name != "" {
+			fmt.Printf("%s: not confirmed: its signing keys have been replaced; run \"lacre receipt verify --today\"\n", path)
+		}
 		fmt.Printf("%s: %s, %s\n", path, report.Verdict, report.Conclusion)
 		if report.Verdict != receipt.Verified {
 			allVerified = false

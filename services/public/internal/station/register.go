@@ -151,7 +151,7 @@ func (r *Register) open(q Question) (*state.Register, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := trusted.Check(signature.Direct{}, certificate); err != nil {
+	if err := trusted.CheckCurrent(signature.Direct{}, certificate); err != nil {
 		return nil, err
 	}
 	register, header, err := q.Proof.Open()
