@@ -22,6 +22,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/sandbox"
 )
 
@@ -137,6 +138,9 @@ func Run(ctx context.Context, source Source, options Options) (*Report, error) {
 		err = errors.Join(err, failure)
 	}
 	a.cut = err != nil
+	if a.unconfirmed(ctx, source) {
+		a.report.Unconfirmed = blocks.Unconfirmed
+	}
 	return a.finish(err), err
 }
 
@@ -148,6 +152,7 @@ type auditor struct {
 	parameters map[digest.Digest]*claim.Parameters
 	approvals  map[digest.Digest]*approval.Approval // by statement
 	runners    *runners                             // nil when nothing is re-executed
+	newest     *tlog.Certificate                    // of the highest certified block, if this run checked it
 	trustEnded string                               // why certificates could not be checked
 	ended      bool                                 // stopped at an invalid block
 	partial    bool                                 // a block was not checked completely

@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/lacre-metrology/lacre/core/governance"
@@ -64,8 +65,30 @@ func (a *auditor) certificate(height uint64, ref state.BlockRef, c *tlog.Certifi
 			Claimed:   c.Checkpoint.Root.String(), Found: ref.Root.String()})
 		return false
 	}
-	a.state.certify(height)
+	if a.state.certify(height); height == a.state.certifiedHeight {
+		a.newest = c
+	}
 	return true
+}
+
+// unconfirmed reports whether the highest certified block lacks a current certificate (rule B6).
+func (a *auditor) unconfirmed(ctx context.Context, source Source) bool {
+	if a.Trust == nil || !a.state.certified {
+		return false
+	}
+	ref, c := a.state.blocks[a.state.certifiedHeight], a.newest
+	if policy, err := a.Trust.Policy(ref.Size); err != nil || policy == a.Trust.Newest().Policy {
+		return false
+	}
+	if c == nil { // a resumed state has no certificates
+		for b, err := range source.Blocks(ctx, ref.Height) {
+			if err == nil {
+				c, _ = tlog.ParseCertificate(b.Certificate)
+			}
+			break
+		}
+	}
+	return c == nil || c.Checkpoint.Root != ref.Root || a.Trust.CheckCurrent(a.signatures, c) != nil
 }
 
 // certified returns an error unless the trust bundle accepts a block's

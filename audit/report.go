@@ -127,6 +127,8 @@ type Report struct {
 	// Certified is true.
 	Certified       bool   `json:"certified"`
 	CertifiedHeight uint64 `json:"certifiedHeight"`
+	// Unconfirmed is a notice that only replaced keys certify the ledger (rule B6). It does not affect the verdict.
+	Unconfirmed string `json:"unconfirmed,omitempty"`
 
 	Records      uint64            `json:"records"`      // leaves replayed in this run
 	Measurements uint64            `json:"measurements"` // Measurement leaves among them
@@ -158,6 +160,9 @@ type Report struct {
 // String formats the report as human-readable lines.
 func (r *Report) String() string {
 	var b strings.Builder
+	if r.Unconfirmed != "" {
+		fmt.Fprintln(&b, r.Unconfirmed)
+	}
 	fmt.Fprintf(&b, "network       %s\n", r.Network)
 	if r.FromHeight > r.Height {
 		b.WriteString("replayed      no new block\n")

@@ -51,6 +51,8 @@ type Total struct {
 	Zone  *time.Location       `json:"-"` // time zone that String uses; nil means UTC
 
 	first, last int64
+	// Unconfirmed is a notice that only replaced keys certify the ledger (rule B6).
+	Unconfirmed string `json:"unconfirmed,omitempty"`
 }
 
 // Gap describes a place where a list of measurements may be incomplete.
@@ -109,10 +111,11 @@ const ahead = 8
 
 // found is one result of reading a part: a row, a fatal error or, last, the completeness result.
 type found struct {
-	row   *measurements.Row
-	err   error
-	whole *measurements.Whole
-	stale []measurements.Stale // set together with whole
+	unconfirmed string
+	row         *measurements.Row
+	err         error
+	whole       *measurements.Whole
+	stale       []measurements.Stale // set together with whole
 }
 
 // Rows yields the verified measurements, ordered by meter and then by counter. It yields the same errors as
@@ -163,6 +166,8 @@ func (r *Reader) read(ctx context.Context, i int, out chan<- found) {
 	if r.Progress != nil && len(r.scope.Parts) == 1 {
 		o.Progress = func(counter, newest uint64) { r.Progress(int(counter), int(newest)) }
 	}
+	var unconfirmed string
+	o.Unconfirmed = func(notice string) { unconfirmed = notice }
 	reader := measurements.New(r.client, o)
 	for row, err := range reader.Rows(ctx) {
 		if !send(found{row: row, err: err}) {
@@ -175,7 +180,7 @@ func (r *Reader) read(ctx context.Context, i int, out chan<- found) {
 		return
 	}
 	stale, err := reader.Recheck(ctx, r.usable[i])
-	send(found{whole: whole, stale: stale, err: err})
+	send(found{whole: whole, stale: stale, unconfirmed: unconfirmed, err: err})
 }
 
 // part yields the rows of one part. It returns false if iteration must stop.
@@ -195,6 +200,7 @@ func (r *Reader) part(part *Part, rows <-chan found, yield func(*measurements.Ro
 			return false
 		case f.whole != nil:
 			r.Total.conclude(part.Meter, f.whole)
+			r.Total.Unconfirmed = cmp.Or(r.Total.Unconfirmed, f.unconfirmed)
 			r.Total.Stale = append(r.Total.Stale, f.stale...)
 			return true
 		case f.row.Basis == nil:
@@ -265,6 +271,9 @@ func many(n uint64, what string) string {
 // String formats the total for display.
 func (t *Total) String() string {
 	var b strings.Builder
+	if t.Unconfirmed != "" {
+		fmt.Fprintln(&b, t.Unconfirmed)
+	}
 	fmt.Fprintf(&b, "%s of %s verified, %d refused, %d late", many(t.Measurements, "measurement"),
 		many(uint64(t.Meters), "meter"), t.Refused, t.Late)
 	if t.FirstAt != "" {

@@ -73,7 +73,8 @@ func (l Ledger) Read(ctx context.Context, meters []string, o billing.Options) (*
 }
 
 func (l Ledger) rows(ctx context.Context, meter string, from int64) iter.Seq2[billing.Row, error] {
-	o := measurements.Options{Trust: l.Trust, Meter: meter, FromUnixNano: from, Progress: l.Progress}
+	o := measurements.Options{Trust: l.Trust, Meter: meter, FromUnixNano: from, Progress: l.Progress,
+		RequireSettled: true}
 	if l.Reveals != nil {
 		o.Reveals = l.Reveals.Reveals(meter)
 	}

@@ -57,10 +57,13 @@ func (r Replica) prove(ctx context.Context, networkID digest.Digest, chronicles 
 	return ledger, nil
 }
 
-// History is like Read.
+// History is like Read, but refuses a ledger that ends under replaced keys, as Prove does.
 func (r Replica) History(ctx context.Context, bundle *trust.Bundle, subject string) (*History, error) {
 	c := NewChronicle(NoRecord, subject, record.SubjectNetwork)
 	ledger, err := r.trusted(ctx, bundle, c)
+	if err == nil {
+		err = checkCurrent(bundle, ledger)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -96,16 +99,28 @@ func (r Replica) Register(ctx context.Context, bundle *trust.Bundle, meters ...s
 }
 
 // Prove is like Current for the network of a trust bundle, which must accept the newest certificate. It never replays:
-// the error is follower.ErrNoRegister if the replica cannot prove the register.
+// the error is follower.ErrNoRegister if the replica cannot prove the register. It wraps ErrUndecided and
+// trust.ErrReplaced if the ledger ends under replaced keys (rule B6).
 func (r Replica) Prove(ctx context.Context, bundle *trust.Bundle, c *Chronicle) (*follower.Snapshot, error) {
-	return r.open(ctx, bundle, func(id digest.Digest) (*follower.Snapshot, error) { return r.prove(ctx, id, c) })
+	ledger, err := r.open(ctx, bundle, func(id digest.Digest) (*follower.Snapshot, error) { return r.prove(ctx, id, c) })
+	if err != nil {
+		return nil, err
+	}
+	return ledger, checkCurrent(bundle, ledger)
+}
+
+func checkCurrent(bundle *trust.Bundle, ledger *follower.Snapshot) error {
+	if blocks.Current(bundle, ledger.Certificate()) {
+		return nil
+	}
+	return fmt.Errorf("%w: %w; ask a replica that is up to date", ErrUndecided, trust.ErrReplaced)
 }
 
 // Reveals returns all reveals of canary tests, in order. The register proves that none is missing. If the replica
 // cannot prove the register, Reveals returns nothing, because it would have to replay the ledger.
 func (r Replica) Reveals(ctx context.Context, bundle *trust.Bundle) ([]receipt.Stated, error) {
 	c := NewChronicle(NoRecord, allCanaries)
-	ledger, err := r.Prove(ctx, bundle, c)
+	ledger, err := r.open(ctx, bundle, func(id digest.Digest) (*follower.Snapshot, error) { return r.prove(ctx, id, c) })
 	if errors.Is(err, follower.ErrNoRegister) {
 		return nil, nil
 	} else if err != nil {

@@ -45,6 +45,9 @@ type Options struct {
 	// requested.
 	Kept     []byte
 	Progress func(Progress) // may be nil
+	// Unconfirmed, if set, is called with a notice before Read returns, unless the trust bundle's newest keys certify
+	// the blocks that were read (rule B6).
+	Unconfirmed func(notice string)
 }
 
 // Progress describes how far reading has advanced.
@@ -93,7 +96,9 @@ func Read(ctx context.Context, client ledgerv1.LedgerServiceClient, o Options, t
 		done, err := r.follow(ctx)
 		var refused *refusedError
 		switch {
-		case o.Every == 0 || done || errors.As(err, &refused):
+		case err == nil && (o.Every == 0 || done):
+			return r.settle(ctx)
+		case o.Every == 0 || errors.As(err, &refused):
 			return err
 		case err != nil && ctx.Err() == nil:
 			o.Failed(err)

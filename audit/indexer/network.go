@@ -53,3 +53,23 @@ func networkOf(ctx context.Context, client ledgerv1.LedgerServiceClient, trusted
 	}
 	return id, errors.New("cannot read the beginning of the ledger: the replica has no certified block")
 }
+
+// settle checks the blocks that were read against the trust bundle's newest keys. The chain follows only the
+// configurations that the replica shows, so retired keys could continue it.
+func (r *run) settle(ctx context.Context) error {
+	read := r.chain.Certified()
+	if r.Unconfirmed == nil || read == nil || len(r.Trust.Epochs()) == 1 || blocks.Current(r.Trust, read.Certificate()) {
+		return nil
+	}
+	tree := tlog.Checkpoint{Size: read.Head().Size, Root: read.Head().Root}
+	err := new(blocks.Settler).Settle(ctx, r.client, r.Trust, tree)
+	switch {
+	case errors.Is(err, trust.ErrReplaced):
+		r.Unconfirmed(blocks.Unconfirmed)
+	case errors.Is(err, blocks.ErrUntrusted):
+		r.Unconfirmed(fmt.Sprintf("Not confirmed: %v. Run \"lacre trust update\", or ask another replica.", err))
+	default:
+		return err
+	}
+	return nil
+}

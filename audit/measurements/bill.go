@@ -91,9 +91,9 @@ var ErrIntervals = errors.New("the meter is an interval meter: use \"lacre meter
 // ErrIntervals.
 func ReadBill(ctx context.Context, client ledgerv1.LedgerServiceClient, o Options, values []string) (*Bill, error) {
 	period := billing.Options{FromUnixNano: o.FromUnixNano, UntilUnixNano: o.UntilUnixNano, Zone: o.Zone, Values: values}
-	o.FromUnixNano = 0
+	o.FromUnixNano, o.RequireSettled = 0, true
 	var first *Row
-	reader := New(client, Options{Trust: o.Trust, Meter: o.Meter})
+	reader := New(client, Options{Trust: o.Trust, Meter: o.Meter, RequireSettled: true})
 	for row, err := range reader.Rows(ctx) {
 		if err != nil {
 			return nil, reader.Unknown(ctx, err)

@@ -126,6 +126,9 @@ func (r *Reader) receipt(ctx context.Context, counter uint64) (*receipt.Receipt,
 	if err == nil && certified.Sample.Counter != counter {
 		err = &RowError{counter, receipt.Refuted, fmt.Sprintf("the replica sent counter %d", certified.Sample.Counter)}
 	}
+	if err == nil {
+		err = r.settle(ctx, counter, certified.Proof.Certificate, r.options.Unconfirmed)
+	}
 	return certified, err
 }
 
@@ -171,7 +174,7 @@ func (r *Reader) heartbeat(ctx context.Context, meter *ledgerv1.GetMeterResponse
 	if err != nil {
 		return nil, refuted(err)
 	}
-	return sign, nil
+	return sign, r.settle(ctx, sign.NewestCounter, certificate, r.options.Unconfirmed)
 }
 
 // NoneError indicates that a meter has no measurement in a span. First and Last are the

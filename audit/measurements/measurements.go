@@ -9,6 +9,8 @@
 //     ignored.
 //   - Reading therefore stops with an error at a changed record, value, unit or time, and at a measurement that is a
 //     duplicate, has the wrong meter or counter, or is outside the span.
+//   - A receipt whose signers have been replaced counts only if today's ledger begins with its tree (rule B6). If the
+//     whole source ends under replaced keys, as an old archive does, its rows are unsettled.
 //   - No row is returned twice, and rows that arrive late are not skipped.
 //
 // Known limitations: a replica can omit rows. They appear as missing counters, like samples that never reached the
@@ -34,6 +36,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
 // Options selects the measurements to read.
@@ -52,6 +55,11 @@ type Options struct {
 	// Reveals holds verified reveals of canary tests, such as those from history.Replica.Reveals. Without them, a
 	// canary is recognised only if the replica mentions its reveal.
 	Reveals []receipt.Stated
+	// Unconfirmed, if set, is called with a notice if the source ends under replaced keys (rule B6). Otherwise Whole,
+	// Conclude and Recheck fail on such a source.
+	Unconfirmed func(notice string)
+	// RequireSettled makes Rows fail on such a source, instead of yielding unsettled rows.
+	RequireSettled bool
 }
 
 // Row is one measurement. Its value is certified.
@@ -109,6 +117,7 @@ type Reader struct {
 	client   ledgerv1.LedgerServiceClient
 	options  Options
 	verifier receipt.Verifier
+	settler  blocks.Settler
 	have     Counters // counters that were read, or found to be outside the span
 	read     Counters // counters read by this Reader or in an earlier run
 }
@@ -122,7 +131,7 @@ func New(client ledgerv1.LedgerServiceClient, o Options) *Reader {
 
 // Extend replaces the reader's trust bundle with one that also covers later configurations.
 func (r *Reader) Extend(bundle *trust.Bundle) {
-	r.options.Trust, r.verifier.Trust = bundle, bundle
+	r.options.Trust, r.verifier.Trust, r.settler = bundle, bundle, blocks.Settler{}
 }
 
 // Rows yields the certified measurements that have not been read yet, in counter order. A later call yields
@@ -217,6 +226,11 @@ func (r *Reader) row(ctx context.Context, listed *ledgerv1.MeasuredValues, wante
 	}
 	reading, err := figures.Read(ctx, certified.Measurement, certified.Proof.Index,
 		listed.GetConsidered().GetTableVersion())
+	if err == nil && !reading.Assessment.Unsettled() {
+		err = r.settle(ctx, counter, certified.Proof.Certificate, nil)
+	} else if err == nil && r.options.RequireSettled {
+		err = &RowError{counter, receipt.Undecidable, blocks.Unconfirmed}
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -239,6 +253,25 @@ func (r *Reader) certified(counter uint64, text []byte) (*receipt.Receipt, error
 		return nil, &RowError{counter, receipt.Refuted, fmt.Sprintf("the replica sent a measurement of meter %s", meter)}
 	}
 	return certified, nil
+}
+
+// settle returns an error if the signers of a valid certificate have been replaced, unless the replica proves that
+// today's ledger begins with its tree. The last argument is as in Options.
+func (r *Reader) settle(ctx context.Context, counter uint64, c *tlog.Certificate, unconfirmed func(string)) error {
+	if !r.options.Trust.Replaced(c) {
+		return nil
+	}
+	err := r.settler.Settle(ctx, r.client, r.options.Trust, c.Checkpoint)
+	switch {
+	case errors.Is(err, blocks.ErrRefuted):
+		return &RowError{counter, receipt.Refuted, err.Error()}
+	case errors.Is(err, trust.ErrReplaced) && unconfirmed != nil:
+		unconfirmed(blocks.Unconfirmed)
+		return nil
+	case errors.Is(err, trust.ErrReplaced), errors.Is(err, blocks.ErrUntrusted):
+		return &RowError{counter, receipt.Undecidable, err.Error()}
+	}
+	return err
 }
 
 func (r *Reader) bundle(ctx context.Context, m *receipt.Measurement) (bundle, registerProof []byte, err error) {

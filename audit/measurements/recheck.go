@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
 // Stale names rows that a file shows as usable although later statements object to them.
@@ -41,6 +42,12 @@ func (r *Reader) Recheck(ctx context.Context, places []Place) ([]Stale, error) {
 		first, n, err := whole.sameParameters(ctx, places, figures)
 		if err != nil {
 			return nil, err
+		}
+		if first.Assessment.Unsettled() {
+			if r.options.Unconfirmed == nil {
+				return nil, &RowError{first.Counter, receipt.Undecidable, blocks.Unconfirmed}
+			}
+			r.options.Unconfirmed(blocks.Unconfirmed)
 		}
 		assessments, err := whole.reassess(ctx, first, places[:n], figures)
 		if err != nil {

@@ -90,6 +90,9 @@ func (r *Reader) empty(ctx context.Context, w *Whole) error {
 		}
 		if list := page.GetMeasurements(); len(list) > 0 {
 			next, err := r.certified(list[0].GetCounter(), list[0].GetReceipt())
+			if err == nil {
+				err = r.settle(ctx, next.Sample.Counter, next.Proof.Certificate, r.options.Unconfirmed)
+			}
 			if err != nil {
 				return err
 			}

@@ -278,6 +278,9 @@ func (r *Report) conclude() {
 	default:
 		r.Verdict, r.Conclusion = receipt.Verified, "the ledger is complete and valid, and all checks passed"
 	}
+	if r.Ledger.Unconfirmed != "" {
+		r.Conclusion = r.Ledger.Unconfirmed + " If it is genuine: " + r.Conclusion
+	}
 }
 
 func moment(unixNano int64) string { return time.Unix(0, unixNano).UTC().Format(time.RFC3339) }

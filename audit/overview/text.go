@@ -38,6 +38,9 @@ func (r *Report) String() string {
 
 // Heading returns the verdict in a few words.
 func (r *Report) Heading() string {
+	if r.Ledger != nil && r.Ledger.Unconfirmed != "" {
+		return "The signing keys have been replaced"
+	}
 	switch r.Verdict {
 	case receipt.Verified:
 		if len(r.Objections) > 0 || challenged(r.Outcomes) > 0 {

@@ -48,11 +48,12 @@ type Ledger struct {
 	// Progress, if set, is called after each block.
 	Progress func(audit.Progress)
 
-	ctx     context.Context //nolint:containedctx // the methods of state.View take none.
-	client  ledgerv1.LedgerServiceClient
-	trust   *trust.Bundle
-	report  *audit.Report
-	current state.BlockRef // the block that Visit passed last
+	ctx      context.Context //nolint:containedctx // the methods of state.View take none.
+	client   ledgerv1.LedgerServiceClient
+	trust    *trust.Bundle
+	report   *audit.Report
+	replaced bool           // only replaced keys certify Head, or an earlier Head (rule B6)
+	current  state.BlockRef // the block that Visit passed last
 }
 
 // Open pins a replica's newest checkpoint. It returns ErrReplay if client is nil.
@@ -79,6 +80,7 @@ func (l *Ledger) pin() error {
 	if l.Ledger != nil && pinned.Head.Height < l.Head.Height {
 		return fmt.Errorf("the replica went back from block %d to block %d", l.Head.Height, pinned.Head.Height)
 	}
+	l.replaced = l.replaced || !blocks.Current(l.trust, pinned.Certificate)
 	unchanged := l.Ledger != nil && pinned.Head.Admin == l.Head.Admin
 	if l.Ledger = pinned; unchanged {
 		return nil
@@ -188,6 +190,9 @@ func (l *Ledger) Report() *audit.Report {
 			Conclusion: "the blocks that were read are certified; they were not replayed",
 			Codes:      map[uint32]uint64{}, Refusals: map[string]uint64{}, Computations: map[string]uint64{},
 			Findings: []audit.Finding{}, Expired: audit.Expired{Decisions: []audit.Decision{}}}
+	}
+	if l.replaced {
+		l.report.Unconfirmed = blocks.Unconfirmed
 	}
 	r := l.report
 	r.Network, r.Height, r.CertifiedHeight, r.TreeSize = l.NetworkID, l.Head.Height, l.Head.Height, l.Head.Size

@@ -142,6 +142,7 @@ func runDailyWrite(ctx context.Context, a *base.App, r *dailyRun, dir string) (e
 	}
 	bar := blocksBar(a, &o)
 	defer bar.Stop()
+	o.Unconfirmed = func(notice string) { a.Say("%s", notice) }
 	days, provisional := 0, 0
 	err = r.Ask(ctx, r.Ledger, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		return indexer.Read(ctx, client, o, func(day *indexer.Day) error {
@@ -214,6 +215,8 @@ type dailyCheck struct {
 	Unassessed []string `json:"unassessed,omitempty"`
 	// Uninspected lists the days that have no file of flags on lanes, parameter changes and corrections.
 	Uninspected []string `json:"uninspected,omitempty"`
+	// Unconfirmed is a notice that only replaced keys certify the ledger (rule B6).
+	Unconfirmed string `json:"unconfirmed,omitempty"`
 }
 
 func runDailyCheck(ctx context.Context, a *base.App, r *dailyRun, dir string) error {
@@ -246,6 +249,7 @@ func runDailyCheck(ctx context.Context, a *base.App, r *dailyRun, dir string) er
 	bar := blocksBar(a, &o)
 	defer bar.Stop()
 	result := dailyCheck{Different: []string{}}
+	o.Unconfirmed = func(notice string) { result.Unconfirmed = notice }
 	err = r.Ask(ctx, r.Ledger, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		return indexer.Read(ctx, client, o, func(day *indexer.Day) error {
 			if day.Summary.Provisional || !d.Has(day.Summary.Day) {
@@ -278,6 +282,9 @@ func runDailyCheck(ctx context.Context, a *base.App, r *dailyRun, dir string) er
 			n, result.Uninspected[0])
 	}
 	var b strings.Builder
+	if result.Unconfirmed != "" {
+		fmt.Fprintln(&b, result.Unconfirmed)
+	}
 	if n := len(result.Older); n > 0 {
 		fmt.Fprintf(&b, "%d days do not list broken seals or withdrawn approvals, starting with %s: an "+
 			"older release wrote them\n", n, result.Older[0])

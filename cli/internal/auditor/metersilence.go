@@ -104,6 +104,9 @@ func runSilence(ctx context.Context, a *base.App, r *silenceRun) error {
 		a.Say("no answer: the ledger is not valid, or none of its blocks is certified:\n%s", report)
 		return base.Exit(base.ExitOf(report.Verdict))
 	}
+	if report.Unconfirmed != "" {
+		a.Say("%s", report.Unconfirmed)
+	}
 	if err := a.Print(answer, answer.Text()); err != nil {
 		return err
 	}

@@ -227,6 +227,8 @@ func Replayed[T any](ctx context.Context, a *App, r *ReplayRun, missing string,
 	if err == nil && (report.Verdict == receipt.Refuted || !report.Certified) {
 		a.Say("%s: the ledger is invalid, or no part of it is certified\n%s", missing, report)
 		err = Exit(ExitOf(report.Verdict))
+	} else if err == nil && report.Unconfirmed != "" {
+		a.Say("%s", report.Unconfirmed)
 	}
 	return answer, report, err
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/operate/fit"
 )
 
@@ -286,7 +287,7 @@ func (r *ledgerReader) termsOf(ctx context.Context, row *measurements.Row) (*ter
 	if table := row.Considered.Table; table != nil {
 		key.table = table.Version
 	}
-	if t := r.terms[key]; t != nil {
+	if t := r.terms[key]; t != nil && !row.Assessment.Unsettled() {
 		return t, nil
 	}
 	response, err := r.client.GetBundle(ctx, &ledgerv1.GetBundleRequest{WithoutRawVector: true,
@@ -299,6 +300,8 @@ func (r *ledgerReader) termsOf(ctx context.Context, row *measurements.Row) (*ter
 	switch {
 	case checked.Verdict != receipt.Verified:
 		return nil, &receipt.BundleError{Counter: row.Counter, Verdict: checked.Verdict, Why: checked.Conclusion}
+	case row.Assessment.Unsettled() || checked.Step(receipt.StepSigners).Name != "":
+		return nil, &receipt.BundleError{Counter: row.Counter, Verdict: receipt.Undecidable, Why: blocks.Unconfirmed}
 	case c.Receipt.Sample.Digest != row.Measurement.Sample.Digest || c.Table.GetVersion() != key.table ||
 		c.Approval == nil || c.Parameters == nil:
 		return nil, &receipt.BundleError{Counter: row.Counter, Verdict: receipt.Refuted,

@@ -220,7 +220,7 @@ func (n *stationNetwork) Measured(ctx context.Context, s *importer.Station,
 		bundle, err := n.trusted(ctx, &replica)
 		if err == nil {
 			err = replica.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-				options := measurements.Options{Trust: bundle, Meter: s.ID, Have: have}
+				options := measurements.Options{Trust: bundle, Meter: s.ID, Have: have, RequireSettled: true}
 				for row, err := range measurements.New(client, options).Rows(ctx) {
 					if err != nil {
 						return err

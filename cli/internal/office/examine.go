@@ -340,7 +340,7 @@ func listAffected(s *submission) (string, error) {
 			}
 			v.addMeasurement(row)
 		}
-		if v.Text = reader.Total.String(); reader.Total.Complete {
+		if v.Text = reader.Total.String(); reader.Total.Complete && reader.Total.Unconfirmed == "" {
 			v.Verdict = "complete"
 		}
 		return out.Flush()

@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	"github.com/lacre-metrology/lacre/core/witness"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/operate/change"
 )
 
@@ -87,7 +88,8 @@ Exit code: 0 verified, 1 refuted, 2 too few witnesses cosigned, or something is 
 // extends asks a replica to prove that its current ledger extends the witnessed one.
 func extends(ctx context.Context, t *base.Target, bundle *trust.Bundle, w *witnessed) error {
 	return t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-		today, err := feeder.Extended(ctx, client, change.Newer(ctx, client, bundle), w.Checkpoint)
+		bundle := change.Newer(ctx, client, bundle)
+		today, err := feeder.Extended(ctx, client, bundle, w.Checkpoint)
 		if another := (*feeder.AnotherLedgerError)(nil); errors.As(err, &another) {
 			w.Verdict = receipt.Refuted
 			w.Conclusion = err.Error() +
@@ -95,8 +97,11 @@ func extends(ctx context.Context, t *base.Target, bundle *trust.Bundle, w *witne
 				"witnesses"
 			return nil
 		}
+		if err == nil && w.Unconfirmed != "" {
+			err = new(blocks.Settler).Settle(ctx, client, bundle, w.Checkpoint)
+		}
 		if err == nil {
-			w.Today = fmt.Sprintf("the replica's %d records extend it", today.Size)
+			w.Unconfirmed, w.Today = "", fmt.Sprintf("the replica's %d records extend it", today.Size)
 		}
 		return err
 	})

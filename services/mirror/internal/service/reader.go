@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/internal/failover"
@@ -102,10 +103,13 @@ func (r *reader) read(ctx context.Context, replica follower.Contact) error {
 	waiting, cancel := context.WithTimeout(ctx, idleAfter)
 	head, err := r.follower.Wait(waiting, height)
 	cancel()
-	if err == nil {
-		err = r.ask(ctx, replica.Client, head.Head())
-	} else {
+	switch {
+	case err != nil:
 		err = r.probe(ctx, replica.Client)
+	case r.replaced(head):
+		err = fmt.Errorf("block %d: %w", head.Head().Height, trust.ErrReplaced)
+	default:
+		err = r.ask(ctx, replica.Client, head.Head())
 	}
 	switch {
 	case ctx.Err() != nil:
@@ -126,6 +130,13 @@ func (r *reader) read(ctx context.Context, replica follower.Contact) error {
 	r.log.WarnContext(ctx, "replica does not serve the blocks, trying the next", "replica",
 		replica.Endpoint.Address, "height", r.next, "error", err)
 	return err
+}
+
+// replaced reports whether a head is from an epoch that the trust bundle has closed, and lacks a current certificate
+// (rule B6).
+func (r *reader) replaced(head *follower.Snapshot) bool {
+	policy, err := r.trust.Policy(head.Head().Size)
+	return err == nil && policy != r.trust.Newest().Policy && !blocks.Current(r.trust, head.Certificate())
 }
 
 // probe distinguishes an idle ledger from an unreachable one.

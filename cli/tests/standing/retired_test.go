@@ -1,0 +1,96 @@
+package standing
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/cli/internal/command"
+	"github.com/lacre-metrology/lacre/core/state"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/operate/change"
+	"github.com/lacre-metrology/lacre/testbed/attack"
+	"github.com/lacre-metrology/lacre/testbed/devnet"
+)
+
+func run(line string) (code int, output string) {
+	var out strings.Builder
+	code = command.Main(strings.Fields(line), strings.NewReader(""), &out, &out)
+	return code, out.String()
+}
+
+func TestB6_EverySurfaceNoticesAReplicaWithRetiredKeys(t *testing.T) {
+	prepare(t)
+	s := serve(t, "speed", state.RecordVersion)
+	s.pass(s.register("m-1", "km 7", always), 0)
+	s.write("retired", s.RetiredTrust().Bytes())
+	for line, keepsCode := range map[string]bool{
+		"audit": true, "audit report": true, "affected --meter m-1": true, "daily write @/days": true,
+		"meter silence": true, "meter measurements m-1": true, "events": false,
+		"completeness prove m-1 --from 1 --until 2 --out @/complete":      true,
+		"meter bill m-1 --from 2026-01-01 --until 2026-01-02":             false,
+		"meter bill m-1 --every 1h --from 2026-01-01 --until 2026-01-02":  false,
+		"meter bill --all --csv --from 2026-01-01 --until 2026-01-02":     false,
+		fmt.Sprintf("approval history %x", s.instrument.Current().Digest): false,
+	} {
+		line = strings.ReplaceAll(line, "@", s.dir) + " --server " + s.endpoint.Address + " --spki " + s.endpoint.SPKI
+		want, before := run(line + " --trust " + s.path("trust"))
+		if !keepsCode {
+			want = 2
+		}
+		s.must(os.RemoveAll(s.path("complete")))
+		code, after := run(line + " --trust " + s.path("retired"))
+		if code != want || strings.Contains(before, "been replaced") || !strings.Contains(after, "been replaced") {
+			t.Errorf("%s: exit code %d, want %d:\n%s", line, code, want, after)
+		}
+	}
+}
+
+func TestB6_OldRecordsStayUnchallengedAfterAllKeysAreReplaced(t *testing.T) {
+	prepare(t)
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	const name = "retired-keys" // of the scenario, its network's directory and its meter
+	dir := t.TempDir()
+	scenario, _ := attack.Find(name)
+	must(attack.Run(t.Context(), instrument.Default(), dir, []attack.Scenario{scenario}, func(attack.Result) {}))
+	n, err := devnet.Load(filepath.Join(dir, name))
+	must(err)
+	stop, err := n.Start(t.Context(), slog.New(slog.DiscardHandler))
+	must(err)
+	defer func() { must(stop()) }()
+	connection, err := n.Dial(n.ByRole(recordv1.Role_ROLE_REPLICA)[0].ID, nil)
+	must(err)
+	defer connection.Close()
+	client := ledgerv1.NewLedgerServiceClient(connection)
+	page, err := client.ListMeasuredValues(t.Context(),
+		&ledgerv1.ListMeasuredValuesRequest{MeterId: name, WithReceipts: true})
+	must(err)
+	first, err := change.ReadTrust(n.TrustPath())
+	must(err)
+	must(os.WriteFile(filepath.Join(dir, "old"), page.GetMeasurements()[0].GetReceipt(), 0o600))
+	must(os.WriteFile(filepath.Join(dir, "newest"), change.Newer(t.Context(), client, first).Bytes(), 0o600))
+	for _, c := range [][2]string{
+		{"receipt verify @/old --trust @/newest", "Not confirmed"},
+		{"receipt verify @/old --trust @/newest --today --require-unchallenged", "newest keys certify"},
+		{"bundle get " + name + " 1 --out @/bundle", ""},
+		{"receipt verify @/bundle --trust @/newest --require-unchallenged", "verified"},
+		{"meter measurements " + name + " --trust @/newest", "unchallenged"},
+		{"audit --trust @/newest", "verified"},
+		{"daily write @/days --trust @/newest", ""},
+	} {
+		code, out := run(strings.ReplaceAll(c[0], "@", dir) + " --network " + n.Dir)
+		if code != 0 || !strings.Contains(out, c[1]) || c[1] != "Not confirmed" && strings.Contains(out, "Not confirmed") {
+			t.Errorf("%s: exit code %d, want 0 and %q:\n%s", c[0], code, c[1], out)
+		}
+	}
+}
