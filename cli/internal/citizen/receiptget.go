@@ -2,6 +2,7 @@ package citizen
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
 
@@ -96,7 +98,7 @@ func fetchReceipt(ctx context.Context, t *base.Target, key *ledgerv1.Measurement
 		}
 		// A receipt cannot carry later statements, so they are taken from the bundle, if the replica provides one.
 		if beside, err := client.GetBundle(ctx, bundleRequest(key, check, true)); err == nil {
-			got.bundle = beside
+			got.bundle, got.text = beside, underCurrentKeys(ctx, client, got.text, beside.GetBundle())
 		}
 		if seenBy != "" {
 			var seen []byte
@@ -107,6 +109,19 @@ func fetchReceipt(ctx context.Context, t *base.Target, key *ledgerv1.Measurement
 		return nil
 	})
 	return got, err
+}
+
+// underCurrentKeys returns the bundle's receipt, which has the newest certificate, if the signers of the first receipt
+// have been replaced (rule B6). The replica's trust bundle only decides between the two; nothing is verified here.
+func underCurrentKeys(ctx context.Context, client ledgerv1.LedgerServiceClient, first, bundle []byte) []byte {
+	answer, errAnswer := client.GetTrust(ctx, &ledgerv1.GetTrustRequest{})
+	claimed, errTrust := trust.Parse(answer.GetTrust())
+	r, errReceipt := receipt.Parse(first)
+	b, errBundle := receipt.ParseBundle(bundle)
+	if errors.Join(errAnswer, errTrust, errReceipt, errBundle) != nil || !claimed.Replaced(r.Proof.Certificate) {
+		return first
+	}
+	return b.GetReceipt()
 }
 
 // giveReceipt writes the receipt and its companion files, and prints the JSON output if requested.

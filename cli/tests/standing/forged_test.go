@@ -110,7 +110,11 @@ func TestB5_ALyingReplicaCannotDiscreditAReceipt(t *testing.T) {
 		honest.must(err)
 		a := page.Today("bundle", honest.read("bundle"), honest.read("bundle.standing"), honest.read("bundle.register"),
 			c.trusted.Bytes(), proof, honest).Assessment
-		honest.agree(name, nil, []any{a.Outcome, a.Caveats}, []any{"unknown", []string{"ledgerUnconfirmed"}})
+		caveats := []string{"ledgerUnconfirmed"}
+		if c.trusted == retired {
+			caveats = []string{"signersReplaced", "ledgerUnconfirmed"}
+		}
+		honest.agree(name, nil, []any{a.Outcome, a.Caveats}, []any{"unknown", caveats})
 	}
 }
 

@@ -82,6 +82,10 @@ func TestB6_OldRecordsStayUnchallengedAfterAllKeysAreReplaced(t *testing.T) {
 	for _, c := range [][2]string{
 		{"receipt verify @/old --trust @/newest", "Not confirmed"},
 		{"receipt verify @/old --trust @/newest --today --require-unchallenged", "newest keys certify"},
+		{"receipt renew @/old --trust @/newest", "renewed"},
+		{"receipt verify @/old --trust @/newest", "newest keys certify"},
+		{"receipt get " + name + " 1 --out @/receipt", ""},
+		{"receipt verify @/receipt --trust @/newest --require-unchallenged", "verified"},
 		{"bundle get " + name + " 1 --out @/bundle", ""},
 		{"receipt verify @/bundle --trust @/newest --require-unchallenged", "verified"},
 		{"meter measurements " + name + " --trust @/newest", "unchallenged"},
