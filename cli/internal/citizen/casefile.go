@@ -14,9 +14,9 @@ const reportFile = "report.html"
 //go:embed case.txt
 var caseInstructions []byte
 
-// packCase returns the case file of a checked bundle, with its companion files, its module and its report.
-func packCase(file receiptcheck.File, checked *receiptcheck.Verified, report []byte) ([]byte, error) {
-	entries := map[string][]byte{receiptcheck.CaseBundle: file.Content, receiptcheck.CaseModule: moduleOf(checked),
+// packCase returns the case file of a bundle and its companion files. It keeps the other entries of an earlier one.
+func packCase(file receiptcheck.File, module, report []byte, earlier *receiptcheck.Case) ([]byte, error) {
+	entries := map[string][]byte{receiptcheck.CaseBundle: file.Content, receiptcheck.CaseModule: module,
 		reportFile: report, "README.txt": caseInstructions}
 	for name, read := range map[string]func() (string, []byte, error){receiptcheck.CaseStanding: file.Beside,
 		receiptcheck.CaseRegister: file.Register, receiptcheck.CaseRenewal: file.Renewal} {
@@ -25,10 +25,10 @@ func packCase(file receiptcheck.File, checked *receiptcheck.Verified, report []b
 			return nil, err
 		}
 	}
-	return receiptcheck.PackCase(entries, time.Now(), checked.Case)
+	return receiptcheck.PackCase(entries, time.Now(), earlier)
 }
 
-// moduleOf returns the module with which a bundle was checked, or else the built-in one. It may return nil.
+// moduleOf returns a bundle's module if it is built in, or else the one with which it was checked. It may return nil.
 func moduleOf(checked *receiptcheck.Verified) []byte {
 	if checked.Contents == nil {
 		return nil

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
@@ -224,16 +223,10 @@ func (w *noticeWriter) fetch(ctx context.Context, l listed) (*receiptcheck.Verif
 	return checked, files, nil
 }
 
-// verify verifies a notice's files, and recomputes the value if the module is built in or was given.
+// verify verifies a notice's files.
 func (w *noticeWriter) verify(files map[string][]byte) (*receiptcheck.Verified, error) {
 	o := w.options
 	o.Trust, o.Runner, o.Schema = w.trust, w.runner, receiptcheck.BuiltIn
-	o.Module = func(claimed digest.Digest) ([]byte, error) {
-		if _, builtIn := instrument.ByModule(claimed); builtIn != nil {
-			return builtIn.Bytes(), nil
-		}
-		return w.modules[claimed], nil
-	}
 	return receiptcheck.Verify((&receiptcheck.Case{Entries: files}).File(), o)
 }
 
@@ -252,15 +245,14 @@ func (w *noticeWriter) addCase(ctx context.Context, checked *receiptcheck.Verifi
 	}
 	e := receiptpage.Examination{File: bundleFile, Trust: w.trust, Authorities: w.authorities, Zone: w.zone,
 		Language: w.language}
-	if known, _ := instrument.ByModule(checked.Receipt.Claim.Algorithm); known != nil {
-		e.Module = known.Name
-	} else if checked.Contents.Module != nil {
-		e.Module = receiptcheck.CaseModule
-	}
 	if files[reportFile], err = reportPage(checked, e); err != nil {
 		return err
 	}
-	files[caseFile], err = packCase((&receiptcheck.Case{Entries: files}).File(), checked, files[reportFile])
+	module, given := w.modules[checked.Receipt.Claim.Algorithm]
+	if !given {
+		module = moduleOf(checked)
+	}
+	files[caseFile], err = packCase((&receiptcheck.Case{Entries: files}).File(), module, files[reportFile], nil)
 	return err
 }
 

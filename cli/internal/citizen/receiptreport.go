@@ -121,5 +121,5 @@ func reportCase(checked *receiptfile.Verified, e receiptpage.Examination) ([]byt
 	if err != nil {
 		return nil, err
 	}
-	return packCase(file, checked, page)
+	return packCase(file, moduleOf(checked), page, checked.Case)
 }

@@ -136,7 +136,7 @@ type verdict struct {
 	Summary    *receipt.Summary
 }
 
-// checkFiles compares "receipt verify" and the report.
+// checkFiles compares "receipt verify", the report and the case file.
 func (s *served) checkFiles() {
 	for _, m := range s.measurements {
 		want, file := s.want(m), fmt.Sprint("@/bundle-", m.index)
@@ -148,6 +148,11 @@ func (s *served) checkFiles() {
 		shown := regexp.MustCompile(`(?s)data-outcome="(\w+)".*?registered at (km \d+)`).FindStringSubmatch(report)
 		s.agree("receipt report", m, shown[1:], []string{want.outcome, want.site})
 		s.agree("the report's large value", m, strings.Contains(report, `<div class="figures">`), want.use != "none")
+
+		s.lacre("receipt report %s --zip --out %[1]s.zip", file)
+		s.lacre("receipt renew %s.zip", file)
+		got = one[verdict](s, "receipt verify %s.zip", file)
+		s.agree("a renewed case file", m, answerOf(&got.Assessment, got.Summary), want)
 
 		s.must(os.Remove(s.path(file[2:] + ".standing")))
 		got = one[verdict](s, "receipt verify %s --today", file)
