@@ -37,7 +37,7 @@ ledger:
   state: /var/lib/lacre/public/ledger.state
 # directory of the daily files that lacre daily writes, for the statistics; empty: none
 daily: /var/lib/lacre/daily
-# directory with the files checkpoint and witnesses that the network's feeder publishes; empty: none
+# the feeder's public directory, with its checkpoint and time stamps; empty: none
 witnesses: ""
 # directory with another build of the in-browser verifier, for development; empty: the built-in one
 verifier: ""

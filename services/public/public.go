@@ -38,7 +38,7 @@ type Config struct {
 	Ledger follower.Config `yaml:"ledger" doc:"the ledger to show"`
 	Daily  string          `yaml:"daily" doc:"directory of the daily files that lacre daily writes, for the statistics; empty: none"`
 	// Witnesses is a directory rather than a URL, because the site contacts only the replicas.
-	Witnesses string       `yaml:"witnesses" doc:"directory with the files checkpoint and witnesses that the network's feeder publishes; empty: none"`
+	Witnesses string       `yaml:"witnesses" doc:"the feeder's public directory, with its checkpoint and time stamps; empty: none"`
 	Verifier  string       `yaml:"verifier" doc:"directory with another build of the in-browser verifier, for development; empty: the built-in one"`
 	Admin     admin.Config `yaml:"admin" doc:"metrics, profiles, health and version over HTTP, for the operator"`
 }
