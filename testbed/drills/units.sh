@@ -117,6 +117,21 @@ soon inside setpriv --reuid lacre-public --regid lacre-public --clear-groups \
 inside systemctl stop "${followers[@]}"
 for unit in "${followers[@]}"; do soon shows "$unit" Result success; soon shows "$unit" NRestarts 0; done
 
+say "5a. the feeder asks for time stamps with the drop-in of docs/operate/timestamps.md, with and without witnesses"
+inside bash -ec 'cd /var/lib/lacre/feeder; cat ../ca/*.crt >authorities.pem
+  echo http://127.0.0.1:7451/ >tsa; chmod 600 tsa; chown -R lacre-feeder: .' # its own address, which refuses it
+for lines in 2 3; do
+  grep -A $((lines - 1)) '^\[Service\]' "$here/../../docs/operate/timestamps.md" |
+    inside install -D -m 0644 /dev/stdin /etc/systemd/system/lacre-feeder.service.d/override.conf
+  inside systemctl daemon-reload
+  inside systemctl start lacre-feeder
+  answers 7451 /metrics '^lacre_feeder_authority_failures.* [1-9]'
+  if [ "$lines" -eq 2 ]; then answers 7451 /witnesses '^quorum w'; else answers 7451 /witnesses '^404'; fi
+  inside systemctl stop lacre-feeder
+done
+inside lacre ledger backup --ledger 127.0.0.1:7403 --out /tmp/backup # finds the feeder without a flag
+inside test -e /tmp/backup/timestamps/index
+
 say "5b. a consumer in the mirror's group opens the database before the mirror does"
 inside systemd-run --quiet --unit consumer --working-directory /var/lib/lacre-mirror/main \
   setpriv --reuid 4242 --regid 4242 --groups lacre-mirror sqlite3 lacre.db \
