@@ -186,6 +186,7 @@ func (r *Reader) span(ctx context.Context, wanted Span, newest uint64, figures *
 			yield(nil, err)
 			return false
 		}
+		r.settler.Prepare(ctx, r.client, r.options.Trust, r.replacedTrees(page))
 		for _, listed := range page.GetMeasurements() {
 			row, err := r.row(ctx, listed, wanted, figures)
 			if err != nil {
@@ -253,6 +254,23 @@ func (r *Reader) certified(counter uint64, text []byte) (*receipt.Receipt, error
 		return nil, &RowError{counter, receipt.Refuted, fmt.Sprintf("the replica sent a measurement of meter %s", meter)}
 	}
 	return certified, nil
+}
+
+// replacedTrees returns the trees of a page that will need to be settled if their receipts verify.
+func (r *Reader) replacedTrees(page *ledgerv1.ListMeasuredValuesResponse) (trees []tlog.Checkpoint) {
+	if r.options.Trust == nil {
+		return nil
+	}
+	for _, listed := range page.GetMeasurements() {
+		if policy, err := r.options.Trust.Policy(listed.GetIndex() + 1); err != nil ||
+			policy == r.options.Trust.Newest().Policy {
+			continue
+		}
+		if p, err := tlog.ParseProof(listed.GetReceipt()); err == nil && r.options.Trust.Replaced(p.Certificate) {
+			trees = append(trees, p.Certificate.Checkpoint)
+		}
+	}
+	return trees
 }
 
 // settle returns an error if the signers of a valid certificate have been replaced, unless the replica proves that

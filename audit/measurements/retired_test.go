@@ -3,6 +3,7 @@ package measurements_test
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 
 	"google.golang.org/grpc"
@@ -20,12 +21,12 @@ import (
 
 type proofCounter struct {
 	*blockstest.Replica
-	proofs int
+	proofs atomic.Int64
 }
 
 func (c *proofCounter) GetConsistencyProof(ctx context.Context, q *ledgerv1.GetConsistencyProofRequest,
 	_ ...grpc.CallOption) (*ledgerv1.GetConsistencyProofResponse, error) {
-	c.proofs++
+	c.proofs.Add(1)
 	return c.Replica.GetConsistencyProof(ctx, q)
 }
 
@@ -73,8 +74,9 @@ func TestB6_OldRowsAreSettledByTodaysLedger(t *testing.T) {
 		if e, ok := errors.AsType[*measurements.RowError](err); forged && (!ok || e.Verdict != receipt.Refuted) {
 			t.Errorf("a forged tree: %d rows, error %v", len(rows), err)
 		}
-		if !forged && (err != nil || rows[3].Assessment.Outcome != receipt.OutcomeUnchallenged || counter.proofs != 1) {
-			t.Errorf("one old tree: %d rows, %d proofs, error %v", len(rows), counter.proofs, err)
+		proofs := counter.proofs.Load()
+		if !forged && (err != nil || rows[3].Assessment.Outcome != receipt.OutcomeUnchallenged || proofs != 1) {
+			t.Errorf("one old tree: %d rows, %d proofs, error %v", len(rows), proofs, err)
 		}
 	}
 }

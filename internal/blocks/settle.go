@@ -3,6 +3,9 @@ package blocks
 import (
 	"context"
 	"fmt"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/tlog"
@@ -17,8 +20,38 @@ const Unconfirmed = "Not confirmed: the keys that certified this ledger have bee
 // Settler proves that the keys in force have certified old trees (rule B6). The zero value is ready for use with one
 // trust bundle. It is not safe for concurrent use.
 type Settler struct {
-	today *Ledger         // nil before the first proof, and after a failure
-	last  tlog.Checkpoint // the tree that was settled last; consecutive records often share it
+	today *Ledger                  // nil before the first proof, and after a failure
+	last  tlog.Checkpoint          // the tree that was settled last; consecutive records often share it
+	ahead map[tlog.Checkpoint]bool // the trees that the last call to Prepare settled
+}
+
+// maxProofsInFlight bounds the concurrent requests of Prepare.
+const maxProofsInFlight = 32
+
+// Prepare settles many trees concurrently, so that Settle needs no round trip for them. It leaves any failure for
+// Settle to report.
+func (s *Settler) Prepare(ctx context.Context, client ledgerv1.LedgerServiceClient, trusted *trust.Bundle,
+	trees []tlog.Checkpoint) {
+	trees, s.ahead = slices.Compact(slices.Clone(trees)), nil
+	if len(trees) < 2 || s.Settle(ctx, client, trusted, trees[0]) != nil {
+		return
+	}
+	settled := make([]bool, len(trees))
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(maxProofsInFlight)
+	for i, tree := range trees {
+		own := *s
+		group.Go(func() error {
+			err := own.Settle(ctx, client, trusted, tree)
+			settled[i] = err == nil
+			return err
+		})
+	}
+	_ = group.Wait() // a failure only cancels the remaining requests
+	s.ahead = make(map[tlog.Checkpoint]bool)
+	for i, tree := range trees {
+		s.ahead[tree] = settled[i]
+	}
 }
 
 // Settle checks that the replica's ledger has a current certificate and begins with a tree. The error wraps
@@ -26,7 +59,7 @@ type Settler struct {
 func (s *Settler) Settle(ctx context.Context, client ledgerv1.LedgerServiceClient, trusted *trust.Bundle,
 	tree tlog.Checkpoint) (err error) {
 	today := s.today
-	if today != nil && tree == s.last {
+	if s.ahead[tree] || today != nil && tree == s.last {
 		return nil
 	}
 	if s.today = nil; today == nil || today.Head.Size < tree.Size {
