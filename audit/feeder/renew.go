@@ -121,7 +121,8 @@ func (b *renewer) chooseStamps(ctx context.Context) error {
 	var required, links []int
 	for i, s := range b.file.Stamps {
 		if s.Number >= uint64(t.Len()) || t.entries[s.Number].hash != s.Hash() {
-			return fmt.Errorf("the folder lacks the file's time stamp %d, so it is older or from another feeder", s.Number)
+			return fmt.Errorf("the folder lacks the file's time stamp %d, so it is older or from another feeder "+
+				"(if the network has lost that stamp, keep this file, and renew a copy without its renewal file)", s.Number)
 		}
 		if i < renewal.MaxStamps/4 { // frequent renewals must not crowd out the links
 			required = append(required, int(s.Number))

@@ -201,7 +201,7 @@ func (f *Feeder) Handler() http.Handler {
 		w.Header().Set("Access-Control-Allow-Origin", "*")
 		w.Header().Set("Cache-Control", "no-cache")
 		if name := r.PathValue("name"); fs.ValidPath(name) && name[0] != '.' { // not a temporary file
-			http.ServeFileFS(w, r, stamps, name)
+			http.ServeFileFS(w, r, stamps, name) //nolint:gosec // a valid path cannot leave the folder.
 		} else {
 			http.NotFound(w, r)
 		}

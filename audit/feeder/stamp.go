@@ -165,7 +165,7 @@ func (f *Feeder) obtain(ctx context.Context, statement []byte) []error {
 	if err == nil {
 		err = f.stamps.append(stamp)
 	}
-	return append(problems, err)
+	return slices.Concat(problems, []error{err})
 }
 
 // askAuthority returns an authority's verified response to a statement.

@@ -98,7 +98,7 @@ func (t *Timestamps) read(name string, limitBytes int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close() //nolint:errcheck // it was only read.
+	defer f.Close()
 	content, err := io.ReadAll(io.LimitReader(f, int64(limitBytes)+1))
 	if len(content) > limitBytes {
 		return nil, fmt.Errorf("%s has more than %d bytes", name, limitBytes)

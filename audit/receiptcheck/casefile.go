@@ -106,7 +106,7 @@ func unpack(f *zip.File, limitBytes int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer r.Close() //nolint:errcheck // it was only read.
+	defer r.Close()
 	return io.ReadAll(r)
 }
 

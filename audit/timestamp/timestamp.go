@@ -222,10 +222,10 @@ func (a *Authorities) Verify(data, response []byte) (authority string, date, end
 
 // name returns a certificate's common name and organisation as one line of printable text.
 func name(c *x509.Certificate) string {
-	text := c.Subject.CommonName
+	text, o := c.Subject.CommonName, c.Subject.Organization //nolint:misspell // the field's name.
 	if text == "" {
 		text = c.Subject.String()
-	} else if o := c.Subject.Organization; len(o) > 0 && !strings.Contains(text, o[0]) {
+	} else if len(o) > 0 && !strings.Contains(text, o[0]) {
 		text += " (" + o[0] + ")"
 	}
 	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }), " ")

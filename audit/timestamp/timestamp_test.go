@@ -3,7 +3,6 @@ package timestamp
 import (
 	"bytes"
 	"crypto"
-	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/rsa"
@@ -24,6 +23,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/internal/devtsa"
 	"github.com/lacre-metrology/lacre/internal/rfc3161"
+	"github.com/lacre-metrology/lacre/internal/testrand"
 	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
@@ -36,28 +36,31 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func newKey() crypto.Signer { return must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)) }
+func newKey(t testing.TB) crypto.Signer { return testrand.ECDSA(t, elliptic.P256()) }
 
 func inYears(n int) time.Time { return today.AddDate(n, 0, 0) }
 
 var today = time.Now().UTC().Truncate(24 * time.Hour)
 
-func newAuthority() *devtsa.Authority { return must(devtsa.New("test", newKey(), inYears(9))) }
+func newAuthority(t testing.TB) *devtsa.Authority {
+	return must(devtsa.New("test", newKey(t), inYears(9)))
+}
 
 func respond(a *devtsa.Authority) []byte {
 	return must(a.Respond(must(Request(data, crypto.SHA256, big.NewInt(7)))))
 }
 
 // issue returns a certificate for time stamps, with the given changes. It is self-signed if the issuer is nil.
-func issue(issuer *devtsa.Authority, change func(*x509.Certificate)) *devtsa.Authority {
-	a := newAuthority()
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: "Unit\n1", Organization: []string{"Clocks"}},
+func issue(t testing.TB, issuer *devtsa.Authority, change func(*x509.Certificate)) *devtsa.Authority {
+	a := newAuthority(t)
+	subject := pkix.Name{CommonName: "Unit\n1", Organization: []string{"Clocks"}} //nolint:misspell // Go's name.
+	template := &x509.Certificate{Subject: subject, SerialNumber: a.Certificate.SerialNumber,
 		NotBefore: inYears(-1), NotAfter: inYears(9), ExtraExtensions: a.Certificate.Extensions}
 	change(template)
 	if issuer == nil {
 		issuer = &devtsa.Authority{Key: a.Key, Certificate: template}
 	}
-	der := must(x509.CreateCertificate(rand.Reader, template, issuer.Certificate, a.Key.Public(), issuer.Key))
+	der := must(x509.CreateCertificate(nil, template, issuer.Certificate, a.Key.Public(), issuer.Key))
 	a.Certificate = must(x509.ParseCertificate(der))
 	return a
 }
@@ -69,9 +72,9 @@ func TestTrustEndsWithTheChainOrAtTheUsersDate(t *testing.T) {
 			c.IsCA, c.BasicConstraintsValid, c.ExtraExtensions = true, true, nil
 		}
 	}
-	root := issue(nil, ca("root", 20))
-	middle := issue(root, ca("middle", 5))
-	unit := issue(middle, func(*x509.Certificate) {})
+	root := issue(t, nil, ca("root", 20))
+	middle := issue(t, root, ca("middle", 5))
+	unit := issue(t, middle, func(*x509.Certificate) {})
 	until := func(years int) []byte { return []byte("until " + inYears(years).Format(time.DateOnly) + "\n") }
 	for name, c := range map[string]struct {
 		file  [][]byte
@@ -81,11 +84,11 @@ func TestTrustEndsWithTheChainOrAtTheUsersDate(t *testing.T) {
 		"the signer in DER":       {[][]byte{unit.Certificate.Raw}, 9},
 		"a limit on the root":     {[][]byte{unit.PEM(), middle.PEM(), until(2), root.PEM()}, 2},
 		"a limit on a duplicate":  {[][]byte{until(2), unit.PEM(), until(3), unit.PEM(), unit.PEM()}, 2},
-		"a limit on another":      {[][]byte{until(2), newAuthority().PEM(), unit.PEM()}, 9},
+		"a limit on another":      {[][]byte{until(2), newAuthority(t).PEM(), unit.PEM()}, 9},
 		"a limit beyond expiry":   {[][]byte{until(30), unit.PEM()}, 9},
 		"a limit that has passed": {[][]byte{until(-1), unit.PEM()}, 0},
 		"a gap in the chain":      {[][]byte{root.PEM()}, 0},
-		"a namesake":              {[][]byte{issue(nil, ca("middle", 5)).PEM()}, 0},
+		"a namesake":              {[][]byte{issue(t, nil, ca("middle", 5)).PEM()}, 0},
 		"joined on Windows": {[][]byte{[]byte("subject=x\r\n"), bytes.TrimSpace(root.PEM()), []byte("\ufeff"),
 			bytes.ToUpper(until(2)), bytes.ReplaceAll(middle.PEM(), []byte("\n"), []byte(" \r\n\r\n  "))}, 2},
 	} {
@@ -97,7 +100,7 @@ func TestTrustEndsWithTheChainOrAtTheUsersDate(t *testing.T) {
 }
 
 func TestBadFilesOfAuthorities(t *testing.T) {
-	good := string(newAuthority().PEM())
+	good := string(newAuthority(t).PEM())
 	for _, text := range []string{"", "no certificate", good[:200], good[:200] + "\n" + good, good[5:] + good,
 		"until 01/02/2030\n" + good, good + "until 2030-01-01\n", "until 2030-01-01\nuntil 2031-01-01\n" + good,
 		good + strings.Repeat(" ", MaxAuthoritiesBytes)} {
@@ -108,11 +111,11 @@ func TestBadFilesOfAuthorities(t *testing.T) {
 }
 
 func TestUnfitResponsesAreRefused(t *testing.T) {
-	a := newAuthority()
+	a := newAuthority(t)
 	sha1 := rfc3161.Imprint{Hash: pkix.AlgorithmIdentifier{Algorithm: pkcs7.OIDDigestAlgorithmSHA1}, Digest: data}
 	var refusal rfc3161.Response
 	refusal.Status.Code, refusal.Status.Text = 2, []string{"no credit"}
-	weak := must(rsa.GenerateKey(rand.Reader, 1024)) //nolint:gosec // it must be refused.
+	weak := must(rsa.GenerateKey(rand.Reader, 1024)) //nolint:forbidigo // only its size matters.
 	// Each value claims the rest of the input, beyond the end of its parent.
 	var overlapping []byte
 	for range 25 {
@@ -123,12 +126,12 @@ func TestUnfitResponsesAreRefused(t *testing.T) {
 		"want SHA-256":         must(a.Respond(must(asn1.Marshal(rfc3161.Request{Version: 1, Imprint: sha1})))),
 		"no credit":            must(asn1.Marshal(refusal)),
 		"1024 bits":            respond(must(devtsa.New("weak", weak, inYears(1)))),
-		"signature":            respond(&devtsa.Authority{Key: newKey(), Certificate: a.Certificate}),
+		"signature":            respond(&devtsa.Authority{Key: newKey(t), Certificate: a.Certificate}),
 		"not an RFC 3161":      append(respond(a), 5, 0),
 		"in DER": must(asn1.Marshal(rfc3161.Response{
 			Token: asn1.RawValue{Tag: asn1.TagSequence, IsCompound: true, Bytes: overlapping}})),
-		"not reserved": respond(issue(nil, func(c *x509.Certificate) { c.ExtraExtensions = nil })),
-		"reserved for time stamps": respond(issue(nil, func(c *x509.Certificate) { // not critical
+		"not reserved": respond(issue(t, nil, func(c *x509.Certificate) { c.ExtraExtensions = nil })),
+		"reserved for time stamps": respond(issue(t, nil, func(c *x509.Certificate) { // not critical
 			c.ExtraExtensions, c.ExtKeyUsage = nil, []x509.ExtKeyUsage{x509.ExtKeyUsageTimeStamping}
 		})),
 	} {
@@ -158,7 +161,7 @@ func flipEachByte(t *testing.T, a *devtsa.Authority, response []byte) {
 }
 
 func TestAChangedResponseGivesNoOtherDate(t *testing.T) {
-	a := newAuthority()
+	a := newAuthority(t)
 	flipEachByte(t, a, respond(a))
 }
 
@@ -168,7 +171,7 @@ func TestPSSAndAccuracy(t *testing.T) {
 	if _, err := exec.LookPath("openssl"); err != nil && os.Getenv("REQUIRE_OPENSSL") == "" {
 		t.Skip("openssl is not installed. REQUIRE_OPENSSL=1 makes this a failure") //nolint:forbidigo // the gate sets it.
 	}
-	a := must(devtsa.New("PSS", must(rsa.GenerateKey(rand.Reader, 2048)), inYears(9)))
+	a := must(devtsa.New("PSS", testrand.RSA(t), inYears(9)))
 	signer := filepath.Join(t.TempDir(), "signer.pem")
 	key := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(a.Key))})
 	must(0, os.WriteFile(signer, append(key, a.PEM()...), 0o600))
@@ -198,8 +201,8 @@ func TestPSSAndAccuracy(t *testing.T) {
 }
 
 func FuzzResponse(f *testing.F) {
-	f.Add(respond(newAuthority()))
-	stranger := must(ParseAuthorities(newAuthority().PEM()))
+	f.Add(respond(newAuthority(f)))
+	stranger := must(ParseAuthorities(newAuthority(f).PEM()))
 	f.Fuzz(func(t *testing.T, response []byte) {
 		if _, _, _, err := stranger.Verify(data, response); err == nil {
 			t.Error("an authority that signed nothing vouches for the response")
@@ -208,9 +211,9 @@ func FuzzResponse(f *testing.F) {
 }
 
 func FuzzAuthorities(f *testing.F) {
-	f.Add(append([]byte("until 2030-01-01\n"), newAuthority().PEM()...))
-	f.Add(newAuthority().Certificate.Raw)
-	response := respond(newAuthority())
+	f.Add(append([]byte("until 2030-01-01\n"), newAuthority(f).PEM()...))
+	f.Add(newAuthority(f).Certificate.Raw)
+	response := respond(newAuthority(f))
 	f.Fuzz(func(t *testing.T, content []byte) {
 		if a, err := ParseAuthorities(content); err == nil {
 			if _, _, _, err := a.Verify(data, response); err == nil {

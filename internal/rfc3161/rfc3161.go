@@ -48,7 +48,7 @@ type Info struct {
 	Policy   asn1.ObjectIdentifier
 	Imprint  Imprint
 	Serial   *big.Int
-	Time     time.Time `asn1:"generalized"`
+	Time     time.Time `asn1:"generalized"` //nolint:misspell // a keyword of encoding/asn1.
 	Accuracy struct {
 		Seconds int32 `asn1:"optional"`
 		Millis  int32 `asn1:"optional,tag:0"`

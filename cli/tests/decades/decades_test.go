@@ -5,10 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto"
-	"crypto/ecdsa"
 	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/rsa"
 	"encoding/base64"
 	"encoding/json"
 	"flag"
@@ -25,6 +22,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/internal/devtsa"
 	"github.com/lacre-metrology/lacre/internal/sockets/socketstest"
+	"github.com/lacre-metrology/lacre/internal/testrand"
 )
 
 var days = flag.Int("days", 30, "days between the feeder's rounds in TestB6_TwentyYears")
@@ -33,8 +31,8 @@ const vectors = "../../../core/testdata/renewal"
 
 func year(y int) time.Time { return time.Date(y, 1, 1, 0, 0, 0, 0, time.UTC) }
 
-func authority(name string, curve elliptic.Curve, expiry int) *devtsa.Authority {
-	return must(devtsa.New(name, must(ecdsa.GenerateKey(curve, rand.Reader)), year(expiry)))
+func (w *world) authority(name string, curve elliptic.Curve, expiry int) *devtsa.Authority {
+	return must(devtsa.New(name, testrand.ECDSA(w.t, curve), year(expiry)))
 }
 
 // stampedNow returns the date of a stamp that is made now.
@@ -77,12 +75,12 @@ func twentyYears(t *testing.T) {
 	}
 
 	// Each authority expires, and is succeeded by one with another algorithm. All replicas change three times.
-	first := must(devtsa.New("RSA authority", must(rsa.GenerateKey(rand.Reader, 2048)), year(2032)))
+	first := must(devtsa.New("RSA authority", testrand.RSA(t), year(2032)))
 	w.authorities = []*devtsa.Authority{first}
 	existed := stampedNow()
 	w.live(l, 2030)
 	renew("2026.zip", "2030.zip")
-	second := authority("P-256 authority", elliptic.P256(), 2040)
+	second := w.authority("P-256 authority", elliptic.P256(), 2040)
 	w.authorities = []*devtsa.Authority{first, second}
 	secondBegan := stampedNow()
 	w.live(l, 2031)
@@ -94,7 +92,7 @@ func twentyYears(t *testing.T) {
 		w.feed("feeder", l, once)
 	}
 	w.live(l, 2039)
-	third := authority("P-384 authority", elliptic.P384(), 2049)
+	third := w.authority("P-384 authority", elliptic.P384(), 2049)
 	w.authorities, w.hash = []*devtsa.Authority{third}, crypto.SHA512
 	thirdBegan := stampedNow()
 	w.live(l, 2041)
@@ -281,7 +279,7 @@ func TestVectors(t *testing.T) {
 func TestRenewingLosesNothing(t *testing.T) {
 	socketstest.Simulate(t, func(t *testing.T) {
 		w, l := newWorld(t), found(t, 72)
-		w.authorities = []*devtsa.Authority{authority("authority", elliptic.P256(), 2040)}
+		w.authorities = []*devtsa.Authority{w.authority("authority", elliptic.P256(), 2040)}
 		w.write("founding.trust", l.trust().Bytes())
 		w.write("all.pem", w.authorities[0].PEM())
 		for name, content := range l.files() {
@@ -316,7 +314,7 @@ func TestRenewalWithManyCertificates(t *testing.T) {
 		w.pack("case.zip", l.files())
 		var all []*devtsa.Authority
 		for day := range 300 {
-			key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+			key := testrand.ECDSA(t, elliptic.P256())
 			all = append(all, must(devtsa.New(fmt.Sprint("unit ", day), key, time.Now().AddDate(0, 0, day+5))))
 			w.trusted = append(w.trusted, all[day].PEM()...)
 		}

@@ -149,7 +149,7 @@ type direct struct {
 
 func (d direct) Invoke(ctx context.Context, method string, request, response any, _ ...grpc.CallOption) error {
 	merge := func(to, from any) error {
-		proto.Merge(to.(proto.Message), from.(proto.Message)) //nolint:errcheck,forcetypeassert // gRPC passes messages.
+		proto.Merge(to.(proto.Message), from.(proto.Message))
 		return nil
 	}
 	methods := ledgerv1.LedgerService_ServiceDesc.Methods
