@@ -106,7 +106,7 @@ func (f *Feeder) ask(ctx context.Context, r Replica) (t checkpointReply) {
 	return checkpointReply{certificate: c, trust: verified.Trust}
 }
 
-// epochEnded reports whether a replica claims a newer configuration, which makes a time stamp due. The old trust bundle
+// epochEnded reports whether a replica claims a newer configuration, which makes a stamp due. The old trust bundle
 // still accepts the certificates if enough keys remain.
 func (f *Feeder) epochEnded(ctx context.Context, r Replica) bool {
 	if f.stamps == nil {

@@ -141,7 +141,7 @@ func (f *Feeder) stampDue(size uint64) bool {
 		size > newest.Size && slices.ContainsFunc(f.Trust.Epochs(), ended)
 }
 
-// obtain sends a statement to all authorities, and stores it if any of them responds. Entries of the result may be nil.
+// obtain sends a statement to all authorities, and stores it if any of them responds. The errors may be nil.
 func (f *Feeder) obtain(ctx context.Context, statement []byte) []error {
 	responses, problems := make([][]byte, len(f.Stamping.URLs)), make([]error, len(f.Stamping.URLs))
 	var wait sync.WaitGroup

@@ -340,7 +340,7 @@ func TestTheEndOfAnEpochIsStamped(t *testing.T) {
 	}
 }
 
-// A feeder that starts with an old trust bundle learns of the change in the same round in which it sees the checkpoint.
+// A feeder that starts with an old trust bundle learns of the change in the round in which it sees the checkpoint.
 func TestACheckpointByRetiredKeysIsNotStamped(t *testing.T) {
 	withStamps(t, func(t *testing.T, n *stampedNetwork) {
 		other := n.evolve()
