@@ -152,7 +152,7 @@ func TestOthersTimeStampTheNetwork(t *testing.T) {
 		wrong := privateFile(t, []byte(strings.Replace(accounts, "open", "shut", 1)))
 		command := exec.CommandContext(t.Context(), lacre, append(feed, wrong, "--dir", t.TempDir())...)
 		out, err := command.CombinedOutput()
-		if command.ProcessState.ExitCode() != 2 || !bytes.Contains(out, []byte("401 Unauthorized")) ||
+		if command.ProcessState.ExitCode() != 2 || !bytes.Contains(out, []byte("returned 401")) ||
 			!bytes.Contains(out, []byte("number 0")) || bytes.Contains(out, []byte("sesame")) {
 			t.Errorf("%v; want exit code 2, a stamp by the others, and no password:\n%s", err, out)
 		}

@@ -132,7 +132,7 @@ func TestCheckTakesAnUnpackedCaseFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer archive.Close() //nolint:errcheck // it was only read.
+	defer archive.Close()
 	dir := t.TempDir() + "/"
 	if err := os.CopyFS(dir, archive); err != nil {
 		t.Fatal(err)
