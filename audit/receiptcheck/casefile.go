@@ -158,7 +158,11 @@ func PackCase(entries map[string][]byte, modified time.Time, earlier *Case) ([]b
 func verifyCase(file File, o Options) (*Verified, error) {
 	c, err := OpenCase(file.Content)
 	if err != nil {
-		return nil, &UnknownError{file.Name, err.Error()}
+		what := kindOf(file.Content) // an office document is a ZIP archive too
+		if strings.Contains(what, "ZIP") {
+			what = err.Error()
+		}
+		return nil, &UnknownError{file.Name, what}
 	}
 	inner, module := c.File(), c.Entries[CaseModule]
 	matches := module != nil && digest.Plain(module) == Claimed(inner.Content)

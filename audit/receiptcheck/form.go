@@ -58,11 +58,16 @@ func restore(file File) (content []byte, changed string, err error) {
 	if changed != "" || !IsBundle(content) || len(content) > 0 && content[0] == bundleBegins {
 		return content, changed, nil
 	}
+	return nil, "", &UnknownError{file.Name, kindOf(content)}
+}
+
+// kindOf describes a file that is neither a receipt nor a bundle.
+func kindOf(content []byte) string {
 	what := "is it the right file?"
 	if _, kind := userfile.Text(content); kind != nil {
 		what, _, _ = strings.Cut(kind.Error(), ";") // the rest applies only to text files
 	}
-	return nil, "", &UnknownError{file.Name, what}
+	return what
 }
 
 // unproven converts the report on the restored bytes to one on the changed file. A

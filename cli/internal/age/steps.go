@@ -67,6 +67,7 @@ var steps = []step{
 	{line: "bundle get first 1 --out first.bundle", needed: true},
 	{line: "receipt verify first.tlog --today" + trust},
 	{line: "receipt show first.bundle --today" + trust},
+	{line: "receipt renew first.bundle" + trust},
 	{line: "receipt report first.bundle --today --out first.html" + trust},
 	{line: "notice first 1 --url https://site.example --out notices"},
 	{line: "evidence list first"},

@@ -65,11 +65,11 @@ type renewed struct {
 }
 
 func runRenew(ctx context.Context, a *base.App, r *renewRun, name string) error {
-	pinned, err := r.trust.Required(&r.Target)
+	file, err := receiptfile.Open(name)
 	if err != nil {
 		return err
 	}
-	file, err := receiptfile.Open(name)
+	pinned, err := r.trust.Required(&r.Target)
 	if err != nil {
 		return err
 	}
