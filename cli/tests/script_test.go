@@ -32,6 +32,7 @@ import (
 	"bufio"
 	"encoding/json"
 	"errors"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -202,6 +203,7 @@ const running key = 0
 
 // process is the development network of a script.
 type process struct {
+	ports   []string  // of the network that was started last
 	command *exec.Cmd // nil while none runs
 }
 
@@ -238,6 +240,15 @@ func start(ts *testscript.TestScript, neg bool, args []string) {
 	replica := n.ByRole(recordv1.Role_ROLE_REPLICA)[0]
 	ts.Setenv("REPLICA", replica.Address)
 	ts.Setenv("SPKI", replica.SPKI)
+	configs, err := filepath.Glob(filepath.Join(dir, "nodes", "*", "*.yaml"))
+	ts.Check(err)
+	p.ports = nil
+	listen := regexp.MustCompile(`listen: "?127\.0\.0\.1:(\d+)`)
+	for _, config := range configs {
+		for _, found := range listen.FindAllStringSubmatch(ts.ReadFile(config), -1) {
+			p.ports = append(p.ports, found[1])
+		}
+	}
 }
 
 func halt(ts *testscript.TestScript, neg bool, args []string) {
@@ -252,6 +263,13 @@ func halt(ts *testscript.TestScript, neg bool, args []string) {
 	p.command = nil
 	ts.Check(c.Process.Signal(os.Interrupt))
 	ts.Check(c.Wait())
+	// The reservations of package loopback ended with the process. Take them over, so that no other test is given these
+	// ports before the next start.
+	for _, port := range p.ports {
+		if l, err := net.ListenUnix("unix", &net.UnixAddr{Name: "@lacre-loopback-" + port, Net: "unix"}); err == nil {
+			ts.Defer(func() { l.Close() })
+		}
+	}
 }
 
 func replace(ts *testscript.TestScript, neg bool, args []string) {
