@@ -164,6 +164,8 @@ func Say(e *envelope.Envelope) (string, error) {
 		}
 		if s := m.GetSuccessor(); len(s) > 0 {
 			text += " by module " + shortDigest(s)
+		} else if m.GetAction() == recordv1.AlgorithmAction_ALGORITHM_ACTION_SUPERSEDE {
+			text = "supersession cancelled"
 		}
 		return text + because(m.GetReason()), nil
 	}

@@ -32,6 +32,9 @@ const (
 	TypeDoubt             = "application/vnd.lacre.doubt.v1+protobuf"
 	// TypeMeterReverification was introduced in record version 5.
 	TypeMeterReverification = "application/vnd.lacre.meter-reverification.v1+protobuf"
+	// TypeResponsibility and TypeSurveillance were introduced in record version 6.
+	TypeResponsibility = "application/vnd.lacre.responsibility.v1+protobuf"
+	TypeSurveillance   = "application/vnd.lacre.surveillance.v1+protobuf"
 	// TypeRecoveryLock is the signed declaration of a surviving replica (rule C8). It is embedded in a recovery and
 	// is never a separate record.
 	TypeRecoveryLock = "application/vnd.lacre.recovery-lock.v1+protobuf"
@@ -71,6 +74,19 @@ func SubjectDoubt(about string) string { return "doubt/" + about }
 // SubjectStatement returns the subject by which a doubt refers to a statement.
 func SubjectStatement(statement digest.Digest) string { return "statement/" + statement.String() }
 
+// SubjectResponsibility returns the subject of statements on who is responsible for a meter, a module or a table. The
+// argument is the subject of that thing, a result of SubjectBody, or SubjectUnassigned.
+func SubjectResponsibility(about string) string { return "responsibility/" + about }
+
+// SubjectBody returns the subject by which a transfer refers to everything that a notified body is responsible for.
+func SubjectBody(id string) string { return "body/" + id }
+
+// SubjectUnassigned is the subject by which a transfer refers to everything that has no responsible body.
+const SubjectUnassigned = "unassigned"
+
+// SubjectSurveillance returns the subject of statements on a market surveillance authority.
+func SubjectSurveillance(id string) string { return "surveillance/" + id }
+
 // StatementDigest returns a statement's identity, which is the digest of its PAE (DSSE pre-authentication
 // encoding). It does not cover the signatures.
 func StatementDigest(payloadType string, payload []byte) digest.Digest {
@@ -106,6 +122,8 @@ var messages = map[string]func() proto.Message{
 	TypeDoubt:             func() proto.Message { return new(recordv1.Doubt) },
 
 	TypeMeterReverification: func() proto.Message { return new(recordv1.MeterReverification) },
+	TypeResponsibility:      func() proto.Message { return new(recordv1.Responsibility) },
+	TypeSurveillance:        func() proto.Message { return new(recordv1.Surveillance) },
 }
 
 // types maps the full name of a message to its payload type.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/record"
 )
 
 // Leaf is a leaf as a follower sees it: a whole record, only the hash of a record, or only the root of a perfect
@@ -24,13 +25,15 @@ func ReplayAdministrative(view View, head BlockRef, opts Options, leaves []Leaf)
 	return replayAdministrative(view, head, opts, leaves, func(*statement) bool { return false })
 }
 
-// ResidentRanges returns the small parts of the register: the configuration, nodes, modules, tables and expiry
-// decisions. The statements that change them can be replayed without the rest of the register.
+// ResidentRanges returns the small parts of the register: the configuration, nodes, modules, tables, expiry decisions,
+// and the responsibility for all but single meters. The statements that change them can be replayed without the rest of
+// the register.
 func ResidentRanges() []KeyRange {
+	all, meters := WithPrefix(PrefixAssignment), WithPrefix(PrefixAssignment+record.SubjectMeter(""))
 	return []KeyRange{
 		WithPrefix(PrefixAlgorithm), WithPrefix(PrefixExpiry), OneKey(KeyConfig), OneKey(KeyExpiry),
-		WithPrefix(PrefixNode), OneKey(KeyNetwork), WithPrefix(PrefixOwner), WithPrefix(PrefixTable),
-		WithPrefix(PrefixBodyKey),
+		WithPrefix(PrefixNode), OneKey(KeyNetwork), WithPrefix(PrefixOwner), {all.From, meters.From},
+		{meters.Until, all.Until}, WithPrefix(PrefixTable), WithPrefix(PrefixBodyKey),
 	}
 }
 
@@ -38,14 +41,27 @@ func ResidentRanges() []KeyRange {
 // change those ranges. Other statements, such as those on meters, are added to the running digest but are not
 // applied.
 //
-// It returns the keys that those other statements changed. A statement on a meter may also have added keys under
-// PrefixTLS and PrefixSignedBy, where no value ever changes once it exists.
+// It returns the keys that those other statements may have changed. A statement on a meter may also have added keys
+// under PrefixTLS and PrefixSignedBy, where no value ever changes once it exists.
 func ReplayResident(view View, head BlockRef, opts Options, leaves []Leaf) (_ *Sealed, changed []string, err error) {
+	config, err := GetConfig(view)
+	if err != nil {
+		return nil, nil, err
+	}
 	sealed, err := replayAdministrative(view, head, opts, leaves, func(st *statement) bool {
 		kind, id, _ := strings.Cut(st.subject, "/")
 		prefix, skip := prefixOfKind[kind]
+		if kind == "responsibility" {
+			prefix, skip = PrefixAssignment, strings.HasPrefix(id, record.SubjectMeter(""))
+		}
 		if skip {
 			changed = append(changed, prefix+id)
+		}
+		if m, ok := st.body.(versioned); ok && config.assignsBodies() {
+			changed = append(changed, PrefixAssignment+st.subject)
+			if table := m.GetNationalTable(); table != "" {
+				changed = append(changed, PrefixReserved+table)
+			}
 		}
 		return skip
 	})

@@ -17,9 +17,12 @@ func (a algorithmApproval) check(*link) error {
 	return nil // approval.Parse checked the rest
 }
 
-func (a algorithmApproval) authority(_ *reader, config *Config) ([]signers, error) {
+func (a algorithmApproval) authority(r *reader, config *Config) ([]signers, error) {
 	body, err := bodySigns(config, a.NotifiedBody)
 	if err != nil {
+		return nil, err
+	}
+	if err := r.mayDecide(config, a.NotifiedBody, a.Subject()); err != nil {
 		return nil, err
 	}
 	return append(body, oneOf("the manufacturer", a.Manufacturer.Key)), nil
@@ -39,8 +42,8 @@ func (a algorithmApproval) apply(b *Block, st *statement, ref *statev1.Statement
 	return b.changeAlgorithm(a.Module, a, st, ref)
 }
 
-func (a algorithmStatus) authority(_ *reader, config *Config) ([]signers, error) {
-	return []signers{notifiedBodies(config)}, nil
+func (a algorithmStatus) authority(r *reader, config *Config) ([]signers, error) {
+	return r.deciders(config, a.GetHeader().GetSubject())
 }
 
 // notifiedBodies returns a signer group that is satisfied when any one notified body signs with its threshold of
@@ -86,7 +89,10 @@ func (b *Block) changeAlgorithm(module digest.Digest, body algorithmBody, st *st
 	if err != nil {
 		return err
 	}
-	if a, ok := body.(algorithmStatus); ok && a.GetAction() == recordv1.AlgorithmAction_ALGORITHM_ACTION_SUPERSEDE {
+	if err := b.checkReplaced(old, body); err != nil {
+		return err
+	}
+	if a, ok := body.(algorithmStatus); ok && len(a.GetSuccessor()) > 0 {
 		if err := b.successorServes(digest.Digest(a.GetSuccessor())); err != nil {
 			return err
 		}

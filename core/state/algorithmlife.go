@@ -1,6 +1,8 @@
 package state
 
 import (
+	"slices"
+
 	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/core/approval"
@@ -124,7 +126,7 @@ func (a algorithmApproval) after(old *approved, st *link, ref *statev1.Statement
 	}
 	if !sameModule(old.terms, a.Approval) {
 		return nil, reason.New(reason.InvalidStatement,
-			"the manufacturer, name, version, profile, fuel limit, schema and start of validity of module %s cannot change",
+			"the manufacturer, name, version, profile, fuel limit and schema of module %s cannot change",
 			a.Module.Short())
 	}
 	value.Suspensions = old.state.GetSuspensions()
@@ -134,8 +136,7 @@ func (a algorithmApproval) after(old *approved, st *link, ref *statev1.Statement
 
 func sameModule(a, b *approval.Approval) bool {
 	return a.Manufacturer == b.Manufacturer && a.ModuleName == b.ModuleName && a.ModuleVersion == b.ModuleVersion &&
-		a.ProfileVersion == b.ProfileVersion && a.FuelLimit == b.FuelLimit && a.Schema.Equal(&b.Schema) &&
-		a.NotBeforeUnix == b.NotBeforeUnix
+		a.ProfileVersion == b.ProfileVersion && a.FuelLimit == b.FuelLimit && a.Schema.Equal(&b.Schema)
 }
 
 // algorithmStatus suspends, resumes, withdraws or supersedes an approval.
@@ -159,7 +160,7 @@ func (a algorithmStatus) check(st *link) error {
 			return reason.New(reason.InvalidStatement, "a withdrawal takes effect with its block; leave out the effective time")
 		}
 	case recordv1.AlgorithmAction_ALGORITHM_ACTION_SUPERSEDE:
-		if err := a.checkSuccessor(module); err != nil {
+		if err := a.checkSuccessor(module); err != nil && !a.cancels() {
 			return err
 		}
 	default:
@@ -170,6 +171,12 @@ func (a algorithmStatus) check(st *link) error {
 			"the statement has a successor of %d bytes, but only a supersession names a successor", n)
 	}
 	return checkText("reason", a.GetReason(), MaxReason)
+}
+
+// cancels reports whether the status cancels a supersession.
+func (a algorithmStatus) cancels() bool {
+	return a.GetAction() == recordv1.AlgorithmAction_ALGORITHM_ACTION_SUPERSEDE && len(a.GetSuccessor()) == 0 &&
+		a.GetEffectiveAtUnixNano() == 0
 }
 
 func (a algorithmStatus) checkSuccessor(module digest.Digest) error {
@@ -194,20 +201,49 @@ func (a algorithmStatus) after(old *approved, _ *link, ref *statev1.StatementRef
 	value, err := proto.CloneOf(old.state), error(nil)
 	value.Last = ref
 	switch a.GetAction() {
-	case recordv1.AlgorithmAction_ALGORITHM_ACTION_SUSPEND:
-		value.Suspensions, err = suspend(value.GetSuspensions(), a.GetEffectiveAtUnixNano())
-	case recordv1.AlgorithmAction_ALGORITHM_ACTION_RESUME:
-		value.Suspensions, err = resume(value.GetSuspensions(), a.GetEffectiveAtUnixNano())
+	case recordv1.AlgorithmAction_ALGORITHM_ACTION_SUSPEND, recordv1.AlgorithmAction_ALGORITHM_ACTION_RESUME:
+		value.Suspensions, _, err = a.reschedule(value.GetSuspensions())
 	case recordv1.AlgorithmAction_ALGORITHM_ACTION_SUPERSEDE:
-		if at := value.GetSupersededAtUnixNano(); at != 0 {
-			return nil, reason.New(reason.InvalidStatement, "already superseded from %s by module %s", moment(at),
-				shortOf(value.GetSuccessor()))
-		}
 		value.SupersededAtUnixNano, value.Successor = a.GetEffectiveAtUnixNano(), a.GetSuccessor()
 	default:
 		value.Withdrawn = true
 	}
 	return value, err
+}
+
+// reschedule returns the suspensions after a suspension or a resumption. The status replaces the newest status if that
+// has the same action, and every status with a later time. The second result is the earliest time of a replaced status,
+// or 0. The ledger checks that this time has not come (rule S14).
+func (a algorithmStatus) reschedule(spans []*statev1.Span) (_ []*statev1.Span, replaced int64, err error) {
+	at, suspends := a.GetEffectiveAtUnixNano(), a.GetAction() == recordv1.AlgorithmAction_ALGORITHM_ACTION_SUSPEND
+	for spans = slices.Clone(spans); len(spans) > 0; {
+		n := len(spans) - 1
+		from, until := spans[n].GetFromUnixNano(), spans[n].GetUntilUnixNano()
+		passed, same := max(from, until) <= at, suspends == (until == 0)
+		switch {
+		case passed && !same:
+			spans, err = a.extend(spans)
+			return spans, replaced, err
+		case passed && replaced != 0: // the module already has this status at that time
+			return spans, replaced, nil
+		case until == 0:
+			spans, replaced = spans[:n], from
+		default:
+			spans[n], replaced = &statev1.Span{FromUnixNano: from}, until
+		}
+	}
+	if suspends || replaced == 0 {
+		spans, err = a.extend(nil)
+	}
+	return spans, replaced, err
+}
+
+// extend is like reschedule, but refuses to replace a status.
+func (a algorithmStatus) extend(spans []*statev1.Span) ([]*statev1.Span, error) {
+	if a.GetAction() == recordv1.AlgorithmAction_ALGORITHM_ACTION_SUSPEND {
+		return suspend(spans, a.GetEffectiveAtUnixNano())
+	}
+	return resume(spans, a.GetEffectiveAtUnixNano())
 }
 
 func withdrawnError(module digest.Digest) error {

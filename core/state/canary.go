@@ -94,6 +94,9 @@ func (c canaryReveal) apply(b *Block, st *statement, ref *statev1.StatementRef) 
 	if err != nil {
 		return err
 	}
+	if err := c.checkMeters(b, e); err != nil {
+		return err
+	}
 	if !b.administrative { // a follower cannot see the results; replicas and auditors checked them
 		r := &revealing{vectors: e.GetVectors(), verdicts: c.GetVerdicts(), committed: old.GetCommitmentIndex()}
 		if err := b.checkVerdicts(r, st.proofs); err != nil {
@@ -104,6 +107,25 @@ func (c canaryReveal) apply(b *Block, st *statement, ref *statev1.StatementRef) 
 		Last: ref, NotifiedBody: old.GetNotifiedBody(), Commitment: old.GetCommitment(),
 		CommitmentIndex: old.GetCommitmentIndex(),
 	})
+	return nil
+}
+
+// checkMeters refuses to declare the signals of another body's meter a test, which would void their values (rule S13).
+// A meter that is not registered could become another body's.
+func (c canaryReveal) checkMeters(b *Block, e *recordv1.CanaryExpectation) error {
+	if !b.config.assignsBodies() {
+		return nil
+	}
+	for _, v := range e.GetVectors() {
+		subject := record.SubjectMeter(v.GetMeterId())
+		err := b.mayDecide(b.config, c.GetNotifiedBody(), subject)
+		if err == nil && soleBody(b.config.Message) == "" {
+			err = b.exists(subject)
+		}
+		if err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

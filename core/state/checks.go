@@ -109,7 +109,7 @@ func (c *collector) statement(st *statement) error {
 	if c.config == nil && st.config() == nil {
 		return nil
 	}
-	groups, err := st.body.authority(c.reader, c.config)
+	groups, err := st.signers(c.reader, c.config, st.envelope)
 	if err != nil {
 		_, err = settle(err) // Submit will report a refusal
 		return err

@@ -44,13 +44,21 @@ func (c correction) check(st *link) error {
 // belonged to.
 const bodyKeysSince = 4
 
-// authority requires the notified body that signed the statement being corrected. It finds that body from the signing
-// keys, using both the current keys and the state's record of earlier keys. If none of the keys belongs to a body,
-// any notified body is allowed to sign, as for a new statement on the meter.
+// authority requires the responsible body (rule S13) or, if there is none, the notified body that signed the statement
+// being corrected. It finds that body from the signing keys, using both the current keys and the state's record of
+// earlier keys. If none of the keys belongs to a body, any notified body is allowed to sign.
 func (c correction) authority(r *reader, config *Config) ([]signers, error) {
 	e, _, err := c.wrong()
 	if err != nil {
 		return nil, err
+	}
+	subject := record.SubjectMeter(c.GetMeterId())
+	responsible, err := r.responsible(config, subject)
+	if err != nil {
+		return nil, err
+	}
+	if responsible != "" || config.assignsBodies() && r.offline() {
+		return r.deciders(config, subject)
 	}
 	own := signers{who: "the notified body that made the statement being corrected"}
 	had := make(map[string]bool) // ids of the bodies that once owned one of the signing keys

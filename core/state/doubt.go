@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -27,8 +29,9 @@ const heldDoubtsSince = 4
 // statements. A capture that a notified body signed as doubtful stays in doubt until that body signs a statement that
 // omits the capture (rule S7).
 //
-// Known hole: the state does not record who signed the doubts from before heldDoubtsSince. Any notified body can
-// withdraw such a doubt, unless a body has signed it again since.
+// Known hole: the state does not record who signed the doubts from before heldDoubtsSince. Unless a body of the
+// network is responsible for the subject, any body can withdraw such a doubt, or the doubt of a body that has left. A
+// statement has no responsible body, because the state does not map it to its meter.
 type doubt struct{ *recordv1.Doubt }
 
 func (doubt) since() uint32 { return correctionsSince }
@@ -63,7 +66,7 @@ func (d doubt) authority(r *reader, config *Config) ([]signers, error) {
 	if config.Message.GetRecordVersion() < heldDoubtsSince {
 		return []signers{notifiedBodies(config)}, nil
 	}
-	before, err := message[statev1.Doubts](r, DoubtKey(d.GetAbout()))
+	before, err := d.held(r, config)
 	if err != nil {
 		return nil, err
 	}
@@ -89,6 +92,65 @@ func (d doubt) authority(r *reader, config *Config) ([]signers, error) {
 		groups = append(groups, others)
 	}
 	return groups, nil
+}
+
+// held returns the doubts in force. If no body of the network has signed all of them, the responsible body counts as
+// their signer (rule S13).
+func (d doubt) held(r *reader, config *Config) (*statev1.Doubts, error) {
+	before, err := message[statev1.Doubts](r, DoubtKey(d.GetAbout()))
+	if err != nil || len(before.GetSpans()) == 0 {
+		return before, err
+	}
+	for _, n := range config.Message.GetNotifiedBodies() {
+		if within(before.GetSpans(), doubtedBy(before, n.GetId())) {
+			return before, nil
+		}
+	}
+	body, err := r.responsible(config, d.GetAbout())
+	if err != nil || body == "" {
+		return before, err
+	}
+	inherited := []*statev1.BodyDoubts{{NotifiedBody: body, Spans: before.GetSpans()}} // doubtedBy finds it first
+	return &statev1.Doubts{Spans: before.GetSpans(), ByBody: append(inherited, before.GetByBody()...)}, nil
+}
+
+// substitutes allows a majority of the root keys to lift doubts, but not to add any.
+func (d doubt) substitutes(r *reader, config *Config) ([]substitute, error) {
+	before, err := message[statev1.Doubts](r, DoubtKey(d.GetAbout()))
+	s := substitute{majority(config.Message), checkSubstitutable(config)}
+	if !r.offline() && (!within(d.spans(), before.GetSpans()) || within(before.GetSpans(), d.spans())) {
+		s.refusal = reason.New(reason.NotAuthorised, "root keys can only lift a doubt, but this statement adds a period "+
+			"or removes none; have a notified body sign it")
+	}
+	return []substitute{s}, err
+}
+
+func (d doubt) spans() (spans []*statev1.Span) {
+	for _, s := range d.GetSpans() {
+		spans = append(spans, &statev1.Span{FromUnixNano: s.GetFromUnixNano(), UntilUnixNano: s.GetUntilUnixNano()})
+	}
+	return spans
+}
+
+// common returns the times that both lists contain.
+func common(a, b []*statev1.Span) (spans []*statev1.Span) {
+	for _, x := range a {
+		for _, y := range b {
+			from, until := max(x.GetFromUnixNano(), y.GetFromUnixNano()), x.GetUntilUnixNano()
+			if other := y.GetUntilUnixNano(); until == 0 || other != 0 && other < until {
+				until = other
+			}
+			if until == 0 || from < until {
+				spans = append(spans, &statev1.Span{FromUnixNano: from, UntilUnixNano: until})
+			}
+		}
+	}
+	return spans
+}
+
+// within reports whether each inner span is entirely in one of the outer spans.
+func within(inner, outer []*statev1.Span) bool {
+	return slices.EqualFunc(inner, common(inner, outer), func(x, y *statev1.Span) bool { return proto.Equal(x, y) })
 }
 
 // leavesOut returns the first of the given spans that the statement does not cover, or nil if it covers them all. The
@@ -127,13 +189,9 @@ func (d doubt) apply(b *Block, st *statement, ref *statev1.StatementRef) error {
 	if err := b.exists(d.GetAbout()); err != nil {
 		return err
 	}
-	value := &statev1.Doubts{Last: ref}
-	for _, s := range d.GetSpans() {
-		value.Spans = append(value.Spans, &statev1.Span{FromUnixNano: s.GetFromUnixNano(),
-			UntilUnixNano: s.GetUntilUnixNano()})
-	}
+	value := &statev1.Doubts{Last: ref, Spans: d.spans()}
 	if b.recordVersion(st) >= heldDoubtsSince {
-		before, err := message[statev1.Doubts](b.reader, DoubtKey(d.GetAbout()))
+		before, err := d.held(b.reader, b.config)
 		if err != nil {
 			return err
 		}
@@ -153,6 +211,8 @@ func doubtsByBody(config *Config, before *statev1.Doubts, signed *envelope.Envel
 		own := doubtedBy(before, n.GetId())
 		if bodyKeys(n).signed(signed) {
 			own = spans
+		} else if config.assignsBodies() { // the organisations may have lifted some
+			own = common(own, spans)
 		}
 		if len(own) > 0 {
 			list = append(list, &statev1.BodyDoubts{NotifiedBody: n.GetId(), Spans: own})

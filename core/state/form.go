@@ -44,7 +44,8 @@ func (st *statement) checkForm(inForce uint32) error {
 		return nil
 	}
 	code := reason.NotCanonical
-	if _, ok := st.body.(meterReverification); ok {
+	switch st.body.(type) {
+	case meterReverification, responsibility, surveillance:
 		code = reason.Malformed // as for any unknown payload type
 	}
 	return reason.New(code, "statement %d on %.80q requires record version %d; the network is at version %d (lacre "+
@@ -60,6 +61,17 @@ func CheckForm(m proto.Message, inForce uint32) error {
 	}
 	if err := st.checkForm(inForce); err != nil {
 		return err
+	}
+	return st.checkValues(inForce)
+}
+
+// checkValues refuses the values of later record versions that older builds refuse only after they have checked the
+// signatures. It gives the same reasons as those builds.
+func (st *statement) checkValues(inForce uint32) error {
+	if a, ok := st.body.(algorithmStatus); ok && a.cancels() && inForce < ResponsibleSince {
+		return reason.New(reason.Malformed, "a supersession needs a successor, and cannot be cancelled before record "+
+			"version %d; the network is at version %d (lacre network change draft --record-version)",
+			ResponsibleSince, inForce)
 	}
 	return st.checkIntact(inForce)
 }

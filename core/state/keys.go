@@ -35,10 +35,12 @@ const (
 	PrefixBodyKey   = "w/"      // id of a notified body's key -> id of the body that owns or owned the key
 	PrefixEvent     = "l/"      // index of a security event, 8 bytes -> its leaf hash; since record version 5
 	PrefixTree      = "z/"      // the nodes of the register's tree, not covered by any header; since record version 5
-)
 
-// CountersPerPage is how many counters share a CounterPage.
-const CountersPerPage = 32
+	// The following exist since record version 6.
+	PrefixAssignment = "q/"    // a subject, "body/ID" or "unassigned" -> lacre.state.v1.Assignment
+	keyOversight     = "q/all" // lacre.state.v1.Oversight
+	PrefixReserved   = "u/"    // id of a table that a meter named before it existed -> lacre.state.v1.Assignment
+)
 
 // NodeKey returns the state key of a node.
 func NodeKey(id string) string { return PrefixNode + id }
@@ -74,21 +76,6 @@ func PulseKey(id string) string { return PrefixPulse + id }
 // ChainKey returns the state key of a meter's counters.
 func ChainKey(id string) string { return PrefixChain + id }
 
-// PageKey returns the state key of the page that holds a counter of a meter.
-func PageKey(meter string, counter uint64) string {
-	return numbered(PrefixPage+meter, counter/CountersPerPage)
-}
-
-// SplitPageKey splits a key from PageKey into the prefix shared by all pages of the meter and the page number,
-// which is in the last 8 bytes. It returns ok == false for other keys.
-func SplitPageKey(key []byte) (meter []byte, page uint64, ok bool) {
-	at := len(key) - 8
-	if at <= len(PrefixPage) || string(key[:len(PrefixPage)]) != PrefixPage || key[at-1] != 0 {
-		return nil, 0, false
-	}
-	return key[:at], binary.BigEndian.Uint64(key[at:]), true
-}
-
 func setKey(set digest.Digest) string       { return PrefixSet + string(set[:]) }
 func tlsKey(spki []byte) string             { return PrefixTLS + string(spki) }
 func evidenceOwnerKey(key []byte) string    { return PrefixOwner + string(key) }
@@ -107,10 +94,3 @@ func numbered(prefix string, n uint64) string {
 }
 
 func encodeIndex(index uint64) []byte { return binary.BigEndian.AppendUint64(nil, index) }
-
-func decodeIndex(key string, value []byte) (uint64, error) {
-	if len(value) != 8 {
-		return 0, corrupt("%q has %d bytes, want an index of 8", key, len(value))
-	}
-	return binary.BigEndian.Uint64(value), nil
-}

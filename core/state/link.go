@@ -209,6 +209,10 @@ func chainOf(subject string) (key string, empty chained, err error) {
 		return CanaryKey(id), new(statev1.Canary), nil
 	case kind == "doubt" && checkAbout(id) == nil:
 		return DoubtKey(id), new(statev1.Doubts), nil
+	case kind == "responsibility" && assignable(id):
+		return PrefixAssignment + id, new(statev1.Assignment), nil
+	case kind == "surveillance" && record.CheckID(id) == nil:
+		return PrefixAssignment + subject, new(statev1.Assignment), nil
 	case kind == "algorithm":
 		if module, err := digest.Parse(id); err == nil {
 			return AlgorithmKey(module), new(statev1.Algorithm), nil
@@ -219,7 +223,8 @@ func chainOf(subject string) (key string, empty chained, err error) {
 		}
 	}
 	return "", nil, reason.New(reason.Malformed, "%.80q is not network, raw-vectors, node/ID, algorithm/HEX, meter/ID, "+
-		"table/ID, evidence/HEX, canary/ID, correction/ID or doubt/SUBJECT", subject)
+		"table/ID, evidence/HEX, canary/ID, correction/ID, doubt/SUBJECT, responsibility/SUBJECT or surveillance/ID",
+		subject)
 }
 
 // checkAbout checks that its argument is the subject of a meter, a module or a statement.
@@ -234,4 +239,13 @@ func checkAbout(about string) error {
 		}
 	}
 	return reason.New(reason.Malformed, "%.80q is not meter/ID, algorithm/HEX or statement/HEX", about)
+}
+
+// assignable reports whether a Responsibility statement can be about its argument.
+func assignable(about string) bool {
+	kind, id, _ := strings.Cut(about, "/")
+	if kind == "table" || kind == "body" {
+		return record.CheckID(id) == nil
+	}
+	return about == record.SubjectUnassigned || kind != "statement" && checkAbout(about) == nil
 }

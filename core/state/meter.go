@@ -168,8 +168,8 @@ func (m meterStatus) check(st *link) error {
 	return checkText("reason", m.GetReason(), MaxReason)
 }
 
-func (m meterStatus) authority(_ *reader, config *Config) ([]signers, error) {
-	return []signers{notifiedBodies(config)}, nil
+func (m meterStatus) authority(r *reader, config *Config) ([]signers, error) {
+	return r.deciders(config, record.SubjectMeter(m.GetMeterId()))
 }
 
 func (m meterStatus) apply(b *Block, st *statement, ref *statev1.StatementRef) error {
@@ -211,10 +211,8 @@ func (m meterKeyRollover) authority(r *reader, config *Config) ([]signers, error
 		return nil, unknownMeter(m.GetMeterId())
 	}
 	old := storedKey(keys[len(keys)-1].GetKey())
-	return []signers{
-		notifiedBodies(config),
-		oneOf("the meter's old key", old.ForStatements()),
-	}, nil
+	groups, err := r.deciders(config, record.SubjectMeter(m.GetMeterId()))
+	return append(groups, oneOf("the meter's old key", old.ForStatements())), err
 }
 
 func (m meterKeyRollover) apply(b *Block, st *statement, ref *statev1.StatementRef) error {

@@ -291,6 +291,9 @@ func (c networkConfig) apply(b *Block, st *statement, ref *statev1.StatementRef)
 		if err != nil {
 			return err
 		}
+		if err := b.carryOversight(c.NetworkConfig, ref); err != nil {
+			return err
+		}
 		value.PreviousPayload, value.RootKeys = before.GetPayload(), next.rootKeys
 		next.write(b, c.GetKeptNodes())
 		b.configChanged = true

@@ -51,3 +51,21 @@ func joinPage(before []byte, plusOne uint64, after []byte) []byte {
 	page = binary.AppendUvarint(page, uint64(length))
 	return append(append(append(page, before...), number...), after...)
 }
+
+// PageKey returns the state key of the page that holds a counter of a meter.
+func PageKey(meter string, counter uint64) string {
+	return numbered(PrefixPage+meter, counter/CountersPerPage)
+}
+
+// SplitPageKey splits a key from PageKey into the prefix shared by all pages of the meter and the page number,
+// which is in the last 8 bytes. It returns ok == false for other keys.
+func SplitPageKey(key []byte) (meter []byte, page uint64, ok bool) {
+	at := len(key) - 8
+	if at <= len(PrefixPage) || string(key[:len(PrefixPage)]) != PrefixPage || key[at-1] != 0 {
+		return nil, 0, false
+	}
+	return key[:at], binary.BigEndian.Uint64(key[at:]), true
+}
+
+// CountersPerPage is how many counters share a CounterPage.
+const CountersPerPage = 32

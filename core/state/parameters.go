@@ -87,8 +87,8 @@ func (m meterParameters) check(st *link) error {
 	return checkText("reason", m.GetReason(), MaxReason)
 }
 
-func (m meterParameters) authority(_ *reader, config *Config) ([]signers, error) {
-	return []signers{notifiedBodies(config)}, nil
+func (m meterParameters) authority(r *reader, config *Config) ([]signers, error) {
+	return r.deciders(config, record.SubjectMeter(m.GetMeterId()))
 }
 
 // apply requires the version to begin after every capture of the meter on the ledger. Those captures were checked

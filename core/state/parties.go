@@ -21,7 +21,8 @@ type Party struct {
 // be from a key that is allowed to sign, and must verify. Nothing else is checked.
 //
 // Some signers are known only from the ledger's state, such as the old key of a rollover. Parties refuses such
-// statements with the same reason that the ledger would give if its state were empty. The error is a *reason.Error.
+// statements with the same reason that the ledger would give if its state were empty. It does not know which
+// notified body is responsible (rule S13), and allows any. The error is a *reason.Error.
 func Parties(config *Config, e *envelope.Envelope) ([]Party, error) {
 	return parties(newReader(nothing{}), config, e)
 }
@@ -40,6 +41,26 @@ func PartiesIn(view View, e *envelope.Envelope) ([]Party, error) {
 	return parties(r, config, e)
 }
 
+// Substitutes returns the parties of which any one may sign a statement in place of those that Parties returns: the
+// organisations for a statement that lifts a doubt, and market surveillance authorities for a suspension (rule S13).
+// Once a substitute has begun to sign, Parties returns that party. The view may be nil; authorities are then unknown.
+func Substitutes(view View, config *Config, e *envelope.Envelope) (list []Party, err error) {
+	st, err := parseStatement(asDraft(e))
+	if err != nil {
+		return nil, err
+	}
+	if view == nil {
+		view = nothing{}
+	}
+	substitutes, err := st.substitutes(newReader(view), config)
+	for _, s := range substitutes {
+		if s.refusal == nil {
+			list = append(list, partyOf(s.signers, e))
+		}
+	}
+	return list, err
+}
+
 func parties(r *reader, config *Config, e *envelope.Envelope) ([]Party, error) {
 	st, err := parseStatement(asDraft(e))
 	if err != nil {
@@ -49,11 +70,11 @@ func parties(r *reader, config *Config, e *envelope.Envelope) ([]Party, error) {
 		return nil, reason.New(reason.WrongNetwork, "statement is for network %s, but the configuration is for %s",
 			st.network.Short(), config.NetworkID.Short())
 	}
-	groups, err := st.body.authority(r, config)
+	groups, err := st.signers(r, config, e)
 	if err != nil {
 		return nil, err
 	}
-	if err := checkSigned(e, newKeyring(groups)); err != nil {
+	if err := checkSigned(e, groups); err != nil {
 		return nil, err
 	}
 	list := make([]Party, len(groups))
@@ -63,12 +84,14 @@ func parties(r *reader, config *Config, e *envelope.Envelope) ([]Party, error) {
 	return list, nil
 }
 
-// checkSigned checks that each signature is from a key in the ring and verifies.
-func checkSigned(e *envelope.Envelope, ring keyring) error {
+// checkSigned checks that each signature is from a key in one of the groups and verifies.
+func checkSigned(e *envelope.Envelope, groups []signers) error {
+	ring := newKeyring(groups)
 	for _, s := range e.Signatures {
 		k, ok := ring[s.KeyID]
 		if !ok {
-			return reason.New(reason.NotAuthorised, "key %.8s.. is not allowed to sign this", s.KeyID)
+			return reason.New(reason.NotAuthorised, "key %.8s.. is not allowed to sign this; it must be signed by %s",
+				s.KeyID, describe(groups))
 		}
 		if !signature.Verify(k.key.Kind(), k.key, e.PAE(), s.Sig) {
 			return reason.New(reason.BadSignature, "the signature of %v does not verify", k.key)

@@ -1,6 +1,8 @@
 package state
 
 import (
+	"encoding/binary"
+
 	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -46,6 +48,12 @@ func lookup(view View) *reader {
 		r.memory = v.Memory()
 	}
 	return r
+}
+
+// offline reports whether the reader has no ledger, as in Parties.
+func (r *reader) offline() bool {
+	_, empty := r.view.(nothing)
+	return empty && !r.founding
 }
 
 // note caches a cell that was read.
@@ -141,4 +149,11 @@ func (r *reader) index(key string) (index uint64, ok bool, err error) {
 	}
 	index, err = decodeIndex(key, value)
 	return index, err == nil, err
+}
+
+func decodeIndex(key string, value []byte) (uint64, error) {
+	if len(value) != 8 {
+		return 0, corrupt("%q has %d bytes, want an index of 8", key, len(value))
+	}
+	return binary.BigEndian.Uint64(value), nil
 }

@@ -21,7 +21,8 @@ var ErrNotProven = errors.New("the proof of the register does not cover the key"
 // registerPrefixes are the prefixes of the register's keys, in ascending order.
 var registerPrefixes = []string{
 	PrefixAlgorithm, PrefixExpiry, PrefixCanary, KeyConfig, PrefixDoubt, KeyExpiry, PrefixEvent, PrefixMeter, PrefixNode,
-	KeyNetwork, PrefixOwner, PrefixTable, PrefixEvidence, PrefixBodyKey, PrefixTLS, PrefixSignedBy,
+	KeyNetwork, PrefixOwner, PrefixAssignment, PrefixTable, PrefixReserved, PrefixEvidence, PrefixBodyKey, PrefixTLS,
+	PrefixSignedBy,
 }
 
 // InRegister reports whether a state key belongs to the register. The register consists of the list of security
@@ -64,26 +65,6 @@ func (r *Register) Get(key []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w %q", ErrNotProven, key)
 	}
 	return value, nil
-}
-
-// Missing returns the part of a range that starts at the first key that the proof does not cover. It returns ok ==
-// false if the proof covers the whole range.
-func (r *Register) Missing(keys KeyRange) (rest KeyRange, ok bool) {
-	missing, ok := r.proven.Missing(trie.Range(keys))
-	return KeyRange(missing), ok
-}
-
-// Each calls the callback for every entry in a range, in key order, until the callback returns an error. It returns an
-// error that wraps ErrNotProven, and visits nothing, unless the proof covers the whole range. It does the same for a
-// range in which no key belongs to the register, because the proof says nothing about other keys.
-func (r *Register) Each(keys KeyRange, visit func(key string, value []byte) error) error {
-	if rest, ok := r.Missing(keys); ok {
-		return fmt.Errorf("%w %q", ErrNotProven, rest.From)
-	}
-	if keys.Contains(keys.From) && !InRegister(keys.From) && !slices.ContainsFunc(registerPrefixes, keys.Contains) {
-		return fmt.Errorf("%w %q", ErrNotProven, keys.From)
-	}
-	return r.proven.Each(trie.Range(keys), visit)
 }
 
 // Block implements View. A Register has no blocks.

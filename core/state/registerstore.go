@@ -225,3 +225,23 @@ func ProveRegister(view View, height uint64, ranges []KeyRange, maxBytes int) ([
 	}
 	return trie.Prove(writes.Bytes(), stored, branches, root, wanted, maxBytes, stored.value)
 }
+
+// Missing returns the part of a range that starts at the first key that the proof does not cover. It returns ok ==
+// false if the proof covers the whole range.
+func (r *Register) Missing(keys KeyRange) (rest KeyRange, ok bool) {
+	missing, ok := r.proven.Missing(trie.Range(keys))
+	return KeyRange(missing), ok
+}
+
+// Each calls the callback for every entry in a range, in key order, until the callback returns an error. It returns an
+// error that wraps ErrNotProven, and visits nothing, unless the proof covers the whole range. It does the same for a
+// range in which no key belongs to the register, because the proof says nothing about other keys.
+func (r *Register) Each(keys KeyRange, visit func(key string, value []byte) error) error {
+	if rest, ok := r.Missing(keys); ok {
+		return fmt.Errorf("%w %q", ErrNotProven, rest.From)
+	}
+	if keys.Contains(keys.From) && !InRegister(keys.From) && !slices.ContainsFunc(registerPrefixes, keys.Contains) {
+		return fmt.Errorf("%w %q", ErrNotProven, keys.From)
+	}
+	return r.proven.Each(trie.Range(keys), visit)
+}

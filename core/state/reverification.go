@@ -2,6 +2,7 @@ package state
 
 import (
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
@@ -37,8 +38,8 @@ func (m meterReverification) check(st *link) error {
 }
 
 // authority requires only a notified body, because the old key may be lost or held by an attacker.
-func (meterReverification) authority(_ *reader, config *Config) ([]signers, error) {
-	return []signers{notifiedBodies(config)}, nil
+func (m meterReverification) authority(r *reader, config *Config) ([]signers, error) {
+	return r.deciders(config, record.SubjectMeter(m.GetMeterId()))
 }
 
 func (m meterReverification) apply(b *Block, st *statement, ref *statev1.StatementRef) error {

@@ -18,7 +18,7 @@ import (
 const MaxTableVersions = 64
 
 // nationalTable is a version of a jurisdiction's rules for a measured value. Each statement on a table creates the
-// table's next version.
+// table's next version. From record version 6, it replaces the versions that would not begin before it (rule S14).
 //
 // A version applies to captures from its valid_from time onwards. It must never add or change the considered value of
 // a measurement that is already on the ledger, so that a receipt always shows the same value. Every version,
@@ -73,8 +73,8 @@ func (t nationalTable) check(st *link) error {
 	return forensic.CheckTable(t.NationalTable)
 }
 
-func (t nationalTable) authority(_ *reader, config *Config) ([]signers, error) {
-	return []signers{notifiedBodies(config)}, nil
+func (t nationalTable) authority(r *reader, config *Config) ([]signers, error) {
+	return r.deciders(config, record.SubjectTable(t.GetTableId()))
 }
 
 func (t nationalTable) apply(b *Block, st *statement, ref *statev1.StatementRef) error {
@@ -88,9 +88,15 @@ func (t nationalTable) apply(b *Block, st *statement, ref *statev1.StatementRef)
 			"want a later time",
 			moment(from), moment(now), time.Duration(bound))
 	}
-	value := &statev1.Table{Last: ref}
-	if old != nil {
-		newest := old.GetVersions()[len(old.GetVersions())-1]
+	value := &statev1.Table{Last: ref, Versions: slices.Clone(old.GetVersions())}
+	kept := len(value.Versions)
+	for ; b.config.assignsBodies() && kept > 0 && value.Versions[kept-1].GetFromUnixNano() >= from; kept-- {
+		// The replaced version keeps its position, because released verifiers take the position for the number.
+		value.Versions[kept-1] = proto.CloneOf(value.Versions[kept-1])
+		value.Versions[kept-1].FromUnixNano = from
+	}
+	if kept > 0 {
+		newest := value.Versions[kept-1]
 		before, err := tableOf(newest)
 		switch {
 		case err != nil:
@@ -106,7 +112,6 @@ func (t nationalTable) apply(b *Block, st *statement, ref *statev1.StatementRef)
 				moment(from), before.GetVersion(),
 				moment(newest.GetFromUnixNano()))
 		}
-		value.Versions = slices.Clone(old.GetVersions())
 	}
 	value.Versions = append(value.Versions, &statev1.Version{
 		FromUnixNano: t.GetValidFromUnixNano(), Statement: st.digest.Bytes(), Payload: st.envelope.Payload,

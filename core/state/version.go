@@ -10,7 +10,7 @@ import (
 // RecordVersion is the newest version of the record formats that this code supports. All earlier versions are
 // supported too. A configuration is allowed to name a later version, but this code then builds no blocks after
 // the one that contains that configuration (see Begin and docs/adr/0008).
-const RecordVersion = 5
+const RecordVersion = 6
 
 // CheckRecordVersion returns an error with reason.UnsupportedVersion if this code does not know the record version.
 func CheckRecordVersion(needed uint64) error {

@@ -496,7 +496,8 @@ type StatementHeader struct {
 	// network_id is the digest of the genesis configuration; empty only in that configuration itself.
 	NetworkId []byte `protobuf:"bytes,1,opt,name=network_id,json=networkId,proto3" json:"network_id,omitempty"`
 	// subject identifies what the statement is about: "network", "node/ID", "algorithm/HEX", "meter/ID", "table/ID",
-	// "evidence/HEX", "canary/ID", "raw-vectors", "correction/ID", or "doubt/" followed by the doubted subject.
+	// "evidence/HEX", "canary/ID", "raw-vectors", "correction/ID", "surveillance/ID", or "doubt/" or "responsibility/"
+	// followed by what the statement is about.
 	Subject string `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`
 	// sequence numbers the statements on one subject from 1.
 	Sequence uint64 `protobuf:"varint,3,opt,name=sequence,proto3" json:"sequence,omitempty"`
@@ -1632,7 +1633,8 @@ func (x *NodeRevocation) GetReason() string {
 	return ""
 }
 
-// AlgorithmStatus changes the status of an approved algorithm. A notified body signs it.
+// AlgorithmStatus changes the status of an approved algorithm. A notified body signs it. From record version 6, it
+// replaces the statuses that contradict it and are not yet in force (rule S14).
 type AlgorithmStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// header has the subject "algorithm/HEX".
@@ -1645,7 +1647,8 @@ type AlgorithmStatus struct {
 	EffectiveAtUnixNano int64 `protobuf:"varint,4,opt,name=effective_at_unix_nano,json=effectiveAtUnixNano,proto3" json:"effective_at_unix_nano,omitempty"`
 	// reason is a human-readable explanation, at most 256 bytes.
 	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
-	// successor is the SHA-256 of the approved replacement module, for ALGORITHM_ACTION_SUPERSEDE.
+	// successor is the SHA-256 of the approved replacement module, for ALGORITHM_ACTION_SUPERSEDE. From record version
+	// 6, that action without a successor and a time cancels a supersession that is not yet in force.
 	Successor     []byte `protobuf:"bytes,6,opt,name=successor,proto3" json:"successor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2531,7 +2534,7 @@ func (x *ErrorBand) GetRelativePpm() uint32 {
 
 // NationalTable is one version of a jurisdiction's rules for a measured value. It defines the maximum permissible
 // error and the considered value. A notified body signs it, and a version never changes. The version in force for a
-// capture is the one with the latest valid_from that is not after the capture.
+// capture is the highest one whose valid_from is not after the capture.
 type NationalTable struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// header has the subject "table/ID".
@@ -2540,7 +2543,8 @@ type NationalTable struct {
 	TableId string `protobuf:"bytes,2,opt,name=table_id,json=tableId,proto3" json:"table_id,omitempty"`
 	// version counts from 1.
 	Version uint32 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
-	// valid_from_unix_nano is the first capture time that this version covers; later than in the previous version.
+	// valid_from_unix_nano is the first capture time that this version covers. Before record version 6, it must be later
+	// than in the previous version. From then on, the version replaces those that would begin at this time or later.
 	ValidFromUnixNano int64 `protobuf:"varint,4,opt,name=valid_from_unix_nano,json=validFromUnixNano,proto3" json:"valid_from_unix_nano,omitempty"`
 	// value is the name of the schema's value that the table is about, such as "speed".
 	Value string `protobuf:"bytes,5,opt,name=value,proto3" json:"value,omitempty"`
@@ -3130,9 +3134,10 @@ func (x *CanaryReveal) GetNotifiedBody() string {
 	return ""
 }
 
-// Correction declares an earlier statement on a meter wrong and gives the correct information. The notified body that
-// signed the earlier statement signs it. It applies to records accepted from its own block on. It changes neither a
-// certified value nor the parameters in force for a recorded capture. From record version 3.
+// Correction declares an earlier statement on a meter wrong and gives the correct information. The responsible body signs
+// it or, if there is none, the body that signed the earlier statement. It applies to records accepted from its own
+// block on. It changes neither a certified value nor the parameters in force for a recorded capture. From record
+// version 3.
 type Correction struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// header has the subject "correction/ID". A meter's corrections form a separate chain from its other statements.
@@ -3302,7 +3307,7 @@ type Doubt struct {
 	About string `protobuf:"bytes,2,opt,name=about,proto3" json:"about,omitempty"`
 	// spans lists all periods that are now in doubt: at most 16, ascending and disjoint. It is empty if no doubt
 	// remains. From record version 4, a period that a notified body signed stays in doubt until the same body signs a
-	// statement without it.
+	// statement without it. From record version 6, a majority of the root keys may sign one that only removes periods.
 	Spans []*CaptureSpan `protobuf:"bytes,3,rep,name=spans,proto3" json:"spans,omitempty"`
 	// reason is a human-readable explanation, at most 256 bytes.
 	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
@@ -3362,6 +3367,193 @@ func (x *Doubt) GetSpans() []*CaptureSpan {
 }
 
 func (x *Doubt) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+// Responsibility names the notified body that decides about a subject (rule S13). A claim has the field first and is
+// signed by that body. A majority of the root keys signs any other. From record version 6.
+type Responsibility struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// header has the subject "responsibility/" followed by about.
+	Header *StatementHeader `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	// about is "meter/ID", "algorithm/HEX" or "table/ID". Except in a claim, it can also be "body/ID", for everything
+	// that this body is now responsible for, or "unassigned", for everything that has no responsible body.
+	About string `protobuf:"bytes,2,opt,name=about,proto3" json:"about,omitempty"`
+	// notified_body is the id of the body that becomes responsible.
+	NotifiedBody string `protobuf:"bytes,3,opt,name=notified_body,json=notifiedBody,proto3" json:"notified_body,omitempty"`
+	// first is the subject's first statement, with its inclusion proof to the tree that ends with the block at height.
+	First *ProvenRecord `protobuf:"bytes,4,opt,name=first,proto3" json:"first,omitempty"`
+	// height is that of the first statement's block or a later one; 0 if first is absent.
+	Height uint64 `protobuf:"varint,5,opt,name=height,proto3" json:"height,omitempty"`
+	// reason is a human-readable explanation, at most 256 bytes.
+	Reason        string `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Responsibility) Reset() {
+	*x = Responsibility{}
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Responsibility) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Responsibility) ProtoMessage() {}
+
+func (x *Responsibility) ProtoReflect() protoreflect.Message {
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Responsibility.ProtoReflect.Descriptor instead.
+func (*Responsibility) Descriptor() ([]byte, []int) {
+	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *Responsibility) GetHeader() *StatementHeader {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *Responsibility) GetAbout() string {
+	if x != nil {
+		return x.About
+	}
+	return ""
+}
+
+func (x *Responsibility) GetNotifiedBody() string {
+	if x != nil {
+		return x.NotifiedBody
+	}
+	return ""
+}
+
+func (x *Responsibility) GetFirst() *ProvenRecord {
+	if x != nil {
+		return x.First
+	}
+	return nil
+}
+
+func (x *Responsibility) GetHeight() uint64 {
+	if x != nil {
+		return x.Height
+	}
+	return 0
+}
+
+func (x *Responsibility) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+// Surveillance allows a market surveillance authority to suspend meters and modules (rule S13). It replaces the
+// previous statement on that authority. A majority of the root keys signs it, and so does each key that it names. From
+// record version 6.
+type Surveillance struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// header has the subject "surveillance/ID".
+	Header *StatementHeader `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	// authority_id is short, lower case and stable.
+	AuthorityId string `protobuf:"bytes,2,opt,name=authority_id,json=authorityId,proto3" json:"authority_id,omitempty"`
+	// keys sign its suspensions (tagged public keys), in ascending order; at most 16. An empty list ends the permission.
+	Keys [][]byte `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`
+	// threshold is how many of them must sign; 0 if there are no keys.
+	Threshold uint32 `protobuf:"varint,4,opt,name=threshold,proto3" json:"threshold,omitempty"`
+	// notified_bodies limits the permission to the subjects of these bodies, in ascending order. If it is empty, the
+	// permission covers all meters and modules.
+	NotifiedBodies []string `protobuf:"bytes,5,rep,name=notified_bodies,json=notifiedBodies,proto3" json:"notified_bodies,omitempty"`
+	// reason is a human-readable explanation, at most 256 bytes.
+	Reason        string `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Surveillance) Reset() {
+	*x = Surveillance{}
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Surveillance) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Surveillance) ProtoMessage() {}
+
+func (x *Surveillance) ProtoReflect() protoreflect.Message {
+	mi := &file_lacre_record_v1_statement_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Surveillance.ProtoReflect.Descriptor instead.
+func (*Surveillance) Descriptor() ([]byte, []int) {
+	return file_lacre_record_v1_statement_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *Surveillance) GetHeader() *StatementHeader {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *Surveillance) GetAuthorityId() string {
+	if x != nil {
+		return x.AuthorityId
+	}
+	return ""
+}
+
+func (x *Surveillance) GetKeys() [][]byte {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *Surveillance) GetThreshold() uint32 {
+	if x != nil {
+		return x.Threshold
+	}
+	return 0
+}
+
+func (x *Surveillance) GetNotifiedBodies() []string {
+	if x != nil {
+		return x.NotifiedBodies
+	}
+	return nil
+}
+
+func (x *Surveillance) GetReason() string {
 	if x != nil {
 		return x.Reason
 	}
@@ -3609,7 +3801,21 @@ const file_lacre_record_v1_statement_proto_rawDesc = "" +
 	"\x06header\x18\x01 \x01(\v2 .lacre.record.v1.StatementHeaderR\x06header\x12\x14\n" +
 	"\x05about\x18\x02 \x01(\tR\x05about\x122\n" +
 	"\x05spans\x18\x03 \x03(\v2\x1c.lacre.record.v1.CaptureSpanR\x05spans\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason*T\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\"\xea\x01\n" +
+	"\x0eResponsibility\x128\n" +
+	"\x06header\x18\x01 \x01(\v2 .lacre.record.v1.StatementHeaderR\x06header\x12\x14\n" +
+	"\x05about\x18\x02 \x01(\tR\x05about\x12#\n" +
+	"\rnotified_body\x18\x03 \x01(\tR\fnotifiedBody\x123\n" +
+	"\x05first\x18\x04 \x01(\v2\x1d.lacre.record.v1.ProvenRecordR\x05first\x12\x16\n" +
+	"\x06height\x18\x05 \x01(\x04R\x06height\x12\x16\n" +
+	"\x06reason\x18\x06 \x01(\tR\x06reason\"\xde\x01\n" +
+	"\fSurveillance\x128\n" +
+	"\x06header\x18\x01 \x01(\v2 .lacre.record.v1.StatementHeaderR\x06header\x12!\n" +
+	"\fauthority_id\x18\x02 \x01(\tR\vauthorityId\x12\x12\n" +
+	"\x04keys\x18\x03 \x03(\fR\x04keys\x12\x1c\n" +
+	"\tthreshold\x18\x04 \x01(\rR\tthreshold\x12'\n" +
+	"\x0fnotified_bodies\x18\x05 \x03(\tR\x0enotifiedBodies\x12\x16\n" +
+	"\x06reason\x18\x06 \x01(\tR\x06reason*T\n" +
 	"\bAudience\x12\x18\n" +
 	"\x14AUDIENCE_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12AUDIENCE_EVERYBODY\x10\x01\x12\x16\n" +
@@ -3667,7 +3873,7 @@ func file_lacre_record_v1_statement_proto_rawDescGZIP() []byte {
 }
 
 var file_lacre_record_v1_statement_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_lacre_record_v1_statement_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
+var file_lacre_record_v1_statement_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_lacre_record_v1_statement_proto_goTypes = []any{
 	(Audience)(0),               // 0: lacre.record.v1.Audience
 	(Ordering)(0),               // 1: lacre.record.v1.Ordering
@@ -3710,8 +3916,10 @@ var file_lacre_record_v1_statement_proto_goTypes = []any{
 	(*Correction)(nil),          // 38: lacre.record.v1.Correction
 	(*CaptureSpan)(nil),         // 39: lacre.record.v1.CaptureSpan
 	(*Doubt)(nil),               // 40: lacre.record.v1.Doubt
-	(*Envelope)(nil),            // 41: lacre.record.v1.Envelope
-	(*ProvenRecord)(nil),        // 42: lacre.record.v1.ProvenRecord
+	(*Responsibility)(nil),      // 41: lacre.record.v1.Responsibility
+	(*Surveillance)(nil),        // 42: lacre.record.v1.Surveillance
+	(*Envelope)(nil),            // 43: lacre.record.v1.Envelope
+	(*ProvenRecord)(nil),        // 44: lacre.record.v1.ProvenRecord
 }
 var file_lacre_record_v1_statement_proto_depIdxs = []int32{
 	0,  // 0: lacre.record.v1.Visibility.audience:type_name -> lacre.record.v1.Audience
@@ -3725,7 +3933,7 @@ var file_lacre_record_v1_statement_proto_depIdxs = []int32{
 	13, // 8: lacre.record.v1.NetworkConfig.observers:type_name -> lacre.record.v1.Observer
 	15, // 9: lacre.record.v1.NetworkConfig.kept_nodes:type_name -> lacre.record.v1.KeptNode
 	1,  // 10: lacre.record.v1.NetworkConfig.ordering:type_name -> lacre.record.v1.Ordering
-	41, // 11: lacre.record.v1.Recovery.locks:type_name -> lacre.record.v1.Envelope
+	43, // 11: lacre.record.v1.Recovery.locks:type_name -> lacre.record.v1.Envelope
 	19, // 12: lacre.record.v1.RecoveryLock.locked:type_name -> lacre.record.v1.RecoveryPoint
 	19, // 13: lacre.record.v1.RecoveryLock.certified:type_name -> lacre.record.v1.RecoveryPoint
 	19, // 14: lacre.record.v1.RecoveryLock.head:type_name -> lacre.record.v1.RecoveryPoint
@@ -3756,15 +3964,18 @@ var file_lacre_record_v1_statement_proto_depIdxs = []int32{
 	8,  // 39: lacre.record.v1.CanaryReveal.header:type_name -> lacre.record.v1.StatementHeader
 	7,  // 40: lacre.record.v1.CanaryReveal.verdicts:type_name -> lacre.record.v1.CanaryVerdict
 	8,  // 41: lacre.record.v1.Correction.header:type_name -> lacre.record.v1.StatementHeader
-	42, // 42: lacre.record.v1.Correction.corrected:type_name -> lacre.record.v1.ProvenRecord
+	44, // 42: lacre.record.v1.Correction.corrected:type_name -> lacre.record.v1.ProvenRecord
 	24, // 43: lacre.record.v1.Correction.verification:type_name -> lacre.record.v1.Verification
 	8,  // 44: lacre.record.v1.Doubt.header:type_name -> lacre.record.v1.StatementHeader
 	39, // 45: lacre.record.v1.Doubt.spans:type_name -> lacre.record.v1.CaptureSpan
-	46, // [46:46] is the sub-list for method output_type
-	46, // [46:46] is the sub-list for method input_type
-	46, // [46:46] is the sub-list for extension type_name
-	46, // [46:46] is the sub-list for extension extendee
-	0,  // [0:46] is the sub-list for field type_name
+	8,  // 46: lacre.record.v1.Responsibility.header:type_name -> lacre.record.v1.StatementHeader
+	44, // 47: lacre.record.v1.Responsibility.first:type_name -> lacre.record.v1.ProvenRecord
+	8,  // 48: lacre.record.v1.Surveillance.header:type_name -> lacre.record.v1.StatementHeader
+	49, // [49:49] is the sub-list for method output_type
+	49, // [49:49] is the sub-list for method input_type
+	49, // [49:49] is the sub-list for extension type_name
+	49, // [49:49] is the sub-list for extension extendee
+	0,  // [0:49] is the sub-list for field type_name
 }
 
 func init() { file_lacre_record_v1_statement_proto_init() }
@@ -3780,7 +3991,7 @@ func file_lacre_record_v1_statement_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lacre_record_v1_statement_proto_rawDesc), len(file_lacre_record_v1_statement_proto_rawDesc)),
 			NumEnums:      8,
-			NumMessages:   33,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1257,7 +1257,8 @@ type Table struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// last is the newest statement on this subject.
 	Last *StatementRef `protobuf:"bytes,1,opt,name=last,proto3" json:"last,omitempty"`
-	// versions are ascending by from_unix_nano.
+	// versions are in the order of their numbers, and from_unix_nano never decreases. A version that was replaced before
+	// it came into force has the time of the next one, and so covers no capture.
 	Versions      []*Version `protobuf:"bytes,2,rep,name=versions,proto3" json:"versions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1636,6 +1637,207 @@ func (x *CounterPage) GetIndexPlusOne() []uint64 {
 	return nil
 }
 
+// Assignment records which notified body was made responsible for a subject. From record version 6.
+type Assignment struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// last is the newest Responsibility or Surveillance statement on this subject, if there is one.
+	Last *StatementRef `protobuf:"bytes,1,opt,name=last,proto3" json:"last,omitempty"`
+	// notified_body is the body's id. Each later Handover applies to it.
+	NotifiedBody string `protobuf:"bytes,2,opt,name=notified_body,json=notifiedBody,proto3" json:"notified_body,omitempty"`
+	// index is the log index of the statement that made the body responsible.
+	Index         uint64 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Assignment) Reset() {
+	*x = Assignment{}
+	mi := &file_lacre_state_v1_state_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Assignment) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Assignment) ProtoMessage() {}
+
+func (x *Assignment) ProtoReflect() protoreflect.Message {
+	mi := &file_lacre_state_v1_state_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
+func (*Assignment) Descriptor() ([]byte, []int) {
+	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *Assignment) GetLast() *StatementRef {
+	if x != nil {
+		return x.Last
+	}
+	return nil
+}
+
+func (x *Assignment) GetNotifiedBody() string {
+	if x != nil {
+		return x.NotifiedBody
+	}
+	return ""
+}
+
+func (x *Assignment) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+// Handover transfers everything that one notified body is responsible for to another.
+type Handover struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// from is the id of the earlier body; empty for the subjects that have no responsible body.
+	From string `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
+	// to is the id of the new body.
+	To string `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`
+	// index is the log index of the statement that made the transfer.
+	Index         uint64 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Handover) Reset() {
+	*x = Handover{}
+	mi := &file_lacre_state_v1_state_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Handover) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Handover) ProtoMessage() {}
+
+func (x *Handover) ProtoReflect() protoreflect.Message {
+	mi := &file_lacre_state_v1_state_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Handover.ProtoReflect.Descriptor instead.
+func (*Handover) Descriptor() ([]byte, []int) {
+	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *Handover) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *Handover) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
+func (x *Handover) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+// Oversight holds the decisions about responsibility that concern more than one subject. From record version 6.
+type Oversight struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// since is the sequence number of the first configuration with record version 6 or later.
+	Since uint64 `protobuf:"varint,1,opt,name=since,proto3" json:"since,omitempty"`
+	// heir is the body that became responsible for everything with that configuration; empty if there were several.
+	Heir string `protobuf:"bytes,2,opt,name=heir,proto3" json:"heir,omitempty"`
+	// handovers are in the order of the log.
+	Handovers []*Handover `protobuf:"bytes,3,rep,name=handovers,proto3" json:"handovers,omitempty"`
+	// surveillance has the exact Surveillance message of each authority that may suspend, in the order of the log.
+	Surveillance  [][]byte `protobuf:"bytes,4,rep,name=surveillance,proto3" json:"surveillance,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Oversight) Reset() {
+	*x = Oversight{}
+	mi := &file_lacre_state_v1_state_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Oversight) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Oversight) ProtoMessage() {}
+
+func (x *Oversight) ProtoReflect() protoreflect.Message {
+	mi := &file_lacre_state_v1_state_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Oversight.ProtoReflect.Descriptor instead.
+func (*Oversight) Descriptor() ([]byte, []int) {
+	return file_lacre_state_v1_state_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *Oversight) GetSince() uint64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+func (x *Oversight) GetHeir() string {
+	if x != nil {
+		return x.Heir
+	}
+	return ""
+}
+
+func (x *Oversight) GetHandovers() []*Handover {
+	if x != nil {
+		return x.Handovers
+	}
+	return nil
+}
+
+func (x *Oversight) GetSurveillance() [][]byte {
+	if x != nil {
+		return x.Surveillance
+	}
+	return nil
+}
+
 var File_lacre_state_v1_state_proto protoreflect.FileDescriptor
 
 const file_lacre_state_v1_state_proto_rawDesc = "" +
@@ -1765,7 +1967,21 @@ const file_lacre_state_v1_state_proto_rawDesc = "" +
 	"\x1cnewest_captured_at_unix_nano\x18\x03 \x01(\x03R\x18newestCapturedAtUnixNano\x126\n" +
 	"\amissing\x18\x04 \x03(\v2\x1c.lacre.state.v1.MissingRangeR\amissing\"3\n" +
 	"\vCounterPage\x12$\n" +
-	"\x0eindex_plus_one\x18\x01 \x03(\x04R\findexPlusOneB=Z;github.com/lacre-metrology/lacre/gen/lacre/state/v1;statev1b\x06proto3"
+	"\x0eindex_plus_one\x18\x01 \x03(\x04R\findexPlusOne\"y\n" +
+	"\n" +
+	"Assignment\x120\n" +
+	"\x04last\x18\x01 \x01(\v2\x1c.lacre.state.v1.StatementRefR\x04last\x12#\n" +
+	"\rnotified_body\x18\x02 \x01(\tR\fnotifiedBody\x12\x14\n" +
+	"\x05index\x18\x03 \x01(\x04R\x05index\"D\n" +
+	"\bHandover\x12\x12\n" +
+	"\x04from\x18\x01 \x01(\tR\x04from\x12\x0e\n" +
+	"\x02to\x18\x02 \x01(\tR\x02to\x12\x14\n" +
+	"\x05index\x18\x03 \x01(\x04R\x05index\"\x91\x01\n" +
+	"\tOversight\x12\x14\n" +
+	"\x05since\x18\x01 \x01(\x04R\x05since\x12\x12\n" +
+	"\x04heir\x18\x02 \x01(\tR\x04heir\x126\n" +
+	"\thandovers\x18\x03 \x03(\v2\x18.lacre.state.v1.HandoverR\thandovers\x12\"\n" +
+	"\fsurveillance\x18\x04 \x03(\fR\fsurveillanceB=Z;github.com/lacre-metrology/lacre/gen/lacre/state/v1;statev1b\x06proto3"
 
 var (
 	file_lacre_state_v1_state_proto_rawDescOnce sync.Once
@@ -1779,7 +1995,7 @@ func file_lacre_state_v1_state_proto_rawDescGZIP() []byte {
 	return file_lacre_state_v1_state_proto_rawDescData
 }
 
-var file_lacre_state_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_lacre_state_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_lacre_state_v1_state_proto_goTypes = []any{
 	(*StatementRef)(nil),   // 0: lacre.state.v1.StatementRef
 	(*Config)(nil),         // 1: lacre.state.v1.Config
@@ -1802,6 +2018,9 @@ var file_lacre_state_v1_state_proto_goTypes = []any{
 	(*RawExpiry)(nil),      // 18: lacre.state.v1.RawExpiry
 	(*MeterChain)(nil),     // 19: lacre.state.v1.MeterChain
 	(*CounterPage)(nil),    // 20: lacre.state.v1.CounterPage
+	(*Assignment)(nil),     // 21: lacre.state.v1.Assignment
+	(*Handover)(nil),       // 22: lacre.state.v1.Handover
+	(*Oversight)(nil),      // 23: lacre.state.v1.Oversight
 }
 var file_lacre_state_v1_state_proto_depIdxs = []int32{
 	0,  // 0: lacre.state.v1.Config.last:type_name -> lacre.state.v1.StatementRef
@@ -1829,11 +2048,13 @@ var file_lacre_state_v1_state_proto_depIdxs = []int32{
 	0,  // 22: lacre.state.v1.ErasedEvidence.last:type_name -> lacre.state.v1.StatementRef
 	0,  // 23: lacre.state.v1.RawExpiry.last:type_name -> lacre.state.v1.StatementRef
 	7,  // 24: lacre.state.v1.MeterChain.missing:type_name -> lacre.state.v1.MissingRange
-	25, // [25:25] is the sub-list for method output_type
-	25, // [25:25] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	0,  // 25: lacre.state.v1.Assignment.last:type_name -> lacre.state.v1.StatementRef
+	22, // 26: lacre.state.v1.Oversight.handovers:type_name -> lacre.state.v1.Handover
+	27, // [27:27] is the sub-list for method output_type
+	27, // [27:27] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_lacre_state_v1_state_proto_init() }
@@ -1847,7 +2068,7 @@ func file_lacre_state_v1_state_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lacre_state_v1_state_proto_rawDesc), len(file_lacre_state_v1_state_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   21,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
