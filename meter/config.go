@@ -129,7 +129,7 @@ func (c Config) withDefaults() (Config, error) {
 	fault(c.FirstCounter > 1 && c.Previous.IsZero(),
 		"FirstCounter is %d, but Previous is missing; only a meter's first sample has no previous one", c.FirstCounter)
 	if c.Signer == nil {
-		faults = append(faults, errors.New("the Signer is missing: use a secure element's signer, or "+
+		faults = append(faults, errors.New("the Signer is missing: use a secure element's signer, tpm.Load, or "+
 			"restore the meter's "+KeyFile))
 	} else if err := checkSigner(c.Signer); err != nil {
 		faults = append(faults, fmt.Errorf("the Signer: %w", err))

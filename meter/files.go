@@ -12,6 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/meter/internal/tpmfile"
 	"github.com/lacre-metrology/lacre/platform/cause"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -40,8 +41,8 @@ type Gateway struct {
 
 // Load builds a meter's configuration from its directory, the network's trust bundle and the gateways that it may
 // use. The directory is the one created by "lacre meter keygen" and "lacre meter register". If the signing key is
-// in a secure element, there is no KeyFile and the caller must set Signer. The caller may also change any other
-// field before Open.
+// in a secure element, there is no KeyFile and the caller must set Signer. If it is in a TPM, the caller sets
+// Signer to the result of tpm.Load for KeyFile. The caller may also change any other field before Open.
 func Load(dir, trustFile string, gateways ...Gateway) (Config, error) {
 	c, err := load(dir, trustFile, gateways)
 	if why, known := cause.Of(err); known {
@@ -56,7 +57,7 @@ func load(dir, trustFile string, gateways []Gateway) (Config, error) {
 		return Config{}, err
 	}
 	signer, err := identity.ReadTLSKey(filepath.Join(dir, KeyFile)) // same key types and format as a TLS key
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && tpmfile.Read(filepath.Join(dir, KeyFile)) == nil {
 		return Config{}, err
 	}
 	bundle, err := trustfile.Read(trustFile)

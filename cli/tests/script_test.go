@@ -22,6 +22,7 @@
 //	                           early, or when more files match GLOB
 //	decoded BUNDLE|DIR         print the raw vectors of a bundle or a stopped replica, uncompressed
 //	keysigner FILE [wrong]     a program for `--signer`, with that key; exec'd by lacre
+//	swtpm NAME ROOT CHAIN      run a software TPM at the socket $NAME, and write its maker's certificates
 //	public NAME FILE           set $NAME to the first 64 hexadecimal digits in FILE
 //	capture NAME REGEXP        set $NAME to what the expression's one group matches in stdout
 //	replace FILE OLD NEW       replace the one place in a file where a text stands
@@ -120,7 +121,7 @@ func TestScripts(t *testing.T) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exits, "awaits": awaits, "dropper": dropper, "wrongclock": wrongclock, "start": start, "halt": halt,
 			"flip": flip, "public": public, "replace": replace, "moment": moment, "kills": kills(t), "steady": steady,
-			"decoded": decoded, "capture": capture,
+			"decoded": decoded, "capture": capture, "swtpm": swtpm(t),
 		},
 	})
 }

@@ -112,7 +112,9 @@ func PassphraseVar(f *pflag.FlagSet, into *string) {
 
 // OpenKey reads a private key, and asks for the passphrase if the key is encrypted.
 func (a *App) OpenKey(path, passphraseFile string) (crypto.Signer, error) {
-	return statement.OpenKey(path, a.Passphrase(path, passphraseFile))
+	return inTPMOr(path, func(path string) (crypto.Signer, error) {
+		return statement.OpenKey(path, a.Passphrase(path, passphraseFile))
+	})
 }
 
 // PublicHalf reads a public key from a public or private key file.

@@ -6,6 +6,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
+	"github.com/lacre-metrology/lacre/operate/batch"
 )
 
 // NewMeterStatus returns the command "lacre meter status".
@@ -13,6 +14,7 @@ func NewMeterStatus(a *base.App) *cobra.Command {
 	var d statements.Drafting
 	var s drafting.MeterStatus
 	var report, newKeys string
+	var proof enrolled
 	c := &cobra.Command{
 		Use:   "status suspend|resume|verified|seal-broken|resealed|key-compromised|decommission METER",
 		Short: "Draft a change of a meter's status, such as a suspension",
@@ -44,11 +46,24 @@ refuses a draft that the ledger would refuse.`,
 			if s.Certificate.Number, err = withReport(a, s.Certificate.Number, report, s.Meter); err != nil {
 				return err
 			}
+			if proof.path != "" && s.Change != batch.Resealed {
+				return base.Usage("--enrolment applies only to %q", batch.Resealed)
+			}
+			if s.Certificate.Number, err = proof.bind(s.Certificate.Number); err != nil {
+				return err
+			}
+			if proof.file != nil {
+				s.NewKeys = proof.keys
+			}
 			if newKeys != "" {
 				s.NewKeys = func() (drafting.MeterKeys, error) { return readMeterKeys(newKeys) }
 			}
 			return d.Run(a, func(desk *drafting.Desk) (*drafting.Draft, error) {
-				return desk.DraftMeterStatus(c.Context(), s)
+				draft, err := desk.DraftMeterStatus(c.Context(), s)
+				if err != nil {
+					return nil, err
+				}
+				return draft, proof.admit(a, draft)
 			})
 		},
 	}
@@ -67,6 +82,7 @@ refuses a draft that the ledger would refuse.`,
 	f.StringVar(&s.Seal, "seal", "", "for resealed: number on the new physical seal")
 	f.StringVar(&newKeys, "new", "", "for resealed: directory with a new key.pem and tls.pem (default: keep the keys)")
 	f.StringVar(&s.Reason, "reason", "", "reason to record on the ledger, at most 256 bytes")
+	proof.flags(f, "for resealed, instead of --new: ")
 	d.Answers.Flags(f)
 	return c
 }

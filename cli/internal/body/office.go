@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/comparison"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/cli/internal/enrolling"
 	"github.com/lacre-metrology/lacre/cli/internal/office"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/tlog"
@@ -27,6 +28,7 @@ import (
 // officeRun is the command line of `office`.
 type officeRun struct {
 	base.Target
+	chips                 enrolling.Trust
 	keys, programs, names []string
 	inbox, listen         string
 	noBrowser             bool
@@ -64,6 +66,7 @@ PKCS11_PIN. Without a key, you can read and draft but not sign.`,
 		"network's directory)")
 	f.StringArrayVar(&o.names, "key-name", nil, "NAME=ID: name to show for the key with this id (repeat)")
 	f.StringVar(&o.listen, "listen", "", "loopback address and port, such as 127.0.0.1:0 (default: chosen at random)")
+	o.chips.Flags(f)
 	a.Zone.Register(f, "in which dates and times are typed and shown (default: this computer's)")
 	f.BoolVar(&o.noBrowser, "no-browser", false, "only print the link")
 	f.BoolVar(&o.anyUser, "any-user", false, "on Linux: accept connections from other user ids, as a browser outside "+
@@ -114,6 +117,9 @@ func (o *officeRun) config(a *base.App) (c office.Config, err error) {
 	c.Refused = func(err error) {
 		a.Say("warning: refused a connection: %v\nIf that was your browser, run it as the same user as the office, or "+
 			"see --any-user. Further refusals are not shown.", err)
+	}
+	if c.Examiner, err = o.chips.Challenger(); err != nil {
+		return c, err
 	}
 	c.KeyNames = make(map[string]string)
 	for _, given := range o.names {

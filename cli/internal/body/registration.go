@@ -23,7 +23,10 @@ func (r *registration) meterKey(a *base.App, dir, id string) (crypto.PublicKey, 
 	if r.public != "" {
 		return a.PublicHalf(r.public, r.passphraseFile)
 	}
-	key, err := statement.ReadKey(filepath.Join(dir, meter.KeyFile))
+	if r.enrolled.file != nil {
+		return r.enrolled.public()
+	}
+	key, err := base.MeterKey(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("meter %s has no key in %s: run \"lacre meter keygen %s\" first, or give the public one with "+
 			"--public-key", id, dir, id)
@@ -40,6 +43,9 @@ func (r *registration) tlsKey(dir string) (spki identity.SPKI, err error) {
 	case noTLSKey:
 		return spki, nil
 	case "":
+		if r.enrolled.file != nil {
+			return identity.SPKI(r.enrolled.file.TLSSPKI), nil
+		}
 		key, err := identity.Load(filepath.Join(dir, meter.TLSKeyFile))
 		if errors.Is(err, fs.ErrNotExist) {
 			return spki, base.Usage("%s has no %s: give the digest of the meter's TLS key with --tls-spki, or \"--tls-spki none\" if "+

@@ -26,7 +26,7 @@ func newMeter(a *base.App) *cobra.Command {
 it, key.pem signs samples, tls.pem secures connections, meter.json describes the
 registration, and outbox/ stores each sample until its receipt is verified.`,
 	}, metering.NewMeterKeygen(a), body.NewMeterRegister(a), metering.NewMeterSend(a), metering.NewMeterSimulate(a),
-		metering.NewMeterHeartbeat(a),
+		metering.NewMeterHeartbeat(a), metering.NewMeterEnrol(a), body.NewMeterChallenge(a),
 		metering.NewMeterOutbox(a), metering.NewMeterConformance(a),
 		citizen.NewMeterMeasurements(a), citizen.NewMeterBill(a), body.NewMeterHistory(a), auditor.NewMeterSilence(a),
 		body.NewMeterCompare(a), body.NewMeterStatus(a),

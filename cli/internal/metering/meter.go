@@ -107,7 +107,7 @@ func (m *MeterFlags) Open(ctx context.Context, id string, hooks meter.Config) (*
 // openAs is like Open for a meter whose registration is known.
 func (m *MeterFlags) openAs(ctx context.Context, dir string, s *meter.Registration,
 	hooks meter.Config) (*meter.Meter, error) {
-	key, err := statement.ReadKey(filepath.Join(dir, meter.KeyFile))
+	key, err := base.MeterKey(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -143,7 +143,7 @@ func MeterKeys(dir, id string, create bool) (crypto.PublicKey, identity.SPKI, er
 			return nil, identity.SPKI{}, err
 		}
 	}
-	key, err := statement.ReadKey(filepath.Join(dir, meter.KeyFile))
+	key, err := base.MeterKey(dir)
 	if errors.Is(err, fs.ErrNotExist) && create {
 		key, err = statement.GenerateKey(filepath.Join(dir, meter.KeyFile), statement.Ed25519)
 	}

@@ -1,35 +1,48 @@
 package metering
 
 import (
+	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/meter"
+	"github.com/lacre-metrology/lacre/meter/tpm"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/statement"
+	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
 // NewMeterKeygen returns the command "lacre meter keygen".
 func NewMeterKeygen(a *base.App) *cobra.Command {
 	var m MeterFlags
-	var kind string
+	var kind, device string
 	c := a.Reading(&cobra.Command{
 		Use:   "keygen METER",
 		Short: "Generate a meter's keys",
 		Long: `Generates the meter's signing key and its TLS key, and writes both to files. A
-real sensor unit keeps the signing key in a secure element.`,
+real sensor unit keeps the signing key in a secure element or a TPM.
+
+With --tpm, the signing key is a P-256 key that cannot leave that TPM 2.0, and
+key.pem only refers to it. "lacre meter enrol" proves this to the notified body.`,
 		Example: `  lacre meter keygen my-meter
-  lacre meter keygen my-meter --kind p256 --dir /var/lib/my-meter`,
+  lacre meter keygen my-meter --kind p256 --dir /var/lib/my-meter
+  lacre meter keygen my-meter --tpm /dev/tpmrm0`,
 		Args: base.Exactly(1),
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(c *cobra.Command, args []string) error {
 			dir, err := m.At(args[0])
 			if err != nil {
 				return err
 			}
 			if k := statement.KeyKind(kind); k != statement.Ed25519 && k != statement.P256 {
 				return base.Usage("--kind is %q, want %q or %q", kind, statement.Ed25519, statement.P256)
+			}
+			if c.Flags().Changed("tpm") {
+				if device == "" || c.Flags().Changed("kind") && kind != string(statement.P256) {
+					return base.Usage("--tpm needs a device, and supports only --kind %s", statement.P256)
+				}
+				return generateInTPM(a, device, dir)
 			}
 			key, _, err := netdir.GenerateMeterKeys(dir, statement.KeyKind(kind))
 			if err != nil {
@@ -41,5 +54,21 @@ real sensor unit keeps the signing key in a secure element.`,
 	m.Flags(c)
 	c.Flags().StringVar(&kind, "kind", string(statement.Ed25519),
 		"ed25519, or p256, which secure elements and TPMs support")
+	c.Flags().StringVar(&device, "tpm", "", "device of the TPM that keeps the signing key, or a software TPM's socket")
 	return c
+}
+
+func generateInTPM(a *base.App, device, dir string) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	path := filepath.Join(dir, meter.KeyFile)
+	key, err := tpm.Generate(device, path)
+	if err != nil {
+		return err
+	}
+	if _, err := identity.Generate(filepath.Join(dir, meter.TLSKeyFile)); err != nil {
+		return err
+	}
+	return a.PrintKey(path, key.Public())
 }

@@ -43,6 +43,7 @@ var examinations = []*form{
 	{"compare-recordings", examining, slices.Concat([]field{{Name: "recordings", Type: "files", Required: true},
 		upload("reference").must()}, moduleSource, []field{upload("schema"), text("rate"), text("scale"),
 		text("parameters"), upload("table-file")}, judging), compare},
+	{"challenge", examining, []field{upload("enrolment").must()}, challenge},
 	{"type-test", examining, moduleSource, typeTest},
 	{"affected", examining, []field{approved, text("meter"), text("certificate"), text("from"), text("until")},
 		listAffected},

@@ -114,6 +114,7 @@ type submission struct {
 	asked  []input // questions about a spreadsheet's headings
 
 	replaces digest.Digest // digest of the statements that are being drafted again
+	covered  [][]byte      // the files that the report names, if it is a cover report
 }
 
 // An input is a field as it is shown.

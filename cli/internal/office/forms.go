@@ -44,7 +44,7 @@ var (
 var forms = append([]*form{
 	{batch.Register, routine, slices.Concat([]field{meter, text("model"), text("type-approval")}, placement,
 		[]field{approved, text("rate"), text("channels"), text("spacing"), text("parameters"), text("public-key"),
-			text("tls-spki")}, verification), oneMeter},
+			text("tls-spki"), upload("enrolment")}, verification), oneMeter},
 	{"verified", routine, slices.Concat([]field{meter}, verification, []field{reason}), oneMeter},
 	{batch.Parameters, routine, slices.Concat([]field{meter}, placement,
 		[]field{approved, text("rate"), text("spacing"), text("parameters"), text("at"), reason}), oneMeter},
@@ -56,7 +56,7 @@ var forms = append([]*form{
 	{"seal-broken", incidents, []field{meter, text("last-intact"), reason}, oneMeter},
 	{"key-compromised", incidents, []field{meter, reason}, oneMeter},
 	{batch.Resealed, incidents, slices.Concat([]field{meter, text("seal").must()}, verification,
-		[]field{text("public-key"), text("tls-spki"), reason}), oneMeter},
+		[]field{text("public-key"), text("tls-spki"), upload("enrolment"), reason}), oneMeter},
 	{correctParameters, incidents, slices.Concat([]field{meter, choice("statement", settings), text("spacing"),
 		text("rate"), text("parameters"), approved}, placement, []field{text("at"), reason.must()}), oneMeter},
 	{"correct", incidents, []field{meter, text("statement").must(), reason.must(), text("right"), text("certificate"),
@@ -76,7 +76,7 @@ var forms = append([]*form{
 // oneMeter drafts a form as a table of one line, so that it accepts exactly what a spreadsheet may contain.
 func oneMeter(s *submission) (string, error) {
 	var columns, values []string
-	suspends := s.form.Name == "suspend"
+	suspends, enrolled := s.form.Name == "suspend", len(s.files["enrolment"]) > 0
 	add := func(column, value string) { columns, values = append(columns, column), append(values, value) }
 	for _, f := range s.form.fields {
 		switch {
@@ -93,7 +93,7 @@ func oneMeter(s *submission) (string, error) {
 			if _, err := supports(report, s.meterID(), suspends); err != nil { // the review shows the warning
 				s.refused(f.Name, err)
 			}
-			if !suspends {
+			if !suspends && !enrolled {
 				add(f.Name, digest.Plain(report).String())
 			}
 		case f.Name == "reason" && suspends && len(s.files["report"]) > 0:
@@ -105,6 +105,11 @@ func oneMeter(s *submission) (string, error) {
 			add(f.Name, named)
 		case f.Type != "file" && f.Name != "statement" && s.text(f.Name) != "":
 			add(f.Name, s.text(f.Name))
+		}
+	}
+	if enrolled {
+		if err := s.enrol(add); err != nil {
+			s.refused("enrolment", err)
 		}
 	}
 	if err := s.parsed(); err != nil {
@@ -259,6 +264,9 @@ func (s *submission) drafted(draft *drafting.Draft, err error) (string, error) {
 	v.unsaved, v.replaces = draft.File, s.replaces
 	for _, report := range slices.Concat(s.files["report"], s.files["test-report"]) {
 		v.report, v.bytes = report.content, v.bytes+len(report.content)
+	}
+	for _, content := range s.covered {
+		v.covered, v.bytes = append(v.covered, content), v.bytes+len(content)
 	}
 	s.office.confirmed.Store(b.Digest(), true)
 	return "review/" + s.office.reviews.put(v), nil

@@ -38,6 +38,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/sleep"
+	"github.com/lacre-metrology/lacre/operate/attestation"
 	"github.com/lacre-metrology/lacre/operate/register"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
@@ -62,6 +63,8 @@ type Config struct {
 	Trust func(context.Context) (*trust.Bundle, error)
 	// MeterKeys returns a meter's keys if a form or a table does not provide them.
 	MeterKeys func(meter string) (crypto.PublicKey, identity.SPKI, error)
+	// Examiner checks the enrolments of meters.
+	Examiner attestation.Examiner
 	// Drafted is called with each draft about meters.
 	Drafted func(*drafting.Draft) error
 	// Recordings compares recordings with a table. flags are those of "lacre module run", as NAME=VALUE.

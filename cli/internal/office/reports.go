@@ -12,11 +12,14 @@ import (
 	"sync"
 
 	"github.com/lacre-metrology/lacre/cli/internal/comparison"
+	"github.com/lacre-metrology/lacre/cli/internal/enrolling"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/meter/enrolment"
+	"github.com/lacre-metrology/lacre/operate/attestation"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -35,24 +38,33 @@ type Report struct {
 	Meter   string // empty for the test report of an approval
 	Content []byte // has the digest; nil if no such file was found
 	Warning string
+
+	Enrolment bool     // the document is a meter's enrolment
+	Cover     bool     // the document only names a report and an enrolment, which follow it
+	Findings  []string // see CheckEnrolments
+	subject   attestation.Subject
 }
 
-// Reports returns the reports that statements name. It looks at an upload, which may be nil, and then in an untrusted
-// folder and its subfolder of reports.
-func Reports(folder string, b batch.Batch, upload []byte) (all []Report) {
-	found, left := map[digest.Digest][]byte{digest.Plain(upload): upload}, int64(maxReportBytes)
-	take := func(_ string, content []byte, _ string) { found[digest.Plain(content)] = content }
+// Reports returns the reports that statements name. It looks at the uploads, and then in an untrusted folder and its
+// subfolder of reports.
+func Reports(folder string, b batch.Batch, uploads ...[]byte) (all []Report) {
+	found, left := make(map[digest.Digest][]byte), int64(maxReportBytes)
+	take := func(_ string, content []byte, _ string) {
+		if canonical := enrolling.Canonical(content); canonical != nil {
+			found[digest.Plain(canonical)] = canonical
+		}
+		found[digest.Plain(content)] = content
+	}
+	for _, upload := range uploads {
+		take("", upload, "")
+	}
 	//nolint:errcheck // a report that cannot be read is reported as missing.
 	beside := sync.OnceFunc(func() { ReadFolder(folder, maxRequestBytes, maxRequestBytes, take) })
 	root, unreadable := os.OpenRoot(folder)
 	if unreadable == nil {
 		defer root.Close() //nolint:errcheck // it was only read.
 	}
-	for _, e := range b {
-		r, suspends := named(e)
-		if r.Digest.IsZero() {
-			continue
-		}
+	find := func(r Report, suspends bool) Report {
 		why := "skipped.unreadable"
 		if found[r.Digest] == nil && unreadable == nil {
 			var content []byte
@@ -62,14 +74,28 @@ func Reports(folder string, b batch.Batch, upload []byte) (all []Report) {
 				beside()
 			}
 		}
-		var err error
 		if r.Content = found[r.Digest]; r.Content == nil {
 			r.Warning = "the report " + cmp.Or(map[string]string{"": "was altered: the stored file has another digest",
 				"skipped.large": "is too large to check"}[why], "is missing: ask the author for it")
+		} else if _, err := enrolment.Parse(r.Content); err == nil || r.Enrolment {
+			r.Enrolment = true
 		} else if r.Meter != "" {
 			if r.Warning, err = supports(r.Content, r.Meter, suspends); err != nil {
 				r.Warning = err.Error()
 			}
+		}
+		return r
+	}
+	for _, e := range b {
+		r, suspends := named(e)
+		if r.Digest.IsZero() {
+			continue
+		}
+		r = find(r, suspends)
+		if report, enrolled, ok := enrolling.ParseCover(r.Content); ok {
+			r.Cover, r.Warning = true, ""
+			all = append(all, r, find(Report{Digest: report, Meter: r.Meter, subject: r.subject}, suspends))
+			r = find(Report{Digest: enrolled, Meter: r.Meter, subject: r.subject, Enrolment: true}, suspends)
 		}
 		all = append(all, r)
 	}
@@ -88,7 +114,7 @@ func named(e *envelope.Envelope) (r Report, suspends bool) {
 		GetMeterId() string
 		GetVerification() *recordv1.Verification
 	}); ok {
-		r.Meter = v.GetMeterId()
+		r.Meter, r.subject = v.GetMeterId(), enrolling.SubjectOf(m)
 		_, r.Digest = record.SplitCertificate(v.GetVerification().GetCertificate())
 	}
 	return r, suspends
@@ -104,6 +130,9 @@ func supports(report []byte, meter string, suspends bool) (warning string, err e
 	}
 	return warning, err
 }
+
+// uploads returns the documents of a draft that are not in the inbox yet.
+func (v *review) uploads() [][]byte { return append([][]byte{v.report}, v.covered...) }
 
 // keepReport adds a report to the inbox. It replaces a file that another user has put in its place.
 func (o *Office) keepReport(content []byte) error {
@@ -126,7 +155,7 @@ func (o *Office) sendReport(r *request) error {
 	if err != nil {
 		return err
 	}
-	for _, report := range Reports(o.Inbox, v.batch, v.report) {
+	for _, report := range Reports(o.Inbox, v.batch, v.uploads()...) {
 		if report.Content != nil && report.Digest.String() == r.PathValue("digest") {
 			kind, _, _ := strings.Cut(http.DetectContentType(report.Content), ";")
 			r.w.Header().Set("Content-Security-Policy", "sandbox; default-src 'none'; frame-ancestors 'none'")

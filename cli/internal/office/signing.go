@@ -24,6 +24,7 @@ type progress struct {
 
 	unsaved  []byte        // a draft that is not in the inbox yet
 	report   []byte        // the upload that the draft names, until it is in the inbox
+	covered  [][]byte      // the uploads that report names, if it is a cover report
 	replaces digest.Digest // overtaken statements, which leave the inbox when this draft enters it
 }
 
@@ -88,8 +89,9 @@ func (v *review) offer(s *submission, data map[string]any) error {
 		return err
 	}
 	data["Inputs"], data["Unsaved"], data["Hold"] = inputs, v.unsaved != nil, s.text("hold") != ""
-	data["Reports"], data["ID"] = Reports(s.office.Inbox, v.batch, v.report), s.PathValue("id")
-	data["Redraftable"], data["Signable"] = v.redraftable(s.request), v.signable() && len(s.office.Keys) > 0
+	reports, refused := s.office.reports(v) // the page shows the refusal with its report
+	data["Reports"], data["ID"], data["Redraftable"] = reports, s.PathValue("id"), v.redraftable(s.request)
+	data["Signable"] = v.signable() && len(s.office.Keys) > 0 && refused == nil
 	if s.office.isConfirmed(v.digest) && v.unsaved == nil && v.State == "waiting" {
 		data["Fingerprint"], data["Digest"] = drafting.Fingerprint(v.digest), v.digest.String()
 	}
@@ -139,6 +141,9 @@ func (v *review) confirm(s *submission) error {
 func (v *review) sign(s *submission) (string, error) {
 	if !v.signable() || len(s.office.Keys) == 0 {
 		return "", errGone
+	}
+	if _, err := s.office.reports(v); err != nil {
+		return "", err
 	}
 	if len(v.Questions) > 0 && s.text("intended") == "" {
 		s.fault("intended", "fault.intended")
@@ -233,8 +238,10 @@ func (s *submission) askToShare() {
 func (v *review) file(s *submission, content []byte, extension string) error {
 	o := s.office
 	if v.report != nil && (!s.has("share") || s.text("share") == "yes") {
-		if err := o.keepReport(v.report); err != nil {
-			return fmt.Errorf("cannot put the report in the inbox: %w", err)
+		for _, content := range v.uploads() {
+			if err := o.keepReport(content); err != nil {
+				return fmt.Errorf("cannot put the report in the inbox: %w", err)
+			}
 		}
 	}
 	if err := o.save(content, extension); err != nil {
@@ -243,7 +250,7 @@ func (v *review) file(s *submission, content []byte, extension string) error {
 	if !v.replaces.IsZero() {
 		v.clear(o, v.replaces)
 	}
-	v.unsaved, v.report, v.replaces = nil, nil, digest.Zero
+	v.unsaved, v.report, v.covered, v.replaces = nil, nil, nil, digest.Zero
 	return nil
 }
 
@@ -274,7 +281,7 @@ func (v *review) redraft(s *submission) (string, error) {
 	if err := v.confirm(s); err != nil {
 		return "", err
 	}
-	s.replaces, s.files["report"] = v.digest, []*document{{content: v.report}}
+	s.replaces, s.covered, s.files["report"] = v.digest, v.covered, []*document{{content: v.report}}
 	return s.drafted(s.desk.Redraft(s.Context(), v.batch, at))
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/cli/internal/enrolling"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
@@ -20,6 +21,7 @@ func NewShow(a *base.App) *cobra.Command {
 	var alone, full bool
 	var j Judging
 	var compare comparing
+	var chips enrolling.Trust
 	c := a.Reading(&cobra.Command{
 		Use:   "show FILE",
 		Short: "Show the content and digest of a draft or signed statement",
@@ -45,6 +47,11 @@ statement.`,
 			file, err := compare.read(args[0])
 			if err != nil {
 				return err
+			}
+			if chips != (enrolling.Trust{}) {
+				if err := checkReports(a, file, chips); err != nil {
+					return err
+				}
 			}
 			desk := j.Desk(a, Answered{})
 			schemas, known, err := desk.Compare(c.Context(), file)
@@ -78,6 +85,7 @@ statement.`,
 	c.Flags().BoolVar(&j.online, "online", false, "compare with the certified ledger (needs a connection)")
 	base.Alias(c.Flags(), "online", "follow")
 	compare.flags(c.Flags())
+	chips.Flags(c.Flags())
 	return c
 }
 

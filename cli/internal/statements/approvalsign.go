@@ -1,22 +1,21 @@
 package statements
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
-	"github.com/lacre-metrology/lacre/cli/internal/office"
+	"github.com/lacre-metrology/lacre/cli/internal/enrolling"
 )
 
 // signRun is the command line of `statement sign`.
 type signRun struct {
 	base.Signing
 	Judging
+	chips               enrolling.Trust
 	fitting             base.Fitting
 	digest, out, module string
 	fingerprint         string
@@ -57,6 +56,9 @@ date. --online connects to the certified ledger and reads the current
 configuration. Signing a new key for a meter requires --online, because only the
 ledger has the meter's old key.
 
+If a certificate names a meter's enrolment, put that file beside FILE. The command
+checks it with your --makers and --challenge-secret, and refuses a false one.
+
 Changes are marked as OLD -> NEW. The command asks for confirmation if something
 looks wrong, such as a date in 2072, a certificate that another meter already
 has, or a meter whose site and seal are not shown.`,
@@ -81,6 +83,7 @@ has, or a meter whose site and seal are not shown.`,
 	s.fitting.Flags(f)
 	s.comparing.flags(f)
 	s.answers.Flags(f)
+	s.chips.Flags(f)
 	f.StringVar(&s.module, "module", "", "file of the module being approved, which is checked against the schema "+
 		"before signing (default: the matching built-in module)")
 	return c
@@ -106,8 +109,8 @@ func runSign(ctx context.Context, a *base.App, s *signRun, path string) error {
 	if err != nil {
 		return err
 	}
-	for _, r := range office.Reports(filepath.Dir(path), file.Batch, nil) {
-		a.Say("report %s: %s", r.Digest.Short(), cmp.Or(r.Warning, "found beside the file, with the right digest"))
+	if err := checkReports(a, file, s.chips); err != nil {
+		return err
 	}
 	if s.online || s.submitNow && !desk.NoReplica {
 		if err := desk.Foresee(ctx, file.Batch); err != nil {

@@ -1,0 +1,38 @@
+package statements
+
+import (
+	"cmp"
+	"path/filepath"
+	"strings"
+
+	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/cli/internal/enrolling"
+	"github.com/lacre-metrology/lacre/cli/internal/office"
+)
+
+// checkReports shows the reports and enrolments that are beside a file. It returns an error if an enrolment is false.
+func checkReports(a *base.App, file drafting.File, trust enrolling.Trust) error {
+	examiner, err := trust.Examiner()
+	if err != nil {
+		return err
+	}
+	reports, enrolments := office.Reports(filepath.Dir(file.Name), file.Batch), 0
+	if err := office.CheckEnrolments(reports, examiner); err != nil {
+		return &base.ExitError{Code: base.ExitRefuted, Err: err}
+	}
+	for _, r := range reports {
+		if !r.Enrolment {
+			a.Say("report %s: %s", r.Digest.Short(), cmp.Or(r.Warning, "found beside the file, with the right digest"))
+			continue
+		}
+		if enrolments++; r.Warning != "" {
+			r.Findings = append(r.Findings, "warning: "+r.Warning)
+		}
+		a.Say("enrolment %s of meter %s:\n  %s", r.Digest.Short(), r.Meter, strings.Join(r.Findings, "\n  "))
+	}
+	if trust.Makers != "" && enrolments < len(file.Batch) {
+		a.Say("warning: no enrolment was found for %d of %d statements", len(file.Batch)-enrolments, len(file.Batch))
+	}
+	return nil
+}
