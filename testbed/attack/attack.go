@@ -59,7 +59,7 @@ type Result struct {
 func All() []Scenario {
 	return []Scenario{
 		tamperedSample, forgedSample, alteredHeader, replayedSample, backDated, futureDated, unknownMeter,
-		equivocation,
+		equivocation, claimedTPM,
 		maliciousModule, oneColludes, forgedApproval, replayedStatement, stolenNodeKey, lyingGateway,
 		rewrittenTail, strangerReadsEvidence, flood, manyCollude, retiredKeys, tamperedDisk,
 	}
