@@ -61,7 +61,7 @@ func All() []Scenario {
 		tamperedSample, forgedSample, alteredHeader, replayedSample, backDated, futureDated, unknownMeter,
 		equivocation, claimedTPM,
 		maliciousModule, oneColludes, forgedApproval, replayedStatement, stolenNodeKey, lyingGateway,
-		rewrittenTail, strangerReadsEvidence, flood, manyCollude, retiredKeys, tamperedDisk,
+		rewrittenTail, strangerReadsEvidence, flood, manyCollude, hostileBody, retiredKeys, tamperedDisk,
 	}
 }
 
