@@ -99,6 +99,13 @@ func TestLoadNamesWhatIsWrong(t *testing.T) {
 	if err != nil || c.Signer != nil {
 		t.Errorf("a key in a secure element: signer %v, %v", c.Signer, err)
 	}
+	inTPM := []byte("-----BEGIN LACRE TPM KEY-----\n-----END LACRE TPM KEY-----\n")
+	if err := os.WriteFile(filepath.Join(dir, meter.KeyFile), inTPM, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if c, err := meter.Load(dir, trusted, at); err != nil || c.Signer != nil {
+		t.Errorf("a key in a TPM: signer %v, %v", c.Signer, err)
+	}
 	if _, err := meter.Load(dir, trusted, meter.Gateway{Address: "127.0.0.1", Keys: at.Keys}); err == nil ||
 		!strings.Contains(err.Error(), "want HOST:PORT") {
 		t.Errorf("an address without a port gave %v", err)
