@@ -19,7 +19,8 @@ type Objection struct {
 	From  string `json:"from"`
 	Until string `json:"until,omitempty"`
 	// By lists the notified bodies that signed the statement, Record is its index in the log, and Why is the reason
-	// that they gave. All three are absent for an expiry.
+	// that they gave. All three are absent for an expiry. By is also absent if a market surveillance authority or
+	// the root keys signed.
 	By     []string `json:"by,omitempty"`
 	Record uint64   `json:"record,omitempty"`
 	Why    string   `json:"why,omitempty"`
@@ -79,6 +80,8 @@ func (o Objection) String() string {
 	}
 	if len(o.By) > 0 {
 		text += fmt.Sprintf("; stated by %s in record %d", strings.Join(o.By, " and "), o.Record)
+	} else if o.Record != 0 {
+		text += fmt.Sprintf("; stated in record %d", o.Record)
 	}
 	if o.Why != "" {
 		text += ": " + o.Why

@@ -14,6 +14,7 @@
 package history
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -83,6 +84,10 @@ func Read(blocks Blocks, bundle *trust.Bundle, subject string) (*History, error)
 func historyOf(ledger *follower.Snapshot, c *Chronicle, subject string) (*History, error) {
 	h := &History{Subject: subject, CertifiedHeight: ledger.Head().Height,
 		BlockTimeUnixNano: ledger.Head().BlockTimeUnixNano}
+	owners, err := ownersOf(ledger, nil)
+	if err != nil {
+		return nil, err
+	}
 	var config *state.Config
 	for _, e := range c.history(ledger.Head()).Entries {
 		of, err := state.SubjectOf(e.Envelope)
@@ -91,9 +96,9 @@ func historyOf(ledger *follower.Snapshot, c *Chronicle, subject string) (*Histor
 		}
 		if of == subject {
 			if e.Height == 0 { // no configuration is in force before the genesis block
-				e.Signers = signers(nil, e.Envelope)
+				e.Signers = signers(nil, nil, e.Envelope)
 			} else {
-				e.Signers = signers(config, e.Envelope)
+				e.Signers = signers(config, owners, e.Envelope)
 			}
 			h.Entries = append(h.Entries, e)
 		}
@@ -106,9 +111,9 @@ func historyOf(ledger *follower.Snapshot, c *Chronicle, subject string) (*Histor
 	return h, nil
 }
 
-// signers identifies the signers of a statement under config, which is nil for the genesis
-// block.
-func signers(config *state.Config, e *envelope.Envelope) []Signer {
+// signers identifies the signers of a statement under config, which is nil for the genesis block. A
+// configuration does not list market surveillance authorities, so their names come from owners.
+func signers(config *state.Config, owners map[string]Hand, e *envelope.Envelope) []Signer {
 	who := make(map[string]string)
 	if config != nil {
 		if parties, err := state.Parties(config, e); err == nil {
@@ -121,7 +126,7 @@ func signers(config *state.Config, e *envelope.Envelope) []Signer {
 	}
 	list := make([]Signer, len(e.Signatures))
 	for i, s := range e.Signatures {
-		list[i] = Signer{KeyID: s.KeyID, Who: who[s.KeyID]}
+		list[i] = Signer{KeyID: s.KeyID, Who: cmp.Or(who[s.KeyID], owners[s.KeyID].Substitute)}
 	}
 	return list
 }

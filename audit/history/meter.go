@@ -1,9 +1,11 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/audit/internal/oversight"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -49,11 +51,17 @@ type MeterStatement struct {
 type Hand struct {
 	NotifiedBody string `json:"notified_body,omitempty"` // current or former owner of the key
 	Key          string `json:"key"`                     // key id; "lacre key uses" lists what else it signed
+	// Substitute names the organisation or the market surveillance authority that owns the key (rule S13). It is empty
+	// for a key that an authority no longer has.
+	Substitute string `json:"substitute,omitempty"`
 }
 
 // String formats the signer for display.
 func (h Hand) String() string {
 	key := h.Key[:min(8, len(h.Key))] + ".."
+	if h.Substitute != "" {
+		return fmt.Sprintf("%s (key %s)", h.Substitute, key)
+	}
 	if h.NotifiedBody == "" {
 		return "key " + key
 	}
@@ -109,7 +117,7 @@ func OfMeter(ledger *follower.Snapshot, id string, stated []receipt.Stated, unix
 // OnMeter describes statements on a meter and identifies their signers. The optional network statements are used to
 // identify keys that have since been removed.
 func OnMeter(ledger *follower.Snapshot, stated []receipt.Stated, network ...receipt.Stated) ([]MeterStatement, error) {
-	bodies, err := bodiesOf(ledger, network)
+	owners, err := ownersOf(ledger, network)
 	if err != nil {
 		return nil, err
 	}
@@ -136,8 +144,8 @@ func OnMeter(ledger *follower.Snapshot, stated []receipt.Stated, network ...rece
 			}
 		}
 		for _, s := range st.Envelope.Signatures {
-			hand := Hand{NotifiedBody: bodies[s.KeyID], Key: s.KeyID}
-			who := hand.String()
+			hand := cmp.Or(owners[s.KeyID], Hand{Key: s.KeyID})
+			who := cmp.Or(hand.Substitute, hand.String())
 			if hand.NotifiedBody != "" {
 				who = "notified body " + hand.NotifiedBody
 			}
@@ -148,9 +156,18 @@ func OnMeter(ledger *follower.Snapshot, stated []receipt.Stated, network ...rece
 	return list, nil
 }
 
-// bodiesOf maps the ids of current and former keys to their notified bodies. Any other key belongs to a meter.
-func bodiesOf(ledger *follower.Snapshot, network []receipt.Stated) (map[string]string, error) {
-	bodies := map[string]string{}
+// ownersOf maps key ids to their owners. It knows the current and former keys of notified bodies and organisations,
+// and the current keys of market surveillance authorities.
+func ownersOf(ledger *follower.Snapshot, network []receipt.Stated) (map[string]Hand, error) {
+	owners := map[string]Hand{}
+	own := func(owner Hand, keys ...[]byte) {
+		for _, tagged := range keys {
+			if key, err := signature.ParseKey(tagged); err == nil && (owner.Substitute == "" || owners[key.ID()].Key == "") {
+				owner.Key = key.ID()
+				owners[owner.Key] = owner
+			}
+		}
+	}
 	configurations := []*recordv1.NetworkConfig{ledger.Config().Message}
 	for _, st := range network {
 		c := new(recordv1.NetworkConfig)
@@ -161,14 +178,20 @@ func bodiesOf(ledger *follower.Snapshot, network []receipt.Stated) (map[string]s
 	}
 	for _, c := range configurations {
 		for _, n := range c.GetNotifiedBodies() {
-			for _, tagged := range n.GetKeys() {
-				if key, err := signature.ParseKey(tagged); err == nil {
-					bodies[key.ID()] = n.GetId()
-				}
-			}
+			own(Hand{NotifiedBody: n.GetId()}, n.GetKeys()...)
+		}
+		for _, o := range c.GetOrganisations() {
+			own(Hand{Substitute: "organisation " + o.GetId()}, o.GetRootKey())
 		}
 	}
-	return bodies, nil
+	if configurations[0].GetRecordVersion() < state.ResponsibleSince {
+		return owners, nil
+	}
+	authorities, err := state.SurveillanceAuthorities(ledger)
+	for _, a := range authorities {
+		own(Hand{Substitute: oversight.Authority(a)}, a.GetKeys()...)
+	}
+	return owners, err
 }
 
 func (s *Meter) String() string {

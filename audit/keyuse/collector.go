@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/audit"
+	"github.com/lacre-metrology/lacre/audit/internal/oversight"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
@@ -218,7 +219,17 @@ func (c *collector) read(e *envelope.Envelope) (what string, err error) {
 		if len(m.GetKey()) > 0 {
 			c.meter(m.GetMeterId(), m.GetKey(), m.GetFirstCounter())
 		}
+	case *recordv1.Surveillance:
+		for _, key := range m.GetKeys() {
+			c.learn(record.SubjectSurveillance(m.GetAuthorityId()), "suspensions", key)
+		}
+		return oversight.Say(e)
+	case *recordv1.Responsibility:
+		return oversight.Say(e)
 	case *recordv1.AlgorithmStatus:
+		if m.GetAction() == recordv1.AlgorithmAction_ALGORITHM_ACTION_SUPERSEDE && len(m.GetSuccessor()) == 0 {
+			return receipt.Say(e) // a cancellation
+		}
 		return words(m.GetAction().String(), "ALGORITHM_ACTION_") + ": " + m.GetReason(), nil
 	}
 	if m, err := receipt.DecodeOnMeter(e); err == nil {

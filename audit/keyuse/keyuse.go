@@ -63,7 +63,7 @@ type Use struct {
 type Options struct {
 	Trust *trust.Bundle
 	// Name is the id of a node, meter, notified body or organisation, optionally written as node/ID,
-	// meter/ID, notified-body/ID or organisation/ID. It can also be a key id or a public key in
+	// meter/ID, notified-body/ID, organisation/ID or surveillance/ID. It can also be a key id or a public key in
 	// hexadecimal, or a prefix of one.
 	Name          string
 	SinceUnixNano int64 // block time

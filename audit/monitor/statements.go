@@ -9,6 +9,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/audit/canary"
 	"github.com/lacre-metrology/lacre/audit/events"
+	"github.com/lacre-metrology/lacre/audit/internal/oversight"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -91,6 +92,10 @@ func (m *Monitor) statement(ref state.BlockRef, index uint64, e *envelope.Envelo
 			return nil
 		}
 		return m.administrative(ref, index, e)
+	case record.TypeResponsibility, record.TypeSurveillance:
+		if f.What, err = oversight.Say(e); err != nil {
+			return err
+		}
 	default:
 		if f.Kind == Statement {
 			f.What = "a new " + strings.TrimSuffix(strings.TrimPrefix(e.PayloadType, "application/vnd.lacre."), ".v1+protobuf")

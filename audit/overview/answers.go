@@ -349,7 +349,7 @@ func (r *Report) changes() Answer {
 		}
 	}
 	if len(said) > 0 {
-		a.Answer += ". Measurements may be affected:" + of(said)
+		a.Answer += ". Measurements may be affected: " + of(said)
 	}
 	return a
 }

@@ -76,6 +76,8 @@ var stated = []struct{ payload, what string }{
 	{record.TypeMeterParameters, "parameters or seals"}, {record.TypeMeterKeyRollover, "new keys of meters"},
 	{record.TypeMeterReverification, "re-verifications under a new seal"},
 	{record.TypeCorrection, "corrections"}, {record.TypeDoubt, "doubts"}, {record.TypeNationalTable, "national tables"},
+	{record.TypeResponsibility, "claims or transfers of responsibility"},
+	{record.TypeSurveillance, "permissions for market surveillance"},
 }
 
 // objection records a statement if it may affect measurements.
