@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/lacre-metrology/lacre/core/state"
@@ -114,6 +115,82 @@ func TestS12_APeriodIsJudgedAsAWhole(t *testing.T) {
 				[]any{"unchallenged", name})
 			check(true)
 		})
+	}
+}
+
+func TestS14_ReplacedDecisionsNeverApply(t *testing.T) {
+	s, m, check := fixed(t, "speed", always)
+	in := func(minutes int64) int64 { return s.now() + minutes*minute }
+	s.publish("br", 3000, in(3))
+	s.publish("br", 4000, in(2))
+	s.moduleStatus(supersede, in(2))
+	s.moduleStatus(moduleSuspend, in(3))
+	s.pass(m, 2)
+	check(false)
+	s.publish("br", 5000, in(1))
+	s.moduleStatus(supersede, 0)
+	s.moduleStatus(moduleSuspend, in(4))
+	s.pass(m, 2)
+	s.moduleStatus(moduleResume, in(1))
+	s.wait(4)
+	s.pass(m, 2)
+	var got []int64
+	for _, vehicle := range s.measurements {
+		got = append(got, s.want(vehicle).considered/1000)
+	}
+	s.agree("the model", nil, got, []int{92, 94, 94})
+	check(true)
+}
+
+func TestS13_EverySurfaceFollowsTransfersAndSubstitutes(t *testing.T) {
+	prepare(t)
+	s := serve(t, "speed", 5)
+	check, m := s.watch(), s.register("m-1", "km 7", always)
+	corrected := s.pass(m, 2) // under the founding configuration
+	s.configure(5, bodies...)
+	s.configure(6, bodies...)
+	s.assign("meter/m-1", "nb", corrected.parameters)
+	s.configure(6, bodies[1:]...)
+	s.assign("body/nb", "nb-b", nil)
+	s.assign("unassigned", "nb-c", nil)
+	s.replace(m, corrected.parameters, 1, "km 7")
+	lifted, doubted, suspended := s.pass(m, 3), s.pass(m, 3), s.pass(m, 3)
+	s.as(bodies[2:], func() { s.doubt(m.ID, nil, span{lifted.captured, doubted.captured + 1}) })
+	check(false)
+	s.as([]string{roots}, func() { s.doubt(m.ID, nil, span{doubted.captured, doubted.captured + 1}) })
+	s.permit(inspectors, 1)
+	s.as(inspectors[:1], func() {
+		s.status(m, suspend, suspended.captured, span{})
+		s.moduleStatus(moduleSuspend, suspended.captured)
+	})
+	s.moduleStatus(supersede, s.now()+minute)
+	s.moduleStatus(supersede, 0)
+	var got []any
+	for _, vehicle := range s.measurements {
+		got = append(got, s.want(vehicle).outcome, len(s.want(vehicle).objections))
+	}
+	s.agree("the model", nil, got, []any{"corrected", 1, "unchallenged", 0, "contested", 1, "contested", 2})
+	check(true)
+
+	const authority = "market surveillance authority market"
+	module := s.Algorithm.String()
+	for line, phrases := range map[string][]string{
+		"meter history m-1 --network-id " + s.ID.String(): {"by " + authority,
+			"by organisation " + s.Config.Organisations[0].Id},
+		"approval history " + module:   {authority},
+		"key uses surveillance/market": {"meter/m-1", authority + " may suspend"},
+		"key uses notified-body/nb":    {"meter/m-1 is claimed by notified body nb"},
+		"key uses notified-body/nb-c":  {"supersession cancelled"},
+		"audit report":                 {"claims or transfers of responsibility", "permissions for market surveillance"},
+		"monitor --once --from 2026-01-01 --state @/monitor": {
+			"everything of notified body nb is transferred to notified body nb-b", authority + " may suspend"},
+	} {
+		out, said := s.lacre("%s", line)
+		for _, phrase := range phrases {
+			if !strings.Contains(out, phrase) {
+				t.Errorf("lacre %s does not print %q:\n%s%s", line, phrase, out, said)
+			}
+		}
 	}
 }
 

@@ -25,6 +25,7 @@ var (
 	histories = flag.Int("histories", 0, "number of histories with a fresh seed; 0 runs a few fixed ones")
 
 	instruments = []string{"speed", "interval", "ocmf"}
+	versions    = [8]uint32{state.RecordVersion, 5, state.RecordVersion, 5, state.RecordVersion, 5, 6, 4}
 )
 
 // attempt is the test of one history. Its failures go to package rapid, which then looks for a shorter history.
@@ -37,10 +38,9 @@ func (a *attempt) Fatal(args ...any)                 { a.t.Fatal(args...) }
 func (a *attempt) Fatalf(format string, args ...any) { a.t.Fatalf(format, args...) }
 func (a *attempt) Cleanup(f func())                  { a.t.Cleanup(f) }
 
-// explore generates histories. open returns a new world, and the function to call after each round of steps and,
-// with true, at the end. A failure is shrunk, and printed as commands.
-func explore(t *testing.T, fixed int,
-	open func(tb testing.TB, instrument string, version uint32) (*world, func(bool))) {
+// seedRapid sets the seed and the number of histories, and returns that number.
+func seedRapid(t *testing.T, fixed int) int {
+	t.Helper()
 	seed, count := uint64(1), fixed
 	if *histories > 0 || os.Getenv(testseed.Variable) != "" {
 		seed, count = testseed.New(t), max(*histories, fixed)
@@ -50,17 +50,26 @@ func explore(t *testing.T, fixed int,
 			t.Fatal(err)
 		}
 	}
+	return count
+}
+
+// explore generates histories. open returns a new world, and the function to call after each round of steps and,
+// with true, at the end. A failure is shrunk, and printed as commands.
+func explore(t *testing.T, fixed int,
+	open func(tb testing.TB, instrument string, version uint32) (*world, func(bool))) {
+	count := seedRapid(t, fixed)
 	pairs, seen, measured := map[[2]string]bool{}, map[string]int{}, 0
 	rapid.Check(t, func(rt *rapid.T) {
 		seed := rapid.Uint64().Draw(rt, "world")
 		rounds := rapid.SliceOfN(rapid.SliceOfN(rapid.Uint64(), 0, 30), 1, 12).Draw(rt, "steps")
-		w, check := open(&attempt{TB: t, t: rt}, instruments[seed%3], state.RecordVersion-uint32(seed/3%8/7))
+		w, check := open(&attempt{TB: t, t: rt}, instruments[seed%3], versions[seed/3%8])
 		defer func() { rt.Log("the history:\n" + strings.Join(w.script, "\n")) }()
 		g := newGenerator(w, seed)
 		for _, round := range rounds {
 			for _, number := range round {
 				g.step(seed, number)
 			}
+			w.checkRegister()
 			check(false)
 		}
 		check(true)
@@ -74,6 +83,9 @@ func explore(t *testing.T, fixed int,
 			for _, word := range slices.Concat(a.objections, a.caveats, []string{a.outcome, "use " + a.use}) {
 				seen[strings.Split(word, "@")[0]]++
 			}
+		}
+		for _, event := range w.events {
+			seen[event]++
 		}
 		measured += len(w.measurements)
 	})
@@ -161,31 +173,39 @@ func (w *world) contents(m *measurement) *receipt.Contents {
 			l.Meter = append(l.Meter, st)
 		case strings.HasPrefix(s.kind, "A"):
 			l.Algorithm = append(l.Algorithm, st)
-		case s.kind == table && s.at <= m.captured && w.tabled():
-			c.Table = new(recordv1.NationalTable)
-			w.must(record.Decode(st.Envelope.Payload, record.MaxBytes, c.Table))
 		}
 	}
 	registered, err := state.GetMeter(w.Store, m.meter)
 	w.must(err)
 	c.Parameters, err = state.ParametersAt(registered, m.captured)
 	w.must(err)
+	published, err := state.GetTable(w.Store, c.Parameters.NationalTable)
+	w.must(err)
+	if v := state.VersionAt(published.GetVersions(), m.captured); v != nil {
+		c.Table = new(recordv1.NationalTable)
+		w.must(record.Decode(v.GetPayload(), record.MaxBytes, c.Table))
+	}
 	c.Approval = &approval.Approval{Schema: approval.SchemaOf(w.instrument.Current().Definition)}
 	return c
+}
+
+// assess returns the answer of core.
+func (w *world) assess(m *measurement) answer {
+	c := w.contents(m)
+	s := receipt.Describe(c.Receipt, c)
+	if s.Standing == nil {
+		_, err := receipt.StandingOf(c.Receipt.Measurement, m.index, c.Lives)
+		w.TB.Fatalf("record %d has no standing: %v", m.index, err)
+	}
+	s.Recalculated = receipt.Verifier{Runner: w}.Recalculate(c, c.Lives)
+	a := receipt.Assess(receipt.FactsOf(&receipt.Report{Verdict: receipt.Verified}, &s))
+	return answerOf(&a, &s)
 }
 
 // checkCore compares the assessment in core with the model.
 func (w *world) checkCore() {
 	for _, m := range w.measurements {
-		c := w.contents(m)
-		s := receipt.Describe(c.Receipt, c)
-		if s.Standing == nil {
-			_, err := receipt.StandingOf(c.Receipt.Measurement, m.index, c.Lives)
-			w.TB.Fatalf("record %d has no standing: %v", m.index, err)
-		}
-		s.Recalculated = receipt.Verifier{Runner: w}.Recalculate(c, c.Lives)
-		a := receipt.Assess(receipt.FactsOf(&receipt.Report{Verdict: receipt.Verified}, &s))
-		w.agree("core", m, answerOf(&a, &s), w.judge(m, w.tabled()))
+		w.agree("core", m, w.assess(m), w.judge(m, w.tabled()))
 	}
 }
 

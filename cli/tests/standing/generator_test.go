@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
@@ -23,9 +21,10 @@ import (
 type generator struct {
 	*world
 	*rand.Rand
-	times []int64 // that statements and measurements have named
-	open  []*test
-	menu  []string // the actions of this history, each as often as its weight
+	times   []int64 // that statements and measurements have named
+	planned int64   // the last result of plan
+	open    []*test
+	menu    []string // the actions of this history, each as often as its weight
 }
 
 // An action tries to record a statement of one kind.
@@ -39,12 +38,17 @@ var actions = map[string]action{
 	"measurement": {60, (*generator).measure},
 
 	approved:      {2, (*generator).renew},
-	moduleSuspend: {2, onModule(moduleSuspend)},
+	moduleSuspend: {4, onModule(moduleSuspend)},
 	moduleResume:  {6, onModule(moduleResume)},
 	withdraw:      {1, onModule(withdraw)},
-	supersede:     {1, onModule(supersede)},
+	supersede:     {3, onModule(supersede)},
+	planned:       {2, func(g *generator, _ *meter) { g.approveModule(planned, upcoming, span{g.plan(), never}) }},
 
-	registration:   {1, func(g *generator, _ *meter) { g.install() }},
+	configured:     {4, (*generator).reconfigure},
+	responsibility: {12, (*generator).reassign},
+	surveillance:   {4, (*generator).survey},
+
+	registration:   {2, func(g *generator, _ *meter) { g.install() }},
 	parameters:     {8, (*generator).change},
 	suspend:        {6, onMeter(suspend)},
 	resume:         {12, onMeter(resume)},
@@ -55,10 +59,10 @@ var actions = map[string]action{
 	resealed:       {14, (*generator).reseal},
 	correction:     {26, (*generator).correct},
 	doubt:          {12, (*generator).doubt},
-	table:          {2, func(g *generator, _ *meter) { g.table(3000 + 1000*g.Int64N(5)) }},
+	table:          {8, func(g *generator, _ *meter) { g.publish(g.tableID(), 3000+1000*g.Int64N(5), g.plan()) }},
 
-	"CanaryCommitment": {6, func(g *generator, m *meter) {
-		g.open = append(g.open, g.commit(m, g.record(m, g.IntN(5), g.now()), g.IntN(4) == 0))
+	commitment: {6, func(g *generator, m *meter) {
+		g.open = append(g.open, g.prepare(m))
 		if g.IntN(3) > 0 {
 			g.measure(m)
 		}
@@ -72,18 +76,13 @@ var actions = map[string]action{
 
 	// The model ignores the remaining kinds, so they must not change any answer.
 	"MeterKeyRollover": {1, func(g *generator, m *meter) {
-		key := statetest.Key(fmt.Sprint(g.Uint64()))
+		key, by := statetest.Key(fmt.Sprint(g.Uint64())), g.signers(record.SubjectMeter(m.ID))
 		leaf := g.Sign(&recordv1.MeterKeyRollover{Header: g.Header(record.SubjectMeter(m.ID)), MeterId: m.ID,
-			Key: statetest.Tagged(signature.Ed25519ZIP215, key), FirstCounter: m.Counter}, statetest.Body(), m.Key)
-		if g.enact(&statement{kind: "MeterKeyRollover", meter: m.ID}, leaf, "meter rollover "+m.ID) != nil {
+			Key: statetest.Tagged(signature.Ed25519ZIP215, key), FirstCounter: m.Counter},
+			append(g.keysOf(by...), m.Key)...)
+		if g.enact(&statement{kind: "MeterKeyRollover", meter: m.ID, by: by}, leaf, "meter rollover "+m.ID) != nil {
 			m.Key = key
 		}
-	}},
-	"NetworkConfig": {2, func(g *generator, _ *meter) {
-		next := proto.CloneOf(g.Config)
-		next.Header, next.RecordVersion = g.Header(record.SubjectNetwork), state.RecordVersion
-		g.enact(&statement{kind: "NetworkConfig"}, g.Sign(next, root()),
-			fmt.Sprint("network change draft --record-version ", state.RecordVersion))
 	}},
 	"NodeRegistration": {1, func(g *generator, _ *meter) {
 		node := g.Gateway
@@ -142,8 +141,18 @@ func newGenerator(w *world, seed uint64) *generator {
 			g.menu = append(g.menu, slices.Repeat([]string{kind}, actions[kind].weight)...)
 		}
 	}
-	for range 1 + g.IntN(4)/3 {
-		g.install()
+	version := w.config().version
+	if version < state.RecordVersion {
+		g.menu = append(g.menu, slices.Repeat([]string{configured, responsibility}, 8)...)
+	}
+	if g.IntN(3) > 0 {
+		w.configure(version, bodies[:2+g.IntN(2)]...)
+	}
+	for n := 1 + g.IntN(4)/3; len(w.meters) < n; {
+		w.as([]string{g.pick(w.config().bodies)}, g.install)
+	}
+	if g.IntN(3) == 0 {
+		g.survey(nil)
 	}
 	w.measure(w.meters[0], w.record(w.meters[0], g.IntN(4), w.now()), w.now())
 	return g
@@ -154,7 +163,20 @@ func newGenerator(w *world, seed uint64) *generator {
 func (g *generator) step(seed, number uint64) {
 	g.Rand = rand.New(rand.NewPCG(seed, number))
 	g.wait(g.Int64N(4))
-	actions[g.menu[g.IntN(len(g.menu))]].try(g, g.meters[g.IntN(3)/2*g.IntN(len(g.meters))])
+	kind, m := g.pick(g.menu), g.meters[g.IntN(3)/2*g.IntN(len(g.meters))]
+	// These kinds act on the previous statement of their subject, so they come in runs.
+	runs := [][]string{{moduleSuspend, moduleResume}, {supersede}, {table}, {planned}, {doubt}}
+	run := slices.IndexFunc(runs, func(kinds []string) bool { return slices.Contains(kinds, kind) })
+	for {
+		by := g.by
+		if by == nil {
+			by = g.parties(kind)
+		}
+		if g.as(by, func() { actions[kind].try(g, m) }); run < 0 || g.IntN(2) == 0 {
+			return
+		}
+		kind = g.pick(runs[run])
+	}
 }
 
 // moment returns a time near the present, or at or beside a time that was named recently.
@@ -170,7 +192,10 @@ func (g *generator) moment() int64 {
 // period returns a span that begins at the given time or at a recent one, and that usually has no end in sight.
 func (g *generator) period(from int64) span {
 	if g.IntN(4) == 0 {
-		from = g.moment()
+		from = g.date()
+	}
+	if from > forever {
+		return span{from, never}
 	}
 	if until := g.moment(); g.IntN(3) == 0 && until != from {
 		return span{min(from, until), max(from, until)}
@@ -180,12 +205,24 @@ func (g *generator) period(from int64) span {
 
 func (g *generator) site() string { return []string{"km 7", "km 7", "km 70"}[g.IntN(3)] }
 
+func (g *generator) tableID() string { return g.pick([]string{"br", "br", "br", "br", "uy"}) }
+
+// prepare starts a canary test of a meter, or of the one that will be registered next.
+func (g *generator) prepare(m *meter) *test {
+	if g.IntN(6) == 0 {
+		m = &meter{Meter: &statetest.Meter{ID: fmt.Sprint("m-", len(g.meters)+1), Counter: 1}}
+	}
+	return g.commit(m, g.record(m, g.IntN(5), g.now()), g.IntN(4) == 0)
+}
+
 func (g *generator) install() {
 	valid := span{founded - 60*minute, forever}
 	if g.IntN(4) == 0 {
 		valid = span{g.now() - g.Int64N(8)*minute, g.now() + (1+g.Int64N(20))*minute}
+	} else if len(g.meters) > 0 {
+		valid = g.period(valid.from)
 	}
-	g.register(fmt.Sprint("m-", len(g.meters)+1), g.site(), valid)
+	g.enrol(statement{meter: fmt.Sprint("m-", len(g.meters)+1), site: g.site(), valid: valid, table: g.tableID()})
 }
 
 // recent returns one of a meter's statements for which the filter is true, or nil. It prefers the newest ones.
@@ -229,25 +266,18 @@ func (g *generator) measure(m *meter) {
 
 func onModule(kind string) func(*generator, *meter) {
 	return func(g *generator, _ *meter) {
-		word := strings.TrimPrefix(kind, "AlgorithmStatus ")
-		m := &recordv1.AlgorithmStatus{Header: g.Header(record.SubjectAlgorithm(g.Algorithm)),
-			Algorithm: g.Algorithm.Bytes(),
-			Action:    recordv1.AlgorithmAction(recordv1.AlgorithmAction_value["ALGORITHM_ACTION_"+word])}
-		if kind != withdraw {
-			m.EffectiveAtUnixNano = g.moment()
+		at := g.plan()
+		if kind == withdraw || kind == supersede && g.IntN(3) == 0 {
+			at = 0
 		}
-		if kind == supersede {
-			m.Successor = successor.Bytes()
-		}
-		g.state(&statement{kind: kind, at: m.EffectiveAtUnixNano}, m, "approval status %s MODULE --at %s",
-			strings.ToLower(word), moment(m.EffectiveAtUnixNano))
+		g.moduleStatus(kind, at)
 	}
 }
 
 func onMeter(kind string) func(*generator, *meter) {
 	return func(g *generator, m *meter) {
 		// The ledger finds the suspension that a correction refers to by its time, so the times must differ.
-		at := g.moment()
+		at := g.date()
 		if g.newest(func(s *statement) bool { return s.meter == m.ID && s.kind == kind && s.at == at }) == nil {
 			g.status(m, kind, at, span{})
 		}
@@ -260,8 +290,9 @@ func (g *generator) renew(*meter) {
 }
 
 func (g *generator) change(m *meter) {
-	at := max(g.moment(), (m.captured+1)/minute*minute+minute)
-	g.world.change(m, statement{at: at, values: g.settings(g.Int64N(3)), site: g.site(), other: g.IntN(16) == 0})
+	at := max(g.date(), (m.captured+1)/minute*minute+minute)
+	g.world.change(m, statement{at: at, values: g.settings(g.Int64N(3)), site: g.site(), other: g.IntN(16) == 0,
+		table: g.tableID()})
 }
 
 func (g *generator) reseal(m *meter) {
@@ -313,6 +344,12 @@ func (g *generator) doubt(m *meter) {
 		about = g.recent(m, func(s *statement) bool {
 			return s.kind != correction && (s.values != nil || s.valid != span{})
 		})
+	}
+	if last := g.newest(func(s *statement) bool { return s.kind == doubt }); last != nil && g.IntN(3) > 0 {
+		if id, about = last.meter, last.about; len(last.spans) > 0 && g.IntN(2) == 0 { // move its beginning
+			g.world.doubt(id, about, append([]span{{g.moment(), last.spans[0].until}}, last.spans[1:]...)...)
+			return
+		}
 	}
 	times := []int64{g.moment(), g.moment(), g.moment(), forever}
 	slices.Sort(times)

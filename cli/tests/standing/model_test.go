@@ -1,8 +1,8 @@
 // Package standing compares everything that says whether a value may be used with a model of that decision.
 //
-// The model is in this file. It keeps the whole history in a slice and scans it, and it calls no product code except
-// the measuring modules. Read it as the definition of the rules in docs/reference/receipts.md. The generator in
-// generator_test.go writes the histories. docs/testing.md explains how to run more of them.
+// The model is in this file and in rules_test.go. It keeps the whole history in a slice and scans it, and it calls no
+// product code except the measuring modules. Read it as the definition of the rules in docs/reference/receipts.md. The
+// generator in generator_test.go writes the histories. docs/testing.md explains how to run more of them.
 package standing
 
 import (
@@ -34,6 +34,11 @@ const (
 	doubt          = "Doubt"
 	table          = "NationalTable"
 	reveal         = "CanaryReveal"
+	commitment     = "CanaryCommitment"
+	configured     = "NetworkConfig"
+	responsibility = "Responsibility"
+	surveillance   = "Surveillance"
+	planned        = "another module's Approval"
 )
 
 // A span is a half-open range of times.
@@ -43,9 +48,11 @@ func (s span) has(at int64) bool { return s.from <= at && at < s.until }
 
 // A statement is one that the ledger accepted. Only the fields of its kind are set.
 type statement struct {
-	kind  string
-	index uint64
-	meter string // empty for a statement about the module
+	kind    string
+	index   uint64
+	subject string
+	by      []string // the bodies, inspectors or root keys that signed
+	meter   string   // empty for a statement about the module
 
 	at     int64      // when it takes effect, or when a seal was last seen intact
 	valid  span       // of a verification or an approval
@@ -53,11 +60,19 @@ type statement struct {
 	other  bool       // the parameters name another module
 	site   string     // where the parameters place the meter
 	newKey bool       // a re-verification replaces the key
-	about  *statement // the statement that is corrected or doubted
+	about  *statement // the statement that is corrected or doubted, or that a claim proves
 	right  *statement // the parameters that a correction names
 	spans  []span     // in doubt
 	deduct int64      // a table's permissible error
 	tests  []signal   // revealed
+	table  string     // that the parameters name
+
+	body      string   // that an approval, a canary test, a claim or a transfer names
+	of        string   // what is claimed or transferred
+	version   uint32   // the record version of a configuration
+	bodies    []string // of a configuration, or under an authority's surveillance
+	keys      []string // an authority's inspectors
+	threshold int      // how many inspectors must sign
 }
 
 // A signal identifies what a meter sent, or what a canary test expects it to send.
@@ -81,7 +96,7 @@ type measurement struct {
 	run func(values []int64) (int64, bool)
 }
 
-// A history is the statements of a ledger, in order.
+// A history is the statements of a ledger, in order. The first is the founding configuration.
 type history []*statement
 
 // upTo returns the statements before a record.
@@ -109,16 +124,16 @@ func (h history) any(kind, meter string, at int64) bool {
 
 // suspended reports whether a suspension has begun at a time, and has not ended. A resumption ends the suspension
 // that was the newest when it was stated.
-func (h history) suspended(begins, ends, meter string, at int64) bool {
+func (h history) suspended(meter string, at int64) bool {
 	open := map[*statement]bool{}
 	for i, s := range h {
 		switch {
 		case s.meter != meter || s.at > at || !h.counts(s):
-		case s.kind == begins:
+		case s.kind == suspend:
 			open[s] = true
-		case s.kind == ends:
+		case s.kind == resume:
 			for _, b := range slices.Backward(h[:i]) {
-				if b.kind == begins && b.meter == meter && h[:i].counts(b) {
+				if b.kind == suspend && b.meter == meter && h[:i].counts(b) {
 					delete(open, b)
 					break
 				}
@@ -208,15 +223,15 @@ func (h history) contesting(m *measurement, right *statement) map[*statement]str
 	}
 	// The approval is judged at the capture time.
 	blame(func(h history) bool { return h.any(withdraw, "", m.captured) })
-	blame(func(h history) bool { return h.any(supersede, "", m.captured) })
-	blame(func(h history) bool { return h.suspended(moduleSuspend, moduleResume, "", m.captured) })
+	blame(func(h history) bool { return h.decisions().any(supersede, "", m.captured) })
+	blame(func(h history) bool { return h.decisions().suspends(m.captured) })
 	blame(func(h history) bool {
 		return !h.newest(func(s *statement) bool { return s.kind == approved }).valid.has(m.captured)
 	})
 	// The meter and the doubts are judged over the whole period.
 	for _, at := range m.instants() {
 		blame(func(h history) bool { return h.any(decommission, id, at) })
-		blame(func(h history) bool { return h.suspended(suspend, resume, id, at) })
+		blame(func(h history) bool { return h.suspended(id, at) })
 		blame(func(h history) bool { return h.any(registration, id, at) && h.verification(id, at) == nil })
 		for _, s := range h {
 			if s.kind == sealBroken && s.meter == id && h.counts(s) && h.broken(s, m, at) {
@@ -314,7 +329,8 @@ func (h history) judge(m *measurement, tabled bool) answer {
 	if right != nil {
 		a.site = right.site
 	}
-	corrected := right == nil || right.other || !slices.Equal(right.values, m.parameters.values)
+	corrected := right == nil || right.other || right.table != m.parameters.table ||
+		!slices.Equal(right.values, m.parameters.values)
 	if corrected {
 		for _, c := range corrections {
 			object("parametersCorrected", c)
@@ -362,8 +378,8 @@ func (h history) judge(m *measurement, tabled bool) answer {
 			}
 		}
 	}
-	inForce := h.newest(func(s *statement) bool { return s.kind == table && s.at <= m.captured })
-	if a.use != "none" && tabled && inForce != nil {
+	inForce := h.chain("table/" + m.parameters.table).newest(func(s *statement) bool { return s.at <= m.captured })
+	if a.use != "none" && tabled && inForce != nil && right.table == m.parameters.table {
 		a.considered = (a.value - inForce.deduct) / 1000 * 1000
 	}
 	return a

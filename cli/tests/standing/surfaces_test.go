@@ -65,7 +65,7 @@ func (s *served) watch() func(last bool) {
 func (s *served) lacre(format string, args ...any) (stdout, stderr string) {
 	s.TB.Helper()
 	line := strings.ReplaceAll(fmt.Sprintf(format, args...), "@", s.dir)
-	if !strings.Contains(line, " get ") {
+	if !strings.Contains(line, " get ") && !strings.Contains(line, "--network-id") {
 		line += " --trust " + s.path("trust")
 	}
 	var out, said strings.Builder

@@ -1,6 +1,7 @@
 package standing
 
 import (
+	"cmp"
 	"crypto"
 	"fmt"
 	"slices"
@@ -35,6 +36,7 @@ const (
 	founded  = statetest.GenesisUnix * statetest.Second
 	lateness = 20 * minute
 	forever  = founded + 300*24*60*minute
+	never    = founded + 2*horizon // later than any decision
 )
 
 // successor is a second approved module, under which nothing is measured.
@@ -52,6 +54,12 @@ type world struct {
 	raw        map[uint64][]byte // by the index of the measurement
 	script     []string          // what happened, for the report of a failure
 	kinds      []string          // of the accepted statements, in order
+	events     []string          // the rarer decisions of the ledger, for the report of coverage
+
+	keys      map[string]crypto.Signer // of each party
+	by        []string                 // the parties that sign in place of the usual ones
+	refusal   state.Outcome            // of the last submitted record
+	unchecked bool                     // the ledger's decisions are not compared with the model
 
 	// send submits records to the ledger, and reports whether it accepted them. Store then has them too.
 	send func(records, raw [][]byte) bool
@@ -86,10 +94,12 @@ type signed struct {
 // found returns a world with only a genesis block. spki, if not nil, returns the digest of a node's TLS key.
 func found(tb testing.TB, name string, version uint32, spki func(node string) []byte) *world {
 	n := statetest.New(tb, statetest.Options{Organisations: 1, RecordVersion: version, Limits: &recordv1.Limits{
-		LatenessBoundNano: lateness, FutureBoundNano: 10 * statetest.Second, MaxMissingRanges: 8,
+		LatenessBoundNano: lateness, FutureBoundNano: futureBound, MaxMissingRanges: 8,
 		MaxUncertifiedBlocks: 8, RawVectorRetentionNano: minute}})
 	w := &world{Network: n, instrument: instrument.Named(name), stated: map[*statement]receipt.Stated{},
-		raw: map[uint64][]byte{}, tick: func() {}}
+		raw: map[uint64][]byte{}, tick: func() {},
+		keys:    map[string]crypto.Signer{roots: root(), bodies[0]: statetest.Body()},
+		history: history{{kind: configured, version: version, bodies: bodies[:1]}}}
 	owner := n.Config.Organisations[0]
 	owner.EvidenceKey = statetest.EvidenceKey(owner.Id).PublicKey().Bytes()
 	records := n.GenesisRecords()[:1]
@@ -113,7 +123,9 @@ func inMemory(tb testing.TB, name string, version uint32) *world {
 	w := found(tb, name, version, nil)
 	w.Verifier = trusting{}
 	w.send = func(records, raw [][]byte) bool {
-		return !slices.ContainsFunc(w.Submit(records, raw), func(o state.Outcome) bool { return !o.Accepted })
+		outcomes := w.Submit(records, raw)
+		w.refusal = outcomes[0]
+		return !slices.ContainsFunc(outcomes, func(o state.Outcome) bool { return !o.Accepted })
 	}
 	twin := w.instrument.Current().Twin
 	w.run = func(input []byte) ([]byte, uint64) {
@@ -182,46 +194,90 @@ func (w *world) lastRecord() uint64 { return w.Store.Head().Size - 2 }
 
 // enact submits a signed statement. If the ledger accepts it, enact adds s to the history and returns it.
 func (w *world) enact(s *statement, leaf []byte, command string) *statement {
-	if !w.send([][]byte{leaf}, nil) {
-		return nil
-	}
 	r, err := record.Parse(leaf)
 	w.must(err)
+	s.subject, err = state.SubjectOf(record.ToEnvelope(r.GetStatement()))
+	w.must(err)
+	accepted := w.send([][]byte{leaf}, nil)
+	if !w.unchecked {
+		w.checkDecision(s, accepted, command)
+	}
+	if !accepted {
+		return nil
+	}
 	s.index = w.lastRecord()
 	w.history, w.kinds = append(w.history, s), append(w.kinds, s.kind)
 	w.stated[s] = receipt.Stated{Index: s.index, BlockTimeUnixNano: w.now(),
 		Envelope: record.ToEnvelope(r.GetStatement())}
-	w.log("lacre %s  # record %d", command, s.index)
+	w.log("lacre %s  # record %d %s", command, s.index, strings.Join(s.by, " and "))
 	return s
 }
 
-// state is like enact for a statement that the notified body signs.
+// state is like enact for a statement that is not signed yet.
 func (w *world) state(s *statement, m proto.Message, format string, args ...any) *statement {
-	return w.enact(s, w.Sign(m, statetest.Body()), fmt.Sprintf(format, args...))
+	if s.by == nil {
+		s.by = w.signers(m.(interface {
+			GetHeader() *recordv1.StatementHeader
+		}).GetHeader().GetSubject())
+	}
+	return w.enact(s, w.Sign(m, w.keysOf(s.by...)...), fmt.Sprintf(format, args...))
 }
 
 func (w *world) digest(s *statement) digest.Digest { return w.stated[s].Envelope.Digest() }
 
 func (w *world) approve(valid span) {
-	module, terms := w.instrument.Current(), w.Terms()
+	if s := w.approveModule(approved, w.Algorithm, valid); s != nil {
+		w.Approval = w.digest(s)
+	}
+}
+
+func (w *world) approveModule(kind string, id digest.Digest, valid span) *statement {
+	n := *w.Network
+	n.Algorithm = id
+	module, terms, by := w.instrument.Current(), n.Terms(), w.signers(record.SubjectAlgorithm(id))
 	terms.ModuleName, terms.ModuleVersion, terms.FuelLimit = module.Name, module.Version, module.FuelLimit
 	terms.Schema = approval.SchemaOf(module.Definition)
 	terms.NotBeforeUnix, terms.NotAfterUnix = valid.from/statetest.Second, valid.until/statetest.Second
 	valid = span{terms.NotBeforeUnix * statetest.Second, terms.NotAfterUnix * statetest.Second}
 	if valid.from >= valid.until {
-		return
+		return nil
 	}
-	leaf := w.SignApproval(terms, statetest.Body(), statetest.Maker())
-	if s := w.enact(&statement{kind: approved, valid: valid}, leaf, fmt.Sprint("approval draft ", valid)); s != nil {
-		w.Approval = w.digest(s)
+	if terms.NotifiedBody = by[0]; kind == planned {
+		terms.ModuleName = "upcoming"
 	}
+	return w.enact(&statement{kind: kind, at: valid.from, valid: valid, by: by, body: by[0]},
+		w.SignApproval(terms, append(w.keysOf(by...), statetest.Maker())...),
+		fmt.Sprint("approval draft ", terms.ModuleName, " ", valid))
 }
 
-func (w *world) table(deduct int64) {
-	m := w.Table("br")
-	m.Bands, m.Step, m.ValidFromUnixNano = []*recordv1.ErrorBand{{Absolute: deduct}}, 1000, w.now()+minute
-	w.state(&statement{kind: table, at: m.ValidFromUnixNano, deduct: deduct}, m, "table draft deduct-%d.json --from %s",
-		deduct, moment(m.ValidFromUnixNano))
+// moduleStatus changes the status of the module. A supersession without a time is a cancellation.
+func (w *world) moduleStatus(kind string, at int64) *statement {
+	word := strings.TrimPrefix(kind, "AlgorithmStatus ")
+	m := &recordv1.AlgorithmStatus{Header: w.Header(record.SubjectAlgorithm(w.Algorithm)),
+		Algorithm: w.Algorithm.Bytes(), EffectiveAtUnixNano: at,
+		Action: recordv1.AlgorithmAction(recordv1.AlgorithmAction_value["ALGORITHM_ACTION_"+word])}
+	if kind == supersede && at != 0 {
+		m.Successor = successor.Bytes()
+	}
+	return w.state(&statement{kind: kind, at: at}, m, "approval status %s MODULE --at %s", strings.ToLower(word),
+		moment(at))
+}
+
+func (w *world) table(deduct int64) { w.publish("br", deduct, w.now()+minute) }
+
+func (w *world) publish(id string, deduct, from int64) *statement {
+	m := w.Table(id)
+	m.Bands, m.Step, m.ValidFromUnixNano = []*recordv1.ErrorBand{{Absolute: deduct}}, 1000, from
+	return w.state(&statement{kind: table, at: from, deduct: deduct}, m, "table draft %s-deduct-%d.json --from %s", id,
+		deduct, moment(from))
+}
+
+// tableOf returns the table that a registration or parameters should name.
+func (w *world) tableOf(s *statement) string {
+	if !w.tabled() {
+		return ""
+	}
+	return cmp.Or(s.table, "br")
 }
 
 func certificate(valid span) *recordv1.Verification {
@@ -247,16 +303,20 @@ func (w *world) settings(set int64) []int64 {
 }
 
 func (w *world) register(id, site string, valid span) *meter {
+	return w.enrol(statement{meter: id, site: site, valid: valid})
+}
+
+// enrol is like register, and can name another table.
+func (w *world) enrol(s statement) *meter {
+	id, site, valid := s.meter, s.site, s.valid
 	m := &meter{Meter: &statetest.Meter{Network: w.Network, ID: id, Key: statetest.Key("meter/" + id), Counter: 1},
 		until: w.now() - 8*minute}
 	r := w.MeterRegistration(id, m.Key)
 	r.Channels, r.SampleRateMillihertz = uint32(w.instrument.Channels), w.instrument.SampleRateMillihertz
 	r.Parameters, r.Site, r.Verification = w.settings(0), &recordv1.Site{Name: site, Lane: 1}, certificate(valid)
-	if w.tabled() {
-		r.NationalTable = "br"
-	}
-	if w.state(&statement{kind: registration, meter: id, valid: valid, values: r.Parameters, site: site}, r,
-		"meter register %s --site %q %v", id, site, valid) != nil {
+	r.NationalTable = w.tableOf(&s)
+	s.kind, s.values, s.table = registration, r.Parameters, r.NationalTable
+	if w.state(&s, r, "meter register %s --site %q --table %q %v", id, site, s.table, valid) != nil {
 		w.meters = append(w.meters, m)
 	}
 	return m
@@ -271,9 +331,10 @@ func (w *world) change(m *meter, s statement) *statement {
 	if p.Algorithm = w.Algorithm.Bytes(); s.other {
 		p.Algorithm = successor.Bytes()
 	}
-	s.kind, s.meter = parameters, m.ID
-	return w.state(&s, p, "meter parameters %s --at %s --site %q --module %x --parameter %v", m.ID, moment(s.at),
-		s.site, p.Algorithm[:4], s.values[:2])
+	p.NationalTable = w.tableOf(&s)
+	s.kind, s.meter, s.table = parameters, m.ID, p.NationalTable
+	return w.state(&s, p, "meter parameters %s --at %s --site %q --table %q --module %x --parameter %v", m.ID,
+		moment(s.at), s.site, s.table, p.Algorithm[:4], s.values[:2])
 }
 
 func (w *world) status(m *meter, kind string, at int64, valid span) *statement {
@@ -464,6 +525,7 @@ func (w *world) measure(m *meter, r *recording, at int64) *measurement {
 // A test is a canary test that is not revealed yet.
 type test struct {
 	id          string
+	body        string // that committed to it; empty if the ledger refused
 	expectation []byte
 	signal      signal
 	result      []byte
@@ -472,7 +534,8 @@ type test struct {
 // commit starts a canary test of a meter's next counter. If wrong is set, the test expects another result.
 func (w *world) commit(m *meter, r *recording, wrong bool) *test {
 	t := &test{id: fmt.Sprint("test-", len(w.Store.Leaves)), signal: signal{m.ID, m.Counter, sample.DigestRaw(r.raw)}}
-	if t.result, _ = w.run(w.input(r, w.parametersAt(m.ID, forever).values)); wrong {
+	p := cmp.Or(w.parametersAt(m.ID, forever), &statement{values: w.settings(0)})
+	if t.result, _ = w.run(w.input(r, p.values)); wrong {
 		t.result = statetest.Result(abi.CodeExecutionFailed)
 	}
 	var err error
@@ -480,19 +543,27 @@ func (w *world) commit(m *meter, r *recording, wrong bool) *test {
 		Vectors: []*recordv1.CanaryVector{{MeterId: m.ID, Counter: m.Counter, RawDigest: t.signal.raw[:],
 			Result: t.result}}})
 	w.must(err)
-	w.state(&statement{kind: "CanaryCommitment", meter: m.ID}, &recordv1.CanaryCommitment{CanaryId: t.id,
+	by := w.signers(record.SubjectMeter(m.ID))
+	if w.state(&statement{kind: commitment, meter: m.ID, by: by, body: by[0]}, &recordv1.CanaryCommitment{
+		CanaryId: t.id, NotifiedBody: by[0],
 		Header: w.Header(record.SubjectCanary(t.id)), Commitment: state.CanaryCommitment(t.expectation).Bytes(),
-		NotifiedBody: "nb"}, "canary prepare %s --id %s  # counter %d, signal %x", m.ID, t.id, m.Counter,
-		t.signal.raw[:2])
+	}, "canary prepare %s --id %s  # counter %d, signal %x", m.ID, t.id, m.Counter, t.signal.raw[:2]) != nil {
+		t.body = by[0]
+	}
 	m.next = r
 	return t
 }
 
 // reveal ends a test with the verdict that the ledger accepts.
 func (w *world) reveal(t *test) {
+	if t.body == "" {
+		return
+	}
+	by := w.signersOr(t.body)
+	s := &statement{kind: reveal, meter: t.signal.meter, tests: []signal{t.signal}, by: by, body: by[0]}
 	for verdict := range recordv1.CanaryVerdict(3) {
-		if w.state(&statement{kind: reveal, meter: t.signal.meter, tests: []signal{t.signal}}, &recordv1.CanaryReveal{
-			Header: w.Header(record.SubjectCanary(t.id)), CanaryId: t.id, Expectation: t.expectation, NotifiedBody: "nb",
+		if w.state(s, &recordv1.CanaryReveal{
+			Header: w.Header(record.SubjectCanary(t.id)), CanaryId: t.id, Expectation: t.expectation, NotifiedBody: by[0],
 			Verdicts: []recordv1.CanaryVerdict{verdict + 1}}, "canary reveal --secret %s.json", t.id) != nil {
 			return
 		}
