@@ -22,6 +22,7 @@ func TestHelpIsComplete(t *testing.T) {
 		"lacre meter correct": true, "lacre meter doubt": true, "lacre approval doubt": true,
 		"lacre receipt report": true, "lacre meter batch": true, "lacre ocmf stations": true,
 		"lacre statement merge": true, "lacre statement redraft": true, "lacre network sync": true,
+		"lacre meter enrol": true, "lacre meter challenge": true,
 	}
 	var visit func(c *cobra.Command)
 	visit = func(c *cobra.Command) {
