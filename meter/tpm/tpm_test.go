@@ -84,7 +84,8 @@ func TestOtherMetersNeedNoTPMLibrary(t *testing.T) {
 func FuzzLoad(f *testing.F) {
 	point := must(testrand.ECDSA(f, elliptic.P256()).PublicKey.Bytes())
 	for _, body := range [][]byte{nil, point, append(make([]byte, labelBytes), point...)} {
-		f.Add(pem.EncodeToMemory(&pem.Block{Type: tpmfile.Type, Headers: map[string]string{"Device": "x"}, Bytes: body}))
+		f.Add(pem.EncodeToMemory(&pem.Block{Type: tpmfile.Type, Headers: map[string]string{"Device": "x"},
+			Bytes: body}))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) { // Load opens no device
 		if k, err := Load(write(t, text)); err == nil && (k.public == nil || k.device == "") {

@@ -37,7 +37,7 @@ in that file can answer. The command needs no connection.
 The file of --challenge-secret is created if it does not exist. Use it for all
 meters, and keep it private: its holder can forge answers that convince you. For
 the same reason, each signer who wants proof makes a separate challenge.`,
-		Example: `  lacre meter challenge request.json --makers makers.pem --challenge-secret my.secret --out challenge.json`,
+		Example: `  lacre meter challenge request.json --makers makers.pem --challenge-secret my.secret --out c.json`,
 		Args:    base.Exactly(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if err := base.CheckOutputs([]string{out}, args[0], trust.Makers, trust.Secret); err != nil {
