@@ -169,7 +169,7 @@ func (s *entry) describe(e *envelope.Envelope, text string, schemas statement.Sc
 
 // flatten parses the output of statement.TextBy, without its first line, into fields. Names are qualified
 // by the enclosing messages, and repeated messages are numbered from the second on. The header and the
-// meter id are skipped because the subject already shows them.
+// meter id are skipped because the subject already shows them. So is the proof in a claim.
 func flatten(text string) []field {
 	var fields []field
 	var above []string
@@ -188,7 +188,7 @@ func flatten(text string) []field {
 			}
 		}
 		above = append(above, name)
-		if value == "" || above[0] == "header" || name == "meter id" {
+		if value == "" || above[0] == "header" || above[0] == "first" || name == "meter id" {
 			continue
 		}
 		if strings.HasPrefix(above[0], "parameters") { // parameter names are unique

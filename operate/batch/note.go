@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/wire"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/signedfile"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -33,6 +34,11 @@ type Note struct {
 	Standing string `json:"standing,omitempty"`
 	Site     string `json:"site,omitempty"`
 	Seal     string `json:"seal,omitempty"`
+	// Responsible is the notified body that must sign, unless it is the only one. Authorities may sign instead.
+	Responsible string                   `json:"responsible,omitempty"`
+	Authorities []*recordv1.NotifiedBody `json:"authorities,omitempty"`
+	// Remarks name the responsible bodies and the decisions that are replaced. Only the first statement carries them.
+	Remarks []string `json:"remarks,omitempty"`
 }
 
 // MaxConfigurationBytes limits the configurations in a note, so that the file can still be mailed.

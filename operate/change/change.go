@@ -73,7 +73,8 @@ func Draft(inForce *state.Config, o Order, issuedAt time.Time) (*recordv1.Networ
 	if err := errors.Join(state.CheckStatement(c), state.CheckForm(c, before.GetRecordVersion())); err != nil {
 		return nil, err
 	}
-	if len(Difference(before, c)) == 0 {
+	// Rule S13 accepts substitutes only from the second configuration on, so that one may repeat the first.
+	if len(Difference(before, c)) == 0 && (o.RecordVersion < state.ResponsibleSince || c.Header.Sequence > 2) {
 		return nil, fmt.Errorf("the draft changes nothing in configuration %d", before.GetHeader().GetSequence())
 	}
 	return c, nil

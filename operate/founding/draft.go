@@ -2,6 +2,7 @@ package founding
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -116,10 +117,10 @@ func (s *statement) envelope() *envelope.Envelope {
 	return &envelope.Envelope{PayloadType: record.TypeOf(s.message), Payload: s.payload}
 }
 
-// NewDraft drafts a network of the members whose files are given.
+// NewDraft drafts a network of the members whose files are given. A record version of 0 selects the newest.
 func NewDraft(terms Terms, memberFiles ...[]byte) (*Draft, error) {
 	terms.NotifiedBodies = slices.Clone(terms.NotifiedBodies)
-	terms.RecordVersion = state.RecordVersion
+	terms.RecordVersion = cmp.Or(terms.RecordVersion, state.RecordVersion)
 	for i, b := range terms.NotifiedBodies {
 		terms.NotifiedBodies[i] = b.sorted()
 	}
@@ -344,6 +345,7 @@ func (d *Draft) Text() string {
 		d.Terms.Quorum, n,
 		(n-1)/3, max(0, n-int(d.Terms.Quorum)))
 	fmt.Fprintf(&b, "ordering %s\n", OrderingText(d.Terms.Ordering, n))
+	fmt.Fprintf(&b, "records  version %d\n", config.GetRecordVersion())
 	l := d.Terms.Limits
 	fmt.Fprintf(&b, "limits   lateness %s, future dating %s, %d missing ranges for each meter, %d uncertified blocks\n",
 		time.Duration(l.LatenessBoundNano), time.Duration(l.FutureBoundNano), l.MaxMissingRanges, l.MaxUncertifiedBlocks)

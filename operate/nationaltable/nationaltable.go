@@ -57,6 +57,8 @@ type Listed struct {
 	ValidFrom string          `json:"valid_from"`
 	Index     uint64          `json:"index"` // index of the record
 	Table     json.RawMessage `json:"table"` // the statement, as protobuf JSON
+	// Replaced is set if a later version replaced this one before it began. It then applies to no measurement.
+	Replaced bool `json:"replaced,omitempty"`
 
 	Source string `json:"-"` // the table's source as text, with its status
 	Bands  string `json:"-"` // the permissible error of each band, as text
@@ -81,7 +83,7 @@ func List(snapshot *follower.Snapshot) ([]Listed, error) {
 			}
 			list = append(list, Listed{
 				ID: id, Version: m.GetVersion(), ValidFrom: notation.Moment(m.GetValidFromUnixNano()), Index: v.GetIndex(),
-				Table:  text,
+				Table: text, Replaced: state.VersionAt(table.GetVersions(), v.GetFromUnixNano()) != v,
 				Bands:  bandsText(m),
 				Source: fmt.Sprintf("%s (%s)", m.GetSource(), statement.Word(m.GetSourceStatus())),
 			})

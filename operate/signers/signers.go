@@ -41,6 +41,8 @@ type Basis struct {
 	Certified *follower.Snapshot
 	// AsOf is when the configuration was in force according to a statement's file, or "".
 	AsOf string
+	// Hints, if not nil, is used in the absence of Certified.
+	Hints *Hints
 }
 
 // FromHistory returns the basis from a file of all configurations, which "lacre trust update" writes and
@@ -173,7 +175,9 @@ func KeysEver(ledger *follower.Snapshot, configurations []receipt.Stated,
 
 // Parties returns the parties that must sign a statement, with the state of their signatures.
 func (b *Basis) Parties(e *envelope.Envelope) ([]state.Party, error) {
-	if b.Certified == nil {
+	if b.Certified == nil && b.Hints != nil {
+		return (*b.Hints)[e.Digest()].parties(b.Config, e)
+	} else if b.Certified == nil {
 		return state.Parties(b.Config, e)
 	}
 	return state.PartiesIn(b.Certified, e)
@@ -208,6 +212,9 @@ func (b *Basis) Knows(e *envelope.Envelope) (bool, error) {
 	case err == nil:
 		return true, nil
 	case b.Certified != nil:
+		if others, _ := state.Substitutes(b.Certified, b.Config, e); len(others) > 0 && len(e.Signatures) == 0 {
+			return true, nil // the responsible body has left, but an authority can still suspend
+		}
 		return false, &RefusedError{err}
 	case why == reason.UnknownMeter, why == reason.InvalidStatement && e.PayloadType == record.TypeNodeRevocation:
 		return false, nil

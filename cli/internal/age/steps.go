@@ -179,6 +179,9 @@ var NotTimed = map[string][]string{
 	},
 	"it reads a ledger only as network learn and statement sign do": {"network sync"},
 	"it serves pages until it is stopped":                           {"office"},
+	"it needs record version 6, which the networks of a run need not have": {
+		"responsibility list", "responsibility claim", "responsibility transfer", "responsibility surveillance",
+	},
 	"it makes its own network": {
 		"demo", "dev", "attack run", "bench", "bench endorsers", "bench overload", "bench feed", "bench age",
 		"bench grid",

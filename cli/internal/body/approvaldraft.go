@@ -61,7 +61,8 @@ no draft is written.
 
 --renew drafts a renewal of an existing approval, signed or unsigned. A renewal
 can change the endorsement policy, the end of validity, the test report and the
-disclosure. A different module needs a new approval.`,
+disclosure. From record version 6, it names the responsible body, and can move a
+start that is still ahead. A different module needs a new approval.`,
 		Example: `  lacre approval draft --test-report report.json --out approval.json
   lacre approval draft --of institute --of operator --of university --test-report report.json --out approval.json
   lacre approval draft --module radar.wasm --schema radar.json --fuel-limit 5000000 --test-report test.pdf --out a.json
@@ -114,8 +115,7 @@ func (d *approvalDraft) termFlags(f *pflag.FlagSet) {
 }
 
 // fixed lists the flags that a renewal cannot change. They have no field in drafting.Terms.
-var fixed = []string{"module", "schema", "fuel-limit", "manufacturer", "manufacturer-key", "manufacturer-public",
-	"from"}
+var fixed = []string{"module", "schema", "fuel-limit", "manufacturer", "manufacturer-key", "manufacturer-public"}
 
 func (d *approvalDraft) draft(ctx context.Context, a *base.App, desk *drafting.Desk) (*drafting.Draft, error) {
 	terms, err := d.terms()
@@ -123,6 +123,7 @@ func (d *approvalDraft) draft(ctx context.Context, a *base.App, desk *drafting.D
 		return nil, err
 	}
 	if d.renew != "" {
+		terms.Start = d.validFrom
 		return desk.DraftRenewal(ctx, d.renew, terms)
 	}
 	return desk.DraftApproval(ctx, drafting.Approval{Terms: terms, Module: d.module, Schema: d.schema,

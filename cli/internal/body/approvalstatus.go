@@ -24,7 +24,10 @@ prefix) or file.
   supersede  measurements captured from --at on are refused permanently; --successor
              names the module that replaces this one
   withdraw   every measurement that is not certified yet is refused, whenever it was
-             captured`,
+             captured
+
+From record version 6, a status replaces those that contradict it and are not yet
+in force. Verifiers of earlier releases then cannot check the module's history.`,
 		Example: `  lacre approval status suspend "speed 1.2.0" --at 2026-03-01T00:00:00Z --reason "examination" --out suspend.json
   lacre approval status supersede "speed 1.2.0" --successor "speed 2.0.0" --at 2026-06-01T00:00:00Z --out supersede.json`,
 		Args: base.Exactly(2),
@@ -39,6 +42,7 @@ prefix) or file.
 	f := c.Flags()
 	base.MomentVar(f, &s.AtUnixNano, "at", "first capture time that is affected (default: now); not for withdraw")
 	f.StringVar(&s.Successor, "successor", "", "for supersede: the approved module that replaces it, given like MODULE")
+	f.BoolVar(&s.Cancel, "cancel", false, "for supersede: cancel a supersession that is not yet in force")
 	f.StringVar(&s.Reason, "reason", "", "reason to record on the ledger, at most 256 bytes")
 	return c
 }

@@ -23,7 +23,7 @@ func (d *doubting) flags(c *cobra.Command) {
 	base.MomentVar(f, &d.doubt.UntilUnixNano, "until",
 		"end of the period in doubt, not included (default: until further notice)")
 	f.BoolVar(&d.doubt.None, "none", false,
-		"lift all doubts after an examination; every notified body that signed them must sign")
+		"lift all doubts after an examination; the command reports who must sign")
 	f.StringVar(&d.doubt.Reason, "reason", "", "reason to record on the ledger, at most 256 bytes")
 }
 
@@ -35,7 +35,8 @@ Periods and their reasons accumulate until --none clears them.
 
 Adding a period re-signs all earlier ones. From record version 4 on, a notified
 body cannot shorten or end a period that another body signed unless both sign
-the draft. The command reports who must sign.`
+the draft. From record version 6, a majority of the root keys can sign --none
+instead. The command reports who must sign.`
 
 // NewMeterDoubt returns the command "lacre meter doubt".
 func NewMeterDoubt(a *base.App) *cobra.Command {

@@ -46,7 +46,16 @@ replica cannot hide or change one.`,
 			if report != "" {
 				return checkReport(a, shown, report)
 			}
-			return a.Print(shown, shown.String())
+			body, err := drafting.Responsible(l.Snapshot, record.SubjectMeter(l.ID))
+			if err != nil {
+				return err
+			} else if body == "" {
+				return a.Print(shown, shown.String())
+			}
+			return a.Print(struct {
+				*history.Meter
+				Body string `json:"responsible_body"`
+			}{shown, body}, fmt.Sprintf("%sresponsible body: %s\n", shown, body))
 		},
 	})
 	t.Flags(c)

@@ -35,7 +35,10 @@ func newTableDraft(a *base.App) *cobra.Command {
 		Short: "Draft the next version of a table",
 		Long: `Writes a draft for a notified body to sign. A version must begin after every
 measurement that may already be on the ledger, including those from clocks that
-run ahead. Choose a start time that leaves enough time to sign and submit it.`,
+run ahead. Choose a start time that leaves enough time to sign and submit it.
+
+From record version 6, the start must be within five years, and the version
+replaces every version that would begin at the same time or later.`,
 		Example: `  lacre table draft examples/tables/br.json --from 2027-01-01 --out br.draft
   lacre statement sign br.draft --key notified-body.pem --out br.dsse
   lacre statement submit br.dsse`,
@@ -81,8 +84,14 @@ func newTableList(a *base.App) *cobra.Command {
 			}
 			var b strings.Builder
 			for _, l := range list {
-				fmt.Fprintf(&b, "%s version %d, valid from %s, record %d\n  %s\n  %s\n", l.ID, l.Version, l.ValidFrom,
-					l.Index, l.Bands, l.Source)
+				when := "valid from " + l.ValidFrom
+				if l.Replaced {
+					when = "replaced and never in force (planned for " + l.ValidFrom + ")"
+				}
+				fmt.Fprintf(&b, "%s version %d, %s, record %d\n  %s\n  %s\n", l.ID, l.Version, when, l.Index, l.Bands, l.Source)
+				if body, _ := drafting.Responsible(snapshot, "table/"+l.ID); body != "" { // it reads only resident keys.
+					fmt.Fprintf(&b, "  responsible body: %s\n", body)
+				}
 			}
 			if len(list) == 0 {
 				b.WriteString("the ledger has no national table\n")

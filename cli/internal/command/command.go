@@ -118,6 +118,7 @@ func users(a *base.App) []user {
 		}},
 		{"body", "Approve and test, as a notified body:", []*cobra.Command{
 			body.NewOffice(a), newModule(a), newApproval(a), body.NewTable(a), body.NewCanary(a), body.NewAffected(a),
+			body.NewResponsibility(a),
 		}},
 		{"signer", "Sign and submit, as a notified body or an operator:", []*cobra.Command{newStatement(a)}},
 		{"operator", "Run a network, as an operator:", []*cobra.Command{

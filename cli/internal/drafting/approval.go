@@ -31,6 +31,7 @@ type Terms struct {
 	TestReport   string // file
 	Withheld     *bool
 	Until        time.Time // first capture time that is no longer covered
+	Start        time.Time // replaces the start of an approval that has not begun
 }
 
 // An Approval is the first approval of a module.
@@ -137,6 +138,12 @@ func (d *Desk) DraftRenewal(ctx context.Context, file string, t Terms) (*Draft, 
 	if err != nil {
 		return nil, err
 	}
+	if !t.Start.IsZero() && before.NotBeforeUnix <= time.Now().Unix() {
+		return nil, wrong("from", "a renewal cannot change --from, because the approval has already begun")
+	}
+	if before.NotBeforeUnix, err = wholeSeconds("from", t.Start, before.NotBeforeUnix); err != nil {
+		return nil, err
+	}
 	return d.finishApproval(ctx, before, t, time.Now())
 }
 
@@ -153,6 +160,10 @@ func (d *Desk) finishApproval(ctx context.Context, draft *approval.Approval, t T
 	}
 	draft.NetworkID, draft.Sequence, draft.Predecessor = place.NetworkID, place.Sequence, place.Predecessor
 	draft.IssuedAtUnix = now.Unix()
+	ledger := d.ledgerIfPossible(ctx, &batch.Known{})
+	if err := checkApproval(ledger, draft, t); err != nil {
+		return nil, err
+	}
 	payload, err := draft.Encode()
 	if err != nil {
 		return nil, err
@@ -164,7 +175,8 @@ func (d *Desk) finishApproval(ctx context.Context, draft *approval.Approval, t T
 		basis = nil // only the warning depends on it
 	}
 	d.warnOfPolicy(basis, draft.Policy)
-	return &Draft{File: payload, Digest: record.StatementDigest(record.TypeApproval, payload)}, nil
+	b := batch.Batch{{PayloadType: record.TypeApproval, Payload: payload}}
+	return &Draft{File: payload, Digest: b.Digest()}, d.oversee(ledger, b, []*batch.Note{{}})
 }
 
 func (t Terms) renewal(before *approval.Approval) (r typeapproval.Renewal, err error) {
@@ -218,6 +230,7 @@ type ModuleStatus struct {
 	Change     string // a key of statement.AlgorithmActions
 	Module     string // as for Desk.Approved
 	Successor  string // for supersede, in the same form
+	Cancel     bool   // for supersede: cancels a supersession that is not yet in force
 	Reason     string
 	AtUnixNano int64 // first capture time that is affected; 0 means now
 }
@@ -234,6 +247,10 @@ func (d *Desk) DraftModuleStatus(ctx context.Context, s ModuleStatus) (*Draft, e
 	}
 	m := &recordv1.AlgorithmStatus{Algorithm: algorithm.Bytes(), Action: action, Reason: s.Reason}
 	switch {
+	case s.Cancel && (s.Change != "supersede" || s.Successor != "" || s.AtUnixNano != 0):
+		return nil, wrong("cancel", "--cancel is only for supersede, without --successor and --at; to cancel a planned "+
+			"suspension, draft a resume")
+	case s.Cancel:
 	case statement.ChosenBegin(action):
 		m.EffectiveAtUnixNano = OrNow(s.AtUnixNano)
 	case s.AtUnixNano != 0:

@@ -74,6 +74,9 @@ func (d *Desk) basisFor(ctx context.Context, drafted *signers.Basis, all batch.B
 		if newest != nil && (basis == nil || newest.Supersedes(basis)) {
 			basis = newest
 		}
+		if drafted != nil {
+			basis.Hints = drafted.Hints
+		}
 	}
 	if basis == nil {
 		return nil, nil
@@ -134,6 +137,14 @@ func (d *Desk) provenBy(b batch.Batch, notes []*batch.Note) (newest *signers.Bas
 		}
 		if err != nil {
 			d.note("warning: ignoring the file's invalid proof of who may sign: %v", err)
+		}
+	}
+	if newest != nil {
+		newest.Hints = &signers.Hints{}
+		for i, n := range notes[:min(len(notes), len(b))] {
+			if n != nil && (n.Responsible != "" || n.Authorities != nil) {
+				(*newest.Hints)[b[i].Digest()] = signers.Hint{Responsible: n.Responsible, Authorities: n.Authorities}
+			}
 		}
 	}
 	return newest

@@ -21,7 +21,7 @@ import (
 type Draft struct {
 	File     []byte          // the file to send to the signers
 	Digest   digest.Digest   // sent to the signers separately from File
-	Messages []proto.Message // the statements; nil for an approval and from Redraft
+	Messages []proto.Message // the statements; nil for an approval
 	// Schemas names the parameters of the meters. Only DraftRegistration and DraftBatch set it.
 	Schemas statement.Schemas
 }
@@ -55,6 +55,9 @@ func (d *Desk) noted(ctx context.Context, known *batch.Known, messages []proto.M
 	}
 	notes, err := known.NotesFor(messages, d.configurations(ctx), time.Now())
 	if err != nil {
+		return nil, nil, err
+	}
+	if err := d.oversee(d.ledgerIfPossible(ctx, known), b, notes); err != nil {
 		return nil, nil, err
 	}
 	if file, err = batch.Annotate(file, notes); err != nil {
@@ -136,6 +139,9 @@ func (d *Desk) Redraft(ctx context.Context, b batch.Batch, atUnixNano int64) (*D
 	d.show(ctx, drafted, ledger, strings.TrimSuffix(text, "\n"))
 	for _, remark := range again.Remarks {
 		d.User.Note(remark)
+	}
+	if messages := drafted.Messages(); len(messages) == len(drafted) { // there is no approval
+		return d.online().Noted(ctx, known, messages...)
 	}
 	if err := d.nameParameters(ctx, known, drafted); err != nil {
 		return nil, err

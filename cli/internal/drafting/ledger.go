@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -84,14 +85,22 @@ func (d *Desk) onLedger(ctx context.Context, ledger *follower.Snapshot,
 // loadFor is loadMeters for the meters that statements are about.
 func loadFor(ctx context.Context, ledger *follower.Snapshot, messages []proto.Message) error {
 	ids, _ := batch.MetersOf(messages)
+	for _, m := range messages {
+		if id, ok := strings.CutPrefix(headerOf(m).GetSubject(), record.SubjectResponsibility("meter/")); ok {
+			ids = append(ids, id)
+		}
+	}
 	return loadMeters(ctx, ledger, ids)
 }
 
 // loadMeters fetches meters together, so that reading each from the snapshot needs no round trip.
 func loadMeters(ctx context.Context, ledger *follower.Snapshot, ids []string) error {
-	keys := make([]state.KeyRange, len(ids))
-	for i, id := range ids {
-		keys[i] = state.OneKey(state.MeterKey(id))
+	var keys []state.KeyRange
+	for _, id := range ids {
+		keys = append(keys, state.OneKey(state.MeterKey(id)))
+		if assigns(ledger) {
+			keys = append(keys, state.OneKey(state.PrefixAssignment+record.SubjectMeter(id)))
+		}
 	}
 	return ledger.Load(ctx, keys...)
 }
@@ -109,15 +118,10 @@ func (d *Desk) checked(ctx context.Context, ledger *follower.Snapshot, messages 
 // checkIfPossible is checkDrafts for a draft that needs only the approval service. It checks nothing without a
 // replica, and only warns if none answers.
 func (d *Desk) checkIfPossible(ctx context.Context, known *batch.Known, m proto.Message) error {
-	if d.NoReplica {
-		return nil
+	if ledger := d.ledgerIfPossible(ctx, known); ledger != nil {
+		return checkDrafts(ctx, ledger, known, m)
 	}
-	ledger, err := d.Network.Certified(ctx, d.NetworkID)
-	if err != nil {
-		d.note("warning: not checked whether the ledger would accept the statement: %v", err)
-		return nil
-	}
-	return checkDrafts(ctx, ledger, known, m)
+	return nil
 }
 
 // checkDrafts rejects statements about meters that the ledger would refuse, before they are signed. It accepts a

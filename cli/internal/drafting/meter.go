@@ -15,7 +15,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
-	"github.com/lacre-metrology/lacre/core/state"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -114,12 +113,9 @@ func (d *Desk) draftResealed(ctx context.Context, s MeterStatus) (*Draft, error)
 	if err != nil {
 		return nil, err
 	}
-	subject := record.SubjectMeter(s.Meter)
-	place := statement.Place{NetworkID: l.Snapshot.Config().NetworkID}
-	if place.Sequence, place.Predecessor, err = state.NextStatement(l.Snapshot, subject); err != nil {
+	if m.Header, err = headerOn(l.Snapshot, record.SubjectMeter(s.Meter)); err != nil {
 		return nil, err
 	}
-	m.Header = place.Header(subject, time.Now())
 	if err := d.completeResealed(ctx, l.Meter, m); err != nil {
 		return nil, err
 	}

@@ -69,7 +69,8 @@ func (d *Desk) DraftRegistration(ctx context.Context, r Registration) (*Draft, e
 		return nil, err
 	}
 	if r.Immediate {
-		return &Draft{File: file, Digest: e.Digest(), Messages: []proto.Message{m}, Schemas: schemas}, nil
+		err := d.oversee(d.ledgerIfPossible(ctx, known), batch.Batch{e}, []*batch.Note{{}})
+		return &Draft{File: file, Digest: e.Digest(), Messages: []proto.Message{m}, Schemas: schemas}, err
 	}
 	if err := d.checkIfPossible(ctx, known, m); err != nil {
 		return nil, err

@@ -81,6 +81,9 @@ func (d *Desk) compare(ctx context.Context, f File,
 	for _, n := range f.Notes {
 		if n != nil {
 			known.Approvals = append(known.Approvals, n.Approvals...)
+			if ledger == nil && len(n.Remarks) > 0 {
+				d.note("the drafter's unsigned note, which --online checks: %.4000q", strings.Join(n.Remarks, " "))
+			}
 		}
 	}
 	if f.Previous != "" {

@@ -225,10 +225,22 @@ func (d *Desk) Summarise(ctx context.Context, b batch.Batch, basis *signers.Basi
 	return &s.Summary
 }
 
-func (s *summariser) remark(key string) {
-	if !slices.ContainsFunc(s.Remarks, func(p Phrase) bool { return p.key == key }) {
-		s.Remarks = append(s.Remarks, Phrase{key: key})
+func (s *summariser) remark(key string) { s.say(key, nil) }
+
+// say adds a remark, unless the summary already has it.
+func (s *summariser) say(key string, values with) {
+	if !slices.ContainsFunc(s.Remarks, func(p Phrase) bool { return p.key == key && reflect.DeepEqual(p.values, values) }) {
+		s.Remarks = append(s.Remarks, Phrase{key, values})
 	}
+}
+
+// named returns what a subject is about. The phrase's key is the kind of that thing.
+func (s *summariser) named(subject string) Phrase {
+	kind, name, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(subject, "doubt/"), "responsibility/"), "/")
+	if kind = strings.Replace(kind, "correction", "meter", 1); len(name) == 2*digest.Size && kind != "meter" {
+		return Phrase{kind, with{"name": s.brief(name)}}
+	}
+	return Phrase{kind, with{"name": name}}
 }
 
 // module returns the approval of a module, or what is known of a built-in one. Any other is named by its digest.
@@ -268,14 +280,11 @@ func (s *summariser) changes(key string, d batch.Described) (list []Phrase) {
 
 // describe finds the effect of a statement. Its key is the kind of statement, followed by its action or variant.
 func (s *summariser) describe(ctx context.Context, signed *envelope.Envelope, d batch.Described) error {
-	kind, name, _ := strings.Cut(strings.TrimPrefix(d.Subject, "doubt/"), "/")
-	kind, v := strings.Replace(kind, "correction", "meter", 1), with{"changes": Phrase{key: "uncompared"}}
+	who := s.named(d.Subject)
+	kind, v := who.key, with{"who": who, "changes": Phrase{key: "uncompared"}}
 	e := &effect{Phrase: Phrase{d.Kind, v}, signed: signed, kind: kind, partial: true}
 	for _, c := range d.Fields {
 		v[strings.Replace(c.Name, "corrected Meter", "wrong ", 1)] = s.brief(c.New)
-	}
-	if v["who"] = (Phrase{kind, with{"name": name}}); len(name) == 2*digest.Size && kind != "meter" {
-		v["who"] = Phrase{kind, with{"name": s.brief(name)}}
 	}
 	if action, ok := v["action"].(string); ok {
 		e.key += " " + action
@@ -310,22 +319,38 @@ func (s *summariser) describe(ctx context.Context, signed *envelope.Envelope, d 
 	}
 	s.effects[signed.Digest()] = e
 	s.defaults(m, terms, d)
-	switch m := m.(type) {
+	if s.Config != nil && assigns(s.Certified) { // a drafter has no Config, and gets these remarks from oversee
+		if _, err := s.deciders(signed, m); err != nil {
+			return err
+		}
+	}
+	return s.complete(ctx, d.Subject, m, e)
+}
+
+// complete adds to an effect what depends on the kind of statement. The message is nil for an approval.
+func (s *summariser) complete(ctx context.Context, subject string, m proto.Message, e *effect) (err error) {
+	switch v := e.values; m := m.(type) {
 	case nil, *recordv1.NationalTable:
-		s.users(ctx, d.Subject, e)
+		s.users(ctx, subject, e)
 		v["use"] = Phrase{key: fmt.Sprint("only stated ", v["error only stated"] != nil)}
 		v["band"] = band(v, "bands", 2)
 	case *recordv1.AlgorithmStatus:
-		e.add(m.GetEffectiveAtUnixNano(), 0, s.users(ctx, d.Subject, e)...)
+		e.add(m.GetEffectiveAtUnixNano(), 0, s.users(ctx, subject, e)...)
+		if v["action"] == "supersede" && len(m.GetSuccessor()) == 0 {
+			e.key, e.captures = "AlgorithmStatus cancel", nil
+			s.remark("old verifiers")
+		}
 	case *recordv1.Doubt:
 		err = s.doubt(m, s.users(ctx, m.GetAbout(), e), e)
-		if kind == "algorithm" {
+		if e.kind == "algorithm" {
 			v["who"] = Phrase{"used", with{"who": v["who"], "meters": v["meters"]}}
 		}
 	case *recordv1.NetworkConfig:
 		s.configuration(m, e)
 	case interface{ GetMeterId() string }:
-		err = s.meter(signed, m, e)
+		err = s.meter(e.signed, m, e)
+	default:
+		err = s.oversight(m, e)
 	}
 	return err
 }

@@ -196,6 +196,7 @@ func TestEveryKindOfStatementHasASummary(t *testing.T) {
 	w.tables()
 	w.modules()
 	w.governance()
+	w.responsibility()
 	wanted := append(record.MessageTypes(), record.TypeApproval)
 	for _, payloadType := range record.MessageTypes() {
 		if f := record.NewMessage(payloadType).ProtoReflect().Descriptor().Fields().ByName("action"); f != nil {
@@ -305,6 +306,35 @@ func (w *world) modules() {
 	w.says(unsigned(w.t, m), "with test 1.0.0 from", "cannot be undone", "effective at: 2026-01-01T00:00:00Z")
 	w.does(w.status("e", "decommission", hour(10)))
 	w.does(w.moduleStatus("withdraw", 0), "permanently withdraws", "used by 4 meters", "(25 in all)")
+}
+
+func (w *world) responsibility() {
+	w.Network = statetest.New(w.t, statetest.Options{RecordVersion: state.ResponsibleSince})
+	w.Approve()
+	w.Register("a")
+	says := func(m proto.Message, wanted ...string) { w.says(unsigned(w.t, m), wanted...) }
+	to := func(about string) *recordv1.Responsibility {
+		return &recordv1.Responsibility{Header: w.Header("responsibility/" + about), About: about, NotifiedBody: "south"}
+	}
+	says(to("meter/a"), "south responsible for meter a (until now: nb)")
+	says(to("table/br"), "the national table br (until now: none)")
+	says(to("body/nb"), "tables of the notified body nb", "one by one")
+	says(to("unassigned"), "that have no responsible body")
+	claim := to("meter/a")
+	for _, leaf := range w.Store.BlockLeaves(w.Store.Head().Height) {
+		if r, _ := record.Parse(leaf); r.GetStatement() != nil {
+			claim.First = &recordv1.ProvenRecord{Record: leaf}
+		}
+	}
+	says(claim, "claims meter a for the notified body south")
+
+	permission := &recordv1.Surveillance{Header: w.Header("surveillance/market"), AuthorityId: "market"}
+	says(permission, "ends the permission of the market surveillance authority market")
+	permission.Keys, permission.Threshold = w.Config.GetNotifiedBodies()[0].GetKeys(), 1
+	says(permission, "with 1 of the keys", "of all notified bodies")
+	permission.NotifiedBodies = []string{"nb", "south"}
+	says(permission, "of the notified bodies nb, south")
+	says(w.moduleStatus("supersede", 0), "cancels the planned supersession", "unable to check")
 }
 
 func (w *world) governance() {

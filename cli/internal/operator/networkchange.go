@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/founding"
@@ -153,6 +154,7 @@ func runChangeDraft(ctx context.Context, a *base.App, d *changeDraft) error {
 	}
 	causes, err := d.losses(ctx, history.InForce(), config)
 	warnOfLoss(a, causes, err)
+	d.warnOfBodies(ctx, a, history.InForce(), &state.Config{Message: config})
 	basis := &signers.Basis{Config: history.InForce()}
 	if len(d.Keys)+len(d.Programs) > 0 {
 		e, err := draftSigned(ctx, a, &d.Signing, d.out, basis, config)

@@ -16,7 +16,7 @@ import (
 // networkDraft is the command line of `network draft`.
 type networkDraft struct {
 	name, out                string
-	quorum                   uint32
+	quorum, recordVersion    uint32
 	bodies                   []string
 	lateness, future         time.Duration
 	maxMissing, maxUncertain uint32
@@ -76,6 +76,8 @@ func (d *networkDraft) flags(c *cobra.Command) {
 	f.Uint32Var(&d.maxMissing, "max-missing-ranges", limits.MaxMissingRanges, "how many gaps a meter may have at a time")
 	f.Uint32Var(&d.maxUncertain, "max-uncertified-blocks", limits.MaxUncertifiedBlocks,
 		"how many blocks the ledger may be ahead of its certificates")
+	f.Uint32Var(&d.recordVersion, "record-version", 0, "record version of the genesis, which every meter must know; "+
+		"a later change can raise it (default: the newest)")
 	d.readers.flags(c, founding.Concerned)
 	base.OrderingVar(c, &d.ordering)
 }
@@ -89,7 +91,7 @@ func (d *networkDraft) terms() (terms founding.Terms, err error) {
 		Limits: founding.Limits{
 			LatenessBoundNano: int64(d.lateness), FutureBoundNano: int64(d.future), MaxMissingRanges: d.maxMissing,
 			MaxUncertifiedBlocks: d.maxUncertain,
-		}, Ordering: d.ordering}
+		}, Ordering: d.ordering, RecordVersion: d.recordVersion}
 	for _, text := range d.bodies {
 		body, err := founding.ParseBody(text)
 		if err != nil {

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"strconv"
 	"time"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
@@ -79,4 +80,33 @@ func (d *changeDraft) losses(ctx context.Context, before *state.Config, next *re
 		}
 	}
 	return health.Leaving(before.Message, next, silent, ledger, time.Now())
+}
+
+// warnOfBodies warns if a configuration leaves subjects without a responsible body in the network (rule S13).
+func (d *changeDraft) warnOfBodies(ctx context.Context, a *base.App, before, next *state.Config) {
+	had, has := before.Message.GetNotifiedBodies(), len(next.Message.GetNotifiedBodies())
+	raises := before.Message.GetRecordVersion() < state.ResponsibleSince
+	if next.Message.GetRecordVersion() < state.ResponsibleSince || has == 1 && (raises || len(had) == 1) {
+		return
+	} else if raises && len(had) > 1 {
+		a.Say("warning: with several notified bodies, any of them can still decide about the existing meters, modules " +
+			"and tables; each should run \"lacre responsibility claim\" as soon as this change is recorded")
+		return
+	}
+	for _, body := range had {
+		id, count := body.GetId(), "not counted"
+		if next.NotifiedBody(id) != nil {
+			continue
+		} else if d.history == "" && !raises {
+			if ledger, err := d.from.Certified(ctx, before.NetworkID.String()); err == nil {
+				if by, err := drafting.Subjects(ctx, ledger); err == nil {
+					count = strconv.Itoa(len(by[id]))
+				}
+			}
+		}
+		if count != "0" {
+			a.Say("warning: %s stays responsible for its meters, modules and tables (%s), so no body can decide about "+
+				"them until \"lacre responsibility transfer body/%[1]s --to BODY\"", id, count)
+		}
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -16,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/election"
 	"github.com/lacre-metrology/lacre/platform/outcome"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
@@ -220,6 +222,9 @@ func meterKeys(leaf []byte) []state.KeyRange {
 	m := record.NewMessage(r.GetStatement().GetPayloadType())
 	if m == nil || record.Decode(r.GetStatement().GetPayload(), record.MaxBytes, m) != nil {
 		return nil
+	}
+	if t, ok := m.(*recordv1.Responsibility); ok && strings.HasPrefix(t.GetAbout(), record.SubjectMeter("")) {
+		m = &recordv1.MeterStatus{MeterId: strings.TrimPrefix(t.GetAbout(), record.SubjectMeter(""))} // reads the same keys
 	}
 	return state.MeterDraftRanges(m)
 }
