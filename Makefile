@@ -32,7 +32,7 @@ SLOWEST := ./cli/tests ./cli/tests/bench ./services/ledger ./services/ledger/int
 ONLY ?=
 INCIDENTS ?= # names of files in testbed/drills/links, without .sh
 SHOTS ?= # directory for the screenshots of `make browser`
-# Releases: the oldest, the newest with an earlier record version, and the newest.
+# Releases: the oldest, the last one without register proofs, and the newest.
 PREVIOUS ?= fe70dd0
 RELEASED ?= fd5ee854
 NEWEST ?= 1162b4fe
@@ -160,6 +160,11 @@ upgrade: build ## check that commit RELEASED produces the same blocks, and upgra
 	tools/same-blocks.sh '$(RELEASED)'
 	testbed/drills/previous.sh '$(RELEASED)' bin/released
 	testbed/drills/upgrade.sh bin bin/released
+
+.PHONY: releases
+releases: build ## upgrade a network of commit NEWEST with two notified bodies, and test every release's meter and verifier against it (needs python3-cryptography)
+	for commit in $(PREVIOUS) $(RELEASED) $(NEWEST); do testbed/drills/previous.sh $$commit bin/releases/$$commit; done
+	testbed/drills/releases.sh bin $(addprefix bin/releases/,$(PREVIOUS) $(RELEASED) $(NEWEST))
 
 .PHONY: changes
 changes: build ## apply every change in docs/operate/changes to a running network, and rehearse the loss or theft of each key

@@ -133,8 +133,8 @@ for node in "${nodes[@]}"; do shows "$node" yes; done
 soon "$lacre" doctor --network institute
 
 if [ -n "$old" ]; then
-  say "6b. the record version is raised again, past versions 3 and 4"
-  change newest --record-version 5
+  say "6b. the record version is raised again, past versions 3 to 5"
+  change newest --record-version 6
 fi
 
 say "7. a replica and an endorser get another TLS key each; the old one is refused"

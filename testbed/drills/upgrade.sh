@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Upgrades a network of the released build while vehicles pass, and raises its record version to the newest. Two meters
+# Upgrades a network of record version 4 while vehicles pass, and raises its record version to the newest. Two meters
 # measure throughout and are never restarted, one of each build. No submission may fail, and the released build must
 # keep verifying receipts, also after a later change of the replicas. docs/operate/upgrade.md.
 #
@@ -12,66 +12,10 @@ if [ ! -x "$old/lacre" ]; then
   echo "$old has no lacre: nothing to upgrade from"
   exit 0
 fi
-version=5
-work=$(mktemp -d)
-. "$(dirname "$(realpath "$0")")/../../docs/tutorials/processes.sh" # which processes, at which ports
-say() { printf '\n== %s (%d s)\n' "$*" "$SECONDS"; }
-fail() { echo "$*" >&2; exit 1; }
-
+version=6
+. "$(dirname "$(realpath "$0")")/upgrade.bash"
 declare -A build=([north]=$old [south]=$new) # of each meter
-finish() {
-  status=$?
-  trap - EXIT ERR
-  kill_all 2>/dev/null
-  if [ "$status" -eq 0 ]; then
-    rm -rf "$work"
-    echo "all checks passed, $SECONDS s"
-  else
-    echo "FAILED (exit $status); everything is kept in $work" >&2
-    tell_logs
-  fi
-  exit "$status"
-}
-trap 'echo "line $LINENO: $BASH_COMMAND" >&2' ERR
-trap finish EXIT
-cd "$work"
-export XDG_CACHE_HOME=$work/cache
 
-home() { cut -d- -f2 <<<"$1"; } # also of replica-institute-2
-ends() {                        # ends NODE CODE: waits for the process, and expects that exit code
-  local code=0
-  wait "${process[$1]}" || code=$?
-  unset "process[$1]"
-  [ "$code" -eq "$2" ] || fail "$1 ended with exit code $code, want $2"
-}
-stop() { kill -TERM "${process[$1]}" && ends "$1" 0; }
-switch() { # switch BINARIES NODE...: restarts one node after the other with these binaries
-  local node
-  for node in "${@:2}"; do
-    stop "$node"
-    start "$node" "$1"
-    quietly "$new/lacre" network wait operator "$node"
-  done
-}
-receipts() { (find "operator/meters/$1/outbox/receipts" -name '*.receipt' 2>/dev/null || true) | wc -l; }
-measures() { # both meters get receipts for vehicles that pass from now on
-  local meter
-  for meter in north south; do
-    soon --while "${process[$meter]}" exceeds $(($(receipts "$meter") + 4)) receipts "$meter"
-  done
-  echo "$*: $(receipts north) receipts for the old meter, $(receipts south) for the new one"
-}
-change() { # change NAME FLAGS...: the next configuration, signed by three organisations and the keys in $also
-  local name=$1 keys=() key
-  for key in authority/keys/authority.pem institute/keys/institute.pem operator/keys/operator.pem ${also:-}; do
-    keys+=(--key "$key")
-  done
-  quietly "$new/lacre" network change draft --network operator "${@:2}" --out "$name.json"
-  quietly "$new/lacre" statement sign "$name.json" "${keys[@]}" --out "$name.dsse" \
-    --digest "$("$new/lacre" statement show "$name.json" --digest)"
-  # A replica that the change removes may end before it answers; submitting again is safe.
-  soon "$new/lacre" statement submit "$name.dsse" --network operator
-}
 state() { # state METER ACTION: the notified body's statement about a meter
   quietly "$new/lacre" meter status "$2" "$1" --reason "a test" --network operator --out "$1-$2.json"
   quietly "$new/lacre" statement sign "$1-$2.json" --key inspection.pem --out "$1-$2.dsse" \
@@ -126,10 +70,7 @@ for meter in south east; do
 done
 quietly "$old/lacre" meter simulate east --network operator --passes 1
 mkdir verifier && cp network/trust verifier/ # only the old build updates this copy
-for meter in north south; do
-  "${build[$meter]}/lacre" meter simulate "$meter" --network operator --passes 100000 --every 100ms >"$meter.log" 2>&1 &
-  process[$meter]=$!
-done
+drive 100ms north south
 measures "all nodes old"
 verifies north 1
 
@@ -145,7 +86,7 @@ measures "an old gateway, new replicas"
 switch "$new" endorser-university gateway-operator approval-authority
 measures "all nodes new"
 questions
-[ "$replays" -gt 0 ] || fail "no stream of blocks was counted below record version $version, where questions replay"
+[ "$replays" -gt 0 ] || fail "no stream of blocks was counted below record version 5, where questions replay"
 
 say "3. the record version is raised to $version"
 change version --record-version "$version"
@@ -182,20 +123,7 @@ done
 measures "an old endorser, gateway and approval service ended with exit code 5"
 
 say "6. a replica is replaced; its successor fetches blocks of both versions"
-successor=replica-institute-2
-keys=institute/nodes/$successor
-port; raft=$port; port
-quietly "$new/lacre" node new institute --key institute/keys/institute.pem --replica "$successor=127.0.0.1:$port,$raft"
-port
-sed -i "/^admin:/,/listen:/s/listen:.*/listen: 127.0.0.1:$port/" "$keys/config.yaml"
-for o in "${organisations[@]}"; do quietly "$new/lacre" network learn "$keys/$successor.member" --network "$o"; done
-for node in "${nodes[@]}"; do kill -HUP "${process[$node]}"; done
-quietly "$new/lacre" node register "$keys/$successor.member" --key institute/keys/institute.pem --network institute
-quietly "$new/lacre" ledger join "$keys/config.yaml" --network-id "$id"
-start "$successor" "$new"
-also="$keys/cosigner.pem $keys/log.pem" change swap --add-replica "$keys/$successor.member" --remove-replica replica-institute
-ends replica-institute 6
-quietly "$new/lacre" network wait operator "$successor" --timeout 5m
+replace_replica
 stop replica-university
 measures "every certificate needs the new replica"
 start replica-university "$new"
@@ -205,19 +133,4 @@ verifies north 1
 verifies north "$(receipts north)"
 
 say "7. no submission failed, the old build verifies the receipts, and the whole ledger passes an audit"
-for meter in north south; do
-  kill -INT "${process[$meter]}"
-  wait "${process[$meter]}" || true
-  unset "process[$meter]"
-  quietly "${build[$meter]}/lacre" meter simulate "$meter" --network operator --passes 1 # also sends what was pending
-  files=("operator/meters/$meter/outbox/receipts/"*.receipt)
-  newest=$((10#$(basename "${files[-1]}" .receipt)))
-  [ "${#files[@]}" -eq "$newest" ] || fail "$meter has ${#files[@]} receipts for $newest samples"
-  if ls "operator/meters/$meter/outbox/refused/"*.sample 2>/dev/null; then fail "samples of $meter were refused"; fi
-  for file in "operator/meters/$meter/outbox/receipts/"*0.receipt "${files[-1]}"; do # one in ten
-    quietly "$old/lacre" receipt verify "$file" --trust verifier/trust
-  done
-  echo "$meter: $newest samples, each with its receipt"
-done
-quietly "$new/lacre" audit --network authority --cross-check budgeted
-tail -n 1 said
+nothing_lost

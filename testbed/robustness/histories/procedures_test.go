@@ -132,7 +132,7 @@ func (n *network) removeOrganisation(args []string) {
 
 func (n *network) raiseVersion([]string) {
 	n.open("upgrade.md", "2. Raise the record version", n.signers(cast{}, []string{"authority", "operator", "university"}),
-		"--record-version 5", fmt.Sprint("--record-version ", state.RecordVersion)).rest()
+		"--record-version 6", fmt.Sprint("--record-version ", state.RecordVersion)).rest()
 }
 
 // changeInFolder uses the folder of the founding, with all that earlier procedures have left in it.
