@@ -67,6 +67,9 @@ func TextOf(e *envelope.Envelope, schemas Schemas, computing Computing) (string,
 		w.table = &approval.Field{Unit: m.GetUnit(), Scale: int(m.GetScale())}
 	}
 	w.message(m.ProtoReflect(), "  ")
+	if s, _ := m.(*recordv1.AlgorithmStatus); s.GetAction() == AlgorithmActions["supersede"] && s.GetSuccessor() == nil {
+		b.WriteString("  successor: none, which cancels the planned supersession\n")
+	}
 	return b.String(), nil
 }
 

@@ -31,7 +31,7 @@ cosignatures, samples and heartbeats. Times are block times.
 
 KEY is a key id as shown by "lacre meter history", a public key, or the first 8
 digits of either. If a name is ambiguous, write node/NAME, meter/NAME,
-notified-body/NAME or organisation/NAME.
+notified-body/NAME, surveillance/NAME or organisation/NAME.
 
 The text output lists statements and events and only counts the rest. --csv and
 --json (one object per line) list everything. A block carries only the

@@ -229,7 +229,8 @@ func (s *summariser) remark(key string) { s.say(key, nil) }
 
 // say adds a remark, unless the summary already has it.
 func (s *summariser) say(key string, values with) {
-	if !slices.ContainsFunc(s.Remarks, func(p Phrase) bool { return p.key == key && reflect.DeepEqual(p.values, values) }) {
+	same := func(p Phrase) bool { return p.key == key && reflect.DeepEqual(p.values, values) }
+	if !slices.ContainsFunc(s.Remarks, same) {
 		s.Remarks = append(s.Remarks, Phrase{key, values})
 	}
 }
