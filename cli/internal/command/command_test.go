@@ -23,6 +23,8 @@ func TestHelpIsComplete(t *testing.T) {
 		"lacre receipt report": true, "lacre meter batch": true, "lacre ocmf stations": true,
 		"lacre statement merge": true, "lacre statement redraft": true, "lacre network sync": true,
 		"lacre meter enrol": true, "lacre meter challenge": true,
+		"lacre responsibility claim": true, "lacre responsibility transfer": true,
+		"lacre responsibility surveillance": true,
 	}
 	var visit func(c *cobra.Command)
 	visit = func(c *cobra.Command) {

@@ -85,12 +85,16 @@ func TestAnInstitutesListIsDraftedAfterItsQuestions(t *testing.T) {
 	}
 }
 
+// inYears returns the year that is n years ahead. The ledger refuses a start after five years.
+func inYears(n int) string { return time.Now().AddDate(n, 0, 0).Format("2006") }
+
 func TestTheOrderOfDatesIsAskedOnce(t *testing.T) {
 	e := inSaoPaulo(t)
 	e.do(recorded, e.registration("ordered").path, "action=sign", "key=0")
 	page := e.do("Choose the order", "form/spreadsheet", "change=verified",
-		"spreadsheet@a.csv=meter;certificate;from;until\nordered;C/o;01/03/2100;01/03/2101\n")
-	e.do("2100-01-03", "form/spreadsheet", append(answers(t, page, nil), "change=verified", "date-order=month-first")...)
+		"spreadsheet@a.csv=meter;certificate;from;until\nordered;C/o;01/03/"+inYears(3)+";01/03/"+inYears(4)+"\n")
+	e.do(inYears(3)+"-01-03", "form/spreadsheet",
+		append(answers(t, page, nil), "change=verified", "date-order=month-first")...)
 	e.do("is an ambiguous date", "form/suspend", "meter=ordered", "at=01/03/2100")
 }
 
@@ -100,11 +104,11 @@ func TestFormsAreInTheExaminersZone(t *testing.T) {
 	e.do(`-03:00"`, "form/register")
 	e.do(recorded, e.registration("zoned").path, "action=sign", "key=0")
 	for want, values := range map[string][]string{
-		"2100-03-01T03:00:00Z": {"form/suspend", "at=2100-03-01"},
-		"2100-03-01T17:30:00Z": {"form/suspend", "at=2100-03-01 14:30"},
-		"2026-01-31T03:00:00Z": {"form/doubt", "from=31/01/2026"},
-		"occurs twice":         {"form/doubt", "from=2018-02-17 23:30"},
-		"does not exist":       {"form/suspend", "at=2018-11-04 00:30"},
+		inYears(3) + "-03-01T03:00:00Z": {"form/suspend", "at=" + inYears(3) + "-03-01"},
+		inYears(3) + "-03-01T17:30:00Z": {"form/suspend", "at=" + inYears(3) + "-03-01 14:30"},
+		"2026-01-31T03:00:00Z":          {"form/doubt", "from=31/01/2026"},
+		"occurs twice":                  {"form/doubt", "from=2018-02-17 23:30"},
+		"does not exist":                {"form/suspend", "at=2018-11-04 00:30"},
 	} {
 		e.do(want, values[0], values[1], "meter=zoned", "reason=test")
 	}
@@ -112,7 +116,8 @@ func TestFormsAreInTheExaminersZone(t *testing.T) {
 		e.do(want, "form/compare", "meter=zoned", "uncertainty=0", "permissible=3 km/h",
 			"reference@a.csv="+heading+",speed (km/h)\n2026-03-01 12:00:00,80\n")
 	}
-	page := e.do("2101-02-28", "form/verified", "meter=zoned", "certificate=Z/2", "from=2100-03-01", "until=2101-03-01")
+	page := e.do(inYears(4)+"-03-31", "form/verified", "meter=zoned", "certificate=Z/2",
+		"from="+inYears(3)+"-04-01", "until="+inYears(4)+"-04-01")
 	if shown, _, _ := strings.Cut(page.body, "<pre"); strings.Contains(shown, "03:00:00") {
 		t.Errorf("a day is shown as a time:\n%s", shown)
 	}
