@@ -2,7 +2,7 @@
 // reached. A call is limited by fuel rather than by time, because fuel is the same on every machine and engine. It is
 // also part of the claim.
 //
-// Source: architecture.md, "The sandbox", deterministic fuel.
+// Source: docs/formats.md, "Fuel".
 //
 // # Charges
 //

@@ -1,7 +1,7 @@
 // Package profile checks a WebAssembly module against profile lacre/1, which a measuring algorithm must satisfy. It
 // parses and validates the binary itself, so that later stages need not trust an engine's decoder or validator.
 //
-// Source: architecture.md, "The sandbox", and ABI lacre/1; WebAssembly Core
+// Source: docs/formats.md, "The profile"; WebAssembly Core
 // Specification 1.0, chapter 5 (binary format), chapter 3 and appendix 7.3
 // (validation algorithm).
 //
