@@ -12,7 +12,7 @@ def check_shape(channels, samples):
     need(1 <= channels <= 16 and 1 <= samples <= MAX_SAMPLES, "%d channels of %d samples" % (channels, samples))
 
 
-def decode(data, encoding, channels, samples):
+def decode(data: bytes, encoding: int, channels: int, samples: int) -> list[list[int]]:
     """The channels of a raw vector, each a list of samples; or Refused."""
     check_shape(channels, samples)
     need(len(data) <= MAX_BYTES, "raw vector of %d bytes" % len(data))
@@ -78,7 +78,7 @@ def signed16(n):
     return n - 65536 if n >= 32768 else n
 
 
-def encode(values, encoding):
+def encode(values: list[list[int]], encoding: int) -> bytes:
     """Encodes channels. Orders and parameters are an encoder's choice; these are the ones that make the vectors' bytes."""
     if encoding == INT16:
         return b"".join(struct.pack("<%dh" % len(channel), *channel) for channel in values)
@@ -115,13 +115,13 @@ def _code(u, k):
     return "0" * q + "{:b}".format(1 << k | u & (1 << k) - 1)
 
 
-def module_input(rate_millihertz, parameters, values):
+def module_input(rate_millihertz: int, parameters: list[int], values: list[list[int]]) -> bytes:
     """The exact input bytes of a module."""
     head = struct.pack("<IIIIQII", 1, 32 + 8 * len(parameters), len(values), len(values[0]), rate_millihertz, len(parameters), 0)
     return head + struct.pack("<%dq" % len(parameters), *parameters) + encode(values, INT16)
 
 
-def parse_result(data):
+def parse_result(data: bytes) -> tuple[int, tuple[int, ...]]:
     """Code and values of a module's output bytes."""
     need(8 <= len(data) <= 8 + 8 * 64, "result of %d bytes" % len(data))
     code, count = struct.unpack_from("<II", data)

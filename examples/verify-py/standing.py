@@ -1,13 +1,14 @@
-"""What became of a measurement since (docs/formats.md, "What became of it"): the statements on its meter and its module, applied
-one by one, and those after which the ledger would not take the capture any more."""
-from typing import Any, Iterator, Optional
+"""Step 15: checks the statements that followed a measurement (docs/formats.md, "What became of it")."""
+from typing import Any, Optional
 
 import crypto
 import marks
 import register
-from marks import date
-from statements import APPROVAL, STATEMENT, TYPES, Missing, Statement, nanoseconds, parse_record
+import wire
+from statements import APPROVAL, STATEMENT, TYPES, Missing, Statement, parse_record, payload_type
 from wire import Refused, need
+
+REVEAL = STATEMENT % "canary-reveal"
 
 
 class Stated:
@@ -25,133 +26,6 @@ def block_time(blocks, index):
     return (block_of(blocks, index) or {"block_time_unix_nano": 0})["block_time_unix_nano"]
 
 
-class Thing:
-    """A meter or a module by the statements so far."""
-
-    def __init__(self):
-        self.always, self.ended, self.suspensions, self.valid = False, None, [], []
-        self.withdrawn = set()  # digests of the reports of a broken seal that were corrected
-        self.corrected = {}  # by the digest of a statement, the verification that counts in place of its own
-
-    def covered(self, spans, at):
-        return any(begin <= at and (end is None or at < end) for begin, end in spans)
-
-    def suspend(self, action, at):
-        if action == 1:
-            self.suspensions.append((at, None))
-        elif action == 2 and self.suspensions:
-            self.suspensions[-1] = (self.suspensions[-1][0], at)
-
-
-class Meter(Thing):
-    def apply(self, body):
-        """Applies a statement and describes it: what was done, from when, and why."""
-        name, action = "meter " + body["meter_id"], body.get("action", 0)
-        if "corrected" in body:
-            marks.correct(self, body)
-            return "a statement about %s was corrected" % name, 0, body["reason"]
-        said = "the data of %s were changed" % name, 0, ""
-        if body.get("verification"):
-            v = body["verification"]
-            if self.valid and v["valid_from_unix_nano"] < self.valid[-1][1]:
-                self.valid[-1] = (self.valid[-1][0], v["valid_from_unix_nano"])
-            self.valid.append((v["valid_from_unix_nano"], v["valid_until_unix_nano"]))
-        if "reports" in body:
-            replaced = "the verification that covered the capture was replaced by "
-            return replaced + body["verification"]["certificate"], 0, body["reason"]
-        if not action:
-            return said
-        at, texts = body["effective_at_unix_nano"], {
-            1: name + " was suspended",
-            5: "the verification that covered the capture was replaced by " + (body["verification"] or {"certificate": ""})["certificate"],
-            6: name + " was decommissioned"}
-        self.suspend(action, at)
-        self.ended = at if action == 6 else self.ended
-        return texts.get(action, said[0]), at, body["reason"]
-
-    def standing(self, at):
-        """The standing of a capture, apart from bars."""
-        if self.ended is not None and at >= self.ended:
-            return "decommissioned"
-        if self.covered(self.suspensions, at):
-            return "suspended"
-        return "in service" if self.covered(self.valid, at) else "out of verification"
-
-    def bars(self, later: list[Stated], captured: int) -> Iterator[tuple[Stated, str]]:
-        """Yields each report among the statements after a measurement that contests it, with its description."""
-        same_seal = same_key = True
-        for stated in later:
-            body = stated.statement.body
-            name, action, intact = "meter " + body["meter_id"], body.get("action"), body.get("effective_at_unix_nano")
-            if "reports" in body:
-                same_seal, same_key = False, same_key and not body["key"]
-            elif action == 3 and stated.statement.digest not in self.withdrawn:
-                if captured > intact if intact else same_seal:
-                    seen = ", last seen intact at %s," % date(intact) if intact else ""
-                    yield stated, "the seal of %s%s was reported broken" % (name, seen)
-            elif action == 4 and same_key:
-                same_key = False
-                yield stated, "the key of %s was reported compromised" % name
-
-
-class Module(Thing):
-    name = ""
-
-    def apply(self, body):
-        if "schema" in body:  # an approval
-            module = body["module"]
-            self.name = self.name or "%s %s (%s..)" % (module["name"], module["version"], body["algorithm"].hex()[:8])
-            self.valid = [(nanoseconds(body["validity"]["notBefore"]), nanoseconds(body["validity"]["notAfter"]))]
-            return "the approval of module %s was given another validity" % self.name, 0, ""
-        action, at, approval = body["action"], body["effective_at_unix_nano"], "the approval of module " + self.name
-        self.suspend(action, at)
-        self.always = self.always or action == 3
-        self.ended = at if action == 4 else self.ended
-        text = {1: approval + " was suspended", 3: approval + " was withdrawn",
-                4: "module %s was superseded by module %s.." % (self.name, body["successor"].hex()[:8])}.get(action, approval + " was changed")
-        return text, at, body["reason"]
-
-    def standing(self, at):
-        if self.always:
-            return "withdrawn"
-        if not self.covered(self.valid, at):
-            return "outside its validity"
-        if self.ended is not None and at >= self.ended:
-            return "superseded"
-        return "suspended" if self.covered(self.suspensions, at) else "in force"
-
-
-def against(on_meter, on_module, index, captured_at_unix_nano, recorded_unix_nano):
-    """One sentence for each statement after the measurement, record `index`, that is an objection to its value."""
-    def sentence(stated: Stated, what: str, since: int, why: str) -> tuple[int, str]:
-        when = "on " + date(stated.block_time_unix_nano) if stated.block_time_unix_nano else "in record %d" % stated.index
-        if since:
-            when = "from %s, as stated %s" % (date(since), when)
-        recorded = " on " + date(recorded_unix_nano) if recorded_unix_nano else ""
-        why = ": " + " ".join(why.split()) if why else ""
-        return stated.index, "%s %s, after this measurement was recorded%s%s" % (what, when, recorded, why)
-
-    out = []
-    for thing, list_of in ((Meter(), on_meter), (Module(), on_module)):
-        recorded = last = None
-        found = []
-        for stated in list_of:
-            what, since, why = thing.apply(stated.statement.body)
-            now = thing.standing(captured_at_unix_nano)
-            if stated.index < index:
-                recorded = now
-            elif now == recorded:
-                found = []
-            elif now != last:
-                found.append(sentence(stated, what, since, why))
-            last = now
-        if isinstance(thing, Meter):
-            bars = thing.bars([stated for stated in list_of if stated.index > index], captured_at_unix_nano)
-            found += [sentence(stated, what, 0, stated.statement.body["reason"]) for stated, what in bars]
-        out += [text for _, text in sorted(found)]
-    return out
-
-
 class Since:
     """Step 15, of a bundle that has the part standing: a part of the Verifier."""
     bundle: dict[str, Any]
@@ -161,7 +35,9 @@ class Since:
     on_meter: list[Stated]
     marks: list[Stated]
     register_proof: bytes
-    table_version: int
+    table: Optional[dict[str, Any]]
+    register_decided: bool
+    table_rejected: bool
 
     def standing_since(self):
         self.have("bundle", "measurement")
@@ -194,6 +70,7 @@ class Since:
             self.accepted(s, item["index"])
             before = s.digest
             on_module.append(Stated(item["index"], 0, s))
+        need("validity" in on_module[0].statement.body, "the first statement on the module is not an approval")
         need(on_module[0].index < self.receipt.index, "the first approval follows the measurement")
         self.ascending(since["others"])
         hidden = False  # a statement on the meter or module in the wrong list
@@ -201,13 +78,15 @@ class Since:
             hidden = self.concerned(self.proven(item, "statement")) or hidden
         self.have("on_meter")
         self.on_module, self.recorded_unix_nano = on_module, block_time(blocks, self.receipt.index)
-        for stated in self.on_meter + on_module + self.marks:
+        self.reveals = [stated for item in since["others"] if (stated := self.reveal(item))]
+        for stated in self.on_meter + on_module + self.marks + self.reveals:
             stated.block_time_unix_nano = block_time(blocks, stated.index)
         if self.register_proof:
             try:
+                self.register_decided = True
                 return self.by_register(block_of(blocks, self.receipt.certificate.size - 1))
             except Refused:
-                pass  # an unusable proof counts as none
+                self.register_decided = False  # an unusable proof counts as none
         count = self.whole(blocks)
         if hidden:
             raise Missing("a statement on the meter or the module stands among those on others")
@@ -220,7 +99,8 @@ class Since:
             raise Refused("the register proof is too large, or the bundle lacks the last header")
         proven = register.Register(last["writes"], self.register_proof)
         version = proven.table_version(self.parameters["national_table"], self.header["captured_at_unix_nano"])
-        if version != self.table_version:
+        if version != (self.table["version"] if self.table else 0):
+            self.table_rejected = True
             raise Missing("version %d of the national table was in force at the capture" % version)
         meter, module = "meter/" + self.header["meter_id"], "algorithm/" + self.claim["algorithm"].hex()
         newest = {s.statement.body["header"]["subject"]: s.statement.digest for s in self.on_meter + self.marks}
@@ -232,6 +112,15 @@ class Since:
             if proven.newest(subject) != newest.get(subject, b""):
                 raise Missing("the register has a statement on %s that the bundle lacks" % subject)
         return "the register after block %d has no other statement about meter or module" % last["height"]
+
+    def reveal(self, item: dict[str, Any]) -> Optional[Stated]:
+        """Returns a proven item if it reveals that the measurement is a canary."""
+        if payload_type(item) != REVEAL:
+            return None
+        s = Statement(item["record"], REVEAL)
+        vectors = wire.decode("CanaryExpectation", s.body["expectation"])["vectors"]
+        same = any(all(v[name] == self.header[name] for name in ("meter_id", "counter", "raw_digest")) for v in vectors)
+        return Stated(item["index"], 0, s) if same else None
 
     def concerned(self, leaf):
         """Whether a statement is about the measurement's meter or module."""

@@ -19,7 +19,7 @@ TYPES = {STATEMENT % name: message for name, message in (
     ("meter-parameters", "MeterParameters"), ("meter-status", "MeterStatus"),
     ("meter-reverification", "MeterReverification"),
     ("national-table", "NationalTable"), ("algorithm-status", "AlgorithmStatus"),
-    ("correction", "Correction"), ("doubt", "Doubt"))}
+    ("correction", "Correction"), ("doubt", "Doubt"), ("canary-reveal", "CanaryReveal"))}
 MAX_RECORD = 60000
 REVERIFICATION = STATEMENT % "meter-reverification"
 
@@ -184,7 +184,7 @@ def _number(least, most):
     return number
 
 
-def nanoseconds(v):
+def nanoseconds(v: Any) -> int:
     need(isinstance(v, str) and re.fullmatch(r"[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z", v), "a time")
     try:
         parsed = time.strptime(v, "%Y-%m-%dT%H:%M:%SZ")

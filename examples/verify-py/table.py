@@ -7,7 +7,7 @@ MILLION, LARGEST = 10**6, 10**12
 DOWN, HALF_UP, UP = 1, 2, 3
 
 
-def check(bands, rounding, step):
+def check(bands: list[dict[str, int]], rounding: int, step: int) -> None:
     """Refuses a table that does not define a considered value for every measured value."""
     need(1 <= len(bands) <= 16 and rounding in (DOWN, HALF_UP, UP) and 1 <= step <= LARGEST, "no table")
     ends = [band["up_to"] for band in bands]
@@ -17,15 +17,22 @@ def check(bands, rounding, step):
         need(0 <= band["absolute"] <= LARGEST and band["relative_ppm"] <= MILLION, "an error beyond its bound")
 
 
-def displayed(value, step, measured):
+def split(value: str) -> tuple[str, str]:
+    """Splits a table's `value` into "floor", "round" or "", and the name of the measured value."""
+    form = re.fullmatch(r"(floor|round)\((.+)\)", value, re.DOTALL)
+    return (form[1], form[2]) if form else ("", value)
+
+
+def displayed(value: str, step: int, measured: int) -> int:
     """Returns the measured value as a table rounds it first, if its `value` is floor(NAME) or round(NAME)."""
-    form = re.fullmatch(r"(floor|round)\(.+\)", value, re.DOTALL)
+    form = split(value)[0]
     if not form:
         return measured
-    return (2 * measured + (step if form[1] == "round" else 0)) // (2 * step) * step
+    return (2 * measured + (step if form == "round" else 0)) // (2 * step) * step
 
 
-def considered(bands, rounding, step, measured, error_only_stated=False, value=""):
+def considered(bands: list[dict[str, int]], rounding: int, step: int, measured: int, error_only_stated: bool = False,
+               value: str = "") -> tuple[int, int]:
     """The permissible error in millionths, and the considered value, both in the table's unit and scale."""
     check(bands, rounding, step)
     need(0 <= measured <= LARGEST, "a table holds for 0 to 10^12, not for %d" % measured)

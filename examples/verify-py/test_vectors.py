@@ -407,7 +407,7 @@ class Vectors(unittest.TestCase):
             self.assertEqual(report["verdict"], want["report"]["verdict"])
             for mine, theirs in zip(report["steps"], want["report"]["steps"]):
                 self.assertEqual(mine["name"], theirs["name"])
-                if mine["name"] != "re-execution":  # no engine here
+                if mine["name"] != "re-execution":  # the vectors' test module is not WebAssembly
                     self.assertEqual(mine["verdict"], theirs["verdict"], mine)
             self.assertEqual(len(report["steps"]), len(want["report"]["steps"]))
             if "corrections" not in file:  # of another network
@@ -437,9 +437,7 @@ class Vectors(unittest.TestCase):
                 report = verify.check(casefile.load(paths["file"]), trust, accept, retirements, now)
                 got = {k: report[k] for k in ("verdict", "existed_by", "authority", "known_until") if k in report}
                 got.update({"signing_keys": s["verdict"] for s in report["steps"] if s["name"] == verify.KEYS})
-                # This verifier reports no outcome, but its findings must imply the vector's.
-                clear = report["whole"] and not report["against"] and got.get("signing_keys") != "undecidable"
-                self.assertEqual(clear, case.pop("outcome") == "unchallenged")
+                got["outcome"] = report["assessment"]["outcome"]
                 self.assertEqual(got, case)
 
     def test_forms(self):

@@ -1,11 +1,11 @@
 #!/usr/bin/python3
 """Verifies a Lacre receipt or bundle offline, written from docs/formats.md ("Receipts", "Bundles") and nothing else.
 
-usage: verify.py RECEIPT|BUNDLE|CASE --trust TRUST [--pin HEX] [--authorities PEM] [--retirements FILE] [--json]
+usage: verify.py RECEIPT|BUNDLE|CASE... --trust TRUST [--pin HEX] [--authorities PEM] [--retirements FILE]
+                 [--module WASM] [--max-fuel N] [--json]
 
 Exit codes: 0 verified, 1 refuted (or another trust bundle than the pinned one), 2 undecidable, 3 a file could not be read,
-64 wrong usage.
-It runs no module: re-execution (step 12) stops at the claim's input digest, and is then undecidable.
+64 wrong usage. With several files, the exit code is that of the first one that is not verified.
 """
 import argparse
 import json
@@ -15,16 +15,20 @@ import sys
 import time
 from typing import Any, Optional
 
+import assessment
 import casefile
 import crypto
 import marks
 import raw
+import recompute
 import register
 import renewal
 import standing
 import table
 import tlog
 import wire
+from objections import History
+from service import EMPTY
 from statements import (APPROVAL, MAX_RECORD, REVERIFICATION, STATEMENT, Missing, Statement, nanoseconds,
                         notified_bodies, parse_endorsement_set, parse_measurement, parse_record, payload_type,
                         satisfied)
@@ -67,11 +71,15 @@ class Verifier(standing.Since):
     """Runs the steps over one file. Each step is a method; what it learns it leaves in an attribute, which is None until
     then and makes the steps that need it undecidable."""
 
-    def __init__(self, data, trust=None, register_proof=b"", case_module=b""):
+    def __init__(self, data, trust=None, register_proof=b"", case_module=b"", given_module=None,
+                 max_fuel=recompute.MAX_FUEL):
         self.data, self.trust, self.register_proof = data, trust, register_proof
         self.case_module = case_module  # module.wasm of a case file
+        self.given_module, self.max_fuel = given_module, max_fuel  # the options --module and --max-fuel
         self.blocks = []  # the proven headers of the part standing
-        self.table_version = 0  # of the verified national table
+        self.table = self.wasm = None  # the verified national table and module
+        self.register_decided = self.table_rejected = False  # what a register file did in step 15
+        self.reveals = []  # the reveals that make the measurement a canary
         self.kind = "receipt" if data.startswith(b"c2sp.org/") else "bundle"
         self.receipt = self.bundle = self.measurement = self.header = self.claim = None
         self.config = self.meter = self.parameters = self.approved = self.vector = None
@@ -103,7 +111,9 @@ class Verifier(standing.Since):
         verdict = REFUTED if refuted else UNDECIDABLE if open_steps else VERIFIED
         blamed = (refuted + open_steps)[:1]
         conclusion = ("%s: %s" % (blamed[0]["name"], blamed[0]["detail"]) if blamed else
-                      "certified, not re-executed" if self.kind == "receipt" else "certified and endorsed, not re-executed")
+                      "certified, not re-executed" if self.kind == "receipt" else
+                      "certified and endorsed, not re-executed" if done["re-execution"]["verdict"] != VERIFIED else
+                      "certified, endorsed and re-executed with the same result")
         whole = SINCE in done and done[SINCE]["verdict"] == VERIFIED
         return {"kind": self.kind, "against": self.against(), "whole": whole, "verdict": verdict,
                 "conclusion": conclusion, "steps": steps}
@@ -112,10 +122,20 @@ class Verifier(standing.Since):
         """Objections to the value from later statements. They can exist even if every step is verified."""
         if self.on_meter is None:
             return []
-        on_meter = sorted(self.on_meter + [m for m in self.marks if "corrected" in m.statement.body], key=lambda m: m.index)
-        return standing.against(on_meter, self.on_module or [], self.receipt.index, self.header["captured_at_unix_nano"],
-                                self.recorded_unix_nano) + marks.against(
-                                    self.marks, on_meter, self.header, self.claim, self.receipt.index)
+        history = self.history()
+        return [objection.text for objection in history.objections()] + history.remarks()
+
+    def result(self) -> assessment.Result:
+        fields = self.approved["schema"]["values"] if self.approved else []
+        return assessment.Result(self.claim["code"], self.claim["values"], fields)
+
+    def history(self) -> History:
+        period = self.result().period(self.header["captured_at_unix_nano"]) or EMPTY
+        return History(self.receipt.index, self.header, self.claim, period, self.recorded_unix_nano,
+                       self.on_meter or [], self.on_module or [], self.marks, self.reveals)
+
+    def material(self) -> recompute.Material:
+        return recompute.Material(self.header, self.claim, self.vector, self.wasm, self.max_fuel)
 
     def have(self, *names):
         for name in names:
@@ -312,22 +332,21 @@ class Verifier(standing.Since):
 
     def module(self):
         self.have("bundle", "claim")
-        if not self.bundle["module"]:
-            if self.case_module and crypto.sha256(self.case_module) == self.claim["algorithm"]:
-                return "%d bytes, from the case file" % len(self.case_module)
+        wasm, source, want = self.bundle["module"], "", self.claim["algorithm"]
+        if self.given_module is not None:
+            wasm, source = self.given_module, ", from --module"
+        elif not wasm and crypto.sha256(self.case_module) == want:
+            wasm, source = self.case_module, ", from the case file"
+        elif not wasm:
             raise Missing("the bundle has no module")
-        need(crypto.sha256(self.bundle["module"]) == self.claim["algorithm"], "another module")
-        return "%d bytes" % len(self.bundle["module"])
+        got = crypto.sha256(wasm)
+        need(got == want, "another module%s: its SHA-256 is %s, the claim has %s" % (source, got.hex(), want.hex()))
+        self.wasm = wasm
+        return "%d bytes%s" % (len(wasm), source)
 
     def re_execution(self):
         self.have("bundle", "claim", "meter", "vector")
-        if self.claim["profile_version"] != 1:
-            raise Missing("the claim is of sandbox profile %d" % self.claim["profile_version"])
-        h = self.header
-        values = raw.decode(self.vector, h["encoding"], h["channels"], h["samples_per_channel"])
-        given = raw.module_input(h["sample_rate_millihertz"], self.parameters["parameters"], values)
-        need(crypto.digest("claiminput", given) == self.claim["input"], "the claim's input is not made of registration and raw vector")
-        raise Missing("the claim's input is as registration and raw vector give it; this verifier runs no module")
+        return self.material().re_execute(self.parameters["parameters"])
 
     def national_table(self):
         self.have("bundle", "meter")
@@ -342,7 +361,7 @@ class Verifier(standing.Since):
         need(t["valid_from_unix_nano"] <= h["captured_at_unix_nano"], "version %d is valid after the capture" % t["version"])
         table.check(t["bands"], t["rounding"], t["step"])
         self.signed(s, notified_bodies, "a notified body")
-        self.table_version = t["version"]
+        self.table = t
         return "version %d of table %s" % (t["version"], name)
 
     def meter_history(self):
@@ -404,6 +423,12 @@ def register_proof(files: casefile.Files) -> bytes:
     return files.register[len(register.MAGIC):] if files.register.startswith(register.MAGIC) else b""
 
 
+def read_module(path: str) -> bytes:
+    data = casefile.read(path, casefile.MAX_MODULE)
+    need(1 <= len(data) <= casefile.MAX_MODULE, "%s is not a module of 1 to %d bytes" % (path, casefile.MAX_MODULE))
+    return data
+
+
 def read_authorities(path: str) -> renewal.Accept:
     try:
         import authorities
@@ -416,7 +441,7 @@ def use_standing(data: bytes, verifier: Verifier, report: dict[str, Any]) -> Ver
     """Updates the report from a standing file, if it is usable. Returns the verifier that has the later statements."""
     if not data or report["verdict"] == REFUTED or report["whole"]:
         return verifier
-    other = Verifier(data, verifier.trust, verifier.register_proof)
+    other = Verifier(data, verifier.trust, verifier.register_proof, max_fuel=verifier.max_fuel)
     theirs, old = other.run(), verifier.receipt
     if (theirs["verdict"] != report["verdict"] or not other.has_standing or
             (other.receipt.leaf, other.receipt.index) != (old.leaf, old.index) or
@@ -437,14 +462,17 @@ def known_until(verifier: Verifier) -> int:
 
 
 def check(files: casefile.Files, trust: Optional[tlog.TrustBundle], accept: Optional[renewal.Accept],
-          retirements: Optional[bytes], now: float) -> dict[str, Any]:
+          retirements: Optional[bytes], now: float, module: Optional[bytes] = None,
+          max_fuel: int = recompute.MAX_FUEL) -> dict[str, Any]:
     """Returns the report on a receipt or bundle with its companion files. now is in seconds since 1970."""
-    verifier = Verifier(files.main, trust, register_proof(files), files.module)
+    verifier = Verifier(files.main, trust, register_proof(files), files.module, module, max_fuel)
     report: dict[str, Any] = verifier.run()
     notes = report["notes"] = ["the printable report in the case file is not checked"] if files.is_case else []
+    if trust and re.fullmatch("dev[.]lacre/[0-9a-f]{16}", trust.origin):
+        report["development"] = DEVELOPMENT
     newest = use_standing(files.standing, verifier, report)
     if trust is None or verifier.receipt is None:
-        return report
+        return report | assess(verifier, newest, report)
     renewed, header_times = None, {}
     if report["verdict"] == VERIFIED:
         report["known_until"] = marks.date(known_until(newest))
@@ -465,24 +493,54 @@ def check(files: casefile.Files, trust: Optional[tlog.TrustBundle], accept: Opti
         detail = "replaced, but the renewal file confirms the record" if settled else "replaced, and not confirmed"
         report["steps"].append({"name": KEYS, "verdict": VERIFIED if settled else UNDECIDABLE, "detail": detail,
                                 "optional": True})
-    return report
+    return report | assess(verifier, newest, report)
+
+
+def unconfirmed(report: dict[str, Any]) -> bool:
+    return any(s["name"] == KEYS and s["verdict"] != VERIFIED for s in report["steps"])
+
+
+def assess(verifier: Verifier, newest: Verifier, report: dict[str, Any]) -> dict[str, Any]:
+    """Returns the assessment of the file that verifier checked, given the later statements in newest."""
+    if report["verdict"] != VERIFIED:
+        return assessment.unverified("forged" if report["verdict"] == REFUTED else "uncheckable")
+    source = newest if verifier.kind == "receipt" or newest.register_decided else verifier
+    findings = assessment.Findings(
+        newest.result(), newest.history(), verifier.material(), None if source.table_rejected else source.table,
+        late=verifier.measurement["disposition"] == 2, whole=report["whole"], signers_replaced=unconfirmed(report),
+        development="development" in report)
+    return assessment.assess(findings, report["notes"])
+
+
+def show(line: str) -> None:
+    """Prints a line that may quote an untrusted file."""
+    print("".join(c if c.isprintable() else "?" for c in line))
+
+
+def print_assessment(report: dict[str, Any]) -> None:
+    a = report["assessment"]
+    print("Outcome: " + ", also ".join([a["outcome"]] + a["also"]))
+    if a["caveats"]:
+        print("Caveats: " + ", ".join(a["caveats"]))
+    show("Value to use: " + ("%s, %s" % (report["value"]["text"], a["use"]) if report["value"] else "none"))
 
 
 def print_report(path: str, report: dict[str, Any]) -> None:
-    if report["verdict"] != REFUTED and any(s["name"] == KEYS and s["verdict"] != VERIFIED for s in report["steps"]):
+    if report["verdict"] != REFUTED and unconfirmed(report):
         print("Not confirmed: the keys that signed this record have been replaced.")
         print("To settle this, run: lacre receipt renew " + shlex.quote(path))
     for step in report["steps"]:
-        print("%-12s %-16s %s" % (step["verdict"], step["name"], step["detail"]))
+        show("%-12s %-16s %s" % (step["verdict"], step["name"], step["detail"]))
     for note in report["notes"]:
-        print("Note: " + "".join(c if c.isprintable() else "?" for c in note))  # a note may quote an untrusted file
+        show("Note: " + note)
     if "existed_by" in report:
         print("This record existed by %s, according to %s." % (report["existed_by"], report["authority"]))
+    print_assessment(report)
     if "development" in report:
         print("AGAINST THE VALUE: " + DEVELOPMENT)
     for text in report["against"] if report["verdict"] != REFUTED else []:
-        print("AGAINST THE VALUE: " + text)
-    print("%s: %s" % (report["verdict"], report["conclusion"]))
+        show("AGAINST THE VALUE: " + text)
+    show("%s: %s" % (report["verdict"], report["conclusion"]))
 
 
 class Arguments(argparse.ArgumentParser):
@@ -498,34 +556,49 @@ DEVELOPMENT = "development network: one machine holds all its keys, so it proves
 
 def main(arguments):
     parser = Arguments(prog="verify.py", description="Verifies a Lacre receipt, bundle or case file, offline.")
-    parser.add_argument("file", metavar="RECEIPT|BUNDLE|CASE")
+    parser.add_argument("files", nargs="+", metavar="RECEIPT|BUNDLE|CASE")
     parser.add_argument("--trust", metavar="TRUST", help="file of the trust bundle; without it the certificate is undecidable")
     parser.add_argument("--pin", metavar="HEX", help="digest that the trust bundle must have")
     parser.add_argument("--authorities", metavar="PEM", help="certificates of the time-stamping authorities to trust")
     parser.add_argument("--retirements", metavar="FILE", help="file that proves when the network replaced its keys")
+    parser.add_argument("--module", metavar="WASM", help="the approved module, if the file does not contain it")
+    parser.add_argument("--max-fuel", metavar="N", type=int, default=recompute.MAX_FUEL,
+                        help="abandon a run of the module after this much fuel (default %(default)d)")
     parser.add_argument("--json", action="store_true", help="print one JSON value instead of text")
     given = parser.parse_args(arguments)
     if given.pin and not (given.trust and re.fullmatch("[0-9a-f]{64}", given.pin)):
         parser.error("--pin wants 64 hexadecimal digits, and --trust")
+    if given.max_fuel < 0:
+        parser.error("--max-fuel is %d, want 0 or more" % given.max_fuel)
     try:
-        files = casefile.load(given.file)
+        module = read_module(given.module) if given.module else None
         accept = read_authorities(given.authorities) if given.authorities else None
         retirements = casefile.read(given.retirements, renewal.MAX_FILE) if given.retirements else None
         trust = tlog.TrustBundle(read(given.trust)) if given.trust else None
     except (OSError, Refused) as err:
         print("verify.py: %s" % err, file=sys.stderr)
-        return EXIT[UNDECIDABLE] if isinstance(err, casefile.Unusable) else 3
+        return 3
     if given.pin and given.pin != trust.digest.hex():
         print("verify.py: the trust bundle has digest %s, the pin is %s" % (trust.digest.hex(), given.pin), file=sys.stderr)
         return EXIT[REFUTED]
-    report = check(files, trust, accept, retirements, time.time())
-    if trust and re.fullmatch("dev[.]lacre/[0-9a-f]{16}", trust.origin):
-        report["development"] = DEVELOPMENT
-    if given.json:
-        print(json.dumps({"file": given.file, **report}, indent=2, ensure_ascii=False))
-    else:
-        print_report(given.file, report)
-    return EXIT[report["verdict"]]
+
+    def verify_file(path: str) -> int:
+        try:
+            files = casefile.load(path)
+        except (OSError, casefile.Unusable) as err:
+            print("verify.py: %s%s" % (path + ": " if len(given.files) > 1 else "", err), file=sys.stderr)
+            return 3 if isinstance(err, OSError) else EXIT[UNDECIDABLE]
+        report = check(files, trust, accept, retirements, time.time(), module, given.max_fuel)
+        if given.json:
+            print(json.dumps({"file": path, **report}, indent=2, ensure_ascii=False))
+        else:
+            if len(given.files) > 1:
+                show("File: " + path)
+            print_report(path, report)
+        return EXIT[report["verdict"]]
+
+    codes = [verify_file(path) for path in given.files]
+    return next((code for code in codes if code), 0)
 
 
 if __name__ == "__main__":
