@@ -83,5 +83,5 @@ func TestCallVectors(t *testing.T) {
 		}
 		vectors = append(vectors, vector{c.name, c.module, input, c.limit, r.Outcome.String(), r.Output, r.FuelUsed})
 	}
-	golden.JSON(t, "testdata/calls.json", vectors)
+	golden.JSON(t, "../core/testdata/modules/calls.json", vectors)
 }

@@ -28,5 +28,5 @@ func TestProfileVectors(t *testing.T) {
 	for _, c := range broken {
 		add(c.name, c.module)
 	}
-	golden.JSON(t, "../testdata/profile.json", vectors)
+	golden.JSON(t, "../../core/testdata/modules/profile.json", vectors)
 }

@@ -1,4 +1,4 @@
-// Package golden compares test cases with the committed vectors in sandbox/testdata. With LACRE_GOLDEN=write, it
+// Package golden compares test cases with the committed vectors in core/testdata/modules. With LACRE_GOLDEN=write, it
 // writes them first.
 package golden
 
