@@ -33,6 +33,8 @@ type ImportOptions struct {
 	// Units names the unit of each of Scales, "V" or "A". If it is set, values that the file states in a multiple of
 	// that unit, such as mA, are converted, and any other stated unit is an error.
 	Units []string
+	// Wide makes each column a pair of channels with counts of up to 32 bits; see SplitWide. It needs Scale or Scales.
+	Wide bool
 
 	// Comma is the column separator, or 0 to detect it. If it is set and DecimalComma is not, numbers use decimal
 	// points.
@@ -61,7 +63,7 @@ type LineError = tabular.Error
 type Recording struct {
 	Channels [][]int16 // one slice per channel, ready for Capture.Channels
 	Names    []string  // each channel's heading, such as "I (mA)"; empty if it has none
-	Remarks  []string  // notes for the user on parts of the file that are not samples
+	Remarks  []string  // notes for the user on parts of the file that are not samples, and on lost resolution
 }
 
 // ImportCSV is ReadRecording without the remarks.
@@ -92,6 +94,9 @@ func ReadRecording(r io.Reader, options ImportOptions) (*Recording, error) {
 	}
 	if slices.ContainsFunc(options.Scales, func(s float64) bool { return notFinite(s) || s == 0 }) {
 		return nil, fmt.Errorf("scales %v: want a finite one other than 0 for each channel", options.Scales)
+	}
+	if options.Wide && options.Scale == 0 && options.Scales == nil {
+		return nil, errors.New("wide counts need a scale other than 0; use 1 if the file contains counts")
 	}
 	if options.DecimalComma && options.Comma == ',' {
 		return nil, errors.New("a comma cannot separate both columns and decimals")
@@ -140,8 +145,19 @@ func ReadRecording(r io.Reader, options ImportOptions) (*Recording, error) {
 	if err != nil {
 		return nil, err
 	}
-	samples, err := quantised(channels, table.Lines, options)
-	return &Recording{Channels: samples, Names: names, Remarks: slices.Concat(table.Remarks, remarks, converted)}, err
+	if options.Wide {
+		var halves []string
+		for _, name := range names {
+			halves = append(halves, name, name)
+		}
+		if names = halves; len(names) > sample.MaxChannels {
+			return nil, &LineError{Line: table.Lines[0], Reason: fmt.Sprintf(
+				"%d columns of wide counts need %d channels, want at most %d", len(channels), len(names), sample.MaxChannels)}
+		}
+	}
+	samples, lost, err := quantised(channels, table.Lines, options)
+	remarks = slices.Concat(table.Remarks, remarks, converted, lost)
+	return &Recording{Channels: samples, Names: names, Remarks: remarks}, err
 }
 
 // readText reads a file of up to MaxRecordingBytes. It stops early if the start of the file has no line ending.
@@ -171,22 +187,59 @@ func readText(r io.Reader) ([]byte, error) {
 
 func notFinite(x float64) bool { return math.IsNaN(x) || math.IsInf(x, 0) }
 
-// quantised scales the values to 16 bits.
-func quantised(channels []tabular.Column, lines []int, options ImportOptions) ([][]int16, error) {
+// quantised scales the values to 16 bits, or to wide counts. It adds a remark on the first column that loses resolution.
+func quantised(channels []tabular.Column, lines []int, options ImportOptions) (
+	samples [][]int16, remarks []string, err error) {
+	most := int64(math.MaxInt16)
+	if options.Wide {
+		most = math.MaxInt32
+	}
 	scales, offsets := scaling(channels, options)
-	samples := make([][]int16, len(channels))
+	chosen := options.Units == nil && (options.Scale != 0 || options.Scales != nil)
 	for c, channel := range channels {
-		samples[c] = make([]int16, len(lines))
+		counts := make([]int32, len(lines))
 		for i, v := range channel.Values {
 			x := math.RoundToEven((v - offsets[c]) * scales[c])
-			if !(x >= math.MinInt16 && x <= math.MaxInt16) { // also true if x is NaN
-				return nil, &LineError{Line: lines[i], Column: channel.Number,
-					Reason: fmt.Sprintf("%v becomes sample %v, which is outside -32768 to 32767", v, x)}
+			if !(x >= float64(-most-1) && x <= float64(most)) { // also true if x is NaN
+				return nil, nil, &LineError{Line: lines[i], Column: channel.Number, Reason: fmt.Sprintf(
+					"%.15g becomes sample %.15g, which is outside %d to %d%s", v, x, -most-1, most, options.wideHint())}
 			}
-			samples[c][i] = int16(x)
+			counts[i] = int32(x)
+		}
+		high, low := SplitWide(counts)
+		if options.Wide {
+			samples = append(samples, high)
+		}
+		samples = append(samples, low)
+		if remarks == nil && losesResolution(channel.Values, counts, scales[c], offsets[c], chosen) {
+			remarks = []string{fmt.Sprintf("warning: scaling loses resolution: column %d is rounded to steps of %.6g%s",
+				channel.Number, 1/math.Abs(scales[c]), options.wideHint())}
 		}
 	}
-	return samples, nil
+	return samples, remarks, nil
+}
+
+// wideHint returns the end of a message about values that need more bits.
+func (o *ImportOptions) wideHint() string {
+	if o.Wide || o.Units != nil || o.NoRamps { // the last two are set for instruments with 16-bit samples
+		return ""
+	}
+	return "; if the module reads wide counts, --wide carries 32 bits"
+}
+
+// losesResolution reports whether whole numbers, which are probably a converter's counts, were scaled down and rounded.
+// If the user chose the scale, it also reports whether any two different values became the same count.
+func losesResolution(values []float64, counts []int32, scale, offset float64, chosen bool) bool {
+	whole, rounded, seen := true, false, map[int32]float64{}
+	for i, v := range values {
+		if other, ok := seen[counts[i]]; ok && other != v && chosen {
+			return true
+		}
+		seen[counts[i]] = v
+		whole = whole && v == math.Trunc(v)
+		rounded = rounded || math.Abs(float64(counts[i])/scale+offset-v) >= 0.5
+	}
+	return whole && rounded && math.Abs(scale) < 1
 }
 
 // scaling returns each channel's scale, and the offset that is subtracted before scaling.

@@ -96,6 +96,15 @@ enum lacre_result {
 /* Writes values as a raw vector, channel after channel, two bytes each. On a little-endian chip this is a copy. */
 void lacre_raw(const int16_t *values, size_t count, uint8_t *raw);
 
+/* Splits a count of more than 16 bits into the values of two neighbouring channels: "Wide counts" in docs/formats.md.
+ * Extend the converter's sign to 32 bits first. */
+static inline void lacre_split_wide(int32_t count, int16_t *high, int16_t *low)
+{
+    int32_t bits = count & 0xffff;
+    *high = (int16_t)((count - bits) / 65536);
+    *low = (int16_t)(bits < 32768 ? bits : bits - 65536);
+}
+
 /* Signs a capture as the next sample, and advances the state. On error the state is unchanged, and the next
  * capture uses the same counter. */
 enum lacre_result lacre_sign(const struct lacre_meter *meter, struct lacre_state *state,

@@ -6,7 +6,7 @@
  *   mkfifo line
  *   ./meter NETWORK-ID METER KEY.pem MEMORY RECORDING.csv < line | relay .. > line
  *
- * Without a recording it only sends heartbeats.
+ * Without a recording it only sends heartbeats. If it is compiled with -DWIDE, the recording has counts of up to 32 bits.
  */
 #define _POSIX_C_SOURCE 200809L
 
@@ -19,7 +19,11 @@
 
 #include "host.h"
 
-enum { CHANNELS = 2, RATE_MILLIHERTZ = 1000000, MAX_VALUES = 4096 /* in one channel */ };
+#ifndef WIDE
+#define WIDE 0
+#endif
+
+enum { CHANNELS = WIDE ? 4 : 2, RATE_MILLIHERTZ = 1000000, MAX_VALUES = 4096 /* in one channel */ };
 
 /* All state that must survive a power cut. At most one sample is pending; a faster meter needs a ring buffer. */
 static struct {
@@ -110,7 +114,18 @@ static void deliver(void)
 
 static int16_t rounded(double x) { return (int16_t)(x < 0 ? x - 0.5 : x + 0.5); }
 
-/* Reads the recording, one line of per-mille values for each instant, and returns the number of lines. A file in
+/* Stores one number of the recording: a wide count, or per mille. */
+static void put(int16_t values[CHANNELS][MAX_VALUES], size_t column, uint32_t i, double x)
+{
+    if (!WIDE)
+        values[column][i] = rounded(5000 * x);
+    else if (x >= INT32_MIN && x <= INT32_MAX && x == (int32_t)x)
+        lacre_split_wide((int32_t)x, &values[2 * column][i], &values[2 * column + 1][i]);
+    else
+        fail("the recording has a count that is not a whole number of 32 bits");
+}
+
+/* Reads the recording, one line of two values for each instant, and returns the number of lines. A file in
  * any other form is not signed, because a decimal comma would produce wrong values. */
 static uint32_t convert(const char *recording, int16_t values[CHANNELS][MAX_VALUES])
 {
@@ -129,8 +144,8 @@ static uint32_t convert(const char *recording, int16_t values[CHANNELS][MAX_VALU
         }
         if (count == MAX_VALUES)
             fail("the recording has too many lines");
-        values[0][count] = rounded(5000 * first);
-        values[1][count++] = rounded(5000 * second);
+        put(values, 0, count, first);
+        put(values, 1, count++, second);
     }
     fclose(file);
     if (!count)

@@ -1,10 +1,11 @@
 // Command meter-go is a meter in Go, with Lacre's SDK: it signs a recording, keeps it until its receipt has verified,
 // and prints the receipt's path.
 //
-//	go run ./examples/meter-go METER-DIRECTORY TRUST GATEWAY GATEWAY-KEY RECORDING.csv
+//	go run ./examples/meter-go [--wide] METER-DIRECTORY TRUST GATEWAY GATEWAY-KEY RECORDING.csv
 //
 // METER-DIRECTORY is the directory that "lacre meter keygen" and "lacre meter register" created. TRUST is the
-// network's trust bundle. "lacre node list" shows GATEWAY (host:port) and GATEWAY-KEY (SPKI).
+// network's trust bundle. "lacre node list" shows GATEWAY (host:port) and GATEWAY-KEY (SPKI). With --wide, the
+// recording has counts of up to 32 bits; a real meter passes those to meter.SplitWide.
 package main
 
 import (
@@ -26,8 +27,12 @@ func main() {
 }
 
 func run(args []string) (err error) {
+	options := meter.ImportOptions{Scale: 5000} // per mille to 16 bits
+	if len(args) > 0 && args[0] == "--wide" {
+		options, args = meter.ImportOptions{Scale: 1, Wide: true}, args[1:]
+	}
 	if len(args) != 5 {
-		return errors.New("usage: meter-go METER-DIRECTORY TRUST GATEWAY GATEWAY-KEY RECORDING.csv")
+		return errors.New("usage: meter-go [--wide] METER-DIRECTORY TRUST GATEWAY GATEWAY-KEY RECORDING.csv")
 	}
 	directory, trust, gateway, recording := args[0], args[1], meter.Gateway{Address: args[2], Keys: args[3:4]}, args[4]
 	config, err := meter.Load(directory, trust, gateway)
@@ -45,7 +50,7 @@ func run(args []string) (err error) {
 	}
 	defer func() { err = errors.Join(err, m.Close()) }()
 
-	channels, err := read(recording) // a real meter reads its converter here
+	channels, err := read(recording, options) // a real meter reads its converter here
 	if err != nil {
 		return err
 	}
@@ -63,10 +68,10 @@ func run(args []string) (err error) {
 	return nil
 }
 
-func read(path string) ([][]int16, error) {
+func read(path string, options meter.ImportOptions) ([][]int16, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	return meter.ImportCSV(bytes.NewReader(text), meter.ImportOptions{Scale: 5000}) // per mille to 16 bits
+	return meter.ImportCSV(bytes.NewReader(text), options)
 }

@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 """A meter in Python: signs a recording, sends it to a gateway by gRPC, and verifies the receipt.
 
-usage: main.py METER-DIRECTORY TRUST GATEWAY CA [RECORDING.csv]
+usage: main.py [--wide] METER-DIRECTORY TRUST GATEWAY CA [RECORDING.csv]
 
-Without a recording it only sends heartbeats.
+Without a recording it only sends heartbeats. With --wide, the recording has counts of up to 32 bits.
 
 METER-DIRECTORY is what `lacre meter keygen` and `lacre meter register` made, with tls.crt, a certificate of its tls.pem.
 TRUST is the network's trust bundle, GATEWAY host:port, and CA the certificate that the gateway's own must be of.
@@ -100,19 +100,31 @@ def deliver(gateway: IngestServiceStub, waiting: Path, trust: tlog.TrustBundle) 
     print("sample %d is certified: %s" % (judged.header["counter"], receipt))
 
 
-def read(recording: Path) -> List[List[int]]:
-    """One list of 16-bit values for each column, per mille in the file."""
+def split_wide(counts: List[int]) -> List[List[int]]:
+    """The two channels of one signal: "Wide counts" in docs/formats.md."""
+    if not all(-2**31 <= count < 2**31 for count in counts):
+        raise ValueError("a count does not fit in 32 bits")
+    return [[count >> 16 for count in counts], [(count + 32768) % 65536 - 32768 for count in counts]]
+
+
+def read(recording: Path, wide: bool) -> List[List[int]]:
+    """One list of 16-bit values for each column of per mille, or two for each column of wide counts."""
     with recording.open(newline="") as file:
         rows = [row for row in csv.reader(line for line in file if not line.startswith("#"))][1:]
     if not rows:
         sys.exit("%s has no values: want a title and a line for each instant" % recording)
     try:
+        if wide:
+            return [half for column in zip(*rows, strict=True) for half in split_wide([int(cell) for cell in column])]
         return [[round(5000 * float(cell)) for cell in column] for column in zip(*rows)]
     except ValueError as e:
-        sys.exit("%s: %s; want lines of numbers such as 0.25,0.5" % (recording, e))
+        sys.exit("%s: %s; want lines of numbers such as %s" % (recording, e, "70000,-5" if wide else "0.25,0.5"))
 
 
 def main(arguments: List[str]) -> None:
+    wide = arguments[:1] == ["--wide"]
+    if wide:
+        arguments = arguments[1:]
     if len(arguments) not in (4, 5):
         sys.exit(__doc__)
     if not arguments[2].rpartition(":")[0]:
@@ -129,7 +141,7 @@ def main(arguments: List[str]) -> None:
     height, block, _ = meter.known_block(head.proof, trust)
 
     if len(arguments) == 5:
-        own.sample(read(Path(arguments[4])), time.time_ns(), NOT_SYNCHRONISED, height, block, RICE)
+        own.sample(read(Path(arguments[4]), wide), time.time_ns(), NOT_SYNCHRONISED, height, block, RICE)
     else:
         record = own.heartbeat(time.time_ns(), NOT_SYNCHRONISED, height, block)
         gateway.SubmitHeartbeat(SubmitHeartbeatRequest(record=record), timeout=ANSWER_WITHIN)

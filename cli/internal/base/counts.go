@@ -41,8 +41,8 @@ func (r *RecordingFlags) TableFlags(f *pflag.FlagSet) {
 
 // ReadCounts reads the recordings of an interval meter, and prints what it skipped.
 func (r *RecordingFlags) ReadCounts(a *App) ([]*intervalfile.Table, error) {
-	if o := r.Options; len(o.Scales) > 0 || o.Offset != 0 || r.separator != "" {
-		return nil, Usage("a table of intervals is read as it is: leave out --scale, --offset and --separator")
+	if o := r.Options; len(o.Scales) > 0 || o.Offset != 0 || o.Wide || r.separator != "" {
+		return nil, Usage("a table of intervals is read as it is: leave out --scale, --offset, --wide and --separator")
 	}
 	if rate := r.Options.RateHz; rate != 0 && Millihertz(rate) != interval.RateMillihertz {
 		return nil, Usage("--rate is %g Hz, but an interval meter has no sample rate: leave out --rate", rate)

@@ -51,6 +51,8 @@ func (r *RecordingFlags) Flags(f *pflag.FlagSet, files, rate string) {
 	f.Float64SliceVar(&r.Options.Scales, "scale", nil, "samples per unit of the file, one number for all columns or one "+
 		"for each, as in 90,1000 (default: from the file)")
 	f.Float64Var(&r.Options.Offset, "offset", 0, "with --scale: value that becomes sample 0")
+	f.BoolVar(&r.Options.Wide, "wide", false,
+		"with --scale: carry each column in two channels, for a module that reads counts of up to 32 bits")
 	f.StringVar(&r.separator, "separator", "",
 		"character between the columns, or \"tab\" or \"space\" (default: from the file)")
 	f.StringVar(&r.times, "time-column", "",

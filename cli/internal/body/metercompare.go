@@ -112,7 +112,7 @@ inconclusive or could not be judged.`,
 // check rejects flags that would have no effect.
 func (m *meterCompare) check(given func(flag string) bool, args []string) (err error) {
 	forRecordings := []string{"recording", "rate", "scale", "offset", "separator", "time-column", "decimal-comma",
-		"parameter", "values", "schema", "fuel-limit"}
+		"wide", "parameter", "values", "schema", "fuel-limit"}
 	forMeter := []string{"tolerance", "clock-offset", "zone", "server", "trust", "certificate-out", "url"}
 	switch {
 	case m.reference == "":
