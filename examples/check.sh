@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs every command of docs/tutorials/your-own-meter.md unchanged against a private network. The meters in Go, Python
-# and C measure, lose their outboxes, and continue. It needs the tools that the page lists, and stops at the first
-# failing command.
+# and C measure, lose their outboxes, and continue. It then follows examples/scale-rs/README.md. It needs the tools that
+# the pages list, and stops at the first failing command.
 #
 #   examples/check.sh [directory of the programs, default bin]
 set -euo pipefail
@@ -39,8 +39,11 @@ set -a # the lines that the page tells the reader to paste
 . <(grep -E '^  (network_id|gateway|spki)=' dev.out)
 set +a
 
-awk '/^```sh$/ {on = 1; next} /^```$/ {on = 0} on' "$page" >commands.sh
-bash -euo pipefail -c 'trap "echo \"FAILED: \$BASH_COMMAND\" >&2" ERR; . ./commands.sh' 2>&1 | tee commands.out
+follow() { # follow PAGE: runs its commands
+  awk '/^```sh$/ {on = 1; next} /^```$/ {on = 0} on' "$1" >commands.sh
+  bash -euo pipefail -c 'trap "echo \"FAILED: \$BASH_COMMAND\" >&2" ERR; . ./commands.sh' 2>&1 | tee commands.out
+}
+follow "$page"
 
 # Each meter delivered twice, the second time without its outbox, and the vectors pass.
 for said in 'sample 1 is certified' 'sample 2 is certified'; do
@@ -71,3 +74,28 @@ needs=$(nm -u lacre_meter.o sha256.o | awk '$1 == "U" && $2 !~ /^(sha256_.*|mem(
 
 # For any input, it writes the bytes that the ledger reads.
 (cd "$src" && go run examples/meter-c/differ.go "$work/my meters/.lacre/dev/meters/c-meter/key.pem")
+
+# The scale in Rust gives the same weight through every meter, and Python recomputes it.
+rs=$src/examples/scale-rs
+follow "$rs/README.md"
+[ "$(grep -c ' 11999\.998 ± ' commands.out)" -eq 4 ] || { echo "want 11999.998 kg from each" >&2; exit 1; }
+lacre bundle get scale 1 --module scale.wasm --out scale.bundle
+/usr/bin/python3 -B "$src/examples/verify-py/verify.py" scale.bundle --trust .lacre/dev/trust | grep '^verified *re-execution'
+refuses() { # refuses CODE SED-SCRIPT
+  sed "$2" truck.csv >changed.csv
+  { lacre module run scale.wasm --schema "$rs/scale.json" --recording changed.csv --rate 1000 --scale 1 --wide \
+    --parameter "grams_per_count=1 g" --parameter "uncertainty=1 g" || true; } | grep "^changed.csv: .*$1"
+}
+refuses MOVING '$s/.*/0,0/'
+refuses OVERLOAD '$s/.*/8388607,0/'
+refuses MALFORMED_INPUT '4,$d'
+
+# Its build does not depend on the directory, and gives the documented digest with the documented compiler.
+cp "$rs"/*.rs .
+digest=$("$rs/build.sh" scale.rs again.wasm)
+cmp scale.wasm again.wasm
+if [ "$("${RUSTC:-/usr/bin/rustc}" --version)" = "rustc 1.63.0" ]; then
+  grep "$digest" "$rs/README.md" || { echo "$rs/README.md lacks the digest $digest" >&2; exit 1; }
+else
+  echo "NOT COMPARED: the documented digest needs Debian 12's rustc"
+fi
