@@ -86,7 +86,7 @@ tutorial: tutorial-short ## run the commands in all tutorials
 	docs/tutorials/your-own-instrument.sh bin/lacre
 
 .PHONY: examples
-examples: build ## run the example meters in Go, Python and C as documented (needs gcc, libssl-dev, python3-grpcio and protoc)
+examples: build ## run the example meters in Go, Python and C, and the module in Rust (needs gcc, libssl-dev, python3-grpcio, protoc, rustc, libstd-rust-dev-wasm32 and lld-19)
 	examples/check.sh bin
 
 .PHONY: images
@@ -238,6 +238,11 @@ standing: ## compare HISTORIES (default: 20,000) generated histories with the as
 	$(IN_MEMORY) $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/standing -run TestCore -histories $(or $(HISTORIES),20000)
 	$(IN_MEMORY) $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/standing -run TestSurfaces -histories $(or $(SURFACES),50)
 
+.PHONY: recompute
+recompute: ## compare the Python verifier with Lacre and Node on modules, and on ASSESSED (default: 100) histories (needs python3-cryptography and nodejs)
+	REQUIRE_PYTHON=1 $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/recompute -long
+	REQUIRE_PYTHON=1 $(IN_MEMORY) $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/standing -run TestPython -histories $(or $(ASSESSED),100)
+
 .PHONY: bills
 bills: ## compare the bills of DELIVERIES (default: 100,000) generated deliveries with the truth
 	$(GO_TEST) -v -count=1 -timeout 4h ./audit/internal/billing -run TestBillsAgree -deliveries $(or $(DELIVERIES),100000)
@@ -363,6 +368,7 @@ verify-module-digest: ## check that the C sources reproduce the committed module
 verify-page: ## check that the browser verifier matches the source, and type-check the scripts (if tsc is installed)
 	go run ./services/public/page/makepage -check
 	if command -v tsc >/dev/null; then tsc -p services/public/pages; \
+	tsc --noEmit --strict --allowJs --checkJs --target es2020 cli/tests/recompute/call.js; \
 	else echo "tsc is missing: the scripts' types are not checked"; [ -z "$${REQUIRE_TSC:-}" ]; fi
 
 .PHONY: verify-docs

@@ -1,0 +1,122 @@
+package standing
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"testing"
+
+	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/testshort"
+)
+
+const python = "/usr/bin/python3" // Debian's, which has python3-cryptography
+
+func needPython(t *testing.T) {
+	t.Helper()
+	testshort.StartsProcesses(t)
+	err := exec.CommandContext(t.Context(), python, "-c", "import cryptography").Run()
+	if err != nil && os.Getenv("REQUIRE_PYTHON") == "" {
+		t.Skip("python3-cryptography is missing. REQUIRE_PYTHON=1 makes this a failure") //nolint:forbidigo // CI sets it.
+	}
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+}
+
+func TestPythonAgreesOnGeneratedHistories(t *testing.T) {
+	needPython(t)
+	explore(t, 4, func(tb testing.TB, instrument string, version uint32) (*world, func(bool)) {
+		s := serve(tb, instrument, version)
+		return s.world, func(last bool) {
+			if last {
+				s.checkPython()
+			}
+		}
+	})
+}
+
+func TestPythonRecalculatesACorrectionOfACorrection(t *testing.T) {
+	needPython(t)
+	s := serve(t, "speed", state.RecordVersion)
+	m := s.register("m-1", "km 7", always)
+	vehicle := s.pass(m, 2)
+	s.replace(m, s.replace(m, vehicle.parameters, 1, "km 7"), 2, "km 7")
+	s.agree("the model", vehicle, s.want(vehicle).use, "recalculated")
+	s.checkPython()
+}
+
+// A finding is what both verifiers must say about a file.
+type finding struct {
+	Verdict    string
+	Steps      []struct{ Name, Verdict string }
+	Assessment struct {
+		Outcome, Use  string
+		Also, Caveats []string
+		Objections    []struct {
+			ID     string
+			Record uint64
+		}
+	}
+	Value struct {
+		Measured   []int64
+		Considered json.Number
+	}
+}
+
+// checkPython compares examples/verify-py with "lacre receipt verify" on each measurement's bundle. Every third
+// measurement is also compared as a receipt, and as a bundle without its companion files.
+func (s *served) checkPython() {
+	if len(s.measurements) == 0 {
+		return
+	}
+	s.lacre("trust update")
+	module := s.write("module.wasm", s.instrument.Current().Bytes())
+	var files []string
+	for i, m := range s.measurements {
+		name := fmt.Sprint("record-", m.index)
+		s.lacre("bundle get %s %d --module %s --out @/%s.bundle", m.meter, m.counter, module, name)
+		if files = append(files, s.path(name+".bundle")); i%3 == 0 {
+			s.lacre("receipt get %s %d --out @/%s.receipt", m.meter, m.counter, name)
+			files = append(files, s.path(name+".receipt"), s.write(name+".alone", s.read(name+".bundle")))
+		}
+	}
+	var said bytes.Buffer
+	cmd := exec.CommandContext(s.ctx, python, slices.Concat([]string{"-B", "../../../examples/verify-py/verify.py"},
+		files, []string{"--trust", s.path("trust"), "--json"})...)
+	cmd.Stderr = &said
+	out, exit := cmd.Output()
+	answers := json.NewDecoder(bytes.NewReader(out))
+	for _, file := range files {
+		var got finding
+		if err := answers.Decode(&got); err != nil {
+			s.TB.Fatalf("verify.py %s: %v, %v\n%s", file, err, exit, &said)
+		}
+		s.agree("verify.py "+file[len(s.dir)+1:], nil, got, s.findingOf(file))
+	}
+	s.must(exit)
+}
+
+// findingOf returns what lacre says about a file.
+func (s *served) findingOf(file string) finding {
+	v := one[struct {
+		finding
+		Summary receipt.Summary
+	}](s, "receipt verify %s", file)
+	measured, considered := v.Summary.Measured, v.Summary.Considered
+	switch v.Assessment.Use {
+	case "none":
+		return v.finding
+	case "recalculated":
+		measured, considered = v.Summary.Recalculated.Measured, v.Summary.Recalculated.Considered
+	}
+	for _, value := range measured {
+		v.Value.Measured = append(v.Value.Measured, value.Number)
+	}
+	if considered.Considered != "" {
+		v.Value.Considered = json.Number(fmt.Sprint(number(considered.Considered)))
+	}
+	return v.finding
+}
