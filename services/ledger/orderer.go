@@ -100,10 +100,15 @@ func (o *orderer) run(ctx context.Context) error {
 	defer end(nil)
 	var following sync.WaitGroup
 	following.Go(func() { end(o.members.follow(running, engine)) })
+	var unpromised error
+	following.Go(func() { unpromised = o.startup.keepAsking(running); end(unpromised) })
 	following.Go(func() { o.probes.run(running, o.members.ledger, o.members.addresses.peers, o.config.Links) })
 	err = engine.Run(running)
 	end(nil)
 	following.Wait()
+	if unpromised != nil {
+		return unpromised
+	}
 	for _, cause := range []error{ErrRemoved, errLeftBehind} {
 		if errors.Is(context.Cause(running), cause) {
 			return errors.Join(cause, err)

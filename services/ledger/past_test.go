@@ -48,7 +48,7 @@ func TestN1_AReplicaJoinsAfterItsPeersHaveNewTLSKeys(t *testing.T) {
 		c.must(datadir.InitAt(n.config, n.clock, n.log))
 		c.start(lost)
 		c.same(lost)
-		c.until("the replica has heard enough peers to sign", func() bool { return n.service.ledger.store.Quiet() > 0 })
+		c.promised(lost)
 	})
 }
 

@@ -291,8 +291,7 @@ func testC7_ReplicaThatLostItsDiskKeepsQuietAfterASnapshot(t *testing.T) {
 	n.through(testPeers{stallAt: 1})
 	c.start(lost)
 	store := n.service.ledger.store
-	c.until("it has promised not to sign", func() bool { return store.Quiet() > 0 })
-	promised := store.Quiet()
+	promised := c.promised(lost)
 	if promised <= signed+4 {
 		t.Errorf("it signs from block %d, and may have signed up to block %d", promised, signed+4)
 	}

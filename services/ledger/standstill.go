@@ -161,7 +161,7 @@ func (s *standstill) observe(ctx context.Context, applied, certified uint64, hea
 // if the replica is signing or is not in the configuration.
 func (l *localLedger) signsFrom() uint64 {
 	first := l.signer.First()
-	if first <= l.machine.Head().Block.Height {
+	if first <= min(l.machine.Head().Block.Height, l.collector.Newest().Block.Height+1) {
 		return 0
 	}
 	if config, err := state.GetConfig(l.store); err != nil || config.Replica(l.nodeID) == nil {

@@ -17,6 +17,7 @@ const (
 	askInterval = 250 * time.Millisecond
 	askTimeout  = 2 * time.Second
 	askGrace    = askInterval // extra wait for further answers, once there are enough for rule C7
+	maxHeight   = 1 << 62     // caps reported heights, so that a false one cannot overflow a promise
 )
 
 // startup prepares a replica to take part. It asks the others for their heights and for the highest block they have
@@ -30,6 +31,7 @@ type startup struct {
 	peers      *peers.Peers
 	leftBehind bool                        // the others continued without this replica, so it fetches every missing block
 	snapshot   func(context.Context) error // runs first; see joiner.takeSnapshot
+	reported   positions                   // the reports at this start
 	log        *slog.Logger
 }
 
@@ -124,25 +126,66 @@ func (p positions) signFrom(lock, promised uint64, head fsm.Head) uint64 {
 	if promised != storage.QuietUntilHeard && (p.seen <= lock || p.seen < promised) {
 		return promised
 	}
-	return max(p.applied, p.seen, head.Block.Height) + uint64(head.MaxUncertified) + 1
+	return min(max(p.applied, p.seen, head.Block.Height), maxHeight) + uint64(head.MaxUncertified) + 1
 }
 
-// enableSigning lets the signer sign what rule C7 allows. A crash between the two steps is
-// harmless: the promise is durable before anything is signed.
+// enableSigning lets the signer sign what rule C7 allows.
 func (s *startup) enableSigning(ctx context.Context, others positions) error {
 	lock, promised := s.ledger.store.Lock().Height, s.ledger.store.Quiet()
-	first := others.signFrom(lock, promised, s.ledger.machine.Head())
-	if first > 0 {
+	if s.reported = others; others.signFrom(lock, promised, s.ledger.machine.Head()) != promised {
+		promised = storage.QuietUntilHeard
+	}
+	if err := s.promise(ctx, promised); err != nil {
+		return err
+	}
+	return s.askHeights(ctx)
+}
+
+// askHeights finds the height from which a replica with an outdated disk may sign, if it is not known yet. That takes
+// reports from a quorum of other replicas that sign: only then does an honest one have the newest certified block. The
+// ledger cannot advance without such a quorum anyway.
+func (s *startup) askHeights(ctx context.Context) error {
+	if s.ledger.store.Quiet() != storage.QuietUntilHeard {
+		return nil
+	}
+	config, err := state.GetConfig(s.ledger.store)
+	if err != nil {
+		return err
+	}
+	asking, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	quorum := int(config.Message.GetQuorum())
+	heights := s.peers.Signing(asking, config.Message.GetReplicas(), quorum)
+	if len(heights) < quorum {
+		return nil
+	}
+	others := s.reported
+	for _, height := range heights {
+		others.applied = max(others.applied, height)
+	}
+	return s.ledger.machine.WhileInForce(config.Digest, func() error {
+		first := others.signFrom(0, storage.QuietUntilHeard, s.ledger.machine.Head())
+		return s.promise(ctx, first)
+	})
+}
+
+// keepAsking repeats askHeights until ctx ends, and then returns nil.
+func (s *startup) keepAsking(ctx context.Context) (err error) {
+	for err == nil && sleep(ctx, askInterval) == nil {
+		err = s.askHeights(ctx)
+	}
+	return err
+}
+
+func (s *startup) promise(ctx context.Context, first uint64) error {
+	switch {
+	case first == storage.QuietUntilHeard:
+		s.log.InfoContext(ctx, "this replica's disk is outdated: waiting for a quorum of other replicas that sign")
+	case first > 0:
 		s.log.WarnContext(ctx, "this replica's disk is older than what it has signed: signing is suspended",
-			"lock", lock, "seen", others.seen, "signs_from", first,
+			"lock", s.ledger.store.Lock().Height, "seen", s.reported.seen, "signs_from", first,
 			"remedy", "do not restart another replica until that block is certified; submitting records advances the ledger "+
 				"towards it")
 	}
-	if first != promised {
-		if err := s.ledger.store.KeepQuiet(first); err != nil {
-			return err
-		}
-	}
-	s.ledger.signer.SignFrom(first)
-	return nil
+	return s.ledger.machine.Promise(first)
 }

@@ -58,8 +58,7 @@ func testC7_ThePromiseOutlivesEverybodysRestart(t *testing.T) {
 	c.halt(four...)
 	copyDir(t, backup, n.config.DataDir)
 	c.start(four...)
-	c.until("it promises to keep quiet", func() bool { return n.service.ledger.store.Quiet() > 0 })
-	promised, lock := n.service.ledger.store.Quiet(), n.service.ledger.store.Lock().Height
+	promised, lock := c.promised(old), n.service.ledger.store.Lock().Height
 	if bound := signed + uint64(c.mirror.Config.Limits.MaxUncertifiedBlocks); promised <= bound {
 		t.Errorf("it promises silence below block %d, and may have signed up to %d", promised, bound)
 	}

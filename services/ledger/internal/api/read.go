@@ -16,6 +16,7 @@ const retryDelay = 250 * time.Millisecond
 
 // GetStatus returns the status of this replica.
 func (s *Server) GetStatus(_ context.Context, request *ledgerv1.GetStatusRequest) (*ledgerv1.GetStatusResponse, error) {
+	signsFrom := s.SignsFrom() // read first: a peer relies on the applied height if this is 0 (rule C7)
 	applied := s.Machine.Head().Block
 	certified := s.Collector.Newest().Block
 	leader, _ := s.Order.Leader()
@@ -42,7 +43,7 @@ func (s *Server) GetStatus(_ context.Context, request *ledgerv1.GetStatusRequest
 		AppliedHeight: applied.Height, CertifiedHeight: certified.Height, TreeSize: certified.Size,
 		BlockTimeUnixNano: certified.BlockTimeUnixNano, Header: certified.Header.Bytes(), Config: certified.Config.Bytes(),
 		Version: version.String(), Cosigners: cosigners, BadProposals: s.Machine.BadProposals(),
-		Visibility: readers.Message.GetVisibility(), SignsFrom: s.SignsFrom(),
+		Visibility: readers.Message.GetVisibility(), SignsFrom: signsFrom,
 		StandsStill: s.StandsStill(), HistoryFrom: historyFrom, HistoryFetched: historyFetched,
 	}, nil
 }

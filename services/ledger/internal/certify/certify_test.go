@@ -102,6 +102,7 @@ func TestC7_NothingIsSignedBeforeTheAnswer(t *testing.T) {
 			s.SignFrom(c.from)
 		}
 		block := ref(c.height, "x")
+		block.CertifiedHeight = c.height - 1
 		signed, err := s.Sign(block, func(uint64) (digest.Digest, error) { return digest.Zero, nil })
 		if err != nil || (signed != nil) != (c.signs == 1) {
 			t.Errorf("from %d, height %d: %+v, %v", c.from, c.height, signed, err)
@@ -110,6 +111,21 @@ func TestC7_NothingIsSignedBeforeTheAnswer(t *testing.T) {
 			Root: block.Root}})
 		if err != nil || (again != nil) != (c.signs == 1) {
 			t.Errorf("from %d: height %d is refreshed as %+v, %v", c.from, c.height, again, err)
+		}
+	}
+}
+
+// A cosignature covers the earlier blocks too. While one of those is uncertified, a forgotten cosignature can still
+// complete the certificate of its rival.
+func TestC7_SigningResumesOnlyOnACertificateOfTheLastQuietHeight(t *testing.T) {
+	now := int64(1000)
+	for certified, want := range map[uint64]bool{7: false, 8: false, 9: true, 10: true} {
+		s := newSigner(storage.Lock{}, &now)
+		s.SignFrom(10)
+		block := ref(11, "x")
+		block.CertifiedHeight = certified
+		if signed, err := s.Sign(block, nil); err != nil || (signed != nil) != want {
+			t.Errorf("on a certificate of block %d: signed %v, want %v: %v", certified, signed != nil, want, err)
 		}
 	}
 }

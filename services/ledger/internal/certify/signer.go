@@ -89,7 +89,8 @@ func (s *Signer) Sign(block state.BlockRef, rootAt RootAt) (*Signed, error) {
 				root.Short(), s.lock.Size, s.lock.Root.Short())
 		}
 	}
-	if block.Height < s.first.Load() {
+	// A cosignature also covers the earlier blocks, so every height that the replica may have forgotten must be settled.
+	if first := s.first.Load(); block.Height < first || block.CertifiedHeight+1 < first {
 		return nil, nil
 	}
 	signed, err := s.sign(block)

@@ -38,6 +38,8 @@ func (m *Machine) applyBatch(entries []ordering.Entry) ([]any, error) {
 	if err := m.finishedRestoring(); err != nil {
 		return nil, err
 	}
+	m.building.Lock()
+	defer m.building.Unlock()
 	begun := time.Now()
 	b := m.begin()
 	batch := storage.Batch{}
@@ -181,6 +183,9 @@ func (b *batchBuilder) add(sealed *state.Sealed, vectors []storage.RawVector, la
 	block := storage.Block{Ref: ref, Leaves: sealed.Records, LeafHashes: sealed.LeafHashes,
 		RawVectors: vectors, Lacking: lacking, Nodes: nodes, Writes: sealed.Writes}
 	if err := b.pending.Add(block); err != nil {
+		return err
+	}
+	if err := b.reviewPromise(ref); err != nil {
 		return err
 	}
 	var signed *certify.Signed

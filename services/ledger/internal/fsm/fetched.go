@@ -16,6 +16,8 @@ import (
 // take replays fetched blocks. It commits the blocks that a certificate or the pointer covers, in one batch. The
 // caller must pass the rest again with the blocks that follow.
 func (m *Machine) take(blocks []*replicav1.FetchBlocksResponse, p pointer) (kept int, err error) {
+	m.building.Lock()
+	defer m.building.Unlock()
 	b := m.begin()
 	before := m.tree
 	m.tree = before.Clone()

@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -42,6 +43,7 @@ type Machine struct {
 	hang      func(error)                          // ends the process; may be nil
 	log       *slog.Logger
 
+	building sync.Mutex  // held while a batch is built and committed
 	tree     *tlog.Range // owned by the apply goroutine
 	restored restoring   // owned by the apply goroutine
 	cosigns  membership  // owned by the apply goroutine

@@ -28,6 +28,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
 	"github.com/lacre-metrology/lacre/internal/roundtrip"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -230,6 +231,39 @@ func (p *Peers) Positions(ctx context.Context, enough func(map[string]*replicav1
 		}
 	}
 	return answers, errors.Join(failures...)
+}
+
+// Signing returns the applied heights of those of the given replicas that report that they sign. It returns when the
+// wanted number have done so, when all have answered, or when ctx ends.
+func (p *Peers) Signing(ctx context.Context, replicas []*recordv1.Replica, want int) map[string]uint64 {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	heights := make(map[string]uint64)
+	for _, r := range replicas {
+		to := p.all()[r.GetNodeId()]
+		if to == nil {
+			continue
+		}
+		asking.Go(func() {
+			status, err := ledgerv1.NewLedgerServiceClient(to.connection).GetStatus(ctx, &ledgerv1.GetStatusRequest{})
+			// A replica does not report its promise while its own ledger does not name it.
+			named := slices.ContainsFunc(status.GetCosigners(), func(c *ledgerv1.Cosigner) bool {
+				return c.GetNodeId() == to.id
+			})
+			if err != nil || status.GetSignsFrom() > 0 || !named || p.Unconfirmed(to.id) {
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if heights[to.id] = status.GetAppliedHeight(); len(heights) >= want {
+				cancel()
+			}
+		})
+	}
+	asking.Wait()
+	return heights
 }
 
 // IDs returns the node ids of the peers.
