@@ -71,7 +71,50 @@ func PlanRecovery(view View, head BlockRef, locks []*envelope.Envelope, opts Opt
 	if err != nil {
 		return nil, err
 	}
-	return b.planRecovery(locks)
+	plan, err := b.planRecovery(locks)
+	if err != nil {
+		return nil, err
+	}
+	if err := b.checkDraft(plan); err != nil {
+		return nil, err
+	}
+	return plan, nil
+}
+
+// checkDraft extends the count of planRecovery to blocks that a survivor holds without having cosigned them, and to
+// the previous replicas while a change is not known to be certified. It is not part of the transition, which must
+// accept every recovery that a released build accepts.
+func (b *Block) checkDraft(plan *RecoveryPlan) error {
+	holder, certified, kept := "", b.head.CertifiedHeight, make(map[string]bool)
+	for _, s := range plan.Survivors {
+		on, err := b.onChain(s.Lock.GetHead())
+		if err != nil {
+			return err
+		}
+		if !on {
+			holder = s.NodeID
+		}
+		certified, kept[s.NodeID] = max(certified, s.Lock.GetCertified().GetHeight()), s.Kept
+	}
+	configs := []*recordv1.NetworkConfig{b.config.Message}
+	if certified < b.config.Height && b.config.Message.GetRecovery() == nil {
+		configs = append(configs, b.config.Previous)
+	}
+	for _, c := range configs {
+		var could []string
+		for _, r := range c.GetReplicas() {
+			if !kept[r.GetNodeId()] {
+				could = append(could, r.GetNodeId())
+			}
+		}
+		if holder != "" && len(could) >= int(c.GetQuorum()) {
+			return reason.New(reason.InvalidStatement,
+				"a block that %s holds may have been certified by %s, the quorum is %d; continuing from block %d, "+
+					"header %s, would drop it",
+				holder, strings.Join(could, ", "), c.GetQuorum(), b.head.Height, b.head.Header.Short())
+		}
+	}
+	return nil
 }
 
 func (b *Block) planRecovery(locks []*envelope.Envelope) (*RecoveryPlan, error) {
