@@ -141,7 +141,7 @@ def _schema(tables):
 
 SCHEMA = _schema(TABLES)
 DEFAULT = {"bytes": b"", "string": ""}  # of numbers 0, of messages None, of lists []
-WIDTH = {"uint32": 32, "sint32": 32, "uint64": 64, "int64": 64, "sint64": 64}
+WIDTH = {"bool": 1, "uint32": 32, "sint32": 32, "uint64": 64, "int64": 64, "sint64": 64}
 ONEOF = {"Record"}  # exactly one field
 MAX_DELIMITED = 65536
 
@@ -154,7 +154,7 @@ def is_number(kind):
     return kind in WIDTH or isinstance(SCHEMA.get(kind), int)
 
 
-def decode(name, data):
+def decode(name: str, data: bytes) -> Any:
     """Decodes the bytes of message `name`, or raises Refused."""
     budget = [MAX_DELIMITED]
     return _message(name, data, 0, len(data), budget)
@@ -251,7 +251,7 @@ def fields(data: bytes, number: int) -> list[Any]:
     return found
 
 
-def encode(name, values):
+def encode(name: str, values: dict[str, Any]) -> bytes:
     """Encodes a dict of fields as message `name`; what is absent or default is left out."""
     out = bytearray()
     for number, field, kind in SCHEMA[name]:
