@@ -37,7 +37,8 @@ class Result(NamedTuple):
         e = self.quantity("s since 1970", 0, "ended_at", "ends_at")
         if self.code or b is None or e is None:
             return None
-        if b < YEAR_2010 or e < b or b * SECOND > captured or self.get("time_error") or UNSYNCHRONISED in self.clocks():
+        bad_clock = self.get("time_error") or UNSYNCHRONISED in self.clocks()
+        if b < YEAR_2010 or e < b or b * SECOND > captured or bad_clock:
             return EMPTY
         return Span(b * SECOND, max(b * SECOND + 1, min(e * SECOND, captured)))
 
@@ -60,7 +61,7 @@ def unverified(outcome: str) -> dict[str, Any]:
 
 
 def assess(f: Findings, notes: list[str]) -> dict[str, Any]:
-    """Returns the fields "assessment" and "value" of a report. If a recalculation fails, it adds the cause to notes."""
+    """Returns the fields "assessment" and "value" of a report. A failed recalculation adds its cause to notes."""
     objections = f.history.objections()
     ids = {o.id for o in objections}
     outcome, *also = _applying(

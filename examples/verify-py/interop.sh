@@ -12,6 +12,7 @@ python=(/usr/bin/python3 -B) # Debian's, which has python3-cryptography; another
 (cd "$here" && "${python[@]}" -m mypy --cache-dir "$made/mypy")
 "${python[@]}" "$here/test_vectors.py"
 "${python[@]}" "$here/test_stamps.py"
+"${python[@]}" "$here/test_recompute.py"
 go build -o "$made/" examples/verify-py/judge.go
 "${python[@]}" "$here/differ.py" "$made/judge" "$@"
 

@@ -55,8 +55,7 @@ class History:
     def objections(self) -> list[Objection]:
         meter = [self._meter_cause(s) for s in service.causes(self.amended, self.captured, self.period)]
         module = [self._module_cause(s) for s in service.causes(self.on_module, self.captured, EMPTY)]
-        canaries = [_mark(s, CANARY, "this is the signal of canary test " + s.statement.body["canary_id"])
-                    for s in self.reveals]
+        canaries = [_canary(s) for s in self.reveals]
         corrected = [_mark(s, CORRECTED, "the parameters used for this measurement were corrected")
                      for s in reversed(self.applied) if not self.kept]
         return sorted([*meter, *self._seals(), *self._keys()]) + module + sorted(self._doubts()) + canaries + corrected
@@ -124,7 +123,8 @@ class History:
                 counts = following < self.index and overlap(self.period, Span(start, resealed[following]))
             if counts:
                 seen = ", last seen intact at %s," % date(intact) if intact else ""
-                yield self._event(stated, "meterSealBroken", "the seal of %s%s was reported broken" % (self.meter, seen))
+                what = "the seal of %s%s was reported broken" % (self.meter, seen)
+                yield self._event(stated, "meterSealBroken", what)
 
     def _keys(self) -> list[Objection]:
         for stated in (s for s in self.on_meter if s.index > self.index):
@@ -165,6 +165,15 @@ def _reason(stated: Stated) -> str:
     return ": " + " ".join(reason.split()) if reason else ""
 
 
+def _when(stated: Stated) -> str:
+    return date(stated.block_time_unix_nano) if stated.block_time_unix_nano else "record %d" % stated.index
+
+
+def _canary(stated: Stated) -> Objection:
+    text = "this is a signal of canary test %s and not a real measurement, as notified body %s revealed on %s"
+    body = stated.statement.body
+    return Objection(stated.index, CANARY, text % (body["canary_id"], body["notified_body"], _when(stated)))
+
+
 def _mark(stated: Stated, name: str, what: str) -> Objection:
-    when = date(stated.block_time_unix_nano) if stated.block_time_unix_nano else "record %d" % stated.index
-    return Objection(stated.index, name, "%s%s, as stated on %s" % (what, _reason(stated), when))
+    return Objection(stated.index, name, "%s%s, as stated on %s" % (what, _reason(stated), _when(stated)))

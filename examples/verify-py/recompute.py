@@ -9,14 +9,10 @@ from wasm import machine
 from wasm.module import Module
 from wire import Refused, need
 
-# A forged file can name any fuel limit, so the verifier has its own. This one takes about ten seconds.
+# A forged file can name any fuel limit, so the verifier has its own. This one takes up to about 20 seconds.
 MAX_FUEL = 100_000_000
 
 decode = functools.lru_cache(maxsize=1)(Module)
-
-
-class TooCostly(Missing):
-    """A call needs more fuel than the verifier's user allows."""
 
 
 class Material(NamedTuple):
@@ -46,7 +42,7 @@ class Material(NamedTuple):
         limit = self.claim["fuel_limit"]
         call = machine.call(module, data, min(limit, self.max_fuel))
         if call.outcome == "out_of_fuel" and self.max_fuel < limit:
-            raise TooCostly("the module needs more than %d fuel; allow it with --max-fuel %d" % (self.max_fuel, limit))
+            raise Missing("the module needs more than %d fuel; allow it with --max-fuel %d" % (self.max_fuel, limit))
         return call if call.outcome == "completed" else call._replace(fuel_used=limit)
 
     def re_execute(self, parameters: list[int]) -> str:
@@ -54,11 +50,7 @@ class Material(NamedTuple):
         data, result, fuel = self.input(parameters), self.claim["result"], self.claim["fuel_used"]
         need(crypto.digest("claiminput", data) == self.claim["input"],
              "the claim's input is not made of registration and raw vector")
-        try:
-            call = self.call(data)
-        except TooCostly:
-            need(fuel > self.max_fuel, "the module uses more than %d fuel, the claim has %d" % (self.max_fuel, fuel))
-            raise
+        call = self.call(data)
         need(call.result == result, "the module gives %s, the claim has %s" % (call.result.hex(), result.hex()))
         need(call.fuel_used == fuel, "the module uses %d fuel, the claim has %d" % (call.fuel_used, fuel))
         return "the module gives the claim's result, and uses the same %d fuel" % fuel

@@ -6,8 +6,8 @@ import crypto
 import wire
 from wire import Refused, need
 
-PREFIXES = (b"a/", b"b/", b"c/", b"config", b"d/", b"expiry", b"l/", b"m/", b"n/", b"network", b"o/", b"t/", b"v/",
-            b"w/", b"x/", b"y/")
+PREFIXES = (b"a/", b"b/", b"c/", b"config", b"d/", b"expiry", b"l/", b"m/", b"n/", b"network", b"o/", b"q/", b"t/",
+            b"u/", b"v/", b"w/", b"x/", b"y/")
 SINCE = 5  # the first record version with a register
 MAGIC = b"lacre/register-proof/v1\n"  # the first line of a register file
 MAX_PROOF = 1 << 20  # bytes of the proof for a bundle

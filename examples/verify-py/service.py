@@ -69,21 +69,36 @@ class Status:
         elif body.get("verification"):
             self.covered[digest] = validity(body["verification"])
         elif "action" in body:
-            self._act(body["action"], body["effective_at_unix_nano"], on_module="algorithm" in body)
+            act = self._module_action if "algorithm" in body else self._meter_action
+            act(body["action"], body["effective_at_unix_nano"])
         entries = list(self.covered.items())
         for (digest, span), (_, following) in zip(entries, entries[1:]):
             if span.end > following.start:
                 self.covered[digest] = Span(span.start, following.start)
 
-    def _act(self, action: int, at: int, on_module: bool) -> None:
+    def _meter_action(self, action: int, at: int) -> None:
         if action == SUSPEND:
             self.suspensions.append(Span(at))
         elif action == RESUME and self.suspensions:
             self.suspensions[-1] = Span(self.suspensions[-1].start, at)
-        elif action == (SUPERSEDE if on_module else DECOMMISSION):
+        elif action == DECOMMISSION:
             self.ended = at
-        elif action == WITHDRAW and on_module:
+
+    def _module_action(self, action: int, at: int) -> None:
+        """From record version 6, an action replaces the pending ones that contradict it."""
+        if action == WITHDRAW:
             self.withdrawn = True
+        elif action == SUPERSEDE:
+            self.ended = at or NEVER
+        else:
+            changes = [time for span in self.suspensions for time in span if time != NEVER]
+            wanted = int(action == SUSPEND)  # an odd number of changes ends in a suspension
+            if len(changes) % 2 == wanted:
+                del changes[-1:]
+            changes = [time for time in changes if time <= at]
+            if len(changes) % 2 != wanted:
+                changes.append(at)
+            self.suspensions = [Span(*changes[i:i + 2]) for i in range(0, len(changes), 2)]
 
     def _correct(self, correction: dict[str, Any]) -> None:
         wrong = Wrong(correction)
@@ -93,7 +108,7 @@ class Status:
         elif action == VERIFIED:
             self.covered.pop(wrong.digest, None)
         elif action in (RESUME, DECOMMISSION):
-            self._act(action, NEVER, on_module=False)
+            self._meter_action(action, NEVER)
         elif action == SUSPEND:
             if begun := [s for s in self.suspensions if s.start == wrong.body["effective_at_unix_nano"]]:
                 self.suspensions.remove(begun[0])

@@ -14,7 +14,7 @@ REVEAL = STATEMENT % "canary-reveal"
 class Stated:
     """A statement with its index in the log and its block's time (0: not known)."""
 
-    def __init__(self, index, block_time_unix_nano, statement):
+    def __init__(self, index: int, block_time_unix_nano: int, statement: Statement) -> None:
         self.index, self.block_time_unix_nano, self.statement = index, block_time_unix_nano, statement
 
 
@@ -119,7 +119,7 @@ class Since:
             return None
         s = Statement(item["record"], REVEAL)
         vectors = wire.decode("CanaryExpectation", s.body["expectation"])["vectors"]
-        same = any(all(v[name] == self.header[name] for name in ("meter_id", "counter", "raw_digest")) for v in vectors)
+        same = any(all(v[key] == self.header[key] for key in ("meter_id", "counter", "raw_digest")) for v in vectors)
         return Stated(item["index"], 0, s) if same else None
 
     def concerned(self, leaf):

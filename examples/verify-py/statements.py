@@ -128,7 +128,7 @@ class Statement:
     """An administrative statement of a leaf: body (a message, or an approval), PAE, digest and signatures. Its form and that it
     may stand there was the replicas' to check; here it is read and compared."""
 
-    def __init__(self, leaf, payload_type):
+    def __init__(self, leaf: bytes, payload_type: str) -> None:
         e = parse_record(leaf, "statement")
         need(e["payload_type"] == payload_type, "statement of type %s, want %s" % (e["payload_type"], payload_type))
         self.pae = pae(payload_type, e["payload"])

@@ -18,6 +18,7 @@ import casefile
 import completeness
 import crypto
 import evidence
+import execute
 import meter
 import raw
 import register
@@ -251,6 +252,17 @@ class Vectors(unittest.TestCase):
         for one in v["refused"]:
             with self.assertRaises(Refused, msg=one["name"]):
                 raw.decode(bytes.fromhex(one["hex"]), codes[one["encoding"]], one["channels"], one["samples_per_channel"])
+
+    def test_profile(self) -> None:
+        for v in load("modules/profile.json"):
+            got = execute.answer({"module": v["module"], "input": "", "fuel_limit": 0})
+            with self.subTest(v["name"]):
+                self.assertEqual("refused" not in got, v["accepted"], got)
+
+    def test_calls(self) -> None:
+        for v in load("modules/calls.json"):
+            with self.subTest(v["name"]):
+                self.assertEqual(execute.answer(v), {name: v[name] for name in ("outcome", "result", "fuel_used")})
 
     def test_meter(self):
         """meter.py makes the same bytes as the vectors."""

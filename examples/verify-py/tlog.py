@@ -269,7 +269,7 @@ class TrustBundle:
 Receipt = namedtuple("Receipt", "leaf index proof certificate")
 
 
-def parse_receipt(data):
+def parse_receipt(data: bytes) -> Receipt:
     need(len(data) <= MAX_PROOF, "tlog-proof of %d bytes" % len(data))
     text = lines(data)
     need(text[0] == "c2sp.org/tlog-proof@v1", "not a tlog-proof")

@@ -80,7 +80,8 @@ class Instance:
                 variables[immediate] = stack[-1]
             elif op == LOAD:
                 offset, size, signed, mask = immediate
-                stack[-1] = int.from_bytes(memory[self.cells(stack[-1] + offset, size)], "little", signed=signed) & mask
+                loaded = memory[self.cells(stack[-1] + offset, size)]
+                stack[-1] = int.from_bytes(loaded, "little", signed=signed) & mask
             elif op == STORE:
                 offset, size = immediate
                 value = stack.pop()
