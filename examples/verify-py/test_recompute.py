@@ -177,8 +177,9 @@ class Measurements(unittest.TestCase):
         """Statements that no ledger would accept reach the rules for objections, and must not crash them."""
         rng, objections = random.Random(SEED), 0
         originals = [load(name).standing for name in ("everything", "doubted", "canary")]
-        originals += [path.read_bytes() for path in sorted(HERE.parents[1].glob("core/testdata/receipts/re*.bundle"))]
-        for _ in range(MUTATIONS):
+        originals += [(HERE.parents[1] / "core/testdata/receipts" / (name + ".bundle")).read_bytes()
+                      for name in ("corrections", "register", "resealed-1", "resealed-3")]
+        for _ in range(2 * MUTATIONS):
             bundle = wire.decode("Bundle", rng.choice(originals))
             since = bundle["standing"]
             items = bundle["history"] + since["algorithm"] + since["corrections"] + since["others"][-2:]

@@ -11,6 +11,7 @@ import argparse
 import json
 import re
 import shlex
+import signal
 import sys
 import time
 from typing import Any, Optional
@@ -602,4 +603,6 @@ def main(arguments):
 
 
 if __name__ == "__main__":
+    if hasattr(signal, "SIGPIPE"):
+        signal.signal(signal.SIGPIPE, signal.SIG_DFL)  # end quietly if the reader closes the pipe
     sys.exit(main(sys.argv[1:]))
