@@ -23,6 +23,7 @@ import (
 	"github.com/lacre-metrology/lacre/platform/tracing"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fault"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/joining"
+	"github.com/lacre-metrology/lacre/services/ledger/internal/steps"
 )
 
 // Service is a replica. Create it with New, then either Run it once or Close it. Each part has one job and a
@@ -79,6 +80,7 @@ func open(c Config, clock func() time.Time, log *slog.Logger) (_ *Service, err e
 		return nil, err
 	}
 	s.ledger = s.joiner.ledger
+	steps.Open(c.NodeID, c.CosignerKey, s.ledger.store)
 	own := identity.Pair{Key: c.TLSKey, Certificate: c.TLSCertificate}
 	if s.node, err = identity.LoadBoth(own, c.TLSP256); err != nil {
 		return nil, err

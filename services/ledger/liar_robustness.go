@@ -8,6 +8,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/services/ledger/internal/certify"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fault"
+	"github.com/lacre-metrology/lacre/services/ledger/internal/steps"
 )
 
 // broadcast sends a cosignature to the peers, or sends a false one if the robustness suite requests that. Only the
@@ -15,6 +16,7 @@ import (
 // first peer may have stopped with DATA_LOSS, because an equivocating leader sends it different entries.
 func (c *cosigner) broadcast(signed certify.Signed) {
 	_ = fault.Around(fault.Publish, func() error { return nil }) // the function cannot fail
+	steps.Record("send", signed.Checkpoint.Root)
 	var ids []string
 	for _, p := range *c.addresses.list.Load() {
 		ids = append(ids, p.NodeID)
@@ -34,6 +36,7 @@ func (c *cosigner) broadcast(signed certify.Signed) {
 			return
 		}
 		fault.Told(fault.DoubleSign)
+		steps.Record("send", other.Checkpoint.Root)
 		c.addresses.peers.SendTo(witness, other)
 	case fault.On(fault.OldCosigns):
 		if old := said.Swap(&signed); old != nil {

@@ -4,12 +4,14 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/state"
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fsm"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/peers"
+	"github.com/lacre-metrology/lacre/services/ledger/internal/steps"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
 )
 
@@ -75,6 +77,7 @@ func (s *startup) run(ctx context.Context) error {
 				others.seen = 0
 			}
 			s.peers.Measure(ctx, maps.Keys(answers)) // the engine starts with timeouts that suit the measured round trips
+			steps.Record("start", config.Message.GetHeader().GetSequence(), others.seen, slices.Sorted(maps.Keys(answers)))
 			return s.enableSigning(ctx, others)
 		}
 		if asked%maxQueryRounds == 1 {
@@ -165,6 +168,7 @@ func (s *startup) askHeights(ctx context.Context) error {
 	}
 	return s.ledger.machine.WhileInForce(config.Digest, func() error {
 		first := others.signFrom(0, storage.QuietUntilHeard, s.ledger.machine.Head())
+		steps.Record("promise", others.applied, first, slices.Sorted(maps.Keys(heights)))
 		return s.promise(ctx, first)
 	})
 }

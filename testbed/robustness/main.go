@@ -12,6 +12,7 @@
 //   - The replicas' blocks are identical, byte for byte, and no two certificates of the same size have different
 //     roots.
 //   - The clients' history is linearizable.
+//   - The model of certification allows every step of an honest replica.
 //   - After the last fault, every submitted sample is answered and all replicas agree.
 //   - No process exits unexpectedly.
 //   - The schedule is a pure function of seed and duration.

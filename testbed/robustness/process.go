@@ -168,7 +168,7 @@ func (p *process) launch() (err error) {
 	n := p.network
 	program, config := filepath.Join(n.bin, devnet.Program(p.node.Role)), founding.ConfigPath(n.Dir, p.node.ID)
 	command := exec.Command(program, "-config", config) //nolint:gosec // our own program.
-	command.Env = append(append(os.Environ(), "LACRE_FAULT_SOCKET="+p.socket()), p.env...)
+	command.Env = append(append(os.Environ(), "LACRE_FAULT_SOCKET="+p.socket(), "LACRE_STEPS="+n.stepsPath()), p.env...)
 	if p.current, err = n.starter.Spawn(command, n.logPath(p.node.ID), p.exited); err != nil {
 		return fmt.Errorf("start %s: %w", p.node.ID, err)
 	}

@@ -17,9 +17,9 @@ func (r *result) print() {
 		verdict = "VIOLATED"
 	}
 	fmt.Printf(
-		"seed %d, %s over %s: %s; %d faults, %d of %d acknowledged, %d blocks, %d operations, "+
+		"seed %d, %s over %s: %s; %d faults, %d of %d acknowledged, %d blocks, %d steps, %d operations, "+
 			"settled in %.1f s (answered in %.1f), first write after a leader's death %v ms, %.1f s\n",
-		r.Seed, r.Lineup, r.Ordering, verdict, r.Faults, r.Acknowledged, r.Sent, r.Blocks, r.History.Operations,
+		r.Seed, r.Lineup, r.Ordering, verdict, r.Faults, r.Acknowledged, r.Sent, r.Blocks, r.Steps, r.History.Operations,
 		r.SettleSeconds, r.Answered, r.FirstWrites, r.Seconds)
 	if r.Liar != "" {
 		fmt.Printf("  %s lied (%s); first write after it began %d ms, longest from submission to receipt %d ms\n", r.Liar,

@@ -24,6 +24,7 @@ type result struct {
 	Sent         int          `json:"sent"`
 	Acknowledged int          `json:"acknowledged"`
 	Blocks       uint64       `json:"blocks"`
+	Steps        int          `json:"steps"` // checked against the model of certification
 	History      verdict      `json:"history"`
 	FirstWrites  []firstWrite `json:"first_writes,omitempty"` // after each leader's death
 	// Deaths of leaders after which no new sample was acknowledged.
@@ -243,6 +244,7 @@ func (n *network) conclude(ctx context.Context, t *traffic, s *striker, r *resul
 				fmt.Sprintf("the receipt of %s counter %d no longer verifies: %v", a.meter, a.counter, err))
 		}
 	}
+	r.check("MODEL: ", n.checkSteps(ctx, s, r))
 	r.History = t.history.check(checkPatience)
 	for _, illegal := range r.History.Illegal {
 		r.Violations = append(r.Violations, "not linearizable: "+illegal)

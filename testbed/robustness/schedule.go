@@ -29,6 +29,7 @@ const (
 	member    kind = "member"    // the operators change the membership
 	silence   kind = "silence"   // like pause, but counted as the leader's death
 	conflict  kind = "conflict"  // honest replicas lock conflicting headers; root keys continue the ledger
+	oldDisk   kind = "old-disk"  // a replica restarts from an old copy of its data
 )
 
 // shape determines which links a partition cuts.
@@ -242,7 +243,7 @@ const (
 const snapshotJoin = "snapshot-join"
 
 const scenarios = "stalled-disk, stalled-store, full-disk, full-log, read-only-disk, leader-death, " +
-	"leader-silence, " + killedJoin + ", " + snapshotJoin + ", " + locks
+	"leader-silence, old-disk, " + killedJoin + ", " + snapshotJoin + ", " + locks
 
 // scenario returns a schedule with a single fault, possibly repeated, so that its effect can be measured in isolation.
 func scenario(name string, duration time.Duration) ([]fault, error) {
@@ -270,6 +271,8 @@ func scenario(name string, duration time.Duration) ([]fault, error) {
 	case snapshotJoin:
 		f.Kind, f.Change, f.Stopped, f.Snapshot, f.At = member, "replace", true, true, duration/3
 		f.Length = duration - f.At
+	case string(oldDisk):
+		f.Kind, f.Length = oldDisk, 2*time.Second
 	case locks:
 		f.Kind = conflict
 	default:

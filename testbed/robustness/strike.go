@@ -28,6 +28,7 @@ type striker struct {
 	told       map[string]bool
 	lied       time.Time // when a leader began to lie; zero if none did
 	damaged    string    // the replica whose data is altered; "" before the first alteration
+	rolledBack string    // the replica that was restarted from an old copy of its data
 	altered    []alteration
 	member     *memberChange   // nil until the change of membership begins
 	recovered  *recovery       // nil unless there was a recovery by root keys
@@ -176,6 +177,8 @@ func (s *striker) strike(ctx context.Context, number int, f fault) (heal func() 
 		return func() error { return nil }, nil
 	case conflict:
 		return func() error { return nil }, s.conflict(s.patience, target)
+	case oldDisk:
+		return func() error { return nil }, s.rollBack(s.patience, p, f.Length)
 	case clock:
 		return func() error { return p.tell("clock 0s") }, p.tell("clock " + f.Delay.String())
 	case lie, echo:

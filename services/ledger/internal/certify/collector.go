@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
+	"github.com/lacre-metrology/lacre/services/ledger/internal/steps"
 )
 
 // maxAhead is the number of blocks above the local head for which the collector keeps cosignatures.
@@ -132,6 +133,7 @@ func (c *Collector) adopt(certified Certified) {
 
 // advance makes a certified block the newest. The caller holds mu.
 func (c *Collector) advance(certified Certified) {
+	steps.Record("answer", certified.Block.Root)
 	c.newest = certified
 	for h := range c.blocks {
 		if h < certified.Block.Height {

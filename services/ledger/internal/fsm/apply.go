@@ -22,6 +22,7 @@ import (
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fault"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/propose"
+	"github.com/lacre-metrology/lacre/services/ledger/internal/steps"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
 )
 
@@ -238,7 +239,8 @@ func (b *batchBuilder) commit(batch storage.Batch) error {
 	begun := time.Now()
 	// A crash before the commit completes leaves nothing of the batch, and no cosignature has left the process. The
 	// engine delivers the entries again, because the applied index is part of the same transaction (rule R4).
-	if err := withWatchdog(b.hang, deadlineFor(batch.Blocks), func() error { return b.store.Commit(batch) }); err != nil {
+	commit := func() error { return steps.Commit(b.store, batch) }
+	if err := withWatchdog(b.hang, deadlineFor(batch.Blocks), commit); err != nil {
 		return err
 	}
 	if b.committed != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/certify"
+	"github.com/lacre-metrology/lacre/services/ledger/internal/steps"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
 )
 
@@ -87,7 +88,7 @@ func (b *batchBuilder) keep(batch storage.Batch, reached bool) (err error) {
 		}
 	}
 	b.visible.Store(last.Ref.Height)
-	if err := b.store.Commit(batch); err != nil {
+	if err := steps.Commit(b.store, batch); err != nil {
 		return err
 	}
 	if b.tree.Size() != last.Ref.Size {
