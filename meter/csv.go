@@ -187,7 +187,7 @@ func readText(r io.Reader) ([]byte, error) {
 
 func notFinite(x float64) bool { return math.IsNaN(x) || math.IsInf(x, 0) }
 
-// quantised scales the values to 16 bits, or to wide counts. It adds a remark on the first column that loses resolution.
+// quantised scales the values to 16 bits, or to wide counts. It remarks on the first column that loses resolution.
 func quantised(channels []tabular.Column, lines []int, options ImportOptions) (
 	samples [][]int16, remarks []string, err error) {
 	most := int64(math.MaxInt16)
@@ -227,7 +227,7 @@ func (o *ImportOptions) wideHint() string {
 	return "; if the module reads wide counts, --wide carries 32 bits"
 }
 
-// losesResolution reports whether whole numbers, which are probably a converter's counts, were scaled down and rounded.
+// losesResolution reports whether whole numbers, probably a converter's counts, were scaled down and rounded.
 // If the user chose the scale, it also reports whether any two different values became the same count.
 func losesResolution(values []float64, counts []int32, scale, offset float64, chosen bool) bool {
 	whole, rounded, seen := true, false, map[int32]float64{}

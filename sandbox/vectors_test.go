@@ -7,7 +7,7 @@ import (
 	w "github.com/lacre-metrology/lacre/sandbox/wasmtest"
 )
 
-// TestCallVectors checks calls whose fuel was worked out by hand from docs/formats.md, and the committed vectors.
+// TestCallVectors checks calls whose fuel is derived from docs/formats.md, and the committed vectors.
 func TestCallVectors(t *testing.T) {
 	const (
 		limit = 1000

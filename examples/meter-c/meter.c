@@ -6,7 +6,7 @@
  *   mkfifo line
  *   ./meter NETWORK-ID METER KEY.pem MEMORY RECORDING.csv < line | relay .. > line
  *
- * Without a recording it only sends heartbeats. If it is compiled with -DWIDE, the recording has counts of up to 32 bits.
+ * Without a recording it only sends heartbeats. With -DWIDE, the recording has counts of up to 32 bits.
  */
 #define _POSIX_C_SOURCE 200809L
 

@@ -1,6 +1,6 @@
 //! What every module in Rust needs: the exports, and the input and output of "Modules" in docs/formats.md.
 //!
-//! The crate defines the numbers of PARAMETERS and VALUES in its schema, how many SAMPLES fit in all channels together,
+//! The crate defines the numbers of PARAMETERS and VALUES in its schema, how many SAMPLES fit in all channels,
 //! and `run`, which returns the values or a refusal's code.
 
 use crate::{run, PARAMETERS, SAMPLES, VALUES};

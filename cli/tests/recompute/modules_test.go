@@ -48,7 +48,8 @@ func TestGeneratedModules(t *testing.T) {
 // TestEveryInstruction tries each byte as an opcode, and each operation on the edges of its operands' ranges.
 func TestEveryInstruction(t *testing.T) {
 	c := newComparison(t)
-	edges := []int64{0, 1, -1, -7, 33, 64, w.InputPtr + 8, profile.PageBytes - 2, 1<<31 - 1, -1 << 31, 1<<63 - 1, -1 << 63}
+	edges := []int64{0, 1, -1, -7, 33, 64, w.InputPtr + 8, profile.PageBytes - 2, 1<<31 - 1, -1 << 31,
+		1<<63 - 1, -1 << 63}
 	var inputs [][]byte
 	for _, a := range edges {
 		for _, b := range edges {
