@@ -122,7 +122,7 @@ inline promise(r, heard, applied, first) {
 }
 
 /* Root keys continue the ledger from block b. If a survivor holds a block that is dropped, the replicas that may have
-   cosigned that block must not be a quorum: neither of b's configuration nor, until it is certified, of the previous. */
+   cosigned that block must not be a quorum of b's configuration or, until it is certified, of the previous one. */
 inline recover(survivors, b) {
 	kept = 0; holders = 0;
 	for (i : 0 .. KEYS - 1) {

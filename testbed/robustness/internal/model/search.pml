@@ -25,7 +25,7 @@ hidden int j, top;
 #define CHOOSE(x, from, to) x = from; do :: x < to -> x++ :: break od; skip
 #define SHOW(text, a, b) WHEN(!refused, printf(text, a, b))
 
-/* Blocks 1 to HEIGHT are one branch. The other leaves it after block fork. Each may change the replicas at a height. */
+/* Blocks 1 to HEIGHT are one branch. The other leaves it after block fork. Each may change the replicas once. */
 inline grow(fork, change1, change2) {
 	genesis();
 	last[0] = 2 * HEIGHT - fork;
