@@ -131,7 +131,12 @@ func verify(file File, o Options) (*Verified, error) {
 	register := readRegister(file)
 	var contents *receipt.Contents
 	if v.Bundle {
-		verifier.Runner = o.Runner
+		if plain := verifier; o.Runner != nil {
+			verifier.Runner = boundedRunner{o.Runner, func() bool {
+				_, report := plain.Bundle(content)
+				return report.Verdict == receipt.Verified
+			}}
+		}
 		if o.Module != nil {
 			module, err := o.Module(Claimed(content))
 			if err != nil {
@@ -177,7 +182,9 @@ func verify(file File, o Options) (*Verified, error) {
 			v.Summary.Standing, v.Summary.Bounds = told.Standing, told.Bounds
 			lives, source, v.certificates = also.Lives, also, append(v.certificates, also.Receipt.Proof.Certificate)
 			if also.Register != nil { // it proves which version of the national table was in force
-				v.Summary.Considered = told.Considered
+				if v.Summary.Considered = told.Considered; contents != nil {
+					contents.Table = also.Table // for a recalculation
+				}
 			}
 			if contents == nil {
 				v.Contents, *v.Summary = also, receipt.Describe(v.Receipt, also)
@@ -193,6 +200,23 @@ func verify(file File, o Options) (*Verified, error) {
 		err = v.name(o)
 	}
 	return v, err
+}
+
+// maxUnprovenFuel bounds a call for a bundle that is not verified, whose author may have chosen any module and limit.
+const maxUnprovenFuel = 1 << 30
+
+// A boundedRunner applies maxUnprovenFuel.
+type boundedRunner struct {
+	receipt.Runner
+	verified func() bool
+}
+
+func (r boundedRunner) Run(module, input []byte, fuelLimit uint64) ([]byte, uint64, error) {
+	if fuelLimit > maxUnprovenFuel && !r.verified() {
+		return nil, 0, fmt.Errorf("its fuel limit is %d, but a bundle that is not verified may use at most %d",
+			fuelLimit, maxUnprovenFuel)
+	}
+	return r.Runner.Run(module, input, fuelLimit)
 }
 
 // name adds names and units to the values if they lack them. It uses Options.Approval, which
