@@ -1,7 +1,6 @@
 package state
 
 import (
-	"encoding/binary"
 	"encoding/hex"
 
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -75,22 +74,3 @@ func PulseKey(id string) string { return PrefixPulse + id }
 
 // ChainKey returns the state key of a meter's counters.
 func ChainKey(id string) string { return PrefixChain + id }
-
-func setKey(set digest.Digest) string       { return PrefixSet + string(set[:]) }
-func tlsKey(spki []byte) string             { return PrefixTLS + string(spki) }
-func evidenceOwnerKey(key []byte) string    { return PrefixOwner + string(key) }
-func reportKey(report digest.Digest) string { return PrefixReport + string(report[:]) }
-
-func expiryKey(sequence uint64) string { return numbered(PrefixExpiry, sequence) }
-
-func givenUpKey(meter string, first uint64) string { return numbered(PrefixGivenUp+meter, first) }
-
-func equivocalKey(meter string, counter uint64) string {
-	return numbered(PrefixEquivocal+meter, counter)
-}
-
-func numbered(prefix string, n uint64) string {
-	return string(binary.BigEndian.AppendUint64(append([]byte(prefix), 0), n))
-}
-
-func encodeIndex(index uint64) []byte { return binary.BigEndian.AppendUint64(nil, index) }
