@@ -151,6 +151,10 @@ rolling: build ## upgrade from commit PREVIOUS, restart nodes and expire certifi
 	testbed/drills/previous.sh '$(PREVIOUS)' bin/previous
 	testbed/drills/rolling.sh bin $$([ -x bin/previous/lacre ] && echo bin/previous)
 
+.PHONY: model
+model: ## search the model of certification (needs spin and gcc)
+	go test -count=1 -timeout 30m ./testbed/robustness/internal/model -all
+
 .PHONY: same-blocks
 same-blocks: ## check that commit NEWEST produces the same blocks
 	tools/same-blocks.sh '$(NEWEST)'
