@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/history"
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -219,6 +220,10 @@ func (*Office) showMeter(r *request) error {
 	if err != nil {
 		return err
 	}
+	responsible, err := drafting.Responsible(l.Snapshot, record.SubjectMeter(l.ID))
+	if err != nil {
+		return err
+	}
 	var kinds []string // a term for each statement
 	for _, st := range l.Stated() {
 		m, err := statement.Decode(st.Envelope)
@@ -244,7 +249,8 @@ func (*Office) showMeter(r *request) error {
 	}
 	return r.render("meter", r.say("meter.title", l.ID), map[string]any{"Meter": shown, "Now": parameters,
 		"Kinds": kinds, "Doubted": listed[l.ID].GetDoubted(), "Tasks": meterTasks, "Renewed": renewed[l.ID],
-		"Module": moduleName(l.Snapshot, parameters.Algorithm.String()), "KeyNames": r.office.KeyNames})
+		"Module": moduleName(l.Snapshot, parameters.Algorithm.String()), "KeyNames": r.office.KeyNames,
+		"Responsible": responsible})
 }
 
 func (*Office) showApprovals(r *request) error {

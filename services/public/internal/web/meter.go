@@ -9,6 +9,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
 
@@ -21,6 +23,7 @@ type meterPage struct {
 	Seal        string           `json:"seal"`
 	Model       string           `json:"model"`
 	Approval    string           `json:"type_approval"`
+	Responsible string           `json:"responsible_body,omitempty"` // at AsOf; empty for a network's only body
 	Parameters  []quantity       `json:"parameters"`
 	Module      moduleFacts      `json:"module"`
 	Counter     string           `json:"newest_counter"`
@@ -90,6 +93,12 @@ func (s *Server) meter(r *http.Request) (any, error) {
 			Digest:       hex.EncodeToString(terms.Module[:]),
 			Manufacturer: terms.Manufacturer.Name, NotifiedBody: terms.NotifiedBody,
 			From: moment(terms.NotBeforeUnix * int64(time.Second)), Until: moment(terms.NotAfterUnix * int64(time.Second))},
+	}
+	if page.Responsible, err = state.ResponsibleBody(register.ledger, record.SubjectMeter(m.id)); err != nil {
+		return nil, err
+	}
+	if all := register.ledger.Config().Message.GetNotifiedBodies(); len(all) == 1 && all[0].GetId() == page.Responsible {
+		page.Responsible = ""
 	}
 	if err := s.counters(r.Context(), m.id, page); err != nil {
 		return nil, err

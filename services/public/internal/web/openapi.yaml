@@ -705,6 +705,9 @@ components:
         seal: {type: string}
         model: {type: string}
         type_approval: {type: string}
+        responsible_body:
+          type: string
+          description: The notified body now responsible. Omitted if there is none, or if it is the network's only body.
         parameters: {type: array, items: {$ref: "#/components/schemas/Parameter"}}
         module: {$ref: "#/components/schemas/ApprovedModule"}
         newest_counter: {type: string}

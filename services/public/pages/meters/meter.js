@@ -5,7 +5,7 @@ var lacre = lacre || {};
 
 /**
  * @typedef {MeterRow & {at: string, as_of: string, certificate?: string, seal: string, model: string, type_approval:
- * string,
+ * string, responsible_body?: string,
  *   parameters: {name: string, text: string}[], newest_counter: string, missing: {first: string, last: string}[],
  *   module: {name: string, version: string, digest: string, manufacturer: string, notified_body: string, from: string,
  * until: string},
@@ -123,6 +123,7 @@ lacre.meterPage = (() => {
       [t("place"), lacre.meters.place(site, m.hidden)],
       [t("coordinates"), site && site.latitude !== undefined && site.longitude !== undefined &&
         lacre.number(site.latitude, 5) + "°, " + lacre.number(site.longitude, 5) + "°"],
+      [t("responsibleBody"), m.responsible_body && lacre.said(m.responsible_body)],
       [t("seal"), m.seal && lacre.said(m.seal)],
       [t("certificate"), m.certificate && lacre.said(m.certificate)],
       [t("validUntil"), m.verified_until && lacre.limit(m.verified_until)],
