@@ -53,8 +53,8 @@ class History:
         self.kept = self.right is not None and all(self.right[name] == versions[named][name] for name in DECISIVE)
 
     def objections(self) -> list[Objection]:
-        meter = [self._meter_cause(s) for s in service.causes(self.amended, self.captured, self.period)]
-        module = [self._module_cause(s) for s in service.causes(self.on_module, self.captured, EMPTY)]
+        meter = [self._meter_cause(s) for s in service.causes(self.amended, self.index, self.captured, self.period)]
+        module = [self._module_cause(s) for s in service.causes(self.on_module, self.index, self.captured, EMPTY)]
         canaries = [_canary(s) for s in self.reveals]
         corrected = [_mark(s, CORRECTED, "the parameters used for this measurement were corrected")
                      for s in reversed(self.applied) if not self.kept]

@@ -49,6 +49,10 @@ class Times:
                 bits |= (1 << bisect_left(self.points, end)) - (1 << bisect_left(self.points, start))
         return bits
 
+    def join(self, uncovered: int, suspended: int, ended: bool, withdrawn: bool) -> int:
+        """Packs two sets of times and two conditions at the capture time into one set."""
+        return (uncovered << len(self.points) | suspended) << 2 | ended << 1 | withdrawn
+
 
 class Status:
     """The state of a meter or module after the statements that were applied so far."""
@@ -116,18 +120,22 @@ class Status:
     def conditions(self, times: Times) -> int:
         """Returns a bit for each pair of a condition and a time, which is set if the condition is true."""
         uncovered = times.inside([Span()]) & ~times.inside(self.covered.values())
-        timed = uncovered << len(times.points) | times.inside(self.suspensions)
-        return timed << 2 | (self.ended <= times.captured) << 1 | self.withdrawn
+        return times.join(uncovered, times.inside(self.suspensions), self.ended <= times.captured, self.withdrawn)
 
 
-def causes(statements: list[Stated], captured: int, period: Span) -> list[Stated]:
-    """Returns each statement since which some condition has been true without interruption."""
+def causes(statements: list[Stated], index: int, captured: int, period: Span) -> list[Stated]:
+    """Returns each statement since which some condition has been true without interruption. One that precedes
+    the measurement, which is record `index`, counts only for a time in the period."""
     status, times, after = Status(), Times(captured, period, statements), [0]
     for stated in statements:
         status.apply(stated)
         after.append(status.conditions(times))
+    during = times.inside([period])
+    in_period = times.join(during, during, False, False)
     found, lasting = [], after.pop()
     for stated, before in zip(reversed(statements), reversed(after)):
+        if stated.index < index:
+            lasting &= in_period
         if lasting & ~before:
             found.append(stated)
         lasting &= before

@@ -60,6 +60,15 @@ func TestPythonReadsAHistoryWithoutItsCorrection(t *testing.T) {
 	s.checkPython()
 }
 
+func TestPythonReliesOnTheLedgerForAnEarlierSuspension(t *testing.T) {
+	needPython(t)
+	s := serve(t, "speed", state.RecordVersion)
+	m := s.register("m-1", "km 7", always)
+	s.correct(s.status(m, suspend, s.now(), span{}), nil, span{})
+	s.agree("the model", nil, s.want(s.pass(m, 2)).outcome, "unchallenged")
+	s.checkPython()
+}
+
 // A finding is what both verifiers must say about a file.
 type finding struct {
 	Verdict    string
