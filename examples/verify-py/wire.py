@@ -105,6 +105,10 @@ Correction: 1 header StatementHeader, 2 meter_id string, 3 corrected ProvenRecor
     5 verification Verification, 6 parameters bytes, 7 reason string
 CaptureSpan: 1 from_unix_nano int64, 2 until_unix_nano int64
 Doubt: 1 header StatementHeader, 2 about string, 3 spans CaptureSpan*, 4 reason string
+Responsibility: 1 header StatementHeader, 2 about string, 3 notified_body string, 4 first ProvenRecord,
+    5 height uint64, 6 reason string
+Surveillance: 1 header StatementHeader, 2 authority_id string, 3 keys bytes*, 4 threshold uint32,
+    5 notified_bodies string*, 6 reason string
 enum Audience: 1 EVERYBODY, 2 CONCERNED
 enum Ordering: 1 BFT
 enum Role: 1 REPLICA, 2 ENDORSER, 3 GATEWAY, 4 APPROVAL, 5 AUTHORITY
