@@ -68,8 +68,10 @@ func TestFollowJudgesByTheConfigurationInForce(t *testing.T) {
 		code      int
 		says      string
 	}{
-		{"withdrawal", "before", false, base.ExitFailed, "is not allowed to sign this (checked against the founding configuration"},
-		{"withdrawal", "before", true, base.ExitFailed, "is not allowed to sign this (checked against configuration 3,"},
+		{"withdrawal", "before", false, base.ExitFailed,
+			"is not allowed to sign this; it must be signed by 1 of a notified body (checked against the founding configuration"},
+		{"withdrawal", "before", true, base.ExitFailed,
+			"is not allowed to sign this; it must be signed by 1 of a notified body (checked against configuration 3,"},
 		{"withdrawal", "after", false, base.ExitFailed, "add --online to check against it"},
 		{"withdrawal", "after", false, base.ExitFailed, "lacre trust update"},
 		{"withdrawal", "after", true, base.ExitOK, "checked against configuration 3, "},
