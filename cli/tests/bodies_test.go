@@ -42,7 +42,7 @@ func TestBodies(t *testing.T) {
 		Dir: "testdata/bodies", RequireExplicitExec: true, RequireUniqueNames: true,
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("REPOSITORY", repository)
-			env.Setenv("TABLE", filepath.Join(repository, "examples/tables/br.json"))
+			env.Setenv("TABLE", filepath.Join(repository, "examples", "tables", "br.json"))
 			env.Setenv("AT", "--network=net")
 			env.Setenv("XDG_CACHE_HOME", filepath.Join(env.WorkDir, ".cache"))
 			env.Values[running] = &process{}

@@ -43,16 +43,21 @@ func Start(t testing.TB) (*Chip, error) {
 	if err != nil {
 		return nil, fmt.Errorf("set up swtpm (Debian: swtpm, swtpm-tools): %w", err)
 	}
+	//nolint:gosec // the arguments are in the directory of the test.
 	if out, err := exec.CommandContext(t.Context(), "swtpm_setup", "--tpm2", "--tpm-state", dir, "--create-ek-cert",
 		"--pcr-banks", "sha256", "--config", dir+"/config").CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("swtpm_setup: %w: %s", err, out)
 	}
-	return c, c.Restart(t)
+	if err := c.Restart(t); err != nil {
+		return nil, err
+	}
+	return c, nil
 }
 
 // Restart simulates a power failure.
 func (c *Chip) Restart(t testing.TB) error {
 	c.stop()
+	//nolint:gosec // the arguments are in the directory of the test.
 	c.process = exec.CommandContext(t.Context(), "swtpm", "socket", "--tpm2", "--flags", "not-need-init,startup-clear",
 		"--tpmstate", "dir="+filepath.Dir(c.Socket), "--server", "type=unixio,path="+c.Socket)
 	if err := c.process.Start(); err != nil {

@@ -53,7 +53,7 @@ var (
 // Admit is like Check, but also refuses a claim that is unproven. The author of a registration calls it.
 func (e Examiner) Admit(f *enrolment.File, s Subject, now time.Time) (findings []string, _ error) {
 	r, err := e.Check(f, s, now)
-	if err = errors.Join(err, r.Unproven); err != nil {
+	if err := errors.Join(err, r.Unproven); err != nil {
 		return nil, err
 	}
 	return r.Findings, nil

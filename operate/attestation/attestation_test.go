@@ -94,6 +94,7 @@ func (b *bench) certify(key crypto.PublicKey, asTPM bool) []byte {
 	if asTPM {
 		c.ExtraExtensions = must(x509.ParseCertificate(b.enrol().Chain[0])).Extensions
 	}
+	//nolint:forbidigo // only the serial number and the signature are random, not a key.
 	return must(x509.CreateCertificate(rand.Reader, c, must(x509.ParseCertificate(der(b.Issuer))), key,
 		must(x509.ParsePKCS1PrivateKey(der(b.IssuerKey)))))
 }
@@ -197,7 +198,7 @@ func TestForgedTPM(t *testing.T) {
 	}
 	forge("no certificate", "no certificate", func(f *file) { f.Chain = nil })
 	forge("authority", "an authority's", func(f *file) { f.Chain = f.Chain[1:] })
-	forge("own root", "trusted maker", func(f *file) { f.Chain = append(foreign.Chain, der(stranger.Root)) })
+	forge("own root", "trusted maker", func(f *file) { f.Chain = append(slices.Clone(foreign.Chain), der(stranger.Root)) })
 	forge("other product", "not that of a TPM", func(f *file) { f.Chain[0] = b.certify(soft.Public(), false) })
 	forge("other chip", "is wrong", func(f *file) { f.Chain[0] = b.certify(soft.Public(), true) })
 	forge("TPM as secure element", "for another key", func(f *file) { f.TPM = nil })

@@ -77,6 +77,7 @@ func (d *Desk) oversee(ledger *follower.Snapshot, b batch.Batch, notes []*batch.
 			}
 			for _, a := range authorities {
 				if strings.HasSuffix(p.Who, "authority "+a.GetAuthorityId()) {
+					//nolint:gosec // there is one note for each statement.
 					notes[i].Authorities = append(notes[i].Authorities,
 						&recordv1.NotifiedBody{Id: a.GetAuthorityId(), Keys: a.GetKeys(), Threshold: a.GetThreshold()})
 				}

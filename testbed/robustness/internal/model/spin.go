@@ -23,7 +23,7 @@ const mainFile = "main.pml"
 // write stores the rules and a program that includes them.
 func write(dir, program string) error {
 	return errors.Join(os.WriteFile(filepath.Join(dir, "rules.pml"), []byte(rules), 0o600),
-		os.WriteFile(filepath.Join(dir, mainFile), []byte(program), 0o600))
+		os.WriteFile(filepath.Join(dir, mainFile), []byte(program), 0o600)) //nolint:gosec // the name is constant.
 }
 
 // run runs a program in a directory and returns its output.
