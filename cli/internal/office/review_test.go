@@ -40,13 +40,13 @@ func TestSignsTheBytesThatWereShown(t *testing.T) {
 	author, signer := start(t, inbox), start(t, inbox)
 	file, fingerprint := author.saved(author.registration("shown"))
 	review := signer.firstInInbox()
-	other, otherFingerprint := author.saved(author.registration("swapped"))
+	other, otherFingerprint := author.saved(author.registration("exchanged"))
 	check(t, os.Rename(other, file))
 
 	signer.do("not the fingerprint", review.path, "action=sign", "key=0", "fingerprint="+otherFingerprint)
 	signer.do(recorded, review.path, "action=sign", "key=0", "fingerprint="+fingerprint)
 	signer.do("In service", "meter/shown")
-	signer.do("not registered", "meter/swapped")
+	signer.do("not registered", "meter/exchanged")
 }
 
 func TestLaterSignerMustTypeTheFingerprint(t *testing.T) {
