@@ -70,6 +70,8 @@ func newOf(t *testing.T, d protoreflect.MessageDescriptor) protoreflect.Message 
 		&recordv1.NodeRegistration{}, &recordv1.NodeRevocation{}, &recordv1.AlgorithmStatus{}, &recordv1.Site{},
 		&recordv1.Verification{}, &recordv1.MeterRegistration{}, &recordv1.MeterStatus{}, &recordv1.MeterKeyRollover{},
 		&recordv1.MeterReverification{}, &statev1.Reverification{},
+		&recordv1.Responsibility{}, &recordv1.Surveillance{}, &statev1.Assignment{}, &statev1.Handover{},
+		&statev1.Oversight{},
 		&recordv1.MeterParameters{}, &recordv1.ErrorBand{}, &recordv1.NationalTable{}, &recordv1.EvidenceErasure{},
 		&recordv1.RawVectorExpiry{},
 		&recordv1.CanaryCommitment{}, &recordv1.CanaryVector{}, &recordv1.CanaryExpectation{}, &recordv1.CanaryReveal{},
