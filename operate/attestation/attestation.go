@@ -26,7 +26,7 @@ type Examiner struct {
 	Secret digest.Digest       // random and private; the examiner's challenges are derived from it
 }
 
-// A Subject is what a statement says about a meter.
+// A Subject holds the facts about a meter from a statement.
 type Subject struct {
 	NetworkID []byte
 	MeterID   string
