@@ -1,6 +1,8 @@
 package state
 
 import (
+	"math"
+
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -185,6 +187,11 @@ func (m meterStatus) apply(b *Block, st *statement, ref *statev1.StatementRef) e
 	if at := m.GetEffectiveAtUnixNano(); m.statesIntact() && at-b.blockTimeUnixNano > bound {
 		return reason.New(reason.InvalidStatement, "the seal was last seen intact at %s, which is after the block time %s",
 			moment(at), moment(b.blockTimeUnixNano))
+	}
+	if spans := old.GetSuspensions(); m.GetAction() == recordv1.MeterAction_METER_ACTION_SUSPEND && !isEnded(old) &&
+		Covers(spans, math.MaxInt64) && !Covers(spans, m.GetEffectiveAtUnixNano()) {
+		return invalid("already suspended since %s; for an earlier start, the notified body must first correct that "+
+			"suspension (lacre meter correct)", moment(spans[len(spans)-1].GetFromUnixNano()))
 	}
 	return b.changeMeter(m.GetMeterId(), m, st, ref)
 }
