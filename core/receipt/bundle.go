@@ -58,8 +58,8 @@ func BuildBundle(b *recordv1.Bundle) ([]byte, error) {
 	return encoded, nil
 }
 
-// ParseBundle parses the output of BuildBundle and rejects any other input. It checks only the format. The
-// registration is always returned in its own field. Errors are *reason.Error: TooLarge, NotCanonical or Malformed.
+// ParseBundle parses the output of BuildBundle and rejects any other input. It checks only the format, and undoes
+// BuildBundle's move of the registration. Errors are *reason.Error: TooLarge, NotCanonical or Malformed.
 func ParseBundle(encoded []byte) (*recordv1.Bundle, error) {
 	b := new(recordv1.Bundle)
 	if err := record.Decode(encoded, MaxBundleBytes, b); err != nil {
@@ -70,14 +70,19 @@ func ParseBundle(encoded []byte) (*recordv1.Bundle, error) {
 			return nil, reason.New(reason.NotCanonical,
 				"bundle has a re-verification, so its registration must be the first item of its history")
 		}
-		if first := b.GetHistory()[0]; payloadType(first) == record.TypeMeterRegistration {
-			b.Registration, b.History = first, b.GetHistory()[1:]
-		}
+		restoreRegistration(b)
 	}
 	if err := checkBundle(b); err != nil {
 		return nil, err
 	}
 	return b, nil
+}
+
+// restoreRegistration returns a registration to its field, if it was put into the history for old verifiers.
+func restoreRegistration(b *recordv1.Bundle) {
+	if h := b.GetHistory(); b.GetRegistration() == nil && len(h) > 0 && payloadType(h[0]) == record.TypeMeterRegistration {
+		b.Registration, b.History = h[0], h[1:]
+	}
 }
 
 // payloadType returns the type of the statement in an item, or "" for another record. It verifies nothing.

@@ -29,12 +29,9 @@ func (c *checker) standing() (string, error) {
 		return "", err
 	}
 	c.contents.KnownBlock = known(given.GetBlocks(), blocks, c.receipt.Sample)
-	algorithm, err := c.onAlgorithm(given.GetAlgorithm())
-	if err != nil {
-		return "", err
-	}
 	var reveals []Stated
-	var hidden error // set if the bundle lists a statement on the meter or module as unrelated
+	var statuses []*recordv1.ProvenRecord // of the module; a replacement (rule S14) is listed here for old verifiers
+	var hidden error                      // set if the bundle lists another statement on the meter or module as unrelated
 	for i, p := range given.GetOthers() {
 		if err := c.ascending(given.GetOthers(), i); err != nil {
 			return "", err
@@ -46,10 +43,18 @@ func (c *checker) standing() (string, error) {
 		if e.PayloadType == record.TypeCanaryReveal {
 			reveals = append(reveals, Stated{Index: p.GetIndex(), Envelope: e})
 		}
-		if subject, err := state.SubjectOf(e); err == nil && c.concerned(subject) {
+		switch subject, err := state.SubjectOf(e); {
+		case err != nil || !c.concerned(subject):
+		case e.PayloadType == record.TypeAlgorithmStatus:
+			statuses = append(statuses, p)
+		default:
 			hidden = lack("the statement at index %d, on %s, is listed among the statements on other subjects",
 				p.GetIndex(), subject)
 		}
+	}
+	algorithm, err := c.onAlgorithm(given.GetAlgorithm(), statuses)
+	if err != nil {
+		return "", err
 	}
 	lives := c.contents.Lives
 	if lives == nil {
@@ -155,7 +160,7 @@ func known(items []*recordv1.ProvenRecord, blocks provenBlocks, s *sample.Sample
 
 // onAlgorithm returns the statements on the claim's module, in order. Each must directly follow the previous one
 // and be signed by a notified body.
-func (c *checker) onAlgorithm(items []*recordv1.ProvenRecord) ([]Stated, error) {
+func (c *checker) onAlgorithm(items, more []*recordv1.ProvenRecord) ([]Stated, error) {
 	for i := range items {
 		if err := c.ascending(items, i); err != nil {
 			return nil, err
@@ -164,7 +169,7 @@ func (c *checker) onAlgorithm(items []*recordv1.ProvenRecord) ([]Stated, error) 
 	if c.bundle.GetApproval() == nil {
 		return nil, lack("the bundle has no approval")
 	}
-	items = append(slices.Clone(items), c.bundle.GetApproval())
+	items = append(slices.Concat(items, more), c.bundle.GetApproval())
 	slices.SortStableFunc(items, byIndex)
 	list := make([]Stated, len(items))
 	var before digest.Digest

@@ -62,6 +62,7 @@ func (v Verifier) BundleWithRegister(encoded, registerProof []byte) (*Contents, 
 		report.conclude()
 		return nil, report
 	}
+	restoreRegistration(b)
 	c := &checker{Verifier: v, bundle: b, receipt: r, checkpoint: r.Proof.Certificate.Checkpoint,
 		registerProof: registerProof, contents: &Contents{Receipt: r}}
 	// The meter's key comes from the registration, so the signature step runs after the registration step although

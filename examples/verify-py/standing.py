@@ -49,11 +49,15 @@ class Since:
             need(b["first_index"] + b["record_count"] == item["index"], "record %d is not the header of a block that ends there" % item["index"])
             blocks.append(b)
         self.blocks = blocks
+        self.ascending(since["others"])
+        concerned = [item for item in since["others"] if self.concerned(self.proven(item, "statement"))]
+        statuses = [item for item in concerned if payload_type(item) == STATEMENT % "algorithm-status"]
         self.ascending(since["algorithm"])
         if self.bundle["approval"] is None:
             raise Missing("the bundle has no approval")
         on_module, before = [], b""
-        for number, item in enumerate(sorted(since["algorithm"] + [self.bundle["approval"]], key=lambda item: item["index"]), 1):
+        chain = since["algorithm"] + statuses + [self.bundle["approval"]]
+        for number, item in enumerate(sorted(chain, key=lambda item: item["index"]), 1):
             kind = parse_record(self.proven(item, "statement"), "statement")["payload_type"]
             need(kind in (APPROVAL, STATEMENT % "algorithm-status"), "a statement of type %s on the module" % kind)
             s = self.statement(item, kind)
@@ -72,10 +76,6 @@ class Since:
             on_module.append(Stated(item["index"], 0, s))
         need("validity" in on_module[0].statement.body, "the first statement on the module is not an approval")
         need(on_module[0].index < self.receipt.index, "the first approval follows the measurement")
-        self.ascending(since["others"])
-        hidden = False  # a statement on the meter or module in the wrong list
-        for item in since["others"]:
-            hidden = self.concerned(self.proven(item, "statement")) or hidden
         self.have("on_meter")
         self.on_module, self.recorded_unix_nano = on_module, block_time(blocks, self.receipt.index)
         self.reveals = [stated for item in since["others"] if (stated := self.reveal(item))]
@@ -88,7 +88,7 @@ class Since:
             except Refused:
                 self.register_decided = False  # an unusable proof counts as none
         count = self.whole(blocks)
-        if hidden:
+        if concerned != statuses:
             raise Missing("a statement on the meter or the module stands among those on others")
         return "%d statements since, and all are here" % count
 

@@ -46,13 +46,17 @@ REPORTED = RECEIPT_STEPS + [s for s in STEPS if s not in RECEIPT_STEPS]
 OPTIONAL = {"raw vector", "module", "re-execution", "national table", SINCE}
 
 
+def restore_registration(b: dict[str, Any]) -> None:
+    if b["registration"] is None and b["history"] and payload_type(b["history"][0]) == STATEMENT % "meter-registration":
+        b["registration"] = b["history"].pop(0)
+
+
 def parse_bundle(data):
     need(len(data) <= casefile.MAX_BUNDLE, "bundle of %d bytes" % len(data))
     b = wire.decode("Bundle", data)
     if any(payload_type(item) == REVERIFICATION for item in b["history"]):
         need(b["registration"] is None, "with a re-verification, the registration is the first item of the history")
-        if payload_type(b["history"][0]) == STATEMENT % "meter-registration":
-            b["registration"] = b["history"].pop(0)
+        restore_registration(b)
     since = b["standing"] or {"algorithm": [], "blocks": [], "others": [], "corrections": []}
     need(b["version"] == (1 if b["standing"] is None else 3 if since["corrections"] else 2), "bundle of version %d" % b["version"])
     limits = {"algorithm": 256, "blocks": 512, "others": 256, "corrections": 512}
@@ -148,6 +152,7 @@ class Verifier(standing.Since):
     def canonical_form(self):
         if self.kind == "bundle":
             bundle = parse_bundle(self.data)
+            restore_registration(bundle)
             self.has_standing = bundle["standing"] is not None
             self.receipt, self.bundle = tlog.parse_receipt(bundle["receipt"]), bundle
         else:

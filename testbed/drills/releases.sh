@@ -149,20 +149,20 @@ judge stopped 4 unchallenged --deducted 7
 judge speed 4 unchallenged
 
 say "7. decisions are replaced before they come into force"
-begins=$(($(date +%s) + 30))
+begins=$(($(date +%s) + 40))
 table 20 "$begins"
 table 3 $((begins - 2))
-decide inspection approval status suspend energy --at "$(at "+1 day")" --reason "planned"
+decide inspection approval status suspend energy --at "$(at "@$begins")" --reason "planned"
 decide inspection approval status suspend energy --at "$(at "+2 days")" --reason "postponed"
-decide inspection approval status supersede interval --successor energy --at "$(at "+1 day")"
+decide inspection approval status supersede interval --successor energy --at "$(at "@$begins")"
 decide inspection approval status supersede interval --cancel
+soon exceeds $((begins + 3)) date +%s
 pass energy interval
 for module in energy interval; do
   judge "$module" "1 2 3" unchallenged --replaced
   decide inspection approval status suspend "$module" --at "$since" --reason "a fault"
   judge "$module" "1 2 3" contested --replaced
 done
-soon exceeds $((begins + 3)) date +%s
 pass claimed
 judge claimed "1 3" unchallenged --deducted 7
 judge claimed 4 unchallenged --deducted 3

@@ -66,8 +66,7 @@ def main() -> None:
     newest = fetch("new", "bundle")
     verify("new", newest, {given.outcome})
     later = informed | {"unknown", "uncheckable"} if given.replaced else informed
-    # A known exception of docs/operate/upgrade.md: the Python example takes a replaced status for one in force.
-    said = [f"python {verify('python', newest, {'objection', 'unchallenged'} if given.replaced else later)}"]
+    said = [f"python {verify('python', newest, later)}"]
     for build in RELEASES:
         own, receipt = fetch(build, "bundle"), fetch(build, "receipt")
         allowed = {"unknown"} if build == "first" else later  # the first release reads no standing
@@ -75,6 +74,7 @@ def main() -> None:
         if build == "first" and given.later_signer:
             # A known exception of docs/operate/upgrade.md: no form of this bundle suits all three releases.
             verify(build, newest, {"forged"})
+            verify("new", own, {"unknown", given.outcome})
             allowed = {"uncheckable"}
         else:
             verify(build, newest, allowed)

@@ -177,7 +177,7 @@ func TestS13_EverySurfaceFollowsTransfersAndSubstitutes(t *testing.T) {
 	for line, phrases := range map[string][]string{
 		"meter history m-1 --network-id " + s.ID.String(): {"by " + authority,
 			"by organisation " + s.Config.Organisations[0].Id},
-		"approval history " + module:   {authority},
+		"approval history " + module:   {authority, "cancels the planned supersession"},
 		"key uses surveillance/market": {"meter/m-1", authority + " may suspend"},
 		"key uses notified-body/nb":    {"meter/m-1 is claimed by notified body nb"},
 		"key uses notified-body/nb-c":  {"supersession cancelled"},

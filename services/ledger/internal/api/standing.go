@@ -86,9 +86,13 @@ func (g *bundleBuilder) standing(ctx context.Context, b *recordv1.Bundle, withOt
 			here[index] = true
 		}
 	}
-	reveals, err := g.revealing(last)
+	needed, err := g.revealing(last) // in Others even if that list is not complete
 	if err != nil {
 		return nil, err
+	}
+	if i := firstReplacement(s.Algorithm); i >= 0 {
+		needed = slices.Sorted(slices.Values(append(needed, on[i])))
+		s.Algorithm = slices.Delete(s.Algorithm, i, i+1)
 	}
 	// without all marks, the list of other statements would falsely look complete
 	told := len(marks) == len(s.Corrections)
@@ -97,7 +101,7 @@ func (g *bundleBuilder) standing(ctx context.Context, b *recordv1.Bundle, withOt
 		if err != nil {
 			return nil, err
 		}
-		since = slices.Compact(slices.Sorted(slices.Values(append(missing(since), reveals...))))
+		since = slices.Compact(slices.Sorted(slices.Values(append(missing(since), needed...))))
 		if len(since) <= receipt.MaxOthers {
 			if s.Others, err = g.proveAll(since); err != nil {
 				return nil, err
@@ -108,11 +112,11 @@ func (g *bundleBuilder) standing(ctx context.Context, b *recordv1.Bundle, withOt
 		}
 	}
 	if s.Others == nil {
-		if s.Others, err = g.proveAll(reveals); err != nil {
+		if s.Others, err = g.proveAll(needed); err != nil {
 			return nil, err
 		}
 	}
-	s.Blocks, err = g.headers([]uint64{g.measurement.Sample.KnownHeight, own - 1, own, last}, append(known, reveals...))
+	s.Blocks, err = g.headers([]uint64{g.measurement.Sample.KnownHeight, own - 1, own, last}, append(known, needed...))
 	return s, err
 }
 
