@@ -168,13 +168,18 @@ func TestS8_RaisingTheVersionCommitsToAllThatCameBefore(t *testing.T) {
 
 // A follower that holds only the resident ranges relies on ReplayResident to name every other key that changes.
 func TestS8_ReplayResidentNamesEveryChangedKey(t *testing.T) {
+	t.Run("version 5", func(t *testing.T) { replayResident(t, state.RegisterSince) })
+	t.Run("raised to version 6", func(t *testing.T) { replayResident(t, state.ResponsibleSince) })
+}
+
+func replayResident(t *testing.T, version uint32) {
 	resident := func(key string) bool {
 		return slices.ContainsFunc(state.ResidentRanges(), func(r state.KeyRange) bool { return r.Contains(key) })
 	}
 	n := statetest.New(t, statetest.Options{RecordVersion: state.RegisterSince})
 	n.Approve()
 	var before map[string][]byte
-	playRandom(t, n, func() {
+	check := func() {
 		after, head := registerOf(n.Store), n.Store.Head()
 		defer func() { before = after }()
 		if before == nil {
@@ -207,6 +212,16 @@ func TestS8_ReplayResidentNamesEveryChangedKey(t *testing.T) {
 			case !owner || before[key] != nil || len(changed) == 0:
 				t.Fatalf("block %d changed %q, and only %q are reported", head.Height, key, changed)
 			}
+		}
+	}
+	random := rand.New(rand.NewPCG(testseed.New(t), 1))
+	playRandom(t, n, func() {
+		check()
+		if version < state.ResponsibleSince {
+			return
+		}
+		if _, made := n.Play(stepOfBodies(n, random)); made {
+			check()
 		}
 	})
 }

@@ -63,12 +63,17 @@ func TestLedgersOfEarlierBuildsReplay(t *testing.T) {
 	}
 }
 
-// Record version 5 is frozen: a change to what it accepts, refuses or writes needs a new version. With
-// LACRE_RECORD_VERSION_5=N, the test first records N scripts from the seed LACRE_SEED.
+// Record version 5 is frozen: a change to what it accepts, refuses or writes needs a new version.
 func TestC5_ScriptsGiveTheBlocksOfRecordVersion5(t *testing.T) {
-	const path = "../testdata/scripts-5.json.gz"
-	if count, err := strconv.Atoi(os.Getenv("LACRE_RECORD_VERSION_5")); err == nil {
-		recordScripts(t, path, count, 5)
+	playScripts(t, "../testdata/scripts-5.json.gz", 1)
+}
+
+// Record version 6 is frozen too. With LACRE_RECORD_VERSION_6=N, the test first records N scripts that begin at version
+// 5 and N that begin at version 6, from the seed LACRE_SEED.
+func TestC5_ScriptsGiveTheBlocksOfRecordVersion6(t *testing.T) {
+	const path = "../testdata/scripts-6.json.gz"
+	if count, err := strconv.Atoi(os.Getenv("LACRE_RECORD_VERSION_6")); err == nil {
+		recordScripts(t, path, count, 5, stepOfBodies)
 	}
-	playScripts(t, path, 1)
+	playScripts(t, path, 2)
 }

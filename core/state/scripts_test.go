@@ -65,7 +65,7 @@ func resultOfStep(n *statetest.Network, step statetest.Step) stepResult {
 func TestC5_ScriptsGiveTheBlocksOfTheReleasedBuild(t *testing.T) {
 	path := cmp.Or(os.Getenv("LACRE_SCRIPTS"), "../testdata/scripts.json.gz")
 	if count, err := strconv.Atoi(os.Getenv("LACRE_RECORD")); err == nil {
-		recordScripts(t, path, count, 1)
+		recordScripts(t, path, count, 1, nil)
 	}
 	playScripts(t, path, 4)
 }
@@ -125,8 +125,11 @@ func readScripts(t *testing.T, path string) (scripts []recordedScript) {
 	return scripts
 }
 
-// recordScripts records count scripts for each record version from the given one on.
-func recordScripts(t *testing.T, path string, count int, from uint32) {
+// A stepper returns a block that is played between those of a script.
+type stepper func(*statetest.Network, *rand.Rand) statetest.Step
+
+// recordScripts records count scripts for each record version from the given one on. The stepper may be nil.
+func recordScripts(t *testing.T, path string, count int, from uint32, between stepper) {
 	seed, err := strconv.ParseUint(os.Getenv("LACRE_SEED"), 10, 64)
 	if err != nil {
 		t.Fatalf("LACRE_SEED: %v", err)
@@ -134,7 +137,7 @@ func recordScripts(t *testing.T, path string, count int, from uint32) {
 	var scripts []recordedScript
 	for version := from; version <= state.RecordVersion; version++ {
 		for i := range uint64(count) {
-			scripts = append(scripts, recordScript(t, version, seed+i))
+			scripts = append(scripts, recordScript(t, version, seed+i, between))
 		}
 	}
 	file, err := os.Create(path)
@@ -149,7 +152,7 @@ func recordScripts(t *testing.T, path string, count int, from uint32) {
 
 // recordScript plays a random script, mixed with the statements that a statetest.Script lacks. Its last block raises
 // the record version to one that the recording build does not know.
-func recordScript(t *testing.T, version uint32, seed uint64) recordedScript {
+func recordScript(t *testing.T, version uint32, seed uint64, between stepper) recordedScript {
 	random := rand.New(rand.NewPCG(seed, uint64(version)))
 	data := make([]byte, 400)
 	for i := range data {
@@ -171,6 +174,9 @@ func recordScript(t *testing.T, version uint32, seed uint64) recordedScript {
 			step.Submissions = append(step.Submissions, statetest.RawSubmission{Records: [][]byte{leaf}})
 		}
 		play(step)
+		if between != nil {
+			play(between(n, random))
+		}
 	}
 	config, err := state.GetConfig(n.Store)
 	if err != nil {
@@ -201,14 +207,21 @@ func laterStatement(n *statetest.Network, random *rand.Rand) []byte {
 		registration.Channels = 1
 		return n.Sign(registration, statetest.Body())
 	}
-	// The correction names the meter's newest statement.
-	index := uint64(0)
+	list := statementsOn(n, record.SubjectMeter(meter))
+	return n.Sign(n.Correction(meter, list[len(list)-1]), statetest.Body())
+}
+
+// statementsOn returns the indices of the statements on a subject, or only 0 if there is none.
+func statementsOn(n *statetest.Network, subject string) (list []uint64) {
 	for i, leaf := range n.Store.Leaves {
 		if r, err := record.Parse(leaf); err == nil && r.GetStatement() != nil {
-			if subject, _ := state.SubjectOf(record.ToEnvelope(r.GetStatement())); subject == record.SubjectMeter(meter) {
-				index = uint64(i)
+			if on, _ := state.SubjectOf(record.ToEnvelope(r.GetStatement())); on == subject {
+				list = append(list, uint64(i))
 			}
 		}
 	}
-	return n.Sign(n.Correction(meter, index), statetest.Body())
+	if list == nil {
+		return []uint64{0}
+	}
+	return list
 }

@@ -400,7 +400,7 @@ class Vectors(unittest.TestCase):
 
     def test_scripts(self) -> None:
         """The blocks before each script are a chain of headers. Replaying its steps needs the ledger's transition."""
-        files = (read("scripts.json.gz"), read("scripts-5.json.gz"))
+        files = (read("scripts.json.gz"), read("scripts-5.json.gz"), read("scripts-6.json.gz"))
         for script in (script for file in files for script in json.loads(gzip.decompress(file))):
             previous, size = b"", 0
             for block in script["before"]:
