@@ -6,8 +6,8 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
-// horizonNano is how far ahead a decision may begin: five years.
-const horizonNano = 1827 * 86_400 * 1_000_000_000
+// HorizonNano is how far ahead a decision may begin: five years.
+const HorizonNano = 1827 * 86_400 * 1_000_000_000
 
 // beyond reports whether a time is more than margin after the latest capture that the block could accept.
 func (b *Block) beyond(unixNano, margin int64) bool {
@@ -29,7 +29,7 @@ func (b *Block) checkHorizon(st *statement) error {
 	if m, ok := st.body.(interface{ GetVerification() *recordv1.Verification }); ok {
 		begins = max(begins, m.GetVerification().GetValidFromUnixNano())
 	}
-	if b.beyond(begins, horizonNano) {
+	if b.beyond(begins, HorizonNano) {
 		return invalid("the statement takes effect at %s, more than five years after the block time %s; correct the date, "+
 			"or record the statement later", moment(begins), moment(b.blockTimeUnixNano))
 	}

@@ -21,7 +21,7 @@ import (
 
 // checkHorizon refuses a start that is further ahead than the ledger allows.
 func checkHorizon(ledger *follower.Snapshot, start time.Time) error {
-	if time.Until(start)-time.Duration(ledger.Config().Message.GetLimits().GetFutureBoundNano()) <= 1827*24*time.Hour {
+	if time.Until(start)-time.Duration(ledger.Config().Message.GetLimits().GetFutureBoundNano()) <= state.HorizonNano {
 		return nil
 	}
 	return reason.New(reason.InvalidStatement, "%s is more than five years ahead; correct the date", notation.Time(start))

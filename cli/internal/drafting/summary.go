@@ -4,16 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	_ "embed" // for the wording
-	"encoding/json"
-	"errors"
 	"fmt"
 	"math"
 	"reflect"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -25,7 +21,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/operate/batch"
@@ -35,59 +30,13 @@ import (
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 )
 
-//go:embed summary.json
-var wordingFile []byte
-
-// wording has each phrase's text by key and language. KEY.0 and KEY.1 take precedence if the value n is that number.
-var wording = sync.OnceValue(func() (texts map[string]map[string]string) {
-	if err := json.Unmarshal(wordingFile, &texts); err != nil {
-		panic(err) // the file is embedded
-	}
-	return texts
-})
-
 var (
-	placeholder = regexp.MustCompile(`\{[\w ]+\}`)
 	// detail matches the ends of fields that a sentence omits: a fraction of a second, a report's digest, a remark.
 	detail = regexp.MustCompile(`\.\d+(Z)$| report sha256:[0-9a-f]{64}(")$| \(captures .*\)$|^SHA-256 `)
 	// maxWork bounds the meters that a summary reads, and also the measurements, of which each request counts as at
 	// least 100. Beyond it, the numbers are lower bounds. Tests override it.
 	maxWork = 20_000
 )
-
-// A Phrase is a sentence, or a part of one, in no particular language.
-type Phrase struct {
-	key    string
-	values with // a Phrase, a list of them, a count, or the text of a field, for each name in braces
-}
-
-type with map[string]any
-
-// In returns the phrase in the language "en" or "pt-BR". The function formats counts and the texts of fields.
-func (p Phrase) In(language string, format func(any) string) string {
-	text := cmp.Or(wording()[fmt.Sprint(p.key, ".", p.values["n"])][language], wording()[p.key][language])
-	return placeholder.ReplaceAllStringFunc(text, func(name string) string {
-		switch v := p.values[strings.Trim(name, "{}")].(type) {
-		case nil:
-			return wording()["none"][language]
-		case Phrase:
-			return v.In(language, format)
-		case []Phrase:
-			var items []string
-			for _, item := range v {
-				items = append(items, item.In(language, format))
-			}
-			return cmp.Or(strings.Join(items, "; "), wording()["none"][language])
-		default:
-			if name == "{name}" || name == "{manufacturer}" || name == "{organisation}" { // never translated
-				return fmt.Sprint(v)
-			}
-			return format(v)
-		}
-	})
-}
-
-func (p Phrase) String() string { return p.In("en", func(v any) string { return fmt.Sprint(v) }) }
 
 // A Summary states what signing a file does. It derives from the signed bytes and from proven state, never from the
 // file's notes. Only the number of measurements is unproven, and a remark says so.
@@ -452,176 +401,4 @@ func (s *summariser) configuration(m *recordv1.NetworkConfig, e *effect) {
 		s.Remarks = append(s.Remarks, Phrase{fmt.Sprint("discarded ", discarded), with{
 			"name": fmt.Sprintf("%.80q", lock.GetNodeId()), "block": fmt.Sprint(last.GetHeight())}})
 	}
-}
-
-// meter completes the effect of a statement about a meter. It follows the objections of package receipt.
-func (s *summariser) meter(signed *envelope.Envelope, m interface{ GetMeterId() string }, e *effect) (err error) {
-	life := use{m.GetMeterId(), s.meters[m.GetMeterId()], 0, math.MaxInt64}
-	if life.meter == nil && !e.partial {
-		if life.meter, err = state.GetMeter(s.Certified, life.id); err != nil {
-			return err
-		}
-	}
-	next, err := state.MeterAfter(life.meter, signed, math.MaxInt64)
-	if s.meters[life.id], e.values["end"] = next, (Phrase{key: "uncompared"}); err != nil && !e.partial {
-		s.remark("stale")
-		life.meter, e.partial = nil, true
-	}
-	for _, was := range life.meter.GetVerifications() { // the captures that lose their verification
-		from, until := was.GetFromUnixNano(), was.GetUntilUnixNano()
-		for _, now := range next.GetVerifications() {
-			e.add(from, min(now.GetFromUnixNano(), until), life)
-			from = max(from, now.GetUntilUnixNano())
-		}
-		e.add(from, until, life)
-		e.values["end"] = notation.Second(until)
-	}
-	about := any(m)
-	e.values["key"] = Phrase{key: fmt.Sprint("new key ", e.values["key"] != nil)}
-	if c, ok := m.(*recordv1.Correction); ok {
-		if about, err = s.correction(c, life, e); err != nil {
-			return err
-		}
-	}
-	if status, ok := about.(*recordv1.MeterStatus); ok && status.GetVerification() == nil {
-		from, counter := status.GetEffectiveAtUnixNano(), uint64(0)
-		for _, r := range life.meter.GetReverifications() { // a bar without a time reaches back to a new seal or key
-			if status.GetEffectiveAtUnixNano() == 0 && (r.GetLowestCounter() != counter ||
-				status.GetAction() == recordv1.MeterAction_METER_ACTION_SEAL_BROKEN) {
-				from, counter = r.GetFromUnixNano(), r.GetLowestCounter()
-			}
-		}
-		if e.add(from, 0, life); e.values["last seen intact"] != nil {
-			e.key += " since"
-		}
-	}
-	return nil
-}
-
-// correction completes the effect of a correction, and returns the wrong statement.
-func (s *summariser) correction(c *recordv1.Correction, life use, e *effect) (proto.Message, error) {
-	r, _ := record.Parse(c.GetCorrected().GetRecord()) // CheckStatement has parsed it.
-	signed := record.ToEnvelope(r.GetStatement())
-	wrong, err := statement.Decode(signed)
-	if err != nil {
-		return nil, err
-	}
-	kind := strings.TrimPrefix(string(wrong.ProtoReflect().Descriptor().Name()), "Meter")
-	for _, name := range []string{"effective at", "action", "verification certificate", "verification valid from",
-		"verification valid until"} {
-		e.values["wrong "+name] = e.values["wrong "+kind+" "+name]
-	}
-	switch action := e.values["wrong action"]; {
-	case c.GetVerification() != nil:
-		e.key += " verification"
-	case len(c.GetParameters()) > 0 && action == nil:
-		return wrong, s.corrected(digest.Digest(c.GetParameters()), signed.Digest(), wrong, life, e)
-	case kind == "Registration":
-		e.key += " text"
-		e.add(0, 0, life)
-	default:
-		if e.key += fmt.Sprint(" ", cmp.Or(action, any(kind))); wording()[e.key] == nil {
-			e.key = "Correction refused"
-		}
-	}
-	return wrong, nil
-}
-
-// corrected completes the effect of a correction of parameters. The right ones are in the file or on the ledger.
-func (s *summariser) corrected(rightID, wrongID digest.Digest, wrong proto.Message, life use, e *effect) error {
-	e.key, e.values["changes"] = "Correction values", Phrase{key: "uncompared"}
-	e.partial = e.partial || life.meter.GetLastCorrection() != nil // an earlier one may have named the wrong version
-	other := cmp.Or(s.effects[rightID], &effect{})
-	right, last := other.signed, &statev1.Version{Statement: life.meter.GetRegistration()}
-	for _, v := range append(slices.Clone(life.meter.GetParameters()), nil) {
-		isRight := bytes.Equal(v.GetStatement(), rightID[:])
-		if isRight {
-			right = &envelope.Envelope{PayloadType: record.TypeMeterParameters, Payload: v.GetPayload()}
-		}
-		if bytes.Equal(last.GetStatement(), wrongID[:]) {
-			if e.add(last.GetFromUnixNano(), v.GetFromUnixNano(), life); isRight && other.key != "" { // the same change
-				other.key, e.key, e.values["effective at"] = "", e.key+" now", other.values["effective at"]
-			}
-		}
-		last = v
-	}
-	if r, ok := wrong.(*recordv1.MeterRegistration); ok {
-		wrong = &recordv1.MeterParameters{Algorithm: r.GetAlgorithm(), SampleRateMillihertz: r.GetSampleRateMillihertz(),
-			Parameters: r.GetParameters(), Site: r.GetSite(), Seal: r.GetSeal(), NationalTable: r.GetNationalTable()}
-	}
-	before, err := proto.Marshal(wrong)
-	if err != nil || right == nil || right.PayloadType != record.TypeOf(wrong) {
-		return err
-	}
-	both, err := batch.Batch{right}.Describe(s.schemas, &batch.Known{Notes: []*batch.Note{{Before: before}}})
-	if err == nil {
-		e.values["changes"] = s.changes("mistake", both[0])
-	}
-	return err
-}
-
-// users returns the periods in which meters depend on a subject, and sets the number of meters that still do.
-func (s *summariser) users(ctx context.Context, subject string, e *effect) []use {
-	if id, ok := strings.CutPrefix(subject, record.SubjectMeter("")); ok {
-		return []use{{id, nil, 0, math.MaxInt64}}
-	} else if s.uses == nil {
-		s.uses = make(map[string][]use)
-		s.unread = s.Certified == nil || s.walk(ctx) != nil
-	}
-	meters, now := make(map[string]bool), time.Now().UnixNano()
-	for _, u := range s.uses[subject] {
-		if min(u.until, cmp.Or(u.meter.GetDecommissionedAtUnixNano(), u.until)) > now {
-			meters[u.id] = true
-		}
-	}
-	if e.values["meters"] = (Phrase{"meters", with{"n": len(meters)}}); s.unread {
-		e.values["meters"], e.partial = Phrase{"meters or more", with{"n": len(meters)}}, true
-	}
-	return s.uses[subject]
-}
-
-func (s *summariser) walk(ctx context.Context) error {
-	walked := 0
-	return s.Certified.Walk(ctx, state.WithPrefix(state.PrefixMeter), func(key string, value []byte) error {
-		u := use{id: strings.TrimPrefix(key, state.PrefixMeter), meter: new(statev1.Meter)}
-		if walked++; walked > maxWork || proto.Unmarshal(value, u.meter) != nil {
-			return errors.New("not all meters are read")
-		}
-		for _, next := range append(slices.Clone(u.meter.GetParameters()), nil) {
-			p, err := state.ParametersAt(u.meter, u.until)
-			if err != nil {
-				return err
-			}
-			u.from, u.until = u.until, cmp.Or(next.GetFromUnixNano(), math.MaxInt64)
-			for _, subject := range []string{record.SubjectAlgorithm(p.Algorithm), record.SubjectTable(p.NationalTable),
-				record.SubjectStatement(p.Statement)} {
-				s.uses[subject] = append(s.uses[subject], u)
-			}
-		}
-		return nil
-	})
-}
-
-// measurements counts the recorded measurements that an effect concerns, as a replica lists them.
-func (s *summariser) measurements(ctx context.Context, e *effect) Phrase {
-	total := 0
-	for _, u := range e.captures {
-		request := &ledgerv1.ListMeasurementsRequest{MeterId: u.id, FromCapturedAtUnixNano: u.from,
-			UntilCapturedAtUnixNano: u.until, PageSize: 1000}
-		for more := true; more; more = request.PageToken != "" {
-			var page *ledgerv1.ListMeasurementsResponse
-			list := func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
-				page, err = client.ListMeasurements(ctx, request)
-				return err
-			}
-			if s.Certified == nil || s.work >= maxWork || s.Network.Replica(ctx, list) != nil {
-				s.work = maxWork
-				return Phrase{"count or more", with{"n": total}}
-			}
-			n := len(page.GetMeasurements())
-			total, s.work, request.PageToken = total+n, s.work+max(n, 100), page.GetNextPageToken()
-			s.remark("unproven")
-		}
-	}
-	return Phrase{map[bool]string{false: "count", true: "count or more"}[e.partial], with{"n": total}}
 }
