@@ -74,7 +74,7 @@ def main() -> None:
         if build == "first" and given.later_signer:
             # A known exception of docs/operate/upgrade.md: no form of this bundle suits all three releases.
             verify(build, newest, {"forged"})
-            verify("new", own, {"unknown", given.outcome})
+            verify("new", own, {"contested"})  # each such meter was suspended, and this bundle has no corrections
             allowed = {"uncheckable"}
         else:
             verify(build, newest, allowed)
