@@ -112,7 +112,10 @@ func (t *Target) Endpoints(role recordv1.Role) ([]Endpoint, error) {
 	case t.Server == "" && network == nil:
 		return nil, NoNetwork(", or --server HOST:PORT with --spki HEX")
 	case t.Server == "":
-		nodes = network.ByRole(role)
+		if nodes = network.ByRole(role); len(nodes) == 0 {
+			return nil, fmt.Errorf("%s lists no %s node: give --server HOST:PORT with --spki HEX", founding.BookFile,
+				founding.RoleName(role))
+		}
 	default:
 		nodes = []netdir.Node{{Address: t.Server, SPKI: t.spki}}
 		if t.spki == "" && network != nil {
