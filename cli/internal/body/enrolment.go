@@ -91,8 +91,9 @@ func (e *enrolled) flags(f *pflag.FlagSet, prefix string) {
 	e.trust.Flags(f)
 }
 
-// bind reads the enrolment, and returns the text of a certificate that names it.
-func (e *enrolled) bind(certificate string) (_ string, err error) {
+// bind reads the enrolment, and returns the text of a certificate that names it. It refuses an output file that
+// would replace the report or another input.
+func (e *enrolled) bind(certificate, reportFile, out string) (_ string, err error) {
 	switch {
 	case e.path == "" && e.trust != enrolling.Trust{}:
 		return "", base.Usage("--makers and --challenge-secret need --enrolment")
@@ -100,6 +101,9 @@ func (e *enrolled) bind(certificate string) (_ string, err error) {
 		return certificate, nil
 	case certificate == "":
 		return "", base.Usage("--enrolment needs --certificate")
+	}
+	if err := base.CheckOutputs([]string{out}, e.path, reportFile, e.trust.Makers, e.trust.Secret); err != nil {
+		return "", err
 	}
 	if e.file, err = enrolling.Read(e.path); err != nil {
 		return "", err

@@ -73,7 +73,7 @@ other module, give all parameters.`,
 			if r.certificate, err = withReport(a, r.certificate, r.report, args[0]); err != nil {
 				return err
 			}
-			if r.certificate, err = r.enrolled.bind(r.certificate); err != nil {
+			if r.certificate, err = r.enrolled.bind(r.certificate, r.report, r.draft); err != nil {
 				return err
 			}
 			return runRegister(c.Context(), a, &r, args[0], c.Flags().Changed)

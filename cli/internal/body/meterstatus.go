@@ -49,7 +49,7 @@ refuses a draft that the ledger would refuse.`,
 			if proof.path != "" && s.Change != batch.Resealed {
 				return base.Usage("--enrolment applies only to %q", batch.Resealed)
 			}
-			if s.Certificate.Number, err = proof.bind(s.Certificate.Number); err != nil {
+			if s.Certificate.Number, err = proof.bind(s.Certificate.Number, report, d.Out); err != nil {
 				return err
 			}
 			if proof.file != nil {

@@ -80,6 +80,9 @@ func parseCertificates(der []byte) ([]*x509.Certificate, error) {
 	want := 1
 	if text, _, err := userfile.Lines(der); err == nil && bytes.Contains(text, []byte("-----BEGIN")) {
 		der, want = nil, bytes.Count(text, []byte("-----BEGIN"))
+		// Files that were concatenated may have had a byte-order mark, or no final line feed.
+		text = bytes.ReplaceAll(text, []byte("\ufeff"), nil)
+		text = bytes.ReplaceAll(text, []byte("----------BEGIN"), []byte("-----\n-----BEGIN"))
 		for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 			der = append(der, block.Bytes...)
 		}

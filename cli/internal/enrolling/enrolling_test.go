@@ -2,6 +2,9 @@ package enrolling
 
 import (
 	"bytes"
+	"crypto/x509"
+	"encoding/pem"
+	"math/big"
 	"strings"
 	"testing"
 
@@ -29,6 +32,21 @@ func TestSavedFilesKeepTheirDigest(t *testing.T) {
 		}
 		if got := Canonical(append(want, "more"...)); got != nil {
 			t.Errorf("trailing text was ignored in %q", got)
+		}
+	}
+}
+
+func TestConcatenatedCertificates(t *testing.T) {
+	key, root := testrand.Ed25519(t), &x509.Certificate{SerialNumber: big.NewInt(1)}
+	der, err := x509.CreateCertificate(nil, root, root, key.Public(), key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	one := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
+	for text, want := range map[string]int{one + one: 2, one + "\ufeff" + one: 2, strings.TrimSpace(one) + one: 2,
+		one[:100] + one: 0, one + "# " + one: 0} {
+		if all, err := parseCertificates([]byte(text)); len(all) != want {
+			t.Errorf("%q: got %d certificates and %v, want %d", text, len(all), err, want)
 		}
 	}
 }

@@ -96,6 +96,11 @@ func runSign(ctx context.Context, a *base.App, s *signRun, path string) error {
 	if s.fingerprint != "" && (s.digest != "" || !drafting.IsFingerprint(s.fingerprint)) {
 		return base.Usage("--fingerprint takes 40 digits, as \"lacre statement show\" prints them, and replaces --digest")
 	}
+	if s.chips != (enrolling.Trust{}) {
+		if err := base.CheckOutputs([]string{s.out}, s.chips.Makers, s.chips.Secret); err != nil {
+			return err
+		}
+	}
 	file, err := s.comparing.read(path)
 	if err != nil {
 		return err

@@ -17,7 +17,7 @@ func checkReports(a *base.App, file drafting.File, trust enrolling.Trust) error 
 	if err != nil {
 		return err
 	}
-	reports, enrolments := office.Reports(filepath.Dir(file.Name), file.Batch), 0
+	reports, enrolled := office.Reports(filepath.Dir(file.Name), file.Batch), map[string]bool{}
 	if err := office.CheckEnrolments(reports, examiner); err != nil {
 		return &base.ExitError{Code: base.ExitRefuted, Err: err}
 	}
@@ -26,13 +26,14 @@ func checkReports(a *base.App, file drafting.File, trust enrolling.Trust) error 
 			a.Say("report %s: %s", r.Digest.Short(), cmp.Or(r.Warning, "found beside the file, with the right digest"))
 			continue
 		}
-		if enrolments++; r.Warning != "" {
+		enrolled[r.Meter] = true
+		if r.Warning != "" {
 			r.Findings = append(r.Findings, "warning: "+r.Warning)
 		}
 		a.Say("enrolment %s of meter %s:\n  %s", r.Digest.Short(), r.Meter, strings.Join(r.Findings, "\n  "))
 	}
-	if trust.Makers != "" && enrolments < len(file.Batch) {
-		a.Say("warning: no enrolment was found for %d of %d statements", len(file.Batch)-enrolments, len(file.Batch))
+	if missing := len(file.Batch) - len(enrolled); trust.Makers != "" && missing > 0 {
+		a.Say("warning: no enrolment was found for %d of %d statements", missing, len(file.Batch))
 	}
 	return nil
 }
