@@ -86,7 +86,7 @@ so does each of the authority's keys. The responsible body ends a suspension.`,
 				}
 				m.AuthorityId, m.Keys, m.Threshold = b.ID, b.Message().GetKeys(), b.Threshold
 			}
-			slices.Sort(m.NotifiedBodies)
+			m.NotifiedBodies = slices.Compact(slices.Sorted(slices.Values(m.NotifiedBodies)))
 			return d.Run(a, func(desk *drafting.Desk) (*drafting.Draft, error) { return desk.DraftSurveillance(c.Context(), m) })
 		},
 	}
