@@ -5,6 +5,7 @@ import (
 	"math"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/core/state/statetest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fsm"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
@@ -27,12 +28,23 @@ func (c *cluster) promised(id string) (first uint64) {
 	return first
 }
 
+// resumes advances the ledger to the height that the first replica has promised, and then needs its cosignature.
+func (c *cluster) resumes(m *statetest.Meter) {
+	c.t.Helper()
+	for first := c.promised(four[0]); c.mirror.Store.Head().Height < first; {
+		c.measure(c.leader(four...), m, 1)
+	}
+	c.same(four...)
+	c.halt(four[3])
+	c.measure(c.leader(four[:3]...), m, 1)
+}
+
 // Of two peers, one may lie and the other may lag. Only the third then knows how far the ledger is.
 func TestC7_APromiseNeedsAQuorumOfOthersThatSign(t *testing.T) {
 	for _, third := range []string{"down", "quiet"} {
 		t.Run(third, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
-				c, _ := running(t)
+				c, m := running(t)
 				c.same(four...)
 				old, other := four[0], four[1]
 				c.halt(other)
@@ -50,7 +62,7 @@ func TestC7_APromiseNeedsAQuorumOfOthersThatSign(t *testing.T) {
 				c.halt(other)
 				c.setPromise(other, 0)
 				c.start(other)
-				c.promised(old)
+				c.resumes(m)
 			})
 		})
 	}
@@ -74,6 +86,7 @@ func TestC7_AReplicaAsksAgainUnderAConfigurationThatItHadLost(t *testing.T) {
 		if first := c.promised(old); first <= bound {
 			t.Errorf("it signs from block %d, and may have signed up to %d", first, bound)
 		}
+		c.resumes(m)
 	})
 }
 
