@@ -39,7 +39,7 @@ type startup struct {
 
 // run implements rule C7: before this replica signs anything, it hears from n-F replicas, including itself. If one
 // of them holds a cosignature of this replica above the local lock, the disk is outdated. The replica then signs
-// nothing up to the highest applied height plus the number of blocks that may be uncertified above it. No quiet
+// nothing below the height that askHeights finds, which may happen after the ordering has started. No quiet
 // period is needed if the lock covers everything that the others hold. A replica that lacks many blocks fetches them
 // first, so that it asks the current replicas.
 //
