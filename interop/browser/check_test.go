@@ -195,6 +195,10 @@ func TestCheckComparesAFileWithTodaysLedgerAfterAClick(t *testing.T) {
 	page.Shot("check-compare-offer")
 	page.Do(chromedp.Click(chromedp.CSS("#compare")), chromedp.WaitNotPresent(chromedp.CSS("#compare")),
 		chromedp.WaitReady(chromedp.CSS("#verdict")))
+	// While the page is still scrolling, the next click can miss its button.
+	if y := browser.Value[float64](page, `scrollY`); y != 0 {
+		t.Errorf("the verdict appears with the page scrolled by %v pixels", y)
+	}
 	has(t, page, "certified a ledger that begins with the one in this file", "--today")
 
 	// This server cannot prove anything about another network, and that does not discredit the file.

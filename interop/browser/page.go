@@ -81,6 +81,9 @@ func Open(t testing.TB, address string, size Size) *Page {
 			c.ProxyBypassList = "<-loopback>" // the site is on loopback, and goes through the proxy too
 		}))
 	t.Cleanup(p.judge)
+	if err := chromedp.Do(p.ctx); err != nil { // opens the tab, which must outlive the timeout of Do
+		t.Fatal(err)
+	}
 	p.Do(chromedp.EmulateViewport(size.Width, size.Height), chromedp.Navigate(address))
 	return p
 }
@@ -141,10 +144,12 @@ func (p *Page) judge() {
 // Step is a chromedp action without a result: Click, WaitVisible, SendKeys, ... Pass selectors as chromedp.CSS.
 type Step = chromedp.Action[chromedp.Void]
 
-// Do runs steps; each waits for what it needs.
+// Do runs steps; each waits for what it needs. It times out before the browser does, so a failure has a screenshot.
 func (p *Page) Do(steps ...Step) {
 	p.t.Helper()
-	if err := chromedp.Do(p.ctx, steps...); err != nil {
+	ctx, cancel := context.WithTimeout(p.ctx, patience/4)
+	defer cancel()
+	if err := chromedp.Do(ctx, steps...); err != nil {
 		p.fail(err)
 	}
 }
