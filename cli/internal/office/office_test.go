@@ -101,7 +101,11 @@ type examiner struct {
 // start runs an office on the shared network. Without keys, it has the notified body's.
 func start(t *testing.T, inbox string, keys ...Key) *examiner {
 	t.Helper()
-	n := network(t)
+	return startOn(t, network(t), inbox, keys...)
+}
+
+func startOn(t *testing.T, n *devnet.Network, inbox string, keys ...Key) *examiner {
+	t.Helper()
 	if len(keys) == 0 {
 		key, err := KeyFile(n.KeyPath(devnet.NotifiedBody), true)
 		check(t, err)

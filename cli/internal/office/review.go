@@ -71,6 +71,9 @@ func (r *request) inspect(b batch.Batch, notes []*batch.Note, module string) (*r
 		return nil, err
 	}
 	v.Notes, v.Questions = distinct(r.notes), distinct(r.questions)
+	for _, p := range v.Summary.Remarks { // drafting also reports these as notes, in English
+		v.Notes = slices.DeleteFunc(v.Notes, func(note string) bool { return note == p.String() })
+	}
 	v.bytes, err = v.estimateSize()
 	return v, err
 }
