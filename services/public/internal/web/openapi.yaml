@@ -760,6 +760,8 @@ components:
       required: [key]
       properties:
         notified_body: {type: string}
+        surveillance_authority: {type: string, description: "The authority that suspended, if it still has this key."}
+        organisation: {type: string, description: The organisation whose root key lifted a doubt.}
         key: {type: string}
     Change:
       type: object

@@ -173,6 +173,8 @@ type statementFacts struct {
 // hand identifies a signer and the key used.
 type hand struct {
 	NotifiedBody string `json:"notified_body,omitempty"` // empty for the meter's own key
+	Authority    string `json:"surveillance_authority,omitempty"`
+	Organisation string `json:"organisation,omitempty"`
 	Key          string `json:"key"`
 }
 
@@ -194,6 +196,10 @@ type teller struct {
 }
 
 func (t *teller) tell(stated []receipt.Stated, page *meterPage) ([]statementFacts, error) {
+	authorities, err := state.SurveillanceAuthorities(t.register.ledger)
+	if err != nil {
+		return nil, err
+	}
 	list := make([]statementFacts, 0, len(stated))
 	for _, st := range stated {
 		m, err := receipt.DecodeOnMeter(st.Envelope)
@@ -201,7 +207,7 @@ func (t *teller) tell(stated []receipt.Stated, page *meterPage) ([]statementFact
 			return nil, err
 		}
 		facts := statementFacts{Index: strconv.FormatUint(st.Index, 10), Recorded: moment(st.BlockTimeUnixNano),
-			Digest: st.Envelope.Digest().String(), Signers: t.signers(st)}
+			Digest: st.Envelope.Digest().String(), Signers: t.signers(st, authorities)}
 		if err := t.fill(&facts, m, st.Envelope.Digest()); err != nil {
 			return nil, err
 		}
@@ -323,20 +329,31 @@ func (t *teller) given(p *claim.Parameters) ([]change, error) {
 	return list, nil
 }
 
-// signers identifies a statement's signers by the current and former keys of the notified bodies. An invalid
-// signature is not attributed to any of them.
-func (t *teller) signers(st receipt.Stated) []hand {
+// signers identifies a statement's signers by the current and former keys of the notified bodies and organisations,
+// and by the current keys of the authorities. An invalid signature is not attributed to any of them.
+func (t *teller) signers(st receipt.Stated, authorities []*recordv1.Surveillance) []hand {
 	hands := []hand{}
 	for _, s := range st.Envelope.Signatures {
 		signed := hand{Key: s.KeyID}
+		made := func(tagged []byte) bool {
+			key, err := signature.ParseKey(tagged)
+			return err == nil && key.ID() == s.KeyID && st.Envelope.Verify(signature.Direct{}, key) == nil
+		}
 		for _, c := range t.history.Configurations {
 			for _, body := range c.Message.GetNotifiedBodies() {
-				for _, tagged := range body.GetKeys() {
-					key, err := signature.ParseKey(tagged)
-					if err == nil && key.ID() == s.KeyID && st.Envelope.Verify(signature.Direct{}, key) == nil {
-						signed.NotifiedBody = body.GetId()
-					}
+				if slices.ContainsFunc(body.GetKeys(), made) {
+					signed.NotifiedBody = body.GetId()
 				}
+			}
+			for _, o := range c.Message.GetOrganisations() {
+				if st.Envelope.PayloadType == record.TypeDoubt && made(o.GetRootKey()) {
+					signed.Organisation = o.GetId()
+				}
+			}
+		}
+		for _, a := range authorities {
+			if st.Envelope.PayloadType == record.TypeMeterStatus && slices.ContainsFunc(a.GetKeys(), made) {
+				signed.Authority = a.GetAuthorityId()
 			}
 		}
 		hands = append(hands, signed)

@@ -9,7 +9,7 @@ var lacre = lacre || {};
  * @property {string} recorded
  * @property {string} digest
  * @property {string} kind
- * @property {{notified_body?: string, key: string}[]} signers
+ * @property {{notified_body?: string, surveillance_authority?: string, organisation?: string, key: string}[]} signers
  * @property {string} [effective]
  * @property {string} [until]
  * @property {string} [last_intact]
@@ -21,6 +21,12 @@ var lacre = lacre || {};
  * @property {string} [corrects]
  * @property {string} [corrected_by]
  */
+
+/** @param {StatementFacts} s @returns {string} the names of the statement's signers */
+lacre.meterSigners = (s) => s.signers.map((hand) => hand.notified_body ||
+  hand.surveillance_authority && lacre.metersWords("authority", { name: hand.surveillance_authority }) ||
+  hand.organisation && lacre.metersWords("organisation", { name: hand.organisation }) ||
+  lacre.metersWords(s.kind === "rollover" ? "ownKey" : "unknownKey", { key: hand.key.slice(0, 8) + "…" })).join(", ");
 
 lacre.meterHistory = (() => {
   const { el, metersWords: t } = lacre;
@@ -42,10 +48,6 @@ lacre.meterHistory = (() => {
     const from = s.effective && lacre.limit(s.effective), until = s.until && lacre.limit(s.until);
     return from && until ? t("fromUntil", { from, until }) : from ? t("from", { from }) : "";
   };
-
-  /** @param {StatementFacts} s */
-  const hands = (s) => s.signers.map((hand) => hand.notified_body ||
-    (s.kind === "rollover" ? t("ownKey") : t("unknownKey", { key: hand.key.slice(0, 8) + "…" }))).join(", ");
 
   /**
    * Lists the values that a statement changed. A registration sets all values, so its parameters are collapsed.
@@ -77,7 +79,7 @@ lacre.meterHistory = (() => {
         el("p", null, t("rollover"), " ", t("fromCounter", { counter: lacre.number(s.first_counter) })),
       s.reason && el("p", null, "“", lacre.said(s.reason), "”"),
       changes(s),
-      el("p", { class: "quiet" }, t("signedBy", { who: hands(s) }), " · ",
+      el("p", { class: "quiet" }, t("signedBy", { who: lacre.meterSigners(s) }), " · ",
         el("span", { title: s.digest }, t("record", { index: s.index })))));
 
   /** @param {MeterFacts} m @returns {HTMLElement} */

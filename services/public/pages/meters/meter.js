@@ -50,8 +50,7 @@ lacre.meterPage = (() => {
     });
     return found && el("p", null,
       el("strong", null, t(words[/** @type {keyof typeof words} */ (found.kind)])), ", ",
-      t("statedOn", { day: lacre.time(found.effective || found.recorded),
-        who: found.signers.map((hand) => hand.notified_body || hand.key.slice(0, 8) + "…").join(", ") }), ", ",
+      t("statedOn", { day: lacre.time(found.effective || found.recorded), who: lacre.meterSigners(found) }), ", ",
       el("a", { href: "#record-" + found.index }, t("record", { index: found.index })),
       found.reason && [": “", lacre.said(found.reason), "”"]);
   };
@@ -123,7 +122,8 @@ lacre.meterPage = (() => {
       [t("place"), lacre.meters.place(site, m.hidden)],
       [t("coordinates"), site && site.latitude !== undefined && site.longitude !== undefined &&
         lacre.number(site.latitude, 5) + "°, " + lacre.number(site.longitude, 5) + "°"],
-      [t("responsibleBody"), m.responsible_body && lacre.said(m.responsible_body)],
+      [t(lacre.meters.chosenDay() ? "responsibleToday" : "responsibleBody"),
+        m.responsible_body && lacre.said(m.responsible_body)],
       [t("seal"), m.seal && lacre.said(m.seal)],
       [t("certificate"), m.certificate && lacre.said(m.certificate)],
       [t("validUntil"), m.verified_until && lacre.limit(m.verified_until)],
