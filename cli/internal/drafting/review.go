@@ -312,7 +312,8 @@ func (d *Desk) NoteMissing(judge *signers.Basis, b ...*envelope.Envelope) error 
 			if p.Missing > 0 {
 				note = fmt.Sprintf("%d missing (keys that may sign: %d)", p.Missing, len(p.Keys))
 			}
-			standing += fmt.Sprintf("  %s: %d signed, %s\n", p.Who, p.Signed, note)
+			who, _, _ := strings.Cut(p.Who, " (responsible for ") // the subject differs throughout a batch
+			standing += fmt.Sprintf("  %s: %d signed, %s\n", who, p.Signed, note)
 		}
 		if count[standing]++; count[standing] == 1 {
 			standings = append(standings, standing)
