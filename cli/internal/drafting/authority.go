@@ -179,7 +179,9 @@ func (d *Desk) Pending(ctx context.Context, folder *batch.Folder) ([]*batch.Pend
 			parties, err := basis.Parties(e)
 			if err != nil { // such as a signature by a key that may not sign
 				d.note("%s: %v", f.Path, err)
-				return nil, nil
+				if basis.Certified != nil && len(e.Signatures) == 0 { // an authority can suspend after the body has left
+					parties, _ = state.Substitutes(basis.Certified, basis.Config, e) // the note has the error.
+				}
 			}
 			return parties, nil
 		}}, nil

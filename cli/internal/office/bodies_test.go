@@ -198,9 +198,12 @@ func TestTwoNotifiedBodies(t *testing.T) {
 	south.record(south.do("Review", "form/resume", "meter=a"))
 
 	// A body that has left stays responsible. The only body needs no mention.
+	b.decide(&recordv1.Surveillance{Header: b.header("surveillance/market"), AuthorityId: "market", Keys: keys,
+		Threshold: 1}, "market")
 	b.configure(func(c *recordv1.NetworkConfig) { c.NotifiedBodies = c.NotifiedBodies[:1] })
 	b.do(responsible+"<dd>south<", "meter/a")
 	b.portuguese("saiu da rede", "form/decommission", "meter=a")
+	market.record(market.portuguese("saiu da rede", "form/suspend", "meter=b"))
 	b.transfer("body/south", devnet.NotifiedBody)
 	if strings.Contains(b.do("History", "meter/a").body, responsible) {
 		t.Error("the only body is named")
