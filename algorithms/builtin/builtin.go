@@ -4,8 +4,8 @@
 package builtin
 
 import (
-	_ "github.com/lacre-metrology/lacre/algorithms/energy/describe"   // electricity meter
-	_ "github.com/lacre-metrology/lacre/algorithms/interval/describe" // interval meter
-	_ "github.com/lacre-metrology/lacre/algorithms/ocmf/describe"     // charging station that signs records
-	_ "github.com/lacre-metrology/lacre/algorithms/speed/describe"    // speed meter with loops in the road
+	_ "github.com/lacre-metrology/lacre/algorithms/internal/energy/describe"   // electricity meter
+	_ "github.com/lacre-metrology/lacre/algorithms/internal/interval/describe" // interval meter
+	_ "github.com/lacre-metrology/lacre/algorithms/internal/ocmf/describe"     // charging station that signs records
+	_ "github.com/lacre-metrology/lacre/algorithms/internal/speed/describe"    // speed meter with loops in the road
 )

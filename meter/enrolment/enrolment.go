@@ -1,6 +1,6 @@
 // Package enrolment reads and writes the file with which a meter proves that it holds its key, for one network and one
-// meter id. The file can also carry evidence of where the key is. Package tpm adds the evidence of a TPM, and package
-// attestation checks all of it.
+// meter id. The file can also carry evidence of where the key is. Package tpm adds the evidence of a TPM, and
+// "lacre meter register" checks all of it.
 //
 // Source: docs/reference/enrolment.md.
 package enrolment

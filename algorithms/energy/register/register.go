@@ -9,10 +9,10 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/algorithms/energy"
 	"github.com/lacre-metrology/lacre/algorithms/energy/campaign"
-	_ "github.com/lacre-metrology/lacre/algorithms/energy/describe" // adds the entry that init completes
 	"github.com/lacre-metrology/lacre/algorithms/energy/sim"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/internal/driver"
+	_ "github.com/lacre-metrology/lacre/algorithms/internal/energy/describe" // adds the entry that init completes
 )
 
 func init() {

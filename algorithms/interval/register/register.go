@@ -9,8 +9,8 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	_ "github.com/lacre-metrology/lacre/algorithms/internal/interval/describe" // adds the entry that init completes
 	"github.com/lacre-metrology/lacre/algorithms/interval"
-	_ "github.com/lacre-metrology/lacre/algorithms/interval/describe" // adds the entry that init completes
 	"github.com/lacre-metrology/lacre/algorithms/interval/internal/campaign"
 	"github.com/lacre-metrology/lacre/algorithms/interval/sim"
 )

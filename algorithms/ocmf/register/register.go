@@ -9,9 +9,9 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	_ "github.com/lacre-metrology/lacre/algorithms/internal/ocmf/describe" // adds the entry that init completes
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/campaign"
-	_ "github.com/lacre-metrology/lacre/algorithms/ocmf/describe" // adds the entry that init completes
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/internal/sim2"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"

@@ -10,9 +10,9 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/campaign"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/internal/driver"
+	_ "github.com/lacre-metrology/lacre/algorithms/internal/speed/describe" // adds the entry that init completes
 	"github.com/lacre-metrology/lacre/algorithms/sim"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
-	_ "github.com/lacre-metrology/lacre/algorithms/speed/describe" // adds the entry that init completes
 )
 
 func init() {

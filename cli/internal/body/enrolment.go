@@ -20,8 +20,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
+	"github.com/lacre-metrology/lacre/internal/attestation"
 	"github.com/lacre-metrology/lacre/meter/enrolment"
-	"github.com/lacre-metrology/lacre/operate/attestation"
 )
 
 // NewMeterChallenge returns the command "lacre meter challenge".

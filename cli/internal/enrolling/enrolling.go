@@ -18,8 +18,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/attestation"
 	"github.com/lacre-metrology/lacre/meter/enrolment"
-	"github.com/lacre-metrology/lacre/operate/attestation"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/userfile"

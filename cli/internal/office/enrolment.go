@@ -9,8 +9,8 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/enrolling"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/attestation"
 	"github.com/lacre-metrology/lacre/meter/enrolment"
-	"github.com/lacre-metrology/lacre/operate/attestation"
 )
 
 // CheckEnrolments adds one signer's findings to the enrolments among reports. It returns an error if an enrolment

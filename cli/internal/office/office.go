@@ -37,8 +37,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/attestation"
 	"github.com/lacre-metrology/lacre/internal/sleep"
-	"github.com/lacre-metrology/lacre/operate/attestation"
 	"github.com/lacre-metrology/lacre/operate/register"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
