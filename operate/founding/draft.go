@@ -277,7 +277,8 @@ func (d *Draft) check() error {
 	}
 	seen := make(map[string]bool)
 	for _, s := range append([]statement{d.configuration}, d.registrations...) {
-		if err := state.CheckStatement(s.message); err != nil {
+		err := cmp.Or(state.CheckStatement(s.message), state.CheckForm(s.message, d.config.GetRecordVersion()))
+		if err != nil {
 			failures = append(failures, fmt.Errorf("%s: %w", s.what, err))
 		}
 		if seen[s.what] {
