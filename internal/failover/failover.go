@@ -54,6 +54,8 @@ func Failed(err error) bool {
 			reason.NotLeader}, reason.Of(err))
 }
 
+var errNoReplica = errors.New("there is no replica to ask")
+
 // lacks reports whether err means that a working replica does not have what was requested.
 func lacks(err error) bool {
 	return reason.Of(err) == reason.NotFound || status.Code(err) == codes.Unimplemented
@@ -62,7 +64,10 @@ func lacks(err error) bool {
 // Try calls ask with one replica's index after another, until it returns nil or a refusal that all would give. It
 // returns NOT_FOUND only if no other fit replica has an answer. If all replicas fail, the error has each one's cause.
 func (o *Order) Try(ctx context.Context, replicas []Replica, ask func(i int) error) error {
-	if len(replicas) == 1 {
+	switch len(replicas) {
+	case 0:
+		return errNoReplica
+	case 1:
 		o.locked(func() { o.current = replicas[0].Name })
 		return ask(0)
 	}

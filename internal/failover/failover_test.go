@@ -255,3 +255,11 @@ func TestRing(t *testing.T) {
 		}
 	}
 }
+
+func TestNoReplicaIsNotASuccess(t *testing.T) {
+	for _, err := range []error{new(Order).Try(t.Context(), nil, nil), new(Ring).Try(t.Context(), 0, nil)} {
+		if !errors.Is(err, errNoReplica) {
+			t.Errorf("got %v, want %v", err, errNoReplica)
+		}
+	}
+}

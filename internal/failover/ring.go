@@ -15,7 +15,7 @@ type Ring struct{ atomic.Int64 }
 // the replica's name. After a failure, later calls begin with the next replica. The error has each replica's cause.
 func (r *Ring) Try(ctx context.Context, n int, ask func(i int) (name string, err error)) (failures error) {
 	if n == 0 {
-		return errors.New("there is no replica to ask")
+		return errNoReplica
 	}
 	at := r.Load()
 	for range n {
