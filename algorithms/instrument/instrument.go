@@ -1,7 +1,7 @@
 // Package instrument is the registry of measuring instruments. Tools get all instrument-specific data from here,
 // and never hard-code an instrument.
 //
-// Each instrument has a folder under algorithms/, with two packages that take effect when they are imported. Package
+// Each instrument has two packages under algorithms/ that take effect when they are imported. The internal package
 // `describe` registers what a reader of measurements needs: modules, schemas and explanations. Package `register`
 // imports it and adds what is needed to approve, register or simulate a meter: twins, ranges, the simulator and the
 // type test. Users of the registry must import algorithms/builtin for the first kind, or algorithms/all for both. A
