@@ -36,6 +36,12 @@ cosigner key and a new log key next to the old ones, in files ending in
 			if err != nil {
 				return err
 			}
+			if quiet, err := datadir.KeepsQuiet(c); err != nil {
+				return err
+			} else if quiet {
+				a.Say("warning: %s has an outdated disk, so a recovery with this lock may drop a certified block; "+
+					"omit the lock if other replicas survive", c.NodeID)
+			}
 			text, err := e.Encode()
 			if err != nil {
 				return err

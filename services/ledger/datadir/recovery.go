@@ -121,6 +121,15 @@ func LockOf(c replica.Config) (*envelope.Envelope, error) {
 	return record.SignStatement(record.TypeRecoveryLock, payload, own)
 }
 
+// KeepsQuiet reports whether a stopped replica knows that its lock may omit some of its cosignatures (rule C7).
+func KeepsQuiet(c replica.Config) (bool, error) {
+	store, err := storage.OpenReadOnly(c.StoreDir(), storage.Options{Holder: c.NodeID})
+	if err != nil {
+		return false, storage.AsReason(err)
+	}
+	return store.Quiet() > store.Lock().Height, store.Close()
+}
+
 func tagged(key ed25519.PrivateKey) []byte {
 	k, err := signature.KeyOf(signature.Ed25519, key.Public())
 	if err != nil {
