@@ -65,7 +65,7 @@ func resultOfStep(n *statetest.Network, step statetest.Step) stepResult {
 func TestC5_ScriptsGiveTheBlocksOfTheReleasedBuild(t *testing.T) {
 	path := cmp.Or(os.Getenv("LACRE_SCRIPTS"), "../testdata/scripts.json.gz")
 	if count, err := strconv.Atoi(os.Getenv("LACRE_RECORD")); err == nil {
-		recordScripts(t, path, count, 1, nil)
+		recordScripts(t, path, count, 1)
 	}
 	playScripts(t, path, 4)
 }
@@ -128,8 +128,9 @@ func readScripts(t *testing.T, path string) (scripts []recordedScript) {
 // A stepper returns a block that is played between those of a script.
 type stepper func(*statetest.Network, *rand.Rand) statetest.Step
 
-// recordScripts records count scripts for each record version from the given one on. The stepper may be nil.
-func recordScripts(t *testing.T, path string, count int, from uint32, between stepper) {
+// recordScripts records count scripts for each record version from the given one on. Tests of the released build
+// call it too.
+func recordScripts(t *testing.T, path string, count int, from uint32, between ...stepper) {
 	seed, err := strconv.ParseUint(os.Getenv("LACRE_SEED"), 10, 64)
 	if err != nil {
 		t.Fatalf("LACRE_SEED: %v", err)
@@ -152,7 +153,7 @@ func recordScripts(t *testing.T, path string, count int, from uint32, between st
 
 // recordScript plays a random script, mixed with the statements that a statetest.Script lacks. Its last block raises
 // the record version to one that the recording build does not know.
-func recordScript(t *testing.T, version uint32, seed uint64, between stepper) recordedScript {
+func recordScript(t *testing.T, version uint32, seed uint64, between []stepper) recordedScript {
 	random := rand.New(rand.NewPCG(seed, uint64(version)))
 	data := make([]byte, 400)
 	for i := range data {
@@ -174,8 +175,8 @@ func recordScript(t *testing.T, version uint32, seed uint64, between stepper) re
 			step.Submissions = append(step.Submissions, statetest.RawSubmission{Records: [][]byte{leaf}})
 		}
 		play(step)
-		if between != nil {
-			play(between(n, random))
+		for _, next := range between {
+			play(next(n, random))
 		}
 	}
 	config, err := state.GetConfig(n.Store)
