@@ -22,6 +22,10 @@ const (
 	prefixRoot     = PrefixTree + "r" // 0, height in 8 bytes -> digest of the block's writes, and the root after it
 )
 
+// compactSince is the first record version whose blocks store the tree in trie.Compact. Until a network has that
+// version, its replicas can return to a release that reads only trie.Plain.
+const compactSince = 6
+
 func chunkKey(height, position uint64) []byte {
 	return binary.BigEndian.AppendUint32([]byte(numbered(prefixChunk, height)), uint32(position))
 }
@@ -86,7 +90,11 @@ func (b *Block) sealRegister() ([]Write, digest.Digest, error) {
 	if err != nil {
 		return nil, digest.Zero, err
 	}
-	root, chunks, err := trie.Update(stored, root, b.height, entries)
+	layout := trie.Plain
+	if b.config.versionOf(b.height) >= compactSince {
+		layout = trie.Compact
+	}
+	root, chunks, err := trie.Update(stored, root, b.height, entries, layout)
 	if err != nil {
 		return nil, digest.Zero, err
 	}
@@ -191,12 +199,15 @@ func (r KeyRange) Contains(key string) bool { return trie.Range(r).Contains(key)
 
 // CommitsToRegister reports whether the header of a block commits to the register, where c is the configuration in
 // force after that block. The block that raises the record version follows the rules of the previous version.
-func (c *Config) CommitsToRegister(height uint64) bool {
+func (c *Config) CommitsToRegister(height uint64) bool { return c.versionOf(height) >= RegisterSince }
+
+// versionOf returns the record version of a block, where c is the configuration in force after that block.
+func (c *Config) versionOf(height uint64) uint32 {
 	inForce := c.Message
 	if c.Height == height && c.Previous != nil {
 		inForce = c.Previous
 	}
-	return inForce.GetRecordVersion() >= RegisterSince
+	return inForce.GetRecordVersion()
 }
 
 // ProveRegister returns a proof of the given ranges of the register as it was after a block. The view must be that of

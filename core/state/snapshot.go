@@ -118,7 +118,7 @@ func (b *RegisterBuilder) Add(view View, values []Write) ([]Write, error) {
 		entries = append(entries, trie.Entry{Key: key, Value: trie.ValueDigest(w.Value)})
 	}
 	version := rebuiltVersion + b.parts
-	root, chunks, err := trie.Update(storedRegister{view}, b.root, version, entries)
+	root, chunks, err := trie.Update(storedRegister{view}, b.root, version, entries, trie.Plain)
 	if err != nil {
 		return nil, err
 	}

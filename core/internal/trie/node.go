@@ -18,11 +18,35 @@ type Store interface {
 // chunkBytes is the size at which a chunk is full. Every node starts below this offset.
 const chunkBytes = 8 << 10
 
+// Layout selects how Update stores nodes. It affects no hash, and a trie may have nodes in both layouts.
+type Layout int
+
+const (
+	// Plain stores the hashes of both children in every branch.
+	Plain Layout = iota
+	// Compact omits the hash of a child in the same chunk if the child is a leaf or the only new child. A reader
+	// computes that hash. Most new branches have only one new child if keys are scattered, as digests are.
+	Compact
+)
+
+const (
+	// nearLeft and nearRight are set in the tag of a branch that refers to a child only by its distance in the chunk.
+	nearLeft, nearRight = 0x10, 0x20
+	// maxNear bounds the other nodes that must be read to compute the hash of a node.
+	maxNear = 12
+	// compactMargin ends a compact chunk early, so that it fits into two pages with its last node and its key.
+	compactMargin = 192
+)
+
 // Ref identifies a stored node.
 type Ref struct {
 	Hash    digest.Digest
 	version uint64
 	offset  uint64 // position of the chunk times chunkBytes, plus the offset in the chunk
+
+	// These fields are set only in the update that creates the node.
+	leaf bool
+	near int // see maxNear
 }
 
 // Append appends the stored form of r to b.
@@ -50,6 +74,7 @@ type node struct {
 
 // writer appends nodes to the chunks of one version.
 type writer struct {
+	layout  Layout
 	version uint64
 	chunks  [][]byte
 }
@@ -57,7 +82,11 @@ type writer struct {
 // start begins a node. It returns the node's reference and the chunk to which the caller must append the rest of the
 // node.
 func (w *writer) start(tag byte, key string, hash digest.Digest) (Ref, *[]byte) {
-	if n := len(w.chunks); n == 0 || len(w.chunks[n-1]) >= chunkBytes {
+	full := chunkBytes
+	if w.layout == Compact {
+		full -= compactMargin
+	}
+	if n := len(w.chunks); n == 0 || len(w.chunks[n-1]) >= full {
 		w.chunks = append(w.chunks, nil)
 	}
 	position := len(w.chunks) - 1
@@ -69,13 +98,24 @@ func (w *writer) start(tag byte, key string, hash digest.Digest) (Ref, *[]byte) 
 
 func (w *writer) leaf(e Entry) Ref {
 	ref, chunk := w.start(tagLeaf, e.Key, leafHash(e.Key, e.Value))
-	*chunk = append(*chunk, e.Value[:]...)
+	*chunk, ref.leaf = append(*chunk, e.Value[:]...), true
 	return ref
 }
 
 func (w *writer) branch(split string, left, right Ref) Ref {
 	ref, chunk := w.start(tagBranch, split, branchHash(split, left.Hash, right.Hash))
-	*chunk = right.Append(left.Append(*chunk))
+	add := func(child, sibling Ref, flag byte) {
+		cheap := child.leaf || sibling.version != w.version && child.near < maxNear
+		if w.layout == Plain || child.chunk() != ref.chunk() || !cheap {
+			*chunk = child.Append(*chunk)
+			return
+		}
+		(*chunk)[ref.offset%chunkBytes] |= flag
+		*chunk = binary.AppendUvarint(*chunk, ref.offset-child.offset)
+		ref.near += 1 + child.near
+	}
+	add(left, right, nearLeft)
+	add(right, left, nearRight)
 	return ref
 }
 
@@ -109,22 +149,39 @@ func (r *reader) node(at Ref, depth int) (node, error) {
 		}
 		r.loaded.Put(id, chunk)
 	}
-	d := decoder{rest: chunk}
-	d.take(at.offset % chunkBytes)
-	n := node{leaf: d.tag() == tagLeaf, key: string(d.field())}
-	var hash digest.Digest
-	if n.leaf {
-		n.value = d.digest()
-		hash = leafHash(n.key, n.value)
-	} else {
-		n.left, n.right = d.ref(), d.ref()
-		hash = branchHash(n.key, n.left.Hash, n.right.Hash)
-	}
-	if d.err != nil || hash != at.Hash || depth > maxDepth {
+	n, hash, ok := decodeNode(chunk, at, new(maxNear))
+	if !ok || hash != at.Hash || depth > maxDepth {
 		return node{}, fmt.Errorf("register node %s in chunk %d of block %d is missing or damaged", at.Hash.Short(),
 			id[1], id[0])
 	}
 	return n, nil
+}
+
+// decodeNode decodes a node in its chunk and computes its hash. It deducts the other nodes that it reads from budget.
+func decodeNode(chunk []byte, at Ref, budget *int) (n node, hash digest.Digest, ok bool) {
+	d := decoder{rest: chunk}
+	d.take(at.offset % chunkBytes)
+	tag := d.tag()
+	if n.leaf, n.key = tag == tagLeaf, string(d.field()); n.leaf {
+		n.value = d.digest()
+		return n, leafHash(n.key, n.value), d.err == nil
+	}
+	var children [2]Ref
+	for i, flag := range [2]byte{nearLeft, nearRight} {
+		if tag&flag == 0 {
+			children[i] = d.ref()
+			continue
+		}
+		children[i] = Ref{version: at.version, offset: at.offset - d.number()}
+		if *budget--; *budget < 0 {
+			return n, hash, false
+		}
+		if _, children[i].Hash, ok = decodeNode(chunk, children[i], budget); !ok {
+			return n, hash, false
+		}
+	}
+	n.left, n.right = children[0], children[1]
+	return n, branchHash(n.key, n.left.Hash, n.right.Hash), d.err == nil
 }
 
 // branchesKept is the size of one generation of Branches, which takes about 8 MiB. It is enough for the proofs of a

@@ -63,8 +63,8 @@ func splitBit(split string) int {
 // Update sets entries in the trie at root, which is the zero Ref for an empty trie. The entries are sorted by key,
 // each key appears once, and no key is empty. Update returns the new root and a list of chunks. The caller must store
 // each chunk under the given version and its position in that list. No earlier update may have used that version.
-func Update(store Store, root Ref, version uint64, entries []Entry) (Ref, [][]byte, error) {
-	u := updater{reader: newReader(store), writer: writer{version: version}}
+func Update(store Store, root Ref, version uint64, entries []Entry, layout Layout) (Ref, [][]byte, error) {
+	u := updater{reader: newReader(store), writer: writer{layout: layout, version: version}}
 	root, err := u.merge(root, entries, 0)
 	return root, u.chunks, err
 }

@@ -18,6 +18,7 @@ type versions struct {
 	roots  []Ref
 	maps   []map[string]string
 
+	layout   Layout    // of the next version
 	branches *Branches // may be nil
 	reads    int       // calls of Chunk
 }
@@ -42,7 +43,7 @@ func (v *versions) set(t testing.TB, values map[string]string) Ref {
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		entries = append(entries, Entry{key, ValueDigest([]byte(values[key]))})
 	}
-	root, chunks, err := Update(v, root, uint64(len(v.roots)), entries)
+	root, chunks, err := Update(v, root, uint64(len(v.roots)), entries, v.layout)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,6 +87,7 @@ func randomVersions(t testing.TB, r *rand.Rand) *versions {
 		for range 1 + r.IntN(40) {
 			values[randomKey(r)] = fmt.Sprint(r.Int())
 		}
+		v.layout = Layout(r.IntN(2))
 		v.set(t, values)
 	}
 	return v
@@ -204,6 +206,45 @@ func TestADamagedChunkIsAnError(t *testing.T) {
 	if _, err := v.prove(0, 1<<20, Range{}); err == nil {
 		t.Error("an altered chunk gave a proof")
 	}
+}
+
+// Both layouts give the same proofs, over many chunks and along chains that are longer than maxNear.
+func TestTheCompactLayoutIsSmallerAndChangesNoProof(t *testing.T) {
+	plain, compact := &versions{layout: Plain}, &versions{layout: Compact}
+	for version := range 40 {
+		values := map[string]string{}
+		for i := range 1 + 1000*(version%2) {
+			values["y/"+string(digest.Plain(fmt.Append(nil, version, i)).Bytes())] = "value"
+		}
+		plain.set(t, values)
+		compact.set(t, values)
+		_, want := plain.open(t, version, 1<<30, Range{})
+		if _, got := compact.open(t, version, 1<<30, Range{}); !bytes.Equal(got, want) {
+			t.Fatalf("version %d has different proofs in the two layouts", version)
+		}
+	}
+	size := func(v *versions) int { return len(slices.Concat(slices.Concat(v.chunks...)...)) }
+	if 4*size(compact) > 3*size(plain) {
+		t.Errorf("the compact layout takes %d bytes, and the plain one %d", size(compact), size(plain))
+	}
+}
+
+// FuzzChunk checks that an altered chunk gives the right proof or none.
+func FuzzChunk(f *testing.F) {
+	v := &versions{layout: Compact}
+	v.set(f, map[string]string{"a": "1", "b": "2", "c": "3", "m": "4"})
+	v.set(f, map[string]string{"ab": "5"})
+	_, want := v.open(f, 1, 1<<20, Range{})
+	chunk := v.chunks[1][0]
+	for i := range chunk {
+		f.Add(slices.Replace(slices.Clone(chunk), i, i+1, 0)) // includes branches that are their own children
+	}
+	f.Fuzz(func(t *testing.T, chunk []byte) {
+		v.chunks[1][0] = chunk
+		if got, err := v.prove(1, 1<<20, Range{}); err == nil && !bytes.Equal(got, want) {
+			t.Fatalf("the proof is %x, want %x", got, want)
+		}
+	})
 }
 
 func FuzzOpen(f *testing.F) {
