@@ -17,8 +17,8 @@ import (
 // transaction. Every sixteenth block merges the accumulated writes into the state tables, once per key (ADR 22).
 //
 // Invariants:
-//   - tableChanges holds the writes of the newest commits, in order, in tip.changes values. The state tables hold
-//     all earlier writes.
+//   - tableChanges holds the newest writes of its keys, in order, in tip.changes rows. The state tables hold all
+//     earlier writes. Counters may stay in the table for many merges (deferred.go).
 //   - hot holds the newest value of each key in tableChanges, so a read by key never needs to consult that table.
 
 // mergedTogether is the number of blocks whose writes are merged into the state tables at once.
@@ -49,10 +49,14 @@ func encodeWrites(writes []state.Write) (value []byte, left []state.Write) {
 		if i > 0 && len(b)+len(w.Key)+len(w.Value)+2*binary.MaxVarintLen16 > changesBytes {
 			return b, writes[i:]
 		}
-		b = append(binary.AppendUvarint(b, uint64(len(w.Key))), w.Key...)
-		b = append(binary.AppendUvarint(b, uint64(len(w.Value))), w.Value...)
+		b = appendWrite(b, w)
 	}
 	return b, nil
+}
+
+func appendWrite(b []byte, w state.Write) []byte {
+	b = append(binary.AppendUvarint(b, uint64(len(w.Key))), w.Key...)
+	return append(binary.AppendUvarint(b, uint64(len(w.Value))), w.Value...)
 }
 
 // eachWrite visits the writes in a value of tableChanges; key and value alias it.
@@ -76,31 +80,40 @@ func eachWrite(key, b []byte, visit func(w state.Write)) error {
 	return nil
 }
 
-// eachChange visits all writes in tableChanges, the newest for each key last. The writes are valid only during the
-// transaction.
-func eachChange(tx *bbolt.Tx, visit func(w state.Write)) error {
-	b := tx.Bucket([]byte(tableChanges))
-	if b == nil {
-		return nil // a store of an earlier version has no such table
-	}
+// eachRow visits the rows of tableChanges in order, beginning at a key.
+func eachRow(b *bbolt.Bucket, from uint64, visit func(key, value []byte) error) error {
 	c := b.Cursor()
-	for key, sealed := c.First(); key != nil; key, sealed = c.Next() {
+	for key, sealed := c.Seek(number(from)); key != nil; key, sealed = c.Next() {
 		value, err := tableChanges.open(key, sealed)
-		if err != nil {
-			return err
+		if err == nil {
+			err = visit(key, value)
 		}
-		if err := eachWrite(key, value, visit); err != nil {
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// eachChange visits the writes in tableChanges, the newest for each key last. The writes are valid only during the
+// transaction.
+func eachChange(tx *bbolt.Tx, withDeferred bool, visit func(w state.Write)) error {
+	b := tx.Bucket([]byte(tableChanges))
+	if b == nil {
+		return nil // a store of an earlier version has no such table
+	}
+	var from uint64
+	if !withDeferred {
+		from = afterDeferred(b)
+	}
+	return eachRow(b, from, func(key, value []byte) error { return eachWrite(key, value, visit) })
+}
+
 // changesUnder returns, in key order, the newest value in tableChanges of each key that has the prefix and is at or
 // after start.
 func changesUnder(tx *bbolt.Tx, prefix, start []byte) (*changes, error) {
 	newest := make(map[string][]byte)
-	err := eachChange(tx, func(w state.Write) {
+	err := eachChange(tx, hasCounters(prefix), func(w state.Write) {
 		if bytes.HasPrefix(w.Key, prefix) && bytes.Compare(w.Key, start) >= 0 {
 			newest[string(w.Key)] = w.Value
 		}
@@ -148,64 +161,89 @@ func inOrder(values map[string][]byte) []state.Write {
 // loadChanges loads the writes in tableChanges into hot, where reads look for them.
 func (s *Store) loadChanges() error {
 	return view(s.db, func(tx *bbolt.Tx) error {
-		return eachChange(tx, func(w state.Write) {
+		return eachChange(tx, true, func(w state.Write) {
 			s.hot.write([]state.Write{{Key: clone(w.Key), Value: clone(w.Value)}})
 		})
 	})
 }
 
-// putWrites stores the state writes of blocks. It either appends them to tableChanges or merges them, with all
-// earlier changes, into the state tables.
-func putWrites(tx *bbolt.Tx, blocks []Block, t *tip) error {
+// putWrites stores the state writes of blocks. It either appends them to tableChanges or merges them, with earlier
+// changes, into the state tables. It returns what it merged; only the keys outlive the transaction.
+func (s *writer) putWrites(tx *bbolt.Tx, blocks []Block, t *tip) (merged []state.Write, err error) {
 	if len(blocks) == 0 {
-		return nil
+		return nil, nil
 	}
-	height, left := blocks[0].Ref.Height, blocks[0].Writes
-	if len(blocks) > 1 || (height+1)%mergedTogether == 0 || sizeOf(left) > mergedAtOnceBytes {
-		return merge(tx, blocks, t)
+	height, writes := blocks[0].Ref.Height, blocks[0].Writes
+	if len(blocks) > 1 || (height+1)%mergedTogether == 0 || sizeOf(writes) > mergedAtOnceBytes {
+		return s.mergeOrDefer(tx, blocks, t)
 	}
 	changes, err := tableChanges.in(tx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	var next uint64
-	if last, _ := changes.Cursor().Last(); last != nil {
-		next = binary.BigEndian.Uint64(last) + 1
+	if err := appendRows(changes, writes, nextRow(changes), 1, t); err != nil {
+		return nil, err
 	}
-	for ; len(left) > 0; next++ {
+	// An older program may have to take over this store. That program stores one value per block, keyed by height,
+	// unless there are already enough values for it to merge.
+	if nextRow(changes) > height+1 && t.changes+1 < mergedTogether {
+		return merge(tx, blocks, t)
+	}
+	return nil, nil
+}
+
+func nextRow(b *bbolt.Bucket) uint64 {
+	if last, _ := b.Cursor().Last(); last != nil {
+		return binary.BigEndian.Uint64(last) + 1
+	}
+	return 0
+}
+
+// appendRows adds writes to tableChanges, in rows whose keys begin at next and differ by step.
+func appendRows(b *bbolt.Bucket, writes []state.Write, next, step uint64, t *tip) error {
+	for ; len(writes) > 0; next += step {
 		var value []byte
-		value, left = encodeWrites(left)
-		if err := tableChanges.put(changes, number(next), value); err != nil {
+		value, writes = encodeWrites(writes)
+		if err := tableChanges.put(b, number(next), value); err != nil {
 			return err
 		}
 		t.changes++
 	}
-	// An older program may have to take over this store. That program stores one value per block, keyed by height,
-	// unless there are already enough values for it to merge.
-	if next > height+1 && t.changes+1 < mergedTogether {
-		return merge(tx, blocks, t)
-	}
 	return nil
 }
 
-// merge writes everything in tableChanges, overlaid with the writes of blocks, to the state tables.
-func merge(tx *bbolt.Tx, blocks []Block, t *tip) error {
+// newestWrites returns the newest write of each key, in key order, from the rows of tableChanges that begin at a key
+// and from blocks. It also returns the keys of those rows.
+func newestWrites(b *bbolt.Bucket, from uint64, blocks []Block) (writes []state.Write, rows [][]byte, err error) {
 	newest := make(map[string][]byte)
-	if err := eachChange(tx, func(w state.Write) { newest[string(w.Key)] = w.Value }); err != nil {
-		return err
-	}
+	err = eachRow(b, from, func(key, value []byte) error {
+		rows = append(rows, key)
+		return eachWrite(key, value, func(w state.Write) { newest[string(w.Key)] = w.Value })
+	})
 	for i := range blocks {
 		for _, w := range blocks[i].Writes {
 			newest[string(w.Key)] = w.Value
 		}
 	}
-	if err := putState(tx, inOrder(newest), t); err != nil || t.changes == 0 {
-		return err
+	return inOrder(newest), rows, err
+}
+
+// merge writes everything in tableChanges, overlaid with the writes of blocks, to the state tables, and returns it.
+func merge(tx *bbolt.Tx, blocks []Block, t *tip) (merged []state.Write, err error) {
+	b, err := tableChanges.in(tx)
+	if err != nil {
+		return nil, err
+	}
+	if merged, _, err = newestWrites(b, 0, blocks); err != nil {
+		return nil, err
+	}
+	if err := putState(tx, merged, t); err != nil || t.changes == 0 {
+		return merged, err
 	}
 	t.changes = 0
 	if err := tx.DeleteBucket([]byte(tableChanges)); err != nil {
-		return fmt.Errorf("empty table %s: %w", tableChanges, err)
+		return nil, fmt.Errorf("empty table %s: %w", tableChanges, err)
 	}
-	_, err := tx.CreateBucket([]byte(tableChanges))
-	return err
+	_, err = tx.CreateBucket([]byte(tableChanges))
+	return merged, err
 }

@@ -60,13 +60,10 @@ func (s *writer) commit(b *Batch) error {
 	}
 	next.end, next.applied = s.tail.end, b.AppliedIndex
 
-	err = s.update(func(tx *bbolt.Tx) error {
-		return errors.Join(
-			putBlocks(tx, values, added),
-			putWrites(tx, b.Blocks, &next),
-			putEntries(tx, b.Entries, &next),
-			next.write(tx),
-		)
+	var merged []state.Write
+	err = s.update(func(tx *bbolt.Tx) (err error) {
+		merged, err = s.putWrites(tx, b.Blocks, &next)
+		return errors.Join(err, putBlocks(tx, values, added), putEntries(tx, b.Entries, &next), next.write(tx))
 	})
 	if err != nil {
 		return err
@@ -77,9 +74,7 @@ func (s *writer) commit(b *Batch) error {
 		rolled = rolled || slices.ContainsFunc(b.Blocks[i].Writes,
 			func(w state.Write) bool { return string(w.Key) == state.KeyExpiry })
 	}
-	if next.changes == 0 {
-		s.hot.merged()
-	}
+	s.hot.merged(merged)
 	s.publish(next, added)
 	if rolled {
 		select {
@@ -179,6 +174,10 @@ func putState(tx *bbolt.Tx, writes []state.Write, t *tip) error {
 	if err != nil {
 		return err
 	}
+	template, err := addTemplate(tx, writes, t)
+	if err != nil {
+		return err
+	}
 	newest := pages.Cursor() // shared by all writes, because each cursor allocates
 	for _, w := range writes {
 		if meter, number, ok := state.SplitPageKey(w.Key); ok {
@@ -190,7 +189,7 @@ func putState(tx *bbolt.Tx, writes []state.Write, t *tip) error {
 		if b.Get(w.Key) == nil {
 			t.stateKeys++
 		}
-		if err := tableState.put(b, w.Key, sealable(w.Value)); err != nil {
+		if err := tableState.put(b, w.Key, sealable(compress(w, template, t.templates))); err != nil {
 			return err
 		}
 	}

@@ -55,7 +55,14 @@ func stateValue(tx *bbolt.Tx, key []byte) ([]byte, error) {
 			}
 		}
 	}
-	return tableState.get(tx, key)
+	b, err := tableState.in(tx)
+	if err != nil {
+		return nil, err
+	}
+	if sealed := b.Get(key); sealed != nil {
+		return openState(tx, key, sealed)
+	}
+	return nil, nil
 }
 
 // putPage writes a meter's page to the table where it belongs.

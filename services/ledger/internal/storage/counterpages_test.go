@@ -112,7 +112,7 @@ func TestPagesOfCountersAreStateLikeOther(t *testing.T) {
 	}
 }
 
-// The pages that meters have left are not kept in memory.
+// Neither the pages that meters have left, nor the keys that each block adds, are kept in memory.
 func TestHotValuesDoNotGrowWithTheLedger(t *testing.T) {
 	s, m := mustOpen(t, t.TempDir(), small()), newMaker(t, 83)
 	ids := []string{"a", "b", "c"}
@@ -122,14 +122,17 @@ func TestHotValuesDoNotGrowWithTheLedger(t *testing.T) {
 			values[state.PageKey(id, page*state.CountersPerPage)] = []byte("first")
 		}
 		for range mergedTogether {
-			must(t, s.Commit(m.batch(m.written(values))))
+			written := maps.Clone(values)
+			written[state.PrefixSet+string(m.bytes(32))] = m.bytes(8)
+			must(t, s.Commit(m.batch(m.written(written))))
 		}
 		held := 0
 		for key := range values {
-			value, _ := s.hot.get([]byte(key))
-			held += len(key) + len(value)
+			value, err := s.Pending().Get([]byte(key))
+			must(t, err)
+			held += hotWeight(key, value)
 		}
-		if kept, weight := s.hot.values.Len(), s.hot.values.Weight(); kept != len(ids) || weight != held {
+		if kept, weight := s.hot.values.Len()+len(s.hot.unmerged), s.hot.values.Weight(); kept != len(ids) || weight != held {
 			t.Fatalf("%d values in memory, %d bytes of %d, behind page %d of %d meters", kept, held, weight, page, len(ids))
 		}
 	}

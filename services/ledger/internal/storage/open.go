@@ -105,7 +105,7 @@ func newStore(dir string, options Options) *Store {
 	}
 	s := new(Store)
 	s.dir, s.options, s.memory, s.full = dir, options, state.NewMemory(memoryBytes), make(chan struct{}, 1)
-	s.hot.values.Weigh = hotWeight
+	s.hot.unmerged, s.hot.values.Weigh, s.hot.values.Limit = make(map[string][]byte), hotWeight, hotBytes
 	s.packed.dir, s.packed.of = dir, s.packedSegment
 	s.packed.coldStore, s.packed.timeout = options.Cold, options.ColdTimeout
 	s.packed.bound()

@@ -218,7 +218,8 @@ func makeEarlier(tx *bbolt.Tx, version byte) error {
 		}
 	}
 	t, err := readTip(tx)
-	if err := errors.Join(err, merge(tx, nil, &t), t.write(tx), tx.DeleteBucket([]byte(tableChanges))); err != nil {
+	_, failed := merge(tx, nil, &t)
+	if err := errors.Join(err, failed, t.write(tx), tx.DeleteBucket([]byte(tableChanges))); err != nil {
 		return err
 	}
 	if version < 5 {

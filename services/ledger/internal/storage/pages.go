@@ -349,7 +349,7 @@ func (w *pageWalk) bucket(id uint64, t table, value []byte, depth int) error {
 		if w.quick != nil {
 			w.quick.active = true // these tables precede the others that hold history
 		}
-	} else if !slices.Contains(tables, t) && w.unexpected == nil {
+	} else if !slices.Contains(tables, t) && t != tableTemplates && w.unexpected == nil {
 		// damage, unless a newer program wrote the store
 		w.unexpected = pageDamage(w.offset(id), "page %d: there is a table %q", id, t)
 	}

@@ -35,7 +35,7 @@ func (s *Store) Pin(f func(*Pinned) error) error {
 				return err
 			}
 			p := &Pinned{tx: tx, copying: copying, height: t.blocks - 1, newer: make(map[string][]byte)}
-			if err := eachChange(tx, func(w state.Write) { p.newer[string(w.Key)] = w.Value }); err != nil {
+			if err := eachChange(tx, true, func(w state.Write) { p.newer[string(w.Key)] = w.Value }); err != nil {
 				return err
 			}
 			return f(p)
@@ -88,7 +88,7 @@ func (p *Pinned) Scan(prefix, from []byte, visit func(key, value []byte) bool) e
 		if err := p.Err(); err != nil {
 			return err
 		}
-		value, err := tableState.open(key, sealed)
+		value, err := openState(p.tx, key, sealed)
 		if err != nil || !merged(key, value) {
 			return err
 		}

@@ -57,7 +57,7 @@ func (s *reader) Scan(prefix, from []byte, visit func(key, value []byte) bool) e
 		pages := pagesFrom(tx, prefix, start)
 		c := b.Cursor()
 		for key, sealed := c.Seek(start); key != nil && bytes.HasPrefix(key, prefix); key, sealed = c.Next() {
-			value, err := tableState.open(key, sealed)
+			value, err := openState(tx, key, sealed)
 			if err != nil {
 				return err
 			}

@@ -46,5 +46,5 @@ func (v registerView) Get(key []byte) ([]byte, error) {
 	if !bytes.Equal(found, key) {
 		return nil, nil
 	}
-	return tableState.open(key, sealed)
+	return openState(v.table.Bucket().Tx(), key, sealed)
 }

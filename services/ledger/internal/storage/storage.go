@@ -24,7 +24,7 @@
 //   - Each page of counters is in one of two tables. The newest pages of all meters are kept together
 //     (counterpages.go).
 //   - The state changes of the newest blocks may be stored separately until they are merged into the state tables
-//     (changes.go).
+//     (changes.go, deferred.go). The values of meters may be compressed (templates.go).
 //   - Raw vectors of the oldest packed segments may be in cold storage (cold.go).
 //   - The oldest records may be in cold storage, with their hashes and certificates (coldtile.go, coldmove.go). The
 //     state, block references, upper tree nodes and configurations stay, so a commit never reads cold storage.
@@ -141,6 +141,8 @@ type writer struct {
 	tip     tip        // what the newest transaction committed
 	failed  error      // error of the first failed write
 	closed  bool
+
+	sweepFrom []byte // the state key at which the next sweep begins (deferred.go)
 }
 
 // reader reads committed data, and never waits for a write.

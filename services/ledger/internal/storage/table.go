@@ -32,6 +32,7 @@ const (
 	tableSegments     table = "segments"     // number of a packed segment -> packedSegment
 	tablePages        table = "pages"        // meter -> its newest page of counters: see counterpages.go
 	tableChanges      table = "changes"      // 0, 1, 2 -> state writes not merged yet: see changes.go
+	tableTemplates    table = "templates"    // 1, 2, 3 -> dictionary for meters' values: see templates.go
 
 	tableColdBlocks table = "coldblocks" // height -> what remains of a moved block: see coldtile.go
 	tableColdTiles  table = "coldtiles"  // number of a moved tile -> tileRow
@@ -40,6 +41,9 @@ const (
 
 // coldTables exist only once records have moved to cold storage.
 var coldTables = []table{tableColdBlocks, tableColdTiles, tableColdKept}
+
+// optionalTables are created when they are first needed.
+var optionalTables = append([]table{tableTemplates}, coldTables...)
 
 var tables = []table{tableMeta, tableBlocks, tableFirsts, tableState, tableCertificates, tableEntries, tableSegments,
 	tablePages, tableChanges}

@@ -72,7 +72,7 @@ func (y *tally) check() {
 		counts[tableSegments], counts[tablePages] = uint64(y.tip.packed), y.tip.pages
 		counts[tableChanges] = uint64(y.tip.changes)
 		counts[tableColdBlocks], counts[tableColdTiles] = y.tip.moved.blocks, y.tip.moved.tiles
-		counts[tableColdKept] = y.tip.moved.kept
+		counts[tableColdKept], counts[tableTemplates] = y.tip.moved.kept, y.tip.templates
 	}
 	if y.certificates != nil {
 		counts[tableCertificates] = y.certificates.count
@@ -81,7 +81,7 @@ func (y *tally) check() {
 		y.add(tableCertificates.damage(number(c.newest),
 			fmt.Sprintf("the newest certificate is missing, the last is of height %d", y.newest)), None)
 	}
-	for _, t := range slices.Concat(tables, coldTables) {
+	for _, t := range slices.Concat(tables, optionalTables) {
 		if want, known := counts[t]; known && !y.partial[t] && y.counts[t] != want {
 			y.add(t.damage(nil, fmt.Sprintf("%d values are committed, found %d", want, y.counts[t])), None)
 		}

@@ -25,6 +25,7 @@ type tip struct {
 	lacking     uint64   // number of raw vectors that expired before their blocks were fetched
 	pages       uint64   // how many of stateKeys are in tablePages
 	changes     uint32   // number of values in tableChanges
+	templates   uint64   // number of values in tableTemplates
 	prunedBelow uint64   // raw vectors of lower heights may be absent, if an expiry decision covers them
 	quiet       uint64   // this replica signs nothing below this height (rule C7); 0 if there is no such promise
 	base        uint64   // height of the first stored block; 0 unless the store began with a snapshot (base.go)
@@ -69,6 +70,9 @@ func (t *tip) encode() []byte {
 	if t.base > 0 {
 		return t.encodePartial()
 	}
+	if t.templates > 0 {
+		return t.encodeWithTemplates()
+	}
 	version := byte(tipVersion)
 	if t.quiet > 0 {
 		version = quietVersion
@@ -110,6 +114,9 @@ func laterFields(version byte) int {
 func decodeTip(b []byte) (tip, error) {
 	if len(b) > 0 && b[0] == partialVersion {
 		return decodePartialTip(b)
+	}
+	if len(b) > 0 && b[0] == templatesVersion {
+		return decodeTipWithTemplates(b)
 	}
 	var t tip
 	if len(b) > 0 && b[0] > movedVersion {

@@ -114,10 +114,10 @@ func (s *reader) Usage(ctx context.Context) (*Usage, error) {
 	u.DBBytes = info.Size()
 	return u, view(s.db, func(tx *bbolt.Tx) error {
 		held := int64(0)
-		for _, t := range slices.Concat(tables, coldTables) {
-			optional := t == tableSegments || t == tablePages || t == tableChanges || slices.Contains(coldTables, t)
+		for _, t := range slices.Concat(tables, optionalTables) {
+			optional := t == tableSegments || t == tablePages || t == tableChanges || slices.Contains(optionalTables, t)
 			if optional && tx.Bucket([]byte(t)) == nil {
-				continue // a store of an earlier version, or without records in cold storage
+				continue // a store of an earlier version, or one that has not needed the table
 			}
 			b, err := t.in(tx)
 			if err != nil {
