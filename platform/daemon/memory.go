@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"strings"
 )
 
 // TuneMemory tunes allocation and garbage collection. A service's live heap is tens of megabytes, and each batch
@@ -16,11 +17,14 @@ func TuneMemory() {
 	if os.Getenv("GOMEMLIMIT") == "" && debug.SetMemoryLimit(-1) == math.MaxInt64 {
 		limitMemory()
 	}
-	runtime.MemProfileRate = profiledBytes
+	if !strings.Contains(os.Getenv("GODEBUG"), "memprofilerate=") {
+		runtime.MemProfileRate = profiledBytes
+	}
 }
 
 // profiledBytes is the sampling interval of the heap profile. Go's default is 512 KiB. A service under load
-// allocates several gigabytes a second, so the default would sample nearly every buffer.
+// allocates several gigabytes a second, so the default would sample nearly every buffer. To find a leak, start the
+// service with GODEBUG=memprofilerate=65536.
 const profiledBytes = 16 << 20
 
 // gcPercent lets the heap grow to five times the live data before a collection. A service has little live data and
