@@ -255,6 +255,11 @@ bills: ## compare the bills of DELIVERIES (default: 100,000) generated deliverie
 join: ## join a replica to a ledger of MEASUREMENTS (default: a million), by replay and from a snapshot; takes several minutes
 	LACRE_JOIN='$(MEASUREMENTS)' go test -v -count=1 -timeout 4h -run TestJoiningALargeLedger ./services/ledger
 
+.PHONY: soak
+soak: build ## check that no process grows over SOAK measurements (default: ten million, which takes an hour and 40 GB of disk)
+	PATH='$(CURDIR)/bin':$$PATH go test -vet=off -v -count=1 -timeout 0 -run TestSoak ./testbed/bench \
+		-soak $(or $(SOAK),10000000) $(TESTFLAGS)
+
 .PHONY: robustness-programs
 robustness-programs: # the programs with failpoints, and the suite itself
 	go build -tags robustness -o bin/robustness/ $(addprefix ./,$(wildcard services/*/cmd/*)) ./testbed/robustness ./cli/cmd/lacre
@@ -271,9 +276,10 @@ histories: build ## run the runbooks in HISTORIES random orders from SEED, or in
 		-cases -histories $(HISTORIES) -seed $(or $(SEED),$$RANDOM) -history '$(HISTORY)'
 
 .PHONY: campaigns
-campaigns: ## run the long pre-release suites (tamper, join, histories, robustness, fuzz-campaign); takes several hours
+campaigns: ## run the long pre-release suites (tamper, join, soak, histories, robustness, fuzz-campaign); takes several hours
 	$(MAKE) tamper
 	$(MAKE) join
+	$(MAKE) soak
 	$(MAKE) histories HISTORIES=50
 	$(MAKE) robustness DURATION=60m
 	$(MAKE) robustness DURATION=30m ROBUSTNESS='-round-trip 300ms -loss 0.02'

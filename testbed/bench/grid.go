@@ -20,6 +20,8 @@ type GridOptions struct {
 	Direct int `json:"direct"`
 	// Shuffle makes the meters send in a scattered order instead of the order of their ids.
 	Shuffle bool `json:"shuffle"`
+	// Join ends the run with a replica that loses its disk and joins from a snapshot.
+	Join bool `json:"join,omitempty"`
 }
 
 // GridDefaults returns the settings for 10,000 meters on four replicas.
@@ -43,6 +45,9 @@ func (o GridOptions) Check() error {
 		faults = append(faults, fmt.Errorf("%d meters, want 1 to %d", o.Households, maxHouseholds))
 	} else if most := min(o.Households-1, maxDirect); o.Direct < 0 || o.Direct > most {
 		faults = append(faults, fmt.Errorf("%d of %d meters connect directly, want 0 to %d", o.Direct, o.Households, most))
+	}
+	if o.Join && o.Network.Replicas < 4 {
+		faults = append(faults, fmt.Errorf("one of %d replicas cannot lose its disk, want 4 or more", o.Network.Replicas))
 	}
 	return errors.Join(append(faults, o.Options.Check())...)
 }
@@ -100,7 +105,10 @@ func (g *grid) phases(ctx context.Context) (err error) {
 	if err := g.restarts(ctx); err != nil {
 		return err
 	}
-	return g.phase(ctx, phaseBill, "meter", all, g.bill)
+	if err := g.phase(ctx, phaseBill, "meter", all, g.bill); err != nil || !g.options.Join {
+		return err
+	}
+	return g.join(ctx, g.run.network.ByRole(recordv1.Role_ROLE_REPLICA)[g.options.Network.Replicas-1])
 }
 
 func (g *grid) firstReplica() string { return g.run.network.ByRole(recordv1.Role_ROLE_REPLICA)[0].ID }

@@ -16,6 +16,7 @@ func TestGridOptions(t *testing.T) {
 	for want, change := range map[string]func(*GridOptions){
 		"0 meters, want 1 to":                           func(o *GridOptions) { o.Households = 0 },
 		"10 of 10 meters connect directly, want 0 to 9": func(o *GridOptions) { o.Households, o.Direct = 10, 10 },
+		"cannot lose its disk":                          func(o *GridOptions) { o.Join, o.Network.Replicas = true, 1 },
 		"want 0 to 5000":                                func(o *GridOptions) { o.Direct = 5001 },
 	} {
 		o := GridDefaults()

@@ -24,6 +24,7 @@ const (
 type GridReport struct {
 	Phases        []GridPhase    `json:"phases"`
 	Restarts      []Restart      `json:"restarts"`
+	JoinSeconds   float64        `json:"join_seconds,omitempty"`        // see GridOptions.Join
 	ImportedMWh   int64          `json:"billed_import_milliwatt_hours"` // the sum of all bills
 	Costs         *IntervalCosts `json:"costs,omitempty"`               // for the capacity model
 	Machine       Machine        `json:"machine"`
@@ -196,6 +197,9 @@ func (r *GridReport) Text() string {
 	}
 	for _, restart := range r.Restarts {
 		fmt.Fprintln(&b, restart.text())
+	}
+	if r.JoinSeconds > 0 {
+		fmt.Fprintf(&b, "join        a replica that joins from a snapshot signs %.1f s after its start\n", r.JoinSeconds)
 	}
 	if n := len(r.Phases); n > 0 && r.Phases[n-1].Name == phaseBill {
 		fmt.Fprintf(&b, "billed      %.3f kWh imported; all %d bills are complete and match what the meters counted\n",

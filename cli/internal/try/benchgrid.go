@@ -53,6 +53,7 @@ invalid receipt or wrong bill.`,
 	f.IntVar(&o.Direct, "direct", o.Direct,
 		"how many of the meters connect to the gateway themselves; by default, at most a tenth")
 	f.BoolVar(&o.Shuffle, "shuffle", false, "send the samples in a scattered order instead of the order of meter ids")
+	f.BoolVar(&o.Join, "join", false, "at the end, time a replica that loses its disk and joins from a snapshot")
 	f.IntVar(&o.Network.Replicas, "replicas", o.Network.Replicas, "number of organisations that run a replica, up to 7")
 	f.IntVar(&o.Network.Endorsers, "endorsers", o.Network.Endorsers,
 		"number of organisations that run an endorser, up to 3")

@@ -1,0 +1,255 @@
+package bench
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/lacre-metrology/lacre/core/notice"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/platform/admin"
+	"github.com/lacre-metrology/lacre/platform/config"
+	"github.com/lacre-metrology/lacre/platform/loopback"
+	"github.com/lacre-metrology/lacre/services/mirror"
+	"github.com/lacre-metrology/lacre/services/public"
+	"github.com/lacre-metrology/lacre/testbed/devnet"
+)
+
+var (
+	soakMeasurements = flag.Int64("soak", 0, "run TestSoak with this many measurements")
+	soakProfiles     = flag.String("soak-profiles", "", "existing directory for the heap profiles of TestSoak")
+)
+
+const (
+	soakReadings = 20
+	// warmAfter is the number of measurements after which the bounded caches are nearly full.
+	warmAfter = 4_000_000
+)
+
+// resource is a gauge that must not grow, and the growth that counts as noise.
+type resource struct {
+	name, metric string
+	unit, noise  float64
+	cached       bool // it grows until the caches are full
+}
+
+var resources = []resource{
+	{"live heap, MiB", "go_memstats_heap_alloc_bytes", 1 << 20, 4, true},
+	{"goroutines", "go_goroutines", 1, 8, false},
+	{"open files", "process_open_fds", 1, 12, false}, // the ordering log and the packing hold up to ten
+}
+
+// soak is a network with a mirror and a web site.
+type soak struct {
+	*run
+	site     string
+	codes    []string             // notice codes that visitors look up
+	readings map[string][]float64 // by node and resource
+}
+
+// TestSoak loads a network with cold storage, a mirror and a web site, while meters reconnect and visitors come and
+// go. No process may hold more at the end than in the middle. `make soak` runs it.
+func TestSoak(t *testing.T) {
+	if *soakMeasurements == 0 {
+		t.Skip("run make soak")
+	}
+	o := Defaults()
+	o.Clients, o.Backlog, o.Outage, o.Samples, o.cold = 1000, 0.25, 4*time.Second, 256, true
+	o.Warmup, o.Drain = 0, 2*time.Minute
+	o.Duration = min(20*time.Second, time.Duration(*soakMeasurements/soakReadings)*time.Second/5000)
+	if *soakProfiles != "" {
+		t.Setenv("GODEBUG", "memprofilerate=262144")
+	}
+	s := &soak{readings: map[string][]float64{}}
+	err := within(t.Context(), o, func(ctx context.Context, r *run) error {
+		s.run = r
+		if err := errors.Join(s.startReaders(ctx), r.connect(ctx)); err != nil {
+			return err
+		}
+		r.backlog.latencies = newLatencies()
+		for reading := range int64(soakReadings) {
+			for more := true; more; more = r.tally.verified.Load() < *soakMeasurements*(reading+1)/soakReadings {
+				if err := s.round(ctx); err != nil {
+					return err
+				}
+			}
+			if err := s.read(ctx, reading); err != nil {
+				return err
+			}
+			t.Logf("%d measurements, %d reconnections", r.tally.verified.Load(), r.backlog.outages.Load())
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, of := range resources {
+		for _, name := range slices.Sorted(maps.Keys(s.readings)) {
+			if !strings.HasSuffix(name, of.name) {
+				continue
+			}
+			middle, end := levels(s.readings[name])
+			t.Logf("%-36s %6.1f %6.1f  %.0f", name, middle, end, s.readings[name])
+			if end > middle+of.noise && (!of.cached || *soakMeasurements/2 >= warmAfter) {
+				t.Errorf("%s grew from %.1f to %.1f in the second half", name, middle, end)
+			}
+		}
+	}
+}
+
+// levels returns the lowest of the four readings that end each half. Background work only adds to a reading.
+func levels(readings []float64) (middle, end float64) {
+	n := len(readings)
+	return slices.Min(readings[n/2-4 : n/2]), slices.Min(readings[n-4:])
+}
+
+// startReaders starts the mirror and the web site.
+func (s *soak) startReaders(ctx context.Context) error {
+	free, err := loopback.Addresses(3)
+	if err != nil {
+		return err
+	}
+	var mirrored mirror.Config
+	path, err := s.network.MirrorConfig()
+	if err := errors.Join(err, config.Load(path, &mirrored)); err != nil {
+		return err
+	}
+	mirrored.Admin.Listen, s.site = free[0], free[1]
+	site := public.Config{Server: public.Server{Listen: s.site}, Ledger: mirrored.Ledger,
+		Admin: admin.Config{Listen: free[2]}}
+	for name, c := range map[string]any{"mirror": &mirrored, "public": &site} {
+		path := founding.ConfigPath(s.network.Dir, name)
+		text, err := config.Example(c)
+		program, missing := findProgram("lacre-" + name)
+		if err := errors.Join(err, missing, os.Mkdir(filepath.Dir(path), 0o700), os.WriteFile(path, text, 0o600)); err != nil {
+			return err
+		}
+		p, err := s.fleet.spawn(program, devnet.Node{ID: name, Role: recordv1.Role_ROLE_GATEWAY}) // stopped early
+		if err == nil && name == "public" {
+			err = p.AwaitPort(ctx, s.site, 10*time.Millisecond)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// round runs the load once, and fails unless every sample gets a valid receipt.
+func (s *soak) round(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	noticed, err := s.senders[0].begin(s.head.newest())
+	if err != nil {
+		return err
+	}
+	settled := make(chan error, 1)
+	s.senders[0].newOutbox(ctx, 1).forward(noticed, func(err error) { settled <- err })
+	if err := <-settled; err != nil {
+		return err
+	}
+	l := &load{run: s.run, latencies: newLatencies(), recent: newLatencies(),
+		measuring: func(ctx context.Context, i int) measuring { return s.senders[i].newOutbox(ctx, 0).measure }}
+	var visitors sync.WaitGroup
+	var visited error
+	visitors.Go(func() { visited = s.visit(ctx) })
+	nothing := func() error { return nil }
+	err = l.drive(ctx, s.Options, nothing, nothing)
+	visitors.Wait()
+	s.codes = append(s.codes, notice.Code{MeterID: noticed.meter, Counter: noticed.counter,
+		Check: notice.CheckOf(noticed.request.GetSignature())}.String())
+	_, unverified := s.sets.await(ctx)
+	if begun, verified := s.tally.begun.Load(), s.tally.verified.Load(); begun != verified || len(s.tally.examples) > 0 {
+		return fmt.Errorf("%d of %d samples have a receipt: %q", verified, begun, s.tally.examples)
+	}
+	return errors.Join(err, visited, unverified)
+}
+
+// visit opens pages and looks up a notice of an earlier round, once a second for the length of a round.
+func (s *soak) visit(ctx context.Context) error {
+	for end := time.Now().Add(s.Duration); len(s.codes) > 0 && time.Now().Before(end); {
+		turn := int(s.tally.verified.Load())
+		for path, body := range map[string]string{
+			"/": "", "/api/ledger": "", "/api/meters": "", "/api/meters/" + s.senders[turn%len(s.senders)].id: "",
+			"/api/bundle": fmt.Sprintf(`{"code": %q, "register": true}`, s.codes[turn%len(s.codes)]),
+		} {
+			if _, err := fetchOnce(ctx, s.site+path, body); err != nil {
+				return err
+			}
+		}
+		if err := devnet.Pause(ctx, min(time.Second, time.Until(end))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// read collects the garbage of every process, and then records its resources.
+func (s *soak) read(ctx context.Context, reading int64) error {
+	for _, p := range s.fleet.live() {
+		var c struct{ Admin admin.Config }
+		text, err := os.ReadFile(founding.ConfigPath(s.network.Dir, p.node.ID))
+		if err := errors.Join(err, yaml.Unmarshal(text, &c)); err != nil {
+			return err
+		}
+		// Two collections empty the pools. Writing a profile makes the same amount of garbage each time.
+		var answers [3][]byte
+		for i, path := range []string{"/debug/pprof/heap?gc=1", "/debug/pprof/heap?gc=1", "/metrics"} {
+			if answers[i], err = fetchOnce(ctx, c.Admin.Listen+path, ""); err != nil {
+				return err
+			}
+		}
+		if *soakProfiles != "" {
+			err = os.WriteFile(filepath.Join(*soakProfiles, fmt.Sprintf("%s-%02d.pprof", p.node.ID, reading)), answers[1], 0o600)
+		}
+		for _, of := range resources {
+			_, line, _ := strings.Cut(string(answers[2]), "\n"+of.metric+" ")
+			line, _, _ = strings.Cut(line, "\n")
+			value, failed := strconv.ParseFloat(line, 64)
+			name := p.node.ID + ": " + of.name
+			s.readings[name], err = append(s.readings[name], value/of.unit), errors.Join(err, failed)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", p.node.ID, err)
+		}
+	}
+	return nil
+}
+
+// fetchOnce makes a request on a new connection. A request with a body is a POST.
+func fetchOnce(ctx context.Context, address, body string) ([]byte, error) {
+	method := http.MethodGet
+	if body != "" {
+		method = http.MethodPost
+	}
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+address, strings.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	request.Close = true
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	answer, err := io.ReadAll(response.Body)
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s %s: %s: %.200s", method, address, response.Status, answer)
+	}
+	return answer, err
+}
