@@ -100,6 +100,7 @@ func (s *writer) update(f func(tx *bbolt.Tx) error) error {
 			return fmt.Errorf("begin: %w", err)
 		}
 		defer tx.Rollback() //nolint:errcheck // a no-op after a commit, and a failure cannot be handled.
+		forgetAllocations(tx)
 		if err := f(tx); err != nil {
 			return err
 		}

@@ -1,0 +1,45 @@
+package storage
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"go.etcd.io/bbolt"
+
+	"github.com/lacre-metrology/lacre/core/state"
+)
+
+// The map stays bounded, and a reader that began before entries were dropped keeps its pages.
+func TestOldAllocationsAreForgotten(t *testing.T) {
+	s := mustOpen(t, t.TempDir(), Options{})
+	s.db.NoSync = true
+	key := func(i int) []byte { return fmt.Appendf(nil, "s/%06d", i) }
+	write := func(first, n int, fill byte) (entries int) {
+		for i := range n {
+			must(t, s.update(func(tx *bbolt.Tx) error {
+				if !allocations(tx).IsValid() {
+					t.Fatal("this version of bbolt has no map of allocations: adapt or delete allocations.go")
+				}
+				entries = allocations(tx).Len()
+				must(t, putState(tx, []state.Write{{Key: key(first + i), Value: bytes.Repeat([]byte{fill}, 500)}}, &s.tip))
+				return s.tip.write(tx)
+			}))
+		}
+		return entries
+	}
+	first := write(0, allocationsKept, 1)
+	write(allocationsKept, 2*allocationsKept-100, 1)
+	reader, err := s.db.Begin(false)
+	must(t, err)
+	defer reader.Rollback() //nolint:errcheck // it only reads.
+	if third := write(0, 200, 2); third > 2*first {
+		t.Errorf("the map has grown from %d to %d entries", first, third)
+	}
+	for i := range allocationsKept {
+		if value, err := stateValue(reader, key(i)); err != nil || !bytes.Equal(value, bytes.Repeat([]byte{1}, 500)) {
+			t.Fatalf("the reader finds %x under %q (%v)", value, key(i), err)
+		}
+	}
+	must(t, checkPages(s.db.Path()))
+}
