@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Remeasures the table in docs/performance.md. Usage: tools/measure.sh LACRE DIRECTORY. It runs `lacre bench` with
-# each setting in turn, and saves each report as JSON beside table.md. It takes about twenty minutes. FEED=10000000
-# feeds more than the default of a million measurements. The figures are meaningful only on an otherwise idle machine.
+# Repeats the short runs of docs/performance.md. Usage: tools/measure.sh LACRE DIRECTORY. It runs `lacre bench` with
+# each setting in turn, and saves each report as JSON beside table.md and latency.svg. The plot needs jq and gnuplot.
+# It takes about twenty minutes. FEED=10000000 feeds more than the default of a million measurements. The figures are
+# meaningful only on an otherwise idle machine.
 set -euo pipefail
 lacre=${1:?usage: tools/measure.sh LACRE DIRECTORY}
 dir=${2:?usage: tools/measure.sh LACRE DIRECTORY}
-duration=${DURATION:-20s}
+duration=${DURATION:-15s}
 mkdir -p "$dir"
 
 reports=()
@@ -13,7 +14,7 @@ measure() { # measure NAME FLAGS...
   local name=$1
   shift
   printf '\n=== %s: lacre bench %s\n' "$name" "$*" >&2
-  "$lacre" bench --duration "$duration" --warmup 5s --profile "$dir/profiles/$name" --json "$@" >"$dir/$name.json"
+  "$lacre" bench --duration "$duration" --warmup 3s --profile "$dir/profiles/$name" --json "$@" >"$dir/$name.json"
   reports+=("$dir/$name.json")
 }
 
@@ -36,6 +37,25 @@ measure open-800 --per-second 800 --clients 200
 measure backlog-600 --clients 600 --kind mixed --backlog 0.1
 measure replicas1-600 --clients 600 --replicas 1
 measure replicas7-600 --clients 600 --replicas 7
+measure bft-600 --clients 600 --ordering bft
+measure ocmf-600 --clients 600 --instrument ocmf
+measure delay10-600 --clients 600 --delay 10ms
+measure delay40-600 --clients 600 --delay 40ms
+measure delay40-1 --clients 1 --delay 40ms
+
+curve=("$dir"/{quiet,city,open-800}.json)
+for rate in 10 50 1600 2400 3200 4000 4800; do
+  measure "open-$rate" --per-second "$rate" --clients 200
+  curve+=("$dir/open-$rate.json")
+done
+if command -v jq >/dev/null && command -v gnuplot >/dev/null; then
+  jq -r '[.configuration.rate_per_second, .latency.p50_ms, .latency.p99_ms] | @tsv' "${curve[@]}" |
+    sort -n >"$dir/latency.tsv"
+  build=$(jq -r .machine.commit "$dir/city.json")
+  (cd "$dir" && gnuplot -e "build='$build'" /dev/stdin) <"$(dirname "$0")/latency.gnuplot"
+else
+  echo "latency.svg is not drawn: install jq and gnuplot" >&2
+fi
 
 alone() { # alone NAME SUBCOMMAND FLAGS...: a report that fits no table
   local name=$1
