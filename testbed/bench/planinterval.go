@@ -21,8 +21,8 @@ type IntervalCosts struct {
 var (
 	// measuredInterval is the line "costs" of "lacre bench grid".
 	measuredInterval = IntervalCosts{
-		Meters: 1000000, ReplicaMicros: 188, EndorserMicros: 45, GatewayMicros: 59, WrittenBytes: 14141,
-		RecordBytes: 680, RawBytes: 120, RegisterBytes: 2209, WireBytes: 1004, ReceiptBytes: 2789,
+		Meters: 1000000, ReplicaMicros: 114, EndorserMicros: 44, GatewayMicros: 59, WrittenBytes: 6842,
+		RecordBytes: 567, RawBytes: 120, RegisterBytes: 1235, WireBytes: 1004, ReceiptBytes: 2789,
 	}
 	// measuredOld is the local disk space that remains once records are in cold storage. Measurement is the line
 	// "growth" of "lacre bench feed --cold-records", and Block is that line in a run with one measurement in each block.

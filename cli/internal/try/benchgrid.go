@@ -25,7 +25,7 @@ The meters given by --direct open a TLS connection for each sample, and are
 measured separately.
 
 The time, CPU, disk and memory of each phase are printed when the phase ends.
-A million meters need about 10 GB of disk for each replica.
+A million meters need about 5 GB of disk for each replica.
 
 Exit code: 0 on success. The run stops with an error at the first refusal,
 invalid receipt or wrong bill.`,
