@@ -8,7 +8,7 @@ set ylabel "time until the receipt is verified, ms"
 set logscale xy
 set xtics (2, 10, 50, 170, 800, 2000, 5000) nomirror
 set ytics (10, 20, 50, 100, 200, 500, 1000, 2000, 5000) nomirror
-set xrange [1.6:7000]
+set xrange [1.6:8000]
 set border 3
 set grid linecolor "#dddddd" dashtype solid
 set key top left Left reverse

@@ -44,7 +44,7 @@ measure delay40-600 --clients 600 --delay 40ms
 measure delay40-1 --clients 1 --delay 40ms
 
 curve=("$dir"/{quiet,city,open-800}.json)
-for rate in 10 50 1600 2400 3200 4000 4800; do
+for rate in 10 50 1600 2400 3200 4000 4800 5600 6400; do
   measure "open-$rate" --per-second "$rate" --clients 200
   curve+=("$dir/open-$rate.json")
 done

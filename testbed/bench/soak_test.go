@@ -136,7 +136,8 @@ func (s *soak) startReaders(ctx context.Context) error {
 		path := founding.ConfigPath(s.network.Dir, name)
 		text, err := config.Example(c)
 		program, missing := findProgram("lacre-" + name)
-		if err := errors.Join(err, missing, os.Mkdir(filepath.Dir(path), 0o700), os.WriteFile(path, text, 0o600)); err != nil {
+		err = errors.Join(err, missing, os.Mkdir(filepath.Dir(path), 0o700), os.WriteFile(path, text, 0o600))
+		if err != nil {
 			return err
 		}
 		p, err := s.fleet.spawn(program, devnet.Node{ID: name, Role: recordv1.Role_ROLE_GATEWAY}) // stopped early
@@ -215,7 +216,8 @@ func (s *soak) read(ctx context.Context, reading int64) error {
 			}
 		}
 		if *soakProfiles != "" {
-			err = os.WriteFile(filepath.Join(*soakProfiles, fmt.Sprintf("%s-%02d.pprof", p.node.ID, reading)), answers[1], 0o600)
+			name := fmt.Sprintf("%s-%02d.pprof", p.node.ID, reading)
+			err = os.WriteFile(filepath.Join(*soakProfiles, name), answers[1], 0o600)
 		}
 		for _, of := range resources {
 			_, line, _ := strings.Cut(string(answers[2]), "\n"+of.metric+" ")
