@@ -66,7 +66,7 @@ type soak struct {
 // go. No process may hold more at the end than in the middle. `make soak` runs it.
 func TestSoak(t *testing.T) {
 	if *soakMeasurements == 0 {
-		t.Skip("run make soak")
+		t.Skip("run make soak") //nolint:forbidigo // `.ci/run all` runs it.
 	}
 	o := Defaults()
 	o.Clients, o.Backlog, o.Outage, o.Samples, o.cold = 1000, 0.25, 4*time.Second, 256, true

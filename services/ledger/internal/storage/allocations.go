@@ -6,10 +6,10 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// bbolt records which transaction took each page from the list of free pages, and drops the entry only when the page is
-// freed again. Most pages of a ledger are never freed, so that map would grow for as long as the replica runs. An entry
-// only lets bbolt reuse its page while an even older transaction is reading, and a database that was just opened has no
-// entries. It is therefore safe to drop old ones, but bbolt has no call that does so.
+// bbolt records which transaction took each page from the list of free pages, and drops the entry only when the page
+// is freed again. Most pages of a ledger are never freed, so that map would grow for as long as the replica runs. An
+// entry only lets bbolt reuse its page while an even older transaction is reading, and a database that was just opened
+// has no entries. It is therefore safe to drop old ones, but bbolt has no call that does so.
 
 // allocationsKept is the number of transactions whose entries are kept: about ten minutes on a busy ledger.
 const allocationsKept = 4096

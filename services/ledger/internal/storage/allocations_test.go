@@ -32,7 +32,7 @@ func TestOldAllocationsAreForgotten(t *testing.T) {
 	write(allocationsKept, 2*allocationsKept-100, 1)
 	reader, err := s.db.Begin(false)
 	must(t, err)
-	defer reader.Rollback() //nolint:errcheck // it only reads.
+	defer reader.Rollback()
 	if third := write(0, 200, 2); third > 2*first {
 		t.Errorf("the map has grown from %d to %d entries", first, third)
 	}

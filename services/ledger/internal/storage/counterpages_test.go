@@ -132,7 +132,8 @@ func TestHotValuesDoNotGrowWithTheLedger(t *testing.T) {
 			must(t, err)
 			held += hotWeight(key, value)
 		}
-		if kept, weight := s.hot.values.Len()+len(s.hot.unmerged), s.hot.values.Weight(); kept != len(ids) || weight != held {
+		kept, weight := s.hot.values.Len()+len(s.hot.unmerged), s.hot.values.Weight()
+		if kept != len(ids) || weight != held {
 			t.Fatalf("%d values in memory, %d bytes of %d, behind page %d of %d meters", kept, held, weight, page, len(ids))
 		}
 	}

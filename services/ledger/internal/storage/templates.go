@@ -94,6 +94,7 @@ func compress(w state.Write, template *s2.Dict, n uint64) []byte {
 	if template == nil || !compressible(w) {
 		return w.Value
 	}
+	//nolint:staticcheck // only the encoder is deprecated, and no stored value depends on it (ADR 56).
 	return append(binary.AppendUvarint([]byte{0}, n), template.Encode(nil, w.Value)...)
 }
 
