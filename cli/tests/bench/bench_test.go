@@ -31,16 +31,13 @@ import (
 	"github.com/lacre-metrology/lacre/services/compute"
 	"github.com/lacre-metrology/lacre/services/ingest"
 	"github.com/lacre-metrology/lacre/services/ledger"
-	"github.com/lacre-metrology/lacre/services/ledger/replica"
 	benchmark "github.com/lacre-metrology/lacre/testbed/bench"
 )
 
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){
-		"lacre": func() { exit(command.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) },
-		"lacre-ledger": service("ledger", func(_ context.Context, c replica.Config, log *slog.Logger) (runner, error) {
-			return ledger.New(c, log)
-		}),
+		"lacre":        func() { exit(command.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) },
+		"lacre-ledger": func() { exit(daemon.MainReloading("ledger", os.Args[1:], os.Stderr, ledger.Serve)) },
 		"lacre-compute": service("compute", func(ctx context.Context, c compute.Config, log *slog.Logger) (runner, error) {
 			return compute.New(ctx, c, log)
 		}),
