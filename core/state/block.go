@@ -23,6 +23,9 @@ type Options struct {
 	// DeferHistory makes Replay follow rule S11. The verdicts of a canary reveal then stay unchecked, so the caller must
 	// either verify a certificate that covers the block or call Sealed.CheckDeferred.
 	DeferHistory bool
+	// CompactTree stores the register's tree in less space, from record version 6. It changes only the writes under
+	// PrefixTree, which no header covers. A view may have blocks with and without it.
+	CompactTree bool
 }
 
 // Outcome reports whether one record was accepted, and why not if it was refused.
@@ -52,6 +55,7 @@ type Block struct {
 	trial             bool         // this is a dry run; see Refused
 	administrative    bool         // a follower's replay, which sees only the hashes of measurements
 	auditing          bool         // a replay that may read the history under every record version
+	compactTree       bool         // see Options.CompactTree
 	deferring         bool         // a replay with Options.DeferHistory
 	deferred          []*revealing // the reveals that such a replay has not checked
 	admin             digest.Digest
@@ -149,7 +153,8 @@ func newBlock(view View, opts Options) *Block {
 	if verifier == nil {
 		verifier = signature.Direct{}
 	}
-	return &Block{reader: newReader(view), verifier: verifier, administrative: opts.Administrative}
+	return &Block{reader: newReader(view), verifier: verifier, administrative: opts.Administrative,
+		compactTree: opts.CompactTree}
 }
 
 // checkCertificate verifies the proposal's certificate and advances the block's time to the certificate's time.

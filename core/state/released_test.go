@@ -1,6 +1,7 @@
 package state_test
 
 import (
+	"bytes"
 	"compress/gzip"
 	"encoding/json"
 	"os"
@@ -76,4 +77,37 @@ func TestC5_ScriptsGiveTheBlocksOfRecordVersion6(t *testing.T) {
 		recordScripts(t, path, count, 5, stepOfBodies)
 	}
 	playScripts(t, path, 2)
+}
+
+// A host with a compact tree gets the frozen blocks and the same proofs. Before version 6, it stores the same bytes.
+func TestC5_ACompactTreeChangesNoBlockOrProof(t *testing.T) {
+	for _, script := range readScripts(t, "../testdata/scripts-6.json.gz") {
+		plain, compact := &statetest.Network{TB: t, Store: statetest.NewStore()}, statetest.NewStore()
+		replay := func(s *statetest.Store, head state.BlockRef, leaves [][]byte) state.BlockRef {
+			sealed, err := state.Replay(s, head, state.Options{CompactTree: s == compact}, leaves,
+				func(int) (state.RawVector, bool) { return state.RawVector{}, false })
+			if err != nil {
+				t.Fatalf("seed %d: %v", script.Seed, err)
+			}
+			return s.Apply(sealed)
+		}
+		var head state.BlockRef
+		for _, leaves := range script.Before {
+			replay(plain.Store, head, leaves)
+			head = replay(compact, head, leaves)
+		}
+		if same := plain.Store.Digest() == compact.Digest(); same != (script.Version < 6) {
+			t.Errorf("version %d, seed %d: the stored trees are equal: %v", script.Version, script.Seed, same)
+		}
+		for i, s := range script.Steps {
+			if _, made := plain.Play(s.Step); made {
+				head = replay(compact, head, plain.Store.BlockLeaves(head.Height+1))
+			}
+			want, _ := state.ProveRegister(plain.Store, head.Height, []state.KeyRange{{}}, 1<<30)
+			got, err := state.ProveRegister(compact, head.Height, []state.KeyRange{{}}, 1<<30)
+			if err != nil || head != s.Made.Head || !bytes.Equal(got, want) {
+				t.Fatalf("version %d, seed %d, step %d: the block or its proof differs (%v)", script.Version, script.Seed, i, err)
+			}
+		}
+	}
 }

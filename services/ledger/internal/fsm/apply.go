@@ -97,7 +97,7 @@ func (b *batchBuilder) apply(entry ordering.Entry) (propose.Applied, error) {
 	}
 	read := b.open(entry.Data)
 	proposal, malformed := read.proposal, read.malformed
-	options := state.Options{Verifier: read.signatures}
+	options := state.Options{Verifier: read.signatures, CompactTree: true}
 	var block *state.Block
 	err := malformed
 	if malformed == nil {

@@ -136,7 +136,7 @@ func (b *batchBuilder) replay(fetched *replicav1.FetchBlocksResponse) error {
 	for _, v := range vectors {
 		byLeaf[v.Leaf] = state.DescribeRaw(v.Bytes)
 	}
-	options := state.Options{Verifier: b.cache, DeferHistory: true}
+	options := state.Options{Verifier: b.cache, DeferHistory: true, CompactTree: true}
 	sealed, err := state.Replay(b.pending, b.head, options, fetched.GetRecords(),
 		func(leaf int) (state.RawVector, bool) {
 			v, ok := byLeaf[leaf]
