@@ -237,6 +237,44 @@ func TestAReceiptNeedsAtMostTwoReadsOfColdStorage(t *testing.T) {
 	}
 }
 
+// Reading every old record must not leave every record in memory. The test scales the limits down to its small store.
+func TestCachesOfOldRecordsAreBounded(t *testing.T) {
+	const scale = 128
+	s, m := mustOpen(t, t.TempDir(), recordOptions(newShelf())), newMaker(t, 46)
+	m.config = m.bytes(32)
+	history(t, s, m, 40, 128, false)
+	s.tiles.cache.Limit /= scale
+	s.packed.groups.Limit /= scale
+	s.packed.index.Limit /= indexesKept / 4
+	readAll := func() {
+		for index := range uint64(40 * 128) {
+			_, err := s.Record(index)
+			must(t, err)
+		}
+	}
+	check := func(name string, held, limit int) {
+		t.Helper()
+		if held == 0 || held > limit {
+			t.Errorf("the cache of %s holds %d, want 1 to %d", name, held, limit)
+		}
+	}
+
+	readAll()
+	var groups, tiles int
+	for _, group := range s.packed.groups.All() {
+		groups += len(group.content)
+	}
+	check("groups", groups, groupsKeptBytes/scale)
+	check("indexes", s.packed.index.Len(), 4)
+
+	moveRecords(t, s)
+	readAll()
+	for _, tile := range s.tiles.cache.All() {
+		tiles += tile.bytes
+	}
+	check("tiles", tiles, tilesKeptBytes/scale)
+}
+
 // hanging is cold storage whose requests wait until they are released.
 type hanging struct {
 	Cold
