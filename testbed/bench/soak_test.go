@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/lacre-metrology/lacre/core/notice"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -39,6 +40,10 @@ const (
 	soakReadings = 20
 	// warmAfter is the number of measurements after which the bounded caches are nearly full.
 	warmAfter = 4_000_000
+	// soakNotices is the number of notices that visitors look up. Each further one would add to a replica's cache of
+	// cold records, which would then fill at the visitors' pace and not by warmAfter. TestCachesOfOldRecordsAreBounded
+	// covers that cache.
+	soakNotices = 16
 )
 
 // resource is a gauge that must not grow, and the growth that counts as noise.
@@ -88,7 +93,7 @@ func TestSoak(t *testing.T) {
 					return err
 				}
 			}
-			if err := s.read(ctx, reading); err != nil {
+			if err := errors.Join(s.rest(ctx), s.read(ctx, reading)); err != nil {
 				return err
 			}
 			t.Logf("%d measurements, %d reconnections", r.tally.verified.Load(), r.backlog.outages.Load())
@@ -155,13 +160,8 @@ func (s *soak) startReaders(ctx context.Context) error {
 func (s *soak) round(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	noticed, err := s.senders[0].begin(s.head.newest())
+	code, err := s.measureOnce(ctx)
 	if err != nil {
-		return err
-	}
-	settled := make(chan error, 1)
-	s.senders[0].newOutbox(ctx, 1).forward(noticed, func(err error) { settled <- err })
-	if err := <-settled; err != nil {
 		return err
 	}
 	l := &load{run: s.run, latencies: newLatencies(), recent: newLatencies(),
@@ -172,13 +172,28 @@ func (s *soak) round(ctx context.Context) error {
 	nothing := func() error { return nil }
 	err = l.drive(ctx, s.Options, nothing, nothing)
 	visitors.Wait()
-	s.codes = append(s.codes, notice.Code{MeterID: noticed.meter, Counter: noticed.counter,
-		Check: notice.CheckOf(noticed.request.GetSignature())}.String())
+	if len(s.codes) < soakNotices {
+		s.codes = append(s.codes, code.String())
+	}
 	_, unverified := s.sets.await(ctx)
 	if begun, verified := s.tally.begun.Load(), s.tally.verified.Load(); begun != verified || len(s.tally.examples) > 0 {
 		return fmt.Errorf("%d of %d samples have a receipt: %q", verified, begun, s.tally.examples)
 	}
 	return errors.Join(err, visited, unverified)
+}
+
+// measureOnce sends one sample, waits for its receipt, and returns its notice code.
+func (s *soak) measureOnce(ctx context.Context) (notice.Code, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	sent, err := s.senders[0].begin(s.head.newest())
+	if err != nil {
+		return notice.Code{}, err
+	}
+	settled := make(chan error, 1)
+	s.senders[0].newOutbox(ctx, 1).forward(sent, func(err error) { settled <- err })
+	code := notice.Code{MeterID: sent.meter, Counter: sent.counter, Check: notice.CheckOf(sent.request.GetSignature())}
+	return code, <-settled
 }
 
 // visit opens pages and looks up a notice of an earlier round, once a second for the length of a round.
@@ -198,6 +213,25 @@ func (s *soak) visit(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// rest makes readings comparable, because the following memory could hide growth or look like it. A replica keeps its
+// newest entries and blocks, whose sizes vary by megabytes, so rest replaces them with small ones. It then waits until
+// the replicas have packed and moved their segments, which takes buffers of up to 17 MiB.
+func (s *soak) rest(ctx context.Context) error {
+	for range 32 {
+		if _, err := s.measureOnce(ctx); err != nil {
+			return err
+		}
+	}
+	var replicas errgroup.Group
+	for _, node := range s.network.ByRole(recordv1.Role_ROLE_REPLICA) {
+		replicas.Go(func() error {
+			_, err := s.atRest(ctx, node.ID)
+			return err
+		})
+	}
+	return replicas.Wait()
 }
 
 // read collects the garbage of every process, and then records its resources.
