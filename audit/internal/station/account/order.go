@@ -120,10 +120,10 @@ func findPerSession(items []*item) {
 }
 
 // order sorts items as the station produced them. It joins consecutive pages into runs, and sorts the runs by the
-// running total, or by the clock if the station has none.
+// running total. If the station has none, it sorts each run by the times of that run's best clock.
 func order(items []*item) []*item {
 	slices.SortStableFunc(items, func(a, b *item) int { return cmp.Compare(a.First(), b.First()) })
-	next, linked := link(items)
+	next, previous := link(items)
 	byTotal := slices.ContainsFunc(items, func(it *item) bool { return it.Code == ocmf2.Valid && it.End().Total > 0 })
 	type run struct {
 		items           []*item
@@ -132,13 +132,22 @@ func order(items []*item) []*item {
 	var runs []run
 	var before int64 // a run without a sort key follows the run with the next lower page numbers
 	for _, it := range items {
-		if linked[it] {
+		if previous[it] != nil {
 			continue
 		}
-		r := run{first: -1}
+		r, best := run{first: -1}, unsynchronised
 		for ; it != nil; it = next[it] {
-			r.items, r.at = append(r.items, it), cmp.Or(r.at, it.End().Time)
-			begin, end := it.End().Time, it.End().Time
+			if r.items = append(r.items, it); it.End().Time > 0 {
+				best = max(best, it.End().Clock)
+			}
+		}
+		for _, it := range r.items {
+			var at int64
+			if it.End().Clock == best {
+				at = it.End().Time
+			}
+			r.at = cmp.Or(r.at, at)
+			begin, end := at, at
 			if byTotal {
 				begin, end = it.Begin().Total, it.End().Total
 			}
@@ -168,8 +177,8 @@ func order(items []*item) []*item {
 	return sorted
 }
 
-// link finds the successor of each item. After a restart several items have the same page; the closest pair wins.
-func link(items []*item) (next map[*item]*item, linked map[*item]bool) {
+// link finds the neighbours of each item. After a restart several items have the same page; the closest pair wins.
+func link(items []*item) (next, previous map[*item]*item) {
 	var marks Marks
 	starting, ending := map[int64][]*item{}, map[int64][]*item{}
 	for _, it := range items {
@@ -181,7 +190,7 @@ func link(items []*item) (next map[*item]*item, linked map[*item]bool) {
 		at = max(at, it.End().Time)
 		latest[it] = at
 	}
-	next, linked = map[*item]*item{}, map[*item]bool{}
+	next, previous = map[*item]*item{}, map[*item]*item{}
 	for _, a := range items {
 		var best *item
 		for _, b := range starting[a.Last()+1] {
@@ -189,18 +198,25 @@ func link(items []*item) (next map[*item]*item, linked map[*item]bool) {
 			// recovers later. Otherwise the higher pages may precede a restart.
 			plain := len(starting[b.First()])+len(ending[a.Last()]) == 2 && !a.End().totals(b.Begin()) &&
 				min(a.End().Clock, b.Begin().Clock) < synchronised && latest[b] >= a.End().Time
-			if !linked[b] && (plain || b.SameBegin(&a.Entry) || !a.End().Apart(b.Begin(), &marks)) &&
-				(best == nil || a.to(b).Less(a.to(best))) {
+			follows := plain || b.SameBegin(&a.Entry) || !a.End().Apart(b.Begin(), &marks) && !a.passed(b, previous[a])
+			if previous[b] == nil && follows && (best == nil || a.to(b).Less(a.to(best))) {
 				best = b
 			}
 		}
 		if best != nil && !slices.ContainsFunc(ending[a.Last()], func(rival *item) bool {
 			return next[rival] == nil && rival.to(best).Less(a.to(best))
 		}) {
-			next[a], linked[best] = best, true
+			next[a], previous[best] = best, a
 		}
 	}
-	return next, linked
+	return next, previous
+}
+
+// passed reports whether the running total and the clock had both passed b by the page before the item, which may be
+// nil. The item's own time then cannot show that b follows it, because its clock may have jumped back.
+func (it *item) passed(b, before *item) bool {
+	return before != nil && before.End().totals(b.Begin()) && b.Begin().Total < it.End().Total &&
+		before.End().times(b.Begin()) && before.End().Clock == b.Begin().Clock && before.End().Apart(b.Begin())
 }
 
 func (it *item) to(b *item) Distance {

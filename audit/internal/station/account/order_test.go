@@ -1,0 +1,85 @@
+package account
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
+)
+
+const day, stateU, stateI, stateS = 86_400, 1, 2, 4
+
+var start = time.Date(2026, time.March, 1, 12, 0, 0, 0, time.UTC).Unix()
+
+// row returns a session of one page, which lasts an hour and ends at the given time.
+func row(page, at, state int64) Row {
+	e := Entry{Code: ocmf2.Valid}
+	v := &e.Values
+	v[ocmf2.ValueFirstPage], v[ocmf2.ValueLastPage], v[ocmf2.ValueEnergy] = page, page, 1000
+	v[ocmf2.ValueBegunAt], v[ocmf2.ValueEndedAt] = at-3600, at
+	v[ocmf2.ValueBegunClock], v[ocmf2.ValueEndedClock] = state, state
+	return Row{Entry: e}
+}
+
+// A station without a running total signs one session a day, and loses pages 2 and 8. Wherever one session has a worse
+// and wrong clock, the pages stay in order and all other sessions keep their times.
+func TestAWorseClockDoesNotReorderPagesAroundAGap(t *testing.T) {
+	pages := []int64{1, 3, 4, 5, 6, 7, 9, 10, 11}
+	for _, wrong := range pages[1:] {
+		for _, state := range []int64{stateU, stateI} {
+			for _, days := range []int64{-60, 60} {
+				t.Run(fmt.Sprintf("T%d in state %d is off by %d days", wrong, state, days), func(t *testing.T) {
+					var rows []Row
+					for _, page := range pages {
+						if rows = append(rows, row(page, start+page*day, stateS)); page == wrong {
+							rows[len(rows)-1] = row(page, start+(page+days)*day, state)
+						}
+					}
+					var got []int64
+					for _, s := range Read(rows).Sessions {
+						page := pages[s.Row]
+						if page == wrong {
+							continue
+						}
+						if got = append(got, page); s.Undated || s.At != start+page*day {
+							t.Errorf("T%d is billed at %d, want its own time %d", page, s.At, start+page*day)
+						}
+					}
+					if !slices.IsSorted(got) || len(got) != len(pages)-1 {
+						t.Errorf("the other sessions have the pages %v, want all of them in order", got)
+					}
+				})
+			}
+		}
+	}
+}
+
+// After a restart, the page counter reaches the page before the oldest one on the ledger. That session's clock has
+// jumped back, so only the running total shows that it is the later one.
+func TestAClockThatJumpsBackDoesNotJoinPagesAcrossARestart(t *testing.T) {
+	const wrong = 5
+	var rows []Row
+	for i, page := range []int64{4, 5, 6, 1, 2, 3, 1, 2} {
+		at := start + int64(i)*day
+		if i == wrong {
+			at = start - 2*day
+		}
+		r := row(page, at, stateI)
+		r.Values[ocmf2.ValueTotalRegister] = int64(ocmf2.Unnamed)
+		r.Values[ocmf2.ValueTotalBegin], r.Values[ocmf2.ValueTotalEnd] = 1000*int64(i+1), 1000*int64(i+2)
+		rows = append(rows, r)
+	}
+	for n := wrong + 1; n <= len(rows); n++ {
+		h := Read(rows[:n])
+		for i, s := range h.Sessions {
+			if s.Row != i {
+				t.Errorf("of %d rows, row %d is session %d", n, s.Row, i)
+			}
+		}
+		if len(h.Sessions) != n || slices.ContainsFunc(h.Findings, func(f Finding) bool { return f.Kind == Fault }) {
+			t.Errorf("%d rows give %d sessions and the findings %v, want no fault", n, len(h.Sessions), h.Findings)
+		}
+	}
+}
