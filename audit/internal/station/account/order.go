@@ -120,7 +120,7 @@ func findPerSession(items []*item) {
 }
 
 // order sorts items as the station produced them. It joins consecutive pages into runs, and sorts the runs by the
-// running total. If the station has none, it sorts each run by the times of that run's best clock.
+// running total. If the station has none, it sorts the runs by time, and uses only the best clock within each run.
 func order(items []*item) []*item {
 	slices.SortStableFunc(items, func(a, b *item) int { return cmp.Compare(a.First(), b.First()) })
 	next, previous := link(items)
@@ -212,8 +212,8 @@ func link(items []*item) (next, previous map[*item]*item) {
 	return next, previous
 }
 
-// passed reports whether the running total and the clock had both passed b by the page before the item, which may be
-// nil. The item's own time then cannot show that b follows it, because its clock may have jumped back.
+// passed reports whether both the running total and the clock place b earlier than the item's predecessor (before),
+// which may be nil. The item's own time then does not show that b follows it, because its clock may have jumped back.
 func (it *item) passed(b, before *item) bool {
 	return before != nil && before.End().totals(b.Begin()) && b.Begin().Total < it.End().Total &&
 		before.End().times(b.Begin()) && before.End().Clock == b.Begin().Clock && before.End().Apart(b.Begin())
