@@ -44,6 +44,8 @@ const (
 	// cold records, which would then fill at the visitors' pace and not by warmAfter. TestCachesOfOldRecordsAreBounded
 	// covers that cache.
 	soakNotices = 16
+	// followerTurn is how long a node follows one replica of an idle ledger before it connects to the next.
+	followerTurn = 10 * time.Second
 )
 
 // resource is a gauge that must not grow, and the growth that counts as noise.
@@ -83,7 +85,7 @@ func TestSoak(t *testing.T) {
 	s := &soak{readings: map[string][]float64{}}
 	err := within(t.Context(), o, func(ctx context.Context, r *run) error {
 		s.run = r
-		if err := errors.Join(s.startReaders(ctx), r.connect(ctx)); err != nil {
+		if err := errors.Join(s.startReaders(ctx), r.connect(ctx), s.idle(ctx)); err != nil {
 			return err
 		}
 		r.backlog.latencies = newLatencies()
@@ -154,6 +156,12 @@ func (s *soak) startReaders(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// idle waits until every node has connected to every replica. Nodes keep these connections, so they would look like
+// growth if the first long pause came in the second half.
+func (s *soak) idle(ctx context.Context) error {
+	return devnet.Pause(ctx, time.Duration(len(s.network.ByRole(recordv1.Role_ROLE_REPLICA)))*followerTurn)
 }
 
 // round runs the load once, and fails unless every sample gets a valid receipt.
