@@ -176,6 +176,8 @@ func (s *Service) diskGauges(g *admin.Gauges) {
 		one(func() float64 { return float64(s.ledger.store.ColdRecords()) }))
 	g.Gauge("lacre_ledger_cold_record_bytes", "Bytes of records in cold storage, with their certificates.", nil,
 		one(func() float64 { return float64(s.ledger.store.ColdRecordBytes()) }))
+	g.Gauge("lacre_ledger_cold_cache_bytes", "Bytes of records from cold storage that are cached in memory.", nil,
+		one(func() int { return s.ledger.store.ColdCacheBytes() }))
 	// On a partial replica, the store that uses cold storage is that of the history, which background maintains.
 	g.Gauge("lacre_ledger_cold_unreachable", "1 while cold storage cannot be reached, otherwise 0.", nil,
 		one(func() float64 { return boolValue(s.background.ledger.coldCheck.unreachable()) }))

@@ -43,6 +43,16 @@ func (c *coldTiles) init() {
 	c.cache.Weigh = func(_ [sha256.Size]byte, t *coldTile) int { return t.bytes + len(t.hashes)*digest.Size }
 }
 
+// ColdCacheBytes returns the size of the cached tiles.
+func (s *reader) ColdCacheBytes() (size int) {
+	s.tiles.mu.Lock()
+	defer s.tiles.mu.Unlock()
+	for key, t := range s.tiles.cache.All() {
+		size += s.tiles.cache.Weigh(key, t)
+	}
+	return size
+}
+
 // note records damage, to be repaired.
 func (c *coldTiles) note(object recordObject, lost *DataLossError) {
 	c.mu.Lock()

@@ -260,7 +260,7 @@ func TestCachesOfOldRecordsAreBounded(t *testing.T) {
 	}
 
 	readAll()
-	var groups, tiles int
+	var groups int
 	for _, group := range s.packed.groups.All() {
 		groups += len(group.content)
 	}
@@ -269,10 +269,7 @@ func TestCachesOfOldRecordsAreBounded(t *testing.T) {
 
 	moveRecords(t, s)
 	readAll()
-	for _, tile := range s.tiles.cache.All() {
-		tiles += tile.bytes
-	}
-	check("tiles", tiles, tilesKeptBytes/scale)
+	check("tiles", s.ColdCacheBytes(), tilesKeptBytes/scale)
 }
 
 // hanging is cold storage whose requests wait until they are released.
