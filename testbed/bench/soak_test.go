@@ -40,10 +40,8 @@ const (
 	soakReadings = 20
 	// warmAfter is the number of measurements after which the bounded caches are nearly full.
 	warmAfter = 4_000_000
-	// soakNotices is the number of notices that visitors look up. Each further one would add to a replica's cache of
-	// cold records, which would then fill at the visitors' pace and not by warmAfter. TestCachesOfOldRecordsAreBounded
-	// covers that cache.
-	soakNotices = 16
+	// warmBlocks is the number of blocks after which a replica's cache of signatures has its full size.
+	warmBlocks = 12_000
 	// followerTurn is how long a node follows one replica of an idle ledger before it connects to the next.
 	followerTurn = 10 * time.Second
 )
@@ -52,7 +50,7 @@ const (
 type resource struct {
 	name, metric string
 	unit, noise  float64
-	cached       bool // it grows until the caches are full
+	heap         bool // it grows until the caches are full
 }
 
 var resources = []resource{
@@ -60,6 +58,10 @@ var resources = []resource{
 	{"goroutines", "go_goroutines", 1, 8, false},
 	{"open files", "process_open_fds", 1, 12, false}, // the ordering log and the packing hold up to ten
 }
+
+// coldCache is left out of a replica's heap and compared with its limit instead. It fills whenever a visitor or a
+// mirror that has fallen behind reads old records, and not by warmAfter.
+const coldCache, coldCacheLimit = "lacre_ledger_cold_cache_bytes", 32 << 20
 
 // soak is a network with a mirror and a web site.
 type soak struct {
@@ -83,10 +85,16 @@ func TestSoak(t *testing.T) {
 		t.Setenv("GODEBUG", "memprofilerate=262144")
 	}
 	s := &soak{readings: map[string][]float64{}}
+	judgeHeaps := *soakMeasurements/2 >= warmAfter
 	err := within(t.Context(), o, func(ctx context.Context, r *run) error {
 		s.run = r
 		if err := errors.Join(s.startReaders(ctx), r.connect(ctx), s.idle(ctx)); err != nil {
 			return err
+		}
+		if judgeHeaps {
+			if err := s.smallBlocks(ctx, warmBlocks); err != nil {
+				return err
+			}
 		}
 		r.backlog.latencies = newLatencies()
 		for reading := range int64(soakReadings) {
@@ -112,7 +120,7 @@ func TestSoak(t *testing.T) {
 			}
 			middle, end := levels(s.readings[name])
 			t.Logf("%-36s %6.1f %6.1f  %.0f", name, middle, end, s.readings[name])
-			if end > middle+of.noise && (!of.cached || *soakMeasurements/2 >= warmAfter) {
+			if end > middle+of.noise && (!of.heap || judgeHeaps) {
 				t.Errorf("%s grew from %.1f to %.1f in the second half", name, middle, end)
 			}
 		}
@@ -180,9 +188,7 @@ func (s *soak) round(ctx context.Context) error {
 	nothing := func() error { return nil }
 	err = l.drive(ctx, s.Options, nothing, nothing)
 	visitors.Wait()
-	if len(s.codes) < soakNotices {
-		s.codes = append(s.codes, code.String())
-	}
+	s.codes = append(s.codes, code.String())
 	_, unverified := s.sets.await(ctx)
 	if begun, verified := s.tally.begun.Load(), s.tally.verified.Load(); begun != verified || len(s.tally.examples) > 0 {
 		return fmt.Errorf("%d of %d samples have a receipt: %q", verified, begun, s.tally.examples)
@@ -202,6 +208,16 @@ func (s *soak) measureOnce(ctx context.Context) (notice.Code, error) {
 	s.senders[0].newOutbox(ctx, 1).forward(sent, func(err error) { settled <- err })
 	code := notice.Code{MeterID: sent.meter, Counter: sent.counter, Check: notice.CheckOf(sent.request.GetSignature())}
 	return code, <-settled
+}
+
+// smallBlocks adds blocks of one measurement each.
+func (s *soak) smallBlocks(ctx context.Context, count int) error {
+	for range count {
+		if _, err := s.measureOnce(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // visit opens pages and looks up a notice of an earlier round, once a second for the length of a round.
@@ -227,10 +243,8 @@ func (s *soak) visit(ctx context.Context) error {
 // newest entries and blocks, whose sizes vary by megabytes, so rest replaces them with small ones. It then waits until
 // the replicas have packed and moved their segments, which takes buffers of up to 17 MiB.
 func (s *soak) rest(ctx context.Context) error {
-	for range 32 {
-		if _, err := s.measureOnce(ctx); err != nil {
-			return err
-		}
+	if err := s.smallBlocks(ctx, 32); err != nil {
+		return err
 	}
 	var replicas errgroup.Group
 	for _, node := range s.network.ByRole(recordv1.Role_ROLE_REPLICA) {
@@ -261,18 +275,34 @@ func (s *soak) read(ctx context.Context, reading int64) error {
 			name := fmt.Sprintf("%s-%02d.pprof", p.node.ID, reading)
 			err = os.WriteFile(filepath.Join(*soakProfiles, name), answers[1], 0o600)
 		}
-		for _, of := range resources {
-			_, line, _ := strings.Cut(string(answers[2]), "\n"+of.metric+" ")
-			line, _, _ = strings.Cut(line, "\n")
-			value, failed := strconv.ParseFloat(line, 64)
-			name := p.node.ID + ": " + of.name
-			s.readings[name], err = append(s.readings[name], value/of.unit), errors.Join(err, failed)
-		}
-		if err != nil {
+		if err := errors.Join(err, s.record(p.node, string(answers[2]))); err != nil {
 			return fmt.Errorf("%s: %w", p.node.ID, err)
 		}
 	}
 	return nil
+}
+
+// record adds a reading of each resource from a node's metrics.
+func (s *soak) record(node devnet.Node, metrics string) (err error) {
+	gauge := func(name string) float64 {
+		_, line, _ := strings.Cut(metrics, "\n"+name+" ")
+		line, _, _ = strings.Cut(line, "\n")
+		value, failed := strconv.ParseFloat(line, 64)
+		err = errors.Join(err, failed)
+		return value
+	}
+	for _, of := range resources {
+		value, name := gauge(of.metric), node.ID+": "+of.name
+		if of.heap && node.Role == recordv1.Role_ROLE_REPLICA {
+			cached := gauge(coldCache)
+			if cached > coldCacheLimit {
+				return fmt.Errorf("%s is %.0f, want at most %d", coldCache, cached, coldCacheLimit)
+			}
+			value -= cached
+		}
+		s.readings[name] = append(s.readings[name], value/of.unit)
+	}
+	return err
 }
 
 // fetchOnce makes a request on a new connection. A request with a body is a POST.
