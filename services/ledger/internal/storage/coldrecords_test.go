@@ -260,7 +260,7 @@ func TestCachesOfOldRecordsAreBounded(t *testing.T) {
 	}
 
 	readAll()
-	var groups int
+	var groups, tiles int
 	for _, group := range s.packed.groups.All() {
 		groups += len(group.content)
 	}
@@ -269,7 +269,13 @@ func TestCachesOfOldRecordsAreBounded(t *testing.T) {
 
 	moveRecords(t, s)
 	readAll()
-	check("tiles", s.ColdCacheBytes(), tilesKeptBytes/scale)
+	for _, tile := range s.tiles.cache.All() {
+		tiles += tile.bytes
+	}
+	check("tiles", tiles, tilesKeptBytes/scale)
+	if got := s.ColdCacheBytes(); got < tiles || got > tilesKeptBytes/scale {
+		t.Errorf("ColdCacheBytes() = %d, want %d to %d", got, tiles, tilesKeptBytes/scale)
+	}
 }
 
 // hanging is cold storage whose requests wait until they are released.
