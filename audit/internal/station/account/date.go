@@ -46,6 +46,7 @@ func date(items []*item, fiscal []*item) {
 		narrow(items, fiscal, clock)
 		spread(items)
 	}
+	endBeforeNext(items)
 	var before int64
 	for _, it := range items {
 		it.at = max(it.low, before)
@@ -59,12 +60,41 @@ func date(items []*item, fiscal []*item) {
 	}
 }
 
+// believed reports whether date accepted the item's own time.
+func (it *item) believed() bool { return it.low == it.high && it.low == it.time() }
+
 // spread passes the bounds of each item on to its neighbours.
 func spread(items []*item) {
 	for i := 1; i < len(items); i++ {
 		j := len(items) - i
 		items[i].low, items[j-1].high = max(items[i].low, items[i-1].low), min(items[j-1].high, items[j].high)
 	}
+}
+
+// endBeforeNext bounds each session whose time is not believed by the begin of the next item whose time is.
+func endBeforeNext(items []*item) {
+	var next *item
+	for _, it := range slices.Backward(items) {
+		switch {
+		case it.believed():
+			next = it
+		case next != nil && it.Code == ocmf2.Valid && it.copyOf == nil && !next.SameBegin(&it.Entry):
+			if limit := next.limit(); limit >= it.low {
+				it.high = min(it.high, limit)
+			}
+		}
+	}
+	spread(items)
+}
+
+// limit returns the time by which all sessions before the item had ended. The begin of an item counts only if its end
+// is believed, and its clock was no worse at the begin.
+func (it *item) limit() int64 {
+	begin, end := it.Begin(), it.End()
+	if it.believed() && begin.Time != 0 && begin.Clock >= end.Clock {
+		return min(begin.Time, it.high)
+	}
+	return it.high
 }
 
 // narrow bounds sessions by the fiscal readings with a given clock: a session ended after every reading of at most the

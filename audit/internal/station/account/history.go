@@ -188,7 +188,7 @@ func (c *reader) step(i int) {
 
 func (it *item) session(valid bool) Session {
 	s := Session{Row: it.index, Pages: it.Pages(), Begun: it.begun(), Low: it.low, At: it.at, High: it.high,
-		Undated: it.low != it.high || it.at != it.time(), Claimed: it.claimed, Valid: valid,
+		Undated: !it.believed(), Claimed: it.claimed, Valid: valid,
 		Extract: it.Values[ocmf2.ValueSignatures] == 0 || it.filled}
 	for i, d := range []direction{imported, exported} {
 		code := ocmf2.Register(it.Values[d.register])
@@ -344,10 +344,7 @@ func (c *reader) ends(fiscal []*item) {
 	}
 	first, last := c.items[0], c.items[len(c.items)-1]
 	c.Earliest, c.Latest = first.at, last.at
-	start, end := first.high, last.signedAfter(last.low)
-	if first.low == first.high {
-		start = first.begun()
-	}
+	start, end := first.limit(), last.signedAfter(last.low)
 	for _, reading := range fiscal {
 		if reading.vouches(first) && still(reading, first) {
 			start = min(start, reading.time())

@@ -23,6 +23,13 @@ func row(page, at, state int64) Row {
 	return Row{Entry: e}
 }
 
+// withTotal gives a row the running total that follows n sessions.
+func withTotal(r Row, n int64) Row {
+	r.Values[ocmf2.ValueTotalRegister] = int64(ocmf2.Unnamed)
+	r.Values[ocmf2.ValueTotalBegin], r.Values[ocmf2.ValueTotalEnd] = 1000*n, 1000*(n+1)
+	return r
+}
+
 // A station without a running total signs one session a day, and loses pages 2 and 8. Wherever one session has a worse
 // and wrong clock, the pages stay in order and all other sessions keep their times.
 func TestAWorseClockDoesNotReorderPagesAroundAGap(t *testing.T) {
@@ -66,10 +73,7 @@ func TestAClockThatJumpsBackDoesNotJoinPagesAcrossARestart(t *testing.T) {
 		if i == wrong {
 			at = start - 2*day
 		}
-		r := row(page, at, stateI)
-		r.Values[ocmf2.ValueTotalRegister] = int64(ocmf2.Unnamed)
-		r.Values[ocmf2.ValueTotalBegin], r.Values[ocmf2.ValueTotalEnd] = 1000*int64(i+1), 1000*int64(i+2)
-		rows = append(rows, r)
+		rows = append(rows, withTotal(row(page, at, stateI), int64(i+1)))
 	}
 	for n := wrong + 1; n <= len(rows); n++ {
 		h := Read(rows[:n])
@@ -81,5 +85,30 @@ func TestAClockThatJumpsBackDoesNotJoinPagesAcrossARestart(t *testing.T) {
 		if len(h.Sessions) != n || slices.ContainsFunc(h.Findings, func(f Finding) bool { return f.Kind == Fault }) {
 			t.Errorf("%d rows give %d sessions and the findings %v, want no fault", n, len(h.Sessions), h.Findings)
 		}
+	}
+}
+
+// The oldest session on the ledger decides which periods are complete. If an earlier one arrives without a usable
+// time, it must not be billed in any of them.
+func TestASessionEndedBeforeTheNextBegan(t *testing.T) {
+	for name, test := range map[string]struct{ begunClock, want int64 }{
+		"one clock":                       {stateS, start - 3600},
+		"synchronised during the session": {stateI, start},
+	} {
+		t.Run(name, func(t *testing.T) {
+			rows := []Row{withTotal(row(5, start, stateS), 5), withTotal(row(6, start+day, stateS), 6)}
+			rows[0].Values[ocmf2.ValueBegunClock] = test.begunClock
+			findings := Read(rows).Findings
+			i := slices.IndexFunc(findings, func(f Finding) bool { return f.Kind == Start })
+			if i < 0 || findings[i].High != test.want {
+				t.Errorf("the findings are %v, want earlier sessions to end by %d", findings, test.want)
+			}
+			for _, late := range []Row{row(4, start+60*day, stateI), row(4, 3600, stateU)} {
+				s := Read(append(rows, withTotal(late, 4))).Sessions[0]
+				if !s.Undated || s.At != test.want || s.High != test.want {
+					t.Errorf("the first session is %+v, want it undated and billed at %d", s, test.want)
+				}
+			}
+		})
 	}
 }
