@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	_ "time/tzdata" // the tests do not depend on the machine's zones
 
 	_ "github.com/lacre-metrology/lacre/algorithms/all"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
