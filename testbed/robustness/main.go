@@ -36,6 +36,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
+	certification "github.com/lacre-metrology/lacre/testbed/robustness/internal/model"
 )
 
 func main() {
@@ -106,6 +107,9 @@ func (o options) run(ctx context.Context) (err error) {
 	}
 	if o.bin == "" {
 		return errors.New("-bin is missing: run make robustness, which builds the programs and sets it")
+	}
+	if err := certification.CheckInstalled(); err != nil {
+		return err
 	}
 	if o.dir == "" {
 		if o.dir, err = os.MkdirTemp("", "lacre-robustness-"); err != nil {

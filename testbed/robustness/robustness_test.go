@@ -313,3 +313,14 @@ func TestPercentile(t *testing.T) {
 		}
 	}
 }
+
+func TestMissingSpinIsNamedBeforeAnythingStarts(t *testing.T) {
+	t.Setenv("PATH", t.TempDir())
+	o := options{bin: t.TempDir(), dir: filepath.Join(t.TempDir(), "runs"), layout: layout{replicas: 4}}
+	if err := o.run(t.Context()); err == nil || !strings.Contains(err.Error(), "package spin") {
+		t.Errorf("got %v, want an error that names the package spin", err)
+	}
+	if _, err := os.Stat(o.dir); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the directory of the runs was created: %v", err)
+	}
+}

@@ -20,6 +20,16 @@ var rules string
 
 const mainFile = "main.pml"
 
+// CheckInstalled returns an error if a program that Replay needs is missing. SPIN runs gcc as its preprocessor.
+func CheckInstalled() error {
+	for _, program := range []string{"spin", "gcc"} {
+		if _, err := exec.LookPath(program); err != nil {
+			return fmt.Errorf("the model of certification needs Debian's package %s: %w", program, err)
+		}
+	}
+	return nil
+}
+
 // write stores the rules and a program that includes them.
 func write(dir, program string) error {
 	return errors.Join(os.WriteFile(filepath.Join(dir, "rules.pml"), []byte(rules), 0o600),
