@@ -1,5 +1,5 @@
 # Lacre. `make` or `make help` lists the targets.
-# demo, build and test need only Go, make and git. Other targets list their prerequisites in their help text.
+# demo, build and test need only Go, make and git. Other targets list their Debian packages in needs.TARGET.
 
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
@@ -8,8 +8,12 @@ SHELL := /bin/bash
 MAKEFLAGS += --no-builtin-rules
 
 # The Go toolchain for all targets. `go` downloads it once. If the download fails, the installed Go is used.
+PINNED_GO := go1.27.4
 ifndef GOTOOLCHAIN
-export GOTOOLCHAIN := $(shell GOTOOLCHAIN=go1.27.4 go version >/dev/null && echo go1.27.4 || echo local)
+export GOTOOLCHAIN := $(shell GOTOOLCHAIN=$(PINNED_GO) go version >/dev/null && echo $(PINNED_GO) || echo local)
+ifeq ($(GOTOOLCHAIN),local)
+$(warning $(PINNED_GO) is not available, so the installed Go is used; GOTOOLCHAIN=local skips the download)
+endif
 endif
 
 # All targets share these settings, so that nothing is compiled twice. Only the race detector needs cgo.
@@ -54,6 +58,20 @@ IN_MEMORY := $(if $(TMPDIR),,$(shell findmnt -nbo AVAIL,OPTIONS /dev/shm 2>/dev/
 # The race detector's reports need no DWARF, which takes a tenth of the compiler's time.
 RACE := -race -gcflags=all=-dwarf=false
 
+# NAME_MISSING precedes a command that runs tests. It finds the optional programs that are missing, and names them when
+# the shell exits, even after a failure.
+PROBE := internal/testneed/packages.sh
+NAME_MISSING := export LACRE_MISSING="$$($(PROBE) missing $$($(PROBE) list test))"; \
+	name_missing() { \
+		if [ "$$(go env GOVERSION)" != $(PINNED_GO) ] && [ -z "$${REQUIRE_PROGRAMS:-}" ]; then \
+			printf '\nOne test needs $(PINNED_GO). To download and use it, set GOTOOLCHAIN=$(PINNED_GO).\n'; \
+		fi; \
+		if [ -n "$$LACRE_MISSING" ]; then \
+			printf '\nTests are skipped if their program is missing or too old. To run them, on Debian:\n'; \
+			echo "  apt-get install $$LACRE_MISSING"; \
+		fi; \
+	}; trap name_missing EXIT;
+
 COMMANDS := $(wildcard services/*/cmd/*) $(wildcard cli/cmd/lacre)
 BASELINE := proto/baseline.binpb
 PLUGINS := bin/protoc-gen-go bin/protoc-gen-go-grpc
@@ -63,7 +81,10 @@ TOOL_SOURCES := $(wildcard tools/api/*.go tools/imports/*.go tools/docs/*.go too
 
 .PHONY: help
 help: ## list the targets
-	@awk 'BEGIN {FS = ":.*## "} /^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z][a-z-]*:.*## / {printf "  %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk 'BEGIN {FS = ":.*## "} /^##@/ {printf "\n%s\n", substr($$0, 5)} \
+		/^needs\./ {sub(/.*=/, ""); needs = needs $$0} \
+		/^[a-z][a-z-]*:.*## / {printf "  %-18s %s\n", $$1, $$2; \
+			if (needs) printf "%21sneeds%s\n", "", needs; needs = ""}' $(MAKEFILE_LIST)
 
 .PHONY: build
 build: ## build all programs into bin/ as static binaries
@@ -80,17 +101,21 @@ tutorial-short: build ## run the commands in the README and in the first tutoria
 	docs/tutorials/pasted.sh bin/lacre $(wildcard bin/buf)
 
 .PHONY: tutorial
+needs.tutorial := clang-19 lld-19
 tutorial: tutorial-short ## run the commands in all tutorials
 	docs/tutorials/founding.sh bin
 	docs/tutorials/notified-body.sh bin/lacre
 	docs/tutorials/your-own-instrument.sh bin/lacre
 
 .PHONY: examples
-examples: build ## run the example meters in Go, Python and C, and the module in Rust (needs gcc, libssl-dev, python3-grpcio, protoc, rustc, libstd-rust-dev-wasm32 and lld-19)
+needs.examples := gcc libc6-dev libssl-dev openssl rustc libstd-rust-dev-wasm32 lld-19
+needs.examples += python3-cryptography python3-grpcio python3-protobuf protobuf-compiler protobuf-compiler-grpc
+examples: build ## run the example meters in Go, Python and C, and the module in Rust
 	examples/check.sh bin
 
 .PHONY: images
-images: build ## build a FROM scratch container image for each program (needs a container engine)
+needs.images := docker.io
+images: build ## build a FROM scratch container image for each program
 	deploy/container/images.sh bin '$(VERSION)'
 
 .PHONY: packages
@@ -100,8 +125,10 @@ packages: bin/nfpm ## build .deb, .rpm and .tar.gz packages into dist/, for this
 ##@ Test
 
 .PHONY: test
-test: ## run all tests, and replay the fuzz corpora
-	$(IN_MEMORY) $(GO_TEST) -timeout 30m $(TESTFLAGS) $(SLOWEST) ./...
+test: ## run all tests, and replay the fuzz corpora; a test that lacks another program is skipped
+	@echo "Compiling and running the tests. The first results take several minutes."
+	@$(NAME_MISSING) \
+	$(IN_MEMORY) $(GO_TEST) -timeout 30m $(TESTFLAGS) $(SLOWEST) ./... && \
 	$(IN_MEMORY) $(GO_TEST) -timeout 30m $(TESTFLAGS) ./services/ledger -bft
 
 .PHONY: test-short
@@ -114,8 +141,9 @@ test-sockets: ## run the ledger's tests on real sockets, the real clock and the 
 	$(GO_TEST) -timeout 30m $(TESTFLAGS) ./services/ledger/internal/storage
 
 .PHONY: race
-race: ## run the tests of PACKAGES (default: all) with the race detector (needs gcc)
-	CGO_ENABLED=1 $(IN_MEMORY) go test -vet=off $(RACE) -timeout 45m $(TESTFLAGS) $(PACKAGES)
+needs.race := gcc libc6-dev
+race: ## run the tests of PACKAGES (default: all) with the race detector
+	@$(NAME_MISSING) CGO_ENABLED=1 $(IN_MEMORY) go test -vet=off $(RACE) -timeout 45m $(TESTFLAGS) $(PACKAGES)
 
 .PHONY: warm-cache
 warm-cache: # compiles what `test`, `verify`, `lint` and `race` of PACKAGES need, but writes only Go's cache
@@ -124,35 +152,42 @@ warm-cache: # compiles what `test`, `verify`, `lint` and `race` of PACKAGES need
 	CGO_ENABLED=1 go list $(RACE) -export -deps -test $(PACKAGES) >/dev/null
 
 .PHONY: compose
-compose: images ## test four organisations as four Compose projects (needs a container engine and Compose)
+needs.compose := docker.io docker-compose
+compose: images ## test four organisations as four Compose projects
 	testbed/drills/compose.sh bin '$(VERSION)'
 
 .PHONY: units
-units: build ## run every systemd unit under a real systemd in separate namespaces (needs root and systemd)
+needs.units := systemd dbus iproute2 procps sqlite3
+units: build ## run every systemd unit under a real systemd in separate namespaces (needs root)
 	testbed/drills/units.sh bin
 
 .PHONY: packages-check
-packages-check: packages bin/debian.tar ## install, upgrade and remove the .deb on a fresh Debian system running a network (needs root, mmdebstrap and lintian)
+needs.packages-check := mmdebstrap lintian systemd dbus iproute2 procps
+packages-check: packages bin/debian.tar ## install, upgrade and remove the .deb on a fresh Debian system running a network (needs root)
 	testbed/drills/packages.sh dist bin/debian.tar
 
 bin/debian.tar: # about 150 MB, built once; delete it to get a newer one
 	mkdir -p bin && mmdebstrap --quiet --variant=minbase --include=systemd,dbus trixie $@
 
 .PHONY: disk
+needs.disk := e2fsprogs curl
 disk: build ## check that a replica reports a full or read-only disk and resumes afterwards (needs root and loop devices)
 	testbed/drills/disk.sh bin
 
 .PHONY: machines
-machines: packages ## follow docs/operate/deploy.md on four empty machines, then lose one of them (needs root and systemd)
+needs.machines := systemd dbus iproute2 procps
+machines: packages ## follow docs/operate/deploy.md on four empty machines, then lose one of them (needs root)
 	testbed/drills/machines.sh dist
 
 .PHONY: rolling
+needs.rolling := openssl
 rolling: build ## upgrade from commit PREVIOUS, restart nodes and expire certificates under load; no submission may fail
 	testbed/drills/previous.sh '$(PREVIOUS)' bin/previous
 	testbed/drills/rolling.sh bin $$([ -x bin/previous/lacre ] && echo bin/previous)
 
 .PHONY: model
-model: ## search the model of certification (needs spin and gcc)
+needs.model := spin gcc libc6-dev
+model: ## search the model of certification
 	go test -count=1 -timeout 30m ./testbed/robustness/internal/model -all
 
 .PHONY: same-blocks
@@ -166,21 +201,25 @@ upgrade: build ## check that commit RELEASED produces the same blocks, and upgra
 	testbed/drills/upgrade.sh bin bin/released
 
 .PHONY: releases
-releases: build ## upgrade a network of commit NEWEST with two notified bodies, and test every release's meter and verifier against it (needs python3-cryptography)
+needs.releases := python3-cryptography
+releases: build ## upgrade a network of commit NEWEST with two notified bodies, and test every release's meter and verifier against it
 	for commit in $(PREVIOUS) $(RELEASED) $(NEWEST); do testbed/drills/previous.sh $$commit bin/releases/$$commit; done
 	testbed/drills/releases.sh bin $(addprefix bin/releases/,$(PREVIOUS) $(RELEASED) $(NEWEST))
 
 .PHONY: changes
+needs.changes := iproute2 openssl
 changes: build ## apply every change in docs/operate/changes to a running network, and rehearse the loss or theft of each key
 	testbed/drills/changes.sh bin
 	testbed/drills/keys.sh bin
 
 .PHONY: links
-links: build ## run INCIDENTS (default: all) with packet loss and delay while meters submit samples (needs root, nftables and TUN)
+needs.links := nftables iproute2 curl
+links: build ## run INCIDENTS (default: all) with packet loss and delay while meters submit samples (needs root and TUN)
 	testbed/drills/links.sh bin $(INCIDENTS)
 
 .PHONY: monitoring
-monitoring: ## check and test the alert rules, and parse the dashboard's queries (needs promtool)
+needs.monitoring := prometheus
+monitoring: ## check and test the alert rules, and parse the dashboard's queries
 	for rules in alerts monitor; do promtool check rules deploy/monitoring/$$rules.yaml; done
 	promtool test rules deploy/monitoring/alerts_test.yaml deploy/monitoring/monitor_test.yaml
 	for config in machine central; do promtool check config --syntax-only deploy/monitoring/$$config.yaml; done
@@ -192,28 +231,34 @@ curl: build bin/buf ## run every call in docs/reference/api.md using only buf cu
 	tools/curl.sh bin/lacre bin/buf
 
 .PHONY: interop-py
-interop-py: ## test the Python verifier and meter (needs python3-cryptography, python3-asn1crypto, mypy and openssl)
+needs.interop-py := python3-cryptography python3-asn1crypto mypy openssl
+interop-py: ## test the Python verifier and meter
 	examples/verify-py/interop.sh $(DIFFER)
 
 .PHONY: browser
-browser: build ## test the web site in real browsers (needs chromium, firefox-esr and openssl)
+needs.browser := chromium firefox-esr openssl
+browser: build ## test the web site in real browsers
 	cd interop/browser && GOWORK=off go test -vet=off -count=1 -timeout 40m $(TESTFLAGS) ./... \
 		$(addprefix -shots ,$(abspath $(SHOTS)))
 
 .PHONY: hsm
-hsm: build ## sign an approval with keys in a PKCS#11 token (needs softhsm2 and opensc)
+needs.hsm := softhsm2 opensc openssl
+hsm: build ## sign an approval with keys in a PKCS#11 token
 	examples/signer/pkcs11-test.sh bin/lacre
 
 .PHONY: interop
+needs.interop := openssl
 interop: build ## check that third-party libraries can read checkpoints, cosignatures, proofs, tiles and approvals
 	cd interop && GOWORK=off go test -vet=off -count=1 -timeout 30m ./...
 
 .PHONY: mirror
-mirror: ## run the mirror's tests and recipes against PostgreSQL as well as SQLite (needs postgresql and sqlite3)
-	LACRE_POSTGRES=1 REQUIRE_SQLITE3=1 $(IN_MEMORY) $(GO_TEST) -count=1 -timeout 30m ./services/mirror/...
+needs.mirror := postgresql sqlite3
+mirror: ## run the mirror's tests and recipes against PostgreSQL as well as SQLite
+	LACRE_POSTGRES=1 REQUIRE_PROGRAMS=1 $(IN_MEMORY) $(GO_TEST) -count=1 -timeout 30m ./services/mirror/...
 
 .PHONY: pgbouncer
-pgbouncer: ## run the mirror through PgBouncer, into a LATIN1 database (needs postgresql and pgbouncer)
+needs.pgbouncer := postgresql pgbouncer
+pgbouncer: ## run the mirror through PgBouncer, into a LATIN1 database
 	LACRE_PGBOUNCER=1 $(IN_MEMORY) $(GO_TEST) -count=1 -timeout 30m -run PgBouncer ./services/mirror/internal/service
 
 .PHONY: outside
@@ -243,9 +288,11 @@ standing: ## compare HISTORIES (default: 20,000) generated histories with the as
 	$(IN_MEMORY) $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/standing -run TestSurfaces -histories $(or $(SURFACES),50)
 
 .PHONY: recompute
-recompute: ## compare the Python verifier with Lacre and Node on modules, and on ASSESSED (default: 100) histories (needs python3-cryptography and nodejs)
-	REQUIRE_PYTHON=1 $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/recompute -long
-	REQUIRE_PYTHON=1 $(IN_MEMORY) $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/standing -run TestPython -histories $(or $(ASSESSED),100)
+needs.recompute := python3-cryptography nodejs
+recompute: ## compare the Python verifier with Lacre and Node on modules, and on ASSESSED (default: 100) histories
+	REQUIRE_PROGRAMS=1 $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/recompute -long
+	REQUIRE_PROGRAMS=1 $(IN_MEMORY) $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/standing -run TestPython \
+		-histories $(or $(ASSESSED),100)
 
 .PHONY: bills
 bills: ## compare the bills of DELIVERIES (default: 100,000) generated deliveries with the truth
@@ -265,17 +312,20 @@ robustness-programs: # the programs with failpoints, and the suite itself
 	go build -tags robustness -o bin/robustness/ $(addprefix ./,$(wildcard services/*/cmd/*)) ./testbed/robustness ./cli/cmd/lacre
 
 .PHONY: robustness
+needs.robustness := spin gcc
 robustness: robustness-programs ## inject faults for DURATION (default: 60s) using SEED (default: random)
 	go test -tags robustness -count=1 -run WhileTheLeaderLies ./services/ledger/internal/ordering/bft
 	bin/robustness/robustness -bin bin/robustness -duration $(DURATION) $(addprefix -seed ,$(SEED)) $(ROBUSTNESS)
 
 HISTORIES ?= 4
 .PHONY: histories
-histories: build ## run the runbooks in HISTORIES random orders from SEED, or in the one HISTORY (needs openssl and strace)
+needs.histories := openssl strace
+histories: build ## run the runbooks in HISTORIES random orders from SEED, or in the one HISTORY
 	$(GO_TEST) -count=1 -timeout 0 -parallel $(or $(JOBS),3) -v ./testbed/robustness/histories -args -bin '$(CURDIR)/bin' \
 		-cases -histories $(HISTORIES) -seed $(or $(SEED),$$RANDOM) -history '$(HISTORY)'
 
 .PHONY: campaigns
+needs.campaigns := spin gcc openssl strace
 campaigns: ## run the long pre-release suites (tamper, join, soak, histories, robustness, fuzz-campaign); takes several hours
 	$(MAKE) tamper
 	$(MAKE) join
@@ -309,6 +359,11 @@ lint: bin/golangci-lint ## lint all Go modules, including the tools
 	cd interop && GOWORK=off ../bin/golangci-lint run ./...
 	cd interop/browser && GOWORK=off ../../bin/golangci-lint run ./...
 	cd examples/verify-go && ../../bin/golangci-lint run ./...
+
+.PHONY: lint-shell
+needs.lint-shell := shellcheck
+lint-shell: ## lint the shell scripts that the recipe lists; add each new script there
+	shellcheck .ci/test internal/testneed/packages.sh
 
 .PHONY: vuln
 vuln: bin/govulncheck ## check for known vulnerabilities, or report that the check could not run (needs network access)
@@ -420,3 +475,13 @@ $(PLUGINS) bin/govulncheck bin/benchstat: tools/go.mod tools/go.sum
 
 bin/api bin/imports bin/docs bin/fuzz bin/reach &: tools/go.mod tools/go.sum $(TOOL_SOURCES)
 	cd tools && GOWORK=off go build -o '$(CURDIR)/bin/' ./api ./imports ./docs ./fuzz ./reach
+
+# Before anything is built, stop if a target on the command line lacks a package. This must follow every needs.TARGET.
+NEEDED := $(sort $(foreach goal,$(MAKECMDGOALS),$(needs.$(goal))))
+ifneq ($(findstring -run,$(TESTFLAGS)),) # only one browser test uses Firefox, and that test names it
+NEEDED := $(filter-out firefox-esr,$(NEEDED))
+endif
+MISSING := $(if $(NEEDED),$(shell $(PROBE) missing $(NEEDED)))
+ifneq ($(MISSING),)
+$(error `make $(MAKECMDGOALS)` needs programs that are missing or too old. On Debian, run `apt-get install $(MISSING)`)
+endif

@@ -23,6 +23,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/internal/devtsa"
 	"github.com/lacre-metrology/lacre/internal/rfc3161"
+	"github.com/lacre-metrology/lacre/internal/testneed"
 	"github.com/lacre-metrology/lacre/internal/testrand"
 	"github.com/lacre-metrology/lacre/internal/testshort"
 )
@@ -168,9 +169,7 @@ func TestAChangedResponseGivesNoOtherDate(t *testing.T) {
 // "openssl ts" cannot sign with RSA-PSS, but "openssl cms" can sign the same content.
 func TestPSSAndAccuracy(t *testing.T) {
 	testshort.StartsProcesses(t)
-	if _, err := exec.LookPath("openssl"); err != nil && os.Getenv("REQUIRE_OPENSSL") == "" {
-		t.Skip("openssl is not installed. REQUIRE_OPENSSL=1 makes this a failure") //nolint:forbidigo // the gate sets it.
-	}
+	testneed.Packages(t, "openssl")
 	a := must(devtsa.New("PSS", testrand.RSA(t), inYears(9)))
 	signer := filepath.Join(t.TempDir(), "signer.pem")
 	key := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(a.Key))})

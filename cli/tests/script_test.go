@@ -116,12 +116,13 @@ func TestScripts(t *testing.T) {
 			env.Setenv("STRANGER", digest.Plain([]byte("no module")).String())
 			env.Setenv("XDG_CACHE_HOME", filepath.Join(env.WorkDir, ".cache"))
 			env.Values[running] = &process{}
+			env.Values[subtestKey{}] = env.T()
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exits, "awaits": awaits, "dropper": dropper, "wrongclock": wrongclock, "start": start, "halt": halt,
 			"flip": flip, "public": public, "replace": replace, "moment": moment, "kills": kills(t), "steady": steady,
-			"decoded": decoded, "capture": capture, "swtpm": swtpm(t),
+			"decoded": decoded, "capture": capture, "swtpm": swtpm,
 		},
 	})
 }

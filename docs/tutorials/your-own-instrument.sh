@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # Runs every command of your-own-instrument.md unchanged, with the files that the page shows, against a private
-# network. It needs clang-19 and lld-19. Without them it prints a notice and runs nothing, or fails if REQUIRE_CLANG
-# is set.
+# network. It needs clang-19 and lld-19.
 #
 #   docs/tutorials/your-own-instrument.sh [path of the lacre binary, default bin/lacre]
 set -euo pipefail
@@ -9,11 +8,6 @@ set -euo pipefail
 bin=$(dirname "$(realpath "${1:-bin/lacre}")")
 src=$(realpath "$(dirname "$0")/../..")
 page=$src/docs/tutorials/your-own-instrument.md
-if ! command -v clang-19 >/dev/null || ! command -v wasm-ld-19 >/dev/null; then
-  echo "NOT RUN: clang-19 and lld-19 are not installed" >&2
-  [ -z "${REQUIRE_CLANG:-}" ]
-  exit
-fi
 . "$(dirname "$0")/../../testbed/drills/soon.bash"
 work=$(mktemp -d)
 export src PATH=$bin:$PATH

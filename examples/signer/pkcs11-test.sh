@@ -1,26 +1,17 @@
 #!/usr/bin/env bash
 # `make hsm` runs this as: pkcs11-test.sh LACRE. It signs an approval through pkcs11-signer.sh with keys that are
-# generated in a token and never leave it. The token is a SoftHSM in a private directory. Without softhsm2 and opensc
-# the script prints a notice and tests nothing; REQUIRE_PKCS11=1 makes that a failure.
+# generated in a token and never leave it. The token is a SoftHSM in a private directory. It needs softhsm2, opensc and
+# openssl.
 set -euo pipefail
 lacre=$(realpath "$1")
 here=$(cd "$(dirname "$0")" && pwd)
-missing=()
-for tool in softhsm2-util pkcs11-tool openssl; do
-  command -v "$tool" >/dev/null || missing+=("$tool")
-done
 module=
 for path in /usr/lib/softhsm/libsofthsm2.so /usr/lib64/pkcs11/libsofthsm2.so /usr/local/lib/softhsm/libsofthsm2.so; do
   if [ -z "$module" ] && [ -e "$path" ]; then module=$path; fi
 done
-[ -n "$module" ] || missing+=(libsofthsm2.so)
-if [ "${#missing[@]}" -gt 0 ]; then
-  if [ -n "${REQUIRE_PKCS11:-}" ]; then
-    echo "required here, and missing: ${missing[*]} (Debian: softhsm2, opensc, openssl)" >&2
-    exit 1
-  fi
-  echo "NOT TRIED: ${missing[*]} missing (Debian: softhsm2, opensc, openssl); no key in a token has signed"
-  exit 0
+if [ -z "$module" ]; then
+  echo "libsofthsm2.so is missing; install softhsm2" >&2
+  exit 1
 fi
 
 work=$(mktemp -d)

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/internal/testneed"
 	"github.com/lacre-metrology/lacre/internal/testshort"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 )
@@ -22,9 +23,12 @@ type Chip struct {
 	process *exec.Cmd
 }
 
-// Start manufactures a TPM in a private directory, and runs it until the test ends.
+// Start manufactures a TPM in a private directory, and runs it until the test ends. It skips the test if swtpm is not
+// installed.
 func Start(t testing.TB) (*Chip, error) {
+	t.Helper()
 	testshort.StartsProcesses(t)
+	testneed.Packages(t, "swtpm", "swtpm-tools")
 	dir, err := os.MkdirTemp("", "swtpm") // t.TempDir can be too long for a socket
 	if err != nil {
 		return nil, err
@@ -41,7 +45,7 @@ func Start(t testing.TB) (*Chip, error) {
 		"issuercert = %[2]s/issuer.pem\ncertserial = %[2]s/serial\n", tool, dir)
 	err = errors.Join(err, os.WriteFile(dir+"/config", config, 0o600), os.WriteFile(dir+"/options", nil, 0o600))
 	if err != nil {
-		return nil, fmt.Errorf("set up swtpm (Debian: swtpm, swtpm-tools): %w", err)
+		return nil, fmt.Errorf("set up swtpm: %w", err)
 	}
 	//nolint:gosec // the arguments are in the directory of the test.
 	if out, err := exec.CommandContext(t.Context(), "swtpm_setup", "--tpm2", "--tpm-state", dir, "--create-ek-cert",

@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"errors"
 	"log/slog"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
 
+	"github.com/lacre-metrology/lacre/internal/testneed"
 	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
@@ -18,14 +18,7 @@ import (
 // trusts the same file.
 func TestAnyTLSLibraryConnects(t *testing.T) {
 	testshort.StartsProcesses(t)
-	openssl, err := exec.LookPath("openssl")
-	if err != nil {
-		if os.Getenv("REQUIRE_OPENSSL") != "" {
-			t.Fatal(err)
-		}
-		//nolint:forbidigo // crypto/tls cannot be such a client, and all else of this package is tried with Go alone.
-		t.Skip("openssl is not installed: nothing was tried. REQUIRE_OPENSSL=1 makes this a failure")
-	}
+	testneed.Packages(t, "openssl")
 	n, _, err := LoadOrCreate(t.TempDir(), time.Now())
 	if err != nil {
 		t.Fatal(err)
@@ -47,7 +40,8 @@ func TestAnyTLSLibraryConnects(t *testing.T) {
 			"Ed25519 too":   {"ECDSA+SHA256:RSA-PSS+SHA256:ed25519", "Signature type: ed25519"},
 			"RSA alone":     {"RSA-PSS+SHA256:RSA+SHA256", ""}, // which TLS 1.3 does not allow a client
 		} {
-			client := exec.CommandContext(t.Context(), openssl, "s_client", "-brief", "-connect", node.Address, "-tls1_3",
+			client := exec.CommandContext(t.Context(), "openssl", "s_client", "-brief",
+				"-connect", node.Address, "-tls1_3",
 				"-alpn", "h2", "-sigalgs", c.signatures, "-CAfile", trust, "-verify_return_error", "-verify_ip", "127.0.0.1")
 			said, err := client.CombinedOutput() // without an input it ends after the handshake
 			var refused *exec.ExitError

@@ -16,6 +16,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
+	"github.com/lacre-metrology/lacre/internal/testneed"
 	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
@@ -77,13 +78,7 @@ func (o *oracle) check(name string, key *curve.Key, payload string, r, s *big.In
 
 func TestAgainstOpenSSL(t *testing.T) {
 	testshort.StartsProcesses(t)
-	if _, err := exec.LookPath("openssl"); err != nil {
-		if os.Getenv("REQUIRE_OPENSSL") != "" {
-			t.Fatal(err)
-		}
-		//nolint:forbidigo // the standard library lacks five of the curves; the other tests compare module and twin.
-		t.Skip("openssl is not installed. REQUIRE_OPENSSL=1 makes this a failure")
-	}
+	testneed.Packages(t, "openssl")
 	module := compiled(t)
 	for _, c := range curve.All {
 		t.Run(c.Name, func(t *testing.T) {

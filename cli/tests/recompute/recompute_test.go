@@ -11,17 +11,17 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"os"
 	"os/exec"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/internal/testneed"
 	"github.com/lacre-metrology/lacre/internal/testshort"
 	"github.com/lacre-metrology/lacre/sandbox"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
 )
 
 const (
-	python  = "/usr/bin/python3"
+	python  = testneed.Python
 	refused = "outside the profile"
 )
 
@@ -53,11 +53,7 @@ type comparison struct {
 func newComparison(t *testing.T) *comparison {
 	t.Helper()
 	testshort.StartsProcesses(t)
-	for _, program := range []string{python, "node"} {
-		if _, err := exec.LookPath(program); err != nil && os.Getenv("REQUIRE_PYTHON") == "" {
-			t.Skip(program, "is not installed. REQUIRE_PYTHON=1 makes this a failure") //nolint:forbidigo // CI sets it.
-		}
-	}
+	testneed.Packages(t, "python3-cryptography", "nodejs")
 	engine, err := sandbox.NewEngine(t.Context(), sandbox.Config{CrossCheck: sandbox.CrossCheckAlways,
 		OnDivergence: func(d sandbox.Divergence) { t.Errorf("Lacre's engines disagree: %+v", d) }})
 	c := &comparison{T: t, engine: engine}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -13,18 +12,16 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/testneed"
 	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
-const python = "/usr/bin/python3" // Debian's, which has python3-cryptography
+const python = testneed.Python
 
 func needPython(t *testing.T) {
 	t.Helper()
 	testshort.StartsProcesses(t)
-	err := exec.CommandContext(t.Context(), python, "-c", "import cryptography").Run()
-	if err != nil && os.Getenv("REQUIRE_PYTHON") == "" {
-		t.Skip("python3-cryptography is missing. REQUIRE_PYTHON=1 makes this a failure") //nolint:forbidigo // CI sets it.
-	}
+	testneed.Packages(t, "python3-cryptography")
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 }
 

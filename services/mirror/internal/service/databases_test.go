@@ -26,7 +26,7 @@ import (
 func eachPostgres(t *testing.T, variable string, names []string, test func(t *testing.T, w *world, name string)) {
 	t.Parallel()
 	if os.Getenv(variable) == "" {
-		return
+		t.Skipf("%s is not set; run make mirror pgbouncer", variable) //nolint:forbidigo // those targets set it.
 	}
 	for _, name := range names {
 		t.Run(name, func(t *testing.T) { test(t, newWorld(t, dbtest.New(t, "postgres"), statetest.Options{}), name) })

@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/notice"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
+	"github.com/lacre-metrology/lacre/internal/testneed"
 	"github.com/lacre-metrology/lacre/internal/testshort"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/admin/admintest"
@@ -130,13 +131,7 @@ func TestRecipes(t *testing.T) {
 func TestShellStopsAtAnError(t *testing.T) {
 	testshort.StartsProcesses(t)
 	t.Parallel()
-	if _, err := exec.LookPath("sqlite3"); err != nil {
-		if os.Getenv("REQUIRE_SQLITE3") != "" {
-			t.Fatal(err)
-		}
-		//nolint:forbidigo // make test needs only Go, and make mirror requires the shell.
-		t.Skip("the sqlite3 shell is not installed. REQUIRE_SQLITE3=1 makes this a failure")
-	}
+	testneed.Packages(t, "sqlite3")
 	db, queries := dbtest.New(t, "sqlite"), recipes(t)
 	w := newWorld(t, db, statetest.Options{})
 	w.register("km 41", "a")

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/lacre-metrology/lacre/internal/testneed"
 )
 
 func TestCheckTellsChangedFiles(t *testing.T) {
@@ -31,6 +33,7 @@ func TestCheckTellsChangedFiles(t *testing.T) {
 
 // The committed script is the toolchain's, and nobody edited it.
 func TestScriptIsTheToolchains(t *testing.T) {
+	testneed.Toolchain(t, toolchain)
 	want, err := goGlue()
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testneed"
 	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
@@ -52,6 +53,7 @@ func recoveryByD() string {
 
 func TestReplayRefusesTheStepThatBreaksARule(t *testing.T) {
 	testshort.StartsProcesses(t)
+	testneed.Packages(t, "spin", "gcc")
 	const detected = "a open 0a G G;a start 1 1 [b c];"
 	quiet := detected + "a promise 0 3 [b c d];" + cosign("bcd", "x1") + "a write x1 -;a write x2 -;a commit;"
 	for _, c := range []struct{ rule, steps string }{

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/internal/testneed"
 	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
@@ -125,6 +126,7 @@ func mustFork(t *testing.T, parameters string) {
 // counterexample returns steps that violate the property, or "" if an exhaustive search finds none.
 func counterexample(t *testing.T, parameters string, optimise bool) string {
 	t.Helper()
+	testneed.Packages(t, "spin", "gcc", "libc6-dev")
 	dir := t.TempDir()
 	text, err := os.ReadFile("search.pml")
 	if err != nil {

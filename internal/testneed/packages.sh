@@ -1,0 +1,106 @@
+#!/bin/sh
+# Reports which of the programs that the tests use are missing. Programs are named by their Debian package.
+#
+#   packages.sh list TIER...          prints the packages of the tiers
+#   packages.sh missing PACKAGE...    prints those that are missing or too old, on one line
+#
+# Both exit with code 2 if a name is unknown. The Go tests, the Makefile and .ci/install all use this table.
+set -euf
+
+# Each row has a package, the first tier that uses it, and a command that succeeds if the package is usable. The tiers
+# are "test" (`make test`, where the package is optional), "gate" (`.ci/run`) and "all" (`.ci/run all`).
+# shellcheck disable=SC2016 # the commands are expanded when they run.
+table='
+gcc                     test  command -v gcc
+libc6-dev               test  gcc -E -include stdio.h -
+nodejs                  test  command -v node
+openssl                 test  openssl version | grep "^OpenSSL [3-9]"
+python3-cryptography    test  python_imports cryptography
+spin                    test  spin -V | grep "^Spin Version"
+sqlite3                 test  command -v sqlite3
+swtpm                   test  command -v swtpm
+swtpm-tools             test  command -v swtpm_setup && command -v swtpm_localca
+
+chromium                gate  has_chromium
+clang-19                gate  command -v clang-19
+clang-format-19         gate  command -v clang-format-19
+curl                    gate  command -v curl
+fonts-dejavu-core       gate  find /usr/share/fonts -name DejaVuSans.ttf | grep .
+git                     gate  command -v git
+lld-19                  gate  command -v wasm-ld-19
+make                    gate  command -v make
+mypy                    gate  python_imports mypy
+node-typescript         gate  command -v tsc
+postgresql              gate  command -v initdb || find /usr/lib/postgresql -name initdb | grep .
+python3-asn1crypto      gate  python_imports asn1crypto
+shellcheck              gate  command -v shellcheck
+
+dbus                    all   command -v dbus-daemon
+docker-compose          all   docker compose version || command -v docker-compose
+docker.io               all   command -v docker
+e2fsprogs               all   command -v mkfs.ext4 || test -x /usr/sbin/mkfs.ext4
+firefox-esr             all   command -v firefox-esr
+iproute2                all   command -v ss
+libssl-dev              all   gcc -E -include openssl/evp.h -
+libstd-rust-dev-wasm32  all   test -n "${RUSTC:-}" || test -d /usr/lib/rustlib/wasm32-unknown-unknown
+lintian                 all   command -v lintian
+mmdebstrap              all   command -v mmdebstrap
+nftables                all   command -v nft || test -x /usr/sbin/nft
+opensc                  all   command -v pkcs11-tool
+pgbouncer               all   command -v pgbouncer || test -x /usr/sbin/pgbouncer
+procps                  all   command -v pgrep
+prometheus              all   command -v promtool
+protobuf-compiler       all   command -v protoc
+protobuf-compiler-grpc  all   command -v grpc_python_plugin
+python3-grpcio          all   python_imports grpc
+python3-protobuf        all   python_imports google.protobuf
+rustc                   all   command -v "${RUSTC:-/usr/bin/rustc}"
+softhsm2                all   command -v softhsm2-util
+strace                  all   command -v strace
+systemd                 all   test -x /usr/lib/systemd/systemd
+'
+
+# The tests run the system's Python, because another one on the PATH may lack the system's modules. A PATH without any
+# python3 still hides it, as it hides every other program.
+python_imports() {
+  command -v python3 && /usr/bin/python3 -c "import sys, $1; sys.exit(sys.version_info < (3, 11))"
+}
+
+has_chromium() {
+  command -v chromium || command -v chromium-browser || command -v google-chrome ||
+    test -d /Applications/Chromium.app || test -d '/Applications/Google Chrome.app'
+}
+
+fail() {
+  echo "internal/testneed/packages.sh: $1" >&2
+  exit 2
+}
+
+list() {
+  for wanted; do
+    packages=$(echo "$table" | while read -r package tier _; do
+      if [ "$tier" = "$wanted" ]; then echo "$package"; fi
+    done)
+    [ -n "$packages" ] || fail "unknown tier \"$wanted\", want test, gate or all"
+    echo "$packages"
+  done
+}
+
+missing() {
+  absent=
+  for wanted; do
+    probe=$(echo "$table" | while read -r package _ command; do
+      if [ "$package" = "$wanted" ]; then echo "$command"; fi
+    done)
+    [ -n "$probe" ] || fail "unknown package \"$wanted\"; add it to the table"
+    if ! (eval "$probe") </dev/null >/dev/null 2>&1; then
+      absent="$absent $wanted"
+    fi
+  done
+  echo "${absent# }"
+}
+
+case ${1:-} in
+list | missing) "$@" ;;
+*) fail 'want the arguments "list TIER..." or "missing PACKAGE..."' ;;
+esac
