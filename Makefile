@@ -20,8 +20,9 @@ endif
 export CGO_ENABLED := 0
 export GOFLAGS := $(strip $(GOFLAGS) -trimpath)
 
-VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
-LDFLAGS := -X github.com/lacre-metrology/lacre/platform/version.version=$(VERSION)
+VERSION ?= $(shell tools/release.sh version)
+IMAGE_TAG = $(subst +,-,$(VERSION))
+LDFLAGS = -X github.com/lacre-metrology/lacre/platform/version.version=$(VERSION)
 FUZZTIME ?= 10s
 TESTFLAGS ?=
 DIFFER ?= --count 200 # `make interop-py DIFFER=--all` flips every bit
@@ -36,10 +37,10 @@ SLOWEST := ./cli/tests ./cli/tests/bench ./services/ledger ./services/ledger/int
 ONLY ?=
 INCIDENTS ?= # names of files in testbed/drills/links, without .sh
 SHOTS ?= # directory for the screenshots of `make browser`
-# Releases: the oldest, the last one without register proofs, and the newest.
-PREVIOUS ?= fe70dd0
-RELEASED ?= fd5ee854
-NEWEST ?= 1162b4fe
+# Releases: the oldest, the last one without register proofs, and the newest. Each may also be set to a commit.
+PREVIOUS ?= 0.1.0
+RELEASED ?= 0.2.0
+NEWEST ?= $(shell tools/release.sh newest)
 AGE ?= # flags for `lacre bench age`
 DURATION ?= 60s
 MEASUREMENTS ?= 1000000
@@ -116,7 +117,7 @@ examples: build ## run the example meters in Go, Python and C, and the module in
 .PHONY: images
 needs.images := docker.io
 images: build ## build a FROM scratch container image for each program
-	deploy/container/images.sh bin '$(VERSION)'
+	deploy/container/images.sh bin '$(IMAGE_TAG)'
 
 .PHONY: packages
 packages: bin/nfpm ## build .deb, .rpm and .tar.gz packages into dist/, for this machine or for ARCHS="amd64 arm64"
@@ -154,7 +155,7 @@ warm-cache: # compiles what `test`, `verify`, `lint` and `race` of PACKAGES need
 .PHONY: compose
 needs.compose := docker.io docker-compose
 compose: images ## test four organisations as four Compose projects
-	testbed/drills/compose.sh bin '$(VERSION)'
+	testbed/drills/compose.sh bin '$(IMAGE_TAG)'
 
 .PHONY: units
 needs.units := systemd dbus iproute2 procps sqlite3
@@ -181,7 +182,7 @@ machines: packages ## follow docs/operate/deploy.md on four empty machines, then
 
 .PHONY: rolling
 needs.rolling := openssl
-rolling: build ## upgrade from commit PREVIOUS, restart nodes and expire certificates under load; no submission may fail
+rolling: build ## upgrade from release PREVIOUS, restart nodes and expire certificates under load; no submission may fail
 	testbed/drills/previous.sh '$(PREVIOUS)' bin/previous
 	testbed/drills/rolling.sh bin $$([ -x bin/previous/lacre ] && echo bin/previous)
 
@@ -191,20 +192,21 @@ model: ## search the model of certification
 	go test -count=1 -timeout 30m ./testbed/robustness/internal/model -all
 
 .PHONY: same-blocks
-same-blocks: ## check that commit NEWEST produces the same blocks
+same-blocks: ## check that release NEWEST produces the same blocks
 	tools/same-blocks.sh '$(NEWEST)'
 
 .PHONY: upgrade
-upgrade: build ## check that commit RELEASED produces the same blocks, and upgrade its network to the newest record version under load
+upgrade: build ## check that release RELEASED produces the same blocks, and upgrade its network to the newest record version under load
 	tools/same-blocks.sh '$(RELEASED)'
 	testbed/drills/previous.sh '$(RELEASED)' bin/released
 	testbed/drills/upgrade.sh bin bin/released
 
 .PHONY: releases
 needs.releases := python3-cryptography
-releases: build ## upgrade a network of commit NEWEST with two notified bodies, and test every release's meter and verifier against it
-	for commit in $(PREVIOUS) $(RELEASED) $(NEWEST); do testbed/drills/previous.sh $$commit bin/releases/$$commit; done
-	testbed/drills/releases.sh bin $(addprefix bin/releases/,$(PREVIOUS) $(RELEASED) $(NEWEST))
+releases: DRILLED = $(PREVIOUS) $(RELEASED) 0.3.0 $(NEWEST)
+releases: build ## upgrade a network of 0.3.0 with two notified bodies, and test each release's meter and verifier on it
+	for release in $(DRILLED); do testbed/drills/previous.sh $$release bin/releases/$$release; done
+	testbed/drills/releases.sh bin $(addprefix bin/releases/,$(DRILLED))
 
 .PHONY: changes
 needs.changes := iproute2 openssl

@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# Plays random scripts through the state transition of COMMIT and of the working tree, under every record version of
-# COMMIT, and fails unless outcomes, blocks and states are identical. A shallow clone may lack the commit; then only the
-# committed recording is played.
+# Plays random scripts through the state transition of RELEASE and of the working tree, under every record version of
+# RELEASE, and fails unless outcomes, blocks and states are identical. RELEASE is a version or a commit. A shallow clone
+# may lack the commit; then only the committed recording is played.
 #
-#   tools/same-blocks.sh COMMIT [COUNT [FILE]]    # COUNT (50) scripts for each version; FILE keeps the recording
+#   tools/same-blocks.sh RELEASE [COUNT [FILE]]    # COUNT (50) scripts for each version; FILE keeps the recording
 #
 # LACRE_SEED repeats a run.
 set -euo pipefail
 
-commit=${1:?usage: tools/same-blocks.sh COMMIT [COUNT [FILE]]}
+commit=$(tools/release.sh commit "${1:?usage: tools/same-blocks.sh RELEASE [COUNT [FILE]]}")
 play() { go test -vet=off -count=1 -run TestC5_ScriptsGiveTheBlocksOfTheReleasedBuild "$@" ./core/state; }
 if ! git rev-parse --quiet --verify "$commit^{commit}" >/dev/null; then
   echo "this clone has no $commit: playing only the committed recording"

@@ -109,7 +109,7 @@ func TestADayListsContestedAndCorrectedMeasurements(t *testing.T) {
 	}
 }
 
-// The files in testdata/released were written by commit fd5ee854 from the same ledger.
+// The files in testdata/released were written by release 0.2.0 from the same ledger.
 func TestDaysOfTheReleaseStillPassAndGainAssessments(t *testing.T) {
 	c, dir := &client{n: ledger(t)}, t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS("testdata/released")); err != nil {

@@ -1,7 +1,7 @@
 package indexer
 
 // This file reproduces version 1 of a day's assessments, so that published files can still be checked byte for byte.
-// It records what release 1162b4fe wrote, including its mistakes: it does not know periods, canaries or chains of
+// It records what release 0.3.0 wrote, including its mistakes: it does not know periods, canaries or chains of
 // corrections, and it keeps a lifted objection while another one remains. Never change it or reuse it.
 
 import (

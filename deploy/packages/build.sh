@@ -2,7 +2,9 @@
 # Builds dist/: a .deb, an .rpm and a .tar.gz of all programs for each architecture, and SHA256SUMS. The build is
 # reproducible: the same commit and Go version give the same bytes on any machine.
 #
-#   deploy/packages/build.sh NFPM VERSION [ARCH...]    # VERSION as `git describe` prints it; ARCH is amd64 or arm64, else this machine's
+#   deploy/packages/build.sh NFPM VERSION [ARCH...]
+#
+# VERSION is as `tools/release.sh version` prints it. ARCH is amd64 or arm64; the default is this machine's.
 set -euo pipefail
 
 nfpm=$(realpath "$1")
@@ -20,10 +22,12 @@ umask 022
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-# Both package managers order versions so that v1.2.0-rc1 is before v1.2.0, v1.2.0-5-gabc is after it, and an untagged
-# commit is before all others.
-version=$(sed -E 's/^v([0-9])/\1/; s/-dirty$/+dirty/; s/-([0-9]+)-g([0-9a-f]+)/+\1.g\2/; s/-/~/g' <<<"$stamp")
-[[ $stamp =~ ^v?[0-9]+\.[0-9] ]] || version="0~$(date -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S).$version"
+# Both package managers order versions so that 1.2.0~rc1 is before 1.2.0, and 1.2.0+abc is after it. The commit's time
+# orders the builds between two releases. A version without a number is before all others.
+committed=$(date -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S)
+version=${stamp/+/+$committed.}
+version=$(sed -E 's/^v([0-9])/\1/; s/-dirty$/+dirty/; s/-([0-9]+)-g([0-9a-f]+)/+\1.g\2/; s/-/~/g' <<<"$version")
+[[ $stamp =~ ^v?[0-9]+\.[0-9] ]] || version="0~$committed.$version"
 export VERSION=$version
 
 programs=(./cli/cmd/lacre ./services/*/cmd/*)

@@ -142,7 +142,7 @@ func testStore(t *testing.T, s bucket.Store) {
 	}
 }
 
-// The names and files that the build of commit fe70dd0 wrote, through gocloud.dev, are found, and erased whole.
+// The names and files that the build of release 0.1.0 wrote, through gocloud.dev, are found, and erased whole.
 func TestObjectsOfGocloudAreFound(t *testing.T) {
 	const name = "9e666c5598934e336f86a9e2f993960563c8ac914778b752e56f456de4c7f374"
 	server := buckettest.New(t)

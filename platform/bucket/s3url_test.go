@@ -44,7 +44,7 @@ func (d *dialled) serve(t *testing.T, transport *http.Transport) (at string) {
 }
 
 // URLs address buckets as they did when gocloud.dev and the AWS SDK opened them: the requests below are what the build
-// of commit fe70dd0 sent.
+// of release 0.1.0 sent.
 func TestURLsKeepTheirMeaning(t *testing.T) {
 	buckettest.New(t) // the environment
 	const (

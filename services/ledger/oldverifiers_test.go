@@ -13,7 +13,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
-// A bundle that release fe70dd0 asks for and would refute has its registration moved, and no other bundle has.
+// A bundle that release 0.1.0 asks for and would refute has its registration moved, and no other bundle has.
 // testbed/drills/releases.sh runs that release.
 func TestABundleWithALaterSigner(t *testing.T) { simulate(t, testABundleWithALaterSigner) }
 

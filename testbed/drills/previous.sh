@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Builds the binaries of another commit: previous.sh COMMIT DIR. If a shallow clone lacks the commit, the
-# script reports that and leaves DIR empty.
+# Builds the binaries of a release: previous.sh RELEASE DIR. RELEASE is a version or a commit. If a shallow clone lacks
+# the commit, the script reports that and leaves DIR empty.
 set -euo pipefail
 
-commit=$1
+commit=$("$(dirname "$0")/../../tools/release.sh" commit "$1")
 mkdir -p "$2"
 out=$(realpath "$2")
 rm -f "$out"/lacre "$out"/lacre-*

@@ -4,12 +4,13 @@
 # (verdicts.py). The first release founds the network, because a meter must know the founding version.
 # See docs/operate/upgrade.md.
 #
-#   testbed/drills/releases.sh NEW FIRST SECOND THIRD    # directories of the binaries; THIRD has record version 5
+#   testbed/drills/releases.sh NEW FIRST SECOND THIRD NEWEST    # directories of the binaries; THIRD has record version 5
 set -euo pipefail
 
 here=$(dirname "$(realpath "$0")")
 new=$(realpath "$1") first=$(realpath "$2") old=$(realpath "$4")
 declare -A build=([new]=$new [first]=$first [second]=$(realpath "$3") [third]=$old) # each meter has its build's name
+build[newest]=$(realpath "$5")
 for programs in "${build[@]}"; do
   if [ ! -x "$programs/lacre" ]; then
     echo "$programs has no lacre: nothing to upgrade from"
@@ -90,7 +91,7 @@ say "2. record version 5 with two notified bodies; a meter of each build measure
 decide "$roots" network change draft --record-version 5
 decide "$roots rival" network change draft --notified-body "rival=$(key rival)"
 pass "${cases[@]}"
-drive 400ms second third new
+drive 400ms second third newest new
 ( # The first release has no --every. A sample without a receipt stays in the outbox for the next run.
   trap 'exit 0' TERM
   while sleep 0.4; do

@@ -58,7 +58,7 @@ def main() -> None:
         if outcome not in allowed:
             sys.exit(f"{' '.join(command)}: {outcome}, want one of {sorted(allowed)}: {report['conclusion']}")
         shown = report.get("summary", {}).get("considered") or {}
-        if given.deducted and ("considered" in shown or build == "new" and outcome == "unchallenged"):
+        if given.deducted and ("considered" in shown or build in ("new", "newest") and outcome == "unchallenged"):
             if float(shown["considered"]) != int(float(shown["measured"])) - given.deducted:
                 sys.exit(f"{' '.join(command)}: {shown}, want {given.deducted} km/h deducted")
         return outcome
@@ -81,6 +81,8 @@ def main() -> None:
         said.append(f"{build} {verify(build, own, allowed)}")
         if build != "first":  # its --today never returns above record version 1
             verify(build, own, allowed | {"unknown", "uncheckable"}, "--today", "--network", "authority")
+    for file in (newest, fetch("newest", "bundle")):  # the newest release knows record version 6
+        verify("newest", file, {given.outcome})
     print(f"{given.meter} {given.counter} is {given.outcome}: {', '.join(said)}")
 
 

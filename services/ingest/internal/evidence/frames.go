@@ -11,7 +11,7 @@ import (
 const maxFrameHead = 128
 
 // unframe returns a piece as the meter sent it, removing any transfer framing that the store kept. Such pieces
-// exist: at commit fe70dd0, the AWS SDK sends each part of an upload as
+// exist: at release 0.1.0, the AWS SDK sends each part of an upload as
 //
 //	SIZE CR LF bytes CR LF ... 0 CR LF x-amz-checksum-crc32:SUM CR LF CR LF
 //

@@ -146,7 +146,7 @@ func TestDamagedPieceIsNotKept(t *testing.T) {
 }
 
 // Stores that keep the frames of a transfer inside the object are served with bare
-// bytes. What the build of commit fe70dd0 left in them, testdata has a piece of it, is
+// bytes. What the build of release 0.1.0 left in them, testdata has a piece of it, is
 // read as the meter sent it.
 func TestStoreThatKeepsFrames(t *testing.T) {
 	server := buckettest.New(t)

@@ -12,7 +12,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
-// avoidRefutation keeps the verifier of release fe70dd0 from refuting a genuine bundle. For a measurement under the
+// avoidRefutation keeps the verifier of release 0.1.0 from refuting a genuine bundle. For a measurement under the
 // founding configuration, that verifier requires a founding body's signature on every statement about the meter, even
 // on a later one by an authority or a new body. If the registration is moved into the history, released verifiers
 // answer "undecidable". Omitting the statement instead would hide an objection.
@@ -70,7 +70,7 @@ func (g *bundleBuilder) signedByBody(e *envelope.Envelope, config *recordv1.Netw
 }
 
 // firstReplacement returns the position of the first status in a module's chain that replaces another (rule S14), or
-// -1. The Python example of release 1162b4fe would keep both statuses in force, and could then miss a suspension. If
+// -1. The Python example of release 0.3.0 would keep both statuses in force, and could then miss a suspension. If
 // the replacement is listed among the statements on other subjects, that verifier reports an incomplete history.
 func firstReplacement(chain []*recordv1.ProvenRecord) int {
 	var newest *recordv1.AlgorithmStatus // suspension or resumption
