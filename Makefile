@@ -362,10 +362,10 @@ lint: bin/golangci-lint ## lint all Go modules, including the tools
 	cd interop/browser && GOWORK=off ../../bin/golangci-lint run ./...
 	cd examples/verify-go && ../../bin/golangci-lint run ./...
 
-.PHONY: lint-shell
-needs.lint-shell := shellcheck
-lint-shell: ## lint the shell scripts that the recipe lists; add each new script there
-	shellcheck .ci/test internal/testneed/packages.sh
+.PHONY: lint-scripts
+needs.lint-scripts := shellcheck flake8
+lint-scripts: ## lint the shell and Python files, except the older ones in tools/unlinted.txt
+	tools/lint-scripts.sh
 
 .PHONY: vuln
 vuln: bin/govulncheck ## check for known vulnerabilities, or report that the check could not run (needs network access)

@@ -25,6 +25,7 @@ chromium                gate  has_chromium
 clang-19                gate  command -v clang-19
 clang-format-19         gate  command -v clang-format-19
 curl                    gate  command -v curl
+flake8                  gate  command -v flake8
 fonts-dejavu-core       gate  find /usr/share/fonts -name DejaVuSans.ttf | grep .
 git                     gate  command -v git
 lld-19                  gate  command -v wasm-ld-19
