@@ -30,7 +30,7 @@ func (d *demo) showReceipt(ctx context.Context) error {
 	}
 	contents, report := receipt.VerifyBundle(encoded, d.trust, nil)
 	d.hold(report.Verdict == receipt.Verified, "the first bundle is %v: %s", report.Verdict, report.Conclusion)
-	d.say("\nreceipt    %s",
+	d.detail("\nreceipt    %s",
 		strings.ReplaceAll(strings.TrimSpace(receipt.Describe(contents.Receipt, contents).String()), "\n",
 			"\n           "))
 	return nil
@@ -55,7 +55,7 @@ func (d *demo) dialGatewayAs(s *sensor) (*grpc.ClientConn, error) {
 // tamperedSample sends a certified sample again with one bit of its raw vector
 // flipped.
 func (d *demo) tamperedSample(ctx context.Context) error {
-	d.say("")
+	d.say("\nattacks    three attempts to cheat")
 	s := d.meters[0]
 	encoded, err := d.bundle(ctx, s.id, 1)
 	if err != nil {
@@ -75,7 +75,7 @@ func (d *demo) tamperedSample(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.refused("tampered sample", reason.DigestMismatch,
+	d.refused("tampered sample", "one bit of a signed signal was flipped", reason.DigestMismatch,
 		&reason.Error{Reason: reason.Reason(answer.GetRefusal().GetReason()), Detail: answer.GetRefusal().GetDetail()})
 	return nil
 }
@@ -120,7 +120,7 @@ func (d *demo) replayedSample(ctx context.Context) error {
 			break
 		}
 	}
-	d.refused("replayed sample", reason.Duplicate,
+	d.refused("replayed sample", "a certified measurement was submitted again", reason.Duplicate,
 		&reason.Error{Reason: reason.Reason(outcome.GetReason()), Detail: outcome.GetDetail()})
 	return nil
 }
@@ -136,7 +136,7 @@ func (d *demo) tamperedModule(ctx context.Context) error {
 		d.hold(false, "a tampered module was not refused: %v", err)
 		return nil
 	}
-	d.refused("tampered module", reason.UnknownAlgorithm, refusal)
+	d.refused("tampered module", "one bit of the approved software was flipped", reason.UnknownAlgorithm, refusal)
 	event, err := devnet.AwaitEvent(ctx, d.ledger, func(r *recordv1.EventReport) bool {
 		return r.GetKind() == recordv1.EventKind_EVENT_KIND_REFUSED_INSTALLATION
 	})
@@ -145,15 +145,20 @@ func (d *demo) tamperedModule(ctx context.Context) error {
 	}
 	d.hold(event != nil, "the refused installation is not on the ledger")
 	if event != nil {
-		d.say("           recorded on the ledger: %s reported by %s, %s", event.GetSubject(), event.GetReporter(),
+		d.detail("           recorded on the ledger: %s reported by %s, %s", event.GetSubject(), event.GetReporter(),
 			event.GetDetail())
 	}
 	return nil
 }
 
-func (d *demo) refused(what string, want reason.Reason, got *reason.Error) {
-	d.hold(got.Reason == want, "%s was refused with %q, want %q", what, got.Reason, want)
-	d.say("refused    %s: %v", what, got)
+// refused checks that an attack was refused for the expected reason, and prints the refusal.
+func (d *demo) refused(attack, method string, want reason.Reason, got *reason.Error) {
+	if got.Reason != want {
+		d.hold(false, "%s was refused with %q, want %q: %s", attack, got.Reason, want, got.Detail)
+		return
+	}
+	d.brief("refused    %s: %s (%s)", attack, got.Reason, method)
+	d.detail("refused    %s: %v", attack, got)
 }
 
 func (d *demo) receiptsPattern() string {

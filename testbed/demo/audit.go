@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit"
@@ -26,12 +27,13 @@ func (d *demo) audit(ctx context.Context) error {
 		d.hold(false, "the audit found %s at record %d: %s", f.Kind, f.Index, f.Detail)
 	}
 	d.hold(report.Verdict == receipt.Verified, "the audit's verdict is %v: %s", report.Verdict, report.Conclusion)
-	made := uint64(d.Passes + chargingWindows)
+	made := uint64(d.Passes + chargingWindows + 1) // the speeding car is not among the passes
 	d.hold(report.ReExecuted == made, "the audit recomputed %d measurements, want %d", report.ReExecuted, made)
-	d.say(
-		"\naudit      %d blocks, %d records, %d measurements, %d of them computed again with the same result, in %s\n           %v: %s%s",
-		report.Height-report.FromHeight+1, report.Records, report.Measurements, report.ReExecuted, since(started),
-		report.Verdict, report.Conclusion, computations(report))
+	d.brief("\naudit      %v: %s", report.Verdict, strings.ReplaceAll(report.Conclusion, "; ", "\n           "))
+	d.detail("\naudit      %d blocks, %d records, %d measurements, %d of them computed again with the same result, "+
+		"in %s", report.Height-report.FromHeight+1, report.Records, report.Measurements, report.ReExecuted,
+		since(started))
+	d.detail("           %v: %s%s", report.Verdict, report.Conclusion, computations(report))
 	return nil
 }
 

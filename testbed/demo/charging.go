@@ -62,8 +62,11 @@ func (d *demo) charge(ctx context.Context) error {
 	d.hold(len(certified) == chargingWindows, "%d of %d windows of meter %s are certified", len(certified), chargingWindows,
 		charger)
 	d.hold(math.Abs(sum-truth) <= permissible, "meter %s measured %.3f Wh of %.3f", charger, sum, truth)
-	d.say("\ncharging   %d windows of a simulated car at %d W: %.3f Wh certified, %.3f Wh drawn\n           receipt %s",
-		len(certified), chargingWatts, sum, truth, path)
+	d.brief("charging   %d readings of an electric car's charger: %.3f Wh certified, %.3f Wh drawn",
+		len(certified), sum, truth)
+	d.detail("\ncharging   %d windows of a simulated car at %d W: %.3f Wh certified, %.3f Wh drawn",
+		len(certified), chargingWatts, sum, truth)
+	d.detail("           receipt %s", path)
 	return nil
 }
 

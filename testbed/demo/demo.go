@@ -1,6 +1,6 @@
 // Package demo runs the whole system on one machine. It founds a network of nine nodes, and has a notified body
 // approve two built-in modules and register ten speed meters and an electricity meter. It then simulates vehicles of
-// known speed and a charging car, and checks all results.
+// known speed, a charging car and a speeding car, and checks all results.
 //
 // It uses the same services, configuration files and SDK as a real network. Only the numbers of meters and passes
 // are small.
@@ -25,6 +25,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/change"
+	"github.com/lacre-metrology/lacre/platform/shell"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
@@ -34,7 +35,7 @@ type Options struct {
 	// directory of the network, which is kept; by default a new one in the system's temporary directory
 	Dir      string
 	Meters   int    // number of meters; 10 by default
-	Passes   int    // total number of vehicle passes; 1000 by default
+	Passes   int    // number of vehicles in the traffic; 1000 by default
 	Seed     uint64 // seed of the simulated traffic; it is printed
 	Out      io.Writer
 	Progress func(done, total int) // called as measurements are certified; may be nil
@@ -42,7 +43,11 @@ type Options struct {
 	Tracer   trace.Tracer          // tracer of the meters; may be nil
 	Ordering *notation.Engine      // ordering engine of a new network; nil selects Raft
 	Stay     bool                  // after a successful run, keep the network and its web site running until ctx ends
+	Details  bool                  // also print digests, latencies and a whole receipt
+	Program  string                // path of the program in the suggested command; "lacre" by default
 }
+
+const defaultSeed = 20261122
 
 // ErrFailed reports that a check failed. The output has the details.
 var ErrFailed = errors.New("the demonstration failed")
@@ -52,13 +57,15 @@ type demo struct {
 	Options
 	network *devnet.Network
 	trust   *trust.Bundle
+	config  *recordv1.NetworkConfig
 	meters  []*sensor
 	failed  []string // the checks that failed
 
 	ledger    ledgerv1.LedgerServiceClient // the first replica, called anonymously
 	approvals approvalv1.ApprovalServiceClient
 
-	outcomes []outcome // in the order in which the vehicles were driven
+	outcomes  []outcome // in the order in which the vehicles were driven
+	tableFrom time.Time // when the national table takes effect
 }
 
 // Run runs the demonstration. It returns nil only if all checks passed.
@@ -90,12 +97,14 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	defer disconnect()
-	version, err := d.recordVersion(ctx)
-	if err != nil {
+	if d.config, err = d.fetchConfig(ctx); err != nil {
 		return err
 	}
-	d.say("network    %s: %d nodes of %d organisations ready after %s, ordered by %s, record version %d",
-		d.network.Name, len(d.network.Nodes), 4, since(started), d.network.Ordering.Title(), version)
+	d.brief("network    %d nodes of %d organisations run a shared ledger on this machine, ordered by %s",
+		len(d.network.Nodes), 4, d.network.Ordering.Title())
+	d.detail("network    %s: %d nodes of %d organisations ready after %s, ordered by %s, record version %d",
+		d.network.Name, len(d.network.Nodes), 4, since(started), d.network.Ordering.Title(),
+		d.config.GetRecordVersion())
 	return d.network.WithSite(ctx, d.Log, func(ctx context.Context, site string) error {
 		d.say("web site   %s", site)
 		if err := d.run(ctx, started); err != nil || !o.Stay {
@@ -123,33 +132,49 @@ func (d *demo) connect() (disconnect func(), err error) {
 
 // run does all steps on the running network.
 func (d *demo) run(ctx context.Context, started time.Time) error {
-	for _, step := range []func(context.Context) error{d.approve, d.register, d.drive, d.showReceipt, d.charge,
-		d.tamperedSample, d.replayedSample, d.tamperedModule, d.audit} {
-		if err := step(ctx); err != nil {
-			return err
-		}
+	err := d.runSteps(ctx, d.recordTable, d.approve, d.register, d.drive, d.showReceipt, d.charge, d.speedingCar,
+		d.tamperedSample, d.replayedSample, d.tamperedModule, d.audit)
+	if d.Details || err != nil {
+		d.say("\nreceipts   %s", d.receiptsPattern())
+		d.say("trust      %s\n           digest %s", d.network.TrustPath(), d.trust.Digest())
 	}
-	d.say("\nreceipts   %s", d.receiptsPattern())
-	d.say("trust      %s\n           digest %s", d.network.TrustPath(), d.trust.Digest())
-	if len(d.failed) > 0 {
-		for _, f := range d.failed {
-			d.say("FAILED     %s", f)
-		}
-		return fmt.Errorf("%w: %d checks failed", ErrFailed, len(d.failed))
+	if err != nil {
+		return err
 	}
 	file := filepath.Join(d.Dir, PictureFile)
 	if err := os.WriteFile(file, d.picture(d.outcomes, d.network.Shape()), 0o600); err != nil {
 		return err
 	}
 	d.say("picture    %s", file)
+	d.say("\ntry next   verify the speeding car yourself, offline, and recompute its speed from the signals:")
+	d.say(`           %s receipt verify \`, shell.Quoted(d.Program))
+	d.say(`             %s \`, shell.Quoted(filepath.Join(d.network.Dir, carFile)))
+	d.say("             --trust %s", shell.Quoted(d.network.TrustPath()))
 	d.say("\neverything worked, in %s", since(started))
 	return nil
+}
+
+// runSteps runs the steps until one returns an error. It then prints the checks that have failed.
+func (d *demo) runSteps(ctx context.Context, steps ...func(context.Context) error) (err error) {
+	for _, step := range steps {
+		if err = step(ctx); err != nil {
+			break
+		}
+	}
+	for _, f := range d.failed {
+		d.say("FAILED     %s", f)
+	}
+	if err == nil && len(d.failed) > 0 {
+		return fmt.Errorf("%w: %d checks failed", ErrFailed, len(d.failed))
+	}
+	return err
 }
 
 func (o Options) withDefaults() Options {
 	o.Meters = cmp.Or(o.Meters, 10)
 	o.Passes = cmp.Or(o.Passes, 1000)
-	o.Seed = cmp.Or(o.Seed, 20261122)
+	o.Seed = cmp.Or(o.Seed, defaultSeed)
+	o.Program = cmp.Or(o.Program, "lacre")
 	if o.Out == nil {
 		o.Out = io.Discard
 	}
@@ -162,8 +187,23 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
+// say prints a line in both the short and the detailed form.
 func (d *demo) say(format string, args ...any) {
 	fmt.Fprintf(d.Out, format+"\n", args...) //nolint:errcheck // a broken pipe shows at the next write.
+}
+
+// brief prints a line only in the short form.
+func (d *demo) brief(format string, args ...any) {
+	if !d.Details {
+		d.say(format, args...)
+	}
+}
+
+// detail prints a line only in the detailed form.
+func (d *demo) detail(format string, args ...any) {
+	if d.Details {
+		d.say(format, args...)
+	}
 }
 
 // hold records a failure unless the condition is true.

@@ -17,10 +17,11 @@ import (
 // TestDemoHolds runs the demonstration with few passes: everything that `make
 // demo` claims must hold here too.
 func TestDemoHolds(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	var out strings.Builder
-	o := Options{Dir: t.TempDir(), Meters: 3, Passes: 60, Out: &out}
+	o := Options{Dir: t.TempDir(), Meters: 3, Passes: 60, Details: true, Out: &out}
 	if os.Getenv("LACRE_TEST_LOG") != "" {
 		o.Log = slog.New(slog.NewTextHandler(os.Stderr, nil))
 	}

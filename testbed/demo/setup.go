@@ -3,10 +3,12 @@ package demo
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/lacre-metrology/lacre/algorithms/energy"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/governance"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
@@ -14,31 +16,35 @@ import (
 // required is how many of the endorsing organisations must compute the same result.
 const required = 2
 
-// recordVersion returns the record version in force, from the configurations that a replica proves.
-func (d *demo) recordVersion(ctx context.Context) (uint32, error) {
+// fetchConfig returns the newest of the network configurations that a replica proves.
+func (d *demo) fetchConfig(ctx context.Context) (*recordv1.NetworkConfig, error) {
 	proven, err := change.Fetch(ctx, d.ledger)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	history, err := governance.Verify(proven, d.trust)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	return history.Configurations[len(history.Configurations)-1].Message.GetRecordVersion(), nil
+	return history.Configurations[len(history.Configurations)-1].Message, nil
 }
 
 // approve records the notified body's approvals of both instruments' modules, each under a policy that requires two of
 // three endorsers. It then installs the modules at the endorsers.
 func (d *demo) approve(ctx context.Context) error {
-
+	var modules []string
 	for _, of := range []*instrument.Instrument{instrument.Named(energy.Name), instrument.Default()} {
 		terms, answer, err := d.network.ApproveModule(ctx, d.approvals, of, required)
 		if err != nil {
 			return err
 		}
-		d.say("approved   module %s %s, digest %s\n           policy %s, record %d of the ledger", terms.ModuleName,
+		modules = append(modules, terms.ModuleName+" "+terms.ModuleVersion)
+		d.detail("approved   module %s %s, digest %s\n           policy %s, record %d of the ledger", terms.ModuleName,
 			terms.ModuleVersion, terms.Module, terms.Policy, answer.GetIndex())
 	}
+	d.brief("approved   a notified body signed the measuring software: modules %s", strings.Join(modules, " and "))
+	d.brief("           a value counts only if %d of %d organisations compute the same result with that software",
+		required, len(d.network.Endorsers()))
 	return nil
 }
 
@@ -59,6 +65,6 @@ func (d *demo) register(ctx context.Context) error {
 		}
 		d.meters = append(d.meters, s)
 	}
-	d.say("registered %d meters, %d of them with P-256 keys", len(d.meters), (len(d.meters)+4)/5)
+	d.detail("registered %d meters, %d of them with P-256 keys", len(d.meters), (len(d.meters)+4)/5)
 	return nil
 }

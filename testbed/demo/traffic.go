@@ -46,7 +46,9 @@ func speedsKmh() []float64 {
 
 // drive simulates vehicles of known speed at all meters and waits for the receipts.
 func (d *demo) drive(ctx context.Context) error {
-	d.say("traffic    %d simulated passes of known speed, seed %d", d.Passes, d.Seed)
+	d.brief("\ntraffic    %s of known speed at %s, seed %d",
+		count(d.Passes, "simulated vehicle"), count(d.Meters, "registered meter"), d.Seed)
+	d.detail("traffic    %d simulated passes of known speed, seed %d", d.Passes, d.Seed)
 	var done int
 	var counting sync.Mutex
 	for _, s := range d.meters {
@@ -170,18 +172,32 @@ func (d *demo) judge(elapsed time.Duration) {
 	d.hold(total == d.Passes, "%d passes were recorded, %d were driven", total, d.Passes)
 	d.hold(accepted > 0, "no pass was measured")
 	slices.Sort(latencies)
-	d.say(
-		"accuracy   %d of %d measured, %.2f %% of them within the permissible error (3 km/h, 3 %% above 100)\n           largest error %.3f km/h at %.1f km/h; at most %.0f %% of the permissible error; on simulated loops",
-		accepted, total, 100*float64(within)/float64(max(accepted, 1)), largestKmh, atKmh, 100*largest)
+	d.brief("accuracy   %d of %d measured, %d within the permissible error; largest error %.2f km/h",
+		accepted, total, within, largestKmh)
+	d.detail("accuracy   %d of %d measured, %.2f %% of them within the permissible error (3 km/h, 3 %% above 100)",
+		accepted, total, 100*float64(within)/float64(max(accepted, 1)))
+	d.detail("           largest error %.3f km/h at %.1f km/h; at most %.0f %% of the permissible error; "+
+		"on simulated loops", largestKmh, atKmh, 100*largest)
 	for _, code := range slices.Sorted(maps.Keys(refusals)) {
-		d.say("refused    %d with %s", refusals[code], campaign.CodeName(code))
+		d.detail("refused    %d with %s", refusals[code], campaign.CodeName(code))
+	}
+	if refused := len(latencies) - accepted; refused > 0 {
+		d.brief("           the software refused to measure %s; --details shows why", count(refused, "vehicle"))
 	}
 	if len(refusals) == 0 {
-		d.say("refused    none")
+		d.detail("refused    none")
 	}
-	d.say("speed      %.0f measurements/s certified, latency p50 %s p90 %s p99 %s max %s",
+	d.detail("speed      %.0f measurements/s certified, latency p50 %s p90 %s p99 %s max %s",
 		float64(total)/elapsed.Seconds(), percentile(latencies, 50), percentile(latencies, 90),
 		percentile(latencies, 99), percentile(latencies, 100))
+}
+
+// count returns n and the noun, which is plural unless n is 1.
+func count(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
 }
 
 func percentile(sorted []time.Duration, p int) time.Duration {

@@ -21,11 +21,15 @@ func NewDemo(a *base.App) *cobra.Command {
 		Use:   "demo",
 		Short: "Run a complete network on this machine once and check the result",
 		Long: `Starts a network of four organisations on this machine, approves a measuring
-module, registers meters, and simulates vehicles at known speeds. It prints the
-accuracy and latency of the measurements, and one receipt. Finally, it runs
-three attacks (a modified sample, a replayed sample and a modified module) and
-audits the whole ledger. The nodes run in one process but communicate only over
-TLS.
+module, registers meters, and simulates vehicles at known speeds. It then shows
+one speeding car with its considered value, the value that counts in law.
+Finally, it runs three attacks (a modified sample, a replayed sample and a
+modified module) and audits the whole ledger. The nodes run in one process but
+communicate only over TLS.
+
+The output fits on one screen unless you give --details. Both forms run the same
+checks. A run takes at least ten seconds, because the national table that gives
+the considered value cannot take effect sooner.
 
 The demo also serves the network's web site and prints its address. In a
 terminal, the site stays up until you press Ctrl-C. In a script, the command
@@ -34,14 +38,18 @@ exits when the demo is finished.
 Exit code: 0 if everything worked and every attack was refused; 1 if a check
 failed.`,
 		Example: `  lacre demo
+  lacre demo --details
   lacre demo --passes 100 --meters 2 --network /tmp/lacre-demo`,
 		Args: base.Exactly(0),
 		RunE: func(c *cobra.Command, _ []string) error {
 			o.Ordering = base.Chosen(c, &ordering)
 			o.Out, o.Log, o.Stay = a.Out, newLogger(a, verbose), progress.Scrolls(a.Out)
+			o.Program = unlisted()
 			bar := progress.New(a.Err, "certified measurements")
 			defer bar.Stop()
-			o.Progress = bar.Set
+			if o.Details || progress.Scrolls(a.Err) { // without a terminal, progress takes up to eleven lines
+				o.Progress = bar.Set
+			}
 			err := demo.Run(c.Context(), o)
 			if errors.Is(err, demo.ErrFailed) {
 				return &base.ExitError{Code: base.ExitRefuted, Err: err}
@@ -53,8 +61,9 @@ failed.`,
 		"directory in which to keep the network, its receipts and its trust bundle (default: a temporary one)")
 	base.Alias(c.Flags(), "network", "dir")
 	c.Flags().IntVar(&o.Meters, "meters", 10, "number of meters")
-	c.Flags().IntVar(&o.Passes, "passes", 1000, "number of vehicles in total")
+	c.Flags().IntVar(&o.Passes, "passes", 1000, "number of vehicles in total, besides the speeding car")
 	c.Flags().Uint64Var(&o.Seed, "seed", 0, "seed of the simulated traffic (default: a fixed one, which is printed)")
+	c.Flags().BoolVar(&o.Details, "details", false, "also show digests, latencies and a whole receipt")
 	base.OrderingVar(c, &ordering)
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "show the logs of the nodes")
 	return c
