@@ -42,6 +42,12 @@ failed.`,
   lacre demo --passes 100 --meters 2 --network /tmp/lacre-demo`,
 		Args: base.Exactly(0),
 		RunE: func(c *cobra.Command, _ []string) error {
+			if o.Meters < 0 { // 0 selects the default
+				return base.Usage("--meters is %d, want at least 1", o.Meters)
+			}
+			if o.Passes < 0 {
+				return base.Usage("--passes is %d, want at least 1", o.Passes)
+			}
 			o.Ordering = base.Chosen(c, &ordering)
 			o.Out, o.Log, o.Stay = a.Out, newLogger(a, verbose), progress.Scrolls(a.Out)
 			o.Program = unlisted()
