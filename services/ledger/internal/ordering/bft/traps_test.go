@@ -147,11 +147,11 @@ func TestAPanicOfTheLibraryStartsItAgain(t *testing.T) {
 		c.nodes["b"].engine.sessions.present.Load().consensus.Logger.Panicf("as the library does")
 	}()
 	<-ended
+	testwait.Until(t, "the library restarts", func() error {
+		return testwait.Want(c.nodes["b"].engine.sessions.restarts.Load() > 0, "b is in its first session")
+	})
 	c.submit("b", "after")
 	c.same("after", c.ids...)
-	if c.nodes["b"].engine.sessions.restarts.Load() == 0 {
-		t.Error("the library was not started again")
-	}
 }
 
 // A peer that is asked first and never answers must not keep a replica from catching up.
