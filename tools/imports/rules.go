@@ -18,7 +18,9 @@ var testsMayAlso = map[string][]string{
 }
 
 // everyTestMay lists the helpers that the tests of any folder may import.
-var everyTestMay = []string{"internal/testneed", "internal/testrand", "internal/testshort", "internal/testwait"}
+var everyTestMay = []string{
+	"internal/testneed", "internal/testrand", "internal/testshort", "internal/testtier", "internal/testwait",
+}
 
 // mustNotReach lists packages that a folder must not import, even indirectly. Each includes its subpackages.
 var mustNotReach = []struct{ from, to []string }{
