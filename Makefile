@@ -32,7 +32,7 @@ OLD ?= main
 PACKAGES ?= ./...
 MEASURE ?= /tmp/lacre-measure
 ARCHS ?= # package architectures (amd64, arm64); empty means this machine's
-# `make test` starts these packages first, so that no core is idle at the end.
+# Each tier starts these packages first, so that no core is idle at the end.
 SLOWEST := ./cli/tests ./cli/tests/bench ./services/ledger ./services/ledger/internal/...
 ONLY ?=
 INCIDENTS ?= # names of files in testbed/drills/links, without .sh
@@ -49,7 +49,10 @@ ROBUSTNESS ?= # more flags for the robustness suite, such as -v or -dir
 
 # Many tests wait, so twice as many packages and tests run at once as there are cores. go vet runs in `make lint`.
 AT_ONCE := $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
-GO_TEST := go test -vet=off -p $(AT_ONCE) -parallel $(AT_ONCE)
+COMMON_TESTFLAGS := -vet=off -p $(AT_ONCE) -parallel $(AT_ONCE)
+GO_TEST := go test $(COMMON_TESTFLAGS)
+RUN_TIER := go run ./internal/testtier/run
+TIER_FLAGS = $(COMMON_TESTFLAGS) -timeout 30m $(TESTFLAGS)
 
 # Unless TMPDIR is set, tests keep their files in /dev/shm, if it has 8 GiB free and allows programs. Flushing a disk
 # takes much of their time otherwise.
@@ -126,15 +129,20 @@ packages: bin/nfpm ## build .deb, .rpm and .tar.gz packages into dist/, for this
 ##@ Test
 
 .PHONY: test
-test: ## run all tests, and replay the fuzz corpora; a test that lacks another program is skipped
-	@echo "Compiling and running the tests. The first results take several minutes."
-	@$(NAME_MISSING) \
-	$(IN_MEMORY) $(GO_TEST) -timeout 30m $(TESTFLAGS) $(SLOWEST) ./... && \
-	$(IN_MEMORY) $(GO_TEST) -timeout 30m $(TESTFLAGS) ./services/ledger -bft
+test: ## run the quick tier: the package tests, samples of the long searches, and one pass through the programs
+	@echo "Running the quick tests. This takes a few minutes, and longer the first time."
+	@$(NAME_MISSING) $(IN_MEMORY) $(RUN_TIER) quick '$(SLOWEST) ./...' $(TIER_FLAGS)
 
 .PHONY: test-short
-test-short: ## run the tests of PACKAGES (default: all), except those that start processes or compute for seconds
-	$(IN_MEMORY) $(GO_TEST) -short $(TESTFLAGS) $(PACKAGES)
+test-short: ## run the quick tier of PACKAGES (default: all), except tests that start processes or compute for seconds
+	@$(IN_MEMORY) $(RUN_TIER) quick '$(PACKAGES)' -short $(TIER_FLAGS)
+
+.PHONY: test-integration
+test-integration: ## run the Go tests that `test` leaves out, and then all the ledger's tests with the BFT engine
+	@$(NAME_MISSING) \
+	$(IN_MEMORY) $(RUN_TIER) integration '$(SLOWEST) ./...' $(TIER_FLAGS) && \
+	printf '\nRunning the tests of the ledger with the BFT engine.\n' && \
+	$(IN_MEMORY) $(RUN_TIER) both ./services/ledger $(TIER_FLAGS) -bft
 
 .PHONY: test-sockets
 test-sockets: ## run the ledger's tests on real sockets, the real clock and the disk
@@ -280,7 +288,7 @@ fuzz-corpus: bin/fuzz ## copy a few small inputs found by fuzzing into each test
 	bin/fuzz -keep 12 -only '$(ONLY)'
 
 .PHONY: tamper
-tamper: ## flip every bit of receipts, bundles, a small ledger and its Raft log (make test flips only a sample)
+tamper: ## flip every bit of receipts, bundles, a small ledger and its Raft log (the gate flips only a sample)
 	LACRE_TAMPER=all go test -v -timeout 60m -run 'TestB2_(Every|NoUse)' ./core/receipt
 	LACRE_TAMPER=all go test -v -timeout 60m -run 'FlippedBit|ABitThatFlips' ./services/ledger/internal/ordering/raft ./services/ledger/internal/storage
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
 	w "github.com/lacre-metrology/lacre/sandbox/wasmtest"
 )
@@ -118,6 +119,7 @@ func FuzzCallSequences(f *testing.F) {
 // TestLoadAllocationIsBounded: what a module makes the engines allocate is
 // bounded by a multiple of its size, hostile modules included.
 func TestLoadAllocationIsBounded(t *testing.T) {
+	testtier.Integration(t)
 	testshort.Slow(t)
 	locals := make([]byte, profile.MaxLocals-1)
 	for i := range locals {

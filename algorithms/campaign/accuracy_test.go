@@ -7,6 +7,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/sim"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // run runs a campaign on the twin.
@@ -30,6 +31,7 @@ func TestAccuracy(t *testing.T) {
 // TestAccuracyOnTheHeldOutFamily asks the same of the one family of shapes that
 // was written after the algorithm was finished.
 func TestAccuracyOnTheHeldOutFamily(t *testing.T) {
+	testtier.Integration(t)
 	testshort.Slow(t)
 	holdsAccuracy(t, []sim.Family{sim.Rectangle})
 }
@@ -59,6 +61,7 @@ func holdsAccuracy(t *testing.T, families []sim.Family) {
 // that overlap, 1 m apart. From 2.4 % on, two and a half times what the module
 // tolerates, it must be seen in every pass, whatever the speed's error.
 func TestNoCrosstalkIsAcceptedAboveTheLimit(t *testing.T) {
+	testtier.Integration(t)
 	testshort.Slow(t)
 	for _, channels := range []int{2, 3} {
 		r := run(t, Config{
@@ -84,6 +87,7 @@ func TestNoCrosstalkIsAcceptedAboveTheLimit(t *testing.T) {
 
 // TestNoFaultyPassIsAcceptedAboveTheLimit runs every fault at every severity.
 func TestNoFaultyPassIsAcceptedAboveTheLimit(t *testing.T) {
+	testtier.Integration(t)
 	testshort.Slow(t)
 	c := TypeTest(1)
 	c.Grids = c.Grids[1:]

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // laneRow returns the row of a meter whose speeds have the given median and a standard deviation of 12 %.
@@ -199,6 +200,7 @@ func (r road) falseFlags(bias float64) string {
 
 // TestLaneTables reproduces the tables in the documentation. Its seeds are fixed, because the figures are published.
 func TestLaneTables(t *testing.T) {
+	testtier.Integration(t)
 	testshort.Slow(t)
 	page, err := os.ReadFile("../../docs/operate/statistics.md")
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
@@ -33,6 +34,7 @@ exec lacre statement sign "$file" "$@" --network net --digest "$(lacre statement
 //	found5 DIR  found a development network at record version 5
 //	fleet FILE  write a table with more meters than one request lists
 func TestBodies(t *testing.T) {
+	testtier.Integration(t)
 	testshort.StartsProcesses(t)
 	repository, err := filepath.Abs("../..")
 	if err != nil {

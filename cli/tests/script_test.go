@@ -38,6 +38,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -52,6 +53,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
@@ -65,7 +67,23 @@ func TestMain(m *testing.M) {
 	})
 }
 
+// quickScripts are the scripts that `make test` runs. The first takes the program from an approval to an audit.
+var quickScripts = []string{
+	"testdata/script/network.txtar", "testdata/script/receipt.txtar", "testdata/script/usage.txtar",
+}
+
+func TestScriptsOfTheQuickTier(t *testing.T) { runScripts(t, quickScripts) }
+
 func TestScripts(t *testing.T) {
+	testtier.Integration(t)
+	paths, err := filepath.Glob("testdata/script/*.txtar")
+	if err != nil {
+		t.Fatal(err)
+	}
+	runScripts(t, slices.DeleteFunc(paths, func(path string) bool { return slices.Contains(quickScripts, path) }))
+}
+
+func runScripts(t *testing.T, paths []string) {
 	testshort.StartsProcesses(t)
 	golden, err := filepath.Abs("../../core/testdata/receipts")
 	if err != nil {
@@ -100,7 +118,7 @@ func TestScripts(t *testing.T) {
 		t.Fatal(err)
 	}
 	testscript.Run(t, testscript.Params{
-		Dir:                 "testdata/script",
+		Files:               paths,
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
 		Setup: func(env *testscript.Env) error {

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 )
 
@@ -157,6 +158,7 @@ func billUntil(t *testing.T, until string, quarterHours int) (b bill) {
 }
 
 func TestFromTelegramsToBill(t *testing.T) {
+	testtier.Integration(t)
 	testshort.StartsProcesses(t)
 	page, err := os.ReadFile("README.md")
 	must(t, err)

@@ -31,13 +31,13 @@ func TestSuitesNameMissingPackagesBeforeTheyStart(t *testing.T) {
 func TestMakeTestEndsWithWhatToInstall(t *testing.T) {
 	optional := strings.Join(runScript(t, "list", "test"), " ")
 	advice := "GOTOOLCHAIN=go1.*apt-get install " + optional + "\n"
-	out, err := runMake(t, "--silent", "test", "GO_TEST=true")
+	out, err := runMake(t, "--silent", "test", "RUN_TIER=true")
 	if err != nil {
 		t.Errorf("make failed although the tests passed: %v", err)
 	}
 	wantMatch(t, out, advice+"$")
 
-	out, err = runMake(t, "--silent", "test", "GO_TEST=false")
+	out, err = runMake(t, "--silent", "test", "RUN_TIER=false")
 	if err == nil {
 		t.Error("make succeeded although the tests failed")
 	}

@@ -23,6 +23,6 @@ func Slow(t testing.TB) {
 func skip(t testing.TB, why string) {
 	t.Helper()
 	if testing.Short() {
-		t.Skipf("-short: the test %s", why) //nolint:forbidigo // `make test` runs it.
+		t.Skipf("-short: the test %s", why) //nolint:forbidigo // the gate runs it.
 	}
 }

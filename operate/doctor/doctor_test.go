@@ -17,6 +17,7 @@ import (
 
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/operate/doctor"
 	"github.com/lacre-metrology/lacre/operate/health"
@@ -185,6 +186,7 @@ func TestDoctorAsksTheOthersOfADeadReplica(t *testing.T) {
 
 // Two replicas of four certify nothing, but they still prove the register and count the meters.
 func TestANetworkThatStandsStillIsExamined(t *testing.T) {
+	testtier.Integration(t)
 	n := network(t)
 	quiet := slog.New(slog.DiscardHandler)
 	if err := n.ServeFor(t.Context(), quiet, n.Prepare); err != nil {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/operate/doctor"
 	"github.com/lacre-metrology/lacre/operate/founding"
@@ -56,6 +57,7 @@ func hanging(t *testing.T) string {
 }
 
 func TestAnswerDoesNotDependOnWhatOneMachineReaches(t *testing.T) {
+	testtier.Integration(t)
 	n, err := devnet.CreateWithGateways(t.TempDir(), devnet.DefaultShape(), 2, time.Now())
 	must(t, err)
 	start(t, n)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
@@ -35,6 +36,7 @@ func organisation(t *testing.T) string {
 
 // One stick is copied to another.
 func TestCopyOfAStick(t *testing.T) {
+	testtier.Integration(t)
 	testshort.Slow(t)
 	medium := t.TempDir()
 	list, err := Copy(organisation(t), []string{medium}, passphrases, false)

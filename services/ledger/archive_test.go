@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
 
@@ -121,6 +122,7 @@ func testArchiveReadsWhatIsSound(t *testing.T) {
 // Damage in the newest blocks, which a replica re-hashes before it starts, does
 // not keep an auditor from the others: it is named, and all else is read.
 func TestArchiveNamesDamageInTheNewestBlocks(t *testing.T) {
+	testtier.Integration(t)
 	simulate(t, testArchiveNamesDamageInTheNewestBlocks)
 }
 
@@ -219,7 +221,10 @@ func flipIn(t *testing.T, dir string, stored []byte) {
 }
 
 // A stopped replica's directory answers as the replica did, with receipts that verify, and says what it cannot.
-func TestArchiveAnswersQuestions(t *testing.T) { simulate(t, testArchiveAnswersQuestions) }
+func TestArchiveAnswersQuestions(t *testing.T) {
+	testtier.Integration(t)
+	simulate(t, testArchiveAnswersQuestions)
+}
 
 func testArchiveAnswersQuestions(t *testing.T) {
 	c, m := running(t)

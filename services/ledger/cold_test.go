@@ -11,6 +11,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
@@ -19,6 +20,7 @@ import (
 // are read, audited, backed up and given to a replica that lacks the blocks. An
 // offline check reports what is gone there.
 func TestReplicasMoveOldRawVectorsToColdStorage(t *testing.T) {
+	testtier.Integration(t)
 	simulate(t, testReplicasMoveOldRawVectorsToColdStorage)
 }
 

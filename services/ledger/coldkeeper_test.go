@@ -10,6 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/mounted"
 )
@@ -31,7 +32,10 @@ func (c *cluster) gauge(id, name string) float64 {
 }
 
 // A replica that never runs for a whole interval still reaches the last object, which no caller reads.
-func TestColdPassSurvivesRestarts(t *testing.T) { simulate(t, testColdPassSurvivesRestarts) }
+func TestColdPassSurvivesRestarts(t *testing.T) {
+	testtier.Integration(t)
+	simulate(t, testColdPassSurvivesRestarts)
+}
 
 func testColdPassSurvivesRestarts(t *testing.T) {
 	c, _, _, _ := coldCluster(t)
@@ -75,6 +79,7 @@ func testColdPassSurvivesRestarts(t *testing.T) {
 
 // Objects that are present but cannot be read are NOT_READY and are counted, without being taken for damage.
 func TestUnreadableColdObjectsAreCounted(t *testing.T) {
+	testtier.Integration(t)
 	simulate(t, testUnreadableColdObjectsAreCounted)
 }
 
@@ -118,7 +123,10 @@ func testUnreadableColdObjectsAreCounted(t *testing.T) {
 }
 
 // A pass is spread over the period, and ends before the period does.
-func TestColdPassKeepsToItsPeriod(t *testing.T) { simulate(t, testColdPassKeepsToItsPeriod) }
+func TestColdPassKeepsToItsPeriod(t *testing.T) {
+	testtier.Integration(t)
+	simulate(t, testColdPassKeepsToItsPeriod)
+}
 
 func testColdPassKeepsToItsPeriod(t *testing.T) {
 	c, _, _, _ := coldCluster(t)

@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/services/ledger/backup"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
@@ -58,6 +59,7 @@ func (c *cluster) store(id string) *storage.Store { return c.nodes[id].service.l
 // Moved records serve receipts and a late replica. Lost objects are repaired from the other replicas, and a backup
 // with its own copy of the objects restores a replica that lost both its disk and its cold storage.
 func TestRecordsInColdStorageAreServedRepairedAndRestored(t *testing.T) {
+	testtier.Integration(t)
 	simulate(t, testRecordsInColdStorageAreServedRepairedAndRestored)
 }
 
@@ -151,6 +153,7 @@ func testRecordsInColdStorageAreServedRepairedAndRestored(t *testing.T) {
 // when it returns. An empty store that an operator has claimed gets its records back from the other replicas, and the
 // raw vectors that it lacks do not stop the replica.
 func TestUnmountedColdDirectoryIsUnreachable(t *testing.T) {
+	testtier.Integration(t)
 	simulate(t, testUnmountedColdDirectoryIsUnreachable)
 }
 
@@ -215,6 +218,7 @@ func testUnmountedColdDirectoryIsUnreachable(t *testing.T) {
 // Three of four replicas, all of which the quorum needs, start and certify while their buckets accept connections and
 // never answer.
 func TestReplicasStartAndCertifyWhileTheirBucketsHang(t *testing.T) {
+	testtier.Integration(t)
 	c, m, request, _ := coldCluster(t)
 	three := four[:3]
 	c.halt(three...)
@@ -246,6 +250,7 @@ func TestReplicasStartAndCertifyWhileTheirBucketsHang(t *testing.T) {
 
 // A replica takes a snapshot and the history from replicas whose records have moved, and moves its own.
 func TestSnapshotJoinWithRecordsInColdStorage(t *testing.T) {
+	testtier.Integration(t)
 	simulate(t, testSnapshotJoinWithRecordsInColdStorage)
 }
 
@@ -279,6 +284,7 @@ func testSnapshotJoinWithRecordsInColdStorage(t *testing.T) {
 
 // Below record version 5 the transition reads old records, so they stay.
 func TestRecordsStayBelowRecordVersion5(t *testing.T) {
+	testtier.Integration(t)
 	simulate(t, testRecordsStayBelowRecordVersion5)
 }
 

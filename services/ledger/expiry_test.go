@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
@@ -68,7 +69,10 @@ func key(counter uint64) *ledgerv1.MeasurementKey {
 // Where raw vectors expired, everything else is served as before, and what is gone
 // says by which decision; where they are kept, nothing changed. A replica that joins
 // where nobody has them any more takes part all the same.
-func TestS4_ReplicasDropWhatExpired(t *testing.T) { simulate(t, testS4_ReplicasDropWhatExpired) }
+func TestS4_ReplicasDropWhatExpired(t *testing.T) {
+	testtier.Integration(t)
+	simulate(t, testS4_ReplicasDropWhatExpired)
+}
 
 func testS4_ReplicasDropWhatExpired(t *testing.T) {
 	c, m, before := dropsExpired(t)

@@ -39,6 +39,20 @@ func TestLeaderDiesAndTheOthersGoOn(t *testing.T) {
 	c.same(four...)
 }
 
+// Most other tests use the BFT engine only with -bft, which `make test` does not set.
+func TestBFTCommitsWithAReplicaDown(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, statetest.Options{Ordering: recordv1.Ordering_ORDERING_BFT, RecordVersion: state.RecordVersion})
+	c.start(four...)
+	c.approve(c.leader(four...))
+	m := c.register(c.leader(four...), "meter-1")
+	dead := c.follower(four...)
+	c.kill(dead)
+	rest := slices.DeleteFunc(slices.Clone(four), func(id string) bool { return id == dead })
+	c.measure(c.leader(rest...), m, 2)
+	c.same(rest...)
+}
+
 func TestStopAllStartAll(t *testing.T) { simulate(t, testStopAllStartAll) }
 
 func testStopAllStartAll(t *testing.T) {

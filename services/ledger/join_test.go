@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/raft"
@@ -177,6 +178,7 @@ func testC6_ReplicaJoinsAndReplacesAnother(t *testing.T) {
 // A replica is away while it is removed. When it comes back it learns of that, and
 // ends without ever standing for election where it counts.
 func TestC6_ReplicaThatWasAwayLearnsOfItsRemoval(t *testing.T) {
+	testtier.Integration(t)
 	simulate(t, testC6_ReplicaThatWasAwayLearnsOfItsRemoval)
 }
 
@@ -235,6 +237,7 @@ func (c *cluster) leftBehind(id string) bool {
 // A replica is away while another joins, which leads when it comes back: it refuses
 // the messages of a leader whose registration it does not have, until it has fetched.
 func TestC6_ReplicaThatWasAwayFollowsALeaderThatJoined(t *testing.T) {
+	testtier.Integration(t)
 	simulate(t, testC6_ReplicaThatWasAwayFollowsALeaderThatJoined)
 }
 
@@ -290,6 +293,7 @@ func testC6_ReplicaThatWasAwayFollowsALeaderThatJoined(t *testing.T) {
 // A replica runs, and the ordering does not reach it. It begins again and fetches
 // what it lacks; when it was removed meanwhile, it learns that so, and ends.
 func TestC6_ReplicaThatTheOthersGoOnWithoutFetches(t *testing.T) {
+	testtier.Integration(t)
 	simulate(t, testC6_ReplicaThatTheOthersGoOnWithoutFetches)
 }
 
@@ -386,7 +390,10 @@ func TestLeaderless(t *testing.T) {
 
 // Addresses are read again while a replica runs; only with one does a registered
 // replica get its place.
-func TestPeersAreSetWhileRunning(t *testing.T) { simulate(t, testPeersAreSetWhileRunning) }
+func TestPeersAreSetWhileRunning(t *testing.T) {
+	testtier.Integration(t)
+	simulate(t, testPeersAreSetWhileRunning)
+}
 
 func testPeersAreSetWhileRunning(t *testing.T) {
 	joining := statetest.NewReplica("replica-04", "org-03")

@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	"github.com/lacre-metrology/lacre/core/tlog"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/certify"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fsm"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/engine"
@@ -144,6 +145,7 @@ func (l *told) lines(message string) (lines []string) {
 // what it has, and says how far it is. LACRE_JOIN says how many measurements
 // ("make join" takes a million). A second replica then joins from a snapshot.
 func TestJoiningALargeLedger(t *testing.T) {
+	testtier.Integration(t)
 	t.Parallel()
 	measurements := 8192
 	if text := os.Getenv("LACRE_JOIN"); text != "" {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fsm"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 )
@@ -38,6 +39,7 @@ func (c *cluster) misroute(to string, from ...string) {
 // A new replica applies the change that names it after two old replicas have stopped, and never receives their
 // cosignatures. It cannot assemble the old quorum, so it fetches the certificate.
 func TestC6_ReplicaThatAppliesAChangeLateFetchesItsCertificate(t *testing.T) {
+	testtier.Integration(t)
 	t.Parallel()
 	for name, partial := range map[string]bool{"full store": false, "snapshot": true} {
 		t.Run(name, func(t *testing.T) { simulate(t, func(t *testing.T) { testLateChange(t, partial) }) })

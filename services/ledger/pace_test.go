@@ -10,10 +10,12 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/pace"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // Under either engine every replica directs callers to the leader, whose cutter paces them.
 func TestConcurrentCallersArePacedAtTheLeader(t *testing.T) {
+	testtier.Integration(t)
 	t.Parallel()
 	t.Run("raft", func(t *testing.T) { simulate(t, func(t *testing.T) { testPacing(t, 0) }) })
 	t.Run("bft", func(t *testing.T) {

@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/core/state/statetest"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // Replicas pack what is full while they work: reads, backups and replicas that
 // lack the blocks go on from packed segments.
 func TestReplicasPackFullSegmentsBehind(t *testing.T) {
+	testtier.Integration(t)
 	simulate(t, testReplicasPackFullSegmentsBehind)
 }
 

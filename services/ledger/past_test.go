@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 	"github.com/lacre-metrology/lacre/services/ledger/replica"
@@ -30,6 +31,7 @@ func (c *cluster) pin(at, peer, key string) []Peer {
 
 // N1: the genesis file has the old TLS keys of two replicas, so the pinned keys must lead a third to the ledger.
 func TestN1_AReplicaJoinsAfterItsPeersHaveNewTLSKeys(t *testing.T) {
+	testtier.Integration(t)
 	simulate(t, func(t *testing.T) {
 		c, m := running(t)
 		via, lost := four[2], four[3]
@@ -86,6 +88,7 @@ func TestN1_APinnedKeyDoesNotOverruleTheLedger(t *testing.T) {
 // C8: of two survivors one lacks a block. The quorum needs it, although it cannot hear from three replicas of the old
 // configuration, and although the certificates that it fetches have cosignatures of its old key.
 func TestC8_OneOfTwoSurvivorsRejoins(t *testing.T) {
+	testtier.Integration(t)
 	simulate(t, func(t *testing.T) {
 		c, m := running(t)
 		survivors := four[:2]
@@ -124,6 +127,7 @@ func (c *cluster) recoverAndRejoin(survivors ...string) {
 
 // C8: the files that one recovery kept are not taken for completed steps of the next, and are still kept.
 func TestC8_ALedgerIsRecoveredTwice(t *testing.T) {
+	testtier.Integration(t)
 	simulate(t, func(t *testing.T) {
 		c, m := running(t)
 		survivors, all := four[:3], four
@@ -168,6 +172,7 @@ func TestAnInterruptedInitIsRepeated(t *testing.T) {
 // C8: a new replica that lists only the survivor joins it, although the genesis configuration
 // would need two reports over BFT.
 func TestC8_AReplicaJoinsTheOnlySurvivor(t *testing.T) {
+	testtier.Integration(t)
 	simulate(t, func(t *testing.T) {
 		joining, last := statetest.NewReplica("replica-04", "org-03"), four[0]
 		c := newCluster(t, statetest.Options{}, joining)

@@ -25,6 +25,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
 	"github.com/lacre-metrology/lacre/services/ledger/backup"
@@ -159,6 +160,7 @@ func (c *cluster) crashAtEachStep(id string, partial bool, leastSteps int) {
 // A replica takes a snapshot of a ledger that keeps growing. It is needed for the quorum before it has the history,
 // says what it lacks, resumes the fetch after a restart, and ends as a full copy.
 func TestC2_ReplicaSignsFromASnapshotAndThenFetchesTheHistory(t *testing.T) {
+	testtier.Integration(t)
 	simulate(t, testC2_ReplicaSignsFromASnapshotAndThenFetchesTheHistory)
 }
 
@@ -527,6 +529,7 @@ func testSnapshotsOfLyingPeers(t *testing.T) {
 }
 
 func TestJoiningFallsBackToAFullReplay(t *testing.T) {
+	testtier.Integration(t)
 	t.Parallel()
 	refusing := func(err error) testPeers {
 		return testPeers{open: func(context.Context, string,

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // harmless is an honest sample that the scenario takes for an attack: it must be
@@ -54,6 +55,7 @@ func TestEveryAttackIsAnswered(t *testing.T) {
 
 // The same attacks meet the same answers where another instrument measures.
 func TestAttacksOnEveryInstrument(t *testing.T) {
+	testtier.Integration(t)
 	scenarios, err := Named([]string{"tampered-sample", "one-colludes", "lying-gateway", "many-collude"})
 	if err != nil {
 		t.Fatal(err)

@@ -12,11 +12,13 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // TestDemoHolds runs the demonstration with few passes: everything that `make
 // demo` claims must hold here too.
 func TestDemoHolds(t *testing.T) {
+	testtier.Integration(t)
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()

@@ -15,6 +15,7 @@ import (
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/tracing/tracingtest"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
@@ -46,6 +47,7 @@ var whole = []struct{ name, parent, role string }{
 // gateway and the endorsers to the leader and back, each span within the one
 // above it; a sample that shared its batch is linked with it.
 func TestOneTraceFromMeterToLedger(t *testing.T) {
+	testtier.Integration(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	collector := tracingtest.New(t)

@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 	"github.com/lacre-metrology/lacre/internal/testneed"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // signedPayload returns a valid session. Its length varies with n, to cover the cases of SHA-256's padding.
@@ -77,6 +78,7 @@ func (o *oracle) check(name string, key *curve.Key, payload string, r, s *big.In
 }
 
 func TestAgainstOpenSSL(t *testing.T) {
+	testtier.Integration(t)
 	testshort.StartsProcesses(t)
 	testneed.Packages(t, "openssl")
 	module := compiled(t)

@@ -44,6 +44,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/internal/blocks/blockstest"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 const (
@@ -392,6 +393,7 @@ func compare(t *testing.T, got, want string) {
 }
 
 func TestAPeriodGivesTheAnswerOfAReplayFromItsOwnBlocks(t *testing.T) {
+	testtier.Integration(t)
 	testshort.Slow(t)
 	l := aged(t, 0)
 	for name, q := range questions {
@@ -443,6 +445,7 @@ func TestClosedDaysAreReadWithALimit(t *testing.T) {
 }
 
 func TestEarlierVersionsAndBuildsGiveTheSameAnswers(t *testing.T) {
+	testtier.Integration(t)
 	testshort.Slow(t)
 	for name, version5 := range map[string]int{"raised in the period": 13, "never raised": 99, "an earlier build": 0} {
 		t.Run(name, func(t *testing.T) {

@@ -27,6 +27,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/testrand"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
@@ -37,6 +38,7 @@ import (
 // stuck at block 0 and not ready, and the first approval service is not ready. TestBenchAgeCoversEveryCommand ensures
 // that steps lists every such command.
 func TestEveryCommandTriesAnotherReplica(t *testing.T) {
+	testtier.Integration(t)
 	testshort.StartsProcesses(t)
 	s := running(t)
 	sound, err := founding.ReadBook(s.network.Dir)

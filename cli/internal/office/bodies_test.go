@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signers"
@@ -128,6 +129,7 @@ func (e *examiner) record(review answer) {
 }
 
 func TestTwoNotifiedBodies(t *testing.T) {
+	testtier.Integration(t)
 	b := startBodies(t)
 	south, module := b.south, instrument.Default().Current().Digest
 	day := func(months int) string { return time.Now().UTC().AddDate(0, months, 0).Format(time.DateOnly) }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
@@ -123,6 +124,7 @@ func TestHoldSurvivesAFault(t *testing.T) {
 }
 
 func TestPassphraseIsAskedEachTimeAndNeverKept(t *testing.T) {
+	testtier.Integration(t)
 	testshort.Slow(t)
 	const passphrase = "correct horse battery"
 	n := network(t)

@@ -8,11 +8,13 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/age"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // On a ledger with 20 times the blocks, meters and days, only the commands with a reason in cli/internal/age/steps.go
 // receive more bytes.
 func TestCommandsDoNotGrowWithTheLedger(t *testing.T) {
+	testtier.Integration(t)
 	testshort.StartsProcesses(t)
 	o := small(t)
 	o.Register = 20
@@ -22,6 +24,7 @@ func TestCommandsDoNotGrowWithTheLedger(t *testing.T) {
 
 // A command whose answer covers every meter may grow with the meters, but not with the blocks.
 func TestCommandsAboutAllMetersDoNotGrowWithTheBlocks(t *testing.T) {
+	testtier.Integration(t)
 	testshort.StartsProcesses(t)
 	o := small(t)
 	o.SameMeters = true

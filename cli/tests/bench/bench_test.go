@@ -26,6 +26,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/command"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/platform/daemon"
 	"github.com/lacre-metrology/lacre/services/approval"
 	"github.com/lacre-metrology/lacre/services/compute"
@@ -72,6 +73,7 @@ func service[C any](name string, open func(context.Context, C, *slog.Logger) (ru
 }
 
 func TestBench(t *testing.T) {
+	testtier.Integration(t)
 	testshort.StartsProcesses(t)
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata",

@@ -23,6 +23,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/devtsa"
 	"github.com/lacre-metrology/lacre/internal/sockets/socketstest"
 	"github.com/lacre-metrology/lacre/internal/testrand"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 var days = flag.Int("days", 30, "days between the feeder's rounds in TestB6_TwentyYears")
@@ -60,7 +61,10 @@ func (w *world) live(l *ledger, until int) {
 	})
 }
 
-func TestB6_TwentyYears(t *testing.T) { socketstest.Simulate(t, twentyYears) }
+func TestB6_TwentyYears(t *testing.T) {
+	testtier.Integration(t)
+	socketstest.Simulate(t, twentyYears)
+}
 
 func twentyYears(t *testing.T) {
 	w, l := newWorld(t), found(t, 72)

@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	station "github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 	"github.com/lacre-metrology/lacre/core/testseed"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
 	w "github.com/lacre-metrology/lacre/sandbox/wasmtest"
 )
@@ -21,6 +22,7 @@ import (
 const fuelLimit = 50_000
 
 func TestGeneratedModules(t *testing.T) {
+	testtier.Integration(t)
 	c, rng, count := newComparison(t), rand.New(rand.NewPCG(testseed.New(t), 0)), 200
 	if *long {
 		count = 10_000
@@ -47,6 +49,7 @@ func TestGeneratedModules(t *testing.T) {
 
 // TestEveryInstruction tries each byte as an opcode, and each operation on the edges of its operands' ranges.
 func TestEveryInstruction(t *testing.T) {
+	testtier.Integration(t)
 	c := newComparison(t)
 	edges := []int64{0, 1, -1, -7, 33, 64, w.InputPtr + 8, profile.PageBytes - 2, 1<<31 - 1, -1 << 31,
 		1<<63 - 1, -1 << 63}

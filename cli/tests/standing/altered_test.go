@@ -9,10 +9,12 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/sandbox/wasmtest"
 )
 
 func TestARecalculationUsesTheTableInForce(t *testing.T) {
+	testtier.Integration(t)
 	s, m, _ := fixed(t, "speed", always)
 	s.pass(m, 2)
 	s.table(20_000)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 var always = span{founded - 60*minute, forever}
@@ -58,6 +59,7 @@ func TestAMeasurementAfterDroppedParametersCanBeChecked(t *testing.T) {
 }
 
 func TestS12_ARevealVoidsOnlyItsOwnSignals(t *testing.T) {
+	testtier.Integration(t)
 	s, m, check := fixed(t, "speed", always)
 	var tests []*test
 	var got []string
@@ -79,6 +81,7 @@ func TestS12_ARevealVoidsOnlyItsOwnSignals(t *testing.T) {
 }
 
 func TestTicketsFollowACorrectedSite(t *testing.T) {
+	testtier.Integration(t)
 	s, m, check := fixed(t, "speed", always)
 	slow, fast := s.pass(m, 1), s.pass(m, 3)
 	check(false)
@@ -88,6 +91,7 @@ func TestTicketsFollowACorrectedSite(t *testing.T) {
 }
 
 func TestS12_APeriodIsJudgedAsAWhole(t *testing.T) {
+	testtier.Integration(t)
 	for name, c := range map[string]struct {
 		instrument string
 		during     func(s *served, m *meter, middle span)
@@ -119,6 +123,7 @@ func TestS12_APeriodIsJudgedAsAWhole(t *testing.T) {
 }
 
 func TestS14_ReplacedDecisionsNeverApply(t *testing.T) {
+	testtier.Integration(t)
 	s, m, check := fixed(t, "speed", always)
 	in := func(minutes int64) int64 { return s.now() + minutes*minute }
 	s.publish("br", 3000, in(3))
@@ -143,6 +148,7 @@ func TestS14_ReplacedDecisionsNeverApply(t *testing.T) {
 }
 
 func TestS13_EverySurfaceFollowsTransfersAndSubstitutes(t *testing.T) {
+	testtier.Integration(t)
 	prepare(t)
 	s := serve(t, "speed", 5)
 	check, m := s.watch(), s.register("m-1", "km 7", always)

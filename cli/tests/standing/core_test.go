@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/testseed"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 var (
@@ -210,10 +211,13 @@ func (w *world) checkCore() {
 }
 
 func TestCoreAgreesWithTheModel(t *testing.T) {
-	fixed := 500
-	if testing.Short() {
-		fixed = 100
-	}
+	testtier.Integration(t)
+	compareCore(t, 500)
+}
+
+func TestASampleOfHistoriesAgreesWithTheModel(t *testing.T) { compareCore(t, 100) }
+
+func compareCore(t *testing.T, fixed int) {
 	explore(t, fixed, func(tb testing.TB, instrument string, version uint32) (*world, func(bool)) {
 		w := inMemory(tb, instrument, version)
 		return w, func(last bool) {

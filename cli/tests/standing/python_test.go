@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/testneed"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 const python = testneed.Python
@@ -26,6 +27,7 @@ func needPython(t *testing.T) {
 }
 
 func TestPythonAgreesOnGeneratedHistories(t *testing.T) {
+	testtier.Integration(t)
 	needPython(t)
 	explore(t, 4, func(tb testing.TB, instrument string, version uint32) (*world, func(bool)) {
 		s := serve(tb, instrument, version)
@@ -38,6 +40,7 @@ func TestPythonAgreesOnGeneratedHistories(t *testing.T) {
 }
 
 func TestPythonRecalculatesACorrectionOfACorrection(t *testing.T) {
+	testtier.Integration(t)
 	needPython(t)
 	s := serve(t, "speed", state.RecordVersion)
 	m := s.register("m-1", "km 7", always)
@@ -48,6 +51,7 @@ func TestPythonRecalculatesACorrectionOfACorrection(t *testing.T) {
 }
 
 func TestPythonReadsAHistoryWithoutItsCorrection(t *testing.T) {
+	testtier.Integration(t)
 	needPython(t)
 	s := serve(t, "interval", state.RecordVersion)
 	m := s.register("m-1", "km 7", always)
@@ -58,6 +62,7 @@ func TestPythonReadsAHistoryWithoutItsCorrection(t *testing.T) {
 }
 
 func TestPythonReliesOnTheLedgerForAnEarlierSuspension(t *testing.T) {
+	testtier.Integration(t)
 	needPython(t)
 	s := serve(t, "speed", state.RecordVersion)
 	m := s.register("m-1", "km 7", always)

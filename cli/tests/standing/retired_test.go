@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/testbed/attack"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
@@ -52,6 +53,7 @@ func TestB6_EverySurfaceNoticesAReplicaWithRetiredKeys(t *testing.T) {
 }
 
 func TestB6_OldRecordsStayUnchallengedAfterAllKeysAreReplaced(t *testing.T) {
+	testtier.Integration(t)
 	prepare(t)
 	must := func(err error) {
 		t.Helper()

@@ -29,6 +29,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/services/public"
@@ -36,6 +37,7 @@ import (
 )
 
 func TestSurfacesAgreeWithTheModel(t *testing.T) {
+	testtier.Integration(t)
 	prepare(t)
 	explore(t, 4, func(tb testing.TB, instrument string, version uint32) (*world, func(bool)) {
 		s := serve(tb, instrument, version)

@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"go.etcd.io/bbolt"
 )
 
@@ -239,6 +240,7 @@ func TestAReceiptNeedsAtMostTwoReadsOfColdStorage(t *testing.T) {
 
 // Reading every old record must not leave every record in memory. The test scales the limits down to its small store.
 func TestCachesOfOldRecordsAreBounded(t *testing.T) {
+	testtier.Integration(t)
 	const scale = 128
 	s, m := mustOpen(t, t.TempDir(), recordOptions(newShelf())), newMaker(t, 46)
 	m.config = m.bytes(32)
@@ -349,6 +351,7 @@ func TestHangingColdStorageBlocksNoCommit(t *testing.T) {
 
 // Each step of a move fails: the upload, the read back, the transaction and the removal.
 func TestMovingRecordsBrokenAtEachStep(t *testing.T) {
+	testtier.Integration(t)
 	s, _, sound := recordStore(t, newShelf())
 	want := mustDump(t, s)
 	must(t, s.Close())
@@ -427,6 +430,7 @@ func fetchFrom(honest, source *Store) Fetch {
 }
 
 func TestDamagedObjectsOfRecordsAreReportedAndRepaired(t *testing.T) {
+	testtier.Integration(t)
 	peer, _, _ := recordStore(t, nil)
 	want := dumpSpans(t, peer)
 	for what, damage := range map[string]func(c *shelf, name string){
@@ -543,6 +547,7 @@ func (f *countedFile) ReadAt(b []byte, offset int64) (int, error) {
 // The pages that moves free are reused, so the disk grows by a few bytes for each measurement. The check at a start
 // reads almost none of them.
 func TestOldMeasurementsTakeLittleDiskAndStartTime(t *testing.T) {
+	testtier.Integration(t)
 	testshort.Slow(t)
 	const perBlock, early, more = 64, 150, 750
 	o := recordOptions(newShelf())

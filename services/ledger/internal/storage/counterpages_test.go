@@ -11,6 +11,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/testseed"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"go.etcd.io/bbolt"
 )
 
@@ -156,6 +157,7 @@ func (d *countingDisk) CommitTx(tx *bbolt.Tx) error {
 // much they have measured before. While the newest pages lay between old ones it was
 // some twenty times as much as at the beginning.
 func TestPagesWrittenDoNotGrowWithTheLedger(t *testing.T) {
+	testtier.Integration(t)
 	const meters, blocks = 600, state.CountersPerPage
 	written := func(before uint64) int64 {
 		counter := &countingDisk{}

@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 var errBroken = errors.New("injected failure")
@@ -275,6 +276,27 @@ func reference(t *testing.T) (dumps []string, writes int) {
 // with its block), C2 (a locked block's raw vectors are all on disk), R4 (the
 // applied index is that of the blocks): the dump shows all three.
 func TestC1_C2_R4_EachWriteBrokenTwice(t *testing.T) {
+	testtier.Integration(t)
+	broken := breakWrites(t, 1)
+	for _, what := range []string{"create", "sync directory", "append", "sync", "truncate", "remove", "bbolt"} {
+		if broken[what] == 0 {
+			t.Errorf("no %s was broken", what)
+		}
+	}
+}
+
+// Each write has seven cases, so a stride of 13 reaches all seven at different writes.
+func TestC1_C2_R4_ASampleOfBrokenWrites(t *testing.T) {
+	broken := breakWrites(t, 13)
+	for _, what := range []string{"append", "sync", "bbolt"} {
+		if broken[what] == 0 {
+			t.Errorf("no %s was broken", what)
+		}
+	}
+}
+
+// breakWrites runs one in every stride cases, and returns how often it broke each kind of write.
+func breakWrites(t *testing.T, stride int) map[string]int {
 	testshort.Slow(t)
 	dumps, writes := reference(t)
 	if writes < 25 {
@@ -283,6 +305,7 @@ func TestC1_C2_R4_EachWriteBrokenTwice(t *testing.T) {
 	broken := make(map[string]int)
 	empty := t.TempDir() // copied rather than made, which really syncs
 	must(t, mustOpen(t, empty, small()).Close())
+	cases := 0
 	for at := 1; at <= writes; at++ {
 		for _, how := range []breakage{lost, persisted, torn} {
 			for power, cut := range []func(d *breakingDisk){
@@ -293,6 +316,10 @@ func TestC1_C2_R4_EachWriteBrokenTwice(t *testing.T) {
 				name := fmt.Sprintf("write %d %s, power %d", at, how, power)
 				if how == torn && power > 0 {
 					continue // the cut takes what was torn
+				}
+				cases++
+				if cases%stride != 0 {
+					continue
 				}
 				dir, d := copyDir(t, empty), newBreakingDisk(at, how)
 				var s *Store
@@ -344,12 +371,8 @@ func TestC1_C2_R4_EachWriteBrokenTwice(t *testing.T) {
 			}
 		}
 	}
-	for _, what := range []string{"create", "sync directory", "append", "sync", "truncate", "remove", "bbolt"} {
-		if broken[what] == 0 {
-			t.Errorf("no %s was broken", what)
-		}
-	}
 	t.Logf("broken: %v", broken)
+	return broken
 }
 
 // checkPoisoned checks that a store whose write failed refuses all others. A

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/testseed"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // crowd makes the blocks of many meters, and keeps the state that they must give.
@@ -81,6 +82,7 @@ func wantState(t *testing.T, s *Store, want map[string][]byte) {
 }
 
 func TestDeferredCountersAreStateLikeOther(t *testing.T) {
+	testtier.Integration(t)
 	const meters = 3000
 	dir := t.TempDir()
 	s := mustOpen(t, dir, small())
@@ -131,6 +133,7 @@ func TestDeferredCountersAreStateLikeOther(t *testing.T) {
 
 // Merging every sixteen blocks would write more than one page for each sample.
 func TestScatteredCountersSharePages(t *testing.T) {
+	testtier.Integration(t)
 	const blocks, samples = 30 * mergedTogether, 25
 	counter := &countingDisk{}
 	s := mustOpen(t, t.TempDir(), Options{disk: counter})

@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/testseed"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // chosen takes all bits in the exhaustive form (make tamper), otherwise one in
@@ -176,6 +177,7 @@ func inGroup(t *testing.T, sound *Store, content []byte, problem *DataLossError,
 // when the store is opened or when it is verified; what is read meanwhile is
 // what was stored, or refused.
 func TestEveryFlippedBitOfASegmentIsNamedAndNotServed(t *testing.T) {
+	testtier.Integration(t)
 	testshort.Slow(t)
 	t.Run("plain", func(t *testing.T) { everyFlippedBit(t, 0) })
 	t.Run("packed", func(t *testing.T) { everyFlippedBit(t, 3) })

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/internal/testneed"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 var all = flag.Bool("all", false, "also run the searches that are too large for make test")
@@ -78,6 +79,7 @@ var necessary = []search{
 }
 
 func TestNoConflictingBlocksAreCertified(t *testing.T) {
+	testtier.Integration(t)
 	each(t, safe, func(t *testing.T, s search) {
 		if trail := counterexample(t, s.parameters, !s.small); trail != "" {
 			t.Errorf("counterexample:\n%s", trail)
@@ -86,6 +88,7 @@ func TestNoConflictingBlocksAreCertified(t *testing.T) {
 }
 
 func TestEachRuleAndAssumptionIsNecessary(t *testing.T) {
+	testtier.Integration(t)
 	each(t, necessary, func(t *testing.T, s search) { mustFork(t, s.parameters+" WITHOUT="+s.name) })
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/testseed"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // tamperSegment is small, so that a small log has several segments.
@@ -148,6 +149,7 @@ func write(t *testing.T, path string, b []byte) {
 // named when the log is opened. Behind the last batch, where only zeros are, it
 // is wiped, and nothing else changes.
 func TestR2_EveryFlippedBitOfTheLogIsNamed(t *testing.T) {
+	testtier.Integration(t)
 	testshort.Slow(t)
 	dir, want := tamperable(t)
 	take := chosen(t, 60)
