@@ -12,13 +12,14 @@ import (
 	"fmt"
 	"io"
 	"math/big"
-	"os"
 	"os/exec"
 	"strings"
 	"time"
 
 	"golang.org/x/crypto/cryptobyte"
 	"golang.org/x/crypto/cryptobyte/asn1"
+
+	"github.com/lacre-metrology/lacre/internal/portable"
 )
 
 // External is a signer that delegates to another program, for keys in a smart card, a PKCS#11 HSM or
@@ -51,8 +52,8 @@ const (
 	maxAnswerBytes  = 4 << 10
 )
 
-// StartExternal runs command in a shell and requests its public key. The command's standard error goes to
-// diagnostics. The caller must call Close.
+// StartExternal runs command in sh, or in cmd.exe on Windows, and requests its public key. The command's standard error
+// goes to diagnostics. The caller must call Close.
 func StartExternal(ctx context.Context, command string, diagnostics io.Writer) (*External, error) {
 	return startExternal(ctx, command, nil, diagnostics)
 }
@@ -60,13 +61,14 @@ func StartExternal(ctx context.Context, command string, diagnostics io.Writer) (
 // StartExternalWithPIN is like StartExternal but passes a PIN in the environment variable PKCS11_PIN, so that the
 // program needs no terminal. An empty PIN leaves the prompt to the token's own keypad.
 func StartExternalWithPIN(ctx context.Context, command, pin string, diagnostics io.Writer) (*External, error) {
-	return startExternal(ctx, command, append(os.Environ(), "PKCS11_PIN="+pin), diagnostics)
+	return startExternal(ctx, command, []string{"PKCS11_PIN=" + pin}, diagnostics)
 }
 
 func startExternal(ctx context.Context, command string, env []string, diagnostics io.Writer) (*External, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	e := &External{command: exec.CommandContext(ctx, "sh", "-c", command), cancel: cancel} //nolint:gosec // the signer's own command line.
-	e.command.Env, e.command.Stderr = env, diagnostics
+	e := &External{command: portable.ShellCommand(ctx, command), cancel: cancel}
+	e.command.Env = append(e.command.Environ(), env...)
+	e.command.Stderr = diagnostics
 	e.command.WaitDelay = time.Second
 	in, err := e.command.StdinPipe()
 	if err != nil {
@@ -83,6 +85,8 @@ func startExternal(ctx context.Context, command string, env []string, diagnostic
 		cancel()
 		return nil, fmt.Errorf("%w: %w", ErrExternal, err)
 	}
+	// Cancellation kills only the shell. If the program is the shell's child, as on Windows, the pipe stays open.
+	context.AfterFunc(ctx, func() { _ = out.Close() })
 	e.silent = time.AfterFunc(externalTimeout, cancel)
 	der, err := e.ask("key", "key")
 	if err == nil {
