@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/state"
@@ -193,7 +194,7 @@ func (s *Store) boltOptions(readOnly bool) *bbolt.Options {
 		NoFreelistSync: false,
 		NoStatistics:   true, // avoids a lock per transaction
 	}
-	if !readOnly {
+	if !readOnly && runtime.GOOS != "windows" { // on Windows, bbolt would extend the file to the size of the map
 		// A commit that outgrows the map waits for all readers and remaps. Address space is free, so reserve enough
 		// to make that rare: at least twice the size of the file.
 		o.InitialMmapSize = s.options.MapBytes

@@ -42,6 +42,7 @@
 package storage
 
 import (
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -60,8 +61,8 @@ type Options struct {
 	// The default is small because the garbage collector lets the heap grow to five times the live data. The newest
 	// block is always kept.
 	CacheBytes int64
-	// MapBytes is the minimum address space reserved for store.db; 0 means 4 GiB. A commit that outgrows it waits for
-	// all readers, then maps a larger one.
+	// MapBytes is the minimum address space reserved for store.db; 0 means defaultMapBytes. A commit that outgrows it
+	// waits for all readers, then maps a larger one.
 	MapBytes int
 	// CopyPatience is how long a commit waits for a backup's copy of store.db before the copy is aborted and
 	// restarted; 0 means 2 s.
@@ -91,7 +92,7 @@ type Options struct {
 
 const (
 	defaultCacheBytes = 8 << 20
-	defaultMapBytes   = 4 << 30
+	defaultMapBytes   = min(4<<30, math.MaxInt/8+1) // 256 MiB on a 32-bit system
 	// defaultCopyWait is far below the time limit of a commit (rule R3: 10 s).
 	defaultCopyWait = 2 * time.Second
 
