@@ -28,6 +28,7 @@ import (
 
 	"github.com/google/go-tpm/tpm2"
 
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/meter/internal/tpmfile"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
@@ -82,8 +83,10 @@ func Load(path string) (*Key, error) {
 	if block == nil {
 		return nil, fmt.Errorf("%s: %w", path, ErrNoKey)
 	}
-	if info, err := os.Stat(path); err == nil && info.Mode()&0o077 != 0 {
-		return nil, fmt.Errorf("%s has mode %v, so other users can read it; run chmod 600 on it", path, info.Mode())
+	if info, err := os.Stat(path); err == nil {
+		if err := portable.CheckPrivate(path, info); err != nil {
+			return nil, err
+		}
 	}
 	public, err := ecdsa.ParseUncompressedPublicKey(elliptic.P256(), block.Bytes[min(labelBytes, len(block.Bytes)):])
 	if err != nil || block.Headers["Device"] == "" {

@@ -11,13 +11,13 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 
 	"filippo.io/age"
 	ascii "filippo.io/age/armor" //nolint:misspell // the package is called so.
 
 	"github.com/lacre-metrology/lacre/core/signature"
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -234,9 +234,8 @@ func readSecret(kind error, path string, encrypted func(text []byte) bool) ([]by
 	if err != nil {
 		return nil, err
 	}
-	if info.Mode()&(fs.FileMode(0o077)) != 0 && !encrypted(text) {
-		return nil, fmt.Errorf("%w: %s has mode %v, so other users can read it; run chmod 600 on it", kind,
-			path, info.Mode().Perm())
+	if err := portable.CheckPrivate(path, info); err != nil && !encrypted(text) {
+		return nil, fmt.Errorf("%w: %w", kind, err)
 	}
 	return text, nil
 }

@@ -8,8 +8,8 @@ package cause
 
 import (
 	"errors"
-	"syscall"
 
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
@@ -37,7 +37,7 @@ func Of(err error) (Cause, bool) {
 	switch {
 	case errors.Is(err, identity.ErrCertificateFile):
 		return Cause{Remedy: made["tls.crt"], Lasting: true}, true
-	case errors.Is(err, syscall.EADDRINUSE):
+	case errors.Is(err, portable.ErrAddressInUse):
 		return Cause{What: "another program listens there, or this one is already running",
 			Remedy: "stop that program, or use another address"}, true
 	}

@@ -10,8 +10,8 @@ import (
 	"net/url"
 	"os"
 	"strings"
-	"syscall"
 
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
@@ -102,10 +102,10 @@ func dialling(at, host string, err error) Cause {
 	switch {
 	case errors.As(err, &dns):
 		return naming(host, err)
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case errors.Is(err, portable.ErrConnectionRefused):
 		return Cause{What: "connection refused: no program listens at " + at,
 			Remedy: "start the node, or correct the address"}
-	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
+	case errors.Is(err, portable.ErrHostUnreachable), errors.Is(err, portable.ErrNetworkUnreachable):
 		return Cause{What: "this machine has no route to " + at,
 			Remedy: "check this machine's network, and correct the address"}
 	case err == nil, timeout(err):
@@ -141,7 +141,8 @@ func explainAfterConnect(at string, err error) Cause {
 	case err == nil, timeout(err):
 		return Cause{What: at + " accepts connections, but sends nothing",
 			Remedy: "check that the address is a node's gRPC server, and whether the node hangs"}
-	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+	case errors.Is(err, io.EOF), errors.Is(err, portable.ErrConnectionReset),
+		errors.Is(err, portable.ErrBrokenConnection):
 		return Cause{What: at + " closes connections without sending anything",
 			Remedy: "check that the address is a node's gRPC server, and that no firewall blocks it"}
 	}
@@ -151,5 +152,5 @@ func explainAfterConnect(at string, err error) Cause {
 
 func timeout(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) ||
-		errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, syscall.ETIMEDOUT)
+		errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, portable.ErrTimedOut)
 }

@@ -8,7 +8,8 @@ import (
 	"os/user"
 	"path/filepath"
 	"strconv"
-	"syscall"
+
+	"github.com/lacre-metrology/lacre/internal/portable"
 )
 
 // made maps file names to instructions for recreating the files. The names are those in the directories that `lacre
@@ -59,14 +60,14 @@ func denied(path string) (Cause, bool) {
 	if err != nil {
 		return Cause{}, false
 	}
-	stat, ok := info.Sys().(*syscall.Stat_t)
-	if !ok {
+	uid, _ := portable.Owner(info)
+	if uid == -1 {
 		return Cause{}, false
 	}
-	owner, self := name(int(stat.Uid)), name(os.Geteuid())
+	owner, self := name(uid), name(os.Geteuid())
 	c := Cause{Lasting: true, What: fmt.Sprintf("%s belongs to user %s (mode %04o), and this program runs as %s", path,
 		owner, info.Mode().Perm(), self)}
-	if int(stat.Uid) == os.Geteuid() {
+	if uid == os.Geteuid() {
 		c.Remedy = fmt.Sprintf("give yourself access: chmod u+rwX %s", path)
 		return c, true
 	}

@@ -7,9 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
@@ -116,16 +116,14 @@ func wantOnly(t *testing.T, dir string, names ...string) {
 }
 
 // ownerOf is the user and group of a file.
-func ownerOf(t *testing.T, path string) (owner [2]int) {
+func ownerOf(t *testing.T, path string) [2]int {
 	t.Helper()
 	info, err := os.Stat(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s, ok := info.Sys().(*syscall.Stat_t); ok {
-		owner = [2]int{int(s.Uid), int(s.Gid)}
-	}
-	return owner
+	uid, gid := portable.Owner(info)
+	return [2]int{uid, gid}
 }
 
 // A file that another user reads keeps its mode and its owner when its content is replaced, and one that is made

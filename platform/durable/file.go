@@ -9,7 +9,8 @@
 //   - at most one process holds a directory's Lock.
 //
 // A known hole: a disk that acknowledges a flush without performing it breaks the second invariant, and no program
-// can detect that. The protection against it is the replicas of other organisations, not this package.
+// can detect that. The protection against it is the replicas of other organisations, not this package. On Windows,
+// a network share that cannot flush a directory breaks that invariant too.
 package durable
 
 import (
@@ -20,6 +21,8 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"github.com/lacre-metrology/lacre/internal/portable"
 )
 
 // WriteFile replaces the content of path atomically and durably. It writes a temporary file in the same directory,
@@ -32,8 +35,8 @@ func WriteFile(path string, content []byte, mode fs.FileMode) error {
 	if err != nil {
 		return err
 	}
-	if err := os.Rename(temporary, path); err != nil {
-		return errors.Join(fmt.Errorf("replace %s: %w", path, err), os.Remove(temporary))
+	if err := portable.Rename(temporary, path); err != nil {
+		return errors.Join(fmt.Errorf("replace %s: %w", path, err), portable.Remove(temporary))
 	}
 	return SyncDir(filepath.Dir(path))
 }
@@ -45,15 +48,15 @@ func ReplaceFile(path string, content []byte) error {
 	if err != nil {
 		return err
 	}
-	temporary, err := writeTemporary(path, content, standing.Mode().Perm())
+	temporary, err := writeTemporary(path, content, portable.Perm(path, standing))
 	if err != nil {
 		return err
 	}
 	if err = keepOwner(temporary, standing); err == nil {
-		err = os.Rename(temporary, path)
+		err = portable.Rename(temporary, path)
 	}
 	if err != nil {
-		return errors.Join(fmt.Errorf("replace %s: %w", path, err), os.Remove(temporary))
+		return errors.Join(fmt.Errorf("replace %s: %w", path, err), portable.Remove(temporary))
 	}
 	return SyncDir(filepath.Dir(path))
 }
@@ -80,7 +83,7 @@ func CreateFile(path string, content []byte, mode fs.FileMode) error {
 	if unknown(err) {
 		err = createUnlinked(temporary, path, content, mode)
 	}
-	if removeErr := os.Remove(temporary); err == nil && !errors.Is(removeErr, fs.ErrNotExist) {
+	if removeErr := portable.Remove(temporary); err == nil && !errors.Is(removeErr, fs.ErrNotExist) {
 		err = removeErr
 	}
 	if errors.Is(err, fs.ErrExist) {
@@ -92,7 +95,7 @@ func CreateFile(path string, content []byte, mode fs.FileMode) error {
 	return SyncDir(filepath.Dir(path))
 }
 
-var link = os.Link // tests override it to simulate FAT, which has no hard links
+var link = portable.LinkOrMove // tests override it to simulate FAT, which has no hard links
 
 // unknown reports whether err, from an operation on a file that this process owns, means that the file system does
 // not support the operation.
@@ -124,11 +127,7 @@ func createUnlinked(temporary, path string, content []byte, mode fs.FileMode) er
 
 // SyncDir makes the entries of a directory durable: creations, renames and removals that happened before the call.
 func SyncDir(dir string) error {
-	handle, err := os.Open(dir)
-	if err != nil {
-		return fmt.Errorf("sync directory: %w", err)
-	}
-	if err := errors.Join(handle.Sync(), handle.Close()); err != nil {
+	if err := portable.SyncDir(dir); err != nil {
 		return fmt.Errorf("sync directory %s: %w", dir, err)
 	}
 	return nil
@@ -137,7 +136,7 @@ func SyncDir(dir string) error {
 // writeTemporary writes and syncs content to a temporary file next to path and returns its name. On error it leaves
 // no file behind.
 func writeTemporary(path string, content []byte, mode fs.FileMode) (_ string, err error) {
-	file, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*.tmp")
+	file, err := portable.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*.tmp", mode)
 	if err != nil {
 		return "", fmt.Errorf("write %s: %w", path, err)
 	}
@@ -161,18 +160,19 @@ func writeTemporary(path string, content []byte, mode fs.FileMode) (_ string, er
 // Sweep removes the temporary files left by writes to path that a crash interrupted. The caller must be the only
 // writer of path, and must not write to it during the call.
 func Sweep(path string) error {
-	left, err := filepath.Glob(filepath.Join(quoteMeta(filepath.Dir(path)), quoteMeta("."+filepath.Base(path))+
-		".*.tmp"))
+	dir := filepath.Dir(path)
+	left, err := fs.Glob(os.DirFS(dir), quoteMeta("."+filepath.Base(path))+".*.tmp")
 	if err != nil {
 		return fmt.Errorf("remove temporary files beside %s: %w", path, err)
 	}
 	for _, name := range left {
-		err = errors.Join(err, os.Remove(name))
+		err = errors.Join(err, os.Remove(filepath.Join(dir, name)))
 	}
 	return err
 }
 
-// quoteMeta escapes a name so that it matches literally in a pattern of package filepath.
+// quoteMeta escapes a name so that it matches literally in a pattern of fs.Glob. Package filepath has no escapes
+// on Windows.
 func quoteMeta(name string) string {
 	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(name)
 }

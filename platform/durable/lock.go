@@ -1,5 +1,3 @@
-//go:build unix
-
 package durable
 
 import (
@@ -8,7 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
+
+	"github.com/lacre-metrology/lacre/internal/portable"
 )
 
 // LockName is the file inside a data directory that carries its lock.
@@ -40,9 +39,9 @@ func LockDir(dir, holder string) (*Lock, error) {
 	if err != nil {
 		return nil, fmt.Errorf("lock directory: %w", err)
 	}
-	if err := flock(file); err != nil {
+	if err := portable.TryLock(file); err != nil {
 		defer file.Close() //nolint:errcheck // nothing was written, and the lock error matters more.
-		if errors.Is(err, syscall.EWOULDBLOCK) {
+		if errors.Is(err, portable.ErrLocked) {
 			return nil, &LockedError{Dir: dir, Holder: readHolder(path)}
 		}
 		return nil, fmt.Errorf("lock directory %s: %w", dir, err)
@@ -62,15 +61,6 @@ func LockDir(dir, holder string) (*Lock, error) {
 // that name.
 func (l *Lock) Unlock() error {
 	return l.file.Close()
-}
-
-func flock(file *os.File) error {
-	for {
-		err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-		if !errors.Is(err, syscall.EINTR) {
-			return err
-		}
-	}
 }
 
 func readHolder(path string) string {

@@ -3,7 +3,8 @@ package durable
 import (
 	"io/fs"
 	"os"
-	"syscall"
+
+	"github.com/lacre-metrology/lacre/internal/portable"
 )
 
 // keepOwner gives the file at path the owner and group that it had before, if they differ. Only root can make that
@@ -13,17 +14,9 @@ func keepOwner(path string, before fs.FileInfo) error {
 	if err != nil {
 		return err
 	}
-	was, is := owner(before), owner(own)
-	if was == is {
+	uid, gid := portable.Owner(before)
+	if ownUID, ownGID := portable.Owner(own); ownUID == uid && ownGID == gid {
 		return nil
 	}
-	return os.Lchown(path, was[0], was[1])
-}
-
-// owner returns the user and group ids of a file, or -1 for each if the system has none.
-func owner(info fs.FileInfo) [2]int {
-	if s, ok := info.Sys().(*syscall.Stat_t); ok {
-		return [2]int{int(s.Uid), int(s.Gid)}
-	}
-	return [2]int{-1, -1}
+	return os.Lchown(path, uid, gid)
 }

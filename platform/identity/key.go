@@ -14,12 +14,12 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"io/fs"
 	"math/big"
 	"os"
 	"sync/atomic"
 	"time"
 
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -187,10 +187,8 @@ func ReadTLSKey(path string) (crypto.Signer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read node key: %w", err)
 	}
-	if open := info.Mode().Perm() & (fs.ModePerm &^ 0o700); open != 0 {
-		return nil,
-			fmt.Errorf("%w: %s has mode %04o, want 0600 or stricter: run chmod 600 on it", ErrKeyFile, path,
-				info.Mode().Perm())
+	if err := portable.CheckPrivate(path, info); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrKeyFile, err)
 	}
 	text, err := userfile.Read(path, maxPEMBytes)
 	if err != nil {

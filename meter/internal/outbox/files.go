@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/lacre-metrology/lacre/internal/portable"
 )
 
 // Files is the interface between an outbox and its directory. Names are relative and use slashes. Methods may be
@@ -53,7 +55,7 @@ func OpenDir(path string) (*Dir, error) {
 	if err != nil {
 		return nil, fmt.Errorf("outbox lock: %w", err)
 	}
-	if err := flock(lock); err != nil {
+	if err := portable.TryLock(lock); err != nil {
 		return nil, errors.Join(fmt.Errorf("%w: %s: %w; end the program that has it open", ErrLocked, path, err),
 			lock.Close())
 	}
@@ -102,7 +104,7 @@ func (d *Dir) List(dir string) ([]File, error) {
 }
 
 // Read implements Files.
-func (d *Dir) Read(name string) ([]byte, error) { return os.ReadFile(d.Path(name)) }
+func (d *Dir) Read(name string) ([]byte, error) { return portable.ReadFile(d.Path(name)) }
 
 // Write implements Files.
 func (d *Dir) Write(name string, parts ...[]byte) (err error) {
@@ -120,16 +122,10 @@ func (d *Dir) Write(name string, parts ...[]byte) (err error) {
 }
 
 // Rename implements Files.
-func (d *Dir) Rename(from, to string) error { return os.Rename(d.Path(from), d.Path(to)) }
+func (d *Dir) Rename(from, to string) error { return portable.Rename(d.Path(from), d.Path(to)) }
 
 // Remove implements Files.
-func (d *Dir) Remove(name string) error { return os.Remove(d.Path(name)) }
+func (d *Dir) Remove(name string) error { return portable.Remove(d.Path(name)) }
 
 // SyncDir implements Files.
-func (d *Dir) SyncDir(dir string) error {
-	f, err := os.Open(d.Path(dir))
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
-}
+func (d *Dir) SyncDir(dir string) error { return portable.SyncDir(d.Path(dir)) }
