@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/daily"
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
@@ -230,7 +231,7 @@ func (d *Directory) close(day string, files map[string][]byte) error {
 			return err
 		}
 	}
-	if err := os.Rename(unfinished, folder); err != nil {
+	if err := portable.Rename(unfinished, folder); err != nil {
 		return err
 	}
 	return durable.SyncDir(filepath.Dir(folder))
@@ -326,7 +327,7 @@ func (d *Directory) replace(name string, content []byte) error {
 	if err := os.WriteFile(to+".new", content, 0o644); err != nil { //nolint:gosec // the files are public.
 		return err
 	}
-	return os.Rename(to+".new", to)
+	return portable.Rename(to+".new", to)
 }
 
 func (d *Directory) writeIndex() error {

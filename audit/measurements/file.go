@@ -12,10 +12,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/portable"
 )
 
 // Writer writes rows. Flush writes any buffered data.
@@ -92,7 +92,7 @@ func (f *File) open(path string, asJSON bool, newCSV func(io.Writer) *CSV, take 
 	}
 	// Two writers would duplicate every row. On a file system without locks, a second writer goes
 	// undetected.
-	if errors.Is(syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB), syscall.EWOULDBLOCK) {
+	if errors.Is(portable.TryLock(file), portable.ErrLocked) {
 		return errors.Join(&OtherFileError{path, "another command is appending to it"}, file.Close())
 	}
 	f.file, f.buffer = file, bufio.NewWriterSize(file, 64<<10)

@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/tile"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/witness"
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
@@ -49,7 +50,7 @@ func (c *Copy) Read(ctx context.Context, path string, limit int64) ([]byte, erro
 	if err := os.WriteFile(to+".new", b, 0o644); err != nil { //nolint:gosec // as above.
 		return nil, err
 	}
-	return b, os.Rename(to+".new", to)
+	return b, portable.Rename(to+".new", to)
 }
 
 // Finish writes the checkpoint. All records of its tree must have been read, by this Copy or an earlier one in the

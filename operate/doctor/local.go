@@ -11,8 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
@@ -104,7 +103,7 @@ func (x *examination) localData(n *node) {
 		x.add(n.ID, "data_dir", Fail, noLedgerRemedy(n), "there is no ledger here: %v", err)
 		return
 	}
-	if err := unix.Access(store, unix.W_OK|unix.X_OK); err != nil {
+	if err := portable.CheckWritable(store); err != nil {
 		x.add(n.ID, "data_dir", Fail, dataDirRemedy, "%s is not writable: %v", store, err)
 		return
 	}
@@ -138,8 +137,8 @@ func (x *examination) localLock(n *node, store string) {
 		return
 	}
 	defer file.Close() //nolint:errcheck // opened for reading; closing drops the lock.
-	switch err := unix.Flock(int(file.Fd()), unix.LOCK_SH|unix.LOCK_NB); {
-	case errors.Is(err, unix.EWOULDBLOCK):
+	switch err := portable.TryLockShared(file); {
+	case errors.Is(err, portable.ErrLocked):
 		holder, _ := os.ReadFile(path) // the holder's name is optional
 		x.add(n.ID, "lock", OK, "", "%s is in use by %s", store, strings.TrimSpace(string(holder)))
 	case err != nil:

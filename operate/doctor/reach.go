@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/record"
@@ -13,6 +12,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/operate/health"
 	"github.com/lacre-metrology/lacre/platform/endorsing"
 	"github.com/lacre-metrology/lacre/platform/follower"
@@ -24,7 +24,7 @@ func (x *examination) weigh(ctx context.Context, n health.Network, contacts []*c
 	measured := x.answer.Verdict != health.Partly && len(n.Approvals) > 0 && x.measures(ctx, contacts, s)
 	down, unseen := map[string]bool{}, []string{}
 	for _, c := range contacts {
-		down[c.ID] = down[c.ID] || !measured && errors.Is(c.probed.dial, syscall.ECONNREFUSED)
+		down[c.ID] = down[c.ID] || !measured && errors.Is(c.probed.dial, portable.ErrConnectionRefused)
 	}
 	// A quorum may be certifying out of sight, unless it would need a replica that is down or stands still.
 	able := slices.DeleteFunc(slices.Clone(n.Replicas), func(r health.Replica) bool {

@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/portable"
 	keyfile "github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
@@ -87,7 +88,7 @@ func (o Offline) AddNode(dir string, n PlannedNode, now time.Time) (m *Member, p
 		return nil, "", err
 	}
 	_ = os.Remove(NodeDir(dir, n.ID)) // it is empty or missing
-	if err := os.Rename(NodeDir(making, n.ID), NodeDir(dir, n.ID)); err != nil {
+	if err := portable.Rename(NodeDir(making, n.ID), NodeDir(dir, n.ID)); err != nil {
 		return nil, "", err
 	}
 	return m, path, durable.SyncDir(nodes)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/internal/portable"
 	keyfile "github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -68,7 +69,7 @@ func ReplaceAuthority(dir, passphrase string, now time.Time) (nodes []string, er
 	}
 	for _, path := range []func(dir, organisation string) string{caKeyPath, caPath} {
 		_ = os.Remove(path(dir, m.Organisation+p256Suffix)) // the new CA certifies both kinds of key
-		if err := os.Rename(path(making, m.Organisation), path(dir, m.Organisation)); err != nil {
+		if err := portable.Rename(path(making, m.Organisation), path(dir, m.Organisation)); err != nil {
 			return nil, err
 		}
 	}

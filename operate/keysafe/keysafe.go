@@ -20,8 +20,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -244,7 +244,7 @@ func copyPublic(dir string, media []string) error {
 // separate file system, and that no medium is on the root file system. The keys then survive the loss of
 // any one device.
 func apart(dirs []string) error {
-	root, err := device("/")
+	root, err := device(portable.SystemDir())
 	if err != nil {
 		return err
 	}
@@ -271,15 +271,11 @@ func apart(dirs []string) error {
 
 // device returns the id of the file system that contains path.
 func device(path string) (uint64, error) {
-	info, err := os.Stat(path)
+	status, err := portable.Stat(path)
 	if err != nil {
-		return 0, err
+		return 0, fmt.Errorf("file system of %s: %w", path, err)
 	}
-	stat, ok := info.Sys().(*syscall.Stat_t)
-	if !ok {
-		return 0, fmt.Errorf("%w: cannot determine the file system of %s", ErrUnsafe, path)
-	}
-	return uint64(stat.Dev), nil //nolint:unconvert // its type depends on the system.
+	return status.Device, nil
 }
 
 // RestorePublic copies the public files that Copy wrote to a medium into dir, except those that dir already has. No

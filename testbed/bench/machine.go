@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/prometheus/procfs"
-	"golang.org/x/sys/unix"
 
 	"github.com/lacre-metrology/lacre/platform/version"
 )
@@ -50,10 +49,7 @@ func describeMachine(dir string) (Machine, error) {
 			m.MemoryBytes = *memory.MemTotalBytes
 		}
 	}
-	var name unix.Utsname
-	if err := unix.Uname(&name); err == nil {
-		m.Kernel = unix.ByteSliceToString(name.Release[:])
-	}
+	m.Kernel = kernelRelease()
 	var err error
 	if m.LoadBefore, err = loadAverage(); err != nil {
 		return m, err

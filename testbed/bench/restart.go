@@ -6,8 +6,6 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
@@ -30,7 +28,7 @@ const restartTimeout = 10 * time.Minute
 
 // restart ends a node with a signal, starts it, and measures the time until its health check reports that it serves.
 func (r *run) restart(ctx context.Context, node devnet.Node, signal syscall.Signal) (Restart, error) {
-	result := Restart{Node: node.ID, After: unix.SignalName(signal)}
+	result := Restart{Node: node.ID, After: signalName(signal)}
 	p, err := r.fleet.signal(node.ID, signal)
 	if err != nil {
 		return result, err

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -97,14 +96,6 @@ func (s *Stored) add(n *devnet.Network, replica string) error {
 		*kind += bytes
 	})
 	return errors.Join(err, eachFile(coldDir(n, replica), func(_ string, bytes int64) { s.Cold += bytes }))
-}
-
-// allocated returns the disk space of a file, as du counts it.
-func allocated(info fs.FileInfo) int64 {
-	if stat, ok := info.Sys().(*syscall.Stat_t); ok {
-		return stat.Blocks * 512 // the unit of st_blocks (stat(2))
-	}
-	return info.Size()
 }
 
 // eachFile calls f with the allocated size of each regular file under root, which need not exist.

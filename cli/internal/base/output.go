@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
@@ -88,7 +89,7 @@ func WriteWhole(path string, content []byte, mode fs.FileMode) error {
 		if err != nil {
 			return err
 		}
-		if err := durable.WriteFile(target, content, info.Mode().Perm()); !errors.Is(err, fs.ErrPermission) {
+		if err := durable.WriteFile(target, content, portable.Perm(target, info)); !errors.Is(err, fs.ErrPermission) {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
@@ -85,7 +86,7 @@ func move(from, to string) error {
 	if from == to {
 		return nil
 	}
-	if err := os.Rename(from, to); err != nil {
+	if err := portable.Rename(from, to); err != nil {
 		return err
 	}
 	return durable.SyncDir(filepath.Dir(to))

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
@@ -80,7 +80,7 @@ func chargingKey(text string) (*charging.Key, error) {
 
 // isNoFile reports whether err means that no such file exists. A hexadecimal key can be too long for a file name.
 func isNoFile(err error) bool {
-	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENAMETOOLONG)
+	return errors.Is(err, fs.ErrNotExist) || portable.IsInvalidName(err)
 }
 
 func readRecords(file string) ([]*charging.Record, error) {

@@ -20,6 +20,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"runtime"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -83,6 +84,9 @@ replicated ledger keeps the record. Anyone can check a measurement offline.`,
 	base.CompleteMeters(root)
 	a.AddZones(root)
 	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
+		if err := checkSystem(c, runtime.GOOS); err != nil {
+			return err
+		}
 		if err := base.ResolveAliases(c); err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/audit/charging"
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/internal/table"
 )
 
@@ -96,5 +97,5 @@ func (im *importer) writeList(s *Summary) error {
 	if err := errors.Join(err, w.Flush(), f.Close()); err != nil {
 		return err
 	}
-	return os.Rename(f.Name(), s.List)
+	return portable.Rename(f.Name(), s.List)
 }

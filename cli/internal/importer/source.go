@@ -18,9 +18,8 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/lacre-metrology/lacre/audit/charging"
+	"github.com/lacre-metrology/lacre/internal/portable"
 )
 
 // split divides paths into two groups: files and folders, and streams (standard input and named pipes).
@@ -106,7 +105,7 @@ func fingerprint(f io.ReaderAt, size int64) ([]byte, error) {
 	return sum.Sum(nil), err
 }
 
-func inode(st *unix.Stat_t) string { return fmt.Sprintf("%d:%d", st.Dev, st.Ino) }
+func inode(st portable.Status) string { return fmt.Sprintf("%d:%d", st.Device, st.Inode) }
 
 func (im *importer) cursor(b *parcel, key string) (c cursor, err error) {
 	if recent := b.cursors[key]; recent != nil {
@@ -175,60 +174,62 @@ func (im *importer) readRotated(ctx context.Context, b *parcel, path string) err
 	if err != nil {
 		return err
 	}
-	var st unix.Stat_t
-	if err := unix.Stat(path, &st); err != nil {
+	st, err := portable.Stat(path)
+	if err != nil {
 		return fileError(err)
 	}
 	before, err := im.cursor(b, absolute)
-	if err != nil || before.Inode == inode(&st) {
+	if err != nil || before.Inode == inode(st) {
 		return err
 	}
 	if before.Inode != "" {
 		siblings, _ := os.ReadDir(filepath.Dir(path)) // the file itself may still be readable.
 		for _, entry := range siblings {
-			var other unix.Stat_t
+			if !entry.Type().IsRegular() {
+				continue
+			}
 			name := filepath.Join(filepath.Dir(path), entry.Name())
-			if entry.Type().IsRegular() && unix.Stat(name, &other) == nil && inode(&other) == before.Inode {
+			if other, err := portable.Stat(name); err == nil && inode(other) == before.Inode {
 				if err := im.readFile(ctx, b, name, false); err != nil {
 					return err
 				}
 			}
 		}
 	}
-	b.cursors[absolute] = &cursor{Path: absolute, Inode: inode(&st)}
+	b.cursors[absolute] = &cursor{Path: absolute, Inode: inode(st)}
 	return nil
 }
 
 // readFile reads what is new in a file. A file that was given by name is expected to contain records; a file found in
 // a folder is not.
 func (im *importer) readFile(ctx context.Context, b *parcel, path string, named bool) error {
-	var st unix.Stat_t
-	if err := unix.Stat(path, &st); err != nil {
+	st, err := portable.Stat(path)
+	if err != nil {
 		return fileError(err)
 	}
-	c, err := im.cursor(b, inode(&st))
-	if err != nil || c.Size == st.Size && c.Changed == st.Ctim.Nano() {
+	c, err := im.cursor(b, inode(st))
+	if err != nil || c.Size == st.SizeBytes && c.Changed == st.ChangedUnixNano {
 		return err
 	}
 	f, err := os.Open(path)
 	if err != nil {
 		return fileError(err)
 	}
-	defer f.Close()                                      //nolint:errcheck // it was only read.
-	if err := unix.Fstat(int(f.Fd()), &st); err != nil { // the name may have moved to another file
+	defer f.Close()                                 //nolint:errcheck // it was only read.
+	if st, err = portable.StatFile(f); err != nil { // the name may have moved to another file
 		return fileError(err)
 	}
-	key := inode(&st)
+	key := inode(st)
 	if c, err = im.cursor(b, key); err != nil {
 		return err
 	}
-	if err := c.reopen(f, path, st.Size, st.Mtim.Nano()); err != nil {
+	if err := c.reopen(f, path, st.SizeBytes, st.ModifiedUnixNano); err != nil {
 		return fileError(err)
 	}
 	from := c.Resume
 	b.cleared = append(b.cleared, pathID(path).faultKey(0), c.ID.faultKey(from.Offset))
 	found, last := false, from.Offset
-	for item, err := range scan(io.NewSectionReader(f, from.Offset, st.Size-from.Offset), from) {
+	for item, err := range scan(io.NewSectionReader(f, from.Offset, st.SizeBytes-from.Offset), from) {
 		if found = true; err != nil {
 			b.fault(c.ID, last, path, err)
 			if errors.As(err, new(*fs.PathError)) { // the disk failed, so the file is tried again
@@ -247,11 +248,11 @@ func (im *importer) readFile(ctx context.Context, b *parcel, path string, named 
 			}
 		}
 	}
-	if !found && named && from.Offset == 0 && !im.Follow && (im.oneOff() || st.Size > 0) {
+	if !found && named && from.Offset == 0 && !im.Follow && (im.oneOff() || st.SizeBytes > 0) {
 		b.fault(c.ID, 0, path, charging.ErrNoRecord)
 	}
 	c.skipQuietLines(f, last)
-	c.Changed = st.Ctim.Nano()
+	c.Changed = st.ChangedUnixNano
 	b.cursors[key] = &c
 	return nil
 }

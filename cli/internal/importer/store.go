@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/charging"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
@@ -184,7 +185,7 @@ func (in *inbox) close() error {
 	}
 	err = errors.Join(bolt.Compact(fresh, in.DB, maxBatchBytes), fresh.Sync(), fresh.Close(), in.Close())
 	if err == nil {
-		err = os.Rename(path+".tmp", path)
+		err = portable.Rename(path+".tmp", path)
 	}
 	return errors.Join(err, durable.SyncDir(filepath.Dir(path)))
 }

@@ -162,12 +162,12 @@ func (j *journal) recorded(channels [][]int16, counter uint64, at time.Time) err
 	if err != nil {
 		return err
 	}
-	f, err := os.OpenFile(j.path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	f, err := os.OpenFile(j.path, os.O_WRONLY|os.O_CREATE, 0o600) // with O_APPEND, Windows could not truncate it
 	if err != nil {
 		return err
 	}
 	if err = f.Truncate(j.length); err == nil {
-		_, err = f.Write(append(line, '\n'))
+		_, err = f.WriteAt(append(line, '\n'), j.length)
 	}
 	if err = errors.Join(err, f.Sync(), f.Close()); err == nil && j.length == 0 {
 		err = durable.SyncDir(filepath.Dir(j.path))

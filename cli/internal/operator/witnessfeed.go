@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/platform/rpcclient"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -106,8 +107,10 @@ func (r *witnessFeed) stamping() (s *feeder.Stamping, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("--tsa-file: %w", err)
 		}
-		if info, err := os.Stat(r.tsaFile); err == nil && info.Mode()&0o007 != 0 {
-			return nil, base.Usage("--tsa-file: other users have access to %s; run chmod 600 on it", r.tsaFile)
+		if info, err := os.Stat(r.tsaFile); err == nil && info.Mode()&0o007 != 0 { // the group may have access
+			if err := portable.CheckPrivate(r.tsaFile, info); err != nil {
+				return nil, base.Usage("--tsa-file: %w", err)
+			}
 		}
 		addresses = append(addresses, strings.Fields(string(text))...)
 	}

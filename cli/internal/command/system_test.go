@@ -1,0 +1,32 @@
+package command
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/lacre-metrology/lacre/cli/internal/base"
+)
+
+func TestWindowsRefusesOnlyCommandsForNodes(t *testing.T) {
+	root := newRoot(&base.App{})
+	check := func(path, goos string) error {
+		c, _, err := root.Find(strings.Fields(path)[1:])
+		if err != nil || c.CommandPath() != path {
+			t.Fatalf("there is no command %q: %v", path, err)
+		}
+		return checkSystem(c, goos)
+	}
+	for _, path := range unixOnly {
+		if err := check(path, "windows"); err == nil || !strings.Contains(err.Error(), "WSL") {
+			t.Errorf("%s on Windows: got %v, want an error that names WSL", path, err)
+		}
+		if err := check(path, "darwin"); err != nil {
+			t.Errorf("on macOS: %v", err)
+		}
+	}
+	for _, path := range []string{"lacre receipt verify", "lacre statement sign", "lacre office", "lacre bench table"} {
+		if err := check(path, "windows"); err != nil {
+			t.Error(err)
+		}
+	}
+}

@@ -1,0 +1,6 @@
+package supervisor
+
+import "syscall"
+
+// attributes returns the defaults. The commands that supervise processes refuse to run on Windows.
+func attributes() *syscall.SysProcAttr { return nil }
