@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -205,6 +206,9 @@ func (b *Book) configText(dir string, n Node, operator Admin, pinned bool) (any,
 
 // begin initialises a replica's ledger. It keeps the ledger that an interrupted attempt made for the same replica.
 func begin(c replica.Config) error {
+	if runtime.GOOS == "windows" { // the library of the Raft log cannot flush a directory there
+		return errors.New("a replica cannot be set up on Windows; run the Linux build of lacre in WSL")
+	}
 	if err := datadir.Init(c, slog.New(slog.DiscardHandler)); !errors.Is(err, datadir.ErrInitialised) {
 		return err
 	}
