@@ -196,7 +196,7 @@ func (m *mutation) instruction() {
 
 // body alters one function body: its locals, or an instruction.
 func (m *mutation) body(body []byte) []byte {
-	s := &scan{b: body, functions: 1 << 32}
+	s := &scan{b: body, functions: 1<<31 - 1}
 	for range s.unsigned() {
 		s.unsigned()
 		if s.byte(); s.err != nil {
