@@ -28,8 +28,8 @@ type builtInCall struct {
 	FuelUsed uint64 `json:"fuel_used"`
 }
 
-// TestBuiltInModuleVectors checks that every version of every built-in module returns the recorded results and uses the
-// recorded fuel. LACRE_GOLDEN=write records a new module, but never changes an existing call.
+// TestBuiltInModuleVectors checks that every version of every built-in module returns the recorded results and uses
+// the recorded fuel. LACRE_GOLDEN=write records a new module, but never changes an existing call.
 func TestBuiltInModuleVectors(t *testing.T) {
 	text, err := os.ReadFile(builtInCallsFile)
 	if err != nil {
@@ -81,7 +81,8 @@ func checkCalls(t *testing.T, module *instrument.Module, program *Program, calls
 }
 
 // recordCalls runs a module on a malformed input, on a sound recording and on recordings with the first two faults.
-func recordCalls(t *testing.T, kind *instrument.Instrument, module *instrument.Module, program *Program) []builtInCall {
+func recordCalls(t *testing.T, kind *instrument.Instrument, module *instrument.Module,
+	program *Program) []builtInCall {
 	record := func(name string, input []byte) builtInCall {
 		result, err := program.Run(input, module.FuelLimit)
 		if err != nil {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs the tests of the committed vectors, including the results and fuel of every built-in module, on 32-bit and 64-bit
-# ARM under qemu-user. It fails if a listed test fails, is skipped or does not exist.
+# Runs the tests of the committed vectors, including the results and fuel of every built-in module, on 32-bit and
+# 64-bit ARM under qemu-user. It fails if a listed test fails, is skipped or does not exist.
 #
 #   tools/arm.sh [arm] [arm64]    # default: both
 set -euo pipefail

@@ -98,7 +98,8 @@ func otherAccount(path string, self *windows.SID) (string, error) {
 
 // isPrivileged reports whether account can gain access to a file regardless of its access control list.
 func isPrivileged(account *windows.SID) bool {
-	return account.IsWellKnown(windows.WinLocalSystemSid) || account.IsWellKnown(windows.WinBuiltinAdministratorsSid) ||
+	return account.IsWellKnown(windows.WinLocalSystemSid) ||
+		account.IsWellKnown(windows.WinBuiltinAdministratorsSid) ||
 		account.IsWellKnown(windows.WinCreatorOwnerRightsSid)
 }
 

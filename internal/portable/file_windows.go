@@ -96,8 +96,8 @@ func ReadFile(path string) (content []byte, err error) {
 	return content, err
 }
 
-// retry repeats operation for about two seconds while it fails because a file is in use. Windows cannot rename, replace
-// or remove a file that a reader has open, and virus scanners open every new file.
+// retry repeats operation for about two seconds while it fails because a file is in use. Windows cannot rename,
+// replace or remove a file that a reader has open, and virus scanners open every new file.
 func retry(operation func() error) error {
 	for delay := time.Millisecond; ; delay += delay / 4 {
 		err := operation()

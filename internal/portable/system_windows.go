@@ -12,7 +12,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// These are the errors that sockets return. Package syscall defines the Unix names too, but Windows never returns them.
+// These are the errors that sockets return. Package syscall defines the Unix names too, but Windows never returns
+// them.
 const (
 	ErrAddressInUse       = windows.WSAEADDRINUSE
 	ErrConnectionRefused  = windows.WSAECONNREFUSED

@@ -52,8 +52,8 @@ const (
 	maxAnswerBytes  = 4 << 10
 )
 
-// StartExternal runs command in sh, or in cmd.exe on Windows, and requests its public key. The command's standard error
-// goes to diagnostics. The caller must call Close.
+// StartExternal runs command in sh, or in cmd.exe on Windows, and requests its public key. The command's standard
+// error goes to diagnostics. The caller must call Close.
 func StartExternal(ctx context.Context, command string, diagnostics io.Writer) (*External, error) {
 	return startExternal(ctx, command, nil, diagnostics)
 }

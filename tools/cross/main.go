@@ -2,9 +2,9 @@
 //
 //	cross -for "GOOS/GOARCH..." PACKAGE...
 //
-// It finds what usually breaks a port: names and packages that a system lacks, fields whose type differs, and constants
-// that overflow a 32-bit int. It generates no code, so it is much faster than a build with a cold cache, but it misses
-// errors of the assembler and the linker. `make cross-build` finds those.
+// It finds what usually breaks a port: names and packages that a system lacks, fields whose type differs, and
+// constants that overflow a 32-bit int. It generates no code, so it is much faster than a build with a cold cache,
+// but it misses errors of the assembler and the linker. `make cross-build` finds those.
 package main
 
 import (
