@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // module runs the module on wazero's compiler, the shortest way: the sandbox has its own, with fuel and a validator.
@@ -62,6 +63,7 @@ func encode(t testing.TB, parameters []int64, text string) []byte {
 // TestTwinGivesTheSameBytes compares module and twin on 10,000 inputs: records of all kinds, whole and as extracts,
 // with faults, with characters changed anywhere, other keys, and damaged headers.
 func TestTwinGivesTheSameBytes(t *testing.T) {
+	testtier.Integration(t)
 	testshort.Slow(t)
 	const seed, inputs = 12, 10_000
 	t.Logf("seed %d", seed)

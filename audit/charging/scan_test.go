@@ -16,6 +16,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 	"github.com/lacre-metrology/lacre/audit/charging"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/platform/userfile/userfiletest"
 )
 
@@ -171,6 +172,7 @@ func describe(items []charging.Item) (list []string) {
 }
 
 func TestScanContinuesAndResumes(t *testing.T) {
+	testtier.Integration(t)
 	_, a, keyA := signedAs(t, "A", 1)
 	_, b, keyB := signedAs(t, "B", 1)
 	_, c, _ := signedAs(t, "C", 1)

@@ -24,6 +24,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // exhaustive reports whether the long form was asked for (make tamper): every
@@ -162,6 +163,7 @@ func TestB2_NoUseOfASurplusCosignatureSavesAReceipt(t *testing.T) {
 // Every bit of a bundle is flipped: of its records, proofs, raw vector and
 // module.
 func TestB2_EveryFlippedBitOfABundleIsRefused(t *testing.T) {
+	testtier.Integration(t)
 	testshort.Slow(t)
 	n, first, _ := ledger(t)
 	b := n.Bundle(first[2])

@@ -442,6 +442,7 @@ func unused(t *testing.T) string {
 // The screen has a line for each replica, one leader, and no problem in a sound network; with a replica that its
 // network's book does not reach, the remedy.
 func TestScreenShowsTheNetwork(t *testing.T) {
+	testtier.Integration(t)
 	n := network(t)
 	start(t, n)
 	report := examine(t, doctor.Options{Dir: n.Dir})

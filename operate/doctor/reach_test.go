@@ -126,6 +126,7 @@ func TestEvidenceIsCheckedOnAClosedNetwork(t *testing.T) {
 }
 
 func TestAnUnmountedColdStoreFails(t *testing.T) {
+	testtier.Integration(t)
 	n := network(t)
 	store := filepath.Join(t.TempDir(), "cold")
 	config := filepath.Join(n.NodeDir(replica), "config.yaml")

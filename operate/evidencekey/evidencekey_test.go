@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
@@ -43,6 +44,7 @@ func TestKeyFile(t *testing.T) {
 }
 
 func TestEncryptedKeyFile(t *testing.T) {
+	testtier.Integration(t)
 	testshort.Slow(t)
 	path := filepath.Join(t.TempDir(), "key.age")
 	const secret = "a long enough secret"

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // lines keeps what is logged.
@@ -85,6 +87,7 @@ func pass(d time.Duration) {
 // A certificate's coming end is said 30, 7 and 1 days before it and at it, once each; a renewal is taken without a
 // restart and ends the warnings.
 func TestExpiryIsSaidInTime(t *testing.T) {
+	testtier.Integration(t)
 	synctest.Test(t, func(t *testing.T) {
 		node, key, _, path, said := running(t)
 		const day = 24 * time.Hour

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/owner"
 )
@@ -35,7 +36,10 @@ func contents(t *testing.T, dir string) map[string]digest.Digest {
 // A replica refuses the directory of another one, of its network or of another, and
 // leaves it as it is; so it does when an earlier build made it, which named nobody.
 // That directory's own replica has it named from its next start on.
-func TestADirectoryBelongsToOneReplica(t *testing.T) { simulate(t, testADirectoryBelongsToOneReplica) }
+func TestADirectoryBelongsToOneReplica(t *testing.T) {
+	testtier.Integration(t)
+	simulate(t, testADirectoryBelongsToOneReplica)
+}
 
 func testADirectoryBelongsToOneReplica(t *testing.T) {
 	c, _ := running(t)

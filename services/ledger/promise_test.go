@@ -7,6 +7,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fsm"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
 )
@@ -70,6 +71,7 @@ func TestC7_APromiseNeedsAQuorumOfOthersThatSign(t *testing.T) {
 
 // A configuration that the old disk lacks may name other replicas, or allow more uncertified blocks.
 func TestC7_AReplicaAsksAgainUnderAConfigurationThatItHadLost(t *testing.T) {
+	testtier.Integration(t)
 	simulate(t, func(t *testing.T) {
 		c, m := running(t)
 		c.same(four...)

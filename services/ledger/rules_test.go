@@ -23,6 +23,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
 
@@ -370,6 +371,7 @@ func copyDir(t *testing.T, from, to string) {
 }
 
 func TestC7_RestoredDiskKeepsQuietPastTheBound(t *testing.T) {
+	testtier.Integration(t)
 	simulate(t, testC7_RestoredDiskKeepsQuietPastTheBound)
 }
 

@@ -268,6 +268,7 @@ func testC2_ReplicaSignsFromASnapshotAndThenFetchesTheHistory(t *testing.T) {
 // A founder that lost its disk gets no right to sign from a snapshot. Once its promise has ended, it signs a tree that
 // extends the genesis block, which it has cosigned again, although it does not have the blocks in between.
 func TestC7_ReplicaThatLostItsDiskKeepsQuietAfterASnapshot(t *testing.T) {
+	testtier.Integration(t)
 	simulate(t, testC7_ReplicaThatLostItsDiskKeepsQuietAfterASnapshot)
 }
 
@@ -452,7 +453,10 @@ func liars(lie lying, ids ...string) testPeers {
 	}}
 }
 
-func TestSnapshotsOfLyingPeers(t *testing.T) { simulate(t, testSnapshotsOfLyingPeers) }
+func TestSnapshotsOfLyingPeers(t *testing.T) {
+	testtier.Integration(t)
+	simulate(t, testSnapshotsOfLyingPeers)
+}
 
 func testSnapshotsOfLyingPeers(t *testing.T) {
 	added := statetest.NewReplica("replica-04", "org-03")

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/certify"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fsm"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
@@ -35,6 +36,7 @@ func TestC7_FromWhichHeightAReplicaSigns(t *testing.T) {
 // A disk is rolled back while all others restart: they tell it all the same. Then all
 // restart again and have forgotten: it keeps its promise, and no longer than it must.
 func TestC7_ThePromiseOutlivesEverybodysRestart(t *testing.T) {
+	testtier.Integration(t)
 	simulate(t, testC7_ThePromiseOutlivesEverybodysRestart)
 }
 

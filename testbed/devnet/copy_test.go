@@ -14,6 +14,7 @@ import (
 
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/config"
 )
@@ -41,6 +42,7 @@ func written(t *testing.T, dir string) map[string]time.Time {
 // A copy of a network's directory goes on by itself and leaves the first one alone:
 // as it is founded today, and with absolute paths, as earlier builds founded it.
 func TestACopyWritesNothingIntoItsOrigin(t *testing.T) {
+	testtier.Integration(t)
 	testshort.StartsProcesses(t)
 	n, _, err := LoadOrCreate(t.TempDir(), time.Now())
 	if err != nil {

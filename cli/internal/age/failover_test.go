@@ -123,6 +123,7 @@ func (s *stage) openOffice(t *testing.T) {
 
 // An audit does not pass over a replica that reports damage, although another one is sound.
 func TestAnAuditNamesTheDamagedReplica(t *testing.T) {
+	testtier.Integration(t)
 	testshort.StartsProcesses(t)
 	s := running(t)
 	book, err := founding.ReadBook(s.network.Dir)

@@ -34,6 +34,7 @@ func TestARecalculationUsesTheTableInForce(t *testing.T) {
 }
 
 func TestAnEndlessModuleFromAnotherNetworkIsNotRun(t *testing.T) {
+	testtier.Integration(t)
 	prepare(t)
 	s := serve(t, "speed", state.RecordVersion)
 	endless := wasmtest.WithMeasure(nil, wasmtest.Block(0x03, wasmtest.I32, wasmtest.Idx(0x0c, 0)), wasmtest.End).Encode()

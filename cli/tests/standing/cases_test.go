@@ -50,6 +50,7 @@ func TestS12_ACorrectionOfACorrectionCounts(t *testing.T) {
 }
 
 func TestAMeasurementAfterDroppedParametersCanBeChecked(t *testing.T) {
+	testtier.Integration(t)
 	s, m, check := fixed(t, "speed", always)
 	dropped := s.change(m, statement{at: s.now() + 2*minute, values: s.settings(1), site: "km 7"})
 	s.correct(dropped, nil, span{})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // rivalry plays a history of body A. After each step, body B signs a statement of one of the hostile kinds, if there
@@ -93,6 +94,7 @@ func TestCoreLetsAnotherBodyOnlyDoubt(t *testing.T) {
 }
 
 func TestS13_BeforeVersion6AnotherBodyChangesResults(t *testing.T) {
+	testtier.Integration(t)
 	steps := []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}
 	for _, kind := range []string{approved, moduleSuspend, moduleResume, withdraw, supersede, parameters, suspend, resume,
 		sealBroken, keyCompromised, verified, decommission, table, commitment} {

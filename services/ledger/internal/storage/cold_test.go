@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // shelf is cold storage in memory that can fail: before it does something, after
@@ -162,6 +163,7 @@ func TestMovedRawVectorsAreReadAsBefore(t *testing.T) {
 // An object that is gone, cut or altered in any bit is data loss that names vector
 // and object; cold storage that does not answer is not.
 func TestLostAndAlteredColdObjectsAreNamed(t *testing.T) {
+	testtier.Integration(t)
 	c := newShelf()
 	s, dir, _ := coldStore(t, c)
 	moveAll(t, s)

@@ -175,6 +175,7 @@ func TestMovedRecordsAreReadAsBefore(t *testing.T) {
 
 // Raw vectors expire in the same way whether or not their records have moved.
 func TestRawVectorsOfMovedRecordsExpire(t *testing.T) {
+	testtier.Integration(t)
 	const below = 10
 	var dumps [2]string
 	for i := range dumps {

@@ -26,6 +26,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/blocks/blockstest"
 	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
@@ -261,6 +262,7 @@ func TestAnotherReplicaIsTried(t *testing.T) {
 }
 
 func TestSlowLink(t *testing.T) {
+	testtier.Integration(t)
 	t.Parallel()
 	w := newWorld(t, dbtest.New(t, "sqlite"), statetest.Options{})
 	w.register("km 41", "a")

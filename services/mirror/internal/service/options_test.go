@@ -19,6 +19,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
 	"github.com/lacre-metrology/lacre/services/mirror/internal/dbtest"
@@ -203,6 +204,7 @@ func TestKeep(t *testing.T) {
 
 // Below record version 5, a new database reads the statements of the old blocks. It is stopped among them.
 func TestRestartWhileOldBlocksAreSkipped(t *testing.T) {
+	testtier.Integration(t)
 	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
 		w := newWorld(t, db, statetest.Options{RecordVersion: 4})
 		w.config.Keep = 24 * time.Hour
