@@ -33,6 +33,7 @@ selected=(
   'core/trust TestGoldenBundle'
   'core/vector TestGoldenVectors'
   'meter/conformance TestVectorsConform'
+  'platform/workbook TestPositionsDoNotOverflow'
   'services/public/page/answer TestRenewalVectors'
 )
 

@@ -3,7 +3,6 @@ package workbook
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -13,7 +12,7 @@ type merge struct{ top, left, bottom, right int }
 // parseMerge reads a range such as "B2:C4".
 func parseMerge(reference string) (m merge, ok bool) {
 	cell := func(s string) (row, column int) {
-		row, _ = strconv.Atoi(strings.TrimLeft(s, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")) // 0 is refused below
+		row = parsePosition(strings.TrimLeft(s, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")) // 0 is refused below
 		return row, columnOf(s)
 	}
 	first, last, _ := strings.Cut(strings.ReplaceAll(reference, "$", ""), ":")

@@ -48,11 +48,8 @@ func (p *pack) openDocument() ([]Sheet, error) {
 
 // times returns an element's repeat or span count from the named attribute.
 func times(e xml.StartElement, attributeName string) int {
-	n, err := strconv.Atoi(attribute(e, attributeName))
-	if err != nil || n < 1 {
-		return 1
-	}
-	return min(n, 1<<24)
+	n := parsePosition(attribute(e, attributeName))
+	return min(max(n, 1), 1<<24)
 }
 
 // table reads a table to its end.
@@ -72,7 +69,7 @@ func (p *pack) table(s *Sheet, d *xml.Decoder) error {
 			if err := p.row(s, d, e, row); err != nil {
 				return err
 			}
-			row += times(e, "number-rows-repeated")
+			row = min(row+times(e, "number-rows-repeated"), maxRowNumber+1)
 		case e.Name.Local == "shapes" || e.Name.Local == "named-expressions" || e.Name.Local == "forms":
 			if err := d.Skip(); err != nil {
 				return err
@@ -117,7 +114,7 @@ func (p *pack) row(s *Sheet, d *xml.Decoder, e xml.StartElement, number int) err
 				return err
 			}
 		}
-		column += repeated
+		column = min(column+repeated, maxRowNumber+1) // put refuses far smaller columns
 	}
 	if len(s.Rows) == before {
 		return nil

@@ -213,9 +213,7 @@ func (p *pack) worksheet(name string, s *Sheet, r *cellReader) error {
 		switch e.Name.Local {
 		case "row":
 			row, column = row+1, 0
-			if n, err := strconv.Atoi(attribute(e, "r")); err == nil && n >= row {
-				row = n
-			}
+			row = max(row, parsePosition(attribute(e, "r")))
 			hidden = isSet(e, "hidden")
 		case "c":
 			column++

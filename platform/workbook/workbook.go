@@ -19,6 +19,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 )
 
@@ -30,6 +31,7 @@ const (
 	maxUnpackedBytes = 320 << 20
 	maxSheets        = 256
 	maxColumns       = 1000    // as in package tabular
+	maxRowNumber     = 1 << 30 // keeps sums of positions within a 32-bit int
 	maxCells         = 4 << 20 // limit for all sheets together
 	maxDepth         = 100     // limit on the nesting of elements
 	maxTexts         = 2 << 20
@@ -237,6 +239,9 @@ func (p *pack) put(s *Sheet, row, column int, c Cell) error {
 	if column < 1 || column > maxColumns {
 		return &CellError{s.Name, row, column, fmt.Sprintf("want at most %d columns; is it the right sheet?", maxColumns)}
 	}
+	if row > maxRowNumber {
+		return &CellError{s.Name, row, column, fmt.Sprintf("want at most %d rows; is the file damaged?", maxRowNumber)}
+	}
 	if n := len(s.Rows); n == 0 || s.Rows[n-1].Number != row {
 		s.Rows = append(s.Rows, Row{Number: row})
 	}
@@ -246,6 +251,13 @@ func (p *pack) put(s *Sheet, row, column int, c Cell) error {
 	}
 	last.Cells[column-1] = c
 	return nil
+}
+
+// parsePosition returns the row number or count in s, or 0 if there is none. It returns maxRowNumber+1 for every larger
+// number, so that the result does not depend on the size of an int.
+func parsePosition(s string) int {
+	n, _ := strconv.Atoi(s) // on an error, n is 0 or the nearest int
+	return min(max(n, 0), maxRowNumber+1)
 }
 
 // widen adds empty cells to a row until it has the column.
