@@ -33,7 +33,7 @@ PACKAGES ?= ./...
 MEASURE ?= /tmp/lacre-measure
 ARCHS ?= # package architectures (amd64, arm64); empty means this machine's
 # Each tier starts these packages first, so that no core is idle at the end.
-SLOWEST := ./cli/tests ./cli/tests/bench ./services/ledger ./services/ledger/internal/...
+SLOWEST := ./cli/tests ./cli/tests/bench ./testbed/demo ./services/ledger ./services/ledger/internal/...
 ONLY ?=
 INCIDENTS ?= # names of files in testbed/drills/links, without .sh
 SHOTS ?= # directory for the screenshots of `make browser`
@@ -77,9 +77,11 @@ NAME_MISSING := export LACRE_MISSING="$$($(PROBE) missing $$($(PROBE) list test)
 	}; trap name_missing EXIT;
 
 COMMANDS := $(wildcard services/*/cmd/*) $(wildcard cli/cmd/lacre)
+PORTS := windows/amd64 darwin/arm64 linux/arm linux/arm64
+PORTED := ./cli/cmd/lacre ./meter/... ./examples/meter-go
 BASELINE := proto/baseline.binpb
 PLUGINS := bin/protoc-gen-go bin/protoc-gen-go-grpc
-TOOL_SOURCES := $(wildcard tools/api/*.go tools/imports/*.go tools/docs/*.go tools/fuzz/*.go tools/reach/*.go)
+TOOL_SOURCES := $(wildcard $(patsubst %,tools/%/*.go,api cross imports docs fuzz reach))
 
 ##@ Build and run
 
@@ -159,6 +161,21 @@ warm-cache: # compiles what `test`, `verify`, `lint` and `race` of PACKAGES need
 	go list -export -deps -test ./... >/dev/null
 	for module in tools/buf tools/lint; do GOWORK=off go list -C $$module -export -deps tool >/dev/null; done
 	CGO_ENABLED=1 go list $(RACE) -export -deps -test $(PACKAGES) >/dev/null
+
+.PHONY: cross
+cross: bin/cross ## type-check lacre and the meter SDK for Windows, macOS and ARM
+	bin/cross -for '$(PORTS)' $(PORTED)
+
+.PHONY: cross-build
+cross-build: ## build lacre and the example meter for Windows, macOS and ARM into bin/ports/
+	for port in $(PORTS); do \
+		GOOS=$${port%/*} GOARCH=$${port#*/} GOARM=7 go build -ldflags '$(LDFLAGS)' -o bin/ports/$$port/ $(PORTED); \
+	done
+
+.PHONY: arm
+needs.arm := qemu-user
+arm: ## check the test vectors, and the results and fuel of the built-in modules, on emulated 32-bit and 64-bit ARM
+	tools/arm.sh
 
 .PHONY: compose
 needs.compose := docker.io docker-compose
@@ -483,8 +500,8 @@ $(PLUGINS) bin/govulncheck bin/benchstat: tools/go.mod tools/go.sum
 	cd tools && GOWORK=off go build -o '$(CURDIR)/$@' $(PACKAGE)
 	@touch $@
 
-bin/api bin/imports bin/docs bin/fuzz bin/reach &: tools/go.mod tools/go.sum $(TOOL_SOURCES)
-	cd tools && GOWORK=off go build -o '$(CURDIR)/bin/' ./api ./imports ./docs ./fuzz ./reach
+bin/api bin/cross bin/imports bin/docs bin/fuzz bin/reach &: tools/go.mod tools/go.sum $(TOOL_SOURCES)
+	cd tools && GOWORK=off go build -o '$(CURDIR)/bin/' ./api ./cross ./imports ./docs ./fuzz ./reach
 
 # Before anything is built, stop if a target on the command line lacks a package. This must follow every needs.TARGET.
 NEEDED := $(sort $(foreach goal,$(MAKECMDGOALS),$(needs.$(goal))))

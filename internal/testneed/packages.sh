@@ -55,6 +55,7 @@ protobuf-compiler       all   command -v protoc
 protobuf-compiler-grpc  all   command -v grpc_python_plugin
 python3-grpcio          all   python_imports grpc
 python3-protobuf        all   python_imports google.protobuf
+qemu-user               all   command -v qemu-arm && command -v qemu-aarch64
 rustc                   all   command -v "${RUSTC:-/usr/bin/rustc}"
 softhsm2                all   command -v softhsm2-util
 strace                  all   command -v strace
