@@ -14,7 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
-var all = flag.Bool("all", false, "also run the searches that are too large for make test")
+var all = flag.Bool("all", false, "also run the searches that are too large for the gate")
 
 // The founding replicas are 0 to 3, and by default replica 0 lies. search.pml explains the parameters.
 const (
@@ -28,7 +28,7 @@ const (
 
 type search struct {
 	name, parameters string
-	small            bool // whether make test runs it
+	small            bool // whether the gate runs it
 }
 
 var safe = []search{
