@@ -207,7 +207,7 @@ machines: packages ## follow docs/operate/deploy.md on four empty machines, then
 
 .PHONY: rolling
 needs.rolling := openssl
-rolling: build ## upgrade from release PREVIOUS, restart nodes and expire certificates under load; no submission may fail
+rolling: build ## upgrade from PREVIOUS, restart nodes and expire certificates under load; no submission may fail
 	testbed/drills/previous.sh '$(PREVIOUS)' bin/previous
 	testbed/drills/rolling.sh bin $$([ -x bin/previous/lacre ] && echo bin/previous)
 
@@ -221,7 +221,7 @@ same-blocks: ## check that release NEWEST produces the same blocks
 	tools/same-blocks.sh '$(NEWEST)'
 
 .PHONY: upgrade
-upgrade: build ## check that release RELEASED produces the same blocks, and upgrade its network to the newest record version under load
+upgrade: build ## compare the blocks of RELEASED, and upgrade its network to the newest record version under load
 	tools/same-blocks.sh '$(RELEASED)'
 	testbed/drills/previous.sh '$(RELEASED)' bin/released
 	testbed/drills/upgrade.sh bin bin/released

@@ -43,8 +43,8 @@ func TestVersionOfAnInstalledProgram(t *testing.T) {
 func TestMakeAndGoAgreeOnTheVersion(t *testing.T) {
 	testshort.StartsProcesses(t)
 	dir := t.TempDir()
-	tableFile := filepath.Join(dir, "platform/version/releases.txt")
-	writeFile(t, filepath.Join(dir, "tools/release.sh"), readFile(t, "../../tools/release.sh"))
+	tableFile := filepath.Join(dir, "platform", "version", "releases.txt")
+	writeFile(t, filepath.Join(dir, "tools", "release.sh"), readFile(t, "../../tools/release.sh"))
 	commit := func() string {
 		run(t, dir, "git", "add", ".")
 		run(t, dir, "git", "-c", "user.name=test", "-c", "user.email=test@example.org", "commit", "-m", "test")

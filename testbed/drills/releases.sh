@@ -4,7 +4,7 @@
 # (verdicts.py). The first release founds the network, because a meter must know the founding version.
 # See docs/operate/upgrade.md.
 #
-#   testbed/drills/releases.sh NEW FIRST SECOND THIRD NEWEST    # directories of the binaries; THIRD has record version 5
+#   testbed/drills/releases.sh NEW FIRST SECOND THIRD NEWEST    # directories of binaries; THIRD has record version 5
 set -euo pipefail
 
 here=$(dirname "$(realpath "$0")")
