@@ -30,7 +30,9 @@ func TestTheHeapIsOnHugePages(t *testing.T) {
 	if !bytes.Contains(enabled, []byte("[madvise]")) {
 		return // there was nothing to ask for
 	}
-	if flags := flagsOf(t, uintptr(unsafe.Pointer(&piece[0]))); !strings.Contains(" "+flags+" ", " hg ") {
+	// The piece can begin just below the advised range, in pages that earlier tests have freed.
+	middle := &piece[len(piece)/2]
+	if flags := flagsOf(t, uintptr(unsafe.Pointer(middle))); !strings.Contains(" "+flags+" ", " hg ") {
 		t.Errorf("the heap's mapping has the flags %q, without hg (MADV_HUGEPAGE)", flags)
 	}
 }
