@@ -3,6 +3,9 @@
 # failure is not mistaken for "no vulnerability".
 set -euo pipefail
 cd "$(dirname "$0")/.."
+# govulncheck asks for Go's version with modules off, which ignores GOTOOLCHAIN. An older Go on the PATH would then make
+# it reject the pinned standard library.
+PATH=$(go env GOROOT)/bin:$PATH
 status=0
 bin/govulncheck ./... || status=$?
 case $status in
