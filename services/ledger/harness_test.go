@@ -299,11 +299,13 @@ func (c *cluster) halt(ids ...string) {
 	}
 }
 
-// kill ends a replica's ordering without handing over, as a crash would.
+// kill ends a replica's ordering without handing over, as a crash would. It first waits for the replica's engine,
+// because the other replicas can commit while this one is still in the check of rule C7.
 func (c *cluster) kill(id string) {
 	c.t.Helper()
-	n := c.nodes[id]
-	if err := n.service.orderer.engine.get().Close(); err != nil {
+	engine := &c.nodes[id].service.orderer.engine
+	c.until("the engine of "+id+" runs", func() bool { return engine.running.Load() != nil })
+	if err := engine.get().Close(); err != nil {
 		c.t.Error(err)
 	}
 	c.halt(id)
