@@ -24,7 +24,7 @@ import (
 // showReceipt verifies the first meter's first receipt with its bundle and
 // prints it in words.
 func (d *demo) showReceipt(ctx context.Context) error {
-	encoded, err := d.bundle(ctx, d.meters[0].id, 1)
+	encoded, err := d.firstBundle(ctx, d.meters[0].id)
 	if err != nil {
 		return err
 	}
@@ -34,13 +34,6 @@ func (d *demo) showReceipt(ctx context.Context) error {
 		strings.ReplaceAll(strings.TrimSpace(receipt.Describe(contents.Receipt, contents).String()), "\n",
 			"\n           "))
 	return nil
-}
-
-func (d *demo) bundle(ctx context.Context, meterID string, counter uint64) ([]byte, error) {
-	response, err := d.ledger.GetBundle(ctx, &ledgerv1.GetBundleRequest{
-		Measurement: &ledgerv1.MeasurementKey{MeterId: meterID, Counter: counter}, WithStanding: true,
-	})
-	return response.GetBundle(), err
 }
 
 // dialGatewayAs connects to the gateway with a meter's identity.
@@ -57,7 +50,7 @@ func (d *demo) dialGatewayAs(s *sensor) (*grpc.ClientConn, error) {
 func (d *demo) tamperedSample(ctx context.Context) error {
 	d.say("\nattacks    three attempts to cheat")
 	s := d.meters[0]
-	encoded, err := d.bundle(ctx, s.id, 1)
+	encoded, err := d.firstBundle(ctx, s.id)
 	if err != nil {
 		return err
 	}
@@ -82,7 +75,7 @@ func (d *demo) tamperedSample(ctx context.Context) error {
 
 // replayedSample submits a certified measurement again, as a gateway could.
 func (d *demo) replayedSample(ctx context.Context) error {
-	encoded, err := d.bundle(ctx, d.meters[0].id, 1)
+	encoded, err := d.firstBundle(ctx, d.meters[0].id)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/sim"
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
-	"github.com/lacre-metrology/lacre/core/reason"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/meter"
@@ -89,31 +88,20 @@ func (d *demo) recordCar(ctx context.Context) (counter uint64, err error) {
 	return ticket.Counter, m.Flush(ctx)
 }
 
-// fetchCase returns the car's case file. It waits up to a minute for the replica, which may be behind the quorum that
-// certified the measurement.
+// fetchCase returns the car's case file.
 func (d *demo) fetchCase(ctx context.Context, counter uint64) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	request := &ledgerv1.GetBundleRequest{
+	response, err := d.awaitBundle(ctx, &ledgerv1.GetBundleRequest{
 		Measurement:  &ledgerv1.MeasurementKey{MeterId: carMeter, Counter: counter},
 		WithStanding: true, WithCorrections: true, WithRegisterProof: true,
+	})
+	if err != nil {
+		return nil, err
 	}
-	for {
-		response, err := d.ledger.GetBundle(ctx, request)
-		if err == nil {
-			return receiptcheck.PackCase(map[string][]byte{
-				receiptcheck.CaseBundle:   response.GetBundle(),
-				receiptcheck.CaseRegister: receiptcheck.RegisterFile(response.GetRegisterProof()),
-				receiptcheck.CaseModule:   instrument.Default().Current().Bytes(),
-			}, time.Now(), nil)
-		}
-		if why := reason.Of(err); why != reason.NotFound && why != reason.NotCertified {
-			return nil, err
-		}
-		if ended := devnet.Pause(ctx, 50*time.Millisecond); ended != nil {
-			return nil, errors.Join(ended, err)
-		}
-	}
+	return receiptcheck.PackCase(map[string][]byte{
+		receiptcheck.CaseBundle:   response.GetBundle(),
+		receiptcheck.CaseRegister: receiptcheck.RegisterFile(response.GetRegisterProof()),
+		receiptcheck.CaseModule:   instrument.Default().Current().Bytes(),
+	}, time.Now(), nil)
 }
 
 // showCar prints the value that the assessment selects.
