@@ -86,7 +86,9 @@ func (w *world) checkDecision(s *statement, accepted bool, command string) {
 	}
 	for event, happened := range map[string]bool{
 		"wrong signers": !authorised, "a wrong time": authorised && !timely,
-		"a claim":                    accepted && s.kind == responsibility && s.about != nil,
+		"a claim": accepted && s.kind == responsibility && s.about != nil,
+		"a claim by one of several signers": s.kind == responsibility && s.about != nil && sound &&
+			w.responsible(s.of) == "" && len(s.about.by) > 1 && slices.Contains(s.about.by, only(s.by)),
 		"a lifted doubt":             accepted && w.lifts(s),
 		"an authority's " + s.kind:   accepted && w.surveys(s),
 		"a replacement by " + s.kind: accepted && len(w.replaced(s)) > 0,
@@ -202,6 +204,11 @@ func (g *generator) reconfigure(*meter) {
 		delete(g.keys, g.pick(members))
 	}
 	g.configure(version, members...)
+	if first := g.chain("meter/m-1")[0]; g.responsible(first.subject) == "" && g.IntN(2) == 0 {
+		for _, body := range first.by {
+			g.assign(first.subject, body, first)
+		}
+	}
 }
 
 func (g *generator) reassign(*meter) {

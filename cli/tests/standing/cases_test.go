@@ -91,6 +91,24 @@ func TestTicketsFollowACorrectedSite(t *testing.T) {
 	check(true)
 }
 
+func TestACorrectedRateAndATableOfAnotherScaleGiveNoConsideredValue(t *testing.T) {
+	testtier.Integration(t)
+	s, m, check := fixed(t, "speed", always)
+	needPython(t)
+	first := s.pass(m, 2)
+	s.publishScaled("uy", statement{at: s.now() + minute, deduct: 5000, scale: 1})
+	right := statement{at: s.now() + minute, values: s.settings(0), site: "km 7", rate: s.rateOf(first.parameters) + 1}
+	s.correct(first.parameters, s.change(m, right), span{})
+	right.at += minute
+	right.table = "uy"
+	s.change(m, right)
+	s.wait(2)
+	second := s.pass(m, 2)
+	s.agree("the model", nil, []any{s.want(first).use, s.want(second).considered}, []any{"none", 0})
+	s.checkPython()
+	check(true)
+}
+
 func TestS12_APeriodIsJudgedAsAWhole(t *testing.T) {
 	testtier.Integration(t)
 	for name, c := range map[string]struct {

@@ -3,7 +3,6 @@ package standing
 import (
 	"flag"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"strconv"
@@ -57,9 +56,9 @@ func seedRapid(t *testing.T, fixed int) int {
 // explore generates histories. open returns a new world, and the function to call after each round of steps and,
 // with true, at the end. A failure is shrunk, and printed as commands.
 func explore(t *testing.T, fixed int,
-	open func(tb testing.TB, instrument string, version uint32) (*world, func(bool))) {
-	count := seedRapid(t, fixed)
-	pairs, seen, measured := map[[2]string]bool{}, map[string]int{}, 0
+	open func(tb testing.TB, instrument string, version uint32) (*world, func(bool))) *coverage {
+	seedRapid(t, fixed)
+	covered := &coverage{pairs: map[[2]string]bool{}, seen: map[string]int{}}
 	rapid.Check(t, func(rt *rapid.T) {
 		seed := rapid.Uint64().Draw(rt, "world")
 		rounds := rapid.SliceOfN(rapid.SliceOfN(rapid.Uint64(), 0, 30), 1, 12).Draw(rt, "steps")
@@ -74,35 +73,9 @@ func explore(t *testing.T, fixed int,
 			check(false)
 		}
 		check(true)
-		for i, first := range w.kinds {
-			for _, second := range w.kinds[i+1:] {
-				pairs[[2]string{first, second}] = true
-			}
-		}
-		for _, m := range w.measurements {
-			a := w.judge(m, w.tabled())
-			for _, word := range slices.Concat(a.objections, a.caveats, []string{a.outcome, "use " + a.use}) {
-				seen[strings.Split(word, "@")[0]]++
-			}
-		}
-		for _, event := range w.events {
-			seen[event]++
-		}
-		measured += len(w.measurements)
+		covered.add(w)
 	})
-	var missing []string
-	for _, first := range statementKinds() {
-		for _, second := range statementKinds() {
-			if !pairs[[2]string{first, second}] {
-				missing = append(missing, first+", then "+second)
-			}
-		}
-	}
-	t.Logf("%d histories, %d measurements, %d ordered pairs of kinds; %d pairs are not covered, such as %q", count,
-		measured, len(pairs), len(missing), missing[:min(len(missing), 20)])
-	for _, word := range slices.Sorted(maps.Keys(seen)) {
-		t.Logf("%8d %s", seen[word], word)
-	}
+	return covered
 }
 
 // answerOf converts an assessment. The summary, which has the values and the site, may be nil.
@@ -212,13 +185,15 @@ func (w *world) checkCore() {
 
 func TestCoreAgreesWithTheModel(t *testing.T) {
 	testtier.Integration(t)
-	compareCore(t, 500)
+	compareCore(t, 500).require(t, 730, usual, frequent, rare)
 }
 
-func TestASampleOfHistoriesAgreesWithTheModel(t *testing.T) { compareCore(t, 100) }
+func TestASampleOfHistoriesAgreesWithTheModel(t *testing.T) {
+	compareCore(t, 100).require(t, 580, usual, frequent)
+}
 
-func compareCore(t *testing.T, fixed int) {
-	explore(t, fixed, func(tb testing.TB, instrument string, version uint32) (*world, func(bool)) {
+func compareCore(t *testing.T, fixed int) *coverage {
+	return explore(t, fixed, func(tb testing.TB, instrument string, version uint32) (*world, func(bool)) {
 		w := inMemory(tb, instrument, version)
 		return w, func(last bool) {
 			if last {

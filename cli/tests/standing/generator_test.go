@@ -59,9 +59,13 @@ var actions = map[string]action{
 	resealed:       {14, (*generator).reseal},
 	correction:     {26, (*generator).correct},
 	doubt:          {12, (*generator).doubt},
-	table:          {8, func(g *generator, _ *meter) { g.publish(g.tableID(), 3000+1000*g.Int64N(5), g.plan()) }},
+	table:          {8, (*generator).revise},
 
 	commitment: {6, func(g *generator, m *meter) {
+		if g.IntN(4) == 0 {
+			g.coincide(m)
+			return
+		}
 		g.open = append(g.open, g.prepare(m))
 		if g.IntN(3) > 0 {
 			g.measure(m)
@@ -149,7 +153,14 @@ func newGenerator(w *world, seed uint64) *generator {
 		w.configure(version, bodies[:2+g.IntN(2)]...)
 	}
 	for n := 1 + g.IntN(4)/3; len(w.meters) < n; {
-		w.as([]string{g.pick(w.config().bodies)}, g.install)
+		by := []string{g.pick(w.config().bodies)}
+		if g.IntN(4) == 0 { // no body can claim a meter that several have registered
+			by = g.some(w.config().bodies)
+		}
+		w.as(by, g.install)
+	}
+	if w.tabled() && g.IntN(2) == 0 {
+		w.publishScaled("uy", statement{at: w.now() + minute, deduct: 5000, scale: g.Int32N(3) - 1})
 	}
 	if g.IntN(3) == 0 {
 		g.survey(nil)
@@ -207,6 +218,27 @@ func (g *generator) site() string { return []string{"km 7", "km 7", "km 70"}[g.I
 
 func (g *generator) tableID() string { return g.pick([]string{"br", "br", "br", "br", "uy"}) }
 
+// revise publishes a version of a table, sometimes for a value of another scale.
+func (g *generator) revise(*meter) {
+	s := statement{at: g.plan(), deduct: 3000 + 1000*g.Int64N(5)}
+	if g.IntN(4) == 0 {
+		s.scale = g.Int32N(3) - 1
+	}
+	g.publishScaled(g.tableID(), s)
+}
+
+// coincide lets a meter make a real measurement that equals the canary signal of another meter.
+func (g *generator) coincide(m *meter) {
+	if len(g.meters) == 1 {
+		g.install()
+	}
+	other := g.meters[(slices.Index(g.meters, m)+1)%len(g.meters)]
+	m.next = g.record(m, g.IntN(4), g.now())
+	t := g.commit(&meter{Meter: &statetest.Meter{ID: other.ID, Counter: m.Counter}}, m.next, false)
+	g.measure(m)
+	g.reveal(t)
+}
+
 // prepare starts a canary test of a meter, or of the one that will be registered next.
 func (g *generator) prepare(m *meter) *test {
 	if g.IntN(6) == 0 {
@@ -252,11 +284,17 @@ func (g *generator) measure(m *meter) {
 	if r == nil || g.IntN(5) == 0 { // a real measurement may take the counter of a canary
 		r = g.record(m, g.IntN(9)/2, at)
 	}
+	if g.IntN(4) == 0 {
+		r.flaw = g.pick(slices.Sorted(maps.Keys(flaws)))
+	}
 	if g.wait(max(0, r.period.until-g.now()) / minute); r.period != (span{}) {
 		g.times = append(g.times, r.period.from, r.period.from+minute, r.period.until)
 	}
 	if g.times = append(g.times, at); g.IntN(8) > 0 {
 		g.world.measure(m, r, at)
+		if slices.Contains(g.menu, approved) && g.IntN(40) == 0 { // an approval can end at a capture only at once
+			g.renew(m)
+		}
 		return
 	}
 	s := g.capture(m, r, at)
@@ -291,8 +329,11 @@ func (g *generator) renew(*meter) {
 
 func (g *generator) change(m *meter) {
 	at := max(g.date(), (m.captured+1)/minute*minute+minute)
-	g.world.change(m, statement{at: at, values: g.settings(g.Int64N(3)), site: g.site(), other: g.IntN(16) == 0,
-		table: g.tableID()})
+	s := statement{at: at, values: g.settings(g.Int64N(3)), site: g.site(), other: g.IntN(16) == 0, table: g.tableID()}
+	if g.instrument.Name == "speed" && g.IntN(4) == 0 { // the other modules accept only one rate
+		s.rate = g.instrument.SampleRateMillihertz / 10 * (9 + 2*g.Uint64N(2))
+	}
+	g.world.change(m, s)
 }
 
 func (g *generator) reseal(m *meter) {

@@ -57,6 +57,7 @@ type statement struct {
 	at     int64      // when it takes effect, or when a seal was last seen intact
 	valid  span       // of a verification or an approval
 	values []int64    // parameters
+	rate   uint64     // the sample rate of the parameters in mHz, or 0 for the instrument's usual one
 	other  bool       // the parameters name another module
 	site   string     // where the parameters place the meter
 	newKey bool       // a re-verification replaces the key
@@ -64,6 +65,7 @@ type statement struct {
 	right  *statement // the parameters that a correction names
 	spans  []span     // in doubt
 	deduct int64      // a table's permissible error
+	scale  int32      // by how much a table's scale differs from that of the measured value
 	tests  []signal   // revealed
 	table  string     // that the parameters name
 
@@ -330,7 +332,7 @@ func (h history) judge(m *measurement, tabled bool) answer {
 		a.site = right.site
 	}
 	corrected := right == nil || right.other || right.table != m.parameters.table ||
-		!slices.Equal(right.values, m.parameters.values)
+		right.rate != m.parameters.rate || !slices.Equal(right.values, m.parameters.values)
 	if corrected {
 		for _, c := range corrections {
 			object("parametersCorrected", c)
@@ -372,14 +374,15 @@ func (h history) judge(m *measurement, tabled bool) answer {
 	case !corrected:
 		a.outcome, a.use, a.value = "unchallenged", "certified", value
 	default:
-		if a.outcome = "corrected"; right != nil && !right.other {
+		// The meter signed its sample rate, so a sample cannot be recalculated with another.
+		if a.outcome = "corrected"; right != nil && !right.other && right.rate == m.parameters.rate {
 			if value, measured = m.run(right.values); measured {
 				a.use, a.value = "recalculated", value
 			}
 		}
 	}
 	inForce := h.chain("table/" + m.parameters.table).newest(func(s *statement) bool { return s.at <= m.captured })
-	if a.use != "none" && tabled && inForce != nil && right.table == m.parameters.table {
+	if a.use != "none" && tabled && inForce != nil && inForce.scale == 0 && right.table == m.parameters.table {
 		a.considered = (a.value - inForce.deduct) / 1000 * 1000
 	}
 	return a

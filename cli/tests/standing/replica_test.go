@@ -152,7 +152,7 @@ func (s *served) send(records, raw [][]byte) bool {
 		s.must(err)
 		s.Store.Apply(sealed)
 	}
-	first := response.GetOutcomes()[0]
-	s.refusal = state.Outcome{Reason: reason.Reason(first.GetReason()), Detail: first.GetDetail()}
+	last := response.GetOutcomes()[len(records)-1]
+	s.refusal = state.Outcome{Reason: reason.Reason(last.GetReason()), Detail: last.GetDetail()}
 	return !slices.ContainsFunc(response.GetOutcomes(), func(o *ledgerv1.RecordOutcome) bool { return !o.GetAccepted() })
 }

@@ -251,7 +251,8 @@ func (h history) sound(s *statement, now int64) (sound, known bool) {
 	case configured, commitment:
 		return true, true
 	case table:
-		return s.at > now+futureBound, len(h.chain(s.subject)) < 64
+		before := h.decisions().newest(func(old *statement) bool { return old.subject == s.subject && old.at < s.at })
+		return s.at > now+futureBound && (before == nil || before.scale == s.scale), len(h.chain(s.subject)) < 64
 	case approved, planned:
 		return !withdrawn && s.valid.until >= now, true
 	case moduleSuspend, withdraw:

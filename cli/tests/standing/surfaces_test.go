@@ -42,7 +42,7 @@ func TestSurfacesAgreeWithTheModel(t *testing.T) {
 	explore(t, 4, func(tb testing.TB, instrument string, version uint32) (*world, func(bool)) {
 		s := serve(tb, instrument, version)
 		return s.world, s.watch()
-	})
+	}).require(t, 50, usual)
 }
 
 // watch returns a function that lets the surfaces with a memory see the ledger so far. With true, that function also

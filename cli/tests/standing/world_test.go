@@ -84,6 +84,7 @@ type recording struct {
 	raw      []byte
 	period   span
 	unusable bool
+	flaw     string // the key in flaws of a submission to try before the sound one
 }
 
 type signed struct {
@@ -124,7 +125,7 @@ func inMemory(tb testing.TB, name string, version uint32) *world {
 	w.Verifier = trusting{}
 	w.send = func(records, raw [][]byte) bool {
 		outcomes := w.Submit(records, raw)
-		w.refusal = outcomes[0]
+		w.refusal = outcomes[len(outcomes)-1]
 		return !slices.ContainsFunc(outcomes, func(o state.Outcome) bool { return !o.Accepted })
 	}
 	twin := w.instrument.Current().Twin
@@ -266,11 +267,22 @@ func (w *world) moduleStatus(kind string, at int64) *statement {
 func (w *world) table(deduct int64) { w.publish("br", deduct, w.now()+minute) }
 
 func (w *world) publish(id string, deduct, from int64) *statement {
-	m := w.Table(id)
-	m.Bands, m.Step, m.ValidFromUnixNano = []*recordv1.ErrorBand{{Absolute: deduct}}, 1000, from
-	return w.state(&statement{kind: table, at: from, deduct: deduct}, m, "table draft %s-deduct-%d.json --from %s", id,
-		deduct, moment(from))
+	return w.publishScaled(id, statement{at: from, deduct: deduct})
 }
+
+// publishScaled is like publish, and can give the table another scale.
+func (w *world) publishScaled(id string, s statement) *statement {
+	m := w.Table(id)
+	m.Bands = []*recordv1.ErrorBand{{Absolute: s.deduct}}
+	m.Step = 1000
+	m.Scale += s.scale
+	m.ValidFromUnixNano = s.at
+	s.kind = table
+	return w.state(&s, m, "table draft %s-deduct-%de%d.json --from %s", id, s.deduct, m.Scale, moment(s.at))
+}
+
+// rateOf returns the sample rate of a registration or of parameters.
+func (w *world) rateOf(s *statement) uint64 { return cmp.Or(s.rate, w.instrument.SampleRateMillihertz) }
 
 // tableOf returns the table that a registration or parameters should name.
 func (w *world) tableOf(s *statement) string {
@@ -332,9 +344,10 @@ func (w *world) change(m *meter, s statement) *statement {
 		p.Algorithm = successor.Bytes()
 	}
 	p.NationalTable = w.tableOf(&s)
+	p.SampleRateMillihertz = w.rateOf(&s)
 	s.kind, s.meter, s.table = parameters, m.ID, p.NationalTable
-	return w.state(&s, p, "meter parameters %s --at %s --site %q --table %q --module %x --parameter %v", m.ID,
-		moment(s.at), s.site, s.table, p.Algorithm[:4], s.values[:2])
+	return w.state(&s, p, "meter parameters %s --at %s --site %q --table %q --module %x --parameter %v  # %d mHz",
+		m.ID, moment(s.at), s.site, s.table, p.Algorithm[:4], s.values[:2], p.SampleRateMillihertz)
 }
 
 func (w *world) status(m *meter, kind string, at int64, valid span) *statement {
@@ -450,7 +463,7 @@ func (w *world) capture(m *meter, r *recording, at int64) *signed {
 	c := m.Peek(func(h *sample.Header) {
 		h.CapturedAtUnixNano, h.KnownHeight, h.KnownBlock = at, known.Height, known.Header
 		h.Channels, h.SamplesPerChannel = uint32(len(r.channels)), uint32(len(r.channels[0]))
-		h.SampleRateMillihertz, h.RawDigest = w.instrument.SampleRateMillihertz, sample.DigestRaw(r.raw)
+		h.SampleRateMillihertz, h.RawDigest = w.rateOf(w.parametersAt(m.ID, at)), sample.DigestRaw(r.raw)
 	})
 	c.Raw = r.raw
 	return &signed{c, r}
@@ -462,9 +475,8 @@ func (m *meter) advance(s *signed) {
 	m.until, m.next = max(m.until, s.period.until), nil
 }
 
-func (w *world) input(r *recording, values []int64) []byte {
-	input, err := abi.EncodeInput(abi.Input{SampleRateMillihertz: w.instrument.SampleRateMillihertz,
-		Parameters: values, Samples: r.channels})
+func (w *world) input(r *recording, rate uint64, values []int64) []byte {
+	input, err := abi.EncodeInput(abi.Input{SampleRateMillihertz: rate, Parameters: values, Samples: r.channels})
 	w.must(err)
 	return input
 }
@@ -481,7 +493,7 @@ func (w *world) deliver(s *signed) *measurement {
 		period: s.period, unusable: s.unusable, late: w.now()-h.CapturedAtUnixNano > lateness,
 		parameters: w.parametersAt(h.MeterID, h.CapturedAtUnixNano)}
 	m.run = func(values []int64) (int64, bool) {
-		encoded, _ := w.run(w.input(s.recording, values))
+		encoded, _ := w.run(w.input(s.recording, h.SampleRateMillihertz, values))
 		result, err := claim.ParseResult(encoded)
 		w.must(err)
 		if result.Code != abi.CodeValid {
@@ -492,13 +504,7 @@ func (w *world) deliver(s *signed) *measurement {
 	if _, measured := m.run(m.parameters.values); !measured {
 		m.period, m.unusable = span{}, false // the values of a refusal are only diagnostics
 	}
-	b, input := w.Batch(s.Capture), w.input(s.recording, m.parameters.values)
-	c := b.Claims[0]
-	c.Result, c.FuelUsed = w.run(input)
-	if c.Input, c.FuelLimit = claim.InputDigest(input), w.instrument.Current().FuelLimit; m.late {
-		b.Measurements[0].Disposition = recordv1.Disposition_DISPOSITION_LATE
-	}
-	if !w.send(b.Records(), b.Raw) {
+	if !w.submit(s, m) {
 		return nil
 	}
 	m.index, m.recorded, w.measurements = w.lastRecord(), w.now(), append(w.measurements, m)
@@ -510,6 +516,20 @@ func (w *world) deliver(s *signed) *measurement {
 	}
 	w.log("%s", line)
 	return m
+}
+
+// batch returns the submission of a sample, before it is endorsed.
+func (w *world) batch(s *signed, m *measurement) *statetest.Batch {
+	input := w.input(s.recording, s.Sample.SampleRateMillihertz, m.parameters.values)
+	b := w.Batch(s.Capture)
+	c := b.Claims[0]
+	c.Result, c.FuelUsed = w.run(input)
+	c.Input = claim.InputDigest(input)
+	c.FuelLimit = w.instrument.Current().FuelLimit
+	if m.late {
+		b.Measurements[0].Disposition = recordv1.Disposition_DISPOSITION_LATE
+	}
+	return b
 }
 
 // measure captures and delivers a recording.
@@ -535,7 +555,7 @@ type test struct {
 func (w *world) commit(m *meter, r *recording, wrong bool) *test {
 	t := &test{id: fmt.Sprint("test-", len(w.Store.Leaves)), signal: signal{m.ID, m.Counter, sample.DigestRaw(r.raw)}}
 	p := cmp.Or(w.parametersAt(m.ID, forever), &statement{values: w.settings(0)})
-	if t.result, _ = w.run(w.input(r, p.values)); wrong {
+	if t.result, _ = w.run(w.input(r, w.rateOf(p), p.values)); wrong {
 		t.result = statetest.Result(abi.CodeExecutionFailed)
 	}
 	var err error
