@@ -260,8 +260,8 @@ func (v *view) parameters(s *Standing, meter *statev1.Meter) error {
 	return nil
 }
 
-// certificate sets the fields of s that give the verification that covered the capture, and the later status of that
-// verification.
+// certificate sets the fields of s that give the verification that covers the capture. It also adds the later status
+// of the verification under which the measurement was recorded.
 func (v *view) certificate(s *Standing, statements []Stated, meter *statev1.Meter) error {
 	h, err := historyOf(statements)
 	if err != nil {
@@ -271,8 +271,10 @@ func (v *view) certificate(s *Standing, statements []Stated, meter *statev1.Mete
 	if at == nil {
 		return nil
 	}
-	s.Certificate, s.VerifiedFrom, s.VerifiedUntil = at.GetCertificate(), timeText(at.GetValidFromUnixNano()),
-		timeText(at.GetValidUntilUnixNano())
+	counting := cmp.Or(h.Certificate(v.capturedUnixNano, ^uint64(0)), at)
+	s.Certificate = counting.GetCertificate()
+	s.VerifiedFrom = timeText(counting.GetValidFromUnixNano())
+	s.VerifiedUntil = timeText(counting.GetValidUntilUnixNano())
 	now := notKnown
 	switch {
 	case v.knownUnixNano >= at.GetValidUntilUnixNano():

@@ -22,12 +22,14 @@ type Standing struct {
 	Marks      []Mark      `json:"marks,omitempty"`    // the corrections and doubts among the objections
 	Recorded   string      `json:"recorded,omitempty"` // time of the measurement's block, if known
 	// standing of the module, the meter and the certificate
-	Subjects      []SubjectStanding `json:"subjects"`
-	Seal          string            `json:"seal"`          // physical seal number in the parameters in force
-	Parameters    uint32            `json:"parameters"`    // parameter version in force at the capture time
-	Certificate   string            `json:"certificate"`   // verification that covers the capture
-	VerifiedFrom  string            `json:"verifiedFrom"`  // start of the verification's validity, in RFC 3339
-	VerifiedUntil string            `json:"verifiedUntil"` // end of the verification's validity, exclusive
+	Subjects   []SubjectStanding `json:"subjects"`
+	Seal       string            `json:"seal"`       // physical seal number in the parameters in force
+	Parameters uint32            `json:"parameters"` // parameter version in force at the capture time
+	// Certificate names the verification that covers the capture according to all statements. If none does any longer,
+	// it names the one under which the measurement was recorded, and Subjects shows that one as not valid.
+	Certificate   string `json:"certificate"`
+	VerifiedFrom  string `json:"verifiedFrom"`  // start of the verification's validity, in RFC 3339
+	VerifiedUntil string `json:"verifiedUntil"` // end of the verification's validity, exclusive
 	// AtMeasurement is the meter's standing at the capture, according to the statements before the measurement.
 	AtMeasurement string `json:"atMeasurement"`
 	// AtCheckpoint is the meter's standing for a capture at Checkpoint, according to all statements.
