@@ -391,11 +391,8 @@ func (s *served) startSite() func(path, body string, answer any) {
 
 // checkPage verifies files as the check page does when it compares them with today's ledger.
 func (s *served) checkPage(ask func(path, body string, answer any), file, standing, register []byte) page.Answer {
-	sizes, err := json.Marshal(page.Files("file", file, standing, register, s.read("trust"), s).Sizes)
-	s.must(err)
-	var current json.RawMessage
-	ask("/api/current", fmt.Sprintf(`{"sizes": %s}`, sizes), &current)
-	return page.Today("file", file, standing, register, s.read("trust"), current, s)
+	q := page.Question{Content: file, Standing: standing, Register: register, Trust: s.read("trust"), Runner: s}
+	return page.Check(s.withToday(ask, q))
 }
 
 // checkSite compares the check page's verifier, and the periods on a meter's page.

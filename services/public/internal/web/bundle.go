@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
 // routesBundle serves the bundle of the measurement on a notice. The notice code is sent in the request body,
@@ -34,7 +35,7 @@ func (s *Server) routesBundle(mux *http.ServeMux) {
 		}
 		content := answer.GetBundle()
 		if question.Register {
-			return bundleFiles{Bundle: content, Register: receiptcheck.RegisterFile(answer.GetRegisterProof())}, nil
+			return filesOf(answer), nil
 		}
 		return &file{contentType: "application/octet-stream", name: "measurement.bundle", content: content}, nil
 	}))
@@ -44,6 +45,11 @@ func (s *Server) routesBundle(mux *http.ServeMux) {
 type bundleFiles struct {
 	Bundle   []byte `json:"bundle"`
 	Register []byte `json:"register,omitempty"`
+}
+
+// filesOf returns a replica's bundle with its companion files.
+func filesOf(answer *ledgerv1.GetBundleResponse) *bundleFiles {
+	return &bundleFiles{Bundle: answer.GetBundle(), Register: receiptcheck.RegisterFile(answer.GetRegisterProof())}
 }
 
 // maxLookalikes is how many other meters are tried for one code.
@@ -80,10 +86,8 @@ func foundNothing(err error) bool {
 // bundle fetches a measurement with all later statements about it. It omits the raw vector if that has expired.
 func (s *Server) bundle(ctx context.Context, code notice.Code, register bool) (answer *ledgerv1.GetBundleResponse,
 	err error) {
-	request := &ledgerv1.GetBundleRequest{
-		Measurement: &ledgerv1.MeasurementKey{MeterId: code.MeterID, Counter: code.Counter},
-		NoticeCheck: code.Check[:], WithStanding: true, WithCorrections: true, WithRegisterProof: register,
-	}
+	request := bundleRequest(code)
+	request.WithRegisterProof = register
 	get := func() error {
 		return s.ask(ctx, func(ctx context.Context, replica ledgerv1.LedgerServiceClient) error {
 			answer, err = replica.GetBundle(ctx, request)
@@ -97,19 +101,31 @@ func (s *Server) bundle(ctx context.Context, code notice.Code, register bool) (a
 	if err != nil {
 		return nil, err
 	}
-	// An open network serves every measurement without checking the code, so a mistyped code would show another
-	// person's measurement.
-	if !belongs(answer.GetBundle(), code) {
-		return nil, reason.New(reason.NotFound, "no measurement has this code")
+	if _, _, err := openBundle(answer.GetBundle(), code); err != nil {
+		return nil, err
 	}
 	return answer, nil
 }
 
-func belongs(content []byte, code notice.Code) bool {
+// bundleRequest returns the request for a measurement with all later statements and their register proof.
+func bundleRequest(code notice.Code) *ledgerv1.GetBundleRequest {
+	return &ledgerv1.GetBundleRequest{
+		Measurement: &ledgerv1.MeasurementKey{MeterId: code.MeterID, Counter: code.Counter},
+		NoticeCheck: code.Check[:], WithStanding: true, WithCorrections: true, WithRegisterProof: true,
+	}
+}
+
+// openBundle decodes the bundle for a code, without verifying it. It checks the code because an open network serves
+// every measurement without doing so, and a mistyped code would show another person's measurement.
+func openBundle(content []byte, code notice.Code) (*recordv1.Bundle, *receipt.Receipt, error) {
+	notFound := reason.New(reason.NotFound, "no measurement has this code")
 	b, err := receipt.ParseBundle(content)
 	if err != nil {
-		return false
+		return nil, nil, notFound
 	}
 	r, err := receipt.Parse(b.GetReceipt())
-	return err == nil && notice.CheckOf(r.Message.GetSignature()).Matches(code.Check[:])
+	if err != nil || !notice.CheckOf(r.Message.GetSignature()).Matches(code.Check[:]) {
+		return nil, nil, notFound
+	}
+	return b, r, nil
 }

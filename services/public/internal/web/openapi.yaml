@@ -240,7 +240,9 @@ paths:
     post:
       operationId: proveCurrent
       summary: The proof of how today's ledger begins
-      description: A size that the ledger has not reached gets no prefix.
+      description: >-
+        A size that the ledger has not reached gets no prefix. For a code, files has the measurement's newest bundle
+        without the raw vector. It is absent if the code finds nothing, or if no replica supplies an up-to-date bundle.
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/CurrentRequest"}}}
@@ -936,12 +938,14 @@ components:
       required: [sizes]
       properties:
         sizes: {type: array, items: {type: integer}, description: One or two tree sizes.}
+        code: {type: string, description: "A notice code, to get today's statements about its measurement."}
     Current:
       type: object
       required: [certificate, prefixes]
       properties:
         certificate: {type: string, contentEncoding: base64}
         prefixes: {type: array, items: {$ref: "#/components/schemas/Prefix"}}
+        files: {$ref: "#/components/schemas/BundleFiles"}
     Prefix:
       type: object
       required: [size, root]

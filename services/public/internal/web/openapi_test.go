@@ -276,7 +276,7 @@ func TestOpenAPISchemasMatchTheGoTypes(t *testing.T) {
 		"Site": site{}, "Challenged": challengedDay{}, "Trends": trends{}, "BundleFiles": bundleFiles{},
 		"StationProof": station.Proof{}, "DailyIndex": daily.Index{}, "DailyMonth": daily.Month{},
 		"DailySummary": daily.Summary{}, "DailyMeter": daily.Meter{}, "DailyOutliers": daily.Outliers{},
-		"DailyAssessments": daily.Assessments{}, "DailyInspections": daily.Inspections{},
+		"DailyAssessments": daily.Assessments{}, "DailyInspections": daily.Inspections{}, "Current": comparison{},
 	} {
 		d.compare(t, name, d.Components.Schemas[name], reflect.TypeOf(value))
 	}
@@ -367,6 +367,7 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 	check("/api/station", fmt.Sprintf(`{"key":%q}`, state.StationKeyDigest([]int64{7})), http.StatusOK)
 	check("/api/station", "{}", http.StatusBadRequest)
 	check("/api/current", `{"sizes":[1,3]}`, http.StatusOK)
+	check("/api/current", `{"sizes":[1],"code":"hello"}`, http.StatusBadRequest)
 	for _, sizes := range []string{"[]", "[0]", "[-1]", "[1,2,3]"} {
 		check("/api/current", `{"sizes":`+sizes+"}", http.StatusBadRequest)
 	}

@@ -57,6 +57,7 @@ type Server struct {
 	inside  http.Handler
 
 	directory  directory
+	reveals    reveals
 	siteReads  chan struct{} // a semaphore with one slot, because grouping by site takes memory for every meter
 	trendReads chan struct{} // a semaphore with maxTrendReads slots
 }
@@ -67,7 +68,7 @@ func New(options Options) (*Server, error) {
 		witnessFiles: options.Witnesses, behindProxy: options.BehindProxy, calls: newCalls(),
 		fresh: newFresh(), visits: newVisits(), counted: newCounted(options.Metrics),
 		directory: directory{sem: make(chan struct{}, 1)}, siteReads: make(chan struct{}, 1),
-		trendReads: make(chan struct{}, maxTrendReads)}
+		trendReads: make(chan struct{}, maxTrendReads), reveals: reveals{sem: make(chan struct{}, 1)}}
 	if s.verifier = options.Verifier; s.verifier == nil {
 		s.verifier = page.Files
 	}

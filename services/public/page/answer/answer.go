@@ -4,12 +4,12 @@
 // Source: docs/reference/receipts.md; package audit/receiptcheck, which "lacre receipt verify" calls too.
 //
 // Invariants:
-//   - The package makes no verification decisions itself, and opens no file or connection.
+//   - Package receiptcheck verifies and assesses every file, including those from the server.
+//   - The package opens no file or connection.
 //   - Every reason that is shown has a stable name, so that a page can translate it.
 package answer
 
 import (
-	"encoding/json"
 	"errors"
 	"time"
 
@@ -47,6 +47,8 @@ type Answer struct {
 
 	// Sizes lists the trees that Today compares with the ledger. It is empty if that is done or impossible.
 	Sizes []uint64 `json:"sizes,omitempty"`
+	// Code is the notice code with which the server finds today's statements. It is set together with Sizes.
+	Code string `json:"code,omitempty"`
 
 	// Assessment is what the page renders. It is nil if the file is neither a receipt nor a bundle.
 	Assessment *receipt.Assessment `json:"assessment,omitempty"`
@@ -83,8 +85,9 @@ func Files(name string, content, standing, register, trusted []byte, runner rece
 	return Today(name, content, standing, register, trusted, nil, runner)
 }
 
-// Today is like Files, and also compares the file with today's ledger unless current is nil. current is the server's
-// response for Answer.Sizes: a receiptcheck.Current in JSON. It is empty if the server did not respond.
+// Today is like Files, and also checks that today's ledger contains the record unless current is nil. current is the
+// server's response for Answer.Sizes: a receiptcheck.Current in JSON. It is empty if the server did not respond. The
+// assessment remains that of the files; see Question.Reassess.
 func Today(name string, content, standing, register, trusted, current []byte, runner receipt.Runner) Answer {
 	return Check(Question{Name: name, Content: content, Standing: standing, Register: register, Trust: trusted,
 		Current: current, Runner: runner})
@@ -95,6 +98,9 @@ type Question struct {
 	Name                                 string
 	Content, Standing, Register, Renewal []byte
 	Trust, Current                       []byte // as for Today
+	// Reassess assesses the record by today's statements if Current is not nil. Current must then be the response for
+	// both Answer.Sizes and Answer.Code. If it does not prove those statements, the outcome is at best unknown.
+	Reassess bool
 
 	// The remaining fields are those of receiptcheck.Options.
 	Runner      receipt.Runner
@@ -124,22 +130,19 @@ func Check(q Question) Answer {
 	}
 	v, err := receiptcheck.Verify(receiptcheck.File{
 		Name: q.Name, Content: q.Content,
-		Beside:   func() (string, []byte, error) { return "the standing file", q.Standing, nil },
-		Register: func() (string, []byte, error) { return "the register file", q.Register, nil },
-		Renewal:  func() (string, []byte, error) { return "the renewal file", q.Renewal, nil },
+		Beside:   companion("the standing file", q.Standing),
+		Register: companion("the register file", q.Register),
+		Renewal:  companion("the renewal file", q.Renewal),
 	}, o)
 	if err != nil {
 		a.Why = err.Error()
 		return a
 	}
-	if q.Current == nil {
+	if q.Current != nil {
+		compare(v, q, o)
+	} else if v.Verdict == receipt.Verified {
 		a.Sizes = v.Sizes()
-	} else {
-		var proof receiptcheck.Current
-		if json.Unmarshal(q.Current, &proof) != nil {
-			err = errors.New("the server sent no proof")
-		}
-		_ = v.Confirm(o.Trust, proof, err) // the report has the failure
+		a.Code = codeOf(v.Receipt)
 	}
 	if a.Kind = KindReceipt; v.Bundle {
 		a.Kind = KindBundle
@@ -163,6 +166,11 @@ func Check(q Question) Answer {
 		a.Signals.ByHand = nil // the arithmetic would suggest a value that must not be used
 	}
 	return a
+}
+
+// companion returns a companion file in the form that receiptcheck.File takes.
+func companion(name string, content []byte) func() (string, []byte, error) {
+	return func() (string, []byte, error) { return name, content, nil }
 }
 
 func (a Answer) trustedBy(bundle *trust.Bundle, err error) Answer {

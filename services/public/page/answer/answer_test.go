@@ -16,7 +16,7 @@ import (
 
 const golden = "../../../../core/testdata/receipts/"
 
-func read(t *testing.T, name string) []byte {
+func read(t testing.TB, name string) []byte {
 	t.Helper()
 	b, err := os.ReadFile(golden + name)
 	if err != nil {

@@ -21,7 +21,7 @@ func main() {
 		q := answer.Question{Name: arguments[0].String(), Content: fromJS(arguments[1]), Trust: fromJS(arguments[2]),
 			Standing: fromJS(arguments[3]), Register: fromJS(arguments[4]), Current: fromJS(arguments[6]),
 			Renewal: fromJS(more.Get("renewal")), Retirements: fromJS(more.Get("retirements")),
-			Now: time.UnixMilli(int64(more.Get("nowUnixMilli").Int())), Runner: engine{}}
+			Now: time.UnixMilli(int64(more.Get("nowUnixMilli").Int())), Runner: engine{}, Reassess: true}
 		if more.Get("timeStamps").Truthy() {
 			q.Authorities = verifyTimeStamp
 		}

@@ -8,8 +8,8 @@
   /** @typedef {{name: string, content: Uint8Array}} Given a file from the reader */
 
   /** @type {{busy: "" | "loading" | "fetching" | "checking", failure: string, name: string,
-   *   content?: Uint8Array, beside: Beside, today?: boolean, answer?: Answer}} */
-  let now = { busy: "", failure: "", name: "", beside: {} };
+   *   content?: Uint8Array, beside: Beside, source: Source, answer?: Answer}} */
+  let now = { busy: "", failure: "", name: "", beside: {}, source: "file" };
   /**
    * The reader's own trust bundle.
    * @type {Uint8Array | null}
@@ -53,7 +53,7 @@
   const show = (change) => {
     now = { ...now, ...change };
     lacre.redraw();
-    const said = now.busy ? t(now.busy) : now.failure || (now.answer ? result.verdict(now.answer).title : "");
+    const said = now.busy ? t(now.busy) : now.failure || (now.answer ? result.headline(now.answer) : "");
     setTimeout(() => { spoken.textContent = said; });
     if (now.answer || now.failure) {
       document.querySelector("h2")?.focus({ preventScroll: true });
@@ -62,33 +62,35 @@
   };
 
   /**
-   * Returns the server's proof of how today's ledger begins. It is empty if the server gives none.
-   * @param {number[]} sizes
+   * Returns the server's proof of how today's ledger begins, with today's statements about the measurement. It is
+   * empty if the server does not respond.
+   * @param {Answer} a
    */
-  const fetchCurrent = (sizes) => lacre.fetch("/api/current", { sizes }).then((answer) => answer.arrayBuffer())
+  const fetchCurrent = (a) => lacre.fetch("/api/current", { sizes: a.sizes, code: a.code })
+    .then((answer) => answer.arrayBuffer())
     .then((bytes) => new Uint8Array(bytes), () => new Uint8Array());
 
   /**
    * @param {string} name
    * @param {Uint8Array} content
    * @param {Beside} beside
-   * @param {boolean} [today] also compare the file with today's ledger
+   * @param {Source} [source]
    * @returns {Promise<void>}
    */
-  const judge = async (name, content, beside, today = false) => {
-    show({ busy: "loading", failure: "", answer: undefined, name, content, beside, today });
+  const judge = async (name, content, beside, source = "file") => {
+    show({ busy: "loading", failure: "", answer: undefined, name, content, beside, source });
     try {
       const trusted = own || await network;
       const chosen = authorities;
       const all = { ...beside, retirements: retirements?.content, timeStamps: chosen.state === "Used" };
       let answer = await verifier.judge(name, content, trusted, all);
-      if (today && answer.sizes) {
+      if (source !== "file" && answer.sizes) {
         show({ busy: "checking" });
-        const current = await fetchCurrent(answer.sizes);
+        const current = await fetchCurrent(answer);
         answer = await verifier.judge(name, content, trusted, { ...all, current });
       }
       if (chosen !== authorities) { // they changed during the check
-        return judge(name, content, beside, today);
+        return judge(name, content, beside, source);
       }
       if (answer.kind === "trust" && answer.trust) {
         own = content;
@@ -123,7 +125,7 @@
 
   /** Repeats the last check, if its result is shown. */
   const refresh = () => now.content && now.answer?.report ?
-    judge(now.name, now.content, now.beside, now.today) : lacre.redraw();
+    judge(now.name, now.content, now.beside, now.source) : lacre.redraw();
 
   /**
    * Returns the purpose of a file. "main" is anything that does not merely accompany another file.
@@ -158,7 +160,7 @@
     if (now.content) {
       return judge(now.name, now.content,
         { ...now.beside, register: register || now.beside.register, renewal: renewal || now.beside.renewal },
-        now.today);
+        now.source);
     }
     return register || renewal ? judge(files[0].name, files[0].content, {}) : show({ busy: "" });
   };
@@ -217,7 +219,7 @@
         throw new lacre.Refusal(lacre.sharedWords("unreachable"), "", ""); // the connection broke meanwhile
       });
       await judge(code.replace(/[^\w.-]+/g, "-") + ".bundle", verifier.bytes(files.bundle),
-        { register: files.register ? verifier.bytes(files.register) : undefined }, true);
+        { register: files.register ? verifier.bytes(files.register) : undefined }, "code");
     } catch (error) {
       const refusal = /** @type {InstanceType<typeof lacre.Refusal>} */ (error);
       const wrong = ["MALFORMED", "NOT_FOUND", "UNKNOWN_METER", "PERMISSION_DENIED"].includes(refusal.reason);
@@ -265,6 +267,9 @@
     el("p", { class: "quiet" },
       retirements ? t("retirementsGiven", { name: retirements.name }) : t("retirementsHint")));
 
+  /** Reports whether the reader's code is being checked, or has given a result. */
+  const codeTaken = () => now.busy === "fetching" || now.source === "code" && !now.failure;
+
   const ask = () => el("section", { class: "card ask screen" },
     lacre.root && el("form", {
       class: "field", submit: (event) => {
@@ -272,7 +277,7 @@
         fetchCode();
       },
     },
-    el("label", null, t("code"), el("input", {
+    el("label", null, t(codeTaken() ? "anotherCode" : "code"), el("input", {
       name: "code", required: true, autocomplete: "off", autocapitalize: "off", spellcheck: "false",
       value: code, placeholder: "road-12/4711/7K3M…", input: (event) => { code = event.target.value.trim(); },
     })),
@@ -309,7 +314,7 @@
         a.trust && result.fact(t("trust") + (own ? ` (${t("ownTrust")})` : ""), el("code", null, a.trust.digest)),
         a.summary && result.fact(t("record"), t("recordText", result.facts(a))),
         result.fact(t("repeat"), el("code", null, `lacre receipt verify ${safe(now.name)} --trust trust`,
-          a.trust && ` --pin ${a.trust.digest}`, now.today && " --today",
+          a.trust && ` --pin ${a.trust.digest}`, now.source !== "file" && " --today",
           authorities.state === "Used" && ` --authorities ${safe(authorities.name)}`,
           retirements && ` --retirements ${safe(retirements.name)}`))),
       el("p", { class: "quiet" }, t("trustHint")),
@@ -322,14 +327,20 @@
   };
 
   /**
-   * Offers to compare a local file with today's ledger. Nothing is sent before the reader clicks.
+   * Offers to compare a local file with today's ledger, or to repeat a comparison that failed. Nothing is sent before
+   * the reader clicks.
    * @param {Answer} a
    */
-  const compare = (a) => lacre.root && (a.sizes || a.assessment?.caveats?.includes("ledgerUnconfirmed")) ?
-    el("section", { class: "card screen" }, el("p", null, t("compareWhy")), el("button", {
+  const compare = (a) => {
+    const first = now.source === "file";
+    if (!lacre.root || !(first ? a.sizes : lacre.assessment.incomplete(a.assessment))) {
+      return null;
+    }
+    return el("section", { class: "card screen" }, first && el("p", null, t("compareWhy")), el("button", {
       class: "button second", type: "button", id: "compare",
-      click: () => now.content && judge(now.name, now.content, now.beside, true),
-    }, t("compare"))) : null;
+      click: () => now.content && judge(now.name, now.content, now.beside, first ? "compared" : now.source),
+    }, t(first ? "compare" : "retry")));
+  };
 
   const shown = () => {
     if (now.busy) {
@@ -342,14 +353,14 @@
         end > 0 && el("p", { class: "why" }, now.failure.slice(end + 1)),
         now.failure === t("noDownload") && el("button", {
           class: "button", type: "button",
-          click: () => now.content && judge(now.name, now.content, now.beside, now.today),
+          click: () => now.content && judge(now.name, now.content, now.beside, now.source),
         }, t("retry")))];
     }
     const a = now.answer;
     if (!a) {
       return [];
     }
-    const card = result.card(a), { standing, register, renewal } = now.beside;
+    const card = result.card(a, now.source), { standing, register, renewal } = now.beside;
     if (a.case && (standing || register || renewal)) {
       card.append(el("p", { class: "quiet" }, t("besideCase")));
     }

@@ -3,8 +3,10 @@
 
 var lacre = lacre || {};
 
+/** @typedef {"file" | "compared" | "code"} Source the reader's file, that file with today's ledger, or a notice code */
+
 lacre.result = (() => {
-  const { el, checkWords: t } = lacre, { unsettled } = lacre.assessment;
+  const { el, checkWords: t } = lacre, { unsettled, incomplete } = lacre.assessment;
   /** @typedef {Parameters<typeof t>[0]} Word */
   /** @typedef {Record<string, string | number>} Facts */
 
@@ -63,8 +65,7 @@ lacre.result = (() => {
   const explanation = (a, found) => {
     const step = decisive(a), name = step ? t(key(step.name)) : "";
     if (unsettled(found)) {
-      const failed = found.caveats?.includes("ledgerUnconfirmed") ? " " + t("unconfirmedWhy") : "";
-      return t(lacre.root ? "unsettledWhy" : "unsettledOfflineWhy") + failed;
+      return t("unsettledWhy");
     }
     switch (found.outcome) {
       case "forged":
@@ -75,7 +76,6 @@ lacre.result = (() => {
       case "corrected":
         return t(found.use === "recalculated" ? "correctedWhy" : "correctedNoValueWhy");
       case "unknown":
-        return t(found.caveats?.includes("ledgerUnconfirmed") ? "unconfirmedWhy" : "unknownWhy");
       case "unchallenged":
         return "";
       default:
@@ -84,21 +84,45 @@ lacre.result = (() => {
   };
 
   /**
-   * Returns the colour, the headline and the explanation of an answer.
+   * Returns what the reader can do to get a complete answer. It never suggests a step that the reader has taken.
    * @param {Answer} a
-   * @returns {{state: "good" | "doubt" | "bad", title: string, why: string}}
+   * @param {Assessment} found
+   * @param {Source} source
    */
-  const verdict = (a) => {
+  const remedy = (a, found, source) => {
+    if (!incomplete(found)) {
+      const codeHelps = found.outcome === "corrected" && a.kind === "receipt";
+      return codeHelps ? t(lacre.root ? "enterCode" : "enterCodeOffline") : "";
+    }
+    if (source !== "file") {
+      return t("unconfirmedWhy");
+    }
+    if (unsettled(found)) {
+      return t(lacre.root ? "settle" : "settleOffline");
+    }
+    return t("unknownWhy") + " " + t(lacre.root ? "clickCompare" : "compareOffline");
+  };
+
+  /** @param {Answer} a */
+  const headline = (a) => a.assessment ? lacre.assessment.line(a.assessment, a.instrument) :
+    t(a.kind === "trust" && a.trust ? "trustTitle" : "unknownTitle");
+
+  /**
+   * Returns the colour and the explanation of an answer.
+   * @param {Answer} a
+   * @param {Source} source
+   * @returns {{state: "good" | "doubt" | "bad", why: string}}
+   */
+  const verdict = (a, source) => {
     if (a.kind === "trust" && a.trust) {
-      return { state: "good", title: t("trustTitle"), why: t("trustUsed") };
+      return { state: "good", why: t("trustUsed") };
     }
     const found = a.assessment;
     if (!found) {
-      return { state: "doubt", title: t("unknownTitle"),
-        why: t(a.case ? "badCase" : a.kind === "unknown" ? "unknown" : "changed") };
+      return { state: "doubt", why: t(a.case ? "badCase" : a.kind === "unknown" ? "unknown" : "changed") };
     }
-    return { state: lacre.assessment.colour(found), title: lacre.assessment.line(found, a.instrument),
-      why: explanation(a, found) };
+    const why = explanation(a, found) + " " + remedy(a, found, source);
+    return { state: lacre.assessment.colour(found), why: why.trim() };
   };
 
   /**
@@ -172,6 +196,19 @@ lacre.result = (() => {
       el("p", null, t("replaced"), " ", el("del", null, amount(a.replaced.Considered || a.replaced.Measured)));
   };
 
+  /**
+   * Renders the verification certificate that counts after all corrections.
+   * @param {{certificate: string, verifiedUntil: string, subjects: {of: string, atCapture: string, now: string}[]}} s
+   */
+  const verification = (s) => {
+    const original = s.subjects.find((subject) => subject.of === "certificate");
+    const values = { certificate: s.certificate, time: lacre.limit(s.verifiedUntil) };
+    if (original?.atCapture !== "valid") {
+      return fact(t("verification"), t("verificationLost", values));
+    }
+    return fact(t(original.now.startsWith("corrected") ? "verificationCorrected" : "verification"), t("until", values));
+  };
+
   /** @param {Answer} a */
   const circumstances = ({ summary: s, session, intervals, instrument }) => el("dl", { class: "facts" },
     intervals && [fact(t("intervalsFrom"), lacre.time(intervals.from)),
@@ -184,19 +221,19 @@ lacre.result = (() => {
     s.standing?.correctedSite ? fact(t("whereCorrected"), lacre.said(s.standing.correctedSite)) :
       s.site?.name && fact(t("where"), lacre.said(s.site.name), s.site.lane && t("lane", { lane: s.site.lane })),
     fact(t(instrument === "speed" ? "speedMeter" : "meter"), t("number", { meter: s.meter, counter: s.counter })),
-    s.standing?.certificate && fact(t("verification"),
-      t("until", { certificate: s.standing.certificate, time: lacre.limit(s.standing.verifiedUntil) })),
+    s.standing?.certificate && verification(s.standing),
     s.approved && fact(t("software"),
       lacre.said(`${s.approved.name} ${s.approved.version}`), ", ", lacre.said(s.approved.manufacturer)));
 
   /**
    * Renders the first card: the outcome, the value to use and the reason.
    * @param {Answer} a
+   * @param {Source} source
    */
-  const card = (a) => {
-    const { state, title, why } = verdict(a), found = a.assessment, proved = a.report?.verdict === "verified";
+  const card = (a, source) => {
+    const { state, why } = verdict(a, source), found = a.assessment, proved = a.report?.verdict === "verified";
     return el("section", { class: "card verdict " + state, id: "verdict", "data-outcome": found?.outcome },
-      el("h2", { tabindex: "-1" }, title),
+      el("h2", { tabindex: "-1" }, headline(a)),
       el("div", { class: "answer" },
         usable(a), found && lacre.assessment.reasons(found, a.instrument), why && el("p", { class: "why" }, why),
         unusable(a), found && lacre.assessment.caveats(found, a.instrument)),
@@ -279,5 +316,5 @@ lacre.result = (() => {
       s && sound ? limits(a) : null,
     ];
   };
-  return { verdict, card, details, facts, fact };
+  return { headline, card, details, facts, fact };
 })();

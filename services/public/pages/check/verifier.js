@@ -22,6 +22,7 @@ var lacre = lacre || {};
  * @property {boolean} [case] the file is a ZIP archive
  * @property {{by: string, authority: string, expires: string}} [existed]
  * @property {number[]} [sizes] of the trees that can be compared with today's ledger
+ * @property {string} [code] the notice code, which that comparison sends
  * @property {{verdict: Step["verdict"], conclusion: string, steps: Step[]}} [report]
  * @property {any} [summary] core/receipt, Summary
  * @property {Assessment} [assessment]

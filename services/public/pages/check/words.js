@@ -8,6 +8,7 @@ lacre.checkWords = lacre.words({
     lead: "Check whether a measurement is genuine and how its value was calculated. Your browser repeats the " +
       "calculation.",
     code: "The code on your notice",
+    anotherCode: "To check another notice, replace this code",
     get: "Check it",
     drop: "Or drop the files that came with it here",
     dropAlone: "Drop the files that came with your notice here",
@@ -53,7 +54,10 @@ lacre.checkWords = lacre.words({
     clock: "by the {device}'s clock",
     meter: "Meter",
     number: "{meter}, measurement {counter}",
-    verification: "Verified",
+    verification: "Verification",
+    verificationCorrected: "Verification, as corrected",
+    verificationLost: "none: according to a later statement, certificate {certificate} does not cover this " +
+      "measurement",
     until: "certificate {certificate}, valid until {time}",
     software: "Software",
     byHand: "Calculate it by hand",
@@ -80,7 +84,7 @@ lacre.checkWords = lacre.words({
       "its blocks.",
     freshness: "That no objection has been recorded since {time}, such as a withdrawal of the software's approval.",
     freshnessUnknown: "That no objection, such as a withdrawal of the software's approval, was recorded after the " +
-      "measurement. This file does not show that, so also check the code on your notice.",
+      "measurement. This file does not show that.",
     law: "That every legal requirement was met. The competent authority decides that.",
     page: "That this page is honest. A dishonest server could alter it. To be sure, repeat the check on another " +
       "organisation's site, with the single-file page (organisations publish its digest), or on the command line.",
@@ -159,11 +163,10 @@ lacre.checkWords = lacre.words({
     caseReport: "This is a case file. The report inside it was not checked, so compare it with this page.",
     besideCase: "The separate .standing, .register and .renewal files were not used, because a case file has its own.",
     badCase: "This ZIP archive is damaged, too large or not a case file. Ask for the original file.",
-    unsettledWhy: "This is common for an old file, but do not rely on the value yet. To settle this, click “Compare " +
-      "with today's ledger”, fetch the record again with the code on your notice, or run “lacre receipt renew” on " +
-      "the file.",
-    unsettledOfflineWhy: "This is common for an old file, but do not rely on the value yet. To settle this, compare " +
-      "the file with today's ledger on the network's web site, fetch it again, or run “lacre receipt renew” on it.",
+    unsettledWhy: "This is common for an old file, but do not rely on the value yet.",
+    settle: "To settle this, click “Compare with today's ledger”, or run “lacre receipt renew” on the file.",
+    settleOffline: "To settle this, compare the file with today's ledger on the network's web site, fetch it " +
+      "again, or run “lacre receipt renew” on it.",
     unsettledChecked: "The signatures match keys that the network has since retired. This alone does not show who " +
       "made them, or when.",
     unsettledSteps: "These checks rely on the retired keys, so a file forged with those keys passes them too.",
@@ -174,18 +177,22 @@ lacre.checkWords = lacre.words({
     notInLedger: "Today's certified ledger differs from the one in this file. Do not rely on the file.",
     unconfirmedWhy: "The server gave no valid proof. Try again later, or use another organisation's site.",
     compare: "Compare with today's ledger",
-    compareWhy: "Keys that are no longer in use could have signed this file. A comparison with today's ledger rules " +
-      "that out. The server learns only how long the ledger was when the file was made.",
+    compareWhy: "A file does not show what happened after it was made. Today's ledger shows whether the value has " +
+      "since been contested or corrected. The comparison sends this measurement's code to the server, which can then " +
+      "read the measurement.",
     canaryWhy: "A notified body sent this signal to test the system. It must not be used for a fine or a bill.",
     lateWhy: "The record is genuine, but it reached the ledger too late to count.",
     contestedWhy: "The record is genuine. The competent authority decides whether its value still counts: show it " +
       "this page.",
     correctedWhy: "Your browser recalculated the value with the correct parameters. The competent authority " +
       "decides what counts: show it this page.",
-    correctedNoValueWhy: "The value was computed with wrong parameters, and this file gives no new one. Enter the " +
-      "code on your notice to have it recalculated.",
-    unknownWhy: "This file does not show whether the value was later contested or corrected. " +
-      "A check with the code on your notice usually does.",
+    correctedNoValueWhy: "The value was computed with wrong parameters, and no new one could be calculated here. " +
+      "Show this page to the competent authority.",
+    enterCode: "A receipt has no raw signals: enter the code on your notice to fetch them.",
+    enterCodeOffline: "A receipt has no raw signals: enter the code on your notice on the network's web site.",
+    unknownWhy: "This file does not show whether the value was later contested or corrected.",
+    clickCompare: "To complete the check, click “Compare with today's ledger”.",
+    compareOffline: "To complete the check, compare the file with today's ledger on the network's web site.",
     oldTrust: "The trust bundle does not have the keys that certified this record. It may be older than the " +
       "record: use a current one.",
     countsRecalculated: "Considered value, recalculated",
@@ -208,6 +215,7 @@ lacre.checkWords = lacre.words({
     title: "Conferir uma medição",
     lead: "Veja se uma medição é autêntica e como o valor foi calculado. Seu próprio navegador refaz o cálculo.",
     code: "O código da sua notificação",
+    anotherCode: "Para conferir outra notificação, troque este código",
     get: "Conferir",
     drop: "Ou arraste para cá os arquivos que vieram com ela",
     dropAlone: "Arraste para cá os arquivos que vieram com a notificação",
@@ -255,6 +263,9 @@ lacre.checkWords = lacre.words({
     meter: "Medidor",
     number: "{meter}, medição {counter}",
     verification: "Verificação",
+    verificationCorrected: "Verificação (corrigida)",
+    verificationLost: "nenhuma: segundo uma declaração posterior, o certificado {certificate} não cobre esta " +
+      "medição",
     until: "certificado {certificate}, válido até {time}",
     software: "Software",
     byHand: "Faça a conta",
@@ -279,8 +290,8 @@ lacre.checkWords = lacre.words({
     time: "Que o relógio do medidor estava certo. Só se sabe que a captura ocorreu entre dois blocos do livro de " +
       "registros.",
     freshness: "Que não houve contestação depois de {time}, como a revogação da aprovação do software.",
-    freshnessUnknown: "Que não houve contestação depois da medição, como a revogação da aprovação do software. Este " +
-      "arquivo não informa isso: confira também o código da notificação.",
+    freshnessUnknown: "Que não houve contestação depois da medição, como a revogação da aprovação do software. " +
+      "Este arquivo não informa isso.",
     law: "Que todas as exigências legais foram cumpridas. Isso cabe à autoridade competente.",
     page: "Que esta página é confiável. Um servidor desonesto poderia alterá-la. Para ter certeza, repita a " +
       "conferência no site de outra organização, na página em um só arquivo (as organizações publicam o hash dela) " +
@@ -362,11 +373,11 @@ lacre.checkWords = lacre.words({
     caseReport: "Este é um dossiê em ZIP. O relatório contido nele não foi conferido: compare-o com esta página.",
     besideCase: "Os arquivos avulsos .standing, .register e .renewal não foram usados: só valem os que estão no ZIP.",
     badCase: "Este arquivo ZIP está danificado, é grande demais ou não é um dossiê. Peça o arquivo original.",
-    unsettledWhy: "Isso é comum em arquivos antigos, mas não use o valor ainda. Para resolver a dúvida, clique em " +
-      "“Comparar com o livro de registros de hoje”, consulte o código da notificação ou execute " +
-      "“lacre receipt renew” com o arquivo.",
-    unsettledOfflineWhy: "Isso é comum em arquivos antigos, mas não use o valor ainda. Para resolver a dúvida, " +
-      "compare o arquivo com o livro de hoje no site da rede, baixe-o de novo ou execute “lacre receipt renew”.",
+    unsettledWhy: "Isso é comum em arquivos antigos, mas não use o valor ainda.",
+    settle: "Para resolver a dúvida, clique em “Comparar com o livro de registros de hoje” ou execute “lacre " +
+      "receipt renew” com o arquivo.",
+    settleOffline: "Para resolver a dúvida, compare o arquivo com o livro de hoje no site da rede, baixe-o de novo " +
+      "ou execute “lacre receipt renew”.",
     unsettledChecked: "As assinaturas conferem com chaves que a rede já desativou. Isso, por si só, não mostra quem " +
       "as fez nem quando.",
     unsettledSteps: "Estas conferências dependem das chaves desativadas; um arquivo forjado com essas chaves também " +
@@ -378,18 +389,22 @@ lacre.checkWords = lacre.words({
     notInLedger: "O livro de registros certificado de hoje é diferente do que está neste arquivo. Não confie nele.",
     unconfirmedWhy: "O servidor não forneceu uma prova válida. Tente mais tarde ou use o site de outra organização.",
     compare: "Comparar com o livro de registros de hoje",
-    compareWhy: "Chaves que já saíram de uso poderiam ter assinado este arquivo. A comparação com o livro de hoje " +
-      "descarta essa possibilidade. O servidor só fica sabendo o tamanho do livro quando o arquivo foi gerado.",
+    compareWhy: "Um arquivo não mostra o que aconteceu depois de gerado. O livro de hoje mostra se o valor foi " +
+      "contestado ou corrigido desde então. A comparação envia o código desta medição ao servidor, que passa a poder " +
+      "consultá-la.",
     canaryWhy: "Um órgão metrológico enviou este sinal para testar o sistema. Ele não pode gerar multa nem cobrança.",
     lateWhy: "O registro é autêntico, mas chegou tarde demais para valer.",
     contestedWhy: "O registro é autêntico. Cabe à autoridade competente decidir se o valor continua valendo: " +
       "apresente esta página a ela.",
     correctedWhy: "Seu navegador refez o cálculo com os parâmetros corretos. A decisão cabe à autoridade " +
       "competente: apresente esta página a ela.",
-    correctedNoValueWhy: "O valor foi calculado com parâmetros errados, e este arquivo não fornece outro. Digite " +
-      "o código da notificação para refazer o cálculo.",
-    unknownWhy: "Este arquivo não mostra se o valor foi contestado ou corrigido depois. " +
-      "A consulta pelo código da notificação costuma mostrar.",
+    correctedNoValueWhy: "O valor foi calculado com parâmetros errados, e não foi possível calcular outro aqui. " +
+      "Apresente esta página à autoridade competente.",
+    enterCode: "Um recibo não traz os sinais brutos: digite o código da notificação para buscá-los.",
+    enterCodeOffline: "Um recibo não traz os sinais brutos: digite o código da notificação no site da rede.",
+    unknownWhy: "Este arquivo não mostra se o valor foi contestado ou corrigido depois.",
+    clickCompare: "Para completar a conferência, clique em “Comparar com o livro de registros de hoje”.",
+    compareOffline: "Para completar a conferência, compare o arquivo com o livro de hoje no site da rede.",
     oldTrust: "O pacote de confiança não tem as chaves que certificaram este registro. Ele pode estar " +
       "desatualizado: use um mais recente.",
     countsRecalculated: "Valor considerado, recalculado",

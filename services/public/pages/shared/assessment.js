@@ -155,6 +155,12 @@ lacre.assessment = (() => {
   const unsettled = (a) => Boolean(a?.caveats?.includes("signersReplaced"));
 
   /**
+   * Reports whether the outcome "unknown" applies, alone or after another one.
+   * @param {Assessment} [a]
+   */
+  const incomplete = (a) => a?.outcome === "unknown" || Boolean(a?.also?.includes("unknown"));
+
+  /**
    * Returns the line for one of the outcomes that apply.
    * @param {Assessment} a
    * @param {string} [instrument]
@@ -203,5 +209,5 @@ lacre.assessment = (() => {
   /** @param {Assessment} a */
   const colour = (a) => colours[a.outcome];
 
-  return { colour, device, line, reasons, caveats, periodLine, hours, unsettled };
+  return { colour, device, line, reasons, caveats, periodLine, hours, unsettled, incomplete };
 })();
