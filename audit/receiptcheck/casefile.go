@@ -12,6 +12,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -45,7 +48,8 @@ type Case struct {
 	Others  []string          // the names of all other files, such as the report
 
 	archive *zip.Reader
-	folder  string // of the bundle
+	folder  string         // of the bundle, decoded
+	bundle  zip.FileHeader // has the folder as the archive spells it
 }
 
 // OpenCase unpacks a case file in memory.
@@ -67,11 +71,13 @@ func OpenCase(content []byte) (*Case, error) {
 		// Programs differ in which of two such entries they show.
 		key := strings.ToLower(folder + name)
 		if seen[key] {
-			return nil, fmt.Errorf("the ZIP archive has two entries named %.80q; ask for the original file", f.Name)
+			return nil, fmt.Errorf("the ZIP archive has two entries named %.80q; ask for the original file", nameOf(f))
 		}
 		seen[key] = true
 		if name == CaseBundle {
-			c.folder, bundles = folder, bundles+1
+			c.folder = folder
+			c.bundle = f.FileHeader
+			bundles++
 		}
 	}
 	if bundles != 1 {
@@ -85,14 +91,27 @@ func OpenCase(content []byte) (*Case, error) {
 				return nil, fmt.Errorf("cannot read %s in the ZIP archive: %w; ask for the original file", name, err)
 			}
 		} else if name != "" {
-			c.Others = append(c.Others, f.Name)
+			c.Others = append(c.Others, nameOf(f))
 		}
 	}
 	return c, nil
 }
 
+// nameOf decodes an entry's name. An archive does not state its code page, so a name that is not UTF-8 is read as
+// CP850, which Windows uses in Brazil and Western Europe. The UTF-8 flag is ignored, because macOS does not set it.
+func nameOf(f *zip.File) string {
+	if utf8.ValidString(f.Name) {
+		return f.Name
+	}
+	var name strings.Builder
+	for _, b := range []byte(f.Name) {
+		name.WriteRune(charmap.CodePage850.DecodeByte(b))
+	}
+	return name.String()
+}
+
 func split(f *zip.File) (folder, name string) {
-	return path.Split(strings.ReplaceAll(f.Name, `\`, "/"))
+	return path.Split(strings.ReplaceAll(nameOf(f), `\`, "/"))
 }
 
 func unpack(f *zip.File, limitBytes int) ([]byte, error) {
@@ -139,7 +158,15 @@ func PackCase(entries map[string][]byte, modified time.Time, earlier *Case) ([]b
 		if entries[name] == nil {
 			continue
 		}
-		entry, err := w.CreateHeader(&zip.FileHeader{Name: earlier.folder + name, Method: zip.Deflate, Modified: modified})
+		// With another spelling or encoding than the bundle's, other programs would see two folders.
+		entry, err := w.CreateHeader(&zip.FileHeader{
+			Name:           strings.TrimSuffix(earlier.bundle.Name, CaseBundle) + name,
+			NonUTF8:        earlier.bundle.NonUTF8,
+			CreatorVersion: earlier.bundle.CreatorVersion,
+			ExternalAttrs:  earlier.bundle.ExternalAttrs,
+			Method:         zip.Deflate,
+			Modified:       modified,
+		})
 		if err == nil {
 			_, err = entry.Write(entries[name])
 		}

@@ -37,7 +37,7 @@ func repack(folder string, more ...string) []byte {
 	var packed bytes.Buffer
 	w := zip.NewWriter(&packed)
 	for name, content := range must(receiptcheck.OpenCase(vector("2046.zip"))).Entries {
-		must(must(w.CreateHeader(&zip.FileHeader{Name: folder + name})).Write(content))
+		must(must(w.CreateHeader(&zip.FileHeader{Name: folder + name, NonUTF8: true})).Write(content))
 	}
 	for pair := range slices.Chunk(more, 2) {
 		must(must(w.Create(pair[0])).Write([]byte(pair[1])))
@@ -52,6 +52,7 @@ func TestARepackedCaseFileGivesTheSameResult(t *testing.T) {
 		"on macOS":   repack("case 7/", "case 7/", "", "__MACOSX/case 7/._bundle", "x", "case 7/.DS_Store", "x"),
 		"on Windows": repack(`case\`, `case\Thumbs.db`, "x"),
 		"with more":  repack("", "photo.jpg", "x", "old/bundle.renewal", "x", "../trust", "x"),
+		"in CP850":   repack("Autua\x87\xc6o\\", "1\xa6 via.pdf", "x", "1\xa7 via.pdf", "x"),
 	} {
 		before := must(verifyCase(packed))
 		renewal := map[string][]byte{receiptcheck.CaseRenewal: before.Case.Entries[receiptcheck.CaseRenewal]}
@@ -63,6 +64,26 @@ func TestARepackedCaseFileGivesTheSameResult(t *testing.T) {
 		}
 		if !slices.Equal(before.Case.Others, after.Case.Others) {
 			t.Errorf("%s: updating changed the other entries from %q to %q", name, before.Case.Others, after.Case.Others)
+		}
+	}
+}
+
+func TestNamesAreReadAsUTF8OrElseCP850(t *testing.T) {
+	// Some programs choose the encoding for each entry.
+	c := must(receiptcheck.OpenCase(repack("a\x87\xc6o/", "ação/module.wasm", "x", "Of\xa1cio.pdf", "x", "é.pdf", "x")))
+	if want := []string{"Ofício.pdf", "é.pdf"}; !slices.Equal(c.Others, want) {
+		t.Errorf("the other entries are %q, want %q", c.Others, want)
+	}
+}
+
+// Other programs would unpack an entry with another spelling or encoding into a second folder.
+func TestANewEntryIsNamedLikeTheBundle(t *testing.T) {
+	for _, folder := range []string{"a\x87\xc6o/", "ação/", `case\`} {
+		earlier := must(receiptcheck.OpenCase(repack(folder)))
+		packed := must(receiptcheck.PackCase(map[string][]byte{"new": {1}}, time.Time{}, earlier))
+		files := must(zip.NewReader(bytes.NewReader(packed), int64(len(packed)))).File
+		if added := files[len(files)-1]; added.Name != folder+"new" || added.Flags != files[0].Flags {
+			t.Errorf("added %q with flags %#x to %q with flags %#x", added.Name, added.Flags, folder, files[0].Flags)
 		}
 	}
 }
@@ -87,6 +108,7 @@ func TestBadCaseFilesGetNoVerdict(t *testing.T) {
 		"checksum":                 bytes.Replace(repack(""), []byte("lacre/renewal"), []byte("lacre/Renewal"), 1),
 		`two entries named "bund`:  repack("", "bundle", "x"),
 		`two entries named "BUND`:  repack("", "BUNDLE", "x"),
+		`two entries named "Ã"`:    repack("", "\xc6", "x", "\xc7", "x"),
 		`2 entries named "bundle"`: repack("a/", "b/bundle", "x"),
 		`0 entries named "bundle"`: repack("my-"),
 		"65 entries":               repack("", many...),
@@ -103,6 +125,7 @@ func TestBadCaseFilesGetNoVerdict(t *testing.T) {
 
 func FuzzCase(f *testing.F) {
 	f.Add(vector("2026.zip"))
+	f.Add(repack("a\x87\xc6o\\", "\xa6", "", "\xa7", ""))
 	f.Add(must(receiptcheck.PackCase(map[string][]byte{"a/bundle": {8}, "a/bundle.renewal": {}}, time.Time{}, nil)))
 	f.Fuzz(func(t *testing.T, content []byte) {
 		c, err := receiptcheck.OpenCase(content)

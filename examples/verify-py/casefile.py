@@ -55,10 +55,19 @@ def unpack(data: bytes) -> Files:
         raise Unusable("cannot read the case file: %s" % (str(err) or "an entry ends early")) from None
 
 
+def _name(info: zipfile.ZipInfo) -> str:
+    """Returns an entry's name, decoded as UTF-8 if that is possible and otherwise as CP850."""
+    stored = info.orig_filename.encode("utf-8" if info.flag_bits & 0x800 else "cp437")  # undoes zipfile's decoding
+    try:
+        return stored.decode("utf-8")
+    except UnicodeDecodeError:
+        return stored.decode("cp850")
+
+
 def _contents(archive: zipfile.ZipFile) -> Files:
     count = len(archive.infolist())
     need(count <= MAX_ENTRIES, "%d entries, want at most %d" % (count, MAX_ENTRIES))
-    entries = {info.orig_filename.replace("\\", "/"): info for info in archive.infolist()}
+    entries = {_name(info).replace("\\", "/"): info for info in archive.infolist()}
     need(len({name.lower() for name in entries}) == count, "two names differ at most in case")
     folders = [name.removesuffix("bundle") for name in entries if name.split("/")[-1] == "bundle"]
     need(len(folders) == 1, "%d entries are named bundle, want 1" % len(folders))

@@ -201,6 +201,13 @@ class CaseFiles(unittest.TestCase):
                            "__MACOSX/._bundle": b"x", "other/bundle.standing": b"s", folder + "trust.bundle": b"t"}
                 self.assertEqual(casefile.unpack(pack(entries, method)), (BUNDLE, b"", b"", b"r", b"", True))
 
+    def test_names_without_the_utf8_flag(self) -> None:
+        for encoding in ("cp850", "utf-8"):
+            folder = "ação".encode(encoding)
+            placeholder = "X" * len(folder)
+            data = pack({placeholder + "/bundle": b"b", "ação/bundle.renewal": b"r"})
+            self.assertEqual(casefile.unpack(data.replace(placeholder.encode(), folder)).renewal, b"r")
+
     def test_ambiguous_names(self) -> None:
         for names in ("Bundle", "bundle a/bundle", "bundle BUNDLE", "bundle a/b a\\b"):
             self.assertRaises(Refused, casefile.unpack, pack(dict.fromkeys(names.split(), b"x")))
