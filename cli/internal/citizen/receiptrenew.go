@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,15 +14,18 @@ import (
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/operate/change"
+	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
 // renewRun holds the flags of "receipt renew".
 type renewRun struct {
-	base.Target
+	todayFlags // without --today, which is implied
 	trust      base.TrustFlags
 	timestamps string
+	zone       base.ZoneFlag
 }
 
 func newReceiptRenew(a *base.App) *cobra.Command {
@@ -35,14 +39,18 @@ It also fetches the earliest time stamp that contains the record, the newest
 one, and those that connect them.
 
 The result is written to FILE.renewal; keep it beside FILE. A case file is
-updated in place, and keeps all its other entries. Later statements are not
-fetched: for those, fetch the files again.
+updated in place, and keeps all its other entries.
+
+The first line of output states whether the value may be used today, as with
+"lacre receipt verify --today". Later statements are not added to FILE: to show
+them offline, fetch it again.
 
 "lacre receipt verify --authorities" then shows offline by when the record
 existed, and when to renew it again.
 
-Exit code: 0 if renewed; 1 if the file is not genuine; 2 if it could not be
-checked or renewed, or was renewed without new time stamps because of a failure.`,
+Exit code: 0 if renewed, even if the value may not be used; 1 if the file is not
+genuine; 2 if it could not be checked or renewed, or was renewed without new
+time stamps because of a failure.`,
 		Example: `  lacre receipt renew bundle
   lacre receipt renew case.zip --trust trust --timestamps https://radar.example --server ledger.example:7401 --spki HEX
   lacre receipt verify case.zip --trust trust --authorities authorities.pem`,
@@ -52,6 +60,7 @@ checked or renewed, or was renewed without new time stamps because of a failure.
 	r.Flags(c)
 	r.trust.Flags(c)
 	base.TimestampsFlag(c.Flags(), &r.timestamps)
+	r.zone.Register(c.Flags(), "for the outcome's date (default: this computer's)")
 	return c
 }
 
@@ -59,7 +68,11 @@ checked or renewed, or was renewed without new time stamps because of a failure.
 type renewed struct {
 	File   string `json:"file"` // the file that was written
 	Stamps int    `json:"stamps"`
+	// Assessment and Summary are those of "receipt verify --today".
+	Assessment receipt.Assessment `json:"assessment"`
+	Summary    *receipt.Summary   `json:"summary"`
 
+	checked   *receiptcheck.Verified
 	content   []byte
 	unstamped error // why no new time stamps were added
 }
@@ -81,6 +94,9 @@ func runRenew(ctx context.Context, a *base.App, r *renewRun, name string) error 
 		got, err = renew(ctx, client, file, request)
 		return err
 	})
+	if err == nil {
+		err = r.assess(ctx, a, got.checked, request.Trust)
+	}
 	if errors.Is(err, errNotGenuine) {
 		return &base.ExitError{Code: base.ExitRefuted, Err: err}
 	} else if err != nil {
@@ -89,7 +105,10 @@ func runRenew(ctx context.Context, a *base.App, r *renewRun, name string) error 
 	if err := a.WriteFile(got.File, got.content); err != nil {
 		return err
 	}
-	text := fmt.Sprintf("renewed: today's ledger has this record; time stamps: %d\n", got.Stamps)
+	got.Assessment = got.checked.Assessment()
+	got.Summary = got.checked.Summary
+	text := got.checked.Lead(r.zone.Display())
+	text += fmt.Sprintf("renewed: today's ledger has this record; time stamps: %d\n", got.Stamps)
 	if err := a.Print(got, text); err != nil {
 		return err
 	}
@@ -109,10 +128,32 @@ func runRenew(ctx context.Context, a *base.App, r *renewRun, name string) error 
 
 var errNotGenuine = errors.New("the file is not genuine")
 
+// assess updates a verified file with today's statements. If the replica does not prove them, the outcome is unknown,
+// which does not prevent the renewal.
+func (r *renewRun) assess(ctx context.Context, a *base.App, checked *receiptcheck.Verified, t *trust.Bundle) error {
+	filed := checked.Objections()
+	x := &examined{verdict: verdict{Report: checked.Report, Summary: checked.Summary}, checked: checked, trust: t}
+	if err := r.consult(ctx, x); err != nil {
+		return err
+	}
+	same := func(a, b receipt.Objection) bool { return a.ID == b.ID && a.Record == b.Record }
+	switch {
+	case checked.Verdict == receipt.Refuted:
+		return fmt.Errorf("%w: %s", errNotGenuine, checked.Conclusion)
+	case x.unasked != nil:
+		a.Say("warning: the record's status today is unknown: %v", x.unasked)
+	case !slices.EqualFunc(filed, checked.Objections(), same):
+		a.Say("warning: the file lacks later statements about this measurement, so an offline check will not show " +
+			"them; fetch it again, or verify it with --today")
+	}
+	return nil
+}
+
 // renew verifies a file, and returns its renewal file or, for a case file, its new content.
 func renew(ctx context.Context, client ledgerv1.LedgerServiceClient, file receiptcheck.File,
 	request feeder.Renewal) (got renewed, err error) {
-	checked, err := receiptcheck.Verify(file, receiptcheck.Options{Trust: request.Trust})
+	checked, err := receiptcheck.Verify(file, receiptcheck.Options{Trust: request.Trust, Schema: statement.BuiltIn})
+	got.checked = checked
 	switch {
 	case err != nil:
 		return got, err
