@@ -99,6 +99,12 @@ var schemas = sync.OnceValue(func() map[digest.Digest]*approval.Schema {
 
 // billOf bills measurements as a ledger would list them.
 func billOf(o Options, list []*receipt.Measurement, meters ...string) (*Bill, error) {
+	return assessedBillOf(o, list, nil, meters...)
+}
+
+// assessedBillOf is like billOf, and gives some measurements an assessment.
+func assessedBillOf(o Options, list []*receipt.Measurement, assessments map[*receipt.Measurement]receipt.Assessment,
+	meters ...string) (*Bill, error) {
 	rows := map[string][]Row{}
 	for _, id := range meters {
 		rows[id] = nil
@@ -106,7 +112,8 @@ func billOf(o Options, list []*receipt.Measurement, meters ...string) (*Bill, er
 	for _, m := range list {
 		schema, id := schemas()[m.Claim.Algorithm], m.Sample.MeterID
 		rows[id] = append(rows[id], Row{Measurement: m,
-			Reading: &receipt.Reading{CodeName: schema.CodeName(m.Result.Code), Fields: schema.Values}})
+			Reading: &receipt.Reading{CodeName: schema.CodeName(m.Result.Code), Fields: schema.Values,
+				Assessment: assessments[m]}})
 	}
 	var sources []Source
 	for _, id := range slices.Sorted(maps.Keys(rows)) {

@@ -215,7 +215,7 @@ func TestBillsAgreeWithTheTruth(t *testing.T) {
 		name     string
 		generate func(h *history, midnight time.Time)
 		quirks   int
-	}{{"station", generateStation, 17}, {"intervals", generateIntervals, 14}, {"waveform", generateWaveform, 9}} {
+	}{{"station", generateStation, 22}, {"intervals", generateIntervals, 17}, {"waveform", generateWaveform, 12}} {
 		t.Run(device.name, func(t *testing.T) {
 			var bills, complete, sound int
 			quirks := map[string]int{}
@@ -226,6 +226,7 @@ func TestBillsAgreeWithTheTruth(t *testing.T) {
 				h.zone = zones[m.zone]
 				device.generate(h, utc(midnight(date.Year(), date.Month(), date.Day(), h.zone)))
 				n, whole := h.check()
+				h.checkVariants()
 				if bills, complete = bills+n, complete+whole; !h.unsound {
 					sound++
 				}
@@ -236,6 +237,9 @@ func TestBillsAgreeWithTheTruth(t *testing.T) {
 			t.Logf("%d deliveries, %d of them sound; %d bills, %d of them complete", checks, sound, bills, complete)
 			for _, name := range slices.SortedFunc(maps.Keys(quirks), cmp.Compare) {
 				t.Logf("%7d  %s", quirks[name], name)
+			}
+			if seed != 1 && device.name == "station" {
+				device.quirks -= 2 // another seed may miss the rarest ones
 			}
 			if len(quirks) < device.quirks || sound < checks/10 || complete < bills/10 {
 				t.Errorf("the deliveries cover too little: want %d quirks", device.quirks)

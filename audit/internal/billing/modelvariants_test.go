@@ -1,0 +1,232 @@
+package billing
+
+// This file bills one period of a history again, with other options and with objections, and compares the details of
+// those bills with the truth.
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lacre-metrology/lacre/core/receipt"
+)
+
+// variants holds a period's bill without objections, after all data has arrived.
+type variants struct {
+	*history
+	period
+	options Options
+	plain   *Bill
+}
+
+func (h *history) checkVariants() {
+	if len(h.ledger) == 0 {
+		return
+	}
+	first := h.intN(len(h.cuts) - 1)
+	v := &variants{history: h, period: period{h.cuts[first], h.cuts[len(h.cuts)-1-h.intN(len(h.cuts)-1-first)]}}
+	v.options = Options{FromUnixNano: v.from, UntilUnixNano: v.until, Zone: h.zone, Every: h.every}
+	v.plain = v.billWith(v.options, h.ledger, nil)
+	v.checkGaps()
+	v.checkOneValue()
+	v.checkCanary()
+	if !h.unsound {
+		v.checkDetails()
+		v.checkOpenEnds()
+		v.checkObjections()
+	}
+}
+
+func (v *variants) billWith(o Options, ledger []*receipt.Measurement,
+	assessments map[*receipt.Measurement]receipt.Assessment) *Bill {
+	b, err := assessedBillOf(o, ledger, assessments, v.meters...)
+	if err != nil {
+		v.Fatal(err)
+	}
+	return b
+}
+
+func (v *variants) want(b *Bill, what string, got, want any) {
+	if fmt.Sprint(got) != fmt.Sprint(want) {
+		v.require(false, fmt.Sprintf("%s: got %v, want %v", what, got, want), v.period, len(v.ledger), verdict{text: b})
+	}
+}
+
+// in reports whether an imported amount includes d.
+func (d delivered) in(amount int64) bool { return amount/d.amounts[0]%3 == 1 }
+
+// count returns how many true sessions, intervals or windows an imported amount includes.
+func (h *history) count(amount int64) (n uint64) {
+	for _, d := range h.truth {
+		if d.in(amount) {
+			n++
+		}
+	}
+	return n
+}
+
+// steps returns a decimal number in steps of its last digit.
+func steps(decimal string) int64 {
+	n, _ := strconv.ParseInt(strings.Replace(decimal, ".", "", 1), 10, 64)
+	return n
+}
+
+// checkGaps checks that a bill names each time whose energy it lacks, and marks exactly the steps with such a time.
+func (v *variants) checkGaps() {
+	b := v.plain
+	if b.Station != nil {
+		return
+	}
+	gapsIn := func(p period) (n int) {
+		for _, m := range b.Missing {
+			if p.has(min(m.From.UnixNano(), v.until-1)) || m.From.UnixNano() < p.from && p.from < m.Until.UnixNano() {
+				n++
+			}
+		}
+		return n
+	}
+	for _, s := range b.Steps {
+		gaps := gapsIn(period{s.From.UnixNano(), s.Until.UnixNano()})
+		v.want(b, "the gaps of step "+s.Local, []any{s.Missing, s.Complete}, []any{gaps, gaps == 0})
+	}
+	if v.quirks["an unfinished interval is sent again in full"] || v.quirks["the meter is replaced within an interval"] {
+		return // a gap may then begin after its interval does
+	}
+	for _, d := range v.truth {
+		if v.has(d.at) && !d.in(b.Registers[0].Amount) {
+			v.want(b, fmt.Sprint("a gap at ", utc(d.at)), gapsIn(period{d.at, d.at + 1}) > 0, true)
+		}
+	}
+}
+
+// checkOneValue checks that import or export alone has the same amount as in a bill of both.
+func (v *variants) checkOneValue() {
+	register := v.plain.Registers[v.intN(2)]
+	o := v.options
+	o.Values = []string{register.Name}
+	b := v.billWith(o, v.ledger, nil)
+	v.want(b, register.Name+" alone", []any{len(b.Registers), b.Registers[0].Amount}, []any{1, register.Amount})
+	if v.plain.Complete {
+		v.want(b, register.Name+" alone", []any{b.Complete, b.Registers[0].U}, []any{true, register.U})
+	}
+}
+
+func assessed(objections ...receipt.Objection) receipt.Assessment {
+	return receipt.Assess(receipt.Facts{Verdict: receipt.Verified, AsOf: "2027-01-01T00:00:00Z", Objections: objections})
+}
+
+// checkCanary checks that a test signal adds as little to a bill as a measurement that never arrived.
+func (v *variants) checkCanary() {
+	if len(v.ledger) < 2 {
+		return
+	}
+	i := v.intN(len(v.ledger))
+	without := v.billWith(v.options, slices.Delete(slices.Clone(v.ledger), i, i+1), nil)
+	b := v.billWith(v.options, v.ledger, map[*receipt.Measurement]receipt.Assessment{
+		v.ledger[i]: assessed(receipt.Objection{ID: receipt.CanaryRevealed})})
+	v.want(b, fmt.Sprint("the amount if measurement ", i, " is a canary"), b.Registers[0].Amount,
+		without.Registers[0].Amount)
+	if b.Registers[0].Amount != v.plain.Registers[0].Amount {
+		v.quirks["a canary has energy"] = true
+	}
+}
+
+// checkDetails checks the counts and the readings of a sound device.
+func (v *variants) checkDetails() {
+	b := v.plain
+	sums := []Sum{b.Sum}
+	for _, p := range b.Meters {
+		sums = append(sums, p.Sum)
+	}
+	for _, s := range b.Steps {
+		sums = append(sums, s.Sum)
+	}
+	for _, s := range sums {
+		v.want(b, "the number of intervals or sessions", s.Windows, v.count(s.Registers[0].Amount))
+		for _, r := range s.Registers {
+			if r.Opening != "" {
+				v.want(b, "the difference of the readings", steps(r.Closing)-steps(r.Opening), r.Amount)
+			}
+		}
+	}
+	r := b.Registers[0]
+	waveform := v.ledger[0].Sample.SamplesPerChannel > 0
+	if waveform && v.meters == nil || r.PerSession {
+		v.want(b, "the opening reading", steps(r.Opening), v.truthOf(period{0, v.from})[0])
+	}
+	if waveform {
+		v.want(b, "the uncertainty", steps(r.U), 7*b.Windows)
+	}
+}
+
+// checkOpenEnds checks that a period without a beginning or an end includes everything on that side.
+func (v *variants) checkOpenEnds() {
+	o := v.options
+	if v.oneIn(2) {
+		o.FromUnixNano = 0
+	} else {
+		o.UntilUnixNano = 0
+	}
+	b := v.billWith(o, v.ledger, nil)
+	v.want(b, "the amount with an open end", b.Registers[0].Amount, v.truthOf(period{o.FromUnixNano, o.end()})[0])
+	if !v.quirks["a sample is refused, and sent again"] { // a sample without a time may lie beyond all others
+		v.want(b, "whether a bill with an open end is complete", b.Complete, true)
+	}
+}
+
+// checkObjections contests or corrects some measurements. The amount must stay, and the bill must mark exactly the
+// energy of those measurements. If several have the same energy, any of them may be the billed one.
+func (v *variants) checkObjections() {
+	choices := []receipt.Assessment{assessed(), assessed(), assessed(),
+		assessed(receipt.Objection{ID: receipt.MeterDoubted, Text: "doubted"}),
+		assessed(receipt.Objection{ID: receipt.ParametersCorrected, Text: "corrected"})}
+	assessments := map[*receipt.Measurement]receipt.Assessment{}
+	for _, m := range v.ledger {
+		assessments[m] = choices[v.intN(len(choices))]
+	}
+	b := v.billWith(v.options, v.ledger, assessments)
+	v.want(b, "the sum with objections", b.Sum, v.plain.Sum)
+
+	listed := map[receipt.Outcome]int64{receipt.OutcomeUnchallenged: b.Registers[0].Amount}
+	worst := receipt.OutcomeUnchallenged
+	for _, part := range b.Challenged {
+		listed[part.Outcome] += part.Amounts[0].Number
+		listed[receipt.OutcomeUnchallenged] -= part.Amounts[0].Number
+		worst = min(worst, part.Outcome) // the alphabet happens to give the order of precedence
+		v.quirks["energy is "+string(part.Outcome)] = true
+		for _, d := range v.truth {
+			if d.in(part.Amounts[0].Number) {
+				v.want(b, fmt.Sprint("the listed counters include the energy of ", utc(d.at)),
+					v.carries(d, func(m *receipt.Measurement) bool {
+						s := m.Sample
+						return s.MeterID == part.Meter && part.FirstCounter <= s.Counter && s.Counter <= part.LastCounter
+					}), true)
+			}
+		}
+	}
+	for outcome, amount := range listed {
+		for _, d := range v.truth {
+			if d.in(amount) {
+				v.want(b, fmt.Sprint("the energy of ", utc(d.at), " is ", outcome),
+					v.carries(d, func(m *receipt.Measurement) bool { return assessments[m].Outcome == outcome }), true)
+			}
+		}
+	}
+	if b.Windows > 0 {
+		v.want(b, "the outcome", []any{b.Assessment.Outcome, b.Complete}, []any{worst, len(b.Challenged) == 0})
+	}
+	for i, s := range b.Steps {
+		challenged := slices.ContainsFunc(v.truth, func(d delivered) bool {
+			return d.in(s.Registers[0].Amount) && !d.in(listed[receipt.OutcomeUnchallenged])
+		})
+		v.want(b, "whether step "+s.Local+" is complete", s.Complete, v.plain.Steps[i].Complete && !challenged)
+	}
+}
+
+// carries reports whether a measurement for which the filter is true has the energy of d.
+func (h *history) carries(d delivered, filter func(*receipt.Measurement) bool) bool {
+	return slices.ContainsFunc(h.ledger, func(m *receipt.Measurement) bool {
+		return len(m.Result.Values) > 0 && d.in(m.Result.Values[0]) && filter(m)
+	})
+}
