@@ -325,6 +325,16 @@ recompute: ## compare the Python verifier with Lacre and Node on modules, and on
 bills: ## compare the bills of DELIVERIES (default: 100,000) generated deliveries with the truth
 	$(GO_TEST) -v -count=1 -timeout 4h ./audit/internal/billing -run TestBillsAgree -deliveries $(or $(DELIVERIES),100000)
 
+MUTATED := core/receipt/*.go core/state/*.go audit/internal/billing/*.go audit/internal/renewal/*.go
+MUTATED += audit/receiptcheck/renewal.go
+# The packages whose tests run against the mutants. Those that kill the most in the least time come first.
+KILLERS ?= ./core/state ./core/receipt ./audit/internal/billing ./audit/internal/renewal ./audit/receiptcheck \
+	./cli/tests/decades ./cli/tests/standing
+.PHONY: mutants
+mutants: bin/mutants ## plant MUTANTS (default: 100) faults chosen by SEED, and count those that the tests of KILLERS find
+	$(IN_MEMORY) bin/mutants -in '$(MUTATED)' -seed $(or $(SEED),$$RANDOM) -sample $(or $(MUTANTS),100) \
+		-only '$(ONLY)' $(KILLERS)
+
 .PHONY: join
 join: ## join a replica to a ledger of MEASUREMENTS (default: a million), by replay and from a snapshot; takes several minutes
 	LACRE_JOIN='$(MEASUREMENTS)' go test -v -count=1 -timeout 4h -run TestJoiningALargeLedger ./services/ledger
@@ -502,6 +512,10 @@ $(PLUGINS) bin/govulncheck bin/benchstat: tools/go.mod tools/go.sum
 
 bin/api bin/cross bin/imports bin/docs bin/fuzz bin/reach &: tools/go.mod tools/go.sum $(TOOL_SOURCES)
 	cd tools && GOWORK=off go build -o '$(CURDIR)/bin/' ./api ./cross ./imports ./docs ./fuzz ./reach
+
+bin/mutants: tools/go.mod tools/go.sum $(wildcard tools/mutants/*)
+	cd tools && GOWORK=off go build -o '$(CURDIR)/$@' ./mutants
+	@touch $@
 
 # Before anything is built, stop if a target on the command line lacks a package. This must follow every needs.TARGET.
 NEEDED := $(sort $(foreach goal,$(MAKECMDGOALS),$(needs.$(goal))))
