@@ -1,0 +1,77 @@
+package billing
+
+import (
+	"encoding/hex"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	ocmfsim "github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
+	"github.com/lacre-metrology/lacre/audit/charging"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+)
+
+// sessions returns a session for each letter, in the last 20 minutes of each hour. A session is valid (v), late
+// (l) or lost (x), or it has an unset clock (u), that and no energy (z), or a clock that is hours behind (b).
+func (e *examples) sessions(registers int, letters string) (list []*receipt.Measurement) {
+	public, err := ocmfsim.PublicKey(stationKey)
+	e.check(err)
+	key, err := charging.ParseKey([]byte(hex.EncodeToString(public)))
+	e.check(err)
+	c := &charger{history: new(history), registers: registers, page: 1, total: 1000}
+	for i, letter := range letters {
+		clock := func(at time.Time) string { return stamp(at, "S") }
+		switch letter {
+		case 'u', 'z':
+			clock = func(at time.Time) string { return stamp(at.AddDate(-56, 0, 0), "U") }
+		case 'b':
+			clock = func(at time.Time) string { return stamp(at.Add(-150*time.Minute), "I") }
+		}
+		energy := int64(1) << i
+		if letter == 'z' {
+			energy = 0
+		}
+		c.now = day.Add(time.Duration(i)*time.Hour + 40*time.Minute)
+		begin := c.read(clock, "B", 0)
+		c.now = c.now.Add(20 * time.Minute)
+		c.total += energy
+		c.sign(begin, c.read(clock, "E", energy))
+		plan, err := new(charging.Ledger).Plan(key.Point().Parameters(), c.records[i:])
+		e.check(err)
+		m := window("a", uint64(len(list))+1, at(24*time.Hour), 0)
+		m.Claim.Algorithm = instrument.ModuleNamed("ocmf").Digest
+		m.Result = c.measure(key, plan.Import[0].Text)
+		if letter == 'l' {
+			m.Message.Disposition = recordv1.Disposition_DISPOSITION_LATE
+		}
+		if letter != 'x' {
+			list = append(list, m)
+		}
+	}
+	return list
+}
+
+func TestExamplesOfSessions(t *testing.T) {
+	e := newExamples(t, "sessions")
+	middle := between(2*time.Hour, 5*time.Hour)
+	middle.Every = Every(time.Hour)
+	for _, letters := range []string{"vvvvv", "vvv", "lvlvv", "vvxvv", "vvuvv", "vuvvv", "vvvuv", "vzvvv", "vvvvvbv"} {
+		list := e.sessions(lifeOnly, letters)
+		e.brief(letters, middle, list...)
+		e.brief(letters+" with open ends", Options{}, list...)
+	}
+	for _, registers := range []int{lifeOnly, sessionOnly} {
+		list := e.sessions(registers, "vlvv")
+		for _, from := range []time.Duration{0, 3 * time.Hour, 3*time.Hour + time.Minute} {
+			e.brief(fmt.Sprint("registers ", registers), between(from, from+quarter), list...)
+		}
+	}
+	list := e.sessions(lifeOnly, "vvvvv")
+	e.full("a complete bill", middle, list...)
+	e.assessments[list[1]] = assessed(receipt.Objection{ID: receipt.MeterDoubted, Text: "a doubt"})
+	e.meters = []string{"b"}
+	middle.Zone = zoneNamed(t, "Europe/Berlin")
+	e.brief("a doubt, and a station without pages", middle, list...)
+}
