@@ -88,6 +88,9 @@ func Since(ledger *follower.Snapshot, c *Chronicle, r *receipt.Receipt,
 		Meter: onMeter, Algorithm: c.On(record.SubjectAlgorithm(r.Claim.Algorithm), head.Height),
 		Corrections: c.withoutOthers(r.Sample.MeterID, head.Height, marks), Reveals: c.reveals(head.Height),
 	}
+	if err := t.Lives.ReadTables(r.Measurement, ledger); err != nil {
+		return nil, nil, err
+	}
 	standing, err := receipt.StandingOf(r.Measurement, r.Proof.Index, t.Lives)
 	return t, standing, err
 }

@@ -117,6 +117,8 @@ func (r *Row) consideredCell() string {
 	a, c := &r.Assessment, &r.Considered
 	outcome := strings.ToUpper(string(a.Outcome))
 	switch {
+	case slices.Contains(a.Caveats, receipt.CaveatToleranceUnknown):
+		return "NO TOLERANCE"
 	case a.Use == receipt.NoValue && (a.Show == receipt.NoValue || c.Considered == ""):
 		return outcome
 	case a.Use == receipt.NoValue:
@@ -138,7 +140,8 @@ func (r *Row) notes() (notes []string) {
 	if len(a.Objections) > 0 {
 		notes = append(notes, "AGAINST THE VALUE: "+strings.Join(r.Against, "; "))
 	}
-	if a.Use != receipt.NoValue && r.Considered.Considered == "" {
+	if a.Use != receipt.NoValue && r.Considered.Considered == "" ||
+		slices.Contains(a.Caveats, receipt.CaveatToleranceUnknown) {
 		notes = append(notes, "no considered value: "+r.Considered.Why)
 	}
 	return notes

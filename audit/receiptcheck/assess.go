@@ -12,7 +12,9 @@ import (
 // Assessment returns the assessment of the file's value: whether it may be used
 // and, if not, why.
 func (v *Verified) Assessment() receipt.Assessment {
-	return receipt.Assess(receipt.FactsOf(&v.Report, v.Summary))
+	a := receipt.Assess(receipt.FactsOf(&v.Report, v.Summary))
+	a.Missing = v.missing(&a)
+	return a
 }
 
 // Lead returns the lines that open a command's output. The first has the outcome, the reason and the value to use.
@@ -22,6 +24,8 @@ func (v *Verified) Lead(zone *time.Location) string {
 	b.WriteString(strings.TrimSuffix(a.HeadlineIn(zone), ".") + ".")
 	switch f := v.Summary.Figure(a.Use); {
 	case f == nil:
+	case a.Use == receipt.RecalculatedValue && a.Applies(receipt.OutcomeUnknown):
+		fmt.Fprintf(&b, " Recalculated value, which is not endorsed and may have been contested since: %s.", f)
 	case a.Use == receipt.RecalculatedValue:
 		fmt.Fprintf(&b, " Value to use, recalculated here and not endorsed: %s.", f)
 	case a.Outcome == receipt.OutcomeUnknown:
@@ -35,6 +39,9 @@ func (v *Verified) Lead(zone *time.Location) string {
 	}
 	for _, caveat := range a.Caveats {
 		fmt.Fprintf(&b, "Note: %s\n", caveat.Text())
+	}
+	for _, file := range a.Missing {
+		fmt.Fprintf(&b, "Missing: %s\n", missingTexts[file])
 	}
 	if e := v.Existed; e != nil {
 		fmt.Fprintf(&b, "This record existed by %s, according to %s.\n",

@@ -31,12 +31,14 @@ const (
 	CaseBundle   = "bundle"
 	CaseStanding = "bundle.standing"
 	CaseRegister = "bundle.register"
+	CaseTable    = "bundle.table"
 	CaseRenewal  = "bundle.renewal"
 	CaseModule   = "module.wasm"
 )
 
 var entryLimits = map[string]int{CaseBundle: receipt.MaxBundleBytes, CaseStanding: receipt.MaxBundleBytes,
-	CaseRegister: MaxRegisterFileBytes, CaseRenewal: MaxRenewalBytes, CaseModule: receipt.MaxModuleBytes}
+	CaseRegister: MaxRegisterFileBytes, CaseRenewal: MaxRenewalBytes, CaseModule: receipt.MaxModuleBytes,
+	CaseTable: MaxTableFileBytes}
 
 // IsCase reports whether content begins like a case file.
 func IsCase(content []byte) bool { return bytes.HasPrefix(content, []byte("PK\x03\x04")) }
@@ -135,7 +137,7 @@ func (c *Case) File() File {
 		return func() (string, []byte, error) { return name, c.Entries[name], nil }
 	}
 	return File{Name: CaseBundle, Content: c.Entries[CaseBundle], Beside: entry(CaseStanding),
-		Register: entry(CaseRegister), Renewal: entry(CaseRenewal)}
+		Register: entry(CaseRegister), Table: entry(CaseTable), Renewal: entry(CaseRenewal)}
 }
 
 // PackCase returns a case file with the given entries, except those that are nil. If earlier is not nil, the result

@@ -64,6 +64,8 @@ type File struct {
 	Beside func() (name string, content []byte, err error)
 	// Register is like Beside, for the file with the register proof (see RegisterFile).
 	Register func() (name string, content []byte, err error)
+	// Table is like Beside, for the file that proves a corrected national table (see TableFile).
+	Table func() (name string, content []byte, err error)
 	// Renewal is like Beside, for the file that "lacre receipt renew" writes.
 	Renewal func() (name string, content []byte, err error)
 }
@@ -82,7 +84,7 @@ type Verified struct {
 	Receipt *receipt.Receipt // nil if the file has no readable receipt
 	Bundle  bool             // the file is a bundle
 	// Contents is the content of this bundle, or of the standing file that accompanies a
-	// receipt. It is nil if there is neither.
+	// receipt. It is nil if there is neither, until Update is called.
 	Contents *receipt.Contents
 	SHA256   [sha256.Size]byte // digest of the file as it was read
 	Bytes    int               // size of the file
@@ -94,7 +96,8 @@ type Verified struct {
 	// Unused explains why the accompanying standing file or register file was ignored, or which statements the
 	// register file proves to be missing. It is empty if there is nothing to report.
 	Unused string
-	// Ignored explains why a renewal file, a time stamp, the retirements file or a case file's module was not used.
+	// Ignored explains why a table file, a renewal file, a time stamp, the retirements file or a case file's module
+	// was not used.
 	Ignored []string
 	// Existed is nil unless a trusted authority has time-stamped the record.
 	Existed *Existed
@@ -102,6 +105,7 @@ type Verified struct {
 	Case *Case
 
 	certificates []*tlog.Certificate // of the file and, if it is used, of the standing file
+	source       *receipt.Contents   // where the standing comes from; nil for a receipt alone
 }
 
 // ErrNoRawVector indicates that re-execution was requested for a receipt. Only a bundle
@@ -192,6 +196,8 @@ func verify(file File, o Options) (*Verified, error) {
 		}
 	}
 	v.Unused = cmp.Or(v.Unused, register.problem(source))
+	v.source = source
+	v.readTable(file)
 	if v.Verdict == receipt.Verified {
 		v.renew(file, o)
 	}
@@ -252,6 +258,31 @@ func (v *Verified) named() bool { return v.Contents != nil && v.Contents.Approva
 func (v *Verified) Learn(standing *receipt.Standing) {
 	v.Summary.Standing = standing
 	v.known()
+}
+
+// Update assesses the record again with verified histories from today's ledger, which should include their tables
+// (see receipt.Lives.ReadTables). A receipt gains its site and its considered value, and a bundle is recalculated. The
+// runner may be nil.
+func (v *Verified) Update(lives *receipt.Lives, runner receipt.Runner) error {
+	standing, err := receipt.StandingOf(v.Receipt.Measurement, v.Receipt.Proof.Index, lives)
+	if err != nil {
+		return err
+	}
+	contents := *cmp.Or(v.Contents, &receipt.Contents{Receipt: v.Receipt})
+	if err := contents.Update(lives); err != nil {
+		return err
+	}
+	contents.Parameters.Seal = standing.Seal // a re-verification may have replaced it
+	if v.source != nil {
+		contents.KnownBlock = v.source.KnownBlock
+		contents.Register = v.source.Register
+	}
+	v.Contents = &contents
+	v.source = &contents
+	*v.Summary = receipt.Describe(v.Receipt, &contents)
+	v.Learn(standing)
+	v.Recalculate(runner, lives)
+	return nil
 }
 
 // known narrows the summary's freshness caveat if the later statements are known to be complete up to some time.

@@ -49,7 +49,7 @@ func restore(file File) (content []byte, changed string, err error) {
 		return nil, "", &UnknownError{file.Name, "it is the register proof for a receipt or a bundle; verify the file " +
 			"that it came with"}
 	}
-	for _, header := range []string{renewal.Header, renewal.RetirementsHeader} {
+	for _, header := range []string{tableMagic, renewal.Header, renewal.RetirementsHeader} {
 		if bytes.HasPrefix(file.Content, []byte(strings.TrimSpace(header))) {
 			return nil, "", &UnknownError{file.Name, "it has later proofs for a receipt or a bundle; verify that file"}
 		}

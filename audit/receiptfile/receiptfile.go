@@ -54,6 +54,7 @@ func Open(file string) (receiptcheck.File, error) {
 	return receiptcheck.File{
 		Name: file, Content: content, Beside: optional(file+StandingSuffix, receipt.MaxBundleBytes),
 		Register: optional(RegisterName(file), int64(receiptcheck.MaxRegisterFileBytes)),
+		Table:    optional(TableName(file), int64(receiptcheck.MaxTableFileBytes)),
 		Renewal:  optional(file+RenewalSuffix, receiptcheck.MaxRenewalBytes),
 	}, err
 }
@@ -72,7 +73,7 @@ func isCase(file string) bool {
 	return err == nil && receiptcheck.IsCase(begins)
 }
 
-// Verify verifies a case file, or a receipt or bundle together with the standing, register and renewal files beside it.
+// Verify verifies a case file, or a receipt or bundle together with the companion files beside it.
 func Verify(ctx context.Context, file string, o Options) (*Verified, error) {
 	opened, err := Open(file)
 	if err != nil {
@@ -92,15 +93,19 @@ func Verify(ctx context.Context, file string, o Options) (*Verified, error) {
 // Learn updates a verified file with the newest statements on its meter and module, and recalculates its value if they
 // correct its parameters.
 func Learn(ctx context.Context, v *Verified, standing *receipt.Standing, lives *receipt.Lives) error {
-	if v.Learn(standing); !v.Bundle {
-		return nil // a receipt has nothing to run
+	defer v.Learn(standing)
+	switch {
+	case lives == nil:
+		v.Summary.Recalculated = nil
+		return nil
+	case !v.Bundle:
+		return v.Update(lives, nil) // a receipt has nothing to run
 	}
 	engine, err := runner.New(ctx)
 	if err != nil {
 		return err
 	}
-	v.Recalculate(engine, lives)
-	return engine.Close()
+	return errors.Join(v.Update(lives, engine), engine.Close())
 }
 
 // optional returns a function that reads a file which need not exist.

@@ -22,6 +22,9 @@ const RenewalSuffix = ".renewal"
 // proves that the standing is complete. It is a separate file because older verifiers refuse new fields in a bundle.
 func RegisterName(file string) string { return strings.TrimSuffix(file, StandingSuffix) + ".register" }
 
+// TableName is like RegisterName for the table file, which proves the national table that a correction names.
+func TableName(file string) string { return strings.TrimSuffix(file, StandingSuffix) + ".table" }
+
 // ErrNoStanding indicates that a bundle has no later statements about its measurement, because an older replica made
 // the bundle.
 var ErrNoStanding = errors.New("the bundle has no later statements about the measurement")

@@ -22,7 +22,7 @@ const (
 	OutcomeCanary       Outcome = "canary"       // a notified body has revealed it as a test signal
 	OutcomeContested    Outcome = "contested"    // a statement objects to the value
 	OutcomeCorrected    Outcome = "corrected"    // the value was computed with parameters that were later corrected
-	OutcomeUnknown      Outcome = "unknown"      // later statements may be missing, or see CaveatSignersReplaced
+	OutcomeUnknown      Outcome = "unknown"      // statements or a table may be missing, or see CaveatSignersReplaced
 	OutcomeUnchallenged Outcome = "unchallenged" // genuine, and no statement objects to the value
 )
 
@@ -50,6 +50,7 @@ const (
 	CaveatPeriodUnknown         Caveat = "periodUnknown"
 	CaveatLedgerUnconfirmed     Caveat = "ledgerUnconfirmed"
 	CaveatSignersReplaced       Caveat = "signersReplaced"
+	CaveatToleranceUnknown      Caveat = "toleranceUnknown"
 )
 
 var caveatTexts = map[Caveat]string{
@@ -61,6 +62,8 @@ var caveatTexts = map[Caveat]string{
 	CaveatLedgerUnconfirmed:     "It could not be confirmed that today's ledger contains this record.",
 	CaveatSignersReplaced: "Anyone who obtained the retired keys could have forged this record. To settle this, run " +
 		"\"lacre receipt renew\" on the file, verify it with --today, or fetch it again.",
+	CaveatToleranceUnknown: "A national table applies or may apply, but its tolerance could not be deducted, so there " +
+		"is no value to use.",
 	CaveatPeriodUnknown: "The times in the record are unusable, so objections were checked only for the time of " +
 		"signing.",
 	CaveatCountsOnly: "Only the conversion of counts to energy can be recomputed. The meter is trusted to have " +
@@ -88,6 +91,8 @@ type Facts struct {
 	Recalculated bool
 
 	Caveats []Caveat
+
+	certified, recalculated tolerance // of the two results
 }
 
 // Assessment states whether a value may be used and, if not, why. Every command, page and report displays the
@@ -111,6 +116,11 @@ type Assessment struct {
 	Objections []Objection `json:"objections,omitempty"`
 	AsOf       string      `json:"asOf,omitempty"` // see Facts
 	Caveats    []Caveat    `json:"caveats,omitempty"`
+	// Missing names the files that a fuller answer needs: "standing", "register", "table", or "bundle" for one with
+	// its raw vector. Only a caller that verifies files sets it.
+	Missing []string `json:"missing,omitempty"`
+
+	tolerance tolerance // of the value that would otherwise be used
 }
 
 // Assess decides the outcome of a measurement.
@@ -149,6 +159,8 @@ func assessGenuine(f Facts) Assessment {
 	slices.Reverse(correcting) // the newest correction takes precedence
 	a.Objections = slices.Concat(contesting, revealing, correcting)
 
+	a.selectValue(f, len(contesting) > 0, len(revealing) > 0, len(correcting) > 0)
+
 	var outcomes []Outcome
 	for _, rule := range []struct {
 		outcome Outcome
@@ -159,7 +171,7 @@ func assessGenuine(f Facts) Assessment {
 		{OutcomeCanary, len(revealing) > 0},
 		{OutcomeContested, len(contesting) > 0},
 		{OutcomeCorrected, len(correcting) > 0},
-		{OutcomeUnknown, a.AsOf == ""},
+		{OutcomeUnknown, a.AsOf == "" || a.TableUnproven()},
 	} {
 		if rule.applies {
 			outcomes = append(outcomes, rule.outcome)
@@ -168,18 +180,31 @@ func assessGenuine(f Facts) Assessment {
 	if a.Outcome = OutcomeUnchallenged; len(outcomes) > 0 {
 		a.Outcome, a.Also = outcomes[0], outcomes[1:]
 	}
-
-	switch {
-	case f.Refusal != "", len(revealing) > 0, len(correcting) > 0 && !f.Recalculated:
-		a.Show = NoValue
-	case len(correcting) > 0:
-		a.Show = RecalculatedValue
-	}
-	if !f.Late && len(contesting) == 0 && !a.Unsettled() {
-		a.Use = a.Show
-	}
 	return a
 }
+
+// selectValue sets Show and Use. A value that may lack its tolerance is never the value to use.
+func (a *Assessment) selectValue(f Facts, contested, canary, corrected bool) {
+	deduction := f.certified
+	switch {
+	case f.Refusal != "", canary, corrected && !f.Recalculated:
+		a.Show = NoValue
+	case corrected:
+		a.Show = RecalculatedValue
+		deduction = f.recalculated
+	}
+	switch {
+	case a.Show == NoValue, f.Late, contested, a.Unsettled():
+	case deduction != toleranceSettled:
+		a.tolerance = deduction
+		a.Caveats = append(a.Caveats, CaveatToleranceUnknown)
+	default:
+		a.Use = a.Show
+	}
+}
+
+// TableUnproven reports whether Assess withheld a value because the national table in force is not proven.
+func (a *Assessment) TableUnproven() bool { return a.tolerance == toleranceUnproven }
 
 // Applies reports whether an outcome is the assessment's Outcome or among the others that apply.
 func (a *Assessment) Applies(o Outcome) bool { return a.Outcome == o || slices.Contains(a.Also, o) }
@@ -214,6 +239,9 @@ func (a *Assessment) Line(o Outcome, zone *time.Location) string {
 	case OutcomeUnknown:
 		if a.Unsettled() {
 			return "Not confirmed: the keys that signed this record have been replaced"
+		}
+		if a.AsOf != "" {
+			return "The tolerance could not be checked"
 		}
 		if a.Outcome != OutcomeUnknown {
 			return "Later objections could not be checked completely"
@@ -271,7 +299,12 @@ func FactsOf(report *Report, s *Summary) Facts {
 			f.AsOf = s.Standing.Checkpoint
 		}
 	}
+	f.certified = s.Considered.tolerance
+	if f.AsOf == "" && s.everTabled && s.Considered.Table == nil {
+		f.certified = toleranceUnproven // a missing correction may name the table of the meter's other parameters
+	}
 	if r := s.Recalculated; r != nil {
+		f.recalculated = r.Considered.tolerance
 		f.Recalculated = r.Why == "" && r.Code == abi.CodeValid
 	}
 	importerOnly := !s.Refused && slices.ContainsFunc(s.Measured, func(v Value) bool {

@@ -27,6 +27,7 @@ type Contents struct {
 	Lives        *Lives // histories of the meter and the module; set if the history was verified
 	// KnownBlock is the header of the newest block that the meter knew at the capture.
 	KnownBlock *recordv1.BlockHeader
+	LastBlock  *recordv1.BlockHeader // of the checkpoint's last block
 	Approval   *approval.Approval
 	Endorsers  []*recordv1.NodeRegistration // in the order of the endorsements
 	RawVector  []byte
@@ -39,6 +40,8 @@ type Contents struct {
 	// that are missing from the bundle. If Register is nil, it explains why the proof is unusable. It is nil if the
 	// proof shows that the bundle is complete, or if the proof was not examined.
 	RegisterError error
+
+	everTabled bool // some version of the meter's parameters names a national table
 }
 
 // open verifies an item's inclusion in the checkpoint's tree and returns its record.

@@ -147,6 +147,7 @@ func (c *checker) history() (string, error) {
 			return "", err
 		}
 	}
+	c.contents.everTabled = slices.ContainsFunc(statements, namesTable)
 	detail := fmt.Sprintf("%d statements on the meter, linked without a gap", len(statements))
 	if c.bundle.GetStanding() == nil {
 		detail += "; a bundle cannot show whether a later statement exists"

@@ -26,6 +26,9 @@ type Lives struct {
 	Corrections []Stated
 	// Reveals holds reveals of canary tests, in order. Whole does not cover them.
 	Reveals []Stated
+
+	// tables holds the proven version of each national table at the capture, or nil if none was in force.
+	tables map[string]*recordv1.NationalTable
 }
 
 // onMeter returns the statements on the meter and their corrections, in order.

@@ -77,7 +77,9 @@ type Considered struct {
 	// if the schema has such values.
 	Spread string `json:"spread,omitempty"`
 
-	value *Value // the considered value as a number
+	value     *Value // the considered value as a number
+	tolerance tolerance
+	rules     *recordv1.NationalTable
 }
 
 // Value returns the considered value as a number, or false if there is none.
@@ -87,6 +89,9 @@ func (out *Considered) Value() (Value, bool) {
 	}
 	return *out.value, true
 }
+
+// Rules returns the version of the national table that was applied, or nil.
+func (out *Considered) Rules() *recordv1.NationalTable { return out.rules }
 
 // Table names a version of a national table, and how well its source was checked.
 type Table struct {
@@ -103,6 +108,7 @@ type Table struct {
 // considered value.
 func considered(r *Measurement, c *Contents) (out Considered) {
 	if t := c.Table; t != nil {
+		out.rules = t
 		out.Name, _ = forensic.Subject(t)
 		out.Unit = t.GetUnit()
 		out.Table = &Table{
@@ -118,12 +124,21 @@ func considered(r *Measurement, c *Contents) (out Considered) {
 		out.Why = "recorded beyond the lateness bound, no legal result"
 	case c.Parameters == nil || c.Approval == nil:
 		out.Why = "the registration and approval, which name the table and values, are not verified here"
+		out.tolerance = toleranceUnproven
 	case c.Parameters.NationalTable == "":
 		out.Why = "no national table applies to the meter"
 	case c.Table == nil:
-		out.Why = "no version of national table " + c.Parameters.NationalTable + " that covers the capture is verified here"
+		id := c.Parameters.NationalTable
+		out.Why = "no version of national table " + id + " was in force at the capture"
+		if _, proven := c.Lives.table(id); !proven {
+			out.Why = "no version of national table " + id + " that covers the capture is verified here"
+			out.tolerance = toleranceUnproven
+		}
 	default:
 		out.fill(r.Result, &c.Approval.Schema, c.Table)
+		if out.value == nil && !c.Table.GetErrorOnlyStated() {
+			out.tolerance = toleranceUnfit
+		}
 	}
 	return out
 }

@@ -7,8 +7,6 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
-	"github.com/lacre-metrology/lacre/core/forensic"
-	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
 // Recalculated is the module's result with corrected parameters. It is not endorsed, so it is shown beside the
@@ -63,18 +61,13 @@ func (v Verifier) recalculate(c *Contents, lives *Lives) (*Recalculated, error) 
 		Version: p.Version, Parameters: approval.Values(schema.Parameters, p.Values),
 		Code: result.Code, CodeName: schema.CodeName(result.Code), Measured: schema.Measured(result),
 	}
-	switch {
-	case result.Code != abi.CodeValid:
-		r.Considered.Why = "the algorithm refuses to measure: " + r.CodeName
-	case c.Receipt.Message.GetDisposition() != recordv1.Disposition_DISPOSITION_ON_TIME:
-		r.Considered.Why = "recorded beyond the lateness bound, no legal result"
-	case c.Table == nil || p.NationalTable != c.Table.GetTableId():
-		r.Considered.Why = "no national table applies, or none is verified here"
-	default:
-		r.Considered.Name, _ = forensic.Subject(c.Table)
-		r.Considered.Unit = c.Table.GetUnit()
-		r.Considered.fill(result, schema, c.Table)
+	table, proven := lives.table(p.NationalTable)
+	if !proven && p.NationalTable == c.Table.GetTableId() {
+		table = c.Table
 	}
+	again := *c.Receipt.Measurement
+	again.Result = result
+	r.Considered = considered(&again, &Contents{Parameters: p, Approval: c.Approval, Lives: lives, Table: table})
 	return r, nil
 }
 
@@ -100,4 +93,8 @@ func (r *Recalculated) lines(line func(name, format string, args ...any)) {
 		says, r.Version,
 		strings.Join(with, ", "))
 	line("recalculated", "considered %v", &r.Considered)
+	if t := r.Considered.Table; t != nil {
+		line("recalculated", "by table %s version %d, valid from %s; %s (%s)", t.ID, t.Version, t.ValidFrom, t.Source,
+			t.Status)
+	}
 }

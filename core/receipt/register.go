@@ -36,11 +36,11 @@ func (c *Contents) LacksRegister() bool {
 // byRegister compares the bundle with the register after the checkpoint's last block. The first result is false if
 // there is no usable proof. If there is one, err names the statements that are missing from the bundle, or is nil if
 // the bundle is complete.
-func (c *checker) byRegister(blocks provenBlocks) (decided bool, err error) {
+func (c *checker) byRegister() (decided bool, err error) {
 	if len(c.registerProof) == 0 {
 		return false, nil
 	}
-	register, err := c.openRegister(blocks)
+	register, err := c.contents.openRegister(c.registerProof)
 	if err == nil {
 		err = c.compareWith(register)
 	}
@@ -52,15 +52,14 @@ func (c *checker) byRegister(blocks provenBlocks) (decided bool, err error) {
 	return true, err
 }
 
-func (c *checker) openRegister(blocks provenBlocks) (*state.Register, error) {
-	if n := len(c.registerProof); n > MaxRegisterProofBytes {
+func (c *Contents) openRegister(proof []byte) (*state.Register, error) {
+	if n := len(proof); n > MaxRegisterProofBytes {
 		return nil, fmt.Errorf("the register proof has %d bytes, the limit is %d", n, MaxRegisterProofBytes)
 	}
-	last := blocks.of(c.checkpoint.Size - 1)
-	if last == nil {
+	if c.LastBlock == nil {
 		return nil, errors.New("the bundle lacks the header of the checkpoint's last block")
 	}
-	return state.OpenRegister(last, c.registerProof)
+	return state.OpenRegister(c.LastBlock, proof)
 }
 
 // compareWith returns a *missingError if the register has a statement that the bundle lacks. The statements on each
@@ -97,7 +96,7 @@ func (c *checker) compareWith(register *state.Register) error {
 			return lack("the register has %d statements on %s, but the bundle has %d", next-1, subject, len(chain))
 		}
 	}
-	return nil
+	return lives.readTable(m, register, c.contents.Parameters.NationalTable)
 }
 
 // tableInForce returns a *missingError, and drops the bundle's national table, if another version covers the capture.

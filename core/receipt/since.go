@@ -29,6 +29,7 @@ func (c *checker) standing() (string, error) {
 		return "", err
 	}
 	c.contents.KnownBlock = known(given.GetBlocks(), blocks, c.receipt.Sample)
+	c.contents.LastBlock = blocks.of(c.checkpoint.Size - 1)
 	var reveals []Stated
 	var statuses []*recordv1.ProvenRecord // of the module; a replacement (rule S14) is listed here for old verifiers
 	var hidden error                      // set if the bundle lists another statement on the meter or module as unrelated
@@ -72,11 +73,11 @@ func (c *checker) standing() (string, error) {
 			list[i].BlockTimeUnixNano = blocks.time(list[i].Index)
 		}
 	}
-	if decided, err := c.byRegister(blocks); decided {
+	if decided, err := c.byRegister(); decided {
 		lives.Whole = err == nil
 		return fmt.Sprintf("%d statements on the module, linked without a gap; the register after block %d has no "+
 			"other statement, correction or doubt about meter or module", len(algorithm),
-			blocks.of(c.checkpoint.Size-1).GetHeight()), err
+			c.contents.LastBlock.GetHeight()), err
 	}
 	since, err := c.whole(blocks)
 	if err == nil {

@@ -41,6 +41,8 @@ type Summary struct {
 	Digests    Digests    `json:"digests"`
 	Proves     []string   `json:"proves"`
 	ProvesNot  []string   `json:"provesNot"`
+
+	everTabled bool // as in Contents
 }
 
 // Site is the meter's location, according to the parameters in force at the capture.
@@ -168,6 +170,7 @@ func Describe(r *Receipt, contents *Contents) Summary {
 		summary.Site = siteOf(p.Site)
 		summary.Site.Seal, summary.Site.Model, summary.Site.TypeApproval = p.Seal, reg.GetModel(), reg.GetTypeApproval()
 	}
+	summary.everTabled = contents.everTabled
 	summary.Bounds = bounds(r, contents)
 	if a := contents.Approval; a != nil {
 		summary.Approved = &Approved{

@@ -7,6 +7,7 @@ from objections import CANARY, CORRECTED, History
 from recompute import Material
 from service import EMPTY, Span
 from statements import Missing
+from tolerance import Tables
 from wire import Refused
 
 SECOND, YEAR_2010 = 10**9, 1262304000
@@ -48,11 +49,21 @@ class Findings(NamedTuple):
     result: Result
     history: History
     material: Material
-    national_table: Optional[dict[str, Any]]
+    tables: Tables
     late: bool
     whole: bool  # step 15 is verified
     signers_replaced: bool
     development: bool
+    known_until: str
+    lacks_register: bool  # there is a header for a register file, but no usable one
+
+
+class Choice(NamedTuple):
+    """The value to use, or why a value lacks its tolerance."""
+    use: str = "none"
+    value: Optional[dict[str, Any]] = None
+    unproven: bool = False  # the files do not show which table is in force, if any
+    unfit: bool = False  # the table in force gives no considered value
 
 
 def unverified(outcome: str) -> dict[str, Any]:
@@ -64,19 +75,32 @@ def assess(f: Findings, notes: list[str]) -> dict[str, Any]:
     """Returns the fields "assessment" and "value" of a report. A failed recalculation adds its cause to notes."""
     objections = f.history.objections()
     ids = {o.id for o in objections}
-    outcome, *also = _applying(
-        refused=f.result.code, late=f.late, canary=CANARY in ids, contested=ids - {CANARY, CORRECTED},
-        corrected=CORRECTED in ids, unknown=not f.whole or f.signers_replaced) or ["unchallenged"]
-    use, value = "none", None
-    if outcome in ("unchallenged", "unknown") and not f.signers_replaced:
-        use, value = "certified", _value(f.result, f.national_table)
-    elif outcome == "corrected" and not f.signers_replaced:
+    outcomes = _applying(refused=f.result.code, late=f.late, canary=CANARY in ids, contested=ids - {CANARY, CORRECTED},
+                         corrected=CORRECTED in ids)
+    corrected = outcomes == ["corrected"]
+    choice = Choice()
+    if not outcomes and not f.signers_replaced:
+        choice = _certified(f)
+    elif corrected and not f.signers_replaced:
         try:
-            use, value = "recalculated", _recalculated(f)
+            choice = _recalculated(f)
         except (Missing, Refused) as err:
             notes.append("the value cannot be recalculated: %s" % err)
-    return {"assessment": {"outcome": outcome, "also": also, "use": use, "caveats": _caveats(f),
-                           "objections": [o._asdict() for o in objections]}, "value": value}
+    dated = f.whole and not f.signers_replaced
+    outcome, *also = outcomes + _applying(unknown=not dated or choice.unproven) or ["unchallenged"]
+    found = {"outcome": outcome, "also": also, "use": choice.use,
+             "caveats": _caveats(f) + _applying(toleranceUnknown=choice.unproven or choice.unfit),
+             "objections": [o._asdict() for o in objections], "missing": _missing(f, corrected, choice)}
+    if dated:
+        found["asOf"] = f.known_until
+    return {"assessment": found, "value": choice.value}
+
+
+def _missing(f: Findings, corrected: bool, choice: Choice) -> list[str]:
+    lacks_table = corrected and f.tables.needed()
+    incomplete = not f.whole or choice.unproven and not lacks_table
+    return _applying(standing=incomplete and not f.lacks_register, register=incomplete and f.lacks_register,
+                     table=lacks_table, bundle=corrected and f.material.vector is None)
 
 
 def _applying(**conditions: object) -> list[str]:
@@ -99,10 +123,25 @@ def _caveats(f: Findings) -> list[str]:
         registrationCorrected=f.history.remarks())
 
 
-def _recalculated(f: Findings) -> dict[str, Any]:
-    right, t = f.history.right, f.national_table
-    result = f.result._replace(values=f.material.recalculate(right))
-    return _value(result, t if t and right and right["national_table"] == t["table_id"] else None)
+def _certified(f: Findings) -> Choice:
+    if not f.whole and f.tables.ever_named and not f.tables.in_force.get(f.tables.certified):
+        return Choice(unproven=True)
+    return _choose("certified", f.result, f.tables, f.tables.certified)
+
+
+def _recalculated(f: Findings) -> Choice:
+    result = f.result._replace(values=f.material.recalculate(f.history.right))
+    return _choose("recalculated", result, f.tables, f.tables.corrected)
+
+
+def _choose(use: str, result: Result, tables: Tables, name: Optional[str]) -> Choice:
+    if name not in tables.in_force:
+        return Choice(unproven=True)
+    t = tables.in_force[name]
+    value = _value(result, t)
+    if t and value["considered"] is None and not t["error_only_stated"]:
+        return Choice(unfit=True)
+    return Choice(use, value)
 
 
 def _value(result: Result, t: Optional[dict[str, Any]]) -> dict[str, Any]:

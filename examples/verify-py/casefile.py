@@ -11,6 +11,7 @@ from wire import Refused, need
 
 MAX_ARCHIVE, MAX_ENTRIES, MAX_BUNDLE, MAX_MODULE = 32 << 20, 64, 10 << 20, 65536
 MAX_REGISTER = len(register.MAGIC) + register.MAX_PROOF
+MAX_TABLE = len(register.TABLE_MAGIC) + register.MAX_PROOF
 
 
 class Unusable(Refused):
@@ -25,6 +26,7 @@ class Files(NamedTuple):
     renewal: bytes
     module: bytes = b""
     is_case: bool = False
+    table: bytes = b""
 
 
 def read(path: str, bound: int) -> bytes:
@@ -42,7 +44,7 @@ def load(path: str) -> Files:
         return unpack(data)
     base = path.removesuffix(".standing")
     return Files(data, companion(path + ".standing", MAX_BUNDLE), companion(base + ".register", MAX_REGISTER),
-                 companion(base + ".renewal", renewal.MAX_FILE))
+                 companion(base + ".renewal", renewal.MAX_FILE), table=companion(base + ".table", MAX_TABLE))
 
 
 def unpack(data: bytes) -> Files:
@@ -88,4 +90,4 @@ def _contents(archive: zipfile.ZipFile) -> Files:
 
     return Files(entry("bundle", MAX_BUNDLE), entry("bundle.standing", MAX_BUNDLE),
                  entry("bundle.register", MAX_REGISTER), entry("bundle.renewal", renewal.MAX_FILE),
-                 entry("module.wasm", MAX_MODULE), is_case=True)
+                 entry("module.wasm", MAX_MODULE), is_case=True, table=entry("bundle.table", MAX_TABLE))

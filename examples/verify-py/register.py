@@ -1,6 +1,6 @@
 """The register's Merkle tree and its proofs (docs/formats.md, "The register")."""
 from collections.abc import Mapping, Sequence
-from typing import NamedTuple, Optional
+from typing import Any, NamedTuple, Optional
 
 import crypto
 import wire
@@ -10,6 +10,7 @@ PREFIXES = (b"a/", b"b/", b"c/", b"config", b"d/", b"expiry", b"l/", b"m/", b"n/
             b"u/", b"v/", b"w/", b"x/", b"y/")
 SINCE = 5  # the first record version with a register
 MAGIC = b"lacre/register-proof/v1\n"  # the first line of a register file
+TABLE_MAGIC = b"lacre/table-proof/v1\n"  # the first line of a table file
 MAX_PROOF = 1 << 20  # bytes of the proof for a bundle
 MAX_DEPTH = 2048
 HIDDEN, BRANCH, LEAF, VALUE = range(4)
@@ -158,3 +159,11 @@ class Register:
         """Returns the version of a national table that covers a capture, or 0 if none does."""
         versions = wire.fields(self.get(b"t/" + name.encode()) or b"", 2) if name else []
         return sum(wire.fields(version, 1)[0] <= captured_at_unix_nano for version in versions)
+
+    def table(self, name: str, captured_at_unix_nano: int) -> Optional[dict[str, Any]]:
+        """Returns the national table that covers a capture, or None if no version does."""
+        number = self.table_version(name, captured_at_unix_nano)
+        if not number:
+            return None
+        version = wire.fields(self.get(b"t/" + name.encode()) or b"", 2)[number - 1]
+        return dict(wire.decode("NationalTable", bytes(wire.fields(version, 3)[0])))

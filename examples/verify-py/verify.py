@@ -27,6 +27,7 @@ import renewal
 import standing
 import table
 import tlog
+import tolerance
 import wire
 from objections import History
 from service import EMPTY
@@ -478,7 +479,7 @@ def check(files: casefile.Files, trust: Optional[tlog.TrustBundle], accept: Opti
         report["development"] = DEVELOPMENT
     newest = use_standing(files.standing, verifier, report)
     if trust is None or verifier.receipt is None:
-        return report | assess(verifier, newest, report)
+        return report | assess(verifier, newest, files.table, report)
     renewed, header_times = None, {}
     if report["verdict"] == VERIFIED:
         report["known_until"] = marks.date(known_until(newest))
@@ -499,22 +500,44 @@ def check(files: casefile.Files, trust: Optional[tlog.TrustBundle], accept: Opti
         detail = "replaced, but the renewal file confirms the record" if settled else "replaced, and not confirmed"
         report["steps"].append({"name": KEYS, "verdict": VERIFIED if settled else UNDECIDABLE, "detail": detail,
                                 "optional": True})
-    return report | assess(verifier, newest, report)
+    return report | assess(verifier, newest, files.table, report)
 
 
 def unconfirmed(report: dict[str, Any]) -> bool:
     return any(s["name"] == KEYS and s["verdict"] != VERIFIED for s in report["steps"])
 
 
-def assess(verifier: Verifier, newest: Verifier, report: dict[str, Any]) -> dict[str, Any]:
+def tables_of(verifier: Verifier, newest: Verifier, whole: bool) -> tolerance.Tables:
+    """Returns what a verified file, its standing file and its register file prove about national tables."""
+    own = newest if verifier.kind == "receipt" else verifier
+    if own.parameters is None:
+        return tolerance.Tables(None, None, {}, False)
+    name = own.parameters["national_table"]
+    right = newest.history().right
+    tables = tolerance.Tables(name, right["national_table"] if right else None, {"": None},
+                              any(s.statement.body.get("national_table") for s in own.on_meter))
+    source = newest if newest.register_decided else own
+    if not source.table_rejected and (source.table or source.register_decided and whole):
+        tables.in_force[name] = source.table
+    return tables
+
+
+def assess(verifier: Verifier, newest: Verifier, table_file: bytes, report: dict[str, Any]) -> dict[str, Any]:
     """Returns the assessment of the file that verifier checked, given the later statements in newest."""
     if report["verdict"] != VERIFIED:
         return assessment.unverified("forged" if report["verdict"] == REFUTED else "uncheckable")
-    source = newest if verifier.kind == "receipt" or newest.register_decided else verifier
+    tables = tables_of(verifier, newest, report["whole"])
+    last = standing.block_of(newest.blocks, newest.receipt.certificate.size - 1)
+    if table_file and tables.needed():
+        try:
+            tables.read(table_file, last, newest.header["captured_at_unix_nano"])
+        except Refused as err:
+            report["notes"].append("the table file is ignored: %s" % err)
     findings = assessment.Findings(
-        newest.result(), newest.history(), verifier.material(), None if source.table_rejected else source.table,
+        newest.result(), newest.history(), verifier.material(), tables,
         late=verifier.measurement["disposition"] == 2, whole=report["whole"], signers_replaced=unconfirmed(report),
-        development="development" in report)
+        development="development" in report, known_until=report["known_until"],
+        lacks_register=last is not None and not newest.register_decided)
     return assessment.assess(findings, report["notes"])
 
 
@@ -526,9 +549,19 @@ def show(line: str) -> None:
 def print_assessment(report: dict[str, Any]) -> None:
     a = report["assessment"]
     print("Outcome: " + ", also ".join([a["outcome"]] + a["also"]))
+    if "asOf" in a:
+        print("As of: %s; the files show nothing later" % a["asOf"])
+    elif "known_until" in report:
+        print("As of: unknown; the files date from %s, but are not proven complete" % report["known_until"])
+    for kind in a.get("missing", []):
+        print("Missing: " + ("a bundle with its raw vector" if kind == "bundle" else "the .%s file" % kind))
     if a["caveats"]:
         print("Caveats: " + ", ".join(a["caveats"]))
-    show("Value to use: " + ("%s, %s" % (report["value"]["text"], a["use"]) if report["value"] else "none"))
+    if report["value"] is None:
+        print("Value to use: none")
+    else:
+        label = "Value to use" if "asOf" in a else "Value, which may have been corrected or contested since"
+        show("%s: %s, %s" % (label, report["value"]["text"], a["use"]))
 
 
 def print_report(path: str, report: dict[str, Any]) -> None:

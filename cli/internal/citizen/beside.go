@@ -39,3 +39,13 @@ func writeRegister(a *base.App, out string, answer *ledgerv1.GetBundleResponse) 
 		a.Say("could not write the register proof beside %s: %v", out, err)
 	}
 }
+
+// writeTable writes the table file next to the given path, if there is one.
+func writeTable(a *base.App, out string, content []byte) {
+	if out == "" || out == "-" || content == nil {
+		return
+	}
+	if err := a.WriteFile(receiptfile.TableName(out), content); err != nil {
+		a.Say("could not write the corrected national table beside %s: %v", out, err)
+	}
+}

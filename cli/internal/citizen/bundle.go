@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
@@ -68,7 +69,8 @@ code instead of METER and COUNTER.
 
 Later statements about the meter and its module, such as a withdrawal or a
 suspension, are written to FILE.standing. From record version 5, FILE.register
-proves that no statement is missing. Keep both files beside the bundle, where
+proves that no statement is missing. If a correction names another national
+table, FILE.table proves it. Keep these files beside the bundle, where
 "lacre receipt verify" looks for them. With --with-standing, the statements go
 into the bundle itself, which older releases then cannot read.
 
@@ -89,8 +91,12 @@ verified, but its result cannot be recomputed.`,
 				return base.Usage("give --out FILE: a bundle is binary (\"--out -\" writes to stdout)")
 			}
 			var answer *ledgerv1.GetBundleResponse
+			var table []byte
 			err = t.Replica(c.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 				answer, err = client.GetBundle(ctx, bundleRequest(key, check, without))
+				if err == nil {
+					table, err = history.TableFile(ctx, client, answer.GetBundle())
+				}
 				return err
 			})
 			if err != nil {
@@ -117,6 +123,7 @@ verified, but its result cannot be recomputed.`,
 				} else {
 					writeBeside(a, out, answer)
 				}
+				writeTable(a, out, table)
 			}
 			if !a.JSON {
 				return nil

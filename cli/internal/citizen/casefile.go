@@ -19,7 +19,11 @@ func packCase(file receiptcheck.File, module, report []byte, earlier *receiptche
 	entries := map[string][]byte{receiptcheck.CaseBundle: file.Content, receiptcheck.CaseModule: module,
 		reportFile: report, "README.txt": caseInstructions}
 	for name, read := range map[string]func() (string, []byte, error){receiptcheck.CaseStanding: file.Beside,
-		receiptcheck.CaseRegister: file.Register, receiptcheck.CaseRenewal: file.Renewal} {
+		receiptcheck.CaseRegister: file.Register, receiptcheck.CaseRenewal: file.Renewal,
+		receiptcheck.CaseTable: file.Table} {
+		if read == nil {
+			continue
+		}
 		var err error
 		if _, entries[name], err = read(); err != nil {
 			return nil, err

@@ -72,10 +72,11 @@ The verdict and the exit code only indicate whether the record is genuine,
 unless you give --require-unchallenged.
 
 Later statements are read from FILE.standing, and FILE.register proves that none
-is missing. "lacre receipt get" and "lacre bundle get" write both files beside
-FILE; keep them together, or in a case file (a ZIP archive). With --today, a
-replica must also prove that today's ledger has the record, and supplies the
-newest statements. Otherwise no connection is opened.
+is missing. FILE.table proves a corrected national table. "lacre receipt get"
+and "lacre bundle get" write these files beside FILE; keep them together, or in
+a case file (a ZIP archive). With --today, a replica must also prove that
+today's ledger has the record, and supplies the newest statements and the table.
+Otherwise no connection is opened.
 
 If the keys that signed FILE have been replaced, the outcome is unknown until
 --today or "lacre receipt renew" settles it. Only an up-to-date trust bundle
@@ -263,9 +264,11 @@ func concludeReceipt(ctx context.Context, a *base.App, x *examined) error {
 		a.Say("give --trust FILE: the trust bundle lists the keys that may certify; \"lacre trust show\" prints its digest")
 	}
 	switch outcome := x.Assessment.Outcome; {
-	case !x.strict, x.Verdict != receipt.Verified, outcome == receipt.OutcomeUnchallenged:
+	case !x.strict, x.Verdict != receipt.Verified:
 		return base.Exit(base.ExitOf(x.Verdict))
-	case outcome == receipt.OutcomeUnknown:
+	case outcome == receipt.OutcomeUnchallenged && x.Assessment.Use != receipt.NoValue:
+		return base.Exit(base.ExitOf(x.Verdict))
+	case outcome == receipt.OutcomeUnchallenged, outcome == receipt.OutcomeUnknown:
 		return base.Exit(base.ExitUndecidable)
 	}
 	return base.Exit(base.ExitRefuted)

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/audit/feeder"
+	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
@@ -45,7 +46,8 @@ publish measurements. Observers authenticate with their key (--as).
 
 Later statements about the meter and its module, such as a withdrawal, are
 written to FILE.standing. From record version 5, FILE.register proves that no
-statement is missing. Keep both files beside the receipt, where
+statement is missing. If a correction names another national table, FILE.table
+proves it. Keep these files beside the receipt, where
 "lacre receipt verify" looks for them.
 
 --witnessed also writes FILE.witnessed, which proves the same record against a
@@ -82,6 +84,7 @@ receipt itself is not affected.`,
 type gotten struct {
 	text      []byte
 	bundle    *ledgerv1.GetBundleResponse // has the later statements; nil if the replica did not provide it
+	table     []byte                      // nil unless a correction names another national table
 	witnessed []byte                      // nil unless requested and available
 	unseen    error                       // why there is no witnessed receipt
 }
@@ -99,6 +102,9 @@ func fetchReceipt(ctx context.Context, t *base.Target, key *ledgerv1.Measurement
 		// A receipt cannot carry later statements, so they are taken from the bundle, if the replica provides one.
 		if beside, err := client.GetBundle(ctx, bundleRequest(key, check, true)); err == nil {
 			got.bundle, got.text = beside, underCurrentKeys(ctx, client, got.text, beside.GetBundle())
+		}
+		if got.table, err = history.TableFile(ctx, client, got.bundle.GetBundle()); err != nil {
+			return err
 		}
 		if seenBy != "" {
 			var seen []byte
@@ -132,6 +138,7 @@ func giveReceipt(ctx context.Context, a *base.App, got gotten, out string) error
 			return err
 		}
 		writeBeside(a, out, got.bundle)
+		writeTable(a, out, got.table)
 		if got.unseen != nil {
 			return base.Undecided(ctx, fmt.Errorf("wrote the receipt, but cannot get a witnessed one: %w", got.unseen))
 		}

@@ -85,7 +85,7 @@ func (d *driver) compare() {
 	d.lacre("trust update")
 	ask := d.startSite()
 	for _, m := range d.measurements {
-		want := d.want(m)
+		want := d.offline(m)
 		withoutSignals := want
 		if want.use == "recalculated" {
 			withoutSignals = want.listed()

@@ -93,7 +93,10 @@ func answerOf(a *receipt.Assessment, s *receipt.Summary) answer {
 	if slices.Sort(got.caveats); s == nil {
 		return got
 	}
-	if got.site = s.Site.Name; s.Standing.CorrectedSite != "" {
+	if s.Site != nil {
+		got.site = s.Site.Name
+	}
+	if s.Standing != nil && s.Standing.CorrectedSite != "" {
 		got.site = strings.TrimSuffix(s.Standing.CorrectedSite, ", lane 1")
 	}
 	switch a.Use {
@@ -159,6 +162,7 @@ func (w *world) contents(m *measurement) *receipt.Contents {
 		c.Table = new(recordv1.NationalTable)
 		w.must(record.Decode(v.GetPayload(), record.MaxBytes, c.Table))
 	}
+	w.must(c.Lives.ReadTables(parsed, w.Store))
 	c.Approval = &approval.Approval{Schema: approval.SchemaOf(w.instrument.Current().Definition)}
 	return c
 }

@@ -321,6 +321,13 @@ type answer struct {
 	site       string
 }
 
+func (a answer) withoutValue() answer {
+	a.use = "none"
+	a.value = 0
+	a.considered = 0
+	return a
+}
+
 // judge returns the answer about a measurement. tabled reports whether the national table applies to its meter.
 func (h history) judge(m *measurement, tabled bool) answer {
 	a := answer{use: "none", site: m.parameters.site}
@@ -381,9 +388,20 @@ func (h history) judge(m *measurement, tabled bool) answer {
 			}
 		}
 	}
-	inForce := h.chain("table/" + m.parameters.table).newest(func(s *statement) bool { return s.at <= m.captured })
-	if a.use != "none" && tabled && inForce != nil && inForce.scale == 0 && right.table == m.parameters.table {
+	if a.use == "none" || !tabled {
+		return a
+	}
+	switch inForce := h.tableAt(right.table, m.captured); {
+	case inForce == nil:
+	case inForce.scale != 0: // the tolerance cannot be deducted
+		return a.withoutValue()
+	default:
 		a.considered = (a.value - inForce.deduct) / 1000 * 1000
 	}
 	return a
+}
+
+// tableAt returns the version of a national table that is in force at a time, or nil.
+func (h history) tableAt(id string, at int64) *statement {
+	return h.chain("table/" + id).newest(func(s *statement) bool { return s.at <= at })
 }

@@ -76,10 +76,14 @@ type finding struct {
 	Verdict    string
 	Steps      []struct{ Name, Verdict string }
 	Assessment struct {
-		Outcome, Use  string
-		Also, Caveats []string
-		Objections    []struct {
-			ID     string
+		Outcome    receipt.Outcome
+		Also       []receipt.Outcome
+		Use        receipt.ValueKind
+		Caveats    []receipt.Caveat
+		Missing    []string
+		AsOf       string
+		Objections []struct {
+			ID     receipt.ObjectionID
 			Record uint64
 		}
 	}
@@ -107,17 +111,8 @@ func (s *served) checkPython() {
 			files = append(files, s.path(name+".receipt"), s.write(name+".alone", s.read(name+".bundle")))
 		}
 	}
-	var said bytes.Buffer
-	cmd := exec.CommandContext(s.ctx, python, slices.Concat([]string{"-B", "../../../examples/verify-py/verify.py"},
-		files, []string{"--trust", s.path("trust"), "--json"})...)
-	cmd.Stderr = &said
-	out, exit := cmd.Output()
-	answers := json.NewDecoder(bytes.NewReader(out))
-	for _, file := range files {
-		var got finding
-		if err := answers.Decode(&got); err != nil {
-			s.TB.Fatalf("verify.py %s: %v, %v\n%s", file, err, exit, &said)
-		}
+	for i, got := range s.runPython(files) {
+		file := files[i]
 		want := s.findingOf(file)
 		if a := got.Assessment; want.ignored && strings.HasSuffix(file, ".alone") && slices.Contains(a.Also, "unknown") {
 			// The bundle lacks a correction that its history depends on. docs/formats.md lets lacre ignore that
@@ -127,7 +122,40 @@ func (s *served) checkPython() {
 		got.ignored = want.ignored
 		s.agree("verify.py "+filepath.Base(file), nil, got, want)
 	}
+}
+
+// runPython returns what examples/verify-py says about each file.
+func (s *served) runPython(files []string, flags ...string) []finding {
+	var said bytes.Buffer
+	cmd := exec.CommandContext(s.ctx, python, slices.Concat([]string{"-B", "../../../examples/verify-py/verify.py"},
+		files, flags, []string{"--trust", s.path("trust"), "--json"})...)
+	cmd.Stderr = &said
+	out, exit := cmd.Output()
+	answers := json.NewDecoder(bytes.NewReader(out))
+	findings := make([]finding, len(files))
+	for i, file := range files {
+		if err := answers.Decode(&findings[i]); err != nil {
+			s.TB.Fatalf("verify.py %s: %v, %v\n%s", file, err, exit, &said)
+		}
+	}
 	s.must(exit)
+	return findings
+}
+
+// result converts a finding for the comparison with the model.
+func (f *finding) result() result {
+	found := f.Assessment
+	a := receipt.Assessment{Outcome: found.Outcome, Also: found.Also, Use: found.Use, Caveats: found.Caveats,
+		Missing: found.Missing}
+	for _, o := range found.Objections {
+		a.Objections = append(a.Objections, receipt.Objection{ID: o.ID, Record: o.Record})
+	}
+	r := resultOf(&a, nil)
+	if len(f.Value.Measured) > 0 {
+		r.value = f.Value.Measured[0]
+		r.considered = number(f.Value.Considered.String())
+	}
+	return r
 }
 
 // findingOf returns what lacre says about a file.
@@ -139,9 +167,10 @@ func (s *served) findingOf(file string) finding {
 	v.ignored = v.Summary.Standing == nil
 	measured, considered := v.Summary.Measured, v.Summary.Considered
 	switch v.Assessment.Use {
-	case "none":
+	case receipt.CertifiedValue:
+	case receipt.NoValue:
 		return v.finding
-	case "recalculated":
+	case receipt.RecalculatedValue:
 		measured, considered = v.Summary.Recalculated.Measured, v.Summary.Recalculated.Considered
 	}
 	for _, value := range measured {

@@ -141,7 +141,7 @@ type verdict struct {
 // checkFiles compares "receipt verify", the report and the case file.
 func (s *served) checkFiles() {
 	for _, m := range s.measurements {
-		want, file := s.want(m), fmt.Sprint("@/bundle-", m.index)
+		want, file := s.offline(m), fmt.Sprint("@/bundle-", m.index)
 		s.lacre("bundle get %s %d --out %s", m.meter, m.counter, file)
 		got := one[verdict](s, "receipt verify %s", file)
 		s.agree("receipt verify", m, answerOf(&got.Assessment, got.Summary), want)
@@ -158,7 +158,7 @@ func (s *served) checkFiles() {
 
 		s.must(os.Remove(s.path(file[2:] + ".standing")))
 		got = one[verdict](s, "receipt verify %s --today", file)
-		s.agree("receipt verify --today", m, answerOf(&got.Assessment, got.Summary), want)
+		s.agree("receipt verify --today", m, answerOf(&got.Assessment, got.Summary), s.want(m))
 	}
 }
 
@@ -229,10 +229,13 @@ func (s *served) notices(flags string, list ...*measurement) []noticeRow {
 func (s *served) checkNotices() {
 	rows := s.notices("", s.measurements...)
 	for i, m := range s.measurements {
-		r, a := rows[i], s.want(m)
+		r, a := rows[i], s.offline(m)
 		want := []any{"withheld", 0, 0, ""}
 		if a.outcome == "unchallenged" {
-			want = []any{"ready", a.value, a.considered, a.site}
+			certified, _ := m.run(m.parameters.values)
+			want = []any{"ready", certified, a.considered, a.site}
+		} else if a.outcome == "unknown" {
+			want[0] = "failed"
 		}
 		s.agree("notice", m, []any{r.Status, number(r.Measured), number(r.Considered), r.Site}, want)
 	}
@@ -404,7 +407,7 @@ func (s *served) checkSite() {
 		code := notice.Code{MeterID: m.meter, Counter: m.counter, Check: notice.CheckOf(parsed.Message.GetSignature())}
 		var files struct{ Bundle, Register []byte }
 		ask("/api/bundle", fmt.Sprintf(`{"code": %q, "register": true}`, code), &files)
-		got, want := s.checkPage(ask, files.Bundle, nil, files.Register), s.want(m)
+		got, want := s.checkPage(ask, files.Bundle, nil, files.Register), s.offline(m)
 		s.agree("check page", m, answerOf(got.Assessment, got.Summary), want)
 
 		// A meter's page is about times, not records. It assumes a real measurement that was delivered at once.

@@ -286,7 +286,7 @@ func (w *world) rateOf(s *statement) uint64 { return cmp.Or(s.rate, w.instrument
 
 // tableOf returns the table that a registration or parameters should name.
 func (w *world) tableOf(s *statement) string {
-	if !w.tabled() {
+	if !w.tabled() || s.table == noTable {
 		return ""
 	}
 	return cmp.Or(s.table, "br")

@@ -97,6 +97,7 @@ func Today(name string, content, standing, register, trusted, current []byte, ru
 type Question struct {
 	Name                                 string
 	Content, Standing, Register, Renewal []byte
+	Table                                []byte // the table file
 	Trust, Current                       []byte // as for Today
 	// Reassess assesses the record by today's statements if Current is not nil. Current must then be the response for
 	// both Answer.Sizes and Answer.Code. If it does not prove those statements, the outcome is at best unknown.
@@ -133,6 +134,7 @@ func Check(q Question) Answer {
 		Beside:   companion("the standing file", q.Standing),
 		Register: companion("the register file", q.Register),
 		Renewal:  companion("the renewal file", q.Renewal),
+		Table:    companion("the table file", q.Table),
 	}, o)
 	if err != nil {
 		a.Why = err.Error()
