@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -35,12 +36,27 @@ func Next(ledger state.View, meter *statev1.Meter, named map[string]string,
 	if err != nil {
 		return nil, nil, err
 	}
-	m = &recordv1.MeterParameters{
-		Version: state.NextVersion(meter), Algorithm: before.Algorithm.Bytes(),
-		SampleRateMillihertz: before.SampleRateMillihertz, Parameters: slices.Clone(before.Values),
-		Site: new(recordv1.Site), Seal: before.Seal, NationalTable: before.NationalTable,
+	m, terms, err = Edit(ledger, before, named, edit)
+	if m != nil {
+		m.Version = state.NextVersion(meter)
 	}
-	proto.Merge(m.Site, before.Site)
+	return m, terms, err
+}
+
+// Values returns a statement that has a copy of the values of p, and no other field.
+func Values(p *claim.Parameters) *recordv1.MeterParameters {
+	m := &recordv1.MeterParameters{
+		Algorithm: p.Algorithm.Bytes(), SampleRateMillihertz: p.SampleRateMillihertz, Parameters: slices.Clone(p.Values),
+		Site: new(recordv1.Site), Seal: p.Seal, NationalTable: p.NationalTable,
+	}
+	proto.Merge(m.Site, p.Site)
+	return m
+}
+
+// Edit is like Next, but starts from the given parameters and sets no version number.
+func Edit(ledger state.View, before *claim.Parameters, named map[string]string,
+	edit func(*recordv1.MeterParameters)) (m *recordv1.MeterParameters, terms *approval.Approval, err error) {
+	m = Values(before)
 	edit(m)
 	if terms, err = typeapproval.Approved(ledger, digest.Digest(m.GetAlgorithm())); err != nil {
 		return nil, nil, err
