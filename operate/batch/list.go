@@ -164,7 +164,19 @@ func (s *entry) describe(e *envelope.Envelope, text string, schemas statement.Sc
 			s.fields = append(s.fields, field{f.name, "none", -1})
 		}
 	}
+	if e.PayloadType == record.TypeMeterParameters {
+		s.markAdded()
+	}
 	return before.Source, nil
+}
+
+// markAdded marks the parameters that had no value before, such as a first national table.
+func (s *entry) markAdded() {
+	for _, f := range s.fields {
+		if s.was[f.name] == "" && !slices.Contains([]string{"version", "effective at", "reason"}, f.name) {
+			s.was[f.name] = "none"
+		}
+	}
 }
 
 // flatten parses the output of statement.TextBy, without its first line, into fields. Names are qualified

@@ -18,6 +18,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -27,6 +28,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/operate/parameters"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -54,6 +56,11 @@ type Drafting struct {
 	// Listed returns the register's rows for meters. Draft refuses a table that differs from them in a column that the
 	// change cannot set. If Listed is nil, only the output of "lacre meter list" may have such columns.
 	Listed func(meters []string) (map[string]*ledgerv1.ListedMeter, error)
+	// Base, if not nil, returns the values that a meter keeps where a table of parameters names none. The default is
+	// the meter's newest version.
+	Base func(id string, meter *statev1.Meter) (*claim.Parameters, error)
+	// Begin, if not nil, returns when a meter's parameters begin if its line has no time. The default is Now.
+	Begin func(id string, meter *statev1.Meter) (unixNano int64)
 
 	stations *stations // state of the current call of Draft
 }
@@ -82,9 +89,9 @@ func (d *Drafting) columns() ([]string, error) {
 	switch {
 	case d.Change == Register:
 		return slices.Concat([]string{"meter", "model", "type-approval", "channels", "certificate", "from", "until",
-			"public-key", "tls-spki", "report"}, sited, stationColumns(schemas), parameters(schemas)), nil
+			"public-key", "tls-spki", "report"}, sited, stationColumns(schemas), parameterColumns(schemas)), nil
 	case d.Change == Parameters:
-		return slices.Concat([]string{"meter", "at", "reason"}, sited, stationColumns(schemas), parameters(schemas)), nil
+		return slices.Concat([]string{"meter", "at", "reason"}, sited, stationColumns(schemas), parameterColumns(schemas)), nil
 	case d.Change == Resealed:
 		return []string{"meter", "seal", "certificate", "from", "until", "public-key", "tls-spki", "reason",
 			"report"}, nil
@@ -100,7 +107,8 @@ func (d *Drafting) columns() ([]string, error) {
 	return []string{"meter", "reason"}, nil
 }
 
-// Draft returns the statements for a table. Problems in the table are reported together as a FaultsError.
+// Draft returns the statements for a table. Problems in the table are reported together as a FaultsError. If the
+// table is a listing in which some meters have new parameters, the other meters get no statement.
 func (d *Drafting) Draft(t *Table) ([]proto.Message, error) {
 	columns, err := d.columns()
 	if err != nil {
@@ -119,6 +127,7 @@ func (d *Drafting) Draft(t *Table) ([]proto.Message, error) {
 		return nil, err
 	}
 	messages := make([]proto.Message, 0, len(lines))
+	var unedited []proto.Message
 	seen, keys := make(map[string]int), make(map[string]int)
 	for _, l := range lines {
 		if len(faults) > maxFaults {
@@ -145,6 +154,10 @@ func (d *Drafting) Draft(t *Table) ([]proto.Message, error) {
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", l.row, err)
 		}
+		if l.unedited {
+			unedited = append(unedited, m)
+			continue
+		}
 		if len(faults) == before {
 			l.distinctKeys(m, keys)
 			if err := d.try(l, id, m); err != nil {
@@ -156,6 +169,9 @@ func (d *Drafting) Draft(t *Table) ([]proto.Message, error) {
 	if len(faults) > 0 {
 		slices.SortStableFunc(faults, func(a, b *tabular.Error) int { return cmp.Or(a.Line-b.Line, a.Column-b.Column) })
 		return nil, faults.condensed()
+	}
+	if len(messages) == 0 {
+		return unedited, nil
 	}
 	return messages, nil
 }
@@ -391,17 +407,16 @@ func (d *Drafting) parameters(l *line, id string, place statement.Place) (proto.
 	if err != nil {
 		return nil, err
 	}
-	before, err := state.ParametersAt(meter, math.MaxInt64)
+	before, err := d.base(id, meter)
 	if err != nil {
 		return nil, err
 	}
-	m := &recordv1.MeterParameters{Header: place.Header(record.SubjectMeter(id), d.Now), MeterId: id,
-		Version: state.NextVersion(meter), EffectiveAtUnixNano: l.moment("at", d.Now.UnixNano()),
-		SampleRateMillihertz: before.SampleRateMillihertz, Parameters: before.Values, Algorithm: before.Algorithm.Bytes(),
-		Site: &recordv1.Site{}, Seal: before.Seal, NationalTable: before.NationalTable, Reason: l.text("reason")}
-	if before.Site != nil {
-		m.Site = proto.CloneOf(before.Site)
+	if l.listing {
+		if err := d.keepUnedited(l, meter, before); err != nil {
+			return nil, err
+		}
 	}
+	m := parameters.Values(before)
 	l.site(m.Site)
 	if l.has("rate") {
 		m.SampleRateMillihertz = uint64(max(l.number("rate", rate), 0))
@@ -412,15 +427,36 @@ func (d *Drafting) parameters(l *line, id string, place statement.Place) (proto.
 	if l.has("table") {
 		m.NationalTable = l.text("table")
 	}
-	module, ok := d.module(l, before.Algorithm.String())
-	if !ok {
-		return nil, nil
-	}
+	var module typeapproval.Module
 	var old []approval.Value
-	if i := slices.IndexFunc(d.Modules,
-		func(m typeapproval.Module) bool { return m.Digest == before.Algorithm }); i >= 0 {
-		old = approval.Values(d.Modules[i].Schema.Parameters, before.Values)
+	i := slices.IndexFunc(d.Modules, func(m typeapproval.Module) bool { return m.Digest == before.Algorithm })
+	if i >= 0 { // the module need not be in force to be kept
+		module = d.Modules[i]
+		old = approval.Values(module.Schema.Parameters, before.Values)
+	}
+	if i < 0 || l.has("module") || l.has("algorithm") {
+		var ok bool
+		if module, ok = d.module(l, before.Algorithm.String()); !ok {
+			return nil, nil
+		}
 	}
 	m.Algorithm, m.Parameters = module.Digest.Bytes(), d.stations.values(l, &module.Schema, old)
+	l.unedited = l.listing && proto.Equal(m, parameters.Values(before))
+	m.Header = place.Header(record.SubjectMeter(id), d.Now)
+	m.MeterId = id
+	m.Version = state.NextVersion(meter)
+	m.EffectiveAtUnixNano = l.moment("at", d.Now.UnixNano())
+	if !l.has("at") && d.Begin != nil {
+		m.EffectiveAtUnixNano = d.Begin(id, meter)
+	}
+	m.Reason = l.text("reason")
 	return m, nil
+}
+
+// base returns the values that new parameters start from.
+func (d *Drafting) base(id string, meter *statev1.Meter) (*claim.Parameters, error) {
+	if d.Base != nil {
+		return d.Base(id, meter)
+	}
+	return state.ParametersAt(meter, math.MaxInt64)
 }

@@ -140,9 +140,11 @@ type cell struct {
 
 // line is a table row, with its cells keyed by flag name.
 type line struct {
-	row    int
-	cells  map[string]cell
-	faults *FaultsError
+	row      int
+	cells    map[string]cell
+	faults   *FaultsError
+	unedited bool // it is a line of a listing, and changes no parameter
+	listing  bool // its table comes from "lacre meter list --csv"
 }
 
 // spell returns whichever of the given flag or parameter names matches a column name.
@@ -347,7 +349,7 @@ func (t *Table) read(wanted, ignore []string, all map[string]string) ([]*line, e
 		if len(faults) > maxFaults {
 			return nil, faults
 		}
-		l := &line{row.Line, make(map[string]cell), &faults}
+		l := &line{row: row.Line, cells: make(map[string]cell), faults: &faults, listing: layout.listing}
 		for name, text := range all {
 			l.cells[name] = cell{text: text}
 		}
@@ -572,8 +574,8 @@ func (l *line) degrees(name string, most int64) int32 {
 	return int32(n)
 }
 
-// parameters returns the sorted parameter names of all schemas.
-func parameters(schemas []approval.Schema) []string {
+// parameterColumns returns the sorted parameter names of all schemas.
+func parameterColumns(schemas []approval.Schema) []string {
 	all := make(map[string]bool)
 	for _, s := range schemas {
 		for _, f := range s.Parameters {

@@ -64,7 +64,7 @@ func TestNumbersThatCanBeTwoAreRefused(t *testing.T) {
 		"2,010.5": "2.010.5 mm", "2.000E+03": "2.000E+03 mm", "2.500 eV": "", // refused later, as they stand
 	} {
 		var faults FaultsError
-		l := &line{1, map[string]cell{"spacing": {text: text, column: 1}}, &faults}
+		l := &line{row: 1, cells: map[string]cell{"spacing": {text: text, column: 1}}, faults: &faults}
 		if got := l.quantity("spacing", "mm"); got != want || (want == "") != (len(faults) == 1) {
 			t.Errorf("%q is %q with %v, want %q", text, got, faults, want)
 		}
@@ -76,7 +76,7 @@ func TestNumbersOfSealsAreNoQuantities(t *testing.T) {
 	for text, want := range map[string]string{"4711": "", "4711.0": "write 4711", "12.5": "", "B-4711.0": "",
 		"4,71E+12": "has lost digits"} {
 		var faults FaultsError
-		l := &line{1, map[string]cell{"seal": {text: text, column: 1}}, &faults}
+		l := &line{row: 1, cells: map[string]cell{"seal": {text: text, column: 1}}, faults: &faults}
 		if got := l.seal(); got != text || (want == "") != (len(faults) == 0) ||
 			want != "" && !strings.Contains(faults.Error(), want) {
 			t.Errorf("%q is %q with %v, want %q", text, got, faults, want)

@@ -1,0 +1,107 @@
+package batch
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/claim"
+	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/state"
+	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+)
+
+// This file tells the cells of a listing that the examiner edited from those that were only exported. A listing shows
+// the parameters in force, so copying all its cells would undo every change that is scheduled.
+
+// keepUnedited makes the cells that show today's parameters yield the values of base. It reports a fault for a cell
+// that may be either an edit or out of date.
+func (d *Drafting) keepUnedited(l *line, meter *statev1.Meter, base *claim.Parameters) error {
+	today, err := state.ParametersAt(meter, d.Now.UnixNano())
+	if err != nil {
+		return err
+	}
+	shown := d.cellsOf(today)
+	if err := d.refuseOutdated(l, meter, shown); err != nil {
+		return err
+	}
+	unedited := func(name string) bool { return !l.has(name) || l.shows(name, shown[name]) }
+	if !unedited("module") || !unedited("algorithm") { // moduleText needs both
+		delete(shown, "module")
+		delete(shown, "algorithm")
+	}
+	kept := d.cellsOf(base)
+	for name, text := range shown {
+		switch {
+		case !l.shows(name, text):
+		case slices.Contains(listed, name) || kept[name] == "":
+			delete(l.cells, name)
+		default: // a parameter stays a quantity with a unit, because the line may name another module
+			l.cells[name] = cell{text: kept[name], column: l.cells[name].column, number: true}
+		}
+	}
+	return nil
+}
+
+// refuseOutdated reports a fault for each cell that differs from today's, but has a value that an earlier export may
+// have shown. The line's last measurement bounds the age of the export.
+func (d *Drafting) refuseOutdated(l *line, meter *statev1.Meter, today map[string]string) error {
+	since, _ := notation.ParseMoment(l.text("last-measurement")) // without it, the export may have any age.
+	times := []int64{since}
+	for _, v := range meter.GetParameters() {
+		times = append(times, v.GetFromUnixNano()+int64(time.Microsecond)) // skips the carriers of corrections
+	}
+	for _, r := range meter.GetReverifications() {
+		times = append(times, r.GetFromUnixNano())
+	}
+	outdated := make(map[string]bool)
+	for _, at := range times {
+		if at < since || at > d.Now.UnixNano() {
+			continue
+		}
+		earlier, err := state.ParametersAt(meter, at)
+		if err != nil {
+			return err
+		}
+		for name, text := range d.cellsOf(earlier) {
+			if l.shows(name, text) && !l.shows(name, today[name]) {
+				outdated[name] = true
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(outdated)) {
+		l.fault(name, "%q was changed to %q, perhaps after this list was exported: export it again or, to restore the "+
+			"old value, use a table with only the meter and that value", l.text(name), today[name])
+	}
+	return nil
+}
+
+// cellsOf returns the cells that a listing has for parameters, by name.
+func (d *Drafting) cellsOf(p *claim.Parameters) map[string]string {
+	cells := map[string]string{"seal": p.Seal, "site": p.Site.GetName(), "lane": fmt.Sprint(p.Site.GetLane()),
+		"algorithm": p.Algorithm.String()}
+	for _, m := range d.Modules {
+		if m.Digest != p.Algorithm {
+			continue
+		}
+		cells["module"] = m.Name + " " + m.Version
+		for _, v := range approval.Values(m.Schema.Parameters, p.Values) {
+			cells[v.Name] = v.Readable()
+		}
+	}
+	return cells
+}
+
+// shows reports whether a cell comes from a column of the listing and has the exported text. A spreadsheet may have
+// removed the leading zeros of a number.
+func (l *line) shows(name, exported string) bool {
+	c := l.cells[name]
+	if c.column == 0 || !slices.Contains(listed, name) && c.column != l.cells["parameters"].column {
+		return false
+	}
+	isNumber := strings.Trim(exported, "0123456789") == ""
+	return c.text == tidy(exported) || isNumber && c.text == strings.TrimLeft(exported, "0")
+}
