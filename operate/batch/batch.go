@@ -4,7 +4,7 @@
 // Invariants:
 //   - A batch of one statement has the same bytes and digest as that statement.
 //   - The digest covers every statement, in order.
-//   - No two statements have the same subject, so all can be checked before the first is submitted.
+//   - Two statements have the same subject only if the second names the first as its predecessor (IsSequence).
 //   - Each statement is signed and recorded separately.
 //   - A Note is informational: no digest or signature covers it, and it is never submitted.
 package batch
@@ -141,19 +141,42 @@ func place(path string, i, of int) string {
 // subjects returns the subject of each statement.
 func (b Batch) subjects() ([]string, error) {
 	subjects := make([]string, len(b))
-	first := make(map[string]int, len(b))
+	last := make(map[string]int, len(b))
 	for i, e := range b {
 		subject, err := state.SubjectOf(e)
 		if err != nil {
 			return nil, fmt.Errorf("statement %d of %d: %w", i+1, len(b), err)
 		}
-		if earlier, twice := first[subject]; twice {
+		if earlier, twice := last[subject]; twice && !follows(e, b[earlier]) {
 			return nil, fmt.Errorf("statements %d and %d are both about %s: the second can be checked only after the first "+
 				"is on the ledger, so put them in separate batches", earlier+1, i+1, subject)
 		}
-		subjects[i], first[subject] = subject, i
+		subjects[i] = subject
+		last[subject] = i
 	}
 	return subjects, nil
+}
+
+// follows reports whether a statement names an earlier one as its predecessor.
+func follows(e, earlier *envelope.Envelope) bool {
+	place, err := headerOf(e)
+	return err == nil && place.Predecessor == earlier.Digest()
+}
+
+// Corrects reports whether b contains a correction.
+func (b Batch) Corrects() bool {
+	return slices.ContainsFunc(b, func(e *envelope.Envelope) bool { return e.PayloadType == record.TypeCorrection })
+}
+
+// IsSequence reports whether b has several statements on one subject. Each statement of such a batch may be submitted
+// only after all earlier ones are recorded, so Check and Submit refuse it.
+func (b Batch) IsSequence() bool {
+	subjects, err := b.subjects()
+	return err == nil && repeats(subjects)
+}
+
+func repeats(subjects []string) bool {
+	return len(slices.Compact(slices.Sorted(slices.Values(subjects)))) < len(subjects)
 }
 
 // headerOf returns a statement's position in its subject's chain.

@@ -231,11 +231,16 @@ func (f *Folder) pending(files []Found, judge func(Found) (*Judge, error)) (*Pen
 		return nil, err
 	}
 	known := true
-	for _, e := range merged {
+	due := make(map[string]bool) // the subjects on which a statement of this batch is next
+	for i, e := range merged {
 		place, err := by.Place(e)
 		if err != nil {
 			return nil, err
 		}
+		if due[p.About[i]] {
+			place = PlaceNext
+		}
+		due[p.About[i]] = place == PlaceNext
 		p.Place = worse(p.Place, place)
 		parties, err := by.Parties(e)
 		if err != nil {

@@ -100,6 +100,9 @@ func (b Batch) each(ctx context.Context, client approvalv1.ApprovalServiceClient
 	if err != nil {
 		return nil, err
 	}
+	if repeats(subjects) {
+		return nil, errors.New("several statements have the same subject: submit all statements one at a time, in order")
+	}
 	s := sender{client: client, dryRun: dryRun}
 	refused := &RefusedError{Of: len(b)}
 	placed := make([]Placed, 0, len(b))
