@@ -2,6 +2,8 @@ package batch
 
 import (
 	"bytes"
+	"cmp"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"math"
@@ -21,6 +23,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
@@ -53,6 +56,9 @@ var errOther = map[string]string{
 
 // Draft redrafts the statements of b in order, omitting those that are already on the ledger.
 func (a *Again) Draft(b Batch) (Batch, error) {
+	if err := a.checkCorrections(b); err != nil {
+		return nil, err
+	}
 	var drafted Batch
 	a.replaced = make(map[string][]byte)
 	for i, e := range b {
@@ -84,6 +90,69 @@ func (a *Again) Draft(b Batch) (Batch, error) {
 	return drafted, drafted.check()
 }
 
+var errCorrectAgain = errors.New("this correction depends on the meter's history as it was: draft it again with " +
+	"\"lacre meter correct\"")
+
+// checkCorrections refuses a correction of parameters unless only its time needs to change. Merging later changes
+// into its right parameters would copy those changes into the past.
+func (a *Again) checkCorrections(b Batch) error {
+	if b.IsSequence() {
+		return errCorrectAgain
+	}
+	byDigest := make(map[string]*envelope.Envelope)
+	for _, e := range b {
+		byDigest[e.Digest().String()] = e
+	}
+	for _, m := range b.Messages() {
+		switch m := m.(type) {
+		case *recordv1.Doubt:
+			if byDigest[strings.TrimPrefix(m.GetAbout(), "statement/")] != nil {
+				return errCorrectAgain
+			}
+		case *recordv1.Correction:
+			if right := byDigest[hex.EncodeToString(m.GetParameters())]; right != nil {
+				if err := a.checkUnchanged(m, right); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// checkUnchanged checks that a meter has had no other parameters, seal or correction since a correction was drafted
+// together with its right parameters.
+func (a *Again) checkUnchanged(c *recordv1.Correction, right *envelope.Envelope) error {
+	meter, err := state.GetMeter(a.Ledger, c.GetMeterId())
+	if err != nil {
+		return err
+	}
+	place, err := headerOf(right)
+	if err != nil {
+		return err
+	}
+	then := asDrafted(meter, place.Sequence)
+	changed := !proto.Equal(then, meter) && !bytes.Equal(meter.GetLast().GetDigest(), c.GetParameters())
+	if changed || meter.GetLastCorrection().GetSequence() >= c.GetHeader().GetSequence() {
+		return errCorrectAgain
+	}
+	return nil
+}
+
+// asDrafted returns a meter without the parameters and seals from the statement with a sequence number on.
+func asDrafted(meter *statev1.Meter, sequence uint64) *statev1.Meter {
+	if sequence == 0 || sequence > uint64(len(meter.GetStatements())) {
+		return meter
+	}
+	first := meter.GetStatements()[sequence-1]
+	then := proto.CloneOf(meter)
+	then.Parameters = slices.DeleteFunc(then.Parameters, func(v *statev1.Version) bool { return v.GetIndex() >= first })
+	then.Reverifications = slices.DeleteFunc(then.Reverifications, func(r *statev1.Reverification) bool {
+		return r.GetStatement().GetIndex() >= first
+	})
+	return then
+}
+
 func (a *Again) remark(format string, args ...any) {
 	a.Remarks = append(a.Remarks, fmt.Sprintf(format, args...))
 }
@@ -105,7 +174,7 @@ func (a *Again) one(e *envelope.Envelope, subject string, place statement.Place)
 	header := m.ProtoReflect().Descriptor().Fields().ByName("header")
 	old, _ := m.ProtoReflect().Get(header).Message().Interface().(*recordv1.StatementHeader) // it has no other type.
 	m.ProtoReflect().Set(header, protoreflect.ValueOfMessage(place.Header(subject, a.Now).ProtoReflect()))
-	if err := a.renew(m, subject, place, old.GetIssuedAtUnixNano()); err != nil {
+	if err := a.renew(m, subject, place, old); err != nil {
 		return nil, err
 	}
 	_, next, err := statement.NewDraft(m)
@@ -120,7 +189,7 @@ func (a *Again) one(e *envelope.Envelope, subject string, place statement.Place)
 }
 
 // renew updates the contents of a statement.
-func (a *Again) renew(m proto.Message, subject string, place statement.Place, issuedUnixNano int64) error {
+func (a *Again) renew(m proto.Message, subject string, place statement.Place, old *recordv1.StatementHeader) error {
 	switch m := m.(type) {
 	case *recordv1.MeterRegistration:
 		if place.Sequence > 1 {
@@ -145,7 +214,7 @@ func (a *Again) renew(m proto.Message, subject string, place statement.Place, is
 				"--at", notation.Moment(m.GetValidFromUnixNano()))
 		}
 	case *recordv1.MeterParameters:
-		return a.parameters(m, subject, issuedUnixNano)
+		return a.parameters(m, subject, old)
 	case *recordv1.Correction:
 		if right, ok := a.replaced[string(m.GetParameters())]; ok {
 			m.Parameters = right
@@ -156,7 +225,7 @@ func (a *Again) renew(m proto.Message, subject string, place statement.Place, is
 
 // parameters applies a draft's changes to the ledger's current version of the parameters, and moves the
 // effective time past the meter's newest measurement.
-func (a *Again) parameters(m *recordv1.MeterParameters, subject string, issuedUnixNano int64) error {
+func (a *Again) parameters(m *recordv1.MeterParameters, subject string, old *recordv1.StatementHeader) error {
 	meter, err := state.GetMeter(a.Ledger, m.GetMeterId())
 	if err != nil {
 		return err
@@ -168,21 +237,17 @@ func (a *Again) parameters(m *recordv1.MeterParameters, subject string, issuedUn
 	if err != nil {
 		return err
 	}
-	if base := int(m.GetVersion()) - 1; base != int(newest.Version) {
-		at := int64(0) // zero selects the registration's parameters
-		for _, v := range meter.GetParameters() {
-			if p, err := state.ParametersAt(meter, v.GetFromUnixNano()); err == nil && int(p.Version) == base {
-				at = v.GetFromUnixNano()
-			}
-		}
-		if at == 0 && base != 1 {
-			return fmt.Errorf("it is based on version %d of the parameters, but the ledger does not have that version", base)
-		}
-		before, err := state.ParametersAt(meter, at)
-		if err != nil {
-			return err
-		}
-		rebase(m, before, newest)
+	before, err := state.ParametersAt(asDrafted(meter, old.GetSequence()), math.MaxInt64)
+	if err != nil {
+		return err
+	}
+	if base := m.GetVersion() - 1; base != before.Version {
+		return fmt.Errorf("it is based on version %d of the parameters, but the ledger does not have that version", base)
+	}
+	if err := rebase(m, before, newest); err != nil {
+		return err
+	}
+	if newest.Version != before.Version {
 		a.remark("%s: version %d of its parameters was recorded meanwhile; the new draft keeps the changes of that "+
 			"version", subject, newest.Version)
 	}
@@ -195,8 +260,8 @@ func (a *Again) parameters(m *recordv1.MeterParameters, subject string, issuedUn
 	case a.AtUnixNano != 0:
 		m.EffectiveAtUnixNano = a.AtUnixNano
 	case m.GetEffectiveAtUnixNano() <= earliest:
-		m.EffectiveAtUnixNano = max(Postponed(a.Meters[m.GetMeterId()], a.Now, a.Now.Sub(time.Unix(0, issuedUnixNano))),
-			earliest+1)
+		took := a.Now.Sub(time.Unix(0, old.GetIssuedAtUnixNano()))
+		m.EffectiveAtUnixNano = max(Postponed(a.Meters[m.GetMeterId()], a.Now, took), earliest+1)
 		a.remark("%s: begins on %s, because the ledger has measurements or parameters up to %s", subject,
 			notation.Second(m.GetEffectiveAtUnixNano()), notation.Second(earliest))
 	}
@@ -221,29 +286,36 @@ func Postponed(meter *ledgerv1.ListedMeter, now time.Time, took time.Duration) (
 
 // rebase updates the fields of m that the draft did not change. Each field that is the same in m and in the old
 // version (before) gets its value from the newest version.
-func rebase(m *recordv1.MeterParameters, before, newest *claim.Parameters) {
-	if bytes.Equal(m.GetAlgorithm(), before.Algorithm.Bytes()) {
+func rebase(m *recordv1.MeterParameters, before, newest *claim.Parameters) error {
+	sameModule := bytes.Equal(m.GetAlgorithm(), before.Algorithm.Bytes()) && len(m.GetParameters()) == len(before.Values)
+	switch {
+	case before.Algorithm == newest.Algorithm && slices.Equal(before.Values, newest.Values):
+	case sameModule && slices.Equal(m.GetParameters(), before.Values):
 		m.Algorithm = newest.Algorithm.Bytes()
-		if len(before.Values) != len(newest.Values) || before.Algorithm != newest.Algorithm {
-			m.Parameters = slices.Clone(newest.Values)
+		m.Parameters = slices.Clone(newest.Values)
+	case sameModule && before.Algorithm == newest.Algorithm && len(before.Values) == len(newest.Values):
+		for i := range m.GetParameters() {
+			follow(&m.Parameters[i], before.Values[i], newest.Values[i])
 		}
-		for i := range min(len(m.Parameters), len(before.Values), len(newest.Values)) {
-			if m.Parameters[i] == before.Values[i] {
-				m.Parameters[i] = newest.Values[i]
-			}
-		}
+	default:
+		return errors.New("a change of the module cannot be merged with another change of the module or its " +
+			"parameters: draft it again with \"lacre meter parameters\"")
 	}
-	if m.GetSampleRateMillihertz() == before.SampleRateMillihertz {
-		m.SampleRateMillihertz = newest.SampleRateMillihertz
-	}
-	if proto.Equal(m.GetSite(), before.Site) {
-		m.Site = proto.CloneOf(newest.Site)
-	}
-	if m.GetSeal() == before.Seal {
-		m.Seal = newest.Seal
-	}
-	if m.GetNationalTable() == before.NationalTable {
-		m.NationalTable = newest.NationalTable
+	m.Site = cmp.Or(m.GetSite(), new(recordv1.Site))
+	follow(&m.SampleRateMillihertz, before.SampleRateMillihertz, newest.SampleRateMillihertz)
+	follow(&m.Site.Name, before.Site.GetName(), newest.Site.GetName())
+	follow(&m.Site.Lane, before.Site.GetLane(), newest.Site.GetLane())
+	follow(&m.Site.LatitudeE7, before.Site.GetLatitudeE7(), newest.Site.GetLatitudeE7())
+	follow(&m.Site.LongitudeE7, before.Site.GetLongitudeE7(), newest.Site.GetLongitudeE7())
+	follow(&m.Seal, before.Seal, newest.Seal)
+	follow(&m.NationalTable, before.NationalTable, newest.NationalTable)
+	return nil
+}
+
+// follow gives a field the newest value, unless the draft changed it.
+func follow[T comparable](field *T, before, newest T) {
+	if *field == before {
+		*field = newest
 	}
 }
 
