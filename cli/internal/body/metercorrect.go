@@ -43,9 +43,9 @@ on what is being corrected:
   parameters that are not  no other flags; they never come into force
   in force yet
   parameters under which   the right values, with the flags of "lacre meter parameters";
-  the meter has measured   N defaults to the newest parameters. The draft contains the new
-                           parameters and the correction. The measurements are marked, and
-                           shown with a recalculated value. If the right parameters are
+  the meter has measured   N defaults to the newest parameters. Only the given fields change,
+                           and only for the period of statement N. The measurements are marked,
+                           and shown with a recalculated value. If the right parameters are
                            already recorded, give their statement with --right instead
   the registration's       --reason gives the correct text
   text, such as its model
@@ -87,12 +87,7 @@ func (k *meterCorrect) draft(ctx context.Context, a *base.App, desk *drafting.De
 		if err != nil {
 			return nil, err
 		}
-		change.Postpone = true
-		right, err := desk.DraftParameters(ctx, change)
-		if err != nil {
-			return nil, err
-		}
-		return desk.DraftCorrectedParameters(ctx, right, k.order.Number)
+		return desk.DraftCorrectedParameters(ctx, change, k.order.Number)
 	}
 	if k.right.Number, err = withReport(a, k.right.Number, k.report, k.order.Meter); err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/notation"
@@ -21,7 +22,6 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
-	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
@@ -104,33 +104,49 @@ func (s *summariser) correction(c *recordv1.Correction, life use, e *effect) (pr
 func (s *summariser) corrected(rightID, wrongID digest.Digest, wrong proto.Message, life use, e *effect) error {
 	e.key, e.values["changes"] = "Correction values", Phrase{key: "uncompared"}
 	e.partial = e.partial || life.meter.GetLastCorrection() != nil // an earlier one may have named the wrong version
-	other := cmp.Or(s.effects[rightID], &effect{})
-	right, last := other.signed, &statev1.Version{Statement: life.meter.GetRegistration()}
+	last := &statev1.Version{Statement: life.meter.GetRegistration()}
 	for _, v := range append(slices.Clone(life.meter.GetParameters()), nil) {
-		isRight := bytes.Equal(v.GetStatement(), rightID[:])
-		if isRight {
-			right = &envelope.Envelope{PayloadType: record.TypeMeterParameters, Payload: v.GetPayload()}
-		}
 		if bytes.Equal(last.GetStatement(), wrongID[:]) {
-			if e.add(last.GetFromUnixNano(), v.GetFromUnixNano(), life); isRight && other.key != "" { // the same change
-				other.key, e.key, e.values["effective at"] = "", e.key+" now", other.values["effective at"]
-			}
+			e.add(last.GetFromUnixNano(), v.GetFromUnixNano(), life)
 		}
 		last = v
 	}
-	if r, ok := wrong.(*recordv1.MeterRegistration); ok {
-		wrong = &recordv1.MeterParameters{Algorithm: r.GetAlgorithm(), SampleRateMillihertz: r.GetSampleRateMillihertz(),
-			Parameters: r.GetParameters(), Site: r.GetSite(), Seal: r.GetSeal(), NationalTable: r.GetNationalTable()}
+	inFile := s.effects[rightID]
+	var before, after *claim.Parameters
+	if r := s.revisions[life.id]; r != nil {
+		before = r.before.valuesOf(wrongID)
+		after = r.after.valuesOf(wrongID)
+		if inFile != nil && r.after.at(math.MaxInt64).statement == rightID {
+			e.key += " now"
+			e.values["effective at"] = inFile.values["effective at"]
+		}
+	} else if inFile != nil {
+		right, _ := statement.Decode(inFile.signed) // nil for an approval.
+		before = valuesIn(wrong)
+		after = valuesIn(right)
+		e.values["who"] = Phrase{"numbered", with{"who": e.values["who"], "name": headerOf(wrong).GetSequence()}}
 	}
-	before, err := proto.Marshal(wrong)
-	if err != nil || right == nil || right.PayloadType != record.TypeOf(wrong) {
-		return err
+	if before == nil || after == nil {
+		return nil
 	}
-	both, err := batch.Batch{right}.Describe(s.schemas, &batch.Known{Notes: []*batch.Note{{Before: before}}})
-	if err == nil {
-		e.values["changes"] = s.changes("mistake", both[0])
+	if before.NationalTable != after.NationalTable {
+		s.remark("corrected table")
 	}
+	changes, err := s.differences("mistake", before, after)
+	e.values["changes"] = changes
+	e.group = fmt.Sprint(e.values["who"], changes)
 	return err
+}
+
+// valuesIn returns the parameters that a statement sets, or nil if it sets none or is malformed.
+func valuesIn(m proto.Message) (values *claim.Parameters) {
+	switch m := m.(type) {
+	case *recordv1.MeterRegistration:
+		values, _ = claim.FirstParameters(m, digest.Zero) // nil after an error.
+	case *recordv1.MeterParameters:
+		values, _ = claim.LaterParameters(&recordv1.MeterRegistration{MeterId: m.GetMeterId()}, m, digest.Zero) // likewise.
+	}
+	return values
 }
 
 // users returns the periods in which meters depend on a subject, and sets the number of meters that still do.

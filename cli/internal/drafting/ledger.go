@@ -139,18 +139,27 @@ func checkDrafts(ctx context.Context, ledger *follower.Snapshot, known *batch.Kn
 		if !ok {
 			return nil
 		}
-		var chain *statev1.MeterChain
-		if listed := known.Meters[about.GetMeterId()]; listed != nil {
-			chain = &statev1.MeterChain{NewestCounter: listed.GetNewestCounter(),
-				NewestCapturedAtUnixNano: listed.GetNewestCapturedAtUnixNano()}
-		}
-		err := state.CheckMeterDraft(ledger, m, chain, time.Now().UnixNano())
-		if err != nil && reason.Of(err) != reason.UnknownAlgorithm {
+		if err := checkDraft(ledger, known, m); err != nil {
 			return fmt.Errorf("nothing was drafted, because the ledger would refuse the statement on meter %s: %w",
 				about.GetMeterId(), err)
 		}
 		return nil
 	})
+}
+
+// checkDraft returns the error with which the ledger would refuse a statement, unless that is an unapproved module.
+func checkDraft(ledger *follower.Snapshot, known *batch.Known, m proto.Message) error {
+	var chain *statev1.MeterChain
+	if about, ok := m.(interface{ GetMeterId() string }); ok && known.Meters[about.GetMeterId()] != nil {
+		listed := known.Meters[about.GetMeterId()]
+		chain = &statev1.MeterChain{NewestCounter: listed.GetNewestCounter(),
+			NewestCapturedAtUnixNano: listed.GetNewestCapturedAtUnixNano()}
+	}
+	err := state.CheckMeterDraft(ledger, m, chain, time.Now().UnixNano())
+	if reason.Of(err) == reason.UnknownAlgorithm {
+		return nil
+	}
+	return err
 }
 
 // inParallel calls f for each item on all cores, and returns the error of the first item that has one.

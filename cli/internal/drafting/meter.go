@@ -1,18 +1,15 @@
 package drafting
 
 import (
-	"cmp"
 	"context"
 	"crypto"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/lacre-metrology/lacre/core/approval"
-	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
@@ -20,7 +17,6 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/operate/batch"
-	"github.com/lacre-metrology/lacre/operate/parameters"
 	"github.com/lacre-metrology/lacre/operate/register"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
@@ -175,140 +171,6 @@ func (d *Desk) DraftRollover(ctx context.Context, meter string, keys MeterKeys, 
 	return Plain(m)
 }
 
-// Parameters is a change of a meter's parameters. Nil fields keep their value from the ledger.
-type Parameters struct {
-	Meter      string
-	Reason     string
-	AtUnixNano int64             // first capture time to which they apply; 0 means the default
-	Postpone   bool              // the default time leaves time to sign, even in a script
-	Named      map[string]string // some parameters of the module, with their units
-	Values     []int64           // all parameters of the module, instead of Named
-
-	Module                    *string // name or digest of an approved module
-	SampleRateMillihertz      *uint64
-	Site, Seal, NationalTable *string
-	LatitudeE7, LongitudeE7   *int32
-	Lane                      *uint32
-}
-
-// DraftParameters drafts the next version of a meter's parameters.
-func (d *Desk) DraftParameters(ctx context.Context, p Parameters) (*Draft, error) {
-	d = d.online()
-	now := time.Now().Truncate(time.Millisecond)
-	p.AtUnixNano = cmp.Or(p.AtUnixNano, now.UnixNano())
-	l, err := d.MeterLife(ctx, p.Meter)
-	if err != nil {
-		return nil, err
-	}
-	m, err := d.nextParameters(l, p)
-	if err != nil {
-		return nil, err
-	}
-	m.MeterId, m.EffectiveAtUnixNano = p.Meter, p.AtUnixNano
-	if m.Header, err = d.meterHeader(ctx, p.Meter); err != nil {
-		return nil, err
-	}
-	known, err := d.scheduled(ctx, l.Snapshot, now, p.Postpone, m)
-	if err != nil {
-		return nil, err
-	}
-	d.note("meter %s: version %d of the parameters, for measurements from %s on", p.Meter, m.GetVersion(),
-		notation.Second(m.GetEffectiveAtUnixNano()))
-	if err := d.User.Ask(statement.OddParameters(m, known.Schemas(statement.BuiltIn))); err != nil {
-		return nil, err
-	}
-	return d.Noted(ctx, known, m)
-}
-
-// nextParameters applies p to the meter's newest parameters, and notes the resulting values.
-func (d *Desk) nextParameters(l *MeterLife, p Parameters) (*recordv1.MeterParameters, error) {
-	if len(p.Named) > 0 && p.Values != nil {
-		return nil, wrong("values", "give --values (all parameters) or --parameter (some of them), not both")
-	}
-	var module digest.Digest
-	if p.Module != nil {
-		var err error
-		if module, err = moduleOn(l.Snapshot, *p.Module, time.Unix(0, p.AtUnixNano)); err != nil {
-			return nil, wrong("module", "--module: %w", err)
-		}
-	}
-	m, terms, err := parameters.Next(l.Snapshot, l.Meter, p.Named, func(m *recordv1.MeterParameters) {
-		m.Reason = p.Reason
-		if p.Module != nil {
-			m.Algorithm = module.Bytes()
-		}
-		if p.Values != nil {
-			m.Parameters = p.Values
-		}
-		replace(&m.SampleRateMillihertz, p.SampleRateMillihertz)
-		replace(&m.Seal, p.Seal)
-		replace(&m.NationalTable, p.NationalTable)
-		replace(&m.Site.Name, p.Site)
-		replace(&m.Site.Lane, p.Lane)
-		replace(&m.Site.LatitudeE7, p.LatitudeE7)
-		replace(&m.Site.LongitudeE7, p.LongitudeE7)
-	})
-	if values := (*parameters.ValuesError)(nil); errors.As(err, &values) {
-		return nil, wrong("parameter", "%w", err)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if terms == nil {
-		d.note("warning: module %s is not approved, so the ledger will refuse these parameters",
-			digest.Digest(m.GetAlgorithm()))
-		return m, nil
-	}
-	for _, v := range approval.Values(terms.Schema.Parameters, m.GetParameters()) {
-		d.note("  %s: %s", v.Name, v.Readable())
-	}
-	return m, nil
-}
-
-func replace[T any](old, with *T) {
-	if with != nil {
-		*old = *with
-	}
-}
-
-// scheduled is like checked, but first postpones the parameters whose time is the default, which the caller has set to
-// now. A script, which may sign and measure at once, keeps that default unless always is set.
-func (d *Desk) scheduled(ctx context.Context, ledger *follower.Snapshot, now time.Time, always bool,
-	messages ...proto.Message) (*batch.Known, error) {
-	known, err := d.onLedger(ctx, ledger, messages...)
-	if err != nil {
-		return nil, err
-	}
-	script, ok := d.User.(interface{ Unattended() bool })
-	for _, m := range messages {
-		if p, is := m.(*recordv1.MeterParameters); is && p.GetEffectiveAtUnixNano() == now.UnixNano() &&
-			(always || !ok || !script.Unattended()) {
-			p.EffectiveAtUnixNano = batch.Postponed(known.Meters[p.GetMeterId()], now, 0)
-		}
-	}
-	d.noteDeadline(known, messages)
-	return known, checkDrafts(ctx, ledger, known, messages...)
-}
-
-// noteDeadline notes by when new parameters of active meters must be recorded. It names the first such meter.
-func (d *Desk) noteDeadline(known *batch.Known, messages []proto.Message) {
-	for _, m := range messages {
-		p, ok := m.(*recordv1.MeterParameters)
-		now := time.Now()
-		switch later := batch.Postponed(known.Meters[p.GetMeterId()], now, 0); {
-		case !ok || later == now.UnixNano():
-			continue
-		case p.GetEffectiveAtUnixNano() > now.UnixNano():
-			d.note("meter %s is active: it keeps its old parameters until %s, and the new ones must be recorded before then",
-				p.GetMeterId(), notation.Second(p.GetEffectiveAtUnixNano()))
-		default:
-			d.note("warning: meter %s is active: the ledger refuses these parameters if it measures before they are "+
-				"recorded; to have time to sign, draft them with --at %s or later", p.GetMeterId(), notation.Second(later))
-		}
-		return
-	}
-}
-
 // A Batch is a table with one line for each meter.
 type Batch struct {
 	Change      string // one of batch.Changes
@@ -321,18 +183,14 @@ type Batch struct {
 	Keys func(meter string) (crypto.PublicKey, identity.SPKI, error)
 }
 
-// DraftBatch drafts a statement about each meter of a table. Faults in cells are reported as a batch.FaultsError.
-func (d *Desk) DraftBatch(ctx context.Context, t Batch) (*Draft, error) {
-	table := batch.Drafting{Change: t.Change, Now: time.Now().Truncate(time.Millisecond), Keys: t.Keys,
+// tableDrafting connects the drafting of a table to a ledger.
+func (d *Desk) tableDrafting(ctx context.Context, t Batch, ledger *follower.Snapshot) (*batch.Drafting, error) {
+	table := &batch.Drafting{Change: t.Change, Now: time.Now().Truncate(time.Millisecond), Keys: t.Keys,
 		ForAll: t.ForAll, Ignore: t.Ignore, StationKeys: t.StationKeys}
 	err := d.Network.Approver(ctx, func(ctx context.Context, client approvalv1.ApprovalServiceClient) (err error) {
 		table.Modules, err = typeapproval.Modules(ctx, client, table.Now)
 		return err
 	})
-	if err != nil {
-		return nil, err
-	}
-	ledger, err := d.Network.Certified(ctx, d.NetworkID)
 	if err != nil {
 		return nil, err
 	}
@@ -348,6 +206,25 @@ func (d *Desk) DraftBatch(ctx context.Context, t Batch) (*Draft, error) {
 	table.Complete = func(meter *statev1.Meter, m *recordv1.MeterReverification) error {
 		return d.completeResealed(ctx, meter, m)
 	}
+	return table, nil
+}
+
+// DraftBatch drafts a statement about each meter of a table. Faults in cells are reported as a batch.FaultsError.
+func (d *Desk) DraftBatch(ctx context.Context, t Batch) (*Draft, error) {
+	ledger, err := d.Network.Certified(ctx, d.NetworkID)
+	if err != nil {
+		return nil, err
+	}
+	table, err := d.tableDrafting(ctx, t, ledger)
+	if err != nil {
+		return nil, err
+	}
+	table.Base = func(id string, meter *statev1.Meter) (*claim.Parameters, error) { return d.finalValues(ctx, id, meter) }
+	undated := make(map[string]bool)
+	table.Begin = func(id string, meter *statev1.Meter) int64 {
+		undated[id] = true
+		return earliest(meter, table.Now)
+	}
 	if unused := table.Unused(t.Rows); len(unused) > 0 {
 		d.note("%s is a list of meters; %q does not use its columns %s", t.Name, t.Change, strings.Join(unused, ", "))
 	}
@@ -355,7 +232,7 @@ func (d *Desk) DraftBatch(ctx context.Context, t Batch) (*Draft, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", t.Name, err)
 	}
-	known, err := d.scheduled(ctx, ledger, table.Now, false, messages...)
+	known, err := d.scheduled(ctx, ledger, table.Now, undated, messages...)
 	if err != nil {
 		return nil, err
 	}

@@ -79,6 +79,9 @@ func (d *Desk) DryRun(ctx context.Context, e *envelope.Envelope) (s Submitted, e
 
 // SubmitAll checks all statements of a batch and then, unless dryRun is set, submits them.
 func (d *Desk) SubmitAll(ctx context.Context, b batch.Batch, dryRun bool) (placed []batch.Placed, err error) {
+	if b.IsSequence() {
+		return d.submitSequence(ctx, b, dryRun)
+	}
 	submit := b.Submit
 	if dryRun {
 		submit = b.Check
@@ -104,20 +107,27 @@ func headerOf(m proto.Message) *recordv1.StatementHeader {
 // Foresee returns the error with which the ledger would refuse new parameters or a national table from any signers.
 // Unlike a dry run, it considers the meters' newest measurements. A nil result is no guarantee.
 func (d *Desk) Foresee(ctx context.Context, b batch.Batch) error {
+	known, due, err := d.foresee(ctx, b)
+	d.noteDeadline(known, due)
+	return err
+}
+
+// foresee is Foresee without the note. It also returns the statements that it checked.
+func (d *Desk) foresee(ctx context.Context, b batch.Batch) (*batch.Known, []proto.Message, error) {
 	messages := slices.DeleteFunc(b.Messages(), func(m proto.Message) bool {
 		return record.TypeOf(m) != record.TypeMeterParameters && record.TypeOf(m) != record.TypeNationalTable
 	})
 	network, err := batch.NetworkOf(b[0])
 	if err != nil || len(messages) == 0 {
-		return err
+		return nil, nil, err
 	}
 	ledger, err := d.Network.Certified(ctx, network.String())
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	known, err := d.onLedger(ctx, ledger, messages...)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	messages = slices.DeleteFunc(messages, func(m proto.Message) bool { // recorded, overtaken or not due yet
 		h := headerOf(m)
@@ -129,11 +139,10 @@ func (d *Desk) Foresee(ctx context.Context, b batch.Batch) error {
 		chain := &statev1.MeterChain{NewestCapturedAtUnixNano: known.Meters[p.GetMeterId()].GetNewestCapturedAtUnixNano()}
 		err := state.CheckMeterDraft(ledger, m, chain, time.Now().UnixNano())
 		if err != nil && reason.Of(err) != reason.UnknownAlgorithm { // the approval may be signed at the same time
-			return err
+			return nil, nil, err
 		}
 	}
-	d.noteDeadline(known, messages)
-	return nil
+	return known, messages, nil
 }
 
 // Overtaken reports whether the ledger refused a statement because another statement or a measurement came first.

@@ -42,11 +42,12 @@ var (
 // file's notes. Only the number of measurements is unproven, and a remark says so.
 type Summary struct {
 	Effects []Phrase // one for each kind of statement in the file
+	Periods []Phrase // what the file's corrections change in each period of a meter's life
 	Remarks []Phrase // the defaults that will be certified, and the limits of what is known
 }
 
 func (s *Summary) String() (text string) {
-	for _, p := range slices.Concat(s.Effects, s.Remarks) {
+	for _, p := range slices.Concat(s.Effects, s.Periods, s.Remarks) {
 		text += p.String() + "\n"
 	}
 	return text
@@ -78,6 +79,7 @@ type effect struct {
 	Phrase
 	signed   *envelope.Envelope
 	kind     string // of the subject
+	group    string // only effects with the same group are merged; a group that is not empty has one meter
 	n        int    // statements
 	captures []use  // of the recorded measurements that it affects
 	partial  bool   // it may affect others too
@@ -101,7 +103,7 @@ func (e *effect) add(from, until int64, uses ...use) {
 
 // tally merges an effect into the one of the same kind, or else appends it.
 func tally(kinds []*effect, e *effect) []*effect {
-	i := slices.IndexFunc(kinds, func(k *effect) bool { return k.key == e.key && k.kind == e.kind })
+	i := slices.IndexFunc(kinds, func(k *effect) bool { return k.key == e.key && k.kind == e.kind && k.group == e.group })
 	if e.n = 1; i < 0 {
 		return append(kinds, e)
 	}
@@ -130,12 +132,16 @@ type summariser struct {
 	uses    map[string][]use // by the subject of a module, a table or a statement of parameters
 	unread  bool             // uses lacks some meters
 	work    int              // measurements listed so far
+
+	revisions map[string]*revision // of each meter that the file corrects; nil if it is unknown
+	due       map[string]bool      // the subjects on which a statement so far is next
 }
 
 // Summarise returns the summary of statements. The basis may be nil. Without a certified ledger, nothing is counted.
 func (d *Desk) Summarise(ctx context.Context, b batch.Batch, basis *signers.Basis) *Summary {
 	s := &summariser{Desk: d, Basis: *cmp.Or(basis, &signers.Basis{}), effects: map[digest.Digest]*effect{},
-		meters: map[string]*statev1.Meter{}, modules: map[digest.Digest]*approval.Approval{}}
+		meters: map[string]*statev1.Meter{}, modules: map[digest.Digest]*approval.Approval{}, due: map[string]bool{}}
+	s.revise(ctx, b)
 	known := new(batch.Known)
 	if s.Certified != nil {
 		known.Ledger = s.Certified
@@ -148,6 +154,10 @@ func (d *Desk) Summarise(ctx context.Context, b batch.Batch, basis *signers.Basi
 	for i := 0; i < len(all) && err == nil; i++ {
 		err = s.describe(ctx, b[i], all[i])
 	}
+	if err == nil && b.Corrects() {
+		s.hideMeans(b.Messages())
+		s.Periods, err = s.periods()
+	}
 	if err != nil {
 		return &Summary{Effects: []Phrase{{"unknown", with{"name": err}}}}
 	}
@@ -158,7 +168,7 @@ func (d *Desk) Summarise(ctx context.Context, b batch.Batch, basis *signers.Basi
 		}
 	}
 	for _, e := range kinds {
-		if e.values["count"] = s.measurements(ctx, e); e.n > 1 {
+		if e.values["count"] = s.measurements(ctx, e); e.n > 1 && e.group == "" {
 			e.values["who"] = Phrase{e.kind + "s", with{"n": e.n}}
 		}
 		s.Effects = append(s.Effects, e.Phrase)
@@ -262,9 +272,11 @@ func (s *summariser) describe(ctx context.Context, signed *envelope.Envelope, d 
 		e.partial = s.Certified == nil
 	} else if s.Certified == nil {
 		s.remark("offline")
-	} else if next, _, err := state.NextStatement(s.Certified, d.Subject); err != nil || next != terms.Sequence {
+	} else if next, _, err := state.NextStatement(s.Certified, d.Subject); err != nil ||
+		next != terms.Sequence && !s.due[d.Subject] {
 		s.remark("stale")
 	} else {
+		s.due[d.Subject] = true
 		e.partial, v["changes"] = false, s.changes("change", d)
 	}
 	s.effects[signed.Digest()] = e

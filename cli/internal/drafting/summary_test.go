@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
@@ -52,6 +53,14 @@ type replicaOf struct {
 func (replica replicaOf) Replica(ctx context.Context,
 	f func(context.Context, ledgerv1.LedgerServiceClient) error) error {
 	return f(ctx, replica)
+}
+
+func (replica replicaOf) Certified(_ context.Context, _ string,
+	seen ...*history.Chronicle) (*follower.Snapshot, error) {
+	for _, block := range replica.w.Store.Blocks {
+		seen[0].See(block, []follower.Leaf{{Index: block.FirstIndex, Record: replica.w.Store.Leaves[block.FirstIndex]}})
+	}
+	return replica.w.basis().Certified, nil
 }
 
 func (replica replicaOf) ListMeasurements(_ context.Context, r *ledgerv1.ListMeasurementsRequest,

@@ -152,7 +152,10 @@ func settings(r *request) (options []option, _ error) {
 	if err != nil {
 		return nil, nil //nolint:nilerr // the meter is not entered yet, or drafting reports the error.
 	}
-	numbers, from := life.Settings()
+	numbers, from, err := life.Settings()
+	if err != nil {
+		return nil, err
+	}
 	options = []option{{"1", r.say("setting.first")}}
 	for i, n := range numbers[1:] {
 		options = append(options, option{fmt.Sprint(n), r.say("setting", n, r.moment(notation.Second(from[i+1])))})
@@ -177,12 +180,12 @@ func (s *submission) draftCorrected(t drafting.Batch) (string, error) {
 		s.fault("statement", "fault.setting")
 		return "", errFaults
 	}
-	t.Change = batch.Parameters
-	draft, err := s.desk.DraftBatch(s.Context(), t)
-	if err == nil {
-		draft, err = s.desk.DraftCorrectedParameters(s.Context(), draft, s.number("statement"))
+	mistake := drafting.Mistake{Meter: s.meterID(), Statement: s.number("statement"), Reason: s.text("reason"),
+		AtUnixNano: s.unixNano("at")}
+	if err := s.parsed(); err != nil {
+		return "", err
 	}
-	return s.drafted(draft, err)
+	return s.drafted(s.desk.DraftCorrectedRow(s.Context(), mistake, t.Rows))
 }
 
 func doubt(s *submission) (string, error) {

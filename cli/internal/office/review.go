@@ -150,6 +150,7 @@ func (l *language) spell(phrases []drafting.Phrase) (texts []string) {
 func (v *review) show(s *submission) error {
 	number, n := s.pageNumber(), len(v.Statements)
 	last := v.Statements[n-1].Kind // a correction of parameters follows the right ones
+	corrects := last == "Correction" && n <= 2 || v.batch.Corrects() && v.batch.IsSequence()
 	var rows []reviewRow
 	for _, described := range v.Statements[min((number-1)*pageSize, n):min(number*pageSize, n)] {
 		row := reviewRow{described, make([][]batch.Change, len(v.Columns))}
@@ -168,16 +169,16 @@ func (v *review) show(s *submission) error {
 	}
 	data := map[string]any{"Review": v, "Entry": v.waiting, "Rows": rows, "Pager": newPager(number, n),
 		"Notes": cut(v.Notes), "Questions": cut(v.Questions),
-		"Effects": s.spell(v.Summary.Effects), "Remarks": s.spell(v.Summary.Remarks),
-		"Folded":   last == "Correction" && n <= 2 || last == "NetworkConfig",
+		"Effects": s.spell(slices.Concat(v.Summary.Effects, v.Summary.Periods)), "Remarks": s.spell(v.Summary.Remarks),
+		"Folded":   corrects || last == "NetworkConfig",
 		"Compared": slices.ContainsFunc(v.Common, func(c batch.Change) bool { return c.Old != "" }),
 		"Mixed":    slices.ContainsFunc(v.Statements, func(d batch.Described) bool { return d.Kind != v.Kind })}
 	if err := v.offer(s, data); err != nil {
 		return err
 	}
 	title := s.term(v.Kind)
-	if n == 2 && last == "Correction" {
-		title = s.term(last)
+	if corrects {
+		title = s.term("Correction")
 	} else if v.Action != "" {
 		title += " (" + s.term(v.Action) + ")"
 	}

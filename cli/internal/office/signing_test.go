@@ -122,3 +122,23 @@ func TestCorrectionOfAParameterIsOneFile(t *testing.T) {
 		t.Fatalf("want each statement once: %v", err)
 	}
 }
+
+func TestCorrectionOfAnOldStatementResumesFromTheInbox(t *testing.T) {
+	e := start(t, t.TempDir())
+	e.do(recorded, e.registration("relaid").path, "action=sign", "key=0")
+	e.do(recorded, e.do("Review", "form/parameters", "meter=relaid", "spacing=2300").path, "action=sign", "key=0")
+	const form = "form/correct-parameters"
+	review := e.do("from its registration until", form, "meter=relaid", "statement=1", "lane=7", "reason=mistyped")
+	e.do("Signed", review.path, "action=sign", "key=0", "hold=on")
+
+	b, err := batch.Read(e.inboxFiles()[0])
+	check(t, err)
+	_, err = e.Desk.SubmitAll(t.Context(), b[:2], false) // the doubt and the carrier
+	check(t, err)
+	e.do(recorded, e.firstInInbox().path, "action=submit")
+	e.do("already has these values", form, "meter=relaid", "statement=1", "lane=7", "reason=again")
+	e.do("already has these values", form, "meter=relaid", "statement=2", "spacing=2300", "reason=again")
+
+	e.do(recorded, e.do("Review", "form/seal-broken", "meter=relaid").path, "action=sign", "key=0")
+	e.do("record a doubt about meter relaid", form, "meter=relaid", "statement=1", "lane=8", "reason=barred")
+}

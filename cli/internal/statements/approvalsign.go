@@ -119,7 +119,7 @@ func runSign(ctx context.Context, a *base.App, s *signRun, path string) error {
 	}
 	if s.online || s.submitNow && !desk.NoReplica {
 		if err := desk.Foresee(ctx, file.Batch); err != nil {
-			return withRedraft(fmt.Errorf("not signed: %w", err), path)
+			return withRedraft(fmt.Errorf("not signed: %w", err), file.Batch, path)
 		}
 	}
 	typed, err := a.AskDigest(s.digest+s.fingerprint, review.Digest().String())
@@ -138,7 +138,7 @@ func runSign(ctx context.Context, a *base.App, s *signRun, path string) error {
 	}
 	a.Say("fingerprint for the next signer: %s", drafting.Fingerprint(review.Digest()))
 	if s.submitNow {
-		return withRedraft(submit(ctx, a, desk, file.Batch, false), path)
+		return withRedraft(submit(ctx, a, desk, file.Batch, false), file.Batch, path)
 	}
 	return a.WriteFile(s.out, signed)
 }

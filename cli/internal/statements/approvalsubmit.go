@@ -41,7 +41,7 @@ again.
 			if err := desk.Recognise(b); err != nil {
 				return err
 			}
-			return withRedraft(submit(c.Context(), a, desk, b, dryRun), args[0])
+			return withRedraft(submit(c.Context(), a, desk, b, dryRun), b, args[0])
 		},
 	})
 	t.Flags(c)
@@ -50,8 +50,8 @@ again.
 }
 
 // withRedraft adds the remedy to a refusal of the statements in a file, if they were overtaken.
-func withRedraft(err error, file string) error {
-	if !drafting.Overtaken(err) {
+func withRedraft(err error, b batch.Batch, file string) error {
+	if !drafting.Overtaken(err) || b.IsSequence() { // a sequence cannot be redrafted
 		return err
 	}
 	return fmt.Errorf("%w\n       \"lacre statement redraft %s\" drafts the change again, for the ledger as it is now",

@@ -1,0 +1,348 @@
+package drafting
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/lacre-metrology/lacre/core/claim"
+	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/state"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/operate/batch"
+	"github.com/lacre-metrology/lacre/operate/correct"
+	"github.com/lacre-metrology/lacre/operate/parameters"
+	"github.com/lacre-metrology/lacre/operate/statement"
+)
+
+// This file turns "these fields of that statement were wrong" into statements. Every other field and every other
+// period keeps its value. Source: docs/adr/0057-how-old-parameters-are-corrected.md.
+
+// A Mistake identifies wrong parameters.
+type Mistake struct {
+	Meter      string
+	Statement  uint64 // its number; 0 means the meter's newest parameters
+	Reason     string
+	AtUnixNano int64 // when the versions that the correction records begin; 0 means the default
+}
+
+// An edit returns the given values with the fields that the examiner named, in the form of parameters.Values.
+type edit func(*claim.Parameters) (*recordv1.MeterParameters, error)
+
+// DraftCorrectedParameters drafts the correction of the fields that right names. number is that of the wrong
+// statement, or 0 for the meter's newest parameters.
+func (d *Desk) DraftCorrectedParameters(ctx context.Context, right Parameters, number uint64) (*Draft, error) {
+	life, err := d.MeterLife(ctx, right.Meter)
+	if err != nil {
+		return nil, err
+	}
+	mistake := Mistake{Meter: right.Meter, Statement: number, Reason: right.Reason, AtUnixNano: right.AtUnixNano}
+	return d.online().draftRepair(ctx, life, mistake, func(old *claim.Parameters) (*recordv1.MeterParameters, error) {
+		m, _, err := right.applyTo(life.Snapshot, old)
+		return m, err
+	})
+}
+
+// DraftCorrectedRow is like DraftCorrectedParameters, but takes the fields from a table with one line.
+func (d *Desk) DraftCorrectedRow(ctx context.Context, mistake Mistake, right *batch.Table) (*Draft, error) {
+	life, err := d.MeterLife(ctx, mistake.Meter)
+	if err != nil {
+		return nil, err
+	}
+	table, err := d.tableDrafting(ctx, Batch{Change: batch.Parameters}, life.Snapshot)
+	if err != nil {
+		return nil, err
+	}
+	table.Begin = func(_ string, meter *statev1.Meter) int64 {
+		return cmp.Or(mistake.AtUnixNano, earliest(meter, table.Now))
+	}
+	return d.online().draftRepair(ctx, life, mistake, func(old *claim.Parameters) (*recordv1.MeterParameters, error) {
+		table.Base = func(string, *statev1.Meter) (*claim.Parameters, error) { return old, nil }
+		messages, err := table.Draft(right)
+		if err != nil {
+			return nil, err
+		}
+		m, _ := messages[0].(*recordv1.MeterParameters) // batch.Parameters yields no other type.
+		return &recordv1.MeterParameters{Algorithm: m.GetAlgorithm(), SampleRateMillihertz: m.GetSampleRateMillihertz(),
+			Parameters: m.GetParameters(), Site: m.GetSite(), Seal: m.GetSeal(), NationalTable: m.GetNationalTable()}, nil
+	})
+}
+
+// A repair is the correction of a mistake while it is drafted.
+type repair struct {
+	Mistake
+	life     *MeterLife
+	before   *timeline
+	named    *version // the one that the examiner called wrong
+	right    map[*version]*recordv1.MeterParameters
+	carriers []*recordv1.MeterParameters
+	final    *recordv1.MeterParameters // what the meter measures with afterwards
+}
+
+func (d *Desk) draftRepair(ctx context.Context, life *MeterLife, mistake Mistake, change edit) (*Draft, error) {
+	now := time.Now().Truncate(time.Millisecond)
+	r, err := newRepair(life, mistake, now)
+	if err != nil {
+		return nil, err
+	}
+	known, err := d.onLedger(ctx, life.Snapshot, &recordv1.MeterParameters{MeterId: life.ID})
+	if err != nil {
+		return nil, err
+	}
+	usual := max(earliest(life.Meter, now), batch.Postponed(known.Meters[life.ID], now, 0))
+	r.AtUnixNano = cmp.Or(r.AtUnixNano, usual)
+	if _, err := life.timeline(envelopeOf(r.asNext(r.final))); err != nil {
+		return nil, r.refusal(err)
+	}
+	if err := r.decide(change); err != nil {
+		return nil, err
+	}
+	var questions []statement.Question
+	for _, m := range r.added() {
+		if err := checkDraft(life.Snapshot, known, r.asNext(m)); err != nil {
+			return nil, r.refusal(err)
+		}
+		questions = append(questions, statement.OddParameters(r.asNext(m), known.Schemas(statement.BuiltIn))...)
+	}
+	messages, err := d.statementsOf(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	draft, b, err := d.noted(ctx, known, messages)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.verify(b); err != nil {
+		return nil, r.refusal(err)
+	}
+	d.show(ctx, b, life.Snapshot, fmt.Sprintf("digest of all %d statements  %s", len(b), draft.Digest))
+	d.noteDeadline(known, messages)
+	if len(r.before.settings()) > 1 {
+		d.note("warning: only statement %d is corrected. If another statement has the same mistake, correct it "+
+			"afterwards in the same way", r.named.setting)
+	}
+	if err := d.User.Ask(slices.Compact(questions)); err != nil {
+		return nil, err
+	}
+	return draft, nil
+}
+
+// newRepair finds the version that a mistake names.
+func newRepair(life *MeterLife, mistake Mistake, now time.Time) (*repair, error) {
+	if mistake.Reason == "" {
+		return nil, errNoReason
+	}
+	t, err := life.timeline()
+	if err != nil {
+		return nil, err
+	}
+	var numbers []uint64
+	for _, v := range t.settings() {
+		numbers = append(numbers, v.number)
+	}
+	named := t.numbered(cmp.Or(mistake.Statement, numbers[len(numbers)-1]))
+	if named != nil && named.carrier {
+		named = t.numbered(named.setting)
+	}
+	if named == nil {
+		return nil, wrong("statement", "--statement is %d, but only the statements %v set parameters", mistake.Statement,
+			numbers)
+	}
+	if mistake.Statement == 0 && mistake.AtUnixNano == 0 && named.from > now.UnixNano() {
+		return nil, wrong("statement", "give --statement: the parameters of statement %d are in force, and those of "+
+			"statement %d begin at %s", t.at(now.UnixNano()).setting, named.number, notation.Second(named.from))
+	}
+	return &repair{Mistake: mistake, life: life, before: t, named: named, final: parameters.Values(t.final()),
+		right: map[*version]*recordv1.MeterParameters{}}, nil
+}
+
+// concerns reports whether a version has the mistake: it belongs to the same setting, or an earlier correction gave
+// it that setting's values.
+func (r *repair) concerns(v *version) bool {
+	return !v.carrier && slices.ContainsFunc(r.before.versions, func(source *version) bool {
+		return source.setting == r.named.setting && (source == v || source.statement == v.values.Statement)
+	})
+}
+
+// decide finds the right values of each version that has the mistake, and the new versions that will hold them.
+func (r *repair) decide(change edit) (err error) {
+	edited := func(old *claim.Parameters, number uint64) (*recordv1.MeterParameters, error) {
+		m, err := change(old)
+		if err == nil && r.before.resealedBetween(r.named.number, number) {
+			m.Seal = old.Seal // this seal does not come from the wrong statement
+		}
+		return m, err
+	}
+	// A correction follows later corrections of the version that it names. It must therefore not name a version of
+	// another setting, even one with equal values.
+	var usable []*recordv1.MeterParameters
+	if r.concerns(r.before.newest()) {
+		if r.final, err = edited(r.before.final(), math.MaxUint64); err != nil {
+			return err
+		}
+		usable = append(usable, r.final)
+	}
+	for _, v := range r.before.versions {
+		if !r.concerns(v) {
+			continue
+		}
+		right, err := edited(v.values, v.number)
+		if err != nil {
+			return err
+		}
+		if !v.void && proto.Equal(right, parameters.Values(v.values)) {
+			continue
+		}
+		if i := slices.IndexFunc(usable, func(m *recordv1.MeterParameters) bool { return proto.Equal(m, right) }); i >= 0 {
+			right = usable[i]
+		} else {
+			usable = append(usable, right)
+			r.carriers = append(r.carriers, right)
+		}
+		r.right[v] = right
+	}
+	if len(r.right) == 0 {
+		return wrong("statement", "statement %d already has these values: give the values that differ, or another "+
+			"statement with --statement", r.named.number)
+	}
+	return nil
+}
+
+// added returns the values of the new versions, in order.
+func (r *repair) added() []*recordv1.MeterParameters {
+	return append(slices.Clone(r.carriers), r.final)
+}
+
+// asNext returns a statement that makes values the meter's next version.
+func (r *repair) asNext(values *recordv1.MeterParameters) *recordv1.MeterParameters {
+	last := r.life.Meter.GetLast()
+	m := proto.CloneOf(values)
+	m.Header = firstHeader(r.life.Snapshot, record.SubjectMeter(r.Meter))
+	m.Header.Sequence = last.GetSequence() + 1
+	m.Header.Predecessor = last.GetDigest()
+	m.MeterId = r.Meter
+	m.Version = state.NextVersion(r.life.Meter)
+	m.EffectiveAtUnixNano = r.AtUnixNano
+	return m
+}
+
+// versionStatements returns a statement for each of the added versions.
+func (r *repair) versionStatements() (versions []*recordv1.MeterParameters) {
+	newest := r.before.newest()
+	for i, values := range r.added() {
+		m := r.asNext(values)
+		m.Version += uint32(i)
+		if i > 0 {
+			m.Header = headerAfter(versions[i-1])
+		}
+		if len(r.carriers) > 0 {
+			// Each carrier lasts one nanosecond. None is on a round time, at which many meters capture.
+			m.EffectiveAtUnixNano += int64(i + 1)
+		}
+		switch {
+		case values != r.final:
+			m.Reason = withRole(r.Reason, carrierRole, r.named.setting)
+		case r.concerns(newest):
+			m.Reason = withRole(r.Reason, continuationRole, newest.setting)
+		default:
+			m.Reason = withRole("unchanged", continuationRole, newest.setting)
+		}
+		versions = append(versions, m)
+	}
+	return versions
+}
+
+// statementsOf returns the statements of a repair in an order that is safe to interrupt: doubts, versions,
+// corrections, and the end of the doubts about the carriers.
+func (d *Desk) statementsOf(ctx context.Context, r *repair) ([]proto.Message, error) {
+	var doubts, added, corrections, lifts []proto.Message
+	versions := r.versionStatements()
+	for _, carrier := range versions[:len(r.carriers)] {
+		// A carrier stays in force if the next version is not recorded. This doubt then contests what it measures.
+		guard := r.doubtAbout(carrier, fmt.Sprintf("the correction of statement %d is unfinished", r.named.setting))
+		guard.Spans = []*recordv1.CaptureSpan{{FromUnixNano: carrier.GetEffectiveAtUnixNano()}}
+		doubts = append(doubts, guard)
+		lifts = append(lifts, &recordv1.Doubt{Header: headerAfter(guard), About: guard.GetAbout(),
+			Reason: fmt.Sprintf("the correction of statement %d is finished", r.named.setting)})
+	}
+	inherited, err := r.inheritedDoubt(versions[len(versions)-1])
+	if err != nil {
+		return nil, err
+	}
+	if len(inherited.GetSpans()) > 0 {
+		doubts = append(doubts, inherited)
+	}
+	for _, m := range versions {
+		added = append(added, m)
+	}
+	// Every version gets its own correction, because verifiers of release 0.3.0 do not follow one to the next.
+	for _, v := range r.before.versions {
+		if r.right[v] == nil {
+			continue
+		}
+		m, err := d.correction(ctx, r.life, correct.Order{Meter: r.Meter, Number: v.number, Reason: r.Reason}, corrections)
+		if err != nil {
+			return nil, err
+		}
+		m.Parameters = envelopeOf(versions[slices.Index(r.added(), r.right[v])]).Digest().Bytes()
+		corrections = append(corrections, m)
+	}
+	return slices.Concat(doubts, added, corrections, lifts), nil
+}
+
+// doubtAbout returns the first doubt about a new version, without spans.
+func (r *repair) doubtAbout(m *recordv1.MeterParameters, reason string) *recordv1.Doubt {
+	about := record.SubjectStatement(envelopeOf(m).Digest())
+	return &recordv1.Doubt{Header: firstHeader(r.life.Snapshot, record.SubjectDoubt(about)), About: about, Reason: reason}
+}
+
+// inheritedDoubt returns the doubt that the final version takes over from the version that it continues.
+func (r *repair) inheritedDoubt(final *recordv1.MeterParameters) (*recordv1.Doubt, error) {
+	newest := r.before.newest()
+	old, err := state.GetDoubts(r.life.Snapshot, record.SubjectStatement(newest.statement))
+	doubt := r.doubtAbout(final, fmt.Sprintf("continues the doubt about statement %d", newest.setting))
+	for _, span := range old.GetSpans() {
+		if until := span.GetUntilUnixNano(); until == 0 || until > r.AtUnixNano {
+			from := max(span.GetFromUnixNano(), r.AtUnixNano)
+			doubt.Spans = append(doubt.Spans, &recordv1.CaptureSpan{FromUnixNano: from, UntilUnixNano: until})
+		}
+	}
+	return doubt, err
+}
+
+// verify checks that the statements give every recorded version exactly the values that decide found.
+func (r *repair) verify(b batch.Batch) error {
+	after, err := r.life.timeline(b...)
+	if err != nil {
+		return err
+	}
+	for _, v := range r.before.versions {
+		want := cmp.Or(r.right[v], parameters.Values(v.values))
+		if !v.carrier && !proto.Equal(parameters.Values(after.numbered(v.number).values), want) {
+			return fmt.Errorf("an earlier correction would pass other values on to statement %d", v.number)
+		}
+	}
+	return nil
+}
+
+// refusal explains that the repair is impossible, and offers a doubt.
+func (r *repair) refusal(cause error) error {
+	from := r.named.from
+	if from == 0 {
+		from = r.life.Meter.GetVerifications()[0].GetFromUnixNano()
+	}
+	remedy := fmt.Sprintf("To keep its values from being used, record a doubt: lacre meter doubt %s --statement %d "+
+		"--from %s --reason TEXT", r.Meter, r.named.number, notation.Second(from))
+	if newest := r.before.newest(); newest.from >= r.AtUnixNano {
+		remedy = fmt.Sprintf("Cancel the scheduled statement %d first and record it again afterwards, or give a later "+
+			"time with --at. %s", newest.number, remedy)
+	}
+	return fmt.Errorf("statement %d cannot be corrected safely (%w). %s", r.named.number, cause, remedy)
+}

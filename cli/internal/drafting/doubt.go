@@ -1,0 +1,136 @@
+package drafting
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/lacre-metrology/lacre/audit/history"
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/state"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/operate/batch"
+	"github.com/lacre-metrology/lacre/operate/correct"
+	"github.com/lacre-metrology/lacre/platform/follower"
+)
+
+// A Doubt puts the measurements of a meter or of a module in doubt, or ends all such doubts.
+type Doubt struct {
+	Meter     string        // empty for a doubt about Module
+	Statement uint64        // if not 0, only measurements that depend on this statement about Meter
+	Module    digest.Digest // used if Meter is empty
+	Reason    string
+	// The capture times in doubt. An end of 0 means until further notice.
+	FromUnixNano, UntilUnixNano int64
+	None                        bool // lifts all doubts
+}
+
+// DraftDoubt drafts a doubt, and notes which notified bodies must sign it.
+func (d *Desk) DraftDoubt(ctx context.Context, doubt Doubt) (*Draft, error) {
+	d = d.online()
+	var span *recordv1.CaptureSpan
+	switch from, until := doubt.FromUnixNano, doubt.UntilUnixNano; {
+	case doubt.Reason == "":
+		return nil, wrong("reason", "give --reason: it is the only explanation of the doubt on the ledger")
+	case doubt.None && (from != 0 || until != 0):
+		return nil, wrong("none", "--none ends all doubts; it takes neither --from nor --until")
+	case !doubt.None && from == 0:
+		return nil, wrong("from", "give --from, the first capture time that is in doubt, or --none")
+	case !doubt.None:
+		if err := CheckPeriod(from, until); err != nil {
+			return nil, err
+		}
+		span = &recordv1.CaptureSpan{FromUnixNano: from, UntilUnixNano: until}
+	}
+	subjects, chronicle, ledger, err := d.doubted(ctx, doubt)
+	if err != nil {
+		return nil, err
+	}
+	var messages []proto.Message
+	var who []string
+	for _, about := range subjects {
+		subject := record.SubjectDoubt(about)
+		place, err := d.Place(ctx, subject)
+		if err != nil {
+			return nil, err
+		}
+		m, err := correct.Doubt(about, chronicle.On(subject, ledger.Head().Height), span, doubt.Reason, place, time.Now())
+		if err != nil {
+			return nil, err
+		}
+		signers, err := correct.SignersOf(ledger, m)
+		if err != nil {
+			return nil, err
+		}
+		messages = append(messages, m)
+		who = append(who, signers...)
+	}
+	slices.Sort(who)
+	d.note("to be signed by %s", strings.Join(slices.Compact(who), " and "))
+	return d.Noted(ctx, &batch.Known{}, messages...)
+}
+
+// doubted returns the subjects that a doubt is about, a chronicle with the earlier doubts about them, and the ledger.
+func (d *Desk) doubted(ctx context.Context, doubt Doubt) ([]string, *history.Chronicle, *follower.Snapshot, error) {
+	if doubt.Meter == "" {
+		about := record.SubjectAlgorithm(doubt.Module)
+		c := history.NewChronicle(history.NoRecord, record.SubjectDoubt(about))
+		ledger, err := d.Network.Certified(ctx, d.NetworkID, c)
+		if err != nil {
+			return nil, nil, nil, err
+		}
+		known, err := state.GetAlgorithm(ledger, doubt.Module)
+		if err == nil && known == nil {
+			err = fmt.Errorf("module %s was never approved on this network (see \"lacre approval list\")", doubt.Module)
+		}
+		return []string{about}, c, ledger, err
+	}
+	life, err := d.MeterLife(ctx, doubt.Meter)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	subjects := []string{record.SubjectMeter(doubt.Meter)}
+	if doubt.Statement != 0 {
+		subjects, err = doubtedStatements(life, doubt)
+	}
+	return subjects, life.Chronicle, life.Snapshot, err
+}
+
+// doubtedStatements returns the subjects of a doubted statement and of the versions that continue it. To lift a doubt,
+// it returns those that are in doubt, or else only the statement's own.
+func doubtedStatements(life *MeterLife, doubt Doubt) ([]string, error) {
+	st, err := correct.Numbered(life.Stated(), doubt.Meter, doubt.Statement)
+	if err != nil {
+		return nil, err
+	}
+	t, err := life.timeline()
+	if err != nil {
+		return nil, err
+	}
+	all := []string{record.SubjectStatement(st.Envelope.Digest())}
+	for _, number := range t.continuations(doubt.Statement) {
+		all = append(all, record.SubjectStatement(t.numbered(number).statement))
+	}
+	if !doubt.None {
+		return all, nil
+	}
+	var inDoubt []string
+	for _, about := range all {
+		doubts, err := state.GetDoubts(life.Snapshot, about)
+		if err != nil {
+			return nil, err
+		}
+		if len(doubts.GetSpans()) > 0 {
+			inDoubt = append(inDoubt, about)
+		}
+	}
+	if len(inDoubt) == 0 {
+		return all[:1], nil
+	}
+	return inDoubt, nil
+}

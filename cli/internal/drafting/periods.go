@@ -1,0 +1,185 @@
+package drafting
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/lacre-metrology/lacre/core/claim"
+	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/record"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/operate/batch"
+	"github.com/lacre-metrology/lacre/operate/parameters"
+	"github.com/lacre-metrology/lacre/operate/statement"
+)
+
+// This file summarises what a file with corrections does to a meter's parameters in each period.
+
+// A revision is a meter's timeline before and after a file.
+type revision struct{ before, after *timeline }
+
+// revisionOf returns what a file does to a meter that it corrects. It returns nil if the ledger is unknown or would
+// refuse the file.
+func (s *summariser) revisionOf(ctx context.Context, id string, own batch.Batch) *revision {
+	if s.Certified == nil {
+		return nil
+	}
+	desk := *s.Desk
+	desk.NetworkID = s.Certified.Config().NetworkID.String()
+	life, err := desk.MeterLife(ctx, id)
+	if err != nil {
+		return nil
+	}
+	r := new(revision)
+	if r.before, err = life.timeline(); err != nil {
+		return nil
+	}
+	if r.after, err = life.timeline(own...); err != nil {
+		return nil
+	}
+	return r
+}
+
+// revise finds the revision of each meter that a file corrects.
+func (s *summariser) revise(ctx context.Context, b batch.Batch) {
+	s.revisions = make(map[string]*revision)
+	if !b.Corrects() {
+		return
+	}
+	byMeter := make(map[string]batch.Batch)
+	for _, m := range b.Messages() {
+		if about, ok := m.(interface{ GetMeterId() string }); ok {
+			byMeter[about.GetMeterId()] = append(byMeter[about.GetMeterId()], envelopeOf(m))
+		}
+	}
+	for id, own := range byMeter {
+		if own.Corrects() {
+			s.revisions[id] = s.revisionOf(ctx, id, own)
+		}
+	}
+}
+
+// hideMeans removes the effects of the statements that are only the means of a correction: versions that the periods
+// describe or that last one nanosecond, and doubts about the latter that the same file raises and lifts.
+func (s *summariser) hideMeans(messages []proto.Message) {
+	hide := func(m proto.Message) {
+		if e := s.effects[envelopeOf(m).Digest()]; e != nil {
+			e.key = ""
+		}
+	}
+	previous := make(map[string]proto.Message) // by subject
+	brief := make(map[string]bool)             // the subjects of the versions that last one nanosecond
+	for _, m := range messages {
+		earlier := previous[headerOf(m).GetSubject()]
+		previous[headerOf(m).GetSubject()] = m
+		switch m := m.(type) {
+		case *recordv1.MeterParameters:
+			if s.revisions[m.GetMeterId()] != nil {
+				hide(m)
+			}
+			if p, ok := earlier.(*recordv1.MeterParameters); ok && p.GetEffectiveAtUnixNano()+1 == m.GetEffectiveAtUnixNano() {
+				hide(p)
+				brief[record.SubjectStatement(envelopeOf(p).Digest())] = true
+			}
+		case *recordv1.Doubt:
+			if brief[m.GetAbout()] && len(m.GetSpans()) == 0 && headerOf(earlier).GetSequence() == 1 {
+				hide(earlier)
+				hide(m)
+				s.remark("sequence")
+			}
+		}
+	}
+}
+
+// periods returns a phrase for each period in which the file changes the parameters of a meter that it corrects.
+func (s *summariser) periods() (phrases []Phrase, _ error) {
+	complete := true
+	for _, id := range slices.Sorted(maps.Keys(s.revisions)) {
+		if s.revisions[id] == nil {
+			complete = false
+			continue
+		}
+		own, err := s.periodsOf(id, s.revisions[id])
+		if err != nil {
+			return nil, err
+		}
+		phrases = append(phrases, own...)
+	}
+	if complete && len(phrases) > 0 {
+		phrases = append(phrases, Phrase{key: "other periods"})
+	}
+	return phrases, nil
+}
+
+func (s *summariser) periodsOf(id string, r *revision) (phrases []Phrase, _ error) {
+	var current []Phrase // the changes since from
+	var from int64
+	end := func(until int64) {
+		if len(current) > 0 {
+			phrases = append(phrases, Phrase{"period", with{"who": s.named(record.SubjectMeter(id)),
+				"when": during(from, until), "changes": current}})
+		}
+	}
+	for _, at := range r.boundaries() {
+		changes, err := s.changesAt(r, at)
+		if err != nil {
+			return nil, err
+		}
+		if !reflect.DeepEqual(changes, current) {
+			end(at)
+			current = changes
+			from = at
+		}
+	}
+	end(0)
+	return phrases, nil
+}
+
+// during names a period of a meter's life. Either end may be 0, which leaves it open.
+func during(from, until int64) Phrase {
+	key := fmt.Sprint("open ", until == 0)
+	if from == 0 {
+		key = "registered, " + key
+	}
+	return Phrase{key, with{"from": notation.Second(from), "until": notation.Second(until)}}
+}
+
+// boundaries returns the times at which the parameters may change for more than a nanosecond, in order.
+func (r *revision) boundaries() (times []int64) {
+	all := make(map[int64]bool)
+	for _, v := range slices.Concat(r.before.versions, r.after.versions) {
+		all[v.from] = true
+	}
+	for _, resealed := range r.after.meter.GetReverifications() {
+		all[resealed.GetFromUnixNano()] = true
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(at int64) bool { return all[at+1] })
+}
+
+// changesAt lists what a revision changes for a capture time.
+func (s *summariser) changesAt(r *revision, unixNano int64) ([]Phrase, error) {
+	before := r.before.at(unixNano)
+	after := r.after.at(unixNano)
+	if after.void && !before.void {
+		return []Phrase{{key: "void"}}, nil
+	}
+	return s.differences("change", r.before.sealedAt(before, unixNano), r.after.sealedAt(after, unixNano))
+}
+
+// differences lists the fields in which two sets of parameters differ.
+func (s *summariser) differences(key string, before, after *claim.Parameters) ([]Phrase, error) {
+	m := parameters.Values(after)
+	m.Header = statement.Place{Sequence: 1}.Header(record.SubjectMeter(""), time.Now()) // Describe needs some header
+	known := &batch.Known{Notes: []*batch.Note{{Before: envelopeOf(parameters.Values(before)).Payload}}}
+	described, err := batch.Batch{envelopeOf(m)}.Describe(s.schemas, known)
+	if err != nil {
+		return nil, err
+	}
+	return s.changes(key, described[0]), nil
+}
