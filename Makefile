@@ -314,6 +314,10 @@ standing: ## compare HISTORIES (default: 20,000) generated histories with the as
 	$(IN_MEMORY) $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/standing -run TestCore -histories $(or $(HISTORIES),20000)
 	$(IN_MEMORY) $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/standing -run TestSurfaces -histories $(or $(SURFACES),50)
 
+.PHONY: intentions
+intentions: ## carry out HISTORIES (default: 10,000) generated histories of an examiner's intentions, and compare the ledger
+	$(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/intentions -histories $(or $(HISTORIES),10000)
+
 .PHONY: recompute
 needs.recompute := python3-cryptography nodejs
 recompute: ## compare the Python verifier with Lacre and Node on modules, and on ASSESSED (default: 100) histories

@@ -1,0 +1,199 @@
+package intentions
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/core/claim"
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/state/statetest"
+	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
+	"github.com/lacre-metrology/lacre/operate/batch"
+	"github.com/lacre-metrology/lacre/operate/signers"
+)
+
+// scheduled returns the time at which the meter's last recorded version begins.
+func (e *examiner) scheduled() int64 {
+	return state.VersionAt(e.meter().GetParameters(), math.MaxInt64).GetFromUnixNano()
+}
+
+// refused reports whether drafting failed. It ends the test unless the ledger's rules make the intention impossible.
+func (e *examiner) refused(err error, at int64) bool {
+	if err == nil {
+		return false
+	}
+	e.log("  refused: %v", err)
+	blocked := e.scheduled() >= cmp.Or(at, now()+int64(2*time.Hour+time.Minute))
+	full := len(e.meter().GetParameters()) > 55 && strings.Contains(err.Error(), "limit")
+	unapproved := e.withdrawn && strings.Contains(err.Error(), "withdrawn")
+	if !blocked && !full && !unapproved && !e.meter().GetBarred() {
+		e.TB.Fatalf("a possible intention was refused: %v", err)
+	}
+	return true
+}
+
+// checkBeginning checks that a change concerns one meter, and begins when the examiner said, or else soon.
+func (e *examiner) checkBeginning(draft *drafting.Draft, at int64) {
+	from := versionsIn(draft)[0].GetEffectiveAtUnixNano()
+	if at != 0 && from != at || at == 0 && from > now()+int64(130*time.Minute) {
+		e.TB.Fatalf("the change begins at %s", notation.Second(from))
+	}
+	if len(draft.Messages) != 1 {
+		e.TB.Fatalf("the change has %d statements", len(draft.Messages))
+	}
+}
+
+// boundaries returns the seconds in which the model or the ledger has a change, and one before all of them.
+func (e *examiner) boundaries() []int64 {
+	times := []int64{(statetest.GenesisUnix - 1) * statetest.Second}
+	for _, p := range e.truth[1:] {
+		times = append(times, p.from)
+	}
+	for _, v := range e.meter().GetParameters() {
+		times = append(times, v.GetFromUnixNano())
+	}
+	for i := range times {
+		times[i] -= times[i] % statetest.Second
+	}
+	slices.Sort(times)
+	return slices.Compact(times)
+}
+
+// visit calls f with what a verifier would conclude about a capture just before, on and just after each boundary.
+func (e *examiner) visit(f func(at int64, got fields, doubted bool)) {
+	life, err := e.desk.MeterLife(context.Background(), meterID)
+	e.must(err)
+	index, err := objections.Of(life.Stated())
+	e.must(err)
+	set, err := index.Set(meterID, digest.Zero)
+	e.must(err)
+	lives := index.Lives(meterID, digest.Zero)
+	byVersion := make(map[digest.Digest]fields)
+	for _, boundary := range e.boundaries() {
+		for _, at := range []int64{boundary - 1, boundary, boundary + int64(time.Microsecond)} {
+			certified, err := state.ParametersAt(life.Meter, at)
+			e.must(err)
+			if byVersion[certified.Statement] == nil {
+				right, err := receipt.RightParameters(certified.Statement, lives.Meter, lives.Corrections)
+				e.must(err)
+				byVersion[certified.Statement] = e.fieldsOf(right)
+			}
+			got := byVersion[certified.Statement]
+			if resealedSince(life.Meter, at) {
+				got = got.with(fields{"seal": certified.Seal})
+			}
+			doubted := slices.ContainsFunc(set.To(receipt.Case{Index: e.Store.Head().Size, Captured: at}),
+				func(o receipt.Objection) bool { return o.ID == receipt.ParametersDoubted })
+			f(at, got, doubted)
+		}
+	}
+}
+
+// resealedSince reports whether a re-verification has replaced the seal of the version in force at a time.
+func resealedSince(meter *statev1.Meter, at int64) bool {
+	version := state.VersionAt(meter.GetParameters(), at)
+	return slices.ContainsFunc(meter.GetReverifications(), func(r *statev1.Reverification) bool {
+		return r.GetFromUnixNano() <= at && r.GetStatement().GetIndex() > version.GetIndex()
+	})
+}
+
+func (e *examiner) fieldsOf(p *claim.Parameters) fields {
+	if p == nil {
+		return fields{}
+	}
+	return fields{"module": e.moduleName(p.Algorithm), "rate": fmt.Sprint(p.SampleRateMillihertz / 1000),
+		"channel_spacing": fmt.Sprint(float64(p.Values[0])/1e6, " m"), "threshold": fmt.Sprint(p.Values[1], " permille"),
+		"site": p.Site.GetName(), "lane": fmt.Sprint(p.Site.GetLane()), "seal": p.Seal, "table": p.NationalTable,
+		"latitude":  fmt.Sprint(float64(p.Site.GetLatitudeE7()) / 1e7),
+		"longitude": fmt.Sprint(float64(p.Site.GetLongitudeE7()) / 1e7)}
+}
+
+// differing returns the names of the fields that differ, in order.
+func differing(a, b fields) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(choices)), func(name string) bool { return a[name] == b[name] })
+}
+
+// checkLedger checks that the ledger states the truth. Only while a correction was unfinished may it doubt instead.
+func (e *examiner) checkLedger() {
+	e.visit(func(at int64, got fields, doubted bool) {
+		want := e.truth.at(at)
+		if doubted && slices.ContainsFunc(e.unfinished, func(s receipt.Span) bool { return s.Contains(at) }) {
+			return
+		}
+		for _, name := range differing(got, want.values()) {
+			e.TB.Fatalf("at %s the ledger has %s %q, want %q", notation.Moment(at), name, got[name], want.values()[name])
+		}
+		if doubted != want.doubted {
+			e.TB.Fatalf("at %s the ledger has doubted %t, want %t", notation.Moment(at), doubted, want.doubted)
+		}
+	})
+}
+
+// checkInterrupted checks that each capture has the old values or the wanted ones, or else is in doubt.
+func (e *examiner) checkInterrupted(want timeline) {
+	e.visit(func(at int64, got fields, doubted bool) {
+		before, after := e.truth.at(at), want.at(at)
+		right := maps.Equal(got, before.values()) || maps.Equal(got, after.values())
+		switch {
+		case !doubted && (!right || before.doubted && after.doubted):
+			e.TB.Fatalf("after an interruption, at %s the ledger has %v without a doubt, want %v", notation.Moment(at), got,
+				after)
+		case !right:
+			e.seen["wrong values in doubt"]++
+		}
+	})
+}
+
+// labels has the name that a review gives to each field, if it is not the model's.
+var labels = map[string]string{"module": "algorithm", "rate": "sample rate", "site": "site name", "lane": "site lane",
+	"latitude": "site latitude", "longitude": "site longitude", "table": "national table"}
+
+var (
+	periodLine   = regexp.MustCompile(`(?m)^For meter a, from (?:its registration|(\S+)) (?:until (\S+)|on, .*?): (.*)$`)
+	changedField = regexp.MustCompile(`(?:^|; )(.*?) goes from `)
+)
+
+// checkReview checks that the signer sees exactly the fields that change, for each period.
+func (e *examiner) checkReview(draft *drafting.Draft, want timeline) {
+	b, err := batch.Parse(draft.File)
+	e.must(err)
+	review := e.desk.Summarise(context.Background(), b, signers.InForce(e.chain.Certified())).String()
+	if strings.Contains(review, "would not accept") {
+		e.TB.Fatalf("the review expects a refusal:\n%s", review)
+	}
+	lines := periodLine.FindAllStringSubmatch(review, -1)
+	for _, boundary := range e.boundaries() {
+		at := boundary + int64(time.Microsecond)
+		if slices.ContainsFunc(e.unfinished, func(s receipt.Span) bool { return s.Contains(at) }) {
+			continue
+		}
+		var shown, changed []string
+		for _, line := range lines {
+			if second := notation.Second(at); line[1] <= second && (line[2] == "" || second < line[2]) {
+				for _, field := range changedField.FindAllStringSubmatch(line[3], -1) {
+					shown = append(shown, field[1])
+				}
+			}
+		}
+		for _, name := range differing(e.truth.at(at).values(), want.at(at).values()) {
+			changed = append(changed, cmp.Or(labels[name], name))
+		}
+		slices.Sort(shown)
+		slices.Sort(changed)
+		if !slices.Equal(shown, changed) {
+			e.TB.Fatalf("at %s the review shows %q, want %q:\n%s", notation.Second(at), shown, changed, review)
+		}
+	}
+}

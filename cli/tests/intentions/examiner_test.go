@@ -1,0 +1,381 @@
+package intentions
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/sample"
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/state/statetest"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/operate/batch"
+	"github.com/lacre-metrology/lacre/operate/correct"
+	"github.com/lacre-metrology/lacre/operate/register"
+	"github.com/lacre-metrology/lacre/operate/statement"
+	"github.com/lacre-metrology/lacre/platform/follower"
+)
+
+const (
+	meterID     = "a"
+	bystanderID = "b" // a meter that the examiner never names
+)
+
+// choices has the values of each field. The first is that of the registration.
+var choices = map[string][]string{
+	"module":          {"test 1.0.0", "test 2.0.0"},
+	"rate":            {"2000", "1000", "4000"},
+	"channel_spacing": {"2 m", "2.5 m", "2.75 m"},
+	"threshold":       {"250 permille", "300 permille"},
+	"site":            {"km 41", "school", "motorway"},
+	"lane":            {"1", "2", "0"},
+	"latitude":        {"-22.8", "-23.5"},
+	"longitude":       {"-43.1", "-46.6"},
+	"seal":            {"seal", "4711", "4712"},
+	"table":           {"", "br", "uy"},
+}
+
+// The ways in which an examiner states an intention.
+const (
+	byCommand = "command"
+	byForm    = "form" // of the office
+	byTable   = "table"
+)
+
+// An examiner carries out intentions about one meter, and compares the ledger with the model after each statement.
+type examiner struct {
+	*network
+	desk   *drafting.Desk
+	sensor *statetest.Meter
+	truth  timeline
+	// unfinished lists the times during which an interrupted correction was left unfinished.
+	unfinished []receipt.Span
+	// meanwhile, if not nil, is called at each interruption of a correction.
+	meanwhile func()
+
+	script    bool // the examiner has no terminal
+	withdrawn bool // the first module is withdrawn
+	seen      map[string]int
+}
+
+func (e *examiner) Show(string)                    {}
+func (e *examiner) Note(string)                    {}
+func (e *examiner) Ask([]statement.Question) error { return nil }
+func (e *examiner) Unattended() bool               { return e.script }
+
+// newExaminer founds a network. It must be called in a bubble of package synctest.
+func newExaminer(tb testing.TB, recordVersion uint32) *examiner {
+	n := statetest.New(tb, statetest.Options{Organisations: 1, RecordVersion: recordVersion})
+	time.Sleep(time.Until(time.Unix(n.NowUnix, 0)))
+	e := &examiner{network: &network{Network: n, chain: follower.NewChain(n.ID), modules: map[string]digest.Digest{}},
+		truth: timeline{{statement: 1, fields: fields{}}}, seen: map[string]int{}}
+	e.desk = &drafting.Desk{Network: e.network, User: e}
+	for _, name := range slices.Backward(choices["module"]) {
+		n.Algorithm = digest.Plain([]byte(name))
+		e.modules[name] = n.Algorithm
+		terms := n.Terms()
+		terms.ModuleName, terms.ModuleVersion, _ = strings.Cut(name, " ")
+		terms.Schema.Parameters[0].Name = "channel_spacing"
+		n.Accept(n.SignApproval(terms, statetest.Body(), statetest.Maker()))
+	}
+	e.sensor = n.Register(meterID)
+	n.Register(bystanderID)
+	for name, values := range choices {
+		e.truth[0].fields[name] = values[0]
+	}
+	return e
+}
+
+func now() int64 { return time.Now().UnixNano() }
+
+func (e *examiner) log(format string, args ...any) {
+	e.TB.Logf("%s  %s", notation.Second(now()), fmt.Sprintf(format, args...))
+}
+
+func (e *examiner) wait(d time.Duration) {
+	time.Sleep(d)
+	e.NowUnix = time.Now().Unix()
+}
+
+// measure records a measurement, unless the meter or its module is out of service.
+func (e *examiner) measure() {
+	p, err := state.ParametersAt(e.meter(), now())
+	e.must(err)
+	module, err := state.GetAlgorithm(e.Store, p.Algorithm)
+	e.must(err)
+	if !e.meter().GetBarred() && !module.GetWithdrawn() {
+		e.log("measure")
+		e.Algorithm = p.Algorithm
+		e.Approval = record.StatementDigest(record.TypeApproval, module.GetApprovalPayload())
+		b := e.Batch(e.sensor.Capture(func(h *sample.Header) { h.SampleRateMillihertz = p.SampleRateMillihertz }))
+		if o := e.Submit(b.Records(), b.Raw)[1]; !o.Accepted {
+			e.TB.Fatalf("the ledger refused a measurement: %v", o)
+		}
+	}
+	e.wait(time.Second)
+}
+
+// flags returns the named fields as the commands pass them on.
+func (e *examiner) flags(named fields, at int64) drafting.Parameters {
+	p := drafting.Parameters{Meter: meterID, Reason: "found on site", AtUnixNano: at, Named: map[string]string{}}
+	for name, text := range named {
+		number, _ := strconv.ParseFloat(text, 64)
+		switch name {
+		case "module":
+			p.Module = &text
+		case "rate":
+			p.SampleRateMillihertz = new(uint64(1000 * number))
+		case "site":
+			p.Site = &text
+		case "lane":
+			p.Lane = new(uint32(number))
+		case "latitude":
+			p.LatitudeE7 = new(int32(math.Round(1e7 * number)))
+		case "longitude":
+			p.LongitudeE7 = new(int32(math.Round(1e7 * number)))
+		case "seal":
+			p.Seal = &text
+		case "table":
+			p.NationalTable = &text
+		default:
+			p.Named[name] = text
+		}
+	}
+	return p
+}
+
+// table returns the named fields as a form or as a CSV file.
+func (e *examiner) table(way string, named fields, at int64) *batch.Table {
+	columns := []string{"meter", "reason"}
+	cells := []string{meterID, "found on site"}
+	if at != 0 {
+		named = named.with(fields{"at": notation.Second(at)})
+	}
+	for _, name := range slices.Sorted(maps.Keys(named)) {
+		columns = append(columns, name)
+		cells = append(cells, named[name])
+	}
+	if way == byForm {
+		return batch.OneLine(columns, cells)
+	}
+	t, err := batch.ParseTable(strings.Join(columns, ",") + "\n" + strings.Join(cells, ",") + "\n")
+	e.must(err)
+	return t
+}
+
+func (e *examiner) draftChange(way string, named fields, at int64) (*drafting.Draft, error) {
+	e.log("change %v by %s, at %s", named, way, timeOrDefault(at))
+	if way == byCommand {
+		return e.desk.DraftParameters(context.Background(), e.flags(named, at))
+	}
+	return e.desk.DraftBatch(context.Background(), drafting.Batch{Change: batch.Parameters, Rows: e.table(way, named, at)})
+}
+
+func timeOrDefault(at int64) string {
+	if at == 0 {
+		return "the default time"
+	}
+	return notation.Second(at)
+}
+
+// change gives fields new values from a time on. A time of 0 leaves the choice to Lacre.
+func (e *examiner) change(way string, named fields, at int64) {
+	draft, err := e.draftChange(way, named, at)
+	if !e.refused(err, at) {
+		e.checkBeginning(draft, at)
+		e.recordChange(draft, named)
+		e.seen["change by "+way]++
+	}
+}
+
+func (e *examiner) recordChange(draft *drafting.Draft, named fields) {
+	m := versionsIn(draft)[0]
+	e.must(e.submit(draft, e.truth.changed(m.GetHeader().GetSequence(), m.GetEffectiveAtUnixNano(), named)))
+}
+
+func versionsIn(draft *drafting.Draft) (versions []*recordv1.MeterParameters) {
+	for _, m := range draft.Messages {
+		if p, ok := m.(*recordv1.MeterParameters); ok {
+			versions = append(versions, p)
+		}
+	}
+	return versions
+}
+
+func (e *examiner) export() *register.Register {
+	e.log("export the fleet")
+	fleet, err := register.List(context.Background(), replica{network: e.network}, register.Filter{}, time.Now())
+	e.must(err)
+	return fleet
+}
+
+// submitExport submits an export of the fleet in which one cell has a value that it never had.
+func (e *examiner) submitExport(fleet *register.Register, column string, at int64) {
+	row := &fleet.Meters[0]
+	shown := func(m register.Meter) string { return fmt.Sprint(m.Seal, m.Site, m.Lane, m.Module, m.Parameters) }
+	outdated := shown(*row) != shown(e.export().Meters[0])
+	number := 400 + len(e.Store.Blocks)
+	value := fmt.Sprint(number)
+	switch column {
+	case "seal":
+		row.Seal = value
+	case "site":
+		row.Site = value
+	case "lane":
+		row.Lane = uint32(number)
+	default:
+		value += " permille"
+		row.Parameters[1] = column + ": " + value
+	}
+	e.log("submit the export with %s %s, at %s", column, value, timeOrDefault(at))
+	rows, err := batch.ParseTable(fleet.CSV())
+	e.must(err)
+	t := drafting.Batch{Change: batch.Parameters, Rows: rows}
+	if at != 0 {
+		t.ForAll = map[string]string{"at": notation.Second(at)}
+	}
+	draft, err := e.desk.DraftBatch(context.Background(), t)
+	if outdated && strings.Contains(fmt.Sprint(err), "export it again") {
+		e.seen["outdated export"]++
+	} else if !e.refused(err, at) {
+		e.seen[fmt.Sprint("export, scheduled ", e.scheduled() > now())]++
+		e.checkBeginning(draft, at)
+		e.recordChange(draft, fields{column: value})
+	}
+}
+
+func (e *examiner) draftCorrection(way string, number uint64, named fields, at int64) (*drafting.Draft, error) {
+	e.log("correct %v of statement %d by %s, at %s", named, number, way, timeOrDefault(at))
+	if way == byCommand {
+		return e.desk.DraftCorrectedParameters(context.Background(), e.flags(named, at), number)
+	}
+	mistake := drafting.Mistake{Meter: meterID, Statement: number, Reason: "found on site", AtUnixNano: at}
+	return e.desk.DraftCorrectedRow(context.Background(), mistake, e.table(way, named, at))
+}
+
+// correct states that fields of a statement were wrong. If a measurement overtakes the file, it starts again.
+func (e *examiner) correct(way string, number uint64, named fields, at int64) {
+	draft, err := e.draftCorrection(way, number, named, at)
+	if e.refused(err, at) {
+		if !strings.Contains(err.Error(), "lacre meter doubt") {
+			e.TB.Fatalf("the refusal offers no doubt: %v", err)
+		}
+		e.seen["correction refused"]++
+		return
+	}
+	e.seen[fmt.Sprintf("correction by %s, old %t, scheduled %t", way, number != e.truth.last().statement,
+		e.scheduled() > now())]++
+	want := e.truth.corrected(number, named)
+	e.checkReview(draft, want)
+	if err = e.submit(draft, want); !drafting.Overtaken(err) {
+		e.must(err)
+		return
+	}
+	e.seen["correction overtaken"]++
+	again, err := e.draftCorrection(way, number, named, 0)
+	e.must(err)
+	e.unfinished = append(e.unfinished, receipt.Span{From: versionsIn(draft)[0].GetEffectiveAtUnixNano(),
+		Until: versionsIn(again)[0].GetEffectiveAtUnixNano()})
+	e.meanwhile = nil
+	e.must(e.submit(again, want))
+}
+
+// redraft drafts an overtaken file again. It returns nil if Lacre refuses.
+func (e *examiner) redraft(draft *drafting.Draft) *drafting.Draft {
+	e.log("redraft")
+	b, err := batch.Parse(draft.File)
+	e.must(err)
+	again, err := e.desk.Redraft(context.Background(), b, 0)
+	e.seen[fmt.Sprintf("redraft, correction %t, refused %t", len(b) > 1, err != nil)]++
+	return again
+}
+
+// cancel cancels a scheduled statement. Lacre may refuse only if a correction has recorded versions beside it.
+func (e *examiner) cancel(number uint64) {
+	e.log("cancel statement %d", number)
+	order := correct.Order{Meter: meterID, Number: number, Reason: "not needed"}
+	draft, err := e.desk.DraftCorrection(context.Background(), order, drafting.Certificate{})
+	e.seen[fmt.Sprint("cancellation, refused ", err != nil)]++
+	if e.meter().GetLastCorrection() != nil && strings.Contains(fmt.Sprint(err), "lacre meter doubt") {
+		return
+	}
+	e.must(err)
+	e.checkReview(draft, e.truth.cancelled(number))
+	e.must(e.submit(draft, e.truth.cancelled(number)))
+}
+
+// doubt raises or lifts a doubt about a statement.
+func (e *examiner) doubt(number uint64, raise bool) {
+	e.log("doubt statement %d: %t", number, raise)
+	doubt := drafting.Doubt{Meter: meterID, Statement: number, Reason: "under examination", None: !raise}
+	if raise {
+		doubt.FromUnixNano = 1
+	}
+	draft, err := e.desk.DraftDoubt(context.Background(), doubt)
+	e.must(err)
+	e.seen[fmt.Sprint("doubt, continued ", len(draft.Messages) > 1)]++
+	e.must(e.submit(draft, e.truth.doubted(number, raise)))
+}
+
+func (e *examiner) breakSeal() {
+	e.log("report a broken seal")
+	e.Accept(e.Sign(&recordv1.MeterStatus{Header: e.Header(record.SubjectMeter(meterID)), MeterId: meterID,
+		Action: recordv1.MeterAction_METER_ACTION_SEAL_BROKEN}, statetest.Body()))
+}
+
+func (e *examiner) reseal() {
+	e.log("reseal")
+	m := e.Reverification(meterID, nil)
+	e.Accept(e.Sign(m, statetest.Body()))
+	e.truth = e.truth.resealed(now(), m.GetSeal())
+	e.seen["reseal"]++
+}
+
+func (e *examiner) withdrawModule() {
+	e.log("withdraw the first module")
+	module := e.modules[choices["module"][0]]
+	e.Accept(e.Sign(&recordv1.AlgorithmStatus{Header: e.Header(record.SubjectAlgorithm(module)),
+		Algorithm: module.Bytes(), Action: recordv1.AlgorithmAction_ALGORITHM_ACTION_WITHDRAW}, statetest.Body()))
+	e.withdrawn = true
+}
+
+// submit signs a draft and submits it, with an interruption after each statement. want then becomes the truth.
+func (e *examiner) submit(draft *drafting.Draft, want timeline) error {
+	b, err := batch.Parse(draft.File)
+	e.must(err)
+	for i := range b {
+		b[i], err = record.SignStatement(b[i].PayloadType, b[i].Payload, statetest.Body())
+		e.must(err)
+	}
+	for {
+		e.budget = 1
+		_, err := e.desk.SubmitAll(context.Background(), b, false)
+		if err == nil {
+			break
+		}
+		e.log("  stopped: %.60v", err)
+		e.checkInterrupted(want)
+		if !errors.Is(err, errInterrupted) {
+			return err
+		}
+		if e.meanwhile != nil {
+			e.meanwhile()
+		}
+	}
+	e.truth = want
+	e.checkLedger()
+	e.wait(time.Second)
+	return nil
+}

@@ -1,0 +1,197 @@
+package intentions
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/testseed"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+)
+
+var histories = flag.Int("histories", 0, "number of histories with a fresh seed; 0 runs fixed ones")
+
+// A generator chooses an examiner's intentions.
+type generator struct {
+	*examiner
+	random *rand.Rand
+}
+
+func pick[T any](g *generator, items ...T) T { return items[g.random.IntN(len(items))] }
+
+// named returns one or two fields with values that differ from the given ones. Only a command can empty a field.
+func (g *generator) named(way string, old fields) fields {
+	named := fields{}
+	for count := pick(g, 1, 1, 2); len(named) < count; {
+		name := pick(g, slices.Sorted(maps.Keys(choices))...)
+		value := pick(g, choices[name]...)
+		withdrawn := g.withdrawn && value == choices["module"][0]
+		if value != old[name] && !withdrawn && (value != "" || way == byCommand) {
+			named[name] = value
+		}
+	}
+	return named
+}
+
+// time returns when a change should begin: by default, now, or after everything that is scheduled.
+func (g *generator) time() int64 {
+	later := time.Unix(0, max(now(), g.scheduled())).Truncate(time.Second)
+	return pick(g, 0, 0, 0, now(), later.Add(10*time.Minute).UnixNano(), later.Add(3*time.Hour).UnixNano())
+}
+
+func (g *generator) traffic() {
+	g.wait(pick(g, time.Second, 20*time.Minute, 2*time.Hour, 4*time.Hour, 30*time.Hour))
+	if pick(g, true, true, false) {
+		g.measure()
+	}
+}
+
+func (g *generator) anyChange() {
+	way := pick(g, byCommand, byForm, byTable)
+	g.change(way, g.named(way, g.truth.last().values()), g.time())
+}
+
+func (g *generator) anyCorrection() {
+	way := pick(g, byCommand, byForm)
+	wrong := pick(g, g.truth...)
+	g.meanwhile = pick(g, nil, nil, g.traffic)
+	g.correct(way, wrong.statement, g.named(way, wrong.fields), g.time())
+	g.meanwhile = nil
+}
+
+// anyExport exports the fleet, perhaps lets something else happen, and submits the export with one cell changed.
+func (g *generator) anyExport() {
+	fleet := g.export()
+	pick(g, func() {}, g.traffic, g.anyChange, g.anyCorrection)()
+	g.submitExport(fleet, pick(g, "seal", "site", "lane", "threshold"), g.time())
+}
+
+// overtakenChange drafts a change, lets something else come first, and redrafts the change.
+func (g *generator) overtakenChange() {
+	named := g.named(byCommand, g.truth.last().values())
+	if draft, err := g.draftChange(byCommand, named, 0); !g.refused(err, 0) {
+		pick(g, g.anyChange, g.anyCorrection, g.repair)()
+		if again := g.redraft(draft); again != nil {
+			g.recordChange(again, named)
+		}
+	}
+}
+
+// overtakenCorrection is like overtakenChange for a correction.
+func (g *generator) overtakenCorrection() {
+	wrong := g.truth.last()
+	named := g.named(byCommand, wrong.fields)
+	if draft, err := g.draftCorrection(byCommand, wrong.statement, named, 0); !g.refused(err, 0) {
+		pick(g, g.traffic, g.traffic, g.anyChange, g.anyCorrection, g.repair)()
+		if again := g.redraft(draft); again != nil {
+			g.must(g.submit(again, g.truth.corrected(wrong.statement, named)))
+		}
+	}
+}
+
+// anyCancellation cancels a scheduled change, or tries to cancel the version that ends a carrier.
+func (g *generator) anyCancellation() {
+	meter := g.meter()
+	if p := pick(g, g.truth.last(), pick(g, g.truth...)); p.from > now() {
+		g.cancel(p.statement)
+	} else if g.scheduled() > now() && g.scheduled()%int64(time.Second) > 1 {
+		index := state.VersionAt(meter.GetParameters(), g.scheduled()).GetIndex()
+		g.cancel(uint64(slices.Index(meter.GetStatements(), index) + 1))
+	}
+}
+
+func (g *generator) anyDoubt() {
+	p := pick(g, g.truth.last(), pick(g, g.truth...))
+	g.doubt(p.statement, !p.doubted)
+}
+
+// repair bars the meter, tries a correction, and reseals the meter.
+func (g *generator) repair() {
+	g.breakSeal()
+	g.anyCorrection()
+	g.reseal()
+	g.wait(time.Second)
+}
+
+func (g *generator) step(random *rand.Rand) {
+	g.random = random
+	g.script = pick(g, true, false)
+	if !g.withdrawn && g.random.IntN(100) == 0 {
+		g.withdrawModule()
+	}
+	pick(g, g.traffic, g.traffic, g.traffic, g.anyChange, g.anyChange, g.anyChange, g.anyCorrection, g.anyCorrection,
+		g.anyCorrection, g.anyCorrection, g.anyExport, g.overtakenChange, g.overtakenCorrection, g.anyCancellation,
+		g.anyCancellation, g.anyDoubt, g.repair)()
+}
+
+// attempt is the test of one history. Its failures go to package rapid, which then looks for a shorter history.
+type attempt struct {
+	testing.TB
+	t *rapid.T
+}
+
+func (a attempt) Fatal(args ...any)                 { a.t.Fatal(args...) }
+func (a attempt) Fatalf(format string, args ...any) { a.t.Fatalf(format, args...) }
+func (a attempt) Logf(format string, args ...any)   { a.t.Logf(format, args...) }
+
+// situations are what the histories of a run must include.
+var situations = []string{
+	"change by command", "change by form", "change by table",
+	"correction by command, old false, scheduled false", "correction by form, old false, scheduled false",
+	"correction by command, old false, scheduled true", "correction by form, old false, scheduled true",
+	"correction by command, old true, scheduled false", "correction by form, old true, scheduled false",
+	"correction by command, old true, scheduled true", "correction by form, old true, scheduled true",
+	"correction refused", "correction overtaken", "wrong values in doubt",
+	"export, scheduled false", "export, scheduled true", "outdated export",
+	"redraft, correction false, refused false", "redraft, correction true, refused false",
+	"redraft, correction true, refused true", "cancellation, refused false", "cancellation, refused true",
+	"doubt, continued false", "doubt, continued true", "reseal",
+}
+
+func TestLedgerStatesWhatTheExaminerMeant(t *testing.T) {
+	seed := uint64(1)
+	if *histories > 0 || os.Getenv(testseed.Variable) != "" {
+		seed = testseed.New(t)
+	}
+	for name, value := range map[string]any{"seed": seed, "checks": max(*histories, 100), "nofailfile": true} {
+		if err := flag.Set("rapid."+name, fmt.Sprint(value)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	seen := make(map[string]int)
+	rapid.Check(t, func(rt *rapid.T) {
+		world := rapid.Uint64().Draw(rt, "world")
+		rounds := rapid.SliceOfN(rapid.SliceOfN(rapid.Uint64(), 0, 8), 1, 5).Draw(rt, "steps")
+		rapid.SyncTest(rt, func(rt *rapid.T) {
+			g := &generator{examiner: newExaminer(attempt{t, rt}, state.RecordVersion-uint32(world%2))}
+			g.seen = seen
+			for _, step := range slices.Concat(rounds...) {
+				g.step(rand.New(rand.NewPCG(world, step)))
+			}
+		})
+	})
+	t.Log(seen)
+	for _, situation := range situations {
+		if seed == 1 && seen[situation] == 0 {
+			t.Errorf("no history has %q", situation)
+		}
+	}
+}
+
+// A new field of the parameters needs an entry in choices.
+func TestEveryFieldIsVaried(t *testing.T) {
+	// The header, meter, version, time and reason are no parameters. The site has several, and the module two.
+	count := new(recordv1.MeterParameters).ProtoReflect().Descriptor().Fields().Len() - 5
+	count += new(recordv1.Site).ProtoReflect().Descriptor().Fields().Len()
+	if count != len(choices) {
+		t.Errorf("the parameters have %d fields, but the generator varies %d", count, len(choices))
+	}
+}
