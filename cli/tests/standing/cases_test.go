@@ -49,6 +49,24 @@ func TestS12_ACorrectionOfACorrectionCounts(t *testing.T) {
 	check(true)
 }
 
+// The statements are those with which "lacre meter correct" corrects the past alone.
+func TestACarrierOfOneNanosecondCorrectsOnlyThePast(t *testing.T) {
+	testtier.Integration(t)
+	s, m, check := fixed(t, "speed", always)
+	past := s.pass(m, 2)
+	s.change(m, statement{at: s.now() + minute, values: s.settings(1), site: "km 9"})
+	s.pass(m, 2)
+	carrier := s.change(m, statement{at: s.now() + minute + 1, values: s.settings(2), site: "km 7"})
+	s.doubt(m.ID, carrier, span{carrier.at, forever})
+	s.change(m, statement{at: carrier.at + 1, values: s.settings(1), site: "km 9"})
+	s.correct(past.parameters, carrier, span{})
+	s.doubt(m.ID, carrier)
+	s.pass(m, 2)
+	today := s.pass(m, 2)
+	s.agree("the model", nil, []any{s.want(past).considered, s.want(today).outcome}, []any{75_000, "unchallenged"})
+	check(true)
+}
+
 func TestAMeasurementAfterDroppedParametersCanBeChecked(t *testing.T) {
 	testtier.Integration(t)
 	s, m, check := fixed(t, "speed", always)
