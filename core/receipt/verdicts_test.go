@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto"
 	"crypto/ecdsa"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -32,6 +33,8 @@ import (
 type verdictVectors struct {
 	Trust map[string]string `json:"trust"` // trust bundles by name; "" is to have none
 	Cases []verdictVector   `json:"cases"`
+
+	causes []byte // this implementation's explanations, which are not part of the vectors
 }
 
 type verdictVector struct {
@@ -74,6 +77,9 @@ func (v *verdicts) add(name, trusted string, encoded []byte, want receipt.Verdic
 	c.Verdict = report.Verdict
 	for _, s := range report.Steps {
 		c.Steps = append(c.Steps, s.Verdict)
+	}
+	if step != "" {
+		v.to.causes = fmt.Appendf(v.to.causes, "%s\n  %s\n", name, report.Step(step).Detail)
 	}
 	v.to.Cases = append(v.to.Cases, c)
 }
@@ -123,6 +129,7 @@ func TestVerdictVectors(t *testing.T) {
 	v.reconfigured(first[2])
 	(&verdicts{T: t, Network: receipttest.Found(t, algorithm()), to: to}).as("since").since()
 	golden.JSON(t, "receipts/verdicts.json", to)
+	golden.Text(t, "causes.txt", digestText.ReplaceAllString(string(to.causes), "HASH"))
 }
 
 func (v *verdicts) goodOnes(first, second []uint64) {
