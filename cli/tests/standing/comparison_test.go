@@ -119,7 +119,7 @@ func TestThePagesComparisonAgreesWithTheModel(t *testing.T) {
 				d.compare()
 			}
 		}
-	})
+	}).require(t, 50, usual)
 }
 
 // newDriver serves a ledger with the speed meter m-1.
@@ -135,6 +135,7 @@ func (m *measurement) instant() span { return span{m.captured, m.captured + 1} }
 
 func TestThePagesComparisonFindsLaterStatements(t *testing.T) {
 	d, m := newDriver(t)
+	d.publish("uy", 3000, d.now()+minute)
 	test := d.commit(m, d.record(m, 3, d.now()), false)
 	d.pass(m, 3)
 	lifted := d.pass(m, 2)
@@ -145,7 +146,9 @@ func TestThePagesComparisonFindsLaterStatements(t *testing.T) {
 	d.reveal(test)
 	d.doubt(m.ID, nil, doubted.instant())
 	d.correct(lifted.parameters, nil, span{lifted.captured, forever}) // no certificate covers the canary now
-	d.replace(m, lifted.parameters, 1, "km 70")
+	right := d.change(m, statement{at: d.now() + 2*minute, values: d.settings(1), site: "km 70", table: "uy"})
+	d.wait(2)
+	d.correct(lifted.parameters, right, span{})
 	var outcomes []string
 	for _, vehicle := range d.measurements {
 		outcomes = append(outcomes, d.want(vehicle).outcome)
@@ -158,6 +161,7 @@ func TestThePagesComparisonFindsLaterStatements(t *testing.T) {
 type servedFiles struct{ Bundle, Register []byte }
 
 func TestThePagesComparisonDoesNotTrustTheServersBundle(t *testing.T) {
+	testtier.Integration(t)
 	d, m := newDriver(t)
 	test := d.commit(m, d.record(m, 3, d.now()), false)
 	canary := d.pass(m, 3)

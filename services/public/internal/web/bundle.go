@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 
+	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/core/notice"
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -15,7 +16,7 @@ import (
 
 // routesBundle serves the bundle of the measurement on a notice. The notice code is sent in the request body,
 // because URLs appear in the logs of intermediate web servers, and this server never stores it. A request with
-// "register" receives the bundle and its register file, as bundleFiles.
+// "register" receives the bundle and its companion files, as bundleFiles.
 func (s *Server) routesBundle(mux *http.ServeMux) {
 	mux.Handle("POST /api/bundle", s.answers(0, func(r *http.Request) (any, error) {
 		var question struct {
@@ -35,21 +36,34 @@ func (s *Server) routesBundle(mux *http.ServeMux) {
 		}
 		content := answer.GetBundle()
 		if question.Register {
-			return filesOf(answer), nil
+			return s.filesOf(r.Context(), answer), nil
 		}
 		return &file{contentType: "application/octet-stream", name: "measurement.bundle", content: content}, nil
 	}))
 }
 
-// bundleFiles are the contents of a bundle and of its register file, which is absent below record version 5.
+// bundleFiles are the contents of a bundle and of its companion files, which are absent below record version 5.
 type bundleFiles struct {
 	Bundle   []byte `json:"bundle"`
 	Register []byte `json:"register,omitempty"`
+	Table    []byte `json:"table,omitempty"` // only if a correction names another national table
 }
 
-// filesOf returns a replica's bundle with its companion files.
-func filesOf(answer *ledgerv1.GetBundleResponse) *bundleFiles {
-	return &bundleFiles{Bundle: answer.GetBundle(), Register: receiptcheck.RegisterFile(answer.GetRegisterProof())}
+// filesOf returns a replica's bundle with its companion files. It omits a table that no replica proves, because the
+// page can still show the correction without it.
+func (s *Server) filesOf(ctx context.Context, answer *ledgerv1.GetBundleResponse) *bundleFiles {
+	files := &bundleFiles{Bundle: answer.GetBundle(), Register: receiptcheck.RegisterFile(answer.GetRegisterProof())}
+	if b, _ := receipt.ParseBundle(files.Bundle); len(b.GetStanding().GetCorrections()) == 0 {
+		return files // without taking a call slot
+	}
+	err := s.ask(ctx, func(ctx context.Context, replica ledgerv1.LedgerServiceClient) (err error) {
+		files.Table, err = history.TableFile(ctx, replica, files.Bundle)
+		return err
+	})
+	if err != nil {
+		s.log.WarnContext(ctx, "no replica proved a corrected national table", "error", err)
+	}
+	return files
 }
 
 // maxLookalikes is how many other meters are tried for one code.

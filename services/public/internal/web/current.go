@@ -107,5 +107,5 @@ func (s *Server) todaysFiles(ctx context.Context, snapshot *follower.Snapshot, c
 	if err != nil {
 		return nil, err
 	}
-	return filesOf(answer), nil
+	return s.filesOf(ctx, answer), nil
 }

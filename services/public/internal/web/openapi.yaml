@@ -797,6 +797,7 @@ components:
         objections: {type: array, items: {$ref: "#/components/schemas/Objection"}}
         asOf: {type: string, format: date-time}
         caveats: {type: array, items: {type: string}}
+        missing: {type: array, items: {type: string}, description: Set only by a verifier of files; absent here.}
     Objection:
       type: object
       required: [id, text, record]
@@ -926,13 +927,14 @@ components:
       required: [code]
       properties:
         code: {type: string, description: The code on the notice.}
-        register: {type: boolean, description: Also return the register proof.}
+        register: {type: boolean, description: Also return the companion files.}
     BundleFiles:
       type: object
       required: [bundle]
       properties:
         bundle: {type: string, contentEncoding: base64}
         register: {type: string, contentEncoding: base64}
+        table: {type: string, contentEncoding: base64, description: Only if a correction names another national table.}
     CurrentRequest:
       type: object
       required: [sizes]

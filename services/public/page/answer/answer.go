@@ -140,8 +140,9 @@ func Check(q Question) Answer {
 		a.Why = err.Error()
 		return a
 	}
+	assessment := v.Assessment()
 	if q.Current != nil {
-		compare(v, q, o)
+		assessment = compare(v, q, o)
 	} else if v.Verdict == receipt.Verified {
 		a.Sizes = v.Sizes()
 		a.Code = codeOf(v.Receipt)
@@ -151,7 +152,6 @@ func Check(q Question) Answer {
 	}
 	a.SHA256, a.Report, a.Summary, a.Against = v.SHA256[:], &v.Report, v.Summary, v.Objections()
 	a.Development, a.Unused, a.Ignored, a.Existed = v.Development != "", v.Unused, v.Ignored, v.Existed
-	assessment := v.Assessment()
 	a.Assessment = &assessment
 	if v.Receipt == nil {
 		return a

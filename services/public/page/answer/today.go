@@ -21,6 +21,7 @@ type todaysLedger struct {
 	Files struct {
 		Bundle   []byte `json:"bundle"`
 		Register []byte `json:"register"`
+		Table    []byte `json:"table"`
 	} `json:"files"`
 }
 
@@ -31,8 +32,8 @@ func codeOf(r *receipt.Receipt) string {
 }
 
 // compare checks that today's ledger contains a verified file's record. If q.Reassess is set, it also replaces the
-// file's standing with today's, or marks that standing as incomplete.
-func compare(v *receiptcheck.Verified, q Question, o receiptcheck.Options) {
+// file's standing with today's, or marks that standing as incomplete. It returns the resulting assessment.
+func compare(v *receiptcheck.Verified, q Question, o receiptcheck.Options) receipt.Assessment {
 	var today todaysLedger
 	var unavailable error
 	if json.Unmarshal(q.Current, &today) != nil {
@@ -40,7 +41,7 @@ func compare(v *receiptcheck.Verified, q Question, o receiptcheck.Options) {
 	}
 	err := v.Confirm(o.Trust, today.Current, unavailable)
 	if err != nil || v.Verdict != receipt.Verified || !q.Reassess {
-		return // the report has any failure
+		return v.Assessment() // the report has any failure
 	}
 	newest, err := today.verify(v, o)
 	if err != nil {
@@ -49,7 +50,7 @@ func compare(v *receiptcheck.Verified, q Question, o receiptcheck.Options) {
 		}
 		setStep(v, receipt.Step{Name: receipt.StepStanding, Verdict: receipt.Undecidable, Optional: true,
 			Detail: err.Error()})
-		return
+		return v.Assessment()
 	}
 	newest.Summary.Ledger = v.Summary.Ledger // the page still describes the visitor's file
 	v.Summary = newest.Summary
@@ -58,6 +59,9 @@ func compare(v *receiptcheck.Verified, q Question, o receiptcheck.Options) {
 	v.Ignored = append(v.Ignored, newest.Ignored...)
 	setStep(v, newest.Step(receipt.StepNationalTable))
 	setStep(v, newest.Step(receipt.StepStanding))
+	assessment := v.Assessment()
+	assessment.Missing = newest.Assessment().Missing
+	return assessment
 }
 
 // verify verifies the server's bundle, and checks that it is today's bundle of the file's record.
@@ -70,6 +74,7 @@ func (t *todaysLedger) verify(file *receiptcheck.Verified, o receiptcheck.Option
 		Name:     "the server's bundle",
 		Content:  content,
 		Register: companion("the server's register file", t.Files.Register),
+		Table:    companion("the server's table file", t.Files.Table),
 	}, receiptcheck.Options{Trust: o.Trust, Runner: o.Runner})
 	if err != nil {
 		return nil, err

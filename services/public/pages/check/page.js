@@ -133,36 +133,38 @@
    */
   const role = ({ name, content }) => {
     const start = new TextDecoder().decode(content.subarray(0, 256)).trimStart();
-    const header = /^lacre\/(register|renewal|retirements)(?:-proof)?\/v1\s/.exec(start);
+    const header = /^lacre\/(register|table|renewal|retirements)(?:-proof)?\/v1\s/.exec(start);
     if (!header && (/\.(pem|crt|cer|der)$/i.test(name) || start.startsWith("-----BEGIN CERTIFICATE"))) {
       return "authorities";
     }
-    return (header || /\.(standing|renewal)$/.exec(name))?.[1] || "main";
+    return (header || /\.(standing|register|table|renewal)$/.exec(name))?.[1] || "main";
   };
 
   /**
-   * Checks a file with those that accompany it. A register, renewal or retirements file alone is added to the file
-   * that was checked last.
+   * Checks a file with those that accompany it. A register, table, renewal or retirements file alone is added to the
+   * file that was checked last. So is the standing file that is named after it.
    * @param {Given[]} files
    */
   const judgeTogether = (files) => {
     /** @param {string} wanted */
     const find = (wanted) => files.find((file) => role(file) === wanted);
-    const standing = find("standing"), register = find("register")?.content, renewal = find("renewal")?.content;
+    const companions = files.filter((file) => ["standing", "register", "table", "renewal"].includes(role(file)));
+    const standing = find("standing");
+    const standsAlone = standing?.name !== now.name + ".standing";
     // An unpacked case file also has a report and a README.
-    const main = files.find(({ name }) => name === "bundle") || find("main") || standing;
+    const main = files.find(({ name }) => name === "bundle") || find("main") || standsAlone && standing;
+    /** @type {Beside} */
+    const beside = Object.fromEntries(companions.filter((file) => file !== main)
+      .map((file) => [role(file), file.content]));
     retirements = find("retirements") || retirements;
     stampsOpen = stampsOpen || Boolean(find("retirements") || find("authorities"));
     if (main) {
-      return forwardCharging(main.content) ? undefined : judge(main.name, main.content,
-        { standing: main === standing ? undefined : standing?.content, register, renewal });
+      return forwardCharging(main.content) ? undefined : judge(main.name, main.content, beside);
     }
     if (now.content) {
-      return judge(now.name, now.content,
-        { ...now.beside, register: register || now.beside.register, renewal: renewal || now.beside.renewal },
-        now.source);
+      return judge(now.name, now.content, { ...now.beside, ...beside }, now.source);
     }
-    return register || renewal ? judge(files[0].name, files[0].content, {}) : show({ busy: "" });
+    return companions.length > 0 ? judge(files[0].name, files[0].content, {}) : show({ busy: "" });
   };
 
   /** @param {File} [file] the authorities to trust; none if it is absent */
@@ -218,8 +220,11 @@
       const files = await (await lacre.fetch("/api/bundle", { code, register: true })).json().catch(() => {
         throw new lacre.Refusal(lacre.sharedWords("unreachable"), "", ""); // the connection broke meanwhile
       });
-      await judge(code.replace(/[^\w.-]+/g, "-") + ".bundle", verifier.bytes(files.bundle),
-        { register: files.register ? verifier.bytes(files.register) : undefined }, "code");
+      const beside = {
+        register: files.register && verifier.bytes(files.register),
+        table: files.table && verifier.bytes(files.table),
+      };
+      await judge(code.replace(/[^\w.-]+/g, "-") + ".bundle", verifier.bytes(files.bundle), beside, "code");
     } catch (error) {
       const refusal = /** @type {InstanceType<typeof lacre.Refusal>} */ (error);
       const wrong = ["MALFORMED", "NOT_FOUND", "UNKNOWN_METER", "PERMISSION_DENIED"].includes(refusal.reason);
@@ -302,6 +307,9 @@
     },
   }, label) : null;
 
+  /** Returns how the names of the checked file's companions begin. */
+  const stem = () => now.name.replace(/\.standing$/, "");
+
   /** @param {Answer} a */
   const court = (a) => {
     const sum = Array.from(atob(a.sha256 || ""),
@@ -321,9 +329,10 @@
       el("p", { class: "actions screen" },
         el("button", { class: "button", type: "button", click: () => print() }, t("print")),
         save(t("save"), now.name, now.content),
-        save(t("saveRegister"), now.name.replace(/\.standing$/, "") + ".register", now.beside.register)),
+        save(t("saveRegister"), stem() + ".register", now.beside.register),
+        save(t("saveTable"), stem() + ".table", now.beside.table)),
       now.beside.register && !a.case && !a.unused && a.summary?.standing?.whole ?
-        el("p", { class: "quiet" }, t("keepTogether")) : null);
+        el("p", { class: "quiet" }, t("keepTogether"), now.beside.table && " " + t("keepTable")) : null);
   };
 
   /**
@@ -360,8 +369,8 @@
     if (!a) {
       return [];
     }
-    const card = result.card(a, now.source), { standing, register, renewal } = now.beside;
-    if (a.case && (standing || register || renewal)) {
+    const card = result.card(a, now.source, a.case ? "bundle" : stem());
+    if (a.case && Object.keys(now.beside).length > 0) {
       card.append(el("p", { class: "quiet" }, t("besideCase")));
     }
     return [card, compare(a), ...result.details(a), a.report ? court(a) : null];

@@ -6,7 +6,7 @@ var lacre = lacre || {};
 /** @typedef {"file" | "compared" | "code"} Source the reader's file, that file with today's ledger, or a notice code */
 
 lacre.result = (() => {
-  const { el, checkWords: t } = lacre, { unsettled, incomplete } = lacre.assessment;
+  const { el, checkWords: t } = lacre, { unsettled, incomplete, lacksTolerance } = lacre.assessment;
   /** @typedef {Parameters<typeof t>[0]} Word */
   /** @typedef {Record<string, string | number>} Facts */
 
@@ -30,12 +30,19 @@ lacre.result = (() => {
   const fact = (label, ...parts) => [el("dt", null, label), el("dd", null, ...parts)];
 
   /**
+   * Returns what the national table made of the value that is shown (core/receipt, Considered).
+   * @param {Answer} a
+   * @returns {any}
+   */
+  const considered = (a) => (a.assessment?.show === "recalculated" ? a.summary.recalculated : a.summary)?.considered;
+
+  /**
    * Returns the values for the placeholders in the steps' texts.
    * @param {Answer} a
    * @returns {Facts}
    */
   const facts = (a) => {
-    const s = a.summary || {}, ledger = s.ledger || {}, approved = s.approved || {}, table = s.considered?.table || {};
+    const s = a.summary || {}, ledger = s.ledger || {}, approved = s.approved || {}, table = considered(a)?.table || {};
     /** @param {string[] | undefined} list */
     const join = (list) => new Intl.ListFormat(lacre.language, { type: "conjunction" }).format(list || []);
     return {
@@ -100,7 +107,18 @@ lacre.result = (() => {
     if (unsettled(found)) {
       return t(lacre.root ? "settle" : "settleOffline");
     }
-    return t("unknownWhy") + " " + t(lacre.root ? "clickCompare" : "compareOffline");
+    return (found.asOf ? "" : t("unknownWhy") + " ") + t(lacre.root ? "clickCompare" : "compareOffline");
+  };
+
+  /**
+   * Names the companion files that a complete answer needs.
+   * @param {Assessment} found
+   * @param {string} stem how their names begin
+   */
+  const missing = (found, stem) => {
+    const names = (found.missing || []).filter((kind) => kind !== "bundle").map((kind) => `${stem}.${kind}`);
+    return names.length > 0 && incomplete(found) && el("p", { class: "missing" },
+      t(names.length > 1 ? "missingFiles" : "missingFile"), " ", lacre.said(names.join(", ")));
   };
 
   /** @param {Answer} a */
@@ -164,7 +182,7 @@ lacre.result = (() => {
         f.Considered && el("dt", null, t(replaced ? "measuredRecalculated" : "measured")),
         el("dd", null, f.Considered && el("b", null, amount(f.Measured) + " "),
           f.Uncertainty && t("uncertainty", { value: amount(f.Uncertainty) }),
-          f.Considered && !replaced && !table.errorOnlyStated && el("p", { class: "quiet" },
+          f.Considered && !table.errorOnlyStated && el("p", { class: "quiet" },
             t("less", { value: quantity(table.permissibleError, table.unit) })))));
   };
 
@@ -182,7 +200,7 @@ lacre.result = (() => {
    * @param {Answer} a
    */
   const usable = (a) => a.shown && a.assessment?.use !== "none" ?
-    large(a.shown, a.replaced, a.summary.considered) : null;
+    large(a.shown, a.replaced, considered(a)) : null;
 
   /**
    * Returns the values that must not be used, or null.
@@ -209,6 +227,15 @@ lacre.result = (() => {
     return fact(t(original.now.startsWith("corrected") ? "verificationCorrected" : "verification"), t("until", values));
   };
 
+  /**
+   * Names the national table of a recalculated value, if a correction changed it.
+   * @param {any} s the summary
+   */
+  const correctedTable = (s) => {
+    const table = s.recalculated?.considered?.table;
+    return table && table.id !== s.considered?.table?.id && fact(t("tableCorrected"), t("tableVersion", table));
+  };
+
   /** @param {Answer} a */
   const circumstances = ({ summary: s, session, intervals, instrument }) => el("dl", { class: "facts" },
     intervals && [fact(t("intervalsFrom"), lacre.time(intervals.from)),
@@ -222,6 +249,7 @@ lacre.result = (() => {
       s.site?.name && fact(t("where"), lacre.said(s.site.name), s.site.lane && t("lane", { lane: s.site.lane })),
     fact(t(instrument === "speed" ? "speedMeter" : "meter"), t("number", { meter: s.meter, counter: s.counter })),
     s.standing?.certificate && verification(s.standing),
+    correctedTable(s),
     s.approved && fact(t("software"),
       lacre.said(`${s.approved.name} ${s.approved.version}`), ", ", lacre.said(s.approved.manufacturer)));
 
@@ -229,14 +257,16 @@ lacre.result = (() => {
    * Renders the first card: the outcome, the value to use and the reason.
    * @param {Answer} a
    * @param {Source} source
+   * @param {string} stem as for missing
    */
-  const card = (a, source) => {
+  const card = (a, source, stem) => {
     const { state, why } = verdict(a, source), found = a.assessment, proved = a.report?.verdict === "verified";
     return el("section", { class: "card verdict " + state, id: "verdict", "data-outcome": found?.outcome },
       el("h2", { tabindex: "-1" }, headline(a)),
       el("div", { class: "answer" },
         usable(a), found && lacre.assessment.reasons(found, a.instrument), why && el("p", { class: "why" }, why),
-        unusable(a), found && lacre.assessment.caveats(found, a.instrument)),
+        found && source === "file" && missing(found, stem), unusable(a),
+        found && lacre.assessment.caveats(found, a.instrument)),
       a.existed && el("p", { class: "existed" },
         t("existed", { time: lacre.time(a.existed.by), authority: a.existed.authority }),
         unsettled(found) && " " + t("existedOnly")),
@@ -280,13 +310,20 @@ lacre.result = (() => {
    * @param {Step} step
    */
   const compared = (a, step) => step.name === "time stamp" && !a.existed ? "existedOnly" :
-    step.name === "national table" && !a.summary?.considered?.table ? "noTable" :
+    step.name === "national table" && !considered(a)?.table ? "noTable" :
     /** @type {Word} */ (heading(a, step) + "Ok");
+
+  /**
+   * Returns the steps to list. A table that passed its step may not be the one that the value needs.
+   * @param {Answer} a
+   */
+  const listed = (a) => (a.report?.steps || []).filter((step) =>
+    !(step.name === "national table" && step.verdict === "verified" && lacksTolerance(a.assessment)));
 
   /** @param {Answer} a */
   const steps = (a) => el("section", { class: "card" }, el("h2", null, t("steps")),
     unsettled(a.assessment) && el("p", null, t("unsettledSteps")),
-    el("ol", { class: "checks" }, (a.report?.steps || []).map((step) => el("li", { class: step.verdict },
+    el("ol", { class: "checks" }, listed(a).map((step) => el("li", { class: step.verdict },
       el("span", { role: "img", "aria-label": t(step.verdict) },
         { verified: "✓", refuted: "✗", undecidable: "?" }[step.verdict]),
       el("div", null, el("h3", null, t(heading(a, step))),

@@ -4,7 +4,8 @@
 var lacre = lacre || {};
 
 /** @typedef {{standing?: Uint8Array, register?: Uint8Array, key?: Uint8Array, current?: Uint8Array,
- *   renewal?: Uint8Array, retirements?: Uint8Array, timeStamps?: boolean}} Beside what accompanies a file */
+ *   table?: Uint8Array, renewal?: Uint8Array, retirements?: Uint8Array,
+ *   timeStamps?: boolean}} Beside what accompanies a file */
 /** @typedef {{text: string, unit: string}} Quantity */
 /** @typedef {{Measured: string, Uncertainty: string, Considered: string}} Figure core/receipt; each has its unit */
 /** @typedef {Record<string, string>} Texts in each language */

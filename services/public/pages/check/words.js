@@ -101,6 +101,8 @@ lacre.checkWords = lacre.words({
     print: "Print",
     save: "Save the file",
     saveRegister: "Save the register proof",
+    saveTable: "Save the corrected table",
+    keepTable: "Do the same with the corrected table, because there is no value to use without it.",
     keepTogether: "The register proof shows that no later statement was left out. Keep it in the same folder as " +
       "the file, and choose both to check them again.",
     offline: "This page as one file",
@@ -161,7 +163,7 @@ lacre.checkWords = lacre.words({
       "shows whether a time stamp is older than the replacement.",
     retirementsGiven: "Retirements file: {name}.",
     caseReport: "This is a case file. The report inside it was not checked, so compare it with this page.",
-    besideCase: "The separate .standing, .register and .renewal files were not used, because a case file has its own.",
+    besideCase: "The separate files, such as .standing, were not used, because a case file has its own.",
     badCase: "This ZIP archive is damaged, too large or not a case file. Ask for the original file.",
     unsettledWhy: "This is common for an old file, but do not rely on the value yet.",
     settle: "To settle this, click “Compare with today's ledger”, or run “lacre receipt renew” on the file.",
@@ -193,6 +195,10 @@ lacre.checkWords = lacre.words({
     unknownWhy: "This file does not show whether the value was later contested or corrected.",
     clickCompare: "To complete the check, click “Compare with today's ledger”.",
     compareOffline: "To complete the check, compare the file with today's ledger on the network's web site.",
+    missingFile: "Missing file:",
+    missingFiles: "Missing files:",
+    tableCorrected: "National table, as corrected",
+    tableVersion: "{id}, version {version}",
     oldTrust: "The trust bundle does not have the keys that certified this record. It may be older than the " +
       "record: use a current one.",
     countsRecalculated: "Considered value, recalculated",
@@ -309,6 +315,8 @@ lacre.checkWords = lacre.words({
     print: "Imprimir",
     save: "Salvar o arquivo",
     saveRegister: "Salvar a prova do cadastro",
+    saveTable: "Salvar a tabela corrigida",
+    keepTable: "Faça o mesmo com a tabela corrigida: sem ela, não há valor a usar.",
     keepTogether: "A prova do cadastro mostra que nenhuma declaração posterior foi omitida. Guarde-a na mesma " +
       "pasta do arquivo e selecione os dois para conferir de novo.",
     offline: "Esta página em um só arquivo",
@@ -371,7 +379,7 @@ lacre.checkWords = lacre.words({
       "rede. Ele mostra se o carimbo é anterior à substituição.",
     retirementsGiven: "Arquivo com as datas de desativação: {name}.",
     caseReport: "Este é um dossiê em ZIP. O relatório contido nele não foi conferido: compare-o com esta página.",
-    besideCase: "Os arquivos avulsos .standing, .register e .renewal não foram usados: só valem os que estão no ZIP.",
+    besideCase: "Os arquivos avulsos, como o .standing, não foram usados: só valem os que estão no ZIP.",
     badCase: "Este arquivo ZIP está danificado, é grande demais ou não é um dossiê. Peça o arquivo original.",
     unsettledWhy: "Isso é comum em arquivos antigos, mas não use o valor ainda.",
     settle: "Para resolver a dúvida, clique em “Comparar com o livro de registros de hoje” ou execute “lacre " +
@@ -405,6 +413,10 @@ lacre.checkWords = lacre.words({
     unknownWhy: "Este arquivo não mostra se o valor foi contestado ou corrigido depois.",
     clickCompare: "Para completar a conferência, clique em “Comparar com o livro de registros de hoje”.",
     compareOffline: "Para completar a conferência, compare o arquivo com o livro de hoje no site da rede.",
+    missingFile: "Falta o arquivo",
+    missingFiles: "Faltam os arquivos",
+    tableCorrected: "Tabela nacional (corrigida)",
+    tableVersion: "{id}, versão {version}",
     oldTrust: "O pacote de confiança não tem as chaves que certificaram este registro. Ele pode estar " +
       "desatualizado: use um mais recente.",
     countsRecalculated: "Valor considerado, recalculado",

@@ -17,6 +17,7 @@ var lacre = lacre || {};
  * @property {Objection[]} [objections]
  * @property {string} [asOf]
  * @property {string[]} [caveats]
+ * @property {("standing" | "register" | "table" | "bundle")[]} [missing] the files that a fuller answer needs
  */
 /** @typedef {{from: string, until: string, assessment?: Assessment, standing?: string}} Period of captures */
 
@@ -32,6 +33,7 @@ lacre.assessmentWords = lacre.words({
     correctedNoValue: "Corrected: do not use the certified value",
     unknown: "Genuine. Later objections could not be checked",
     alsoUnknown: "Later objections could not be checked completely",
+    tableUnproven: "The tolerance could not be checked",
     unsettled: "Not confirmed: the keys that signed this record have been replaced",
     unchallenged: "Genuine, and unchallenged as of {day}",
     periodUnchallenged: "Unchallenged as of {day}",
@@ -67,6 +69,7 @@ lacre.assessmentWords = lacre.words({
     periodUnknown: "The times in the record are unusable, so objections were checked only for the time of signing",
     ledgerUnconfirmed: "It could not be confirmed that today's ledger contains this record",
     signersReplaced: "Anyone who obtained the retired keys could have forged this record",
+    toleranceUnknown: "There is no value to use: a legal tolerance applies or may apply, and could not be deducted",
     why: "Stated reason: ",
   },
   "pt-BR": {
@@ -80,6 +83,7 @@ lacre.assessmentWords = lacre.words({
     correctedNoValue: "Medição corrigida: não use o valor certificado",
     unknown: "Medição autêntica. Não foi possível conferir se houve contestação",
     alsoUnknown: "Não foi possível conferir se há outras contestações",
+    tableUnproven: "Não foi possível conferir a tolerância",
     unsettled: "Autenticidade não confirmada: as chaves que assinaram este registro foram substituídas",
     unchallenged: "Medição autêntica, sem contestação até {day}",
     periodUnchallenged: "Sem contestação até {day}",
@@ -116,6 +120,7 @@ lacre.assessmentWords = lacre.words({
       "momento da assinatura",
     ledgerUnconfirmed: "Não foi possível confirmar que o livro de registros de hoje contém este registro",
     signersReplaced: "Quem tiver obtido as chaves desativadas pode ter forjado este registro",
+    toleranceUnknown: "Não há valor a usar: pode haver uma tolerância legal, e não foi possível descontá-la",
     why: "Motivo declarado: ",
   },
 });
@@ -175,6 +180,9 @@ lacre.assessment = (() => {
       case "corrected":
         return named(a.show === "recalculated" ? outcome : "correctedNoValue", instrument);
       case "unknown":
+        if (a.asOf) { // all statements are known
+          return t("tableUnproven");
+        }
         return t(unsettled(a) ? "unsettled" : outcome === a.outcome ? outcome : "alsoUnknown");
       default:
         return t(outcome, { day: lacre.day(a.asOf || "") });
@@ -206,8 +214,14 @@ lacre.assessment = (() => {
   /** @param {Period} period */
   const hours = (period) => t("fromUntil", { from: lacre.clock(period.from), until: lacre.clock(period.until, true) });
 
-  /** @param {Assessment} a */
-  const colour = (a) => colours[a.outcome];
+  /**
+   * Reports whether the value is withheld because its tolerance could not be deducted.
+   * @param {Assessment} [a]
+   */
+  const lacksTolerance = (a) => Boolean(a?.caveats?.includes("toleranceUnknown"));
 
-  return { colour, device, line, reasons, caveats, periodLine, hours, unsettled, incomplete };
+  /** @param {Assessment} a */
+  const colour = (a) => lacksTolerance(a) ? "doubt" : colours[a.outcome];
+
+  return { colour, device, line, reasons, caveats, periodLine, hours, unsettled, incomplete, lacksTolerance };
 })();
