@@ -37,7 +37,8 @@ type Note struct {
 	// Responsible is the notified body that must sign, unless it is the only one. Authorities may sign instead.
 	Responsible string                   `json:"responsible,omitempty"`
 	Authorities []*recordv1.NotifiedBody `json:"authorities,omitempty"`
-	// Remarks name the responsible bodies and the decisions that are replaced. Only the first statement carries them.
+	// Remarks name the responsible bodies, the decisions that are replaced and the periods that are corrected. Only the
+	// first statement carries them.
 	Remarks []string `json:"remarks,omitempty"`
 }
 

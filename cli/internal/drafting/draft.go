@@ -57,7 +57,11 @@ func (d *Desk) noted(ctx context.Context, known *batch.Known, messages []proto.M
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := d.oversee(d.ledgerIfPossible(ctx, known), b, notes); err != nil {
+	ledger := d.ledgerIfPossible(ctx, known)
+	if err := d.oversee(ledger, b, notes); err != nil {
+		return nil, nil, err
+	}
+	if err := d.notePeriods(ctx, ledger, b, notes[0]); err != nil {
 		return nil, nil, err
 	}
 	if file, err = batch.Annotate(file, notes); err != nil {

@@ -10,13 +10,18 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/parameters"
+	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
+	"github.com/lacre-metrology/lacre/operate/typeapproval"
+	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
 // This file summarises what a file with corrections does to a meter's parameters in each period.
@@ -63,6 +68,25 @@ func (s *summariser) revise(ctx context.Context, b batch.Batch) {
 			s.revisions[id] = s.revisionOf(ctx, id, own)
 		}
 	}
+}
+
+// notePeriods adds the periods of a file's summary to its note, for signers who have no connection.
+func (d *Desk) notePeriods(ctx context.Context, ledger *follower.Snapshot, b batch.Batch, note *batch.Note) error {
+	if ledger == nil || !b.Corrects() {
+		return nil
+	}
+	schemas, err := typeapproval.Schemas("", ledger)
+	if err != nil {
+		return err
+	}
+	s := &summariser{Desk: d, Basis: *signers.InForce(ledger), schemas: schemas,
+		modules: map[digest.Digest]*approval.Approval{}}
+	s.revise(ctx, b)
+	periods, err := s.periods()
+	for _, p := range periods {
+		note.Remarks = append(note.Remarks, p.String())
+	}
+	return err
 }
 
 // hideMeans removes the effects of the statements that are only the means of a correction: versions that the periods
