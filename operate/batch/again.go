@@ -121,7 +121,7 @@ func (a *Again) checkCorrections(b Batch) error {
 }
 
 // checkUnchanged checks that a meter has had no other parameters, seal or correction since a correction was drafted
-// together with its right parameters.
+// together with its right parameters, and that those need not continue a doubt.
 func (a *Again) checkUnchanged(c *recordv1.Correction, right *envelope.Envelope) error {
 	meter, err := state.GetMeter(a.Ledger, c.GetMeterId())
 	if err != nil {
@@ -132,8 +132,16 @@ func (a *Again) checkUnchanged(c *recordv1.Correction, right *envelope.Envelope)
 		return err
 	}
 	then := asDrafted(meter, place.Sequence)
+	continued, err := state.ParametersAt(then, math.MaxInt64)
+	if err != nil {
+		return err
+	}
+	doubts, err := state.GetDoubts(a.Ledger, record.SubjectStatement(continued.Statement))
+	if err != nil {
+		return err
+	}
 	changed := !proto.Equal(then, meter) && !bytes.Equal(meter.GetLast().GetDigest(), c.GetParameters())
-	if changed || meter.GetLastCorrection().GetSequence() >= c.GetHeader().GetSequence() {
+	if changed || len(doubts.GetSpans()) > 0 || meter.GetLastCorrection().GetSequence() >= c.GetHeader().GetSequence() {
 		return errCorrectAgain
 	}
 	return nil

@@ -411,7 +411,7 @@ func (d *Drafting) parameters(l *line, id string, place statement.Place) (proto.
 	if err != nil {
 		return nil, err
 	}
-	if l.listing {
+	if !l.form {
 		if err := d.keepUnedited(l, meter, before); err != nil {
 			return nil, err
 		}

@@ -268,6 +268,9 @@ func (f *Folder) pending(files []Found, judge func(Found) (*Judge, error)) (*Pen
 		}
 	}
 	p.NextStep = p.step(known, apart)
+	if p.Place == PlacePassed && repeats(p.About) {
+		p.NextStep = errCorrectAgain.Error()
+	}
 	return p, nil
 }
 

@@ -143,6 +143,7 @@ type line struct {
 	row      int
 	cells    map[string]cell
 	faults   *FaultsError
+	form     bool // its values were typed in a form
 	unedited bool // it is a line of a listing, and changes no parameter
 	listing  bool // its table comes from "lacre meter list --csv"
 }
@@ -349,7 +350,7 @@ func (t *Table) read(wanted, ignore []string, all map[string]string) ([]*line, e
 		if len(faults) > maxFaults {
 			return nil, faults
 		}
-		l := &line{row: row.Line, cells: make(map[string]cell), faults: &faults, listing: layout.listing}
+		l := &line{row: row.Line, cells: make(map[string]cell), faults: &faults, form: t.form, listing: layout.listing}
 		for name, text := range all {
 			l.cells[name] = cell{text: text}
 		}

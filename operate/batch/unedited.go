@@ -3,6 +3,7 @@ package batch
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -25,6 +26,11 @@ func (d *Drafting) keepUnedited(l *line, meter *statev1.Meter, base *claim.Param
 		return err
 	}
 	shown := d.cellsOf(today)
+	kept := d.cellsOf(base)
+	if !l.listing {
+		l.refuseUndoing(shown, kept)
+		return nil
+	}
 	if err := d.refuseOutdated(l, meter, shown); err != nil {
 		return err
 	}
@@ -33,7 +39,6 @@ func (d *Drafting) keepUnedited(l *line, meter *statev1.Meter, base *claim.Param
 		delete(shown, "module")
 		delete(shown, "algorithm")
 	}
-	kept := d.cellsOf(base)
 	for name, text := range shown {
 		switch {
 		case !l.shows(name, text):
@@ -44,6 +49,17 @@ func (d *Drafting) keepUnedited(l *line, meter *statev1.Meter, base *claim.Param
 		}
 	}
 	return nil
+}
+
+// refuseUndoing reports a fault for each cell that would undo a scheduled change as soon as it begins. The table may be
+// a listing that has lost the columns by which it is recognised.
+func (l *line) refuseUndoing(today, scheduled map[string]string) {
+	for _, name := range listed {
+		if !l.has("at") && today[name] != scheduled[name] && l.shows(name, today[name]) {
+			l.fault(name, "%q would undo the scheduled change to %q: empty the cell or, if that is intended, give a time in "+
+				"the column \"at\"", l.text(name), scheduled[name])
+		}
+	}
 }
 
 // refuseOutdated reports a fault for each cell that differs from today's, but has a value that an earlier export may
@@ -95,13 +111,27 @@ func (d *Drafting) cellsOf(p *claim.Parameters) map[string]string {
 	return cells
 }
 
-// shows reports whether a cell comes from a column of the listing and has the exported text. A spreadsheet may have
-// removed the leading zeros of a number.
+// shows reports whether a cell comes from a column of the listing and has the exported text.
 func (l *line) shows(name, exported string) bool {
 	c := l.cells[name]
 	if c.column == 0 || !slices.Contains(listed, name) && c.column != l.cells["parameters"].column {
 		return false
 	}
-	isNumber := strings.Trim(exported, "0123456789") == ""
-	return c.text == tidy(exported) || isNumber && c.text == strings.TrimLeft(exported, "0")
+	return c.text == tidy(exported) || c.text == asSpreadsheet(exported)
+}
+
+var plainNumber = regexp.MustCompile(`^0*(\d+)(?:\.(\d*?)0*)?$`)
+
+// asSpreadsheet returns a text as a spreadsheet saves it after reading it as a number: without leading and trailing
+// zeros, and with 15 significant digits.
+func asSpreadsheet(text string) string {
+	const digits = 15
+	part := plainNumber.FindStringSubmatch(text)
+	switch {
+	case part == nil:
+		return text
+	case len(part[1]) > digits:
+		return part[1][:digits] + strings.Repeat("0", len(part[1])-digits)
+	}
+	return strings.TrimSuffix(part[1]+"."+part[2], ".")
 }

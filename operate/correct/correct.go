@@ -6,6 +6,7 @@ package correct
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -74,6 +75,9 @@ func Draft(ctx context.Context, client ledgerv1.LedgerServiceClient, o Order, ch
 		right, err := Numbered(stated, o.Meter, o.Right)
 		if err != nil {
 			return nil, err
+		}
+		if right.Envelope.PayloadType == record.TypeMeterRegistration {
+			return nil, errors.New("a correction cannot name the registration; give the right values instead of --right")
 		}
 		if right.Envelope.PayloadType != record.TypeMeterParameters {
 			return nil, fmt.Errorf("statement %d contains no parameters; first record the correct parameters (lacre meter "+

@@ -96,6 +96,10 @@ func (s *summariser) correction(c *recordv1.Correction, life use, e *effect) (pr
 		if e.key += fmt.Sprint(" ", cmp.Or(action, any(kind))); wording()[e.key] == nil {
 			e.key = "Correction refused"
 		}
+		last := state.VersionAt(life.meter.GetParameters(), math.MaxInt64)
+		if kind == "Parameters" && last.GetIndex() > c.GetCorrected().GetIndex() {
+			s.say("later parameters", with{"from": notation.Second(last.GetFromUnixNano())})
+		}
 	}
 	return wrong, nil
 }

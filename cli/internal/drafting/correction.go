@@ -92,7 +92,8 @@ func (d *Desk) withContinuations(ctx context.Context, life *MeterLife, order cor
 	return messages, nil
 }
 
-// checkCancellation refuses to cancel a version that a later one continues, or that keeps a carrier out of force.
+// checkCancellation refuses to cancel a version that a later one continues, a carrier that has ended, and the version
+// that ends a carrier.
 func checkCancellation(t *timeline, order correct.Order) error {
 	i := slices.Index(t.versions, t.numbered(order.Number))
 	if i <= 0 { // the statement sets no parameters, or is the registration
@@ -102,6 +103,10 @@ func checkCancellation(t *timeline, order correct.Order) error {
 	if later := t.continuations(order.Number); len(later) > 0 {
 		return wrong("statement", "statement %d cannot be cancelled, because statement %d continues it. %s",
 			order.Number, later[0], remedy)
+	}
+	if v := t.versions[i]; v.carrier && i < len(t.versions)-1 {
+		return wrong("statement", "statement %d cannot be cancelled, because it holds the corrected values of statement "+
+			"%d. %s", order.Number, v.setting, remedy)
 	}
 	if previous := t.versions[i-1]; previous.carrier {
 		return wrong("statement", "statement %d cannot be cancelled, because the old parameters in statement %d would "+

@@ -124,7 +124,11 @@ func (d *Desk) draftRepair(ctx context.Context, life *MeterLife, mistake Mistake
 	}
 	d.show(ctx, b, life.Snapshot, fmt.Sprintf("digest of all %d statements  %s", len(b), draft.Digest))
 	d.noteDeadline(known, messages)
-	if len(r.before.settings()) > 1 {
+	settings := r.before.settings()
+	if last := settings[len(settings)-1]; last.from > now.UnixNano() && len(r.carriers) > 0 {
+		d.note("warning: after this correction, the scheduled statement %d can no longer be cancelled", last.number)
+	}
+	if len(settings) > 1 {
 		d.note("warning: only statement %d is corrected. If another statement has the same mistake, correct it "+
 			"afterwards in the same way", r.named.setting)
 	}
@@ -149,7 +153,8 @@ func newRepair(life *MeterLife, mistake Mistake, now time.Time) (*repair, error)
 	}
 	named := t.numbered(cmp.Or(mistake.Statement, numbers[len(numbers)-1]))
 	if named != nil && named.carrier {
-		named = t.numbered(named.setting)
+		return nil, wrong("statement", "statement %d only holds the corrected values of statement %d: correct that one or, "+
+			"for measurements that an unfinished correction left in doubt, give --right", named.number, named.setting)
 	}
 	if named == nil {
 		return nil, wrong("statement", "--statement is %d, but only the statements %v set parameters", mistake.Statement,
@@ -175,10 +180,15 @@ func (r *repair) concerns(v *version) bool {
 func (r *repair) decide(change edit) (err error) {
 	edited := func(old *claim.Parameters, number uint64) (*recordv1.MeterParameters, error) {
 		m, err := change(old)
-		if err == nil && r.before.resealedBetween(r.named.number, number) {
-			m.Seal = old.Seal // this seal does not come from the wrong statement
+		if err != nil || m.GetSeal() == old.Seal || !r.before.resealedBetween(r.named.number, number) {
+			return m, err
 		}
-		return m, err
+		if r.Statement == 0 {
+			return nil, wrong("seal", "the meter was re-sealed after statement %d: to correct its former seal, give "+
+				"--statement %[1]d; to change its present one, use \"lacre meter parameters\"", r.named.number)
+		}
+		m.Seal = old.Seal // this seal does not come from the wrong statement
+		return m, nil
 	}
 	// A correction follows later corrections of the version that it names. It must therefore not name a version of
 	// another setting, even one with equal values.

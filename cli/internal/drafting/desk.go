@@ -104,3 +104,10 @@ func (d *Desk) online() *Desk {
 	connected.Offline = nil
 	return &connected
 }
+
+// on returns a copy of d for the network of a ledger, which a file may have named.
+func (d *Desk) on(ledger *follower.Snapshot) *Desk {
+	named := *d
+	named.NetworkID = ledger.Config().NetworkID.String()
+	return &named
+}

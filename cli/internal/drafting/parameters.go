@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -119,11 +121,21 @@ func (d *Desk) noteValues(m *recordv1.MeterParameters, terms *approval.Approval)
 	}
 }
 
-// finalValues is timeline.final for a meter of a table. It reads the meter's history only if the newest version may be
-// corrected or a carrier.
+// asRecorded reports whether each version of a meter's parameters held its true values while it was the newest. If so,
+// drafting need not read the meter's history.
+func asRecorded(meter *statev1.Meter) bool {
+	if meter.GetLastCorrection() != nil && len(meter.GetParameters()) > 1 {
+		return false
+	}
+	return !slices.ContainsFunc(meter.GetParameters(), func(v *statev1.Version) bool {
+		role, _ := roleOf(statementOf(v).GetReason())
+		return role == carrierRole
+	})
+}
+
+// finalValues is timeline.final for a meter of a table.
 func (d *Desk) finalValues(ctx context.Context, id string, meter *statev1.Meter) (*claim.Parameters, error) {
-	role, _ := roleOf(reasonOf(state.VersionAt(meter.GetParameters(), math.MaxInt64)))
-	if role != carrierRole && (meter.GetLastCorrection() == nil || len(meter.GetParameters()) < 2) {
+	if asRecorded(meter) {
 		return state.ParametersAt(meter, math.MaxInt64)
 	}
 	life, err := d.MeterLife(ctx, id)
@@ -135,6 +147,36 @@ func (d *Desk) finalValues(ctx context.Context, id string, meter *statev1.Meter)
 		return nil, err
 	}
 	return t.final(), nil
+}
+
+// checkMergeable refuses to redraft parameters if the newest version, now or when they were drafted, did not hold the
+// meter's true values. batch.Again merges with those two versions.
+func (d *Desk) checkMergeable(ctx context.Context, ledger *follower.Snapshot, p *recordv1.MeterParameters) error {
+	meter, err := state.GetMeter(ledger, p.GetMeterId())
+	if err != nil || asRecorded(meter) {
+		return err
+	}
+	life, err := d.on(ledger).MeterLife(ctx, p.GetMeterId())
+	if err != nil {
+		return err
+	}
+	t, err := life.timeline()
+	if err != nil {
+		return err
+	}
+	then := t.versions[0]
+	for _, v := range t.versions {
+		if v.number < p.GetHeader().GetSequence() {
+			then = v
+		}
+	}
+	for _, v := range []*version{then, t.at(math.MaxInt64)} {
+		if v.carrier || v.values.FromUnixNano < v.from { // the latter was corrected to an earlier version
+			return fmt.Errorf("a correction has replaced the values in statement %d of meter %s: draft the change again "+
+				"with the command or the form that made it", v.number, life.ID)
+		}
+	}
+	return nil
 }
 
 func replace[T any](old, with *T) {

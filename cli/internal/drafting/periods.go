@@ -35,9 +35,7 @@ func (s *summariser) revisionOf(ctx context.Context, id string, own batch.Batch)
 	if s.Certified == nil {
 		return nil
 	}
-	desk := *s.Desk
-	desk.NetworkID = s.Certified.Config().NetworkID.String()
-	life, err := desk.MeterLife(ctx, id)
+	life, err := s.on(s.Certified).MeterLife(ctx, id)
 	if err != nil {
 		return nil
 	}

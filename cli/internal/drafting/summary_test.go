@@ -259,7 +259,9 @@ func (w *world) corrections() {
 	w.does(w.Correction("c", index), "lose their verification (2 in all)")
 	w.does(w.Correction("c", w.registrationOf("c")), `"a slip of the pen"`, "(5 in all)")
 	unused := w.does(w.spacing("c", hour(8), 3_000_000), "from 2026-01-01T08:00:00Z on: spacing goes from 2 m to 3 m.")
-	w.does(w.Correction("c", unused), "the parameters of meter c from 2026-01-01T08:00:00Z")
+	w.does(w.Parameters("c", hour(9)))
+	w.does(w.Correction("c", unused), "the parameters of meter c from 2026-01-01T08:00:00Z",
+		"until 2026-01-01T09:00:00Z: spacing goes from 3 m to 2 m.", "from 2026-01-01T09:00:00Z stay as they are")
 
 	right := w.spacing("d", hour(4), 2_500_000)
 	correction := w.Correction("d", w.registrationOf("d"))

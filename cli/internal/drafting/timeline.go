@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -136,9 +137,9 @@ func (t *timeline) add(recorded *statev1.Version, standing []receipt.Stated) (er
 			return err
 		}
 	}
-	reason := reasonOf(recorded)
-	role, setting := roleOf(reason)
-	if setting == 0 && len(t.versions) > 0 && t.correctsNewest(v, reason) {
+	m := statementOf(recorded)
+	role, setting := roleOf(m.GetReason())
+	if setting == 0 && len(t.versions) > 0 && t.correctsNewest(v, m) {
 		setting = t.newest().setting
 	}
 	v.setting = cmp.Or(setting, v.number)
@@ -147,23 +148,27 @@ func (t *timeline) add(recorded *statev1.Version, standing []receipt.Stated) (er
 	return nil
 }
 
-// reasonOf returns the reason in a version's statement.
-func reasonOf(v *statev1.Version) string {
+// statementOf decodes a version's statement. It returns nil for the registration.
+func statementOf(v *statev1.Version) *recordv1.MeterParameters {
 	m := new(recordv1.MeterParameters)
-	if record.Decode(v.GetPayload(), record.MaxBytes, m) != nil {
-		return "" // the registration
+	if len(v.GetPayload()) == 0 || record.Decode(v.GetPayload(), record.MaxBytes, m) != nil {
+		return nil
 	}
-	return m.GetReason()
+	return m
 }
 
-// correctsNewest reports whether v was drafted together with a correction of the newest version so far. Release 0.4.0
-// wrote no role, but gave both statements the same reason.
-func (t *timeline) correctsNewest(v *version, reason string) bool {
+// correctsNewest reports whether v, whose statement is m, was drafted together with a correction of the newest version
+// so far. Release 0.4.0 wrote no role, but drafted both statements at once and with the same reason.
+func (t *timeline) correctsNewest(v *version, m *recordv1.MeterParameters) bool {
 	newest := t.chain[t.newest().number-1]
 	return slices.ContainsFunc(t.corrections, func(st receipt.Stated) bool {
 		c := new(recordv1.Correction)
-		return record.Decode(st.Envelope.Payload, record.MaxBytes, c) == nil && c.GetReason() == reason &&
-			c.GetCorrected().GetIndex() == newest.Index && bytes.Equal(c.GetParameters(), v.statement[:])
+		if record.Decode(st.Envelope.Payload, record.MaxBytes, c) != nil {
+			return false
+		}
+		delay := time.Duration(c.GetHeader().GetIssuedAtUnixNano() - m.GetHeader().GetIssuedAtUnixNano())
+		return c.GetCorrected().GetIndex() == newest.Index && bytes.Equal(c.GetParameters(), v.statement[:]) &&
+			c.GetReason() == m.GetReason() && delay.Abs() <= 5*time.Second
 	})
 }
 
@@ -222,7 +227,7 @@ func (t *timeline) continuations(number uint64) (numbers []uint64) {
 // settings returns the first version of each setting.
 func (t *timeline) settings() (firsts []*version) {
 	for _, v := range t.versions {
-		if !v.carrier && (firsts == nil || firsts[len(firsts)-1].setting != v.setting) {
+		if !v.carrier && (len(firsts) == 0 || firsts[len(firsts)-1].setting != v.setting) {
 			firsts = append(firsts, v)
 		}
 	}

@@ -1,12 +1,16 @@
 package intentions
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
+	"github.com/lacre-metrology/lacre/operate/correct"
 )
 
 // Each case is a history that once ended with a wrong ledger or a needless refusal.
@@ -54,6 +58,40 @@ var cases = map[string]func(e *examiner){
 		e.Accept(e.Sign(correction, statetest.Body()))
 		e.truth = e.truth.corrected(1, fields{"seal": right.GetSeal()})
 		e.correct(byCommand, 1, fields{"lane": "2"}, 0)
+	},
+	"a change keeps a correction to an earlier statement": func(e *examiner) {
+		e.change(byCommand, fields{"channel_spacing": "2.5 m"}, 0)
+		e.change(byCommand, fields{"channel_spacing": "2.75 m"}, 0)
+		held, err := e.draftChange(byCommand, fields{"lane": "2"}, 0)
+		e.must(err)
+		order := correct.Order{Meter: meterID, Number: 3, Right: 2, Reason: "never relaid"}
+		draft, err := e.desk.DraftCorrection(e.TB.Context(), order, drafting.Certificate{})
+		e.must(err)
+		e.must(e.submit(draft, e.truth.corrected(3, fields{"channel_spacing": "2.5 m"})))
+		if again := e.redraft(held); again != nil {
+			e.recordChange(again, fields{"lane": "2"})
+		}
+		e.change(byTable, fields{"site": "school"}, 0)
+	},
+	"a spreadsheet's numbers are no edits": func(e *examiner) {
+		e.change(byCommand, fields{"site": "012.50", "seal": "123456789012345678"}, 0)
+		fleet := e.export()
+		fleet.Meters[0].Site = "12.5"
+		fleet.Meters[0].Seal = "123456789012345000"
+		e.submitExport(fleet, "lane", 0)
+	},
+	"what may mean two things is refused": func(e *examiner) {
+		e.breakSeal()
+		e.reseal()
+		_, seal := e.draftCorrection(byCommand, 0, fields{"seal": "4711"}, 0)
+		e.change(byCommand, fields{"site": "school"}, now()+int64(time.Hour))
+		_, statement := e.draftCorrection(byCommand, 0, fields{"lane": "2"}, 0)
+		_, trimmed := e.draftChange(byTable, fields{"site": "km 41", "lane": "2"}, 0)
+		for want, err := range map[string]error{"former seal": seal, "give --statement": statement, "would undo": trimmed} {
+			if !strings.Contains(fmt.Sprint(err), want) {
+				e.TB.Errorf("got %v, want a refusal with %q", err, want)
+			}
+		}
 	},
 	"corrections end at the limit of versions": func(e *examiner) {
 		for i := range 61 {

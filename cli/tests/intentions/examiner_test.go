@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
@@ -78,7 +80,7 @@ func (e *examiner) Unattended() bool               { return e.script }
 // newExaminer founds a network. It must be called in a bubble of package synctest.
 func newExaminer(tb testing.TB, recordVersion uint32) *examiner {
 	n := statetest.New(tb, statetest.Options{Organisations: 1, RecordVersion: recordVersion})
-	time.Sleep(time.Until(time.Unix(n.NowUnix, 0)))
+	time.Sleep(time.Until(time.Unix(n.NowUnix, 0))) //nolint:forbidigo // the clock is simulated.
 	e := &examiner{network: &network{Network: n, chain: follower.NewChain(n.ID), modules: map[string]digest.Digest{}},
 		truth: timeline{{statement: 1, fields: fields{}}}, seen: map[string]int{}}
 	e.desk = &drafting.Desk{Network: e.network, User: e}
@@ -105,7 +107,7 @@ func (e *examiner) log(format string, args ...any) {
 }
 
 func (e *examiner) wait(d time.Duration) {
-	time.Sleep(d)
+	time.Sleep(d) //nolint:forbidigo // the clock is simulated.
 	e.NowUnix = time.Now().Unix()
 }
 
@@ -193,6 +195,9 @@ func timeOrDefault(at int64) string {
 // change gives fields new values from a time on. A time of 0 leaves the choice to Lacre.
 func (e *examiner) change(way string, named fields, at int64) {
 	draft, err := e.draftChange(way, named, at)
+	if way == byTable && e.scheduled() > now() && strings.Contains(fmt.Sprint(err), "would undo") {
+		draft, err = e.draftChange(byForm, named, at) // a table cannot show that today's value is meant
+	}
 	if !e.refused(err, at) {
 		e.checkBeginning(draft, at)
 		e.recordChange(draft, named)
@@ -202,6 +207,9 @@ func (e *examiner) change(way string, named fields, at int64) {
 
 func (e *examiner) recordChange(draft *drafting.Draft, named fields) {
 	m := versionsIn(draft)[0]
+	for i := range e.unfinished { // new parameters end an abandoned correction
+		e.unfinished[i].Until = min(e.unfinished[i].Until, m.GetEffectiveAtUnixNano())
+	}
 	e.must(e.submit(draft, e.truth.changed(m.GetHeader().GetSequence(), m.GetEffectiveAtUnixNano(), named)))
 }
 
@@ -292,6 +300,23 @@ func (e *examiner) correct(way string, number uint64, named fields, at int64) {
 	e.must(e.submit(again, want))
 }
 
+// abandon submits a correction only up to its first carrier, and reports whether it has one.
+func (e *examiner) abandon(number uint64, named fields) bool {
+	draft, err := e.draftCorrection(byCommand, number, named, 0)
+	if e.refused(err, 0) || len(versionsIn(draft)) == 1 {
+		return false
+	}
+	carrier := versionsIn(draft)[0]
+	for _, m := range draft.Messages[:slices.Index(draft.Messages, proto.Message(carrier))+1] {
+		e.Accept(e.Sign(m, statetest.Body()))
+	}
+	e.log("  abandoned after its carrier")
+	e.unfinished = append(e.unfinished, receipt.Span{From: carrier.GetEffectiveAtUnixNano(), Until: math.MaxInt64})
+	e.seen["correction abandoned"]++
+	e.checkLedger()
+	return true
+}
+
 // redraft drafts an overtaken file again. It returns nil if Lacre refuses.
 func (e *examiner) redraft(draft *drafting.Draft) *drafting.Draft {
 	e.log("redraft")
@@ -308,7 +333,8 @@ func (e *examiner) cancel(number uint64) {
 	order := correct.Order{Meter: meterID, Number: number, Reason: "not needed"}
 	draft, err := e.desk.DraftCorrection(context.Background(), order, drafting.Certificate{})
 	e.seen[fmt.Sprint("cancellation, refused ", err != nil)]++
-	if e.meter().GetLastCorrection() != nil && strings.Contains(fmt.Sprint(err), "lacre meter doubt") {
+	corrected := e.meter().GetLastCorrection() != nil || len(e.unfinished) > 0
+	if corrected && strings.Contains(fmt.Sprint(err), "lacre meter doubt") {
 		return
 	}
 	e.must(err)

@@ -90,20 +90,36 @@ func (g *generator) overtakenCorrection() {
 	wrong := g.truth.last()
 	named := g.named(byCommand, wrong.fields)
 	if draft, err := g.draftCorrection(byCommand, wrong.statement, named, 0); !g.refused(err, 0) {
-		pick(g, g.traffic, g.traffic, g.anyChange, g.anyCorrection, g.repair)()
+		pick(g, g.traffic, g.traffic, g.anyChange, g.anyCorrection, g.anyDoubt, g.repair)()
 		if again := g.redraft(draft); again != nil {
 			g.must(g.submit(again, g.truth.corrected(wrong.statement, named)))
 		}
 	}
 }
 
-// anyCancellation cancels a scheduled change, or tries to cancel the version that ends a carrier.
+// abandonedCorrection leaves a correction unfinished. A change then returns the meter to its own values.
+func (g *generator) abandonedCorrection() {
+	way := pick(g, byCommand, byForm)
+	named := g.named(way, g.truth.last().values())
+	draft, err := g.draftChange(way, named, 0)
+	if g.refused(err, 0) || !g.abandon(1, g.named(byCommand, g.truth[0].fields)) {
+		return
+	}
+	g.traffic()
+	if again := g.redraft(draft); again != nil {
+		g.recordChange(again, named)
+	} else {
+		g.change(way, named, 0)
+	}
+}
+
+// anyCancellation cancels a scheduled change, or tries to cancel a carrier or the version that ends it.
 func (g *generator) anyCancellation() {
 	meter := g.meter()
 	if p := pick(g, g.truth.last(), pick(g, g.truth...)); p.from > now() {
 		g.cancel(p.statement)
 	} else if g.scheduled() > now() && g.scheduled()%int64(time.Second) > 1 {
-		index := state.VersionAt(meter.GetParameters(), g.scheduled()).GetIndex()
+		index := state.VersionAt(meter.GetParameters(), g.scheduled()-pick[int64](g, 0, 1)).GetIndex()
 		g.cancel(uint64(slices.Index(meter.GetStatements(), index) + 1))
 	}
 }
@@ -129,7 +145,7 @@ func (g *generator) step(random *rand.Rand) {
 	}
 	pick(g, g.traffic, g.traffic, g.traffic, g.anyChange, g.anyChange, g.anyChange, g.anyCorrection, g.anyCorrection,
 		g.anyCorrection, g.anyCorrection, g.anyExport, g.overtakenChange, g.overtakenCorrection, g.anyCancellation,
-		g.anyCancellation, g.anyDoubt, g.repair)()
+		g.anyCancellation, g.anyDoubt, g.repair, g.abandonedCorrection)()
 }
 
 // attempt is the test of one history. Its failures go to package rapid, which then looks for a shorter history.
@@ -149,7 +165,7 @@ var situations = []string{
 	"correction by command, old false, scheduled true", "correction by form, old false, scheduled true",
 	"correction by command, old true, scheduled false", "correction by form, old true, scheduled false",
 	"correction by command, old true, scheduled true", "correction by form, old true, scheduled true",
-	"correction refused", "correction overtaken", "wrong values in doubt",
+	"correction refused", "correction overtaken", "correction abandoned", "wrong values in doubt",
 	"export, scheduled false", "export, scheduled true", "outdated export",
 	"redraft, correction false, refused false", "redraft, correction true, refused false",
 	"redraft, correction true, refused true", "cancellation, refused false", "cancellation, refused true",
