@@ -68,21 +68,6 @@ type validityForm struct {
 // timeLayout is RFC 3339, UTC, whole seconds.
 const timeLayout = "2006-01-02T15:04:05Z"
 
-// Encode calls Check and returns the encoded statement. The error is a *reason.Error.
-func (a *Approval) Encode() ([]byte, error) {
-	if err := a.Check(); err != nil {
-		return nil, err
-	}
-	b, err := a.encode()
-	if err != nil {
-		return nil, err
-	}
-	if len(b) > MaxBytes {
-		return nil, reason.New(reason.TooLarge, "approval has %d bytes, the limit is %d", len(b), MaxBytes)
-	}
-	return b, nil
-}
-
 func (a *Approval) encode() ([]byte, error) {
 	chain := chainForm{Network: a.NetworkID, Sequence: a.Sequence, IssuedAt: timeText(a.IssuedAtUnix)}
 	if !a.Predecessor.IsZero() {

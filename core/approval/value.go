@@ -1,7 +1,6 @@
 package approval
 
 import (
-	"encoding/hex"
 	"fmt"
 	"slices"
 	"strconv"
@@ -10,7 +9,6 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
-	"github.com/lacre-metrology/lacre/core/claim"
 )
 
 // Value is a parameter or result value with its description from the schema. It represents Number times 10^Scale
@@ -33,14 +31,6 @@ func (f Field) Value(number int64) Value {
 		v.Text = obis(number)
 	}
 	return v
-}
-
-// Step returns the quantity that the number 1 represents in this field, such as "0.001 km/h".
-func (f Field) Step() string {
-	if f.Unit == schema.UnixTime || f.Unit == schema.OBIS {
-		return "1 " + f.Unit
-	}
-	return f.Value(1).Quantity()
 }
 
 // Values pairs numbers with the names, units and scales of fields, in order. Numbers without a corresponding field
@@ -125,21 +115,6 @@ func (s *Schema) CodeName(code uint32) string {
 		}
 	}
 	return "REFUSED_" + strconv.FormatUint(uint64(code), 10)
-}
-
-// ResultText formats a module's result as a line, such as "VALID: speed 87.300 km/h, direction 1". If the bytes are
-// not a valid result, it formats them in hexadecimal. The schema may be nil.
-func (s *Schema) ResultText(result []byte) string {
-	out, err := claim.ParseResult(result)
-	if err != nil {
-		return hex.EncodeToString(result)
-	}
-	text, between := s.CodeName(out.Code), ": "
-	for _, v := range s.Measured(out) {
-		text += between + strings.TrimSpace(v.Name+" "+v.Quantity())
-		between = ", "
-	}
-	return text
 }
 
 // Decimal formats number times 10^scale exactly.

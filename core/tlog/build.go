@@ -161,3 +161,14 @@ func NewProof(extra []byte, index uint64, path []digest.Digest, certificate *Cer
 	}
 	return p, nil
 }
+
+// NewVerifierKey returns the verifier key for a signer's public key, which must be an Ed25519 key that passes
+// signature.CheckKey.
+func NewVerifierKey(name string, keyType KeyType, public ed25519.PublicKey) (VerifierKey, error) {
+	if len(public) != ed25519.PublicKeySize {
+		return VerifierKey{}, malformed("verifier key", 0, "%d bytes of key, want %d", len(public), ed25519.PublicKeySize)
+	}
+	k := VerifierKey{Name: name, Type: keyType}
+	copy(k.Public[:], public)
+	return k, k.Check()
+}

@@ -42,17 +42,6 @@ type VerifierKey struct {
 	Public [ed25519.PublicKeySize]byte
 }
 
-// NewVerifierKey returns the verifier key for a signer's public key, which must be an Ed25519 key that passes
-// signature.CheckKey.
-func NewVerifierKey(name string, keyType KeyType, public ed25519.PublicKey) (VerifierKey, error) {
-	if len(public) != ed25519.PublicKeySize {
-		return VerifierKey{}, malformed("verifier key", 0, "%d bytes of key, want %d", len(public), ed25519.PublicKeySize)
-	}
-	k := VerifierKey{Name: name, Type: keyType}
-	copy(k.Public[:], public)
-	return k, k.Check()
-}
-
 // Check returns a *FormatError or a *signature.KeyError if the key is not allowed in a policy.
 func (k VerifierKey) Check() error {
 	if !validName(k.Name) {

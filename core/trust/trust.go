@@ -99,20 +99,6 @@ func (b *Bundle) Epochs() []Epoch { return slices.Clone(b.epochs) }
 // Newest returns the last epoch.
 func (b *Bundle) Newest() Epoch { return b.epochs[len(b.epochs)-1] }
 
-// Extend closes the open epoch at lastSize and opens one with the next policy. The caller must have verified the
-// configuration record that orders the change. The receiver does not change.
-func (b *Bundle) Extend(lastSize uint64, next *tlog.Policy) (*Bundle, error) {
-	if newest := b.Newest(); newest.LastSize != 0 {
-		return nil, fmt.Errorf("%w: the newest epoch already ended, at size %d", ErrMalformed, newest.LastSize)
-	}
-	epochs := b.Epochs()
-	epochs[len(epochs)-1].LastSize = lastSize
-	if lastSize == 0 {
-		return nil, fmt.Errorf("%w: an epoch cannot be closed at size 0", ErrMalformed)
-	}
-	return New(append(epochs, Epoch{Policy: next})...)
-}
-
 // Policy returns the policy for a tree size, which is that of the first epoch that has not ended before that size.
 func (b *Bundle) Policy(size uint64) (*tlog.Policy, error) {
 	i, _ := slices.BinarySearchFunc(b.epochs, size, func(e Epoch, size uint64) int {
