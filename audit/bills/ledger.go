@@ -85,6 +85,7 @@ func (l Ledger) rows(ctx context.Context, meter string, from int64) iter.Seq2[bi
 				yield(billing.Row{}, reader.Unknown(ctx, err))
 				return
 			}
+			row.Assessment = row.AssessMeasured()
 			if !yield(billing.Row{Measurement: row.Measurement, Record: row.Record, Reading: &row.Reading}, nil) {
 				return
 			}

@@ -163,6 +163,7 @@ func (r *billReader) rows(ctx context.Context, from int64) iter.Seq2[billing.Row
 			} else {
 				err = r.totals.Add(row)
 			}
+			row.Assessment = row.AssessMeasured()
 			if !yield(billing.Row{Measurement: row.Measurement, Record: row.Record, Reading: &row.Reading}, err) {
 				return
 			}
@@ -220,7 +221,7 @@ func (r *billReader) describeWindows(ctx context.Context, b *Bill, covered bool)
 	}
 	b.From, b.Until = t.first.CapturedAt, notation.Moment(t.last.EndsAtUnixNano)
 	b.FirstCounter, b.LastCounter, b.Open, b.Outcomes = t.first.Counter, t.last.Counter, t.Open, t.Outcomes
-	b.Assessment = cmp.Or(b.Assessment, &t.first.Assessment)
+	b.Assessment = cmp.Or(b.Assessment, new(t.first.AssessMeasured()))
 	return err
 }
 

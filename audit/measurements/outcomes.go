@@ -50,7 +50,7 @@ func moreSerious(sum *receipt.Assessment, r *Row) *receipt.Assessment {
 	if sum != nil && slices.Index(precedence, sum.Outcome) <= slices.Index(precedence, r.Assessment.Outcome) {
 		return sum
 	}
-	return &r.Assessment
+	return new(r.AssessMeasured())
 }
 
 // quantity returns an exact decimal number with its unit, scaled for display.

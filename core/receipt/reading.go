@@ -32,6 +32,17 @@ type Reading struct {
 	Fields []approval.Field `json:"-"` // the approval's description of the values; set even for a refusal
 }
 
+// AssessMeasured returns the assessment for a caller that never deducts a tolerance, such as a bill.
+func (r *Reading) AssessMeasured() Assessment {
+	a := r.Assessment
+	if i := slices.Index(a.Caveats, CaveatToleranceUnknown); i >= 0 {
+		a.Caveats = slices.Delete(slices.Clone(a.Caveats), i, i+1)
+		a.Use = a.Show
+		a.tolerance = toleranceSettled
+	}
+	return a
+}
+
 // Measured is a value with the uncertainty that the module states for it.
 type Measured struct {
 	Value

@@ -51,6 +51,11 @@ Exit code: 0 if no piece is absent; 1 otherwise.`,
 				fmt.Fprintf(&b, "%8d  %s  %-7s %9d  %s\n", e.Counter, e.Digest, e.Standing, e.Size, e.MediaType)
 				if e.Assessment != nil && e.Assessment.Use == receipt.NoValue {
 					fmt.Fprintf(&b, "          %s\n", e.Assessment.Headline)
+					for _, caveat := range e.Assessment.Caveats {
+						if caveat == receipt.CaveatToleranceUnknown {
+							fmt.Fprintf(&b, "          %s\n", caveat.Text())
+						}
+					}
 				}
 				for _, text := range e.Against {
 					fmt.Fprintf(&b, "          AGAINST THE VALUE: %s\n", text)

@@ -254,7 +254,8 @@ func (r *ledgerReader) read(ctx context.Context, reader *measurements.Reader) er
 
 // measurement converts a row. Its assessment alone decides whether the value is judged.
 func (r *ledgerReader) measurement(row *measurements.Row, t *terms) measurement {
-	header, a := row.Measurement.Sample, &row.Assessment
+	header := row.Measurement.Sample
+	a := row.AssessMeasured()
 	m := measurement{label: fmt.Sprintf("counter %d, %s", row.Counter, row.CapturedAt), digest: header.Digest.String(),
 		limits: t.limits, value: valueOf(t.contents.Approval.Schema.Measured(row.Measurement.Result), r.field),
 		captured: notation.Second(row.CapturedAtUnixNano)}
