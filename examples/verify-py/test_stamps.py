@@ -199,7 +199,7 @@ class CaseFiles(unittest.TestCase):
             for method in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
                 entries = {folder or "empty/": b"", folder + "bundle.renewal": b"r", folder + "bundle": BUNDLE,
                            "__MACOSX/._bundle": b"x", "other/bundle.standing": b"s", folder + "trust.bundle": b"t"}
-                self.assertEqual(casefile.unpack(pack(entries, method)), (BUNDLE, b"", b"", b"r", b"", True))
+                self.assertEqual(casefile.unpack(pack(entries, method)), (BUNDLE, b"", b"", b"r", b"", True, b""))
 
     def test_names_without_the_utf8_flag(self) -> None:
         for encoding in ("cp850", "utf-8"):
