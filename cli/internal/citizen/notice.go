@@ -31,6 +31,7 @@ type noticeRun struct {
 	out, url string
 	stale    time.Duration
 	withdraw bool
+	reissue  bool
 
 	timestamps, authorities string
 	modules                 []string
@@ -59,6 +60,8 @@ The command prints an index as CSV, or with --json as one object per line. Each
 row has the assessment, the value to use and one of these statuses:
 
   ready      the measurement is verified and unchallenged: send the notice
+  reissued   it is corrected, and the notice has the recalculated value, which is
+             not endorsed; it replaces any earlier notice
   withheld   it is contested, corrected, late, refused or a test signal: no
              folder is written
   withdrawn  like withheld, but an earlier run wrote a notice, whose folder is
@@ -66,17 +69,22 @@ row has the assessment, the value to use and one of these statuses:
   failed     it could not be verified, or the notice could not be completed
 
 A row that fails does not stop the others. Run the command again to resume, or to
-check notices again before you send them. Every download of evidence is recorded
-on the ledger with --purpose, so files that are already there are not downloaded
-again. --withdraw withdraws all listed notices, and needs only --out. See
-docs/reference/measurements.md.
+recheck notices, even after their raw signals have expired. Every download of
+evidence is recorded on the ledger with --purpose, so files that are already
+there are not downloaded again.
 
-Exit code: 0 if every notice is ready, or was withdrawn with --withdraw. Otherwise
-the highest of: 1 if one is withheld, withdrawn or not genuine; 2 if one could not
-be checked; 3 if one failed for another reason.`,
+With --reissue, a corrected measurement gets a notice in NAME.reissued-RECORD,
+where RECORD is the correction. The withdrawn notice keeps all its files.
+--withdraw withdraws all listed notices, prevents their reissue, and needs only
+--out. See docs/reference/measurements.md.
+
+Exit code: 0 if every notice is ready or reissued, or was withdrawn with
+--withdraw. Otherwise the highest of: 1 if one is withheld, withdrawn or not
+genuine; 2 if one could not be checked; 3 if one failed for another reason.`,
 		Example: `  lacre notice my-meter 41 --url https://radar.example --out notices
   lacre notice tickets.csv --url https://radar.example --out notices >index.csv
   lacre notice - --url https://radar.example --out notices --key authority.pem --purpose "batch 17" --json
+  lacre notice corrected.csv --url https://radar.example --out notices --reissue
   lacre notice cancelled.csv --out notices --withdraw`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) != 1 && len(args) != 2 {
@@ -92,7 +100,8 @@ be checked; 3 if one failed for another reason.`,
 	f.StringVar(&r.url, "url", "", "address of the network's public web site, such as https://radar.example")
 	f.StringVar(&r.out, "out", "", "directory for the notices; created if it does not exist")
 	f.BoolVar(&r.withdraw, "withdraw", false, "withdraw the listed notices, whatever their assessment")
-	f.StringArrayVar(&r.modules, "module", nil, "`file` of a module that is not built in, for case.zip; may be repeated")
+	f.BoolVar(&r.reissue, "reissue", false, "write a notice with the recalculated value for each corrected measurement")
+	f.StringArrayVar(&r.modules, "module", nil, "`file` of a module that is not built in; may be repeated")
 	base.TimestampsFlag(f, &r.timestamps)
 	base.AuthoritiesFlag(f, &r.authorities)
 	r.reader.flags(f)
@@ -112,6 +121,8 @@ func (r *noticeRun) check() (page string, err error) {
 		return "", base.Usage("--stale is %s, want more than 0", r.stale)
 	case (r.reader.key == "") != (r.reader.purpose == ""):
 		return "", base.Usage("give --key and --purpose together: the ledger records why evidence is read")
+	case r.withdraw && r.reissue:
+		return "", base.Usage("give either --withdraw or --reissue; --reissue itself withdraws the notices that it replaces")
 	case r.withdraw:
 		return "", nil
 	}
@@ -149,7 +160,8 @@ func runNotice(ctx context.Context, a *base.App, r *noticeRun, args []string) er
 	if err != nil {
 		return err
 	}
-	w := &noticeWriter{dir: r.out, zone: r.zone.Display(), language: r.language, stale: r.stale, withdraw: r.withdraw}
+	w := &noticeWriter{dir: r.out, zone: r.zone.Display(), language: r.language, stale: r.stale,
+		withdraw: r.withdraw, reissue: r.reissue}
 	if w.page, err = r.check(); err != nil {
 		return err
 	}
@@ -214,7 +226,10 @@ func (r *noticeRun) prepareCases(ctx context.Context, w *noticeWriter) (err erro
 }
 
 // writeNotices processes the list in order, prints the index, and returns the exit status.
-func writeNotices(ctx context.Context, a *base.App, w *noticeWriter, list []listed) error {
+func writeNotices(ctx context.Context, a *base.App, w *noticeWriter, list []listed) (err error) {
+	if w.reissued, err = findReissued(w.dir); err != nil {
+		return err
+	}
 	index, err := newIndex(a)
 	if err != nil {
 		return err
@@ -246,8 +261,12 @@ func writeNotices(ctx context.Context, a *base.App, w *noticeWriter, list []list
 		exit = max(exit, row.exit)
 		counts[row.Status]++
 	}
-	a.Say("notices in %s: %d ready, %d withheld, %d withdrawn, %d failed", w.dir, counts[statusReady],
+	total := fmt.Sprintf("%d ready, %d withheld, %d withdrawn, %d failed", counts[statusReady],
 		counts[statusWithheld], counts[statusWithdrawn], counts[statusFailed])
+	if w.reissue || counts[statusReissued] > 0 {
+		total += fmt.Sprintf(", %d reissued", counts[statusReissued])
+	}
+	a.Say("notices in %s: %s", w.dir, total)
 	if unreached != nil {
 		return &base.ExitError{Code: exit, Err: unreached}
 	}

@@ -3,6 +3,8 @@ package citizen
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -11,16 +13,17 @@ import (
 	"github.com/lacre-metrology/lacre/internal/table"
 )
 
-// The statuses of a row of the index. Only a ready notice may be sent.
+// The statuses of a row of the index. Only a ready or reissued notice may be sent.
 const (
 	statusReady     = "ready"
-	statusWithheld  = "withheld"  // the measurement is genuine, but its outcome is not "unchallenged"
+	statusReissued  = "reissued"  // like ready, but with the recalculated value, which is not endorsed
+	statusWithheld  = "withheld"  // the measurement is genuine, but its certified value may not be used
 	statusWithdrawn = "withdrawn" // like withheld, but an earlier run wrote or withdrew a notice
 	statusFailed    = "failed"    // the measurement could not be verified, or the notice could not be completed
 )
 
 // indexRow is one row of the index that "lacre notice" prints. Considered and the fields after it are set only if the
-// status is ready.
+// status is ready or reissued.
 type indexRow struct {
 	Line       int                 `json:"line,omitempty"` // line number in the input list
 	Meter      string              `json:"meter"`
@@ -41,6 +44,51 @@ type indexRow struct {
 
 	exit int   // the exit code that this row alone would cause
 	err  error // why the row failed
+}
+
+// setValue completes the row of a notice that may be sent.
+func (r *indexRow) setValue(s *receipt.Summary) {
+	r.Status = statusReady
+	measured := s.Measured
+	considered := s.Considered
+	if r.Assessment.Use == receipt.RecalculatedValue {
+		r.Status = statusReissued
+		r.Reason = "the value was recalculated with the corrected parameters and is not endorsed"
+		measured = s.Recalculated.Measured
+		considered = s.Recalculated.Considered
+	}
+	if considered.Considered != "" {
+		r.Considered = considered.Considered
+		r.Measured = considered.Measured
+		r.Unit = considered.Unit
+	} else if len(measured) > 0 {
+		r.Measured = measured[0].Text
+		r.Unit = measured[0].Unit
+	}
+	r.CapturedAt = s.CapturedAt
+	if s.Site != nil {
+		r.Site = cmp.Or(s.Standing.CorrectedSiteName, s.Site.Name)
+	}
+}
+
+// withhold completes the row of a genuine measurement that has no notice to send.
+func (r *indexRow) withhold(folders noticeFolders, reason string) {
+	r.Status = statusWithheld
+	if slices.ContainsFunc(folders.all(), noticeFolder.isWithdrawn) {
+		r.Status = statusWithdrawn
+	}
+	r.Reason = reason
+	r.exit = base.ExitRefuted
+}
+
+// explain sets the row's reason and exit code from an error.
+func (r *indexRow) explain(err error) {
+	r.Reason = err.Error()
+	r.err = err
+	r.exit = base.ExitFailed
+	if coded, ok := errors.AsType[*base.ExitError](err); ok {
+		r.exit = coded.Code
+	}
 }
 
 var indexColumns = []string{"line", "meter", "counter", "status", "assessment", "use", "considered", "measured", "unit",

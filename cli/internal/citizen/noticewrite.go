@@ -6,14 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
-	"github.com/lacre-metrology/lacre/audit/receiptfile"
 	"github.com/lacre-metrology/lacre/audit/receiptpage"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/sitelink"
@@ -37,9 +36,11 @@ type noticeWriter struct {
 	runner    receipt.Runner
 	replica   ledgerv1.LedgerServiceClient
 	gateway   evidencev1.EvidenceServiceClient
-	reader    *evidenceReader   // nil without --key
-	reveals   *objections.Index // nil until the first bundle has arrived
-	withdraw  bool              // withdraw every notice, and ask no replica
+	reader    *evidenceReader     // nil without --key
+	reveals   *objections.Index   // nil until the first bundle has arrived
+	withdraw  bool                // withdraw every notice, and ask no replica
+	reissue   bool                // write notices with recalculated values
+	reissued  map[string][]uint64 // the result of findReissued
 
 	stamps      *feeder.Timestamps       // nil if there are none
 	authorities string                   // the file given by --authorities
@@ -54,10 +55,8 @@ type noticeWriter struct {
 func (w *noticeWriter) process(ctx context.Context, l listed) *indexRow {
 	row := &indexRow{Line: l.line, Meter: l.meter, Counter: l.counter}
 	if err := w.decide(ctx, l, row); err != nil {
-		row.Status, row.Reason, row.exit, row.err = statusFailed, err.Error(), base.ExitFailed, err
-		if coded, ok := errors.AsType[*base.ExitError](err); ok {
-			row.exit = coded.Code
-		}
+		row.Status = statusFailed
+		row.explain(err)
 	}
 	return row
 }
@@ -66,211 +65,160 @@ func (w *noticeWriter) decide(ctx context.Context, l listed, row *indexRow) erro
 	if l.err != nil {
 		return l.err
 	}
-	folder := noticeFolder(filepath.Join(w.dir, l.folder()))
+	folders := noticeFolders{noticeFolder(filepath.Join(w.dir, l.folder())), w.reissued[l.folder()]}
 	if w.withdraw {
-		row.Status, row.Reason = statusWithdrawn, "withdrawn on request"
-		return folder.withdraw()
+		row.Status = statusWithdrawn
+		row.Reason = "withdrawn on request"
+		return folders.cancel()
 	}
-	checked, files, err := w.fetch(ctx, l)
-	if err == nil {
-		err = w.addReveals(ctx, checked)
-	}
+	n, err := w.fetch(ctx, l, folders)
 	if err != nil {
 		return err
 	}
-	assessment := checked.Assessment()
-	row.Assessment = &assessment
+	a := n.checked.Assessment()
+	row.Assessment = &a
 	// An answer that cannot be verified is not an objection, so it leaves an earlier notice in place.
-	if checked.Verdict != receipt.Verified {
-		return &base.ExitError{Code: base.ExitOf(checked.Verdict),
-			Err: fmt.Errorf("the bundle is %s: %s", checked.Verdict, checked.Conclusion)}
-	}
-	if assessment.Unsettled() {
-		return base.Undecided(ctx, errors.New("the replica's answer is signed with keys that have been replaced; ask "+
-			"another one with --server"))
-	}
-	// Without a register proof, a replica could omit a doubt statement that was recorded before the measurement.
-	unproven := checked.Unused != "" || files[registerFile] == nil && checked.Contents.LacksRegister()
-	if outcome := assessment.Outcome; outcome == receipt.OutcomeUnknown ||
-		outcome == receipt.OutcomeUnchallenged && unproven {
-		return base.Undecided(ctx, fmt.Errorf("objections could not be ruled out: %s",
-			cmp.Or(checked.Unused, "the replica did not prove that it sent all of them; ask another one with --server")))
-	}
-	code := noticeCode(checked.Receipt)
-	earlier, err := folder.existing(code)
-	if err != nil {
+	if err := n.checkAnswer(ctx, &a); err != nil {
 		return err
-	}
-	if assessment.Outcome != receipt.OutcomeUnchallenged {
-		return w.withhold(row, folder, earlier)
-	}
-	if folder.isWithdrawn() {
-		row.Status, row.exit = statusWithdrawn, base.ExitRefuted
-		row.Reason = fmt.Sprintf("it was withdrawn earlier; to write it again, first delete %s", folder.withdrawn())
-		return nil
-	}
-	// A replica that is cut off from the others can still prove that there was no objection when it last had contact,
-	// so check the age of the proof.
-	if asOf, err := time.Parse(time.RFC3339Nano, assessment.AsOf); err != nil || time.Since(asOf) > w.stale {
-		return base.Undecided(ctx, fmt.Errorf("the replica knows the objections only up to %s, which is more than "+
-			"%s ago (--stale); ask another one with --server, or check this machine's clock", assessment.AsOf, w.stale))
 	}
 
-	link := w.page + "#" + code // browsers do not send the fragment to the server
-	files["link.txt"] = []byte(link + "\n")
-	if files["qr.svg"], files["qr.png"], err = sitelink.QR(link); err != nil {
+	var due noticeFolder // the only notice that the assessment allows, if any
+	switch {
+	case a.Outcome == receipt.OutcomeCorrected:
+		due = folders.reissued(newestCorrection(&a))
+	case a.Outcome == receipt.OutcomeUnchallenged && a.Use == receipt.CertifiedValue:
+		due = folders.original
+	}
+	// Withdraw first, so that an interruption never leaves two notices for one measurement.
+	if err := folders.withdrawExcept(due); err != nil {
 		return err
 	}
-	if err := w.addCase(ctx, checked, files); err != nil {
-		return err
-	}
-	dir := cmp.Or(earlier, folder.partial())
-	decrypted, err := w.write(ctx, dir, code, checked.Receipt, files)
-	if errors.Is(err, errMarked) {
-		s := checked.Summary.Standing
-		s.Objections = append(s.Objections, receipt.Objection{ID: receipt.CanaryRevealed, Text: err.Error()})
-		if assessment = checked.Assessment(); dir != folder.partial() {
-			return w.withhold(row, folder, dir)
+	headline := a.HeadlineIn(w.zone)
+	switch {
+	case due == "" && a.Outcome == receipt.OutcomeUnchallenged:
+		row.withhold(folders, "the tolerance cannot be deducted: "+n.checked.Summary.Considered.Why)
+	case due == "":
+		row.withhold(folders, headline)
+	case due.isWithdrawn():
+		row.withhold(folders, "it was withdrawn earlier; to write it again, remove \".withdrawn\" from the name of "+
+			due.withdrawn())
+	case due == folders.original || due.isIssued():
+		return w.issue(ctx, n, due, row)
+	case exists(folders.cancellation()):
+		row.withhold(folders, "it was withdrawn on request; to reissue it, first delete "+folders.cancellation())
+	case w.reissue:
+		if err := w.issue(ctx, n, due, row); err != nil {
+			row.withhold(folders, headline) // the status "failed" would hide that a notice was just withdrawn
+			row.explain(fmt.Errorf("%s; not reissued: %w", headline, err))
 		}
-		// The partial folder keeps the mark, so that a later run withholds the notice even without the key.
-		row.Status, row.Reason, row.exit = statusWithheld, assessment.HeadlineIn(w.zone), base.ExitRefuted
-		return nil
-	}
-	if err == nil {
-		err = move(dir, string(folder))
-	}
-	if err != nil {
-		return err
-	}
-
-	s := checked.Summary
-	row.Status, row.Code, row.Link, row.Folder, row.Evidence = statusReady, code, link, l.folder(), decrypted
-	row.CapturedAt = s.CapturedAt
-	if s.Site != nil {
-		row.Site = cmp.Or(s.Standing.CorrectedSiteName, s.Site.Name)
-	}
-	if c := s.Considered; c.Considered != "" {
-		row.Considered, row.Measured, row.Unit = c.Considered, c.Measured, c.Unit
-	} else if len(s.Measured) > 0 {
-		row.Measured, row.Unit = s.Measured[0].Text, s.Measured[0].Unit
+	case a.Use == receipt.RecalculatedValue:
+		row.withhold(folders, headline+"; --reissue writes a notice with the recalculated value")
+	default:
+		row.withhold(folders, headline)
 	}
 	return nil
 }
 
-// withhold completes the row of a measurement that is not unchallenged. earlier is its existing folder, or "".
-func (w *noticeWriter) withhold(row *indexRow, folder noticeFolder, earlier string) error {
-	row.Status, row.Reason, row.exit = statusWithheld, row.Assessment.HeadlineIn(w.zone), base.ExitRefuted
-	if !folder.isWithdrawn() && (earlier == "" || earlier == folder.partial()) {
-		return os.RemoveAll(folder.partial())
+// issue writes or refreshes a notice, and completes its row.
+func (w *noticeWriter) issue(ctx context.Context, n *noticeDraft, folder noticeFolder, row *indexRow) (err error) {
+	if err := n.checkValue(ctx, row.Assessment, w.stale); err != nil {
+		return err
 	}
-	row.Status = statusWithdrawn
-	return folder.withdraw()
-}
-
-// addReveals adds the reveals that a replica left out of a bundle. The register proves the list of all reveals, but
-// not that a bundle has the ones about its measurement.
-func (w *noticeWriter) addReveals(ctx context.Context, checked *receiptcheck.Verified) error {
-	if checked.Assessment().Outcome != receipt.OutcomeUnchallenged {
-		return nil
+	code := noticeCode(n.checked.Receipt)
+	link := w.page + "#" + code // browsers do not send the fragment to the server
+	n.files["link.txt"] = []byte(link + "\n")
+	if n.files["qr.svg"], n.files["qr.png"], err = sitelink.QR(link); err != nil {
+		return err
 	}
-	if w.reveals == nil {
-		all, err := base.Present(w.replica).Reveals(ctx, w.trust)
-		if err == nil {
-			w.reveals, err = objections.Of(all)
+	dir := folder.partial()
+	if folder.isIssued() {
+		dir = string(folder)
+	}
+	if err := w.addCase(ctx, n, readCase(filepath.Join(dir, caseFile))); err != nil {
+		return err
+	}
+	decrypted, err := w.write(ctx, dir, code, n)
+	if errors.Is(err, errMarked) {
+		return w.withholdMarked(n, row)
+	}
+	if err != nil {
+		return err
+	}
+	if folder != n.folders.original { // even if there was no original, a later run must not add one
+		if err := n.folders.original.withdraw(); err != nil {
+			return err
 		}
-		if err != nil {
-			return base.Undecided(ctx, fmt.Errorf("cannot read the canary tests: %w", err))
-		}
 	}
-	list, err := w.reveals.Revealing(checked.Receipt.Measurement)
-	checked.Summary.Standing.Objections = append(checked.Summary.Standing.Objections, list...)
-	return err
+	// A cancelled notice that was renamed back must not count as cancelled when it is next withdrawn.
+	if err := os.RemoveAll(filepath.Join(dir, cancelledFile)); err != nil {
+		return err
+	}
+	if err := move(dir, string(folder)); err != nil {
+		return err
+	}
+	row.Code = code
+	row.Link = link
+	row.Folder = filepath.Base(string(folder))
+	row.Evidence = decrypted
+	row.setValue(n.checked.Summary)
+	return nil
 }
 
-// fetch downloads a measurement's bundle and splits it into the files that "bundle get" writes. It verifies exactly
-// those bytes, as "receipt verify" would.
-func (w *noticeWriter) fetch(ctx context.Context, l listed) (*receiptcheck.Verified, map[string][]byte, error) {
-	if w.replicaLost != nil {
-		return nil, nil, w.replicaLost
+// withholdMarked withdraws the notices of a measurement whose evidence marks it as a canary.
+func (w *noticeWriter) withholdMarked(n *noticeDraft, row *indexRow) error {
+	s := n.checked.Summary.Standing
+	s.Objections = append(s.Objections, receipt.Objection{ID: receipt.CanaryRevealed, Text: errMarked.Error()})
+	*row.Assessment = n.checked.Assessment()
+	if err := n.folders.withdrawExcept(""); err != nil {
+		return err
 	}
-	answer, err := w.replica.GetBundle(ctx,
-		bundleRequest(&ledgerv1.MeasurementKey{MeterId: l.meter, Counter: l.counter}, nil, false))
-	if base.Unreached(err) {
-		w.replicaLost = err
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	bundle, err := receiptfile.WithoutStanding(answer.GetBundle())
-	if err != nil {
-		return nil, nil, err
-	}
-	standing, err := receiptfile.Standing(answer.GetBundle())
-	if err != nil && !errors.Is(err, receiptfile.ErrNoStanding) { // without a standing, the outcome is unknown
-		return nil, nil, err
-	}
-	files := map[string][]byte{bundleFile: bundle, standingFile: standing,
-		registerFile: receiptcheck.RegisterFile(answer.GetRegisterProof())}
-	checked, err := w.verify(files)
-	if err != nil {
-		return nil, nil, err
-	}
-	if r := checked.Receipt; r != nil && (r.Sample.MeterID != l.meter || r.Sample.Counter != l.counter) {
-		return nil, nil, &base.ExitError{Code: base.ExitRefuted, Err: fmt.Errorf(
-			"the replica sent counter %d of meter %s, want counter %d of meter %s; ask another one with --server",
-			r.Sample.Counter, r.Sample.MeterID, l.counter, l.meter)}
-	}
-	return checked, files, nil
+	row.withhold(n.folders, row.Assessment.HeadlineIn(w.zone))
+	return nil
 }
 
-// verify verifies a notice's files.
-func (w *noticeWriter) verify(files map[string][]byte) (*receiptcheck.Verified, error) {
-	o := w.options
-	o.Trust, o.Runner, o.Schema = w.trust, w.runner, receiptcheck.BuiltIn
-	return receiptcheck.Verify((&receiptcheck.Case{Entries: files}).File(), o)
-}
-
-// addCase adds the time stamps, the report and the case file to the files of an unchallenged measurement.
-func (w *noticeWriter) addCase(ctx context.Context, checked *receiptcheck.Verified,
-	files map[string][]byte) (err error) {
-	if w.stamps != nil {
-		request := feeder.Renewal{Trust: w.trust, Index: checked.Receipt.Proof.Index, Trees: checked.Trees(),
-			Stamps: w.stamps}
-		if files[renewalFile], _, err = request.Fetch(ctx, w.replica); err != nil {
+// addCase adds the time stamps, the report and the case file to a notice's files. The case file keeps the other
+// entries of earlier, which may be nil.
+func (w *noticeWriter) addCase(ctx context.Context, n *noticeDraft, earlier *receiptcheck.Case) (err error) {
+	checked := n.checked
+	request := feeder.Renewal{Trust: w.trust, Index: checked.Receipt.Proof.Index, Trees: checked.Trees(),
+		Stamps: w.stamps}
+	if w.stamps == nil {
+		request.Earlier = n.folders.keptRenewal()
+	}
+	if request.Stamps != nil || request.Earlier != nil {
+		if n.files[renewalFile], _, err = request.Fetch(ctx, w.replica); err != nil {
 			return fmt.Errorf("cannot add the time stamps: %w", err)
 		}
-		if checked, err = w.verify(files); err != nil {
+		if checked, err = w.verify(n); err != nil {
 			return err
 		}
 	}
 	e := receiptpage.Examination{File: bundleFile, Trust: w.trust, Authorities: w.authorities, Zone: w.zone,
 		Language: w.language}
-	if files[reportFile], err = reportPage(checked, e); err != nil {
+	if n.module != nil {
+		e.Module = receiptcheck.CaseModule
+	}
+	if n.files[reportFile], err = reportPage(checked, e); err != nil {
 		return err
 	}
-	module, given := w.modules[checked.Receipt.Claim.Algorithm]
-	if !given {
-		module = moduleOf(checked)
-	}
-	files[caseFile], err = packCase((&receiptcheck.Case{Entries: files}).File(), module, files[reportFile], nil)
+	n.files[caseFile], err = packCase(n.file(), moduleOf(checked), n.files[reportFile], earlier)
 	return err
 }
 
 // write fills dir and returns the names of the decrypted evidence in it. It writes the notice code first, so that a
 // later run can tell which measurement the evidence belongs to.
-func (w *noticeWriter) write(ctx context.Context, dir, code string, r *receipt.Receipt,
-	files map[string][]byte) (decrypted []string, err error) {
+func (w *noticeWriter) write(ctx context.Context, dir, code string, n *noticeDraft) (decrypted []string, err error) {
 	if err := os.MkdirAll(dir, noticeDirMode); err != nil {
 		return nil, err
 	}
 	if err := durable.WriteFile(filepath.Join(dir, codeFile), []byte(code+"\n"), noticeFileMode); err != nil {
 		return nil, err
 	}
-	if decrypted, err = w.writeEvidence(ctx, dir, r); err != nil {
+	if decrypted, err = w.writeEvidence(ctx, dir, n); err != nil {
 		return nil, err
 	}
-	for name, content := range files {
-		if content == nil { // there is no register proof before record version 5
+	for name, content := range n.files {
+		if content == nil { // not every bundle has every companion file
 			continue
 		}
 		if err := durable.WriteFile(filepath.Join(dir, name), content, noticeFileMode); err != nil {
@@ -280,51 +228,67 @@ func (w *noticeWriter) write(ctx context.Context, dir, code string, r *receipt.R
 	return decrypted, nil
 }
 
-// writeEvidence downloads and decrypts the pieces that are not yet in dir, if the caller has the evidence key. It
-// returns the names of the pieces in dir, or errMarked if one of them marks a canary.
-func (w *noticeWriter) writeEvidence(ctx context.Context, dir string, r *receipt.Receipt) (names []string, err error) {
+// writeEvidence adds the pieces that are not yet in dir. It copies them from an earlier notice or, if the caller has
+// the evidence key, downloads them. It returns the names of the pieces in dir, or errMarked if one marks a canary.
+func (w *noticeWriter) writeEvidence(ctx context.Context, dir string, n *noticeDraft) (names []string, err error) {
+	r := n.checked.Receipt
 	for i, piece := range r.Sample.Evidence {
 		name := fmt.Sprintf("evidence-%d%s", i+1, cmp.Or(evidenceExtensions[piece.MediaType], ".bin"))
 		file := filepath.Join(dir, name)
-		if begins, err := readStart(file, evidence.CanaryMarkBytes); evidence.IsCanary(begins) {
-			return nil, errMarked
-		} else if !errors.Is(err, fs.ErrNotExist) {
-			names = append(names, name)
+		switch copies := n.folders.copies(name); {
+		case slices.Contains(copies, file):
+		case len(copies) > 0:
+			err = copyEvidence(copies[0], file)
+		case w.reader == nil:
 			continue
+		default:
+			err = w.download(ctx, file, piece.Digest,
+				evidence.Context{NetworkID: r.Sample.NetworkID, MeterID: r.Sample.MeterID, MediaType: piece.MediaType})
 		}
-		if w.reader == nil {
-			continue
-		}
-		if w.gatewayLost != nil {
-			return nil, w.gatewayLost
-		}
-		content, _, err := w.reader.read(ctx, w.gateway, piece.Digest,
-			evidence.Context{NetworkID: r.Sample.NetworkID, MeterID: r.Sample.MeterID, MediaType: piece.MediaType})
 		if err != nil {
-			err = fmt.Errorf("cannot read evidence %s: %w", piece.Digest.Short(), err)
-			if base.Unreached(err) {
-				w.gatewayLost = err
-			}
 			return nil, err
 		}
-		if err := durable.WriteFile(file, content, 0o600); err != nil {
-			return nil, err
-		}
-		if names = append(names, name); evidence.IsCanary(content) {
+		if isMarked(file) {
 			return nil, errMarked
 		}
+		names = append(names, name)
 	}
 	return names, nil
 }
 
+func copyEvidence(from, to string) error {
+	content, err := os.ReadFile(from)
+	if err != nil {
+		return err
+	}
+	return durable.WriteFile(to, content, evidenceFileMode)
+}
+
+// download decrypts a piece of evidence into a file.
+func (w *noticeWriter) download(ctx context.Context, file string, piece digest.Digest, of evidence.Context) error {
+	if w.gatewayLost != nil {
+		return w.gatewayLost
+	}
+	content, _, err := w.reader.read(ctx, w.gateway, piece, of)
+	if err != nil {
+		err = fmt.Errorf("cannot read evidence %s: %w", piece.Short(), err)
+		if base.Unreached(err) {
+			w.gatewayLost = err
+		}
+		return err
+	}
+	return durable.WriteFile(file, content, evidenceFileMode)
+}
+
 var errMarked = errors.New("its evidence marks it as the signal of a canary test")
 
-// readStart returns up to n bytes from the start of a file.
-func readStart(name string, n int) ([]byte, error) {
+// isMarked reports whether a file can be read, and begins with the mark of a canary.
+func isMarked(name string) bool {
 	f, err := os.Open(name)
 	if err != nil {
-		return nil, err
+		return false
 	}
 	defer f.Close() //nolint:errcheck // it was only read.
-	return io.ReadAll(io.LimitReader(f, int64(n)))
+	begins, err := io.ReadAll(io.LimitReader(f, int64(evidence.CanaryMarkBytes)))
+	return err == nil && evidence.IsCanary(begins)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -12,7 +13,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -127,6 +130,75 @@ func TestOnlyAProvenUnchallengedMeasurementBecomesANotice(t *testing.T) {
 				t.Errorf("wrote %v with the code %q: %v", written, row.Code, err)
 			}
 		})
+	}
+}
+
+// heightRunner runs the module of receipttest.Height, which is not built in.
+type heightRunner struct{}
+
+func (heightRunner) Run(_, input []byte, fuelLimit uint64) ([]byte, uint64, error) {
+	result, fuel := receipttest.Height(20).Run(input, fuelLimit)
+	return result, fuel, nil
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func TestAReissueNeedsTheSameProofsAsANotice(t *testing.T) {
+	algorithm := receipttest.Height(20)
+	n := receipttest.FoundUnder(t, algorithm, state.RegisterSince)
+	n.Register("m-1")
+	n.NowUnix += 60
+	index := n.Measure([]int{0, 1}, receipttest.Capture{Meter: "m-1", Samples: receipttest.Pulse(500, 3)})[0]
+	n.NowUnix += 60
+	n.LayAnew("m-1", 8)
+	statements := must(state.GetMeter(n.Store, "m-1")).GetStatements()
+	right := must(record.Parse(n.Store.Leaves[statements[len(statements)-1]]))
+	correction := n.Correction("m-1", statements[0])
+	correction.Parameters = record.ToEnvelope(right.GetStatement()).Digest().Bytes()
+	n.Accept(n.Sign(correction, statetest.Body()))
+	b := n.BundleWithStanding(index)
+	encoded := must(receipt.BuildBundle(b))
+	writer := func() *noticeWriter {
+		return &noticeWriter{dir: t.TempDir(), page: "https://radar.example/check/", zone: time.UTC, reissue: true,
+			stale: math.MaxInt64, trust: n.Trust(), reveals: must(objections.Of(nil)), runner: heightRunner{},
+			modules: map[digest.Digest][]byte{n.Algorithm: algorithm.Module},
+			replica: &fixedReplica{answer: &ledgerv1.GetBundleResponse{Bundle: encoded, RegisterProof: n.RegisterProof(b)}}}
+	}
+	l := listed{meter: "m-1", counter: 1}
+	reveal := revealOf(t, must(receipt.ParseMeasurement(n.Store.Leaves[index])).Sample, index+10)
+	for cause, spoil := range map[string]func(*noticeWriter){
+		"--module":    func(w *noticeWriter) { w.modules = nil },
+		"--stale":     func(w *noticeWriter) { w.stale = math.MinInt64 },
+		"Test signal": func(w *noticeWriter) { w.reveals = must(objections.Of([]receipt.Stated{reveal})) },
+		"could not be ruled out": func(w *noticeWriter) {
+			w.replica = &fixedReplica{answer: &ledgerv1.GetBundleResponse{Bundle: encoded}}
+		},
+	} {
+		w := writer()
+		spoil(w)
+		row := w.process(t.Context(), l)
+		if row.Status != statusWithheld || !strings.Contains(row.Reason, cause) || len(must(os.ReadDir(w.dir))) > 0 {
+			t.Errorf("got %s: %s; want no folder, because of %q", row.Status, row.Reason, cause)
+		}
+	}
+
+	// A recheck takes the module from the case file, and keeps what a clerk has added to it.
+	w := writer()
+	path := filepath.Join(w.dir, w.process(t.Context(), l).Folder, caseFile)
+	added := must(receiptcheck.PackCase(map[string][]byte{"letter.pdf": {1}}, time.Time{}, readCase(path)))
+	must(0, os.WriteFile(path, added, 0o600))
+	w.modules = nil
+	w.reissued = must(findReissued(w.dir))
+	if row := w.process(t.Context(), l); row.Status != statusReissued {
+		t.Fatalf("got %s: %s", row.Status, row.Reason)
+	}
+	if others := readCase(path).Others; !slices.Contains(others, "letter.pdf") {
+		t.Errorf("the case file has only %q", others)
 	}
 }
 

@@ -49,7 +49,9 @@ func TestSurfacesAgreeWithTheModel(t *testing.T) {
 // compares all other surfaces with the model.
 func (s *served) watch() func(last bool) {
 	job := s.startMirror()
+	clerk := s.startClerk()
 	return func(last bool) {
+		clerk.work(last)
 		if job.poll(); !last {
 			s.export()
 			return

@@ -1,0 +1,197 @@
+package citizen
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/audit/receiptcheck"
+	"github.com/lacre-metrology/lacre/audit/receiptfile"
+	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
+)
+
+// A noticeDraft is a replica's answer about one measurement, completed from the measurement's earlier notices.
+type noticeDraft struct {
+	folders noticeFolders
+	files   map[string][]byte // by their names in a notice's folder
+	module  []byte            // nil if it is built in or not available
+	checked *receiptcheck.Verified
+	expired error // the replica's refusal to send the raw vector, or nil
+}
+
+func (n *noticeDraft) file() receiptcheck.File { return (&receiptcheck.Case{Entries: n.files}).File() }
+
+// fetch downloads a measurement's bundle and splits it into the files that "bundle get" writes. It verifies exactly
+// those bytes, as "receipt verify" would.
+func (w *noticeWriter) fetch(ctx context.Context, l listed, folders noticeFolders) (*noticeDraft, error) {
+	if w.replicaLost != nil {
+		return nil, w.replicaLost
+	}
+	n := &noticeDraft{folders: folders}
+	err := w.fetchFiles(ctx, l, n)
+	if base.Unreached(err) {
+		w.replicaLost = err
+	}
+	if err != nil {
+		return nil, err
+	}
+	claimed := receiptcheck.Claimed(n.files[bundleFile])
+	if _, builtIn := instrument.ByModule(claimed); builtIn == nil {
+		n.module = w.modules[claimed]
+		if n.module == nil {
+			n.module = folders.keptModule(claimed)
+		}
+	}
+	if n.checked, err = w.verify(n); err != nil {
+		return nil, err
+	}
+	if r := n.checked.Receipt; r != nil && (r.Sample.MeterID != l.meter || r.Sample.Counter != l.counter) {
+		return nil, &base.ExitError{Code: base.ExitRefuted, Err: fmt.Errorf(
+			"the replica sent counter %d of meter %s, want counter %d of meter %s; ask another one with --server",
+			r.Sample.Counter, r.Sample.MeterID, l.counter, l.meter)}
+	}
+	return n, w.addReveals(ctx, n.checked)
+}
+
+// fetchFiles sets n.files and n.expired.
+func (w *noticeWriter) fetchFiles(ctx context.Context, l listed, n *noticeDraft) error {
+	key := &ledgerv1.MeasurementKey{MeterId: l.meter, Counter: l.counter}
+	answer, err := w.replica.GetBundle(ctx, bundleRequest(key, nil, false))
+	if reason.Of(err) == reason.RawVectorExpired {
+		n.expired = err
+		answer, err = w.replica.GetBundle(ctx, bundleRequest(key, nil, true))
+	}
+	if err != nil {
+		return err
+	}
+	bundle, err := receiptfile.WithoutStanding(answer.GetBundle())
+	if err != nil {
+		return err
+	}
+	if bundle, err = n.folders.restoreRawVector(bundle); err != nil {
+		return err
+	}
+	standing, err := receiptfile.Standing(answer.GetBundle())
+	if err != nil && !errors.Is(err, receiptfile.ErrNoStanding) { // without a standing, the outcome is unknown
+		return err
+	}
+	n.files = map[string][]byte{bundleFile: bundle, standingFile: standing,
+		registerFile: receiptcheck.RegisterFile(answer.GetRegisterProof())}
+	return nil
+}
+
+// verify verifies a notice's files.
+func (w *noticeWriter) verify(n *noticeDraft) (*receiptcheck.Verified, error) {
+	o := w.options
+	o.Trust = w.trust
+	o.Runner = w.runner
+	o.Schema = receiptcheck.BuiltIn
+	if n.module != nil {
+		o.Module = func(digest.Digest) ([]byte, error) { return n.module, nil }
+	}
+	return receiptcheck.Verify(n.file(), o)
+}
+
+// addReveals adds the reveals that a replica left out of a bundle. The register proves the list of all reveals, but
+// not that a bundle has the ones about its measurement.
+func (w *noticeWriter) addReveals(ctx context.Context, checked *receiptcheck.Verified) error {
+	if o := checked.Assessment().Outcome; o != receipt.OutcomeUnchallenged && o != receipt.OutcomeCorrected {
+		return nil
+	}
+	if w.reveals == nil {
+		all, err := base.Present(w.replica).Reveals(ctx, w.trust)
+		if err == nil {
+			w.reveals, err = objections.Of(all)
+		}
+		if err != nil {
+			return base.Undecided(ctx, fmt.Errorf("cannot read the canary tests: %w", err))
+		}
+	}
+	list, err := w.reveals.Revealing(checked.Receipt.Measurement)
+	checked.Summary.Standing.Objections = append(checked.Summary.Standing.Objections, list...)
+	return err
+}
+
+// newestCorrection returns the record of the correction that decides the value. The outcome must be "corrected".
+func newestCorrection(a *receipt.Assessment) uint64 { return a.Objections[0].Record }
+
+// checkAnswer fails unless the replica's answer is a sufficient basis for withdrawing notices.
+func (n *noticeDraft) checkAnswer(ctx context.Context, a *receipt.Assessment) error {
+	if verdict := n.checked.Verdict; verdict != receipt.Verified {
+		return &base.ExitError{Code: base.ExitOf(verdict),
+			Err: fmt.Errorf("the bundle is %s: %s", verdict, n.checked.Conclusion)}
+	}
+	if a.Unsettled() {
+		return base.Undecided(ctx, errors.New("the replica's answer is signed with keys that have been replaced; ask "+
+			"another one with --server"))
+	}
+	if a.Outcome == receipt.OutcomeUnknown || a.Outcome == receipt.OutcomeUnchallenged {
+		if err := n.checkComplete(ctx, a); err != nil {
+			return err
+		}
+	}
+	if err := n.folders.checkCode(noticeCode(n.checked.Receipt)); err != nil {
+		return err
+	}
+	known := n.checked.Receipt.Proof.Certificate.Checkpoint.Size - 1
+	if a.Outcome == receipt.OutcomeCorrected {
+		known = newestCorrection(a)
+	}
+	if reissued := n.folders.corrections; len(reissued) > 0 && reissued[0] > known {
+		return base.Undecided(ctx, fmt.Errorf("the notice was reissued for the correction in record %d, which the "+
+			"replica's answer lacks; ask another one with --server", reissued[0]))
+	}
+	return nil
+}
+
+// checkComplete fails unless the replica has proven that it sent all statements.
+func (n *noticeDraft) checkComplete(ctx context.Context, a *receipt.Assessment) error {
+	// Without a register proof, a replica could omit a doubt statement that was recorded before the measurement.
+	unproven := n.files[registerFile] == nil && n.checked.Contents.LacksRegister()
+	if unproven || n.checked.Unused != "" || a.Applies(receipt.OutcomeUnknown) {
+		return base.Undecided(ctx, fmt.Errorf("objections could not be ruled out: %s", cmp.Or(n.checked.Unused,
+			"the replica did not prove that it sent all of them; ask another one with --server")))
+	}
+	return nil
+}
+
+// checkValue fails unless there is a value to use, with its raw vector and a proof that is no older than stale.
+func (n *noticeDraft) checkValue(ctx context.Context, a *receipt.Assessment, stale time.Duration) error {
+	if n.expired != nil && n.checked.Contents.RawVector == nil {
+		return fmt.Errorf("%w; no earlier notice in --out has a copy, so ask a replica that keeps raw vectors", n.expired)
+	}
+	if err := n.checkComplete(ctx, a); err != nil {
+		return err
+	}
+	if a.Use == receipt.NoValue {
+		return &base.ExitError{Code: base.ExitRefuted, Err: errors.New(n.whyNotRecalculated())}
+	}
+	// A replica that is cut off from the others can still prove that there was no objection when it last had contact,
+	// so check the age of the proof.
+	if asOf, err := time.Parse(time.RFC3339Nano, a.AsOf); err != nil || time.Since(asOf) > stale {
+		return base.Undecided(ctx, fmt.Errorf("the replica knows the objections only up to %s, which is more than "+
+			"%s ago (--stale); ask another one with --server, or check this machine's clock", a.AsOf, stale))
+	}
+	return nil
+}
+
+// whyNotRecalculated explains why a corrected measurement has no value to use.
+func (n *noticeDraft) whyNotRecalculated() string {
+	switch r := n.checked.Summary.Recalculated; {
+	case r != nil:
+		return cmp.Or(r.Why, r.Considered.Why)
+	case n.checked.Contents.RawVector == nil:
+		return "the replica sent no raw vector; ask another one with --server"
+	case moduleOf(n.checked) == nil:
+		return "the module is not built in; give --module FILE"
+	}
+	return "the correction names no parameters for this measurement's module"
+}

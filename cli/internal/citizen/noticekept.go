@@ -1,0 +1,83 @@
+package citizen
+
+// This file recovers from a measurement's earlier notices what a replica cannot supply. Anyone may have changed those
+// files, so everything is verified again, and a damaged copy counts as a missing one.
+
+import (
+	"iter"
+
+	"github.com/lacre-metrology/lacre/audit/receiptcheck"
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/sample"
+	"github.com/lacre-metrology/lacre/platform/userfile"
+)
+
+// readCase returns nil unless the file is a readable case file.
+func readCase(path string) *receiptcheck.Case {
+	content, err := userfile.Read(path, receiptcheck.MaxCaseBytes)
+	if err != nil {
+		return nil
+	}
+	c, err := receiptcheck.OpenCase(content)
+	if err != nil {
+		return nil
+	}
+	return c
+}
+
+// kept yields the content of each copy of a file: first those in the case files, and then those beside them.
+func (f noticeFolders) kept(name string) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for _, path := range f.copies(caseFile) {
+			if c := readCase(path); c != nil && c.Entries[name] != nil && !yield(c.Entries[name]) {
+				return
+			}
+		}
+		for _, path := range f.copies(name) {
+			if content, err := userfile.Read(path, receiptcheck.MaxCaseBytes); err == nil && !yield(content) {
+				return
+			}
+		}
+	}
+}
+
+// restoreRawVector adds the raw vector to a bundle that lacks it, if a notice has the one that the meter signed.
+func (f noticeFolders) restoreRawVector(bundle []byte) ([]byte, error) {
+	b, err := receipt.ParseBundle(bundle)
+	if err != nil || len(b.GetRawVector()) > 0 {
+		return bundle, err
+	}
+	r, err := receipt.Parse(b.GetReceipt())
+	if err != nil {
+		return bundle, nil //nolint:nilerr // the verifier reports it.
+	}
+	for content := range f.kept(bundleFile) {
+		earlier, err := receipt.ParseBundle(content)
+		if err == nil && sample.DigestRaw(earlier.GetRawVector()) == r.Sample.RawDigest {
+			b.RawVector = earlier.GetRawVector()
+			return receipt.BuildBundle(b)
+		}
+	}
+	return bundle, nil
+}
+
+// keptModule returns the module with the given digest, or nil.
+func (f noticeFolders) keptModule(want digest.Digest) []byte {
+	for module := range f.kept(receiptcheck.CaseModule) {
+		if digest.Plain(module) == want {
+			return module
+		}
+	}
+	return nil
+}
+
+// keptRenewal returns the longest renewal file, or nil. A file grows with each time stamp that a renewal adds.
+func (f noticeFolders) keptRenewal() (longest []byte) {
+	for content := range f.kept(renewalFile) {
+		if len(content) > len(longest) {
+			longest = content
+		}
+	}
+	return longest
+}
