@@ -62,8 +62,8 @@ row has the assessment, the value to use and one of these statuses:
   ready      the measurement is verified and unchallenged: send the notice
   reissued   it is corrected, and the notice has the recalculated value, which is
              not endorsed; it replaces any earlier notice
-  withheld   it is contested, corrected, late, refused or a test signal: no
-             folder is written
+  withheld   it is contested, corrected, late, refused or a test signal, or its
+             tolerance cannot be deducted: no folder is written
   withdrawn  like withheld, but an earlier run wrote a notice, whose folder is
              renamed to NAME.withdrawn; it stays withdrawn in all later runs
   failed     it could not be verified, or the notice could not be completed

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
@@ -24,7 +25,10 @@ type noticeDraft struct {
 	files   map[string][]byte // by their names in a notice's folder
 	module  []byte            // nil if it is built in or not available
 	checked *receiptcheck.Verified
-	expired error // the replica's refusal to send the raw vector, or nil
+
+	// These errors can prevent a notice, but never a withdrawal.
+	expiredErr error // the replica's refusal to send the raw vector
+	tableErr   error // why the corrected table could not be fetched
 }
 
 func (n *noticeDraft) file() receiptcheck.File { return (&receiptcheck.Case{Entries: n.files}).File() }
@@ -61,12 +65,12 @@ func (w *noticeWriter) fetch(ctx context.Context, l listed, folders noticeFolder
 	return n, w.addReveals(ctx, n.checked)
 }
 
-// fetchFiles sets n.files and n.expired.
+// fetchFiles sets n.files, n.expiredErr and n.tableErr.
 func (w *noticeWriter) fetchFiles(ctx context.Context, l listed, n *noticeDraft) error {
 	key := &ledgerv1.MeasurementKey{MeterId: l.meter, Counter: l.counter}
 	answer, err := w.replica.GetBundle(ctx, bundleRequest(key, nil, false))
 	if reason.Of(err) == reason.RawVectorExpired {
-		n.expired = err
+		n.expiredErr = err
 		answer, err = w.replica.GetBundle(ctx, bundleRequest(key, nil, true))
 	}
 	if err != nil {
@@ -85,6 +89,7 @@ func (w *noticeWriter) fetchFiles(ctx context.Context, l listed, n *noticeDraft)
 	}
 	n.files = map[string][]byte{bundleFile: bundle, standingFile: standing,
 		registerFile: receiptcheck.RegisterFile(answer.GetRegisterProof())}
+	n.files[tableFile], n.tableErr = history.TableFile(ctx, w.replica, answer.GetBundle())
 	return nil
 }
 
@@ -152,21 +157,26 @@ func (n *noticeDraft) checkAnswer(ctx context.Context, a *receipt.Assessment) er
 	return nil
 }
 
-// checkComplete fails unless the replica has proven that it sent all statements.
+// checkComplete fails unless the replica has proven that it sent all statements, and the table in force.
 func (n *noticeDraft) checkComplete(ctx context.Context, a *receipt.Assessment) error {
 	// Without a register proof, a replica could omit a doubt statement that was recorded before the measurement.
 	unproven := n.files[registerFile] == nil && n.checked.Contents.LacksRegister()
-	if unproven || n.checked.Unused != "" || a.Applies(receipt.OutcomeUnknown) {
+	if unproven || n.checked.Unused != "" || a.AsOf == "" {
 		return base.Undecided(ctx, fmt.Errorf("objections could not be ruled out: %s", cmp.Or(n.checked.Unused,
 			"the replica did not prove that it sent all of them; ask another one with --server")))
+	}
+	if a.TableUnproven() {
+		return base.Undecided(ctx, fmt.Errorf("the tolerance could not be checked: %w", cmp.Or(n.tableErr, errors.New(
+			"the replica did not prove which national table was in force, which needs record version 5"))))
 	}
 	return nil
 }
 
 // checkValue fails unless there is a value to use, with its raw vector and a proof that is no older than stale.
 func (n *noticeDraft) checkValue(ctx context.Context, a *receipt.Assessment, stale time.Duration) error {
-	if n.expired != nil && n.checked.Contents.RawVector == nil {
-		return fmt.Errorf("%w; no earlier notice in --out has a copy, so ask a replica that keeps raw vectors", n.expired)
+	if n.expiredErr != nil && n.checked.Contents.RawVector == nil {
+		return fmt.Errorf("%w; no earlier notice in --out has a copy, so ask a replica that keeps raw vectors",
+			n.expiredErr)
 	}
 	if err := n.checkComplete(ctx, a); err != nil {
 		return err

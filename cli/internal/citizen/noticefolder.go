@@ -33,6 +33,7 @@ const (
 	standingFile  = receiptcheck.CaseStanding
 	registerFile  = receiptcheck.CaseRegister
 	renewalFile   = receiptcheck.CaseRenewal
+	tableFile     = receiptcheck.CaseTable
 )
 
 // evidenceExtensions is fixed so that file names depend neither on the machine nor on text that a meter chose.

@@ -130,7 +130,7 @@ func (c listColumns) parse(r tabular.Row) listed {
 	case n > c.width: // an unquoted separator may have shifted another number into the counter's column
 		l.err = fmt.Errorf("the row has %d cells, want %d; name every column in a header, "+
 			"and quote any cell that contains the separator", n, c.width)
-	case n <= max(c.meter, c.counter):
+	case n <= max(c.meter, c.counter) || r.Cells[c.meter] == "": // such as a row of totals
 		l.err = fmt.Errorf("%.80q lacks the meter or the counter", strings.Join(r.Cells, ","))
 	default:
 		l = parseListed(r.Cells[c.meter], r.Cells[c.counter])

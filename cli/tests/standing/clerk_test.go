@@ -52,10 +52,14 @@ func (c *clerk) checkRenewals() {
 // decide updates a measurement's ticket, and returns its status. The certified value and each correction get at most
 // one notice, and only the notice with the value to use is not withdrawn.
 func (c *clerk) decide(m *measurement) (status string) {
+	a := c.offline(m)
+	if a.outcome == "unknown" {
+		return "failed"
+	}
 	t := c.tickets[m]
 	original := fmt.Sprintf("%s_%d", m.meter, m.counter)
 	due := ""
-	switch c.want(m).use {
+	switch a.use {
 	case "certified":
 		status = "ready"
 		due = original
@@ -87,8 +91,10 @@ func (c *clerk) checkReissues() {
 		status := c.decide(m)
 		t := c.tickets[m]
 		var want answer
-		if t.current != "" {
+		if status == "ready" || status == "reissued" {
 			want = c.want(m)
+		}
+		if t.current != "" {
 			folders = append(folders, t.current)
 		}
 		for _, name := range t.withdrawn {

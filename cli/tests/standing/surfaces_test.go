@@ -233,9 +233,8 @@ func (s *served) checkNotices() {
 	for i, m := range s.measurements {
 		r, a := rows[i], s.offline(m)
 		want := []any{"withheld", 0, 0, ""}
-		if a.outcome == "unchallenged" {
-			certified, _ := m.run(m.parameters.values)
-			want = []any{"ready", certified, a.considered, a.site}
+		if a.use == "certified" {
+			want = []any{"ready", a.value, a.considered, a.site}
 		} else if a.outcome == "unknown" {
 			want[0] = "failed"
 		}
