@@ -122,7 +122,7 @@ func (r *noticeRun) check() (page string, err error) {
 	case (r.reader.key == "") != (r.reader.purpose == ""):
 		return "", base.Usage("give --key and --purpose together: the ledger records why evidence is read")
 	case r.withdraw && r.reissue:
-		return "", base.Usage("give either --withdraw or --reissue; --reissue itself withdraws the notices that it replaces")
+		return "", base.Usage("give either --withdraw or --reissue, which withdraws the notices that it replaces")
 	case r.withdraw:
 		return "", nil
 	}

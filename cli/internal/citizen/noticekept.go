@@ -50,7 +50,7 @@ func (f noticeFolders) restoreRawVector(bundle []byte) ([]byte, error) {
 	}
 	r, err := receipt.Parse(b.GetReceipt())
 	if err != nil {
-		return bundle, nil //nolint:nilerr // the verifier reports it.
+		return bundle, nil // the verifier reports the damaged receipt
 	}
 	for content := range f.kept(bundleFile) {
 		earlier, err := receipt.ParseBundle(content)
