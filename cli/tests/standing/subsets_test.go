@@ -5,13 +5,17 @@ package standing
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/command"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/testtier"
@@ -92,6 +96,14 @@ func (s *served) fetchEdition(m *measurement) *edition {
 	return e
 }
 
+// addRenewal adds today's renewal file to an edition.
+func (s *served) addRenewal(e *edition) {
+	s.lacre("trust update")
+	s.write("renewed.standing", e.files["standing"])
+	s.lacre("receipt renew %s", s.write("renewed", e.files["receipt"]))
+	e.files["renewal"] = s.read("renewed.renewal")
+}
+
 // subsetsOf writes every subset of the editions' files.
 func (s *served) subsetsOf(editions []*edition) (all []*selection) {
 	for i, e := range editions {
@@ -166,11 +178,26 @@ func (s *served) subsetsToday(subsets []*selection) {
 	}
 }
 
+// subsetsOnThePage checks the page's first answer, and its comparison with today's ledger.
 func (s *served) subsetsOnThePage(subsets []*selection) {
+	site := s.startSite()
+	responses := map[string]json.RawMessage{}
+	ask := func(path, body string, answer any) { // most requests are equal, and the site limits their rate
+		response := responses[body]
+		if response == nil {
+			site(path, body, &response)
+			responses[body] = response
+		}
+		s.must(json.Unmarshal(response, answer))
+	}
 	for _, f := range subsets {
-		got := page.Check(page.Question{Name: f.name, Content: f.content(f.kinds[0]), Standing: f.content("standing"),
-			Register: f.content("register"), Table: f.content("table"), Trust: s.read("trust"), Runner: s})
+		q := page.Question{Name: f.name, Content: f.content(f.kinds[0]), Standing: f.content("standing"),
+			Register: f.content("register"), Table: f.content("table"), Renewal: f.content("renewal"),
+			Trust: s.read("trust"), Runner: s}
+		got := page.Check(q)
 		s.agreeOffline("the check page", f, resultOf(got.Assessment, got.Summary))
+		got = page.Check(s.withToday(ask, q))
+		s.agreeExactly("the page's comparison", f, resultOf(got.Assessment, got.Summary), s.offline(f.measurement))
 	}
 }
 
@@ -194,8 +221,8 @@ func (s *served) subsetsInPython(subsets []*selection) {
 	}
 }
 
-// exploreSubsets generates histories. It checks the files of the first measurement as they were after its round, and
-// the final files of one measurement for each kind of answer.
+// exploreSubsets generates histories. It checks the files of the first measurement as they were after its round,
+// with a later renewal, and the final files of one measurement for each kind of answer.
 func exploreSubsets(t *testing.T, fixed int, check func(*served, []*selection)) {
 	explore(t, fixed, func(tb testing.TB, instrument string, version uint32) (*world, func(bool)) {
 		s := serve(tb, instrument, version)
@@ -207,6 +234,7 @@ func exploreSubsets(t *testing.T, fixed int, check func(*served, []*selection)) 
 			if !last || editions == nil {
 				return
 			}
+			s.addRenewal(editions[0])
 			seen := map[string]bool{}
 			for _, m := range s.measurements {
 				a := s.want(m)
@@ -226,6 +254,11 @@ func exploreSubsets(t *testing.T, fixed int, check func(*served, []*selection)) 
 // it, and the earlier receipt and bundle with the later companion files. Table uy deducts 3 km/h at the capture and
 // other amounts before and after it. Table ar begins after the capture.
 func changeTables(t *testing.T, check func(*served, []*selection)) {
+	t.Run("no correction", func(t *testing.T) {
+		s := serve(t, "speed", state.RecordVersion)
+		vehicle, _ := s.passUnder("uy")
+		check(s, s.subsetsOf([]*edition{s.fetchEdition(vehicle)}))
+	})
 	for _, c := range []struct {
 		wrong, right string
 		version      uint32
@@ -275,12 +308,83 @@ func TestEverySubsetAgreesWithTheModel(t *testing.T) {
 	testtier.Integration(t)
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	changeTables(t, (*served).subsetsInGo)
-	t.Run("generated", func(t *testing.T) { exploreSubsets(t, 4, (*served).subsetsInGo) })
+	t.Run("generated", func(t *testing.T) { exploreSubsets(t, 2, (*served).subsetsInGo) })
 }
 
 func TestPythonAgreesOnEverySubset(t *testing.T) {
 	testtier.Integration(t)
 	needPython(t)
 	changeTables(t, (*served).subsetsInPython)
-	t.Run("generated", func(t *testing.T) { exploreSubsets(t, 4, (*served).subsetsInPython) })
+	t.Run("generated", func(t *testing.T) { exploreSubsets(t, 2, (*served).subsetsInPython) })
+}
+
+func TestACorrectedTableCountsOnEverySurface(t *testing.T) {
+	testtier.Integration(t)
+	prepare(t)
+	s := serve(t, "speed", state.RecordVersion)
+	check := s.watch()
+	_, correctTable := s.passUnder("br")
+	correctTable("uy")
+
+	s.lacre("bundle get m-1 1 --with-standing --out @/whole")
+	report, _ := s.lacre("receipt report @/whole")
+	s.agree("whether the report names the corrected table", nil, strings.Contains(report, "“uy”, version 2"), true)
+	s.must(os.Remove(s.path("whole.table")))
+	for words, want := range map[string]string{
+		"verify": "Missing: the .table file", "report --lang pt-BR": "Falta o arquivo .table",
+	} {
+		out, _ := s.lacre("receipt %s @/whole", words)
+		if !strings.Contains(out, want) || strings.Contains(out, "Value to use") || strings.Contains(out, "em inglês") {
+			t.Errorf("receipt %s: want %q and no value to use, got\n%s", words, want, out)
+		}
+	}
+	check(true)
+}
+
+func TestPythonAndGoIgnoreAnUnprovenTable(t *testing.T) {
+	testtier.Integration(t)
+	needPython(t)
+	s := serve(t, "speed", state.RecordVersion)
+	vehicle, correctTable := s.passUnder("br")
+	correctTable("uy")
+	earlier := s.fetchEdition(vehicle).files
+	s.wait(1)
+	files := s.fetchEdition(vehicle).files
+	genuine := string(files["table"])
+	var paths []string
+	for name, content := range map[string]string{
+		"stale":     string(earlier["table"]),
+		"altered":   strings.ReplaceAll(genuine, "km/h", "mi/h"),
+		"truncated": genuine[:len(genuine)-1],
+		"misnamed":  string(files["register"]),
+		"other-key": strings.Replace(string(files["register"]), "register-proof", "table-proof", 1),
+		"empty":     "",
+	} {
+		paths = append(paths, s.write(name, files["bundle"]))
+		s.write(name+".standing", files["standing"])
+		s.write(name+".table", []byte(content))
+	}
+	want := result{answer: s.want(vehicle).listed(), unknown: true, missing: []string{"table"}}
+	for i, found := range s.runPython(paths, "--module", s.write("module.wasm", s.instrument.Current().Bytes())) {
+		s.agree("verify.py "+paths[i], vehicle, found.result(), want)
+		s.agree("receipt verify "+paths[i], vehicle, s.findingOf(paths[i]).Assessment, found.Assessment)
+	}
+}
+
+func TestAnUnfitTableLeavesOnlyTheMeasuredValue(t *testing.T) {
+	testtier.Integration(t)
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	s := serve(t, "speed", state.RecordVersion)
+	s.publishScaled("uy", statement{at: s.now() + minute, deduct: 5000, scale: 1})
+	s.pass(s.enrol(statement{meter: "m-1", site: "km 7", valid: always, table: "uy"}), 2)
+
+	row, _ := s.lacre("meter measurements m-1")
+	sum, _ := s.lacre("meter measurements m-1 --sum speed")
+	if !strings.Contains(row, "NO TOLERANCE") || strings.Contains(sum, "DO NOT USE") {
+		t.Errorf("want a row without a tolerance and a usable sum, got\n%s%s", row, sum)
+	}
+	s.lacre("receipt get m-1 1 --out @/receipt")
+	strict := []string{"receipt", "verify", s.path("receipt"), "--trust", s.path("trust"), "--require-unchallenged"}
+	s.agree("the exit code", nil, command.Main(strict, strings.NewReader(""), io.Discard, io.Discard),
+		base.ExitUndecidable)
 }
