@@ -7,6 +7,7 @@ import (
 	"crypto"
 	"fmt"
 	"io"
+	"math/big"
 	"slices"
 	"strings"
 	"testing"
@@ -14,9 +15,11 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/heartbeat"
 	"github.com/lacre-metrology/lacre/core/internal/golden"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
@@ -158,6 +161,7 @@ func TestLimitsOfStatementsOnAMeter(t *testing.T) {
 		p.NowUnix += 10
 		p.vary(action, p.status(action, p.in(0)), theBody, "action", "effective_at_unix_nano")
 		p.record(p.status(action, p.in(0)))
+		p.vary("a suspension after that", p.status("SUSPEND", p.in(0)), theBody, "effective_at_unix_nano")
 	}
 	p.vary("a barred meter", p.status("SUSPEND", p.in(-99)), theBody, "action")
 	p.vary("a re-verification", p.Reverification("m-1", nil), theBody)
@@ -269,11 +273,15 @@ func TestLimitsOfConfigurations(t *testing.T) {
 	c.Observers = []*recordv1.Observer{{Id: "o-1", TlsSpki: stranger.Bytes()}}
 	p.vary("a configuration", c, theRoots)
 
+	c.Replicas[3].LogKey = c.Replicas[3].CosignerKey
+	p.once("one key for both purposes", c, theRoots)
+
 	p.recovering = true
 	c = recoveryOf(p.Network, 1, lockOf(p.Network, 0))
 	survivor := recovered(p.Replicas[0])
 	signers := slices.Concat(theRoots, by(survivor.Cosigner, survivor.Log))
 	p.vary("a recovery", c, signers, "recovery", "name", "quorum", "record_version", "ordering")
+	p.once("a survivor that leaves", recoveryOf(p.Network, 1, lockOf(p.Network, 0), lockOf(p.Network, 1)), signers)
 	lock := must(state.ParseRecoveryLock(record.ToEnvelope(c.Recovery.Locks[0])))
 	sweep{out: &p.out, decide: func() string {
 		c.Recovery.Locks[0].Payload = wire.MustEncode(lock)
@@ -375,5 +383,37 @@ func TestLimitsOfRepetitions(t *testing.T) {
 				break
 			}
 		}
+	}
+}
+
+func TestLimitsOfCountersAndTimes(t *testing.T) {
+	p := newProbe(t, "counters")
+	registration := p.MeterRegistration("m-2", spareKey)
+	registration.FirstCounter = 10
+	p.record(registration)
+	m := &statetest.Meter{Network: p.Network, ID: "m-2", Key: spareKey, Counter: 10}
+	var decide func() string
+	s := sweep{out: &p.out, decide: func() string { return decide() }}
+	for _, stage := range []string{"no sample", "sample 10", "samples 10 and 15"} {
+		fmt.Fprintf(&p.out, "\n# %s\n", stage)
+		capture := func(counter uint64, at int64) {
+			b := p.Batch(m.Peek(knowsGenesis(p.Network), atNano(at), func(h *sample.Header) { h.Counter = counter }))
+			decide = func() string { return p.offer(b.Raw, b.Records()...) }
+		}
+		s.axis("counter", numbers(2, 10, 11, 12, 15, 16, 17, 1<<62, 1<<62+1), func(n *big.Int) {
+			capture(n.Uint64(), p.in(-100))
+		})
+		s.axis("capture of counter 12", numbers(p.in(-200)-1, p.in(-200), p.in(-100)-1, p.in(-100), p.in(10), p.in(11)),
+			func(n *big.Int) { capture(12, n.Int64()) })
+		s.axis("heartbeat", numbers(0, 1, 10, 1<<62), func(n *big.Int) {
+			leaf := m.Heartbeat(func(h *heartbeat.Heartbeat) {
+				h.NewestCounter = n.Uint64()
+				h.NewestSample = digest.Digest{byte(n.Sign())}
+			})
+			decide = func() string { return p.offer(nil, leaf) }
+		})
+		p.AcceptCaptures(m.Capture())
+		m.Counter += 4
+		p.NowUnix += 100
 	}
 }

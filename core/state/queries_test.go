@@ -109,6 +109,7 @@ func TestADraftGetsTheLedgersDecision(t *testing.T) {
 	correction.Height = 0
 	equal(t, "a follower's draft", state.CheckMeterDraft(blockless{n.Store}, correction, nil, now), nil)
 	wantError(t, state.CheckMeterDraft(blockless{n.Store}, correction, chain, now), "missing below head")
+	wantError(t, state.CheckMeterDraft(n.Store, correction, nil, now), "not proven")
 
 	n.Accept(configOfBodies(n, 6, "pair", "third"))
 	suspension := suspensionOf(n, m.ID, now)
@@ -195,7 +196,8 @@ func TestAQuorumCountsEachReplicaOnce(t *testing.T) {
 	twice := slices.Concat(c.Cosignatures, c.Cosignatures)
 	equal(t, "the certificate", must(quorum.Assemble(c.Checkpoint, c.Log, twice)).Text(), c.Text())
 	c.Cosignatures[2] = c.Cosignatures[0]
-	equal(t, "too few", errOf(quorum.Assemble(c.Checkpoint, c.Log, c.Cosignatures)) != nil, true)
+	_, tooFew := errors.AsType[*tlog.PolicyError](errOf(quorum.Assemble(c.Checkpoint, c.Log, c.Cosignatures)))
+	equal(t, "too few", tooFew, true)
 	wantError(t, quorum.Check(yes{}, c), "cosigned twice")
 	c.Checkpoint.Origin += "0"
 	wantError(t, quorum.Check(yes{}, c), "the ledger's origin")
@@ -253,4 +255,51 @@ func TestASnapshotHasTheOpenPagesAndRebuildsTheRegister(t *testing.T) {
 	wantError(t, errOf(builder.Finish(header, digest.Zero)), "the register gives")
 	meter := state.Write{Key: []byte(state.MeterKey("m-1")), Value: []byte{1}}
 	wantError(t, errOf(new(state.RegisterBuilder).Add(copied, []state.Write{meter, meter})), "out of order")
+}
+
+func TestKeysAtTheEdges(t *testing.T) {
+	equal(t, "a prefix that ends in 0xff", state.WithPrefix("a\xff").Until, "b")
+	for _, key := range []string{"", state.PrefixPage, state.PrefixPage + "m-1/12345678", "??m-1\x0012345678"} {
+		_, _, ok := state.SplitPageKey([]byte(key))
+		equal(t, fmt.Sprintf("%q is a page", key), ok, false)
+	}
+	equal(t, "an unknown table is nil", must(state.GetTable(statetest.NewStore(), "br")) == nil, true)
+}
+
+func TestAFirstHeartbeatIsSignedByTheFirstKey(t *testing.T) {
+	n, _ := measuring(t, 6)
+	registration := n.MeterRegistration("new", spareKey)
+	registration.FirstCounter = 10
+	n.Accept(n.Sign(registration, theBody...))
+	n.Accept((&statetest.Meter{Network: n, ID: "new", Key: spareKey}).Heartbeat())
+}
+
+func TestAVerdictNeedsItsOwnSignalAndProof(t *testing.T) {
+	c := newProvenCanary(t)
+	for i := range 3 { // the second has the proof of a gap that was given up
+		for j, proof := range [][]byte{c.proofs[1], append(slices.Clone(c.proofs[i]), 0)} {
+			proofs := slices.Clone(c.proofs)
+			proofs[i] = proof
+			o, _ := c.offer(t, c.verdicts, proofs)
+			equal(t, fmt.Sprint("vector ", i, " with proof ", j, " stays open"), o.Open != nil, i != 1 || j != 0)
+		}
+	}
+
+	n, m := measuring(t, 6)
+	for _, early := range []bool{false, true} {
+		c := &canary{Network: n.Clone(t), expectation: &recordv1.CanaryExpectation{Salt: make([]byte, 32)}}
+		capture := m.Peek()
+		c.expectation.Vectors = []*recordv1.CanaryVector{{MeterId: m.ID, Counter: m.Counter, RawDigest: stranger.Bytes(),
+			Result: n.Batch(capture).Claims[0].Result}}
+		steps := []func(){func() { c.Accept(c.Sign(c.commitment(), theBody...)) }, func() { c.AcceptCaptures(capture) }}
+		if early {
+			slices.Reverse(steps)
+		}
+		steps[0]()
+		steps[1]()
+		reveal := c.reveal()
+		reveal.Verdicts = []recordv1.CanaryVerdict{recordv1.CanaryVerdict_CANARY_VERDICT_MISMATCH}
+		o := c.Submit([][]byte{c.Sign(reveal, theBody...)}, nil)[0]
+		equal(t, fmt.Sprint("a mismatch, measured before the commitment: ", early), o.Accepted, !early)
+	}
 }
