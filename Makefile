@@ -333,7 +333,7 @@ MUTATED := core/receipt/*.go core/state/*.go audit/internal/billing/*.go audit/i
 MUTATED += audit/receiptcheck/renewal.go
 # The packages whose tests run against the mutants. Those that kill the most in the least time come first.
 KILLERS ?= ./core/state ./core/receipt ./audit/internal/billing ./audit/internal/renewal ./audit/receiptcheck \
-	./cli/tests/decades ./cli/tests/standing
+	./audit/bills ./audit/measurements ./audit/receiptpage ./cli/tests/decades ./cli/tests/standing
 .PHONY: mutants
 mutants: bin/mutants ## plant MUTANTS (default: 100) faults chosen by SEED, and count those that the tests of KILLERS find
 	$(IN_MEMORY) bin/mutants -in '$(MUTATED)' -seed $(or $(SEED),$$RANDOM) -sample $(or $(MUTANTS),100) \

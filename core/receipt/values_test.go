@@ -62,6 +62,7 @@ func TestWordingOfValues(t *testing.T) {
 	show("whole units", func(c *receipt.Contents) { c.Table.Scale = 0 },
 		receipt.Value{Name: "sum", Unit: "km/h", Number: 7080})
 	show("an error that is only stated", func(c *receipt.Contents) { c.Table.ErrorOnlyStated = true }, usual)
+	show("rounding first", func(c *receipt.Contents) { c.Table.Value = "floor(sum)" }, usual)
 	show("one independent value", nil, usual, speed("_leading", 1))
 	for _, n := range []int64{-1, 4, math.MaxInt64} {
 		show("two independent values", nil, usual, speed("_leading", -1), speed("_trailing", n))
@@ -186,4 +187,62 @@ func TestACorrectedTableCountsOnceItIsProven(t *testing.T) {
 			t.Errorf("%q: got %q, want %q; needed table %q, certified table %v", table, got, want, c.NeededTable(), bare.Table)
 		}
 	}
+}
+
+func TestOnlyAnUnsettledStepMakesTheOutcomeUnknown(t *testing.T) {
+	s := &receipt.Summary{ClockSync: "synchronised", Standing: &receipt.Standing{Whole: true, Checkpoint: "now"}}
+	for name, caveat := range map[string]string{receipt.StepSigners: "signersReplaced",
+		receipt.StepCurrentLedger: "ledgerUnconfirmed"} {
+		for verdict, want := range map[receipt.Verdict]string{receipt.Verified: "unchallenged []",
+			receipt.Undecidable: "unknown [" + caveat + "]"} {
+			report := &receipt.Report{Verdict: receipt.Verified, Steps: []receipt.Step{{Name: name, Verdict: verdict}}}
+			if a := receipt.Assess(receipt.FactsOf(report, s)); fmt.Sprint(a.Outcome, " ", a.Caveats) != want {
+				t.Errorf("%s is %v: got %+v, want %s", name, verdict, a, want)
+			}
+		}
+	}
+}
+
+func TestAbsentInputsGiveNoAnswer(t *testing.T) {
+	s := newScene(t)
+	s.correct(offset(1007))
+	doubtMeter(s.Network)
+	c, _ := verifyWith(t, s.Network, s.bundle(), nil)
+	m := c.Receipt.Measurement
+	v := receipt.Verifier{Runner: runner{}}
+	if v.Recalculate(nil, c.Lives) != nil || v.Recalculate(c, nil) != nil ||
+		(*receipt.Summary)(nil).Figure(receipt.CertifiedValue) != nil || (*receipt.Contents)(nil).NeededTable() != "" {
+		t.Error("nil gives a result")
+	}
+	for lives, want := range map[*receipt.Lives]int{nil: 0, c.Lives: 2} {
+		if got := must(lives.Objections(m, s.index)).Against; len(got) != want {
+			t.Errorf("got %q, want %d objections", got, want)
+		}
+	}
+	if got := must(receipt.Marks(m, s.index, nil, c.Lives.Corrections[1:])); len(got) != 1 {
+		t.Errorf("without the meter's history, the marks are %v; want the doubt", got)
+	}
+	for want, lives := range map[string]*receipt.Lives{"no statements": {}, "follows the measurement": c.Lives} {
+		if _, err := receipt.StandingOf(m, 0, lives); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+	if _, err := receipt.DecodeOnMeter(c.Lives.Algorithm[0].Envelope); err == nil {
+		t.Error("an approval is a statement on a meter")
+	}
+}
+
+func TestObjectionsToAPeriodSaySo(t *testing.T) {
+	s := newScene(t)
+	act(s.Network, "m-1", recordv1.MeterAction_METER_ACTION_SUSPEND, s.captured-2)
+	act(s.Network, "m-1", recordv1.MeterAction_METER_ACTION_RESUME, s.captured-1)
+	c, _ := verifyWith(t, s.Network, s.bundle(), nil)
+	set := must(receipt.NewObjectionSet("m-1", s.Algorithm, c.Lives))
+	text := fmt.Sprintln(len(set.Ranges), "ranges")
+	for _, period := range []receipt.Span{{From: 1, Until: s.captured}, {From: s.captured, Until: math.MaxInt64}} {
+		for _, o := range set.To(receipt.Case{Index: 99, Captured: s.captured, Period: period}) {
+			text += o.Text + "\n"
+		}
+	}
+	golden.Text(t, "periods.txt", text)
 }

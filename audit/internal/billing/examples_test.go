@@ -201,3 +201,44 @@ func TestExamplesOfIntervals(t *testing.T) {
 	e.brief("an interval that has just begun", between(0, time.Hour), begun)
 	e.brief("an empty period", Options{FromUnixNano: at(time.Hour)}, hours("a", 0, 1)...)
 }
+
+func TestExamplesOfCopies(t *testing.T) {
+	e := newExamples(t, "copies")
+	// signed returns some of four hours, in the order of signing. A number after the hour replaces its opening readings.
+	signed := func(words string) (list []*receipt.Measurement) {
+		for i, word := range strings.Fields(words) {
+			m := hours("a", 0, 4)[word[0]-'0']
+			m.Sample.Counter = uint64(i) + 1
+			m.Sample.CapturedAtUnixNano = at(4 * time.Hour)
+			if _, reading, ok := strings.Cut(word, "="); ok {
+				m.Result.Values[interval.ValueImportRegister] = steps(reading)
+				m.Result.Values[interval.ValueExportRegister] = 0
+			}
+			list = append(list, m)
+		}
+		return list
+	}
+	for _, words := range []string{"1=0 0", "1=5 0", "0 1=0", "0 1=5 1", "0 1=5 1=6", "0 1=5 1 2", "2=0 1=0 0"} {
+		e.brief(words, Options{}, signed(words)...)
+		e.brief(words+", from the second hour", Options{FromUnixNano: at(time.Hour)}, signed(words)...)
+	}
+	for _, differing := range [][]int{{0, 1, 2, 3, 4, 5}, {0, 2}, {3, 8}} {
+		list := signed("0 1 0 1 1")
+		for _, i := range differing {
+			list[2+i/4].Result.Values[interval.ValueImports+i%4]++
+		}
+		e.brief(fmt.Sprint("copies that differ in the intervals ", differing), Options{}, list...)
+	}
+	const length = 10 * time.Second
+	for _, meter := range []string{"a", "b"} {
+		e.brief("a shorter window of "+meter, Options{}, window("a", 1, at(0), length), window(meter, 2, at(0), length/2))
+		e.brief("its second half", Options{}, window("a", 1, at(0), length), window(meter, 2, at(length/2), length/2))
+	}
+	installed := hours("a", 0, 1)[0]
+	installed.Result.Values[interval.ValuePowerCuts] = 1
+	e.brief("a new meter beside one that continued", Options{}, installed, hours("b", 0, 1)[0])
+	skipped := hours("a", 0, 3)
+	skipped[2].Sample.Counter++
+	e.brief("a skipped counter at the end", between(0, 2*time.Hour), skipped...)
+	e.brief("a skipped counter at the beginning", between(2*time.Hour, 3*time.Hour), skipped...)
+}

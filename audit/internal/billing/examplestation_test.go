@@ -15,6 +15,7 @@ import (
 
 // sessions returns a session for each letter, in the last 20 minutes of each hour. A session is valid (v), late
 // (l) or lost (x), or it has an unset clock (u), that and no energy (z), or a clock that is hours behind (b).
+// An unchecked clock is right (i).
 func (e *examples) sessions(registers int, letters string) (list []*receipt.Measurement) {
 	public, err := ocmfsim.PublicKey(stationKey)
 	e.check(err)
@@ -26,6 +27,8 @@ func (e *examples) sessions(registers int, letters string) (list []*receipt.Meas
 		switch letter {
 		case 'u', 'z':
 			clock = func(at time.Time) string { return stamp(at.AddDate(-56, 0, 0), "U") }
+		case 'i':
+			clock = func(at time.Time) string { return stamp(at, "I") }
 		case 'b':
 			clock = func(at time.Time) string { return stamp(at.Add(-150*time.Minute), "I") }
 		}
@@ -57,7 +60,8 @@ func TestExamplesOfSessions(t *testing.T) {
 	e := newExamples(t, "sessions")
 	middle := between(2*time.Hour, 5*time.Hour)
 	middle.Every = Every(time.Hour)
-	for _, letters := range []string{"vvvvv", "vvv", "lvlvv", "vvxvv", "vvuvv", "vuvvv", "vvvuv", "vzvvv", "vvvvvbv"} {
+	for _, letters := range []string{"vvvvv", "vvv", "lvlvv", "vvxvv", "vvuvv", "vuvvv", "vvvuv", "vzvvv",
+		"vvvvvbv", "iiiiibi", "iiibiii", "iiiiiiiibi"} {
 		list := e.sessions(lifeOnly, letters)
 		e.brief(letters, middle, list...)
 		e.brief(letters+" with open ends", Options{}, list...)
@@ -70,6 +74,7 @@ func TestExamplesOfSessions(t *testing.T) {
 	}
 	list := e.sessions(lifeOnly, "vvvvv")
 	e.full("a complete bill", middle, list...)
+	e.full("an incomplete bill", between(0, 2*time.Hour), list...)
 	e.assessments[list[1]] = assessed(receipt.Objection{ID: receipt.MeterDoubted, Text: "a doubt"})
 	e.meters = []string{"b"}
 	middle.Zone = zoneNamed(t, "Europe/Berlin")
