@@ -75,13 +75,13 @@ func (s stage) signed(signers []string, arguments ...string) string {
 	return draft + ".signed"
 }
 
-// table records Brazil's table, and returns when it takes effect. That time must be over 10 s ahead when the
+// table records a national table, and returns when it takes effect. That time must be over 10 s ahead when the
 // statement arrives, so a slow machine tries again with a later one.
-func (s stage) table() time.Time {
+func (s stage) table(definition string) time.Time {
 	s.Helper()
 	for lead := 12 * time.Second; ; lead *= 2 {
 		from := time.Now().Add(lead).Truncate(time.Second)
-		file := s.signed(nil, "table", "draft", "../../examples/tables/br.json", "--from", from.Format(time.RFC3339))
+		file := s.signed(nil, "table", "draft", definition, "--from", from.Format(time.RFC3339))
 		_, complaints, code := s.try("statement", "submit", file, "--network", s.site.Dir)
 		if code == 0 {
 			return from

@@ -18,7 +18,7 @@ const zone = "America/Sao_Paulo"
 // TestEverySurfaceGivesTheSameAssessment runs every situation through every surface.
 func TestEverySurfaceGivesTheSameAssessment(t *testing.T) {
 	s := stage{t, browser.Network(t), t.TempDir()}
-	inForce := s.table()
+	inForce := s.table("../../examples/tables/br.json")
 	phone := browser.Size{Width: 390, Height: 844}
 	check := browser.Open(t, s.site.URL+"check/?lang=en", phone)
 	check.In(zone)
