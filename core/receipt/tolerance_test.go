@@ -1,6 +1,7 @@
 package receipt_test
 
 import (
+	"bytes"
 	"testing"
 
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -64,7 +65,7 @@ func FuzzProveTable(f *testing.F) {
 			if a.Use != receipt.RecalculatedValue || table == nil || table.ID != "uy" || table.Version != 2 {
 				t.Errorf("use %s by table %+v, want the recalculated value by version 2 of uy", a.Use, table)
 			}
-		case string(proof) == string(genuine):
+		case bytes.Equal(proof, genuine):
 			t.Errorf("the genuine proof is refused: %v", err)
 		case a.Use != receipt.NoValue || !a.Applies(receipt.OutcomeUnknown):
 			t.Errorf("the assessment without a table is %+v", a)
