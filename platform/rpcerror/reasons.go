@@ -148,7 +148,8 @@ var Reasons = []Entry{
 	{reason.PermissionDenied, codes.PermissionDenied, false,
 		"The caller's TLS key has no role that allows this call (rule N1), or the network does not show measurements to " +
 			"this caller.",
-		"Call with the key of an authorised node or observer (`--as KEY.pem`), or give the measurement's notice code."},
+		"Call with the key of an authorised node or observer (`--as KEY.pem`); a notice code works too, but only " +
+			"if it matches the notice."},
 	{reason.KeyEnded, codes.PermissionDenied, false,
 		"A statement on the ledger ended the registration of the caller's key, or replaced the key (rule N1).",
 		"Use the newer key, or contact the signer of the statement that the detail names."},
