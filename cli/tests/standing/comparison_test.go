@@ -127,7 +127,8 @@ func newDriver(t *testing.T) (*driver, *meter) {
 	t.Helper()
 	prepare(t)
 	d := &driver{served: serve(t, "speed", state.RecordVersion)}
-	return d, d.register("m-1", "km 7", always)
+	m := d.register("m-1", "km 7", always)
+	return d, m
 }
 
 // instant returns the span that has only a measurement's capture time.

@@ -83,7 +83,8 @@ func (s *Server) catchUp(ctx context.Context, size uint64) (*follower.Snapshot, 
 
 // todaysFiles fetches a measurement's bundle without its raw vector. It skips a replica that is behind the snapshot or
 // hides the reveal of a canary test.
-func (s *Server) todaysFiles(ctx context.Context, snapshot *follower.Snapshot, code notice.Code) (*bundleFiles, error) {
+func (s *Server) todaysFiles(ctx context.Context, snapshot *follower.Snapshot,
+	code notice.Code) (*bundleFiles, error) {
 	known, err := s.revealsOf(ctx, snapshot, code.MeterID)
 	if err != nil {
 		return nil, err

@@ -3,7 +3,7 @@
 
 var lacre = lacre || {};
 
-/** @typedef {"file" | "compared" | "code"} Source the reader's file, that file with today's ledger, or a notice code */
+/** @typedef {"file" | "compared" | "code"} Source a file, that file with today's ledger, or a notice code */
 
 lacre.result = (() => {
   const { el, checkWords: t } = lacre, { unsettled, incomplete, lacksTolerance } = lacre.assessment;
@@ -42,7 +42,8 @@ lacre.result = (() => {
    * @returns {Facts}
    */
   const facts = (a) => {
-    const s = a.summary || {}, ledger = s.ledger || {}, approved = s.approved || {}, table = considered(a)?.table || {};
+    const s = a.summary || {}, ledger = s.ledger || {}, approved = s.approved || {};
+    const table = considered(a)?.table || {};
     /** @param {string[] | undefined} list */
     const join = (list) => new Intl.ListFormat(lacre.language, { type: "conjunction" }).format(list || []);
     return {
@@ -224,7 +225,8 @@ lacre.result = (() => {
     if (original?.atCapture !== "valid") {
       return fact(t("verification"), t("verificationLost", values));
     }
-    return fact(t(original.now.startsWith("corrected") ? "verificationCorrected" : "verification"), t("until", values));
+    const corrected = original.now.startsWith("corrected");
+    return fact(t(corrected ? "verificationCorrected" : "verification"), t("until", values));
   };
 
   /**

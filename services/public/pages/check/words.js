@@ -180,8 +180,8 @@ lacre.checkWords = lacre.words({
     unconfirmedWhy: "The server gave no valid proof. Try again later, or use another organisation's site.",
     compare: "Compare with today's ledger",
     compareWhy: "A file does not show what happened after it was made. Today's ledger shows whether the value has " +
-      "since been contested or corrected. The comparison sends this measurement's code to the server, which can then " +
-      "read the measurement.",
+      "since been contested or corrected. The comparison sends this measurement's code to the server, which can " +
+      "then read the measurement.",
     canaryWhy: "A notified body sent this signal to test the system. It must not be used for a fine or a bill.",
     lateWhy: "The record is genuine, but it reached the ledger too late to count.",
     contestedWhy: "The record is genuine. The competent authority decides whether its value still counts: show it " +
@@ -398,8 +398,8 @@ lacre.checkWords = lacre.words({
     unconfirmedWhy: "O servidor não forneceu uma prova válida. Tente mais tarde ou use o site de outra organização.",
     compare: "Comparar com o livro de registros de hoje",
     compareWhy: "Um arquivo não mostra o que aconteceu depois de gerado. O livro de hoje mostra se o valor foi " +
-      "contestado ou corrigido desde então. A comparação envia o código desta medição ao servidor, que passa a poder " +
-      "consultá-la.",
+      "contestado ou corrigido desde então. A comparação envia o código desta medição ao servidor, que passa a " +
+      "poder consultá-la.",
     canaryWhy: "Um órgão metrológico enviou este sinal para testar o sistema. Ele não pode gerar multa nem cobrança.",
     lateWhy: "O registro é autêntico, mas chegou tarde demais para valer.",
     contestedWhy: "O registro é autêntico. Cabe à autoridade competente decidir se o valor continua valendo: " +
