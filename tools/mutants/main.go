@@ -3,7 +3,9 @@
 //	mutants [-seed N] [-sample 100] [-only RE] -in 'PATTERN...' PACKAGE...
 //
 // It compiles all mutants of the matching files at once, each behind a switch, and runs the packages' tests against a
-// sample of them. It changes no source file. It runs in the repository's root, and docs/testing.md describes the method.
+// sample of them. It changes no source file. It runs in the repository's root.
+//
+// Source: docs/testing.md, "Planted faults".
 //
 // Invariant: a mutant counts as killed only if one test fails twice with it, and passes without it.
 package main

@@ -90,7 +90,8 @@ func TestTheSeedDeterminesTheSample(t *testing.T) {
 		t.Fatal(err)
 	}
 	first := sample(p.mutants, 1, 20)
-	if len(first) != 20 || !slices.Equal(first, sample(p.mutants, 1, 20)) || slices.Equal(first, sample(p.mutants, 2, 20)) {
+	if len(first) != 20 || !slices.Equal(first, sample(p.mutants, 1, 20)) ||
+		slices.Equal(first, sample(p.mutants, 2, 20)) {
 		t.Error("want 20 mutants, which are the same for the same seed and differ for another")
 	}
 }
