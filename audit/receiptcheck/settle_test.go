@@ -37,7 +37,8 @@ func TestTheReportExplainsAMissingOrLaterDate(t *testing.T) {
 		o := Options{Trust: succeed(trust.Parse(renewalVector("newest.trust")))}
 		if distrusted >= 0 {
 			o.Authorities = func(data, _ []byte) (authority string, date, end time.Time, err error) {
-				if slices.ContainsFunc(stamps[:distrusted], func(s *renewal.Stamp) bool { return bytes.Equal(s.Statement, data) }) {
+				matches := func(s *renewal.Stamp) bool { return bytes.Equal(s.Statement, data) }
+				if slices.ContainsFunc(stamps[:distrusted], matches) {
 					err = errors.New("distrusted")
 				}
 				return "authority", time.Unix(1, 0), time.Date(9000, 1, 1, 0, 0, 0, 0, time.UTC), err

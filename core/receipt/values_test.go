@@ -67,7 +67,8 @@ func TestWordingOfValues(t *testing.T) {
 	for _, n := range []int64{-1, 4, math.MaxInt64} {
 		show("two independent values", nil, usual, speed("_leading", -1), speed("_trailing", n))
 	}
-	show("late", func(c *receipt.Contents) { c.Receipt.Message.Disposition = recordv1.Disposition_DISPOSITION_LATE }, usual)
+	show("late", func(c *receipt.Contents) { c.Receipt.Message.Disposition = recordv1.Disposition_DISPOSITION_LATE },
+		usual)
 	show("error flags", func(c *receipt.Contents) { c.Receipt.Sample.StatusFlags = 2 }, usual)
 	show("checked signatures", nil, usual, count(schema.SignaturesChecked, 1), count("other", 0))
 	unchecked := []receipt.Value{usual, count(schema.SignaturesChecked, 0), count(schema.Intervals, 4)}
@@ -149,7 +150,8 @@ func TestAReaderReliesOnlyOnWhatItsBundleProves(t *testing.T) {
 			got := fmt.Sprint(err)
 			if err == nil {
 				r := must(p.reader.Read(t.Context(), p.m, s.index, 2))
-				got = fmt.Sprintf("%s, late %t, unknown %t, %d fetched", r.Assessment.Outcome, r.Late, r.StandingUnknown, fetched)
+				got = fmt.Sprintf("%s, late %t, unknown %t, %d fetched",
+					r.Assessment.Outcome, r.Late, r.StandingUnknown, fetched)
 			}
 			if !strings.Contains(got, want) {
 				t.Errorf("case %d, trust bundle %t: got %q, want %q", i, j == 0, got, want)
@@ -176,7 +178,8 @@ func TestACorrectedTableCountsOnceItIsProven(t *testing.T) {
 				t.Error("a receipt is updated from an incomplete history")
 			}
 		}
-		if must(0, c.Update(c.Lives)); c.Table == nil {
+		must(0, c.Update(c.Lives))
+		if c.Table == nil {
 			t.Error("an update without tables removes the bundle's table")
 		}
 		must(0, c.Lives.ReadTables(c.Receipt.Measurement, s.Store))
@@ -184,7 +187,8 @@ func TestACorrectedTableCountsOnceItIsProven(t *testing.T) {
 		want := map[string]string{"": "no national table applies", "br": "considered 21.567", "uy": "was in force"}[table]
 		got := v.Recalculate(c, c.Lives).Considered.String()
 		if !strings.Contains(got, want) || c.NeededTable() != "" || bare.Table.GetVersion() != 2 {
-			t.Errorf("%q: got %q, want %q; needed table %q, certified table %v", table, got, want, c.NeededTable(), bare.Table)
+			t.Errorf("%q: got %q, want %q; needed table %q, certified table %v",
+				table, got, want, c.NeededTable(), bare.Table)
 		}
 	}
 }

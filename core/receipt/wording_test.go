@@ -45,7 +45,8 @@ type transcript struct {
 }
 
 func (tr *transcript) add(title, text string) {
-	lines := slices.DeleteFunc(strings.SplitAfter(digestText.ReplaceAllString(text, "HASH"), "\n"), treeLines.MatchString)
+	text = digestText.ReplaceAllString(text, "HASH")
+	lines := slices.DeleteFunc(strings.SplitAfter(text, "\n"), treeLines.MatchString)
 	fmt.Fprintf(tr, "# %s (%+d lines)\n", title, len(lines)-len(tr.first))
 	for _, line := range lines {
 		if !slices.Contains(tr.first, line) {

@@ -134,7 +134,8 @@ func (p *probe) status(action string, at int64) *recordv1.MeterStatus {
 
 func (p *probe) verified(in int64) *recordv1.MeterStatus {
 	m := p.status("VERIFIED", 0)
-	m.Verification = &recordv1.Verification{Certificate: "c", ValidFromUnixNano: p.in(in), ValidUntilUnixNano: p.in(9000)}
+	m.Verification = &recordv1.Verification{Certificate: "c", ValidFromUnixNano: p.in(in),
+		ValidUntilUnixNano: p.in(9000)}
 	return m
 }
 

@@ -226,7 +226,8 @@ func TestASnapshotHasTheOpenPagesAndRebuildsTheRegister(t *testing.T) {
 		copied.Values[string(key)] = value
 		return nil
 	}), nil)
-	for page, want := range []string{"false true", "true false", "false false", "false false", "false true", "true false"} {
+	for page, want := range []string{"false true", "true false", "false false", "false false", "false true",
+		"true false"} {
 		key := state.PageKey("m-1", uint64(page)*size)
 		equal(t, fmt.Sprint("page ", page, " is copied, omitted"),
 			fmt.Sprint(copied.Values[key] != nil, must(state.OmittedFromSnapshot(copied, []byte(key), height))), want)

@@ -38,7 +38,7 @@ func (c *campaign) run(ctx context.Context, r *runner, patterns []string) error 
 		if len(c.with(alive)) == 0 {
 			return nil
 		}
-		fmt.Fprintf(c.out, "%d alive before %s\n", len(c.with(alive)), dir)
+		c.printf("%d alive before %s\n", len(c.with(alive)), dir)
 		tests, err := r.build(ctx, dir)
 		if err != nil {
 			return err
@@ -47,9 +47,11 @@ func (c *campaign) run(ctx context.Context, r *runner, patterns []string) error 
 			return err
 		}
 	}
-	fmt.Fprintf(c.out, "%d alive before the integration tier\n", len(c.with(alive)))
+	c.printf("%d alive before the integration tier\n", len(c.with(alive)))
 	return c.runTests(ctx, c.postponed)
 }
+
+func (c *campaign) printf(format string, args ...any) { _, _ = fmt.Fprintf(c.out, format, args...) }
 
 func (c *campaign) with(s status) []*mutant {
 	return slices.DeleteFunc(slices.Clone(c.mutants), func(m *mutant) bool { return m.status != s })
@@ -58,7 +60,7 @@ func (c *campaign) with(s status) []*mutant {
 func (c *campaign) runTests(ctx context.Context, tests []test) error {
 	for _, t := range tests {
 		if err := c.search(ctx, t, c.with(alive)); errors.Is(err, errUnreliable) {
-			fmt.Fprintf(c.out, "ignoring %v: %v\n", t, err)
+			c.printf("ignoring %v: %v\n", t, err)
 		} else if err != nil {
 			return err
 		}
@@ -121,14 +123,14 @@ func (c *campaign) confirm(ctx context.Context, t test, m *mutant, first outcome
 	r, err := c.execute(ctx, t, []*mutant{m})
 	if err == nil && r.outcome == failed && len(r.fired) == 1 {
 		m.status = killed
-		fmt.Fprintf(c.out, "killed     %s  by %v\n", m.name(), t)
+		c.printf("killed     %s  by %v\n", m.name(), t)
 	}
 	return err
 }
 
 // report prints the mutants that were not killed, and the score.
 func (c *campaign) report() {
-	fmt.Fprintln(c.out)
+	c.printf("\n")
 	for _, m := range c.mutants {
 		label := "survived"
 		switch {
@@ -139,7 +141,7 @@ func (c *campaign) report() {
 		case !m.fired:
 			label = "unreached"
 		}
-		fmt.Fprintf(c.out, "%-10s %s  %s\n", label, m.name(), m.condition)
+		c.printf("%-10s %s  %s\n", label, m.name(), m.condition)
 	}
-	fmt.Fprintf(c.out, "%d of %d mutants killed\n", len(c.with(killed)), len(c.mutants))
+	c.printf("%d of %d mutants killed\n", len(c.with(killed)), len(c.mutants))
 }

@@ -61,13 +61,13 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	if len(mutants) == 0 {
 		return fmt.Errorf("none of the %d mutants is selected; check -in, -only and -sample", len(p.mutants))
 	}
-	fmt.Fprintf(out, "seed %d: %d of %d mutants\n", *seed, len(mutants), len(p.mutants))
 
 	r, err := newRunner(p, *timeout)
 	if err != nil {
 		return err
 	}
 	c := &campaign{mutants: mutants, execute: r.execute, out: out}
+	c.printf("seed %d: %d of %d mutants\n", *seed, len(mutants), len(p.mutants))
 	if err = c.run(ctx, r, flags.Args()); err != nil {
 		err = fmt.Errorf("not all tests have run: %w", err)
 	}

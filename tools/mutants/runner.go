@@ -126,7 +126,7 @@ func (r *runner) build(ctx context.Context, dir string) (tests []test, err error
 	if err != nil {
 		return nil, err
 	}
-	scripts, err := filepath.Glob(filepath.Join(dir, "testdata/script/*.txtar"))
+	scripts, err := filepath.Glob(filepath.Join(dir, "testdata", "script", "*.txtar"))
 	if err != nil {
 		return nil, err
 	}

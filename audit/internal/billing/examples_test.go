@@ -85,7 +85,8 @@ func between(from, until time.Duration) Options {
 	return Options{FromUnixNano: at(from), UntilUnixNano: at(until)}
 }
 
-// windows returns a window of ten seconds for each letter: v is valid, r refused, l late, and x lost. A dash is a pause.
+// windows returns a window of ten seconds for each letter: v is valid, r refused, l late, and x lost.
+// A dash is a pause.
 func windows(meter, letters string) (list []*receipt.Measurement) {
 	counter := uint64(0)
 	for i, letter := range letters {
@@ -110,7 +111,8 @@ func windows(meter, letters string) (list []*receipt.Measurement) {
 func TestExamplesOfWindows(t *testing.T) {
 	e := newExamples(t, "windows")
 	const length, slack = 10 * time.Second, 10 * time.Millisecond
-	for _, letters := range []string{"vrrlvv", "vr-rvv", "v-r-vv", "vxxvxv", "rvvvvr", "rrvvrr", "vrxrvv", "vxvvvxv", "v----v"} {
+	for _, letters := range []string{"vrrlvv", "vr-rvv", "v-r-vv", "vxxvxv", "rvvvvr", "rrvvrr", "vrxrvv",
+		"vxvvvxv", "v----v"} {
 		e.brief(letters, between(length, 5*length), windows("a", letters)...)
 		e.brief(letters+" with open ends", Options{}, windows("a", letters)...)
 	}
@@ -124,7 +126,8 @@ func TestExamplesOfWindows(t *testing.T) {
 			window("b", 1, at(length+shift), length))
 	}
 	for _, early := range []time.Duration{slack, slack + 1} {
-		e.brief(fmt.Sprint("a period that begins ", early, " early"), between(length-early, 2*length), windows("a", "-v")...)
+		e.brief(fmt.Sprint("a period that begins ", early, " early"), between(length-early, 2*length),
+			windows("a", "-v")...)
 	}
 	e.brief("two meters refuse in turn", Options{}, append(windows("a", "vr"), windows("b", "--rv")...)...)
 
@@ -134,8 +137,8 @@ func TestExamplesOfWindows(t *testing.T) {
 	}
 	e.assessments[list[4]] = assessed(receipt.Objection{ID: receipt.ParametersCorrected, Text: "a correction"})
 	e.meters = []string{"c"}
-	e.full("objections, steps and three meters", Options{UntilUnixNano: at(245 * time.Second), Every: Every(time.Minute)},
-		list...)
+	e.full("objections, steps and three meters",
+		Options{UntilUnixNano: at(245 * time.Second), Every: Every(time.Minute)}, list...)
 	e.meters = nil
 	e.brief("objections at both ends", between(length/2, 35*time.Second), list[:6]...)
 	e.full("one window", Options{Zone: zoneNamed(t, "Europe/Berlin")}, windows("a", "v")...)

@@ -51,8 +51,8 @@ func TestEachDivisorOfAnHourIsAStep(t *testing.T) {
 func TestEveryHourOfALongDayIsInThatDay(t *testing.T) {
 	zone := zoneNamed(t, "Europe/Berlin")
 	first := time.Date(2026, 10, 25, 0, 0, 0, 0, zone)
-	for hour := range time.Duration(25) {
-		if from, _ := Day.around(first.Add(hour*time.Hour).UnixNano(), zone); from != first.UnixNano() {
+	for hour := range 25 {
+		if from, _ := Day.around(first.Add(time.Duration(hour)*time.Hour).UnixNano(), zone); from != first.UnixNano() {
 			t.Errorf("hour %d is in the day from %v", hour, utc(from))
 		}
 	}

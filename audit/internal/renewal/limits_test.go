@@ -19,7 +19,8 @@ func TestLimitsOfAStamp(t *testing.T) {
 			}
 		}
 	}
-	if _, err := NewStamp(bytes.Replace(statement, []byte("earlier "), []byte("earlier 0"), 1), [][]byte{{1}}); err == nil {
+	padded := bytes.Replace(statement, []byte("earlier "), []byte("earlier 0"), 1)
+	if _, err := NewStamp(padded, [][]byte{{1}}); err == nil {
 		t.Error("a statement with a padded number is accepted")
 	}
 }

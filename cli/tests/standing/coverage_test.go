@@ -76,8 +76,8 @@ func (h history) situations(m *measurement, a answer) map[string]bool {
 	}
 }
 
-// require reports the number of ordered pairs of kinds, and how often each situation occurred. With the gate's seed, it
-// fails if there are fewer pairs than wanted, or if a situation is missing. Another seed may miss one by chance.
+// require reports the number of ordered pairs of kinds, and how often each situation occurred. With the gate's seed,
+// it fails if there are fewer pairs than wanted, or if a situation is missing. Another seed may miss one by chance.
 func (c *coverage) require(t *testing.T, pairs int, situations ...[]string) {
 	t.Helper()
 	missing := t.Logf
