@@ -49,7 +49,7 @@ func prepare(t *testing.T) {
 }
 
 // limits are the speed limits of the sites, in km/h.
-var limits = map[string]int64{"km 7": 60, "km 70": 110}
+var limits = map[string]int64{"km 7": 60, "km 9": 60, "km 70": 110}
 
 // A job is lacre-mirror with the ticket job of docs/operate/mirror.md, and the model of that job.
 type job struct {
