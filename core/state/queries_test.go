@@ -304,3 +304,12 @@ func TestAVerdictNeedsItsOwnSignalAndProof(t *testing.T) {
 		equal(t, fmt.Sprint("a mismatch, measured before the commitment: ", early), o.Accepted, !early)
 	}
 }
+
+func TestAFollowerRefusesAStatementThatTheLedgerWouldRefuse(t *testing.T) {
+	n, m := measuring(t, 6)
+	before := n.Store.Clone()
+	status := n.BrokenSeal(m.ID, 0)
+	index := n.Accept(n.Sign(status, theBody...))
+	leaves := []state.Leaf{{Record: n.Sign(status, spareKey)}, {Record: n.Store.Leaves[index+1]}}
+	wantError(t, errOf(state.ReplayAdministrative(before, before.Head(), state.Options{}, leaves)), "NOT_AUTHORISED")
+}
