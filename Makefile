@@ -312,7 +312,8 @@ tamper: ## flip every bit of receipts, bundles, a small ledger and its Raft log 
 .PHONY: standing
 standing: ## compare HISTORIES (default: 20,000) generated histories with the assessment, and SURFACES (default: 50) with every surface
 	$(IN_MEMORY) $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/standing -run TestCore -histories $(or $(HISTORIES),20000)
-	$(IN_MEMORY) $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/standing -run TestSurfaces -histories $(or $(SURFACES),50)
+	$(IN_MEMORY) $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/standing -run 'TestSurfaces|TestEverySubset' \
+		-histories $(or $(SURFACES),50)
 
 .PHONY: intentions
 intentions: ## carry out HISTORIES (default: 10,000) generated histories of an examiner's intentions, and compare the ledger
