@@ -91,7 +91,8 @@ func (d *Drafting) columns() ([]string, error) {
 		return slices.Concat([]string{"meter", "model", "type-approval", "channels", "certificate", "from", "until",
 			"public-key", "tls-spki", "report"}, sited, stationColumns(schemas), parameterColumns(schemas)), nil
 	case d.Change == Parameters:
-		return slices.Concat([]string{"meter", "at", "reason"}, sited, stationColumns(schemas), parameterColumns(schemas)), nil
+		return slices.Concat([]string{"meter", "at", "reason"}, sited, stationColumns(schemas),
+			parameterColumns(schemas)), nil
 	case d.Change == Resealed:
 		return []string{"meter", "seal", "certificate", "from", "until", "public-key", "tls-spki", "reason",
 			"report"}, nil
