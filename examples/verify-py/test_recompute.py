@@ -217,7 +217,7 @@ class Measurements(unittest.TestCase):
     def test_command_line(self) -> None:
         speed = str(ALGORITHMS / "speed/speed.wasm")
         for arguments, code, want in (
-                ([], 0, "As of: 2026-"),
+                (["--module", speed], 0, "As of: 2026-"),
                 (["--module", speed], 0, "Value to use: considered speed 79.000 km/h (measured 86.518 km/h), recalc"),
                 (["--json"], 0, "the value cannot be recalculated: give --module"),
                 (["--module", speed, "--max-fuel", "9"], 0, "allow it with --max-fuel 100000000"),
