@@ -225,3 +225,19 @@ func TestS6_AStatementHiddenAmongOthers(t *testing.T) {
 		t.Errorf("%s", report.String())
 	}
 }
+
+// Every correction of old parameters records a doubt about a statement, which must not affect other meters.
+func TestS6_OnlyADoubtAboutAnotherMetersStatementIsUnrelated(t *testing.T) {
+	for id, want := range map[string]receipt.Verdict{"m-1": receipt.Undecidable, "m-2": receipt.Verified} {
+		n, index, captured := marked(t)
+		n.Register("m-2")
+		about := record.SubjectStatement(digest.Digest(n.Header(record.SubjectMeter(id)).GetPredecessor()))
+		n.Accept(n.Sign(n.Doubt(about, &recordv1.CaptureSpan{FromUnixNano: captured}), statetest.Body()))
+		b := n.BundleWithStanding(index)
+		b.Standing.Others = append(b.Standing.Others, b.Standing.Corrections...)
+		b.Standing.Corrections = nil
+		if _, report := verify(t, n, b, nil); report.Step(receipt.StepStanding).Verdict != want {
+			t.Errorf("with a doubt about a statement of %s, want the standing %s:\n%s", id, want, report.String())
+		}
+	}
+}

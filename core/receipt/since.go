@@ -98,9 +98,10 @@ func (c *checker) concerned(subject string) bool {
 	if subject == record.SubjectMeter(meter) || subject == record.SubjectAlgorithm(module) {
 		return true
 	}
-	return slices.ContainsFunc(SubjectsOfMarks(meter, module), func(s string) bool {
-		return s == subject || strings.HasSuffix(s, "/") && strings.HasPrefix(subject, s)
-	})
+	if about, ok := strings.CutPrefix(subject, record.SubjectDoubt("")); ok && c.contents.Lives != nil {
+		return slices.Contains(doubtable(c.receipt.Measurement, c.contents.Lives.Meter), about)
+	}
+	return subject == record.SubjectCorrection(meter)
 }
 
 func (c *checker) ascending(list []*recordv1.ProvenRecord, i int) error {

@@ -25,12 +25,6 @@ class Wrong:
         self.body, self.digest = statement.body, statement.digest
 
 
-def subjects(meter, module):
-    """The subjects of statements that can affect a measurement. A subject that ends in a slash is a prefix."""
-    return ["meter/" + meter, "algorithm/" + module, "correction/" + meter, "doubt/meter/" + meter, "doubt/algorithm/" + module,
-            "doubt/statement/"]
-
-
 def opened(verifier, stated):
     """A bundle's corrections and doubts: each about this meter or what it is in doubt about, on one subject without a gap."""
     items, header = (verifier.bundle["standing"] or {"corrections": []})["corrections"], verifier.header

@@ -2,7 +2,6 @@
 from typing import Any, Optional
 
 import crypto
-import marks
 import register
 import wire
 from statements import APPROVAL, STATEMENT, TYPES, Missing, Statement, parse_record, payload_type
@@ -102,16 +101,22 @@ class Since:
         if version != (self.table["version"] if self.table else 0):
             self.table_rejected = True
             raise Missing("version %d of the national table was in force at the capture" % version)
-        meter, module = "meter/" + self.header["meter_id"], "algorithm/" + self.claim["algorithm"].hex()
         newest = {s.statement.body["header"]["subject"]: s.statement.digest for s in self.on_meter + self.marks}
-        newest[module] = self.on_module[-1].statement.digest
-        rollovers = {item["index"] for item in self.bundle["rollovers"]}
-        doubtable = [meter, module]
-        doubtable += ["statement/" + s.statement.digest.hex() for s in self.on_meter if s.index not in rollovers]
-        for subject in [meter, module, "correction/" + self.header["meter_id"]] + ["doubt/" + s for s in doubtable]:
+        newest["algorithm/" + self.claim["algorithm"].hex()] = self.on_module[-1].statement.digest
+        for subject in self.subjects():
             if proven.newest(subject) != newest.get(subject, b""):
                 raise Missing("the register has a statement on %s that the bundle lacks" % subject)
         return "the register after block %d has no other statement about meter or module" % last["height"]
+
+    def subjects(self) -> list[str]:
+        """Returns the subjects of the statements that can affect the measurement."""
+        meter = "meter/" + self.header["meter_id"]
+        module = "algorithm/" + self.claim["algorithm"].hex()
+        rollovers = {item["index"] for item in self.bundle["rollovers"]}
+        on_meter = self.on_meter or []  # the history may be unverified
+        doubtable = [meter, module]
+        doubtable += ["statement/" + s.statement.digest.hex() for s in on_meter if s.index not in rollovers]
+        return [meter, module, "correction/" + self.header["meter_id"]] + ["doubt/" + s for s in doubtable]
 
     def reveal(self, item: dict[str, Any]) -> Optional[Stated]:
         """Returns a proven item if it reveals that the measurement is a canary."""
@@ -129,8 +134,7 @@ class Since:
             return False  # it is about something else
         body = Statement(leaf, kind).body
         subject = "algorithm/" + body["algorithm"].hex() if kind == APPROVAL else (body["header"] or {"subject": ""})["subject"]
-        return any(s == subject or s.endswith("/") and subject.startswith(s)
-                   for s in marks.subjects(self.header["meter_id"], self.claim["algorithm"].hex()))
+        return subject in self.subjects()
 
     def ascending(self, items):
         need(all(x["index"] < y["index"] for x, y in zip(items, items[1:])), "records do not ascend")

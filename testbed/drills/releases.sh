@@ -125,16 +125,6 @@ judge moved "1 2 3" unchallenged --deducted 7
 decide rival meter correct moved --parameter "channel_spacing=2.5 m" --at "$(at "+1 hour")" --reason "measured again"
 judge moved 1 corrected --deducted 7 --later-signer
 judge moved "2 3" corrected --deducted 7
-register relaid --module "speed 1.2.0" --table roads # a correction of the past alone, with its carrier
-pass relaid
-decide inspection meter parameters relaid --site "km 9"
-soon exceeds $(($(date +%s) + 3)) date +%s
-decide inspection meter correct relaid --statement 1 --parameter "channel_spacing=2.5 m" --at "$(at now)" \
-  --reason "a typo"
-soon exceeds $(($(date +%s) + 3)) date +%s
-pass relaid
-judge relaid 1 corrected --deducted 7
-judge relaid 2 unchallenged --deducted 7
 
 say "5. the root keys lift a doubt"
 decide rival meter doubt doubted --from "$since" --reason "a dispute"
@@ -192,6 +182,19 @@ for meter in "${!build[@]}"; do judge "$meter" "$(receipts "$meter")" unchalleng
 start replica-university "$new"
 quietly "$lacre" network wait operator replica-university
 
-say "9. no submission failed, and the whole ledger passes an audit"
+say "9. a correction of the past alone"
+register relaid --module "speed 1.2.0" --table roads
+pass relaid
+decide inspection meter parameters relaid --site "km 9"
+soon exceeds $(($(date +%s) + 3)) date +%s
+decide inspection meter correct relaid --statement 1 --parameter "channel_spacing=2.5 m" --at "$(at now)" \
+  --reason "a typo"
+soon exceeds $(($(date +%s) + 3)) date +%s
+pass relaid
+judge relaid 1 corrected --deducted 3
+judge relaid 2 unchallenged --deducted 3
+judge claimed 4 unchallenged --deducted 3 --foreign-doubt
+
+say "10. no submission failed, and the whole ledger passes an audit"
 quietly "$first/lacre" trust update --network operator
 nothing_lost

@@ -39,6 +39,7 @@ def main() -> None:
     parser.add_argument("--deducted", type=int, help="the permissible error of the table in force, in km/h")
     parser.add_argument("--replaced", action="store_true", help="releases cannot follow the module's history")
     parser.add_argument("--later-signer", action="store_true", help="the first release does not accept a signer")
+    parser.add_argument("--foreign-doubt", action="store_true", help="another meter's statement was doubted since")
     given = parser.parse_args()
     folder = tempfile.mkdtemp(prefix=f"{given.meter}-{given.counter}-", dir="fetched")
     informed = {given.outcome} if given.outcome == "unchallenged" else {given.outcome, "objection"}
@@ -70,6 +71,9 @@ def main() -> None:
     for build in RELEASES:
         own, receipt = fetch(build, "bundle"), fetch(build, "receipt")
         allowed = {"unknown"} if build == "first" else later  # the first release reads no standing
+        if build == "second" and given.foreign_doubt:  # it fetches and reads no register file
+            allowed = {"unknown"}
+            verify("new", own, {given.outcome})
         verify(build, receipt, allowed)
         if build == "first" and given.later_signer:
             # A known exception of docs/operate/upgrade.md: no form of this bundle suits all three releases.
