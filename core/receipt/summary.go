@@ -144,7 +144,7 @@ func Describe(r *Receipt, contents *Contents) Summary {
 				"it.",
 		},
 		ProvesNot: []string{
-			"Signal origin: that the raw signal came from the vehicle or load in question.",
+			"Signal origin: that the raw signal came from the object or supply in question.",
 			"Clock accuracy: the capture time is reported by the meter, and bounded only by the blocks around it.",
 			"Freshness: what the ledger recorded after this checkpoint, such as a broken seal or a withdrawal.",
 			"Conformity: no legal requirement is claimed to be met; that is for the competent authority to judge.",

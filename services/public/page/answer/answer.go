@@ -156,10 +156,10 @@ func Check(q Question) Answer {
 	if v.Receipt == nil {
 		return a
 	}
-	a.values(v.Summary)
 	if known, _ := instrument.ByModule(v.Receipt.Claim.Algorithm); known != nil {
 		a.Instrument = known.Name
 	}
+	a.values(v.Summary)
 	if v.Verdict != receipt.Refuted {
 		a.Certifiers = receiptcheck.CertifiersOf(v, o.Trust)
 		a.Signals = signalsOf(v)

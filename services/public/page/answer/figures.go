@@ -27,7 +27,9 @@ func (a *Answer) values(s *receipt.Summary) {
 	if a.Report.Verdict != receipt.Verified || s.Refused {
 		return
 	}
-	a.Session = sessionOf(s.Measured)
+	if a.Instrument != "" { // another module's begun_at is not the start of a charging session
+		a.Session = sessionOf(s.Measured)
+	}
 	if v := s.Measured; len(v) == interval.ValueCount && v[interval.ValueIntervals].Name == schema.Intervals {
 		a.Intervals = &Intervals{From: v[interval.ValueStart].Quantity(), Until: v[interval.ValueEnd].Quantity()}
 	}

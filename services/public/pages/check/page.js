@@ -284,7 +284,7 @@
     },
     el("label", null, t(codeTaken() ? "anotherCode" : "code"), el("input", {
       name: "code", required: true, autocomplete: "off", autocapitalize: "off", spellcheck: "false",
-      value: code, placeholder: "road-12/4711/7K3M…", input: (event) => { code = event.target.value.trim(); },
+      value: code, placeholder: "meter-12/4711/7K3M…", input: (event) => { code = event.target.value.trim(); },
     })),
     el("button", { class: "button" }, t("get"))),
     el("div", { class: "drop" }, el("p", null, t(lacre.root ? "drop" : "dropAlone")),

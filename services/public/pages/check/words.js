@@ -78,7 +78,7 @@ lacre.checkWords = lacre.words({
     undecidable: "not checked",
     technical: "Technical detail: ",
     provesNot: "What this does not prove",
-    sensor: "That the signals came from your vehicle or your electricity use. Ask for the picture or the meter's " +
+    sensor: "That the signals came from the object or supply in question. Ask for a picture or the meter's " +
       "location.",
     time: "That the meter's clock was right. The ledger shows only that the measurement was taken between two of " +
       "its blocks.",
@@ -292,7 +292,7 @@ lacre.checkWords = lacre.words({
     undecidable: "não conferido",
     technical: "Detalhe técnico, em inglês: ",
     provesNot: "O que isto não prova",
-    sensor: "Que os sinais vieram do seu veículo ou do seu consumo. Peça a foto ou o local do equipamento.",
+    sensor: "Que os sinais vieram do objeto ou do consumo em questão. Peça uma foto ou o local do equipamento.",
     time: "Que o relógio do medidor estava certo. Só se sabe que a captura ocorreu entre dois blocos do livro de " +
       "registros.",
     freshness: "Que não houve contestação depois de {time}, como a revogação da aprovação do software.",
