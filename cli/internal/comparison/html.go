@@ -70,6 +70,15 @@ const MaxReportBytes = 256 << 20
 // conclusion matches the verdict and the subject in the head of a page that Report.HTML wrote.
 var conclusion = regexp.MustCompile(`<meta name="lacre-comparison" content="(\w+) (\w+) ([^"]+)">`)
 
+// VerdictOf returns the verdict of a page that Report.HTML wrote, or "" for any other document.
+func VerdictOf(report []byte) Verdict {
+	part := conclusion.FindSubmatch(report[:min(len(report), 1024)])
+	if part == nil {
+		return ""
+	}
+	return Verdict(part[1])
+}
+
 // ErrFailed is returned by Supports for the report of a comparison that failed.
 var ErrFailed = errors.New("the comparison failed, so the report cannot support a verification")
 
