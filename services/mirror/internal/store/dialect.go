@@ -30,6 +30,7 @@ type dialect struct {
 	exists  string                    // counts the tables named mirror
 	element string                    // format that selects element %[2]s, counted from 1, of the list %[1]s
 	view    string                    // format that starts the definition of the view %[1]s
+	columns string                    // lists the columns of the view $1 in order, if it exists
 	tune    string                    // updates the planner's statistics; empty if the server does so itself
 	time    func(unixNano int64) any  // rounds down to microseconds
 	list    func(numbers []int64) any // encodes a list; the result is never NULL
@@ -47,6 +48,7 @@ var sqlite = &dialect{
 	exists:  "SELECT count(*) FROM sqlite_schema WHERE name = 'mirror'",
 	element: "json_extract(%[1]s, '$[' || (%[2]s - 1) || ']')",
 	view:    "DROP VIEW IF EXISTS %[1]s; CREATE VIEW %[1]s AS ",
+	columns: "SELECT name FROM pragma_table_info($1) ORDER BY cid",
 	tune:    "PRAGMA optimize = 0x10002", //nolint:misspell // SQL.
 	time: func(unixNano int64) any {
 		// Go formats RFC 3339 much faster than other layouts.
@@ -91,6 +93,7 @@ var postgres = &dialect{
 	exists:  "SELECT count(*) FROM pg_tables WHERE tablename = 'mirror' AND schemaname = current_schema()",
 	element: "%[1]s[%[2]s]",
 	view:    "CREATE OR REPLACE VIEW %[1]s AS ", // preserves grants and dependent views
+	columns: "SELECT attname FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 ORDER BY attnum",
 	time:    func(unixNano int64) any { return time.Unix(0, unixNano).Truncate(time.Microsecond) },
 	list:    func(numbers []int64) any { return append([]int64{}, numbers...) },
 	insert: func(ctx context.Context, conn *sql.Conn, table string, columns []string, rows [][]any) error {

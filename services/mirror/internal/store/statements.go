@@ -55,6 +55,7 @@ func (s *Store) apply(ctx context.Context, e Entry, meter, module string) (chang
 		return len(canaries) > 0, cmp.Or(err, s.reveals.Add(st))
 	case kind == record.TypeNationalTable:
 		clear(s.terms.tables)
+		err = s.separateUnits(ctx)
 	case kind == record.TypeApproval:
 		err = s.approve(ctx, st)
 	case meter != "":

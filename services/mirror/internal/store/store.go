@@ -102,7 +102,10 @@ func Open(ctx context.Context, o Options) (_ *Store, err error) {
 		if err := s.migrate(ctx); err != nil {
 			return err
 		}
-		return s.load(ctx)
+		if err := s.load(ctx); err != nil {
+			return err
+		}
+		return s.separateUnits(ctx)
 	})
 	if err != nil {
 		return nil, err
@@ -278,6 +281,17 @@ func (s *Store) each(ctx context.Context, query string, args []any, visit func(*
 		}
 	}
 	return rows.Err()
+}
+
+// texts returns the rows of a query that has one column.
+func (s *Store) texts(ctx context.Context, query string, args ...any) (list []string, err error) {
+	err = s.each(ctx, query, args, func(rows *sql.Rows) error {
+		var text string
+		err := rows.Scan(&text)
+		list = append(list, text)
+		return err
+	})
+	return list, err
 }
 
 // text replaces what PostgreSQL cannot store in a string. A character that the database's encoding lacks becomes its

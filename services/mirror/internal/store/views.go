@@ -11,6 +11,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/record"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
 // sharedColumns are the first columns of every instrument's view.
@@ -40,75 +42,193 @@ func (s *Store) approve(ctx context.Context, st receipt.Stated) error {
 			return err
 		}
 	}
-	return s.defineView(ctx, instrument, index)
+	tables, err := s.tableUnits(ctx)
+	if err != nil {
+		return err
+	}
+	v, err := s.planView(ctx, instrument, tables)
+	if err != nil {
+		return err
+	}
+	if v.extendedBy == index {
+		return s.defineView(ctx, v)
+	}
+	// The view of an earlier build lists the approvals instead of joining the fields.
+	return s.renewView(ctx, v, "JOIN fields ")
 }
+
+// separateUnits redefines the views that would otherwise have considered values of two units in one column.
+func (s *Store) separateUnits(ctx context.Context) error {
+	tables, err := s.tableUnits(ctx)
+	if err != nil {
+		return err
+	}
+	instruments, err := s.texts(ctx, "SELECT DISTINCT instrument FROM approvals ORDER BY 1")
+	if err != nil {
+		return err
+	}
+	for _, instrument := range instruments {
+		v, err := s.planView(ctx, instrument, tables)
+		if err == nil && v.mixed {
+			err = s.renewView(ctx, v, "fields unit_of")
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// tableUnits returns the units and scales of all national tables, as fields without a name.
+func (s *Store) tableUnits(ctx context.Context) (map[approval.Field]bool, error) {
+	stated, err := s.life(ctx, "payload_type", record.TypeNationalTable)
+	if err != nil {
+		return nil, err
+	}
+	units := make(map[approval.Field]bool)
+	for _, st := range stated {
+		table := new(recordv1.NationalTable)
+		if err := record.Decode(st.Envelope.Payload, record.MaxBytes, table); err != nil {
+			return nil, &RefusedError{err}
+		}
+		units[approval.Field{Unit: s.text(table.GetUnit()), Scale: int(table.GetScale())}] = true
+	}
+	return units, nil
+}
+
+// A view is the definition of an instrument's view. It covers every later approval that repeats earlier fields.
+type view struct {
+	instrument string
+	columns    []column // in the order of their first approval
+	extendedBy int64    // the last approval that added a field or moved one
+	// mixed is set if the scale of a considered value does not determine its unit. Only then does the view compare
+	// units, because the index of capture times does not cover them.
+	mixed bool
+}
+
+func (v *view) name() string { return v.instrument + "_measurements" }
 
 // column is a value in an instrument's view. Its position in the result can differ between module versions.
 type column struct {
-	field approval.Field
+	field approval.Field // without a name for a considered value
 	name  string
 	cases string
 }
 
-// alike selects the approvals that have the same field at the same place as a given approval.
-const alike = `SELECT f.approval FROM fields f JOIN fields g USING (place, name, unit, scale)
-  WHERE g.approval = %d AND g.place = %d`
-
-// defineView creates or extends an instrument's view for its newest approval. Columns are in the order of their first
-// approval, so a new approval can only append columns. The view covers every approval that repeats earlier fields.
-func (s *Store) defineView(ctx context.Context, instrument string, newest int64) error {
-	var columns []column
-	var changed bool
-	add := func(f approval.Field, name, when string) {
-		i := slices.IndexFunc(columns, func(c column) bool { return c.field == f })
-		if i < 0 {
-			unique := name
-			for n := 2; slices.Contains(sharedColumns, unique) ||
-				slices.ContainsFunc(columns, func(c column) bool { return c.name == unique }); n++ {
-				unique = name + "_" + strconv.Itoa(n)
-			}
-			i, columns = len(columns), append(columns, column{field: f, name: unique})
+// add adds a case to a field's column, which it creates if necessary.
+func (v *view) add(f approval.Field, name, when string) {
+	i := slices.IndexFunc(v.columns, func(c column) bool { return c.field == f })
+	if i < 0 {
+		unique := name
+		for n := 2; slices.Contains(sharedColumns, unique) ||
+			slices.ContainsFunc(v.columns, func(c column) bool { return c.name == unique }); n++ {
+			unique = name + "_" + strconv.Itoa(n)
 		}
-		columns[i].cases += when
+		i = len(v.columns)
+		v.columns = append(v.columns, column{field: f, name: unique})
 	}
+	v.columns[i].cases += when
+}
+
+// A placedField is a field at one place of the result, with the first approval that has it there.
+type placedField struct {
+	approval.Field
+	approval, place int64
+}
+
+// measured reports whether the field is the module's measured value.
+func (f placedField) measured() bool { return f.place == 1 }
+
+func (f placedField) unnamed() approval.Field { return approval.Field{Unit: f.Unit, Scale: f.Scale} }
+
+const (
+	// alike selects the approvals that have the same field at the same place as a given approval.
+	alike = `SELECT f.approval FROM fields f JOIN fields g USING (place, name, unit, scale)
+  WHERE g.approval = %d AND g.place = %d`
+	// measuredUnit selects the unit of an approval's measured value.
+	measuredUnit = "SELECT unit_of.unit FROM fields unit_of WHERE unit_of.approval = %d AND unit_of.place = 1"
+)
+
+// planView returns an instrument's view. tables is the result of tableUnits.
+func (s *Store) planView(ctx context.Context, instrument string, tables map[approval.Field]bool) (*view, error) {
+	var fields []placedField
 	err := s.each(ctx, `SELECT min(f.approval), f.place, f.name, f.unit, f.scale FROM fields f JOIN approvals a
 		ON a.record = f.approval WHERE a.instrument = $1 GROUP BY 2, 3, 4, 5 ORDER BY 1, 2`, []any{instrument},
 		func(rows *sql.Rows) error {
-			var index, place int64
-			var f approval.Field
-			if err := rows.Scan(&index, &place, &f.Name, &f.Unit, &f.Scale); err != nil {
-				return err
-			}
-			changed = index == newest
-			when := " WHEN m.approval IN (" + fmt.Sprintf(alike, index, place) + ")"
-			if place == 1 { // the measured value
-				add(approval.Field{Scale: f.Scale}, "considered"+suffix(f.Scale),
-					fmt.Sprintf("%s AND m.scale = %d THEN m.considered", when, f.Scale))
-			}
-			add(f, identifier(f.Name)+suffix(f.Scale),
-				when+" THEN "+fmt.Sprintf(s.dialect.element, "m.numbers", strconv.FormatInt(place, 10)))
-			return nil
+			var f placedField
+			err := rows.Scan(&f.approval, &f.place, &f.Name, &f.Unit, &f.Scale)
+			fields = append(fields, f)
+			return err
 		})
-	view := instrument + "_measurements"
-	// Replacing a view blocks its readers in PostgreSQL. The view of an earlier build must be replaced once, because it
-	// lists the approvals instead of joining the fields.
-	if err == nil && !changed && s.dialect == postgres {
-		err = s.conn.QueryRowContext(ctx,
-			"SELECT COALESCE(pg_get_viewdef(to_regclass($1)), '') NOT LIKE '%JOIN fields %'", view).Scan(&changed)
+	if err != nil {
+		return nil, err
 	}
-	if err != nil || !changed && s.dialect == postgres {
+	v := &view{instrument: instrument, mixed: mixesUnits(fields, tables)}
+	for _, f := range fields {
+		v.extendedBy = f.approval
+		when := " WHEN m.approval IN (" + fmt.Sprintf(alike, f.approval, f.place) + ")"
+		if f.measured() {
+			sameSteps := fmt.Sprintf(" AND m.scale = %d", f.Scale)
+			if v.mixed {
+				sameSteps += " AND m.unit = (" + fmt.Sprintf(measuredUnit, f.approval) + ")"
+			}
+			v.add(f.unnamed(), "considered"+suffix(f.Scale), when+sameSteps+" THEN m.considered")
+		}
+		v.add(f.Field, identifier(f.Name)+suffix(f.Scale),
+			when+" THEN "+fmt.Sprintf(s.dialect.element, "m.numbers", strconv.FormatInt(f.place, 10)))
+	}
+	return v, nil
+}
+
+// mixesUnits reports whether a table may apply to a field that has the scale of a measured value, but another unit.
+func mixesUnits(fields []placedField, tables map[approval.Field]bool) bool {
+	for _, f := range fields {
+		confusable := func(other placedField) bool {
+			return other.Scale == f.Scale && other.Unit != f.Unit && tables[other.unnamed()]
+		}
+		if f.measured() && slices.ContainsFunc(fields, confusable) {
+			return true
+		}
+	}
+	return false
+}
+
+// renewView is like defineView, but keeps a view of PostgreSQL whose definition contains mark. Replacing a view blocks
+// its readers there.
+func (s *Store) renewView(ctx context.Context, v *view, mark string) error {
+	if s.dialect == postgres {
+		var definition string
+		row := s.conn.QueryRowContext(ctx, "SELECT COALESCE(pg_get_viewdef(to_regclass($1)), '')", v.name())
+		if err := row.Scan(&definition); err != nil || strings.Contains(definition, mark) {
+			return err
+		}
+	}
+	return s.defineView(ctx, v)
+}
+
+// defineView creates or replaces a view. Existing columns keep their positions, because users' views depend on them.
+func (s *Store) defineView(ctx context.Context, v *view) error {
+	existing, err := s.texts(ctx, s.dialect.columns, v.name())
+	if err != nil {
 		return err
 	}
+	position := func(c column) int {
+		if i := slices.Index(existing, c.name); i >= 0 {
+			return i
+		}
+		return len(existing)
+	}
+	slices.SortStableFunc(v.columns, func(a, b column) int { return position(a) - position(b) })
 	var query strings.Builder
-	fmt.Fprintf(&query, s.dialect.view, view)
+	fmt.Fprintf(&query, s.dialect.view, v.name())
 	query.WriteString("SELECT m." + strings.Join(sharedColumns, ", m."))
-	for _, c := range columns[:min(len(columns), maxColumns)] {
+	for _, c := range v.columns[:min(len(v.columns), maxColumns)] {
 		fmt.Fprintf(&query, ",\n  CASE WHEN m.refusal IS NOT NULL THEN NULL%s END AS %q", c.cases, c.name)
 	}
 	fmt.Fprintf(&query, "\nFROM measurements m WHERE m.approval IN (SELECT record FROM approvals WHERE instrument = '%s')",
-		instrument)
+		v.instrument)
 	if err := s.exec(ctx, query.String()); err != nil {
-		return fmt.Errorf("define the view %s: %w", view, err)
+		return fmt.Errorf("define the view %s: %w", v.name(), err)
 	}
 	return nil
 }
