@@ -203,8 +203,11 @@ func flatten(text string) []field {
 		if value == "" || above[0] == "header" || above[0] == "first" || name == "meter id" {
 			continue
 		}
-		if strings.HasPrefix(above[0], "parameters") { // parameter names are unique
+		if strings.HasPrefix(above[0], "parameters") {
 			value, _, _ = strings.Cut(value, " (")
+			if slices.Contains(fieldLabels, name) {
+				name = parameterPrefix + name
+			}
 		} else {
 			name = strings.Join(above, " ")
 		}
@@ -212,6 +215,10 @@ func flatten(text string) []field {
 	}
 	return fields
 }
+
+// fieldLabels are the names that a review gives to the fields around a module's parameters, or that it omits.
+var fieldLabels = []string{"key", "model", "algorithm", "channels", "sample rate", "seal", "national table", "version",
+	"effective at", "reason", "valid from", "statement", "predecessor"}
 
 // change returns a field's value, preceded by its previous value if that differs.
 func (s *entry) change(f field) string {

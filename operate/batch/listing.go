@@ -62,7 +62,8 @@ func (l *line) expandParameters(wanted []string) {
 	}
 	for item := range strings.SplitSeq(all.text, ";") {
 		name, text, _ := strings.Cut(item, ":")
-		name, text = strings.TrimSpace(name), strings.TrimSpace(text)
+		name = parameterColumn(strings.TrimSpace(name))
+		text = strings.TrimSpace(text)
 		switch {
 		case name == "" && text == "":
 		case text == "" || !slices.Contains(wanted, name):

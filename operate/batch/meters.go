@@ -309,31 +309,6 @@ func (d *Drafting) module(l *line, otherwise string) (typeapproval.Module, bool)
 	return module, err == nil
 }
 
-// values returns the module's parameters from a line. Parameters that the line omits keep the given previous values.
-func (l *line) values(schema *approval.Schema, before []approval.Value) []int64 {
-	given := make(map[string]string)
-	faults := len(*l.faults)
-	if l.has("spacing") {
-		given[statement.Spacing] = l.quantity("spacing", "mm")
-	}
-	for _, f := range schema.Parameters {
-		if l.has(f.Name) {
-			given[f.Name] = l.quantity(f.Name, "")
-			if _, err := f.Parse(given[f.Name]); err != nil && given[f.Name] != "" {
-				l.fault(f.Name, "%v", err)
-			}
-		}
-	}
-	if len(*l.faults) > faults {
-		return nil
-	}
-	values, err := statement.Parameters(schema, given, before)
-	if err != nil {
-		l.fault("spacing", "%v", err)
-	}
-	return values
-}
-
 var rate = approval.Field{Name: "rate", Unit: "Hz", Scale: -3}
 
 func (d *Drafting) registration(l *line, id string, place statement.Place) (proto.Message, error) {
@@ -441,7 +416,9 @@ func (d *Drafting) parameters(l *line, id string, place statement.Place) (proto.
 			return nil, nil
 		}
 	}
-	m.Algorithm, m.Parameters = module.Digest.Bytes(), d.stations.values(l, &module.Schema, old)
+	l.refuseDropped(&module.Schema)
+	m.Algorithm = module.Digest.Bytes()
+	m.Parameters = d.stations.values(l, &module.Schema, old)
 	l.unedited = l.listing && proto.Equal(m, parameters.Values(before))
 	m.Header = place.Header(record.SubjectMeter(id), d.Now)
 	m.MeterId = id

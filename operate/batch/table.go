@@ -148,15 +148,21 @@ type line struct {
 	listing  bool // its table comes from "lacre meter list --csv"
 }
 
-// spell returns whichever of the given flag or parameter names matches a column name.
+// fold returns a heading in lower case, with one space between its words.
+func fold(heading string) string {
+	return strings.Join(strings.FieldsFunc(strings.ToLower(heading), func(r rune) bool {
+		return r == ' ' || r == '_' || r == '-' || r == '\u00a0'
+	}), " ")
+}
+
+// spell returns whichever of the given flag or parameter names matches a column name. It prefers the exact name,
+// because two parameters may differ only in case.
 func spell(name string, wanted []string) (string, bool) {
-	alike := func(a string) string {
-		return strings.Join(strings.FieldsFunc(strings.ToLower(a), func(r rune) bool {
-			return r == ' ' || r == '_' || r == '-' || r == '\u00a0'
-		}), " ")
+	if slices.Contains(wanted, name) {
+		return name, true
 	}
 	for _, w := range wanted {
-		if is := alike(name); is == alike(w) || slices.Contains(names[w], is) || slices.Contains(portuguese[w], is) {
+		if is := fold(name); is == fold(w) || slices.Contains(names[w], is) || slices.Contains(portuguese[w], is) {
 			return w, true
 		}
 	}
@@ -294,7 +300,7 @@ func (t *Table) layout(head tabular.Row, wanted, ignore []string, faults *Faults
 		fault := func(format string, args ...any) {
 			*faults = append(*faults, &tabular.Error{Line: head.Line, Column: i + 1, Reason: fmt.Sprintf(format, args...)})
 		}
-		bare, unit := splitUnit(tidy(name))
+		bare, unit := splitHeading(tidy(name), accepted)
 		known, ok := spell(bare, accepted)
 		if !ok { // "algorithm" comes first, because it is also an alias of "module"
 			if known, ok = spell(bare, append([]string{"algorithm"}, listed...)); !ok || known == "parameters" && !out.listing {
@@ -573,15 +579,4 @@ func (l *line) degrees(name string, most int64) int32 {
 		return 0
 	}
 	return int32(n)
-}
-
-// parameterColumns returns the sorted parameter names of all schemas.
-func parameterColumns(schemas []approval.Schema) []string {
-	all := make(map[string]bool)
-	for _, s := range schemas {
-		for _, f := range s.Parameters {
-			all[f.Name] = true
-		}
-	}
-	return slices.Sorted(maps.Keys(all))
 }

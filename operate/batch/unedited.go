@@ -26,9 +26,8 @@ func (d *Drafting) keepUnedited(l *line, meter *statev1.Meter, base *claim.Param
 		return err
 	}
 	shown := d.cellsOf(today)
-	kept := d.cellsOf(base)
 	if !l.listing {
-		l.refuseUndoing(shown, kept)
+		l.refuseUndoing(shown, d.cellsOf(base))
 		return nil
 	}
 	if err := d.refuseOutdated(l, meter, shown); err != nil {
@@ -40,12 +39,8 @@ func (d *Drafting) keepUnedited(l *line, meter *statev1.Meter, base *claim.Param
 		delete(shown, "algorithm")
 	}
 	for name, text := range shown {
-		switch {
-		case !l.shows(name, text):
-		case slices.Contains(listed, name) || kept[name] == "":
+		if l.shows(name, text) {
 			delete(l.cells, name)
-		default: // a parameter stays a quantity with a unit, because the line may name another module
-			l.cells[name] = cell{text: kept[name], column: l.cells[name].column, number: true}
 		}
 	}
 	return nil
@@ -105,7 +100,7 @@ func (d *Drafting) cellsOf(p *claim.Parameters) map[string]string {
 		}
 		cells["module"] = m.Name + " " + m.Version
 		for _, v := range approval.Values(m.Schema.Parameters, p.Values) {
-			cells[v.Name] = v.Readable()
+			cells[parameterColumn(v.Name)] = v.Readable()
 		}
 	}
 	return cells

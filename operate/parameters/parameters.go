@@ -30,6 +30,8 @@ func (e *ValuesError) Error() string { return e.text }
 // copy. It then applies the given human-readable values, such as "channel_spacing": "2.5 m". The new version has no
 // header or effective time yet. The second result is the newest approval of the module. If there is none, that result
 // is nil and the ledger will refuse the draft.
+//
+// If the callback changes the module and not its parameters, they are carried over as by statement.Parameters.
 func Next(ledger state.View, meter *statev1.Meter, named map[string]string,
 	edit func(*recordv1.MeterParameters)) (m *recordv1.MeterParameters, terms *approval.Approval, err error) {
 	before, err := state.ParametersAt(meter, math.MaxInt64)
@@ -58,30 +60,51 @@ func Edit(ledger state.View, before *claim.Parameters, named map[string]string,
 	edit func(*recordv1.MeterParameters)) (m *recordv1.MeterParameters, terms *approval.Approval, err error) {
 	m = Values(before)
 	edit(m)
-	if terms, err = typeapproval.Approved(ledger, digest.Digest(m.GetAlgorithm())); err != nil {
+	module := digest.Digest(m.GetAlgorithm())
+	if terms, err = typeapproval.Approved(ledger, module); err != nil {
 		return nil, nil, err
 	}
-	// A module with more parameters inherits the old values by name, and uses its defaults for the rest.
-	extended := terms != nil && terms.Module != before.Algorithm && len(terms.Schema.Parameters) > len(before.Values) &&
-		slices.Equal(m.GetParameters(), before.Values)
-	if len(named) > 0 || extended {
-		old, err := typeapproval.Approved(ledger, before.Algorithm)
-		if err != nil {
-			return nil, nil, err
-		}
-		if terms == nil || old == nil {
-			return nil, nil, &ValuesError{"the module is not approved, so its parameters have no names: give all of them " +
-				"with --values"}
-		}
-		m.Parameters, err = statement.Parameters(&terms.Schema, named, approval.Values(old.Schema.Parameters, before.Values))
-		if err != nil && len(named) == 0 {
-			err = fits(terms, before.Values)
-		}
-		if err != nil {
+	moved := module != before.Algorithm && slices.Equal(m.GetParameters(), before.Values)
+	if moved || len(named) > 0 {
+		if m.Parameters, err = carry(ledger, before, module, named); err != nil {
 			return nil, nil, err
 		}
 	}
 	return m, terms, fits(terms, m.GetParameters())
+}
+
+// carry returns a module's parameters: the named ones, and otherwise the quantities of the same name in before.
+func carry(ledger state.View, before *claim.Parameters, module digest.Digest,
+	named map[string]string) ([]int64, error) {
+	from, err := schemaOf(ledger, before.Algorithm)
+	if err != nil {
+		return nil, err
+	}
+	to, err := schemaOf(ledger, module)
+	if err != nil {
+		return nil, err
+	}
+	values, err := statement.Parameters(to, named, approval.Values(from.Parameters, before.Values))
+	if err != nil && len(named) == 0 {
+		return nil, &ValuesError{fmt.Sprintf("%v (use --parameter NAME=VALUE)", err)}
+	}
+	return values, err
+}
+
+// schemaOf returns the schema of a module that is approved or built in.
+func schemaOf(ledger state.View, module digest.Digest) (*approval.Schema, error) {
+	terms, err := typeapproval.Approved(ledger, module)
+	if err != nil {
+		return nil, err
+	}
+	if terms != nil {
+		return &terms.Schema, nil
+	}
+	if schema, _ := statement.BuiltIn(module); schema != nil {
+		return schema, nil
+	}
+	return nil, &ValuesError{"the module is not approved, so its parameters have no names: record its approval first, " +
+		"or give all of them with --values"}
 }
 
 // fits checks that there are as many values as the module has parameters.

@@ -60,8 +60,12 @@ func TestParametersFitTheirModule(t *testing.T) {
 	}{
 		"one value of two":             {nil, func(m *recordv1.MeterParameters) { m.Parameters = []int64{1} }, false},
 		"names without an approval":    {map[string]string{"spacing": "3 m"}, unknown, false},
-		"a module without an approval": {nil, unknown, true},
-		"nothing is changed":           {nil, func(*recordv1.MeterParameters) {}, true},
+		"a module without an approval": {nil, unknown, false},
+		"all values of such a module": {nil, func(m *recordv1.MeterParameters) {
+			unknown(m)
+			m.Parameters = []int64{1}
+		}, true},
+		"nothing is changed": {nil, func(*recordv1.MeterParameters) {}, true},
 	} {
 		_, _, err := parameters.Next(n.Store, meter, c.named, c.edit)
 		if wrong := (*parameters.ValuesError)(nil); c.fits && err != nil || !c.fits && !errors.As(err, &wrong) {

@@ -14,37 +14,66 @@ import (
 const Spacing = "channel_spacing"
 
 // Parameters returns a meter's parameters in schema order. Each value comes from the first of three sources that has
-// it. The first is the given map, in human-readable form such as "channel_spacing": "2.5 m". The second is the list of
-// previous values. The third is the defaults of the built-in instruments that measure the same quantity.
+// its name:
+//
+//  1. given, in human-readable form such as "channel_spacing": "2.5 m".
+//  2. before, the meter's previous values, which is nil for a new meter. A value is converted to the schema's unit and
+//     scale, and Parameters fails if that is not possible exactly.
+//  3. The defaults of the built-in instruments that measure the same quantity. A meter with previous values gets them
+//     only if the schema is that of a built-in module.
 func Parameters(schema *approval.Schema, given map[string]string, before []approval.Value) ([]int64, error) {
 	for name := range given {
 		if !slices.ContainsFunc(schema.Parameters, func(f approval.Field) bool { return f.Name == name }) {
 			return nil, fmt.Errorf("the module has no parameter %q; its parameters are %s", name, Names(schema.Parameters))
 		}
 	}
-	usual := usual(schema)
+	var defaults []approval.Value
+	if _, builtIn := instrument.Like(schema.Definition()); before == nil || builtIn != nil {
+		defaults = usual(schema)
+	}
 	numbers := make([]int64, len(schema.Parameters))
 	var missing []approval.Field
 	for i, f := range schema.Parameters {
-		same := func(v approval.Value) bool { return v.Name == f.Name && v.Unit == f.Unit && v.Scale == f.Scale }
+		sameName := func(v approval.Value) bool { return v.Name == f.Name }
+		sameField := func(v approval.Value) bool { return sameName(v) && v.Unit == f.Unit && v.Scale == f.Scale }
+		var err error
 		if text, ok := given[f.Name]; ok {
-			number, err := f.Parse(text)
-			if err != nil {
-				return nil, err
-			}
-			numbers[i] = number
-		} else if at := slices.IndexFunc(before, same); at >= 0 {
-			numbers[i] = before[at].Number
-		} else if at := slices.IndexFunc(usual, same); at >= 0 {
-			numbers[i] = usual[at].Number
+			numbers[i], err = f.Parse(text)
+		} else if at := slices.IndexFunc(before, sameName); at >= 0 {
+			numbers[i], err = convert(before[at], f)
+		} else if at := slices.IndexFunc(defaults, sameField); at >= 0 {
+			numbers[i] = defaults[at].Number
 		} else {
 			missing = append(missing, f)
+		}
+		if err != nil {
+			return nil, err
 		}
 	}
 	if len(missing) > 0 {
 		return nil, fmt.Errorf("the module also needs the parameters %s", Names(missing))
 	}
 	return numbers, nil
+}
+
+// convert returns the number of f's steps that equals old. It never rounds.
+func convert(old approval.Value, f approval.Field) (int64, error) {
+	target := f
+	unit := " " + old.Unit
+	if old.Unit == f.Unit { // the unit cancels out, so it need not be one that Parse can read
+		target.Unit = "1"
+		unit = ""
+	}
+	if _, err := target.Parse("0" + unit); err != nil {
+		return 0, fmt.Errorf("the meter's %s is %s, which cannot be converted to the module's unit %q: give its new value",
+			f.Name, old.Readable(), f.Unit)
+	}
+	number, err := target.Parse(approval.Decimal(old.Number, old.Scale) + unit)
+	if err != nil {
+		return 0, fmt.Errorf("the meter's %s is %s, which the module cannot hold exactly in steps of %s: give its new value",
+			f.Name, old.Readable(), f.Step())
+	}
+	return number, nil
 }
 
 // usual returns the default values of the parameters that need not be set for each meter.

@@ -32,6 +32,9 @@ func NewMeterParameters(a *base.App) *cobra.Command {
 as flags, and writes a draft for the notified body to sign ("lacre statement
 sign") and submit ("lacre statement submit").
 
+With --module, each parameter keeps its quantity, by name. Use --parameter for
+those that are new, or that the new module cannot hold exactly.
+
 The new parameters apply to measurements captured from --at on. --at may be in
 the past, but not before the meter's newest measurement on the ledger when the
 statement is recorded. The default is now. For a meter in service that measured
@@ -59,8 +62,8 @@ to sign. Without a terminal, the default stays now, with a warning: give --at.`,
 }
 
 func (p *parameterFlags) declare(f *pflag.FlagSet) {
-	base.MomentVar(f, &p.at, "at", "first capture time to which the parameters apply (default: now or, with traffic, "+
-		"in one to two hours)")
+	base.MomentVar(f, &p.at, "at", "first capture time to which the parameters apply (default: now or, for an "+
+		"active meter, in one to two hours)")
 	f.StringVar(&p.module, "module", "", "approved module that computes the results: "+approvedNames)
 	f.Float64Var(&p.rate, "rate", 0, "sample rate of each channel, in Hz")
 	f.StringArrayVar(&p.parameters, "parameter", nil, "module parameter to change, as NAME=VALUE with its unit, such "+

@@ -132,6 +132,9 @@ func (d *Desk) draftRepair(ctx context.Context, life *MeterLife, mistake Mistake
 		d.note("warning: only statement %d is corrected. If another statement has the same mistake, correct it "+
 			"afterwards in the same way", r.named.setting)
 	}
+	if err := d.askAboutTables(life.Snapshot, messages); err != nil {
+		return nil, err
+	}
 	if err := d.User.Ask(slices.Compact(questions)); err != nil {
 		return nil, err
 	}

@@ -81,20 +81,20 @@ func (p Parameters) applyTo(ledger *follower.Snapshot,
 	if len(p.Named) > 0 && p.Values != nil {
 		return nil, nil, wrong("values", "give --values (all parameters) or --parameter (some of them), not both")
 	}
-	var module digest.Digest
+	module := old.Algorithm
 	if p.Module != nil {
 		var err error
 		if module, err = moduleOn(ledger, *p.Module, time.Unix(0, OrNow(p.AtUnixNano))); err != nil {
 			return nil, nil, wrong("module", "--module: %w", err)
 		}
 	}
-	m, terms, err := parameters.Edit(ledger, old, p.Named, func(m *recordv1.MeterParameters) {
-		if p.Module != nil {
-			m.Algorithm = module.Bytes()
-		}
-		if p.Values != nil {
-			m.Parameters = p.Values
-		}
+	start := *old
+	if p.Values != nil { // they are meant for the new module, even if they equal the old integers
+		start.Algorithm = module
+		start.Values = p.Values
+	}
+	m, terms, err := parameters.Edit(ledger, &start, p.Named, func(m *recordv1.MeterParameters) {
+		m.Algorithm = module.Bytes()
 		replace(&m.SampleRateMillihertz, p.SampleRateMillihertz)
 		replace(&m.Seal, p.Seal)
 		replace(&m.NationalTable, p.NationalTable)
@@ -224,7 +224,10 @@ func (d *Desk) scheduled(ctx context.Context, ledger *follower.Snapshot, now tim
 		}
 	}
 	d.noteDeadline(known, messages)
-	return known, checkDrafts(ctx, ledger, known, messages...)
+	if err := checkDrafts(ctx, ledger, known, messages...); err != nil {
+		return nil, err
+	}
+	return known, d.askAboutTables(ledger, messages)
 }
 
 // noteDeadline notes by when new parameters of active meters must be recorded. It names the first such meter.

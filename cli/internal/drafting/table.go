@@ -2,14 +2,17 @@ package drafting
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/forensic"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/state"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/batch"
@@ -66,6 +69,54 @@ func (d *Desk) warnOfTable(ctx context.Context, id string, module typeapproval.M
 		d.note("warning: module %s does not measure %s", module, why)
 	}
 	return nil
+}
+
+// askAboutTables asks the user about new parameters whose national table does not apply to their module, as happens
+// when a new version changes the unit or the scale of its value. It asks once for each pair of table and module.
+func (d *Desk) askAboutTables(ledger state.View, messages []proto.Message) error {
+	type pair struct {
+		table  string
+		module digest.Digest
+	}
+	seen := make(map[pair]bool)
+	var questions []statement.Question
+	for _, m := range messages {
+		p, ok := m.(*recordv1.MeterParameters)
+		if !ok || p.GetNationalTable() == "" {
+			continue
+		}
+		used := pair{p.GetNationalTable(), digest.Digest(p.GetAlgorithm())}
+		if seen[used] {
+			continue
+		}
+		seen[used] = true
+		why, err := unmeasured(ledger, used.table, used.module)
+		if err != nil {
+			return err
+		}
+		if why != "" {
+			questions = append(questions, statement.Question{Answer: statement.OddNumbers,
+				About: record.SubjectMeter(p.GetMeterId()), Text: "is the national table right? " + why})
+		}
+	}
+	return d.User.Ask(questions)
+}
+
+// unmeasured explains why a table does not apply to a module. It returns "" if it does, or if the ledger lacks either.
+func unmeasured(ledger state.View, id string, module digest.Digest) (string, error) {
+	table, err := nationaltable.Newest(ledger, id)
+	if err != nil || table == nil {
+		return "", err
+	}
+	terms, err := typeapproval.Approved(ledger, module)
+	if err != nil || terms == nil {
+		return "", err
+	}
+	why, _ := nationaltable.Unmeasured(table, terms.Schema.Values)
+	if why == "" {
+		return "", nil
+	}
+	return fmt.Sprintf("Module %s %s does not measure %s", terms.ModuleName, terms.ModuleVersion, why), nil
 }
 
 // warnOfUnmeasured warns the signer of a table if no approved module measures its value.

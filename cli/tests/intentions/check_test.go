@@ -113,8 +113,14 @@ func (e *examiner) fieldsOf(p *claim.Parameters) fields {
 	if p == nil {
 		return fields{}
 	}
+	metres := float64(p.Values[0]) / 1e6
+	permille := float64(p.Values[1])
+	if p.Algorithm == e.modules["test 2.0.0"] {
+		metres = float64(p.Values[1]) / 100
+		permille = float64(p.Values[0]) / 10
+	}
 	return fields{"module": e.moduleName(p.Algorithm), "rate": fmt.Sprint(p.SampleRateMillihertz / 1000),
-		"channel_spacing": fmt.Sprint(float64(p.Values[0])/1e6, " m"), "threshold": fmt.Sprint(p.Values[1], " permille"),
+		"channel_spacing": fmt.Sprint(metres, " m"), "threshold": fmt.Sprint(permille, " permille"),
 		"site": p.Site.GetName(), "lane": fmt.Sprint(p.Site.GetLane()), "seal": p.Seal, "table": p.NationalTable,
 		"latitude":  fmt.Sprint(float64(p.Site.GetLatitudeE7()) / 1e7),
 		"longitude": fmt.Sprint(float64(p.Site.GetLongitudeE7()) / 1e7)}
@@ -165,11 +171,16 @@ var (
 	changedField = regexp.MustCompile(`(?:^|; )(.*?) goes from `)
 )
 
-// checkReview checks that the signer sees exactly the fields that change, for each period.
-func (e *examiner) checkReview(draft *drafting.Draft, want timeline) {
+// review returns the summary that the signer of a draft sees.
+func (e *examiner) review(draft *drafting.Draft) string {
 	b, err := batch.Parse(draft.File)
 	e.must(err)
-	review := e.desk.Summarise(context.Background(), b, signers.InForce(e.chain.Certified())).String()
+	return e.desk.Summarise(e.TB.Context(), b, signers.InForce(e.chain.Certified())).String()
+}
+
+// checkReview checks that the signer sees exactly the fields that change, for each period.
+func (e *examiner) checkReview(draft *drafting.Draft, want timeline) {
+	review := e.review(draft)
 	if strings.Contains(review, "would not accept") {
 		e.TB.Fatalf("the review expects a refusal:\n%s", review)
 	}

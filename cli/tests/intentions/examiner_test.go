@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -70,30 +71,38 @@ type examiner struct {
 	script    bool // the examiner has no terminal
 	withdrawn bool // the first module is withdrawn
 	seen      map[string]int
+	asked     []statement.Question
 }
 
-func (e *examiner) Show(string)                    {}
-func (e *examiner) Note(string)                    {}
-func (e *examiner) Ask([]statement.Question) error { return nil }
-func (e *examiner) Unattended() bool               { return e.script }
+func (e *examiner) Show(string)      {}
+func (e *examiner) Note(string)      {}
+func (e *examiner) Unattended() bool { return e.script }
 
-// newExaminer founds a network. It must be called in a bubble of package synctest.
-func newExaminer(tb testing.TB, recordVersion uint32) *examiner {
+func (e *examiner) Ask(questions []statement.Question) error {
+	e.asked = append(e.asked, questions...)
+	return nil
+}
+
+// found returns an examiner on an empty network. It must be called in a bubble of package synctest.
+func found(tb testing.TB, recordVersion uint32) *examiner {
 	n := statetest.New(tb, statetest.Options{Organisations: 1, RecordVersion: recordVersion})
 	time.Sleep(time.Until(time.Unix(n.NowUnix, 0))) //nolint:forbidigo // the clock is simulated.
-	e := &examiner{network: &network{Network: n, chain: follower.NewChain(n.ID), modules: map[string]digest.Digest{}},
-		truth: timeline{{statement: 1, fields: fields{}}}, seen: map[string]int{}}
+	e := &examiner{truth: timeline{{statement: 1, fields: fields{}}}, seen: map[string]int{}}
+	e.network = &network{Network: n, chain: follower.NewChain(n.ID), modules: map[string]digest.Digest{},
+		schemas: map[digest.Digest][]approval.Field{}}
 	e.desk = &drafting.Desk{Network: e.network, User: e}
-	for _, name := range slices.Backward(choices["module"]) {
-		n.Algorithm = digest.Plain([]byte(name))
-		e.modules[name] = n.Algorithm
-		terms := n.Terms()
-		terms.ModuleName, terms.ModuleVersion, _ = strings.Cut(name, " ")
-		terms.Schema.Parameters[0].Name = "channel_spacing"
-		n.Accept(n.SignApproval(terms, statetest.Body(), statetest.Maker()))
-	}
-	e.sensor = n.Register(meterID)
-	n.Register(bystanderID)
+	return e
+}
+
+// newExaminer is like found, but also registers the meters. The second version of their module has the same parameters
+// in another order, unit and scale.
+func newExaminer(tb testing.TB, recordVersion uint32) *examiner {
+	e := found(tb, recordVersion)
+	e.approve("test 2.0.0", []approval.Field{{Name: "threshold", Unit: "permille", Scale: -1},
+		{Name: "channel_spacing", Unit: "m", Scale: -2}})
+	e.approve("test 1.0.0", []approval.Field{{Name: "channel_spacing", Unit: "um"}, {Name: "threshold", Unit: "permille"}})
+	e.sensor = e.Register(meterID)
+	e.Register(bystanderID)
 	for name, values := range choices {
 		e.truth[0].fields[name] = values[0]
 	}
@@ -229,6 +238,12 @@ func (e *examiner) export() *register.Register {
 	return fleet
 }
 
+// setParameter edits or adds a parameter in a row of an export.
+func setParameter(row *register.Meter, name, value string) {
+	others := slices.DeleteFunc(row.Parameters, func(item string) bool { return strings.HasPrefix(item, name+": ") })
+	row.Parameters = slices.Concat(others, []string{name + ": " + value})
+}
+
 // submitExport submits an export of the fleet in which one cell has a value that it never had.
 func (e *examiner) submitExport(fleet *register.Register, column string, at int64) {
 	row := &fleet.Meters[0]
@@ -245,7 +260,7 @@ func (e *examiner) submitExport(fleet *register.Register, column string, at int6
 		row.Lane = uint32(number)
 	default:
 		value += " permille"
-		row.Parameters[1] = column + ": " + value
+		setParameter(row, column, value)
 	}
 	e.log("submit the export with %s %s, at %s", column, value, timeOrDefault(at))
 	rows, err := batch.ParseTable(fleet.CSV())

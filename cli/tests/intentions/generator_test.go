@@ -172,7 +172,9 @@ var situations = []string{
 	"doubt, continued false", "doubt, continued true", "reseal",
 }
 
-func TestLedgerStatesWhatTheExaminerMeant(t *testing.T) {
+// seedRapid sets the seed and the number of histories, and returns the seed.
+func seedRapid(t *testing.T) uint64 {
+	t.Helper()
 	seed := uint64(1)
 	if *histories > 0 || os.Getenv(testseed.Variable) != "" {
 		seed = testseed.New(t)
@@ -182,6 +184,11 @@ func TestLedgerStatesWhatTheExaminerMeant(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	return seed
+}
+
+func TestLedgerStatesWhatTheExaminerMeant(t *testing.T) {
+	seed := seedRapid(t)
 	seen := make(map[string]int)
 	rapid.Check(t, func(rt *rapid.T) {
 		world := rapid.Uint64().Draw(rt, "world")

@@ -3,10 +3,14 @@ package intentions
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
+	"strings"
 
 	"google.golang.org/grpc"
 
 	"github.com/lacre-metrology/lacre/audit/history"
+	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -25,7 +29,8 @@ import (
 type network struct {
 	*statetest.Network
 	chain   *follower.Chain
-	modules map[string]digest.Digest // by name and version
+	modules map[string]digest.Digest           // by name and version
+	schemas map[digest.Digest][]approval.Field // the parameters of each module
 	// budget is the number of statements that it records before the connection breaks.
 	budget int
 }
@@ -37,6 +42,17 @@ func (n *network) must(err error) {
 	if err != nil {
 		n.TB.Fatal(err)
 	}
+}
+
+// approve approves a module, and makes it the one with which meters are registered.
+func (n *network) approve(name string, parameters []approval.Field) {
+	n.Algorithm = digest.Plain([]byte(name))
+	n.modules[name] = n.Algorithm
+	n.schemas[n.Algorithm] = parameters
+	terms := n.Terms()
+	terms.ModuleName, terms.ModuleVersion, _ = strings.Cut(name, " ")
+	terms.Schema.Parameters = parameters
+	n.Accept(n.SignApproval(terms, statetest.Body(), statetest.Maker()))
 }
 
 func (n *network) meter() *statev1.Meter {
@@ -73,7 +89,7 @@ func (n *network) Certified(_ context.Context, _ string, seen ...*history.Chroni
 			n.must(n.chain.Add(block.Height, leaves, n.Certificate(block.Height)))
 		}
 		for _, c := range seen {
-			if block.Height > uint64(len(n.modules)) { // no desk asks for the approvals, which are slow to parse
+			if block.Height > uint64(len(n.schemas)) { // no desk asks for the approvals, which are slow to parse
 				c.See(block, numbered)
 			}
 		}
@@ -96,7 +112,7 @@ func (a approver) GetSubject(_ context.Context, r *approvalv1.GetSubjectRequest,
 func (a approver) ListApprovals(context.Context, *approvalv1.ListApprovalsRequest,
 	...grpc.CallOption) (*approvalv1.ListApprovalsResponse, error) {
 	list := new(approvalv1.ListApprovalsResponse)
-	for _, name := range choices["module"] {
+	for _, name := range slices.Sorted(maps.Keys(a.modules)) {
 		module, err := state.GetAlgorithm(a.Store, a.modules[name])
 		a.must(err)
 		list.Approvals = append(list.Approvals, &approvalv1.Approval{Algorithm: a.modules[name].Bytes(),
@@ -185,12 +201,15 @@ func (r replica) ListMeters(_ context.Context, request *ledgerv1.ListMetersReque
 		r.must(err)
 		p, err := state.ParametersAt(meter, request.GetAtUnixNano())
 		r.must(err)
+		var values []*ledgerv1.MeasuredValue
+		for i, f := range r.schemas[p.Algorithm] {
+			values = append(values, &ledgerv1.MeasuredValue{Name: f.Name, Unit: f.Unit, Scale: int32(f.Scale),
+				Number: p.Values[i]})
+		}
 		list.Meters = append(list.Meters, &ledgerv1.ListedMeter{MeterId: id, Site: p.Site, Seal: p.Seal,
 			Standing:      string(state.MeterStandingAt(meter, request.GetAtUnixNano())),
 			NewestCounter: chain.GetNewestCounter(), NewestCapturedAtUnixNano: chain.GetNewestCapturedAtUnixNano(),
-			Algorithm: p.Algorithm.Bytes(), Module: r.moduleName(p.Algorithm),
-			Parameters: []*ledgerv1.MeasuredValue{{Name: "channel_spacing", Unit: "um", Number: p.Values[0]},
-				{Name: "threshold", Unit: "permille", Number: p.Values[1]}}})
+			Algorithm: p.Algorithm.Bytes(), Module: r.moduleName(p.Algorithm), Parameters: values})
 	}
 	return list, nil
 }

@@ -1,0 +1,117 @@
+package batch
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/operate/statement"
+)
+
+// This file reads a module's parameters from a line. Their names are the manufacturer's, so they may equal those of
+// the table's own columns.
+
+// parameterPrefix marks a heading as the name of a module's parameter. It is optional unless that name is taken.
+const parameterPrefix = "parameter "
+
+// taken maps each heading that is not a parameter, in the form that fold returns, to its column.
+var taken = func() map[string]string {
+	columns := make(map[string]string)
+	for _, column := range slices.Concat(listed, []string{"report", recordDigest}, slices.Sorted(maps.Keys(names))) {
+		for _, heading := range slices.Concat([]string{column}, names[column], portuguese[column]) {
+			columns[fold(heading)] = column
+		}
+	}
+	return columns
+}()
+
+// parameterColumn returns the name of a parameter's column.
+func parameterColumn(name string) string {
+	if taken[fold(name)] != "" {
+		return parameterPrefix + name
+	}
+	return name
+}
+
+// parameterColumns returns the sorted columns of the parameters of all schemas.
+func parameterColumns(schemas []approval.Schema) []string {
+	all := make(map[string]bool)
+	for _, s := range schemas {
+		for _, f := range s.Parameters {
+			all[parameterColumn(f.Name)] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(all))
+}
+
+// splitHeading is like splitUnit, but also removes an optional parameterPrefix, and keeps brackets that belong to the
+// name of one of the columns.
+func splitHeading(heading string, columns []string) (bare, unit string) {
+	bare, unit = splitUnit(heading)
+	if slices.Contains(columns, strings.TrimPrefix(heading, parameterPrefix)) {
+		bare = heading
+		unit = ""
+	}
+	if name, ok := strings.CutPrefix(bare, parameterPrefix); ok && slices.Contains(columns, parameterColumn(name)) {
+		return parameterColumn(name), unit
+	}
+	return bare, unit
+}
+
+// values returns the module's parameters from a line. Parameters that the line omits keep the quantities in before.
+func (l *line) values(schema *approval.Schema, before []approval.Value) []int64 {
+	given := make(map[string]string)
+	faults := len(*l.faults)
+	if l.has("spacing") {
+		given[statement.Spacing] = l.quantity("spacing", "mm")
+	}
+	for _, f := range schema.Parameters {
+		column := parameterColumn(f.Name)
+		if !l.has(column) {
+			l.refuseNamesake(f.Name)
+			continue
+		}
+		given[f.Name] = l.quantity(column, "")
+		if _, err := f.Parse(given[f.Name]); err != nil && given[f.Name] != "" {
+			l.fault(column, "%v", err)
+		}
+	}
+	if len(*l.faults) > faults {
+		return nil
+	}
+	values, err := statement.Parameters(schema, given, before)
+	switch {
+	case err == nil:
+	case l.has("spacing") || before == nil && hasColumn(schema, statement.Spacing):
+		l.fault("spacing", "%v", err)
+	default:
+		l.fault("module", "%v", err)
+	}
+	return values
+}
+
+func hasColumn(schema *approval.Schema, column string) bool {
+	return slices.ContainsFunc(schema.Parameters, func(f approval.Field) bool { return parameterColumn(f.Name) == column })
+}
+
+// refuseNamesake records a fault if the author of a table may have meant a cell, such as "rate", for the parameter of
+// the same name.
+func (l *line) refuseNamesake(parameter string) {
+	column := taken[fold(parameter)]
+	if !l.form && !l.listing && l.has(column) && slices.Contains(sited, column) {
+		l.fault(column, "the module also has a parameter %q, which this column does not set: give its value in a column %q",
+			parameter, parameterColumn(parameter))
+	}
+}
+
+// refuseDropped records a fault for each cell that gives a parameter that the line's module lacks, such as one of
+// another version. A default for all lines may be meant for other modules.
+func (l *line) refuseDropped(schema *approval.Schema) {
+	for name, c := range l.cells {
+		if c.column > 0 && taken[fold(name)] == "" && !hasColumn(schema, name) {
+			l.fault(name, "the module has no such parameter: remove the value; its parameters are %s",
+				statement.Names(schema.Parameters))
+		}
+	}
+}
