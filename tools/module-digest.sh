@@ -23,7 +23,7 @@ fi
 rebuilt=$(mktemp -d)
 trap 'rm -rf "$rebuilt"' EXIT
 count=0
-for source in $(find algorithms -path '*/c/*.c' | sort); do # NAME/c/NAME.c gives NAME/NAME.wasm
+for source in $(find algorithms cli/tests -path '*/c/*.c' | sort); do # NAME/c/NAME.c gives NAME/NAME.wasm
   folder=$(dirname "$source")
   name=$(basename "$source" .c)
   committed=$(dirname "$folder")/$name.wasm

@@ -11,8 +11,10 @@ set -euf
 # are "test" (`make test`, where the package is optional), "gate" (`.ci/run`) and "all" (`.ci/run all`).
 # shellcheck disable=SC2016 # the commands are expanded when they run.
 table='
+clang-19                test  command -v clang-19
 gcc                     test  command -v gcc
 libc6-dev               test  gcc -E -include stdio.h -
+lld-19                  test  command -v wasm-ld-19
 nodejs                  test  command -v node
 openssl                 test  openssl version | grep "^OpenSSL [3-9]"
 python3-cryptography    test  python_imports cryptography
@@ -22,13 +24,11 @@ swtpm                   test  command -v swtpm
 swtpm-tools             test  command -v swtpm_setup && command -v swtpm_localca
 
 chromium                gate  has_chromium
-clang-19                gate  command -v clang-19
 clang-format-19         gate  command -v clang-format-19
 curl                    gate  command -v curl
 flake8                  gate  command -v flake8
 fonts-dejavu-core       gate  find /usr/share/fonts -name DejaVuSans.ttf | grep .
 git                     gate  command -v git
-lld-19                  gate  command -v wasm-ld-19
 make                    gate  command -v make
 mypy                    gate  python_imports mypy
 node-typescript         gate  command -v tsc

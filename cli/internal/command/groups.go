@@ -38,13 +38,13 @@ registration, and outbox/ stores each sample until its receipt is verified.`,
 func newModule(a *base.App) *cobra.Command {
 	return base.Group(&cobra.Command{
 		Use:   "module",
-		Short: "Measuring modules: inspect, run, test, install, export",
+		Short: "Measuring modules: create, inspect, run, test, install, export",
 		Long: `A module is the WebAssembly program that computes a measured value from a
 signal. It is identified by the SHA-256 of its file. Any command that takes a
 module file also accepts an instrument name, which selects a built-in module:
 ` + body.BuiltInList() + `.`,
-	}, body.NewModuleInspect(a), body.NewModuleRun(a), body.NewModuleTest(a), operator.NewModuleInstall(a),
-		body.NewModuleGet(a), body.NewModuleExport(a))
+	}, body.NewModuleNew(a), body.NewModuleInspect(a), body.NewModuleRun(a), body.NewModuleTest(a),
+		operator.NewModuleInstall(a), body.NewModuleGet(a), body.NewModuleExport(a))
 }
 
 func newOCMF(a *base.App) *cobra.Command {

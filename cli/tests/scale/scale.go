@@ -1,6 +1,5 @@
 // Package scale is a truck scale for the tests of the commands. It shows that an instrument needs only its own folder
-// and one import line. The module is the one in docs/tutorials/your-own-instrument.md, and that tutorial's script
-// compares the two.
+// and one import line. `make verify-module-digest` checks that c/scale.c reproduces the module.
 package scale
 
 import (

@@ -1,0 +1,39 @@
+package body
+
+import (
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/starter"
+)
+
+// NewModuleNew returns the command "lacre module new".
+func NewModuleNew(a *base.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "new NAME",
+		Short: "Write a folder with a working module in C, as the start of your own",
+		Long: `Creates the folder NAME with the source of a small flow meter, its header and
+schema, a build script, a recording with its reference value, and a README with
+the next steps. The folder must not exist. Building needs a POSIX shell, and
+clang and lld 13 or later.
+
+NAME is also the module's name. It begins with a letter, and has at most 46 of
+the characters a-z, 0-9 and -.`,
+		Example: `  lacre module new heat-meter`,
+		Args:    base.Exactly(1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			name := args[0]
+			if err := starter.CheckName(name); err != nil {
+				return base.Usage("%w", err)
+			}
+			if err := starter.Write(name, name); err != nil {
+				return err
+			}
+			a.Say("wrote the folder %s; build the module with:\n  cd %s && sh build.sh\n%s has the next steps", name,
+				name, filepath.Join(name, "README.md"))
+			return nil
+		},
+	}
+}
