@@ -3,6 +3,7 @@ package body
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -11,9 +12,11 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/cli/internal/office"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/core/policy"
 	"github.com/lacre-metrology/lacre/core/signature"
+	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -57,7 +60,9 @@ An earlier approval also works as --schema: its schema is used. The module's
 name and version are read from the module.
 
 The module runs on test signals first. If its results do not match the schema,
-no draft is written.
+no draft is written. The test report is checked as by "lacre approval verify".
+If it does not show that this module passed, or the fuel limit is too low for a
+tested input, the command asks at a terminal and warns in a script.
 
 --renew drafts a renewal of an existing approval, signed or unsigned. A renewal
 can change the endorsement policy, the end of validity, the test report and the
@@ -65,7 +70,7 @@ disclosure. From record version 6, it names the responsible body, and can move a
 start that is still ahead. A different module needs a new approval.`,
 		Example: `  lacre approval draft --test-report report.json --out approval.json
   lacre approval draft --of institute --of operator --of university --test-report report.json --out approval.json
-  lacre approval draft --module radar.wasm --schema radar.json --fuel-limit 5000000 --test-report test.pdf --out a.json
+  lacre approval draft --module radar.wasm --schema radar.json --fuel-limit 5000000 --test-report test.json --out a.json
   lacre approval draft --network-id HEX --manufacturer-public HEX --test-report report.json --out approval.json
   lacre approval draft --renew approval.dsse --until 2036-01-01T00:00:00Z --out renewal.json`,
 		Args: base.Exactly(0),
@@ -90,8 +95,8 @@ func (d *approvalDraft) termFlags(f *pflag.FlagSet) {
 	f.StringVar(&d.module, "module", base.BuiltIn, "file of the module, or "+base.ModuleNames())
 	f.StringVar(&d.schema, "schema", "", "JSON file that explains the module's parameters, values and refusals, or "+
 		"an approval with the same schema; not for the built-in module")
-	f.Uint64Var(&d.fuelLimit, "fuel-limit", 0, "fuel limit for one run, as proposed by \"lacre module run\"; required "+
-		"unless the module is built in")
+	f.Uint64Var(&d.fuelLimit, "fuel-limit", 0, "fuel limit for one run, as proposed by \"lacre module test\"; "+
+		"required unless the module is built in")
 	f.StringVar(&d.body, "notified-body", netdir.NotifiedBody, "id of the notified body")
 	f.StringVar(&d.manufacturer, "manufacturer", netdir.Manufacturer, "name of the manufacturer")
 	f.StringVar(&d.key, "manufacturer-key", "", "file of the manufacturer's public or private key; only the public key "+
@@ -124,6 +129,9 @@ func (d *approvalDraft) draft(ctx context.Context, a *base.App, desk *drafting.D
 	}
 	if d.renew != "" {
 		terms.Start = d.validFrom
+		if renewed, err := batch.Read(d.renew); err == nil { // DraftRenewal reports the error
+			terms.Reports = office.Available(office.TestReports(filepath.Dir(d.renew), renewed))
+		}
 		return desk.DraftRenewal(ctx, d.renew, terms)
 	}
 	return desk.DraftApproval(ctx, drafting.Approval{Terms: terms, Module: d.module, Schema: d.schema,

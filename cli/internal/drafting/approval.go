@@ -32,6 +32,8 @@ type Terms struct {
 	Withheld     *bool
 	Until        time.Time // first capture time that is no longer covered
 	Start        time.Time // replaces the start of an approval that has not begun
+
+	Reports TestReports // may have the report that a renewal keeps
 }
 
 // An Approval is the first approval of a module.
@@ -79,7 +81,12 @@ func (d *Desk) DraftApproval(ctx context.Context, a Approval) (*Draft, error) {
 		if err := a.describe(draft, module); err != nil {
 			return nil, err
 		}
-		if err := d.User.Ask(typeapproval.Unscaled(a.Schema)); err != nil {
+		questions := typeapproval.Unscaled(a.Schema)
+		if *a.FuelLimit == 0 {
+			questions = append(questions, statement.Question{Answer: statement.OddNumbers, Text: fmt.Sprintf(
+				"a fuel limit of 0 selects the default of %d, which was not chosen for this module", draft.FuelLimit)})
+		}
+		if err := d.User.Ask(questions); err != nil {
 			return nil, err
 		}
 	}
@@ -153,6 +160,14 @@ func (d *Desk) finishApproval(ctx context.Context, draft *approval.Approval, t T
 	if err != nil {
 		return nil, err
 	}
+	if t.TestReport != "" {
+		report, err := userfile.Read(t.TestReport, typeapproval.MaxReportBytes)
+		if err != nil {
+			return nil, fmt.Errorf("test report: %w", err)
+		}
+		changes.TestReport = new(digest.Plain(report))
+		t.Reports = TestReports{*changes.TestReport: report}
+	}
 	draft = changes.Of(draft)
 	place, err := d.Place(ctx, record.SubjectAlgorithm(draft.Module))
 	if err != nil {
@@ -175,20 +190,15 @@ func (d *Desk) finishApproval(ctx context.Context, draft *approval.Approval, t T
 		basis = nil // only the warning depends on it
 	}
 	d.warnOfPolicy(basis, draft.Policy)
+	if err := d.presentReport(t.Reports, draft); err != nil {
+		return nil, err
+	}
 	b := batch.Batch{{PayloadType: record.TypeApproval, Payload: payload}}
 	return &Draft{File: payload, Digest: b.Digest()}, d.oversee(ledger, b, []*batch.Note{{}})
 }
 
 func (t Terms) renewal(before *approval.Approval) (r typeapproval.Renewal, err error) {
 	r.Policy, r.NotifiedBody = t.Policy, t.NotifiedBody
-	if t.TestReport != "" {
-		b, err := userfile.Read(t.TestReport, typeapproval.MaxReportBytes)
-		if err != nil {
-			return r, fmt.Errorf("test report: %w", err)
-		}
-		report := digest.Plain(b)
-		r.TestReport = &report
-	}
 	if t.Withheld != nil {
 		disclosure := approval.Public
 		if *t.Withheld {

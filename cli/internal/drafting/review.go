@@ -101,6 +101,8 @@ type ReviewOptions struct {
 	NewKey bool
 	Module string // file of the module, only for an approval; a built-in module needs none
 	Trial  Trial
+	// Reports are checked against the approvals that name them. The front end warns of a missing one.
+	Reports TestReports
 }
 
 // A Review is a file that was shown to the signer and passed the checks. It signs exactly the statements that were
@@ -188,6 +190,9 @@ func (d *Desk) examine(ctx context.Context, basis *signers.Basis, e *envelope.En
 			return err
 		}
 		d.warnOfPolicy(basis, terms.Policy)
+		if report, ok := o.Reports[terms.TestReport]; ok {
+			return d.askAboutReport(CheckTestReport(report, terms), terms)
+		}
 	case o.Module != "":
 		return wrong("module", "--module is only for an approval; %s is a statement of type %s", name, e.PayloadType)
 	case e.PayloadType == record.TypeNationalTable:

@@ -260,14 +260,17 @@ func (s *submission) drafted(draft *drafting.Draft, err error) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("the draft cannot be read: %w", err)
 	}
-	v, err := s.inspect(b, notes, s.path("module-file"))
+	var report []byte
+	for _, upload := range slices.Concat(s.files["report"], s.files["test-report"]) {
+		report = upload.content
+	}
+	v, err := s.inspect(b, notes, s.path("module-file"), report)
 	if err != nil {
 		return "", err
 	}
 	v.unsaved, v.replaces = draft.File, s.replaces
-	for _, report := range slices.Concat(s.files["report"], s.files["test-report"]) {
-		v.report, v.bytes = report.content, v.bytes+len(report.content)
-	}
+	v.report = report
+	v.bytes += len(report)
 	for _, content := range s.covered {
 		v.covered, v.bytes = append(v.covered, content), v.bytes+len(content)
 	}

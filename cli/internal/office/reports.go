@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"github.com/lacre-metrology/lacre/cli/internal/comparison"
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/enrolling"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -41,8 +42,11 @@ type Report struct {
 
 	Enrolment bool     // the document is a meter's enrolment
 	Cover     bool     // the document only names a report and an enrolment, which follow it
-	Findings  []string // see CheckEnrolments
+	Findings  []string // see CheckEnrolments and drafting.ReportCheck
 	subject   attestation.Subject
+
+	Objections []string           // to the approval; a review asks about them
+	terms      *approval.Approval // the approval that names the report, if any
 }
 
 // Reports returns the reports that statements name. It looks at the uploads, and then in an untrusted folder and its
@@ -74,9 +78,11 @@ func Reports(folder string, b batch.Batch, uploads ...[]byte) (all []Report) {
 				beside()
 			}
 		}
-		if r.Content = found[r.Digest]; r.Content == nil {
-			r.Warning = "the report " + cmp.Or(map[string]string{"": "was altered: the stored file has another digest",
-				"skipped.large": "is too large to check"}[why], "is missing: ask the author for it")
+		r.Content = found[r.Digest]
+		if r.Content == nil {
+			r.Warning = r.whyMissing(why)
+		} else if r.terms != nil {
+			r.checkTypeTest()
 		} else if _, err := enrolment.Parse(r.Content); err == nil || r.Enrolment {
 			r.Enrolment = true
 		} else if r.Meter != "" {
@@ -92,7 +98,7 @@ func Reports(folder string, b batch.Batch, uploads ...[]byte) (all []Report) {
 			continue
 		}
 		r = find(r, suspends)
-		if report, enrolled, ok := enrolling.ParseCover(r.Content); ok {
+		if report, enrolled, ok := enrolling.ParseCover(r.Content); ok && r.terms == nil {
 			r.Cover, r.Warning = true, ""
 			all = append(all, r, find(Report{Digest: report, Meter: r.Meter, subject: r.subject}, suspends))
 			r = find(Report{Digest: enrolled, Meter: r.Meter, subject: r.subject, Enrolment: true}, suspends)
@@ -102,11 +108,25 @@ func Reports(folder string, b batch.Batch, uploads ...[]byte) (all []Report) {
 	return all
 }
 
+// whyMissing returns the warning for a report that was not found. why is the result of reading its stored file.
+func (r *Report) whyMissing(why string) string {
+	switch {
+	case why == "":
+		return "the report was altered: the stored file has another digest"
+	case why == "skipped.large":
+		return "the report is too large to check"
+	case r.terms != nil:
+		return drafting.ReportNotAvailable
+	}
+	return "the report is missing: ask the author for it"
+}
+
 // named returns the report that a statement names, without its content. Its digest is zero if there is none.
 func named(e *envelope.Envelope) (r Report, suspends bool) {
 	m, _ := statement.Decode(e) // an approval is not such a message.
 	if terms, err := approval.Parse(e.Payload); e.PayloadType == record.TypeApproval && err == nil {
 		r.Digest = terms.TestReport
+		r.terms = terms
 	} else if s, ok := m.(*recordv1.MeterStatus); ok && s.GetAction() == recordv1.MeterAction_METER_ACTION_SUSPEND {
 		r.Meter, suspends = s.GetMeterId(), true
 		_, r.Digest = record.SplitCertificate(s.GetReason())

@@ -49,11 +49,13 @@ func (v *review) estimateSize() (int, error) {
 const maxListed = 200
 
 // inspect checks statements against the certified ledger, and returns their review. module is the file of the module
-// that they approve, or empty.
-func (r *request) inspect(b batch.Batch, notes []*batch.Note, module string) (*review, error) {
+// that they approve, or empty. uploads may include its test report.
+func (r *request) inspect(b batch.Batch, notes []*batch.Note, module string, uploads ...[]byte) (*review, error) {
 	v := &review{batch: b, digest: b.Digest(), notes: notes}
 	file := drafting.File{Name: "the file", Batch: b}
-	if checked, err := r.desk.Review(r.Context(), file, drafting.ReviewOptions{Module: module}); err != nil {
+	reports := TestReports(r.office.Inbox, b, uploads...)
+	options := drafting.ReviewOptions{Module: module, Reports: Available(reports)}
+	if checked, err := r.desk.Review(r.Context(), file, options); err != nil {
 		v.Refusal, v.Summary = err.Error(), r.desk.SummaryOf(r.Context(), file)
 	} else {
 		v.Text, v.Summary = r.shown, checked.Summary
@@ -73,6 +75,9 @@ func (r *request) inspect(b batch.Batch, notes []*batch.Note, module string) (*r
 	v.Notes, v.Questions = distinct(r.notes), distinct(r.questions)
 	for _, p := range v.Summary.Remarks { // drafting also reports these as notes, in English
 		v.Notes = slices.DeleteFunc(v.Notes, func(note string) bool { return note == p.String() })
+	}
+	for _, report := range reports { // the page shows these notes with their report
+		v.Notes = slices.DeleteFunc(v.Notes, func(note string) bool { return slices.Contains(report.Findings, note) })
 	}
 	v.bytes, err = v.estimateSize()
 	return v, err

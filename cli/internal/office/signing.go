@@ -142,7 +142,8 @@ func (v *review) sign(s *submission) (string, error) {
 	if !v.signable() || len(s.office.Keys) == 0 {
 		return "", errGone
 	}
-	if _, err := s.office.reports(v); err != nil {
+	reports, err := s.office.reports(v)
+	if err != nil {
 		return "", err
 	}
 	if len(v.Questions) > 0 && s.text("intended") == "" {
@@ -167,7 +168,7 @@ func (v *review) sign(s *submission) (string, error) {
 		return "", err
 	}
 	checked, err := s.desk.Review(s.Context(), drafting.File{Name: "the file", Batch: b},
-		drafting.ReviewOptions{Module: s.path("module-file")})
+		drafting.ReviewOptions{Module: s.path("module-file"), Reports: Available(reports)})
 	if err != nil {
 		return "", err
 	}

@@ -19,6 +19,7 @@ import (
 // NewShow returns the command "lacre statement show".
 func NewShow(a *base.App) *cobra.Command {
 	var alone, full bool
+	var testReport string
 	var j Judging
 	var compare comparing
 	var chips enrolling.Trust
@@ -37,6 +38,9 @@ sign" and "lacre office" accept it.
 Changes are marked as OLD -> NEW. The old values come from the draft, from the
 previous statement (--previous FILE), or from the ledger (--online).
 
+For an approval, it also checks the test report, and compares the fuel limit with
+the longest tested input. These findings go to stderr.
+
 For a file with many statements, it prints their common fields, a table of the
 differences, and one digest for the whole file. --full also prints each
 statement.`,
@@ -50,6 +54,11 @@ statement.`,
 			}
 			if chips != (enrolling.Trust{}) {
 				if err := checkReports(a, file, chips); err != nil {
+					return err
+				}
+			}
+			if !alone || testReport != "" {
+				if err := warnOfTestReports(a, file, testReport); err != nil {
 					return err
 				}
 			}
@@ -86,6 +95,7 @@ statement.`,
 	base.Alias(c.Flags(), "online", "follow")
 	compare.flags(c.Flags())
 	chips.Flags(c.Flags())
+	testReportFlag(c.Flags(), &testReport)
 	return c
 }
 

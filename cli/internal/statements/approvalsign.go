@@ -9,6 +9,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/enrolling"
+	"github.com/lacre-metrology/lacre/cli/internal/office"
 )
 
 // signRun is the command line of `statement sign`.
@@ -19,6 +20,7 @@ type signRun struct {
 	fitting             base.Fitting
 	digest, out, module string
 	fingerprint         string
+	testReport          string
 	comparing           comparing
 	answers             Answered
 	newKey              bool
@@ -46,7 +48,10 @@ values on the ledger. A table of more than 1,000 rows is summarised;
 "lacre statement show" prints it in full.
 
 Before an approval is signed, its module (--module) runs on test signals. If the
-results do not match the schema, the command refuses to sign.
+results do not match the schema, the command refuses to sign. It also checks
+the test report, which it finds beside FILE or with --test-report. If the report
+does not show that this module passed, or the fuel limit is too low for a tested
+input, it asks at a terminal and warns in a script.
 
 The command refuses a key that is not authorised to sign, and lists the
 signatures that are still missing. Drafts about meters, modules and tables
@@ -84,6 +89,7 @@ has, or a meter whose site and seal are not shown.`,
 	s.comparing.flags(f)
 	s.answers.Flags(f)
 	s.chips.Flags(f)
+	testReportFlag(f, &s.testReport)
 	f.StringVar(&s.module, "module", "", "file of the module being approved, which is checked against the schema "+
 		"before signing (default: the matching built-in module)")
 	return c
@@ -96,8 +102,8 @@ func runSign(ctx context.Context, a *base.App, s *signRun, path string) error {
 	if s.fingerprint != "" && (s.digest != "" || !drafting.IsFingerprint(s.fingerprint)) {
 		return base.Usage("--fingerprint takes 40 digits, as \"lacre statement show\" prints them, and replaces --digest")
 	}
-	if s.chips != (enrolling.Trust{}) {
-		if err := base.CheckOutputs([]string{s.out}, s.chips.Makers, s.chips.Secret); err != nil {
+	if s.chips != (enrolling.Trust{}) || s.testReport != "" {
+		if err := base.CheckOutputs([]string{s.out}, s.chips.Makers, s.chips.Secret, s.testReport); err != nil {
 			return err
 		}
 	}
@@ -108,11 +114,18 @@ func runSign(ctx context.Context, a *base.App, s *signRun, path string) error {
 	if !a.OnTerminal() { // for compatibility, non-interactive callers get warnings instead of questions
 		s.answers = Answered{oddDates: true, sharedCertificate: true, unseen: true}
 	}
-	desk := s.Desk(a, s.answers)
-	review, err := desk.Review(ctx, file,
-		drafting.ReviewOptions{NewKey: s.newKey, Module: s.module, Trial: s.fitting.Trial(a)})
+	reports, err := findTestReports(file, s.testReport)
 	if err != nil {
 		return err
+	}
+	desk := s.Desk(a, s.answers)
+	review, err := desk.Review(ctx, file, drafting.ReviewOptions{NewKey: s.newKey, Module: s.module,
+		Trial: s.fitting.Trial(a), Reports: office.Available(reports)})
+	if err != nil {
+		return err
+	}
+	for _, r := range reports {
+		showTestReport(a, r, s.testReport)
 	}
 	if err := checkReports(a, file, s.chips); err != nil {
 		return err

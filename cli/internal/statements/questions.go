@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
@@ -56,7 +57,8 @@ func (t terminal) Ask(questions []statement.Question) error {
 	var open, flags []string
 	warnings := make(map[statement.Answer]int)
 	for _, question := range questions {
-		if q.given(question.Answer) || question.Answer == statement.OddNumbers && !a.OnTerminal() {
+		flagless := question.Answer == statement.OddNumbers || question.Answer == drafting.OddReport
+		if q.given(question.Answer) || flagless && !a.OnTerminal() {
 			if warnings[question.Answer]++; warnings[question.Answer] <= mostWarnings {
 				a.Say("warning: %s", question)
 			}

@@ -22,6 +22,9 @@ func checkReports(a *base.App, file drafting.File, trust enrolling.Trust) error 
 		return &base.ExitError{Code: base.ExitRefuted, Err: err}
 	}
 	for _, r := range reports {
+		if r.Meter == "" {
+			continue // see showTestReport
+		}
 		if !r.Enrolment {
 			a.Say("report %s: %s", r.Digest.Short(), cmp.Or(r.Warning, "found beside the file, with the right digest"))
 			continue

@@ -1,0 +1,88 @@
+package drafting
+
+import (
+	"fmt"
+
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/cli/internal/labtest"
+	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/operate/statement"
+)
+
+// OddReport marks a question about an approval's test report. It has no flag, and is a warning in a script.
+const OddReport statement.Answer = "odd-report"
+
+// ReportNotAvailable is the warning for an approval whose test report was not found.
+const ReportNotAvailable = "report not available: only its digest is known, so the type test and the fuel limit " +
+	"were not checked"
+
+// TestReports holds the available test reports by their SHA-256.
+type TestReports map[digest.Digest][]byte
+
+// A ReportCheck is what a test report shows about the approval that names it.
+type ReportCheck struct {
+	Findings   []string
+	Objections []string // reasons not to sign
+}
+
+// CheckTestReport judges a report as "lacre approval verify" does, and compares the fuel limit with the tested inputs.
+func CheckTestReport(report []byte, terms *approval.Approval) ReportCheck {
+	var c ReportCheck
+	found := labtest.Classify(report, terms)
+	if found.Class == labtest.Passed {
+		c.Findings = append(c.Findings, found.Detail)
+	} else {
+		c.Objections = append(c.Objections, found.Detail)
+	}
+	c.checkFuel(found, terms)
+	return c
+}
+
+func (c *ReportCheck) checkFuel(found labtest.Finding, terms *approval.Approval) {
+	limit := terms.FuelLimit
+	switch longest := found.Longest; {
+	case longest == nil:
+		if _, builtIn := instrument.ByModule(terms.Module); builtIn == nil || limit < builtIn.FuelLimit {
+			c.Findings = append(c.Findings, fmt.Sprintf("the report does not show how long a recording the fuel "+
+				"limit of %d allows", limit))
+		}
+	case longest.Fuel <= limit:
+		c.Findings = append(c.Findings, fmt.Sprintf("the fuel limit of %d covers the longest tested input: %s "+
+			"used %d", limit, longest.Length(), longest.Fuel))
+	default:
+		allowed := *longest
+		allowed.Samples = int(float64(longest.Samples) * float64(limit) / float64(longest.Fuel))
+		c.Objections = append(c.Objections, fmt.Sprintf("the fuel limit of %d is too low for the longest tested "+
+			"input: %s used %d; in proportion, a recording gets no value beyond about %s", limit, longest.Length(),
+			longest.Fuel, allowed.Length()))
+	}
+	if run := found.Costliest; run != nil && run.Fuel > limit {
+		c.Objections = append(c.Objections, fmt.Sprintf("the fuel limit of %d is too low for a recording of the "+
+			"type test: %s used %d", limit, run.Length(), run.Fuel))
+	}
+}
+
+// askAboutReport asks whether an approval is intended despite the objections.
+func (d *Desk) askAboutReport(c ReportCheck, terms *approval.Approval) error {
+	about := fmt.Sprintf("type test of %s %s", terms.ModuleName, terms.ModuleVersion)
+	var questions []statement.Question
+	for _, objection := range c.Objections {
+		questions = append(questions, statement.Question{Answer: OddReport, About: about, Text: objection})
+	}
+	return d.User.Ask(questions)
+}
+
+// presentReport shows the drafter what an approval's test report states, and asks about the objections.
+func (d *Desk) presentReport(reports TestReports, terms *approval.Approval) error {
+	report, ok := reports[terms.TestReport]
+	if !ok {
+		d.note("warning: %s; give the report with --test-report FILE", ReportNotAvailable)
+		return nil
+	}
+	c := CheckTestReport(report, terms)
+	for _, finding := range c.Findings {
+		d.User.Note(finding)
+	}
+	return d.askAboutReport(c, terms)
+}

@@ -1,0 +1,34 @@
+package drafting
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/lacre-metrology/lacre/cli/internal/labtest"
+	"github.com/lacre-metrology/lacre/core/approval"
+)
+
+func TestFuelLimitIsComparedWithTheTestedInputs(t *testing.T) {
+	long := &labtest.Run{Samples: 6000, RateMillihertz: 10_000, Fuel: 1000}
+	costly := &labtest.Run{Samples: 20, RateMillihertz: 10_000, Fuel: 2000}
+	for _, c := range []struct {
+		found      labtest.Finding
+		limit      uint64
+		objections int
+		want       string
+	}{
+		{labtest.Finding{}, 1000, 0, "does not show how long"},
+		{labtest.Finding{Longest: long}, 1000, 0, "covers the longest tested input: 6000 samples per channel (600 s)"},
+		{labtest.Finding{Longest: long}, 999, 1, "too low for the longest"},
+		{labtest.Finding{Longest: long}, 250, 1, "beyond about 1500 samples per channel (150 s)"},
+		{labtest.Finding{Longest: long, Costliest: costly}, 1999, 1, "20 samples per channel (2 s) used 2000"},
+		{labtest.Finding{Longest: long, Costliest: costly}, 2000, 0, "covers"},
+	} {
+		var got ReportCheck
+		got.checkFuel(c.found, &approval.Approval{FuelLimit: c.limit})
+		text := strings.Join(append(got.Findings, got.Objections...), "\n")
+		if len(got.Objections) != c.objections || !strings.Contains(text, c.want) {
+			t.Errorf("limit %d: got %+v, want %d objections and %q", c.limit, got, c.objections, c.want)
+		}
+	}
+}
