@@ -10,12 +10,14 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/comparison"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/sitelink"
+	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -28,12 +30,34 @@ import (
 // meterCompare is the command line of `meter compare`.
 type meterCompare struct {
 	base.Target
-	trust   base.TrustFlags
-	bench   moduleRun
-	options comparison.Options
+	trust base.TrustFlags
+	bench moduleRun
+	referenceFlags
 
-	reference, sheet, module, table, out, certificate, address string
-	site                                                       *url.URL // address, parsed by check
+	module, table, out, certificate, address string
+	site                                     *url.URL // address, parsed by check
+}
+
+// referenceFlags select and interpret a table of reference values, for `meter compare` and `module test`.
+type referenceFlags struct {
+	reference, sheet string
+	options          comparison.Options
+}
+
+func (m *referenceFlags) declareReference(f *pflag.FlagSet) {
+	o := &m.options
+	f.StringVar(&m.reference, "reference", "", "file with the table of reference values")
+	f.StringVar(&o.Instrument, "reference-instrument", "", "description of the reference instrument, for the report")
+	f.StringVar(&m.sheet, "sheet", "", "sheet of the workbook, if it has several")
+	f.StringVar(&o.Column, "column", "", "heading of the reference values (default: from the table)")
+	f.StringVar(&o.KeyColumn, "key-column", "", "heading of the names, counters or times (default: from the table)")
+	f.StringVar(&o.UncertaintyColumn, "uncertainty-column", "", "heading of the uncertainties (default: from the table)")
+	f.StringVar(&o.Unit, "unit", "", "unit of the table's numbers that have none in their cell or heading")
+	f.StringVar(&o.DecimalMark, "decimal-mark", "", "\"point\" or \"comma\" in the table (default: from the table)")
+	f.StringVar(&o.Value, "value", "", "name of the module's value to compare (default: the measured value)")
+	f.StringVar(&o.Uncertainty, "uncertainty", "", "the reference's expanded uncertainty (k = 2) for rows without one, "+
+		"such as \"0.5 km/h\" or 0.2%")
+	f.StringVar(&o.Permissible, "permissible", "", "permissible error, such as \"3 km/h\", 2% or \"20 g + 0.1%\"")
 }
 
 // NewMeterCompare returns the command "lacre meter compare".
@@ -46,7 +70,7 @@ func NewMeterCompare(a *base.App) *cobra.Command {
 the log of a reference radar or a test bench. The measurements are either:
 
   METER         the meter's certified measurements, paired by counter or by time
-  RECORDING...  files that --module computes in the sandbox, paired by name
+  RECORDING...  files or folders that --module computes, paired by name
 
 The table needs a column "file", "counter" or "time", and a column of values, such
 as "reference (km/h)". The reference's expanded uncertainty U (k = 2) comes from a
@@ -82,18 +106,7 @@ inconclusive or could not be judged.`,
 	m.Flags(c)
 	m.trust.Flags(c)
 	f, o := c.Flags(), &m.options
-	f.StringVar(&m.reference, "reference", "", "file with the table of reference values")
-	f.StringVar(&o.Instrument, "reference-instrument", "", "description of the reference instrument, for the report")
-	f.StringVar(&m.sheet, "sheet", "", "sheet of the workbook, if it has several")
-	f.StringVar(&o.Column, "column", "", "heading of the reference values (default: from the table)")
-	f.StringVar(&o.KeyColumn, "key-column", "", "heading of the names, counters or times (default: from the table)")
-	f.StringVar(&o.UncertaintyColumn, "uncertainty-column", "", "heading of the uncertainties (default: from the table)")
-	f.StringVar(&o.Unit, "unit", "", "unit of the table's numbers that have none in their cell or heading")
-	f.StringVar(&o.DecimalMark, "decimal-mark", "", "\"point\" or \"comma\" in the table (default: from the table)")
-	f.StringVar(&o.Value, "value", "", "name of the module's value to compare (default: the measured value)")
-	f.StringVar(&o.Uncertainty, "uncertainty", "", "the reference's expanded uncertainty (k = 2) for rows without one, "+
-		"such as \"0.5 km/h\" or 0.2%")
-	f.StringVar(&o.Permissible, "permissible", "", "permissible error, such as \"3 km/h\", 2% or \"20 g + 0.1%\"")
+	m.declareReference(f)
 	f.StringVar(&m.table, "table", "", "file of a national table that gives the permissible error")
 	f.StringVar((*string)(&o.By), "by", "", "pair a meter's measurements by \"counter\" or \"time\" (default: "+
 		"from the table)")
@@ -139,10 +152,13 @@ func (m *meterCompare) check(given func(flag string) bool, args []string) (err e
 			return base.Usage("%w", err)
 		}
 	}
-	inputs := slices.Concat([]string{m.reference, m.table, m.trust.File, m.bench.schema}, m.bench.Recording.Files)
+	recordings := &m.bench.Recording
 	if m.module != "" {
-		inputs = append(append(inputs, m.module), args...)
+		if recordings.Files, err = base.ListRecordings(slices.Concat(args, recordings.Files), m.reference); err != nil {
+			return err
+		}
 	}
+	inputs := append([]string{m.reference, m.table, m.trust.File, m.bench.schema, m.module}, recordings.Files...)
 	return base.CheckOutputs([]string{m.out, m.certificate}, inputs...)
 }
 
@@ -163,7 +179,7 @@ func (m *meterCompare) run(ctx context.Context, a *base.App, args []string) erro
 	m.options.Zone = a.Zone.Given
 	var report *comparison.Report
 	if m.module != "" {
-		report, err = m.recordings(ctx, a, table, args)
+		report, err = m.recordings(ctx, a, table)
 	} else {
 		report, err = m.certified(ctx, table, args[0])
 	}
@@ -224,16 +240,12 @@ func (m *meterCompare) present(a *base.App, report *comparison.Report) error {
 		comparison.Fail: base.ExitRefuted, comparison.Inconclusive: base.ExitUndecidable}[report.Verdict])
 }
 
-func (m *meterCompare) recordings(ctx context.Context, a *base.App, table *comparison.Table,
-	files []string) (*comparison.Report, error) {
+func (m *meterCompare) recordings(ctx context.Context, a *base.App,
+	table *comparison.Table) (*comparison.Report, error) {
 	module, schema, values, err := m.bench.load(a, m.module)
 	if err != nil {
 		return nil, err
 	}
-	// A pattern such as *.csv also matches the reference table.
-	files = slices.DeleteFunc(slices.Concat(files, m.bench.Recording.Files), func(file string) bool {
-		return base.SameFile(file, m.reference)
-	})
 	read := func(file string, rateMillihertz uint64) ([][]int16, error) {
 		one := m.bench.Fitting
 		one.Recording.Files, one.Recording.Options.RateHz = []string{file}, float64(rateMillihertz)/1000
@@ -243,16 +255,23 @@ func (m *meterCompare) recordings(ctx context.Context, a *base.App, table *compa
 		}
 		return vectors[0].Samples, nil
 	}
-	rate := base.Millihertz(m.bench.Recording.Options.RateHz)
-	if of, _ := instrument.Like(schema.Definition()); rate == 0 && of != nil && of.Intervals {
-		rate = of.SampleRateMillihertz
-	}
+	rate := sampleRate(schema, m.bench.Recording.Options.RateHz)
 	scaling := ""
 	if o := m.bench.Recording.Options; len(o.Scales) > 0 {
 		scaling = fmt.Sprintf("%v counts per unit of the files, offset %v", o.Scales, o.Offset)
 	}
 	return comparison.Recordings(ctx, table, comparison.Bench{Module: module, Schema: schema, Parameters: values,
-		FuelLimit: m.bench.fuelLimit, RateMillihertz: rate, Files: files, Scaling: scaling, Read: read}, m.options)
+		FuelLimit: m.bench.fuelLimit, RateMillihertz: rate, Files: m.bench.Recording.Files, Scaling: scaling,
+		Read: read}, m.options)
+}
+
+// sampleRate returns --rate in millihertz. An interval meter has a default.
+func sampleRate(schema *approval.Schema, hertz float64) uint64 {
+	rate := base.Millihertz(hertz)
+	if of, _ := instrument.Like(schema.Definition()); rate == 0 && of != nil && of.Intervals {
+		return of.SampleRateMillihertz
+	}
+	return rate
 }
 
 func (m *meterCompare) certified(ctx context.Context, table *comparison.Table,
@@ -276,6 +295,12 @@ func (m *meterCompare) certified(ctx context.Context, table *comparison.Table,
 
 // comparisonText formats a comparison for a terminal, with the verdict last.
 func comparisonText(r *comparison.Report) string {
+	summary := strings.TrimSuffix(r.Summary+" ("+r.Bias()+")", " ()")
+	return fmt.Sprintf("%s%s: %s\n", pointsText(r), strings.ToUpper(string(r.Verdict)), summary)
+}
+
+// pointsText formats a comparison without its verdict.
+func pointsText(r *comparison.Report) string {
 	const mostUnpaired = 10
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s, %s, against column %q\n", r.Subject, r.Quantity(), r.Reference.Column)
@@ -303,8 +328,6 @@ func comparisonText(r *comparison.Report) string {
 	for _, note := range slices.Concat(r.Notes, r.Reservations) {
 		fmt.Fprintf(&b, "note: %s\n", note)
 	}
-	summary := strings.TrimSuffix(r.Summary+" ("+r.Bias()+")", " ()")
-	fmt.Fprintf(&b, "%s: %s\n", strings.ToUpper(string(r.Verdict)), summary)
 	return b.String()
 }
 

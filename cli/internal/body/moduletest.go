@@ -1,6 +1,7 @@
 package body
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,17 +30,19 @@ type moduleTest struct {
 	resume  string
 	pass    string
 
+	file      string // of the module
 	schema    string
 	fuelLimit uint64
 	fitting   base.Fitting
+	referenceFlags
 }
 
 // NewModuleTest returns the command "lacre module test".
 func NewModuleTest(a *base.App) *cobra.Command {
 	var m moduleTest
 	c := a.Reading(&cobra.Command{
-		Use:   "test [FILE]",
-		Short: "Run an instrument's type test, or compare any module's results with its schema",
+		Use:   "test [FILE [RECORDING...]]",
+		Short: "Run a module's type test, on simulated recordings or on a laboratory's",
 		Long: `Runs a module on simulated recordings of its instrument, and compares the
 results with the true values. The recordings include good ones and faults of
 every kind and severity. The default is a short test of the speed module: 29
@@ -61,27 +64,39 @@ on any --recording. If a built-in instrument has the same schema, its type test
 runs next. Run this check before approving a module: the network refuses all
 measurements from a module that does not match its schema.
 
-Exit code: 0 all criteria passed; 1 a criterion failed; 2 no signal gave a value
-to compare.`,
+Any module can be tested on a laboratory's recordings, given as files or folders.
+--reference, --permissible and --uncertainty work as in "lacre meter compare".
+This test also checks that both engines agree and that extreme inputs cause no
+trap, and measures the fuel of the longest input. If the instrument is not built
+in, --out or --html runs it even without --reference; the report then states
+that accuracy was not tested. Keep the recordings and the reference table
+unchanged: "lacre approval verify --rerun" finds them by their SHA-256.
+
+Exit code: 0 all tested criteria passed; 1 a criterion failed; 2 no signal gave
+a value to compare, or a criterion was inconclusive.`,
 		Example: `  lacre module test
   lacre module test energy --out report.json
   lacre module test --full --state cells.jsonl --out report.json --html report.html
   lacre module test speed.wasm --passes 10 --json
   lacre module test radar.wasm --schema radar.json --fuel-limit 5000000 --recording passage.csv --rate 1000
+  lacre module test pump.wasm lab/ --schema pump.json --rate 10 --scale 1 --reference lab/prover.csv --permissible 0.5% --uncertainty 0.05% --out report.json
   lacre module test --pass free-2ch/1000Hz/2m/80kmh/17`,
 		Args: func(c *cobra.Command, args []string) error {
-			if len(args) > 1 {
-				return base.Exactly(1)(c, args)
+			if len(args) > 1 && m.schema+m.reference == "" {
+				return base.Usage("give one module; recordings after it need --schema or --reference")
 			}
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
-			file := base.BuiltIn
-			if len(args) == 1 {
-				file = args[0]
+			if len(args) == 0 {
+				args = []string{base.BuiltIn}
 			}
-			module, err := drafting.ReadModule(file)
+			m.file = args[0]
+			module, err := drafting.ReadModule(m.file)
 			if err != nil {
+				return err
+			}
+			if err := m.prepare(c.Flags().Changed, module, args[1:]); err != nil {
 				return err
 			}
 			return runModuleTest(c.Context(), a, &m, module)
@@ -102,15 +117,18 @@ to compare.`,
 	f.StringVar(&m.schema, "schema", "", "JSON file that explains the module's parameters, values and refusals, or "+
 		"an approval with the same schema: compare the module's results with it")
 	f.Uint64Var(&m.fuelLimit, "fuel-limit", instrument.Default().Current().FuelLimit,
-		"with --schema: fuel limit for one run")
-	m.fitting.Flags(f)
+		"with --schema or --reference: fuel limit for one run")
+	m.fitting.Recording.Flags(f, "recording of the instrument, or a folder of recordings (repeat)",
+		"rows per second of the recordings, in Hz, unless the reference table has a column \"rate\"")
+	m.fitting.ParameterFlags(f)
+	m.declareReference(f)
 	f.StringVar(&m.pass, "pass", "", "run only this pass, and show its conditions and its result")
 	return c
 }
 
 func runModuleTest(ctx context.Context, a *base.App, m *moduleTest, module []byte) (err error) {
-	if m.schema != "" {
-		if done, err := compareSchema(ctx, a, m, module); done || err != nil {
+	if m.schema != "" || m.reference != "" {
+		if done, err := testWithSchema(ctx, a, m, module); done || err != nil {
 			return err
 		}
 	}
@@ -149,33 +167,50 @@ func runModuleTest(ctx context.Context, a *base.App, m *moduleTest, module []byt
 	if err != nil {
 		return err
 	}
-	return printTest(a, m, typetest.NewReport(identity, bench.Name, f))
+	report := typetest.NewReport(identity, bench.Name, f)
+	if err := m.write(a, report.JSON, report.Page); err != nil {
+		return err
+	}
+	if _, known := instrument.ByModule(digest.Plain(module)); known == nil && m.schema == "" && !report.Held {
+		defer a.Say("this was the test of a built-in instrument; for another instrument, give --schema FILE")
+	}
+	return a.Conclude(report, report.String(), base.RefutedIf(!report.Held))
 }
 
-// compareSchema checks the module against its schema. The first result is false only if the schema matches and belongs
-// to a built-in instrument; the caller then runs that instrument's type test.
-func compareSchema(ctx context.Context, a *base.App, m *moduleTest, module []byte) (done bool, err error) {
+// testWithSchema checks the module against its schema, and tests it on recordings if the flags ask for that. The first
+// result is false if the caller must run a built-in instrument's simulated test next.
+func testWithSchema(ctx context.Context, a *base.App, m *moduleTest, module []byte) (done bool, err error) {
 	schema, err := a.SchemaOf(module, m.schema)
 	if err != nil {
 		return true, err
 	}
-	r, err := m.fitting.Check(ctx, a, module, schema, m.fuelLimit)
+	if m.reference != "" {
+		return true, m.runLabTest(ctx, a, module, schema, nil)
+	}
+	fitting := m.fitting // a copy, because reading changes the flags
+	r, err := fitting.Check(ctx, a, module, schema, m.fuelLimit)
 	if err != nil {
 		return true, err
 	}
-	if like, _ := instrument.Like(schema.Definition()); r.Verdict == receipt.Verified && like != nil {
+	// The module's name selects the simulated test, which is of no use if the schema is another instrument's.
+	like, _ := instrument.Like(schema.Definition())
+	if r.Verdict == receipt.Verified && like == cmp.Or(typetest.Instrument(module), instrument.Default()) {
 		a.Say("the module's results match the schema: %s", r.Detail)
 		return false, nil
+	}
+	if m.out != "" || m.page != "" {
+		return true, m.runLabTest(ctx, a, module, schema, r)
 	}
 	text := fmt.Sprintf("module   SHA-256 %s\nresults  %s\n%s\n", digest.Plain(module), r.Detail, r.Verdict)
 	return true, a.Conclude(r, text, base.ExitOf(r.Verdict))
 }
 
-func printTest(a *base.App, m *moduleTest, report *typetest.Report) error {
+// write writes the files of --out and --html.
+func (m *moduleTest) write(a *base.App, asJSON, asPage func() ([]byte, error)) error {
 	for _, written := range []struct {
 		file string
 		form func() ([]byte, error)
-	}{{m.out, report.JSON}, {m.page, report.Page}} {
+	}{{m.out, asJSON}, {m.page, asPage}} {
 		if written.file == "" {
 			continue
 		}
@@ -187,5 +222,5 @@ func printTest(a *base.App, m *moduleTest, report *typetest.Report) error {
 			return err
 		}
 	}
-	return a.Conclude(report, report.String(), base.RefutedIf(!report.Held))
+	return nil
 }

@@ -144,7 +144,8 @@ func (o *officeRun) config(a *base.App) (c office.Config, err error) {
 	}
 	c.Recordings = func(ctx context.Context, table *comparison.Table, module string, files, flags []string,
 		options comparison.Options) (*comparison.Report, error) {
-		m, set := meterCompare{module: module, options: options}, pflag.NewFlagSet("", pflag.ContinueOnError)
+		m := meterCompare{module: module, referenceFlags: referenceFlags{options: options}}
+		set := pflag.NewFlagSet("", pflag.ContinueOnError)
 		m.bench.flags(set, "", "")
 		for _, flag := range flags {
 			name, value, _ := strings.Cut(flag, "=")
@@ -152,7 +153,8 @@ func (o *officeRun) config(a *base.App) (c office.Config, err error) {
 				return nil, &drafting.InputError{Field: name, Err: err}
 			}
 		}
-		return m.recordings(ctx, a, table, files)
+		m.bench.Recording.Files = files
+		return m.recordings(ctx, a, table)
 	}
 	development := network.Name == tlog.DevelopmentName
 	if development {

@@ -17,18 +17,29 @@ import (
 //go:embed *.html
 var templates embed.FS
 
-var pages = template.Must(template.New("").Funcs(template.FuncMap{"quantity": withUnit,
-	"comma": strings.NewReplacer(".", ",").Replace}).ParseFS(templates, "*.html"))
+var pages = Templates()
+
+// Templates returns a new set of this package's templates. Another page can include "style", and "findings" with a
+// Report.View.
+func Templates() *template.Template {
+	return template.Must(template.New("").Funcs(template.FuncMap{"quantity": withUnit,
+		"comma": strings.NewReplacer(".", ",").Replace}).ParseFS(templates, "*.html"))
+}
+
+// View returns the data for the report's templates.
+func (r *Report) View() any {
+	return struct {
+		*Report
+		Plot    *plot
+		Aligned []Point
+	}{r, r.plot(), r.Aligned()}
+}
 
 // HTML returns the report as a printable page that loads nothing and has no script. A verification statement refers to
 // the report by the SHA-256 of these bytes.
 func (r *Report) HTML() ([]byte, error) {
 	var b bytes.Buffer
-	err := pages.ExecuteTemplate(&b, "report.html", struct {
-		*Report
-		Plot    *plot
-		Aligned []Point
-	}{r, r.plot(), r.Aligned()})
+	err := pages.ExecuteTemplate(&b, "report.html", r.View())
 	return b.Bytes(), err
 }
 

@@ -43,6 +43,8 @@ func (c Class) Verdict() receipt.Verdict {
 type Finding struct {
 	Class  Class
 	Detail string
+	// OnRecordings is true if the document claims to be a Report, even an invalid one.
+	OnRecordings bool
 
 	// The following fields are nil unless the document is a Report on the approval's module and schema.
 	Report    *Report
@@ -54,11 +56,19 @@ type Finding struct {
 // compare the document's digest with terms.TestReport.
 func Classify(report []byte, terms *approval.Approval) Finding {
 	r, err := parse(report)
-	switch {
-	case errors.Is(err, errOtherDocument):
+	if errors.Is(err, errOtherDocument) {
 		return classifyOther(report, terms)
-	case err != nil:
-		return Finding{Class: NotAReport, Detail: fmt.Sprintf("the report cannot be checked: %v", err)}
+	}
+	if err != nil {
+		return Finding{Class: NotAReport, Detail: "the report cannot be checked: " + err.Error(), OnRecordings: true}
+	}
+	finding := r.classify(terms)
+	finding.OnRecordings = true
+	return finding
+}
+
+func (r *Report) classify(terms *approval.Approval) Finding {
+	switch {
 	case r.Module != terms.Module.String():
 		return otherModule(r.Module, terms)
 	case !r.Schema.Equal(&terms.Schema):

@@ -275,6 +275,10 @@ func typeTest(s *submission) (_ string, err error) {
 	}
 	defer func() { err = errors.Join(err, bench.Close(context.WithoutCancel(s.Context()))) }()
 	findings, err := typetest.Of(module).Run(s.Context(), instrument.TestOptions{Passes: 2}, bench.Measure)
+	if typetest.Instrument(module) == nil && (err != nil || !findings.Held()) {
+		s.fault("module-file", "fault.own-instrument")
+		return "", s.parsed()
+	}
 	if err != nil {
 		return "", err
 	}

@@ -10,13 +10,11 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/approval"
-	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
-	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
 // approvalVerify is the command line of `approval verify`.
@@ -25,6 +23,7 @@ type approvalVerify struct {
 	fitting     base.Fitting
 	module      string
 	report      string
+	reference   string
 	rerun, full bool
 	workers     int
 }
@@ -52,9 +51,15 @@ complete one, which takes about half an hour on one core. If the report covers
 the same test, every figure must match, except the counts of engine checks.
 Otherwise only the criteria are checked.
 
+A report on a laboratory's recordings names them and its reference table by
+SHA-256. Give those files, or a folder that contains them, with --recording; the
+rate, the scale and the parameters come from the report. If a file is missing,
+or accuracy was not tested, the result is "undecidable".
+
 Exit code: 0 verified; 1 refuted; 2 something could not be checked.`,
 		Example: `  lacre approval verify approval.dsse --module speed --test-report report.json --genesis genesis
-  lacre approval verify approval.dsse --module speed.wasm --test-report report.json --rerun --full`,
+  lacre approval verify approval.dsse --module speed.wasm --test-report report.json --rerun --full
+  lacre approval verify approval.dsse --module pump.wasm --test-report report.json --rerun --recording lab/`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error { return runApprovalVerify(c.Context(), a, &v, args[0]) },
 	})
@@ -64,6 +69,7 @@ Exit code: 0 verified; 1 refuted; 2 something could not be checked.`,
 	f.StringVar(&v.module, "module", "", "file of the module, or "+base.ModuleNames())
 	f.StringVar(&v.report, "test-report", "", "file of the type test's report")
 	base.Alias(f, "test-report", "report")
+	f.StringVar(&v.reference, "reference", "", "with --rerun: the reference table, unless --recording includes it")
 	f.BoolVar(&v.rerun, "rerun", false, "run the type test again")
 	f.BoolVar(&v.full, "full", false, "with --rerun: the whole type test")
 	f.IntVar(&v.workers, "workers", 0, "number of parallel passes; 0 means one per core")
@@ -89,11 +95,15 @@ func runApprovalVerify(ctx context.Context, a *base.App, v *approvalVerify, file
 	if err := v.checkSignatures(ctx, r, e, terms); err != nil {
 		return err
 	}
-	module, err := v.checkModule(ctx, a, r, terms)
+	report, err := v.readReport(ctx, terms)
 	if err != nil {
 		return err
 	}
-	if err := v.checkReport(ctx, a, r, terms, module); err != nil {
+	module, err := v.checkModule(ctx, a, r, terms, report)
+	if err != nil {
+		return err
+	}
+	if err := v.checkReport(ctx, a, r, terms, report, module); err != nil {
 		return err
 	}
 	r.Conclude()
@@ -115,7 +125,7 @@ func (v *approvalVerify) checkSignatures(ctx context.Context, r *typeapproval.Ve
 }
 
 func (v *approvalVerify) checkModule(ctx context.Context, a *base.App, r *typeapproval.Verification,
-	terms *approval.Approval) ([]byte, error) {
+	terms *approval.Approval, report *testReport) ([]byte, error) {
 	if v.module == "" {
 		r.Add("module", receipt.Undecidable, "not given")
 		return nil, nil
@@ -124,7 +134,7 @@ func (v *approvalVerify) checkModule(ctx context.Context, a *base.App, r *typeap
 	if err != nil || !r.CheckModule(module, terms) {
 		return module, err
 	}
-	fits, err := v.fitting.Check(ctx, a, module, &terms.Schema, terms.FuelLimit)
+	fits, err := v.checkResults(ctx, a, terms, report, module)
 	if ctx.Err() != nil {
 		r.Add("results", receipt.Undecidable, "%v", base.ErrInterrupted)
 		return module, nil //nolint:nilerr // the step reports the error.
@@ -134,21 +144,4 @@ func (v *approvalVerify) checkModule(ctx context.Context, a *base.App, r *typeap
 	}
 	r.Add("results", fits.Verdict, "%s", fits.Detail)
 	return module, nil
-}
-
-func (v *approvalVerify) checkReport(ctx context.Context, a *base.App, r *typeapproval.Verification,
-	terms *approval.Approval, module []byte) error {
-	if v.report == "" {
-		r.Add("test report", receipt.Undecidable, "not given")
-		return nil
-	}
-	text, err := userfile.Read(v.report, typeapproval.MaxReportBytes)
-	if err != nil {
-		return err
-	}
-	approved := r.CheckReport(v.report, text, terms)
-	if approved == nil || !v.rerun || digest.Plain(module) != terms.Module {
-		return nil
-	}
-	return rerunTypeTest(ctx, a, v, r, approved, module)
 }

@@ -1,0 +1,90 @@
+package labtest
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/text/unicode/norm"
+
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/meter"
+	"github.com/lacre-metrology/lacre/platform/userfile"
+)
+
+// A File is a recording or a reference table.
+type File struct {
+	Name string // in the report
+	Path string
+}
+
+// FileAt returns the file at path. Its name is the same on file systems that decompose accents.
+func FileAt(path string) File {
+	return File{Name: norm.NFC.String(strings.ToValidUTF8(filepath.Base(path), "?")), Path: path}
+}
+
+func pathsByName(files []File) (map[string]string, error) {
+	if len(files) > maxRecordings {
+		return nil, fmt.Errorf("there are %d recordings, but a type test takes at most %d", len(files), maxRecordings)
+	}
+	paths := map[string]string{}
+	for _, f := range files {
+		if other, ok := paths[f.Name]; ok && filepath.Clean(other) != filepath.Clean(f.Path) {
+			return nil, fmt.Errorf("the recordings %s and %s have the same name: rename one", other, f.Path)
+		}
+		paths[f.Name] = f.Path
+	}
+	return paths, nil
+}
+
+func contentOf(file []byte) Content {
+	return Content{SHA256: digest.Plain(file).String(), Bytes: int64(len(file))}
+}
+
+func readContent(path string) (Content, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return Content{}, err
+	}
+	if !info.Mode().IsRegular() {
+		return Content{}, fmt.Errorf("%s is not a regular file, and a type test reads it twice: save it first", path)
+	}
+	file, err := userfile.Read(path, meter.MaxRecordingBytes)
+	return contentOf(file), err
+}
+
+// Found holds the paths of files by their content.
+type Found map[Content]string
+
+// Find searches files and folders, including subfolders, for the report's recordings and reference table. It reads only
+// files of a matching size, and skips those that it cannot read.
+func (r *Report) Find(ctx context.Context, places []string) (Found, error) {
+	sizes := map[int64]bool{}
+	for _, recording := range r.Recordings {
+		sizes[recording.Bytes] = true
+	}
+	if r.Accuracy != nil {
+		sizes[r.Accuracy.Bytes] = true
+	}
+	found := Found{}
+	visit := func(path string, _ fs.DirEntry, _ error) error {
+		if info, err := os.Stat(path); err == nil && sizes[info.Size()] {
+			if content, err := readContent(path); err == nil {
+				found[content] = path
+			}
+		}
+		return ctx.Err()
+	}
+	for _, place := range places {
+		if target, err := filepath.EvalSymlinks(place); err == nil {
+			place = target
+		}
+		if err := filepath.WalkDir(place, visit); err != nil {
+			return nil, err
+		}
+	}
+	return found, nil
+}

@@ -1,0 +1,167 @@
+package labtest
+
+import (
+	"bytes"
+	"cmp"
+	_ "embed"
+	"fmt"
+	"html/template"
+	"strings"
+
+	"github.com/lacre-metrology/lacre/cli/internal/comparison"
+	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/operate/fit"
+)
+
+// words converts an identifier of the format, such as "not_tested", to text.
+func words[T ~string](identifier T) string { return strings.ReplaceAll(string(identifier), "_", " ") }
+
+// A line explains one criterion.
+type line struct{ Status, Name, Found string }
+
+func (r *Result) lines() []line {
+	accuracy := "there were no reference values (--reference)"
+	if r.Comparison != nil {
+		accuracy = r.Comparison.Summary
+	}
+	schema := map[Status]string{
+		pass:         "every result is defined by the schema",
+		inconclusive: "no input gave a value: check the recordings, --scale and the parameters",
+		fail:         tally(having(r.runs(), outsideSchema)),
+	}
+	extremes := tally(r.Extremes)
+	if len(having(r.Extremes, outOfFuel)) == maxExhausted {
+		extremes += "; any remaining inputs were skipped"
+	}
+	engines := map[Status]string{
+		pass:        "the compiler and the interpreter agree on every result and its fuel",
+		notCompared: "only the interpreter ran on this machine",
+		fail:        "the compiler and the interpreter gave different results",
+	}
+	c := r.Criteria
+	return []line{
+		{words(c.Accuracy), "accuracy", accuracy},
+		{words(c.Recordings), "recordings", tally(r.recorded())},
+		{words(c.Schema), "schema", schema[c.Schema]},
+		{words(c.Extremes), "extreme inputs", extremes},
+		{words(c.Engines), "engines", engines[c.Engines]},
+	}
+}
+
+// tally counts runs by outcome, and names the first run with each kind of failure.
+func tally(runs []Run) string {
+	var parts []string
+	for _, outcome := range []string{measured, refused, trapped, outOfFuel, outsideSchema, tooLarge} {
+		some := having(runs, outcome)
+		if len(some) == 0 {
+			continue
+		}
+		part := fmt.Sprintf("%d %s", len(some), words(outcome))
+		if outcome != measured && outcome != refused {
+			part += fmt.Sprintf(", starting with %q at %s", some[0].Name, some[0].Length())
+		}
+		parts = append(parts, part)
+	}
+	return cmp.Or(strings.Join(parts, "; "), "none")
+}
+
+// fuel returns the statements on fuel.
+func (r *Report) fuel() []string {
+	var list []string
+	add := func(what string, run *Run) {
+		if run == nil {
+			return
+		}
+		text := fmt.Sprintf("%d for %s: %q, %s", run.Fuel, what, run.Name, run.Length())
+		if run.Fuel > r.FuelLimit {
+			text += fmt.Sprintf(", which exceeds the limit of %d", r.FuelLimit)
+		}
+		list = append(list, text)
+	}
+	add("the costliest recording", costliest(r.recorded()))
+	long := longest(r.runs())
+	add("the longest input that gave a value", long)
+	if most := costliest(r.runs()); long != nil && most.Fuel > long.Fuel {
+		add("the costliest input", most)
+	}
+	return list
+}
+
+// conditions returns what was tested.
+func (r *Result) conditions() []comparison.Fact {
+	return []comparison.Fact{
+		{Name: "module", Text: r.Subject + ", SHA-256 " + r.Module},
+		{Name: "parameters", Text: cmp.Or(quantities(r.Schema.Parameters, r.Parameters), "none")},
+		{Name: "fuel limit", Text: fmt.Sprintf("%d for recordings, %d for extreme inputs", r.FuelLimit,
+			max(r.FuelLimit, extremeFuel))},
+	}
+}
+
+func quantities(fields []approval.Field, numbers []int64) string {
+	var texts []string
+	for _, v := range approval.Values(fields, numbers) {
+		texts = append(texts, v.Name+" = "+v.Readable())
+	}
+	return strings.Join(texts, ", ")
+}
+
+// Describe returns a run's values, its refusal or its failure.
+func (r *Report) Describe(run Run) string {
+	switch run.Outcome {
+	case measured:
+		return quantities(r.Schema.Values, run.Values)
+	case refused:
+		return "refused: " + r.Schema.CodeName(run.Code)
+	}
+	return words(run.Outcome)
+}
+
+var headlines = map[Class]string{Passed: "pass", Failed: "fail", Inconclusive: "inconclusive",
+	AccuracyNotTested: "accuracy not tested"}
+
+// Text formats the criteria for a terminal, with the verdict last.
+func (r *Result) Text() string {
+	var b strings.Builder
+	for _, fact := range r.conditions() {
+		fmt.Fprintf(&b, "%-12s  %s\n", fact.Name, fact.Text)
+	}
+	for _, text := range r.fuel() {
+		fmt.Fprintf(&b, "%-12s  %s\n", "fuel", text)
+	}
+	b.WriteByte('\n')
+	for _, l := range r.lines() {
+		fmt.Fprintf(&b, "%-12s  %s: %s\n", l.Status, l.Name, l.Found)
+	}
+	b.WriteByte('\n')
+	if r.Verdict == Passed || r.Verdict == AccuracyNotTested {
+		limit := fit.FuelLimit([]fit.Result{{Fuel: costliest(r.runs()).Fuel}})
+		fmt.Fprintf(&b, "for the approval: --fuel-limit %d\n", limit)
+	}
+	fmt.Fprintf(&b, "%s: %s\n", strings.ToUpper(headlines[r.Verdict]), r.conclusion())
+	return b.String()
+}
+
+//go:embed page.html
+var pageSource string
+
+var page = template.Must(comparison.Templates().New("page").Parse(pageSource))
+
+// HTML returns a printable page that loads nothing and has no script. It names the JSON report by its SHA-256.
+func (r *Result) HTML() ([]byte, error) {
+	file, err := r.JSON()
+	if err != nil {
+		return nil, err
+	}
+	view := struct {
+		*Result
+		Headline, Conclusion, SHA256 string
+		Lines                        []line
+		Conditions                   []comparison.Fact
+		Fuel                         []string
+	}{Result: r, Headline: headlines[r.Verdict], Conclusion: r.conclusion(), SHA256: digest.Plain(file).String(),
+		Lines: r.lines(), Conditions: r.conditions(), Fuel: r.fuel()}
+	var b bytes.Buffer
+	err = page.Execute(&b, view)
+	return b.Bytes(), err
+}
