@@ -231,6 +231,7 @@ needs.releases := python3-cryptography
 releases: DRILLED = $(PREVIOUS) $(RELEASED) 0.3.0 $(NEWEST)
 releases: build ## upgrade a network of 0.3.0 with two notified bodies, and test each release's meter and verifier on it
 	for release in $(DRILLED); do testbed/drills/previous.sh $$release bin/releases/$$release; done
+	testbed/drills/reports.sh bin $(addprefix bin/releases/,$(DRILLED))
 	testbed/drills/releases.sh bin $(addprefix bin/releases/,$(DRILLED))
 
 .PHONY: changes

@@ -11,8 +11,8 @@ import (
 	"github.com/lacre-metrology/lacre/meter"
 )
 
-// ListRecordings replaces each folder among paths with its .csv, .tsv and .txt files that are not hidden. It leaves out
-// the reference table, which a folder or a pattern such as *.csv may include.
+// ListRecordings replaces each folder among paths with its .csv, .tsv and .txt files that are not hidden. It leaves
+// out the reference table, which a folder or a pattern such as *.csv may include.
 func ListRecordings(paths []string, reference string) ([]string, error) {
 	var files []string
 	for _, path := range paths {
@@ -35,7 +35,8 @@ func ListRecordings(paths []string, reference string) ([]string, error) {
 			files = append(files, filepath.Join(path, e.Name()))
 		}
 	}
-	return slices.DeleteFunc(files, func(file string) bool { return reference != "" && SameFile(file, reference) }), nil
+	isTable := func(file string) bool { return reference != "" && SameFile(file, reference) }
+	return slices.DeleteFunc(files, isTable), nil
 }
 
 // Reading returns the flags that a type test's report records. Call it before Read, which changes them.

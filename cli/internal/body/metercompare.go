@@ -154,7 +154,8 @@ func (m *meterCompare) check(given func(flag string) bool, args []string) (err e
 	}
 	recordings := &m.bench.Recording
 	if m.module != "" {
-		if recordings.Files, err = base.ListRecordings(slices.Concat(args, recordings.Files), m.reference); err != nil {
+		recordings.Files, err = base.ListRecordings(slices.Concat(args, recordings.Files), m.reference)
+		if err != nil {
 			return err
 		}
 	}

@@ -91,8 +91,8 @@ func (r *Report) conclusion() string {
 	var text string
 	switch r.Verdict {
 	case Passed:
-		text = fmt.Sprintf("every reference value (%d) was met within %.60q, and no criterion failed",
-			len(r.Accuracy.Points), r.Accuracy.Method.Permissible)
+		text = fmt.Sprintf("every reference value of %.60q (%d in all) was met within %.60q, and no criterion failed",
+			r.Accuracy.Value, len(r.Accuracy.Points), r.Accuracy.Method.Permissible)
 	case AccuracyNotTested:
 		text = "no criterion failed, but accuracy was not tested, because there were no reference values"
 	case Inconclusive:

@@ -121,8 +121,8 @@ func having(runs []Run, outcomes ...string) []Run {
 	return slices.DeleteFunc(slices.Clone(runs), func(r Run) bool { return !slices.Contains(outcomes, r.Outcome) })
 }
 
-// longest returns the longest run that gave a value, or nil. It ignores refusals, which may come before the work. Among
-// runs of equal length, it returns the one that used the most fuel.
+// longest returns the longest run that gave a value, or nil. It ignores refusals, which may come before the work.
+// Among runs of equal length, it returns the one that used the most fuel.
 func longest(runs []Run) *Run {
 	runs = having(runs, measured)
 	if len(runs) == 0 {

@@ -15,8 +15,8 @@ const (
 	maxChannels = 16
 	maxSamples  = 128 << 10 // per channel
 
-	// extremeFuel is the least fuel for an extreme input. With a tight limit, a long input would end before a trap, and
-	// its cost would stay unknown.
+	// extremeFuel is the least fuel for an extreme input. With a tight limit, a long input would end before a trap,
+	// and its cost would stay unknown.
 	extremeFuel = 200_000_000
 	// maxExhausted is the number of extreme inputs that may run out of fuel before the remaining ones are skipped.
 	maxExhausted = 3
@@ -86,7 +86,8 @@ func (e extreme) apply(seed signal) signal {
 		if e.only == 0 || e.only == n+1 {
 			sample = e.sample
 		}
-		c := &channel{recorded: recorded, lowest: slices.Min(recorded), highest: slices.Max(recorded), length: e.length}
+		c := &channel{recorded: recorded, lowest: slices.Min(recorded), highest: slices.Max(recorded),
+			length: e.length}
 		samples := make([]int16, e.length)
 		for i := range samples {
 			samples[i] = sample(c, i)

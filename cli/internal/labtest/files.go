@@ -59,8 +59,8 @@ func readContent(path string) (Content, error) {
 // Found holds the paths of files by their content.
 type Found map[Content]string
 
-// Find searches files and folders, including subfolders, for the report's recordings and reference table. It reads only
-// files of a matching size, and skips those that it cannot read.
+// Find searches files and folders, including subfolders, for the report's recordings and reference table. It reads
+// only files of a matching size, and skips those that it cannot read.
 func (r *Report) Find(ctx context.Context, places []string) (Found, error) {
 	sizes := map[int64]bool{}
 	for _, recording := range r.Recordings {

@@ -74,7 +74,8 @@ func read(path string, setup *Setup, _ uint64) ([][]int16, error) {
 	if err != nil {
 		return nil, err
 	}
-	recording, err := meter.ReadRecording(bytes.NewReader(file), meter.ImportOptions{Scale: setup.Reading.Scales[0]})
+	options := meter.ImportOptions{Scale: setup.Reading.Scales[0], TimeColumns: []int{}}
+	recording, err := meter.ReadRecording(bytes.NewReader(file), options)
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +150,7 @@ func TestVerdicts(t *testing.T) {
 		{"one refusal", when(firstChannel, opEqual, 200, answer(2)), goodRows, Inconclusive, "1 not judged"},
 		{"only refusals", answer(2), goodRows, Inconclusive, "2 not judged"},
 		{"only refusals, no references", answer(2), "", Inconclusive, "no input gave a value"},
-		{"trap behind the guards", when(firstChannel, opEqual, 0, trap), goodRows, Failed, `"zero/1"`},
+		{"trap behind the guards", when(firstChannel, opEqual, 0, trap), goodRows, Failed, `/1" at 10 samples`},
 		{"trap at the minimum", when(firstChannel, opEqual, -32768, trap), "", Failed, "trapped"},
 		{"trap on one sample", when(sampleCount, opEqual, 1, trap), goodRows, Failed, "trapped"},
 		{"trap at the capacity", when(sampleCount, opEqual, gaugeCapacity, trap), goodRows, Failed, "trapped"},
@@ -169,7 +170,8 @@ func TestVerdicts(t *testing.T) {
 			}
 			page, err := result.HTML()
 			check(t, err)
-			if bytes.Contains(page, []byte("<script")) || !strings.Contains(string(page), digest.Plain(file).String()) {
+			if bytes.Contains(page, []byte("<script")) ||
+				!strings.Contains(string(page), digest.Plain(file).String()) {
 				t.Errorf("the page has a script, or does not name the report:\n%s", page)
 			}
 			if got := Classify(page, termsOf(test)).Class; got == Passed || (got == Failed) != (c.want == Failed) {
@@ -181,8 +183,8 @@ func TestVerdicts(t *testing.T) {
 
 // Approvals name reports permanently, so these digests must not change. A different test needs a new format.
 func TestTheFormatIsFrozen(t *testing.T) {
-	const wantReport = "REPORTSUM"
-	const wantInputs = "INPUTSUM"
+	const wantReport = "dc0e3f569e00a19d10eedba821363b7014f90b1dcf795bb6047a55e30eed7262"
+	const wantInputs = "e1a8e0348b52b6a8444c5d976442e11af771899bf9388830b1a808654f0f242b"
 	test := newTest(t, nil, goodRows)
 	test.interpreterOnly = true
 	for range 2 {
@@ -255,7 +257,7 @@ func TestEditsAreRefuted(t *testing.T) {
 	}
 	test = newTest(t, nil, "a,150\n")
 	_, file = run(t, test)
-	for _, pattern := range []string{`"fail(ed)"`, `"fail(ed)?"`} { // only the verdict, then every trace of the failure
+	for _, pattern := range []string{`"fail(ed)"`, `"fail(ed)?"`} { // only the verdict, then every result
 		edited := regexp.MustCompile(pattern).ReplaceAll(file, []byte(`"pass$1"`))
 		if verdict, detail := verify(t, test, edited); verdict != receipt.Refuted {
 			t.Errorf("%s: %s: %s", pattern, verdict, detail)
@@ -270,7 +272,8 @@ func TestFilesAreFoundByDigest(t *testing.T) {
 		content, err := os.ReadFile(f.Path)
 		check(t, err)
 		check(t, os.WriteFile(f.Path, bytes.Replace(content, []byte("00"), []byte("50"), 1), 0o600))
-		if verdict, detail := verify(t, test, file); verdict != receipt.Undecidable || !strings.Contains(detail, f.Name) {
+		verdict, detail := verify(t, test, file)
+		if verdict != receipt.Undecidable || !strings.Contains(detail, f.Name) {
 			t.Errorf("with another %s: %s: %s", f.Name, verdict, detail)
 		}
 		check(t, os.Mkdir(f.Path+".d", 0o700))

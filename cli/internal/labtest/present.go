@@ -31,6 +31,9 @@ func (r *Result) lines() []line {
 		fail:         tally(having(r.runs(), outsideSchema)),
 	}
 	extremes := tally(r.Extremes)
+	if r.Criteria.Extremes != fail {
+		extremes += "; no trap"
+	}
 	if len(having(r.Extremes, outOfFuel)) == maxExhausted {
 		extremes += "; any remaining inputs were skipped"
 	}

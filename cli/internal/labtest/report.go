@@ -1,5 +1,5 @@
-// Package labtest runs the type test of any module on a laboratory's recordings, and checks the report that an approval
-// names. Package typetest has the simulated tests of the built-in instruments.
+// Package labtest runs the type test of any module on a laboratory's recordings, and checks the report that an
+// approval names. Package typetest has the simulated tests of the built-in instruments.
 //
 // Source: docs/reference/type-test.md and ADR 0058.
 //

@@ -32,8 +32,8 @@ func (r *Report) rerun(ctx context.Context, t *Test, found Found) (receipt.Verdi
 		t.Method = a.Method
 	}
 	if len(missing) > 0 {
-		return receipt.Undecidable, fmt.Sprintf("cannot be checked without %d of the report's files, such as %s: give "+
-			"the unchanged files, or their folder, with --recording", len(missing), missing[0])
+		return receipt.Undecidable, fmt.Sprintf("cannot be checked without %d of the report's files, such as %s: "+
+			"give the unchanged files, or their folder, with --recording", len(missing), missing[0])
 	}
 	again, err := t.Run(ctx)
 	if err != nil {
@@ -50,8 +50,8 @@ func (r *Report) compare(again Report) (receipt.Verdict, string) {
 	}
 	for _, recording := range r.Recordings {
 		if samples[recording.Name] != recording.SamplesSHA256 {
-			return receipt.Undecidable, fmt.Sprintf("cannot be checked: with the report's settings, %.80q gives other "+
-				"samples than were tested; try the version of Lacre that wrote the report", recording.Name)
+			return receipt.Undecidable, fmt.Sprintf("cannot be checked: with the report's settings, %.80q gives "+
+				"other samples than were tested; try the version of Lacre that wrote the report", recording.Name)
 		}
 	}
 	engines := again.Criteria.Engines

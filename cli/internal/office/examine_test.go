@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -68,4 +69,11 @@ func TestRivalOffsetsAreInPortuguese(t *testing.T) {
 			t.Errorf("%q is %v", text, got)
 		}
 	}
+}
+
+func TestAnUnknownInstrumentIsReferredToTheTestOnRecordings(t *testing.T) {
+	module, err := os.ReadFile("../../../services/compute/testdata/constant.wasm")
+	check(t, err)
+	e := start(t, t.TempDir())
+	e.do("--reference TABLE", "form/type-test", "module-file@gauge.wasm="+string(module))
 }

@@ -48,7 +48,9 @@ func (v *approvalVerify) readReport(ctx context.Context, terms *approval.Approva
 func (v *approvalVerify) checkResults(ctx context.Context, a *base.App, terms *approval.Approval, report *testReport,
 	module []byte) (_ *fit.Report, err error) {
 	r := &v.fitting.Recording
-	if r.Options.RateHz != 0 || !report.OnRecordings {
+	// If a rerun gets a damaged report, a request for --rate would hide the cause.
+	fromReport := report.OnRecordings || v.rerun && report.Class == labtest.NotAReport
+	if r.Options.RateHz != 0 || !fromReport {
 		reference := v.reference
 		if report.Report != nil && report.Report.Accuracy != nil {
 			reference = report.found[report.Report.Accuracy.Content]
@@ -88,7 +90,7 @@ func (v *approvalVerify) checkReport(ctx context.Context, a *base.App, r *typeap
 		return nil
 	}
 	if report.Report != nil {
-		verdict, detail := report.Report.Rerun(ctx, module, report.found, base.LabReader(a.Err, false))
+		verdict, detail := report.Report.Rerun(ctx, module, report.found, base.LabReader(io.Discard, false))
 		r.Add(stepRerun, verdict, "%s", detail)
 		return nil
 	}
