@@ -198,3 +198,15 @@ func TestCrossCheckBudgeted(t *testing.T) {
 		}
 	}
 }
+
+func TestInterpreterOnlyStartsNoCompiler(t *testing.T) {
+	e := newEngine(t, Config{InterpreterOnly: true, CrossCheck: CrossCheckAlways})
+	p := load(t, e, w.Minimal().Encode())
+	result, err := p.Run(nil, 1000)
+	if err != nil || result.Outcome != Completed {
+		t.Fatalf("got %v and %v", result, err)
+	}
+	if e.compiler != nil || p.compiled != nil || p.Stats() != (Stats{Calls: 1, Interpreted: true}) {
+		t.Errorf("the compiler is in use: %+v", p.Stats())
+	}
+}

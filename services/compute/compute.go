@@ -49,6 +49,9 @@ type Config struct {
 	Ledger         follower.Config  `yaml:"ledger" doc:"the ledger to follow"`
 	Admin          admin.Config     `yaml:"admin" doc:"metrics, profiles, health and version over HTTP, for the operator"`
 	Tracing        tracing.Config   `yaml:"tracing" doc:"traces of measurements, to an OpenTelemetry collector"`
+
+	// InterpreterOnly is omitted when false, so that earlier releases can read generated files.
+	InterpreterOnly bool `yaml:"interpreter_only,omitempty" doc:"true: never compile a module; safer, but much slower"`
 }
 
 // About describes the program that reads this configuration.
@@ -75,6 +78,8 @@ type Service struct {
 	events   *follower.Reporter
 	modules  *modules.Modules
 	endorser *endorse.Endorser
+
+	interpreterOnly bool
 }
 
 const (
@@ -91,7 +96,7 @@ func New(ctx context.Context, c Config, log *slog.Logger) (_ *Service, err error
 	if err := errors.Join(c.Validate(), c.Ledger.Validate()); err != nil {
 		return nil, err
 	}
-	s := &Service{node: node.New("compute", c.NodeID, log)}
+	s := &Service{node: node.New("compute", c.NodeID, log), interpreterOnly: c.InterpreterOnly}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, s.Close())
@@ -109,9 +114,13 @@ func New(ctx context.Context, c Config, log *slog.Logger) (_ *Service, err error
 		return nil, err
 	}
 	s.events = follower.NewReporter(n.Follower, signing, n.Log)
-	if s.engine, err = sandbox.NewEngine(ctx,
-		sandbox.Config{CrossCheckShare: c.RepeatShare, OnDivergence: s.diverged}); err != nil {
+	s.engine, err = sandbox.NewEngine(ctx,
+		sandbox.Config{InterpreterOnly: c.InterpreterOnly, CrossCheckShare: c.RepeatShare, OnDivergence: s.diverged})
+	if err != nil {
 		return nil, err
+	}
+	if c.InterpreterOnly {
+		n.Log.InfoContext(ctx, "modules run only on the interpreter")
 	}
 	if s.modules, err = modules.Open(ctx, c.Modules, s.engine, n.Log); err != nil {
 		return nil, err
@@ -137,6 +146,9 @@ func New(ctx context.Context, c Config, log *slog.Logger) (_ *Service, err error
 func (s *Service) Reload(c Config) error {
 	if err := errors.Join(c.Validate(), c.Ledger.Validate()); err != nil {
 		return err
+	}
+	if c.InterpreterOnly != s.interpreterOnly {
+		return errors.New("interpreter_only: changing it needs a restart")
 	}
 	return s.node.Follower.SetReplicas(c.Ledger.Replicas)
 }
