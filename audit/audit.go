@@ -48,6 +48,9 @@ type Options struct {
 	// Escrow looks up the copy of a withheld module that the notified body lent to
 	// the auditor. It may be nil.
 	Escrow func(module digest.Digest) ([]byte, bool)
+	// InterpreterOnly, if set, reports whether a module must not be compiled, whatever Engine specifies. Use it for
+	// modules that the auditor did not choose to run.
+	InterpreterOnly func(module digest.Digest) bool
 	// LedgerOnly replays the blocks and checks the certificates without reading raw
 	// vectors or running modules. Use it for a source without raw vectors.
 	LedgerOnly bool

@@ -5,15 +5,18 @@ import (
 	"errors"
 	"math/rand/v2"
 	"reflect"
+	"runtime"
 	"slices"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/sandbox"
+	"github.com/lacre-metrology/lacre/sandbox/wasmtest"
 )
 
 // Which findings are kept does not depend on the order in which workers add them.
@@ -91,4 +94,29 @@ func FuzzParseState(f *testing.F) {
 			t.Fatalf("%x is read and written as %x", file, again)
 		}
 	})
+}
+
+func TestAModuleCanBeKeptFromTheCompiler(t *testing.T) {
+	module := wasmtest.Minimal().Encode()
+	j := job{measurement: &measurement{Measurement: &receipt.Measurement{
+		Claim: &claim.Claim{Algorithm: digest.Plain(module)}}}}
+	for _, only := range []bool{false, true} {
+		r, err := newRunners(t.Context(), &Options{
+			Modules:         func(digest.Digest) ([]byte, bool) { return module, true },
+			InterpreterOnly: func(digest.Digest) bool { return only },
+		}, func(f Finding) { t.Error(f) })
+		if err != nil {
+			t.Fatal(err)
+		}
+		program, err := r.program(t.Context(), j)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := program.Stats().Interpreted; got != (only || runtime.GOARCH != "amd64") {
+			t.Errorf("InterpreterOnly is %t, but Interpreted is %t", only, got)
+		}
+		if err := r.finish(t.Context()); err != nil {
+			t.Error(err)
+		}
+	}
 }

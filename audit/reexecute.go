@@ -47,6 +47,9 @@ type runners struct {
 	done    atomic.Uint64 // re-executions that were compared
 	failure atomic.Pointer[error]
 
+	interpreter     *sandbox.Engine          // has no compiler
+	interpreterOnly func(digest.Digest) bool // selects the modules for that engine; may be nil
+
 	mu       sync.Mutex
 	programs map[lookup]*program // guarded by mu
 	inputs   sync.Map            // maps the *byte of a running input to its *measurement, to report divergences
@@ -90,6 +93,11 @@ func newRunners(ctx context.Context, options *Options, find func(Finding)) (*run
 		return nil, fmt.Errorf("audit: %w", err)
 	}
 	r.engine = engine
+	r.interpreterOnly = options.InterpreterOnly
+	config.InterpreterOnly = true
+	if r.interpreter, err = sandbox.NewEngine(ctx, config); err != nil {
+		return nil, errors.Join(fmt.Errorf("audit: %w", err), engine.Close(ctx))
+	}
 	for range options.Workers {
 		r.wait.Go(func() {
 			for j := range r.queue {
@@ -130,7 +138,8 @@ func (r *runners) finish(ctx context.Context) error {
 			r.find(*p.lacks)
 		}
 	}
-	err := r.engine.Close(context.WithoutCancel(ctx))
+	ctx = context.WithoutCancel(ctx)
+	err := errors.Join(r.engine.Close(ctx), r.interpreter.Close(ctx))
 	if failure := r.failure.Load(); failure != nil {
 		err = errors.Join(*failure, err)
 	}
@@ -213,7 +222,11 @@ func (r *runners) program(ctx context.Context, j job) (*sandbox.Program, error) 
 			unavailable("the available module has SHA-256 %s", got)
 			return
 		}
-		sandboxed, err := r.engine.Load(ctx, module)
+		engine := r.engine
+		if r.interpreterOnly != nil && r.interpreterOnly(want) {
+			engine = r.interpreter
+		}
+		sandboxed, err := engine.Load(ctx, module)
 		switch {
 		case errors.Is(err, sandbox.ErrEngine) || errors.Is(err, sandbox.ErrClosed):
 			failed = fmt.Errorf("audit: load module %s: %w", want.Short(), err)

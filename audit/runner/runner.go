@@ -1,7 +1,7 @@
 // Package runner lets a verifier run modules in the sandbox.
 //
-// Source: core/receipt, Runner; architecture, "The sandbox": every call is
-// repeated on the interpreter, whose result counts.
+// Source: core/receipt, Runner; architecture, "The sandbox". A bundle can contain
+// any module, so only the interpreter is used.
 package runner
 
 import (
@@ -20,9 +20,9 @@ type Sandbox struct {
 
 var _ receipt.Runner = (*Sandbox)(nil)
 
-// New starts the engines.
+// New starts the interpreter.
 func New(ctx context.Context) (*Sandbox, error) {
-	engine, err := sandbox.NewEngine(ctx, sandbox.Config{CrossCheck: sandbox.CrossCheckAlways})
+	engine, err := sandbox.NewEngine(ctx, sandbox.Config{InterpreterOnly: true})
 	if err != nil {
 		return nil, err
 	}
@@ -41,5 +41,5 @@ func (s *Sandbox) Run(module, input []byte, fuelLimit uint64) (result []byte, fu
 	return r.Output, r.FuelUsed, errors.Join(err, program.Close(ctx))
 }
 
-// Close releases the engines.
+// Close releases the interpreter.
 func (s *Sandbox) Close() error { return s.engine.Close(context.Background()) }

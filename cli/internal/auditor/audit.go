@@ -75,6 +75,10 @@ compiler bug is never blamed on an endorser. This takes most of the time.
 --cross-check budgeted limits the interpreter to 5 % of the machine's time, as
 on an endorser, and makes the audit about twenty times as fast.
 
+A public module that is not built in is fetched from the network's endorsers, and
+runs only on the interpreter. Give its file with --module to use the compiler
+too. The audit of a data directory fetches nothing, and needs that file.
+
 If an approval withholds its module, pass the copy that you were lent with
 --module. No other copy is used. Without it, a MODULE_WITHHELD finding lists
 what was not checked.
@@ -108,14 +112,14 @@ could not be checked.`,
 	f.StringVar(&r.repeat, "cross-check", "always",
 		"when the interpreter repeats a computation: always, budgeted or never")
 	f.StringArrayVar(&r.modules, "module", nil,
-		"file of a module that is not built in, or your copy of a withheld one (repeatable)")
+		"file of a module, to use instead of fetching it, or your copy of a withheld one (repeatable)")
 	r.StateFlags(c, defaultAuditState, "continue from the saved state")
 	c.AddCommand(newAuditReport(a))
 	return c
 }
 
 func runAudit(ctx context.Context, a *base.App, r *auditRun) error {
-	options, err := r.options()
+	options, err := r.options(ctx, a)
 	if err != nil {
 		return err
 	}
@@ -200,7 +204,7 @@ func concludeAudit(a *base.App, state string, outcome *source.Audited, ended err
 }
 
 // options converts the flags to audit options.
-func (r *auditRun) options() (o audit.Options, err error) {
+func (r *auditRun) options(ctx context.Context, a *base.App) (o audit.Options, err error) {
 	o = audit.Options{Since: r.since, Seed: r.seed, Whole: true}
 	if o.Engine.CrossCheck, err = sandbox.ParseCrossCheck(r.repeat); err != nil {
 		return o, base.Usage("--%v", err)
@@ -220,7 +224,9 @@ func (r *auditRun) options() (o audit.Options, err error) {
 	if err != nil {
 		return o, err
 	}
-	o.Modules, o.Escrow = given.FindOrBuiltIn, given.Find
+	o.Modules = r.Modules(ctx, a, given)
+	o.Escrow = given.Find
+	o.InterpreterOnly = given.Lacks
 	o.Resume, err = r.Resumed(r.modules...)
 	return o, err
 }

@@ -11,9 +11,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/algorithms/speed"
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/audit/source"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
@@ -29,19 +31,32 @@ func TestAuditRepeatsAllUnlessToldOtherwise(t *testing.T) {
 		"always": sandbox.CrossCheckAlways, "budgeted": sandbox.CrossCheckBudgeted, "never": sandbox.CrossCheckNever,
 	} {
 		r := auditRun{sample: 1, repeat: repeat}
-		if o, err := r.options(); o.Engine.CrossCheck != want || err == nil || !strings.Contains(err.Error(), "--trust") {
+		o, err := r.options(t.Context(), nil)
+		if o.Engine.CrossCheck != want || err == nil || !strings.Contains(err.Error(), "--trust") {
 			t.Errorf("%s: mode %d, %v; want mode %d, and that the trust bundle is missing", repeat, o.Engine.CrossCheck, err,
 				want)
 		}
 	}
 	r := auditRun{sample: 1, repeat: "sometimes"}
-	if _, err := r.options(); err == nil || base.Finish(io.Discard, err) != base.ExitUsage ||
+	if _, err := r.options(t.Context(), nil); err == nil || base.Finish(io.Discard, err) != base.ExitUsage ||
 		!strings.Contains(err.Error(),
 			`"sometimes", want always, budgeted or never`) {
 		t.Errorf("sometimes gave %v", err)
 	}
 	if flag := NewAudit(&base.App{}).Flags().Lookup("cross-check"); flag == nil || flag.DefValue != "always" {
 		t.Errorf("--cross-check is %+v, want always by default", flag)
+	}
+}
+
+func TestAnAuditCompilesNoFetchedModule(t *testing.T) {
+	r := auditRun{repeat: "never"}
+	r.Trust.File = "../../../core/testdata/receipts/trust.bundle"
+	o, err := r.options(t.Context(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !o.InterpreterOnly(digest.Plain([]byte("fetched"))) || o.InterpreterOnly(digest.Plain(speed.Module())) {
+		t.Error("want the interpreter for a fetched module, and the compiler for a built-in one")
 	}
 }
 
@@ -54,7 +69,7 @@ func TestShareOfASample(t *testing.T) {
 		if err := notation.ShareFlag(&r.sample).Set(share); err != nil {
 			t.Error(err)
 		}
-		o, err := r.options()
+		o, err := r.options(t.Context(), nil)
 		if o.SamplePermille != want || strings.Contains(err.Error(), "want a share from 0.1% to 100%") != (want == 0) {
 			t.Errorf("%q is %d per mille, %v; want %d", share, o.SamplePermille, err, want)
 		}

@@ -80,7 +80,7 @@ something could not be decided.`,
 	base.DurationVar(f, &r.overdue, "overdue", canary.OverdueAfter,
 		"report hidden tests that are not revealed within this time")
 	base.ShareVar(f, &r.sample, "sample", 0, "share of measurements to recompute, such as 1%, in steps of 0.1%")
-	f.StringArrayVar(&r.modules, "module", nil, "file of a module that is not built in (repeatable)")
+	f.StringArrayVar(&r.modules, "module", nil, "file of a module that is withheld or cannot be fetched (repeatable)")
 	f.StringVar(&r.Owners, "owners", "", "CSV file of METER,OWNER")
 	f.StringVar(&r.html, "html", "", "file to write the report to, as HTML")
 	f.StringVar(&r.table, "csv", "", "file to write one row per meter to, as CSV")
@@ -88,7 +88,7 @@ something could not be decided.`,
 	return c
 }
 
-func (r *auditReport) options(ctx context.Context) (o overview.Options, err error) {
+func (r *auditReport) options(ctx context.Context, a *base.App) (o overview.Options, err error) {
 	o = overview.Options{FromUnixNano: r.From, UntilUnixNano: r.Until, NowUnixNano: time.Now().UnixNano(),
 		Silent: r.silent, Overdue: r.overdue}
 	if r.silent <= 0 || r.overdue <= 0 {
@@ -110,14 +110,15 @@ func (r *auditReport) options(ctx context.Context) (o overview.Options, err erro
 		return o, err
 	}
 	permille := int(math.Round(r.sample * 1000))
-	o.Audit = audit.Options{Modules: given.FindOrBuiltIn, SamplePermille: permille, LedgerOnly: permille == 0,
-		Engine: sandbox.Config{CrossCheck: sandbox.CrossCheckBudgeted}}
+	o.Audit = audit.Options{Modules: r.Modules(ctx, a, given), SamplePermille: permille, LedgerOnly: permille == 0,
+		Engine: sandbox.Config{CrossCheck: sandbox.CrossCheckBudgeted}, InterpreterOnly: given.Lacks,
+		Escrow: given.Find}
 	o.Audit.Trust, o.Audit.Resume, err = r.Begin(ctx)
 	return o, err
 }
 
 func runAuditReport(ctx context.Context, a *base.App, r *auditReport) error {
-	o, err := r.options(ctx)
+	o, err := r.options(ctx, a)
 	if err != nil {
 		return err
 	}

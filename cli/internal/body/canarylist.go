@@ -71,7 +71,7 @@ func runCanaryList(ctx context.Context, a *base.App, r *canaryList) error {
 	if err != nil {
 		return err
 	}
-	o.Modules = given.FindOrBuiltIn
+	o.Modules = r.Modules(ctx, a, given)
 	engine, err := runner.New(ctx)
 	if err != nil {
 		return err

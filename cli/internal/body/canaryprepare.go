@@ -152,7 +152,8 @@ func (p *canaryPrepare) prepare(ctx context.Context, a *base.App, meterID string
 	return canary.New(p.id, p.body, conditions, recordings, engine)
 }
 
-// moduleOf returns the meter's current module.
+// moduleOf returns the meter's current module. It never fetches one, because the request would warn the endorsers of
+// the test.
 func (p *canaryPrepare) moduleOf(m *statev1.Meter, id string) ([]byte, error) {
 	in, err := state.ParametersAt(m, time.Now().UnixNano())
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
-	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/modulefetch"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
@@ -93,17 +93,11 @@ func (g *moduleGet) fetch(ctx context.Context, id digest.Digest) ([]byte, error)
 func getModule(ctx context.Context, t *base.Target, address string, spki identity.SPKI, as *identity.Node,
 	id digest.Digest) (module []byte, err error) {
 	err = t.CallAt(ctx, address, spki, as, func(ctx context.Context, c grpc.ClientConnInterface) error {
-		response, err := computev1.NewComputeServiceClient(c).GetAlgorithm(ctx,
-			&computev1.GetAlgorithmRequest{Algorithm: id.Bytes()})
-		module = response.GetModule()
+		module, err = modulefetch.From(ctx, c, id)
 		return err
 	})
-	if err != nil {
-		return nil, err
+	if mismatch, ok := errors.AsType[*modulefetch.MismatchError](err); ok {
+		return nil, &base.ExitError{Code: base.ExitRefuted, Err: mismatch}
 	}
-	if got := digest.Plain(module); got != id {
-		return nil, &base.ExitError{Code: base.ExitRefuted,
-			Err: fmt.Errorf("the endorser sent a file with SHA-256 %s instead of %s", got, id)}
-	}
-	return module, nil
+	return module, err
 }

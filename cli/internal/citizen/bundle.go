@@ -64,8 +64,11 @@ func newBundleGet(a *base.App) *cobra.Command {
 		Short: "Fetch the bundle of a measurement from the ledger",
 		Long: `Fetches a measurement's bundle from a replica. A bundle contains the receipt,
 endorsements, registration, approval, configuration and raw vector, each with a
-proof. Use --module to include the module. If you received a notice, give its
-code instead of METER and COUNTER.
+proof. If you received a notice, give its code instead of METER and COUNTER.
+
+A public module that is not built in is fetched from the network's endorsers and
+included, so that the result can be recomputed offline. If that fails, the
+bundle is written without it. Use --module to include any other module.
 
 Later statements about the meter and its module, such as a withdrawal or a
 suspension, are written to FILE.standing. From record version 5, FILE.register
@@ -102,7 +105,7 @@ verified, but its result cannot be recomputed.`,
 			if err != nil {
 				return err
 			}
-			sayAgainst(a, answer)
+			contents := sayAgainst(a, answer)
 			encoded := answer.GetBundle()
 			if !within {
 				if encoded, err = receiptfile.WithoutStanding(encoded); err != nil {
@@ -110,9 +113,13 @@ verified, but its result cannot be recomputed.`,
 				}
 			}
 			if module != "" {
-				if encoded, err = withModule(encoded, module); err != nil {
-					return err
-				}
+				warnIfWithheld(a, contents)
+				encoded, err = withModule(encoded, module)
+			} else {
+				encoded, err = withPublicModule(c.Context(), a, &t, encoded, contents)
+			}
+			if err != nil {
+				return err
 			}
 			if out != "" {
 				if err := a.WriteFile(out, encoded); err != nil {

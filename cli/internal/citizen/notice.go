@@ -53,6 +53,9 @@ folder with everything needed to send a notice about it:
   case.zip            one file for a court: the bundle's files, module and report
   evidence-1.jpg      with --key: the decrypted evidence (mode 0600)
 
+A public module is fetched from the network's endorsers. A withheld module is
+never added to a case file, even if you give it with --module.
+
 FILE is a table with the columns "meter" and "counter", as written by psql,
 sqlite3 or a spreadsheet. Other columns are ignored. Use "-" for standard input.
 
@@ -101,7 +104,7 @@ genuine; 2 if one could not be checked; 3 if one failed for another reason.`,
 	f.StringVar(&r.out, "out", "", "directory for the notices; created if it does not exist")
 	f.BoolVar(&r.withdraw, "withdraw", false, "withdraw the listed notices, whatever their assessment")
 	f.BoolVar(&r.reissue, "reissue", false, "write a notice with the recalculated value for each corrected measurement")
-	f.StringArrayVar(&r.modules, "module", nil, "`file` of a module that is not built in; may be repeated")
+	f.StringArrayVar(&r.modules, "module", nil, "`file` of a module that is withheld or cannot be fetched; may be repeated")
 	base.TimestampsFlag(f, &r.timestamps)
 	base.AuthoritiesFlag(f, &r.authorities)
 	r.reader.flags(f)
@@ -195,6 +198,7 @@ func runNotice(ctx context.Context, a *base.App, r *noticeRun, args []string) er
 	}
 	defer engine.Close() //nolint:errcheck // its results have already been used.
 	w.runner = engine
+	w.fetchModule = r.PublicModules(a)
 	return r.Replica(ctx, func(ctx context.Context, replica ledgerv1.LedgerServiceClient) error {
 		w.replica, w.trust = replica, change.Newer(ctx, replica, w.trust)
 		if w.reader == nil {

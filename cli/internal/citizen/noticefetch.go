@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
@@ -25,6 +24,8 @@ type noticeDraft struct {
 	files   map[string][]byte // by their names in a notice's folder
 	module  []byte            // nil if it is built in or not available
 	checked *receiptcheck.Verified
+
+	confidential bool // the module must not be added to the case file
 
 	// These errors can prevent a notice, but never a withdrawal.
 	expiredErr error // the replica's refusal to send the raw vector
@@ -47,13 +48,6 @@ func (w *noticeWriter) fetch(ctx context.Context, l listed, folders noticeFolder
 	if err != nil {
 		return nil, err
 	}
-	claimed := receiptcheck.Claimed(n.files[bundleFile])
-	if _, builtIn := instrument.ByModule(claimed); builtIn == nil {
-		n.module = w.modules[claimed]
-		if n.module == nil {
-			n.module = folders.keptModule(claimed)
-		}
-	}
 	if n.checked, err = w.verify(n); err != nil {
 		return nil, err
 	}
@@ -65,7 +59,7 @@ func (w *noticeWriter) fetch(ctx context.Context, l listed, folders noticeFolder
 	return n, w.addReveals(ctx, n.checked)
 }
 
-// fetchFiles sets n.files, n.expiredErr and n.tableErr.
+// fetchFiles sets all fields of n except folders and checked.
 func (w *noticeWriter) fetchFiles(ctx context.Context, l listed, n *noticeDraft) error {
 	key := &ledgerv1.MeasurementKey{MeterId: l.meter, Counter: l.counter}
 	answer, err := w.replica.GetBundle(ctx, bundleRequest(key, nil, false))
@@ -90,7 +84,26 @@ func (w *noticeWriter) fetchFiles(ctx context.Context, l listed, n *noticeDraft)
 	n.files = map[string][]byte{bundleFile: bundle, standingFile: standing,
 		registerFile: receiptcheck.RegisterFile(answer.GetRegisterProof())}
 	n.files[tableFile], n.tableErr = history.TableFile(ctx, w.replica, answer.GetBundle())
+	w.findModule(ctx, n, answer)
 	return nil
+}
+
+// findModule sets n.module and n.confidential. It asks the endorsers only if there is no local copy.
+func (w *noticeWriter) findModule(ctx context.Context, n *noticeDraft, answer *ledgerv1.GetBundleResponse) {
+	claimed := receiptcheck.Claimed(n.files[bundleFile])
+	if isBuiltIn(claimed) {
+		return
+	}
+	// The answer has the later approvals, which n.files keeps apart from the bundle.
+	contents, _ := receipt.Verifier{Trust: w.trust}.BundleWithRegister(answer.GetBundle(), answer.GetRegisterProof())
+	n.confidential = !isPublic(contents)
+	n.module = w.modules[claimed]
+	if n.module == nil {
+		n.module = n.folders.keptModule(claimed)
+	}
+	if n.module == nil && !n.confidential && w.fetchModule != nil {
+		n.module = w.fetchModule(ctx, claimed)
+	}
 }
 
 // verify verifies a notice's files.
@@ -201,7 +214,7 @@ func (n *noticeDraft) whyNotRecalculated() string {
 	case n.checked.Contents.RawVector == nil:
 		return "the replica sent no raw vector; ask another one with --server"
 	case moduleOf(n.checked) == nil:
-		return "the module is not built in; give --module FILE"
+		return "the module is withheld or could not be fetched; give --module FILE"
 	}
 	return "the correction names no parameters for this measurement's module"
 }

@@ -46,6 +46,7 @@ type noticeWriter struct {
 	authorities string                   // the file given by --authorities
 	options     receiptcheck.Options     // has those authorities
 	modules     map[digest.Digest][]byte // given by --module
+	fetchModule base.ModuleFetcher       // may be nil
 
 	// Once a node is unreachable, later rows fail at once with the same error, and do not wait for the timeout again.
 	replicaLost, gatewayLost error
@@ -201,7 +202,11 @@ func (w *noticeWriter) addCase(ctx context.Context, n *noticeDraft, earlier *rec
 	if n.files[reportFile], err = reportPage(checked, e); err != nil {
 		return err
 	}
-	n.files[caseFile], err = packCase(n.file(), moduleOf(checked), n.files[reportFile], earlier)
+	module := moduleOf(checked)
+	if n.confidential {
+		module = nil
+	}
+	n.files[caseFile], err = packCase(n.file(), module, n.files[reportFile], earlier)
 	return err
 }
 

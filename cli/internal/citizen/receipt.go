@@ -76,7 +76,8 @@ is missing. FILE.table proves a corrected national table. "lacre receipt get"
 and "lacre bundle get" write these files beside FILE; keep them together, or in
 a case file (a ZIP archive). With --today, a replica must also prove that
 today's ledger has the record, and supplies the newest statements and the table.
-Otherwise no connection is opened.
+A public module that a bundle lacks is then fetched from the endorsers. Without
+--today, no connection is opened.
 
 If the keys that signed FILE have been replaced, the outcome is unknown until
 --today or "lacre receipt renew" settles it. Only an up-to-date trust bundle
@@ -200,7 +201,7 @@ func examineReceipt(ctx context.Context, a *base.App, file string, r *receiptRun
 	if err != nil {
 		return nil, err
 	}
-	checked, err := receiptfile.Verify(ctx, file, o)
+	checked, err := r.today.verify(ctx, a, file, o)
 	unknown := (*receiptfile.UnknownError)(nil)
 	switch {
 	case errors.As(err, &unknown):

@@ -131,6 +131,9 @@ var errNotGenuine = errors.New("the file is not genuine")
 // assess updates a verified file with today's statements. If the replica does not prove them, the outcome is unknown,
 // which does not prevent the renewal.
 func (r *renewRun) assess(ctx context.Context, a *base.App, checked *receiptcheck.Verified, t *trust.Bundle) error {
+	if module := r.fetchModule(ctx, a, checked); module != nil {
+		checked.Contents.Module = module // for a recalculation
+	}
 	filed := checked.Objections()
 	x := &examined{verdict: verdict{Report: checked.Report, Summary: checked.Summary}, checked: checked, trust: t}
 	if err := r.consult(ctx, x); err != nil {

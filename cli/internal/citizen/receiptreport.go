@@ -29,7 +29,8 @@ Page 1 has the outcome, the reason, the value to use and its arithmetic. The
 other pages describe what was examined, what the record contains, any
 objections, what the record cannot prove, and how to repeat the check. A bundle
 gives a fuller report than a receipt, and its result is recomputed if the module
-is built in. A report is written even if the file is refuted.
+is built in, is in the bundle, or can be fetched with --today. A report is
+written even if the file is refuted.
 
 With --zip, the command writes a case file instead: one ZIP archive with the
 bundle, the files beside it, the module, the report and instructions.
@@ -66,6 +67,8 @@ Exit code: 0 if verified; 1 if refuted; 2 if undecidable.`,
 			}
 			if pack && moduleOf(x.checked) == nil {
 				a.Say("the case file has no module, so its value cannot be recomputed; give --module FILE")
+			} else if pack {
+				warnIfWithheld(a, x.checked.Contents)
 			}
 			return concludeReceipt(c.Context(), a, x)
 		},

@@ -11,7 +11,9 @@ import (
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
+	"github.com/lacre-metrology/lacre/audit/runner"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/operate/change"
@@ -27,6 +29,42 @@ func (t *todayFlags) flags(c *cobra.Command) {
 	c.Flags().BoolVar(&t.ask, "today", false,
 		"also ask a replica for later statements, and to prove that today's ledger has the record")
 	t.Flags(c)
+}
+
+// verify is like receiptfile.Verify. With --today, it recomputes a bundle that lacks its module.
+func (t *todayFlags) verify(ctx context.Context, a *base.App, name string,
+	o receiptfile.Options) (*receiptfile.Verified, error) {
+	if !t.ask {
+		return receiptfile.Verify(ctx, name, o)
+	}
+	file, err := receiptfile.Open(name) // only once, because it may be a pipe
+	if err != nil {
+		return nil, err
+	}
+	engine, err := runner.New(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer engine.Close() //nolint:errcheck // all results are already computed.
+	o.Runner = engine
+	checked, err := receiptcheck.Verify(file, o)
+	if err != nil {
+		return nil, err
+	}
+	module := t.fetchModule(ctx, a, checked)
+	if module == nil {
+		return checked, nil
+	}
+	o.Module = func(digest.Digest) ([]byte, error) { return module, nil }
+	return receiptcheck.Verify(file, o)
+}
+
+// fetchModule returns the public module that a verified bundle lacks, or nil.
+func (t *todayFlags) fetchModule(ctx context.Context, a *base.App, checked *receiptfile.Verified) []byte {
+	if checked.Verdict != receipt.Verified || !checked.Bundle || !needsModule(checked.Contents) {
+		return nil
+	}
+	return t.PublicModules(a)(ctx, checked.Receipt.Claim.Algorithm)
 }
 
 // consult compares a verified file with today's ledger and, if the ledger has it, updates its standing. It sets
