@@ -77,3 +77,5 @@ tracing:
   key: ""
   # share of the measurements to trace, up to 1; 0 means 0.01. Nodes with the same ratio trace the same measurements
   ratio: 0
+# true: never compile a module; safer, but much slower
+interpreter_only: false

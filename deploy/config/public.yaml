@@ -47,3 +47,17 @@ admin:
   listen: 127.0.0.1:7443
   # true allows a non-loopback address; callers are not authenticated, so protect it with a firewall
   public: false
+# endorsers that supply public modules for the check page
+endorsers:
+  - # host:port of the endorser's gRPC server
+    address: endorser-b.example:7411
+    # SHA-256 of its TLS key's SubjectPublicKeyInfo, in hexadecimal
+    spki: "0000000000000000000000000000000000000000000000000000000000000000"
+  - # host:port of the endorser's gRPC server
+    address: endorser-c.example:7411
+    # SHA-256 of its TLS key's SubjectPublicKeyInfo, in hexadecimal
+    spki: "0000000000000000000000000000000000000000000000000000000000000000"
+  - # host:port of the endorser's gRPC server
+    address: endorser-d.example:7411
+    # SHA-256 of its TLS key's SubjectPublicKeyInfo, in hexadecimal
+    spki: "0000000000000000000000000000000000000000000000000000000000000000"

@@ -122,6 +122,7 @@ func start() (*Site, error) {
 		ID    string `json:"network_id"`
 		Trust string `json:"trust"`
 		Nodes []struct {
+			ID      string `json:"id"`
 			Address string `json:"address"`
 			SPKI    string `json:"spki"`
 			Raft    string `json:"raft_address"` // only replicas have one
@@ -137,6 +138,12 @@ func start() (*Site, error) {
 	for _, node := range told.Nodes {
 		if node.Raft != "" {
 			configuration += fmt.Sprintf("    - address: %s\n      spki: %s\n", node.Address, node.SPKI)
+		}
+	}
+	configuration += "endorsers:\n"
+	for _, node := range told.Nodes {
+		if strings.HasPrefix(node.ID, "endorser-") {
+			configuration += fmt.Sprintf("  - address: %s\n    spki: %s\n", node.Address, node.SPKI)
 		}
 	}
 	configuration += "witnesses: " + filepath.Join(dir, "feeder", "public") + "\n"

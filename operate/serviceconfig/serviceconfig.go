@@ -55,7 +55,7 @@ var Ports = []Port{
 	{"ledger", config.RaftPort, "raft_listen", "ordering, mutual TLS 1.3", "only the other replicas"},
 	{"ledger", 7403, "admin.listen", "HTTP", "the operator, on this machine"},
 	{"ledger", 7404, "tiles.listen", "HTTP or HTTPS", "everybody; off unless configured"},
-	{"compute", config.ComputePort, "server.listen", "gRPC over TLS 1.3", "gateways, and operators who install modules"},
+	{"compute", config.ComputePort, "server.listen", "gRPC over TLS 1.3", "gateways, and all who install or fetch modules"},
 	{"compute", 7413, "admin.listen", "HTTP", "the operator, on this machine"},
 	{"ingest", 7421, "server.listen", "gRPC over TLS 1.3", "meters"},
 	{"ingest", 7423, "admin.listen", "HTTP", "the operator, on this machine"},
@@ -120,8 +120,9 @@ func Example(service string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	// cold.records is omitted when false, so that earlier releases can read generated files. The example sets it only
-	// to have it rendered.
+	// cold.records and interpreter_only are omitted when false, so that earlier releases can read generated files.
+	// The example sets them only to have them rendered.
+	text = bytes.Replace(text, []byte("\ninterpreter_only: true\n"), []byte("\ninterpreter_only: false\n"), 1)
 	text = bytes.Replace(text, []byte("\n  records: true\n"), []byte("\n  records: false\n"), 1)
 	return append([]byte("# Example configuration of lacre-"+service+", written by `lacre config example "+service+
 		"`: edit a copy, not this file.\n# Replace each all-zero digest with the real one. Every key is a "+
@@ -167,6 +168,7 @@ func example(service string) any {
 		return &compute.Config{
 			NodeID: "endorser-b", TLSKey: key("tls"), TLSP256: p256, SigningKey: key("signing"),
 			Modules: lib + "compute/modules", Server: server, Ledger: follow, Admin: operator,
+			InterpreterOnly: true, // see Example
 		}
 	case "ingest":
 		c := &ingest.Config{
@@ -183,8 +185,13 @@ func example(service string) any {
 		}
 		return c
 	case "public":
-		return &public.Config{Server: public.Server{Listen: "127.0.0.1" + port("server.listen")}, Ledger: follow,
+		c := &public.Config{Server: public.Server{Listen: "127.0.0.1" + port("server.listen")}, Ledger: follow,
 			Daily: lib + "daily", Admin: operator}
+		for _, o := range []string{"b", "c", "d"} {
+			address := fmt.Sprintf("endorser-%s.example:%d", o, DefaultPort("compute", "server.listen"))
+			c.Endorsers = append(c.Endorsers, public.Endorser{Address: address, SPKI: unknown})
+		}
+		return c
 	default:
 		return &approval.Config{NodeID: "approval-a", TLSKey: key("tls"), TLSP256: p256, Server: server, Ledger: follow,
 			Admin: operator}
@@ -215,6 +222,8 @@ func Detect(text []byte) (string, error) {
 	_, named := keys["node_id"]
 	_, keyed := keys["tls_key"]
 	switch {
+	case slices.Equal(fit, []string{"ingest"}) && follows && !named && !keyed: // the site lists endorsers too
+		return "public", nil
 	case len(fit) == 1:
 		return fit[0], nil
 	case len(fit) == 0 && follows && (named || keyed):

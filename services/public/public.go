@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/trust"
+	"github.com/lacre-metrology/lacre/internal/modulefetch"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/follower"
@@ -37,10 +38,12 @@ type Config struct {
 	Server Server          `yaml:"server" doc:"the HTTP server"`
 	Ledger follower.Config `yaml:"ledger" doc:"the ledger to show"`
 	Daily  string          `yaml:"daily" doc:"directory of the daily files that lacre daily writes, for the statistics; empty: none"`
-	// Witnesses is a directory rather than a URL, because the site contacts only the replicas.
+	// Witnesses is a directory rather than a URL, because the site contacts only the network's nodes.
 	Witnesses string       `yaml:"witnesses" doc:"the feeder's public directory, with its checkpoint and time stamps; empty: none"`
 	Verifier  string       `yaml:"verifier" doc:"directory with another build of the in-browser verifier, for development; empty: the built-in one"`
 	Admin     admin.Config `yaml:"admin" doc:"metrics, profiles, health and version over HTTP, for the operator"`
+
+	Endorsers []Endorser `yaml:"endorsers,omitempty" doc:"endorsers that supply public modules for the check page"`
 }
 
 // Server configures the HTTP server that serves the pages.
@@ -105,6 +108,7 @@ type Service struct {
 	ready    atomic.Bool // the follower has caught up with the ledger
 
 	certificate atomic.Pointer[tls.Certificate] // nil for plain HTTP
+	modules     atomic.Pointer[modulefetch.Cache]
 }
 
 const (
@@ -132,8 +136,10 @@ func New(c Config, log *slog.Logger) (_ *Service, err error) {
 	s.follower.FetchOnDemand()
 	metrics := admin.NewRegistry()
 	metrics.MustRegister(s.follower.Gauges())
+	s.setEndorsers(c.Endorsers)
 	site, err := web.New(web.Options{Ledger: s.follower, Daily: directory(c.Daily), BehindProxy: c.Server.BehindProxy,
-		Witnesses: directory(c.Witnesses), Verifier: directory(c.Verifier), Metrics: metrics, Logger: log})
+		Witnesses: directory(c.Witnesses), Verifier: directory(c.Verifier), Metrics: metrics, Logger: log,
+		Module: s.module})
 	if err != nil {
 		return nil, err
 	}
@@ -170,8 +176,8 @@ func directory(path string) fs.FS {
 	return os.DirFS(path)
 }
 
-// Reload applies the replica list and TLS certificate of a changed configuration, without interrupting service. If
-// it returns an error, nothing has changed.
+// Reload applies the replicas, endorsers and TLS certificate of a changed configuration, without interrupting
+// service. If it returns an error, nothing has changed.
 func (s *Service) Reload(c Config) error {
 	if err := config.Validate(&c); err != nil {
 		return err
@@ -187,6 +193,7 @@ func (s *Service) Reload(c Config) error {
 		return err
 	}
 	s.certificate.Store(certificate)
+	s.setEndorsers(c.Endorsers)
 	return nil
 }
 

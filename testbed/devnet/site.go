@@ -56,7 +56,7 @@ func (n *Network) openSite(log *slog.Logger) (*public.Service, error) {
 		return nil, err
 	default:
 		c.Witnesses = cmp.Or(c.Witnesses, filepath.Join(n.Dir, feederDir, feeder.PublicDir)) // empty in older networks
-		site, err := public.New(c, log)
+		site, err := n.newSite(c, log)
 		if !errors.Is(err, syscall.EADDRINUSE) {
 			return site, err
 		}
@@ -73,6 +73,17 @@ func (n *Network) openSite(log *slog.Logger) (*public.Service, error) {
 	}
 	if err := config.Place(path, &c); err != nil {
 		return nil, err
+	}
+	return n.newSite(c, log)
+}
+
+// newSite adds the network's endorsers to c unless c lists some. They are not saved, because earlier releases would
+// refuse the file.
+func (n *Network) newSite(c public.Config, log *slog.Logger) (*public.Service, error) {
+	if len(c.Endorsers) == 0 {
+		for _, e := range n.ByRole(recordv1.Role_ROLE_ENDORSER) {
+			c.Endorsers = append(c.Endorsers, public.Endorser{Address: e.Address, SPKI: e.SPKI})
+		}
 	}
 	return public.New(c, log)
 }

@@ -88,7 +88,7 @@ func (s *Server) answer(r *http.Request, find func(*http.Request) (any, error)) 
 	if err != nil {
 		status, found = refusal(err)
 		if status == http.StatusServiceUnavailable {
-			s.log.WarnContext(r.Context(), "no replica responded", "error", err)
+			s.log.WarnContext(r.Context(), "no node responded", "error", err)
 		}
 	}
 	if f, is := found.(*file); is {

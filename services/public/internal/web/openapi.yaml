@@ -80,6 +80,22 @@ paths:
             text/plain: {}
         "429": {$ref: "#/components/responses/TooManyRequests"}
         default: {$ref: "#/components/responses/Error"}
+  /api/modules/{digest}:
+    get:
+      operationId: getModule
+      summary: An approved module
+      description: >-
+        Check the file's SHA-256 before you use it. The status is 403 if the module's newest approval withholds it, and
+        503 if no endorser supplies it.
+      parameters:
+        - $ref: "#/components/parameters/digest"
+      responses:
+        "200":
+          description: OK
+          content:
+            application/wasm: {}
+        "429": {$ref: "#/components/responses/TooManyRequests"}
+        default: {$ref: "#/components/responses/Error"}
   /api/checkpoint:
     get:
       operationId: getCheckpoint
@@ -430,6 +446,12 @@ paths:
         default: {$ref: "#/components/responses/Error"}
 components:
   parameters:
+    digest:
+      name: digest
+      in: path
+      required: true
+      description: The module's SHA-256, in lower-case hexadecimal.
+      schema: {type: string}
     name:
       name: name
       in: path

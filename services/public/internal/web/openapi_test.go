@@ -365,6 +365,8 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 	check("/api/bundle", fmt.Sprintf(`{"code":%q}`, code), http.StatusOK)
 	check("/api/bundle", fmt.Sprintf(`{"code":%q,"register":true}`, code), http.StatusOK)
 	check("/api/station", fmt.Sprintf(`{"key":%q}`, state.StationKeyDigest([]int64{7})), http.StatusOK)
+	module, _ := s.supplyModule()
+	check(module, "", http.StatusOK)
 	check("/api/station", "{}", http.StatusBadRequest)
 	check("/api/current", `{"sizes":[1,3]}`, http.StatusOK)
 	check("/api/current", `{"sizes":[1],"code":"hello"}`, http.StatusBadRequest)

@@ -12,6 +12,7 @@ package web
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -20,6 +21,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/services/public/page"
@@ -37,6 +39,8 @@ type Options struct {
 	Logger    *slog.Logger         // nil means slog.Default()
 	// BehindProxy means that every request comes from a reverse proxy, which may name the visitor in X-Forwarded-For.
 	BehindProxy bool
+	// Module returns the bytes of a module. It is called only for modules that are approved and public.
+	Module func(context.Context, digest.Digest) ([]byte, error)
 }
 
 // Server is the http.Handler for the web site. Create one with New.
@@ -44,6 +48,7 @@ type Server struct {
 	log    *slog.Logger
 	ledger *follower.Follower
 	daily  fs.FS
+	module func(context.Context, digest.Digest) ([]byte, error)
 
 	witnessFiles fs.FS // nil means none
 	verifier     fs.FS
@@ -65,7 +70,7 @@ type Server struct {
 // New returns a Server. It does not contact any replica.
 func New(options Options) (*Server, error) {
 	s := &Server{log: cmp.Or(options.Logger, slog.Default()), ledger: options.Ledger, daily: options.Daily,
-		witnessFiles: options.Witnesses, behindProxy: options.BehindProxy, calls: newCalls(),
+		witnessFiles: options.Witnesses, behindProxy: options.BehindProxy, calls: newCalls(), module: options.Module,
 		fresh: newFresh(), visits: newVisits(), counted: newCounted(options.Metrics),
 		directory: directory{sem: make(chan struct{}, 1)}, siteReads: make(chan struct{}, 1),
 		trendReads: make(chan struct{}, maxTrendReads), reveals: reveals{sem: make(chan struct{}, 1)}}
@@ -127,7 +132,7 @@ func (s *Server) routes(mux *http.ServeMux, files fs.FS) error {
 	mux.Handle("GET /", static)
 	for _, add := range []func(*http.ServeMux){s.routesLedger, s.routesMeters, s.routesTrust, s.routesBundle,
 		s.routesCurrent, s.routesStation, s.routesVerifier, s.routesDaily, s.routesTrends, s.routesOpenAPI,
-		s.routesTimestamps} {
+		s.routesTimestamps, s.routesModule} {
 		add(mux)
 	}
 	return nil

@@ -49,6 +49,11 @@ type Answer struct {
 	Sizes []uint64 `json:"sizes,omitempty"`
 	// Code is the notice code with which the server finds today's statements. It is set together with Sizes.
 	Code string `json:"code,omitempty"`
+	// NeededModule is the SHA-256 of the module that Question.Module must supply to recompute a verified bundle. It is
+	// empty if no module would help.
+	NeededModule string `json:"neededModule,omitempty"`
+	// UsedModule reports whether Question.Module is the module that the record names.
+	UsedModule bool `json:"usedModule,omitempty"`
 
 	// Assessment is what the page renders. It is nil if the file is neither a receipt nor a bundle.
 	Assessment *receipt.Assessment `json:"assessment,omitempty"`
@@ -98,6 +103,7 @@ type Question struct {
 	Name                                 string
 	Content, Standing, Register, Renewal []byte
 	Table                                []byte // the table file
+	Module                               []byte // untrusted; ignored unless the record names it
 	Trust, Current                       []byte // as for Today
 	// Reassess assesses the record by today's statements if Current is not nil. Current must then be the response for
 	// both Answer.Sizes and Answer.Code. If it does not prove those statements, the outcome is at best unknown.
@@ -126,7 +132,7 @@ func Check(q Question) Answer {
 		}
 		o.Trust = bundle
 	}
-	if module := missingModule(q.Content); module != nil {
+	if module := missingModule(q.Content, q.Module); module != nil {
 		o.Module = func(digest.Digest) ([]byte, error) { return module, nil }
 	}
 	v, err := receiptcheck.Verify(receiptcheck.File{
@@ -160,6 +166,7 @@ func Check(q Question) Answer {
 		a.Instrument = known.Name
 	}
 	a.values(v.Summary)
+	a.describeModule(v, q.Module)
 	if v.Verdict != receipt.Refuted {
 		a.Certifiers = receiptcheck.CertifiersOf(v, o.Trust)
 		a.Signals = signalsOf(v)
@@ -198,9 +205,24 @@ func parseTrust(content []byte) (*trust.Bundle, error) {
 	return nil, nil
 }
 
-// missingModule returns the built-in module that a bundle names but does not include, or nil if there is none. The
-// module's digest is checked like that of any other module.
-func missingModule(content []byte) []byte {
+// describeModule reports whether the offered module, which may be nil, was used, and whether one is still needed.
+func (a *Answer) describeModule(v *receiptcheck.Verified, offered []byte) {
+	if !v.Bundle {
+		return
+	}
+	claimed := v.Receipt.Claim.Algorithm
+	a.UsedModule = digest.Plain(offered) == claimed
+	if offered != nil && !a.UsedModule {
+		a.Ignored = append(a.Ignored, "the module is not used, because it is not the one that the record names")
+	}
+	if v.Verdict == receipt.Verified && v.Contents.RawVector != nil && v.Contents.Module == nil {
+		a.NeededModule = claimed.String()
+	}
+}
+
+// missingModule returns the module that a bundle names but does not include, if it is built in or is the offered one.
+// Otherwise it returns nil, so that a wrong offer cannot refute the bundle.
+func missingModule(content, offered []byte) []byte {
 	if receiptcheck.IsCase(content) {
 		if c, err := receiptcheck.OpenCase(content); err == nil {
 			content = c.Entries[receiptcheck.CaseBundle]
@@ -213,7 +235,11 @@ func missingModule(content []byte) []byte {
 	if err != nil || len(b.GetModule()) > 0 {
 		return nil
 	}
-	if _, module := instrument.ByModule(receiptcheck.Claimed(content)); module != nil {
+	claimed := receiptcheck.Claimed(content)
+	if digest.Plain(offered) == claimed {
+		return offered
+	}
+	if _, module := instrument.ByModule(claimed); module != nil {
 		return module.Bytes()
 	}
 	return nil

@@ -2,7 +2,7 @@
 
 // Command verifier verifies receipts and bundles in a browser. It runs in a worker (pages/check/worker.js), which
 // calls lacreVerify(name, content, trust, standing, register, key, current, more) with Uint8Arrays and receives an
-// answer.Answer as JSON. The key is for the verifier of charging records. The object more has the files table,
+// answer.Answer as JSON. The key is for the verifier of charging records. The object more has the files table, module,
 // renewal and retirements, the time nowUnixMilli, and timeStamps, which is true once ../charging has the visitor's
 // authorities.
 package main
@@ -22,8 +22,8 @@ func main() {
 		q := answer.Question{Name: arguments[0].String(), Content: fromJS(arguments[1]), Trust: fromJS(arguments[2]),
 			Standing: fromJS(arguments[3]), Register: fromJS(arguments[4]), Current: fromJS(arguments[6]),
 			Renewal: fromJS(more.Get("renewal")), Retirements: fromJS(more.Get("retirements")),
-			Table: fromJS(more.Get("table")),
-			Now:   time.UnixMilli(int64(more.Get("nowUnixMilli").Int())), Runner: engine{}, Reassess: true}
+			Table: fromJS(more.Get("table")), Module: fromJS(more.Get("module")),
+			Now: time.UnixMilli(int64(more.Get("nowUnixMilli").Int())), Runner: engine{}, Reassess: true}
 		if more.Get("timeStamps").Truthy() {
 			q.Authorities = verifyTimeStamp
 		}

@@ -8,7 +8,8 @@
   /** @typedef {{name: string, content: Uint8Array}} Given a file from the reader */
 
   /** @type {{busy: "" | "loading" | "fetching" | "checking", failure: string, name: string,
-   *   content?: Uint8Array, beside: Beside, source: Source, answer?: Answer}} */
+   *   content?: Uint8Array, beside: Beside, source: Source, answer?: Answer,
+   *   module?: Uint8Array, moduleProblem?: ModuleDownload["problem"]}} */
   let now = { busy: "", failure: "", name: "", beside: {}, source: "file" };
   /**
    * The reader's own trust bundle.
@@ -34,6 +35,11 @@
    */
   let authorities = { state: "None" };
   let stampsOpen = false;
+  /**
+   * The downloaded modules that the verifier has accepted, by digest.
+   * @type {Map<string, Uint8Array>}
+   */
+  const modules = new Map();
 
   // the digest of the single-file page, once the server has returned it
   const sum = el("code");
@@ -71,31 +77,58 @@
     .then((bytes) => new Uint8Array(bytes), () => new Uint8Array());
 
   /**
+   * Returns a module, and downloads it unless an earlier check has done so.
+   * @param {string} digest
+   * @returns {Promise<ModuleDownload>}
+   */
+  const findModule = async (digest) =>
+    modules.has(digest) ? { module: modules.get(digest) } : lacre.fetchModule(digest);
+
+  /**
    * @param {string} name
    * @param {Uint8Array} content
    * @param {Beside} beside
    * @param {Source} [source]
+   * @param {boolean} [mayDownload] whether the server may learn which module the measurement needs
    * @returns {Promise<void>}
    */
-  const judge = async (name, content, beside, source = "file") => {
-    show({ busy: "loading", failure: "", answer: undefined, name, content, beside, source });
+  const judge = async (name, content, beside, source = "file", mayDownload = source !== "file") => {
+    show({ busy: "loading", failure: "", answer: undefined, name, content, beside, source, moduleProblem: undefined });
     try {
       const trusted = own || await network;
       const chosen = authorities;
       const all = { ...beside, retirements: retirements?.content, timeStamps: chosen.state === "Used" };
       let answer = await verifier.judge(name, content, trusted, all);
-      if (source !== "file" && answer.sizes) {
+      const needed = answer.neededModule;
+      /** @type {ModuleDownload["problem"]} */
+      let moduleProblem;
+      if (needed && (mayDownload || modules.has(needed))) {
+        show({ busy: "checking" });
+        const { module, problem } = await findModule(needed);
+        const recomputed = module && await verifier.judge(name, content, trusted, { ...all, module });
+        if (module && recomputed?.usedModule) {
+          modules.set(needed, module);
+          all.module = module;
+          answer = recomputed;
+        } else {
+          moduleProblem = problem || "moduleFailed";
+        }
+      }
+      if (source !== "file" && answer.sizes && now.content === content) {
         show({ busy: "checking" });
         const current = await fetchCurrent(answer);
         answer = await verifier.judge(name, content, trusted, { ...all, current });
       }
       if (chosen !== authorities) { // they changed during the check
-        return judge(name, content, beside, source);
+        return judge(name, content, beside, source, mayDownload);
       }
       if (answer.kind === "trust" && answer.trust) {
         own = content;
       }
-      show({ busy: "", answer });
+      if (now.content !== content) { // the reader has since chosen another file
+        return;
+      }
+      show({ busy: "", answer, moduleProblem, module: answer.usedModule ? all.module : undefined });
     } catch (error) {
       show({ busy: "", failure: t(error instanceof lacre.DownloadError ? "noDownload" : "noEngine") });
     }
@@ -133,6 +166,9 @@
    */
   const role = ({ name, content }) => {
     const start = new TextDecoder().decode(content.subarray(0, 256)).trimStart();
+    if (start.startsWith("\0asm")) {
+      return "module";
+    }
     const header = /^lacre\/(register|table|renewal|retirements)(?:-proof)?\/v1\s/.exec(start);
     if (!header && (/\.(pem|crt|cer|der)$/i.test(name) || start.startsWith("-----BEGIN CERTIFICATE"))) {
       return "authorities";
@@ -141,14 +177,15 @@
   };
 
   /**
-   * Checks a file with those that accompany it. A register, table, renewal or retirements file alone is added to the
-   * file that was checked last. So is the standing file that is named after it.
+   * Checks a file with those that accompany it. A module, or a register, table, renewal or retirements file, alone is
+   * added to the file that was checked last. So is the standing file that is named after it.
    * @param {Given[]} files
    */
   const judgeTogether = (files) => {
     /** @param {string} wanted */
     const find = (wanted) => files.find((file) => role(file) === wanted);
-    const companions = files.filter((file) => ["standing", "register", "table", "renewal"].includes(role(file)));
+    const companions = files.filter((file) =>
+      ["standing", "register", "table", "renewal", "module"].includes(role(file)));
     const standing = find("standing");
     const standsAlone = standing?.name !== now.name + ".standing";
     // An unpacked case file also has a report and a README.
@@ -323,6 +360,7 @@
         a.summary && result.fact(t("record"), t("recordText", result.facts(a))),
         result.fact(t("repeat"), el("code", null, `lacre receipt verify ${safe(now.name)} --trust trust`,
           a.trust && ` --pin ${a.trust.digest}`, now.source !== "file" && " --today",
+          now.module && " --module module.wasm",
           authorities.state === "Used" && ` --authorities ${safe(authorities.name)}`,
           retirements && ` --retirements ${safe(retirements.name)}`))),
       el("p", { class: "quiet" }, t("trustHint")),
@@ -330,7 +368,8 @@
         el("button", { class: "button", type: "button", click: () => print() }, t("print")),
         save(t("save"), now.name, now.content),
         save(t("saveRegister"), stem() + ".register", now.beside.register),
-        save(t("saveTable"), stem() + ".table", now.beside.table)),
+        save(t("saveTable"), stem() + ".table", now.beside.table),
+        save(t("saveModule"), "module.wasm", now.module)),
       now.beside.register && !a.case && !a.unused && a.summary?.standing?.whole ?
         el("p", { class: "quiet" }, t("keepTogether"), now.beside.table && " " + t("keepTable")) : null);
   };
@@ -349,6 +388,24 @@
       class: "button second", type: "button", id: "compare",
       click: () => now.content && judge(now.name, now.content, now.beside, first ? "compared" : now.source),
     }, t(first ? "compare" : "retry")));
+  };
+
+  /**
+   * Explains why a bundle was not recomputed, and offers to download its module. For a local file, nothing is sent
+   * before the reader clicks.
+   * @param {Answer} a
+   */
+  const offerModule = (a) => {
+    if (!a.neededModule) {
+      return null;
+    }
+    const problem = now.moduleProblem;
+    return el("section", { class: "card screen", id: "module" },
+      el("p", null, t(problem || (lacre.root ? "moduleWhy" : "moduleOffline"))),
+      lacre.root && problem !== "moduleWithheld" && el("button", {
+        class: "button second", type: "button", id: "fetch-module",
+        click: () => now.content && judge(now.name, now.content, now.beside, now.source, true),
+      }, t(problem ? "retry" : "fetchModule")));
   };
 
   const shown = () => {
@@ -370,16 +427,16 @@
       return [];
     }
     const card = result.card(a, now.source, a.case ? "bundle" : stem());
-    if (a.case && Object.keys(now.beside).length > 0) {
+    if (a.case && Object.keys(now.beside).some((kind) => kind !== "module")) {
       card.append(el("p", { class: "quiet" }, t("besideCase")));
     }
-    return [card, compare(a), ...result.details(a), a.report ? court(a) : null];
+    return [card, compare(a), offerModule(a), ...result.details(a), a.report ? court(a) : null];
   };
 
   /** Puts a result before the form, so that it is on the first screen of a phone. */
   const content = () => {
-    const [first, offer, ...rest] = shown();
-    return first ? [first, offer, ask(), ...rest] : [el("p", { class: "lead" }, t("lead")), ask()];
+    const [first, comparison, download, ...rest] = shown();
+    return first ? [first, comparison, download, ask(), ...rest] : [el("p", { class: "lead" }, t("lead")), ask()];
   };
 
   lacre.page({

@@ -4,7 +4,7 @@
 var lacre = lacre || {};
 
 /** @typedef {{standing?: Uint8Array, register?: Uint8Array, key?: Uint8Array, current?: Uint8Array,
- *   table?: Uint8Array, renewal?: Uint8Array, retirements?: Uint8Array,
+ *   table?: Uint8Array, renewal?: Uint8Array, retirements?: Uint8Array, module?: Uint8Array,
  *   timeStamps?: boolean}} Beside what accompanies a file */
 /** @typedef {{text: string, unit: string}} Quantity */
 /** @typedef {{Measured: string, Uncertainty: string, Considered: string}} Figure core/receipt; each has its unit */
@@ -24,6 +24,8 @@ var lacre = lacre || {};
  * @property {{by: string, authority: string, expires: string}} [existed]
  * @property {number[]} [sizes] of the trees that can be compared with today's ledger
  * @property {string} [code] the notice code, which that comparison sends
+ * @property {string} [neededModule] the digest of the module that is missing to recompute the result
+ * @property {boolean} [usedModule] Beside.module is the module that the record names
  * @property {{verdict: Step["verdict"], conclusion: string, steps: Step[]}} [report]
  * @property {any} [summary] core/receipt, Summary
  * @property {Assessment} [assessment]

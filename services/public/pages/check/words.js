@@ -182,6 +182,16 @@ lacre.checkWords = lacre.words({
     compareWhy: "A file does not show what happened after it was made. Today's ledger shows whether the value has " +
       "since been contested or corrected. The comparison sends this measurement's code to the server, which can " +
       "then read the measurement.",
+    fetchModule: "Fetch the software and recalculate",
+    moduleWhy: "This file does not include the approved software. If you fetch it, the server learns which software " +
+      "you need, but not which measurement.",
+    moduleOffline: "This file does not include the approved software. To recalculate the value, drop the " +
+      "software's .wasm file here too, or use the network's web site.",
+    moduleFailed: "The server did not supply the approved software, so the value was not recalculated. This is no " +
+      "objection to the measurement. Try again, or use another organisation's site.",
+    moduleWithheld: "According to the server, the approved software is confidential, so the value was not " +
+      "recalculated. An expert can ask the notified body for a copy, and drop it here.",
+    saveModule: "Save the software",
     canaryWhy: "A notified body sent this signal to test the system. It must not be used for a fine or a bill.",
     lateWhy: "The record is genuine, but it reached the ledger too late to count.",
     contestedWhy: "The record is genuine. The competent authority decides whether its value still counts: show it " +
@@ -400,6 +410,16 @@ lacre.checkWords = lacre.words({
     compareWhy: "Um arquivo não mostra o que aconteceu depois de gerado. O livro de hoje mostra se o valor foi " +
       "contestado ou corrigido desde então. A comparação envia o código desta medição ao servidor, que passa a " +
       "poder consultá-la.",
+    fetchModule: "Baixar o software e recalcular",
+    moduleWhy: "Este arquivo não inclui o software aprovado. Se você baixá-lo, o servidor saberá de qual software " +
+      "você precisa, mas não qual é a medição.",
+    moduleOffline: "Este arquivo não inclui o software aprovado. Para recalcular o valor, arraste também o arquivo " +
+      ".wasm do software para cá ou use o site da rede.",
+    moduleFailed: "O servidor não forneceu o software aprovado, por isso o valor não foi recalculado. Isso não " +
+      "invalida a medição. Tente novamente ou use o site de outra organização.",
+    moduleWithheld: "Segundo o servidor, o software aprovado é confidencial, por isso o valor não foi recalculado. " +
+      "Um perito pode pedir uma cópia ao órgão metrológico e arrastá-la para cá.",
+    saveModule: "Salvar o software",
     canaryWhy: "Um órgão metrológico enviou este sinal para testar o sistema. Ele não pode gerar multa nem cobrança.",
     lateWhy: "O registro é autêntico, mas chegou tarde demais para valer.",
     contestedWhy: "O registro é autêntico. Cabe à autoridade competente decidir se o valor continua valendo: " +
