@@ -55,6 +55,9 @@ func (l Ledger) All(ctx context.Context, o billing.Options, visit func(*billing.
 	if o.FromUnixNano == 0 || o.UntilUnixNano <= o.FromUnixNano || o.Every != 0 {
 		return Summary{}, errors.New("the bills of all meters need a period with both ends, and have no steps")
 	}
+	if o.Deliveries {
+		return Summary{}, errors.New("the bills of all meters cover no deliveries: bill each such meter by its name")
+	}
 	canaries := history.NewChronicle(history.NoRecord, record.SubjectCanary(""))
 	register, err := history.Replica{Client: l.Client}.Prove(ctx, l.Trust, canaries)
 	if errors.Is(err, follower.ErrNoRegister) {

@@ -9,6 +9,7 @@ package bills
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"iter"
 
@@ -63,6 +64,11 @@ func (l Ledger) Read(ctx context.Context, meters []string, o billing.Options) (*
 			}
 			sources[i].First, empty = &row, false
 			break
+		}
+		if o.Deliveries {
+			if err := l.addEvidence(ctx, &sources[i]); err != nil {
+				return nil, fmt.Errorf("meter %s: %w", id, err)
+			}
 		}
 	}
 	b, err := billing.Read(o, sources...)

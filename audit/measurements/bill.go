@@ -46,12 +46,14 @@ type Bill struct {
 
 	zone     *time.Location // time zone that String uses; nil means UTC
 	sessions bool           // the windows are charging sessions, with their own times and pages
+	hint     string         // an option that may suit the meter better
 }
 
 // Challenged lists the parts of a bill that are contested or corrected. The bill's sums include them.
 type Challenged = billing.Challenged
 
-// Register is a sum since the meter's first window. The numbers are exact, in the unit.
+// Register is a sum since the meter's first window. The numbers are exact, in the unit. Opening and Closing are
+// empty if an earlier module of the meter measured other quantities.
 type Register struct {
 	Name       string `json:"name"`
 	Unit       string `json:"unit"`
@@ -185,10 +187,14 @@ func (r *billReader) bill(ctx context.Context, o billing.Options) (*Bill, error)
 		return nil, err
 	}
 	b := &Bill{Meter: closed.Meter, Windows: closed.Windows, Open: closed.Open, Against: closed.Against,
-		Challenged: closed.Challenged, Assessment: closed.Assessment, Notes: closed.Notes, zone: o.Zone}
+		Challenged: closed.Challenged, Assessment: closed.Assessment, Notes: closed.Notes, zone: o.Zone,
+		hint: closed.Hint}
 	for i, r := range closed.Registers {
 		if !r.Absent || i == 0 || len(o.Values) > 0 {
-			zero := approval.Decimal(0, r.Scale)
+			zero := "" // the readings of windows are unknown after an upgrade to other quantities
+			if closed.Station != nil {
+				zero = approval.Decimal(0, r.Scale)
+			}
 			b.Registers = append(b.Registers, Register{r.Name, r.Unit, cmp.Or(r.Opening, zero), cmp.Or(r.Closing, zero),
 				r.Difference, r.U, r.OBIS, r.PerSession, r.Compensated})
 		}

@@ -48,9 +48,13 @@ func (b *Bill) String() string {
 	registers.Row("", "opening", "closing", billed, "U (k = 2)", "")
 	for _, r := range b.Registers {
 		text := func(decimal string) string { return billing.Quantity(decimal, r.Unit) }
-		uncertainty := text(r.U)
+		uncertainty := billing.Uncertainty(r.U, r.Difference, r.Unit)
 		if b.sessions {
 			uncertainty = "not stated"
+		}
+		if r.Opening == "" {
+			registers.Row(r.Name, "unknown", "unknown", text(r.Difference), uncertainty, "")
+			continue
 		}
 		registers.Row(r.Name, text(r.Opening), text(r.Closing), text(r.Difference), uncertainty, "")
 	}
@@ -79,6 +83,9 @@ func (b *Bill) String() string {
 	if b.Extracts > 0 {
 		fmt.Fprintf(&out, "for %d sessions, only the importer has checked the station's signature, which is in the "+
 			"sealed records\n", b.Extracts)
+	}
+	if b.hint != "" {
+		fmt.Fprintf(&out, "hint: %s\n", b.hint)
 	}
 	if b.Complete {
 		fmt.Fprintf(&out, "complete: %s\n", whole)

@@ -132,6 +132,15 @@ func (r *Reader) receipt(ctx context.Context, counter uint64) (*receipt.Receipt,
 	return certified, err
 }
 
+// NewestHeartbeat returns the meter's newest heartbeat that the replica lists, verified, or nil if there is none.
+func (r *Reader) NewestHeartbeat(ctx context.Context) (*heartbeat.Heartbeat, error) {
+	meter, err := r.client.GetMeter(ctx, &ledgerv1.GetMeterRequest{MeterId: r.options.Meter})
+	if err != nil {
+		return nil, err
+	}
+	return r.heartbeat(ctx, meter)
+}
+
 // heartbeat fetches and verifies the newest heartbeat that the replica lists for the
 // meter. It returns nil if there is none.
 func (r *Reader) heartbeat(ctx context.Context, meter *ledgerv1.GetMeterResponse) (*heartbeat.Heartbeat, error) {

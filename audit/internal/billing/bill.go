@@ -1,5 +1,5 @@
-// Package billing computes every bill. It turns charging sessions, intervals and waveform windows into spans of
-// energy, and Close closes a period over them. Package bills and measurements.ReadBill supply verified measurements.
+// Package billing computes every bill. It turns charging sessions, intervals, waveform windows and deliveries into
+// spans, and Close closes a period over them. Package bills and measurements.ReadBill supply verified measurements.
 //
 // Source: docs/reference/measurements.md, "Bills", which also lists the exceptions to these invariants.
 //
@@ -42,13 +42,17 @@ type Bill struct {
 	Assessment *receipt.Assessment `json:"assessment,omitempty"`
 	// Station is nil unless the meters are charging stations.
 	Station *Station `json:"-"`
+	// Deliveries reports that the caller declared the measurements to be separate deliveries.
+	Deliveries bool `json:"deliveries,omitempty"`
+	// Hint names an option that may suit the meter better. It is usually empty.
+	Hint string `json:"-"`
 
 	zone *time.Location // for the text, and for the local times of the steps
 }
 
 // Sum is the energy of some intervals.
 type Sum struct {
-	Windows   uint64     `json:"windows"` // number of intervals or sessions
+	Windows   uint64     `json:"windows"` // number of intervals, sessions or deliveries
 	Registers []Register `json:"registers"`
 }
 
@@ -111,6 +115,8 @@ type Options struct {
 	Zone                        *time.Location // of the steps and the text; nil means UTC
 	Every                       Every          // the zero value means no steps
 	Values                      []string       // names of the values to bill; empty means import and export
+	// Deliveries declares that each measurement is a separate delivery, and that nothing flows between them.
+	Deliveries bool
 }
 
 func utc(unixNano int64) time.Time { return time.Unix(0, unixNano).UTC() }
@@ -142,6 +148,14 @@ func Quantity(decimal, unit string) string {
 	}
 	decimal, unit = approval.Scaled(cmp.Or(decimal, "0"), unit)
 	return approval.Value{Text: decimal, Unit: unit}.Quantity()
+}
+
+// Uncertainty formats the uncertainty u of a billed amount for display. Both are exact decimals, and u may be empty.
+func Uncertainty(u, amount, unit string) string {
+	if u == "" && strings.ContainsAny(amount, "123456789") {
+		return "not stated"
+	}
+	return Quantity(u, unit)
 }
 
 func (o *Options) end() int64 { return cmp.Or(o.UntilUnixNano, math.MaxInt64) }

@@ -31,6 +31,8 @@ type named struct {
 	counted  pair     // the readings at that time
 	pages    *station // nil unless it is a charging station
 
+	deliveries *deliveryLog // nil without Options.Deliveries
+
 	billed   []owned // by their time
 	edges    []*span // the copies of the interval that ends where the period begins
 	copies   int     // number of intervals that repeat one of its billed intervals
@@ -65,7 +67,7 @@ func (m *Meter) Close(o *Options, l *Layout, id string) (*Bill, error) {
 
 // closePeriod returns the bill of the meters. With ErrNothing, only the bill's Station is valid.
 func closePeriod(o *Options, fields []approval.Field, meters []*named) (*Bill, error) {
-	c := &closing{Bill: &Bill{zone: o.zone()}, Options: o, fields: fields}
+	c := &closing{Bill: &Bill{zone: o.zone(), Deliveries: o.Deliveries}, Options: o, fields: fields}
 	var ids []string
 	for _, m := range meters {
 		ids = append(ids, m.ID)
@@ -84,7 +86,13 @@ func closePeriod(o *Options, fields []approval.Field, meters []*named) (*Bill, e
 	if !c.bound(meters) {
 		return c.Bill, ErrNothing
 	}
-	if c.Station == nil {
+	if o.Deliveries {
+		for _, m := range meters {
+			c.closeDeliveries(m)
+		}
+	}
+	continuous := c.Station == nil && !o.Deliveries
+	if continuous {
 		if err := c.sweep(meters); err != nil {
 			return nil, err
 		}
@@ -104,7 +112,7 @@ func closePeriod(o *Options, fields []approval.Field, meters []*named) (*Bill, e
 	if c.Sum = withU(sumOf(fields, c.Windows, sum), u); len(meters) == 1 {
 		c.Sum, c.Meters = c.Meters[0].Sum, nil
 	}
-	if c.Station == nil && len(c.Missing) == 0 && c.Windows == 0 {
+	if continuous && len(c.Missing) == 0 && c.Windows == 0 {
 		c.miss(c.from, c.until, owned{}, "no interval begins in this period")
 	}
 	slices.SortStableFunc(c.Missing, func(a, b Missing) int { return a.From.Compare(b.From) })
@@ -158,6 +166,10 @@ func (c *closing) bound(meters []*named) bool {
 	for _, m := range meters {
 		if m.pages != nil {
 			first, last = min(first, m.pages.from), max(last, m.pages.until)
+		}
+		if m.deliveries != nil {
+			first = min(first, m.deliveries.firstAt)
+			last = max(last, m.deliveries.end())
 		}
 	}
 	c.from, c.until = cmp.Or(c.FromUnixNano, first), cmp.Or(c.UntilUnixNano, last)

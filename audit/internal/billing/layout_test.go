@@ -50,7 +50,9 @@ func TestOnlyTheSameValuesInACoarserScaleAreConverted(t *testing.T) {
 		{approval.Field{Name: "work", Unit: "Wh", Scale: 9}, 1e10, 0},
 		{approval.Field{Name: "work", Unit: "Wh", Scale: 10}, 2, 0},
 		{approval.Field{Name: "work", Unit: "Wh", Scale: -1}, 2, 0},
-		{approval.Field{Name: "work", Unit: "kWh"}, 2, 0},
+		{approval.Field{Name: "work", Unit: "kWh"}, 2, 2000},
+		{approval.Field{Name: "work", Unit: "mWh"}, 2, 0},
+		{approval.Field{Name: "work", Unit: "J"}, 2, 0},
 		{approval.Field{Name: "heat", Unit: "Wh"}, 2, 0},
 	} {
 		var s sample

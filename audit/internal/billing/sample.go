@@ -122,32 +122,6 @@ func LayoutOf(fields []approval.Field, of *instrument.Instrument, names []string
 	return l, nil
 }
 
-// scaleTo makes l convert its values to those of another layout, whose scales must not be coarser.
-func (l *Layout) scaleTo(other *Layout) error {
-	if l.sessions != other.sessions {
-		return errors.New("a charging station cannot be billed with another kind of meter: bill each separately")
-	}
-	fields := other.fields
-	if !slices.EqualFunc(l.fields, fields, func(own, f approval.Field) bool {
-		return own.Name == f.Name && own.Unit == f.Unit && own.Scale >= f.Scale && own.Scale-f.Scale < 10
-	}) {
-		return fmt.Errorf("its values (%s) cannot be added to the bill's (%s): bill that part separately",
-			describe(l.fields), describe(fields))
-	}
-	for i, f := range fields {
-		l.factor[i] = int64(math.Pow10(l.fields[i].Scale - f.Scale))
-	}
-	return nil
-}
-
-func describe(fields []approval.Field) string {
-	list := make([]string, len(fields))
-	for i, f := range fields {
-		list[i] = f.Name + " in steps of " + f.Step()
-	}
-	return strings.Join(list, ", ")
-}
-
 // read fills s from a measurement whose result code has the given name. It reuses s.amounts. The assessment may be
 // nil.
 func (l *Layout) read(m *receipt.Measurement, codeName string, a *receipt.Assessment, s *sample) (err error) {

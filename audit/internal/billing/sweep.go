@@ -10,6 +10,11 @@ import (
 // NoMeasurement is the reason for a gap at either end of a period.
 const NoMeasurement = "no measurement on the ledger"
 
+const (
+	notMeasured         = "not measured"
+	measuredDifferently = "measured twice, with different results; billed once"
+)
+
 // overlaps reports whether a span repeats time that earlier spans cover until reach. A smaller overlap can come from a
 // sample clock that is too fast: the module for waveforms accepts an error of one part in 40.
 func overlaps(reach, from, until int64) bool { return reach-from > (until-from)/40 }
@@ -33,7 +38,7 @@ func (c *closing) sweep(meters []*named) error {
 			c.gap(c.from, s.from, NoMeasurement)
 		case reach.span == nil:
 		case s.from-reach.until > slack && s.meter == reach.meter:
-			c.gap(reach.until, s.from, "not measured")
+			c.gap(reach.until, s.from, notMeasured)
 		case s.from-reach.until > slack:
 			c.gap(reach.until, s.from, fmt.Sprintf("not measured, between meters %s and %s", reach.meter.ID, s.meter.ID))
 		case reach.until-s.from <= slack:
@@ -104,7 +109,7 @@ func (c *closing) overlap(earlier, s owned) (billed bool) {
 		c.miss(s.from, until, owned{}, fmt.Sprintf("measured by both %s and %s, with different results; billed for %[1]s",
 			earlier.meter.ID, m.ID))
 	case overlaps(earlier.until, s.from, s.until):
-		c.miss(s.from, until, s, "measured twice, with different results; billed once")
+		c.miss(s.from, until, s, measuredDifferently)
 	default:
 		c.miss(s.from, until, s, "measured twice")
 		return true

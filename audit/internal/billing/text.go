@@ -50,10 +50,11 @@ func (b *Bill) String() string {
 	for _, problem := range b.Problems() {
 		fmt.Fprintln(&out, problem)
 	}
-	if b.Complete && b.Station != nil {
-		out.WriteString("complete: every session of the period is accounted for exactly once\n")
-	} else if b.Complete {
-		out.WriteString("complete: every interval of the period is accounted for exactly once\n")
+	if b.Hint != "" {
+		fmt.Fprintf(&out, "hint: %s\n", b.Hint)
+	}
+	if b.Complete {
+		fmt.Fprintf(&out, "complete: every %s of the period is accounted for exactly once\n", b.noun())
 	}
 	return out.String()
 }
@@ -86,14 +87,24 @@ func (b *Bill) noun() string {
 	if b.Station != nil {
 		return "session"
 	}
+	if b.Deliveries {
+		return "delivery"
+	}
 	return "interval"
+}
+
+func (b *Bill) plural() string {
+	if b.Deliveries {
+		return "deliveries"
+	}
+	return b.noun() + "s"
 }
 
 func (b *Bill) count(s *Sum) string {
 	if s.Windows == 1 {
 		return "1 " + b.noun()
 	}
-	return fmt.Sprintf("%d %ss", s.Windows, b.noun())
+	return fmt.Sprintf("%d %s", s.Windows, b.plural())
 }
 
 // table writes the registers.
@@ -109,7 +120,7 @@ func (b *Bill) table(out *strings.Builder, s *Sum, billed string) {
 	line("", "opening", "closing", billed, "U (k = 2)")
 	for _, r := range s.Registers {
 		text := func(decimal string) string { return Quantity(decimal, r.Unit) }
-		uncertainty := text(r.U)
+		uncertainty := Uncertainty(r.U, r.Difference, r.Unit)
 		if b.Station != nil {
 			uncertainty = "not stated"
 		}
@@ -123,7 +134,7 @@ func (b *Bill) stepTable(out *strings.Builder) {
 		return
 	}
 	t := table.Text{Right: true}
-	cells := []string{"from", "length", b.noun() + "s"}
+	cells := []string{"from", "length", b.plural()}
 	for _, r := range b.Registers {
 		cells = append(cells, r.Name+" ("+r.Unit+")")
 	}

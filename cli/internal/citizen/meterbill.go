@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/audit/bills"
+	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
@@ -47,6 +48,11 @@ and names the register used. It is complete only if readings before and after
 the period show that every page and every watt-hour is accounted for. Leave out
 --from for a station's first bill.
 
+--deliveries declares that each measurement is a separate delivery, as at a fuel
+dispenser. The bill is then complete if every delivery has an undisputed value,
+no counter is missing, and a later sample or heartbeat closes the period.
+Without --until, that period ends at the newest heartbeat.
+
 --all bills every waveform meter, interval meter and charging station separately,
 in one pass over the blocks. With --json it prints one object per line.
 
@@ -55,6 +61,7 @@ is missing or the trust bundle is too old to decide.`,
 		Example: `  lacre meter bill my-station --from 2026-01-01 --until 2026-02-01
   lacre meter bill my-station --from 2026-01-31T18:00:00Z --until 2026-01-31T19:30:00Z --csv
   lacre meter bill my-water-meter --sum volume --json
+  lacre meter bill my-pump --deliveries --sum volume --from 2026-01-01 --until 2026-02-01
   lacre meter bill my-home --from 2026-03-01 --until 2026-04-01 --zone Europe/Berlin --every day
   lacre meter bill old-meter new-meter --from 2026-01-01 --until 2026-02-01 --every 15m --csv
   lacre meter bill --all --from 2026-01-01 --until 2026-02-01 --csv`,
@@ -70,21 +77,26 @@ is missing or the trust bundle is too old to decide.`,
 	f.BoolVar(&r.csv, "csv", false, "print CSV instead of text")
 	f.StringVar(&r.every, "every", "", "length of the steps: day, month, 1h, or minutes such as 15m (default: no steps)")
 	f.BoolVar(&r.all, "all", false, "bill every electricity meter of the ledger; needs --csv or --json")
+	f.BoolVar(&r.deliveries, "deliveries", false, "each measurement is a separate delivery; nothing flows between them")
 	return c
 }
 
 // billRun holds the flags of "meter bill".
 type billRun struct {
 	measurementsRun
-	values []string
-	every  string
-	all    bool
+	values     []string
+	every      string
+	all        bool
+	deliveries bool
 }
 
 // check returns the options that the flags select.
 func (r *billRun) check(a *base.App, meters []string) (o bills.Options, err error) {
-	o = bills.Options{FromUnixNano: r.from, UntilUnixNano: r.until, Zone: a.Zone.Given, Values: r.values}
+	o = bills.Options{FromUnixNano: r.from, UntilUnixNano: r.until, Zone: a.Zone.Given, Values: r.values,
+		Deliveries: r.deliveries}
 	switch {
+	case r.all && r.deliveries:
+		return o, base.Usage("--all bills only electricity meters: with --deliveries, give a METER")
 	case r.all && len(meters) > 0:
 		return o, base.Usage("give METER or --all, not both")
 	case r.all && (r.from == 0 || r.until == 0):
@@ -138,7 +150,7 @@ func runBill(ctx context.Context, a *base.App, r *billRun, meters []string) erro
 		if ledger.Reveals, err = objections.Of(o.Reveals); err != nil {
 			return err
 		}
-		if len(meters) == 1 && period.Every == 0 {
+		if len(meters) == 1 && period.Every == 0 && !r.deliveries {
 			b, err := measurements.ReadBill(ctx, client, o, r.values)
 			if err == nil {
 				bar.Stop()
@@ -161,7 +173,9 @@ func runBill(ctx context.Context, a *base.App, r *billRun, meters []string) erro
 		return r.print(a, b)
 	})
 	switch {
-	case errors.Is(err, blocks.ErrRefuted):
+	case errors.Is(err, bills.ErrNotDeliveries):
+		return base.Usage("%w: leave out --deliveries", err)
+	case errors.Is(err, blocks.ErrRefuted), errors.Is(err, history.ErrRefuted):
 		return &base.ExitError{Code: base.ExitRefuted, Err: err}
 	case err != nil:
 		return base.Judged(ctx, err)
