@@ -93,6 +93,9 @@ const (
 	maxInFlightBytes   = 8 << 20
 )
 
+var errNoSigner = errors.New("the Signer is missing: use a secure element's signer, tpm.Load, or restore the " +
+	"meter's " + KeyFile)
+
 // withDefaults fills in defaults and validates the configuration, reporting all faults at once.
 func (c Config) withDefaults() (Config, error) {
 	var faults []error
@@ -129,8 +132,7 @@ func (c Config) withDefaults() (Config, error) {
 	fault(c.FirstCounter > 1 && c.Previous.IsZero(),
 		"FirstCounter is %d, but Previous is missing; only a meter's first sample has no previous one", c.FirstCounter)
 	if c.Signer == nil {
-		faults = append(faults, errors.New("the Signer is missing: use a secure element's signer, tpm.Load, or "+
-			"restore the meter's "+KeyFile))
+		faults = append(faults, errNoSigner)
 	} else if err := checkSigner(c.Signer); err != nil {
 		faults = append(faults, fmt.Errorf("the Signer: %w", err))
 	}
@@ -147,11 +149,7 @@ func (c Config) withDefaults() (Config, error) {
 
 // checkSigner rejects a key that could not be registered (rule B3).
 func checkSigner(signer crypto.Signer) error {
-	kind, err := sample.KindOf(signer.Public())
-	if err != nil {
-		return err
-	}
-	key, err := signature.KeyOf(kind, signer.Public())
+	key, err := verifierKey(signer)
 	if err != nil {
 		return err
 	}

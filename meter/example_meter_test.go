@@ -33,14 +33,14 @@ func Example() {
 }
 
 func measure() error {
-	config, err := meter.Load(directory, trusted, gateway)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	config, err := meter.LoadCurrent(ctx, directory, trusted, nil, gateway)
 	if err != nil {
 		return err
 	}
 	config.OnAlarm = func(a meter.Alarm) { fmt.Fprintln(os.Stderr, a.Kind, a.Err) }
 
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
 	m, err := meter.Open(ctx, config)
 	if err != nil {
 		return err

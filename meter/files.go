@@ -1,6 +1,8 @@
 package meter
 
 import (
+	"context"
+	"crypto"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -25,7 +27,7 @@ import (
 const (
 	KeyFile          = "key.pem"    // signs samples; absent if the key is in a secure element
 	TLSKeyFile       = "tls.pem"    // key for the meter's TLS connections
-	RegistrationFile = "meter.json" // the registration; Registration.Refresh updates it after a change
+	RegistrationFile = "meter.json" // the registration; UpdateRegistration fetches and updates it
 	OutboxDir        = "outbox"
 )
 
@@ -43,19 +45,56 @@ type Gateway struct {
 // use. The directory is the one created by "lacre meter keygen" and "lacre meter register". If the signing key is
 // in a secure element, there is no KeyFile and the caller must set Signer. If it is in a TPM, the caller sets
 // Signer to the result of tpm.Load for KeyFile. The caller may also change any other field before Open.
+//
+// Load uses no network, and needs RegistrationFile. LoadCurrent fetches that file.
 func Load(dir, trustFile string, gateways ...Gateway) (Config, error) {
-	c, err := load(dir, trustFile, gateways)
-	if why, known := cause.Of(err); known {
-		err = fmt.Errorf("%w; %s", err, why)
+	r, err := ReadRegistration(dir)
+	if err != nil {
+		return Config{}, withCause(err)
 	}
-	return c, err
+	c, err := loadKeys(dir, trustFile, gateways)
+	if err != nil {
+		return Config{}, withCause(err)
+	}
+	return c.registeredAs(r), nil
 }
 
-func load(dir, trustFile string, gateways []Gateway) (Config, error) {
-	r, err := ReadRegistration(dir)
+// LoadCurrent is like Load, but first calls UpdateRegistration, so the directory needs only the keys. signer is the
+// key in a secure element or a TPM, or nil to use KeyFile. The caller must sample at the returned rate, which a
+// notified body may have changed since the last start.
+func LoadCurrent(ctx context.Context, dir, trustFile string, signer crypto.Signer,
+	gateways ...Gateway) (Config, error) {
+	c, err := loadKeys(dir, trustFile, gateways)
+	if err != nil {
+		return Config{}, withCause(err)
+	}
+	if signer != nil {
+		c.Signer = signer
+	}
+	r, err := UpdateRegistration(ctx, dir, c)
 	if err != nil {
 		return Config{}, err
 	}
+	return c.registeredAs(r), nil
+}
+
+func withCause(err error) error {
+	if why, known := cause.Of(err); known {
+		return fmt.Errorf("%w; %s", err, why)
+	}
+	return err
+}
+
+func (c Config) registeredAs(r *Registration) Config {
+	c.NetworkID = r.NetworkID
+	c.MeterID = r.MeterID
+	c.Channels = r.Channels
+	c.SampleRateMillihertz = r.SampleRateMillihertz
+	return c
+}
+
+// loadKeys returns the part of a configuration that does not depend on the registration.
+func loadKeys(dir, trustFile string, gateways []Gateway) (Config, error) {
 	signer, err := identity.ReadTLSKey(filepath.Join(dir, KeyFile)) // same key types and format as a TLS key
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && tpmfile.Read(filepath.Join(dir, KeyFile)) == nil {
 		return Config{}, err
@@ -64,10 +103,7 @@ func load(dir, trustFile string, gateways []Gateway) (Config, error) {
 	if err != nil {
 		return Config{}, err
 	}
-	c := Config{
-		NetworkID: r.NetworkID, MeterID: r.MeterID, Channels: r.Channels, SampleRateMillihertz: r.SampleRateMillihertz,
-		Signer: signer, Trust: bundle, Dir: filepath.Join(dir, OutboxDir), ClockSync: HostClock,
-	}
+	c := Config{Signer: signer, Trust: bundle, Dir: filepath.Join(dir, OutboxDir), ClockSync: HostClock}
 	var keys []string
 	for _, g := range gateways {
 		if _, _, err := net.SplitHostPort(strings.TrimPrefix(g.Address, "dns:///")); err != nil {
@@ -101,7 +137,7 @@ func TLS(keyFile string, gatewayKeys ...string) (*tls.Config, error) {
 	return node.ClientTLS(identity.Pin(pinned...)), nil
 }
 
-// Registration is a meter's local copy of its registration. It may be outdated until Refresh is called.
+// Registration is a meter's local copy of its registration. It may be outdated until UpdateRegistration is called.
 type Registration struct {
 	MeterID              string        `json:"meter_id"`
 	NetworkID            digest.Digest `json:"network_id"`
@@ -114,6 +150,10 @@ type Registration struct {
 	Module     digest.Digest    `json:"module,omitzero"`
 	Parameters []int64          `json:"parameters,omitempty"`
 	Schema     *approval.Schema `json:"schema,omitempty"`
+
+	// Statements is the number of statements on the meter that this copy reflects. It is 0 unless UpdateRegistration
+	// has verified the copy.
+	Statements uint64 `json:"statements,omitempty"`
 }
 
 // ReadRegistration reads RegistrationFile in a meter's directory. The error matches fs.ErrNotExist if there is no
@@ -122,7 +162,8 @@ func ReadRegistration(dir string) (*Registration, error) {
 	path := filepath.Join(dir, RegistrationFile)
 	text, err := userfile.Read(path, maxRegistrationBytes)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("no meter was registered from %s: run \"lacre meter register METER\" first: %w", dir, err)
+		return nil, fmt.Errorf("%s has no registration: after \"lacre meter register METER\", meter.LoadCurrent or "+
+			"\"lacre meter heartbeat\" fetches it: %w", dir, err)
 	}
 	if err != nil {
 		return nil, err

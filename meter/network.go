@@ -83,10 +83,13 @@ func newNetwork(files outbox.Files, v *verifier) *network {
 
 // load restores what an earlier run learnt. An invalid file is ignored, because its content will be learnt again.
 func (n *network) load() {
-	b, err := n.files.Read(networkName)
-	if err != nil {
-		return
+	if b, err := n.files.Read(networkName); err == nil {
+		n.restore(b)
 	}
+}
+
+// restore is like load for the content of the file.
+func (n *network) restore(b []byte) {
 	var kept networkFile
 	if json.Unmarshal(b, &kept) == nil {
 		_ = n.take(kept, nil)
@@ -159,6 +162,17 @@ func (n *network) locate(accepted []string, told map[string]string) map[string]s
 	}
 	n.addresses.Store(&list)
 	return kept
+}
+
+// endpoints returns the configured gateways, followed by those that the meter has learnt.
+func (n *network) endpoints(configured []string) []string {
+	list := slices.Clip(configured)
+	for _, address := range *n.addresses.Load() {
+		if !slices.Contains(list, address) {
+			list = append(list, address)
+		}
+	}
+	return list
 }
 
 // isScheme reports whether gRPC would read the host of an address as a scheme, as in "unix:1".

@@ -13,7 +13,7 @@ import (
 // Refresh updates r with the meter's current registration from a replica, and reports whether r changed. A notified
 // body can change the sample rate, module and parameters after registration, and the ledger refuses samples with a
 // different rate. The replica's answer is not verified: a wrong answer can delay measurements, but cannot make them
-// wrong.
+// wrong. UpdateRegistration verifies its answer, and needs only a gateway.
 func (r *Registration) Refresh(ctx context.Context, ledger ledgerv1.LedgerServiceClient) (changed bool, err error) {
 	answer, err := ledger.GetMeter(ctx, &ledgerv1.GetMeterRequest{MeterId: r.MeterID})
 	if err != nil {

@@ -99,16 +99,7 @@ type hiddenDeadline struct{ context.Context }
 
 func (hiddenDeadline) Deadline() (time.Time, bool) { return time.Time{}, false }
 
-// endpoints returns the configured gateways, followed by those that the meter has learnt.
-func (s *sender) endpoints() []string {
-	list := slices.Clip(s.meter.config.Endpoints)
-	for _, address := range *s.meter.network.addresses.Load() {
-		if !slices.Contains(list, address) {
-			list = append(list, address)
-		}
-	}
-	return list
-}
+func (s *sender) endpoints() []string { return s.meter.network.endpoints(s.meter.config.Endpoints) }
 
 // windowBytes is the flow-control window for a gateway's answers.
 const windowBytes = 64 << 10

@@ -3,7 +3,7 @@
 //
 //	go run ./examples/meter-go [--wide] METER-DIRECTORY TRUST GATEWAY GATEWAY-KEY RECORDING.csv
 //
-// METER-DIRECTORY is the directory that "lacre meter keygen" and "lacre meter register" created. TRUST is the
+// METER-DIRECTORY is the directory that "lacre meter keygen" created for a registered meter. TRUST is the
 // network's trust bundle. "lacre node list" shows GATEWAY (host:port) and GATEWAY-KEY (SPKI). With --wide, the
 // recording has counts of up to 32 bits; a real meter passes those to meter.SplitWide.
 package main
@@ -35,15 +35,15 @@ func run(args []string) (err error) {
 		return errors.New("usage: meter-go [--wide] METER-DIRECTORY TRUST GATEWAY GATEWAY-KEY RECORDING.csv")
 	}
 	directory, trust, gateway, recording := args[0], args[1], meter.Gateway{Address: args[2], Keys: args[3:4]}, args[4]
-	config, err := meter.Load(directory, trust, gateway)
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	defer cancel()
+	// For a key in a secure element, pass its crypto.Signer instead of nil.
+	config, err := meter.LoadCurrent(ctx, directory, trust, nil, gateway)
 	if err != nil {
 		return err
 	}
-	// A secure element is any crypto.Signer: config.Signer = element
 	config.OnAlarm = func(a meter.Alarm) { fmt.Fprintln(os.Stderr, "meter-go: alarm:", a.Err) }
 
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
-	defer cancel()
 	m, err := meter.Open(ctx, config) // starts sending samples left by an earlier run
 	if err != nil {
 		return err

@@ -48,11 +48,11 @@ func run(args []string, replay bool, offset time.Duration) (err error) {
 		return errors.New("usage: meter-p1 [FLAGS] METER-DIRECTORY TRUST GATEWAY GATEWAY-KEY SOURCE")
 	}
 	directory, trust, gateway, source := args[0], args[1], meter.Gateway{Address: args[2], Keys: args[3:4]}, args[4]
-	if err := checkRegistration(directory); err != nil {
+	config, err := meter.LoadCurrent(context.Background(), directory, trust, nil, gateway)
+	if err != nil {
 		return err
 	}
-	config, err := meter.Load(directory, trust, gateway)
-	if err != nil {
+	if err := checkRegistration(directory); err != nil {
 		return err
 	}
 	config.OnAlarm = func(a meter.Alarm) { logf("alarm: %v", a.Err) }

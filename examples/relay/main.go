@@ -66,7 +66,7 @@ func run(args []string) error {
 		return errors.New("usage: relay METER-DIRECTORY TRUST GATEWAY GATEWAY-KEY < LINE > LINE")
 	}
 	directory, trust, gateway := args[0], args[1], meter.Gateway{Address: args[2], Keys: args[3:]}
-	config, err := meter.Load(directory, trust, gateway)
+	config, err := meter.LoadCurrent(context.Background(), directory, trust, nil, gateway)
 	if err != nil {
 		return err
 	}

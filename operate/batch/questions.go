@@ -76,6 +76,7 @@ func (b Batch) Questions(known *Known, now time.Time, noCertificate ...string) (
 			return nil, err
 		}
 		asked := append(statement.OddTimes(m, now), statement.OddParameters(m, schemas)...)
+		asked = append(asked, oddTLSKey(m)...)
 		if c := certifiedBy(m, before); c != nil && c.certificate != "" && !slices.Contains(noCertificate, c.certificate) {
 			asked = append(asked, c.seen()...)
 			asked = append(asked, c.shared(first, recorded)...)

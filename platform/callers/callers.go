@@ -49,6 +49,7 @@ func Ingest() rpcserver.Allow {
 	allow := rpcserver.Allow{}
 	allow.AllowService(&ingestv1.IngestService_ServiceDesc, identity.RoleMeter, identity.RoleGateway)
 	allow[ingestv1.IngestService_GetHead_FullMethodName] = []identity.Role{identity.RolePublic}
+	allow[ingestv1.IngestService_GetRegistration_FullMethodName] = []identity.Role{identity.RolePublic}
 	return allow
 }
 

@@ -72,6 +72,7 @@ var calls = map[string]call{
 	ingest + "GetHead":         {at: "gateway", request: mine, as: "gateway", answer: "told"},
 	ingest + "GetNetwork":      {at: "gateway", request: "{}", as: "gateway", answer: "configurations"},
 	ingest + "AwaitChange":     {at: "gateway", request: mine, as: "gateway", answer: "version"},
+	ingest + "GetRegistration": {at: "gateway", request: mine, answer: "registerProof"},
 
 	evidence + "Put": {
 		before:  "sealed=$(lacre evidence key $keys/authority.evidence.pem)",

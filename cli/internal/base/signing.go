@@ -228,24 +228,36 @@ func (a *App) NewPassphrase(path, file string) (string, error) {
 	return secret, nil
 }
 
-// PrintKey prints a public key, its SPKI digest, and the id whose first digits identify it elsewhere.
-func (a *App) PrintKey(file string, public crypto.PublicKey) error {
+// KeyDescription is a public key as commands print it.
+type KeyDescription struct {
+	File      string `json:"file"`
+	Kind      string `json:"kind"`
+	PublicKey string `json:"public_key"` // raw bytes in hexadecimal
+	SPKI      string `json:"spki_sha256"`
+	KeyID     string `json:"key_id"`
+}
+
+// DescribeKey describes the public key of a file.
+func DescribeKey(file string, public crypto.PublicKey) (KeyDescription, error) {
 	key, err := statement.VerifierKey(public)
 	if err != nil {
-		return err
+		return KeyDescription{}, err
 	}
 	der, err := x509.MarshalPKIXPublicKey(public)
 	if err != nil {
-		return err
+		return KeyDescription{}, err
 	}
 	spki := sha256.Sum256(der)
-	v := struct {
-		File      string `json:"file"`
-		Kind      string `json:"kind"`
-		PublicKey string `json:"public_key"` // raw bytes in hexadecimal
-		SPKI      string `json:"spki_sha256"`
-		KeyID     string `json:"key_id"`
-	}{file, key.Kind().String(), hex.EncodeToString(key.Raw()), hex.EncodeToString(spki[:]), key.ID()}
+	return KeyDescription{File: file, Kind: key.Kind().String(), PublicKey: hex.EncodeToString(key.Raw()),
+		SPKI: hex.EncodeToString(spki[:]), KeyID: key.ID()}, nil
+}
+
+// PrintKey prints a public key, its SPKI digest, and the id whose first digits identify it elsewhere.
+func (a *App) PrintKey(file string, public crypto.PublicKey) error {
+	v, err := DescribeKey(file, public)
+	if err != nil {
+		return err
+	}
 	return a.Print(v, fmt.Sprintf("file        %s\nkind        %s\npublic key  %s\nSPKI digest %s\nkey id      %s\n",
 		v.File, v.Kind, v.PublicKey, v.SPKI, v.KeyID))
 }

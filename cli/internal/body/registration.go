@@ -63,6 +63,29 @@ func (r *registration) tlsKey(dir string) (spki identity.SPKI, err error) {
 	return identity.SPKI(d), nil
 }
 
+// checkTLSKey looks for signs that the meter does not have the TLS key that is about to be registered.
+func (r *registration) checkTLSKey(a *base.App, dir string, m statement.Meter) error {
+	if r.enrolled.file != nil || r.tls == noTLSKey {
+		return nil
+	}
+	signing, err := base.DescribeKey("", m.Public)
+	if err != nil {
+		return err
+	}
+	path := filepath.Join(dir, meter.TLSKeyFile)
+	local, _ := identity.Load(path) // nil if the meter's keys are elsewhere
+	switch isLocal := local != nil && local.SPKI() == m.TLS; {
+	case !isLocal && signing.SPKI == digest.Digest(m.TLS).String():
+		return base.Usage("--tls-spki is the digest of the meter's signing key, not of its TLS key: give the digest "+
+			"that \"lacre key show %s\" prints on the meter, or use --enrolment", meter.TLSKeyFile)
+	case !isLocal && local != nil:
+		a.Say("warning: --tls-spki is not the digest of %s, so the meter cannot connect with that file", path)
+	case r.public != "" && r.tls == "":
+		a.Say("warning: --public-key is given without --tls-spki, so the meter must connect with %s", path)
+	}
+	return nil
+}
+
 // meter returns the meter as the command line describes it, without the fields that need the ledger.
 func (r *registration) meter(a *base.App, dir, id string, given func(flag string) bool) (m statement.Meter,
 	err error) {
@@ -70,6 +93,9 @@ func (r *registration) meter(a *base.App, dir, id string, given func(flag string
 		return m, err
 	}
 	if m.TLS, err = r.tlsKey(dir); err != nil {
+		return m, err
+	}
+	if err := r.checkTLSKey(a, dir, m); err != nil {
 		return m, err
 	}
 	network, err := r.Network()

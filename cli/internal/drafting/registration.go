@@ -136,7 +136,7 @@ func (d *Desk) registration(ctx context.Context,
 		m.Verification.ValidFromUnixNano = time.Unix(schema.Earliest, 0).UnixNano() // simulated periods are in the past
 	}
 	values := map[string]string{}
-	if hasSpacing(&module.Schema) {
+	if onRoad(&module.Schema) || r.Given("spacing") && hasSpacing(&module.Schema) {
 		values[statement.Spacing] = fmt.Sprintf("%d mm", r.SpacingMillimetres)
 	}
 	maps.Copy(values, r.Parameters)
@@ -160,6 +160,10 @@ func (d *Desk) fillTypical(m *statement.Meter, schema *approval.Schema, r Regist
 			d.note("warning: --channels is not given, so the meter is registered with %d: this cannot be changed "+
 				"later, and recordings with another number are refused", m.Channels)
 		}
+		if !r.Given("rate") {
+			d.note("warning: --rate is not given, so the meter is registered for %s Hz, and recordings at another "+
+				"rate are refused", approval.ShortDecimal(int64(m.SampleRateMillihertz), -3))
+		}
 	}
 	m.Site = proto.CloneOf(cmp.Or(m.Site, &recordv1.Site{})) // the caller's stays unchanged
 	if !r.Given("channels") {
@@ -174,13 +178,19 @@ func (d *Desk) fillTypical(m *statement.Meter, schema *approval.Schema, r Regist
 	if r.Simulated && !r.Given("site") {
 		m.Site.Name = of.Site
 	}
-	spaced := hasSpacing(schema)
+	spaced := onRoad(schema)
 	if !spaced && !r.Given("lane") {
 		m.Site.Lane = 0 // the meter is not on a road
 	}
 	if !r.Simulated {
 		d.warnOfLeftOut(r.Given, spaced)
 	}
+}
+
+// onRoad reports whether a module belongs to an instrument with loops and lanes.
+func onRoad(schema *approval.Schema) bool {
+	_, module := instrument.For(schema.Definition())
+	return module.OnRoad()
 }
 
 // hasSpacing reports whether a module has the distance between loops as a parameter.

@@ -26,6 +26,8 @@ type MeterFlags struct {
 	base.Target
 	Trust base.TrustFlags
 	dir   string
+
+	current *meter.Registration // cached by the method registration
 }
 
 // Flags declares --dir and the flags that name the network.
@@ -52,23 +54,35 @@ func (m *MeterFlags) At(id string) (string, error) {
 	return n.MeterDir(id), nil
 }
 
-// registered reads a meter's registration file.
-func registered(dir, id string) (*meter.Registration, error) {
-	r, err := meter.ReadRegistration(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("meter %s is not registered from %s: run \"lacre meter register %s\" first", id, dir, id)
+// registration returns the meter's current registration. Only the first call asks the gateways.
+func (m *MeterFlags) registration(ctx context.Context, id string) (*meter.Registration, error) {
+	if m.current != nil && m.current.MeterID == id {
+		return m.current, nil
 	}
-	if err == nil && r.MeterID != id {
-		return nil, fmt.Errorf("%s belongs to meter %s, not to %s", dir, r.MeterID, id)
+	dir, err := m.At(id)
+	if err != nil {
+		return nil, err
 	}
-	return r, err
+	config, err := m.configure(dir, meter.Config{MeterID: id})
+	if err != nil {
+		return nil, err
+	}
+	r, err := meter.UpdateRegistration(ctx, dir, config)
+	if err == nil && r.Statements == 0 {
+		err = m.refresh(ctx, dir, r)
+	}
+	if err != nil {
+		return nil, err
+	}
+	m.current = r
+	return r, nil
 }
 
 // refreshTimeout is how long a meter waits for a replica before it measures without one.
 const refreshTimeout = 3 * time.Second
 
-// refresh rewrites the meter's registration file if its parameters have changed on the ledger. If no replica responds,
-// the file is left unchanged.
+// refresh updates a file from "lacre meter register" that no gateway has proven, as in a network of an earlier
+// release. If no replica responds, the file is left unchanged.
 func (m *MeterFlags) refresh(ctx context.Context, dir string, r *meter.Registration) error {
 	if n, err := m.Network(); err != nil || n == nil || m.Server != "" { // --server is a gateway here
 		return nil // the code that needs the network reports the error.
@@ -93,11 +107,8 @@ func (m *MeterFlags) Open(ctx context.Context, id string, hooks meter.Config) (*
 	if err != nil {
 		return nil, nil, err
 	}
-	s, err := registered(dir, id)
+	s, err := m.registration(ctx, id)
 	if err != nil {
-		return nil, nil, err
-	}
-	if err := m.refresh(ctx, dir, s); err != nil {
 		return nil, nil, err
 	}
 	opened, err := m.openAs(ctx, dir, s, hooks)
@@ -107,33 +118,48 @@ func (m *MeterFlags) Open(ctx context.Context, id string, hooks meter.Config) (*
 // openAs is like Open for a meter whose registration is known.
 func (m *MeterFlags) openAs(ctx context.Context, dir string, s *meter.Registration,
 	hooks meter.Config) (*meter.Meter, error) {
-	key, err := base.MeterKey(dir)
+	hooks.NetworkID = s.NetworkID
+	hooks.MeterID = s.MeterID
+	hooks.Channels = s.Channels
+	hooks.SampleRateMillihertz = s.SampleRateMillihertz
+	config, err := m.configure(dir, hooks)
 	if err != nil {
 		return nil, err
 	}
+	return meter.Open(ctx, config)
+}
+
+// configure adds the meter's keys, the trust bundle and the gateways to hooks.
+func (m *MeterFlags) configure(dir string, hooks meter.Config) (meter.Config, error) {
+	key, err := base.MeterKey(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return hooks, fmt.Errorf("meter %s has no key in %s: give its directory with --dir, or run \"lacre meter keygen "+
+			"%[1]s\" and \"lacre meter register %[1]s\" first", hooks.MeterID, dir)
+	}
+	if err != nil {
+		return hooks, err
+	}
 	tls, err := identity.Load(filepath.Join(dir, meter.TLSKeyFile))
 	if err != nil {
-		return nil, err
+		return hooks, err
 	}
 	bundle, err := m.Trust.RequiredOr(&m.Target,
 		base.Usage("without a network directory, give --trust FILE: the meter needs it to verify receipts"))
 	if err != nil {
-		return nil, err
+		return hooks, err
 	}
 	gateways, err := m.Endpoints(recordv1.Role_ROLE_GATEWAY)
 	if err != nil {
-		return nil, err
+		return hooks, err
 	}
 	keys := make([]identity.SPKI, len(gateways))
 	for i, g := range gateways {
 		keys[i], hooks.Endpoints = g.SPKI, append(hooks.Endpoints, g.Address)
 	}
-	hooks.NetworkID, hooks.MeterID = s.NetworkID, s.MeterID
-	hooks.Channels, hooks.SampleRateMillihertz = s.Channels, s.SampleRateMillihertz
 	hooks.Signer, hooks.TLS, hooks.Trust = key, tls.ClientTLS(identity.Pin(keys...)), bundle
 	hooks.ClockSync = meter.HostClock
 	hooks.Dir = filepath.Join(dir, meter.OutboxDir)
-	return meter.Open(ctx, hooks)
+	return hooks, nil
 }
 
 // MeterKeys returns the public keys in a meter's directory. On request (create), it generates any missing keys.

@@ -36,6 +36,9 @@ outbox. The ledger accepts one heartbeat every 10 seconds.`,
 }
 
 func runHeartbeat(ctx context.Context, a *base.App, m *MeterFlags, id string, timeout time.Duration) (err error) {
+	if _, err := m.registration(ctx, id); err != nil { // a silent gateway must not use up the timeout here
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	opened, _, err := m.Open(ctx, id, meter.Config{})

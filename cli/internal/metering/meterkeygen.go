@@ -1,6 +1,9 @@
 package metering
 
 import (
+	"crypto"
+	"encoding/hex"
+	"fmt"
 	"os"
 	"path/filepath"
 
@@ -24,6 +27,9 @@ func NewMeterKeygen(a *base.App) *cobra.Command {
 		Long: `Generates the meter's signing key and its TLS key, and writes both to files. A
 real sensor unit keeps the signing key in a secure element or a TPM.
 
+The printed SPKI digest is that of the TLS key; in JSON it is "tls_spki". Once
+the meter is registered, it fetches its registration from a gateway.
+
 With --tpm, the signing key is a P-256 key that cannot leave that TPM 2.0, and
 key.pem only refers to it. "lacre meter enrol" proves this to the notified body.`,
 		Example: `  lacre meter keygen my-meter
@@ -44,11 +50,11 @@ key.pem only refers to it. "lacre meter enrol" proves this to the notified body.
 				}
 				return generateInTPM(a, device, dir)
 			}
-			key, _, err := netdir.GenerateMeterKeys(dir, statement.KeyKind(kind))
+			key, tls, err := netdir.GenerateMeterKeys(dir, statement.KeyKind(kind))
 			if err != nil {
 				return err
 			}
-			return a.PrintKey(filepath.Join(dir, meter.KeyFile), key.Public())
+			return printKeys(a, dir, key.Public(), tls.SPKI())
 		},
 	})
 	m.Flags(c)
@@ -67,8 +73,25 @@ func generateInTPM(a *base.App, device, dir string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := identity.Generate(filepath.Join(dir, meter.TLSKeyFile)); err != nil {
+	tls, err := identity.Generate(filepath.Join(dir, meter.TLSKeyFile))
+	if err != nil {
 		return err
 	}
-	return a.PrintKey(path, key.Public())
+	return printKeys(a, dir, key.Public(), tls.SPKI())
+}
+
+// printKeys prints a meter's public keys. The text has only one SPKI digest: the one that a registration needs.
+func printKeys(a *base.App, dir string, public crypto.PublicKey, tls identity.SPKI) error {
+	signing, err := base.DescribeKey(filepath.Join(dir, meter.KeyFile), public)
+	if err != nil {
+		return err
+	}
+	keys := struct {
+		base.KeyDescription
+		TLSFile string `json:"tls_file"`
+		TLSSPKI string `json:"tls_spki"`
+	}{signing, filepath.Join(dir, meter.TLSKeyFile), hex.EncodeToString(tls[:])}
+	return a.Print(keys, fmt.Sprintf("file        %s\nkind        %s\npublic key  %s\nkey id      %s\n\n"+
+		"TLS key     %s, whose digest is the value of --tls-spki\nSPKI digest %s\n",
+		keys.File, keys.Kind, keys.PublicKey, keys.KeyID, keys.TLSFile, keys.TLSSPKI))
 }

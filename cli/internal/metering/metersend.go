@@ -70,15 +70,11 @@ sends the sample again.`,
 // recordings reads the raw vectors that a meter is to sign, and names the source of each.
 func (m *MeterFlags) recordings(ctx context.Context, a *base.App, r *base.RecordingFlags, id string) (
 	vectors [][][]int16, sources []string, err error) {
-	var to *meter.Registration
-	dir, err := m.At(id)
-	if err == nil {
-		to, err = registered(dir, id)
-	}
+	to, err := m.registration(ctx, id)
 	if err == nil {
 		r.ScaledFor(to) // sets the rate of an interval meter
 	}
-	if len(r.Files) == 0 || !(r.Options.RateHz > 0) {
+	if len(r.Files) == 0 || err == nil && !(r.Options.RateHz > 0) {
 		return nil, nil, base.Usage("give --recording FILE and --rate HZ")
 	}
 	if err != nil {
@@ -89,10 +85,6 @@ func (m *MeterFlags) recordings(ctx context.Context, a *base.App, r *base.Record
 		vectors, err = r.Read(a)
 		return vectors, r.Files, err
 	}
-	if err := m.refresh(ctx, dir, to); err != nil { // the conversion to counts needs the current parameters
-		return nil, nil, err
-	}
-	r.ScaledFor(to)
 	tables, err := r.ReadCounts(a)
 	if err != nil {
 		return nil, nil, err

@@ -50,6 +50,9 @@ const repeatAlarmsEvery = time.Minute
 // SendBeside records n samples in order, each with any evidence attached, then waits for the results and prints them.
 func SendBeside(ctx context.Context, a *base.App, m *MeterFlags, beside *Attached, id string, timeout time.Duration,
 	n int, next func(*meter.Registration, int) (SentSample, [][]int16, error)) (err error) {
+	if _, err := m.registration(ctx, id); err != nil { // a silent gateway must not use up the timeout here
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	bar := progress.New(a.Err, "answered")

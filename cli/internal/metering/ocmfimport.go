@@ -109,7 +109,8 @@ func (o *ocmfImport) check() error {
 }
 
 // configure returns the import that the command line asks for.
-func (o *ocmfImport) configure(a *base.App, args []string) (c importer.Config, network *stationNetwork, err error) {
+func (o *ocmfImport) configure(ctx context.Context, a *base.App,
+	args []string) (c importer.Config, network *stationNetwork, err error) {
 	if err := o.check(); err != nil {
 		return c, nil, err
 	}
@@ -124,7 +125,7 @@ func (o *ocmfImport) configure(a *base.App, args []string) (c importer.Config, n
 		home, err = network.useAll()
 	} else {
 		c.Paths = args[1:]
-		home, err = network.useOne(args[0])
+		home, err = network.useOne(ctx, args[0])
 	}
 	if c.Dir == "" {
 		c.Dir = filepath.Join(home, importDir)
@@ -137,7 +138,7 @@ func (o *ocmfImport) configure(a *base.App, args []string) (c importer.Config, n
 }
 
 func runOCMFImport(ctx context.Context, a *base.App, o *ocmfImport, args []string) error {
-	c, network, err := o.configure(a, args)
+	c, network, err := o.configure(ctx, a, args)
 	if err != nil {
 		return err
 	}

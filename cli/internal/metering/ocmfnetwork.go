@@ -63,11 +63,11 @@ func (n *stationNetwork) useAll() (dir string, err error) {
 }
 
 // useOne selects one station, and returns its meter's directory.
-func (n *stationNetwork) useOne(id string) (dir string, err error) {
+func (n *stationNetwork) useOne(ctx context.Context, id string) (dir string, err error) {
 	if dir, err = n.At(id); err != nil {
 		return "", err
 	}
-	r, err := registered(dir, id)
+	r, err := n.registration(ctx, id)
 	if err != nil {
 		return "", err
 	}
@@ -93,13 +93,11 @@ func (n *stationNetwork) Stations(ctx context.Context) ([]*importer.Station, err
 	if n.single == "" {
 		return n.allStations(ctx)
 	}
-	r, err := registered(n.dir, n.single)
+	r, err := n.registration(ctx, n.single)
 	if err != nil {
 		return nil, err
 	}
-	if err := n.refresh(ctx, n.dir, r); err != nil {
-		return nil, err
-	}
+	n.current = nil // an importer that keeps running must see later changes
 	if r.Schema == nil || !ofRecords(r.Schema.Definition()) {
 		return nil,
 			base.Usage("meter %s is registered with another module than \"ocmf\", so it measures no charging records",

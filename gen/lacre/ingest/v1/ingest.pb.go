@@ -1139,6 +1139,134 @@ func (x *AwaitChangeResponse) GetVersion() []byte {
 	return nil
 }
 
+// GetRegistrationRequest names a meter.
+type GetRegistrationRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// meter_id names the meter; empty for the meter that is registered with the caller's TLS key.
+	MeterId string `protobuf:"bytes,1,opt,name=meter_id,json=meterId,proto3" json:"meter_id,omitempty"`
+	// at_unix_nano is the capture time whose module is to be proven.
+	AtUnixNano    int64 `protobuf:"varint,2,opt,name=at_unix_nano,json=atUnixNano,proto3" json:"at_unix_nano,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetRegistrationRequest) Reset() {
+	*x = GetRegistrationRequest{}
+	mi := &file_lacre_ingest_v1_ingest_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetRegistrationRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetRegistrationRequest) ProtoMessage() {}
+
+func (x *GetRegistrationRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lacre_ingest_v1_ingest_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetRegistrationRequest.ProtoReflect.Descriptor instead.
+func (*GetRegistrationRequest) Descriptor() ([]byte, []int) {
+	return file_lacre_ingest_v1_ingest_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *GetRegistrationRequest) GetMeterId() string {
+	if x != nil {
+		return x.MeterId
+	}
+	return ""
+}
+
+func (x *GetRegistrationRequest) GetAtUnixNano() int64 {
+	if x != nil {
+		return x.AtUnixNano
+	}
+	return 0
+}
+
+// GetRegistrationResponse has proofs that a meter verifies against its trust bundle.
+type GetRegistrationResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// meter_id names the meter.
+	MeterId string `protobuf:"bytes,1,opt,name=meter_id,json=meterId,proto3" json:"meter_id,omitempty"`
+	// head is a proof of a block's header, as in GetHeadResponse.
+	Head []byte `protobuf:"bytes,2,opt,name=head,proto3" json:"head,omitempty"`
+	// register_proof proves, against that header, the register's entries for the meter and its module.
+	RegisterProof []byte `protobuf:"bytes,3,opt,name=register_proof,json=registerProof,proto3" json:"register_proof,omitempty"`
+	// admitted reports that the gateway accepts samples over this connection. It comes without proof.
+	Admitted      bool `protobuf:"varint,4,opt,name=admitted,proto3" json:"admitted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetRegistrationResponse) Reset() {
+	*x = GetRegistrationResponse{}
+	mi := &file_lacre_ingest_v1_ingest_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetRegistrationResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetRegistrationResponse) ProtoMessage() {}
+
+func (x *GetRegistrationResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lacre_ingest_v1_ingest_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetRegistrationResponse.ProtoReflect.Descriptor instead.
+func (*GetRegistrationResponse) Descriptor() ([]byte, []int) {
+	return file_lacre_ingest_v1_ingest_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *GetRegistrationResponse) GetMeterId() string {
+	if x != nil {
+		return x.MeterId
+	}
+	return ""
+}
+
+func (x *GetRegistrationResponse) GetHead() []byte {
+	if x != nil {
+		return x.Head
+	}
+	return nil
+}
+
+func (x *GetRegistrationResponse) GetRegisterProof() []byte {
+	if x != nil {
+		return x.RegisterProof
+	}
+	return nil
+}
+
+func (x *GetRegistrationResponse) GetAdmitted() bool {
+	if x != nil {
+		return x.Admitted
+	}
+	return false
+}
+
 var File_lacre_ingest_v1_ingest_proto protoreflect.FileDescriptor
 
 const file_lacre_ingest_v1_ingest_proto_rawDesc = "" +
@@ -1214,7 +1342,16 @@ const file_lacre_ingest_v1_ingest_proto_rawDesc = "" +
 	"\bmeter_id\x18\x01 \x01(\tR\ameterId\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\fR\aversion\"/\n" +
 	"\x13AwaitChangeResponse\x12\x18\n" +
-	"\aversion\x18\x01 \x01(\fR\aversion2\xa0\x04\n" +
+	"\aversion\x18\x01 \x01(\fR\aversion\"U\n" +
+	"\x16GetRegistrationRequest\x12\x19\n" +
+	"\bmeter_id\x18\x01 \x01(\tR\ameterId\x12 \n" +
+	"\fat_unix_nano\x18\x02 \x01(\x03R\n" +
+	"atUnixNano\"\x8b\x01\n" +
+	"\x17GetRegistrationResponse\x12\x19\n" +
+	"\bmeter_id\x18\x01 \x01(\tR\ameterId\x12\x12\n" +
+	"\x04head\x18\x02 \x01(\fR\x04head\x12%\n" +
+	"\x0eregister_proof\x18\x03 \x01(\fR\rregisterProof\x12\x1a\n" +
+	"\badmitted\x18\x04 \x01(\bR\badmitted2\x86\x05\n" +
 	"\rIngestService\x12I\n" +
 	"\x06Submit\x12\x1e.lacre.ingest.v1.SubmitRequest\x1a\x1f.lacre.ingest.v1.SubmitResponse\x12_\n" +
 	"\fSubmitStream\x12$.lacre.ingest.v1.SubmitStreamRequest\x1a%.lacre.ingest.v1.SubmitStreamResponse(\x010\x01\x12d\n" +
@@ -1222,7 +1359,8 @@ const file_lacre_ingest_v1_ingest_proto_rawDesc = "" +
 	"\aGetHead\x12\x1f.lacre.ingest.v1.GetHeadRequest\x1a .lacre.ingest.v1.GetHeadResponse\x12U\n" +
 	"\n" +
 	"GetNetwork\x12\".lacre.ingest.v1.GetNetworkRequest\x1a#.lacre.ingest.v1.GetNetworkResponse\x12X\n" +
-	"\vAwaitChange\x12#.lacre.ingest.v1.AwaitChangeRequest\x1a$.lacre.ingest.v1.AwaitChangeResponseB?Z=github.com/lacre-metrology/lacre/gen/lacre/ingest/v1;ingestv1b\x06proto3"
+	"\vAwaitChange\x12#.lacre.ingest.v1.AwaitChangeRequest\x1a$.lacre.ingest.v1.AwaitChangeResponse\x12d\n" +
+	"\x0fGetRegistration\x12'.lacre.ingest.v1.GetRegistrationRequest\x1a(.lacre.ingest.v1.GetRegistrationResponseB?Z=github.com/lacre-metrology/lacre/gen/lacre/ingest/v1;ingestv1b\x06proto3"
 
 var (
 	file_lacre_ingest_v1_ingest_proto_rawDescOnce sync.Once
@@ -1236,7 +1374,7 @@ func file_lacre_ingest_v1_ingest_proto_rawDescGZIP() []byte {
 	return file_lacre_ingest_v1_ingest_proto_rawDescData
 }
 
-var file_lacre_ingest_v1_ingest_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_lacre_ingest_v1_ingest_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_lacre_ingest_v1_ingest_proto_goTypes = []any{
 	(*SubmitRequest)(nil),           // 0: lacre.ingest.v1.SubmitRequest
 	(*Receipt)(nil),                 // 1: lacre.ingest.v1.Receipt
@@ -1256,6 +1394,8 @@ var file_lacre_ingest_v1_ingest_proto_goTypes = []any{
 	(*GatewayAddress)(nil),          // 15: lacre.ingest.v1.GatewayAddress
 	(*AwaitChangeRequest)(nil),      // 16: lacre.ingest.v1.AwaitChangeRequest
 	(*AwaitChangeResponse)(nil),     // 17: lacre.ingest.v1.AwaitChangeResponse
+	(*GetRegistrationRequest)(nil),  // 18: lacre.ingest.v1.GetRegistrationRequest
+	(*GetRegistrationResponse)(nil), // 19: lacre.ingest.v1.GetRegistrationResponse
 }
 var file_lacre_ingest_v1_ingest_proto_depIdxs = []int32{
 	1,  // 0: lacre.ingest.v1.SubmitResponse.receipt:type_name -> lacre.ingest.v1.Receipt
@@ -1272,14 +1412,16 @@ var file_lacre_ingest_v1_ingest_proto_depIdxs = []int32{
 	9,  // 11: lacre.ingest.v1.IngestService.GetHead:input_type -> lacre.ingest.v1.GetHeadRequest
 	13, // 12: lacre.ingest.v1.IngestService.GetNetwork:input_type -> lacre.ingest.v1.GetNetworkRequest
 	16, // 13: lacre.ingest.v1.IngestService.AwaitChange:input_type -> lacre.ingest.v1.AwaitChangeRequest
-	4,  // 14: lacre.ingest.v1.IngestService.Submit:output_type -> lacre.ingest.v1.SubmitResponse
-	6,  // 15: lacre.ingest.v1.IngestService.SubmitStream:output_type -> lacre.ingest.v1.SubmitStreamResponse
-	8,  // 16: lacre.ingest.v1.IngestService.SubmitHeartbeat:output_type -> lacre.ingest.v1.SubmitHeartbeatResponse
-	11, // 17: lacre.ingest.v1.IngestService.GetHead:output_type -> lacre.ingest.v1.GetHeadResponse
-	14, // 18: lacre.ingest.v1.IngestService.GetNetwork:output_type -> lacre.ingest.v1.GetNetworkResponse
-	17, // 19: lacre.ingest.v1.IngestService.AwaitChange:output_type -> lacre.ingest.v1.AwaitChangeResponse
-	14, // [14:20] is the sub-list for method output_type
-	8,  // [8:14] is the sub-list for method input_type
+	18, // 14: lacre.ingest.v1.IngestService.GetRegistration:input_type -> lacre.ingest.v1.GetRegistrationRequest
+	4,  // 15: lacre.ingest.v1.IngestService.Submit:output_type -> lacre.ingest.v1.SubmitResponse
+	6,  // 16: lacre.ingest.v1.IngestService.SubmitStream:output_type -> lacre.ingest.v1.SubmitStreamResponse
+	8,  // 17: lacre.ingest.v1.IngestService.SubmitHeartbeat:output_type -> lacre.ingest.v1.SubmitHeartbeatResponse
+	11, // 18: lacre.ingest.v1.IngestService.GetHead:output_type -> lacre.ingest.v1.GetHeadResponse
+	14, // 19: lacre.ingest.v1.IngestService.GetNetwork:output_type -> lacre.ingest.v1.GetNetworkResponse
+	17, // 20: lacre.ingest.v1.IngestService.AwaitChange:output_type -> lacre.ingest.v1.AwaitChangeResponse
+	19, // 21: lacre.ingest.v1.IngestService.GetRegistration:output_type -> lacre.ingest.v1.GetRegistrationResponse
+	15, // [15:22] is the sub-list for method output_type
+	8,  // [8:15] is the sub-list for method input_type
 	8,  // [8:8] is the sub-list for extension type_name
 	8,  // [8:8] is the sub-list for extension extendee
 	0,  // [0:8] is the sub-list for field type_name
@@ -1302,7 +1444,7 @@ func file_lacre_ingest_v1_ingest_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lacre_ingest_v1_ingest_proto_rawDesc), len(file_lacre_ingest_v1_ingest_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   18,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

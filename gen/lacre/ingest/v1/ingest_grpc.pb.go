@@ -28,6 +28,7 @@ const (
 	IngestService_GetHead_FullMethodName         = "/lacre.ingest.v1.IngestService/GetHead"
 	IngestService_GetNetwork_FullMethodName      = "/lacre.ingest.v1.IngestService/GetNetwork"
 	IngestService_AwaitChange_FullMethodName     = "/lacre.ingest.v1.IngestService/AwaitChange"
+	IngestService_GetRegistration_FullMethodName = "/lacre.ingest.v1.IngestService/GetRegistration"
 )
 
 // IngestServiceClient is the client API for IngestService service.
@@ -56,6 +57,10 @@ type IngestServiceClient interface {
 	// 30 minutes. An idle meter calls it instead of polling GetHead.
 	// Refusals: MALFORMED, NOT_READY.
 	AwaitChange(ctx context.Context, in *AwaitChangeRequest, opts ...grpc.CallOption) (*AwaitChangeResponse, error)
+	// GetRegistration proves a meter's keys, parameters and module, or that the meter is not registered. The network
+	// must be of record version 5 or later. Refusals: MALFORMED, NOT_READY, OVERLOADED, PERMISSION_DENIED,
+	// UNSUPPORTED_VERSION.
+	GetRegistration(ctx context.Context, in *GetRegistrationRequest, opts ...grpc.CallOption) (*GetRegistrationResponse, error)
 }
 
 type ingestServiceClient struct {
@@ -129,6 +134,16 @@ func (c *ingestServiceClient) AwaitChange(ctx context.Context, in *AwaitChangeRe
 	return out, nil
 }
 
+func (c *ingestServiceClient) GetRegistration(ctx context.Context, in *GetRegistrationRequest, opts ...grpc.CallOption) (*GetRegistrationResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetRegistrationResponse)
+	err := c.cc.Invoke(ctx, IngestService_GetRegistration_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // IngestServiceServer is the server API for IngestService service.
 // All implementations must embed UnimplementedIngestServiceServer
 // for forward compatibility.
@@ -155,6 +170,10 @@ type IngestServiceServer interface {
 	// 30 minutes. An idle meter calls it instead of polling GetHead.
 	// Refusals: MALFORMED, NOT_READY.
 	AwaitChange(context.Context, *AwaitChangeRequest) (*AwaitChangeResponse, error)
+	// GetRegistration proves a meter's keys, parameters and module, or that the meter is not registered. The network
+	// must be of record version 5 or later. Refusals: MALFORMED, NOT_READY, OVERLOADED, PERMISSION_DENIED,
+	// UNSUPPORTED_VERSION.
+	GetRegistration(context.Context, *GetRegistrationRequest) (*GetRegistrationResponse, error)
 	mustEmbedUnimplementedIngestServiceServer()
 }
 
@@ -182,6 +201,9 @@ func (UnimplementedIngestServiceServer) GetNetwork(context.Context, *GetNetworkR
 }
 func (UnimplementedIngestServiceServer) AwaitChange(context.Context, *AwaitChangeRequest) (*AwaitChangeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method AwaitChange not implemented")
+}
+func (UnimplementedIngestServiceServer) GetRegistration(context.Context, *GetRegistrationRequest) (*GetRegistrationResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetRegistration not implemented")
 }
 func (UnimplementedIngestServiceServer) mustEmbedUnimplementedIngestServiceServer() {}
 func (UnimplementedIngestServiceServer) testEmbeddedByValue()                       {}
@@ -301,6 +323,24 @@ func _IngestService_AwaitChange_Handler(srv interface{}, ctx context.Context, de
 	return interceptor(ctx, in, info, handler)
 }
 
+func _IngestService_GetRegistration_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetRegistrationRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(IngestServiceServer).GetRegistration(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: IngestService_GetRegistration_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(IngestServiceServer).GetRegistration(ctx, req.(*GetRegistrationRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // IngestService_ServiceDesc is the grpc.ServiceDesc for IngestService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -327,6 +367,10 @@ var IngestService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "AwaitChange",
 			Handler:    _IngestService_AwaitChange_Handler,
+		},
+		{
+			MethodName: "GetRegistration",
+			Handler:    _IngestService_GetRegistration_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

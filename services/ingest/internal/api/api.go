@@ -116,6 +116,12 @@ func (s *Server) GetNetwork(ctx context.Context, request *ingestv1.GetNetworkReq
 	return s.gateway.Network(ctx, request)
 }
 
+// GetRegistration returns a proof of a meter's registration.
+func (s *Server) GetRegistration(ctx context.Context,
+	request *ingestv1.GetRegistrationRequest) (*ingestv1.GetRegistrationResponse, error) {
+	return s.gateway.Registration(ctx, rpcserver.PeerFrom(ctx), request)
+}
+
 // AwaitChange waits for a change that an idle meter needs to know about.
 func (s *Server) AwaitChange(ctx context.Context,
 	request *ingestv1.AwaitChangeRequest) (*ingestv1.AwaitChangeResponse, error) {

@@ -26,6 +26,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/failover"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/tracing"
 )
@@ -65,6 +66,7 @@ type Gateway struct {
 	liveness   liveness
 	network    network
 	changes    changes
+	provers    failover.Ring // selects the replica that proves registrations
 	counts     counts
 	deliveries deliveries
 	drain      *drainState
