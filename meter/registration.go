@@ -212,9 +212,7 @@ func (l *lookup) verify(answer *ingestv1.GetRegistrationResponse, atUnixNano int
 	if l.stored != nil && statementsOn(entry) < l.stored.Statements {
 		return nil, fmt.Errorf("block %d is older than the stored registration", header.GetHeight())
 	}
-	// A meter that knows its id may connect with the key of its site controller.
-	relayed := answer.GetAdmitted() && l.meterID != ""
-	if err := l.checkKeys(id, entry, relayed); err != nil {
+	if err := l.checkKeys(id, entry, answer.GetAdmitted()); err != nil {
 		return nil, err
 	}
 	return registrationAt(register, entry, atUnixNano)
@@ -225,7 +223,7 @@ func statementsOn(entry *statev1.Meter) uint64 {
 }
 
 // checkKeys returns ErrNotRegistered, with the cause and a remedy, unless the entry has the meter's keys.
-func (l *lookup) checkKeys(id string, entry *statev1.Meter, relayed bool) error {
+func (l *lookup) checkKeys(id string, entry *statev1.Meter, admitted bool) error {
 	if entry == nil {
 		return fmt.Errorf("meter %s is %w on the ledger: the notified body must first record its registration "+
 			"(\"lacre meter register %[1]s\")", id, ErrNotRegistered)
@@ -235,7 +233,7 @@ func (l *lookup) checkKeys(id string, entry *statev1.Meter, relayed bool) error 
 		return fmt.Errorf("meter %s is %w with this signing key (id %s): use the directory with the registered keys",
 			id, ErrNotRegistered, l.key.ID())
 	}
-	if relayed {
+	if admitted { // possibly with the key of a site controller
 		return nil
 	}
 	own, err := clientSPKI(l.tls)

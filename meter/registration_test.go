@@ -92,9 +92,10 @@ func (p *registrar) load(answer *ingestv1.GetRegistrationResponse) (Config, erro
 func TestAMeterLearnsOnlyAProvenRegistrationWithItsOwnKeys(t *testing.T) {
 	p := newRegistrar(t)
 	earlier := p.prove("pump")
-	p.register("pump", p.key, p.tls)
+	p.register("pump", p.key, identity.SPKI{2})
 	p.register("stranger", statetest.Key("stranger"), identity.SPKI{1})
-	p.register("twin", p.key, identity.SPKI{2})
+	refused := p.prove("pump")
+	refused.Admitted = false
 	mixed := p.prove("pump")
 	mixed.Head = earlier.GetHead()
 	uncertified := p.prove("pump")
@@ -102,7 +103,7 @@ func TestAMeterLearnsOnlyAProvenRegistrationWithItsOwnKeys(t *testing.T) {
 	for want, answer := range map[string]*ingestv1.GetRegistrationResponse{
 		"not registered on the ledger":         earlier,
 		"not registered with this signing key": p.prove("stranger"),
-		"not registered with this TLS key":     p.prove("twin"),
+		"not registered with this TLS key":     refused,
 		"the proof of the register gives":      mixed,
 		"cannot verify the answer":             uncertified,
 		"cannot prove registrations":           nil,
@@ -116,7 +117,7 @@ func TestAMeterLearnsOnlyAProvenRegistrationWithItsOwnKeys(t *testing.T) {
 			t.Fatalf("%s: a registration was stored (%v)", want, err)
 		}
 	}
-	c, err := p.load(p.prove("pump"))
+	c, err := p.load(p.prove("pump")) // admitted, as with a site controller's key
 	must(t, err)
 	if _, err := c.withDefaults(); err != nil || c.MeterID != "pump" {
 		t.Errorf("meter %q: %v", c.MeterID, err)
