@@ -33,7 +33,8 @@ func (t *Target) PublicModules(a *App) ModuleFetcher {
 		dial := func(ctx context.Context) (grpc.ClientConnInterface, error) {
 			return network.Dial(ctx, endpoint, rpcclient.Options{})
 		}
-		cache.Endorsers = append(cache.Endorsers, modulefetch.Endorser{Name: "endorser " + endpoint.Address, Dial: dial})
+		endorser := modulefetch.Endorser{Name: "endorser " + endpoint.Address, Dial: dial}
+		cache.Endorsers = append(cache.Endorsers, endorser)
 	}
 	return func(ctx context.Context, id digest.Digest) []byte {
 		module, _ := cache.Get(ctx, id) // OnFailure reports the error

@@ -104,7 +104,8 @@ genuine; 2 if one could not be checked; 3 if one failed for another reason.`,
 	f.StringVar(&r.out, "out", "", "directory for the notices; created if it does not exist")
 	f.BoolVar(&r.withdraw, "withdraw", false, "withdraw the listed notices, whatever their assessment")
 	f.BoolVar(&r.reissue, "reissue", false, "write a notice with the recalculated value for each corrected measurement")
-	f.StringArrayVar(&r.modules, "module", nil, "`file` of a module that is withheld or cannot be fetched; may be repeated")
+	f.StringArrayVar(&r.modules, "module", nil,
+		"`file` of a module that is withheld or cannot be fetched; may be repeated")
 	base.TimestampsFlag(f, &r.timestamps)
 	base.AuthoritiesFlag(f, &r.authorities)
 	r.reader.flags(f)
