@@ -107,7 +107,7 @@ tutorial-short: build ## run the commands in the README and in the first tutoria
 	docs/tutorials/pasted.sh bin/lacre $(wildcard bin/buf)
 
 .PHONY: tutorial
-needs.tutorial := clang-19 lld-19
+needs.tutorial := clang-19 lld-19 curl
 tutorial: tutorial-short ## run the commands in all tutorials
 	docs/tutorials/founding.sh bin
 	docs/tutorials/notified-body.sh bin/lacre

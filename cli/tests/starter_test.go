@@ -1,0 +1,14 @@
+package tests
+
+import (
+	"testing"
+
+	"github.com/lacre-metrology/lacre/internal/testneed"
+	"github.com/lacre-metrology/lacre/internal/testtier"
+)
+
+func TestANewModuleFollowsItsREADME(t *testing.T) {
+	testtier.Integration(t)
+	testneed.Packages(t, "clang-19", "lld-19")
+	runScripts(t, []string{"testdata/starter/readme.txtar"})
+}
