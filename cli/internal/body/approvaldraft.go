@@ -70,7 +70,7 @@ disclosure. From record version 6, it names the responsible body, and can move a
 start that is still ahead. A different module needs a new approval.`,
 		Example: `  lacre approval draft --test-report report.json --out approval.json
   lacre approval draft --of institute --of operator --of university --test-report report.json --out approval.json
-  lacre approval draft --module radar.wasm --schema radar.json --fuel-limit 5000000 --test-report test.json --out a.json
+  lacre approval draft --module radar.wasm --schema radar.json --fuel-limit 5000000 --test-report r.json --out a.json
   lacre approval draft --network-id HEX --manufacturer-public HEX --test-report report.json --out approval.json
   lacre approval draft --renew approval.dsse --until 2036-01-01T00:00:00Z --out renewal.json`,
 		Args: base.Exactly(0),

@@ -3,12 +3,20 @@ package office
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/cli/internal/labtest"
+	"github.com/lacre-metrology/lacre/cli/internal/starter"
+	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/testneed"
 	"github.com/lacre-metrology/lacre/operate/statement"
+	"github.com/lacre-metrology/lacre/operate/typeapproval"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
@@ -79,4 +87,48 @@ func countSignedFiles(t *testing.T, inbox string) int {
 	files, err := filepath.Glob(filepath.Join(inbox, "*.dsse"))
 	check(t, err)
 	return len(files)
+}
+
+// The findings come from real type tests, so this test fails if one of them is reworded without its phrase.
+func TestFindingsOnATypeTestAreInPortuguese(t *testing.T) {
+	testneed.Packages(t, "clang-19", "lld-19")
+	dir := filepath.Join(t.TempDir(), "pump")
+	at := func(name string) string { return filepath.Join(dir, name) }
+	check(t, starter.Write(dir, "pump"))
+	check(t, exec.Command("env", "CC=clang-19", "sh", at("build.sh")).Run())
+	schema, err := typeapproval.ReadSchema(at("schema.json"))
+	check(t, err)
+	test := labtest.Test{Module: []byte(read(t, at("pump.wasm"))),
+		Setup: labtest.Setup{Schema: schema, Parameters: []int64{2500, 20}, FuelLimit: 1e6,
+			RateMillihertz: 10_000},
+		Recordings: []labtest.File{labtest.FileAt(at("delivery.csv"))},
+		Read:       func(string, *labtest.Setup, uint64) ([][]int16, error) { return [][]int16{{200, 200}}, nil }}
+	module := digest.Plain(test.Module)
+	for permissible, want := range map[string]labtest.Class{"1%": labtest.Passed, "0.1%": labtest.Inconclusive,
+		"0.05%": labtest.Failed, "": labtest.AccuracyNotTested} {
+		test.Method = labtest.Method{Permissible: permissible, Uncertainty: "0.01%"}
+		test.Reference = nil
+		if permissible != "" {
+			test.Reference = new(labtest.FileAt(at("reference.csv")))
+		}
+		result, err := test.Run(t.Context())
+		check(t, err)
+		if result.Verdict != want {
+			t.Errorf("within %q, the verdict is %s, want %s", permissible, result.Verdict, want)
+		}
+		report, err := result.JSON()
+		check(t, err)
+		for i, terms := range []*approval.Approval{{Module: module, Schema: schema, FuelLimit: 1e6},
+			{Module: module, Schema: schema, FuelLimit: 10}, {Module: module}, {Schema: schema}} {
+			checked := drafting.CheckTestReport(report, terms)
+			if sound := i == 0 && want == labtest.Passed; sound != (len(checked.Objections) == 0) {
+				t.Errorf("%s, approval %d: the objections are %q", want, i, checked.Objections)
+			}
+			for _, text := range slices.Concat(checked.Findings, checked.Objections) {
+				if languages()[1].translate("type test of pump 1.0.0: " + text).English {
+					t.Errorf("in English: %s", text)
+				}
+			}
+		}
+	}
 }
