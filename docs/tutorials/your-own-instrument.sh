@@ -55,7 +55,7 @@ cd empty
 . "$work/commands.sh" </dev/null >"$work/commands.out" 2>&1
 
 fail() {
-  echo "$1" >&2
+  echo "$1" >>"$work/commands.out" # finish prints it last
   exit 1
 }
 
@@ -64,7 +64,7 @@ fail() {
 tr '\n' ' ' <"$page" | grep -oE 'The output has `[^`]*`( and `[^`]*`)?' |
   awk -F '`' '{for (i = 2; i < NF; i += 2) print $i}' >"$work/promises"
 while read -r promise; do
-  grep -qF "$promise" "$work/commands.out" || fail "the output lacks: $promise"
+  grep -qwF "$promise" "$work/commands.out" || fail "the output lacks: $promise"
 done <"$work/promises"
 grep -qE '^verified +re-execution' "$work/commands.out" || fail "the volume was not recomputed"
 if grep -q '^warning: \(type test\|report\)' "$work/commands.out"; then
