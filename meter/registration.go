@@ -42,7 +42,7 @@ import (
 // ErrNotRegistered means that the ledger does not have the meter, or has it with other keys.
 var ErrNotRegistered = errors.New("not registered")
 
-// How long UpdateRegistration waits for each gateway. A meter with a stored registration can measure without an answer.
+// How long UpdateRegistration waits for each gateway. A meter with a stored registration needs no answer.
 const (
 	firstLookupTimeout = 15 * time.Second
 	laterLookupTimeout = 3 * time.Second

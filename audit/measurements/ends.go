@@ -132,7 +132,7 @@ func (r *Reader) receipt(ctx context.Context, counter uint64) (*receipt.Receipt,
 	return certified, err
 }
 
-// NewestHeartbeat returns the meter's newest heartbeat that the replica lists, verified, or nil if there is none.
+// NewestHeartbeat fetches and verifies the meter's newest heartbeat. It returns nil if the replica lists none.
 func (r *Reader) NewestHeartbeat(ctx context.Context) (*heartbeat.Heartbeat, error) {
 	meter, err := r.client.GetMeter(ctx, &ledgerv1.GetMeterRequest{MeterId: r.options.Meter})
 	if err != nil {

@@ -35,7 +35,7 @@ type Source struct {
 	Rows func(fromUnixNano int64) iter.Seq2[Row, error]
 
 	// Only a bill of deliveries needs the following fields.
-	Heartbeat         *heartbeat.Heartbeat // the meter's newest, verified; nil if there is none
+	Heartbeat         *heartbeat.Heartbeat // the newest verified heartbeat; nil if there is none
 	Conflicts         []Conflict
 	ConflictsUnproven bool // the replica could have hidden a conflict
 }

@@ -136,7 +136,7 @@ func (d *Desk) registration(ctx context.Context,
 		m.Verification.ValidFromUnixNano = time.Unix(schema.Earliest, 0).UnixNano() // simulated periods are in the past
 	}
 	values := map[string]string{}
-	if onRoad(&module.Schema) || r.Given("spacing") && hasSpacing(&module.Schema) {
+	if hasSpacing(&module.Schema) && (onRoad(&module.Schema) || r.Given("spacing")) {
 		values[statement.Spacing] = fmt.Sprintf("%d mm", r.SpacingMillimetres)
 	}
 	maps.Copy(values, r.Parameters)
@@ -178,16 +178,15 @@ func (d *Desk) fillTypical(m *statement.Meter, schema *approval.Schema, r Regist
 	if r.Simulated && !r.Given("site") {
 		m.Site.Name = of.Site
 	}
-	spaced := onRoad(schema)
-	if !spaced && !r.Given("lane") {
+	if !onRoad(schema) && !r.Given("lane") {
 		m.Site.Lane = 0 // the meter is not on a road
 	}
 	if !r.Simulated {
-		d.warnOfLeftOut(r.Given, spaced)
+		d.warnOfLeftOut(r.Given, hasSpacing(schema))
 	}
 }
 
-// onRoad reports whether a module belongs to an instrument with loops and lanes.
+// onRoad reports whether a module belongs to an instrument whose meters have lanes.
 func onRoad(schema *approval.Schema) bool {
 	_, module := instrument.For(schema.Definition())
 	return module.OnRoad()
