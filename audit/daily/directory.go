@@ -131,7 +131,8 @@ func (d Directory) read(name, format string, found *string, into any) error {
 	if err := json.Unmarshal(b, into); err != nil {
 		return fmt.Errorf("daily: %s is damaged: %w", name, err)
 	}
-	if *found != format && (format != AssessmentsFormat || *found != AssessmentsFormat2) {
+	second, revised := map[string]string{AssessmentsFormat: AssessmentsFormat2, OutliersFormat: OutliersFormat2}[format]
+	if *found != format && (!revised || *found != second) {
 		return fmt.Errorf("daily: %s has the format %q, this program reads %q", name, *found, format)
 	}
 	return nil

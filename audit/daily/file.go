@@ -8,6 +8,8 @@ const (
 	SummaryFormat  = "lacre/daily-summary/v1"
 	MeterFormat    = "lacre/daily-meter/v1"
 	OutliersFormat = "lacre/daily-outliers/v1"
+	// OutliersFormat2 has the same fields. It compares a meter's values only with days that have the same unit.
+	OutliersFormat2 = "lacre/daily-outliers/v2"
 )
 
 // SmallCell is the minimum number of values in a non-empty histogram bin. It prevents someone who saw a car pass
@@ -156,7 +158,7 @@ type Module struct {
 	Measurements uint64 `json:"measurements"`
 }
 
-// Refusal counts the refusals with one result code.
+// Refusal counts the refusals with one result code and name. Versions of a module may name a code differently.
 type Refusal struct {
 	Code  uint32 `json:"code"`
 	Name  string `json:"name"` // from the approval

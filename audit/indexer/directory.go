@@ -2,7 +2,6 @@ package indexer
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -156,8 +155,8 @@ func (d *Directory) files(day *Day) (files map[string][]byte, outliers int, err 
 	if err != nil {
 		return nil, 0, err
 	}
-	odd := &daily.Outliers{Head: s.Head, Compared: []daily.DaySpan{}, Outliers: daily.Find(s, day.Meters, before)}
-	odd.Format = daily.OutliersFormat
+	odd := &daily.Outliers{Head: s.Head, Compared: []daily.DaySpan{}}
+	odd.Outliers, odd.Format = d.outliers(day, before)
 	for _, b := range before {
 		odd.Compared = withDay(odd.Compared, b.Day)
 	}
@@ -257,7 +256,7 @@ func (d *Directory) different(day string, files map[string][]byte) (names []stri
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
-		same := err == nil && (bytes.Equal(found, files[name]) || name == daily.SummaryName && isOlder(found, files[name]))
+		same := err == nil && (bytes.Equal(found, files[name]) || isOlder(name, found, files[name]))
 		if !same {
 			names = append(names, path.Join(folder, name))
 		}
@@ -271,18 +270,6 @@ func (d *Directory) different(day string, files map[string][]byte) (names []stri
 		}
 		return err
 	})
-}
-
-// isOlder reports whether an existing file's content is what an older release would have written instead of the given
-// newer summary, that is, the same summary without objections.
-func isOlder(found, newer []byte) bool {
-	s := new(daily.Summary)
-	if err := json.Unmarshal(newer, s); err != nil {
-		return false
-	}
-	s.Objections = nil
-	older, err := daily.Encode(s)
-	return err == nil && bytes.Equal(found, older)
 }
 
 // Older lists the closed days whose summaries lack objections because an older release wrote them.

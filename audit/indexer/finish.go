@@ -114,12 +114,7 @@ type group struct {
 func (g *group) add(f *daily.Meter, counted *meterDay) {
 	g.Totals.Add(f.Row)
 	for _, r := range f.Refusals {
-		at := slices.IndexFunc(g.Refusals, func(have daily.Refusal) bool { return have.Code == r.Code })
-		if at < 0 {
-			g.Refusals = append(g.Refusals, r)
-			continue
-		}
-		g.Refusals[at].Count += r.Count
+		g.Refusals = withRefusal(g.Refusals, r)
 	}
 	if f.Values == nil {
 		return
@@ -132,8 +127,18 @@ func (g *group) add(f *daily.Meter, counted *meterDay) {
 	}
 }
 
+// withRefusal adds a count to the entry with the same code and name, or appends it.
+func withRefusal(list []daily.Refusal, r daily.Refusal) []daily.Refusal {
+	at := slices.IndexFunc(list, func(have daily.Refusal) bool { return have.Code == r.Code && have.Name == r.Name })
+	if at < 0 {
+		return append(list, r)
+	}
+	list[at].Count += r.Count
+	return list
+}
+
 func (g *group) made() daily.Instrument {
-	slices.SortFunc(g.Refusals, func(a, b daily.Refusal) int { return cmp.Compare(a.Code, b.Code) })
+	slices.SortStableFunc(g.Refusals, func(a, b daily.Refusal) int { return cmp.Compare(a.Code, b.Code) })
 	if g.values != nil {
 		g.Values, g.Quantiles = g.values.Values(g.value)
 	}
@@ -218,7 +223,7 @@ func (r *run) meter(view *follower.Snapshot, d *day, id string, head daily.Head)
 
 // modulesInto fills in the modules and refusals of f.
 func (m *meterDay) modulesInto(f *daily.Meter) {
-	ran, refused := map[digest.Digest]*daily.Module{}, map[uint32]*daily.Refusal{}
+	ran := map[digest.Digest]*daily.Module{}
 	for _, at := range slices.SortedFunc(maps.Keys(m.modules), func(a,
 		b digest.Digest) int {
 		return slices.Compare(a[:], b[:])
@@ -229,20 +234,14 @@ func (m *meterDay) modulesInto(f *daily.Meter) {
 		}
 		ran[one.digest].Measurements += one.measurements
 		for code, count := range one.refusals { // separate rows, so order is irrelevant
-			if refused[code] == nil {
-				refused[code] = &daily.Refusal{Code: code, Name: one.schema.CodeName(code)}
-			}
-			refused[code].Count += count
+			f.Refusals = withRefusal(f.Refusals, daily.Refusal{Code: code, Name: one.schema.CodeName(code), Count: count})
 		}
 	}
 	for _, one := range ran { // sorted below
 		f.Modules = append(f.Modules, *one)
 	}
-	for _, one := range refused { // sorted below
-		f.Refusals = append(f.Refusals, *one)
-	}
 	slices.SortFunc(f.Modules, func(a, b daily.Module) int { return strings.Compare(a.Digest, b.Digest) })
-	slices.SortFunc(f.Refusals, func(a, b daily.Refusal) int { return cmp.Compare(a.Code, b.Code) })
+	slices.SortStableFunc(f.Refusals, func(a, b daily.Refusal) int { return cmp.Compare(a.Code, b.Code) })
 }
 
 // leastGap is the length of the shortest gap that a file lists.

@@ -93,8 +93,8 @@ func (c *CSV) Write(r *Row) error {
 		case at < 0:
 			if c.Dropped != nil && !slices.Contains(c.dropped, name) {
 				c.Dropped(name, r.Counter)
+				c.dropped = append(c.dropped, name)
 			}
-			c.dropped = append(c.dropped, name)
 		case !r.Refused && i < len(r.Measured):
 			cells[len(leading)+at] = table.Verbatim(r.Measured[i].Text)
 		}

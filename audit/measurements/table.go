@@ -22,7 +22,8 @@ type Table struct {
 	Zone *time.Location // time zone of the capture times; nil means UTC
 
 	out     io.Writer
-	columns []string // headings of the values
+	fields  []approval.Field // of the newest row
+	columns []string         // headings of the values
 	widths  []int
 	notes   map[string]int
 	caveats string // caveats of the newest row
@@ -30,7 +31,7 @@ type Table struct {
 }
 
 // NewTable returns a Table that writes a heading before the first row and, in a list of many meters,
-// before each meter's first row.
+// before each meter's first row. It writes a new heading if another module gives other values or units.
 func NewTable(w io.Writer) *Table { return &Table{out: w, notes: map[string]int{}} }
 
 const rowHead = "%10s  %-*s  "
@@ -53,8 +54,11 @@ func (t *Table) Write(r *Row) error {
 		fmt.Fprintf(&b, "meter %s, %s", r.Meter, r.Basis)
 		b.WriteByte('\n')
 	}
-	if t.columns == nil {
+	upgraded := !slices.Equal(r.Fields, t.fields) && !slices.Equal(shown(r), t.columns)
+	t.fields = r.Fields
+	if t.columns == nil || upgraded {
 		t.columns = shown(r)
+		t.widths = nil
 		fmt.Fprintf(&b, rowHead, "counter", timeWidth, "captured")
 		for _, c := range t.columns {
 			width := max(utf8.RuneCountInString(c), 15)

@@ -278,7 +278,7 @@ func runDailyCheck(ctx context.Context, a *base.App, r *dailyRun, dir string) er
 		return err
 	}
 	if n := len(result.Uninspected); n > 0 {
-		a.Say("%d days lack the flags for lanes, parameters and corrections; \"lacre daily write --from %s\" adds them",
+		a.Say("%d days lack the flags for sites, parameters and corrections; \"lacre daily write --from %s\" adds them",
 			n, result.Uninspected[0])
 	}
 	var b strings.Builder
@@ -340,7 +340,7 @@ DAY defaults to the newest closed day.`,
 			}
 			inspections, err := files.Inspections(args[1])
 			if errors.Is(err, fs.ErrNotExist) {
-				a.Say("this day lacks the flags for lanes, parameters and corrections; "+
+				a.Say("this day lacks the flags for sites, parameters and corrections; "+
 					"\"lacre daily write --from %s\" adds them", args[1])
 			} else if err != nil {
 				return err
