@@ -40,6 +40,7 @@ var loadTexts = sync.OnceValue(func() error {
 type language struct {
 	column      int    // in words: 0 for English, 1 for Portuguese
 	device      string // the word for the meter
+	foreign     bool   // the module is not built in, so its names may mean anything
 	zone        *time.Location
 	from, until time.Time // the time that the measurement covers
 }
@@ -94,12 +95,25 @@ func (l *language) translate(text string) string {
 }
 
 // name returns the name of a module's value or parameter. A name that no built-in module uses stays as it is.
+// For a module that is not built in, only a literal translation applies.
 func (l *language) name(field string) string {
+	literal := strings.ReplaceAll(field, "_", " ")
 	stem := strings.TrimRight(field, "0123456789")
+	if l.foreign && words["name."+stem][0] != literal {
+		return literal
+	}
 	if text := l.word("name."+stem, ""); text != "" {
 		return l.fill(text, field[len(stem):])
 	}
-	return strings.ReplaceAll(field, "_", " ")
+	return literal
+}
+
+// refusal returns the explanation of a result code's name, or "" if its meaning is unknown.
+func (l *language) refusal(name string) string {
+	if l.foreign && name != "VALID" && name != "EXECUTION_FAILED" {
+		return ""
+	}
+	return l.word("refusal."+name, "")
 }
 
 // quantity formats a number with its unit, or a time.

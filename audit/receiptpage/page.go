@@ -110,7 +110,7 @@ func HTML(v *receiptfile.Verified, e Examination) ([]byte, error) {
 	}
 	page, err := template.New("page").Funcs(template.FuncMap{
 		"say": shown.say, "word": shown.word, "translate": shown.translate, "name": shown.name, "time": shown.moment,
-		"limit": shown.limit, "quantity": shown.quantity, "sum": shown.sum, "minus": minus,
+		"limit": shown.limit, "quantity": shown.quantity, "sum": shown.sum, "minus": minus, "refusal": shown.refusal,
 		"rules":   func(c receipt.Considered) any { return c.Rules() },
 		"decimal": func(n int64, scale int32) string { return approval.ShortDecimal(n, int(scale)) },
 		"percent": func(ppm uint32) string { return approval.ShortDecimal(int64(ppm), -4) + " %" },
@@ -136,7 +136,9 @@ func (v *view) setLanguage() (err error) {
 	err = loadTexts()
 	v.device = v.word("device", "")
 	if r := v.Outcome.Receipt; r != nil {
-		if known, _ := instrument.ByModule(r.Claim.Algorithm); known != nil {
+		known, _ := instrument.ByModule(r.Claim.Algorithm)
+		v.foreign = known == nil
+		if known != nil {
 			v.device = v.word(known.Name+"Device", v.device)
 		}
 		v.until = time.Unix(0, r.Sample.CapturedAtUnixNano)

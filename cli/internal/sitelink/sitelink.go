@@ -17,7 +17,7 @@ func Parse(text string) (*url.URL, error) {
 	if err != nil || site.Scheme != "https" && site.Scheme != "http" || site.Hostname() == "" || site.User != nil ||
 		site.Fragment != "" || len(site.String()) > maxURL {
 		return nil, fmt.Errorf("--url is %.80q; want the address of the network's web site, such as "+
-			"https://radar.example, with at most %d characters and no user or fragment", text, maxURL)
+			"https://meters.example, with at most %d characters and no user or fragment", text, maxURL)
 	}
 	return site, nil
 }

@@ -17,6 +17,7 @@ func (s *Server) routesMeters(mux *http.ServeMux) {
 	mux.Handle("GET /api/meters/{id}", s.answers(freshFor, s.meter))
 	mux.Handle("GET /api/meters/{id}/days", s.answers(freshFor, s.days))
 	mux.Handle("GET /api/days/{day}/challenged", s.answers(freshFor, s.challenged))
+	mux.Handle("GET /api/instruments", s.answers(freshFor, s.instruments))
 	mux.Handle("GET /api/sites", s.answers(freshFor, s.sites))
 }
 

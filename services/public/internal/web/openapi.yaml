@@ -165,6 +165,17 @@ paths:
             application/json: {schema: {$ref: "#/components/schemas/Sites"}}
         "429": {$ref: "#/components/responses/TooManyRequests"}
         default: {$ref: "#/components/responses/Error"}
+  /api/instruments:
+    get:
+      operationId: listInstruments
+      summary: The names of the approved modules
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/Instruments"}}
+        "429": {$ref: "#/components/responses/TooManyRequests"}
+        default: {$ref: "#/components/responses/Error"}
   /api/days/{day}/challenged:
     get:
       operationId: listChallenged
@@ -1093,6 +1104,16 @@ components:
         instruments: {type: array, items: {$ref: "#/components/schemas/Instrument"}}
         meters: {type: array, items: {$ref: "#/components/schemas/DailyRow"}}
         objections: {type: array, items: {$ref: "#/components/schemas/DailyObjection"}}
+    Instruments:
+      type: object
+      required: [built_in]
+      properties:
+        built_in:
+          type: object
+          description: >-
+            For each name, whether all modules of that name have the parameters and the measured value of the built-in
+            instrument with the same name.
+          additionalProperties: {type: boolean}
     Instrument:
       type: object
       required: [name, totals, refusals]

@@ -376,6 +376,7 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 	check("/timestamps/index", "", http.StatusOK)
 	check("/timestamps/000001-1.tsr", "", http.StatusOK)
 	check("/timestamps/000009.txt", "", http.StatusNotFound)
+	check("/api/instruments", "", http.StatusOK)
 	check("/api/meters/absent", "", http.StatusNotFound)
 	check("/daily/days/2020-01-01/summary.json", "", http.StatusNotFound)
 	if err := fs.WalkDir(s.daily, ".", func(name string, entry fs.DirEntry, err error) error {

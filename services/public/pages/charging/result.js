@@ -84,7 +84,7 @@ lacre.chargingResult = (() => {
   const session = (s) => {
     const name = s.station.meter || s.station.gateway || s.station.chargePoint;
     return el("div", { class: "session" },
-      s.refusal ? el("p", { class: "caveats" }, t("noEnergy"), " ", lacre.refusalText(s.refusal), ".") :
+      s.refusal ? el("p", { class: "caveats" }, t("noEnergy"), " ", lacre.refusalText(s.refusal, "ocmf"), ".") :
         el("dl", { class: "values" }, figure(t("energy"), s.energyWh),
           Number(s.exportEnergyWh) > 0 && figure(t("exported"), s.exportEnergyWh)),
       el("dl", { class: "facts" }, fact(t("begin"), s.begunAt && lacre.time(s.begunAt)),

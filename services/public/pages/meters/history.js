@@ -52,13 +52,15 @@ lacre.meterHistory = (() => {
   /**
    * Lists the values that a statement changed. A registration sets all values, so its parameters are collapsed.
    * @param {StatementFacts} s
+   * @param {string} module the name of the meter's module
    */
-  const changes = (s) => {
+  const changes = (s, module) => {
     const all = s.changes || [], folded = s.kind === "registration" ? all.filter((c) => c.what === "parameter") : [];
     /** @param {typeof all} list */
     const shown = (list) => list.length > 0 && el("ul", { class: "changes" }, list.map((c) => {
       const written = ["parameter", "rate", "coordinates"].includes(c.what) ? lacre.numbers : String;
-      return el("li", null, c.what === "parameter" ? lacre.said(lacre.parameter(c.name || "")) : t(c.what), ": ",
+      const label = c.what === "parameter" ? lacre.said(lacre.parameter(c.name || "", module)) : t(c.what);
+      return el("li", null, label, ": ",
         ...(c.from ? [el("del", null, lacre.said(written(c.from))), " → "] : []), lacre.said(written(c.to)));
     }));
     return [shown(all.filter((c) => !folded.includes(c))),
@@ -66,8 +68,8 @@ lacre.meterHistory = (() => {
         shown(folded))];
   };
 
-  /** @param {StatementFacts} s */
-  const item = (s) => el("li", { id: "record-" + s.index, class: s.corrected_by ? "wrong" : null },
+  /** @param {StatementFacts} s @param {string} module */
+  const item = (s, module) => el("li", { id: "record-" + s.index, class: s.corrected_by ? "wrong" : null },
     el("div", { class: "when" }, el("time", { datetime: s.recorded }, lacre.day(s.recorded))),
     el("div", null,
       el("h3", null, t(kinds[/** @type {keyof typeof kinds} */ (s.kind)] || "changed"), s.corrected_by && [" ",
@@ -78,7 +80,7 @@ lacre.meterHistory = (() => {
       s.kind === "resealed" && s.first_counter &&
         el("p", null, t("rollover"), " ", t("fromCounter", { counter: lacre.number(s.first_counter) })),
       s.reason && el("p", null, "“", lacre.said(s.reason), "”"),
-      changes(s),
+      changes(s, module),
       el("p", { class: "quiet" }, t("signedBy", { who: lacre.meterSigners(s) }), " · ",
         el("span", { title: s.digest }, t("record", { index: s.index })))));
 
@@ -87,6 +89,6 @@ lacre.meterHistory = (() => {
     const [before, after] = t("historyWhy", { command: "|" }).split("|");
     return el("section", { class: "card" }, el("h2", null, t("history")),
       el("p", { class: "quiet" }, before, el("code", null, "lacre meter history " + m.meter), after),
-      el("ol", { class: "history" }, m.statements.map(item)));
+      el("ol", { class: "history" }, m.statements.map((s) => item(s, m.instrument))));
   };
 })();

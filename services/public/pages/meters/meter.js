@@ -82,7 +82,7 @@ lacre.meterPage = (() => {
     return el("section", { class: "card verdict " + m.light },
       el("p", null, lacre.meters.state(m)),
       el("h2", null, !a ? t("countsNotNow") : a.outcome === "unchallenged" ? t("countsNow") :
-        lacre.assessment.periodLine(a, m.instrument)),
+        lacre.assessment.periodLine(a, lacre.builtIn(m.instrument))),
       el("p", null, a ? t(m.ends_soon ? "whyEndsSoon" : "whyInService", { until }) : notAccepted(standing)), cause(m),
       m.stands_out && el("p", null, el("a", {
         href: lacre.root + "statistics/?" + new URLSearchParams({ day: m.stands_out, site: m.meter }),
@@ -97,20 +97,21 @@ lacre.meterPage = (() => {
   const past = (m) => {
     const { assessment } = lacre, day = lacre.day(m.periods[0].from);
     const found = m.periods.flatMap((period) => period.assessment || []);
-    const lines = new Set(found.map((a) => assessment.periodLine(a, m.instrument)));
+    const lines = new Set(found.map((a) => assessment.periodLine(a, lacre.builtIn(m.instrument))));
     const partly = found.length < m.periods.length && found[0]?.outcome === "unchallenged";
     const only = lines.size === 1 && !partly ? found[0] : undefined;
     /** @param {Period} period */
     const item = ({ assessment: a, ...period }) => el("li",
       { "data-from": period.from, "data-until": period.until, "data-outcome": a?.outcome },
       el("div", { class: "quiet" }, assessment.hours(period)),
-      ...(a ? [lacre.badge(assessment.colour(a), assessment.periodLine(a, m.instrument)),
-        ...(only ? [] : assessment.reasons(a, m.instrument))] : [t("noneAccepted"), " ",
+      ...(a ? [lacre.badge(assessment.colour(a), assessment.periodLine(a, lacre.builtIn(m.instrument))),
+        ...(only ? [] : assessment.reasons(a, lacre.builtIn(m.instrument)))] : [t("noneAccepted"), " ",
         notAccepted(period.standing)]));
     return el("section", { class: "card verdict " + (only ? assessment.colour(only) : lines.size ? "doubt" : "bad") },
       el("p", { class: "quiet" }, t("measuredOn", { day })),
       el("h2", null, only ? [...lines][0] : t(lines.size ? "dependsOnTime" : "countsNotThen")),
-      only && [...assessment.reasons(only, m.instrument), assessment.caveats(only, m.instrument)],
+      only && [...assessment.reasons(only, lacre.builtIn(m.instrument)),
+        assessment.caveats(only, lacre.builtIn(m.instrument))],
       el("ul", { class: "plain periods" }, m.periods.map(item)),
       lines.size > 0 && el("p", null, el("a", { href: lacre.root + "check/" }, t("checkYours"))), chooseDay(m));
   };
@@ -149,7 +150,8 @@ lacre.meterPage = (() => {
         [t("maker"), lacre.said(module.manufacturer)],
         [t("digest"), el("code", null, module.digest)],
         [t("parameters"), m.parameters.length > 0 && el("ul", { class: "plain" }, m.parameters.map((p) =>
-          el("li", null, lacre.said(lacre.parameter(p.name)), ": ", lacre.said(lacre.numbers(p.text)))))],
+          el("li", null, lacre.said(lacre.parameter(p.name, m.instrument)), ": ",
+            lacre.said(lacre.numbers(p.text)))))],
       ]));
   };
 

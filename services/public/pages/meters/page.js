@@ -33,8 +33,8 @@
           wanted.set(name, value);
         }
       }
-      const answer = await lacre.get("/api/meters" + (id ? "/" + encodeURIComponent(id) : "") +
-        (String(wanted) && "?" + wanted));
+      const [answer] = await Promise.all([lacre.get("/api/meters" + (id ? "/" + encodeURIComponent(id) : "") +
+        (String(wanted) && "?" + wanted)), lacre.loadInstruments()]);
       if (own !== question) {
         return; // a newer request replaced this one
       }

@@ -55,14 +55,15 @@ lacre.parameterWords = lacre.words({
 /**
  * A parameter's name in the reader's language.
  * @param {string} name
+ * @param {string | undefined} module the name of its module
  * @returns {string}
  */
-lacre.parameter = (name) => {
+lacre.parameter = (name, module) => {
   const known = /** @type {const} */ (["channel_spacing", "channel_spacing_expanded_uncertainty",
     "effective_loop_length", "threshold_rise", "threshold_fall", "min_signal_to_noise", "min_speed", "max_speed",
     "voltage_full_scale", "current_full_scale", "power_expanded_uncertainty", "current_delay",
     "current_delay_expanded_uncertainty", "nominal_voltage", "nominal_frequency", "starting_current",
     "meter_constant", "correction", "calibration_expanded_uncertainty", "interval_length", "maximum_power",
   ]).find((one) => one === name);
-  return known ? lacre.parameterWords(known) : name.replaceAll("_", " ");
+  return known && lacre.builtIn(module) ? lacre.parameterWords(known) : name.replaceAll("_", " ");
 };

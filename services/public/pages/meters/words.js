@@ -332,7 +332,7 @@ lacre.metersWords = lacre.words({
     table: "Erros máximos admissíveis",
 
     sitesTitle: "Locais",
-    sitesLead: "Onde ficam os radares e medidores desta rede.",
+    sitesLead: "Onde ficam os medidores desta rede.",
     sitesSearch: "Local, medidor ou lacre",
     sitesCaption: "{count} {count|local|locais}",
     sitesNothing: "Nenhum local corresponde. Tente uma palavra do nome.",

@@ -174,7 +174,8 @@ lacre.assessment = (() => {
   const line = (a, instrument, outcome = a.outcome) => {
     switch (outcome) {
       case "refused":
-        return t(outcome, { reason: el("span", null, lacre.refusalText(a.refusal || "")).textContent || "" });
+        return t(outcome,
+          { reason: el("span", null, lacre.refusalText(a.refusal || "", instrument)).textContent || "" });
       case "contested":
         return t(outcome, { reason: named(a.objections?.[0].id || "", instrument) });
       case "corrected":

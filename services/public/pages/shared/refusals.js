@@ -1,5 +1,5 @@
 "use strict";
-// Texts for the modules' refusal codes. An unknown code is shown by its name.
+// Texts for the built-in modules' refusal codes. Any other code is shown by its name.
 
 var lacre = lacre || {};
 
@@ -86,9 +86,13 @@ lacre.refusalWords = lacre.words({
 
 /**
  * @param {string} name of the refusal, as the approval has it
+ * @param {string | undefined} instrument the built-in instrument, if the module belongs to one
  * @returns {Child}
  */
-lacre.refusalText = (name) => {
+lacre.refusalText = (name, instrument) => {
+  if (!instrument && name !== "EXECUTION_FAILED") {
+    return lacre.said(name);
+  }
   try {
     return lacre.refusalWords(/** @type {any} */ (name));
   } catch {

@@ -110,13 +110,29 @@ lacre.sharedWords = lacre.words({
   },
 });
 
+/** For each approved module's name, whether it means a built-in instrument. It is null until it is loaded. */
+lacre.instruments = /** @type {Record<string, boolean> | null} */ (null);
+
+/** Loads lacre.instruments once. If that fails, the pages use words that suit any instrument. */
+lacre.loadInstruments = async () => {
+  lacre.instruments = lacre.instruments ||
+    await lacre.get("/api/instruments").then((answer) => answer.built_in, () => null);
+};
+
+/**
+ * Returns a module's name if it means a built-in instrument on this network.
+ * @param {string} [name]
+ */
+lacre.builtIn = (name) => /** @type {const} */ (["speed", "energy", "interval", "ocmf"])
+  .find((one) => one === name && lacre.instruments?.[one]);
+
 /**
  * Returns the display name of an instrument. An instrument that is not built in keeps its name from the ledger.
  * @param {string} name
  * @returns {string}
  */
 lacre.instrument = (name) => {
-  const known = /** @type {const} */ (["speed", "energy", "interval", "ocmf"]).find((one) => one === name);
+  const known = lacre.builtIn(name);
   return known ? lacre.sharedWords(known) : lacre.plain(name);
 };
 

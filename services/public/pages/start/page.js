@@ -21,6 +21,12 @@
   const link = (page, ...text) => el("a", { class: "card", href: page + "/" },
     el("h3", null, sharedWords(page)), el("p", null, text));
 
+  /** Reports whether all of the network's instruments are known to be other manufacturers'. */
+  const onlyOthers = () => {
+    const builtIn = Object.values(lacre.instruments || {});
+    return builtIn.length > 0 && !builtIn.includes(true);
+  };
+
   lacre.page({
     name: "", title: () => t("title"), draw: () => [
       el("h1", null, t("title")),
@@ -34,7 +40,8 @@
           el("button", { class: "button" }, t("check"))),
         el("p", { class: "quiet", id: "hint" }, t("codeHint")),
         el("p", null, t("file"), el("a", { href: "check/" }, t("fileLink"))),
-        el("p", null, t("charged"), el("a", { href: "charging/" }, t("chargedLink")))),
+        el("p", { id: "charged", hidden: onlyOthers() },
+          t("charged"), el("a", { href: "charging/" }, t("chargedLink")))),
       el("h2", null, t("steps")),
       el("ol", { class: "steps" }, step(t("stepMeter"), t("stepMeterText")),
         step(t("stepCompute"), t("stepComputeText")), step(t("stepKeep"), t("stepKeepText"))),
@@ -46,6 +53,7 @@
   });
 
   // Do not redraw while the visitor is filling in the form.
+  lacre.loadInstruments().then(() => document.getElementById("charged")?.toggleAttribute("hidden", onlyOthers()));
   lacre.get("/api/ledger").then((answer) => {
     verdict = answer.verdict;
     if (!document.activeElement || document.activeElement === document.body) {

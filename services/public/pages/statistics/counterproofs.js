@@ -53,7 +53,7 @@ lacre.counterproofs = () => false;
           sort: (row) => row.counter, number: true },
         { title: t("proofResult"), cell: (row) => row.kind === "value" ? lacre.said(row.difference || "") :
           el("span", null, t(row.kind === "refused here" ? "proofRefusedHere" : "proofRefusedThere"), ": ",
-            lacre.refusalText(row.reason || "")) },
+            lacre.refusalText(row.reason || "", lacre.builtIn(of.recorded[0]?.name))) },
       ],
     })];
   };

@@ -85,7 +85,8 @@
   const load = async () => {
     const own = ++question;
     try {
-      index = /** @type {Index} */ (await lacre.get("/daily/index.json"));
+      const [newIndex] = await Promise.all([lacre.get("/daily/index.json"), lacre.loadInstruments()]);
+      index = /** @type {Index} */ (newIndex);
       const closed = index.spans[index.spans.length - 1];
       day = /^\d{4}-\d\d-\d\d$/.test(day) ? day : closed?.last || reach().last;
       [summary, outliers, meter, failure, month] = [undefined, undefined, undefined, undefined, []];
@@ -191,10 +192,10 @@
     /** @param {Challenged["meters"][0]} one */
     const cards = ({ meter: id, periods }) => periods.map(({ assessment: a, ...period }) => a &&
       el("article", { class: "card verdict outlier " + assessment.colour(a), "data-outcome": a.outcome },
-        el("h3", null, assessment.periodLine(a, rows.get(id)?.instrument)),
+        el("h3", null, assessment.periodLine(a, lacre.builtIn(rows.get(id)?.instrument))),
         el("p", null, lacre.meterLink(id), " · ",
           t("fromUntil", { from: lacre.limit(period.from), until: lacre.limit(period.until) })),
-        assessment.reasons(a, rows.get(id)?.instrument)));
+        assessment.reasons(a, lacre.builtIn(rows.get(id)?.instrument))));
     return list.length + more.length === 0 ? null : el("section", { id: "challenged" }, el("h2", null, t("challenged")),
       el("div", { class: "cards two" }, list.flatMap(cards)),
       more.length > 0 && el("p", null, t("challengedMore", { count: lacre.number(more.length) }), " ",
@@ -222,18 +223,20 @@
   /**
    * Describes the changes in the figures of a parameter flag.
    * @param {Record<string, string>} figures
+   * @param {string | undefined} module the name of the meter's module
    */
-  const changes = (figures) => Object.keys(figures).filter((key) => key.startsWith("to_")).map((key) => {
+  const changes = (figures, module) => Object.keys(figures).filter((key) => key.startsWith("to_")).map((key) => {
     const name = key.slice("to_".length);
     const label = new Map([["site", t("settingSite")], ["lane", t("settingLane")], ["sample_rate", t("settingRate")],
-      ["national_table", t("settingTable")]]).get(name) || lacre.parameter(name);
+      ["national_table", t("settingTable")]]).get(name) || lacre.parameter(name, module);
     const text = (/** @type {string} */ value) =>
       name === "site" || name === "national_table" ? value || "–" : lacre.numbers(value || "–");
     return label + " " + text(figures["from_" + name]) + " → " + text(figures[key]);
   }).join("; ");
 
   /** @param {Outlier} o @returns {{title: string, text: string, innocent: string}} */
-  const told = ({ kind, figures: raw }) => {
+  const told = ({ kind, figures: raw, instrument: module }) => {
+    const onRoad = lacre.builtIn(module) === "speed";
     const f = Object.fromEntries(Object.entries(raw).map(([name, value]) => [name, lacre.number(value)]));
     /** @param {"laneLevel" | "laneOrder" | "laneChange"} key */
     const lane = (key) => ({ title: t(key), innocent: t(`${key}Innocent`),
@@ -248,7 +251,8 @@
         return lane("laneChange");
       case "parameters":
         return { title: t("parameters"), innocent: t("parametersInnocent"),
-          text: t("parametersText", { record: raw.record, time: lacre.time(raw.effective), changes: changes(raw) }) };
+          text: t("parametersText", { record: raw.record, time: lacre.time(raw.effective),
+            changes: changes(raw, module) }) };
       case "correction":
         return { title: t("correction"), text: t("correctionText", raw), innocent: t("correctionInnocent") };
       case "disagreement": {
@@ -265,12 +269,13 @@
           text: t("silentText", { hours: Math.floor(minutes / 60), minutes: String(minutes % 60).padStart(2, "0") }) };
       }
       case "pile":
-        return { title: t("pile"), innocent: t("pileInnocent"),
+        return { title: t("pile"), innocent: t(onRoad ? "pileOnRoad" : "pileInnocent"),
           text: t(raw.side === "below" ? "pileBelow" : "pileAbove", f) };
       case "distribution":
-        return { title: t("distribution"), text: t("distributionText", f), innocent: t("distributionInnocent") };
+        return { title: t("distribution"), text: t("distributionText", f),
+          innocent: t(onRoad ? "distributionOnRoad" : "distributionInnocent") };
       default:
-        return { title: t("refusals"), innocent: t("refusalsInnocent"),
+        return { title: t("refusals"), innocent: t(onRoad ? "refusalsOnRoad" : "refusalsInnocent"),
           text: t(raw.days ? "refusalsText" : "refusalsNeighbours", f) };
     }
   };
@@ -361,13 +366,15 @@
     const text = t("valuesText", { count: lacre.number(values.count), unit, p50: rough(quantiles.p50),
       p05: rough(quantiles.p05), p95: rough(quantiles.p95) });
     const all = parts(values);
+    const omitted = measured > values.count &&
+      el("p", { class: "quiet" }, t("valuesOmitted", { count: lacre.number(measured - values.count) }));
     return [lacre.chart.bars({
       title, description: text, histogram: true, x: { title: unit }, y: { title: t("count") },
       bars: all.map(({ from, to, count }) => ({
         label: lacre.number(from), value: count,
         hint: lacre.number(from) + "–" + lacre.number(to) + " " + unit + ": " + lacre.number(count),
       })),
-    }), el("p", null, text), el("details", null, el("summary", null, t("asTable")), lacre.table({
+    }), el("p", null, text), omitted, el("details", null, el("summary", null, t("asTable")), lacre.table({
       caption: title, rows: all, columns: [
         { title: t("from"), cell: (row) => lacre.number(row.from) + " " + unit, number: true },
         { title: t("to"), cell: (row) => lacre.number(row.to) + " " + unit, number: true },
@@ -376,10 +383,10 @@
     }))];
   };
 
-  /** @param {Refused[]} list @param {number} all */
-  const reasons = (list, all) => list.length === 0 ? el("p", { class: "quiet" }, t("noRefusals")) : lacre.table({
+  /** @param {Refused[]} list @param {number} all @param {string} name of the module */
+  const reasons = (list, all, name) => list.length === 0 ? el("p", { class: "quiet" }, t("noRefusals")) : lacre.table({
     caption: t("whyText"), rows: [...list].sort((a, b) => b.count - a.count), columns: [
-      { title: t("reason"), cell: (row) => lacre.refusalText(row.name), sort: (row) => row.name },
+      { title: t("reason"), cell: (row) => lacre.refusalText(row.name, lacre.builtIn(name)), sort: (row) => row.name },
       { title: t("count"), cell: (row) => lacre.number(row.count), sort: (row) => row.count, number: true },
       { title: t("share"), cell: (row) => percent(row.count, all) + " %", number: true },
     ],
@@ -391,7 +398,8 @@
       return [distribution(meter, meter.meter), el("p", { class: "screen" }, el("button", {
         type: "button", class: "button second",
         click: () => { [meter, site] = [undefined, ""]; remember(); lacre.redraw(); },
-      }, t("whole"))), el("h3", null, t("why")), reasons(meter.refusals, meter.measured + meter.refused)];
+      }, t("whole"))), el("h3", null, t("why")),
+      reasons(meter.refusals, meter.measured + meter.refused, meter.instrument)];
     }
     if (site) { // the day's summary has values and reasons only for all meters together
       return [el("p", { class: "quiet" }, t("valuesChoose")), el("p", { class: "screen" },
@@ -406,7 +414,7 @@
       const hidden = of.meters.every((row) => row.instrument !== one.name || row.hidden);
       return [
         several && el("h3", null, lacre.instrument(one.name)), distribution({ ...one, hidden, measured }),
-        el(several ? "h4" : "h3", null, t("why")), reasons(one.refusals, one.totals.measured + one.totals.refused),
+        el(several ? "h4" : "h3", null, t("why")), reasons(one.refusals, measured + one.totals.refused, one.name),
       ].flat();
     });
   };

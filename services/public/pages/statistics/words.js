@@ -81,23 +81,28 @@ lacre.statisticsWords = lacre.words({
     pile: "Values pile up at a limit",
     pileBelow: "There are {below} values just below {limit} {unit}, but only {above} just above.",
     pileAbove: "There are {above} values just above {limit} {unit}, but only {below} just below.",
-    pileInnocent: "lorries with a speed limiter, which all drive at one speed.",
+    pileInnocent: "a limiter or a preset keeps the quantity at one value.",
+    pileOnRoad: "lorries with a speed limiter, which all drive at one speed.",
     distribution: "The values changed",
     distributionText: "{percent} % of the values are below {value} {unit}. On the previous {days} days, that figure " +
       "was between {least} and {most} {unit}. The typical change across all meters was {common_percent} %.",
-    distributionInnocent: "a new speed limit, road works, or unusual traffic.",
+    distributionInnocent: "what is measured there has changed.",
+    distributionOnRoad: "a new speed limit, road works, or unusual traffic.",
     refusals: "Unusually many or few refusals",
     refusalsText: "The meter refused {percent} % of its recordings. " +
       "On the {days} days before it was between {least_percent} and {most_percent} %. " +
       "The usual share among its neighbours is {neighbours_percent} %.",
     refusalsNeighbours: "The meter refused {percent} % of its recordings. The usual share among its neighbours is " +
       "{neighbours_percent} %.",
-    refusalsInnocent: "road works, bad weather, or a worn sensor. In those cases the refusals are correct.",
+    refusalsInnocent: "unusual conditions, or a worn sensor. In those cases the refusals are correct.",
+    refusalsOnRoad: "road works, bad weather, or a worn sensor. In those cases the refusals are correct.",
     values: "How the values are distributed",
     valuesOf: "Measured values on {day}, in {unit}",
+    valuesOmitted: "The chart omits {count} {count|value|values}. It cannot include values that are not public, or " +
+      "that another version of the software gave in another unit or resolution.",
     valuesFew: "There are too few values to show without revealing an individual one.",
     valuesLater: "The values are shown once the day is final.",
-    valuesHidden: "The values describe a single household, so they are not public.",
+    valuesHidden: "The values may describe a single household, so they are not public.",
     valuesText: "Half of the {count} values are below {p50} {unit}, and nine in ten are between {p05} and {p95} " +
       "{unit}.",
     whole: "Show all meters again",
@@ -140,7 +145,7 @@ lacre.statisticsWords = lacre.words({
     proofNumber: "Measurement",
     how: "Where the figures come from",
     howText: "An observer computed them from the ledger, up to entry {size} of {time}. A range of values with fewer " +
-      "than five measurements is merged with its neighbours, so that no individual speed can be read here.",
+      "than five measurements is merged with its neighbours, so that no individual value can be read here.",
     howCheck: "To check the files, using a key with access to the measurements:",
     files: "The figures as files:",
     summaryFile: "all meters",
@@ -176,12 +181,12 @@ lacre.statisticsWords = lacre.words({
     correction: "A statement about the meter was corrected",
     correctionText: "Entry {record} of the ledger corrects entry {corrected}. The meter's page shows both.",
     correctionInnocent: "a notified body found and fixed a clerical error.",
-    notInspected: "This day's files do not include the lane comparison, parameter changes or corrections.",
-    inspectionsFile: "lanes, parameters and corrections",
+    notInspected: "This day's files do not include comparisons within sites, parameter changes or corrections.",
+    inspectionsFile: "sites, parameters and corrections",
   },
   "pt-BR": {
     title: "Estatísticas",
-    lead: "Números diários do que os radares e medidores mediram e recusaram, e do que está fora do comum. Quem tem " +
+    lead: "Números diários do que os medidores mediram e recusaram, e do que está fora do comum. Quem tem " +
       "acesso às medições pode reproduzi-los.",
     none: "Este servidor ainda não tem estatísticas. Elas aparecem aqui assim que um observador as publicar.",
     day: "Dia",
@@ -258,24 +263,29 @@ lacre.statisticsWords = lacre.words({
     pile: "Valores se acumulam em um limite",
     pileBelow: "Logo abaixo de {limit} {unit} há {below} valores, e logo acima apenas {above}.",
     pileAbove: "Logo acima de {limit} {unit} há {above} valores, e logo abaixo apenas {below}.",
-    pileInnocent: "caminhões com limitador de velocidade, que andam todos à mesma velocidade.",
+    pileInnocent: "um limitador ou um ajuste mantém a grandeza em um mesmo valor.",
+    pileOnRoad: "caminhões com limitador de velocidade, que andam todos à mesma velocidade.",
     distribution: "Os valores mudaram",
     distributionText: "{percent} % dos valores estão abaixo de {value} {unit}. Nos {days} dias anteriores, esse " +
       "número ficou entre {least} e {most} {unit}. A variação típica de todos os medidores foi de {common_percent} " +
       "%.",
-    distributionInnocent: "um novo limite de velocidade, obras, ou um trânsito diferente do habitual.",
+    distributionInnocent: "aquilo que é medido no local mudou.",
+    distributionOnRoad: "um novo limite de velocidade, obras, ou um trânsito diferente do habitual.",
     refusals: "Recusas demais ou de menos",
     refusalsText: "O medidor recusou {percent} % das gravações. " +
       "Nos {days} dias anteriores, ficava entre {least_percent} e {most_percent} %. " +
       "Entre os vizinhos, o habitual é {neighbours_percent} %.",
     refusalsNeighbours: "O medidor recusou {percent} % das gravações. " +
       "Entre os vizinhos, o habitual é {neighbours_percent} %.",
-    refusalsInnocent: "obras, mau tempo, ou um sensor gasto. Nesse caso, as recusas estão certas.",
+    refusalsInnocent: "condições fora do comum, ou um sensor gasto. Nesse caso, as recusas estão certas.",
+    refusalsOnRoad: "obras, mau tempo, ou um sensor gasto. Nesse caso, as recusas estão certas.",
     values: "Como os valores se distribuem",
     valuesOf: "Valores medidos em {day}, em {unit}",
+    valuesOmitted: "O gráfico omite {count} {count|valor|valores}. Ele não inclui valores que não são públicos, nem " +
+      "os que outra versão do software deu em outra unidade ou resolução.",
     valuesFew: "Há poucos valores: mostrá-los poderia revelar uma medição individual.",
     valuesLater: "Os valores aparecem quando o dia for fechado.",
-    valuesHidden: "Os valores se referem a uma única residência, por isso não são públicos.",
+    valuesHidden: "Os valores podem se referir a uma única residência, por isso não são públicos.",
     valuesText: "Metade dos {count} valores está abaixo de {p50} {unit}; " +
       "nove em cada dez vão de {p05} a {p95} {unit}.",
     whole: "Mostrar de novo todos os medidores",
@@ -317,9 +327,9 @@ lacre.statisticsWords = lacre.words({
     proofCases: "As maiores diferenças (outro software menos livro de registros)",
     proofNumber: "Medição",
     how: "De onde vêm os números",
-    howText: "Um observador os calculou a partir do livro de registros, até o registro {size}, de {time}. Faixas de " +
-      "valores com menos de cinco medições são agrupadas com as vizinhas, para que não se possa identificar a " +
-      "velocidade de ninguém.",
+    howText: "Um observador os calculou a partir do livro de registros, até o registro {size}, de {time}. Classes " +
+      "de valores com menos de cinco medições são agrupadas com as vizinhas, para que não se possa identificar a " +
+      "medição de ninguém.",
     howCheck: "Para conferir os arquivos, com uma chave que tenha acesso às medições:",
     files: "Os números em arquivos:",
     summaryFile: "todos os medidores",
@@ -358,8 +368,8 @@ lacre.statisticsWords = lacre.words({
     correction: "Uma declaração sobre o equipamento foi corrigida",
     correctionText: "O registro {record} corrige o registro {corrected}. A página do equipamento mostra os dois.",
     correctionInnocent: "um órgão metrológico encontrou e corrigiu um erro de cadastro.",
-    notInspected: "Os arquivos deste dia não incluem a comparação entre faixas, mudanças de parâmetros nem " +
+    notInspected: "Os arquivos deste dia não incluem as comparações por local, mudanças de parâmetros nem " +
       "correções.",
-    inspectionsFile: "faixas, parâmetros e correções",
+    inspectionsFile: "locais, parâmetros e correções",
   },
 });

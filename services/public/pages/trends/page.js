@@ -94,7 +94,7 @@
         lacre.number(row.quantiles[quantile]) + "\u00a0" + lacre.plain(row.unit || "") : "–" });
     return el("section", { class: "card", id: "values" }, el("h2", null, t("values")), drawn,
       el("p", { class: "quiet" }, t(of.meters.every((m) => m.hidden) ? "hidden" : "gaps"), " ",
-        of.meters.length > 1 && t("lanesDiffer")),
+        of.meters.filter((m) => m.lane).length > 1 && units.has("km/h") && t("lanesDiffer")),
       el("details", null, el("summary", null, t("asTable")), lacre.table({ caption: t("values"), rows, columns: [
         { title: t("day"), sort: (row) => row.day, cell: (row) => [el("a", {
           href: lacre.root + "statistics/?" + new URLSearchParams({ day: row.day, site: row.m.meter }),

@@ -27,7 +27,7 @@ lacre.trendsWords = lacre.words({
     p95: "95th percentile",
     gaps: "For privacy, a day with fewer than five measurements has no values. Values are shown as certified, " +
       "without later corrections.",
-    hidden: "The values describe a single household, so they are not public.",
+    hidden: "The values may describe a single household, so they are not public.",
     lanesDiffer: "Lanes differ naturally: a fast lane can be 15 to 20 % faster than a slow one.",
     counts: "Measurements by hour",
     timelineChart: "Measurements in each hour of the period",
@@ -69,7 +69,7 @@ lacre.trendsWords = lacre.words({
     p95: "Percentil 95",
     gaps: "Por privacidade, dias com menos de cinco medições não mostram valores. Os valores são os certificados, " +
       "sem correções posteriores.",
-    hidden: "Os valores se referem a uma única residência, por isso não são públicos.",
+    hidden: "Os valores podem se referir a uma única residência, por isso não são públicos.",
     lanesDiffer: "É normal haver diferença entre as faixas: a mais rápida pode superar a mais lenta em 15 a 20 %.",
     counts: "Medições por hora",
     timelineChart: "Medições em cada hora do período",
