@@ -1,6 +1,7 @@
 package office
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/cli/internal/comparison"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
@@ -43,6 +45,10 @@ type field struct {
 	Required bool
 	now      bool // its initial value is the current time
 	options  func(*request) ([]option, error)
+
+	Refreshes   bool           // other fields depend on it, so it has a button that shows the form again
+	parameter   approval.Field // set if the field is for one of a module's parameters
+	label, hint string         // if set, they replace the translated texts
 }
 
 type option struct{ Value, Label string }
@@ -78,15 +84,21 @@ func builtInModules(*request) (options []option, _ error) {
 	return options, nil
 }
 
-func approvedModules(r *request) (options []option, err error) {
+// modules returns all modules that were ever approved.
+func (r *request) modules() (all []typeapproval.Module, err error) {
 	err = r.desk.Network.Approver(r.Context(), func(ctx context.Context, client approvalv1.ApprovalServiceClient) error {
-		all, err := typeapproval.Modules(ctx, client, time.Now())
-		for _, m := range all {
-			options = append(options, option{m.Digest.String(),
-				fmt.Sprintf("%s %s (%s), %s", m.Name, m.Version, m.Digest.Short(), r.term(string(m.Standing)))})
-		}
+		all, err = typeapproval.Modules(ctx, client, time.Now())
 		return err
 	})
+	return all, err
+}
+
+func approvedModules(r *request) (options []option, _ error) {
+	all, err := r.modules()
+	for _, m := range all {
+		options = append(options, option{m.Digest.String(),
+			fmt.Sprintf("%s %s (%s), %s", m.Name, m.Version, m.Digest.Short(), r.term(string(m.Standing)))})
+	}
 	return options, err
 }
 
@@ -127,6 +139,11 @@ type input struct {
 }
 
 func (s *submission) words(kind, name string) string {
+	for _, f := range s.form.fields {
+		if kind == "field" && f.Name == name && f.label != "" {
+			return f.label
+		}
+	}
 	if words, ok := s.language.words[kind+"."+s.form.Name+"."+name]; ok {
 		return words
 	}
@@ -136,7 +153,7 @@ func (s *submission) words(kind, name string) string {
 // inputs returns the fields with their values and faults. It never returns a password.
 func (s *submission) inputs() (inputs []input, err error) {
 	for _, f := range s.form.fields {
-		in := input{field: f, Label: s.words("field", f.Name), Hint: s.words("hint", f.Name)}
+		in := input{field: f, Label: s.words("field", f.Name), Hint: cmp.Or(f.hint, s.words("hint", f.Name))}
 		if f.Type != "password" {
 			in.Value = s.values.Get(f.Name)
 		}
@@ -264,7 +281,8 @@ func (s *submission) do(run func(*submission) (string, error)) (next string, ok 
 		s.refused(wrong.Field, err)
 	} else if faults, is := errors.AsType[batch.FaultsError](err); is {
 		for _, f := range faults { // of a form that was drafted as a table of one line
-			name, reason, _ := strings.Cut(f.Reason, ": ")
+			column, reason, _ := strings.Cut(f.Reason, ": ")
+			name := s.fieldOf(column)
 			if s.words("field", name) == "" {
 				reason = f.Reason
 			}
@@ -379,6 +397,9 @@ func (o *Office) showForm(r *request) error {
 	if err != nil {
 		return err
 	}
+	if f, err = r.fitted(f, r.URL.Query()); err != nil {
+		return err
+	}
 	s := &submission{request: r, form: f, values: r.URL.Query()}
 	for _, in := range f.fields {
 		if in.now {
@@ -398,10 +419,19 @@ func (o *Office) submitForm(r *request) error {
 	if err != nil {
 		return err
 	}
+	if f, err = r.fitted(f, r.MultipartForm.Value); err != nil {
+		return err
+	}
 	s, err := r.submitted(f)
 	if err != nil {
 		return err
 	}
+	if s.values.Has("refresh") {
+		s.faults = nil // the form is not meant to be complete yet
+		s.refuseStale()
+		return s.show()
+	}
+	s.refuseStale()
 	if next, ok := s.do(f.run); ok {
 		return r.redirect(next)
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -43,11 +42,11 @@ var (
 // forms are the office's tasks. A form that oneMeter runs is named like the change in "lacre meter batch".
 var forms = append([]*form{
 	{batch.Register, routine, slices.Concat([]field{meter, text("model"), text("type-approval")}, placement,
-		[]field{approved, text("rate"), text("channels"), text("spacing"), text("parameters"), text("public-key"),
+		[]field{approved, text("rate"), text("channels"), schemaFields, text("public-key"),
 			text("tls-spki"), upload("enrolment")}, verification), oneMeter},
 	{"verified", routine, slices.Concat([]field{meter}, verification, []field{reason}), oneMeter},
 	{batch.Parameters, routine, slices.Concat([]field{meter}, placement,
-		[]field{approved, text("rate"), text("spacing"), text("parameters"), text("at"), reason}), oneMeter},
+		[]field{approved, text("rate"), schemaFields, text("at"), reason}), oneMeter},
 	spreadsheetForm,
 	{"decommission", routine, effective, oneMeter},
 
@@ -57,8 +56,8 @@ var forms = append([]*form{
 	{"key-compromised", incidents, []field{meter, reason}, oneMeter},
 	{batch.Resealed, incidents, slices.Concat([]field{meter, text("seal").must()}, verification,
 		[]field{text("public-key"), text("tls-spki"), upload("enrolment"), reason}), oneMeter},
-	{correctParameters, incidents, slices.Concat([]field{meter, choice("statement", settings), text("spacing"),
-		text("rate"), text("parameters"), approved}, placement, []field{text("at"), reason.must()}), oneMeter},
+	{correctParameters, incidents, slices.Concat([]field{meter, choice("statement", settings), approved,
+		text("rate"), schemaFields}, placement, []field{text("at"), reason.must()}), oneMeter},
 	{"correct", incidents, []field{meter, text("statement").must(), reason.must(), text("right"), text("certificate"),
 		text("from"), text("until")}, correction},
 	{"doubt", incidents, slices.Concat([]field{meter, text("statement")}, doubting), doubt},
@@ -80,14 +79,6 @@ func oneMeter(s *submission) (string, error) {
 	add := func(column, value string) { columns, values = append(columns, column), append(values, value) }
 	for _, f := range s.form.fields {
 		switch {
-		case f.Name == "parameters":
-			for _, item := range s.list(f.Name) {
-				name, value, _ := strings.Cut(item, "=")
-				if strings.TrimSpace(value) == "" {
-					s.fault(f.Name, "fault.pair")
-				}
-				add(name, value)
-			}
 		case f.Name == "report" && len(s.files[f.Name]) > 0:
 			report := s.files[f.Name][0].content
 			if _, err := supports(report, s.meterID(), suspends); err != nil { // the review shows the warning
@@ -104,7 +95,7 @@ func oneMeter(s *submission) (string, error) {
 			}
 			add(f.Name, named)
 		case f.Type != "file" && f.Name != "statement" && s.text(f.Name) != "":
-			add(f.Name, s.text(f.Name))
+			add(s.cell(f))
 		}
 	}
 	if enrolled {
