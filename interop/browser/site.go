@@ -93,20 +93,10 @@ func start() (*Site, error) {
 	if *runs != "" {
 		return &Site{URL: *runs, Dir: *network, Trust: filepath.Join(*network, "trust")}, nil
 	}
-	folder, err := os.MkdirTemp("", "lacre-browser-*")
+	dir, err := prepare()
 	if err != nil {
 		return nil, err
 	}
-	RemoveAtEnd(folder)
-	if *verifier == "" {
-		*verifier = folder
-		command := exec.Command("go", "run", "./services/public/page/makepage", "-out", folder) //nolint:gosec // a folder of the test.
-		command.Dir = "../.."
-		if out, err := command.CombinedOutput(); err != nil {
-			return nil, fmt.Errorf("build the verifier: %w\n%s", err, out)
-		}
-	}
-	dir := filepath.Join(folder, "network")
 	// The demonstration leaves measurements of vehicles and of a charging car on the ledger. Its seed is fixed, so a
 	// test that needs a value uses meter-01. The vehicles at the meter "road" are random, and any one may be refused.
 	//nolint:gosec // the program under test.
@@ -114,7 +104,45 @@ func start() (*Site, error) {
 		"--passes", "60").CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("lacre demo: %w\n%s", err, out)
 	}
-	dev, err := launch("lacre", "dev", "--ready", "--every", "1s", "--network", dir, "--json")
+	return startIn(dir, "--ready", "--every", "1s")
+}
+
+// EmptyNetwork starts a separate network without approvals or meters, and its web site. Main stops both.
+func EmptyNetwork(t testing.TB) *Site {
+	t.Helper()
+	dir, err := prepare()
+	if err != nil {
+		t.Fatal(err)
+	}
+	site, err := startIn(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return site
+}
+
+// prepare builds the page's verifier if there is none, and returns a path for a network's directory.
+func prepare() (dir string, _ error) {
+	folder, err := os.MkdirTemp("", "lacre-browser-*")
+	if err != nil {
+		return "", err
+	}
+	RemoveAtEnd(folder)
+	if *verifier == "" {
+		*verifier = folder
+		//nolint:gosec // a folder of the test.
+		command := exec.Command("go", "run", "./services/public/page/makepage", "-out", folder)
+		command.Dir = "../.."
+		if out, err := command.CombinedOutput(); err != nil {
+			return "", fmt.Errorf("build the verifier: %w\n%s", err, out)
+		}
+	}
+	return filepath.Join(folder, "network"), nil
+}
+
+// startIn runs `lacre dev` with the given flags, and a web site for it.
+func startIn(dir string, flags ...string) (*Site, error) {
+	dev, err := launch("lacre", append([]string{"dev", "--network", dir, "--json"}, flags...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +176,7 @@ func start() (*Site, error) {
 	}
 	configuration += "witnesses: " + filepath.Join(dir, "feeder", "public") + "\n"
 	site := Site{Dir: dir, Trust: told.Trust, configuration: configuration}
-	return site.serve(folder, filepath.Join(dir, "daily")) // lacre dev writes the daily files there
+	return site.serve(filepath.Dir(dir), filepath.Join(dir, "daily")) // lacre dev writes the daily files there
 }
 
 // WithDaily starts another web site for the same network that serves the daily files in dir.
