@@ -53,16 +53,22 @@ func seedRapid(t *testing.T, fixed int) int {
 	return count
 }
 
-// explore generates histories. open returns a new world, and the function to call after each round of steps and,
-// with true, at the end. A failure is shrunk, and printed as commands.
-func explore(t *testing.T, fixed int,
-	open func(tb testing.TB, instrument string, version uint32) (*world, func(bool))) *coverage {
+// An opener returns a new world, and the function to call after each round of steps and, with true, at the end.
+type opener func(tb testing.TB, instrument string, version uint32) (*world, func(bool))
+
+// explore generates histories of the built-in instruments. A failure is shrunk, and printed as commands.
+func explore(t *testing.T, fixed int, open opener) *coverage {
+	return exploreWith(t, func(seed uint64) string { return instruments[seed%3] }, fixed, open)
+}
+
+// exploreWith is like explore, but calls choose for the name of each history's instrument.
+func exploreWith(t *testing.T, choose func(seed uint64) string, fixed int, open opener) *coverage {
 	seedRapid(t, fixed)
 	covered := &coverage{pairs: map[[2]string]bool{}, seen: map[string]int{}}
 	rapid.Check(t, func(rt *rapid.T) {
 		seed := rapid.Uint64().Draw(rt, "world")
 		rounds := rapid.SliceOfN(rapid.SliceOfN(rapid.Uint64(), 0, 30), 1, 12).Draw(rt, "steps")
-		w, check := open(&attempt{TB: t, t: rt}, instruments[seed%3], versions[seed/3%8])
+		w, check := open(&attempt{TB: t, t: rt}, choose(seed), versions[seed/3%8])
 		defer func() { rt.Log("the history:\n" + strings.Join(w.script, "\n")) }()
 		g := newGenerator(w, seed)
 		for _, round := range rounds {
@@ -189,20 +195,18 @@ func (w *world) checkCore() {
 
 func TestCoreAgreesWithTheModel(t *testing.T) {
 	testtier.Integration(t)
-	compareCore(t, 500).require(t, 730, usual, frequent, rare)
+	explore(t, 500, openCore).require(t, 730, usual, frequent, rare)
 }
 
 func TestASampleOfHistoriesAgreesWithTheModel(t *testing.T) {
-	compareCore(t, 100).require(t, 580, usual, frequent)
+	explore(t, 100, openCore).require(t, 580, usual, frequent)
 }
 
-func compareCore(t *testing.T, fixed int) *coverage {
-	return explore(t, fixed, func(tb testing.TB, instrument string, version uint32) (*world, func(bool)) {
-		w := inMemory(tb, instrument, version)
-		return w, func(last bool) {
-			if last {
-				w.checkCore()
-			}
+func openCore(tb testing.TB, instrument string, version uint32) (*world, func(bool)) {
+	w := inMemory(tb, instrument, version)
+	return w, func(last bool) {
+		if last {
+			w.checkCore()
 		}
-	})
+	}
 }

@@ -137,7 +137,8 @@ func (j *job) catchUp() {
 
 // poll runs the ticket job once, and compares its tickets with the model's.
 func (j *job) poll() {
-	if j.catchUp(); !j.tabled() {
+	j.catchUp()
+	if j.instrument.Name != "speed" {
 		return
 	}
 	j.do(j.recipes["poll"])
@@ -173,6 +174,11 @@ func (j *job) check() {
 		j.agree("the view measurements", m, got, []any{want.outcome, want.site, map[bool]int{true: 1}[m.unusable]})
 		j.agree("the view measurement_objections", m, j.column(`SELECT reason || '@' || statement
 			FROM measurement_objections WHERE record = ? AND effect <> 'caveat'`, m.index), want.objections)
+		if want.use == "certified" && want.considered != 0 {
+			got := j.column("SELECT considered || ' ' || unit || ' ' || scale FROM measurements WHERE record = ?", m.index)
+			measured := j.instrument.Current().Values[0]
+			j.agree("the considered value", m, got, []any{want.considered, measured.Unit, measured.Scale})
+		}
 	}
 	feed := j.column("SELECT cursor FROM changes WHERE kind = 'statement'")
 	for _, s := range j.history {

@@ -39,10 +39,12 @@ import (
 func TestSurfacesAgreeWithTheModel(t *testing.T) {
 	testtier.Integration(t)
 	prepare(t)
-	explore(t, 4, func(tb testing.TB, instrument string, version uint32) (*world, func(bool)) {
-		s := serve(tb, instrument, version)
-		return s.world, s.watch()
-	}).require(t, 50, usual)
+	explore(t, 4, openSurfaces).require(t, 50, usual)
+}
+
+func openSurfaces(tb testing.TB, instrument string, version uint32) (*world, func(bool)) {
+	s := serve(tb, instrument, version)
+	return s.world, s.watch()
 }
 
 // watch returns a function that lets the surfaces with a memory see the ledger so far. With true, that function also
@@ -72,6 +74,7 @@ func (s *served) lacre(format string, args ...any) (stdout, stderr string) {
 	if !strings.Contains(line, " get ") && !strings.Contains(line, "--network-id") {
 		line += " --trust " + s.path("trust")
 	}
+	line += s.moduleFlag(line)
 	var out, said strings.Builder
 	words := append(strings.Fields(line), "--server", s.endpoint.Address, "--spki", s.endpoint.SPKI)
 	if code := command.Main(words, strings.NewReader(""), &out, &said); code > base.ExitUndecidable {
@@ -396,6 +399,9 @@ func (s *served) startSite() func(path, body string, answer any) {
 // checkPage verifies files as the check page does when it compares them with today's ledger.
 func (s *served) checkPage(ask func(path, body string, answer any), file, standing, register []byte) page.Answer {
 	q := page.Question{Content: file, Standing: standing, Register: register, Trust: s.read("trust"), Runner: s}
+	if s.instrument.Name == generated {
+		q.Module = s.instrument.Current().Bytes()
+	}
 	return page.Check(s.withToday(ask, q))
 }
 

@@ -97,7 +97,7 @@ func found(tb testing.TB, name string, version uint32, spki func(node string) []
 	n := statetest.New(tb, statetest.Options{Organisations: 1, RecordVersion: version, Limits: &recordv1.Limits{
 		LatenessBoundNano: lateness, FutureBoundNano: futureBound, MaxMissingRanges: 8,
 		MaxUncertifiedBlocks: 8, RawVectorRetentionNano: minute}})
-	w := &world{Network: n, instrument: instrument.Named(name), stated: map[*statement]receipt.Stated{},
+	w := &world{Network: n, instrument: instrumentNamed(name), stated: map[*statement]receipt.Stated{},
 		raw: map[uint64][]byte{}, tick: func() {},
 		keys:    map[string]crypto.Signer{roots: root(), bodies[0]: statetest.Body()},
 		history: history{{kind: configured, version: version, bodies: bodies[:1]}}}
@@ -158,6 +158,9 @@ func (w *world) begin() *world {
 	other.Algorithm = successor
 	terms := other.Terms()
 	terms.ModuleName, terms.Schema = "successor", approval.SchemaOf(w.instrument.Current().Definition)
+	if w.instrument.Name == generated {
+		terms.Schema = approval.SchemaOf(upgraded(w.instrument.Current().Definition))
+	}
 	w.send([][]byte{w.SignApproval(terms, statetest.Body(), statetest.Maker())}, nil)
 	w.table(7000)
 	w.wait(10)
@@ -173,7 +176,7 @@ func (w *world) must(err error) {
 
 func (w *world) now() int64 { return w.NowUnix * statetest.Second }
 
-func (w *world) tabled() bool { return w.instrument.Name == "speed" }
+func (w *world) tabled() bool { return w.instrument.Name == "speed" || w.instrument.Name == generated }
 
 func moment(unixNano int64) string { return time.Unix(0, unixNano).UTC().Format(time.RFC3339Nano) }
 
@@ -275,6 +278,11 @@ func (w *world) publishScaled(id string, s statement) *statement {
 	m := w.Table(id)
 	m.Bands = []*recordv1.ErrorBand{{Absolute: s.deduct}}
 	m.Step = 1000
+	if measured := w.instrument.Current().Values[0]; w.tabled() {
+		m.Value = measured.Name
+		m.Unit = measured.Unit
+		m.Scale = int32(measured.Scale)
+	}
 	m.Scale += s.scale
 	m.ValidFromUnixNano = s.at
 	s.kind = table
@@ -306,6 +314,8 @@ func (w *world) settings(set int64) []int64 {
 	switch w.instrument.Name {
 	case "speed":
 		values[0] = []int64{2_750_000, 2_500_000, 2_300_000}[set]
+	case generated:
+		values[gainIndex(w.instrument.Current().Definition)] = 1013 - 90*set
 	case "interval":
 		values[interval.ParameterLength], values[interval.ParameterCorrection] = 1, 1000*set
 	default:
@@ -425,6 +435,9 @@ func (w *world) record(m *meter, variant int, by int64) *recording {
 	switch w.instrument.Name {
 	case "speed":
 		r.channels = vehicles()[variant]
+	case generated:
+		pulses := []int16{60, 80, 99, 138, -1}[variant]
+		r.channels = [][]int16{{pulses, 0}}
 	case "interval":
 		s := interval.Sample{StartMinute: uint32(from / minute)}
 		for range (period.until - from) / minute {
