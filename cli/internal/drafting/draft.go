@@ -2,6 +2,7 @@ package drafting
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -91,9 +92,13 @@ func (d *Desk) configurations(ctx context.Context) []byte {
 	return file
 }
 
-// nameParameters adds the approvals that name the statements' parameters to the given Known.
+// nameParameters adds to known the approvals that name the statements' parameters, and those that they replace.
 func (d *Desk) nameParameters(ctx context.Context, known *batch.Known, b batch.Batch) error {
-	modules, err := b.Unnamed()
+	replaced, err := replacedParameters(known.Ledger, b)
+	if err != nil {
+		return err
+	}
+	modules, err := slices.Concat(b, replaced).Unnamed()
 	if err == nil && len(modules) > 0 {
 		known.Approvals = d.Approvals(ctx, modules)
 	}

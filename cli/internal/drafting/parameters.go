@@ -121,6 +121,34 @@ func (d *Desk) noteValues(m *recordv1.MeterParameters, terms *approval.Approval)
 	}
 }
 
+// replacedParameters returns, for each module, the newest parameters of one meter to which b gives new ones. ledger
+// may be nil.
+func replacedParameters(ledger state.View, b batch.Batch) (replaced batch.Batch, _ error) {
+	if ledger == nil {
+		return nil, nil
+	}
+	seen := make(map[digest.Digest]bool)
+	for _, m := range b.Messages() {
+		p, ok := m.(*recordv1.MeterParameters)
+		if !ok {
+			continue
+		}
+		meter, err := state.GetMeter(ledger, p.GetMeterId())
+		if err != nil {
+			return nil, err
+		}
+		old, err := state.ParametersAt(meter, math.MaxInt64)
+		if err != nil {
+			return nil, err
+		}
+		if !seen[old.Algorithm] {
+			seen[old.Algorithm] = true
+			replaced = append(replaced, envelopeOf(parameters.Values(old)))
+		}
+	}
+	return replaced, nil
+}
+
 // asRecorded reports whether each version of a meter's parameters held its true values while it was the newest. If so,
 // drafting need not read the meter's history.
 func asRecorded(meter *statev1.Meter) bool {

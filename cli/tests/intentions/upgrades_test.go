@@ -21,6 +21,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/parameters"
+	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
 // More ways in which an examiner moves a meter to another version.
@@ -181,6 +182,7 @@ func (u *upgrader) upgrade() {
 		return
 	}
 	u.must(err)
+	u.checkNamedOffline(draft)
 	review := u.review(draft)
 	want := parameters.Values(u.recorded())
 	want.Algorithm = u.modules[versionName(target)].Bytes()
@@ -199,6 +201,17 @@ func (u *upgrader) upgrade() {
 	}
 	u.seen[way+": accepted"]++
 	u.adopt(target, numbers)
+}
+
+// checkNamedOffline checks that a signer without a connection sees the names of both versions' parameters.
+func (u *upgrader) checkNamedOffline(draft *drafting.Draft) {
+	b, notes, err := batch.ParseNoted(draft.File)
+	u.must(err)
+	text, err := b.Text(statement.BuiltIn, &batch.Known{Notes: notes, Approvals: notes[0].Approvals})
+	u.must(err)
+	if strings.Contains(text, "parameter 0") {
+		u.TB.Fatalf("an offline signer sees a bare integer:\n%s", text)
+	}
 }
 
 func TestAnUpgradeKeepsTheQuantities(t *testing.T) {
