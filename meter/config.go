@@ -65,6 +65,9 @@ type Config struct {
 	// Heartbeat is how long the meter may be idle before it signs a heartbeat. It must be at least 10 s, the
 	// ledger's minimum interval, or negative to disable heartbeats. By default the first is sent after 60 s, and
 	// further ones every 3 minutes.
+	//
+	// A heartbeat closes a bill of separate deliveries. A meter that is billed in that way must therefore disable
+	// these heartbeats, and call Meter.Heartbeat only between deliveries.
 	Heartbeat time.Duration
 
 	// ClockSync returns the current state of the meter's clock; HostClock is one implementation. It is called for

@@ -145,7 +145,7 @@ func (c *closing) closeDeliveries(m *named) {
 		c.miss(closed, c.until, owned{meter: m, span: signed}, absent)
 	case closed < c.until:
 		c.miss(closed, c.until, owned{meter: m, span: new(span)}, unclosed)
-	case closed-c.until < d.longest:
+	case closed-c.until < max(d.longest, int64(time.Hour)):
 		c.note("the heartbeat of meter %s at %s closes the period, provided that no delivery was in progress then",
 			m.ID, c.Bill.local(utc(closed).Truncate(time.Second)))
 	}
