@@ -110,9 +110,13 @@ func (m *moduleTest) runLabTest(ctx context.Context, a *base.App, module []byte,
 		if err != nil {
 			return err
 		}
-		if result.Verdict == labtest.AccuracyNotTested { // the best verdict that arbitrary parameters can get
+		if result.Verdict != labtest.Inconclusive { // other parameters must not hide a failure
 			break
 		}
+	}
+	if fits != nil && fits.Verdict == receipt.Refuted && result.Verdict != labtest.Failed {
+		a.Say("no report is written, because the module's results do not match the schema")
+		return a.Conclude(fits, "FAIL: "+fits.Detail+"\n", base.ExitRefuted)
 	}
 	if err := m.write(a, result.JSON, result.HTML); err != nil {
 		return err
