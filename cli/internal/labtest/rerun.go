@@ -9,6 +9,12 @@ import (
 	"github.com/lacre-metrology/lacre/operate/fit"
 )
 
+// ExceedsFuel reports whether a rerun would give the module more fuel than both its approval and an ordinary test do.
+// The report is untrusted, so such a rerun might never end.
+func (r *Report) ExceedsFuel(approved uint64) bool {
+	return r.FuelLimit > max(approved, extremeFuel)
+}
+
 // Rerun repeats the report's test on its module, and returns whether the report is true. A true report may still have
 // a verdict other than Passed.
 func (r *Report) Rerun(ctx context.Context, module []byte, found Found, read Reader) (receipt.Verdict, string) {

@@ -89,6 +89,11 @@ func (v *approvalVerify) checkReport(ctx context.Context, a *base.App, r *typeap
 	if !v.rerun || digest.Plain(module) != terms.Module {
 		return nil
 	}
+	if report.Report != nil && report.Report.ExceedsFuel(terms.FuelLimit) {
+		r.Add(stepRerun, receipt.Undecidable, "not repeated with the report's fuel limit of %d: ask for a test with the "+
+			"approval's limit of %d", report.Report.FuelLimit, terms.FuelLimit)
+		return nil
+	}
 	if report.Report != nil {
 		verdict, detail := report.Report.Rerun(ctx, module, report.found, base.LabReader(io.Discard, false))
 		r.Add(stepRerun, verdict, "%s", detail)
