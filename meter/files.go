@@ -154,6 +154,8 @@ type Registration struct {
 	// Statements is the number of statements on the meter that this copy reflects. It is 0 unless UpdateRegistration
 	// has verified the copy.
 	Statements uint64 `json:"statements,omitempty"`
+	// Unconfirmed reports that UpdateRegistration returned the stored copy, because no gateway gave a proof.
+	Unconfirmed bool `json:"-"`
 }
 
 // ReadRegistration reads RegistrationFile in a meter's directory. The error matches fs.ErrNotExist if there is no

@@ -71,7 +71,7 @@ func UpdateRegistration(ctx context.Context, dir string, c Config) (*Registratio
 		case reflect.DeepEqual(current, l.stored):
 			return current, nil
 		default:
-			return current, current.Write(dir)
+			return current, l.store(dir, current)
 		}
 	}
 	if mismatch != nil {
@@ -80,7 +80,21 @@ func UpdateRegistration(ctx context.Context, dir string, c Config) (*Registratio
 	if l.stored == nil {
 		return nil, fmt.Errorf("the meter in %s could not fetch its registration: %w", dir, failures)
 	}
+	l.stored.Unconfirmed = true
 	return l.stored, nil
+}
+
+// store writes a proven registration. A meter whose directory is read-only may run while its stored values are right.
+func (l *lookup) store(dir string, current *Registration) error {
+	err := current.Write(dir)
+	if l.stored != nil {
+		renewed := *l.stored
+		renewed.Statements = current.Statements
+		if reflect.DeepEqual(&renewed, current) {
+			return nil
+		}
+	}
+	return err
 }
 
 // lookup fetches and verifies a meter's registration.

@@ -136,8 +136,14 @@ func TestAGatewayCannotUndoAChangeOfTheRegistration(t *testing.T) {
 	change.Parameters = receipttest.Height(1).Parameters
 	p.ledger.Accept(p.ledger.Sign(change, statetest.Body()))
 	for i, answer := range []*ingestv1.GetRegistrationResponse{p.prove("pump"), first, absent, nil} {
-		if c, err := p.load(answer); err != nil || c.SampleRateMillihertz != 7000 {
+		c, err := p.load(answer)
+		if err != nil || c.SampleRateMillihertz != 7000 {
 			t.Errorf("answer %d: the rate is %d mHz (%v), want 7000", i, c.SampleRateMillihertz, err)
+		}
+		r, err := UpdateRegistration(t.Context(), p.dir, c)
+		must(t, err)
+		if r.Unconfirmed != (i > 0) {
+			t.Errorf("answer %d: Unconfirmed is %t", i, r.Unconfirmed)
 		}
 	}
 }

@@ -68,7 +68,7 @@ func (m *MeterFlags) registration(ctx context.Context, id string) (*meter.Regist
 		return nil, err
 	}
 	r, err := meter.UpdateRegistration(ctx, dir, config)
-	if err == nil && r.Statements == 0 {
+	if err == nil && r.Unconfirmed {
 		err = m.refresh(ctx, dir, r)
 	}
 	if err != nil {
@@ -81,8 +81,8 @@ func (m *MeterFlags) registration(ctx context.Context, id string) (*meter.Regist
 // refreshTimeout is how long a meter waits for a replica before it measures without one.
 const refreshTimeout = 3 * time.Second
 
-// refresh updates a file from "lacre meter register" that no gateway has proven, as in a network of an earlier
-// release. If no replica responds, the file is left unchanged.
+// refresh updates a stored registration that no gateway has confirmed, as in a network of an earlier release. If no
+// replica responds, the file is left unchanged.
 func (m *MeterFlags) refresh(ctx context.Context, dir string, r *meter.Registration) error {
 	if n, err := m.Network(); err != nil || n == nil || m.Server != "" { // --server is a gateway here
 		return nil // the code that needs the network reports the error.
