@@ -271,6 +271,10 @@ func writeNotices(ctx context.Context, a *base.App, w *noticeWriter, list []list
 	if w.reissue || counts[statusReissued] > 0 {
 		total += fmt.Sprintf(", %d reissued", counts[statusReissued])
 	}
+	if w.exposed > 0 {
+		a.Say("warning: case files from an earlier run contain a module that is now withheld (%d in all): write notices "+
+			"that you have not sent yet to a new folder", w.exposed)
+	}
 	a.Say("notices in %s: %s", w.dir, total)
 	if unreached != nil {
 		return &base.ExitError{Code: exit, Err: unreached}

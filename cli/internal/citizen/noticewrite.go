@@ -47,6 +47,7 @@ type noticeWriter struct {
 	options     receiptcheck.Options     // has those authorities
 	modules     map[digest.Digest][]byte // given by --module
 	fetchModule base.ModuleFetcher       // may be nil
+	exposed     int                      // the number of case files that keep a withheld module from an earlier run
 
 	// Once a node is unreachable, later rows fail at once with the same error, and do not wait for the timeout again.
 	replicaLost, gatewayLost error
@@ -205,6 +206,9 @@ func (w *noticeWriter) addCase(ctx context.Context, n *noticeDraft, earlier *rec
 	module := moduleOf(checked)
 	if n.confidential {
 		module = nil
+		if earlier != nil && earlier.Entries[receiptcheck.CaseModule] != nil {
+			w.exposed++
+		}
 	}
 	n.files[caseFile], err = packCase(n.file(), module, n.files[reportFile], earlier)
 	return err
