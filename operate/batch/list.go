@@ -204,6 +204,10 @@ func flatten(text string) []field {
 			continue
 		}
 		if strings.HasPrefix(above[0], "parameters") {
+			if i := strings.LastIndex(plain, ": "); i >= 0 { // the name may contain colons
+				name = plain[:i]
+				value = strings.TrimSpace(plain[i+1:])
+			}
 			value, _, _ = strings.Cut(value, " (")
 			if slices.Contains(fieldLabels, name) {
 				name = parameterPrefix + name

@@ -60,8 +60,10 @@ func (l *line) expandParameters(wanted []string) {
 	if all.text == "" || all.unused {
 		return
 	}
-	for item := range strings.SplitSeq(all.text, ";") {
-		name, text, _ := strings.Cut(item, ":")
+	for rest := all.text; rest != ""; {
+		var item string
+		item, rest = cutAfterName(strings.TrimSpace(rest), ";", wanted)
+		name, text := cutAfterName(item, ":", wanted)
 		name = parameterColumn(strings.TrimSpace(name))
 		text = strings.TrimSpace(text)
 		switch {
@@ -76,6 +78,18 @@ func (l *line) expandParameters(wanted []string) {
 				number: !strings.Contains(number, ",") && !strings.HasSuffix(number, "0")}
 		}
 	}
+}
+
+// cutAfterName is like strings.Cut, but skips a leading name of a column, which may itself contain the separator.
+func cutAfterName(text, separator string, columns []string) (before, after string) {
+	skipped := 0
+	for _, name := range columns {
+		if rest, ok := strings.CutPrefix(text, name); ok && strings.HasPrefix(rest, ":") {
+			skipped = max(skipped, len(name))
+		}
+	}
+	before, after, _ = strings.Cut(text[skipped:], separator)
+	return text[:skipped] + before, after
 }
 
 // moduleText returns the text that identifies a line's module. A listing has both a name and a digest,

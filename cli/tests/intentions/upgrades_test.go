@@ -33,7 +33,8 @@ const (
 var (
 	upgradeWays = []string{byCommand, byForm, byTable, byExport, byCorrection}
 	// plainNames are names of parameters that can head a column. The built-in speed module has a default for the last.
-	plainNames = []string{"pulse_volume", "expansion", "K", "k", "offset (raw)", "Dichte 15 °C", "effective_loop_length"}
+	plainNames = []string{"pulse_volume", "ratio a:b; dry", "K", "k", "offset (raw)", "Dichte 15 °C",
+		"effective_loop_length"}
 	// takenNames also mean something else in a table or a review.
 	takenNames = []string{"rate", "seal", "distance", "spacing", "lane", "version"}
 )
