@@ -73,7 +73,7 @@ func usesBuiltIn(day *Day, meter string) bool {
 	})
 }
 
-// isOlder reports whether an existing file's content is what an older release would have written instead of the newer
+// isOlder reports whether an older release would have written an existing file's content instead of the newer
 // content. Those releases counted refusals by their codes alone, and the oldest listed no objections.
 func isOlder(name string, found, newer []byte) bool {
 	matches := func(file any) bool {

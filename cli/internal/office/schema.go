@@ -29,7 +29,7 @@ func (f *form) followsSchema() bool {
 	return slices.ContainsFunc(f.fields, func(in field) bool { return in.Type == schemaFields.Type })
 }
 
-// A selection is what decides the fields of a form.
+// A selection determines the fields of a form.
 type selection struct {
 	module  typeapproval.Module // zero if the user has yet to choose one
 	current []approval.Value    // the parameters that the form starts from
