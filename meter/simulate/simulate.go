@@ -42,6 +42,9 @@ func NewPace(m *meter.Registration) *Pace {
 	return &Pace{joined: err == nil && i.Joined, rate: float64(m.SampleRateMillihertz) / 1000}
 }
 
+// Join makes the recordings contiguous, whatever the meter's instrument.
+func (p *Pace) Join() { p.joined = true }
+
 // Next returns the start and the duration of the next recording. The duration is 0 unless recordings are contiguous.
 func (p *Pace) Next(samples int) (time.Time, time.Duration) {
 	if !p.joined {

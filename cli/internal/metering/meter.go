@@ -27,7 +27,8 @@ type MeterFlags struct {
 	Trust base.TrustFlags
 	dir   string
 
-	current *meter.Registration // cached by the method registration
+	consecutive bool                // each recording begins where the previous one ends
+	current     *meter.Registration // cached by the method registration
 }
 
 // Flags declares --dir and the flags that name the network.

@@ -27,6 +27,10 @@ Values are scaled and rounded to 16 bits. --rate must be the meter's registered
 rate, because recordings are not resampled. meter/testdata/example.csv is an
 example.
 
+Each recording is dated when it is signed. For a meter that measures without a
+pause, such as a heat meter, give --consecutive. The built-in energy meter does
+not need that flag.
+
 A table of intervals is split into samples of at most 24 intervals. Intervals
 that are already signed are skipped, so a longer export adds only what is new.
 Rows that the module will refuse go into separate samples.
@@ -63,6 +67,8 @@ sends the sample again.`,
 	r.Flags(c.Flags(), "file of one recording (repeat)", "rows per second, in Hz")
 	r.TableFlags(c.Flags())
 	a.Zone.Register(c.Flags(), base.ZoneOfTables)
+	c.Flags().BoolVar(&m.consecutive, "consecutive", false,
+		"begin each recording where the previous one ends, and send them in real time")
 	base.DurationVar(c.Flags(), &timeout, "timeout", time.Minute, "how long to wait for the receipts")
 	return c
 }
@@ -84,6 +90,9 @@ func (m *MeterFlags) recordings(ctx context.Context, a *base.App, r *base.Record
 		r.Valued = true
 		vectors, err = r.Read(a)
 		return vectors, r.Files, err
+	}
+	if m.consecutive {
+		return nil, nil, base.Usage("a table of intervals has its own times: leave out --consecutive")
 	}
 	tables, err := r.ReadCounts(a)
 	if err != nil {

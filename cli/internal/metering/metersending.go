@@ -140,6 +140,9 @@ func (m *MeterFlags) record(ctx context.Context, opened *meter.Meter, s *meter.R
 	error) {
 	sent := make([]SentSample, 0, n)
 	pace := simulate.NewPace(s)
+	if m.consecutive {
+		pace.Join()
+	}
 	signed, err := m.journalOf(s)
 	if err != nil {
 		return nil, err
