@@ -90,6 +90,9 @@ func Check(ctx context.Context, module []byte, schema *approval.Schema, fuelLimi
 	case r.Measured > 0:
 		r.Detail = fmt.Sprintf("%d runs gave %d values, %d refusals and %d failures, all defined by the schema",
 			r.Runs, r.Measured, r.Refused, r.Failed)
+		if r.Failed > 0 {
+			r.Detail += " (a failure is a test signal that exceeds the module's capacity or fuel, or causes a trap)"
+		}
 	case r.Failed == r.Runs:
 		r.Verdict, r.Detail = receipt.Undecidable, fmt.Sprintf("all %d runs crashed or used up the fuel limit of %d",
 			r.Runs, fuelLimit)
