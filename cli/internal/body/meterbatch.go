@@ -33,6 +33,7 @@ type meterBatch struct {
 	keygen         bool
 	dateOrder      string
 	forAll, ignore []string
+	at             string
 	columns        []string
 	directory      func() (*netdir.Network, error) // calls target.network once
 }
@@ -74,6 +75,7 @@ wrong, such as one certificate for two meters, it asks for confirmation.`,
 	m.Flags(c)
 	f := c.Flags()
 	f.StringArrayVar(&m.forAll, "for-all", nil, "default for a column, as COLUMN=VALUE (repeat)")
+	f.StringVar(&m.at, "at", "", "short for --for-all at=`TIME`")
 	f.StringArrayVar(&m.ignore, "ignore", nil, "column to leave out (repeat)")
 	f.StringArrayVar(&m.columns, "column", nil, "what a heading means, as HEADING=COLUMN (repeat)")
 	f.StringVar(&m.dateOrder, "date-order", "", `"day-first" or "month-first" (default: from the file)`)
@@ -89,6 +91,9 @@ wrong, such as one certificate for two meters, it asks for confirmation.`,
 func runMeterBatch(ctx context.Context, a *base.App, m *meterBatch, change, table string) error {
 	m.directory = sync.OnceValues(m.Network)
 	d := drafting.Batch{Change: change, Name: table, Keys: m.keys, ForAll: map[string]string{}, Ignore: m.ignore}
+	if m.at != "" {
+		d.ForAll["at"] = m.at
+	}
 	for _, given := range m.forAll {
 		column, value, ok := strings.Cut(given, "=")
 		if !ok {
