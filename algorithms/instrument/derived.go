@@ -14,7 +14,7 @@ func For(d schema.Definition) (*Instrument, *Module) {
 		m.PerMeter = append(m.PerMeter, f.Name)
 	}
 	i := &Instrument{Modules: []Module{m}, Simulator: NoSimulator, TypeTest: NoTypeTest}
-	return i, i.Current()
+	return i, &i.Modules[0]
 }
 
 // OnRoad reports whether the module measures the speed of traffic, so that its meters belong to lanes.

@@ -56,7 +56,7 @@ func Module(d schema.Definition) []byte {
 	return m.Encode()
 }
 
-var vocabulary = regexp.MustCompile(`(?i).{0,40}(^|[^\pL\d])(` +
+var vocabulary = regexp.MustCompile(`(?i).{0,40}(\A|[^\pL\d])(` +
 	`loops?|vehicles?|cars?|lorries|speed(s|ing)?|km/h|lanes?|drivers?|radar(es)?|road(s|side)?|traffic|plates?|` +
 	`electric(ity)?|charging|laços?|veículos?|carros?|caminhões|velocidades?|faixas?|motoristas?|trânsito|tráfego|` +
 	`placas?|eletricidade|recargas?)($|[^\pL\d]).{0,40}`)
