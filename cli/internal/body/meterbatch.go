@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -33,7 +34,7 @@ type meterBatch struct {
 	keygen         bool
 	dateOrder      string
 	forAll, ignore []string
-	at             string
+	at             time.Time
 	columns        []string
 	directory      func() (*netdir.Network, error) // calls target.network once
 }
@@ -75,7 +76,7 @@ wrong, such as one certificate for two meters, it asks for confirmation.`,
 	m.Flags(c)
 	f := c.Flags()
 	f.StringArrayVar(&m.forAll, "for-all", nil, "default for a column, as COLUMN=VALUE (repeat)")
-	f.StringVar(&m.at, "at", "", "short for --for-all at=`TIME`")
+	base.TimeVar(f, &m.at, "at", "short for --for-all at=TIME")
 	f.StringArrayVar(&m.ignore, "ignore", nil, "column to leave out (repeat)")
 	f.StringArrayVar(&m.columns, "column", nil, "what a heading means, as HEADING=COLUMN (repeat)")
 	f.StringVar(&m.dateOrder, "date-order", "", `"day-first" or "month-first" (default: from the file)`)
@@ -91,8 +92,8 @@ wrong, such as one certificate for two meters, it asks for confirmation.`,
 func runMeterBatch(ctx context.Context, a *base.App, m *meterBatch, change, table string) error {
 	m.directory = sync.OnceValues(m.Network)
 	d := drafting.Batch{Change: change, Name: table, Keys: m.keys, ForAll: map[string]string{}, Ignore: m.ignore}
-	if m.at != "" {
-		d.ForAll["at"] = m.at
+	if !m.at.IsZero() {
+		d.ForAll["at"] = m.at.Format(time.RFC3339Nano)
 	}
 	for _, given := range m.forAll {
 		column, value, ok := strings.Cut(given, "=")
