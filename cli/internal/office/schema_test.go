@@ -22,7 +22,6 @@ import (
 // startEmpty runs an office on a new network without approvals.
 func startEmpty(t *testing.T) (*examiner, *devnet.Network) {
 	t.Helper()
-	testtier.Integration(t)
 	n, err := devnet.Create(filepath.Join(t.TempDir(), "network"), devnet.DefaultShape(), time.Now())
 	check(t, err)
 	stop, err := n.Start(context.Background(), slog.New(slog.DiscardHandler))
@@ -77,6 +76,7 @@ func pumpWith(more ...string) []string {
 }
 
 func TestFormsFollowAModuleThroughAnUpgrade(t *testing.T) {
+	testtier.Integration(t)
 	e, n := startEmpty(t)
 	versions := stranger.Versions("energy")
 	first := e.approveSchema(n, versions[0])
@@ -113,6 +113,7 @@ func TestFormsFollowAModuleThroughAnUpgrade(t *testing.T) {
 }
 
 func TestAParameterMayHaveAnyName(t *testing.T) {
+	testtier.Integration(t)
 	e, n := startEmpty(t)
 	d := stranger.Versions("heat")[0]
 	d.Parameters = []schema.Field{{Name: "rate", Unit: "L/s"}, {Name: "seal", Unit: "T"}, {Name: "k", Unit: "J/(kg K)"},
@@ -127,6 +128,7 @@ func TestAParameterMayHaveAnyName(t *testing.T) {
 }
 
 func TestFormsOfBuiltInInstruments(t *testing.T) {
+	testtier.Integration(t)
 	e, n := startEmpty(t)
 	for name, label := range map[string]string{"speed": "Lane", "interval": "meter_constant (imp/kWh)",
 		"ocmf": "Charging station's public key"} {
