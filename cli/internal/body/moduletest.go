@@ -79,7 +79,7 @@ a value to compare, or a criterion was inconclusive.`,
   lacre module test --full --state cells.jsonl --out report.json --html report.html
   lacre module test speed.wasm --passes 10 --json
   lacre module test radar.wasm --schema radar.json --fuel-limit 5000000 --recording passage.csv --rate 1000
-  lacre module test pump.wasm lab/ --schema pump.json --rate 10 --scale 1 --reference lab/prover.csv --permissible 0.5% --uncertainty 0.05% --out report.json
+  lacre module test pump.wasm lab/ --schema pump.json --rate 10 --scale 1 --reference prover.csv --permissible 0.5%
   lacre module test --pass free-2ch/1000Hz/2m/80kmh/17`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) > 1 && m.schema+m.reference == "" {
