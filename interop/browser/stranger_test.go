@@ -15,8 +15,8 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
-	"github.com/lacre-metrology/lacre/cli/tests/stranger"
 	"github.com/lacre-metrology/lacre/interop/browser"
+	"github.com/lacre-metrology/lacre/testbed/stranger"
 )
 
 // A tour reads every surface of a network whose only instrument is another manufacturer's.

@@ -12,11 +12,11 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
-	"github.com/lacre-metrology/lacre/cli/tests/stranger"
 	"github.com/lacre-metrology/lacre/core/digest"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
+	"github.com/lacre-metrology/lacre/testbed/stranger"
 )
 
 // startEmpty runs an office on a new network without approvals.

@@ -11,9 +11,9 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
-	"github.com/lacre-metrology/lacre/cli/tests/stranger"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/testbed/stranger"
 )
 
 // This file runs the model on instruments that are not built in, with generated schemas.
