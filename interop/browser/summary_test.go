@@ -127,7 +127,7 @@ func TestEveryReviewBeginsWithItsSummary(t *testing.T) {
 	for _, c := range []struct{ form, values, english, portuguese string }{
 		{"verified", "certificate=K-2|from=" + day(1) + "|until=" + day(13), `certificate "K-2"`, `certificado "K-2"`},
 		{"parameters", "spacing=2500|seal=4712", `Sensor spacing goes from 2.1 m to 2.5 m|"4711" to "4712"|Effective from`,
-			"Distância entre sensores passa de 2,1 m para 2,5 m"},
+			"Distância entre sensores passa de 2,1 m para 2,5 m"}, //nolint:misspell // Portuguese.
 		//nolint:misspell // Portuguese.
 		{"decommission", "reason=removed", "permanently|(none)", "definitivo|(nenhuma)"},
 		{"key-compromised", "reason=stolen", "(7 in all)|cannot be undone", "(7 ao todo)|Não é possível desfazer"},
@@ -153,6 +153,7 @@ func TestEveryReviewBeginsWithItsSummary(t *testing.T) {
 
 	r.opens(r.drafts("meter", "correct", "km-41", "--parameter", "channel_spacing=2 m", "--reason",
 		"the loops are 2 m apart", "--out"))
+	//nolint:misspell // Portuguese.
 	r.begins("Sensor spacing was recorded as 2.1 m, but the right value is 2 m|(7 in all)",
 		"Distância entre sensores consta como 2,1 m, mas o valor correto é 2 m|(7 ao todo)")
 	if !browser.Value[bool](r.Page, `!!document.querySelector("details:not([open]) table.each")`) {
