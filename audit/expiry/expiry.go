@@ -22,6 +22,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 )
 
 // Ledger holds the inputs of a draft: a certified state, and a replica that can
@@ -53,9 +54,10 @@ type Block struct {
 func Draft(ctx context.Context, l *Ledger, o Order, issuedAt time.Time) (*recordv1.RawVectorExpiry, *Block, error) {
 	retention := l.Config.Message.GetLimits().GetRawVectorRetentionNano()
 	if retention == 0 {
-		return nil, nil, fmt.Errorf("configuration %d sets no retention, so raw vectors are kept forever\n       "+
-			"Remedy: set a retention first, with \"lacre network change draft --limit raw-vector-retention=DURATION\"",
+		err := fmt.Errorf("configuration %d sets no retention, so raw vectors are kept forever",
 			l.Config.Message.GetHeader().GetSequence())
+		return nil, nil, remedy.With(err,
+			`set a retention first, with "lacre network change draft --limit raw-vector-retention=DURATION"`)
 	}
 	newest, err := state.NewestExpiry(l.View)
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/daily"
 	"github.com/lacre-metrology/lacre/internal/portable"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
@@ -92,9 +93,13 @@ func (d *Directory) Next() (next time.Time, kept []byte, err error) {
 type OtherFileError struct{ File string }
 
 func (e *OtherFileError) Error() string {
-	return fmt.Sprintf("%s differs from the file generated from the ledger, but a closed day never changes: either "+
-		"the file was modified, or there are two ledgers\n       Remedy: keep the directory as it is, compare it with "+
-		"another observer's (lacre daily check), and write to a new one", e.File)
+	return remedy.Text(e.File+" differs from the file generated from the ledger, but a closed day never changes: "+
+		"either the file was modified, or there are two ledgers", e.Remedy())
+}
+
+// Remedy returns what the observer should do.
+func (*OtherFileError) Remedy() string {
+	return "keep the directory as it is, compare it with another observer's (lacre daily check), and write to a new one"
 }
 
 // Write stores a day. If a closed day already exists, Write compares the files

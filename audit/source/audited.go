@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
 
@@ -33,8 +34,8 @@ func AuditDirectory(ctx context.Context, dir, cold string, o audit.Options, reha
 		return outcome, nil
 	}
 	if err != nil {
-		return outcome, fmt.Errorf("%w\n       Remedy: give the data directory of a replica, and stop the replica or "+
-			"copy the directory first", err)
+		return outcome, remedy.With(err, "give the data directory of a replica, and stop the replica or "+
+			"copy the directory first")
 	}
 	defer func() { err = errors.Join(err, archive.Close()) }()
 	if outcome.Storage, err = archive.Verify(ctx, rehashed); err != nil {

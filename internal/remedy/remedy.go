@@ -9,24 +9,32 @@ import (
 	"strings"
 )
 
-// Error is an error that has a remedy. Its Error method returns the result of [Text].
+// Separator precedes the remedy in the text of an error.
+const Separator = ". Remedy: "
+
+// Error is an error that has a remedy. Its Error method should return the result of [Text].
 type Error interface {
 	error
-	// Remedy returns what the user should do, in the imperative and without layout.
+	// Remedy returns what the user should do, without layout.
 	Remedy() string
 }
 
-// Text returns the text of an [Error] with the given cause and remedy.
+// Text returns the text of an error with the given cause and remedy.
 func Text(cause, remedy string) string {
-	return cause + clause(remedy)
+	return cause + Separator + remedy
 }
 
-func clause(remedy string) string {
-	return ". Remedy: " + remedy
-}
-
-// With returns an [Error] that wraps err. It returns nil if err is nil.
+// With returns an [Error] that wraps err, or nil if err is nil. If err is a refusal, the general remedy of its reason
+// (docs/reference/errors.md) applies too.
 func With(err error, remedy string) error {
+	if err == nil {
+		return nil
+	}
+	return &wrapper{err: err, remedy: remedy, keepsGeneral: true}
+}
+
+// Instead is like [With], for a refusal whose general remedy would mislead the user.
+func Instead(err error, remedy string) error {
 	if err == nil {
 		return nil
 	}
@@ -34,8 +42,9 @@ func With(err error, remedy string) error {
 }
 
 type wrapper struct {
-	err    error
-	remedy string
+	err          error
+	remedy       string
+	keepsGeneral bool
 }
 
 func (w *wrapper) Error() string  { return Text(w.err.Error(), w.remedy) }
@@ -45,32 +54,46 @@ func (w *wrapper) Remedy() string { return w.remedy }
 // Split returns the text of err without its remedies, and the distinct remedies of every [Error] that err wraps or
 // joins, innermost first. A remedy that arrived as text, such as from another process, stays in the cause.
 func Split(err error) (cause string, remedies []string) {
-	remedies = appendRemedies(nil, err)
+	for _, found := range findAll(err) {
+		if !slices.Contains(remedies, found.Remedy()) {
+			remedies = append(remedies, found.Remedy())
+		}
+	}
 
 	// One remedy may begin with another, so the longer ones are removed first.
 	longestFirst := slices.Clone(remedies)
 	slices.SortFunc(longestFirst, func(a, b string) int { return len(b) - len(a) })
 	cause = err.Error()
 	for _, remedy := range longestFirst {
-		cause = strings.ReplaceAll(cause, clause(remedy), "")
+		cause = strings.ReplaceAll(cause, Separator+remedy, "")
 	}
 	return cause, remedies
 }
 
-// appendRemedies appends the remedies of err that are not yet in the list.
+// ReplacesGeneral reports whether err has a remedy that replaces the general remedy of its reason. Every [Error] does,
+// except those that [With] returns.
+func ReplacesGeneral(err error) bool {
+	return slices.ContainsFunc(findAll(err), func(found Error) bool {
+		w, isWrapper := found.(*wrapper)
+		return !isWrapper || !w.keepsGeneral
+	})
+}
+
+// findAll returns every [Error] in the tree of err, innermost first.
 //
-//nolint:errorlint // errors.As stops at the first match, but this function visits the whole tree.
-func appendRemedies(list []string, err error) []string {
+//nolint:errorlint // errors.As stops at the first match.
+func findAll(err error) []Error {
+	var found []Error
 	switch err := err.(type) {
 	case interface{ Unwrap() error }:
-		list = appendRemedies(list, err.Unwrap())
+		found = findAll(err.Unwrap())
 	case interface{ Unwrap() []error }:
 		for _, joined := range err.Unwrap() {
-			list = appendRemedies(list, joined)
+			found = append(found, findAll(joined)...)
 		}
 	}
-	if own, ok := err.(Error); ok && !slices.Contains(list, own.Remedy()) {
-		list = append(list, own.Remedy())
+	if own, ok := err.(Error); ok {
+		found = append(found, own)
 	}
-	return list
+	return found
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/platform/outcome"
 )
@@ -63,11 +64,13 @@ func (e *RefusedError) Error() string {
 		return fmt.Sprintf("the ledger would refuse %d of %d statements, and nothing was submitted:%s",
 			len(e.Faults), e.Of, &b)
 	}
-	if why := reason.Of(e); why != reason.Overlapping && why != reason.OutOfSequence { // these are permanent
-		b.WriteString("\n       Submit the same file again after you have fixed the cause; no statement is recorded twice")
-	}
-	return fmt.Sprintf("%d of %d statements are on the ledger, %d refused and %d not submitted:%s",
+	text := fmt.Sprintf("%d of %d statements are on the ledger, %d refused and %d not submitted:%s",
 		e.Submitted, e.Of, len(e.Faults), e.Of-e.Submitted-len(e.Faults), &b)
+	if why := reason.Of(e); why == reason.Overlapping || why == reason.OutOfSequence { // these are permanent
+		return text
+	}
+	return remedy.Text(text,
+		"Submit the same file again after you have fixed the cause; no statement is recorded twice")
 }
 
 // Unwrap returns the error of each refused statement.

@@ -22,6 +22,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/platform/bucket"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -80,8 +81,8 @@ func (x *examination) localCold(n *node) {
 // localEvidence checks a gateway's evidence store.
 func (x *examination) localEvidence(n *node) {
 	if err := n.evidenceNote.Check(n.evidence); errors.Is(err, mounted.ErrAbsent) {
-		cause, remedy, _ := strings.Cut(err.Error(), "\n       Remedy: ")
-		x.add(n.ID, "evidence", Fail, remedy, "%s", cause)
+		cause, remedies := remedy.Split(err)
+		x.add(n.ID, "evidence", Fail, strings.Join(remedies, "; "), "%s", cause)
 		return
 	}
 	if usable := x.localStore(n.ID, "evidence", n.evidence, true); !usable || strings.Contains(n.evidence, "://") {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 )
 
 // leastForBFT is 3F+1 for F = 1. Fewer replicas cannot tolerate a Byzantine one.
@@ -14,9 +15,9 @@ func CheckOrdering(engine notation.Engine, replicas int) error {
 	if engine != notation.BFT || replicas >= leastForBFT {
 		return nil
 	}
-	return fmt.Errorf("ordering bft with %d replicas, want %d or more: fewer cannot tolerate a dishonest replica, and "+
-		"raft gives the same guarantees at less cost\n       Remedy: let more organisations run a replica, or choose "+
-		"--ordering raft", replicas, leastForBFT)
+	err := fmt.Errorf("ordering bft with %d replicas, want %d or more: fewer cannot tolerate a dishonest replica, and "+
+		"raft gives the same guarantees at less cost", replicas, leastForBFT)
+	return remedy.With(err, "let more organisations run a replica, or choose --ordering raft")
 }
 
 // OrderingText returns one line that names the ordering engine and describes what a Byzantine replica can

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+
+	"github.com/lacre-metrology/lacre/internal/remedy"
 )
 
 const (
@@ -89,16 +91,16 @@ type Unusable struct {
 }
 
 func (u *Unusable) Error() string {
-	return fmt.Sprintf("%s: %v\n       Remedy: %s", u.What, u.Cause, u.Remedy)
+	return remedy.Text(fmt.Sprintf("%s: %v", u.What, u.Cause), u.Remedy)
 }
 
 func (u *Unusable) Unwrap() error { return u.Cause }
 
 func unusable(what string, cause error) error {
-	return &Unusable{What: what, Cause: cause, Remedy: remedy(cause)}
+	return &Unusable{What: what, Cause: cause, Remedy: remedyFor(cause)}
 }
 
-func remedy(err error) string {
+func remedyFor(err error) string {
 	var (
 		authority x509.UnknownAuthorityError
 		name      *net.DNSError

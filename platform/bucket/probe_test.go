@@ -58,7 +58,7 @@ func TestProbeNamesTheCause(t *testing.T) {
 			if err == nil || c.want != nil && !errors.Is(err, c.want) {
 				t.Fatalf("%v, want %v", err, c.want)
 			}
-			if !strings.Contains(err.Error(), c.says) || !strings.Contains(err.Error(), "\n       Remedy: ") {
+			if !strings.Contains(err.Error(), c.says) || !strings.Contains(err.Error(), ". Remedy: ") {
 				t.Errorf("%v, want %q and a remedy in it", err, c.says)
 			}
 			for _, secret := range []string{"hunter2", "a secret", buckettest.AccessKey, "region=eu"} {
@@ -79,7 +79,7 @@ func TestNoDirectoryCanBeMadeBelowAFile(t *testing.T) {
 	below := filepath.Join(file, "evidence")
 	_, err := bucket.Open(below)
 	for when, err := range map[string]error{"opened": err, "looked at": bucket.Examine(t.Context(), below, true)} {
-		if err == nil || !strings.Contains(err.Error(), "\n       Remedy: correct the path") {
+		if err == nil || !strings.Contains(err.Error(), ". Remedy: correct the path") {
 			t.Errorf("%s: %v, want a remedy that speaks of the path", when, err)
 		}
 	}

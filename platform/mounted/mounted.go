@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
@@ -52,8 +53,9 @@ func (n Note) Check(location string) error {
 func (n Note) Present(claim string) error {
 	_, err := os.Stat(claim) //nolint:gosec // the path is from the gateway's own note.
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s is missing: %w\n       Remedy: mount the disk, or restore the directory from its copy. "+
-			"To begin with an empty store instead, delete %s and restart the gateway", claim, ErrAbsent, n)
+		return remedy.With(fmt.Errorf("%s is missing: %w", claim, ErrAbsent),
+			"mount the disk, or restore the directory from its copy. "+
+				"To begin with an empty store instead, delete "+string(n)+" and restart the gateway")
 	}
 	return err
 }

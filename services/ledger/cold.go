@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	stores "github.com/lacre-metrology/lacre/platform/bucket"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/cold"
@@ -109,7 +110,7 @@ func (l *localLedger) watchCold(ctx context.Context, bucket *cold.Bucket, delete
 		case ctx.Err() != nil:
 		case first && errors.As(err, new(*durable.ForeignError)):
 			// With expiry.delete_cold, this replica would delete data that the other still keeps there.
-			check.refusal = fmt.Errorf("cold storage: %w\n       Remedy: give each replica a separate cold.store", err)
+			check.refusal = remedy.With(fmt.Errorf("cold storage: %w", err), "give each replica a separate cold.store")
 		case first && errors.Is(err, stores.ErrRetained):
 			check.refusal = err
 		case err != nil:

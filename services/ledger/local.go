@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/registry"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/certify"
@@ -78,11 +79,12 @@ func openLedger(
 		return nil, err
 	}
 	if n := l.store.ColdSegments(); n > 0 && l.bucket == nil {
-		return nil, fmt.Errorf("raw vectors of %d segments are in cold storage, and none is configured\n       Remedy: "+
-			"set cold.store", n)
+		err := fmt.Errorf("raw vectors of %d segments are in cold storage, and none is configured", n)
+		return nil, remedy.With(err, "set cold.store")
 	}
 	if n := l.store.ColdRecords(); n > 0 && l.bucket == nil {
-		return nil, fmt.Errorf("%d records are in cold storage, and none is configured\n       Remedy: set cold.store", n)
+		err := fmt.Errorf("%d records are in cold storage, and none is configured", n)
+		return nil, remedy.With(err, "set cold.store")
 	}
 	config, err := state.GetConfig(l.store)
 	if err != nil {

@@ -23,6 +23,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/tlog"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 )
@@ -91,8 +92,8 @@ func LoadOrCreateOrdered(dir string, engine *notation.Engine, now time.Time) (n 
 		return n, true, err
 	}
 	if err == nil && engine != nil && *engine != n.Ordering {
-		err = fmt.Errorf("the network in %s is ordered by %v, and keeps its engine\n"+
-			"       Remedy: choose another directory for one that is ordered by %v", dir, n.Ordering, *engine)
+		err = fmt.Errorf("the network in %s is ordered by %v, and keeps its engine", dir, n.Ordering)
+		err = remedy.With(err, fmt.Sprintf("choose another directory for one that is ordered by %v", *engine))
 	}
 	return n, false, err
 }

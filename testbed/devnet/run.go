@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -60,9 +61,8 @@ func (n *Network) Run(ctx context.Context, log *slog.Logger) (err error) {
 			if err != nil {
 				err = fmt.Errorf("node %s: %w", node.ID, err)
 				if errors.Is(err, syscall.EADDRINUSE) {
-					err = fmt.Errorf(
-						"%w\n       Remedy: stop the program that listens there; a copy of a network has the ports "+
-							"and keys of the original, so run only one of them at a time", err)
+					err = remedy.With(err, "stop the program that listens there; a copy of a network has the ports "+
+						"and keys of the original, so run only one of them at a time")
 				}
 				for _, o := range slices.Backward(opened) {
 					err = errors.Join(err, o.Close())

@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 )
 
 // NewDaily returns the command "lacre daily".
@@ -226,7 +227,7 @@ func runDailyCheck(ctx context.Context, a *base.App, r *dailyRun, dir string) er
 	}
 	d, err := indexer.OpenDirectory(dir, false)
 	if err != nil {
-		return fmt.Errorf("%w\n       Remedy: give the directory that \"lacre daily write\" created, or a copy of it", err)
+		return remedy.With(err, "give the directory that \"lacre daily write\" created, or a copy of it")
 	}
 	spans := d.Index().Spans
 	if len(spans) == 0 {
@@ -322,7 +323,7 @@ DAY defaults to the newest closed day.`,
 			files := daily.Open(os.DirFS(args[0]))
 			index, err := files.Index()
 			if err != nil {
-				return fmt.Errorf("%w\n       Remedy: give the directory that \"lacre daily write\" created", err)
+				return remedy.With(err, "give the directory that \"lacre daily write\" created")
 			}
 			if len(args) == 1 {
 				if len(index.Spans) == 0 {

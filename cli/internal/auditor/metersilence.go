@@ -3,6 +3,7 @@ package auditor
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 )
 
 // silenceRun holds the flags of "meter silence".
@@ -112,8 +114,9 @@ func runSilence(ctx context.Context, a *base.App, r *silenceRun) error {
 	}
 	verdict, behind := answer.Verdict(time.Now(), r.longer)
 	if verdict == receipt.Undecidable {
-		a.Say("this is true as of %s, %v ago; nothing is known about the time since\n       Remedy: ask another "+
-			"replica, or give the data directory of one that is not behind", answer.AsOf, behind.Round(time.Second))
+		stale := fmt.Sprintf("this is true as of %s, %v ago; nothing is known about the time since",
+			answer.AsOf, behind.Round(time.Second))
+		a.Say("%s", remedy.Text(stale, "ask another replica, or give the data directory of one that is not behind"))
 	}
 	return base.Exit(base.ExitOf(verdict))
 }

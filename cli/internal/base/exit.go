@@ -6,13 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/platform/cause"
-	"github.com/lacre-metrology/lacre/platform/rpcerror"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
@@ -101,18 +98,14 @@ func Usage(format string, args ...any) error {
 	return &ExitError{Code: ExitUsage, Err: fmt.Errorf(format, args...)}
 }
 
-const unreachedRemedy = `check that the network is running: "lacre dev" continues a development network, "lacre doctor"
-       checks every node. Check --server and --spki, and that this machine can reach the address. --timeout
-       sets how long to wait.`
-
-// Finish prints an error, followed by its remedy if the table of reasons has one. It returns the exit code.
+// Finish prints err with its remedies, and returns the exit code.
 func Finish(stderr io.Writer, err error) int {
 	if err == nil {
 		return ExitOK
 	}
 	code := ExitFailed
 	var coded *ExitError
-	switch why := reason.Of(err); {
+	switch {
 	case errors.As(err, &coded):
 		code = coded.Code
 		if coded.Err == nil {
@@ -127,43 +120,15 @@ func Finish(stderr io.Writer, err error) int {
 		return ExitInterrupted
 	case errors.As(err, new(*userfile.ChangedError)):
 		code = ExitUndecidable
-	case why == reason.DataLoss:
+	case reason.Of(err) == reason.DataLoss:
 		code = ExitDataLoss
 	}
-	io.WriteString(stderr, Plain(fmt.Sprintf("lacre: %v\n", err))) //nolint:errcheck // there is nowhere else to say it.
-	var own interface {
-		error
-		Remedy() string
-	}
-	if errors.As(err, &own) {
-		fmt.Fprintf(stderr, "       Remedy: %s\n", own.Remedy()) //nolint:errcheck // as above.
-	} else if entry, ok := rpcerror.Lookup(reason.Of(err)); ok {
-		fmt.Fprintf(stderr, "       %s\n       Remedy: %s\n", entry.Meaning, entry.Remedy) //nolint:errcheck // as above.
-	}
-	if why, remedy := behind(err); remedy != "" {
-		if why != "" && !strings.Contains(err.Error(), why) {
-			fmt.Fprintf(stderr, "       %s\n", Plain(why)) //nolint:errcheck // as above.
-		}
-		fmt.Fprintf(stderr, "       Remedy: %s\n", Plain(remedy)) //nolint:errcheck // as above.
-	}
+	text := explain(err)
 	if code == ExitUsage {
-		fmt.Fprintln(stderr, "       The command's --help shows examples.") //nolint:errcheck // as above.
+		text += nextLine + "The command's --help shows examples."
 	}
+	io.WriteString(stderr, "lacre: "+Plain(text)+"\n") //nolint:errcheck // there is nowhere else to say it.
 	return code
-}
-
-// behind returns the operating system or network failure that caused err, and a remedy.
-func behind(err error) (why, remedy string) {
-	found, known := cause.Of(err)
-	switch {
-	case !Unreached(err):
-		return found.What, found.Remedy
-	case !known:
-		return "", unreachedRemedy
-	case found.Lasting:
-		return found.What, found.Remedy
-	}
-	return found.What, found.Remedy + ".\n       \"lacre dev\" continues a development network, and \"lacre doctor\" checks every node"
 }
 
 // OrInterrupted returns ErrInterrupted if the user interrupted the command, and err otherwise.

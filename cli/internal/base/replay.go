@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
 
@@ -164,11 +165,11 @@ func (t *Target) Open(ctx context.Context, ledger string, directory func(*datadi
 	if info, err := os.Stat(ledger); ledger != "" && err == nil && info.IsDir() {
 		archive, err := datadir.OpenArchive(ledger)
 		if err != nil {
-			return fmt.Errorf("%w\n       Remedy: give the data directory of a replica, and stop the replica or copy the "+
-				"directory first", err)
+			return remedy.With(err, "give the data directory of a replica, and stop the replica or copy the "+
+				"directory first")
 		}
 		if err = directory(archive); reason.Of(err) == reason.NotReady { // the data is in cold storage
-			err = fmt.Errorf("%w\n       Remedy: give --ledger a running replica, or a backup made with --cold", err)
+			err = remedy.With(err, "give --ledger a running replica, or a backup made with --cold")
 		}
 		return errors.Join(err, archive.Close())
 	}
@@ -234,22 +235,13 @@ func Replayed[T any](ctx context.Context, a *App, r *ReplayRun, missing string,
 }
 
 // WithoutCold attaches a remedy to err if a data directory was read without access to its cold storage. named is the
-// value of --cold.
+// value of --cold. The remedy replaces that of NOT_READY, because there is no other node to try.
 func WithoutCold(err error, named string) error {
 	switch {
 	case reason.Of(err) != reason.NotReady:
 		return err
 	case named != "":
-		return &coldError{err, "check that --cold is cold.store of the replica's configuration, and can be reached"}
+		return remedy.Instead(err, "check that --cold is cold.store of the replica's configuration, and can be reached")
 	}
-	return &coldError{err, "give the cold storage with --cold, as in cold.store of the replica's configuration"}
+	return remedy.Instead(err, "give the cold storage with --cold, as in cold.store of the replica's configuration")
 }
-
-// coldError has a remedy that replaces that of NOT_READY, because there is no other node to try.
-type coldError struct {
-	error
-	remedy string
-}
-
-func (e *coldError) Unwrap() error  { return e.error }
-func (e *coldError) Remedy() string { return e.remedy }

@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 )
@@ -77,9 +78,10 @@ func (t *TrustFlags) Check(bundle *trust.Bundle) error {
 		return Usage("--pin: %w", err)
 	}
 	if got := bundle.Digest(); got != want {
-		return &ExitError{Code: ExitRefuted, Err: fmt.Errorf("the trust bundle has digest %s, and --pin is %s\n"+
-			"       Remedy: the bundle may have been extended after a change of the network. Ask the publisher of the digest for the newer one,\n"+
-			"       or use the older bundle; \"lacre trust update\" extends it and prints both digests", got, want)}
+		err := remedy.With(fmt.Errorf("the trust bundle has digest %s, and --pin is %s", got, want),
+			"the bundle may have been extended after a change of the network. Ask the publisher of the digest for "+
+				`the newer one, or use the older bundle; "lacre trust update" extends it and prints both digests`)
+		return &ExitError{Code: ExitRefuted, Err: err}
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/signedfile"
@@ -149,8 +150,8 @@ func (d *Desk) Review(ctx context.Context, f File, o ReviewOptions) (*Review, er
 	}
 	for _, e := range f.Batch {
 		if err := signedfile.CheckRecognised(e); err != nil {
-			return nil, fmt.Errorf("%w\n       Remedy: give the network's genesis with --network or --genesis, which "+
-				"names the keys; --online reads newer ones from the ledger", err)
+			return nil, remedy.With(err, "give the network's genesis with --network or --genesis, which "+
+				"names the keys; --online reads newer ones from the ledger")
 		}
 	}
 	r.Summary = d.Summarise(ctx, f.Batch, r.basis)
@@ -225,8 +226,8 @@ func (r *Review) withRemedy(err error) error {
 	if reason.Of(err) != reason.NotAuthorised || !r.outdated {
 		return err
 	}
-	return fmt.Errorf("%w\n       If the keys changed since, give the newer configurations "+
-		"(--configurations FILE, or --online), or add --new-key", err)
+	return remedy.With(err, "if the keys changed since, give the newer configurations "+
+		"(--configurations FILE, or --online), or add --new-key")
 }
 
 // Digest returns the digest of all statements.

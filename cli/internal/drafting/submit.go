@@ -17,6 +17,7 @@ import (
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/signedfile"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -42,8 +43,8 @@ func (d *Desk) Recognise(b batch.Batch) error {
 			basis.Recognise(e)
 		}
 		if unknown := signedfile.CheckRecognised(e); unknown != nil {
-			return errors.Join(fmt.Errorf("%w\n       Remedy: give --network DIR, whose configuration names the keys; "+
-				"\"lacre trust update\" brings it up to date", unknown), err)
+			return errors.Join(remedy.With(unknown, "give --network DIR, whose configuration names the keys; "+
+				"\"lacre trust update\" brings it up to date"), err)
 		}
 	}
 	return nil

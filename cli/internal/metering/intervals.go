@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/intervalfile"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/meter/simulate"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -262,12 +263,13 @@ func (j *journal) newRows(a *base.App, file string, table *intervalfile.Table, n
 		first := conflicts[0]
 		versions := j.versions[first.StartMinute]
 		v := versions[slices.IndexFunc(versions, func(v version) bool { return v.billed })]
-		return nil, fmt.Errorf("%s differs in %d of its intervals from what is already signed or in an earlier file, "+
-			"between %s and %s: the first has the counts (import, export) %d in %d min instead of %d in %d min\n"+
-			"       Remedy: check the meter, the columns, the unit, --times and --zone; if they are right, delete those "+
-			"rows, because a signed interval cannot be replaced", file, len(conflicts), notation.Time(first.Start()),
-			minuteText(conflicts[len(conflicts)-1].StartMinute+j.minutes), first.Intervals[0].Energy, j.minutes, v.Energy,
-			v.minutes)
+		err := fmt.Errorf("%s differs in %d of its intervals from what is already signed or in an earlier file, "+
+			"between %s and %s: the first has the counts (import, export) %d in %d min instead of %d in %d min",
+			file, len(conflicts), notation.Time(first.Start()),
+			minuteText(conflicts[len(conflicts)-1].StartMinute+j.minutes),
+			first.Intervals[0].Energy, j.minutes, v.Energy, v.minutes)
+		return nil, remedy.With(err, "check the meter, the columns, the unit, --times and --zone; if they are right, "+
+			"delete those rows, because a signed interval cannot be replaced")
 	}
 	if unknown > 0 {
 		outcome := "are left out; to fill a gap, send them with the columns import_register and export_register"

@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/meter/simulate"
 	"github.com/lacre-metrology/lacre/operate/fit"
@@ -118,9 +119,10 @@ func SendBeside(ctx context.Context, a *base.App, m *MeterFlags, beside *Attache
 	case err == nil:
 		err = delivered(ctx, a, opened)
 	case waits && errors.Is(err, context.DeadlineExceeded):
-		err = fmt.Errorf("%d samples wait in the outbox, because they carry a time in the future\n       Remedy: set this "+
-			"machine's clock; then \"lacre meter outbox %s --set-aside\" takes these samples out",
-			opened.Stats().Pending, id)
+		err = fmt.Errorf("%d samples wait in the outbox, because they carry a time in the future",
+			opened.Stats().Pending)
+		err = remedy.With(err,
+			`set this machine's clock; then "lacre meter outbox `+id+` --set-aside" takes these samples out`)
 	default:
 		err = m.unanswered(opened, timeout, err)
 	}
@@ -166,8 +168,8 @@ func (m *MeterFlags) record(ctx context.Context, opened *meter.Meter, s *meter.R
 		}
 		ticket, err := opened.Record(ctx, meter.Capture{Channels: channels, Evidence: pieces, CapturedAt: at})
 		if signed != nil && i > 0 && errors.Is(err, context.DeadlineExceeded) {
-			return nil, fmt.Errorf("only %d of %d samples were signed within %s\n       Remedy: run the command again, "+
-				"which continues with the rest; --timeout sets how long it may take", i, n, timeout)
+			return nil, remedy.With(fmt.Errorf("only %d of %d samples were signed within %s", i, n, timeout),
+				"run the command again, which continues with the rest; --timeout sets how long it may take")
 		}
 		if err != nil {
 			return nil, m.unanswered(opened, timeout, err)
@@ -292,14 +294,14 @@ func (m *MeterFlags) unanswered(opened *meter.Meter, waited time.Duration, err e
 	waiting := fmt.Sprintf("%d samples wait in the outbox, and the next \"lacre meter send\" sends them", stats.Pending)
 	var gateway *meter.GatewayError
 	if errors.As(err, &gateway) { // use a custom remedy: the one in the reason table is for other callers
-		text, remedy := gateway.Explain()
+		text, advice := gateway.Explain()
 		if stats.Pending > 0 {
-			text += "\n       " + waiting
+			text += "; " + waiting
 		}
-		return errors.New(text + "\n       Remedy: " + cmp.Or(remedy, "look at the gateway's log"))
+		return remedy.With(errors.New(text), cmp.Or(advice, "look at the gateway's log"))
 	}
 	address, _, _ := m.Endpoint(recordv1.Role_ROLE_GATEWAY) // cannot fail: the meter was opened with a gateway
-	return fmt.Errorf("the gateway at %s did not answer all samples within %s: %s\n"+
-		"       Remedy: check that the gateway runs and that this machine reaches its address; --timeout sets how "+
-		"long to wait", address, waited, waiting)
+	err = fmt.Errorf("the gateway at %s did not answer all samples within %s: %s", address, waited, waiting)
+	return remedy.With(err,
+		"check that the gateway runs and that this machine reaches its address; --timeout sets how long to wait")
 }

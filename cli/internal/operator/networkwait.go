@@ -14,6 +14,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/netdir"
@@ -48,12 +49,12 @@ ledger.`,
 			began := time.Now()
 			err = waitAble(ctx, a, n, args[1:])
 			if lacks := (*netdir.LacksError)(nil); errors.As(err, &lacks) {
-				return fmt.Errorf("waited %s: %w\n       Remedy: stop no other node; run \"lacre status\" for the next step, or "+
-					"raise --timeout", timeout, lacks)
+				return remedy.With(fmt.Errorf("waited %s: %w", timeout, lacks),
+					`stop no other node; run "lacre status" for the next step, or raise --timeout`)
 			}
 			if errors.Is(err, context.DeadlineExceeded) {
-				return fmt.Errorf("waited %s: %w\n       Remedy: look at that node's log and check that it listens at this "+
-					"address, or raise --timeout", timeout, err)
+				return remedy.With(fmt.Errorf("waited %s: %w", timeout, err),
+					"look at that node's log and check that it listens at this address, or raise --timeout")
 			} else if err != nil {
 				return err
 			}

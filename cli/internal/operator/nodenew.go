@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/keysafe"
 	"github.com/lacre-metrology/lacre/operate/signers"
@@ -129,8 +130,8 @@ func runNodeNew(ctx context.Context, a *base.App, order *nodeNew, dir string) er
 			return nil
 		}
 		if err := enlist(ctx, a, dir, root, added, order.replaces); err != nil {
-			return fmt.Errorf("%w\n       Remedy: the nodes' files are written; correct that and run this command again. "+
-				"If the network has lost its approval service, see docs/operate/incidents.md#no-approval-service-is-left", err)
+			return remedy.With(err, "the nodes' files are written; correct that and run this command again. "+
+				"If the network has lost its approval service, see docs/operate/incidents.md#no-approval-service-is-left")
 		}
 		return nil
 	})
@@ -187,8 +188,8 @@ func equip(a *base.App, order *nodeNew, dir string, m *founding.Member, path str
 		for _, id := range replaces {
 			learn += " --without " + id
 		}
-		return fmt.Errorf("the files of %s are written, but the other nodes do not know it: %w\n       Remedy: "+
-			"correct that, then run \"%s --network %s\"", n.ID, err, learn, dir)
+		err = fmt.Errorf("the files of %s are written, but the other nodes do not know it: %w", n.ID, err)
+		return remedy.With(err, fmt.Sprintf(`correct that, then run "%s --network %s"`, learn, dir))
 	case err != nil:
 		return fmt.Errorf("the keys and the member file %s are written, but not the configuration: %w", path, err)
 	}

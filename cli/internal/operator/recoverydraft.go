@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/reason"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/recovery"
@@ -84,8 +85,8 @@ func runRecoveryDraft(ctx context.Context, a *base.App, d *recoveryDraft, files 
 		return &base.ExitError{Code: base.ExitRefuted, Err: err}
 	}
 	if reason.Of(err) == reason.NotReady && d.cold == "" {
-		return fmt.Errorf("%w\n       Remedy: if the records are in cold storage, give --cold the value of cold.store in "+
-			"the replica's configuration", err)
+		return remedy.With(err, "if the records are in cold storage, give --cold the value of cold.store in "+
+			"the replica's configuration")
 	}
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/batch"
 )
 
@@ -35,7 +36,7 @@ again.
 		RunE: func(c *cobra.Command, args []string) error {
 			b, err := batch.ReadSigned(args[0])
 			if err != nil {
-				return fmt.Errorf("%w\n       Remedy: give the file that \"lacre statement sign\" wrote", err)
+				return remedy.With(err, "give the file that \"lacre statement sign\" wrote")
 			}
 			desk := NewDesk(a, &t, Answered{})
 			if err := desk.Recognise(b); err != nil {
@@ -54,8 +55,7 @@ func withRedraft(err error, b batch.Batch, file string) error {
 	if !drafting.Overtaken(err) || b.IsSequence() { // a sequence cannot be redrafted
 		return err
 	}
-	return fmt.Errorf("%w\n       \"lacre statement redraft %s\" drafts the change again, for the ledger as it is now",
-		err, file)
+	return remedy.With(err, `"lacre statement redraft `+file+`" drafts the change again, for the ledger as it is now`)
 }
 
 // SubmitSigned submits one statement, and prints its position on the ledger.

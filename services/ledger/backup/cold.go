@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/platform/bucket"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/cold"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
@@ -28,15 +29,6 @@ const (
 		"vectors, see docs/operate/incidents.md#cold-storage. Then repeat the backup."
 	backupRemedy = "The backup is damaged. Put back a copy of the object, or restore another backup."
 )
-
-// objectError reports a damaged object. Its remedy replaces that of DATA_LOSS, because no replica has stopped.
-type objectError struct {
-	error
-	remedy string
-}
-
-func (e *objectError) Unwrap() error  { return e.error }
-func (e *objectError) Remedy() string { return e.remedy }
 
 // ColdCopy returns the directory in which a backup has its own copy of cold storage, or "" if it has none.
 func ColdCopy(dir string) string {
@@ -91,9 +83,9 @@ func RestoreCold(ctx context.Context, dir, location string) error {
 	return copyObjects(ctx, filepath.Join(c.StoreDir(), "store.db"), own, location, backupRemedy, nil)
 }
 
-// copyObjects copies the objects that a copy of store.db refers to from one location to another. The remedy is
+// copyObjects copies the objects that a copy of store.db refers to from one location to another. damageRemedy is
 // attached to the error for a damaged object.
-func copyObjects(ctx context.Context, db, from, to, remedy string, progress func(int64)) (err error) {
+func copyObjects(ctx context.Context, db, from, to, damageRemedy string, progress func(int64)) (err error) {
 	objects, err := storage.ColdObjectsIn(db)
 	if err != nil || len(objects) == 0 {
 		return storage.AsReason(err)
@@ -117,7 +109,7 @@ func copyObjects(ctx context.Context, db, from, to, remedy string, progress func
 			continue
 		}
 		if err := copyObject(ctx, o, source, target); reason.Of(err) == reason.DataLoss {
-			return &objectError{err, remedy}
+			return remedy.Instead(err, damageRemedy) // the remedy of DATA_LOSS is for a replica that has stopped
 		} else if err != nil {
 			return err
 		}

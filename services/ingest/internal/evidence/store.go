@@ -28,6 +28,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/evidence"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/platform/bucket"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
@@ -57,8 +58,7 @@ func OpenStore(ctx context.Context, location string, network digest.Digest, log 
 	owner := "evidence of network " + network.String()
 	claimed, err := bucket.CheckClaim(ctx, in, owner) // the probe below checks that the store is readable
 	if errors.As(err, new(*durable.ForeignError)) {
-		return nil,
-			errors.Join(fmt.Errorf("%w\n       Remedy: give each network its own evidence.store", err), in.Close())
+		return nil, errors.Join(remedy.With(err, "give each network its own evidence.store"), in.Close())
 	}
 	if err := in.Tidy(isPiece); err != nil {
 		return nil, errors.Join(unusable(location, err), in.Close())

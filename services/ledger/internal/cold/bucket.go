@@ -26,6 +26,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/platform/bucket"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
@@ -61,8 +62,8 @@ func open(location string, openStore func(string) (bucket.Store, error)) (*Bucke
 		return nil, fmt.Errorf("cold storage %s: %w", bucket.Shown(location), err)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cold storage %s: %w\n       Remedy: set cold.store to a directory or to a bucket URL "+
-			"such as s3://NAME?region=R", bucket.Shown(location), err)
+		return nil, remedy.With(fmt.Errorf("cold storage %s: %w", bucket.Shown(location), err),
+			"set cold.store to a directory or to a bucket URL such as s3://NAME?region=R")
 	}
 	return &Bucket{in: in}, nil
 }

@@ -1,0 +1,65 @@
+package base
+
+import (
+	"strings"
+
+	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/platform/cause"
+	"github.com/lacre-metrology/lacre/platform/rpcerror"
+)
+
+const (
+	// nextLine starts a line that is aligned with the text after "lacre: ".
+	nextLine   = "\n       "
+	remedyLine = nextLine + "Remedy: "
+)
+
+// explain formats err for a terminal. The cause is followed by the error's own remedies, the remedy of its reason, and
+// the remedy of the underlying failure of the operating system or the network.
+func explain(err error) string {
+	text, remedies := remedy.Split(err)
+	text = layOutRemedies(text)
+	for _, advice := range remedies {
+		text += remedyLine + advice
+	}
+
+	if entry, ok := rpcerror.Lookup(reason.Of(err)); ok && !remedy.ReplacesGeneral(err) {
+		text += nextLine + entry.Meaning + remedyLine + entry.Remedy
+	}
+
+	failure, advice := rootCause(err)
+	if advice == "" {
+		return text
+	}
+	if !strings.Contains(err.Error(), failure) {
+		text += nextLine + failure
+	}
+	return text + remedyLine + advice
+}
+
+// layOutRemedies moves each remedy in text to a new line.
+func layOutRemedies(text string) string {
+	return strings.ReplaceAll(text, remedy.Separator, remedyLine)
+}
+
+const unreachedRemedy = `check that the network is running: "lacre dev" continues a development network, ` +
+	`"lacre doctor"` + nextLine +
+	"checks every node. Check --server and --spki, and that this machine can reach the address. --timeout" + nextLine +
+	"sets how long to wait."
+
+// rootCause returns the failure of the operating system or the network that caused err, and its remedy. Either may be
+// empty.
+func rootCause(err error) (failure, advice string) {
+	found, known := cause.Of(err)
+	switch {
+	case !Unreached(err):
+		return found.What, found.Remedy
+	case !known:
+		return "", unreachedRemedy
+	case found.Lasting:
+		return found.What, found.Remedy
+	}
+	return found.What, found.Remedy + "." + nextLine +
+		`"lacre dev" continues a development network, and "lacre doctor" checks every node`
+}
