@@ -23,29 +23,11 @@ export GOFLAGS := $(strip $(GOFLAGS) -trimpath)
 VERSION ?= $(shell tools/release.sh version)
 IMAGE_TAG = $(subst +,-,$(VERSION))
 LDFLAGS = -X github.com/lacre-metrology/lacre/platform/version.version=$(VERSION)
-FUZZTIME ?= 10s
 TESTFLAGS ?=
-DIFFER ?= --count 200 # `make interop-py DIFFER=--all` flips every bit
-BENCH ?= .
-COUNT ?= 6
-OLD ?= main
 PACKAGES ?= ./...
-MEASURE ?= /tmp/lacre-measure
 ARCHS ?= # package architectures (amd64, arm64); empty means this machine's
 # Each tier starts these packages first, so that no core is idle at the end.
 SLOWEST := ./cli/tests ./cli/tests/bench ./testbed/demo ./services/ledger ./services/ledger/internal/...
-ONLY ?=
-INCIDENTS ?= # names of files in testbed/drills/links, without .sh
-SHOTS ?= # directory for the screenshots of `make browser`
-# Releases: the oldest, the last one without register proofs, and the newest. Each may also be set to a commit.
-PREVIOUS ?= 0.1.0
-RELEASED ?= 0.2.0
-NEWEST ?= $(shell tools/release.sh newest)
-AGE ?= # flags for `lacre bench age`
-DURATION ?= 60s
-MEASUREMENTS ?= 1000000
-SEED ?= $(LACRE_SEED)
-ROBUSTNESS ?= # more flags for the robustness suite, such as -v or -dir
 
 # Many tests wait, so twice as many packages and tests run at once as there are cores. go vet runs in `make lint`.
 AT_ONCE := $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
@@ -77,8 +59,6 @@ NAME_MISSING := export LACRE_MISSING="$$($(PROBE) missing $$($(PROBE) list test)
 	}; trap name_missing EXIT;
 
 COMMANDS := $(wildcard services/*/cmd/*) $(wildcard cli/cmd/lacre)
-PORTS := windows/amd64 darwin/arm64 linux/arm linux/arm64
-PORTED := ./cli/cmd/lacre ./meter/... ./examples/meter-go
 BASELINE := proto/baseline.binpb
 PLUGINS := bin/protoc-gen-go bin/protoc-gen-go-grpc
 TOOL_SOURCES := $(wildcard $(patsubst %,tools/%/*.go,api cross imports docs fuzz reach))
@@ -100,24 +80,6 @@ build: ## build all programs into bin/ as static binaries
 demo: ## run an end-to-end demonstration: four organisations, ten meters, 1,000 vehicles
 	go build -ldflags '$(LDFLAGS)' -o bin/ ./cli/cmd/lacre
 	bin/lacre demo
-
-.PHONY: tutorial-short
-tutorial-short: build ## run the commands in the README and in the first tutorial
-	docs/tutorials/first-measurement.sh bin/lacre
-	docs/tutorials/pasted.sh bin/lacre $(wildcard bin/buf)
-
-.PHONY: tutorial
-needs.tutorial := clang-19 lld-19 curl
-tutorial: tutorial-short ## run the commands in all tutorials
-	docs/tutorials/founding.sh bin
-	docs/tutorials/notified-body.sh bin/lacre
-	docs/tutorials/your-own-instrument.sh bin/lacre
-
-.PHONY: examples
-needs.examples := gcc libc6-dev libssl-dev openssl rustc libstd-rust-dev-wasm32 lld-19
-needs.examples += python3-cryptography python3-grpcio python3-protobuf protobuf-compiler protobuf-compiler-grpc
-examples: build ## run the example meters in Go, Python and C, and the module in Rust
-	examples/check.sh bin
 
 .PHONY: images
 needs.images := docker.io
@@ -146,11 +108,6 @@ test-integration: ## run the Go tests that `test` leaves out, and then all the l
 	printf '\nRunning the tests of the ledger with the BFT engine.\n' && \
 	$(IN_MEMORY) $(RUN_TIER) both ./services/ledger $(TIER_FLAGS) -bft
 
-.PHONY: test-sockets
-test-sockets: ## run the ledger's tests on real sockets, the real clock and the disk
-	$(GO_TEST) -timeout 30m $(TESTFLAGS) ./services/ledger ./services/ledger/internal/ordering/raft -sockets
-	$(GO_TEST) -timeout 30m $(TESTFLAGS) ./services/ledger/internal/storage
-
 .PHONY: race
 needs.race := gcc libc6-dev
 race: ## run the tests of PACKAGES (default: all) with the race detector
@@ -161,239 +118,6 @@ warm-cache: # compiles what `test`, `verify`, `lint` and `race` of PACKAGES need
 	go list -export -deps -test ./... >/dev/null
 	for module in tools/buf tools/lint; do GOWORK=off go list -C $$module -export -deps tool >/dev/null; done
 	CGO_ENABLED=1 go list $(RACE) -export -deps -test $(PACKAGES) >/dev/null
-
-.PHONY: cross
-cross: bin/cross ## type-check lacre and the meter SDK for Windows, macOS and ARM
-	bin/cross -for '$(PORTS)' $(PORTED)
-
-.PHONY: cross-build
-cross-build: ## build lacre and the example meter for Windows, macOS and ARM into bin/ports/
-	for port in $(PORTS); do \
-		GOOS=$${port%/*} GOARCH=$${port#*/} GOARM=7 go build -ldflags '$(LDFLAGS)' -o bin/ports/$$port/ $(PORTED); \
-	done
-
-.PHONY: arm
-needs.arm := qemu-user
-arm: ## check the test vectors, and the results and fuel of the built-in modules, on emulated 32-bit and 64-bit ARM
-	tools/arm.sh
-
-.PHONY: compose
-needs.compose := docker.io docker-compose
-compose: images ## test four organisations as four Compose projects
-	testbed/drills/compose.sh bin '$(IMAGE_TAG)'
-
-.PHONY: units
-needs.units := systemd dbus iproute2 procps sqlite3
-units: build ## run every systemd unit under a real systemd in separate namespaces (needs root)
-	testbed/drills/units.sh bin
-
-.PHONY: packages-check
-needs.packages-check := mmdebstrap lintian systemd dbus iproute2 procps
-packages-check: packages bin/debian.tar ## install, upgrade and remove the .deb on a fresh Debian system running a network (needs root)
-	testbed/drills/packages.sh dist bin/debian.tar
-
-bin/debian.tar: # about 150 MB, built once; delete it to get a newer one
-	mkdir -p bin && mmdebstrap --quiet --variant=minbase --include=systemd,dbus trixie $@
-
-.PHONY: disk
-needs.disk := e2fsprogs curl
-disk: build ## check that a replica reports a full or read-only disk and resumes afterwards (needs root and loop devices)
-	testbed/drills/disk.sh bin
-
-.PHONY: machines
-needs.machines := systemd dbus iproute2 procps
-machines: packages ## follow docs/operate/deploy.md on four empty machines, then lose one of them (needs root)
-	testbed/drills/machines.sh dist
-
-.PHONY: rolling
-needs.rolling := openssl
-rolling: build ## upgrade from PREVIOUS, restart nodes and expire certificates under load; no submission may fail
-	testbed/drills/previous.sh '$(PREVIOUS)' bin/previous
-	testbed/drills/rolling.sh bin $$([ -x bin/previous/lacre ] && echo bin/previous)
-
-.PHONY: model
-needs.model := spin gcc libc6-dev
-model: ## search the model of certification
-	go test -count=1 -timeout 30m ./testbed/robustness/internal/model -all
-
-.PHONY: same-blocks
-same-blocks: ## check that release NEWEST produces the same blocks
-	tools/same-blocks.sh '$(NEWEST)'
-
-.PHONY: upgrade
-upgrade: build ## compare the blocks of RELEASED, and upgrade its network to the newest record version under load
-	tools/same-blocks.sh '$(RELEASED)'
-	testbed/drills/previous.sh '$(RELEASED)' bin/released
-	testbed/drills/upgrade.sh bin bin/released
-
-.PHONY: releases
-needs.releases := python3-cryptography
-releases: DRILLED = $(PREVIOUS) $(RELEASED) 0.3.0 $(NEWEST)
-releases: build ## upgrade a network of 0.3.0 with two notified bodies, and test each release's meter and verifier on it
-	for release in $(DRILLED); do testbed/drills/previous.sh $$release bin/releases/$$release; done
-	testbed/drills/reports.sh bin $(addprefix bin/releases/,$(DRILLED))
-	testbed/drills/releases.sh bin $(addprefix bin/releases/,$(DRILLED))
-
-.PHONY: changes
-needs.changes := iproute2 openssl
-changes: build ## apply every change in docs/operate/changes to a running network, and rehearse the loss or theft of each key
-	testbed/drills/changes.sh bin
-	testbed/drills/keys.sh bin
-
-.PHONY: links
-needs.links := nftables iproute2 curl
-links: build ## run INCIDENTS (default: all) with packet loss and delay while meters submit samples (needs root and TUN)
-	testbed/drills/links.sh bin $(INCIDENTS)
-
-.PHONY: monitoring
-needs.monitoring := prometheus
-monitoring: ## check and test the alert rules, and parse the dashboard's queries
-	for rules in alerts monitor; do promtool check rules deploy/monitoring/$$rules.yaml; done
-	promtool test rules deploy/monitoring/alerts_test.yaml deploy/monitoring/monitor_test.yaml
-	for config in machine central; do promtool check config --syntax-only deploy/monitoring/$$config.yaml; done
-	rules=$$(mktemp) && trap 'rm -f "$$rules"' EXIT && \
-	go test -count=1 -run TestDashboard ./operate/serviceconfig -rules "$$rules" && promtool check rules "$$rules"
-
-.PHONY: curl
-curl: build bin/buf ## run every call in docs/reference/api.md using only buf curl and gRPC reflection
-	tools/curl.sh bin/lacre bin/buf
-
-.PHONY: interop-py
-needs.interop-py := python3-cryptography python3-asn1crypto mypy openssl
-interop-py: ## test the Python verifier and meter
-	examples/verify-py/interop.sh $(DIFFER)
-
-.PHONY: browser
-needs.browser := chromium firefox-esr openssl
-browser: build ## test the web site in real browsers
-	cd interop/browser && GOWORK=off go test -vet=off -count=1 -timeout 40m $(TESTFLAGS) ./... \
-		$(addprefix -shots ,$(abspath $(SHOTS)))
-
-.PHONY: hsm
-needs.hsm := softhsm2 opensc openssl
-hsm: build ## sign an approval with keys in a PKCS#11 token
-	examples/signer/pkcs11-test.sh bin/lacre
-
-.PHONY: interop
-needs.interop := openssl
-interop: build ## check that third-party libraries can read checkpoints, cosignatures, proofs, tiles and approvals
-	cd interop && GOWORK=off go test -vet=off -count=1 -timeout 30m ./...
-
-.PHONY: mirror
-needs.mirror := postgresql sqlite3
-mirror: ## run the mirror's tests and recipes against PostgreSQL as well as SQLite
-	LACRE_POSTGRES=1 REQUIRE_PROGRAMS=1 $(IN_MEMORY) $(GO_TEST) -count=1 -timeout 30m ./services/mirror/...
-
-.PHONY: pgbouncer
-needs.pgbouncer := postgresql pgbouncer
-pgbouncer: ## run the mirror through PgBouncer, into a LATIN1 database
-	LACRE_PGBOUNCER=1 $(IN_MEMORY) $(GO_TEST) -count=1 -timeout 30m -run PgBouncer ./services/mirror/internal/service
-
-.PHONY: outside
-outside: ## install this commit and import its SDK from a plain git URL, outside the checkout
-	tools/outside.sh
-
-.PHONY: fuzz
-fuzz: bin/fuzz ## run every fuzz target for FUZZTIME (default: 10s)
-	bin/fuzz -time $(FUZZTIME)
-
-.PHONY: fuzz-campaign
-fuzz-campaign: bin/fuzz ## run every fuzz target, or those that match ONLY, for 10 minutes each and print a summary
-	bin/fuzz -time $(if $(filter command line,$(origin FUZZTIME)),$(FUZZTIME),10m) -only '$(ONLY)'
-
-.PHONY: fuzz-corpus
-fuzz-corpus: bin/fuzz ## copy a few small inputs found by fuzzing into each testdata/fuzz
-	bin/fuzz -keep 12 -only '$(ONLY)'
-
-.PHONY: tamper
-tamper: ## flip every bit of receipts, bundles, a small ledger and its Raft log (the gate flips only a sample)
-	LACRE_TAMPER=all go test -v -timeout 60m -run 'TestB2_(Every|NoUse)' ./core/receipt
-	LACRE_TAMPER=all go test -v -timeout 60m -run 'FlippedBit|ABitThatFlips' ./services/ledger/internal/ordering/raft ./services/ledger/internal/storage
-
-.PHONY: standing
-standing: ## compare HISTORIES (default: 20,000) generated histories with the assessment, and SURFACES (default: 50) with every surface
-	$(IN_MEMORY) $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/standing -run TestCore -histories $(or $(HISTORIES),20000)
-	$(IN_MEMORY) $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/standing -run 'TestSurfaces|TestEverySubset' \
-		-histories $(or $(SURFACES),50)
-
-.PHONY: intentions
-intentions: ## carry out HISTORIES (default: 10,000) generated histories of an examiner's intentions, and compare the ledger
-	$(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/intentions -histories $(or $(HISTORIES),10000)
-
-.PHONY: recompute
-needs.recompute := python3-cryptography nodejs
-recompute: ## compare the Python verifier with Lacre and Node on modules, and on ASSESSED (default: 100) histories
-	REQUIRE_PROGRAMS=1 $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/recompute -long
-	REQUIRE_PROGRAMS=1 $(IN_MEMORY) $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/standing -run TestPython \
-		-histories $(or $(ASSESSED),100)
-
-.PHONY: bills
-bills: ## compare the bills of DELIVERIES (default: 100,000) generated deliveries with the truth
-	$(GO_TEST) -v -count=1 -timeout 4h ./audit/internal/billing -run TestBillsAgree -deliveries $(or $(DELIVERIES),100000)
-
-MUTATED := core/receipt/*.go core/state/*.go audit/internal/billing/*.go audit/internal/renewal/*.go
-MUTATED += audit/receiptcheck/renewal.go
-# The packages whose tests run against the mutants. Those that kill the most in the least time come first.
-KILLERS ?= ./core/state ./core/receipt ./audit/internal/billing ./audit/internal/renewal ./audit/receiptcheck \
-	./audit/bills ./audit/measurements ./audit/receiptpage ./cli/tests/decades ./cli/tests/standing
-.PHONY: mutants
-mutants: bin/mutants ## plant MUTANTS (default: 100) faults chosen by SEED, and count those that the tests of KILLERS find
-	$(IN_MEMORY) bin/mutants -in '$(MUTATED)' -seed $(or $(SEED),$$RANDOM) -sample $(or $(MUTANTS),100) \
-		-only '$(ONLY)' $(KILLERS)
-
-.PHONY: join
-join: ## join a replica to a ledger of MEASUREMENTS (default: a million), by replay and from a snapshot; takes several minutes
-	LACRE_JOIN='$(MEASUREMENTS)' go test -v -count=1 -timeout 4h -run TestJoiningALargeLedger ./services/ledger
-
-.PHONY: soak
-soak: build ## check that no process grows over SOAK measurements (default: ten million, which takes an hour and 40 GB of disk)
-	PATH='$(CURDIR)/bin':$$PATH go test -vet=off -v -count=1 -timeout 0 -run TestSoak ./testbed/bench \
-		-soak $(or $(SOAK),10000000) $(TESTFLAGS)
-
-.PHONY: robustness-programs
-robustness-programs: # the programs with failpoints, and the suite itself
-	go build -tags robustness -o bin/robustness/ $(addprefix ./,$(wildcard services/*/cmd/*)) ./testbed/robustness ./cli/cmd/lacre
-
-.PHONY: robustness
-needs.robustness := spin gcc
-robustness: robustness-programs ## inject faults for DURATION (default: 60s) using SEED (default: random)
-	go test -tags robustness -count=1 -run WhileTheLeaderLies ./services/ledger/internal/ordering/bft
-	bin/robustness/robustness -bin bin/robustness -duration $(DURATION) $(addprefix -seed ,$(SEED)) $(ROBUSTNESS)
-
-HISTORIES ?= 4
-.PHONY: histories
-needs.histories := openssl strace
-histories: build ## run the runbooks in HISTORIES random orders from SEED, or in the one HISTORY
-	$(GO_TEST) -count=1 -timeout 0 -parallel $(or $(JOBS),3) -v ./testbed/robustness/histories -args -bin '$(CURDIR)/bin' \
-		-cases -histories $(HISTORIES) -seed $(or $(SEED),$$RANDOM) -history '$(HISTORY)'
-
-.PHONY: campaigns
-needs.campaigns := spin gcc openssl strace
-campaigns: ## run the long pre-release suites (tamper, join, soak, histories, robustness, fuzz-campaign); takes several hours
-	$(MAKE) tamper
-	$(MAKE) join
-	$(MAKE) soak
-	$(MAKE) histories HISTORIES=50
-	$(MAKE) robustness DURATION=60m
-	$(MAKE) robustness DURATION=30m ROBUSTNESS='-round-trip 300ms -loss 0.02'
-	$(MAKE) robustness DURATION=20m ROBUSTNESS='-ordering bft -replicas 7 -lineup liars'
-	$(MAKE) fuzz-campaign
-
-.PHONY: bench
-bench: ## run the benchmarks that match BENCH in PACKAGES (default: all)
-	go test -run '^$$' -bench '$(BENCH)' -benchmem $(PACKAGES)
-
-.PHONY: benchstat
-benchstat: bin/benchstat ## compare the benchmarks that match BENCH in PACKAGES with commit OLD (default: main), COUNT (default: 6) times each
-	tools/benchstat.sh bin/benchstat '$(OLD)' '$(BENCH)' '$(COUNT)' $(PACKAGES)
-
-.PHONY: measure
-measure: build ## measure throughput, latency and cost, and write them to MEASURE (default: /tmp/lacre-measure); takes about 20 minutes
-	tools/measure.sh bin/lacre '$(MEASURE)'
-
-.PHONY: age
-age: build ## time every command that reads the ledger, on a small ledger and on one 100 times larger; takes about five minutes
-	bin/lacre bench age $(AGE)
 
 .PHONY: lint
 lint: bin/golangci-lint ## lint all Go modules, including the tools
@@ -522,6 +246,8 @@ bin/api bin/cross bin/imports bin/docs bin/fuzz bin/reach &: tools/go.mod tools/
 bin/mutants: tools/go.mod tools/go.sum $(wildcard tools/mutants/*)
 	cd tools && GOWORK=off go build -o '$(CURDIR)/$@' ./mutants
 	@touch $@
+
+include tools/suites.mk
 
 # Before anything is built, stop if a target on the command line lacks a package. This must follow every needs.TARGET.
 NEEDED := $(sort $(foreach goal,$(MAKECMDGOALS),$(needs.$(goal))))

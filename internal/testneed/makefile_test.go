@@ -47,6 +47,9 @@ func TestMakeTestEndsWithWhatToInstall(t *testing.T) {
 func TestMakefileNamesKnownTargetsAndPackages(t *testing.T) {
 	makefile, err := os.ReadFile("../../Makefile")
 	check(t, err)
+	suites, err := os.ReadFile("../../tools/suites.mk")
+	check(t, err)
+	makefile = append(makefile, suites...)
 	known := make(map[string]bool)
 	for _, name := range runScript(t, "list", "test", "gate", "all") {
 		known[name] = true

@@ -29,7 +29,7 @@ func inRepository(t *testing.T, files map[string]string, check func() []error) s
 }
 
 func TestPages(t *testing.T) {
-	const makefile = "test: ## x\ngo-on:\n"
+	const makefile = "test: ## x\ninclude suites.mk\n"
 	cases := map[string]struct {
 		page string
 		want string // in the faults; "" for none
@@ -45,7 +45,7 @@ func TestPages(t *testing.T) {
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			got := inRepository(t, map[string]string{"Makefile": makefile, "docs/page.md": c.page,
-				"docs/other.md": "## One two\n"},
+				"docs/other.md": "## One two\n", "suites.mk": "go-on:\n"},
 				func() []error { return checkPage("docs/page.md") })
 			if (c.want == "") != (got == "") || !strings.Contains(got, c.want) {
 				t.Fatalf("faults %q, want %q", got, c.want)

@@ -15,9 +15,10 @@ var mention = regexp.MustCompile(`\bdocs/[a-zA-Z0-9_/-]+\.md(#[a-z0-9_-]+)?`)
 // checkMentions checks that the pages and headings named in code, scripts, units and configurations exist, so that
 // an operator can follow the reference in a message.
 func checkMentions(files []string) []error {
+	extensions := []string{".go", ".mk", ".proto", ".py", ".sh", ".service", ".txtar", ".yaml"}
 	var failures []error
 	for _, name := range files {
-		named := slices.Contains([]string{".go", ".proto", ".py", ".sh", ".service", ".txtar", ".yaml"}, path.Ext(name))
+		named := slices.Contains(extensions, path.Ext(name))
 		if !named && name != "Makefile" || strings.HasPrefix(name, "tools/docs/") {
 			continue
 		}

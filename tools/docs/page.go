@@ -89,15 +89,30 @@ func anchors(text string) map[string]bool {
 	return found
 }
 
-// checkMakeTargets looks at `make ...` in code: every word up to the first option must be a target.
-func checkMakeTargets(page, text string) []error {
-	makefile, err := os.ReadFile("Makefile")
+var makeInclude = regexp.MustCompile(`(?m)^include (\S+)$`)
+
+// addMakeTargets adds to targets those of the makefile at name and of the files that it includes.
+func addMakeTargets(targets map[string]bool, name string) error {
+	makefile, err := os.ReadFile(name)
 	if err != nil {
-		return []error{err}
+		return err
 	}
-	targets := make(map[string]bool)
 	for _, match := range makeRule.FindAllStringSubmatch(string(makefile), -1) {
 		targets[match[1]] = true
+	}
+	for _, match := range makeInclude.FindAllStringSubmatch(string(makefile), -1) {
+		if err := addMakeTargets(targets, match[1]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkMakeTargets looks at `make ...` in code: every word up to the first option must be a target.
+func checkMakeTargets(page, text string) []error {
+	targets := make(map[string]bool)
+	if err := addMakeTargets(targets, "Makefile"); err != nil {
+		return []error{err}
 	}
 	var failures []error
 	for _, code := range append(codeFence.FindAllString(text, -1), codeSpan.FindAllString(codeFence.ReplaceAllString(text,
