@@ -1,4 +1,4 @@
-# Lacre. `make` or `make help` lists the targets.
+# Lacre. `make` lists the everyday targets, and `make help-all` all of them. The suites are in tools/suites.mk.
 # demo, build and test need only Go, make and git. Other targets list their Debian packages in needs.TARGET.
 
 SHELL := /bin/bash
@@ -65,8 +65,16 @@ TOOL_SOURCES := $(wildcard $(patsubst %,tools/%/*.go,api cross imports docs fuzz
 
 ##@ Build and run
 
+EVERYDAY := build demo test-short test test-integration race verify lint generate page env help-all
+
 .PHONY: help
-help: ## list the targets
+help: ## list the everyday targets
+	@for target in $(EVERYDAY); do \
+		awk -F ':.*## ' -v target=$$target '$$1 == target {printf "  %-18s %s\n", $$1, $$2}' Makefile; \
+	done
+
+.PHONY: help-all
+help-all: ## list every target and suite, with the Debian packages that it needs
 	@awk 'BEGIN {FS = ":.*## "} /^##@/ {printf "\n%s\n", substr($$0, 5)} \
 		/^needs\./ {sub(/.*=/, ""); needs = needs $$0} \
 		/^[a-z][a-z-]*:.*## / {printf "  %-18s %s\n", $$1, $$2; \
@@ -157,7 +165,7 @@ tidy: ## run go mod tidy on the main module and examples/verify-go
 	cd examples/verify-go && GOWORK=off go mod tidy
 
 .PHONY: verify
-verify: verify-imports verify-generated verify-proto verify-api verify-pure verify-module-digest verify-page verify-docs verify-reach verify-deploy ## run all verify-* checks; modifies no source files
+verify: verify-imports verify-generated verify-proto verify-api verify-pure verify-module-digest verify-page verify-docs verify-reach verify-deploy ## check imports, generated code, compatibility and docs; modifies no source files
 
 .PHONY: verify-imports
 verify-imports: bin/imports ## check import directions, that core is pure, and that every go.mod is tidy
