@@ -289,8 +289,9 @@ func (a *auditor) invalidBlock(b *Block, measured []*measurement, err error) {
 	}
 	if c, err := tlog.ParseCertificate(b.Certificate); err == nil && a.Trust != nil && a.Trust.Check(a.signatures,
 		c) == nil {
-		if f.Claimed, f.Found = "certified root "+c.Checkpoint.Root.String(),
-			"root "+tree.Root().String(); c.Checkpoint.Root == tree.Root() {
+		f.Claimed = "certified root " + c.Checkpoint.Root.String()
+		f.Found = "root " + tree.Root().String()
+		if c.Checkpoint.Root == tree.Root() {
 			f.Cosigners = cosigners(c)
 			f.Detail += "; the replicas certified exactly this block"
 		} else {
@@ -333,7 +334,9 @@ func (a *auditor) chosen(index uint64) bool {
 // finish completes the report. The argument is the error that stopped the audit, if any.
 func (a *auditor) finish(ended error) *Report {
 	r, s := a.report, a.state
-	r.Certified, r.CertifiedHeight, r.ReExecuted = s.certified, s.certifiedHeight, a.reExecuted()
+	r.Certified = s.certified
+	r.CertifiedHeight = s.certifiedHeight
+	r.ReExecuted = a.reExecuted()
 	a.settle()
 	if !a.ended && !a.partial && s.Next() > 0 {
 		r.State = s

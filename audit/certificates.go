@@ -65,7 +65,8 @@ func (a *auditor) certificate(height uint64, ref state.BlockRef, c *tlog.Certifi
 			Claimed:   c.Checkpoint.Root.String(), Found: ref.Root.String()})
 		return false
 	}
-	if a.state.certify(height); height == a.state.certifiedHeight {
+	a.state.certify(height)
+	if height == a.state.certifiedHeight {
 		a.newest = c
 	}
 	return true

@@ -93,8 +93,9 @@ func (a *auditor) total() part {
 		return t
 	}
 	t.FromHeight = before.FromHeight
-	t.Records, t.Measurements, t.ReExecuted = t.Records+before.Records, t.Measurements+before.Measurements,
-		t.ReExecuted+before.ReExecuted
+	t.Records += before.Records
+	t.Measurements += before.Measurements
+	t.ReExecuted += before.ReExecuted
 	for code, n := range before.Codes {
 		t.Codes[code] += n
 	}
@@ -147,9 +148,13 @@ func (a *auditor) settle() {
 	a.state.past = next
 	if a.Whole {
 		r := a.report
-		r.FromHeight, r.Records, r.Measurements, r.ReExecuted = total.FromHeight, total.Records, total.Measurements,
-			total.ReExecuted
-		r.Codes, r.Refusals, r.Computations = total.Codes, total.Refusals, total.Computations
+		r.FromHeight = total.FromHeight
+		r.Records = total.Records
+		r.Measurements = total.Measurements
+		r.ReExecuted = total.ReExecuted
+		r.Codes = total.Codes
+		r.Refusals = total.Refusals
+		r.Computations = total.Computations
 	}
 }
 

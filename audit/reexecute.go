@@ -151,7 +151,9 @@ func (r *runners) finish(ctx context.Context) error {
 func (r *runners) run(ctx context.Context, j job) error {
 	wrong := func(kind Kind, claimed, found string, detail string) {
 		f := j.finding(kind, "%s", detail)
-		f.Endorsers, f.Claimed, f.Found = j.endorsers, claimed, found
+		f.Endorsers = j.endorsers
+		f.Claimed = claimed
+		f.Found = found
 		r.find(f)
 	}
 	input, err := claim.Input(j.parameters, j.Sample, j.raw)

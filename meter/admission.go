@@ -134,7 +134,9 @@ func (s *sender) served(endpoint string) {
 // operator. The same alarm is not raised twice in a row for a gateway.
 func (s *sender) disconnected(ctx context.Context, endpoint string, err error) {
 	s.mu.Lock()
-	s.endpoint, s.last, s.path = "", err, nil
+	s.endpoint = ""
+	s.last = err
+	s.path = nil
 	if ctx.Err() != nil { // the meter ended the session
 		s.mu.Unlock()
 		return

@@ -230,7 +230,9 @@ func (o *ImportOptions) wideHint() string {
 // losesResolution reports whether whole numbers, probably a converter's counts, were scaled down and rounded.
 // If the user chose the scale, it also reports whether any two different values became the same count.
 func losesResolution(values []float64, counts []int32, scale, offset float64, chosen bool) bool {
-	whole, rounded, seen := true, false, map[int32]float64{}
+	whole := true
+	rounded := false
+	seen := map[int32]float64{}
 	for i, v := range values {
 		if other, ok := seen[counts[i]]; ok && other != v && chosen {
 			return true

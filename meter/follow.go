@@ -31,7 +31,9 @@ func (s *sender) follow(
 	ctx context.Context, cancel context.CancelCauseFunc, client ingestv1.IngestServiceClient, endpoint string,
 	placed chan<- struct{}, changed func(admin digest.Digest, old bool),
 ) {
-	begun, idle, rested := time.Now(), newIdler(s, client), false
+	begun := time.Now()
+	idle := newIdler(s, client)
+	rested := false
 	defer idle.running.Wait()
 	for attempt := 0; ctx.Err() == nil; attempt++ {
 		request := &ingestv1.GetHeadRequest{Backlog: new(uint64(s.meter.box.Usage().Pending))}

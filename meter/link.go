@@ -154,7 +154,9 @@ func (s *silence) step(now linkState, due bool, elapsed time.Duration) (ask, dea
 	last := s.last
 	s.last = now
 	if !due || now.heard != last.heard || now.tcp.received != last.tcp.received {
-		s.length, s.marked, s.beyond = 0, false, 0
+		s.length = 0
+		s.marked = false
+		s.beyond = 0
 		return false, false
 	}
 	probed := s.length >= s.timing.probe
@@ -209,7 +211,8 @@ func (s *sender) watch(ctx context.Context, cancel context.CancelCauseFunc, conn
 		}
 		// Time is counted in ticks, so that a pause of this process is not blamed on the gateway.
 		ask, dead := judge.step(now, waiting, s.timing.watch)
-		if pause = s.timing.watch; dead {
+		pause = s.timing.watch
+		if dead {
 			cancel(errDead)
 		} else if ask && probing.CompareAndSwap(false, true) {
 			probes.Go(func() {

@@ -125,7 +125,9 @@ func (s *schedule) hasCapacity(size int64) bool {
 func (s *schedule) launch(it *item, sample digest.Digest, span trace.Span) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	it.sample, it.launched, it.span = sample, time.Now(), span
+	it.sample = sample
+	it.launched = time.Now()
+	it.span = span
 	s.flying[sample] = it
 	s.flyingBytes += it.size
 }
@@ -137,7 +139,8 @@ func (s *schedule) removeInFlight(sample digest.Digest) *item {
 	defer s.mu.Unlock()
 	it := s.flying[sample]
 	if it != nil {
-		if s.landed = time.Now(); it.launched.After(s.overtaken) {
+		s.landed = time.Now()
+		if it.launched.After(s.overtaken) {
 			s.overtaken = it.launched
 		}
 		s.remove(it)

@@ -149,7 +149,8 @@ func (s *sender) session(running context.Context, endpoint string) (useful bool,
 	if err != nil {
 		cancel(err)
 		helpers.Wait()
-		if err = path.Explain(err); errors.Is(context.Cause(ctx), errDead) {
+		err = path.Explain(err)
+		if errors.Is(context.Cause(ctx), errDead) {
 			err = fmt.Errorf("%w: %w", errDead, err)
 		}
 		return false, err

@@ -138,7 +138,10 @@ func DecodeInput(b []byte) (Input, error) {
 			len(b), fixedHeaderBytes, ErrMalformed)
 	}
 	u32 := func(at int) uint64 { return uint64(binary.LittleEndian.Uint32(b[at:])) }
-	header, channels, samples, parameters := u32(4), u32(8), u32(12), u32(24)
+	header := u32(4)
+	channels := u32(8)
+	samples := u32(12)
+	parameters := u32(24)
 	rate := binary.LittleEndian.Uint64(b[16:])
 	if u32(0) != Version || u32(28) != 0 {
 		return Input{}, fmt.Errorf("input has version %d and reserved %d, want %d and 0: %w", u32(0), u32(28), Version,

@@ -144,7 +144,9 @@ func TypeTest(passes int) Config {
 func Small(passes int) Config {
 	c := TypeTest(passes)
 	faults := &c.Grids[len(c.Grids)-1]
-	faults.Passes, faults.SpeedsKmh, faults.Severities = 1, []float64{20, 80, 120}, []float64{0, 0.25, 0.5, 0.75, 1}
+	faults.Passes = 1
+	faults.SpeedsKmh = []float64{20, 80, 120}
+	faults.Severities = []float64{0, 0.25, 0.5, 0.75, 1}
 	faults.RatesHz = []float64{1000}
 	return c
 }

@@ -83,7 +83,9 @@ func (c Cell) draw(seed uint64, families []sim.Family, name string) (sim.Config,
 	} else {
 		conditions = sim.Good(c.SpeedKmh, c.RateHz, c.SpacingM, families, rng)
 	}
-	conditions.Channels, conditions.Fault, conditions.Severity = c.Channels, c.Fault, c.Severity
+	conditions.Channels = c.Channels
+	conditions.Fault = c.Fault
+	conditions.Severity = c.Severity
 	return conditions, rng
 }
 

@@ -111,7 +111,9 @@ func Judge(r Report) (all []Criterion, held bool) {
 // judge applies a bound to a grid's passes and to its installations.
 func (b bound) judge(g GridReport, together Figures, part func(Row) Figures) Criterion {
 	c := Criterion{Grid: g.Name, Name: b.name, Held: b.held(together), Found: b.found(together)}
-	judged, failed, brief := 0, []string{}, b.brief
+	judged := 0
+	failed := []string{}
+	brief := b.brief
 	if brief == nil {
 		brief = b.found
 	}

@@ -192,7 +192,9 @@ func (m *measurement) cycles(voltage signal) uint32 {
 	if whole := int64(len(rises) - 1); whole > 0 {
 		m.value[ValueFrequency] = whole * m.rate / (rises[whole] - rises[0])
 	}
-	shortest, longest, last := m.n, int64(0), int64(0)
+	shortest := m.n
+	longest := int64(0)
+	last := int64(0)
 	for i, rise := range append(rises, m.n) { // the partial cycles at the window's ends cannot be longer than full ones
 		longest = max(longest, rise-last)
 		if i > 0 && i < len(rises) {
@@ -270,7 +272,9 @@ func (m *measurement) power(begin, end int64) (power, doubt int64) {
 		var products, slopes, voltages, currents int64
 		for i := begin; i < end; i++ {
 			u, c := voltage.at(i), current.at(i)
-			products, voltages, currents = products+u*c, voltages+u, currents+c
+			products += u * c
+			voltages += u
+			currents += c
 			if i > 0 && i < m.n-1 {
 				slopes += (voltage.at(i+1) - voltage.at(i-1)) * c
 			}

@@ -137,7 +137,8 @@ func secondBody(c Config, main body, mainLength float64, m motion, rng *rand.Ran
 	if rng.IntN(3) < 2 {
 		// The two vehicles must not collide while the first is within the recording.
 		gap := interval{0.5, 15}.draw(rng) + math.Abs(ratio-1)*(m.end-middle)
-		if offset = gap + length; rng.IntN(2) == 0 {
+		offset = gap + length
+		if rng.IntN(2) == 0 {
 			offset = -gap - mainLength
 		}
 	} else {

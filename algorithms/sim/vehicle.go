@@ -61,7 +61,9 @@ func (v Vehicle) parts(length float64, rng *rand.Rand) []part {
 		a := cut(0.2, 0.3)
 		return []part{{0, a, h(.25, .32)}, {a, length, h(.30, .40)}}
 	case Lorry:
-		a, b, c := cut(0.18, 0.25), cut(0.6, 0.7), cut(0.88, 0.95)
+		a := cut(0.18, 0.25)
+		b := cut(0.6, 0.7)
+		c := cut(0.88, 0.95)
 		return []part{{0, a, h(.40, .5)}, {a, b, h(.5, .75)}, {b, c, h(.4, .5)}, {c, length, h(.5, .8)}}
 	default:
 		a, b := cut(0.12, 0.16), cut(0.36, 0.42)

@@ -8,7 +8,9 @@ func (m *measurement) decide() uint32 {
 	leading, trailing := (tail.rise-head.rise)/m.gaps, (tail.fall-head.fall)/m.gaps
 	direction := int64(1)
 	if leading < 0 {
-		direction, leading, trailing = -1, -leading, -trailing
+		direction = -1
+		leading = -leading
+		trailing = -trailing
 	}
 	v[ValueOnTimeFirst] = m.microseconds(head.fall - head.rise)
 	v[ValueOnTimeLast] = m.microseconds(tail.fall - tail.rise)

@@ -33,7 +33,9 @@ func (m *measurement) pulse(c *channel) uint32 {
 	case silence > fall || c.peak*100/c.noise < m.parameter[ParameterMinSignalToNoise]:
 		return LowSNR
 	}
-	rise, fall, silence = (c.baseline+rise)>>8, (c.baseline+fall)>>8, (c.baseline+silence)>>8
+	rise = (c.baseline + rise) >> 8
+	fall = (c.baseline + fall) >> 8
+	silence = (c.baseline + silence) >> 8
 	c.first, c.last = 0, m.n-1
 	for c.at(c.first) <= silence {
 		c.first++
@@ -44,7 +46,10 @@ func (m *measurement) pulse(c *channel) uint32 {
 	if c.first < m.quiet || c.last >= m.n-8 {
 		return MissingEdge
 	}
-	inside, again, flat, flattest := false, false, int64(0), int64(0)
+	inside := false
+	again := false
+	flat := int64(0)
+	flattest := int64(0)
 	c.on = -1
 	for i := c.first; i <= c.last+1; i++ {
 		x := c.at(i)

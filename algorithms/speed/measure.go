@@ -97,7 +97,9 @@ func (m *measurement) parse(input []byte) bool {
 	if !ok || in.Channels < 2 || in.Channels > maxChannels || in.Samples < minSamples {
 		return false
 	}
-	m.n, m.gaps, m.rate = in.Samples, in.Channels-1, in.RateMillihertz
+	m.n = in.Samples
+	m.gaps = in.Channels - 1
+	m.rate = in.RateMillihertz
 	m.quiet = max(16, min(256, m.n/32*2))
 	m.channel = make([]channel, in.Channels)
 	for c := range in.Channels {

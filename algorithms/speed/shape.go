@@ -53,7 +53,9 @@ func (m *measurement) compare(leading, trailing, direction int64) (found compari
 	var column [columns][mostPoints]int64
 	for i := range points {
 		j := i + d
-		column[gain][i], column[shift][i], column[crosstalk][i] = s[j], s[j+e]-s[j-e], s[j+d]-s[j-d]
+		column[gain][i] = s[j]
+		column[shift][i] = s[j+e] - s[j-e]
+		column[crosstalk][i] = s[j+d] - s[j-d]
 		t := from + i*width
 		lag := direction * m.gaps * (delay + stretch*(2*t-head.on-head.off))
 		column[rest][i] = m.level(tail, t<<16+lag, width)

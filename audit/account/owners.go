@@ -37,7 +37,9 @@ func ParseOwners(text string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	meter, owner, named := 0, 1, false
+	meter := 0
+	owner := 1
+	named := false
 	titles := 0 // single-cell rows above the header
 	for titles < len(rows) && len(rows[titles].Cells) == 1 {
 		titles++
@@ -45,7 +47,10 @@ func ParseOwners(text string) (map[string]string, error) {
 	if titles < len(rows) {
 		m, o := headed(rows[titles], "meter", "meter id"), headed(rows[titles], "owner")
 		if m >= 0 && o >= 0 {
-			meter, owner, named, rows = m, o, true, rows[titles+1:]
+			meter = m
+			owner = o
+			named = true
+			rows = rows[titles+1:]
 		}
 	}
 	owners := make(map[string]string, len(rows))

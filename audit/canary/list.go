@@ -161,7 +161,9 @@ func (l *List) remark() {
 		} else {
 			commitments[c.Commitment] = c.ID
 		}
-		again, after, before := 0, 0, 0
+		again := 0
+		after := 0
+		before := 0
 		other := ""
 		for _, v := range c.Vectors {
 			key := vectorKey{v.Meter, v.Counter}

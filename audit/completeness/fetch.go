@@ -71,7 +71,8 @@ func (c *collector) list(l *period.Ledger, firstCounter uint64) error {
 			return err
 		}
 		c.take(s)
-		if lowest = cmp.Or(lowest, s.Counter); c.after > 0 || len(c.measurements) > MaxFiles*completeness.MaxMeasurements {
+		lowest = cmp.Or(lowest, s.Counter)
+		if c.after > 0 || len(c.measurements) > MaxFiles*completeness.MaxMeasurements {
 			break
 		}
 	}
@@ -82,7 +83,8 @@ func (c *collector) list(l *period.Ledger, firstCounter uint64) error {
 	if err != nil {
 		return err
 	}
-	if c.take(before); c.after > 0 && (c.before > 0 || lowest == firstCounter) {
+	c.take(before)
+	if c.after > 0 && (c.before > 0 || lowest == firstCounter) {
 		return nil
 	}
 	// Without a sample on each side, only the period's blocks can prove that the replica omitted nothing at

@@ -155,7 +155,9 @@ func (r *run) read(l *period.Ledger) error {
 func (r *run) report(network digest.Digest, head state.BlockRef) *Report {
 	made := r.tally.report(r.Schema)
 	made.Network, made.Module = network.String(), Module{r.Name, r.Version, r.module.String()}
-	made.From, made.Until, made.Meter = text(r.FromUnixNano), text(r.UntilUnixNano), r.Meter
+	made.From = text(r.FromUnixNano)
+	made.Until = text(r.UntilUnixNano)
+	made.Meter = r.Meter
 	made.Checkpoint = Checkpoint{Height: head.Height, Size: head.Size, Root: head.Root.String(),
 		BlockTime: text(head.BlockTimeUnixNano)}
 	return made

@@ -134,7 +134,9 @@ func (t *tally) add(j job, found abi.Output, schema *approval.Schema) {
 		if math.Abs(float64(difference)) > math.Hypot(uncertainty(schema, found), uncertainty(&j.terms.Schema, j.Result)) {
 			t.Beyond++
 		}
-		c.Kind, c.Difference, c.size = Value, t.value.Value(difference).Quantity(), math.Abs(float64(difference))
+		c.Kind = Value
+		c.Difference = t.value.Value(difference).Quantity()
+		c.size = math.Abs(float64(difference))
 	}
 	if t.cases[c.Kind] = append(t.cases[c.Kind], c); len(t.cases[c.Kind]) >= 2*MaxCases {
 		t.cases[c.Kind] = first(t.cases[c.Kind])
@@ -162,7 +164,9 @@ func uncertainty(s *approval.Schema, result abi.Output) float64 {
 
 func (t *tally) report(schema *approval.Schema) *Report {
 	r := &t.Report
-	r.Format, r.Recorded, r.Reasons = Format, []Module{}, []daily.Refusal{}
+	r.Format = Format
+	r.Recorded = []Module{}
+	r.Reasons = []daily.Refusal{}
 	for m := range t.recorded { // sorted below
 		r.Recorded = append(r.Recorded, m)
 	}

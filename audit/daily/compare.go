@@ -83,7 +83,8 @@ func (s series) without(relative bool) (common float64) {
 				all = append(all, list[day])
 			}
 		}
-		if common = none; len(all) >= fewestNeighbours {
+		common = none
+		if len(all) >= fewestNeighbours {
 			common = median(all)
 		}
 		for _, list := range s {

@@ -180,8 +180,9 @@ func (f *finder) refusals(instrument string) {
 		switch odd := deviation(value, before, float64(p*(1-p))/n); {
 		case odd > 1 && math.Abs(rate-median(past)) >= leastRateChange:
 			least, most := span(past)
-			figures["least_percent"], figures["most_percent"], figures["days"] = decimal(100*least), decimal(100*most),
-				strconv.Itoa(len(past))
+			figures["least_percent"] = decimal(100 * least)
+			figures["most_percent"] = decimal(100 * most)
+			figures["days"] = strconv.Itoa(len(past))
 			f.add(Refusals, r, odd, fmt.Sprintf("%s %% of the recordings were refused. On the %s days before it was %s to %s %%, and "+
 				"half of its neighbours have less than %s %%", figures["percent"], figures["days"], figures["least_percent"],
 				figures["most_percent"], figures["neighbours_percent"]), innocent, figures)
@@ -267,7 +268,9 @@ func (f *finder) pile(m *Meter) {
 	if v == nil || v.Width == "" || m.Hidden {
 		return
 	}
-	width, strongest, at := number(v.Width), 0.0, 0
+	width := number(v.Width)
+	strongest := 0.0
+	at := 0
 	for i := 2; i+2 <= len(v.Counts); i++ { // Edges[i] is the limit
 		if slices.Min(v.Counts[i-2:i+2]) < fewestInPart ||
 			number(v.Edges[i+2])-number(v.Edges[i-2]) > float64(4.001*width) { // merged bins

@@ -165,7 +165,10 @@ func (c *Collector) collect(b *audit.Block) error {
 			if err != nil {
 				return err
 			}
-			if e.Index, e.Height, e.BlockTime = place.Index, place.Height, place.BlockTime; ok && c.wanted(e) {
+			e.Index = place.Index
+			e.Height = place.Height
+			e.BlockTime = place.BlockTime
+			if ok && c.wanted(e) {
 				c.events = append(c.events, e)
 			}
 		}
@@ -176,7 +179,10 @@ func (c *Collector) collect(b *audit.Block) error {
 		if err != nil {
 			return err
 		}
-		if e.Index, e.Height, e.BlockTime = place.Index, place.Height, place.BlockTime; c.wanted(e) {
+		e.Index = place.Index
+		e.Height = place.Height
+		e.BlockTime = place.BlockTime
+		if c.wanted(e) {
 			c.events = append(c.events, e)
 		}
 	}

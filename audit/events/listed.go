@@ -80,7 +80,9 @@ func (l *List) Administrative(statements []Statement, view state.View, o Options
 			}
 		}
 		at := s.BlockTimeUnixNano
-		e.Index, e.Height, e.BlockTime = s.Index, s.Height, notation.Moment(at)
+		e.Index = s.Index
+		e.Height = s.Height
+		e.BlockTime = notation.Moment(at)
 		if ok && s.Height > 0 && at >= o.FromUnixNano && (o.UntilUnixNano == 0 || at < o.UntilUnixNano) && c.wanted(e) {
 			l.Events = append(l.Events, e)
 		}

@@ -193,7 +193,9 @@ func (p *proving) take(want registered, listed *ledgerv1.ListedEvent, headers bl
 		e.Evidence = int(listed.GetEvidence())
 	}
 	at := block.BlockTimeUnixNano
-	e.Index, e.Height, e.BlockTime = want.index, block.Height, notation.Moment(at)
+	e.Index = want.index
+	e.Height = block.Height
+	e.BlockTime = notation.Moment(at)
 	if at >= p.FromUnixNano && (p.UntilUnixNano == 0 || at < p.UntilUnixNano) && p.wanted(e) {
 		p.list.Events = append(p.list.Events, e)
 	}

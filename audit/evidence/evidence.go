@@ -64,7 +64,8 @@ func Named(ctx context.Context, client ledgerv1.LedgerServiceClient, meter strin
 					MediaType: e.MediaType, Against: against})
 			}
 		}
-		if request.PageToken = page.GetNextPageToken(); request.GetPageToken() == "" {
+		request.PageToken = page.GetNextPageToken()
+		if request.GetPageToken() == "" {
 			return list, objections.unknown, nil
 		}
 	}

@@ -168,7 +168,8 @@ func (l *replayed) add(served *blocks.Served, leaves []state.Leaf) (state.BlockR
 		}
 		index += 1 << leaf.Level
 	}
-	if l.work += 1 + len(b.statements); len(b.statements) > 0 {
+	l.work += 1 + len(b.statements)
+	if len(b.statements) > 0 {
 		l.stated = append(l.stated, b)
 	}
 	return ref, nil

@@ -151,7 +151,9 @@ func (r *nodesReading) node(id string, first uint64) (Node, error) {
 		if by == 0 {
 			by = r.left[n.GetOrganisation()]
 		}
-		listed.InForce, listed.Ended, listed.EndedAt = false, end.Why, notation.Moment(r.times[by])
+		listed.InForce = false
+		listed.Ended = end.Why
+		listed.EndedAt = notation.Moment(r.times[by])
 	}
 	return listed, nil
 }

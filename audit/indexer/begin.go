@@ -56,7 +56,8 @@ func (r *run) begin(ctx context.Context) (err error) {
 // run is then in the same state as after reading every block up to there.
 func (r *run) skip(ctx context.Context, l *period.Ledger) error {
 	wanted, err := l.Captured(r.from*dayNano, 0)
-	if r.approachEnd = wanted.From + 1; err != nil || wanted.From <= r.chain.Next() {
+	r.approachEnd = wanted.From + 1
+	if err != nil || wanted.From <= r.chain.Next() {
 		return err
 	}
 	before, _, err := l.Block(wanted.From - 1)
@@ -103,7 +104,9 @@ func (r *run) skip(ctx context.Context, l *period.Ledger) error {
 	if err != nil {
 		return err
 	}
-	r.chain, r.known, r.closed = chain, new(objections.Index), closed
+	r.chain = chain
+	r.known = new(objections.Index)
+	r.closed = closed
 	configurations := l.Configurations
 	for _, st := range all {
 		for len(configurations) > 1 && configurations[1].Index < st.Index {

@@ -45,7 +45,9 @@ func approvedModule(view state.View, algorithm digest.Digest) (*module, digest.D
 	if err != nil {
 		return nil, digest.Zero, err
 	}
-	m.name, m.version, m.schema = terms.ModuleName, terms.ModuleVersion, &terms.Schema
+	m.name = terms.ModuleName
+	m.version = terms.ModuleVersion
+	m.schema = &terms.Schema
 	if len(terms.Schema.Values) > 0 {
 		m.value = terms.Schema.Values[0]
 	}

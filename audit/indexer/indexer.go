@@ -340,7 +340,9 @@ func (r *run) measurements(b *block, first uint64, today int64) error {
 				return err
 			}
 			c.Period, _ = receipt.PeriodOf(r.known.Values(m.approval), abi.Output{Code: m.Code, Values: m.values}, m.captured)
-			if c.Counter, c.RawDigest = m.counter, m.raw; !c.Period.Empty() || r.known.Tested(m.meter, m.counter) {
+			c.Counter = m.counter
+			c.RawDigest = m.raw
+			if !c.Period.Empty() || r.known.Tested(m.meter, m.counter) {
 				counted.single(m.Kind, c)
 			}
 		}

@@ -42,7 +42,9 @@ func (r *run) resume() *follower.Chain {
 	if err != nil {
 		return nil
 	}
-	day, closed, chain := int64(k.Number()), int64(k.Number())-1, k.Field()
+	day := int64(k.Number())
+	closed := int64(k.Number()) - 1
+	chain := k.Field()
 	signers := map[uint64]string{}
 	var all []receipt.Stated
 	for range k.Count(5) { // each of the five fields takes at least a byte
@@ -61,6 +63,8 @@ func (r *run) resume() *follower.Chain {
 	if err != nil {
 		return nil
 	}
-	r.closed, r.signers, r.known = closed, signers, known
+	r.closed = closed
+	r.signers = signers
+	r.known = known
 	return c
 }

@@ -28,7 +28,8 @@ func (r *run) blocks(ctx context.Context, view ledgerv1.StreamView, end uint64) 
 				StopAtHead: true, Subtrees: true, Limit: limit})
 			goOn := true
 			for j := range decoded(ctx, view, blocks.Bounded(served)) { // drain, so that no reader outlives the call
-				if <-j.done; goOn && (!yield(j.block, j.err) || j.err != nil) {
+				<-j.done
+				if goOn && (!yield(j.block, j.err) || j.err != nil) {
 					goOn = false
 					cancel()
 				}

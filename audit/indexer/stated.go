@@ -87,7 +87,9 @@ func (r *run) said(meter string, module digest.Digest) (map[string][]stated, err
 			return nil, err
 		}
 		if one != nil {
-			one.index, one.statement, one.by = st.Index, st.Envelope.Digest(), r.signers[st.Index]
+			one.index = st.Index
+			one.statement = st.Envelope.Digest()
+			one.by = r.signers[st.Index]
 			said[one.subject] = append(said[one.subject], *one)
 		}
 	}

@@ -138,7 +138,8 @@ func replay(ctx context.Context, source audit.Source, o Options) (*Keys, *audit.
 
 // finish reports the remaining uses up to the newest certified block, and sums up.
 func (c *collector) finish(newest state.BlockRef) (*Keys, error) {
-	if c.settle(c.pending.Release(newest.Height)); c.failed != nil {
+	c.settle(c.pending.Release(newest.Height))
+	if c.failed != nil {
 		return nil, c.failed
 	}
 	if len(c.keys) == 0 {

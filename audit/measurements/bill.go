@@ -212,7 +212,8 @@ func (r *billReader) bill(ctx context.Context, o billing.Options) (*Bill, error)
 	} else {
 		err = r.describeWindows(ctx, b, bounded && len(b.Missing) == 0)
 	}
-	if b.Complete = len(b.Missing)+len(b.Open)+len(b.Against) == 0; err != nil {
+	b.Complete = len(b.Missing)+len(b.Open)+len(b.Against) == 0
+	if err != nil {
 		return nil, err
 	}
 	return b, nil
@@ -226,7 +227,10 @@ func (r *billReader) describeWindows(ctx context.Context, b *Bill, covered bool)
 		err = r.reader.Conclude(ctx, t)
 	}
 	b.From, b.Until = t.first.CapturedAt, notation.Moment(t.last.EndsAtUnixNano)
-	b.FirstCounter, b.LastCounter, b.Open, b.Outcomes = t.first.Counter, t.last.Counter, t.Open, t.Outcomes
+	b.FirstCounter = t.first.Counter
+	b.LastCounter = t.last.Counter
+	b.Open = t.Open
+	b.Outcomes = t.Outcomes
 	b.Assessment = cmp.Or(b.Assessment, new(t.first.AssessMeasured()))
 	return err
 }
@@ -238,17 +242,21 @@ func (b *Bill) describeSessions(closed *billing.Bill, bounded bool) error {
 	if len(s.Sessions)+len(b.Missing) == 0 && (!bounded || len(b.Open) > 0) {
 		return outside(closed)
 	}
-	b.sessions, b.From, b.Until = true, notation.Time(closed.From), notation.Time(closed.Until)
+	b.sessions = true
+	b.From = notation.Time(closed.From)
+	b.Until = notation.Time(closed.Until)
 	for _, session := range s.Sessions {
 		b.Outcomes.Add(session.Assessment.Outcome)
-		if b.Assessment = cmp.Or(b.Assessment, session.Assessment); !session.Billed {
+		b.Assessment = cmp.Or(b.Assessment, session.Assessment)
+		if !session.Billed {
 			continue
 		}
 		if b.FirstCounter == 0 {
 			b.FirstCounter, b.From = session.Counter, notation.Time(session.From)
 		}
 		b.FirstCounter, b.LastCounter = min(b.FirstCounter, session.Counter), max(b.LastCounter, session.Counter)
-		if b.Until = notation.Time(session.Until); session.Extract {
+		b.Until = notation.Time(session.Until)
+		if session.Extract {
 			b.Extracts++
 		}
 	}

@@ -28,7 +28,8 @@ func (b *Bill) String() string {
 	}
 	billed := "in this period"
 	if a := b.Assessment; a != nil {
-		if fmt.Fprintln(&out, a.HeadlineIn(cmp.Or(b.zone, time.UTC))); a.Use == receipt.NoValue {
+		fmt.Fprintln(&out, a.HeadlineIn(cmp.Or(b.zone, time.UTC)))
+		if a.Use == receipt.NoValue {
 			fmt.Fprintf(&out, "DO NOT USE this bill; its %s are: %s\n", windows, &b.Outcomes)
 			billed = "not to be used"
 		}

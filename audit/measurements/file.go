@@ -100,7 +100,9 @@ func (f *File) open(path string, asJSON bool, newCSV func(io.Writer) *CSV, take 
 	f.Writer = c
 	parse, begins := c.again, strings.Join(leading, ",")
 	if asJSON {
-		f.Writer, parse, begins = NewJSON(f.buffer), againJSON, `{"meter":"`
+		f.Writer = NewJSON(f.buffer)
+		parse = againJSON
+		begins = `{"meter":"`
 	}
 	whole, err := f.read(parse, begins, take)
 	if err == nil {
@@ -203,7 +205,8 @@ func againJSON(line []byte) (*Place, error) {
 		return nil, err
 	}
 	place := row.Place
-	if place.Usable = !row.Refused && !row.Late && len(row.Against) == 0; row.Assessment != nil {
+	place.Usable = !row.Refused && !row.Late && len(row.Against) == 0
+	if row.Assessment != nil {
 		place.Usable = row.Assessment.Use != receipt.NoValue
 	}
 	if place.Meter == "" {

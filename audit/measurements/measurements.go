@@ -131,7 +131,9 @@ func New(client ledgerv1.LedgerServiceClient, o Options) *Reader {
 
 // Extend replaces the reader's trust bundle with one that also covers later configurations.
 func (r *Reader) Extend(bundle *trust.Bundle) {
-	r.options.Trust, r.verifier.Trust, r.settler = bundle, bundle, blocks.Settler{}
+	r.options.Trust = bundle
+	r.verifier.Trust = bundle
+	r.settler = blocks.Settler{}
 }
 
 // Rows yields the certified measurements that have not been read yet, in counter order. A later call yields
@@ -202,7 +204,8 @@ func (r *Reader) span(ctx context.Context, wanted Span, newest uint64, figures *
 				return false
 			}
 		}
-		if request.PageToken = page.GetNextPageToken(); request.GetPageToken() == "" {
+		request.PageToken = page.GetNextPageToken()
+		if request.GetPageToken() == "" {
 			return true
 		}
 	}

@@ -50,7 +50,10 @@ func (t *Table) Write(r *Row) error {
 		if t.columns != nil {
 			b.WriteByte('\n')
 		}
-		t.meter, t.columns, t.widths, t.caveats = r.Meter, nil, nil, ""
+		t.meter = r.Meter
+		t.columns = nil
+		t.widths = nil
+		t.caveats = ""
 		fmt.Fprintf(&b, "meter %s, %s", r.Meter, r.Basis)
 		b.WriteByte('\n')
 	}

@@ -92,7 +92,8 @@ func (t *Totals) Add(r *Row) error {
 	if r.Late {
 		t.Late++
 	}
-	if t.Outcomes.Add(r.Assessment.Outcome); r.summed() {
+	t.Outcomes.Add(r.Assessment.Outcome)
+	if r.summed() {
 		t.Assessment = moreSerious(t.Assessment, r)
 	}
 	for i := range t.Sums {
@@ -143,8 +144,10 @@ func (s *Sum) quantity(decimal string) string {
 // conclude fills in the exported result fields.
 func (t *Totals) conclude() {
 	if t.first != nil {
-		t.FirstCounter, t.FirstAt, t.LastCounter, t.LastAt = t.first.Counter, t.first.CapturedAt, t.last.Counter,
-			t.last.CapturedAt
+		t.FirstCounter = t.first.Counter
+		t.FirstAt = t.first.CapturedAt
+		t.LastCounter = t.last.Counter
+		t.LastAt = t.last.CapturedAt
 		t.Gaps = Counters{{t.FirstCounter, t.LastCounter}}.Without(t.counters)
 		t.Missing = t.Gaps.Count()
 	}

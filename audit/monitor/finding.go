@@ -142,7 +142,9 @@ func (m *Monitor) settle(judged ...Kind) {
 		if _, still := m.ongoing[key]; still || !slices.Contains(judged, f.Kind) {
 			continue
 		}
-		f.State, f.Time, f.ID = Ends, text(m.now), f.ID+" over"
+		f.State = Ends
+		f.Time = text(m.now)
+		f.ID += " over"
 		delete(m.memory.Open, key)
 		m.told = append(m.told, f)
 	}

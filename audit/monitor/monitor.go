@@ -95,7 +95,9 @@ func New(o Options, kept []byte) (*Monitor, error) {
 // Look reads the blocks added since the last call and returns the new findings. An error means that no replica
 // responded or served a valid ledger. Findings are returned even with an error.
 func (m *Monitor) Look(ctx context.Context) ([]Finding, error) {
-	m.now, m.told, m.ongoing = m.Now().UnixNano(), nil, make(map[string]Finding)
+	m.now = m.Now().UnixNano()
+	m.told = nil
+	m.ongoing = make(map[string]Finding)
 	shown := m.checkpoints(ctx)
 	err := m.read(ctx, shown)
 	if ctx.Err() != nil {

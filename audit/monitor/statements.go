@@ -110,7 +110,9 @@ func (m *Monitor) statement(ref state.BlockRef, index uint64, e *envelope.Envelo
 			if err != nil {
 				return err
 			}
-			f.Severity, f.What, f.See = Warning, name+": "+f.What, "lacre affected --module "+module.String()[:8]
+			f.Severity = Warning
+			f.What = name + ": " + f.What
+			f.See = "lacre affected --module " + module.String()[:8]
 		}
 	}
 	if tells {

@@ -74,7 +74,8 @@ func (r *Report) delivered() Answer {
 		m := &r.Meters[i]
 		measured += m.Measured + m.Refused + m.Late
 		if m.Late+m.LateAfter > 0 {
-			if late = append(late, m.late()); len(a.Evidence) < named {
+			late = append(late, m.late())
+			if len(a.Evidence) < named {
 				a.Evidence = append(a.Evidence, "lacre meter measurements "+m.Meter)
 			}
 		}
@@ -177,7 +178,9 @@ func (r *Report) refusals() Answer {
 	var said []string
 	for i := range r.Meters {
 		m := &r.Meters[i]
-		all.Measured, all.Refused, all.Late = all.Measured+m.Measured, all.Refused+m.Refused, all.Late+m.Late
+		all.Measured += m.Measured
+		all.Refused += m.Refused
+		all.Late += m.Late
 		for _, c := range m.Refusals {
 			codes[c.Name] += c.Count
 		}

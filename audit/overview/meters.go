@@ -266,7 +266,9 @@ func (c *collector) row(id string, end int64) (*Meter, error) {
 	if one == nil {
 		return m, nil
 	}
-	m.FirstRecord, m.LastRecord, m.LateAfter = one.first, one.last, one.lateAfter
+	m.FirstRecord = one.first
+	m.LastRecord = one.last
+	m.LateAfter = one.lateAfter
 	m.Missing = one.counters.missing.Count() + one.counters.older
 	for _, s := range one.counters.missing[max(0, len(one.counters.missing)-daily.MaxListed):] {
 		m.Spans = append(m.Spans, daily.CounterSpan{First: s.First, Last: s.Last})

@@ -38,10 +38,14 @@ func (c *collector) read(ctx context.Context, l *period.Ledger, source audit.Sou
 	if err != nil {
 		return nil, err
 	}
-	if r.Until = max(r.Until, r.From+1); open {
+	r.Until = max(r.Until, r.From+1)
+	if open {
 		r.Until = l.Head.Height + 1
 	}
-	c.view, c.newest, c.seen, l.Progress = l, period.Heard{}, map[string]measurements.Counters{}, c.Audit.Progress
+	c.view = l
+	c.newest = period.Heard{}
+	c.seen = map[string]measurements.Counters{}
+	l.Progress = c.Audit.Progress
 	before, err := c.begin(l, r.From, meters)
 	if err != nil {
 		return nil, err
@@ -129,7 +133,9 @@ func (c *collector) begin(l *period.Ledger, height uint64, meters []period.Meter
 // tests lists the canaries that concern the period.
 func (c *collector) tests(ctx context.Context, l *period.Ledger, source audit.Source) (*canary.List, error) {
 	o := c.canaries.Options
-	o.Trust, o.Replica, o.SinceUnixNano = c.Audit.Trust, c.Replica, c.FromUnixNano
+	o.Trust = c.Audit.Trust
+	o.Replica = c.Replica
+	o.SinceUnixNano = c.FromUnixNano
 	o.AtUnixNano = cmp.Or(o.AtUnixNano, l.Head.BlockTimeUnixNano)
 	list, checked, err := canary.Of(ctx, source, o)
 	if list == nil && err == nil {

@@ -194,7 +194,8 @@ func (r *Report) answer() {
 // In returns a copy of the report whose text and page show times in a zone first. A nil zone means UTC.
 func (r *Report) In(zone *time.Location) *Report {
 	local := *r
-	if local.zone = zone; r.Canaries != nil { // otherwise the ledger is invalid, and its one answer has no times
+	local.zone = zone
+	if r.Canaries != nil { // otherwise the ledger is invalid, and its one answer has no times
 		local.answer()
 	}
 	return &local

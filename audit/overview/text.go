@@ -89,7 +89,9 @@ func (r *Report) CSV() string {
 		for _, c := range m.Refusals {
 			codes[c.Name] = c.Count
 		}
-		missing, longest, from := "", "0", ""
+		missing := ""
+		longest := "0"
+		from := ""
 		if n := len(m.Spans); n > 0 {
 			missing = span(m.Spans[n-1].First, m.Spans[n-1].Last)
 		}

@@ -54,7 +54,8 @@ func (v *Verified) Lead(zone *time.Location) string {
 // that names any. It needs a bundle that includes the raw vector, and uses the built-in module if the bundle does not
 // include the module.
 func (v *Verified) Recalculate(runner receipt.Runner, lives *receipt.Lives) {
-	if v.Summary.Recalculated = nil; v.Contents == nil {
+	v.Summary.Recalculated = nil
+	if v.Contents == nil {
 		return
 	}
 	contents := *v.Contents

@@ -202,7 +202,9 @@ func verifyCase(file File, o Options) (*Verified, error) {
 	if err != nil {
 		return nil, err
 	}
-	v.Case, v.SHA256, v.Bytes = c, sha256.Sum256(file.Content), len(file.Content)
+	v.Case = c
+	v.SHA256 = sha256.Sum256(file.Content)
+	v.Bytes = len(file.Content)
 	if module != nil && !matches {
 		v.ignore("%s is not used, because it is not the module that the record names", CaseModule)
 	}

@@ -171,7 +171,9 @@ func verify(file File, o Options) (*Verified, error) {
 		return v, nil
 	}
 	s := receipt.Describe(v.Receipt, contents)
-	v.Summary, v.Contents, v.certificates = &s, contents, []*tlog.Certificate{v.Receipt.Proof.Certificate}
+	v.Summary = &s
+	v.Contents = contents
+	v.certificates = []*tlog.Certificate{v.Receipt.Proof.Certificate}
 	var lives *receipt.Lives
 	if contents != nil {
 		lives = contents.Lives
@@ -184,9 +186,12 @@ func verify(file File, o Options) (*Verified, error) {
 		if also, v.Unused = beside(file, register.proof, verifier, v.Receipt, v.Verdict); also != nil {
 			told := receipt.Describe(also.Receipt, also)
 			v.Summary.Standing, v.Summary.Bounds = told.Standing, told.Bounds
-			lives, source, v.certificates = also.Lives, also, append(v.certificates, also.Receipt.Proof.Certificate)
+			lives = also.Lives
+			source = also
+			v.certificates = append(v.certificates, also.Receipt.Proof.Certificate)
 			if also.Register != nil { // it proves which version of the national table was in force
-				if v.Summary.Considered = told.Considered; contents != nil {
+				v.Summary.Considered = told.Considered
+				if contents != nil {
 					contents.Table = also.Table // for a recalculation
 				}
 			}

@@ -52,10 +52,16 @@ func (v *Verified) Confirm(trusted *trust.Bundle, current Current, unavailable e
 	}
 	switch {
 	case errors.Is(err, errOtherTree):
-		step.Verdict, step.Detail, err = receipt.Refuted, err.Error(), nil
-		v.Verdict, v.Conclusion, v.Existed = receipt.Refuted, step.Name+": "+step.Detail, nil
+		step.Verdict = receipt.Refuted
+		step.Detail = err.Error()
+		err = nil
+		v.Verdict = receipt.Refuted
+		v.Conclusion = step.Name + ": " + step.Detail
+		v.Existed = nil
 	case err != nil:
-		step.Verdict, step.Detail, step.Optional = receipt.Undecidable, err.Error(), true
+		step.Verdict = receipt.Undecidable
+		step.Detail = err.Error()
+		step.Optional = true
 	}
 	// trusted may be newer than the bundle that verified the file.
 	switch signers := v.Step(receipt.StepSigners); {

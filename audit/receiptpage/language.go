@@ -82,7 +82,8 @@ func (l *language) translate(text string) string {
 			"{o}": strings.NewReplacer(" of ", l.word("of", "")).Replace}
 		p, values := phrases[i], []any{}
 		for n, kind := range placeholder.FindAllString(p[0], -1) {
-			if values = append(values, found[n+1]); formats[kind] != nil {
+			values = append(values, found[n+1])
+			if formats[kind] != nil {
 				values[n] = formats[kind](found[n+1])
 			}
 		}

@@ -142,7 +142,8 @@ func (v *view) setLanguage() (err error) {
 			v.device = v.word(known.Name+"Device", v.device)
 		}
 		v.until = time.Unix(0, r.Sample.CapturedAtUnixNano)
-		if v.from = v.until; v.Period != nil && v.Period.From != "" && err == nil {
+		v.from = v.until
+		if v.Period != nil && v.Period.From != "" && err == nil {
 			v.from, err = time.Parse(time.RFC3339Nano, v.Period.From)
 		}
 	}

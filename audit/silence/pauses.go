@@ -78,7 +78,8 @@ func (p *Pauses) Block(b *audit.Block, after state.View) error {
 		if err != nil {
 			return fmt.Errorf("record %d: %w", ref.FirstIndex+uint64(i), err)
 		}
-		if heard.Record = ref.FirstIndex + uint64(i); id != "" {
+		heard.Record = ref.FirstIndex + uint64(i)
+		if id != "" {
 			p.Hear(id, heard)
 		}
 	}

@@ -31,10 +31,12 @@ func Told(ctx context.Context, client ledgerv1.LedgerServiceClient, asOfUnixNano
 			}
 			m.Standing = l.GetStanding()
 			last := l.GetNewestCapturedAtUnixNano()
-			if m.Kind = Measurement; l.GetHeartbeatAtUnixNano() > last {
+			m.Kind = Measurement
+			if l.GetHeartbeatAtUnixNano() > last {
 				last, m.Kind = l.GetHeartbeatAtUnixNano(), Heartbeat
 			}
-			if m.LastSign = ""; last > 0 {
+			m.LastSign = ""
+			if last > 0 {
 				m.LastSign = notation.Moment(last)
 			}
 			m.Undelivered = max(l.GetHeartbeatCounter(), m.Newest) - m.Newest

@@ -75,7 +75,8 @@ func (f Field) Parse(text string) (int64, error) {
 		number.Mul(number, ten.Exp(ten, big.NewInt(int64(power)), nil))
 	} else {
 		rest := new(big.Int)
-		if number.QuoRem(number, ten.Exp(ten, big.NewInt(int64(-power)), nil), rest); rest.Sign() != 0 {
+		number.QuoRem(number, ten.Exp(ten, big.NewInt(int64(-power)), nil), rest)
+		if rest.Sign() != 0 {
 			return 0, fmt.Errorf("%s: %.80q is finer than the steps of %s that the approval specifies", f.Name, text,
 				f.Value(1).Quantity())
 		}

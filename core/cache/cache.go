@@ -77,7 +77,9 @@ func (m *Recent[K, V]) Delete(key K) {
 // Turn starts a new generation if the young one has at least the given weight.
 func (m *Recent[K, V]) Turn(weight int) {
 	if m.weight >= weight {
-		m.old, m.young, m.weight = m.young, make(map[K]V, len(m.young)), 0
+		m.old = m.young
+		m.young = make(map[K]V, len(m.young))
+		m.weight = 0
 	}
 }
 

@@ -64,7 +64,9 @@ func Join(results []*Result) *Result {
 // append merges the result of the next file into r.
 func (r *Result) append(next *Result) {
 	r.Last, r.edges.last = next.Last, next.edges.last
-	r.Present, r.Refused, r.Late = r.Present+next.Present, r.Refused+next.Refused, r.Late+next.Late
+	r.Present += next.Present
+	r.Refused += next.Refused
+	r.Late += next.Late
 	for _, m := range next.Missing {
 		r.miss(m)
 	}

@@ -159,6 +159,8 @@ func (r *Reader) Block(with ...*digest.Digest) (ref state.BlockRef) {
 		*d = r.Digest()
 	}
 	ref.Height, ref.BlockTimeUnixNano = r.Number(), int64(r.Number())
-	ref.FirstIndex, ref.Size, ref.CertifiedHeight = r.Number(), r.Number(), r.Number()
+	ref.FirstIndex = r.Number()
+	ref.Size = r.Number()
+	ref.CertifiedHeight = r.Number()
 	return ref
 }

@@ -62,7 +62,9 @@ func ParseTime(text string) (time.Time, error) {
 // readings returns the dates that three numbers can denote, with the year either first or last.
 func readings(a, b, c string) (dates []string) {
 	try := func(year, month, day string) {
-		y, m, d := number(year), number(month), number(day)
+		y := number(year)
+		m := number(month)
+		d := number(day)
 		t := time.Date(y, time.Month(m), d, 0, 0, 0, 0, time.UTC)
 		date := t.Format(time.DateOnly)
 		if len(year) == 4 && int(t.Month()) == m && t.Day() == d && (len(dates) == 0 || dates[0] != date) {

@@ -177,7 +177,8 @@ func assessGenuine(f Facts) Assessment {
 			outcomes = append(outcomes, rule.outcome)
 		}
 	}
-	if a.Outcome = OutcomeUnchallenged; len(outcomes) > 0 {
+	a.Outcome = OutcomeUnchallenged
+	if len(outcomes) > 0 {
 		a.Outcome, a.Also = outcomes[0], outcomes[1:]
 	}
 	return a
@@ -295,7 +296,8 @@ func FactsOf(report *Report, s *Summary) Facts {
 	current, signers := report.Step(StepCurrentLedger), report.Step(StepSigners)
 	unconfirmed := current.Name != "" && current.Verdict != Verified
 	if s.Standing != nil {
-		if f.Objections = s.Standing.Objections; s.Standing.Whole && !unconfirmed {
+		f.Objections = s.Standing.Objections
+		if s.Standing.Whole && !unconfirmed {
 			f.AsOf = s.Standing.Checkpoint
 		}
 	}

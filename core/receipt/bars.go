@@ -29,7 +29,9 @@ func (b *rangeBuilder) bars(statements []Stated, meter *statev1.Meter) error {
 		}
 		index := int64(st.Index)
 		if m, ok := m.(*recordv1.MeterReverification); ok {
-			if seal, sealed = index, m.GetVerification().GetValidFromUnixNano(); len(m.GetKey()) > 0 {
+			seal = index
+			sealed = m.GetVerification().GetValidFromUnixNano()
+			if len(m.GetKey()) > 0 {
 				key = index
 			}
 			for _, r := range broken {

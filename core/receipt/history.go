@@ -268,7 +268,8 @@ func fold(statements []MeterStatement, measurement uint64) (*MeterHistory, error
 		if err != nil {
 			return nil, fmt.Errorf("statement at index %d: %w", st.Index, err)
 		}
-		if h.AtCheckpoint = after; st.Index < measurement {
+		h.AtCheckpoint = after
+		if st.Index < measurement {
 			h.AtMeasurement = after
 		}
 	}

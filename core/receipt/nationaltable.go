@@ -18,7 +18,9 @@ func (c *checker) nationalTable() (string, error) {
 	if c.contents.Parameters == nil {
 		return "", lack("the registration, which names the national table, is not verified")
 	}
-	id, p, s := c.contents.Parameters.NationalTable, c.bundle.GetNationalTable(), c.receipt.Sample
+	id := c.contents.Parameters.NationalTable
+	p := c.bundle.GetNationalTable()
+	s := c.receipt.Sample
 	switch {
 	case id == "" && p == nil:
 		return "no national table applies to the meter", nil

@@ -156,14 +156,17 @@ type rangeBuilder struct {
 
 // add appends a range with the given extent, unless it is empty.
 func (b *rangeBuilder) add(r Range, records, captures Span) {
-	if r.Records, r.Captures = records, captures; !records.Empty() && !captures.Empty() {
+	r.Records = records
+	r.Captures = captures
+	if !records.Empty() && !captures.Empty() {
 		b.ranges = append(b.ranges, r)
 	}
 }
 
 // addPeriod is like add for measurements whose period overlaps a span.
 func (b *rangeBuilder) addPeriod(r Range, records, captures, period Span) {
-	if r.Period = period; !period.Empty() {
+	r.Period = period
+	if !period.Empty() {
 		b.add(r, records, captures)
 	}
 }
@@ -175,7 +178,8 @@ func (b *rangeBuilder) sortFrom(first int) {
 
 // objection adds the statement's index and time to an objection.
 func (st Stated) objection(o Objection) Objection {
-	if o.Record = st.Index; st.BlockTimeUnixNano != 0 {
+	o.Record = st.Index
+	if st.BlockTimeUnixNano != 0 {
 		o.Stated = timeText(st.BlockTimeUnixNano)
 	}
 	return o

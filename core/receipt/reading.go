@@ -138,7 +138,9 @@ func (r *Reader) Read(ctx context.Context, m *Measurement, index uint64, table u
 	if r.Verifier.Trust == nil {
 		report = &Report{Verdict: Undecidable, Conclusion: "no trust bundle was given"}
 	}
-	reading.Against, reading.Lives, reading.Assessment = standing.Against, c.Lives, Assess(FactsOf(report, s))
+	reading.Against = standing.Against
+	reading.Lives = c.Lives
+	reading.Assessment = Assess(FactsOf(report, s))
 	return reading, nil
 }
 

@@ -80,7 +80,9 @@ func (b *rangeBuilder) onMeter(statements []Stated) (meter *statev1.Meter, err e
 				return nil, err
 			}
 			if r.ID == MeterUnverified { // the ledger never accepted a capture from this time
-				r.what, r.Stated, r.Text = "", "", b.unverifiedText(o.Span)
+				r.what = ""
+				r.Stated = ""
+				r.Text = b.unverifiedText(o.Span)
 			} else {
 				b.add(r, before(o.since), o.Span)
 			}
@@ -119,7 +121,8 @@ func (b *rangeBuilder) onModule(statements []Stated) (err error) {
 			causes[0].update(st, always.without(Span{terms.NotBeforeUnix * second, terms.NotAfterUnix * second})...)
 		}
 		causes[1].update(st, onwards(module.GetSupersededAtUnixNano()))
-		if causes[2].update(st, spansOf(module.GetSuspensions())...); module.GetWithdrawn() {
+		causes[2].update(st, spansOf(module.GetSuspensions())...)
+		if module.GetWithdrawn() {
 			causes[3].update(st, always)
 		}
 	}
@@ -153,9 +156,13 @@ func (b *rangeBuilder) meterRange(st Stated) (Range, error) {
 	case *recordv1.MeterRegistration:
 		o.ID = MeterUnverified
 	case *recordv1.Correction:
-		o.ID, o.Why, what = MeterCorrected, m.GetReason(), "a statement about meter "+b.meter+" was corrected"
+		o.ID = MeterCorrected
+		o.Why = m.GetReason()
+		what = "a statement about meter " + b.meter + " was corrected"
 	case *recordv1.MeterReverification:
-		o.ID, o.Of, o.Why = VerificationReplaced, m.GetVerification().GetCertificate(), m.GetReason()
+		o.ID = VerificationReplaced
+		o.Of = m.GetVerification().GetCertificate()
+		o.Why = m.GetReason()
 		what = replaced + o.Of
 	case *recordv1.MeterStatus:
 		from, o.Why = m.GetEffectiveAtUnixNano(), m.GetReason()

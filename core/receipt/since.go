@@ -67,7 +67,9 @@ func (c *checker) standing() (string, error) {
 			return "", lack("the ledger would not accept a module with these statements: %v", err)
 		}
 	}
-	lives.Algorithm, lives.Reveals, lives.RecordedUnixNano = algorithm, reveals, blocks.time(c.receipt.Proof.Index)
+	lives.Algorithm = algorithm
+	lives.Reveals = reveals
+	lives.RecordedUnixNano = blocks.time(c.receipt.Proof.Index)
 	for _, list := range [][]Stated{lives.Meter, lives.Algorithm, lives.Corrections, lives.Reveals} {
 		for i := range list {
 			list[i].BlockTimeUnixNano = blocks.time(list[i].Index)

@@ -123,7 +123,9 @@ func Describe(r *Receipt, contents *Contents) Summary {
 	if contents == nil {
 		contents = &Contents{}
 	}
-	s, checkpoint, names := r.Sample, r.Proof.Certificate.Checkpoint, schemaOf(contents.Approval)
+	s := r.Sample
+	checkpoint := r.Proof.Certificate.Checkpoint
+	names := schemaOf(contents.Approval)
 	summary := Summary{
 		Meter: s.MeterID, Counter: s.Counter, CapturedAt: timeText(s.CapturedAtUnixNano),
 		ClockSync: words(s.ClockSync.String(), "CLOCK_SYNC_"), StatusFlags: s.StatusFlags,
@@ -168,7 +170,9 @@ func Describe(r *Receipt, contents *Contents) Summary {
 	}
 	if reg, p := contents.Registration, contents.Parameters; reg != nil && p != nil {
 		summary.Site = siteOf(p.Site)
-		summary.Site.Seal, summary.Site.Model, summary.Site.TypeApproval = p.Seal, reg.GetModel(), reg.GetTypeApproval()
+		summary.Site.Seal = p.Seal
+		summary.Site.Model = reg.GetModel()
+		summary.Site.TypeApproval = reg.GetTypeApproval()
 	}
 	summary.everTabled = contents.everTabled
 	summary.Bounds = bounds(r, contents)
@@ -222,7 +226,9 @@ func bounds(r *Receipt, c *Contents) Bounds {
 // Name applies a schema's names and units to the result of a bare receipt, which has no approval. The last argument
 // describes the source of the schema. It is empty if the schema comes from the approval that the record names.
 func (s *Summary) Name(r *Receipt, names *approval.Schema, from string) {
-	s.Measured, s.CodeName, s.NamesFrom = names.Measured(r.Result), names.CodeName(r.Result.Code), from
+	s.Measured = names.Measured(r.Result)
+	s.CodeName = names.CodeName(r.Result.Code)
+	s.NamesFrom = from
 	s.Period = describePeriod(r.Measurement, names)
 	s.Considered = considered(r.Measurement, &Contents{Approval: &approval.Approval{Schema: *names}})
 	s.imported()

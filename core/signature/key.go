@@ -45,7 +45,9 @@ func ParseKey(tagged []byte) (Key, error) {
 	if len(tagged) == 0 {
 		return Key{}, &KeyError{Reason: "no bytes"}
 	}
-	kind, raw, want := Kind(tagged[0]), tagged[1:], ed25519KeySize
+	kind := Kind(tagged[0])
+	raw := tagged[1:]
+	want := ed25519KeySize
 	switch kind {
 	case Ed25519, Ed25519ZIP215:
 	case P256:

@@ -81,7 +81,9 @@ func AlgorithmAfter(old *statev1.Algorithm, e *envelope.Envelope, index uint64) 
 		if err != nil {
 			return nil, err
 		}
-		st.subject, st.sequence, st.predecessor = a.Subject(), a.Sequence, a.Predecessor
+		st.subject = a.Subject()
+		st.sequence = a.Sequence
+		st.predecessor = a.Predecessor
 		body = algorithmApproval{a}
 	case record.TypeAlgorithmStatus:
 		m := new(recordv1.AlgorithmStatus)

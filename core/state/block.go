@@ -143,7 +143,10 @@ func blockAfter(view View, head BlockRef, opts Options) (*Block, error) {
 	if err := checkVersion(config.Message); err != nil {
 		return nil, err
 	}
-	b.head, b.height, b.blockTimeUnixNano, b.admin = head, head.Height+1, head.BlockTimeUnixNano, head.Admin
+	b.head = head
+	b.height = head.Height + 1
+	b.blockTimeUnixNano = head.BlockTimeUnixNano
+	b.admin = head.Admin
 	b.config, b.certifiedHeight = config, head.CertifiedHeight
 	return b, nil
 }

@@ -117,7 +117,9 @@ func (b *Block) openProof(v *recordv1.CanaryVector, proof []byte) (p *recordv1.P
 	if len(proof) < 9 {
 		return nil, false, nil
 	}
-	kind, number, rest := proof[0], binary.BigEndian.Uint64(proof[1:]), proof[9:]
+	kind := proof[0]
+	number := binary.BigEndian.Uint64(proof[1:])
+	rest := proof[9:]
 	if kind == proofGivenUp && len(rest) == 0 {
 		last, found, err := b.index(givenUpKey(v.GetMeterId(), number))
 		return nil, found && number <= v.GetCounter() && v.GetCounter() <= last, err

@@ -51,7 +51,10 @@ func readLink(e *envelope.Envelope) (st *link, content any, err error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		st.network, st.subject, st.sequence, st.predecessor = a.NetworkID, a.Subject(), a.Sequence, a.Predecessor
+		st.network = a.NetworkID
+		st.subject = a.Subject()
+		st.sequence = a.Sequence
+		st.predecessor = a.Predecessor
 		return st, a, nil
 	}
 	m, ok := record.NewMessage(e.PayloadType).(headed)

@@ -210,7 +210,10 @@ func (b *Block) knownMeter(s *sample.Sample) (*registered, error) {
 // checkNamed checks that the values named by the measurement, the claim and the set match each other and the state in
 // force (rule S1).
 func (b *Block) checkNamed(m *measurement, v *verdict, meter *registered) error {
-	s, c, p, terms := m.Sample, m.Claim, meter.parameters, v.algorithm.terms
+	s := m.Sample
+	c := m.Claim
+	p := meter.parameters
+	terms := v.algorithm.terms
 	unfit := func(format string, args ...any) error { return reason.New(reason.BadEndorsement, format, args...) }
 	index := m.Message.GetClaimIndex() // an unsigned 32-bit value, which may overflow an int
 	switch {

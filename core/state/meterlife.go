@@ -157,7 +157,9 @@ func (m meterStatus) after(old *statev1.Meter, _ *link, ref *statev1.StatementRe
 		ended, value.Barred = old.GetBarred(), true
 	case recordv1.MeterAction_METER_ACTION_KEY_COMPROMISED:
 		// Correcting the report of a broken seal must not also lift this bar.
-		ended, value.Barred, value.KeyCompromised = old.GetKeyCompromised(), true, old.GetBarred()
+		ended = old.GetKeyCompromised()
+		value.Barred = true
+		value.KeyCompromised = old.GetBarred()
 	case recordv1.MeterAction_METER_ACTION_DECOMMISSION:
 		ended, value.DecommissionedAtUnixNano = old.GetDecommissionedAtUnixNano() != 0, m.GetEffectiveAtUnixNano()
 	case recordv1.MeterAction_METER_ACTION_SUSPEND:
@@ -224,7 +226,9 @@ const maxVersions = 64 // parameter versions per meter after its registration; t
 type meterParameters struct{ *recordv1.MeterParameters }
 
 func (m meterParameters) after(old *statev1.Meter, st *link, ref *statev1.StatementRef) (*statev1.Meter, error) {
-	id, from, versions := m.GetMeterId(), m.GetEffectiveAtUnixNano(), old.GetParameters()
+	id := m.GetMeterId()
+	from := m.GetEffectiveAtUnixNano()
+	versions := old.GetParameters()
 	switch count := len(versions); {
 	case isEnded(old):
 		return nil, outOfService(id, old)

@@ -24,7 +24,10 @@ func splitPage(page []byte, counter uint64) (before []byte, plusOne uint64, afte
 		return nil, 0, nil, false
 	}
 	numbers := page[1+n:]
-	slot, from, to, ended := int(counter%CountersPerPage), 0, 0, 0
+	slot := int(counter % CountersPerPage)
+	from := 0
+	to := 0
+	ended := 0
 	for i, b := range numbers {
 		if b >= 0x80 {
 			continue

@@ -37,7 +37,9 @@ type cell struct {
 
 func newReader(view View) *reader {
 	r := lookup(view)
-	r.cells, r.meters, r.approved = make(map[string]*cell), make(map[string]*Enrolled), make(map[digest.Digest]*approved)
+	r.cells = make(map[string]*cell)
+	r.meters = make(map[string]*Enrolled)
+	r.approved = make(map[digest.Digest]*approved)
 	return r
 }
 
@@ -97,7 +99,10 @@ func (r *reader) put(key string, m proto.Message, raw []byte) {
 	if !c.dirty {
 		r.dirty = append(r.dirty, c)
 	}
-	c.present, c.dirty, c.message, c.raw = true, true, m, raw
+	c.present = true
+	c.dirty = true
+	c.message = m
+	c.raw = raw
 }
 
 // read returns a decoded value from the view, or the zero T if there is none. The caller must not modify it.
@@ -126,7 +131,8 @@ func message[T any, M interface {
 		if err != nil {
 			return nil, err
 		}
-		if c = (&cell{key: key, present: m != nil}); m != nil {
+		c = (&cell{key: key, present: m != nil})
+		if m != nil {
 			c.message = m
 		}
 		r.note(c)

@@ -85,7 +85,9 @@ func PlanRecovery(view View, head BlockRef, locks []*envelope.Envelope, opts Opt
 // the previous replicas while a change is not known to be certified. It is not part of the transition, which must
 // accept every recovery that a released build accepts.
 func (b *Block) checkDraft(plan *RecoveryPlan) error {
-	holder, certified, kept := "", b.head.CertifiedHeight, make(map[string]bool)
+	holder := ""
+	certified := b.head.CertifiedHeight
+	kept := make(map[string]bool)
 	for _, s := range plan.Survivors {
 		on, err := b.onChain(s.Lock.GetHead())
 		if err != nil {
@@ -333,7 +335,10 @@ func (c networkConfig) checkRecovery(b *Block) error {
 func onlyReplicasDiffer(before, after *recordv1.NetworkConfig) error {
 	bare := func(m *recordv1.NetworkConfig) *recordv1.NetworkConfig {
 		c := proto.CloneOf(m)
-		c.Header, c.Replicas, c.Quorum, c.Recovery = nil, nil, 0, nil
+		c.Header = nil
+		c.Replicas = nil
+		c.Quorum = 0
+		c.Recovery = nil
 		c.KeptNodes = nil // the previous list has already taken effect; the succeed method checks the new list
 		return c
 	}

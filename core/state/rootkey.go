@@ -70,7 +70,9 @@ func (c *Config) CertifiedAt(size uint64) *Config {
 		return c
 	}
 	before := *c
-	before.Message, before.Previous, before.rootKeys = c.Previous, nil, nil
+	before.Message = c.Previous
+	before.Previous = nil
+	before.rootKeys = nil
 	for _, k := range c.rootKeys {
 		earlier := slices.DeleteFunc(slices.Clone(k.GetIndices()), func(index uint64) bool { return index >= c.Index })
 		before.rootKeys = append(before.rootKeys, &statev1.RootKeys{Organisation: k.GetOrganisation(), Indices: earlier})

@@ -100,7 +100,11 @@ func parseItem(b []byte) item {
 		it.err = reason.New(reason.WrongPlace, "a block header is made by the ledger, never submitted")
 	}
 	if it.err != nil {
-		it.statement, it.set, it.measurement, it.event, it.heartbeat = nil, nil, nil, nil, nil
+		it.statement = nil
+		it.set = nil
+		it.measurement = nil
+		it.event = nil
+		it.heartbeat = nil
 	}
 	return it
 }
@@ -122,7 +126,9 @@ func (s *Submission) checkShape() {
 		first.event != nil && first.event.since() > 1) {
 		// A build that does not know this form sees a malformed first record and handles the other records according
 		// to their kind. All builds must do the same, so that they produce the same blocks.
-		first.statement, first.event, first.err = nil, nil, reason.New(reason.Malformed,
+		first.statement = nil
+		first.event = nil
+		first.err = reason.New(reason.Malformed,
 			"a statement or event must be submitted alone, but this submission has %d records", len(s.items))
 	}
 	alone := first.statement != nil || first.event != nil

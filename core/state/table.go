@@ -82,7 +82,9 @@ func (t nationalTable) apply(b *Block, st *statement, ref *statev1.StatementRef)
 	if err != nil {
 		return err
 	}
-	from, now, bound := t.GetValidFromUnixNano(), b.blockTimeUnixNano, b.config.Message.GetLimits().GetFutureBoundNano()
+	from := t.GetValidFromUnixNano()
+	now := b.blockTimeUnixNano
+	bound := b.config.Message.GetLimits().GetFutureBoundNano()
 	if from-now <= bound { // both are positive, so the difference does not overflow
 		return overlapping("valid from %s, but captures up to block time %s and the bound of %s may be on the ledger; "+
 			"want a later time",

@@ -120,7 +120,8 @@ func (known *Certificates) ParseProof(text []byte) (*Proof, error) {
 		p.Path = make([]digest.Digest, 1+bytes.Count(rest, newline))
 	}
 	for i := range p.Path {
-		if next(); !decodeExactly(p.Path[i][:], line) {
+		next()
+		if !decodeExactly(p.Path[i][:], line) {
 			return nil, malformed("proof", number, "%.60q is not the base64 of a hash", line)
 		}
 	}

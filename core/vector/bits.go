@@ -34,7 +34,8 @@ func (r *bitReader) refill() {
 // take reads width bits, at most 32. It returns false if fewer are left.
 func (r *bitReader) take(width uint) (uint32, bool) {
 	if r.n < width {
-		if r.refill(); r.n < width {
+		r.refill()
+		if r.n < width {
 			return 0, false
 		}
 	}

@@ -54,7 +54,9 @@ func Verify(text []byte, bundle *trust.Bundle, p *Policy) *Report {
 		r.Conclusion = err.Error()
 		return r
 	}
-	r.Checkpoint, r.Size, r.Root = c.Checkpoint, c.Checkpoint.Size, c.Checkpoint.Root
+	r.Checkpoint = c.Checkpoint
+	r.Size = c.Checkpoint.Size
+	r.Root = c.Checkpoint.Root
 	r.Judgement = p.Judge(signature.Direct{}, c.Checkpoint, signatures)
 	r.conclude(bundle, c)
 	return r

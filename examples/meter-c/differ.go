@@ -83,7 +83,10 @@ func run(args []string) (err error) {
 	}
 	for i, m := range made.Samples {
 		s := &given.Samples[i]
-		s.Header, s.Signature, s.Digest, s.RawVector = m.Header, m.Signature, m.Digest, m.RawVector
+		s.Header = m.Header
+		s.Signature = m.Signature
+		s.Digest = m.Digest
+		s.RawVector = m.RawVector
 	}
 	given.PublicKey = made.PublicKey
 	report := conformance.Judge(given)
@@ -114,7 +117,9 @@ func challenge(r *rand.Rand) *conformance.Submission {
 	for range captures {
 		captured += int64(number(40))
 		height += 1 + number(30)
-		at, known, block := captured, height, octets(32)
+		at := captured
+		known := height
+		block := octets(32)
 		clock, flags := 1+r.Int32N(3), uint32(number(32))
 		pieces := make([]conformance.Piece, r.IntN(9)*r.IntN(2))
 		for i := range pieces {

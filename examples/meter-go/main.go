@@ -34,7 +34,10 @@ func run(args []string) (err error) {
 	if len(args) != 5 {
 		return errors.New("usage: meter-go [--wide] METER-DIRECTORY TRUST GATEWAY GATEWAY-KEY RECORDING.csv")
 	}
-	directory, trust, gateway, recording := args[0], args[1], meter.Gateway{Address: args[2], Keys: args[3:4]}, args[4]
+	directory := args[0]
+	trust := args[1]
+	gateway := meter.Gateway{Address: args[2], Keys: args[3:4]}
+	recording := args[4]
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	// For a key in a secure element, pass its crypto.Signer instead of nil.

@@ -47,7 +47,10 @@ func run(args []string, replay bool, offset time.Duration) (err error) {
 	if len(args) != 5 {
 		return errors.New("usage: meter-p1 [FLAGS] METER-DIRECTORY TRUST GATEWAY GATEWAY-KEY SOURCE")
 	}
-	directory, trust, gateway, source := args[0], args[1], meter.Gateway{Address: args[2], Keys: args[3:4]}, args[4]
+	directory := args[0]
+	trust := args[1]
+	gateway := meter.Gateway{Address: args[2], Keys: args[3:4]}
+	source := args[4]
 	config, err := meter.LoadCurrent(context.Background(), directory, trust, nil, gateway)
 	if err != nil {
 		return err

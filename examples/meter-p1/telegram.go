@@ -34,7 +34,8 @@ func readFrame(r *bufio.Reader) ([]byte, error) {
 		case bang > 0 && (c == '\r' || c == '\n'), len(frame) == maxFrameBytes:
 			return frame, nil
 		default:
-			if frame = append(frame, c); c == '!' {
+			frame = append(frame, c)
+			if c == '!' {
 				bang = len(frame)
 			} else if bang > 0 && len(frame) == bang+4 {
 				return frame, nil

@@ -65,7 +65,9 @@ func run(args []string) error {
 	if len(args) != 4 {
 		return errors.New("usage: relay METER-DIRECTORY TRUST GATEWAY GATEWAY-KEY < LINE > LINE")
 	}
-	directory, trust, gateway := args[0], args[1], meter.Gateway{Address: args[2], Keys: args[3:]}
+	directory := args[0]
+	trust := args[1]
+	gateway := meter.Gateway{Address: args[2], Keys: args[3:]}
 	config, err := meter.LoadCurrent(context.Background(), directory, trust, nil, gateway)
 	if err != nil {
 		return err

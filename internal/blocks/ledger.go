@@ -387,7 +387,9 @@ func (l *Ledger) Continue(ctx context.Context, at *Position, until uint64,
 
 func (l *Ledger) read(ctx context.Context, at *Position, until uint64, view ledgerv1.StreamView,
 	yield func(*Block, error) bool) error {
-	from, last, tree := at.Next, at.Last, at.tree
+	from := at.Next
+	last := at.Last
+	tree := at.tree
 	if from >= until {
 		return nil
 	}
@@ -405,7 +407,9 @@ func (l *Ledger) read(ctx context.Context, at *Position, until uint64, view ledg
 		if b.Size > l.Head.Size {
 			return refuted("block %d ends at record %d, but the certified tree has %d", next, b.Size, l.Head.Size)
 		}
-		held, heldBytes, last = append(held, b), heldBytes+b.bytes(), b.BlockRef
+		held = append(held, b)
+		heldBytes += b.bytes()
+		last = b.BlockRef
 		if next++; next < until && len(held) < MaxUncertified && heldBytes < maxHeldBytes {
 			continue
 		}

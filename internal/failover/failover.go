@@ -75,7 +75,9 @@ func (o *Order) Try(ctx context.Context, replicas []Replica, ask func(i int) err
 		return err
 	}
 	o.mu.Lock()
-	current, fit, floor := o.current, maps.Clone(o.fit), o.floor
+	current := o.current
+	fit := maps.Clone(o.fit)
+	floor := o.floor
 	o.mu.Unlock()
 	var lacking, failures error
 	for pass := range 3 { // the current replica, then the fit ones, then the rest
@@ -98,7 +100,8 @@ func (o *Order) Try(ctx context.Context, replicas []Replica, ask func(i int) err
 				o.locked(func() { delete(o.fit, r.Name) })
 			case err == nil || lacking == nil:
 				o.locked(func() { o.current = r.Name })
-				if lacking = err; !lacks(err) {
+				lacking = err
+				if !lacks(err) {
 					return err
 				}
 			}
@@ -123,7 +126,8 @@ func (o *Order) locked(f func()) {
 // height are fit, so a minority cannot attract clients by overstating its height. It fails if no replica answers.
 func (o *Order) survey(ctx context.Context, replicas []Replica) error {
 	var due bool
-	if o.locked(func() { due = time.Since(o.surveyed) > surveyEvery }); !due {
+	o.locked(func() { due = time.Since(o.surveyed) > surveyEvery })
+	if !due {
 		return nil
 	}
 	heights, err := heightsOf(ctx, replicas)
@@ -132,7 +136,9 @@ func (o *Order) survey(ctx context.Context, replicas []Replica) error {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.surveyed, o.fit, o.floor = time.Now(), map[string]bool{}, slices.Sorted(maps.Values(heights))[len(heights)/2]
+	o.surveyed = time.Now()
+	o.fit = map[string]bool{}
+	o.floor = slices.Sorted(maps.Values(heights))[len(heights)/2]
 	for name, height := range heights {
 		o.fit[name] = height >= o.floor
 	}
@@ -146,7 +152,9 @@ func (o *Order) survey(ctx context.Context, replicas []Replica) error {
 func heightsOf(ctx context.Context, replicas []Replica) (heights map[string]uint64, failures error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	heights, results, began := map[string]uint64{}, make(chan func(), len(replicas)), time.Now()
+	heights = map[string]uint64{}
+	results := make(chan func(), len(replicas))
+	began := time.Now()
 	var enough <-chan time.Time
 	for _, r := range replicas {
 		go func() {

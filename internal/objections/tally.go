@@ -70,7 +70,9 @@ func (t *Tally) Add(x *Index, meter string, kind Kind, c receipt.Case) (err erro
 	if t.groups == nil {
 		t.groups, t.known = map[group]*captures{}, x.next()
 	}
-	g, onMeter, onModule := group{Kind: kind}, x.meter(meter), x.module(kind.Module)
+	g := group{Kind: kind}
+	onMeter := x.meter(meter)
+	onModule := x.module(kind.Module)
 	for _, l := range [...]*timeline{onMeter, onModule} {
 		if n := sort.Search(len(l.indexes), func(i int) bool { return l.indexes[i] >= c.Index }); n > 0 {
 			g.index = max(g.index, l.indexes[n-1]+1)
@@ -79,7 +81,8 @@ func (t *Tally) Add(x *Index, meter string, kind Kind, c receipt.Case) (err erro
 			g.since = max(g.since, l.times[n-1])
 		}
 	}
-	if t.periods = t.periods || !c.Period.Empty(); !c.Period.Empty() || onMeter.tested[c.Counter] {
+	t.periods = t.periods || !c.Period.Empty()
+	if !c.Period.Empty() || onMeter.tested[c.Counter] {
 		statements := len(onMeter.indexes) + len(onMeter.reveals) + len(onModule.indexes)
 		if t.setModule != kind.Module || t.setStatements != statements {
 			if t.set, err = x.Set(meter, kind.Module); err != nil {
@@ -145,7 +148,9 @@ func (t *Tally) Assess(x *Index, meter string, blockTime int64) ([]Run, error) {
 	for _, g := range slices.SortedFunc(maps.Keys(t.groups), func(a, b group) int {
 		return cmp.Or(cmp.Compare(t.groups[a].first, t.groups[b].first), cmp.Compare(a.index, b.index))
 	}) {
-		onMeter, onModule, c := x.meter(meter), x.module(g.Module), t.groups[g]
+		onMeter := x.meter(meter)
+		onModule := x.module(g.Module)
+		c := t.groups[g]
 		if onMeter.chain == nil || onModule.chain == nil {
 			return nil, fmt.Errorf("the statements on meter %s or module %s are missing", meter, g.Module.Short())
 		}

@@ -61,7 +61,9 @@ func withoutNames(text string) string {
 		return text
 	}
 	named := func(names string) bool { return strings.Contains(names, " "+m[2]+m[3]) }
-	month, day, year := slices.IndexFunc(months[:], named)+1, m[1]+m[4], m[5]
+	month := slices.IndexFunc(months[:], named) + 1
+	day := m[1] + m[4]
+	year := m[5]
 	if len(day) == 4 {
 		day, year = year, day
 	}
@@ -87,7 +89,8 @@ func Parse(text string) (s Stamp, ok bool) {
 		if hour > 12 {
 			return s, false
 		}
-		if hour %= 12; m[8] == "P" {
+		hour %= 12
+		if m[8] == "P" {
 			hour += 12
 		}
 	}
@@ -120,12 +123,15 @@ func (s Stamp) HasDate() bool { return s.Date[0] != "" }
 // Wall returns the date and time of day as a time in UTC, regardless of s.Zone. It reports false if the date does not
 // exist in the given order. A year of two digits must come last, and is in this century.
 func (s Stamp) Wall(order Order) (time.Time, bool) {
-	year, month, day := number(s.Date[0]), number(s.Date[1]), number(s.Date[2])
+	year := number(s.Date[0])
+	month := number(s.Date[1])
+	day := number(s.Date[2])
 	if len(s.Date[0]) != 4 {
 		if order == Unknown || len(s.Date[2]) < 2 {
 			return time.Time{}, false
 		}
-		if year, day = day, year; order == MonthFirst {
+		year, day = day, year
+		if order == MonthFirst {
 			month, day = day, month
 		}
 		if len(s.Date[2]) == 2 {

@@ -96,7 +96,9 @@ func (j *judging) meter() {
 	if j.vectors != nil {
 		j.say(CheckAgainstAll, len(s.Samples) == len(j.vectors.Samples), "%d samples, want the %d of the challenge",
 			len(s.Samples), len(j.vectors.Samples))
-		s.NetworkID, s.MeterID, s.FirstCounter = j.vectors.NetworkID, j.vectors.MeterID, j.vectors.FirstCounter
+		s.NetworkID = j.vectors.NetworkID
+		s.MeterID = j.vectors.MeterID
+		s.FirstCounter = j.vectors.FirstCounter
 		s.Channels, s.SampleRateMillihertz = j.vectors.Channels, j.vectors.SampleRateMillihertz
 		j.expected = s.FirstCounter
 	}
@@ -129,7 +131,9 @@ func (j *judging) sample(i int) {
 	j.raw(given, parsed)
 	j.signature(given, parsed)
 	j.inputs(given, &inputs, parsed)
-	j.before, j.lost, j.expected = parsed, false, parsed.Counter+1
+	j.before = parsed
+	j.lost = false
+	j.expected = parsed.Counter + 1
 }
 
 // header parses and checks a header. It returns nil if the header is invalid.

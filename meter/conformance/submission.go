@@ -179,8 +179,14 @@ func Challenge() ([]byte, error) {
 	s := Vectors()
 	for i := range s.Samples {
 		given := &s.Samples[i]
-		given.RawVector, given.RawDigest, given.Counter, given.Previous = nil, nil, nil, nil
-		given.Header, given.Signed, given.Digest, given.Signature = Hex{}, nil, nil, Hex{}
+		given.RawVector = nil
+		given.RawDigest = nil
+		given.Counter = nil
+		given.Previous = nil
+		given.Header = Hex{}
+		given.Signed = nil
+		given.Digest = nil
+		given.Signature = Hex{}
 	}
 	b, err := json.MarshalIndent(s, "", "  ")
 	return append(b, '\n'), err

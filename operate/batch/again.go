@@ -171,7 +171,9 @@ func (a *Again) one(e *envelope.Envelope, subject string, place statement.Place)
 		if err != nil {
 			return nil, err
 		}
-		terms.Sequence, terms.Predecessor, terms.IssuedAtUnix = place.Sequence, place.Predecessor, a.Now.Unix()
+		terms.Sequence = place.Sequence
+		terms.Predecessor = place.Predecessor
+		terms.IssuedAtUnix = a.Now.Unix()
 		payload, err := terms.Encode()
 		return &envelope.Envelope{PayloadType: record.TypeApproval, Payload: payload}, err
 	}

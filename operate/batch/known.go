@@ -166,7 +166,9 @@ func (k *Known) status(m *recordv1.MeterStatus) (*Before, error) {
 		return nil, nil
 	}
 	if m.GetVerification() == nil {
-		old.Verification, b.Site, b.Seal = nil, "", ""
+		old.Verification = nil
+		b.Site = ""
+		b.Seal = ""
 	}
 	return b, nil
 }

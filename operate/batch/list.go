@@ -261,7 +261,9 @@ func (t *listTable) add(s *entry) {
 
 // write prints the statements. If there are more than maxRows, it describes the columns and shows a sample.
 func (t *listTable) write(out *strings.Builder, kind string, maxRows int) {
-	entries, names, cells := t.entries, slices.Clone(t.names), t.cells
+	entries := t.entries
+	names := slices.Clone(t.names)
+	cells := t.cells
 	same := func(name string) bool {
 		return !slices.ContainsFunc(cells[name], func(c string) bool { return c != cells[name][0] })
 	}

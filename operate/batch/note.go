@@ -82,7 +82,9 @@ func (k *Known) NotesFor(messages []proto.Message, configurations []byte, now ti
 		if b == nil {
 			continue
 		}
-		notes[i].Standing, notes[i].Site, notes[i].Seal = b.Standing, b.Site, b.Seal
+		notes[i].Standing = b.Standing
+		notes[i].Site = b.Site
+		notes[i].Seal = b.Seal
 		if b.Message != nil {
 			if notes[i].Before, err = wire.Encode(b.Message); err != nil {
 				return nil, err

@@ -71,7 +71,8 @@ func (d *Drafting) reverification(l *line, id string, place statement.Place) (*r
 		if err != nil {
 			return nil, err
 		}
-		if m.Key = key.Bytes(); !digest.Digest(keys.TLS).IsZero() {
+		m.Key = key.Bytes()
+		if !digest.Digest(keys.TLS).IsZero() {
 			m.TlsSpki = keys.TLS[:]
 		}
 	}

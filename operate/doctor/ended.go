@@ -38,7 +38,9 @@ func (x *examination) withoutEnded(ctx context.Context, contacts []*contact, sna
 			!change.Removed(configurations, id, entry.GetRegistrationIndex()) {
 			continue
 		}
-		spki, known, runs := hex.EncodeToString(entry.GetTlsSpki()), false, false
+		spki := hex.EncodeToString(entry.GetTlsSpki())
+		known := false
+		runs := false
 		contacts = slices.DeleteFunc(contacts, func(c *contact) bool {
 			if c.ID != id && c.SPKI != spki {
 				return false

@@ -210,7 +210,9 @@ func (x *examination) evidence(ctx context.Context, contacts, replicas []*contac
 	if from > 0 {
 		part = fmt.Sprintf(" (from block %d on; `lacre doctor` checks all blocks)", from)
 	}
-	left, asked, silent := named, 0, 0
+	left := named
+	asked := 0
+	silent := 0
 	for _, c := range contacts {
 		if c.Role != recordv1.Role_ROLE_GATEWAY || c.connection == nil {
 			continue

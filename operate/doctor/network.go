@@ -124,7 +124,8 @@ func (x *examination) contacts() []*contact {
 		}
 		for _, p := range peersOf(n) {
 			before := len(list)
-			if add(p); len(list) > before {
+			add(p)
+			if len(list) > before {
 				list[before].founder = true
 			}
 		}

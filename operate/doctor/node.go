@@ -132,38 +132,56 @@ func (n *node) decode(text []byte) error {
 	case "ledger":
 		var c replica.Config
 		err := config.DecodeAt(n.Path, text, &c)
-		n.ID, n.Role, n.server, n.admin = c.NodeID, recordv1.Role_ROLE_REPLICA, c.Server, c.Admin
+		n.ID = c.NodeID
+		n.Role = recordv1.Role_ROLE_REPLICA
+		n.server = c.Server
+		n.admin = c.Admin
 		n.certificate, n.p256 = c.TLSCertificate, c.TLSP256
 		n.keyFiles = []keyFile{{tlsKey, c.TLSKey}, {signingKey, c.SigningKey}, {cosignerKey, c.CosignerKey},
 			{logKey, c.LogKey}}
-		n.genesis, n.dataDir, n.peers = c.Genesis, c.DataDir, c.Peers
+		n.genesis = c.Genesis
+		n.dataDir = c.DataDir
+		n.peers = c.Peers
 		n.cold, n.coldDeletes = c.Cold.Store, c.Expiry.DeleteCold
 		return err
 	case "compute":
 		var c compute.Config
 		err := config.DecodeAt(n.Path, text, &c)
-		n.ID, n.Role, n.server, n.admin = c.NodeID, recordv1.Role_ROLE_ENDORSER, c.Server, c.Admin
+		n.ID = c.NodeID
+		n.Role = recordv1.Role_ROLE_ENDORSER
+		n.server = c.Server
+		n.admin = c.Admin
 		n.certificate, n.p256 = c.TLSCertificate, c.TLSP256
 		n.keyFiles, n.ledger = []keyFile{{tlsKey, c.TLSKey}, {signingKey, c.SigningKey}}, c.Ledger
 		return err
 	case "ingest":
 		var c ingest.Config
 		err := config.DecodeAt(n.Path, text, &c)
-		n.ID, n.Role, n.server, n.admin = c.NodeID, recordv1.Role_ROLE_GATEWAY, c.Server, c.Admin
+		n.ID = c.NodeID
+		n.Role = recordv1.Role_ROLE_GATEWAY
+		n.server = c.Server
+		n.admin = c.Admin
 		n.certificate, n.p256 = c.TLSCertificate, c.TLSP256
-		n.keyFiles, n.ledger, n.evidence = []keyFile{{tlsKey, c.TLSKey}, {signingKey, c.SigningKey}}, c.Ledger,
-			c.Evidence.Store
+		n.keyFiles = []keyFile{{tlsKey, c.TLSKey}, {signingKey, c.SigningKey}}
+		n.ledger = c.Ledger
+		n.evidence = c.Evidence.Store
 		n.endorsers, n.evidenceNote = c.Endorsers, mounted.Beside(c.SigningKey)
 		return err
 	case site:
 		var c public.Config
 		err := config.DecodeAt(n.Path, text, &c)
-		n.ID, n.admin, n.ledger, n.site = filepath.Base(filepath.Dir(n.Path)), c.Admin, c.Ledger, c.Server
+		n.ID = filepath.Base(filepath.Dir(n.Path))
+		n.admin = c.Admin
+		n.ledger = c.Ledger
+		n.site = c.Server
 		return err
 	default:
 		var c approval.Config
 		err := config.DecodeAt(n.Path, text, &c)
-		n.ID, n.Role, n.server, n.admin = c.NodeID, recordv1.Role_ROLE_APPROVAL, c.Server, c.Admin
+		n.ID = c.NodeID
+		n.Role = recordv1.Role_ROLE_APPROVAL
+		n.server = c.Server
+		n.admin = c.Admin
 		n.certificate, n.p256 = c.TLSCertificate, c.TLSP256
 		n.keyFiles, n.ledger = []keyFile{{tlsKey, c.TLSKey}}, c.Ledger
 		return err

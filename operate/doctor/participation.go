@@ -82,7 +82,8 @@ func (r reports) testimony(witness, id string) (vouches bool, objection string) 
 		}
 	}
 	// A witness may have no timestamp, and timestamps from Byzantine replicas may be in the future.
-	if slices.Sort(stamps); len(stamps) > r.maxFaulty() {
+	slices.Sort(stamps)
+	if len(stamps) > r.maxFaulty() {
 		now = max(now, stamps[len(stamps)-1-r.maxFaulty()])
 	}
 	answers, maxAge := r.by[id] != nil, missingAtOnce

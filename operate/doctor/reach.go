@@ -33,7 +33,9 @@ func (x *examination) weigh(ctx context.Context, n health.Network, contacts []*c
 	for i, r := range n.Replicas {
 		if len(able) >= n.Quorum && !r.Answers && !down[r.ID] {
 			n.Replicas[i] = health.Replica{ID: r.ID, Signs: true, Unconfirmed: true, Why: "it does not answer here"}
-			unseen, n.Leaderless, n.Diverged = append(unseen, r.ID), false, false
+			unseen = append(unseen, r.ID)
+			n.Leaderless = false
+			n.Diverged = false
 		}
 	}
 	n.Approvals = slices.Clone(n.Approvals)
@@ -62,13 +64,15 @@ func (x *examination) weigh(ctx context.Context, n health.Network, contacts []*c
 	} else if a.Verdict == health.Yes || a.Verdict == health.Fragile {
 		a.Verdict = health.Unknown
 	}
-	if slices.Sort(unseen); len(unseen) > 0 {
+	slices.Sort(unseen)
+	if len(unseen) > 0 {
 		a.Causes = append(a.Causes, health.Cause{Part: "reach", Needed: []string{},
 			Found:  "this machine cannot reach " + strings.Join(slices.Compact(unseen), ", ") + ", which may be working",
 			Remedy: "run this command on another machine too; `lacre network learn` lists nodes whose address is unknown"})
 	}
 	count := slices.IndexFunc(x.items, func(i Item) bool { return i.Check == "cosigners" && i.Level == Fail })
-	if x.answer = a; count >= 0 && a.Verdict != health.No {
+	x.answer = a
+	if count >= 0 && a.Verdict != health.No {
 		x.items[count].Level, x.items[count].Found = Warn, "as far as this machine sees, "+x.items[count].Found
 	}
 }

@@ -49,7 +49,9 @@ const awaitHistory = "wait, and keep the data of the replica that it replaces un
 
 // replicas returns the status of every replica, and adds an item for each that does not cosign.
 func (x *examination) replicas(contacts []*contact) []Replica {
-	votes, heard, highest := make(map[string]int), make(map[string]time.Duration), uint64(0)
+	votes := make(map[string]int)
+	heard := make(map[string]time.Duration)
+	highest := uint64(0)
 	byID := make(map[string]*Replica)
 	at := func(id string) *Replica {
 		if byID[id] == nil {
@@ -66,14 +68,18 @@ func (x *examination) replicas(contacts []*contact) []Replica {
 		highest = max(highest, s.GetCertifiedHeight())
 		votes[s.GetLeader()]++
 		r := at(c.ID)
-		r.Answers, r.AppliedHeight, r.CertifiedHeight, r.Version = true, s.GetAppliedHeight(), s.GetCertifiedHeight(),
-			s.GetVersion()
+		r.Answers = true
+		r.AppliedHeight = s.GetAppliedHeight()
+		r.CertifiedHeight = s.GetCertifiedHeight()
+		r.Version = s.GetVersion()
 		r.Readers = founding.ReadersText(s.GetVisibility())
 		if r.quietBelow = s.GetSignsFrom(); r.quietBelow < math.MaxUint64 {
 			r.SignsFrom = r.quietBelow
 		}
 		r.Uncertified = r.AppliedHeight - min(r.AppliedHeight, r.CertifiedHeight)
-		if r.HistoryFrom, r.HistoryFetched = s.GetHistoryFrom(), s.GetHistoryFetched(); r.HistoryFrom > 0 {
+		r.HistoryFrom = s.GetHistoryFrom()
+		r.HistoryFetched = s.GetHistoryFetched()
+		if r.HistoryFrom > 0 {
 			x.add(c.ID, "history", Warn, awaitHistory, "it is not a full copy: it joined from a snapshot at block %d, and "+
 				"has fetched the history up to block %d", r.HistoryFrom, r.HistoryFetched)
 		}
@@ -106,7 +112,9 @@ func (x *examination) replicas(contacts []*contact) []Replica {
 			r.Cosigned = new(ago.Seconds())
 		}
 		judged := x.reports.judge(id)
-		r.Signs, r.Unconfirmed, r.Why = judged.Signs && !judged.Unconfirmed, judged.Unconfirmed, judged.Why
+		r.Signs = judged.Signs && !judged.Unconfirmed
+		r.Unconfirmed = judged.Unconfirmed
+		r.Why = judged.Why
 		switch {
 		case r.quietBelow > 0:
 			x.add(id, "cosigner", Warn, "do not restart any other replica until this one signs: "+
@@ -176,7 +184,9 @@ func (r *Report) Details() string {
 // problems with their remedies.
 func (r *Report) Screen(now time.Time) string {
 	var b strings.Builder
-	answer, full, audiences := 0, 0, map[string]bool{}
+	answer := 0
+	full := 0
+	audiences := map[string]bool{}
 	for _, p := range r.Replicas {
 		if p.Readers != "" {
 			audiences[p.Readers] = true

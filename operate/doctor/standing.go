@@ -34,7 +34,9 @@ func (x *examination) standing(replicas []*contact, snapshot *follower.Snapshot)
 			leaders[c.status.GetLeader()] = append(leaders[c.status.GetLeader()], c.ID)
 		}
 	}
-	near, sign, unconfirmed := 0, 0, 0
+	near := 0
+	sign := 0
+	unconfirmed := 0
 	for _, c := range replicas {
 		if c.status == nil {
 			continue

@@ -206,7 +206,8 @@ func Settings(parameters int) [][]int64 {
 		for i := range values {
 			values[i] = all
 		}
-		if list = append(list, values); parameters == 0 {
+		list = append(list, values)
+		if parameters == 0 {
 			break
 		}
 	}

@@ -110,7 +110,8 @@ func (o Offline) authorities(dir string, m *Member) (a authorities, err error) {
 	if err != nil {
 		return a, err
 	}
-	if a.first = first; p256 {
+	a.first = first
+	if p256 {
 		a.p256 = first
 		return a, nil
 	}
@@ -236,7 +237,8 @@ func ownNode(dir, id string) (*Member, *MemberNode, error) {
 		}
 		members[m.Organisation] = m
 		for i, n := range m.Nodes {
-			if ids = append(ids, n.ID); n.ID == id {
+			ids = append(ids, n.ID)
+			if n.ID == id {
 				return m, &m.Nodes[i], nil
 			}
 		}

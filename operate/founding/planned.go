@@ -74,7 +74,8 @@ func (p *Plan) NameNodes() {
 		if n.ID != "" {
 			continue
 		}
-		if n.ID = RoleName(n.Role).String() + "-" + p.Organisation; seen[n.Role] > 1 {
+		n.ID = RoleName(n.Role).String() + "-" + p.Organisation
+		if seen[n.Role] > 1 {
 			n.ID = fmt.Sprintf("%s-%d", n.ID, seen[n.Role])
 		}
 	}

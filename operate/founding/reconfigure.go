@@ -104,7 +104,9 @@ func patch(own, from, to *yaml.Node) *yaml.Node {
 		}
 		own.Content = entries
 	default:
-		to.HeadComment, to.LineComment, to.FootComment = own.HeadComment, own.LineComment, own.FootComment
+		to.HeadComment = own.HeadComment
+		to.LineComment = own.LineComment
+		to.FootComment = own.FootComment
 		return to
 	}
 	return own

@@ -37,7 +37,8 @@ func Leaving(before, next *recordv1.NetworkConfig, silent []string, ledger Ledge
 		a.Count()
 		today := a.Losses
 		a.Endorsers = slices.DeleteFunc(a.Endorsers, func(e endorsing.Endorser) bool { return slices.Contains(gone, e.ID) })
-		if a.Count(); a.Losses >= today || a.Losses > 1 {
+		a.Count()
+		if a.Losses >= today || a.Losses > 1 {
 			continue
 		}
 		c, _ := endorsementOf(&a)

@@ -161,7 +161,8 @@ func (k *keeper) copy(dir, name string, media []string) (c Copied, err error) {
 		if err != nil {
 			return c, err
 		}
-		if c.Copies = append(c.Copies, copied); opened && bytes.Equal(held, text) {
+		c.Copies = append(c.Copies, copied)
+		if opened && bytes.Equal(held, text) {
 			continue
 		}
 		again, encrypted, err := k.open(copied)

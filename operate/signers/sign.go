@@ -32,7 +32,8 @@ func Sign(by *Basis, e *envelope.Envelope, name string, signer crypto.Signer) er
 	if refused == nil {
 		return nil
 	}
-	if err = fmt.Errorf("%s: %w (checked against %s)", name, refused, by); by.Certified == nil {
+	err = fmt.Errorf("%s: %w (checked against %s)", name, refused, by)
+	if by.Certified == nil {
 		err = &OldBasisError{Err: err}
 	}
 	return err

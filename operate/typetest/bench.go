@@ -137,7 +137,9 @@ func (b *Bench) Measure(input []byte, check bool) (instrument.Answer, error) {
 		a.Checked, a.EnginesDiffer = true, !interpreted.Equal(r)
 		r = interpreted
 	}
-	a.Output, a.Fuel, a.Failed = r.Output, r.FuelUsed, r.Outcome != sandbox.Completed
+	a.Output = r.Output
+	a.Fuel = r.FuelUsed
+	a.Failed = r.Outcome != sandbox.Completed
 	if check && b.twin != nil && !a.Failed {
 		a.TwinCompared, a.TwinsDiffer = true, !bytes.Equal(r.Output, b.twin(input))
 	}

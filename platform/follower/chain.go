@@ -74,7 +74,11 @@ func (c *chain) uncertified() uint64 {
 
 // forget drops the uncertified blocks, because another replica may serve different ones.
 func (c *chain) forget() {
-	c.ahead, c.aheadTree, c.path, c.changed, c.private = nil, nil, nil, nil, false
+	c.ahead = nil
+	c.aheadTree = nil
+	c.path = nil
+	c.changed = nil
+	c.private = false
 }
 
 // add applies one block and returns the new snapshot if a certificate came with
@@ -150,7 +154,9 @@ func (c *chain) extend(sealed *state.Sealed) error {
 		if c.certified != nil {
 			// Values are copied only when something is written: most blocks hold
 			// measurements alone.
-			c.ahead.values, c.ahead.config, c.ahead.refs = c.certified.values, c.certified.config, c.certified.refs
+			c.ahead.values = c.certified.values
+			c.ahead.config = c.certified.config
+			c.ahead.refs = c.certified.refs
 			c.ahead.remote = c.certified.remote
 		}
 		c.private = c.certified == nil

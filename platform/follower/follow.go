@@ -155,7 +155,8 @@ func (f *Follower) follow(ctx context.Context, from *contact, chain *chain, unti
 	served := func(yield func(*blocks.Served, error) bool) {
 		for b, err := range blocks.Stream(ctx, from.client, &ledgerv1.StreamBlocksRequest{FromHeight: chain.next(),
 			View: blocks.Statements, Subtrees: true}) {
-			if heard.Store(true); !yield(b, err) {
+			heard.Store(true)
+			if !yield(b, err) {
 				return
 			}
 		}

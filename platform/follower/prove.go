@@ -149,7 +149,9 @@ func (c *chain) openHead(s *Snapshot, response *ledgerv1.GetRegisterProofRespons
 	if err != nil {
 		return err
 	}
-	s.refs, s.leaf, c.path = []state.BlockRef{s.head}, proven.GetRecord(), nil
+	s.refs = []state.BlockRef{s.head}
+	s.leaf = proven.GetRecord()
+	c.path = nil
 	for _, hash := range proven.GetProof() {
 		c.path = append(c.path, digest.Digest(hash)) // blocks.Last checked the length
 	}

@@ -152,7 +152,8 @@ func (r *remote) cachedPages(head *state.BlockRef, keys state.KeyRange) (pages [
 		if !ok {
 			return pages, []state.KeyRange{keys}
 		}
-		if p.keys.From = keys.From; p.keys.Until == "" || !keys.Contains(p.keys.Until) {
+		p.keys.From = keys.From
+		if p.keys.Until == "" || !keys.Contains(p.keys.Until) {
 			p.keys = keys
 			return append(pages, p), nil
 		}

@@ -65,10 +65,14 @@ func (f *Follower) SubmitChecked(ctx context.Context, request *ledgerv1.SubmitRe
 	replicas := f.replicas.Load()
 	first := replicas.first()
 	order := f.order(replicas, first)
-	answers, doubts, late := make(chan answer, len(order)), make(chan int, len(order)), make(chan int, len(order))
+	answers := make(chan answer, len(order))
+	doubts := make(chan int, len(order))
+	late := make(chan int, len(order))
 	anywhere := f.anywhere()
 	judged, maxFaulty := anywhere, f.maxFaulty(len(replicas.list))
-	asked, open, passed := 0, 0, make(map[int]bool)
+	asked := 0
+	open := 0
+	passed := make(map[int]bool)
 	ask := func() {
 		if asked == len(order) {
 			return

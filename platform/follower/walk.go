@@ -45,7 +45,9 @@ func (s *Snapshot) Held(prefix string) *Snapshot {
 		return s
 	}
 	held := *s
-	held.values, held.remote, held.memory = maps.Clone(s.values), nil, nil
+	held.values = maps.Clone(s.values)
+	held.remote = nil
+	held.memory = nil
 	s.remote.mu.Lock()
 	defer s.remote.mu.Unlock()
 	for key, v := range s.remote.values.All() {
@@ -73,7 +75,9 @@ func (s *Snapshot) ChangedSince(earlier *Snapshot) (keys []string, ok bool) {
 		if c.before != from {
 			continue
 		}
-		if keys, from = append(keys, c.keys...), c.after; from == s.head.Admin {
+		keys = append(keys, c.keys...)
+		from = c.after
+		if from == s.head.Admin {
 			return keys, true
 		}
 	}

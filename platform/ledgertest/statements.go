@@ -125,7 +125,9 @@ func (r *Replica) eventsAt(request *ledgerv1.ListEventsRequest) (*ledgerv1.ListE
 		if err := record.Decode(leaf.GetSecurityEvent().GetReport(), record.MaxBytes, report); err != nil {
 			return nil, err
 		}
-		if listed.Evidence, report.Evidence = uint32(len(report.GetEvidence())), nil; r.Closed && listed.Evidence > 0 {
+		listed.Evidence = uint32(len(report.GetEvidence()))
+		report.Evidence = nil
+		if r.Closed && listed.Evidence > 0 {
 			listed.Record = nil
 		}
 		if listed.Report, err = wire.Encode(report); err != nil {

@@ -40,7 +40,9 @@ func numeralOf(cell string) (n numeral, ok bool) {
 	if marked {
 		n.mark = mantissa[len(whole)]
 	}
-	n.whole, n.fraction, n.leading0 = len(whole), len(fraction), len(whole) > 1 && whole[0] == '0'
+	n.whole = len(whole)
+	n.fraction = len(fraction)
+	n.leading0 = len(whole) > 1 && whole[0] == '0'
 	return n, n.whole+n.fraction > 0 && digitsOnly(whole) && digitsOnly(fraction)
 }
 

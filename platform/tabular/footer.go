@@ -25,7 +25,9 @@ var (
 // leaves out. It always keeps the first row. A total needs a label such as "Total", and a note must have no number in
 // a separate cell, so a damaged row of data stays. If foreign is not nil, it identifies further rows of the footer.
 func CutFooter(rows []Row, foreign func(Row) bool) (body []Row, remarks []string) {
-	end, certain, column := len(rows), len(rows), 0 // rows[certain:] is a footer even below a column of names
+	end := len(rows)
+	certain := len(rows) // rows[certain:] is a footer even below a column of names
+	column := 0
 	for ; end > max(1, len(rows)-maxFooter); end-- {
 		r := rows[end-1]
 		at := slices.IndexFunc(r.Cells, func(cell string) bool { return cell != "" })
@@ -37,7 +39,10 @@ func CutFooter(rows []Row, foreign func(Row) bool) (body []Row, remarks []string
 			if certain == end {
 				certain--
 			}
-		} else if column = at; data || !summary.MatchString(first) {
+			continue
+		}
+		column = at
+		if data || !summary.MatchString(first) {
 			break
 		}
 	}
@@ -80,7 +85,8 @@ rows:
 			clear(r.Cells[c:end])
 		}
 	}
-	if slices.Reverse(t.notes[before:]); len(t.notes) > before {
+	slices.Reverse(t.notes[before:])
+	if len(t.notes) > before {
 		t.remarks = append(t.remarks, fmt.Sprintf("the texts beside the numbers, from line %d on, are not samples",
 			t.notes[before].Line))
 	}

@@ -72,7 +72,9 @@ func (r Row) kinds() (have [words + 1]int) {
 // notHeader returns an error if r, the row above the first row of numbers, is a damaged data row rather than a
 // header.
 func (t *table) notHeader(r Row) error {
-	values, word, hole := 0, -1, -1
+	values := 0
+	word := -1
+	hole := -1
 	for c := range max(len(r.Cells), t.rows[0].width()) {
 		switch kindOf(r.cell(c)) {
 		case spoilt:

@@ -85,8 +85,10 @@ func ReadNumbers(text string, o Options) (*Numbers, error) {
 // gap returns the line number of an empty line between two rows, ignoring empty lines that occur equally between all
 // rows.
 func gap(text string, rows []int) int {
-	number, row, last := 0, 0, 0 // row is the index of the next row
-	usual, run := 0, 0           // empty lines above the second row, and above the next one
+	number := 0
+	row := 0 // the index of the next row
+	last := 0
+	usual, run := 0, 0 // empty lines above the second row, and above the next one
 	for line := range strings.Lines(text) {
 		number++
 		switch {
@@ -212,6 +214,8 @@ func (c *Column) set(row int, cell string) (wrong string) {
 	if !ok {
 		return fmt.Sprintf("%.40q is too large a number", cell)
 	}
-	c.Values[row], c.Fraction, c.Digits = v, max(c.Fraction, n.fraction-n.exponent), max(c.Digits, n.whole+n.fraction)
+	c.Values[row] = v
+	c.Fraction = max(c.Fraction, n.fraction-n.exponent)
+	c.Digits = max(c.Digits, n.whole+n.fraction)
 	return ""
 }

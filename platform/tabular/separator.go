@@ -119,7 +119,9 @@ func steadySeparator(text string) (found rune) {
 // firstSeparator detects the column separator of a table of text. The first separator of every line must be the
 // same, apart from a decimal comma in the first column.
 func firstSeparator(text string) (rune, error) {
-	found, at, number := ',', 0, 0
+	found := ','
+	at := 0
+	number := 0
 	for line := range strings.Lines(text) {
 		number++
 		bare := unquoted(strings.TrimRight(line, " \t\n,;"))

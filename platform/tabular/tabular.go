@@ -210,7 +210,9 @@ func Paragraphs(text string, maxRows int) ([]Row, error) {
 			separator, err = steady, nil
 		} else if steady == 0 {
 			if aligned, ok := tabbed(text); ok {
-				text, separator, err = aligned, '\t', nil
+				text = aligned
+				separator = '\t'
+				err = nil
 			}
 		}
 		if err != nil {

@@ -208,7 +208,9 @@ type cellReader struct {
 
 // worksheet reads the cells of a sheet.
 func (p *pack) worksheet(name string, s *Sheet, r *cellReader) error {
-	row, column, hidden := 0, 0, false
+	row := 0
+	column := 0
+	hidden := false
 	return p.walk(name, func(d *xml.Decoder, e xml.StartElement) error {
 		switch e.Name.Local {
 		case "row":
@@ -260,7 +262,9 @@ func columnOf(reference string) (n int) {
 // cell reads a cell of a sheet to its end.
 func (r *cellReader) cell(d *xml.Decoder, e xml.StartElement, s *Sheet) (cell Cell, err error) {
 	var value strings.Builder
-	formula, stored, inValue := false, false, false
+	formula := false
+	stored := false
+	inValue := false
 	for depth := 1; depth > 0; {
 		token, err := d.Token()
 		if err != nil {

@@ -64,7 +64,8 @@ func (m *Module) Instructions(index int) iter.Seq[Instruction] {
 		r := &reader{data: m.binary, pos: code.start, end: code.end}
 		var in Instruction
 		for r.more() {
-			if r.instruction(&in); !yield(in) {
+			r.instruction(&in)
+			if !yield(in) {
 				return
 			}
 		}

@@ -177,8 +177,10 @@ func (m *Module) readFunctions(r *reader) {
 // maximum <= 1. Nothing can fill or read it.
 func readTable(r *reader) {
 	at := r.pos
-	if count, element, flags := r.u32(), r.byte(), r.byte(); r.err == nil && (count != 1 || element != 0x70 ||
-		flags != 1) {
+	count := r.u32()
+	element := r.byte()
+	flags := r.byte()
+	if r.err == nil && (count != 1 || element != 0x70 || flags != 1) {
 		r.fail(ReasonTable, at, sprint("%d tables, the first of type 0x%02x with flags %d", count, element, flags),
 			"one funcref table with a maximum")
 	}

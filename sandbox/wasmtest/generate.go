@@ -59,7 +59,9 @@ func (g *generator) next() byte {
 
 // enter starts a function with the given numbers of i32 and i64 parameters.
 func (g *generator) enter(params32, params64 int) {
-	g.base32, g.count32, g.base64 = params32+params64, 4, params32+params64+4
+	g.base32 = params32 + params64
+	g.count32 = 4
+	g.base64 = params32 + params64 + 4
 	g.labels = nil
 }
 

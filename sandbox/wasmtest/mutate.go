@@ -199,7 +199,8 @@ func (m *mutation) body(body []byte) []byte {
 	s := &scan{b: body, functions: 1<<31 - 1}
 	for range s.unsigned() {
 		s.unsigned()
-		if s.byte(); s.err != nil {
+		s.byte()
+		if s.err != nil {
 			return m.alter(body, m.next(), m.place(len(body)))
 		}
 	}

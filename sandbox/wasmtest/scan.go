@@ -158,7 +158,10 @@ func (s *scan) section(id int) {
 			s.fail("table %x", got)
 		}
 	case 5:
-		count, flags, least, most := s.byte(), s.byte(), s.unsigned(), s.unsigned()
+		count := s.byte()
+		flags := s.byte()
+		least := s.unsigned()
+		most := s.unsigned()
 		if count != 1 || flags != 1 || least != most || least < 1 || most > 64 {
 			s.fail("%d memories, flags %d, %d to %d pages", count, flags, least, most)
 		}

@@ -76,7 +76,8 @@ func (p *endorserPool) set(configured []Endorser, applyOthers func() error) ([]g
 			removed = append(removed, e)
 		}
 	}
-	if p.list = list; len(removed) > 0 {
+	p.list = list
+	if len(removed) > 0 {
 		p.removed = append(p.removed, removed...)
 		time.AfterFunc(closeDelay, func() {
 			if err := closeAll(removed); err != nil {

@@ -144,7 +144,8 @@ func satisfiable(approvals []endorsing.Approval, contracted map[string]map[strin
 		for j := range p.Endorsers {
 			p.Endorsers[j].Standing = endorsing.Endorses
 		}
-		if p.Count(); p.Losses > 0 {
+		p.Count()
+		if p.Losses > 0 {
 			able = append(able, *p)
 		}
 	}

@@ -59,7 +59,8 @@ func (b *background) run(ctx context.Context) error {
 		select {
 		case <-b.ledger.store.Full():
 		case <-checked:
-			if checked = nil; b.ledger.coldCheck.refusal != nil {
+			checked = nil
+			if b.ledger.coldCheck.refusal != nil {
 				return b.ledger.coldCheck.refusal
 			}
 		case <-ticker.C:
@@ -138,7 +139,8 @@ func (b *background) dropExpired(ctx context.Context) error {
 	// certificate.
 	waiting, cancel := context.WithTimeout(ctx, packInterval)
 	_, err = b.ledger.collector.Wait(waiting, decision.GetHeight())
-	if cancel(); err != nil {
+	cancel()
+	if err != nil {
 		return ctx.Err()
 	}
 	certified := b.ledger.collector.Newest().Block.Height

@@ -98,7 +98,9 @@ func (l *localLedger) startColdCheck(c *Config, owner string) error {
 
 // watchCold checks cold storage until ctx ends or the first check refuses it.
 func (l *localLedger) watchCold(ctx context.Context, bucket *cold.Bucket, deletes bool) {
-	check, probed, delay := l.coldCheck, false, coldRetry
+	check := l.coldCheck
+	probed := false
+	delay := coldRetry
 	for first := true; ; first = false {
 		err := bucket.Claim(ctx, func() ([]string, error) { return l.store.OldestColdObjects(deletes) })
 		if err == nil && !probed { // once, because it removes unfinished uploads

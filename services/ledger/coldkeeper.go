@@ -115,9 +115,13 @@ func (k *coldKeeper) advance(ctx context.Context) (err error) {
 		}
 		var size int64
 		next := p.Next
-		if size, err = store.CheckCold(ctx, &next); ctx.Err() != nil {
+		size, err = store.CheckCold(ctx, &next)
+		if ctx.Err() != nil {
 			break
-		} else if p.Next, p.Bytes = next, p.Bytes+size; size == 0 && err == nil {
+		}
+		p.Next = next
+		p.Bytes += size
+		if size == 0 && err == nil {
 			p = coldPass{Started: time.Now(), Completed: time.Now().Unix()}
 		}
 	}

@@ -145,7 +145,8 @@ func (l *localLedger) startMachine(
 	l.snapshots = &snapshot.Source{Store: l.store, Collector: l.collector, Dir: l.dataDir,
 		EntryOf: func(height uint64) (uint64, bool) { return l.machine.EntryOf(height) }}
 	observe := func(blocks []storage.Block, took time.Duration) {
-		if l.snapshots.Committed(blocks); committed != nil {
+		l.snapshots.Committed(blocks)
+		if committed != nil {
 			committed(blocks, took)
 		}
 	}

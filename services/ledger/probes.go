@@ -116,7 +116,9 @@ func (p *probes) probe(ctx context.Context, l *localLedger, links *link.Links, i
 		}
 		var before int
 		p.update(id, func(found *probed) {
-			if before, found.failures = found.failures, found.failures+1; err == nil {
+			before = found.failures
+			found.failures++
+			if err == nil {
 				found.failures = 0
 			}
 		})

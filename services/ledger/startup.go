@@ -135,7 +135,8 @@ func (p positions) signFrom(lock, promised uint64, head fsm.Head) uint64 {
 // enableSigning lets the signer sign what rule C7 allows.
 func (s *startup) enableSigning(ctx context.Context, others positions) error {
 	lock, promised := s.ledger.store.Lock().Height, s.ledger.store.Quiet()
-	if s.reported = others; others.signFrom(lock, promised, s.ledger.machine.Head()) != promised {
+	s.reported = others
+	if others.signFrom(lock, promised, s.ledger.machine.Head()) != promised {
 		promised = storage.QuietUntilHeard
 	}
 	if err := s.promise(ctx, promised); err != nil {

@@ -153,7 +153,8 @@ func New(c Config, log *slog.Logger) (_ *Service, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.certificate.Store(certificate); certificate != nil {
+	s.certificate.Store(certificate)
+	if certificate != nil {
 		s.http.TLSConfig = &tls.Config{MinVersion: tls.VersionTLS12,
 			GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return s.certificate.Load(), nil }}
 	}

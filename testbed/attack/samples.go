@@ -125,7 +125,11 @@ var equivocation = Scenario{
 	Answer:   string(reason.Equivocation), Record: "SecurityEvent METER_EQUIVOCATION with both signed headers",
 	run: withMeter("two-faced", func(ctx context.Context, s *stage, m *sensor) (string, error) {
 		request, _, err := m.capture(ctx, m.key,
-			func(h *sample.Header) { h.Counter, h.Previous, h.StatusFlags = 1, digest.Zero, 1 })
+			func(h *sample.Header) {
+				h.Counter = 1
+				h.Previous = digest.Zero
+				h.StatusFlags = 1
+			})
 		if err != nil {
 			return "", err
 		}

@@ -158,8 +158,11 @@ func (r *AuditReport) audit(ctx context.Context, s audit.Source, bundle *trust.B
 	if err != nil {
 		return part, err
 	}
-	r.Verdict, r.Blocks, r.Records, r.Measurements, r.ReExecuted = found.Verdict.String(), found.Height+1, found.Records,
-		found.Measurements, found.ReExecuted
+	r.Verdict = found.Verdict.String()
+	r.Blocks = found.Height + 1
+	r.Records = found.Records
+	r.Measurements = found.Measurements
+	r.ReExecuted = found.ReExecuted
 	if o.Profile != "" {
 		if err := os.WriteFile(o.Profile, raw.Bytes(), 0o600); err != nil {
 			return part, err

@@ -48,7 +48,9 @@ const vehicleSamples = 192
 func FeedDefaults() FeedOptions {
 	o := FeedOptions{Options: Defaults(), Measurements: 1_000_000, Batch: 512, InFlight: 4}
 	o.Network = devnet.Shape{Replicas: 1, Endorsers: 1}
-	o.Clients, o.Endorsements, o.Samples = 1024, 1, vehicleSamples
+	o.Clients = 1024
+	o.Endorsements = 1
+	o.Samples = vehicleSamples
 	return o
 }
 
@@ -340,7 +342,10 @@ func (f *feed) batch(begin, end int) (*ledgerv1.SubmitRequest, []digest.Digest, 
 		if err != nil {
 			return nil, nil, err
 		}
-		shots, ids, claims, hashes = append(shots, shot), append(ids, shot.id), append(claims, encoded), append(hashes,
+		shots = append(shots, shot)
+		ids = append(ids, shot.id)
+		claims = append(claims, encoded)
+		hashes = append(hashes,
 			claim.Hash(encoded))
 	}
 	signed, err := signature.Sign(f.signer, signature.Ed25519ZIP215,

@@ -136,7 +136,9 @@ func (g *grid) phase(ctx context.Context, name, unit string, count int,
 // watch samples the memory of the processes and prints the progress of a phase, until ctx ends or the phase stalls.
 func (g *grid) watch(ctx context.Context, p GridPhase, done *atomic.Int64, processes []*observed) error {
 	began := time.Now()
-	said, advanced, before := began, began, int64(0)
+	said := began
+	advanced := began
+	before := int64(0)
 	blocks := uint64(0)
 	for devnet.Pause(ctx, memoryInterval) == nil {
 		largest := processes[0]
@@ -152,7 +154,9 @@ func (g *grid) watch(ctx context.Context, p GridPhase, done *atomic.Int64, proce
 		}
 		detail := g.run.tally.retries()
 		if read := g.blocksRead.Load(); read > blocks {
-			blocks, advanced, detail = read, now, fmt.Sprintf("; %d blocks read", read)
+			blocks = read
+			advanced = now
+			detail = fmt.Sprintf("; %d blocks read", read)
 		}
 		g.run.say("%-9s %5.0f s  %9d of %d %ss  %6.0f/s  most memory: %s, %d MiB%s", p.Name, now.Sub(began).Seconds(),
 			n, p.Count, p.Unit, float64(n-before)/now.Sub(said).Seconds(), largest.Name, largest.last.anonymousBytes>>20,

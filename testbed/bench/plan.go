@@ -127,10 +127,21 @@ type Demand struct {
 func Scenarios() []Demand {
 	base := Demand{Network: devnet.DefaultShape(), Endorsements: 2, Cores: 16, Disk: 32e12, Use: 0.6, HotDays: 90,
 		ColdDays: 640, Gateways: 1, BlockInterval: pace.Default}
-	city, country, grid := base, base, base
-	city.Name, city.Meters, city.PerDay, city.Peak = "city", 500, 10_000, 3
-	country.Name, country.Meters, country.PerDay, country.Peak = "country", 20_000, 8_000, 3
-	grid.Name, grid.Meters, grid.PerDay, grid.Peak = "smart grid", measuredInterval.Meters, samplesPerDay, 3
+	city := base
+	country := base
+	grid := base
+	city.Name = "city"
+	city.Meters = 500
+	city.PerDay = 10_000
+	city.Peak = 3
+	country.Name = "country"
+	country.Meters = 20_000
+	country.PerDay = 8_000
+	country.Peak = 3
+	grid.Name = "smart grid"
+	grid.Meters = measuredInterval.Meters
+	grid.PerDay = samplesPerDay
+	grid.Peak = 3
 	grid.Intervals, grid.ColdRecords = true, true
 	return []Demand{city, country, grid}
 }
@@ -139,10 +150,17 @@ func Scenarios() []Demand {
 func ScenariosOn(d Demand) []Demand {
 	demands := Scenarios()
 	for i := range demands {
-		demands[i].Network, demands[i].Endorsements, demands[i].Cores, demands[i].Use, demands[i].Disk = d.Network,
-			d.Endorsements, d.Cores, d.Use, d.Disk
-		demands[i].HotDays, demands[i].ColdDays, demands[i].KeepsForever = d.HotDays, d.ColdDays, d.KeepsForever
-		demands[i].Delay, demands[i].Gateways, demands[i].BlockInterval = d.Delay, d.Gateways, d.BlockInterval
+		demands[i].Network = d.Network
+		demands[i].Endorsements = d.Endorsements
+		demands[i].Cores = d.Cores
+		demands[i].Use = d.Use
+		demands[i].Disk = d.Disk
+		demands[i].HotDays = d.HotDays
+		demands[i].ColdDays = d.ColdDays
+		demands[i].KeepsForever = d.KeepsForever
+		demands[i].Delay = d.Delay
+		demands[i].Gateways = d.Gateways
+		demands[i].BlockInterval = d.BlockInterval
 		demands[i].ColdRecords = demands[i].ColdRecords || d.ColdRecords
 	}
 	return demands

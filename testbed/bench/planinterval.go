@@ -42,10 +42,14 @@ type OldBytes struct {
 // forIntervals returns the constants with the costs of an interval meter in place of those of a speed meter.
 func (c Constants) forIntervals() Constants {
 	i := c.Interval
-	c.ReplicaMicros, c.EndorserMicros, c.GatewayMicros = i.ReplicaMicros, i.EndorserMicros, i.GatewayMicros
+	c.ReplicaMicros = i.ReplicaMicros
+	c.EndorserMicros = i.EndorserMicros
+	c.GatewayMicros = i.GatewayMicros
 	c.SerialMicros = i.ReplicaMicros // the run does not separate the parallel part
 	c.RepeatMicros = intervalRepeatMicros
-	c.WrittenBytes, c.RecordBytes, c.RawBytes = i.WrittenBytes, i.RecordBytes, i.RawBytes
+	c.WrittenBytes = i.WrittenBytes
+	c.RecordBytes = i.RecordBytes
+	c.RawBytes = i.RawBytes
 	c.WireBytes, c.ReceiptBytes = i.WireBytes, i.ReceiptBytes
 	return c
 }

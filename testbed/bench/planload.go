@@ -101,7 +101,9 @@ func (p *Plan) Compare(ctx context.Context, o Options) (*Comparison, error) {
 	}
 	o.Rate, o.Stages = p.PeakPerSecond/float64(p.Shards), false
 	o.Clients = min(int(math.Ceil(float64(p.Meters)/float64(p.Shards))), comparedMeters)
-	o.Network, o.Endorsements, o.Delay = p.Network, p.Endorsements, p.Delay
+	o.Network = p.Network
+	o.Endorsements = p.Endorsements
+	o.Delay = p.Delay
 	o.Gateways, o.BlockInterval = p.Gateways, p.BlockInterval
 	r, err := Run(ctx, o)
 	if err != nil {

@@ -175,7 +175,8 @@ func (r *run) prepare(ctx context.Context, started time.Time) (err error) {
 		return err
 	}
 	r.verifier = meter.NewVerifier(bundle)
-	if r.vectors = new(pool); !r.noClients {
+	r.vectors = new(pool)
+	if !r.noClients {
 		if r.vectors, err = newPool(ctx, r.Options); err != nil {
 			return err
 		}
@@ -282,7 +283,9 @@ func (r *run) conclude(ctx context.Context, report *Report, g *gauge) error {
 	if err != nil {
 		return err
 	}
-	report.Losses, report.OnLedger, report.EndorsementSets = losses, leaves-r.earlier.onLedger, sets-r.earlier.sets
+	report.Losses = losses
+	report.OnLedger = leaves - r.earlier.onLedger
+	report.EndorsementSets = sets - r.earlier.sets
 	r.earlier = earlier{onLedger: leaves, sets: sets}
 	if err := g.fill(report); err != nil {
 		return err
@@ -292,8 +295,13 @@ func (r *run) conclude(ctx context.Context, report *Report, g *gauge) error {
 	defer t.mu.Unlock()
 	report.Losses.NotVerified, report.Losses.Unsent = t.badness, t.unsent.Load()
 	report.Lost = report.Losses.Unanswered + report.Losses.NotOnLedger
-	report.Shed, report.Refusals, report.Examples, report.LastBreak = t.sheds, t.refusals, t.examples, t.broken
-	report.Begun, report.Verified, report.WithMeasuredValue = t.begun.Load(), t.verified.Load(), t.valid.Load()
+	report.Shed = t.sheds
+	report.Refusals = t.refusals
+	report.Examples = t.examples
+	report.LastBreak = t.broken
+	report.Begun = t.begun.Load()
+	report.Verified = t.verified.Load()
+	report.WithMeasuredValue = t.valid.Load()
 	report.Reconnects, report.Vectors = t.reconnects.Load(), len(r.vectors.vectors)
 	report.Backlog = r.backlog.report(r.Options)
 	if killed := r.killed.Load(); killed != nil {

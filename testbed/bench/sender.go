@@ -128,9 +128,13 @@ func (s *sender) sign(raw []byte, known meter.KnownBlock) (*shot, error) {
 		return nil, err
 	}
 	if s.forgets {
-		s.samples, s.fates, s.forgotten = s.samples[:0], s.fates[:0], header.Counter-1
+		s.samples = s.samples[:0]
+		s.fates = s.fates[:0]
+		s.forgotten = header.Counter - 1
 	}
-	s.samples, s.fates, s.capturedAt = append(s.samples, signed.Digest), append(s.fates, unanswered), now
+	s.samples = append(s.samples, signed.Digest)
+	s.fates = append(s.fates, unanswered)
+	s.capturedAt = now
 	return &shot{meter: s.id, counter: header.Counter, id: signed.Digest,
 		request: &ingestv1.SubmitRequest{Header: signed.Bytes, Signature: signature, RawVector: raw}}, nil
 }

@@ -39,7 +39,9 @@ func configure(network *devnet.Network, o Options) error {
 		failures = append(failures, editConfig(network, node.ID, func(c *replica.Config) {
 			c.BlockInterval, c.SegmentBytes = interval, o.segmentBytes
 			if o.cold {
-				c.Cold.Store, c.Cold.After, c.Cold.Records = coldDir(network, node.ID), time.Nanosecond, true
+				c.Cold.Store = coldDir(network, node.ID)
+				c.Cold.After = time.Nanosecond
+				c.Cold.Records = true
 			}
 		}))
 	}

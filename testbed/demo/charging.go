@@ -74,9 +74,15 @@ func (d *demo) registerCharger(ctx context.Context) error {
 	of := instrument.Named(energy.Name)
 	return d.network.AddMeter(ctx, d.approvals, charger, statement.Ed25519,
 		func(m *statement.Meter) {
-			m.Model, m.Site.Name, m.Module = of.Model, of.Site, of.Current().Digest
-			m.Site.LatitudeE7, m.Site.LongitudeE7, m.Site.Lane = 0, 0, 0
-			m.Channels, m.SampleRateMillihertz, m.SpacingMillimetres = uint32(of.Channels), of.SampleRateMillihertz, 0
+			m.Model = of.Model
+			m.Site.Name = of.Site
+			m.Module = of.Current().Digest
+			m.Site.LatitudeE7 = 0
+			m.Site.LongitudeE7 = 0
+			m.Site.Lane = 0
+			m.Channels = uint32(of.Channels)
+			m.SampleRateMillihertz = of.SampleRateMillihertz
+			m.SpacingMillimetres = 0
 		})
 }
 

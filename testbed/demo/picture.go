@@ -191,7 +191,9 @@ func ticks() []label {
 		all = append(all, label{errorX(float64(kmh)), deviations.Floor + 18, "middle", fmt.Sprint(kmh)})
 	}
 	last := &all[len(all)-1]
-	last.X, last.Class, last.Text = deviations.Right, "end", last.Text+" km/h"
+	last.X = deviations.Right
+	last.Class = "end"
+	last.Text += " km/h"
 	return append(all, label{errorX(14), errorY(2.4), "good", "permissible"})
 }
 

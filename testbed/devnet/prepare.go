@@ -207,7 +207,9 @@ const (
 func Simulated(id string, key crypto.PublicKey, tls *identity.Node) statement.Meter {
 	m := SimulatedAs(instrument.Default(), id, key, tls)
 	m.SpacingMillimetres = SpacingMillimetres
-	m.Site.LatitudeE7, m.Site.LongitudeE7, m.Site.Lane = -235505000, -466333000, 1
+	m.Site.LatitudeE7 = -235505000
+	m.Site.LongitudeE7 = -466333000
+	m.Site.Lane = 1
 	return m
 }
 

@@ -136,7 +136,9 @@ func written(path string) (int64, error) {
 		return 0, err
 	}
 	defer f.Close() //nolint:errcheck // only read from.
-	used, at, buffer := int64(0), int64(0), make([]byte, 1<<20)
+	used := int64(0)
+	at := int64(0)
+	buffer := make([]byte, 1<<20)
 	for {
 		n, err := f.Read(buffer)
 		for i := n - 1; i >= 0; i-- {

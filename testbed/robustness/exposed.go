@@ -64,7 +64,8 @@ func (n *network) exposedOne(ctx context.Context, s *striker, r *result, liar st
 	}
 	for {
 		named, err := n.named(s.liars())
-		if r.DoubleSigner = strings.Join(named, " and "); err != nil || slices.Contains(named, liar) {
+		r.DoubleSigner = strings.Join(named, " and ")
+		if err != nil || slices.Contains(named, liar) {
 			return err
 		}
 		if devnet.Pause(ctx, 200*time.Millisecond) != nil {

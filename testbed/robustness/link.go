@@ -34,7 +34,9 @@ func (l *link) set(number int, f proxy.Faults) {
 	l.faults[number] = f
 	var sum proxy.Faults
 	for _, f := range l.faults {
-		sum.There, sum.Back, sum.Delay = sum.There || f.There, sum.Back || f.Back, max(sum.Delay, f.Delay)
+		sum.There = sum.There || f.There
+		sum.Back = sum.Back || f.Back
+		sum.Delay = max(sum.Delay, f.Delay)
 		sum.Reset = sum.Reset || f.Reset && (f.There || f.Back)
 	}
 	if sum == l.state {

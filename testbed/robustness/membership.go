@@ -57,10 +57,15 @@ func (n *network) planSpare(ctx context.Context, o *operator) error {
 		return err
 	}
 	c.NodeID, c.DataDir = spare, filepath.Join(n.NodeDir(spare), "data")
-	c.TLSKey, c.TLSCertificate, c.SigningKey = n.spareKey("tls"), "", n.spareKey("signing")
+	c.TLSKey = n.spareKey("tls")
+	c.TLSCertificate = ""
+	c.SigningKey = n.spareKey("signing")
 	c.TLSP256.Key, c.TLSP256.Certificate = n.spareKey("tls-p256"), ""
 	c.CosignerKey, c.LogKey = n.spareKey("cosigner"), n.spareKey("log")
-	c.Server.Listen, c.RaftListen, c.Admin.Listen, c.Tiles.Listen = own.Address, own.RaftAddress, ports[2], ""
+	c.Server.Listen = own.Address
+	c.RaftListen = own.RaftAddress
+	c.Admin.Listen = ports[2]
+	c.Tiles.Listen = ""
 	c.Peers = nil
 	for _, r := range replicas {
 		c.Peers = append(c.Peers, replica.Peer{NodeID: r.ID, Address: r.Address, RaftAddress: r.RaftAddress})

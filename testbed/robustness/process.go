@@ -97,7 +97,12 @@ func (p *process) doom(fault string) error {
 func (p *process) renew(absent bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.held, p.unsound, p.absent, p.lost, p.leaving, p.retired = false, false, absent, false, false, 0
+	p.held = false
+	p.unsound = false
+	p.absent = absent
+	p.lost = false
+	p.leaving = false
+	p.retired = 0
 }
 
 // leave marks the process as being removed from the network.
@@ -172,7 +177,9 @@ func (p *process) launch() (err error) {
 	if p.current, err = n.starter.Spawn(command, n.logPath(p.node.ID), p.exited); err != nil {
 		return fmt.Errorf("start %s: %w", p.node.ID, err)
 	}
-	p.asked, p.frail, p.struck = false, false, false
+	p.asked = false
+	p.frail = false
+	p.struck = false
 	go p.awaitReach(p.current)
 	return nil
 }
@@ -250,7 +257,9 @@ func (p *process) send(command string) (string, error) {
 func (p *process) expect(asked, frail bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.asked, p.frail, p.struck = asked, p.frail || frail, p.struck || asked
+	p.asked = asked
+	p.frail = p.frail || frail
+	p.struck = p.struck || asked
 }
 
 // kill kills the process, as a power cut would.

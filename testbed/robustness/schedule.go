@@ -223,7 +223,9 @@ func schedule(seed uint64, duration time.Duration, n nodes, engine notation.Engi
 			f.Step = "before " + []string{"write", "sync", "commit", "logwrite", "logsync", "certify"}[random.IntN(6)]
 			f.Errno = []string{"ENOSPC", "EROFS", "EIO"}[random.IntN(3)]
 		case alter:
-			f.Target, f.File, f.Stopped = damaged, fileOf(seed), random.IntN(2) == 0
+			f.Target = damaged
+			f.File = fileOf(seed)
+			f.Stopped = random.IntN(2) == 0
 		}
 		faults = append(faults, f)
 	}
@@ -250,15 +252,25 @@ func scenario(name string, duration time.Duration) ([]fault, error) {
 	f := fault{At: 2 * time.Second, Length: duration - 3*time.Second, Target: leader}
 	switch name {
 	case "stalled-disk": // the leader's log hangs: rule R3 ends it after 10 s
-		f.Kind, f.Step, f.Delay = stall, "before logsync", time.Hour
+		f.Kind = stall
+		f.Step = "before logsync"
+		f.Delay = time.Hour
 	case "stalled-store": // only the ledger's files hang, not the log
-		f.Kind, f.Step, f.Delay = stall, "before sync", time.Hour
+		f.Kind = stall
+		f.Step = "before sync"
+		f.Delay = time.Hour
 	case "full-disk":
-		f.Kind, f.Step, f.Errno = disk, "before write", "ENOSPC"
+		f.Kind = disk
+		f.Step = "before write"
+		f.Errno = "ENOSPC"
 	case "full-log":
-		f.Kind, f.Step, f.Errno = disk, "before logwrite", "ENOSPC"
+		f.Kind = disk
+		f.Step = "before logwrite"
+		f.Errno = "ENOSPC"
 	case "read-only-disk":
-		f.Kind, f.Step, f.Errno = disk, "before term", "EROFS"
+		f.Kind = disk
+		f.Step = "before term"
+		f.Errno = "EROFS"
 	case "leader-death": // its connections are closed
 		f.Kind, f.Length = kill, 2*time.Second
 		return repeated(f, 5*time.Second, duration), nil
@@ -266,10 +278,17 @@ func scenario(name string, duration time.Duration) ([]fault, error) {
 		f.Kind, f.Length = silence, 5*time.Second
 		return repeated(f, 8*time.Second, duration), nil
 	case killedJoin: // by then there are some hundreds of blocks to fetch
-		f.Kind, f.Change, f.Stopped, f.At = member, "add", true, duration/2
+		f.Kind = member
+		f.Change = "add"
+		f.Stopped = true
+		f.At = duration / 2
 		f.Length = duration - f.At
 	case snapshotJoin:
-		f.Kind, f.Change, f.Stopped, f.Snapshot, f.At = member, "replace", true, true, duration/3
+		f.Kind = member
+		f.Change = "replace"
+		f.Stopped = true
+		f.Snapshot = true
+		f.At = duration / 3
 		f.Length = duration - f.At
 	case string(oldDisk):
 		f.Kind, f.Length = oldDisk, 2*time.Second

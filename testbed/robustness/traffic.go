@@ -142,7 +142,9 @@ func (c *chain) sign(i uint64) (*shot, error) {
 
 // advance makes a sample the head of the chain.
 func (c *chain) advance(s *shot) {
-	c.counter, c.previous, c.capturedAt = s.counter, s.id, s.signed.UnixNano()
+	c.counter = s.counter
+	c.previous = s.id
+	c.capturedAt = s.signed.UnixNano()
 }
 
 // measure signs samples at a steady rate until ctx ends, regardless of their outcome. Each sample is resent until it

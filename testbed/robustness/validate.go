@@ -38,9 +38,12 @@ func (n *network) agree(ctx context.Context, whom func() []string) (height uint6
 			said[id] = status
 		}
 		if len(said) == len(good) {
-			if height, err := same(said); err == nil {
+			height, err := same(said)
+			if err == nil {
 				return height, nil
-			} else if last = err; errors.Is(err, errFork) {
+			}
+			last = err
+			if errors.Is(err, errFork) {
 				return 0, err
 			}
 		}

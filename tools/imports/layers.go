@@ -37,7 +37,8 @@ func parseLayers(page string) (layers, error) {
 				return nil, fmt.Errorf("the row of %s names %s, which is not a lower layer", row[1], name)
 			}
 		}
-		if l.mayImport = named; strings.HasPrefix(row[2], "all below") {
+		l.mayImport = named
+		if strings.HasPrefix(row[2], "all below") {
 			l.mayImport = slices.DeleteFunc(slices.Clone(below), func(folder string) bool {
 				return slices.Contains(named, folder) || isService(folder) && slices.Contains(named, "services")
 			})

@@ -91,7 +91,9 @@ func (d *document) summary(r *Report) {
 		passes += n
 		cells += n / r.Campaign.Config.Grids[i].Passes
 	}
-	verdict, class, failed := "all criteria held", "good", 0
+	verdict := "all criteria held"
+	class := "good"
+	failed := 0
 	for _, c := range r.Criteria {
 		if !c.Held {
 			failed++

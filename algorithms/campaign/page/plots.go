@@ -67,8 +67,9 @@ func (p panel) errorLines(cells campaign.Cells, rate, spacing float64) {
 			continue
 		}
 		v := x.SpeedKmh
-		median, p95, p99 = append(median, p.at(v, x.MedianErrorPercent)), append(p95, p.at(v, x.P95ErrorPercent)),
-			append(p99, p.at(v, x.P99ErrorPercent))
+		median = append(median, p.at(v, x.MedianErrorPercent))
+		p95 = append(p95, p.at(v, x.P95ErrorPercent))
+		p99 = append(p99, p.at(v, x.P99ErrorPercent))
 		if x.LargestErrorPercent > p.y.to {
 			p.text(p.x.px(v), p.y.end+9, "middle", "over", "▲")
 		} else {

@@ -112,7 +112,9 @@ type axis struct {
 func (a axis) px(v float64) float64 {
 	from, to := a.from, a.to
 	if a.log {
-		v, from, to = math.Log(v), math.Log(from), math.Log(to)
+		v = math.Log(v)
+		from = math.Log(from)
+		to = math.Log(to)
 	}
 	return a.at + (v-from)/(to-from)*(a.end-a.at)
 }

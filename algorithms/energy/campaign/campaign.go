@@ -169,7 +169,10 @@ func (c cell) draw(seed uint64, name string) (sim.Config, *rand.Rand) {
 	rng := instrument.NewRand(seed, number(name))
 	between := func(low, high float64) float64 { return low + (high-low)*rng.Float64() }
 	s := loads[c.load]
-	s.Phases, s.RateHz, s.Seconds, s.CurrentA = c.phases, c.rateHz, c.grid.Seconds, c.currentA
+	s.Phases = c.phases
+	s.RateHz = c.rateHz
+	s.Seconds = c.grid.Seconds
+	s.CurrentA = c.currentA
 	s.VoltageV, s.FrequencyHz = between(0.9, 1.1)*230, between(0.98, 1.02)*50
 	s.Export, s.Reversals = rng.IntN(4) == 0, c.grid.Reversals
 	if c.grid.Kind == Load && c.currentA >= 5*smallestA { // a step never goes below the smallest current

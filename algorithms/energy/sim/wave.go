@@ -95,7 +95,8 @@ func addEnergy(seconds []float64, voltage, current []harmonic, omega float64, pa
 		for from < p.until {
 			to := min(p.until, float64(second+1))
 			seconds[second] += p.factor * (integral(voltage, current, omega, to) - integral(voltage, current, omega, from))
-			if from = to; to == float64(second+1) {
+			from = to
+			if to == float64(second+1) {
 				second++
 			}
 		}

@@ -18,7 +18,9 @@ import (
 func init() {
 	i := instrument.Named(interval.Name)
 	m := i.Current()
-	m.Twin, m.Explain, m.Warning = interval.Measure, explain, warning
+	m.Twin = interval.Measure
+	m.Explain = explain
+	m.Warning = warning
 	m.Ranges, m.Rates = interval.Ranges, instrument.Range{Least: interval.RateMillihertz, Most: interval.RateMillihertz}
 	i.Channels, i.SampleRateMillihertz = interval.Channels, interval.RateMillihertz
 	i.Model, i.Site = "simulated interval meter", "simulated household"

@@ -37,9 +37,13 @@ func simulate2(grid string, i int, wh int64, rng *rand.Rand) (r recording, err e
 	case grid == extracts:
 		o.Driver, o.Pages = true, 1+rng.IntN(4*ocmf2.MaxPages)
 	case grid == longest:
-		c, o.Pages, o.Long = curve.All[len(curve.All)-1-i%len(curve.All)], ocmf2.MaxPages, true
+		c = curve.All[len(curve.All)-1-i%len(curve.All)]
+		o.Pages = ocmf2.MaxPages
+		o.Long = true
 	default:
-		o.Fault, o.Driver, o.Pages = grid, i%2 == 1, 1+i%3
+		o.Fault = grid
+		o.Driver = i%2 == 1
+		o.Pages = 1 + i%3
 	}
 	key := station.KeyOn(c, station.Station)
 	r.parameters, r.slow = key.Parameters(), slices.Contains([]string{longest, "too-many-pages"}, grid)

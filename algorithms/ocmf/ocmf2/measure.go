@@ -142,7 +142,10 @@ func (s *session) page(t scan.Text) uint32 {
 	case page < 0:
 		return MalformedRecord
 	case s.pages == 0:
-		v[ValueFirstPage], v[ValueFiscal], s.gateway, s.meter = page, fiscal, gateway, meter
+		v[ValueFirstPage] = page
+		v[ValueFiscal] = fiscal
+		s.gateway = gateway
+		s.meter = meter
 		if meter != "" {
 			hash := sha256.Sum256([]byte(meter))
 			v[ValueMeter] = int64(binary.BigEndian.Uint64(hash[:]) >> 8)
@@ -212,7 +215,9 @@ func (s *session) readings(t scan.Text, list scan.Span, members *names) {
 }
 
 func (s *session) reading(t scan.Text, now *[len(names{})]scan.Span) {
-	reason, errors, events := t.In(now[readingReason]), t.In(now[readingErrors]), t.In(now[readingEvents])
+	reason := t.In(now[readingReason])
+	errors := t.In(now[readingErrors])
+	events := t.In(now[readingEvents])
 	transaction := s.value[ValueFiscal] == 0
 	begins := transaction && reason == "B"
 	ends := transaction && len(reason) == 1 && strings.ContainsAny(reason, "ELRAP")
@@ -265,7 +270,10 @@ func (s *session) reading(t scan.Text, now *[len(names{})]scan.Span) {
 	default:
 		k.highest = max(k.highest, counted)
 		k.backwards = k.backwards || counted < k.first || ends && counted < k.highest
-		k.ended, k.last, k.lastAt, k.lastClock = ends, counted, at, state
+		k.ended = ends
+		k.last = counted
+		k.lastAt = at
+		k.lastClock = state
 	}
 }
 
@@ -298,7 +306,9 @@ func (s *session) report(k *track, begin, end, register int) {
 		}
 		s.void(Incomplete)
 	}
-	s.value[begin], s.value[end], s.value[register] = k.first, k.last, int64(k.register)
+	s.value[begin] = k.first
+	s.value[end] = k.last
+	s.value[register] = int64(k.register)
 	if k.twice {
 		s.void(TwoSessions)
 	}

@@ -77,7 +77,9 @@ func (s *session) vendorTotal(payloads []string) {
 		}
 		if k := extra.choose(imports, perSession); k != nil && k.register != Unnamed && k.begun == s.begun &&
 			k.ended == s.ended && !k.backwards && k.last-k.first <= MaxEnergy {
-			s.value[ValueTotalBegin], s.value[ValueTotalEnd], s.value[ValueTotalRegister] = k.first, k.last, int64(k.register)
+			s.value[ValueTotalBegin] = k.first
+			s.value[ValueTotalEnd] = k.last
+			s.value[ValueTotalRegister] = int64(k.register)
 			return
 		}
 	}

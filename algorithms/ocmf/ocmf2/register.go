@@ -40,7 +40,10 @@ func (r Register) properties() int64 {
 	if r == Unnamed {
 		return imports
 	}
-	a, c, d, f := int64(r>>40), int64(r>>24&255), int64(r>>16&255), int64(r&255)
+	a := int64(r >> 40)
+	c := int64(r >> 24 & 255)
+	d := int64(r >> 16 & 255)
+	f := int64(r & 255)
 	for _, q := range quantities {
 		if a != 1 || d != 8 || c != q.c {
 			continue
@@ -90,7 +93,9 @@ func obis(s string) Register {
 	if code := hexadecimal(s); len(s) == 12 && code>>40 > 0 {
 		return Register(code)
 	}
-	code, groups, from := int64(0), 0, 0
+	code := int64(0)
+	groups := 0
+	from := 0
 	for i := 0; i <= len(s); i++ {
 		if i < len(s) && hexDigit(s[i]) >= 0 {
 			continue
@@ -107,7 +112,9 @@ func obis(s string) Register {
 		if i < len(s) && s[i] != "-:...."[groups] && (groups != 4 || s[i] != '*') {
 			return None
 		}
-		code, groups, from = code<<8|group, groups+1, i+1
+		code = code<<8 | group
+		groups++
+		from = i + 1
 	}
 	if groups == 5 {
 		code, groups = code<<8|255, 6

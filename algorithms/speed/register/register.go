@@ -64,7 +64,9 @@ func record(c instrument.Conditions, rng *rand.Rand) (instrument.Recording, erro
 	}
 	pass := sim.Good(c.Varied, float64(c.SampleRateMillihertz)/1000,
 		float64(c.Parameters[speed.ParameterSpacingMicrometres])/1e6, sim.Families, rng)
-	pass.Channels, pass.Fault, pass.Severity = c.Channels, fault, c.Severity
+	pass.Channels = c.Channels
+	pass.Fault = fault
+	pass.Severity = c.Severity
 	r := sim.Pass(pass, rng)
 	return instrument.Recording{Samples: r.Samples, Truth: r.Truth.SpeedKmh,
 		PermissibleError: campaign.MPE(r.Truth.SpeedKmh)}, nil

@@ -193,7 +193,9 @@ func (r *Replica) GetRecord(_ context.Context, request *ledgerv1.GetRecordReques
 func Scales(t testing.TB) *Replica {
 	n := receipttest.FoundUnder(t, Mass(), 3)
 	table := n.Table("br")
-	table.Value, table.Unit, table.Scale = "mass", "kg", -3
+	table.Value = "mass"
+	table.Unit = "kg"
+	table.Scale = -3
 	n.Accept(n.Sign(table, statetest.Body()))
 	n.NowUnix += 60
 	n.NationalTable = "br"

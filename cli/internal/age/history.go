@@ -250,7 +250,9 @@ func (h *history) approve(ctx context.Context) error {
 // register registers meters, in as few blocks as possible.
 func (h *history) register(ctx context.Context, ids ...string) (sensors []*sensor, err error) {
 	for part := range slices.Chunk(ids, statementsPerBlock) {
-		made, leaves, errs := make([]*sensor, len(part)), make([][]byte, len(part)), make([]error, len(part))
+		made := make([]*sensor, len(part))
+		leaves := make([][]byte, len(part))
+		errs := make([]error, len(part))
 		parallel.Each(len(part), runtime.GOMAXPROCS(0), func(i int) { made[i], leaves[i], errs[i] = h.newSensor(part[i]) })
 		if err := cmp.Or(errs...); err != nil {
 			return nil, err

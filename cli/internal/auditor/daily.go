@@ -135,7 +135,8 @@ func runDailyWrite(ctx context.Context, a *base.App, r *dailyRun, dir string) (e
 	if err != nil {
 		return err
 	}
-	if o.Kept = kept; o.From.IsZero() {
+	o.Kept = kept
+	if o.From.IsZero() {
 		o.From = next
 	}
 	if r.follow {

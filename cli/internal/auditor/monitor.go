@@ -214,7 +214,8 @@ func followReplicas(ctx context.Context, a *base.App, r *monitorRun, m *monitor.
 		if failed != nil && failed.Error() != said {
 			a.Say("cannot read the ledger: %v; trying again every %s", failed, r.every)
 		}
-		if said = ""; failed != nil {
+		said = ""
+		if failed != nil {
 			said = failed.Error()
 		}
 		if sleep.For(ctx, r.every) != nil {

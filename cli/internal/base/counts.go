@@ -53,7 +53,9 @@ func (r *RecordingFlags) ReadCounts(a *App) ([]*intervalfile.Table, error) {
 		oneOf("date-order", o.DateOrder, "day-first", "month-first")); err != nil {
 		return nil, err
 	}
-	o.TimeColumns, o.DecimalComma, o.Zone = r.Options.TimeColumns, r.Options.DecimalComma, a.Zone.Given
+	o.TimeColumns = r.Options.TimeColumns
+	o.DecimalComma = r.Options.DecimalComma
+	o.Zone = a.Zone.Given
 	list := make([]*intervalfile.Table, len(r.Files))
 	for i, file := range r.Files {
 		b, err := userfile.Read(file, intervalfile.MaxBytes)

@@ -80,7 +80,9 @@ func runCanaryList(ctx context.Context, a *base.App, r *canaryList) error {
 	o.Runner = engine
 	list, report, err := base.Replayed(ctx, a, &r.ReplayRun, "no list",
 		func(s, full audit.Source, progress func(audit.Progress)) (*canary.List, *audit.Report, error) {
-			o.Raw, o.Replica, o.Progress = full, r.Seeker, progress
+			o.Raw = full
+			o.Replica = r.Seeker
+			o.Progress = progress
 			return canary.Of(ctx, s, o)
 		})
 	if err != nil {

@@ -128,7 +128,9 @@ func runMeterBatch(ctx context.Context, a *base.App, m *meterBatch, change, tabl
 			a.Say("%s", remark)
 		}
 	}
-	d.Rows, rows.DateOrder, rows.Zone = rows, m.dateOrder, a.Zone.Given
+	d.Rows = rows
+	rows.DateOrder = m.dateOrder
+	rows.Zone = a.Zone.Given
 	rows.Heading = func(heading, known string, _ []string) string {
 		return cmp.Or(meanings[strings.ToLower(heading)], known)
 	}

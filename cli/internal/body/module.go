@@ -70,13 +70,17 @@ func inspect(file string, module []byte) *inspected {
 	var broken *profile.Error
 	switch {
 	case errors.As(err, &broken):
-		i.Rule, i.Offset, i.Detail = string(broken.Reason), broken.Offset, err.Error()
+		i.Rule = string(broken.Reason)
+		i.Offset = broken.Offset
+		i.Detail = err.Error()
 		return i
 	case err != nil:
 		i.Detail = err.Error()
 		return i
 	}
-	i.Valid, i.Name, i.Version = true, m.Name, m.Version
+	i.Valid = true
+	i.Name = m.Name
+	i.Version = m.Version
 	i.Layout = &modulesLayout{m.MemoryBytes, m.InputPtr, m.InputCap, m.OutputPtr, m.OutputCap, m.FunctionCount}
 	return i
 }

@@ -115,7 +115,11 @@ func (r *registration) meter(a *base.App, dir, id string, given func(flag string
 			}
 		}
 	}
-	m.ID, m.Model, m.TypeApproval, m.Seal, m.NationalTable = id, r.model, r.typeApproval, r.seal, r.table
+	m.ID = id
+	m.Model = r.model
+	m.TypeApproval = r.typeApproval
+	m.Seal = r.seal
+	m.NationalTable = r.table
 	m.Site = &recordv1.Site{Name: r.site, LatitudeE7: base.DegreesE7(r.latitude),
 		LongitudeE7: base.DegreesE7(r.longitude),
 		Lane:        r.lane}
@@ -134,7 +138,9 @@ func meterFile(r *recordv1.MeterRegistration, schemas statement.Schemas) (*meter
 	if module, err := digest.FromBytes(r.GetAlgorithm()); err == nil {
 		if schema, _ := schemas(module); schema != nil {
 			s.SpacingMillimetres = statement.SpacingMillimetres(schema, r.GetParameters())
-			s.Module, s.Parameters, s.Schema = module, r.GetParameters(), schema
+			s.Module = module
+			s.Parameters = r.GetParameters()
+			s.Schema = schema
 		}
 	}
 	return s, nil

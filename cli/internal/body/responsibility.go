@@ -76,7 +76,8 @@ so does each of the authority's keys. The responsible body ends a suspension.`,
   lacre responsibility surveillance market --end --out end.json`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if m.AuthorityId = args[0]; end == strings.Contains(args[0], "=") || strings.Contains(args[0], "@") ||
+			m.AuthorityId = args[0]
+			if end == strings.Contains(args[0], "=") || strings.Contains(args[0], "@") ||
 				end && m.NotifiedBodies != nil {
 				return base.Usage("give ID=KEY to grant a permission, or only ID and --end to end all of it")
 			} else if !end {
@@ -84,7 +85,9 @@ so does each of the authority's keys. The responsible body ends a suspension.`,
 				if err != nil {
 					return base.Usage("authority %.40s: %w", args[0], err)
 				}
-				m.AuthorityId, m.Keys, m.Threshold = b.ID, b.Message().GetKeys(), b.Threshold
+				m.AuthorityId = b.ID
+				m.Keys = b.Message().GetKeys()
+				m.Threshold = b.Threshold
 			}
 			m.NotifiedBodies = slices.Compact(slices.Sorted(slices.Values(m.NotifiedBodies)))
 			return d.Run(a, func(desk *drafting.Desk) (*drafting.Draft, error) { return desk.DraftSurveillance(c.Context(), m) })
@@ -131,7 +134,10 @@ func listResponsibility(ctx context.Context, a *base.App, desk *drafting.Desk) e
 		return err
 	}
 	type object = map[string]any
-	subjects, authorities, bodies, rows := []object{}, []object{}, []string{}, new(table.Text)
+	subjects := []object{}
+	authorities := []object{}
+	bodies := []string{}
+	rows := new(table.Text)
 	rows.Row("STATE", "BODY", "SUBJECT")
 	for _, body := range slices.Sorted(maps.Keys(by)) {
 		for _, subject := range by[body] {

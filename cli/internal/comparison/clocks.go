@@ -102,7 +102,9 @@ func (t *traffic) best(keep func(time.Duration) bool) alignment {
 	}
 	for width := t.step; width <= max(t.step, 3*t.tolerance); width += width / 2 {
 		each := math.Log(max(1, float64(t.headway)/float64(width)))
-		inside, matched, first := make([]int, t.rows), 0, 0
+		inside := make([]int, t.rows)
+		matched := 0
+		first := 0
 		for _, l := range lags {
 			if inside[l.row]++; inside[l.row] == 1 {
 				matched++
@@ -163,15 +165,20 @@ func (r *ledgerReader) misfit(shift time.Duration) (size, scatter float64) {
 func (r *ledgerReader) weigh(c *Clocks) {
 	size, scatter := r.misfit(c.shifts[0])
 	rivalSize, rivalScatter := r.misfit(c.shifts[1])
-	if c.byValues = size < rivalSize && 10*scatter < rivalScatter; rivalSize < size && 10*rivalScatter < scatter {
-		c.Offset, c.Rival, c.shifts, c.byValues = c.Rival, c.Offset, [2]time.Duration{c.shifts[1], c.shifts[0]}, true
+	c.byValues = size < rivalSize && 10*scatter < rivalScatter
+	if rivalSize < size && 10*rivalScatter < scatter {
+		c.Offset, c.Rival = c.Rival, c.Offset
+		c.shifts[0], c.shifts[1] = c.shifts[1], c.shifts[0]
+		c.byValues = true
 	}
 }
 
 // pair is like near, but it withholds the measurements from judgement unless the times single out the pairing.
 // captured has the times of all measurements in range, in ascending order. gaps is set if one may be missing.
 func (r *ledgerReader) pair(captured []int64, gaps bool) []span {
-	o, report, spans := r.options, r.report, r.near(r.rows, r.options.Tolerance)
+	o := r.options
+	report := r.report
+	spans := r.near(r.rows, r.options.Tolerance)
 	t := newTraffic(r.rows, captured, o.Tolerance)
 	own := t.best(func(by time.Duration) bool { return by.Abs() <= o.Tolerance })
 	rival := t.best(func(by time.Duration) bool { return by.Abs() > o.Tolerance })

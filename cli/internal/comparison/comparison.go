@@ -322,7 +322,9 @@ func (r *Report) judge(rows []*reference, spans []span, list []measurement, by P
 				r.addPoint(ref, m)
 				continue
 			}
-			omission.Kind, omission.Measurement, omission.Cause = m.kind, m.label, m.cause
+			omission.Kind = m.kind
+			omission.Measurement = m.label
+			omission.Cause = m.cause
 		}
 		r.Omissions = append(r.Omissions, omission)
 	}
@@ -385,7 +387,9 @@ func (r *Report) conclude() {
 		counted(c.Rows, "reference value"), c.Pass, c.Fail, c.Inconclusive, c.NotJudged)
 	if len(r.Points) > 0 {
 		least, most := decimal(r.Points[0].Reference), decimal(r.Points[0].Reference)
-		sum, largest, digits := new(big.Rat), new(big.Rat), 0
+		sum := new(big.Rat)
+		largest := new(big.Rat)
+		digits := 0
 		for _, p := range r.Points {
 			value, err := decimal(p.Reference), decimal(p.Error)
 			if value.Cmp(least) < 0 {

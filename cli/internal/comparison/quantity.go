@@ -37,7 +37,9 @@ func parseQuantity(text string) (quantity, error) {
 	if len(part) < 6 || part[2]+part[4] == "" {
 		return quantity{}, fmt.Errorf("%.40q is not a number: write it as in 1234.5, without thousands separators", text)
 	}
-	whole, fraction, exponent := part[2], part[4], part[5]
+	whole := part[2]
+	fraction := part[4]
+	exponent := part[5]
 	q := quantity{unit: part[6] + part[7], mark: part[3],
 		grouped: len(fraction) == 3 && len(whole) >= 1 && len(whole) <= 3 && whole[0] != '0' && exponent == ""}
 	if exponent == "" {

@@ -36,7 +36,9 @@ func (s *summariser) meter(signed *envelope.Envelope, m interface{ GetMeterId() 
 		}
 	}
 	next, err := state.MeterAfter(life.meter, signed, math.MaxInt64)
-	if s.meters[life.id], e.values["end"] = next, (Phrase{key: "uncompared"}); err != nil && !e.partial {
+	s.meters[life.id] = next
+	e.values["end"] = (Phrase{key: "uncompared"})
+	if err != nil && !e.partial {
 		s.remark("stale")
 		life.meter, e.partial = nil, true
 	}
@@ -64,7 +66,8 @@ func (s *summariser) meter(signed *envelope.Envelope, m interface{ GetMeterId() 
 				from, counter = r.GetFromUnixNano(), r.GetLowestCounter()
 			}
 		}
-		if e.add(from, 0, life); e.values["last seen intact"] != nil {
+		e.add(from, 0, life)
+		if e.values["last seen intact"] != nil {
 			e.key += " since"
 		}
 	}
@@ -212,7 +215,9 @@ func (s *summariser) measurements(ctx context.Context, e *effect) Phrase {
 				return Phrase{"count or more", with{"n": total}}
 			}
 			n := len(page.GetMeasurements())
-			total, s.work, request.PageToken = total+n, s.work+max(n, 100), page.GetNextPageToken()
+			total += n
+			s.work += max(n, 100)
+			request.PageToken = page.GetNextPageToken()
 			s.remark("unproven")
 		}
 	}

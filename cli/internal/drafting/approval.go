@@ -125,7 +125,9 @@ func (a *Approval) describe(draft *approval.Approval, module []byte) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", a.Module, err)
 	}
-	draft.Module, draft.ModuleName, draft.ModuleVersion = digest.Plain(module), m.Name, m.Version
+	draft.Module = digest.Plain(module)
+	draft.ModuleName = m.Name
+	draft.ModuleVersion = m.Version
 	if draft.Schema, err = typeapproval.ReadSchema(a.Schema); err != nil {
 		return fmt.Errorf("schema %s: %w", a.Schema, err)
 	}
@@ -173,7 +175,9 @@ func (d *Desk) finishApproval(ctx context.Context, draft *approval.Approval, t T
 	if err != nil {
 		return nil, err
 	}
-	draft.NetworkID, draft.Sequence, draft.Predecessor = place.NetworkID, place.Sequence, place.Predecessor
+	draft.NetworkID = place.NetworkID
+	draft.Sequence = place.Sequence
+	draft.Predecessor = place.Predecessor
 	draft.IssuedAtUnix = now.Unix()
 	ledger := d.ledgerIfPossible(ctx, &batch.Known{})
 	if err := checkApproval(ledger, draft, t); err != nil {

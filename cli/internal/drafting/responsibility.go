@@ -105,12 +105,14 @@ func (d *Desk) DraftResponsibility(ctx context.Context, claim bool, body, why st
 	var messages []proto.Message
 	for _, subject := range about {
 		m := &recordv1.Responsibility{About: subject, NotifiedBody: body, Reason: why, First: first[subject]}
-		if m.Header, err = headerOn(ledger, record.SubjectResponsibility(subject)); claim {
+		m.Header, err = headerOn(ledger, record.SubjectResponsibility(subject))
+		if claim {
 			m.Height = ledger.Head().Height
 		} else if err == nil {
 			err = state.CheckMeterDraft(ledger, m, nil, time.Now().UnixNano())
 		}
-		if messages = append(messages, m); err != nil {
+		messages = append(messages, m)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -95,7 +95,9 @@ type use struct {
 // add adds the parts of uses that are in a period. An end of 0 means none.
 func (e *effect) add(from, until int64, uses ...use) {
 	for _, u := range uses {
-		if u.from, u.until = max(u.from, from), min(u.until, cmp.Or(until, math.MaxInt64)); u.from < u.until {
+		u.from = max(u.from, from)
+		u.until = min(u.until, cmp.Or(until, math.MaxInt64))
+		if u.from < u.until {
 			e.captures = append(e.captures, u)
 		}
 	}
@@ -104,7 +106,8 @@ func (e *effect) add(from, until int64, uses ...use) {
 // tally merges an effect into the one of the same kind, or else appends it.
 func tally(kinds []*effect, e *effect) []*effect {
 	i := slices.IndexFunc(kinds, func(k *effect) bool { return k.key == e.key && k.kind == e.kind && k.group == e.group })
-	if e.n = 1; i < 0 {
+	e.n = 1
+	if i < 0 {
 		return append(kinds, e)
 	}
 	k := kinds[i]
@@ -115,7 +118,9 @@ func tally(kinds []*effect, e *effect) []*effect {
 			}
 		}
 	}
-	k.n, k.captures, k.partial = k.n+1, append(k.captures, e.captures...), k.partial || e.partial
+	k.n++
+	k.captures = append(k.captures, e.captures...)
+	k.partial = k.partial || e.partial
 	return kinds
 }
 
@@ -382,7 +387,8 @@ func (s *summariser) doubt(m *recordv1.Doubt, uses []use, e *effect) (err error)
 	if _, compared := e.values["changes"].([]Phrase); compared {
 		e.values["changes"] = periods[0]
 	}
-	if e.partial = e.partial || e.kind == "statement"; m.GetSpans() == nil { // the state does not name verifications
+	e.partial = e.partial || e.kind == "statement"
+	if m.GetSpans() == nil { // the state does not name verifications
 		e.key = "Doubt lifted"
 	}
 	return err
@@ -395,7 +401,9 @@ func (s *summariser) configuration(m *recordv1.NetworkConfig, e *effect) {
 			parts := strings.Split(line[2:], "  ")
 			p := Phrase{"setting" + strings.TrimSpace(line[:1]), with{"field": parts[0]}}
 			if len(parts) == 4 && len(line) < 4*digest.Size { // keys would fill the sentence
-				p.key, p.values["old"], p.values["new"] = "change", parts[1], parts[3]
+				p.key = "change"
+				p.values["old"] = parts[1]
+				p.values["new"] = parts[3]
 			}
 			changes = append(changes, p)
 		}
@@ -409,7 +417,9 @@ func (s *summariser) configuration(m *recordv1.NetworkConfig, e *effect) {
 		lock, _ := state.ParseRecoveryLock(record.ToEnvelope(signed)) // the ledger refuses a malformed lock.
 		r, last := m.GetRecovery(), lock.GetLocked()
 		discarded := last.GetHeight() >= r.GetHeight() && !bytes.Equal(last.GetHeader(), r.GetHeader())
-		e.key, e.values["replicas"], e.values["block"] = "NetworkConfig recovery", replicas, fmt.Sprint(r.GetHeight())
+		e.key = "NetworkConfig recovery"
+		e.values["replicas"] = replicas
+		e.values["block"] = fmt.Sprint(r.GetHeight())
 		s.Remarks = append(s.Remarks, Phrase{fmt.Sprint("discarded ", discarded), with{
 			"name": fmt.Sprintf("%.80q", lock.GetNodeId()), "block": fmt.Sprint(last.GetHeight())}})
 	}

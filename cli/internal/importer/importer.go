@@ -245,7 +245,8 @@ func (im *importer) follow(outer context.Context) error {
 		return repeat(ctx, pollEvery, ended, func() error {
 			defer im.signal()
 			if time.Since(pruned) > time.Hour {
-				if pruned = time.Now(); !im.oneOff() {
+				pruned = time.Now()
+				if !im.oneOff() {
 					return errors.Join(im.readFiles(ctx, files), im.inbox.pruneCursors())
 				}
 			}

@@ -42,7 +42,9 @@ type Entry struct {
 // describe fills in the entry's visible fields from a record. It removes the driver's identifier, which may also
 // appear in the file name.
 func (e *Entry) describe(r *charging.Record) *Entry {
-	e.Serial, e.Page, e.Place = serialOf(r), clip(ocmf.Member(r.Payload, "PG"), 24), r.Place
+	e.Serial = serialOf(r)
+	e.Page = clip(ocmf.Member(r.Payload, "PG"), 24)
+	e.Place = r.Place
 	if driver := strings.TrimSpace(ocmf.Member(r.Payload, "ID")); len(driver) >= 4 {
 		hide := strings.NewReplacer(driver, "***", strings.ToLower(driver), "***", strings.ToUpper(driver), "***")
 		e.Place, e.Cause = hide.Replace(e.Place), hide.Replace(e.Cause)
@@ -67,7 +69,8 @@ const maxEntries = 100_000
 func (im *importer) collectList(s *Summary) error {
 	err := each(im.inbox.database, listBucket, nil, func(_ [][]byte, entries []*Entry) error {
 		for _, e := range entries {
-			if s.tally(e); len(s.Entries) < maxEntries {
+			s.tally(e)
+			if len(s.Entries) < maxEntries {
 				e.Record, e.Queued = nil, nil
 				s.Entries = append(s.Entries, *e)
 			}

@@ -44,7 +44,9 @@ func newFleet(stations []*Station, ledgerMeter func(*Station) int64) *fleet {
 	curves, sum := map[string]bool{}, sha256.New()
 	for _, s := range stations {
 		key := s.Key.Point().Digest()
-		f.byID[s.ID], f.byKey[key], curves[s.Key.Curve] = s, append(f.byKey[key], s), true
+		f.byID[s.ID] = s
+		f.byKey[key] = append(f.byKey[key], s)
+		curves[s.Key.Curve] = true
 		sum.Write(append(stationPrefix(s.ID), key[:]...))
 	}
 	f.curves, f.digest = slices.Sorted(maps.Keys(curves)), digest.Digest(sum.Sum(nil))

@@ -165,7 +165,8 @@ func (f *fleet) unregistered(stations []*Station, claims []*Claim) []*Claim {
 	rest, undecided := slices.Clone(claims), 0
 	for _, s := range stations {
 		own := cmp.Or(f.ledgerMeter(s), s.named(claims))
-		if rest = slices.DeleteFunc(rest, func(c *Claim) bool { return c.meter == own }); own == 0 {
+		rest = slices.DeleteFunc(rest, func(c *Claim) bool { return c.meter == own })
+		if own == 0 {
 			undecided++ // it will take one of the rest
 		}
 	}

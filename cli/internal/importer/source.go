@@ -64,7 +64,8 @@ func scan(r io.Reader, from charging.Position) iter.Seq2[charging.Item, error] {
 		buffered := bufio.NewReader(r)
 		magic, _ := buffered.Peek(2) // Scan will report the same error
 		packed := from.Offset == 0 && string(magic) == "\x1f\x8b"
-		if r = buffered; packed {
+		r = buffered
+		if packed {
 			var err error
 			if r, err = gzip.NewReader(buffered); err != nil {
 				yield(charging.Item{}, err)
@@ -230,7 +231,8 @@ func (im *importer) readFile(ctx context.Context, b *parcel, path string, named 
 	b.cleared = append(b.cleared, pathID(path).faultKey(0), c.ID.faultKey(from.Offset))
 	found, last := false, from.Offset
 	for item, err := range scan(io.NewSectionReader(f, from.Offset, st.SizeBytes-from.Offset), from) {
-		if found = true; err != nil {
+		found = true
+		if err != nil {
 			b.fault(c.ID, last, path, err)
 			if errors.As(err, new(*fs.PathError)) { // the disk failed, so the file is tried again
 				b.cursors[key] = &c
@@ -241,7 +243,9 @@ func (im *importer) readFile(ctx context.Context, b *parcel, path string, named 
 		if err := im.take(b, c.ID, path, from, item); err != nil {
 			return err
 		}
-		if c.Resume, last = item.Resume, item.At.Offset; b.full() {
+		c.Resume = item.Resume
+		last = item.At.Offset
+		if b.full() {
 			b.cursors[key] = new(c)
 			if err := errors.Join(im.accept(b), ctx.Err()); err != nil {
 				return err
@@ -275,7 +279,10 @@ func (c *cursor) reopen(f *os.File, path string, size, written int64) error {
 	} else if size == c.Size && written != c.Written { // edited in the middle
 		c.Resume = charging.Position{}
 	}
-	c.Size, c.Written, c.Sample, c.Changed = size, written, now, 0
+	c.Size = size
+	c.Written = written
+	c.Sample = now
+	c.Changed = 0
 	return nil
 }
 
@@ -296,7 +303,8 @@ func (c *cursor) skipQuietLines(f io.ReaderAt, last int64) {
 	lines := bufio.NewReader(io.NewSectionReader(f, c.Resume.Offset, end-c.Resume.Offset))
 	for at := c.Resume; ; {
 		line, err := lines.ReadSlice('\n')
-		if at.Offset += int64(len(line)); err == nil {
+		at.Offset += int64(len(line))
+		if err == nil {
 			at.Lines++
 			if at.Offset > last {
 				c.Resume = at

@@ -107,7 +107,9 @@ func page[T any](d *database, bucket, prefix, after []byte, n int) (keys [][]byt
 			if err := json.Unmarshal(v, value); err != nil {
 				return fmt.Errorf("%s is damaged: %w", d.Path(), err)
 			}
-			keys, values, size = append(keys, slices.Clone(k)), append(values, value), size+len(v)
+			keys = append(keys, slices.Clone(k))
+			values = append(values, value)
+			size += len(v)
 		}
 		return nil
 	})
@@ -165,7 +167,8 @@ func openInbox(dir string, scratch bool) (*inbox, error) {
 	if err != nil {
 		return nil, err
 	}
-	if db.NoSync = scratch; scratch {
+	db.NoSync = scratch
+	if scratch {
 		if err := os.Remove(path); err != nil {
 			return nil, errors.Join(err, db.Close())
 		}

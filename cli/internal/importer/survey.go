@@ -47,7 +47,9 @@ type Survey struct {
 
 // Read returns the claims of the records in files, folders and streams, sorted by meter.
 func (s *Survey) Read(ctx context.Context, paths []string) ([]*Claim, error) {
-	s.router, s.latest, s.byKey = newRouter(), map[string]*Claim{}, map[string]*Claim{}
+	s.router = newRouter()
+	s.latest = map[string]*Claim{}
+	s.byKey = map[string]*Claim{}
 	s.shared = map[*Station][]*Claim{}
 	f := newFleet(s.Registered, ledgerMeters(ctx, s.Network))
 	s.router.use(f)
@@ -148,7 +150,9 @@ func (s *Survey) addShared(r *charging.Record, station *Station) {
 		s.shared[station][i].Records++
 	} else if meter != 0 {
 		c := newClaim(r, station.Key)
-		c.meter, c.Records, s.shared[station] = meter, 1, append(s.shared[station], c)
+		c.meter = meter
+		c.Records = 1
+		s.shared[station] = append(s.shared[station], c)
 	}
 }
 

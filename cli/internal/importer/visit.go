@@ -187,7 +187,9 @@ func (v *visit) deliver(ctx context.Context, keys [][]byte, stored []*queued) er
 		if err := r.UnmarshalBinary(q.Record); err != nil {
 			return err
 		}
-		r.Place, v.keys[r], records = q.Place, keys[i], append(records, r)
+		r.Place = q.Place
+		v.keys[r] = keys[i]
+		records = append(records, r)
 	}
 	o := &outcome{done: map[recordID]bool{}, entries: map[*charging.Record]*Entry{}}
 	var own []*charging.Record
@@ -331,7 +333,8 @@ func (v *visit) certified(m *charging.Measurement, result abi.Output, o *outcome
 func (v *visit) settle(records []*charging.Record, o *outcome) (err error) {
 	for r, e := range o.entries {
 		e.Meter = v.station.ID
-		if e.describe(r); e.Status != waiting {
+		e.describe(r)
+		if e.Status != waiting {
 			if e.Record, err = r.MarshalBinary(); err != nil {
 				return err
 			}

@@ -349,7 +349,9 @@ func (r *reader) combine(all []*series, times []int64) error {
 	}
 	var next interval.Sample // what the previous row implies
 	for _, t := range times {
-		one, line, found := interval.Sample{StartMinute: uint32(t), Intervals: make([]interval.Counts, 1)}, 0, [2]int{}
+		one := interval.Sample{StartMinute: uint32(t), Intervals: make([]interval.Counts, 1)}
+		line := 0
+		found := [2]int{}
 		if r.Times == end {
 			one.StartMinute -= uint32(r.Minutes)
 		}
@@ -373,7 +375,9 @@ func (r *reader) combine(all []*series, times []int64) error {
 				return faultAt(v.line, s.column, "%d is not a count that one interval can hold (0 to %d): check the "+
 					"unit, --energy and meter_constant", sum, uint32(math.MaxUint32))
 			}
-			c.Energy[s.direction], c.Status, one.Registers[s.direction] = uint32(sum), c.Status|v.status, v.register
+			c.Energy[s.direction] = uint32(sum)
+			c.Status = c.Status | v.status
+			one.Registers[s.direction] = v.register
 			line, found[s.direction] = v.line, found[s.direction]+1
 		}
 		if found != needed {
@@ -383,7 +387,9 @@ func (r *reader) combine(all []*series, times []int64) error {
 			return faultAt(line, -1, "the registers (import, export) are %d, but the previous row leads to %d: give the "+
 				"readings at the start of each interval", one.Registers, next.Registers)
 		}
-		if r.Rows, next = append(r.Rows, one), one.Next(r.Minutes); one.Intervals[0].Status > interval.PowerWasCut {
+		r.Rows = append(r.Rows, one)
+		next = one.Next(r.Minutes)
+		if one.Intervals[0].Status > interval.PowerWasCut {
 			next = interval.Sample{} // the counts of a flagged row prove nothing
 		}
 	}

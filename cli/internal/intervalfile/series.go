@@ -87,7 +87,9 @@ type value struct {
 
 // looksLikeReadings reports whether the values are not all 0, and fall much less often than they rise.
 func (s *series) looksLikeReadings(times []int64) bool {
-	rises, falls, previous := 0, 0, uint64(0)
+	rises := 0
+	falls := 0
+	previous := uint64(0)
 	for _, t := range times {
 		if v, ok := s.values[t]; ok {
 			if v.counts > previous {
@@ -138,7 +140,9 @@ func (s source) selects(t row) bool { return s.where < 0 || s.pattern.MatchStrin
 
 // fill reads the values of a series. Of two rows with a time that the clocks repeat, the first is the earlier.
 func (r *reader) fill(s *series, rows []row) error {
-	total, seen, placed := make(map[int64]int), make(map[int64]int), make(map[int64]row)
+	total := make(map[int64]int)
+	seen := make(map[int64]int)
+	placed := make(map[int64]row)
 	for _, t := range rows {
 		total[t.instants[0].Unix()]++
 	}

@@ -81,7 +81,8 @@ func (r *reader) stampsOf(t row) (stamps []walltime.Stamp, err error) {
 		}
 		for _, s := range found {
 			if last := len(stamps) - 1; !s.HasDate() {
-				if s.Date = stamps[last].Date; !stamps[last].HasClock {
+				s.Date = stamps[last].Date
+				if !stamps[last].HasClock {
 					stamps = stamps[:last]
 				} else if s.Clock < stamps[last].Clock-12*time.Hour { // past midnight
 					s.Clock += 24 * time.Hour

@@ -100,7 +100,8 @@ func readJournal(dir string, parameters []int64, refused []meter.Refused) (*jour
 		return nil, fmt.Errorf("%s: %w; delete the file, and give the registers in the next table of counts",
 			filepath.Join(dir, registersFile), err)
 	}
-	if j.last = [2]uint64{old.Import, old.Export}; old.At.Unix() > 0 {
+	j.last = [2]uint64{old.Import, old.Export}
+	if old.At.Unix() > 0 {
 		j.unknown = uint32(old.At.Unix() / 60)
 		j.end, j.closing[j.unknown] = j.unknown, j.last
 	}
@@ -146,7 +147,9 @@ func (j *journal) add(e entry) {
 		at, registers = at+e.Minutes, [2]uint64{registers[0] + uint64(row[0]), registers[1] + uint64(row[1])}
 	}
 	if !e.Refused {
-		j.closing[at], j.last, j.end = registers, registers, max(j.end, at)
+		j.closing[at] = registers
+		j.last = registers
+		j.end = max(j.end, at)
 	}
 }
 

@@ -157,7 +157,9 @@ func (m *MeterFlags) configure(dir string, hooks meter.Config) (meter.Config, er
 	for i, g := range gateways {
 		keys[i], hooks.Endpoints = g.SPKI, append(hooks.Endpoints, g.Address)
 	}
-	hooks.Signer, hooks.TLS, hooks.Trust = key, tls.ClientTLS(identity.Pin(keys...)), bundle
+	hooks.Signer = key
+	hooks.TLS = tls.ClientTLS(identity.Pin(keys...))
+	hooks.Trust = bundle
 	hooks.ClockSync = meter.HostClock
 	hooks.Dir = filepath.Join(dir, meter.OutboxDir)
 	return hooks, nil

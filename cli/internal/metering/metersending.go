@@ -177,7 +177,9 @@ func (m *MeterFlags) record(ctx context.Context, opened *meter.Meter, s *meter.R
 		if err := signed.recorded(channels, ticket.Counter, at); err != nil {
 			return nil, err
 		}
-		one.Counter, one.Sample, one.ticket = ticket.Counter, ticket.Sample.String(), ticket
+		one.Counter = ticket.Counter
+		one.Sample = ticket.Sample.String()
+		one.ticket = ticket
 		sent = append(sent, one)
 	}
 	return sent, nil

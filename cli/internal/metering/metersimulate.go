@@ -69,7 +69,8 @@ has passed; otherwise its last pass ends now.
 					}
 					c := instrument.Conditions{Previous: previous, Until: now, Following: passes - i - 1}
 					one, channels, err := simulated(s, c, values, fault, severity, instrument.NewRand(seed, uint64(i)), i)
-					if previous = channels; fault != "" && severity > 0 { // a faulty sample has no valid continuation
+					previous = channels
+					if fault != "" && severity > 0 { // a faulty sample has no valid continuation
 						previous = nil
 					}
 					return one, channels, err
@@ -124,8 +125,12 @@ func simulated(m *meter.Registration, place instrument.Conditions, values []floa
 	if len(values) == 0 {
 		values = s.Usual
 	}
-	c.Varied, c.Fault, c.Severity = values[n%len(values)], fault, severity
-	c.Previous, c.Until, c.Following = place.Previous, place.Until, place.Following
+	c.Varied = values[n%len(values)]
+	c.Fault = fault
+	c.Severity = severity
+	c.Previous = place.Previous
+	c.Until = place.Until
+	c.Following = place.Following
 	r, err := s.Record(c, rng)
 	measured := i.Current().Values[0]
 	return SentSample{Truth: &r.Truth, unit: measured.Unit, digits: max(0, -measured.Scale)}, r.Samples, err

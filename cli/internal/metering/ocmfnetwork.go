@@ -71,7 +71,9 @@ func (n *stationNetwork) useOne(ctx context.Context, id string) (dir string, err
 	if err != nil {
 		return "", err
 	}
-	n.single, n.id, n.dir = id, r.NetworkID, dir
+	n.single = id
+	n.id = r.NetworkID
+	n.dir = dir
 	return dir, nil
 }
 

@@ -33,7 +33,9 @@ func CheckEnrolments(reports []Report, e attestation.Examiner) (first error) {
 		if err != nil && first == nil {
 			first = fmt.Errorf("meter/%s: %w", r.Meter, err)
 		}
-		if r.Findings, err = result.Findings, cmp.Or(err, result.Unproven); err != nil {
+		r.Findings = result.Findings
+		err = cmp.Or(err, result.Unproven)
+		if err != nil {
 			r.Warning = err.Error()
 		}
 	}

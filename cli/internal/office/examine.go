@@ -345,7 +345,8 @@ func listAffected(s *submission) (string, error) {
 			}
 			v.addMeasurement(row)
 		}
-		if v.Text = reader.Total.String(); reader.Total.Complete && reader.Total.Unconfirmed == "" {
+		v.Text = reader.Total.String()
+		if reader.Total.Complete && reader.Total.Unconfirmed == "" {
 			v.Verdict = "complete"
 		}
 		return out.Flush()

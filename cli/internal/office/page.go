@@ -325,7 +325,8 @@ func (r *request) pageNumber() int {
 
 func newPager(page, rows int) pager {
 	p := pager{Page: page, Pages: (rows + pageSize - 1) / pageSize}
-	if p.Previous = min(page-1, p.Pages); page < p.Pages {
+	p.Previous = min(page-1, p.Pages)
+	if page < p.Pages {
 		p.Next = page + 1
 	}
 	return p

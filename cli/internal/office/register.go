@@ -45,7 +45,9 @@ func (r *request) filter() register.Filter {
 }
 
 func (o *Office) showRegister(r *request) error {
-	f, number, now := r.filter(), r.pageNumber(), time.Now()
+	f := r.filter()
+	number := r.pageNumber()
+	now := time.Now()
 	var list *register.Register
 	var matching, expiring int
 	var renewed map[string]string

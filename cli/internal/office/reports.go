@@ -74,7 +74,8 @@ func Reports(folder string, b batch.Batch, uploads ...[]byte) (all []Report) {
 			var content []byte
 			content, why = readRegular(root, path.Join(reportsFolder, r.Digest.String()), left)
 			left -= int64(len(content))
-			if take("", content, ""); found[r.Digest] == nil {
+			take("", content, "")
+			if found[r.Digest] == nil {
 				beside()
 			}
 		}

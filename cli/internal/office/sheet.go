@@ -35,10 +35,13 @@ func manyMeters(s *submission) (string, error) {
 	if err != nil {
 		return "", &drafting.InputError{Field: "spreadsheet", Err: err}
 	}
-	if t.Rows = rows; remark != "" {
+	t.Rows = rows
+	if remark != "" {
 		s.Note(s.withoutPaths(remark))
 	}
-	rows.Zone, rows.DateOrder, rows.Heading = s.zone, s.text("date-order"), s.headings()
+	rows.Zone = s.zone
+	rows.DateOrder = s.text("date-order")
+	rows.Heading = s.headings()
 	next, err := s.draftTable(t)
 	if faults, ok := errors.AsType[batch.FaultsError](err); ok {
 		faults = slices.DeleteFunc(faults, func(f *tabular.Error) bool { // questions are asked in the form
@@ -103,7 +106,8 @@ func (s *submission) askHeading(heading string, columns []string, remembered str
 	for _, c := range columns {
 		in.Options = append(in.Options, option{c, cmp.Or(s.words("field", c), s.term(c))})
 	}
-	if in.Value = s.text(in.Name); !s.values.Has(in.Name) && s.text("ask-again") == "" {
+	in.Value = s.text(in.Name)
+	if !s.values.Has(in.Name) && s.text("ask-again") == "" {
 		in.Value = remembered
 	}
 	if i := slices.IndexFunc(in.Options, func(o option) bool { return o.Value == in.Value }); i < 0 {

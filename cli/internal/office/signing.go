@@ -88,9 +88,13 @@ func (v *review) offer(s *submission, data map[string]any) error {
 	if err != nil {
 		return err
 	}
-	data["Inputs"], data["Unsaved"], data["Hold"] = inputs, v.unsaved != nil, s.text("hold") != ""
+	data["Inputs"] = inputs
+	data["Unsaved"] = v.unsaved != nil
+	data["Hold"] = s.text("hold") != ""
 	reports, refused := s.office.reports(v) // the page shows the refusal with its report
-	data["Reports"], data["ID"], data["Redraftable"] = reports, s.PathValue("id"), v.redraftable(s.request)
+	data["Reports"] = reports
+	data["ID"] = s.PathValue("id")
+	data["Redraftable"] = v.redraftable(s.request)
 	data["Signable"] = v.signable() && len(s.office.Keys) > 0 && refused == nil
 	if s.office.isConfirmed(v.digest) && v.unsaved == nil && v.State == "waiting" {
 		data["Fingerprint"], data["Digest"] = drafting.Fingerprint(v.digest), v.digest.String()
@@ -160,7 +164,9 @@ func (v *review) sign(s *submission) (string, error) {
 		return "", err
 	}
 	next := *v
-	if next.waiting, next.Done = entry, ""; !next.signable() { // overtaken since the page was shown
+	next.waiting = entry
+	next.Done = ""
+	if !next.signable() { // overtaken since the page was shown
 		return "review/" + s.office.reviews.put(&next), nil
 	}
 	b, err := batch.Merge(v.batch) // a copy, because a refused signature stays in its envelope
@@ -217,7 +223,8 @@ func (v *review) save(s *submission) (string, error) {
 	if v.unsaved == nil {
 		return "", errGone
 	}
-	if s.askToShare(); s.parsed() != nil {
+	s.askToShare()
+	if s.parsed() != nil {
 		return "", errFaults
 	}
 	next := *v
@@ -251,7 +258,10 @@ func (v *review) file(s *submission, content []byte, extension string) error {
 	if !v.replaces.IsZero() {
 		v.clear(o, v.replaces)
 	}
-	v.unsaved, v.report, v.covered, v.replaces = nil, nil, nil, digest.Zero
+	v.unsaved = nil
+	v.report = nil
+	v.covered = nil
+	v.replaces = digest.Zero
 	return nil
 }
 
@@ -270,7 +280,9 @@ func (v *review) submit(s *submission) (string, error) {
 	}
 	next, entry := *v, *v.waiting
 	entry.State = batch.PlaceRecorded
-	next.waiting, next.Done, next.Refusal = &entry, "done.recorded", ""
+	next.waiting = &entry
+	next.Done = "done.recorded"
+	next.Refusal = ""
 	next.clear(s.office, v.digest)
 	return "review/" + s.office.reviews.put(&next), nil
 }
@@ -282,7 +294,9 @@ func (v *review) redraft(s *submission) (string, error) {
 	if err := v.confirm(s); err != nil {
 		return "", err
 	}
-	s.replaces, s.covered, s.files["report"] = v.digest, v.covered, []*document{{content: v.report}}
+	s.replaces = v.digest
+	s.covered = v.covered
+	s.files["report"] = []*document{{content: v.report}}
 	return s.drafted(s.desk.Redraft(s.Context(), v.batch, at))
 }
 

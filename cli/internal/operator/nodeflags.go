@@ -17,7 +17,9 @@ type nodeFlags map[recordv1.Role]*[]string
 
 func (n nodeFlags) flags(f *pflag.FlagSet, id, more string) {
 	for _, role := range founding.NodeRoles {
-		name, what, ports := nodeFlag(role), "a "+founding.RoleName(role).String(), "[:PORT]"
+		name := nodeFlag(role)
+		what := "a " + founding.RoleName(role).String()
+		ports := "[:PORT]"
 		switch role {
 		case recordv1.Role_ROLE_REPLICA:
 			ports = "[:PORT[,RAFTPORT]]"

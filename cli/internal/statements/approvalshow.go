@@ -82,7 +82,9 @@ statement.`,
 				return a.Print(v, v.Digest+"\n")
 			}
 			shown := v
-			if v.Summary, shown.Text = summary.String(), summary.Before(v.Text); full {
+			v.Summary = summary.String()
+			shown.Text = summary.Before(v.Text)
+			if full {
 				shown.Text = v.Summary + "\n" + v.Text
 			}
 			return a.Print(v, shown.String())

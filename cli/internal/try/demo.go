@@ -49,7 +49,9 @@ failed.`,
 				return base.Usage("--passes is %d, want at least 1", o.Passes)
 			}
 			o.Ordering = base.Chosen(c, &ordering)
-			o.Out, o.Log, o.Stay = a.Out, newLogger(a, verbose), progress.Scrolls(a.Out)
+			o.Out = a.Out
+			o.Log = newLogger(a, verbose)
+			o.Stay = progress.Scrolls(a.Out)
 			o.Program = unlisted()
 			bar := progress.New(a.Err, "certified measurements")
 			defer bar.Stop()

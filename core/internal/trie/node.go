@@ -162,7 +162,9 @@ func decodeNode(chunk []byte, at Ref, budget *int) (n node, hash digest.Digest, 
 	d := decoder{rest: chunk}
 	d.take(at.offset % chunkBytes)
 	tag := d.tag()
-	if n.leaf, n.key = tag == tagLeaf, string(d.field()); n.leaf {
+	n.leaf = tag == tagLeaf
+	n.key = string(d.field())
+	if n.leaf {
 		n.value = d.digest()
 		return n, leafHash(n.key, n.value), d.err == nil
 	}

@@ -116,7 +116,8 @@ type decoder struct {
 }
 
 func (d *decoder) fail(problem string) {
-	if d.rest = nil; d.err == nil {
+	d.rest = nil
+	if d.err == nil {
 		d.err = errors.New(problem)
 	}
 }

@@ -89,13 +89,17 @@ func (u *updater) merge(at Ref, entries []Entry, depth int) (Ref, error) {
 	}
 	first, last := entries[0].Key, entries[len(entries)-1].Key
 	bit := min(firstDifference(n.key, first), firstDifference(n.key, last))
-	split, left, right := n.key, n.left, n.right
+	split := n.key
+	left := n.left
+	right := n.right
 	switch {
 	case n.leaf && bit == noBit:
 		return u.leaf(entries[0]), nil
 	case n.leaf || bit < splitBit(n.key):
 		// Some entries are outside this subtree, which becomes a child of a new branch.
-		split, left, right = splitAt(max(n.key, last), bit), at, Ref{}
+		split = splitAt(max(n.key, last), bit)
+		left = at
+		right = Ref{}
 		if n.key >= split {
 			left, right = right, left
 		}

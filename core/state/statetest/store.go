@@ -60,7 +60,9 @@ func (s *Store) BlockLeaves(height uint64) [][]byte {
 func (s *Store) Clone() *Store {
 	c := NewStore()
 	c.tree = s.tree.Clone()
-	c.Leaves, c.Hashes, c.Blocks = slices.Clone(s.Leaves), slices.Clone(s.Hashes), slices.Clone(s.Blocks)
+	c.Leaves = slices.Clone(s.Leaves)
+	c.Hashes = slices.Clone(s.Hashes)
+	c.Blocks = slices.Clone(s.Blocks)
 	maps.Copy(c.Values, s.Values)
 	return c
 }

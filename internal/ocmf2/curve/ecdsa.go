@@ -190,7 +190,8 @@ type field struct {
 
 // reduce sets z to a modulo p and returns z.
 func (f *field) reduce(z, a *big.Int) *big.Int {
-	if f.quotient.QuoRem(a, f.p, z); z.Sign() < 0 {
+	f.quotient.QuoRem(a, f.p, z)
+	if z.Sign() < 0 {
 		z.Add(z, f.p)
 	}
 	return z
@@ -201,7 +202,10 @@ func (f *field) sub(z, a, b *big.Int)          { f.reduce(z, f.product.Sub(a, b)
 
 // double sets p to 2p. The point at infinity stays there, because the new z is 2yz.
 func (f *field) double(p *point) {
-	yy, s, m, t := &f.t[0], &f.t[1], &f.t[2], &f.t[3]
+	yy := &f.t[0]
+	s := &f.t[1]
+	m := &f.t[2]
+	t := &f.t[3]
 	f.mul(yy, &p.y, &p.y)
 	s.Lsh(f.mul(s, &p.x, yy), 2) // s = 4xy²
 	f.mul(t, &p.x, &p.x)
@@ -224,7 +228,12 @@ func (f *field) add(p, q *point) {
 		p.z.Set(&q.z)
 		return
 	}
-	u, s, h, r, t, hhh := &f.t[0], &f.t[1], &f.t[2], &f.t[3], &f.t[4], &f.t[5]
+	u := &f.t[0]
+	s := &f.t[1]
+	h := &f.t[2]
+	r := &f.t[3]
+	t := &f.t[4]
+	hhh := &f.t[5]
 	f.mul(t, &q.z, &q.z)
 	f.mul(u, &p.x, t)
 	f.mul(s, &p.y, f.mul(t, t, &q.z))

@@ -22,7 +22,9 @@ func Peek(files Files) (Peeked, error) {
 	}
 	var p Peeked
 	for _, item := range queued {
-		p.Pending, p.PendingBytes, p.NewestCounter = p.Pending+1, p.PendingBytes+item.Size, item.Counter
+		p.Pending++
+		p.PendingBytes += item.Size
+		p.NewestCounter = item.Counter
 	}
 	if err := o.recoverHead(nil); err != nil {
 		return Peeked{}, err

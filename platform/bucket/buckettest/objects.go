@@ -215,7 +215,9 @@ func (s *Server) ofBucket(w http.ResponseWriter, r *http.Request, b *bucket, act
 			}
 			e := entry{Key: key, VersionID: v.id, IsLatest: latest, LastModified: v.at.UTC(), Size: len(v.content)}
 			if action == "s3:ListBucket" {
-				if name, e.VersionID = "Contents", ""; !latest || v.marker {
+				name = "Contents"
+				e.VersionID = ""
+				if !latest || v.marker {
 					continue
 				}
 			}
@@ -236,7 +238,8 @@ func (s *Server) ofBucket(w http.ResponseWriter, r *http.Request, b *bucket, act
 		NextVersionIDMarker   string `xml:"NextVersionIdMarker,omitempty"`
 		Entries               []entry
 	}{IsTruncated: until < len(all), Entries: all[from:until]}
-	if result.XMLName.Local = "ListBucketResult"; action == "s3:ListBucketVersions" {
+	result.XMLName.Local = "ListBucketResult"
+	if action == "s3:ListBucketVersions" {
 		result.XMLName.Local = "ListVersionsResult"
 	}
 	if result.IsTruncated && action == "s3:ListBucket" {

@@ -73,8 +73,9 @@ func (c *Collector) Export(_ context.Context,
 		for _, scope := range from.GetScopeSpans() {
 			for _, s := range scope.GetSpans() {
 				span := spanOf(s)
-				span.Node, span.Service, span.Instrumenting = resource["service.instance.id"], resource["service.name"],
-					scope.GetScope().GetName()
+				span.Node = resource["service.instance.id"]
+				span.Service = resource["service.name"]
+				span.Instrumenting = scope.GetScope().GetName()
 				c.spans = append(c.spans, span)
 			}
 		}

@@ -13,7 +13,8 @@ import (
 func JSON(t *testing.T, path string, cases any) {
 	t.Helper()
 	got, err := json.MarshalIndent(cases, "", " ")
-	if got = append(got, '\n'); err == nil && os.Getenv("LACRE_GOLDEN") == "write" {
+	got = append(got, '\n')
+	if err == nil && os.Getenv("LACRE_GOLDEN") == "write" {
 		err = os.WriteFile(path, got, 0o600)
 	}
 	if err != nil {

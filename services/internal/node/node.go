@@ -60,7 +60,11 @@ func (n *Node) Follow(ledger follower.Config, traces tracing.Config) (err error)
 // Listen opens the gRPC port, and completes the options with the node's own parts. The named service is reported as
 // not serving until Ready returns.
 func (n *Node) Listen(service string, c rpcserver.Config, o rpcserver.Options) (err error) {
-	o.Node, o.Registry, o.Logger, o.Metrics, o.Traces = n.Identity, n.Follower.Registry(), n.Log, n.Metrics, n.Traces
+	o.Node = n.Identity
+	o.Registry = n.Follower.Registry()
+	o.Logger = n.Log
+	o.Metrics = n.Metrics
+	o.Traces = n.Traces
 	if n.Server, err = rpcserver.New(c, o); err != nil {
 		return err
 	}

@@ -85,7 +85,8 @@ func receiveFile(path string, size int64, from io.Reader, progress func(int64)) 
 		if _, err := file.Write(buffer[:n]); err != nil {
 			return err
 		}
-		if done += int64(n); progress != nil {
+		done += int64(n)
+		if progress != nil {
 			progress(int64(n))
 		}
 	}

@@ -101,7 +101,9 @@ func (r *router) do(words []string) (string, error) {
 	if len(words) < 2 {
 		return "", errors.New("want a command and a host")
 	}
-	verb, h, rest := words[0], r.byName[words[1]], words[2:]
+	verb := words[0]
+	h := r.byName[words[1]]
+	rest := words[2:]
 	known := func(name string) bool { return name == anyHost || r.byName[name] != nil }
 	switch {
 	case verb == "add" && len(rest) == 1:

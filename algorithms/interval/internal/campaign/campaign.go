@@ -80,7 +80,9 @@ func Run(ctx context.Context, o instrument.TestOptions, measure instrument.Measu
 	for at := range r.Grids {
 		g := &r.Grids[at]
 		r.Config.Grids = append(r.Config.Grids, size{g.Name, passes})
-		next, counts, sum := trials(g.Name, f.Seed), uint64(0), int64(0)
+		next := trials(g.Name, f.Seed)
+		counts := uint64(0)
+		sum := int64(0)
 		var t *trial
 		err := g.Run(ctx, worker, func(i int) (bool, error) {
 			t = next(i)
@@ -117,7 +119,9 @@ func trials(grid string, seed uint64) func(i int) *trial {
 	var m *sim.Meter
 	return func(i int) *trial {
 		rng := instrument.NewRand(seed, uint64(i))
-		p, n, watts := interval.TypicalParameters(), 1+rng.IntN(interval.MaxIntervals), float64(rng.IntN(20_000))
+		p := interval.TypicalParameters()
+		n := 1 + rng.IntN(interval.MaxIntervals)
+		watts := float64(rng.IntN(20_000))
 		switch grid {
 		case households:
 			p[interval.ParameterConstant] = pick(rng, 1000, 3200, 10_000, 1_000_000, 3_600_000, 100_000_000)
@@ -126,7 +130,9 @@ func trials(grid string, seed uint64) func(i int) *trial {
 			p[interval.ParameterConstant], p[interval.ParameterMaximumPower] = pick(rng, 1, 7, 1000, 3200), 1_000_000_000
 			p[interval.ParameterCorrection], watts = rng.Int64N(200_001)-100_000, float64(rng.IntN(600_000_000))
 		case year: // a count is not a whole number of mWh
-			p[interval.ParameterConstant], p[interval.ParameterCorrection], n = 3200, 1234, interval.MaxIntervals
+			p[interval.ParameterConstant] = 3200
+			p[interval.ParameterCorrection] = 1234
+			n = interval.MaxIntervals
 		}
 		if m == nil || grid != year {
 			m = sim.New(p, time.Unix(1_700_000_000+rng.Int64N(math.MaxInt32), 0), rng)
@@ -159,7 +165,9 @@ func (t *trial) run(measure instrument.Measure, check bool, e *driver.Engines) e
 
 // expected returns the values that docs/energy.md specifies, without using the module or its twin.
 func (t *trial) expected() []int64 {
-	v, s, p := make([]int64, interval.ValueCount), &t.Sample, t.Parameters
+	v := make([]int64, interval.ValueCount)
+	s := &t.Sample
+	p := t.Parameters
 	next := s.Next(p[interval.ParameterLength])
 	v[interval.ValueStart], v[interval.ValueEnd] = s.Start().Unix(), next.Start().Unix()
 	v[interval.ValueIntervals] = int64(len(s.Intervals))

@@ -190,7 +190,9 @@ func firstItems(ctx context.Context, snapshot *follower.Snapshot, prefix, after 
 	keys := state.WithPrefix(prefix)
 	keys.From = state.OneKey(prefix + after).Until
 	err = snapshot.Walk(ctx, keys, func(key string, value []byte) error {
-		if ids, items.values[key] = append(ids, key[len(prefix):]), value; len(ids) == n {
+		ids = append(ids, key[len(prefix):])
+		items.values[key] = value
+		if len(ids) == n {
 			return errEnough
 		}
 		return nil

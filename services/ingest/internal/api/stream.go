@@ -145,7 +145,8 @@ func (o *pendingAnswer) settle(response *ingestv1.SubmitResponse) {
 	if o.settled {
 		return
 	}
-	if o.settled = true; o.late != nil {
+	o.settled = true
+	if o.late != nil {
 		o.late.Stop()
 	}
 	o.out.ready = append(o.out.ready, response)

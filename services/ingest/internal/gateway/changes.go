@@ -64,7 +64,9 @@ func (c *changes) update(ledger Ledger) (shared digest.Digest, next <-chan struc
 	if c.next != nil {
 		close(c.next)
 	}
-	c.admin, c.shared, c.next = snapshot.Head().Admin, digest.Plain(text), make(chan struct{})
+	c.admin = snapshot.Head().Admin
+	c.shared = digest.Plain(text)
+	c.next = make(chan struct{})
 	return c.shared, c.next, nil
 }
 

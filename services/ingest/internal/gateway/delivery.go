@@ -74,7 +74,8 @@ func (d *deliveries) answered(meter string, counter uint64, receipt bool, now ti
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	m := d.attempt(meter, now)
-	if m.refused = !receipt; receipt && counter > m.counter {
+	m.refused = !receipt
+	if receipt && counter > m.counter {
 		m.counter, m.since = counter, time.Time{}
 	}
 }

@@ -166,7 +166,10 @@ func (n *network) ask(ctx context.Context, snapshot *follower.Snapshot, id diges
 		if err != nil {
 			return err
 		}
-		n.config, n.history, n.ends, n.trust = verified.InForce().Digest, encoded, ends, verified.Trust
+		n.config = verified.InForce().Digest
+		n.history = encoded
+		n.ends = ends
+		n.trust = verified.Trust
 	}
 	return n.prove(ctx, replica, gateways)
 }

@@ -43,7 +43,8 @@ func (s *Server) chainOf(ctx context.Context, subject string, end state.BlockRef
 			return nil, err
 		}
 		sequence := last.GetSequence()
-		if last = nil; height > 0 {
+		last = nil
+		if height > 0 {
 			last, err = state.LastStatement(registerAt{s.Store, height - 1}, subject)
 		}
 		var more []uint64

@@ -31,7 +31,9 @@ func (s *Server) ListConfigurations(_ context.Context,
 		return nil, reason.New(reason.NotFound, "configuration %d was requested, but the newest certified one is %d",
 			first, len(blocks))
 	}
-	history, response, size := &recordv1.ConfigurationHistory{}, &ledgerv1.ListConfigurationsResponse{}, 0
+	history := &recordv1.ConfigurationHistory{}
+	response := &ledgerv1.ListConfigurationsResponse{}
+	size := 0
 	for i := first - 1; i < uint64(len(blocks)); i++ {
 		item, err := s.certifiedConfiguration(blocks[i])
 		if err != nil {

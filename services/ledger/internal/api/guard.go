@@ -162,7 +162,8 @@ func (g *guard) leave() {
 func (g *guard) stop(ctx context.Context) {
 	g.mu.Lock()
 	if !g.stopping {
-		if g.stopping = true; g.running == 0 {
+		g.stopping = true
+		if g.running == 0 {
 			close(g.idle)
 		}
 	}

@@ -17,7 +17,9 @@ func (s *Server) misinform(measured []*ledgerv1.RecordOutcome) {
 		switch {
 		case fault.By(s.NodeID, fault.Deny):
 			fault.Told(fault.Deny)
-			answer.Accepted, answer.Receipt, answer.Reason = false, nil, string(reason.BadSignature)
+			answer.Accepted = false
+			answer.Receipt = nil
+			answer.Reason = string(reason.BadSignature)
 		case fault.By(s.NodeID, fault.Forge):
 			fault.Told(fault.Forge)
 			answer.Receipt[len(answer.Receipt)/2] ^= 1

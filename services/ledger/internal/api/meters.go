@@ -216,7 +216,9 @@ func (s *Server) verification(meter *statev1.Meter, atUnixNano int64) (first *re
 		if !ok || given.GetVerification() == nil {
 			continue
 		}
-		if first, by = given.GetVerification(), named; first.GetValidFromUnixNano() <= atUnixNano {
+		first = given.GetVerification()
+		by = named
+		if first.GetValidFromUnixNano() <= atUnixNano {
 			break
 		}
 	}

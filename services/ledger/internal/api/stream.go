@@ -79,7 +79,8 @@ func (s *Server) StreamBlocks(request *ledgerv1.StreamBlocksRequest,
 			mayOmitCertificate(response.GetLeaves(), uncovered, time.Since(covered)) {
 			response.Certificate = nil
 		}
-		if uncovered += proto.Size(response); len(response.GetCertificate()) > 0 {
+		uncovered += proto.Size(response)
+		if len(response.GetCertificate()) > 0 {
 			covered, uncovered = time.Now(), 0
 		}
 		if err := stream.Send(response); err != nil {

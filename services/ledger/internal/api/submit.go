@@ -285,7 +285,8 @@ func (s *Server) respond(ctx context.Context, request *ledgerv1.SubmitRequest, o
 	var measured, lacking []*ledgerv1.RecordOutcome // those that get a receipt, and those that have none yet
 	for i, o := range outcomes {
 		if answer := response.Outcomes[i]; isMeasurement(request, i) && (o.Accepted || o.Reason == reason.Duplicate) {
-			if measured = append(measured, answer); answer.Receipt == nil {
+			measured = append(measured, answer)
+			if answer.Receipt == nil {
 				lacking = append(lacking, answer)
 			}
 		}

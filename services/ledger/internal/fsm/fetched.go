@@ -50,7 +50,8 @@ func (m *Machine) take(blocks []*replicav1.FetchBlocksResponse, p pointer) (kept
 		m.tree = before
 		return 0, fmt.Errorf("no certificate up to block %d covers the blocks above %d", p.height, covered)
 	}
-	if batch.Blocks = batch.Blocks[:kept]; kept == 0 {
+	batch.Blocks = batch.Blocks[:kept]
+	if kept == 0 {
 		m.tree = before
 		return 0, nil
 	}

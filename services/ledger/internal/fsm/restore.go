@@ -195,7 +195,8 @@ func (m *Machine) fetchUpTo(ctx context.Context, p pointer) error {
 	// Raw vectors that one replica dropped may survive on another, so first ask each replica for complete blocks.
 	m.wantWhole = true
 	err := m.fetch(ctx, from, p.height, take)
-	if m.wantWhole = false; errors.Is(err, errExpired) && failed == nil && ctx.Err() == nil {
+	m.wantWhole = false
+	if errors.Is(err, errExpired) && failed == nil && ctx.Err() == nil {
 		err = m.fetch(ctx, from, p.height, take)
 	}
 	return errors.Join(failed, err)

@@ -328,7 +328,8 @@ func (p *Peers) FetchCertificate(ctx context.Context, height uint64, accept func
 	failures := []error{fmt.Errorf("the certificate of block %d could not be fetched", height)}
 	for range all {
 		err := <-ended
-		if failures = append(failures, err); errors.Is(err, accepted) {
+		failures = append(failures, err)
+		if errors.Is(err, accepted) {
 			cancel() // ends the other calls
 		}
 	}

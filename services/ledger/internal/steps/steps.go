@@ -72,7 +72,8 @@ func Commit(store *storage.Store, batch storage.Batch) error {
 	if err := store.Commit(batch); err != nil {
 		return err
 	}
-	if Record("commit"); parent.Config != before.Config {
+	Record("commit")
+	if parent.Config != before.Config {
 		recordConfig(store)
 	}
 	return nil

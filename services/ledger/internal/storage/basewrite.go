@@ -68,7 +68,9 @@ func (m *Importer) Finish(base Base, block Block, certificate []byte) error {
 	if err != nil {
 		return err
 	}
-	s.tip.base, s.tip.blocks, s.tip.size = base.Height, base.Height, base.FirstIndex
+	s.tip.base = base.Height
+	s.tip.blocks = base.Height
+	s.tip.size = base.FirstIndex
 	if err := s.Commit(Batch{Blocks: []Block{block}}); err != nil {
 		return err
 	}
@@ -128,7 +130,9 @@ func (s *Store) TakeOver(other *Store) error {
 	from := other.recent.Load().tip
 	return s.write(func() error {
 		next := s.tip
-		next.lock, next.cosignature, next.quiet = from.lock, slices.Clone(from.cosignature), from.quiet
+		next.lock = from.lock
+		next.cosignature = slices.Clone(from.cosignature)
+		next.quiet = from.quiet
 		next.applied, next.entries = from.applied, 0
 		err := s.update(func(tx *bbolt.Tx) error {
 			if err := tx.DeleteBucket([]byte(tableEntries)); err != nil {

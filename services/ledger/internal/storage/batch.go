@@ -139,7 +139,9 @@ func checkLock(b *Block, lock Lock) error {
 
 // checkBatch checks a whole batch against what is committed.
 func checkBatch(b *Batch, t *tip) error {
-	height, size, lock := t.blocks, t.size, t.lock
+	height := t.blocks
+	size := t.size
+	lock := t.lock
 	for i := range b.Blocks {
 		block := &b.Blocks[i]
 		if err := checkBlock(block, height, size, lock); err != nil {

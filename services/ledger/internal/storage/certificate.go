@@ -62,7 +62,8 @@ func (s *reader) Certificate(height uint64) ([]byte, error) {
 	var cold *blockValue
 	err := view(s.db, func(tx *bbolt.Tx) error {
 		b, err := tableCertificates.get(tx, number(height))
-		if note = clone(b); err == nil && b == nil {
+		note = clone(b)
+		if err == nil && b == nil {
 			cold, err = certifiedColdBlock(tx, height, height)
 		}
 		return err

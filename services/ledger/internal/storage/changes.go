@@ -143,7 +143,8 @@ func (c *changes) among(visit func(key, value []byte) bool) func(key, value []by
 func (c *changes) before(limit []byte, visit func(key, value []byte) bool) (proceed bool) {
 	for len(c.writes) > 0 && (limit == nil || bytes.Compare(c.writes[0].Key, limit) < 0) {
 		w := c.writes[0]
-		if c.writes = c.writes[1:]; !visit(w.Key, w.Value) {
+		c.writes = c.writes[1:]
+		if !visit(w.Key, w.Value) {
 			return false
 		}
 	}

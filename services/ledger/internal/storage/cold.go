@@ -175,7 +175,9 @@ func (s *maintenance) upload(ctx context.Context, number uint32, pace *pacer) er
 	if err != nil {
 		return err
 	}
-	want, path, name := committed.raws, packedPath(s.dir, number, kindRawVector), coldName(number, committed.raws)
+	want := committed.raws
+	path := packedPath(s.dir, number, kindRawVector)
+	name := coldName(number, committed.raws)
 	here, err := sumFile(ctx, path, pace)
 	if err != nil {
 		return err

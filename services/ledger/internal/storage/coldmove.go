@@ -173,7 +173,8 @@ func (s *maintenance) addLocalTile(v *volume, tile uint64) error {
 			return err
 		}
 		end = b.ref.Size
-		if keep = keep || configures; tileOf(&b.ref) > tile {
+		keep = keep || configures
+		if tileOf(&b.ref) > tile {
 			break
 		}
 		keep = keep || follows
@@ -243,7 +244,8 @@ func (v *volume) add(tile uint64, t *coldTile, nodes []digest.Digest, keep bool)
 	if _, err := row.open(stored); err != nil {
 		return fmt.Errorf("tile %d does not unpack as it was packed: %w", tile, err)
 	}
-	if v.rows = append(v.rows, row); keep {
+	v.rows = append(v.rows, row)
+	if keep {
 		v.kept = append(v.kept, row)
 	}
 	return nil

@@ -72,7 +72,8 @@ func (s *reader) objectIntact(ctx context.Context, o ColdObject) (bool, error) {
 	for at := int64(0); at < o.Bytes; at += coldAhead {
 		reading, cancel := context.WithTimeout(ctx, s.options.ColdTimeout)
 		part, err := s.options.Cold.Range(reading, o.Name, at, min(coldAhead, o.Bytes-at))
-		if cancel(); errors.Is(err, ErrAbsent) || err == nil && len(part) == 0 {
+		cancel()
+		if errors.Is(err, ErrAbsent) || err == nil && len(part) == 0 {
 			return false, nil
 		}
 		if err != nil {

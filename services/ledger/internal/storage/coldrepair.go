@@ -158,9 +158,13 @@ func (s *maintenance) rebuildTile(ctx context.Context, v *volume, row *tileRow, 
 		return nil, err
 	}
 	from, to := blocks[0].ref.Height, blocks[len(blocks)-1].ref.Height
-	t, next, whole := new(coldTile), from, false
+	t := new(coldTile)
+	next := from
+	whole := false
 	restart := func() uint64 {
-		t, next, whole = new(coldTile), from, false
+		t = new(coldTile)
+		next = from
+		whole = false
 		return from
 	}
 	take := func(height uint64, leaves [][]byte, certificate []byte) error {

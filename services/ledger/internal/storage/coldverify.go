@@ -90,7 +90,9 @@ func (v *verification) coldNodes(ctx context.Context) error {
 
 // leaves returns a block's leaves, or nil if some are damaged or skipped.
 func (c *coldCheck) leaves(ctx context.Context, b *blockValue) (leaves [][]byte, err error) {
-	s, whole, end := c.blockCheck.store, true, min(b.ref.Size, c.verification.tip.moved.size())
+	s := c.blockCheck.store
+	whole := true
+	end := min(b.ref.Size, c.verification.tip.moved.size())
 	if s.options.SkipCold {
 		c.report.SkippedRecords += b.ref.Size - b.ref.FirstIndex
 		return nil, nil
@@ -175,7 +177,8 @@ func (c *coldCheck) coldBlock(ctx context.Context, b *blockValue) error {
 		}
 		b = &blockValue{ref: b.ref, start: b.start, cold: &coldBlock{lastSegment: last}}
 	} else {
-		if c.tree.Append(hashes...); c.tree.Root() != b.ref.Root {
+		c.tree.Append(hashes...)
+		if c.tree.Root() != b.ref.Root {
 			p := tableColdBlocks.damage(number(b.ref.Height), "the root differs from the tree's")
 			p.Want, p.Got = c.tree.Root(), b.ref.Root
 			add(p)

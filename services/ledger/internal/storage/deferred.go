@@ -102,18 +102,21 @@ func sweep(b *bbolt.Bucket, from []byte, n int, t *tip) (swept []state.Write, en
 	if err := eachRow(b, 0, func(key, value []byte) error {
 		r := row{key: key, value: value}
 		err := eachWrite(key, value, func(w state.Write) {
-			if r.highest = w.Key; r.lowest == nil {
+			r.highest = w.Key
+			if r.lowest == nil {
 				r.lowest = w.Key
 			}
 		})
-		if rows = append(rows, r); bytes.Compare(r.lowest, from) > 0 {
+		rows = append(rows, r)
+		if bytes.Compare(r.lowest, from) > 0 {
 			starts = append(starts, r.lowest)
 		}
 		return err
 	}); err != nil {
 		return nil, nil, err
 	}
-	if slices.SortFunc(starts, bytes.Compare); n < len(starts) {
+	slices.SortFunc(starts, bytes.Compare)
+	if n < len(starts) {
 		end = clone(starts[n])
 	}
 	overlaps := func(lowest, highest []byte) bool {

@@ -105,8 +105,13 @@ func newStore(dir string, options Options) *Store {
 		options.disk = systemDisk()
 	}
 	s := new(Store)
-	s.dir, s.options, s.memory, s.full = dir, options, state.NewMemory(memoryBytes), make(chan struct{}, 1)
-	s.hot.unmerged, s.hot.values.Weigh, s.hot.values.Limit = make(map[string][]byte), hotWeight, hotBytes
+	s.dir = dir
+	s.options = options
+	s.memory = state.NewMemory(memoryBytes)
+	s.full = make(chan struct{}, 1)
+	s.hot.unmerged = make(map[string][]byte)
+	s.hot.values.Weigh = hotWeight
+	s.hot.values.Limit = hotBytes
 	s.packed.dir, s.packed.of = dir, s.packedSegment
 	s.packed.coldStore, s.packed.timeout = options.Cold, options.ColdTimeout
 	s.packed.bound()

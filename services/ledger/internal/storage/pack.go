@@ -94,7 +94,9 @@ func (s *maintenance) packFiles(ctx context.Context, number uint32, pace *pacer)
 			return p, err
 		}
 		if k == kindRawVector {
-			p.raws, p.rawItems, p.rawBytes = sum, packers[k].items, packers[k].bytes
+			p.raws = sum
+			p.rawItems = packers[k].items
+			p.rawBytes = packers[k].bytes
 		} else {
 			p.records = sum
 		}

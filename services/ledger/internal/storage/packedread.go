@@ -154,7 +154,8 @@ func (f *packedFile) fromCold(p *packed, number uint32, shared bool) error {
 	if shared {
 		ahead = 0
 	}
-	if f.name = name; p.coldStore != nil {
+	f.name = name
+	if p.coldStore != nil {
 		f.name = p.coldStore.Where(name)
 	}
 	f.file = p.object(name, committed.raws.bytes, ahead)

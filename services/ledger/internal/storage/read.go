@@ -143,7 +143,9 @@ func (s *reader) Record(index uint64) ([]byte, error) {
 	var height uint64
 	var cold bool
 	err := s.withBlockOf(index, func(b *blockValue, leaves [][]byte) (err error) {
-		if height, cold = b.ref.Height, b.cold != nil; cold {
+		height = b.ref.Height
+		cold = b.cold != nil
+		if cold {
 			return nil
 		}
 		i := int(index - b.ref.FirstIndex)
@@ -178,7 +180,8 @@ func (s *reader) RawVector(index uint64) (_ []byte, failed error) {
 	var height uint64
 	var cold *blockValue
 	err := s.withBlockOf(index, func(b *blockValue, _ [][]byte) (err error) {
-		if height = b.ref.Height; b.cold != nil {
+		height = b.ref.Height
+		if b.cold != nil {
 			cold = b // it aliases nothing
 			return nil
 		}

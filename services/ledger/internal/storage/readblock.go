@@ -112,7 +112,10 @@ func (s *reader) copyBlock(height uint64) (value blockValue, leaves [][]byte, er
 
 // detach copies a block's lists out of its transaction.
 func (b *blockValue) detach() {
-	b.hashes, b.nodes, b.places, b.cosignature = clone(b.hashes), clone(b.nodes), clone(b.places), clone(b.cosignature)
+	b.hashes = clone(b.hashes)
+	b.nodes = clone(b.nodes)
+	b.places = clone(b.places)
+	b.cosignature = clone(b.cosignature)
 }
 
 func readBlock(tx *bbolt.Tx, height uint64) (blockValue, error) {

@@ -259,7 +259,9 @@ func (r *frames) read(f frame, k kind, leaf uint64) ([]byte, error) {
 			return r.readPacked(f, k, leaf)
 		}
 		if segment, ok := errors.AsType[*DataLossError](err); ok {
-			lost.What, lost.Cause, lost.Offset = segment.What, segment.Cause, segment.Offset
+			lost.What = segment.What
+			lost.Cause = segment.Cause
+			lost.Offset = segment.Offset
 			return nil, lost
 		}
 		return nil, err

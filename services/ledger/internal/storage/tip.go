@@ -144,7 +144,10 @@ func decodeTip(b []byte) (tip, error) {
 	t.end.segment = binary.BigEndian.Uint32(r)
 	r = r[4:]
 	t.end.offset = int64(next())
-	t.applied, t.entries, t.stateKeys, t.prunedBelow = next(), next(), next(), next()
+	t.applied = next()
+	t.entries = next()
+	t.stateKeys = next()
+	t.prunedBelow = next()
 	t.lock.Height, t.lock.Size = next(), next()
 	copy(t.lock.Root[:], r)
 	r = r[digest.Size:]
@@ -176,7 +179,9 @@ func decodeTip(b []byte) (tip, error) {
 	}
 	if b[0] == movedVersion {
 		t.quiet = next()
-		if t.moved, r = decodeMoved(r), r[movedBytes:]; t.moved.tiles == 0 {
+		t.moved = decodeMoved(r)
+		r = r[movedBytes:]
+		if t.moved.tiles == 0 {
 			return t, tableMeta.damage(keyTip, fmt.Sprintf("the value has version %d without records in cold storage",
 				movedVersion))
 		}

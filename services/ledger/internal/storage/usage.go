@@ -83,7 +83,9 @@ func (s *reader) Usage(ctx context.Context) (*Usage, error) {
 		}
 		u.Packed.RawVectors += p.rawItems
 	}
-	u.RecordBytes, u.RawBytes, u.RawVectors = u.Packed.RecordBytes, u.Packed.RawBytes, u.Packed.RawVectors
+	u.RecordBytes = u.Packed.RecordBytes
+	u.RawBytes = u.Packed.RawBytes
+	u.RawVectors = u.Packed.RawVectors
 	for height := t.moved.blocks; height < t.blocks; height++ {
 		if err := ctx.Err(); err != nil {
 			return nil, err

@@ -221,8 +221,12 @@ func (v *verification) blocks(ctx context.Context) error {
 // checked counts a block, after which the tree has the given size.
 func (v *verification) checked(check *blockCheck, size uint64) {
 	v.report.Blocks++
-	v.report.Records, v.report.RawVectors, v.report.Bytes = size, check.raws, check.bytes
-	v.report.Cold, v.report.Skipped, v.report.Expired = check.cold, check.skipped, check.expired
+	v.report.Records = size
+	v.report.RawVectors = check.raws
+	v.report.Bytes = check.bytes
+	v.report.Cold = check.cold
+	v.report.Skipped = check.skipped
+	v.report.Expired = check.expired
 	if v.progress != nil {
 		v.progress(Progress{Blocks: v.report.Blocks, Of: v.tip.blocks, Bytes: check.bytes})
 	}

@@ -168,7 +168,9 @@ func (c *blockCheck) follows(f frame, index uint64) *DataLossError {
 	if before.segment == 0 {
 		return nil
 	}
-	lost.Index, lost.File, lost.Offset = None, segmentName(before.segment), before.offset
+	lost.Index = None
+	lost.File = segmentName(before.segment)
+	lost.Offset = before.offset
 	if c.frames.isPacked(before.segment) {
 		return c.packedEnds(before)
 	}
@@ -266,7 +268,9 @@ func (c *blockCheck) content(p placed, index uint64, leaf, raw []byte) *DataLoss
 		lost.What, lost.Got = "a leaf that is not a measurement has a raw vector", digest.Of(digest.RawVector, raw)
 	case measurement:
 		if got := digest.Of(digest.RawVector, raw); got != want {
-			lost.What, lost.Want, lost.Got = "the raw vector is not the one that the measurement names", want, got
+			lost.What = "the raw vector is not the one that the measurement names"
+			lost.Want = want
+			lost.Got = got
 			return lost
 		}
 		return nil
@@ -381,7 +385,9 @@ func lockedBlock(l Lock, b *blockValue) *DataLossError {
 	if own := (Lock{Height: b.ref.Height, Size: b.ref.Size, Root: b.ref.Root}); l != own {
 		lost := tableMeta.damage(keyTip, fmt.Sprintf("the lock on height %d is of size %d, the block's size is %d", l.Height,
 			l.Size, own.Size))
-		lost.Height, lost.Want, lost.Got = int64(l.Height), own.Root, l.Root
+		lost.Height = int64(l.Height)
+		lost.Want = own.Root
+		lost.Got = l.Root
 		return lost
 	}
 	return nil

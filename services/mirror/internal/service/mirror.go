@@ -86,7 +86,8 @@ func (s *Service) session(ctx context.Context) error {
 	s.log.InfoContext(ctx, "the database is open", "blocks", db.Blocks,
 		"complete_from", notation.Moment(db.CompleteUnixNano))
 	s.position.Store(new(db.Position))
-	if s.database.problem.Store(nil); db.Reassessing {
+	s.database.problem.Store(nil)
+	if db.Reassessing {
 		s.database.problem.Store(new("the measurements are being assessed again after a migration"))
 	}
 
@@ -145,7 +146,8 @@ func (s *Service) write(ctx context.Context, db *store.Store, batches <-chan bat
 				return fmt.Errorf("delete old measurements: %w", err)
 			}
 			s.dropped.Add(uint64(dropped))
-			if drop.Reset(dropEvery); dropped > 0 {
+			drop.Reset(dropEvery)
+			if dropped > 0 {
 				drop.Reset(firstPause)
 			}
 		}

@@ -165,7 +165,9 @@ func (r *reader) ask(ctx context.Context, client ledgerv1.LedgerServiceClient, h
 			err = fmt.Errorf("%w (%s)", errSlow, r.patience)
 		}
 	}()
-	b, began, entries := batch{ledgerBlocks: head.Height + 1}, time.Now(), 0
+	b := batch{ledgerBlocks: head.Height + 1}
+	began := time.Now()
+	entries := 0
 	send := func() {
 		if len(b.blocks) == 0 {
 			return
@@ -175,10 +177,14 @@ func (r *reader) ask(ctx context.Context, client ledgerv1.LedgerServiceClient, h
 		select {
 		case r.batches <- b:
 			last := b.blocks[len(b.blocks)-1]
-			r.next, r.root, r.skipped = last.Height+1, last.Root.String(), 0
+			r.next = last.Height + 1
+			r.root = last.Root.String()
+			r.skipped = 0
 		case <-ctx.Done():
 		}
-		b.blocks, began, entries = nil, time.Now(), 0
+		b.blocks = nil
+		began = time.Now()
+		entries = 0
 		watchdog.Reset(r.patience)
 	}
 	defer send() // the blocks read before an error are proven, so keep them
@@ -260,7 +266,8 @@ func findTested(ctx context.Context, client ledgerv1.LedgerServiceClient, head s
 			if err != nil {
 				return err
 			}
-			if alive(); m != nil && index < e.Index {
+			alive()
+			if m != nil && index < e.Index {
 				entries[i].Tested = append(entries[i].Tested, store.Entry{Index: index, Measurement: m})
 			}
 		}
@@ -319,7 +326,8 @@ func (r *reader) locate(ctx context.Context, l *blocks.Ledger) (err error) {
 	if r.full, err = l.Search(ctx, from); err != nil {
 		return err
 	}
-	if r.located = r.full <= l.Head.Height; tooOld && r.full > 0 {
+	r.located = r.full <= l.Head.Height
+	if tooOld && r.full > 0 {
 		r.skipped = from + ahead
 	}
 	return nil

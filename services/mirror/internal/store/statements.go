@@ -48,7 +48,9 @@ func (s *Store) statement(ctx context.Context, entry Entry) error {
 // apply updates the rows that follow from a stored statement. It reports whether the statement adds or lifts an
 // objection to an earlier measurement.
 func (s *Store) apply(ctx context.Context, e Entry, meter, module string) (changes bool, err error) {
-	st, column, id := *e.Statement, "module", module
+	st := *e.Statement
+	column := "module"
+	id := module
 	switch kind := st.Envelope.PayloadType; {
 	case kind == record.TypeCanaryReveal:
 		canaries, err := s.reveal(ctx, e)

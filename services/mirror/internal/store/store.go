@@ -202,7 +202,8 @@ func (s *Store) load(ctx context.Context) error {
 		if err := rows.Scan(&id); err != nil {
 			return err
 		}
-		if s.terms.filtered.Put(id, true); s.wanted(id) {
+		s.terms.filtered.Put(id, true)
+		if s.wanted(id) {
 			added = append(added, id)
 		}
 		return nil

@@ -44,7 +44,8 @@ func Decode(proven *blocks.Block) (Block, error) {
 	b, index := Block{BlockRef: proven.BlockRef}, proven.FirstIndex
 	for _, leaf := range proven.Leaves[:len(proven.Leaves)-1] {
 		e := Entry{Index: index}
-		if index += 1 << leaf.Level; leaf.Record == nil {
+		index += 1 << leaf.Level
+		if leaf.Record == nil {
 			continue
 		}
 		if err := e.decode(leaf.Record, b.BlockTimeUnixNano); err != nil {
@@ -171,10 +172,15 @@ func (s *Store) measurement(ctx context.Context, e Entry, recorded any) error {
 	}
 	var unit, scale, considered, measured any
 	if v, ok := summary.Considered.Value(); ok {
-		unit, scale, considered, measured = s.text(v.Unit), int64(v.Scale), v.Number, summary.Considered.Measured
+		unit = s.text(v.Unit)
+		scale = int64(v.Scale)
+		considered = v.Number
+		measured = summary.Considered.Measured
 	} else if !summary.Refused && len(summary.Measured) > 0 {
 		v := summary.Measured[0]
-		unit, scale, measured = s.text(v.Unit), int64(v.Scale), v.Text
+		unit = s.text(v.Unit)
+		scale = int64(v.Scale)
+		measured = v.Text
 	}
 	var from, until any
 	if span, _ := receipt.PeriodOf(a.Schema.Values, m.Result, captured); !span.Empty() {

@@ -171,7 +171,9 @@ func (r *Register) open(q Question) (*state.Register, error) {
 		return nil, fmt.Errorf("the header is not that of the certified block: %w", err)
 	}
 	r.AsOf = time.Unix(int64(min(certificate.MedianTime(), 1<<33)), 0).UTC()
-	r.Origin, r.Trust, r.Development = trusted.Origin(), trusted.Digest(), tlog.Development(trusted.Origin()) != ""
+	r.Origin = trusted.Origin()
+	r.Trust = trusted.Digest()
+	r.Development = tlog.Development(trusted.Origin()) != ""
 	return register, nil
 }
 

@@ -40,7 +40,8 @@ func (r *register) list(m *registered) *listed {
 	l := &listed{id: strings.Clone(m.id), place: m.place(), hidden: m.hidden, parameters: m.parameters.Statement,
 		algorithm: unique.Make(m.parameters.Algorithm), standing: m.standing, verifiedUntil: r.verifiedUntil(m),
 		correctedFrom: math.MinInt64, due: math.MaxInt64}
-	if l.text = m.id + "\n" + m.parameters.Seal; l.place != nil {
+	l.text = m.id + "\n" + m.parameters.Seal
+	if l.place != nil {
 		l.text += "\n" + l.place.Name
 	}
 	l.text = plain(l.text)
@@ -49,7 +50,8 @@ func (r *register) list(m *registered) *listed {
 		times = append(times, span.GetFromUnixNano(), span.GetUntilUnixNano())
 	}
 	for _, v := range m.meter.GetParameters() {
-		if times = append(times, v.GetFromUnixNano()); m.meter.GetLastCorrection() != nil {
+		times = append(times, v.GetFromUnixNano())
+		if m.meter.GetLastCorrection() != nil {
 			l.correctedFrom = max(l.correctedFrom, v.GetFromUnixNano())
 		}
 	}
@@ -105,7 +107,9 @@ func (d *directory) update(ctx context.Context, r *register) (meters []*listed, 
 	if stale, ok := d.stale(r); ok {
 		meters, err = r.reread(ctx, d.meters, stale)
 	} else {
-		d.read, d.meters, d.hidden = nil, nil, map[digest.Digest]bool{}
+		d.read = nil
+		d.meters = nil
+		d.hidden = map[digest.Digest]bool{}
 		meters, err = r.all(ctx)
 	}
 	if err != nil {
@@ -173,7 +177,9 @@ func (r *register) reread(ctx context.Context, old []*listed, ids []string) ([]*
 	meters := make([]*listed, 0, len(old)+len(ids))
 	err := r.each(ctx, ids, func(m *registered) error {
 		at, found := slices.BinarySearchFunc(old, m.id, func(l *listed, id string) int { return strings.Compare(l.id, id) })
-		if meters, old = append(append(meters, old[:at]...), r.list(m)), old[at:]; found {
+		meters = append(append(meters, old[:at]...), r.list(m))
+		old = old[at:]
+		if found {
 			old = old[1:]
 		}
 		return nil

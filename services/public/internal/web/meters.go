@@ -81,8 +81,12 @@ func (s *Server) meters(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	only, found, shown := light(r.URL.Query().Get("light")), 0, []*listed{}
-	verdicts, counts, flagged := map[string]judgement{}, map[light]int{}, s.flagged(all)
+	only := light(r.URL.Query().Get("light"))
+	found := 0
+	shown := []*listed{}
+	verdicts := map[string]judgement{}
+	counts := map[light]int{}
+	flagged := s.flagged(all)
 	for _, m := range all {
 		if !register.matches(m, q.words) {
 			continue

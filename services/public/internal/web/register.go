@@ -230,7 +230,8 @@ type judgement struct {
 // flag records the day on which the statistics flag the meter, and turns a green light amber. day is empty if the
 // meter is not flagged.
 func (v *judgement) flag(day string) {
-	if v.StandsOut = day; day != "" && v.Light == good {
+	v.StandsOut = day
+	if day != "" && v.Light == good {
 		v.Light = doubt
 	}
 }

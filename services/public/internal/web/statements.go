@@ -238,7 +238,9 @@ func (t *teller) fill(facts *statementFacts, statement receipt.StatementOnMeter,
 		verified(m.GetVerification())
 		next, err = claim.FirstParameters(m, is)
 	case *recordv1.MeterParameters:
-		facts.Kind, facts.Reason, facts.Effective = "parameters", m.GetReason(), moment(m.GetEffectiveAtUnixNano())
+		facts.Kind = "parameters"
+		facts.Reason = m.GetReason()
+		facts.Effective = moment(m.GetEffectiveAtUnixNano())
 		next, err = claim.LaterParameters(t.registration, m, is)
 	case *recordv1.MeterStatus:
 		facts.Kind = strings.ToLower(strings.TrimPrefix(m.GetAction().String(), "METER_ACTION_"))

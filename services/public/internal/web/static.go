@@ -147,7 +147,8 @@ func (w patientWriter) Write(p []byte) (written int, err error) {
 		// If the deadline cannot be set, the server's write timeout applies.
 		_ = http.NewResponseController(w.ResponseWriter).SetWriteDeadline(time.Now().Add(pieceTimeout))
 		n, err := w.ResponseWriter.Write(piece)
-		if written += n; err != nil {
+		written += n
+		if err != nil {
 			return written, err
 		}
 	}

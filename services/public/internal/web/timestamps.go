@@ -63,7 +63,9 @@ func (s *Server) newestStamp() (*stamp, error) {
 		return nil, err
 	}
 	defer index.Close() //nolint:errcheck // it was only read.
-	lines, count, last := bufio.NewScanner(index), 0, ""
+	lines := bufio.NewScanner(index)
+	count := 0
+	last := ""
 	for ; lines.Scan(); count++ {
 		last = lines.Text()
 	}

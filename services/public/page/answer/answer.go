@@ -127,7 +127,8 @@ func Check(q Question) Answer {
 		Retirements: q.Retirements, Now: q.Now}
 	if len(q.Trust) > 0 {
 		bundle, err := trust.Parse(q.Trust)
-		if a = a.trustedBy(bundle, err); err != nil {
+		a = a.trustedBy(bundle, err)
+		if err != nil {
 			return a
 		}
 		o.Trust = bundle
@@ -153,11 +154,18 @@ func Check(q Question) Answer {
 		a.Sizes = v.Sizes()
 		a.Code = codeOf(v.Receipt)
 	}
-	if a.Kind = KindReceipt; v.Bundle {
+	a.Kind = KindReceipt
+	if v.Bundle {
 		a.Kind = KindBundle
 	}
-	a.SHA256, a.Report, a.Summary, a.Against = v.SHA256[:], &v.Report, v.Summary, v.Objections()
-	a.Development, a.Unused, a.Ignored, a.Existed = v.Development != "", v.Unused, v.Ignored, v.Existed
+	a.SHA256 = v.SHA256[:]
+	a.Report = &v.Report
+	a.Summary = v.Summary
+	a.Against = v.Objections()
+	a.Development = v.Development != ""
+	a.Unused = v.Unused
+	a.Ignored = v.Ignored
+	a.Existed = v.Existed
 	a.Assessment = &assessment
 	if v.Receipt == nil {
 		return a

@@ -49,7 +49,10 @@ func joinSegments(section []byte) ([]byte, error) {
 	r := reader{rest: section}
 	for range r.number() {
 		start := r.rest
-		memory, op, address, last := r.number(), r.number(), r.number(), r.number()
+		memory := r.number()
+		op := r.number()
+		address := r.number()
+		last := r.number()
 		if memory != 0 || op != opConst || last != opEnd {
 			return nil, errForm
 		}

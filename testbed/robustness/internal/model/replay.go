@@ -96,7 +96,8 @@ func translate(recorded string) (*translation, error) {
 			return nil, fmt.Errorf("line %d: %w", len(t.lines), err)
 		}
 	}
-	if t.number(none); len(t.blocks) == 0 {
+	t.number(none)
+	if len(t.blocks) == 0 {
 		return nil, errors.New("no genesis block is recorded")
 	}
 	t.blocks[none], t.steps = 0, 0 // having no lock is like a lock on the genesis block

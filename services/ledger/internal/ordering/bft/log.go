@@ -206,7 +206,11 @@ func (l *voteLog) renew() (err error) {
 		return err
 	}
 	old := l.frames
-	l.frames, l.votes, l.decisions, l.places, next.end = next, nil, nil, nil, 0
+	l.frames = next
+	l.votes = nil
+	l.decisions = nil
+	l.places = nil
+	next.end = 0
 	err = errors.Join(durable.SyncDir(l.dir), next.scan(l.note), old.file.Close())
 	l.kept = next.end
 	return err

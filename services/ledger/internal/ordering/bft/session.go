@@ -299,7 +299,9 @@ func (s *session) leader() uint64 {
 func (t Timing) library(self uint64, n int) types.Configuration {
 	c := types.DefaultConfig
 	c.SelfID = self
-	c.RequestBatchMaxCount, c.RequestBatchMaxBytes, c.RequestMaxBytes = 1, requestBytes, requestBytes
+	c.RequestBatchMaxCount = 1
+	c.RequestBatchMaxBytes = requestBytes
+	c.RequestMaxBytes = requestBytes
 	c.RequestBatchMaxInterval = 20 * time.Millisecond
 	c.RequestPoolSize = uint64(maxOwn + n*maxOfPeer + 1)
 	c.RequestForwardTimeout, c.RequestComplainTimeout = t.Forward, t.Complain

@@ -96,7 +96,9 @@ func (e *Engine) watch(s *session) (why string) {
 			}
 			go s.spreadAgain(at)
 			if now := e.order.decided.Load(); now != decided {
-				decided, decidedAt, e.stalls = now, at, 0
+				decided = now
+				decidedAt = at
+				e.stalls = 0
 			} else if e.stalled(s, decidedAt, at) {
 				e.stalls = min(e.stalls+1, maxStalls)
 				e.config.Log.Warn("ordering: no decision although requests are pending", "goroutines", libraryGoroutines())
@@ -172,7 +174,8 @@ func (s *session) fetchMissed(grace time.Duration) {
 		s.breaks(whyGone)
 		return
 	}
-	if c.apply(s.ctx, s.members, list); len(list) == maxProbed {
+	c.apply(s.ctx, s.members, list)
+	if len(list) == maxProbed {
 		c.soon(s.ctx)
 	}
 	if s.engine.order.decided.Load() > s.delivered.Load() {

@@ -13,7 +13,9 @@ const roundTrips = 5
 // at returns t with its heartbeat, election and lease timeouts raised to suit a round-trip time.
 func (t Timing) at(roundTrip time.Duration) Timing {
 	least := roundTrips * roundTrip
-	t.Heartbeat, t.Election, t.LeaderLease = max(t.Heartbeat, least), max(t.Election, least), max(t.LeaderLease, least)
+	t.Heartbeat = max(t.Heartbeat, least)
+	t.Election = max(t.Election, least)
+	t.LeaderLease = max(t.LeaderLease, least)
 	return t
 }
 

@@ -148,7 +148,9 @@ func readUpTo(b []byte, last int, info types.SegmentInfo) *logSegment {
 	for start := 0; ; start = s.end {
 		batch := walkBatch(b, start)
 		if batch.problem != "" {
-			s.stop, s.frame, s.problem = batch.at, batch.frame, batch.problem
+			s.stop = batch.at
+			s.frame = batch.frame
+			s.problem = batch.problem
 			return s
 		}
 		s.offsets, s.end = append(s.offsets, batch.offsets...), batch.at

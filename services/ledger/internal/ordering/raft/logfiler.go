@@ -59,7 +59,9 @@ func (s *lightSegment) Sealed() (bool, uint64, error) {
 	if err != nil {
 		return true, indexStart, nil // keep reading through the writer
 	}
-	s.info, s.reader, s.last = full, reader, full.MaxIndex
+	s.info = full
+	s.reader = reader
+	s.last = full.MaxIndex
 	// Everything is synced, so an error from Close does not matter.
 	_ = s.SegmentWriter.Close()
 	s.SegmentWriter = fullSegment{}

@@ -88,7 +88,8 @@ func (s sealedLog) GetLog(index uint64, log *hraft.Log) (err error) {
 	if err != nil || got != want || stored.Index != index {
 		return s.damage(index, "is labelled as entry %d with checksum %08x; computed %08x", stored.Index, want, got)
 	}
-	if stored.Extensions = extensions; len(extensions) == 0 {
+	stored.Extensions = extensions
+	if len(extensions) == 0 {
 		stored.Extensions = nil
 	}
 	*log = stored

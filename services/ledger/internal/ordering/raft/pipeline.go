@@ -91,7 +91,9 @@ func (p *pipeline) AppendEntries(args *hraft.AppendEntriesRequest,
 			return nil, err
 		}
 		last, behind := args.Entries[n-1], *args
-		behind.Entries, behind.PrevLogEntry, behind.PrevLogTerm = nil, last.Index, last.Term
+		behind.Entries = nil
+		behind.PrevLogEntry = last.Index
+		behind.PrevLogTerm = last.Term
 		args, resp = &behind, new(hraft.AppendEntriesResponse)
 	}
 	beat := time.NewTimer(p.beat)
