@@ -42,7 +42,7 @@ linters:
       analyze-types: true
       forbid:
         - pattern: ^os\.Exit$
-          msg: only main exits (house rule 6)
+          msg: only main exits; return an error
         - pattern: ^log\.(Fatal|Panic|Print).*$
           msg: use slog, and return errors
         - pattern: ^time\.Sleep$

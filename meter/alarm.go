@@ -35,8 +35,8 @@ func (m *Meter) alarm(a Alarm) {
 // raise queues an alarm. The caller holds m.recording and must release it by calling m.done.
 func (m *Meter) raise(a Alarm) { m.raised = append(m.raised, a) }
 
-// done unlocks m.recording and delivers the queued alarms.
-func (m *Meter) done() {
+// unlockAndAlarm unlocks m.recording and delivers the queued alarms.
+func (m *Meter) unlockAndAlarm() {
 	raised := m.raised
 	m.raised = nil
 	m.recording.Unlock()

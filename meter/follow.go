@@ -29,7 +29,7 @@ func await(ctx context.Context, done <-chan struct{}) bool {
 // (old) instead.
 func (s *sender) follow(
 	ctx context.Context, cancel context.CancelCauseFunc, client ingestv1.IngestServiceClient, endpoint string,
-	placed chan<- struct{}, changed func(admin digest.Digest, old bool),
+	positionKnown chan<- struct{}, changed func(admin digest.Digest, old bool),
 ) {
 	begun := time.Now()
 	idle := newIdler(s, client)
@@ -38,7 +38,7 @@ func (s *sender) follow(
 	for attempt := 0; ctx.Err() == nil; attempt++ {
 		request := &ingestv1.GetHeadRequest{Backlog: new(uint64(s.meter.box.Usage().Pending))}
 		// While the ledger's time is unknown, also ask for the position once a minute.
-		if _, _, known := s.meter.time.now(); placed != nil || !known && (rested || attempt%askTimeEvery == 0) {
+		if _, _, known := s.meter.time.now(); positionKnown != nil || !known && (rested || attempt%askTimeEvery == 0) {
 			request.MeterId = s.meter.config.MeterID
 		}
 		asked := s.meter.time.uptime()
@@ -58,22 +58,22 @@ func (s *sender) follow(
 			s.meter.followRecovery()
 			s.learn(head, endpoint)
 			s.learnTime(head, asked)
-		} else if placed != nil && ctx.Err() == nil {
+		} else if positionKnown != nil && ctx.Err() == nil {
 			s.meter.obstructed(endpoint, err)
 		}
 		// A gateway that always refuses this call may still accept samples.
 		told := err != nil && time.Since(begun) > s.timing.answer
-		if placed != nil && (told || err == nil && s.askPlace(ctx, client, head, endpoint)) {
+		if positionKnown != nil && (told || err == nil && s.askPlace(ctx, client, head, endpoint)) {
 			s.meter.started()
 			s.reached()
-			close(placed)
-			placed = nil
+			close(positionKnown)
+			positionKnown = nil
 		}
 		pause := s.timing.head
-		if placed != nil { // samples are waiting for the position
+		if positionKnown != nil { // samples are waiting for the position
 			pause = min(pause, s.timing.retry.delay(attempt))
 		}
-		rested = sleep.For(ctx, pause) == nil && placed == nil && idle.rest(ctx, head.GetProof())
+		rested = sleep.For(ctx, pause) == nil && positionKnown == nil && idle.rest(ctx, head.GetProof())
 	}
 }
 

@@ -77,7 +77,7 @@ type Meter struct {
 	asked     bool        // a gateway reported the position, and the outbox continues after it
 	warned    bool        // see warn
 	newest    outbox.Head // the newest link on the ledger, as last proved by a gateway
-	raised    []Alarm     // alarms that m.done delivers after unlocking, because OnAlarm may call the meter
+	raised    []Alarm     // delivered by unlockAndAlarm, because OnAlarm may call the meter
 	stop      context.CancelFunc
 	stopped   sync.WaitGroup // waits for the sender's goroutines
 }
@@ -241,7 +241,7 @@ func (m *Meter) Record(ctx context.Context, c Capture) (Ticket, error) {
 // store signs and stores the next link of the chain.
 func (m *Meter) store(c Capture, raw []byte) (Ticket, int64, error) {
 	m.recording.Lock()
-	defer m.done()
+	defer m.unlockAndAlarm()
 	if m.closed {
 		return Ticket{}, 0, ErrClosed
 	}

@@ -97,8 +97,7 @@ func (n *network) restore(b []byte) {
 }
 
 // take verifies the given information and adopts the parts that are proven. The error describes the parts that are not
-// proven. The second argument is the TLS key of the gateway that sent the information, or nil if an earlier run saved
-// it.
+// proven. teller is the TLS key of the gateway that sent the information, or nil if an earlier run saved it.
 func (n *network) take(told networkFile, teller *identity.SPKI) error {
 	if len(told.Configurations) > 0 {
 		inForce, err := n.extend(told.Configurations)
@@ -251,13 +250,13 @@ func (n *network) gateway(text []byte, bundle *trust.Bundle) (*recordv1.NodeRegi
 }
 
 // ask queries a gateway for changes to the network. It does so if the ledger has a new administrative record, or if
-// the last argument is set because the trust bundle does not cover the current certifiers. The error is errUnable, or
-// reports that the gateway's proof is invalid.
+// trustIsOld is set because the trust bundle does not cover the current certifiers. The error is errUnable, or reports
+// that the gateway's proof is invalid.
 func (n *network) ask(ctx context.Context, client ingestv1.IngestServiceClient, gateway *identity.SPKI,
-	admin digest.Digest, old bool) (err error) {
+	admin digest.Digest, trustIsOld bool) (err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if !old && (admin == n.admin || time.Since(n.asked) < askNetworkEvery) {
+	if !trustIsOld && (admin == n.admin || time.Since(n.asked) < askNetworkEvery) {
 		return nil
 	}
 	told, broken := n.known.hear(ctx, client)

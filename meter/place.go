@@ -44,7 +44,7 @@ func (m *Meter) resumeChain(newest outbox.Head, endpoint string,
 // safe: the next run finds the withdrawn captures, and sends nothing until they are signed.
 func (m *Meter) resumeChainFrom(newest, head outbox.Head, taken uint64, endpoint string) (done bool, err error) {
 	m.recording.Lock()
-	defer m.done()
+	defer m.unlockAndAlarm()
 	if m.closed || m.head() != head {
 		return m.closed, nil
 	}

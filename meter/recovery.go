@@ -71,7 +71,7 @@ func (m *Meter) followRecovery() {
 		return
 	}
 	m.recording.Lock()
-	defer m.done()
+	defer m.unlockAndAlarm()
 	blocks, continued := m.known.abandoned(history)
 	if m.closed || len(blocks) == 0 {
 		return

@@ -46,9 +46,9 @@ type sender struct {
 	blocked  *GatewayError     // why the last session ended; see reached() and served()
 	alarmed  map[string]string // text of the last alarm, by endpoint
 
-	// outgrown asks the current gateway who certifies the ledger now. The session sets it, on the goroutine that
+	// refreshTrust asks the current gateway who certifies the ledger now. The session sets it, on the goroutine that
 	// receives the answers.
-	outgrown func()
+	refreshTrust func()
 }
 
 type settlement struct {
@@ -156,31 +156,31 @@ func (s *sender) session(running context.Context, endpoint string) (useful bool,
 		return false, err
 	}
 	s.connected(endpoint)
-	var asking sync.Mutex // guards unable
-	unable := false       // see errUnable; reset for each session, because the gateway may have been upgraded
+	var asking sync.Mutex // guards unsupported
+	unsupported := false  // see errUnable; reset for each session, because the gateway may have been upgraded
 	changed := func(admin digest.Digest, old bool) {
 		asking.Lock()
 		defer asking.Unlock()
-		if unable {
+		if unsupported {
 			return
 		}
 		call, done := context.WithTimeout(ctx, s.timing.answer)
 		defer done()
 		err := s.meter.network.ask(call, client, gateway.Load(), admin, old)
-		unable = errors.Is(err, errUnable)
+		unsupported = errors.Is(err, errUnable)
 		if err != nil && status.Code(err) != codes.Unimplemented {
 			s.meter.alarm(Alarm{Kind: AlarmBadHead, Endpoint: endpoint, Err: err})
 		}
 	}
-	s.outgrown = func() { changed(digest.Zero, true) }
-	placed := make(chan struct{}) // closed once the gateway has reported the meter's position
+	s.refreshTrust = func() { changed(digest.Zero, true) }
+	positionKnown := make(chan struct{}) // closed once the gateway has reported the meter's position
 	helpers.Go(func() {
-		if await(ctx, placed) {
+		if await(ctx, positionKnown) {
 			s.send(ctx, stream)
 		}
 	})
 	helpers.Go(func() { s.sendEvidence(ctx, conn, s.link, endpoint) })
-	helpers.Go(func() { s.follow(ctx, cancel, client, endpoint, placed, changed) })
+	helpers.Go(func() { s.follow(ctx, cancel, client, endpoint, positionKnown, changed) })
 	var intervals <-chan time.Time // never fires unless heartbeats are enabled
 	if interval := s.meter.config.Heartbeat; interval > 0 {
 		ticker := time.NewTicker(interval)
@@ -188,7 +188,7 @@ func (s *sender) session(running context.Context, endpoint string) (useful bool,
 		intervals = ticker.C
 	}
 	helpers.Go(func() {
-		if await(ctx, placed) { // wait for the position, because a heartbeat includes the newest counter
+		if await(ctx, positionKnown) { // wait for the position, because a heartbeat includes the newest counter
 			s.beat(ctx, client, intervals)
 		}
 	})
@@ -258,8 +258,8 @@ func (s *sender) answer(ctx context.Context, endpoint string, a *ingestv1.Submit
 	case *ingestv1.SubmitResponse_Receipt:
 		receipt := answer.Receipt.GetReceipt()
 		_, err := s.meter.verifier.receipt(receipt, d)
-		if err != nil && s.outgrown != nil && s.meter.verifier.outgrown(receipt) {
-			s.outgrown()
+		if err != nil && s.refreshTrust != nil && s.meter.verifier.outgrown(receipt) {
+			s.refreshTrust()
 			_, err = s.meter.verifier.receipt(receipt, d)
 		}
 		if err != nil {
@@ -309,8 +309,8 @@ func (s *sender) answer(ctx context.Context, endpoint string, a *ingestv1.Submit
 // refuse moves a sample to the refused store (rule N2).
 func (s *sender) refuse(it *item, d digest.Digest, endpoint string, r *ingestv1.Refusal) bool {
 	if r.GetReason() == string(reason.UnknownBlock) {
-		if s.outgrown != nil { // a recovery may have abandoned the block
-			s.outgrown()
+		if s.refreshTrust != nil { // a recovery may have abandoned the block
+			s.refreshTrust()
 			s.meter.followRecovery()
 		}
 		if e, err := s.meter.box.Read(it.counter); err == nil {

@@ -50,8 +50,8 @@ type ledgerTime struct {
 	bound  time.Duration // how far a capture may be ahead of its block; 0 if unknown
 }
 
-// hear records the time of a certificate. The second argument is the uptime at which that certificate was the newest.
-// The upper bound never moves back, even if a gateway reports an earlier time.
+// hear records the time of a certificate. asked is the uptime at which that certificate was the newest. The upper
+// bound never moves back, even if a gateway reports an earlier time.
 func (l *ledgerTime) hear(certified time.Time, asked time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -91,10 +91,10 @@ func fromNano(unixNano int64) string { return instant(time.Unix(0, unixNano)) }
 
 const setClock = "nothing was signed and no counter was used; set the meter's clock, then record again"
 
-// checkTime refuses a capture whose time is certainly wrong, before anything is signed. The second argument is the
-// block that the capture's header would refer to. Samples signed while the clock was far ahead do not block captures
-// made after the clock was corrected. checkTime sets those samples aside, because no replica accepts them until their
-// capture time is reached. The caller holds m.recording.
+// checkTime refuses a capture whose time is certainly wrong, before anything is signed. named is the block that the
+// capture's header would refer to. Samples signed while the clock was far ahead do not block captures made after the
+// clock was corrected. checkTime sets those samples aside, because no replica accepts them until their capture time is
+// reached. The caller holds m.recording.
 func (m *Meter) checkTime(captured time.Time, named KnownBlock) error {
 	wrong := m.checkBlocks(captured, named)
 	if head := m.head(); wrong == nil && captured.UnixNano() < head.CapturedAtUnixNano {
@@ -141,7 +141,7 @@ func (m *Meter) checkBlocks(captured time.Time, named KnownBlock) error {
 // samples dated more than 10 minutes beyond the network's bound.
 func (m *Meter) SetAside() (int, error) {
 	m.recording.Lock()
-	defer m.done()
+	defer m.unlockAndAlarm()
 	if m.closed {
 		return 0, ErrClosed
 	}

@@ -95,7 +95,7 @@ func (g Grid) Kind() Kind {
 	}
 }
 
-// steps returns the values from the first argument up to and including the second, in increments of step.
+// steps returns the values in [from, to], in increments of step.
 func steps(from, to, step float64) []float64 {
 	var s []float64
 	for i := 0; from+step*float64(i) <= to; i++ {

@@ -1,5 +1,5 @@
-// Package instrument is the registry of measuring instruments. Tools get all instrument-specific data from here,
-// and never hard-code an instrument.
+// Package instrument is the registry of measuring instruments. Tools that work with any instrument get its
+// data from here.
 //
 // Each instrument has two packages under algorithms/ that take effect when they are imported. The internal package
 // `describe` registers what a reader of measurements needs: modules, schemas and explanations. Package `register`

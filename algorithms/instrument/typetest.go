@@ -5,9 +5,9 @@ import (
 	"io"
 )
 
-// Measure runs a module once on the exact input bytes, and also on the interpreter if the last argument is true. It is
-// called from several goroutines at once. An error ends the type test. It means that there is no result, never that
-// the module failed.
+// Measure runs a module once on the exact input bytes, and also on the interpreter if check is true. It is called from
+// several goroutines at once. An error ends the type test. It means that there is no result, never that the module
+// failed.
 type Measure func(input []byte, check bool) (Answer, error)
 
 // Answer is the outcome of one call.

@@ -10,8 +10,8 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 )
 
-// Explain lists the counts of an input, and shows the conversion of their sum for each direction. The second argument
-// is the module's output for this input. Explain returns nil if the input has no intervals to list.
+// Explain lists the counts of an input, and shows the conversion of their sum for each direction. result is the
+// module's output for this input. Explain returns nil if the input has no intervals to list.
 func Explain(input []byte, result abi.Output) *instrument.Explanation {
 	in, err := abi.DecodeInput(input)
 	if err != nil || !InRange(in.Parameters) || len(result.Values) != ValueCount {

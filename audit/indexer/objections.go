@@ -49,17 +49,16 @@ func overlap(a, b *statev1.Span) *statev1.Span {
 	return &statev1.Span{FromUnixNano: from, UntilUnixNano: until}
 }
 
-// object adds an objection to the captures in span. The last argument is the statement that causes the objection, or
-// nil.
-func (o *objector) object(about daily.Objection, kind daily.ObjectionKind, span *statev1.Span, by *stated) {
+// object adds an objection to the captures in span. cause is the statement that causes the objection, or nil.
+func (o *objector) object(about daily.Objection, kind daily.ObjectionKind, span *statev1.Span, cause *stated) {
 	about.Kind, about.From = kind, notation.Moment(span.GetFromUnixNano())
 	if until := span.GetUntilUnixNano(); until != 0 {
 		about.Until = notation.Moment(until)
 	}
-	if by != nil {
-		about.Record, about.Why = by.index, strings.Join(strings.Fields(by.why), " ")
-		if by.by != "" {
-			about.By = strings.Split(by.by, ",")
+	if cause != nil {
+		about.Record, about.Why = cause.index, strings.Join(strings.Fields(cause.why), " ")
+		if cause.by != "" {
+			about.By = strings.Split(cause.by, ",")
 		}
 	}
 	o.objected = append(o.objected, about)

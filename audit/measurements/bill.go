@@ -88,9 +88,8 @@ func (e *NoRegisterError) Error() string {
 // ErrIntervals indicates that a meter is an interval meter, whose samples ReadBill cannot add up.
 var ErrIntervals = errors.New("the meter is an interval meter: use \"lacre meter bill\"")
 
-// ReadBill reads the bill of a period, either end of which may be unbounded. The last argument names the values to
-// bill; if it is empty, all energies are billed. The error is one from Reader.Rows, a *NoRegisterError or
-// ErrIntervals.
+// ReadBill reads the bill of a period, either end of which may be unbounded. values names the values to bill; if it is
+// empty, all energies are billed. The error is one from Reader.Rows, a *NoRegisterError or ErrIntervals.
 func ReadBill(ctx context.Context, client ledgerv1.LedgerServiceClient, o Options, values []string) (*Bill, error) {
 	period := billing.Options{FromUnixNano: o.FromUnixNano, UntilUnixNano: o.UntilUnixNano, Zone: o.Zone, Values: values}
 	o.FromUnixNano, o.RequireSettled = 0, true

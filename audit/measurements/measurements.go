@@ -277,7 +277,7 @@ func (r *Reader) replacedTrees(page *ledgerv1.ListMeasuredValuesResponse) (trees
 }
 
 // settle returns an error if the signers of a valid certificate have been replaced, unless the replica proves that
-// today's ledger begins with its tree. The last argument is as in Options.
+// today's ledger begins with its tree. unconfirmed is as in Options.
 func (r *Reader) settle(ctx context.Context, counter uint64, c *tlog.Certificate, unconfirmed func(string)) error {
 	if !r.options.Trust.Replaced(c) {
 		return nil

@@ -45,9 +45,9 @@ type counters struct {
 // maxMissing limits the spans that are kept for one meter. The oldest are dropped.
 const maxMissing = 1000
 
-// take records a counter that the ledger accepted. The first argument is the meter's first counter. A gap that appears
+// take records a counter that the ledger accepted. firstCounter is the meter's first counter. A gap that appears
 // outside the period is not counted.
-func (c *counters) take(first, counter uint64, within bool) {
+func (c *counters) take(firstCounter, counter uint64, within bool) {
 	if counter <= c.newest {
 		before := c.missing.Count()
 		c.missing = c.missing.Without(measurements.Counters{{First: counter, Last: counter}})
@@ -56,7 +56,7 @@ func (c *counters) take(first, counter uint64, within bool) {
 		}
 		return
 	}
-	expected := max(c.newest+1, first)
+	expected := max(c.newest+1, firstCounter)
 	c.newest = counter
 	if !within {
 		c.begun = counter

@@ -136,7 +136,7 @@ func (r *reader) outOf(words []string, depth int) (Policy, error) {
 	return OutOf(n, of...), nil
 }
 
-// branches reads a list of the form (.., ..). The flag is false if the list's first element has already been read.
+// branches reads a list of the form (.., ..). first is false if the list's first element has already been read.
 func (r *reader) branches(depth int, first bool) (of []Policy, err error) {
 	if first && !r.take("(") {
 		return nil, r.errorf("(")

@@ -223,12 +223,12 @@ func bounds(r *Receipt, c *Contents) Bounds {
 	return b
 }
 
-// Name applies a schema's names and units to the result of a bare receipt, which has no approval. The last argument
-// describes the source of the schema. It is empty if the schema comes from the approval that the record names.
-func (s *Summary) Name(r *Receipt, names *approval.Schema, from string) {
+// Name applies a schema's names and units to the result of a bare receipt, which has no approval. origin describes the
+// source of the schema. It is empty if the schema comes from the approval that the record names.
+func (s *Summary) Name(r *Receipt, names *approval.Schema, origin string) {
 	s.Measured = names.Measured(r.Result)
 	s.CodeName = names.CodeName(r.Result.Code)
-	s.NamesFrom = from
+	s.NamesFrom = origin
 	s.Period = describePeriod(r.Measurement, names)
 	s.Considered = considered(r.Measurement, &Contents{Approval: &approval.Approval{Schema: *names}})
 	s.imported()

@@ -71,8 +71,8 @@ func (e evidenceErasure) apply(b *Block, _ *statement, ref *statev1.StatementRef
 	return nil
 }
 
-// Erases reports whether the orders for a piece require erasing it, given that it is sealed to recipient. The first
-// argument is nil if there are no orders.
+// Erases reports whether the orders for a piece require erasing it, given that it is sealed to recipient. orders is
+// nil if there are no orders.
 func Erases(orders *statev1.ErasedEvidence, recipient []byte) bool {
 	return slices.ContainsFunc(orders.GetKeys(), func(key []byte) bool { return bytes.Equal(key, recipient) })
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // walk checks one message and decodes it into the generated struct at the given address. If that address is nil, walk
-// only checks. The decoded values alias b. The last argument is the remaining budget out of maxPieces.
+// only checks. The decoded values alias b. pieces is the remaining budget out of maxPieces.
 //
 // Fields are in ascending order of number, so walk detects a repeated singular field by comparing each field with
 // the previous one. It also refuses a second member of a oneof.

@@ -68,8 +68,8 @@ func Stream(ctx context.Context, client ledgerv1.LedgerServiceClient,
 // Runs falls back on that certificate, so it never holds more than MaxUncertified blocks and the next one.
 func Runs(served iter.Seq2[*Served, error]) iter.Seq2[[]*Served, error] { return runs(served, false) }
 
-// runs is like Runs. If the flag is set, it also yields the blocks after the last certificate as a final group.
-func runs(served iter.Seq2[*Served, error], rest bool) iter.Seq2[[]*Served, error] {
+// runs is like Runs. If withUncertified is set, it also yields the blocks after the last certificate as a final group.
+func runs(served iter.Seq2[*Served, error], withUncertified bool) iter.Seq2[[]*Served, error] {
 	return func(yield func([]*Served, error) bool) {
 		var held []*Served
 		for b, err := range served {
@@ -93,7 +93,7 @@ func runs(served iter.Seq2[*Served, error], rest bool) iter.Seq2[[]*Served, erro
 			}
 			held = slices.Clone(held[end:])
 		}
-		if rest && len(held) > 0 {
+		if withUncertified && len(held) > 0 {
 			yield(held, nil)
 		}
 	}

@@ -310,8 +310,8 @@ func (f *Folder) party(party state.Party, e *envelope.Envelope) PendingParty {
 // holder names an unnamed key by the first digits of its id, as the ledger's errors and a meter's history do.
 func holder(key signature.Key) string { return fmt.Sprintf("key %.8s..", key.ID()) }
 
-// step returns the next step. The last argument lists the files whose signatures still need merging.
-func (p *Pending) step(known bool, apart []string) string {
+// step returns the next step. unmerged lists the files whose signatures still need merging.
+func (p *Pending) step(known bool, unmerged []string) string {
 	switch {
 	case p.Place == PlaceRecorded:
 		return "nothing: it is on the ledger"
@@ -319,8 +319,9 @@ func (p *Pending) step(known bool, apart []string) string {
 		return fmt.Sprintf("another statement came first: draft it again with \"lacre statement redraft %s\"", p.Files[0])
 	case !known:
 		return "give the network with --network or --genesis to find out who must sign"
-	case len(apart) > 0:
-		return fmt.Sprintf("merge the signatures with \"lacre statement merge %s --out FILE\"", strings.Join(apart, " "))
+	case len(unmerged) > 0:
+		return fmt.Sprintf("merge the signatures with \"lacre statement merge %s --out FILE\"",
+			strings.Join(unmerged, " "))
 	case p.Missing > 0:
 		return fmt.Sprintf("sign it with \"lacre statement sign %s --key KEY\"", p.Files[0])
 	}

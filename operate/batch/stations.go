@@ -119,7 +119,7 @@ func (s *stations) confirmed(l *line) (key *curve.Key) {
 	return key
 }
 
-// values returns the parameters of a line's module. The last argument holds the meter's current parameters.
+// values returns the parameters of a line's module. before holds the meter's current parameters.
 func (s *stations) values(l *line, schema *approval.Schema, before []approval.Value) []int64 {
 	if !takesStationKey(*schema) {
 		if l.has(stationKey) {

@@ -20,9 +20,9 @@ type Short struct {
 
 // Shortened returns the verifications that end early and have no successor at their end. This happens when a later
 // verification cut one short, and a correction then removed or moved the later one. The state does not keep the
-// original end, so only a correction with the original dates restores it. The first argument is the state of the meter
-// after the correction.
-func Shortened(after *statev1.Meter, stated []receipt.Stated, correction *recordv1.Correction) ([]Short, error) {
+// original end, so only a correction with the original dates restores it. corrected is the state of the meter after
+// the correction.
+func Shortened(corrected *statev1.Meter, stated []receipt.Stated, correction *recordv1.Correction) ([]Short, error) {
 	type given struct {
 		by     digest.Digest
 		number uint64
@@ -61,7 +61,7 @@ func Shortened(after *statev1.Meter, stated []receipt.Stated, correction *record
 		return nil, err
 	}
 	var list []Short
-	spans := after.GetVerifications()
+	spans := corrected.GetVerifications()
 	for i, span := range spans {
 		at := slices.IndexFunc(all, func(g given) bool {
 			return g.right != nil && g.right.GetValidFromUnixNano() == span.GetFromUnixNano()

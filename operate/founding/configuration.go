@@ -20,9 +20,9 @@ import (
 )
 
 // config returns a node's configuration: a *replica.Config or the equivalent for another service. Paths are relative
-// to the configuration file, so that the directory can be copied or moved and the node started from anywhere. If the
-// last argument is true, the configuration includes the keys of the peers. A node that joins later needs them, because
-// its ledger initially has only the nodes of the genesis file.
+// to the configuration file, so that the directory can be copied or moved and the node started from anywhere. If
+// pinned is true, the configuration includes the keys of the peers. A node that joins later needs them, because its
+// ledger initially has only the nodes of the genesis file.
 func (b *Book) config(n Node, operator admin.Config, pinned bool) (any, error) {
 	at := func(name string) string { return config.Here + "/" + name }
 	server := rpcserver.Config{Listen: listenAt(n.Address)}

@@ -16,18 +16,18 @@ import (
 	"github.com/lacre-metrology/lacre/operate/signedfile"
 )
 
-// Sign signs the configuration and the registrations of the organisation whose root key is root. If the last argument
-// is not nil, it is that organisation's member file, and the draft's entry must match it exactly.
+// Sign signs the configuration and the registrations of the organisation whose root key is root. If memberFile is not
+// nil, it is that organisation's member file, and the draft's entry must match it exactly.
 //
 // The returned file has one DSSE envelope per line.
-func Sign(d *Draft, root crypto.Signer, own []byte) (organisation string, file []byte, err error) {
+func Sign(d *Draft, root crypto.Signer, memberFile []byte) (organisation string, file []byte, err error) {
 	m := d.memberOf(root.Public())
 	if m == nil {
 		return "", nil, fmt.Errorf("the key is not the root key of any organisation in the draft (%s)",
 			strings.Join(d.organisations(), ", "))
 	}
-	if own != nil {
-		if err := d.hasEntry(m.Organisation, own); err != nil {
+	if memberFile != nil {
+		if err := d.hasEntry(m.Organisation, memberFile); err != nil {
 			return "", nil, err
 		}
 	}

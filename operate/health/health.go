@@ -246,8 +246,8 @@ func (a *Answer) endorsement(approvals []Approval) (working int, unknown bool) {
 }
 
 // gateways assesses whether meters can send. Losing one gateway stops nothing, because meters keep their samples and
-// any gateway accepts them. The second argument is true if the state of the replicas already explains why a gateway
-// sees no blocks being certified.
+// any gateway accepts them. uncertified is true if the state of the replicas already explains why a gateway sees no
+// blocks being certified.
 func (a *Answer) gateways(all []Gateway, uncertified bool) (stopped bool) {
 	var silent, short, cutOff []string
 	for _, g := range all {

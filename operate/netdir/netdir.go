@@ -61,9 +61,8 @@ func (n *Network) MeterDir(id string) string { return filepath.Join(n.Dir, "mete
 // TrustPath is the file of the trust bundle.
 func (n *Network) TrustPath() string { return filepath.Join(n.Dir, founding.TrustFile) }
 
-// Dial connects to a node, with its TLS key pinned. The second argument is the caller's identity, or nil to connect
-// anonymously.
-func (n *Network) Dial(id string, as *identity.Node) (*grpc.ClientConn, error) {
+// Dial connects to a node, with its TLS key pinned. caller is the caller's identity, or nil to connect anonymously.
+func (n *Network) Dial(id string, caller *identity.Node) (*grpc.ClientConn, error) {
 	node, err := n.Node(id)
 	if err != nil {
 		return nil, err
@@ -73,7 +72,11 @@ func (n *Network) Dial(id string, as *identity.Node) (*grpc.ClientConn, error) {
 		return nil, err
 	}
 	return rpcclient.Dial(node.Address,
-		rpcclient.Options{Node: as, Server: identity.Pin(identity.SPKI(spki)), Logger: slog.New(slog.DiscardHandler)})
+		rpcclient.Options{
+			Node:   caller,
+			Server: identity.Pin(identity.SPKI(spki)),
+			Logger: slog.New(slog.DiscardHandler),
+		})
 }
 
 // NodeIdentity returns a node's TLS identity, for tools that act as that node.

@@ -42,8 +42,8 @@ func TextBy(e *envelope.Envelope, schemas Schemas) (string, error) { return Text
 // Computing returns the module that computes a meter's results, or the zero digest if it is unknown.
 type Computing func(meter string) digest.Digest
 
-// TextOf is like TextBy but formats the results of a revealed test using the schema of each meter's module. If the
-// last argument is nil, the results are shown as plain numbers.
+// TextOf is like TextBy but formats the results of a revealed test using the schema of each meter's module. If
+// computing is nil, the results are shown as plain numbers.
 func TextOf(e *envelope.Envelope, schemas Schemas, computing Computing) (string, error) {
 	var b strings.Builder
 	if e.PayloadType == record.TypeApproval {

@@ -79,22 +79,22 @@ func (r *Verification) CheckManufacturer(e *envelope.Envelope, terms *approval.A
 }
 
 // CheckSigners checks that all parties required by a configuration have signed. The basis is nil if no configuration
-// is known. If the configuration refuses the statement regardless of its signers, the last argument is the resulting
+// is known. If the configuration refuses the statement regardless of its signers, refusal is the resulting
 // *signers.RefusedError; otherwise it is nil.
-func (r *Verification) CheckSigners(e *envelope.Envelope, by *signers.Basis, refused error) error {
+func (r *Verification) CheckSigners(e *envelope.Envelope, by *signers.Basis, refusal error) error {
 	const body = "notified body"
 	var old *signers.OldBasisError
 	switch why := (*signers.RefusedError)(nil); {
-	case errors.As(refused, &old) && reason.Of(refused) == reason.NotAuthorised:
+	case errors.As(refusal, &old) && reason.Of(refusal) == reason.NotAuthorised:
 		r.Add(body, receipt.Undecidable,
 			"%v according to the known configuration; a newer configuration might allow it: add --online to read the "+
-				"current one from the ledger", refused)
+				"current one from the ledger", refusal)
 		return nil
-	case errors.As(refused, &why):
-		r.Add(body, receipt.Refuted, "%v", refused)
+	case errors.As(refusal, &why):
+		r.Add(body, receipt.Refuted, "%v", refusal)
 		return nil
-	case refused != nil:
-		return refused
+	case refusal != nil:
+		return refusal
 	case by == nil:
 		r.Add(body, receipt.Undecidable, "its keys are unknown: give the network's genesis with --network or --genesis")
 		return nil
@@ -107,14 +107,14 @@ func (r *Verification) CheckSigners(e *envelope.Envelope, by *signers.Basis, ref
 	return nil
 }
 
-// CheckParties checks that all parties have signed. The second argument names the configuration that requires them.
-func (r *Verification) CheckParties(parties []state.Party, by string) {
+// CheckParties checks that all parties have signed. basis names the configuration that requires them.
+func (r *Verification) CheckParties(parties []state.Party, basis string) {
 	for _, p := range parties {
 		verdict := receipt.Verified
 		if p.Missing > 0 {
 			verdict = receipt.Refuted
 		}
-		r.Add(p.Who, verdict, "%d valid signatures, %d missing; checked against %s", p.Signed, p.Missing, by)
+		r.Add(p.Who, verdict, "%d valid signatures, %d missing; checked against %s", p.Signed, p.Missing, basis)
 	}
 }
 

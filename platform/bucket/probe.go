@@ -29,8 +29,8 @@ const (
 )
 
 // Probe writes an object, reads it back and erases it, so that an unusable store is detected at startup. The error
-// names the cause and its remedy. Set the last argument if the caller promises to erase what it stores. Probe then
-// returns ErrRetained for a store that retains objects, and does so before writing if the store's settings reveal the
+// names the cause and its remedy. Set erases if the caller promises to erase what it stores. Probe then returns
+// ErrRetained for a store that retains objects, and does so before writing if the store's settings reveal the
 // retention. If that argument is false, the probe object may be left behind.
 func Probe(ctx context.Context, s Store, erases bool) error {
 	ctx, cancel := context.WithTimeout(ctx, probeWithin)

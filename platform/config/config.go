@@ -29,15 +29,15 @@ type Validator interface {
 	Validate() error
 }
 
-// Load reads the file at path into the struct that the last argument points to, overwriting only the fields that the
-// file sets. It validates the result and expands Here in paths to the file's directory. The file never contains
-// secrets, only their paths.
-func Load(path string, into any) error {
+// Load reads the file at path into the struct that target points to, overwriting only the fields that the file sets.
+// It validates the result and expands Here in paths to the file's directory. The file never contains secrets, only
+// their paths.
+func Load(path string, target any) error {
 	content, err := Read(path)
 	if err != nil {
 		return err
 	}
-	if err := DecodeAt(path, content, into); err != nil {
+	if err := DecodeAt(path, content, target); err != nil {
 		return fmt.Errorf("configuration %s: %w", path, err)
 	}
 	return nil

@@ -30,9 +30,9 @@ func (e *LockedError) Error() string {
 	return fmt.Sprintf("data directory %s is in use by %s", e.Dir, e.Holder)
 }
 
-// LockDir takes the exclusive lock on dir, which must exist, without waiting. The second argument describes this
-// process in the error that later callers get, such as "ledger replica r1"; LockDir adds the process id. The error is
-// a *LockedError if the directory is already locked, even by this process.
+// LockDir takes the exclusive lock on dir, which must exist, without waiting. holder describes this process in the
+// error that later callers get, such as "ledger replica r1"; LockDir adds the process id. The error is a *LockedError
+// if the directory is already locked, even by this process.
 func LockDir(dir, holder string) (*Lock, error) {
 	path := filepath.Join(dir, LockName)
 	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)

@@ -34,7 +34,7 @@ type contact struct {
 	client     ledgerv1.LedgerServiceClient
 
 	unreachable atomic.Bool // the replica failed to respond
-	owes        atomic.Bool // a response to a submission was late, and none has arrived since
+	overdue     atomic.Bool // a response to a submission was late, and none has arrived since
 	probing     atomic.Bool // a status probe is in flight
 	ended       sync.Once   // closes the connection once
 	roundTrip   roundtrip.Estimate

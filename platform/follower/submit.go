@@ -66,12 +66,13 @@ func (f *Follower) SubmitChecked(ctx context.Context, request *ledgerv1.SubmitRe
 	first := replicas.first()
 	order := f.order(replicas, first)
 	answers := make(chan answer, len(order))
-	doubts := make(chan int, len(order))
+	unreachable := make(chan int, len(order))
 	late := make(chan int, len(order))
-	anywhere := f.anywhere()
-	judged, maxFaulty := anywhere, f.maxFaulty(len(replicas.list))
+	anyReplicaAccepts := f.anyReplicaAccepts()
+	mustCheck := anyReplicaAccepts
+	maxFaulty := f.maxFaulty(len(replicas.list))
 	asked := 0
-	open := 0
+	inFlight := 0
 	passed := make(map[int]bool)
 	ask := func() {
 		if asked == len(order) {
@@ -79,12 +80,12 @@ func (f *Follower) SubmitChecked(ctx context.Context, request *ledgerv1.SubmitRe
 		}
 		at := order[asked]
 		asked++
-		open++
-		if anywhere {
+		inFlight++
+		if anyReplicaAccepts {
 			due := max(replicas.list[at].atLeast(f.late, lateTrips)+allowance(request), lateTimes*time.Duration(f.took.Load()))
 			time.AfterFunc(due, func() { late <- at }) // buffered, never blocks
 		}
-		go f.ask(ctx, at, replicas.list[at], request, answers, doubts)
+		go f.ask(ctx, at, replicas.list[at], request, answers, unreachable)
 	}
 	var failures []error
 	pass := func(at int, why error) { // moves on to the next replica, once for each
@@ -98,30 +99,32 @@ func (f *Follower) SubmitChecked(ctx context.Context, request *ledgerv1.SubmitRe
 	// does not wait for an unreachable replica, even if it is the last one. If all the others know no leader, the last
 	// one is most likely the old leader, and its successor would be elected while it was being probed.
 	leaderless := false
-	var enough <-chan time.Time // nil until only the last replica is pending
-	for ask(); open > 0 && len(passed) < len(order); {
-		if enough == nil && leaderless && len(passed) == len(order)-1 {
-			enough = time.After(replicas.list[order[len(order)-1]].atLeast(f.doubt, doubtTrips))
+	var lastReplicaTimeout <-chan time.Time // nil until only the last replica is pending
+	ask()
+	for inFlight > 0 && len(passed) < len(order) {
+		if lastReplicaTimeout == nil && leaderless && len(passed) == len(order)-1 {
+			lastReplicaTimeout = time.After(replicas.list[order[len(order)-1]].atLeast(f.doubt, doubtTrips))
 		}
 		select {
-		case at := <-doubts:
+		case at := <-unreachable:
 			pass(at, errGone)
 		case at := <-late:
 			if !passed[at] {
-				replicas.list[at].owes.Store(true)
+				replicas.list[at].overdue.Store(true)
 				ask()
 			}
-		case <-enough:
+		case <-lastReplicaTimeout:
 			last := order[len(order)-1]
 			go f.seek(replicas.list[last]) //nolint:gosec // it outlives the submission, for the next caller.
 			pass(last, errGone)
 		case a := <-answers:
-			open--
+			inFlight--
 			if a.err == nil {
-				replicas.list[a.at].owes.Store(false)
+				replicas.list[a.at].overdue.Store(false)
 			}
-			judged = judged || outcome.Refuses(request, a.response) // stays set: others may contradict the refusal
-			if a.err == nil && judged {
+			// mustCheck stays set, because other replicas may contradict the refusal.
+			mustCheck = mustCheck || outcome.Refuses(request, a.response)
+			if a.err == nil && mustCheck {
 				if err := check(replicas.list[a.at].endpoint.Address, a.response, maxFaulty); err != nil {
 					pass(a.at, err)
 					continue
@@ -139,7 +142,7 @@ func (f *Follower) SubmitChecked(ctx context.Context, request *ledgerv1.SubmitRe
 				leaderless = leaderless || why == reason.NotLeader
 				pass(a.at, a.err)
 			default:
-				if !judged {
+				if !mustCheck {
 					return nil, a.err // this is the leader's decision, so other replicas would return it too
 				}
 				pass(a.at, a.err)
@@ -154,8 +157,9 @@ func allowance(request *ledgerv1.SubmitRequest) time.Duration {
 	return time.Duration(len(request.GetStatements())) * perStatement
 }
 
-// anywhere reports whether every replica accepts submissions itself. Over Raft they all forward them to the leader.
-func (f *Follower) anywhere() bool {
+// anyReplicaAccepts reports whether every replica accepts submissions itself. Over Raft they all forward them to the
+// leader.
+func (f *Follower) anyReplicaAccepts() bool {
 	s, err := f.Snapshot()
 	return err == nil && s.Config().Message.GetOrdering() == recordv1.Ordering_ORDERING_BFT
 }
@@ -209,7 +213,7 @@ func (f *Follower) order(replicas *replicas, first int) []int {
 		switch c := replicas.list[at]; {
 		case c.unreachable.Load():
 			go f.seek(c)
-		case c.owes.Load():
+		case c.overdue.Load():
 			owing = append(owing, at)
 		default:
 			here = append(here, at)
@@ -234,12 +238,12 @@ func (f *Follower) seek(c *contact) {
 // ask sends a submission to one replica. If the replica seems unreachable before it responds, ask sends the replica's
 // index on the second channel (doubts).
 func (f *Follower) ask(ctx context.Context, at int, c *contact, request *ledgerv1.SubmitRequest,
-	answers chan<- answer, doubts chan<- int) {
+	answers chan<- answer, unreachable chan<- int) {
 	ctx, cancel := context.WithTimeout(ctx, f.patience+allowance(request))
 	defer cancel()
 	go func() {
 		if f.lost(ctx, c) {
-			doubts <- at // buffered for one send per replica
+			unreachable <- at // buffered for one send per replica
 		}
 	}()
 	began := time.Now()

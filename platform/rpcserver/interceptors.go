@@ -206,7 +206,7 @@ func callerFields(ctx context.Context) logging.Fields {
 }
 
 // Overloaded returns the error for a handler whose queue is full: RESOURCE_EXHAUSTED with the delay after which the
-// caller may retry. The first argument names the queue and its limit, such as "proposals, 256 of 256".
+// caller may retry. queue names the queue and its limit, such as "proposals, 256 of 256".
 func Overloaded(queue string, retryAfter time.Duration) error {
 	return rpcerror.With(reason.New(reason.Overloaded, "queue full: %s", queue), rpcerror.RetryAfter(retryAfter))
 }

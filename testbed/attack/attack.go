@@ -88,7 +88,7 @@ func succeeded(format string, args ...any) error {
 // that a scenario could not be run.
 func Run(ctx context.Context, of *instrument.Instrument, dir string, scenarios []Scenario,
 	report func(Result)) (err error) {
-	s, err := raise(ctx, of, dir)
+	s, err := startStage(ctx, of, dir)
 	if err != nil {
 		return fmt.Errorf("set up the network: %w", err)
 	}

@@ -42,7 +42,7 @@ var hostileBody = Scenario{
 		}); err != nil {
 			return "", err
 		}
-		s, err := raise(ctx, shared.of, dir)
+		s, err := startStage(ctx, shared.of, dir)
 		if err != nil {
 			return "", err
 		}

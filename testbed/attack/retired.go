@@ -43,7 +43,7 @@ var retiredKeys = Scenario{
 	Answer: "offline the receipt is not confirmed, and today's ledger refutes it; renewal settles the genuine one",
 	Record: "the configuration that retired the keys", after: true,
 	run: func(ctx context.Context, shared *stage) (seen string, err error) {
-		s, err := raise(ctx, shared.of, filepath.Join(shared.network.Dir, "retired-keys"))
+		s, err := startStage(ctx, shared.of, filepath.Join(shared.network.Dir, "retired-keys"))
 		if err != nil {
 			return "", err
 		}

@@ -46,9 +46,9 @@ type stage struct {
 	stop        func() error                // stops the network and closes the connections; idempotent
 }
 
-// raise founds a network in dir, starts it, and records an approval of the module under a policy that requires two of
-// three endorsing organisations.
-func raise(ctx context.Context, of *instrument.Instrument, dir string) (s *stage, err error) {
+// startStage founds a network in dir, starts it, and records an approval of the module under a policy that requires
+// two of three endorsing organisations.
+func startStage(ctx context.Context, of *instrument.Instrument, dir string) (s *stage, err error) {
 	s = &stage{of: of, module: of.Current().Digest}
 	if s.network, _, err = devnet.LoadOrCreate(dir, time.Now()); err != nil {
 		return nil, err
@@ -115,12 +115,12 @@ func (s *stage) dial(node string, as *identity.Node) (*grpc.ClientConn, error) {
 	return connection, err
 }
 
-// node connects to a node with another node's identity, or anonymously if the second argument is "".
-func (s *stage) node(node, as string) (*grpc.ClientConn, error) {
+// node connects to a node with another node's identity, or anonymously if caller is "".
+func (s *stage) node(node, caller string) (*grpc.ClientConn, error) {
 	var own *identity.Node
-	if as != "" {
+	if caller != "" {
 		var err error
-		if own, err = s.network.NodeIdentity(as); err != nil {
+		if own, err = s.network.NodeIdentity(caller); err != nil {
 			return nil, err
 		}
 	}

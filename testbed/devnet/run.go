@@ -119,7 +119,7 @@ func (n *Network) open(ctx context.Context, node Node, log *slog.Logger) (servic
 		if err != nil {
 			return nil, err
 		}
-		return &kept{opened, c, log}, nil
+		return &restartingReplica{opened, c, log}, nil
 	case recordv1.Role_ROLE_ENDORSER:
 		var c compute.Config
 		if err := config.Load(path, &c); err != nil {
@@ -142,14 +142,15 @@ func (n *Network) open(ctx context.Context, node Node, log *slog.Logger) (servic
 	return nil, fmt.Errorf("role %v has no service", node.Role)
 }
 
-// kept is a replica that is reopened if the others continue without it, which can happen on a busy machine.
-type kept struct {
+// restartingReplica is a replica that is reopened if the others continue without it, which can happen on a busy
+// machine.
+type restartingReplica struct {
 	*ledger.Service
 	config replica.Config
 	log    *slog.Logger
 }
 
-func (k *kept) Run(ctx context.Context) error {
+func (k *restartingReplica) Run(ctx context.Context) error {
 	return ledger.Continue(ctx, k.Service, k.config, func(func(replica.Config) error) {}, k.log)
 }
 
@@ -158,10 +159,9 @@ func (n *Network) WaitReady(ctx context.Context, ids ...string) error {
 	return n.directory().WaitReady(ctx, ids...)
 }
 
-// Dial connects to a node, with its TLS key pinned. The second argument is the caller's identity, or nil to connect
-// anonymously.
-func (n *Network) Dial(id string, as *identity.Node) (*grpc.ClientConn, error) {
-	return n.directory().Dial(id, as)
+// Dial connects to a node, with its TLS key pinned. caller is the caller's identity, or nil to connect anonymously.
+func (n *Network) Dial(id string, caller *identity.Node) (*grpc.ClientConn, error) {
+	return n.directory().Dial(id, caller)
 }
 
 // NodeIdentity returns a node's TLS identity, for tools that act as that node.

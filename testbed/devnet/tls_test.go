@@ -13,9 +13,8 @@ import (
 	"github.com/lacre-metrology/lacre/internal/testshort"
 )
 
-// Somebody else's TLS library that cannot check Ed25519 connects to every kind of node, and trusts one file of the
-// node's organisation for it. One that can sees the registered key, as our own clients do, which have it pinned, and
-// trusts the same file.
+// A third-party TLS library connects to every kind of node by trusting one file of the node's organisation, whether
+// or not the library supports Ed25519. With Ed25519 it sees the registered key, which Lacre's own clients pin.
 func TestAnyTLSLibraryConnects(t *testing.T) {
 	testshort.StartsProcesses(t)
 	testneed.Packages(t, "openssl")

@@ -27,18 +27,18 @@ type outage struct {
 	until time.Time // zero while it lasts
 }
 
-// begin records the start of an outage of a node, or of the link between two. The first argument identifies the cause.
-// A second call with the same cause has no effect.
-func (o *outages) begin(by any, nodes ...string) {
+// begin records the start of an outage of a node, or of the link between two. cause identifies the cause. A second
+// call with the same cause has no effect.
+func (o *outages) begin(cause any, nodes ...string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if _, lasts := o.open[by]; lasts {
+	if _, lasts := o.open[cause]; lasts {
 		return
 	}
 	if o.open == nil {
 		o.open = make(map[any]int)
 	}
-	o.open[by] = len(o.list)
+	o.open[cause] = len(o.list)
 	o.list = append(o.list, outage{nodes: nodes, from: time.Now()})
 }
 

@@ -91,9 +91,9 @@ type ledgerFound struct {
 }
 
 // inspect reads and compares the stopped replicas' disks. It rehashes every byte, and checks that all blocks are
-// identical, that no counter appears twice, and that no two certificates of the same size have different roots. If the
-// last argument is true, it ignores blocks above a disk's newest certificate, because after a recovery by root keys a
-// lost replica may have different ones.
+// identical, that no counter appears twice, and that no two certificates of the same size have different roots. If
+// certified is true, it ignores blocks above a disk's newest certificate, because after a recovery by root keys a lost
+// replica may have different ones.
 func (n *network) inspect(ctx context.Context, good []string, certified bool) (_ *ledgerFound, _ []string, err error) {
 	var problems []string
 	report := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }

@@ -258,7 +258,7 @@ func codes(all ...map[string]int) []string {
 }
 
 // refusalPlot stacks refusals by cause against speed, separately for one-sample errors below 3 % and for those of 3 %
-// or more. The last argument (bounded) means that the total of refusals has a bound.
+// or more. bounded means that the total of refusals has a bound.
 func refusalPlot(g campaign.GridReport, c campaign.Grid, bounded bool) string {
 	const left, top, width, height = 60.0, 54.0, 480.0, 220.0
 	names := codes(g.Bounded.Refused, g.Beyond.Refused)

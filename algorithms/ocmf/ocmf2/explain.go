@@ -9,8 +9,8 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 )
 
-// Explain shows the text of an input and the subtraction for each direction. The second argument is the output of
-// either module version for this input. Explain returns nil for a malformed input or a failed execution.
+// Explain shows the text of an input and the subtraction for each direction. result is the output of either module
+// version for this input. Explain returns nil for a malformed input or a failed execution.
 func Explain(input []byte, result abi.Output) *instrument.Explanation {
 	v := result.Values
 	if result.Code == MalformedInput || len(v) <= ValueSignatures || len(input) < abi.InputSize(0, 0, 0) {

@@ -120,7 +120,7 @@ func (t *Table) header(isKey func(column) bool) int {
 	return first
 }
 
-// layout finds the header and the key column. The last argument lists the pairings that the measurements allow.
+// layout finds the header and the key column. ways lists the pairings that the measurements allow.
 func (t *Table) layout(o *Options, ways ...Pairing) (*layout, error) {
 	switch {
 	case o.By != "" && !slices.Contains(ways, o.By):

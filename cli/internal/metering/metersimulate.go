@@ -111,7 +111,7 @@ func simulators() string {
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
-// simulated returns the nth simulated recording of a meter. The second argument places the recording in time.
+// simulated returns the nth simulated recording of a meter. place places the recording in time.
 func simulated(m *meter.Registration, place instrument.Conditions, values []float64, fault string, severity float64,
 	rng *rand.Rand, n int) (SentSample, [][]int16, error) {
 	i, c, err := simulate.Simulator(m)

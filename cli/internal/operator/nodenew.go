@@ -138,15 +138,15 @@ func runNodeNew(ctx context.Context, a *base.App, order *nodeNew, dir string) er
 }
 
 // update brings the directory up to date before any key is made. It returns the replaced nodes that the address book
-// still lists. The last argument is the id of the first new node.
-func (order *nodeNew) update(ctx context.Context, a *base.App, dir, first string) (listed []string, err error) {
+// still lists. firstID is the id of the first new node.
+func (order *nodeNew) update(ctx context.Context, a *base.App, dir, firstID string) (listed []string, err error) {
 	book, err := founding.ReadBook(dir)
 	if errors.Is(err, fs.ErrNotExist) && len(order.learn) == 0 {
 		return order.replaces, nil // Equip checks them against --network
 	} else if err != nil {
 		return nil, err
 	}
-	_, unmade := book.Node(first)
+	_, unmade := book.Node(firstID)
 	if len(order.learn) > 0 {
 		l := learning{from: base.Target{Dir: dir}, gone: order.replaces}
 		_, err := l.learn(ctx, a, order.learn)

@@ -87,8 +87,8 @@ func (d *Drafting) Flags(c *cobra.Command) {
 	d.flags(c, "digest of the genesis configuration; needed without a network directory")
 }
 
-// OfflineFlags is like Flags for a statement that can be drafted offline. The last arguments are the kind of its
-// subject and the default of --sequence.
+// OfflineFlags is like Flags for a statement that can be drafted offline. subject is the kind of its subject, and
+// sequence is the default of --sequence.
 func (d *Drafting) OfflineFlags(c *cobra.Command, subject string, sequence uint64) {
 	d.flags(c, "network id (digest of the genesis configuration), for drafting offline")
 	d.offline = true

@@ -60,11 +60,11 @@ func (s *Server) admitAll(caller identity.Peer, rawVectors bool) error {
 		"notice code", describeCaller(caller))
 }
 
-// Entries returns an error unless the holder of a TLS key may read the leaves in tiles. The last argument is false for
-// a caller without a key.
-func (s *Server) Entries(registry identity.Registry, spki identity.SPKI, shown bool) error {
+// Entries returns an error unless the holder of a TLS key may read the leaves in tiles. hasKey is false for a caller
+// without a key.
+func (s *Server) Entries(registry identity.Registry, spki identity.SPKI, hasKey bool) error {
 	caller := identity.Peer{Role: identity.RolePublic}
-	if shown {
+	if hasKey {
 		if known, ok := registry.Role(spki); ok {
 			caller = known
 		}

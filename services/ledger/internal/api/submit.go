@@ -257,8 +257,8 @@ func (s *Server) dryRun(submissions []*state.Submission) (outcomes []state.Outco
 	return outcomes, head.Height, true
 }
 
-// respond waits until a block is certified, and returns the outcome of each record as of that block. The last argument
-// indicates that the block was made for this call.
+// respond waits until a block is certified, and returns the outcome of each record as of that block. fresh indicates
+// that the block was made for this call.
 func (s *Server) respond(ctx context.Context, request *ledgerv1.SubmitRequest, outcomes []state.Outcome,
 	found []recalled, height uint64, fresh bool) (_ *ledgerv1.SubmitResponse, err error) {
 	begun := time.Now()

@@ -86,8 +86,8 @@ func NewCollector(self string, newest Certified, ledger Ledger, verifier signatu
 	return c
 }
 
-// Applied records that this replica committed a block. The second argument is its cosignature, or nil while it is not
-// allowed to sign. Heights must ascend.
+// Applied records that this replica committed a block. own is its cosignature, or nil while it is not allowed to sign.
+// Heights must ascend.
 func (c *Collector) Applied(block state.BlockRef, own *Signed) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

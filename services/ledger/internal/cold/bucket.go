@@ -72,8 +72,8 @@ func open(location string, openStore func(string) (bucket.Store, error)) (*Bucke
 var isObject = regexp.MustCompile(`^[0-9]{10}-`).MatchString
 
 // Check removes the remains of uploads that a crash interrupted, then writes a probe, reads it back and deletes it.
-// Only the replica that owns the storage calls it. If the flag is set, the replica needs to delete objects
-// permanently, and Check returns bucket.ErrRetained for a bucket that cannot.
+// Only the replica that owns the storage calls it. If deletes is set, the replica needs to delete objects permanently,
+// and Check returns bucket.ErrRetained for a bucket that cannot.
 func (b *Bucket) Check(ctx context.Context, deletes bool) error {
 	if err := errors.Join(b.in.Tidy(isObject), bucket.Probe(ctx, b.in, deletes)); err != nil {
 		return fmt.Errorf("cold storage %s: %w", b.in.Where(""), err)

@@ -43,10 +43,10 @@ type Machine struct {
 	hang      func(error)                          // ends the process; may be nil
 	log       *slog.Logger
 
-	building sync.Mutex  // held while a batch is built and committed
-	tree     *tlog.Range // owned by the apply goroutine
-	restored restoring   // owned by the apply goroutine
-	cosigns  membership  // owned by the apply goroutine
+	building sync.Mutex    // held while a batch is built and committed
+	tree     *tlog.Range   // owned by the apply goroutine
+	restored restoreMarker // owned by the apply goroutine
+	cosigns  membership    // owned by the apply goroutine
 
 	// These fields concern fetched blocks and are owned by the apply goroutine. Blocks below expiredBelow may lack raw
 	// vectors, under an expiry decision that is in the local state or that a peer has proven. wantWhole is set while
@@ -106,7 +106,7 @@ func New(c Config) (*Machine, error) {
 	m := &Machine{store: c.Store, cache: c.Cache, collector: c.Collector, signer: c.Signer,
 		publish: c.Publish, fetch: c.Fetch, committed: c.Committed, hang: c.Hang, log: c.Log, tree: tree}
 	m.visible.Store(head.Height)
-	if m.restored, err = openRestoring(c.Dir); err != nil {
+	if m.restored, err = openRestoreMarker(c.Dir); err != nil {
 		return nil, err
 	}
 	if !m.Restoring() {

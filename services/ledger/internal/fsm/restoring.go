@@ -18,16 +18,16 @@ func RestoringFile(dir string) string { return filepath.Join(dir, "restoring") }
 // errRestored is the result for an entry whose effects came with a restoration.
 var errRestored = errors.New("the entry's block was fetched from another replica")
 
-// restoring records on disk that the blocks up to a pointer are being fetched. Those blocks hold the effects of
+// restoreMarker records on disk that the blocks up to a pointer are being fetched. Those blocks hold the effects of
 // entries that the applied index does not cover yet. If the restoration is interrupted and the log delivers those
 // entries after all, they must not be applied a second time (rule R4).
-type restoring struct {
+type restoreMarker struct {
 	path string
 	pointer
 }
 
-func openRestoring(dir string) (restoring, error) {
-	r := restoring{path: RestoringFile(dir)}
+func openRestoreMarker(dir string) (restoreMarker, error) {
+	r := restoreMarker{path: RestoringFile(dir)}
 	b, err := os.ReadFile(r.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return r, nil
@@ -42,7 +42,7 @@ func openRestoring(dir string) (restoring, error) {
 }
 
 // begin durably records the start of a restoration.
-func (r *restoring) begin(p pointer) error {
+func (r *restoreMarker) begin(p pointer) error {
 	if p.applied <= r.applied {
 		return nil
 	}
@@ -54,7 +54,7 @@ func (r *restoring) begin(p pointer) error {
 }
 
 // end removes the record once the restoration's entries count as applied.
-func (r *restoring) end(applied uint64) error {
+func (r *restoreMarker) end(applied uint64) error {
 	if r.applied == 0 || applied < r.applied {
 		return nil
 	}
@@ -80,6 +80,6 @@ func NoteRestored(dir string, head state.BlockRef, applied uint64) error {
 
 // Unfinished reports whether a data directory holds blocks whose entries its store does not count as applied.
 func Unfinished(dir string, applied uint64) (bool, error) {
-	r, err := openRestoring(dir)
+	r, err := openRestoreMarker(dir)
 	return r.applied > applied, err
 }

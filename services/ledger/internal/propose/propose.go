@@ -140,9 +140,9 @@ func NewCutter(order Order, certificates Certificates, head func() Head, log *sl
 }
 
 // Submit queues a submission and waits until its block is applied here. The caller must still wait for the certificate
-// (rule C3). If the last argument is set, the submission is alone in its proposal, as a configuration must be (rule
-// C6). Submit fails with OVERLOADED and a retry delay, with NOT_LEADER, or with NOT_CERTIFIED if the outcome is
-// unknown. In the last case the caller may resubmit, because records are idempotent.
+// (rule C3). If separate is set, the submission is alone in its proposal, as a configuration must be (rule C6). Submit
+// fails with OVERLOADED and a retry delay, with NOT_LEADER, or with NOT_CERTIFIED if the outcome is unknown. In the
+// last case the caller may resubmit, because records are idempotent.
 func (c *Cutter) Submit(ctx context.Context, submission *replicav1.Submission, separate bool) (Result, error) {
 	return c.SubmitAll(ctx, []*replicav1.Submission{submission}, separate)
 }

@@ -98,8 +98,8 @@ func (o *coldObject) ReadAt(b []byte, offset int64) (int, error) {
 }
 
 // MoveCold moves the raw vectors of one packed segment to cold storage. It takes the oldest segment whose raw vectors
-// are still local, provided that all its blocks are older than the given age, in ledger time. The last argument paces
-// the work. The blocks that Open re-hashes are never moved.
+// are still local, provided that all its blocks are older than the given age, in ledger time. rest paces the work. The
+// blocks that Open re-hashes are never moved.
 //
 // MoveCold reads the object back and compares it, then commits the transaction that records the move, and only then
 // removes the file. A failure before that transaction leaves the store unchanged. Errors are as in Pack.

@@ -110,7 +110,7 @@ func (s *reader) tile(tile uint64) (*coldTile, error) {
 			return nil, tableColdKept.damage(number(tile), err.Error())
 		}
 	} else if t, err = s.fetchTile(context.Background(), row); err != nil {
-		return nil, s.survive(row, err)
+		return nil, s.noteDamage(row, err)
 	}
 	s.tiles.mu.Lock()
 	defer s.tiles.mu.Unlock()
@@ -118,8 +118,8 @@ func (s *reader) tile(tile uint64) (*coldTile, error) {
 	return t, nil
 }
 
-// survive converts an error of fetchTile as described at tile.
-func (s *reader) survive(row *tileRow, err error) error {
+// noteDamage converts an error of fetchTile as described at tile.
+func (s *reader) noteDamage(row *tileRow, err error) error {
 	lost, ok := errors.AsType[*DataLossError](err)
 	if !ok || !s.options.writable {
 		return err

@@ -63,7 +63,7 @@ func (s *reader) CheckCold(ctx context.Context, p *ColdPlace) (size int64, err e
 	lost := &DataLossError{Height: None, Index: None, Offset: None, File: s.options.Cold.Where(o.Name),
 		What: "the object is missing, or differs from its committed digest", coldSegment: p.Segment}
 	if last != nil {
-		return o.Bytes, s.survive(last, lost)
+		return o.Bytes, s.noteDamage(last, lost)
 	}
 	return o.Bytes, s.surviveRaw(lost)
 }

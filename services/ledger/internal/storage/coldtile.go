@@ -32,11 +32,11 @@ const (
 
 	tileRowFixedBytes = 8 + sha256.Size + 8 + 4 + 4 + sha256.Size
 	coldBlockBytes    = RefBytes + 4 + 4 + 1
-	movedBytes        = 4 + 4*8
+	coldExtentBytes   = 4 + 4*8
 )
 
-// moved is the part of the tip that describes the records in cold storage.
-type moved struct {
+// coldExtent is the part of the tip that describes the records in cold storage.
+type coldExtent struct {
 	segments uint32 // segments up to this number have no local file of records
 	tiles    uint64 // number of tiles in cold storage, which are the first ones
 	blocks   uint64 // number of blocks that end in those tiles
@@ -45,9 +45,9 @@ type moved struct {
 }
 
 // size returns the number of leaves in cold storage.
-func (m moved) size() uint64 { return m.tiles << tileLevel }
+func (m coldExtent) size() uint64 { return m.tiles << tileLevel }
 
-func (m moved) append(b []byte) []byte {
+func (m coldExtent) append(b []byte) []byte {
 	b = binary.BigEndian.AppendUint32(b, m.segments)
 	for _, n := range []uint64{m.tiles, m.blocks, m.kept, uint64(m.bytes)} {
 		b = binary.BigEndian.AppendUint64(b, n)
@@ -55,9 +55,15 @@ func (m moved) append(b []byte) []byte {
 	return b
 }
 
-func decodeMoved(b []byte) moved {
+func decodeColdExtent(b []byte) coldExtent {
 	at := func(i int) uint64 { return binary.BigEndian.Uint64(b[4+8*i:]) }
-	return moved{segments: binary.BigEndian.Uint32(b), tiles: at(0), blocks: at(1), kept: at(2), bytes: int64(at(3))}
+	return coldExtent{
+		segments: binary.BigEndian.Uint32(b),
+		tiles:    at(0),
+		blocks:   at(1),
+		kept:     at(2),
+		bytes:    int64(at(3)),
+	}
 }
 
 // recordObject identifies an object of tiles.

@@ -85,7 +85,7 @@ func packedDamage(name string, offset int64, what string, cause error) *DataLoss
 	return &DataLossError{Height: None, Index: None, File: name, Offset: offset, What: what, Cause: cause}
 }
 
-// open opens a packed file. If the last argument is true, it uses the shared cache of indexes.
+// open opens a packed file. If shared is true, it uses the shared cache of indexes.
 func (p *packed) open(number uint32, k kind, shared bool) (*packedFile, error) {
 	f := &packedFile{name: packedName(number, k)}
 	if err := f.attach(p, number, k, shared); err != nil {
@@ -223,8 +223,8 @@ func (f *packedFile) close() {
 	}
 }
 
-// group returns the content of a group. It reuses the last group read if possible, then tries the shared cache if the
-// last argument is true, and otherwise reads the file.
+// group returns the content of a group. It reuses the last group read if possible, then tries the shared cache if
+// shared is true, and otherwise reads the file.
 func (f *packedFile) group(p *packed, n int, shared bool) (*unpacked, error) {
 	if f.last != nil && f.at == n {
 		return f.last, nil

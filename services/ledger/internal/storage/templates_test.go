@@ -90,7 +90,8 @@ func TestALostTemplateIsDamage(t *testing.T) {
 
 func TestTemplatesCombineWithEveryFormOfTheTip(t *testing.T) {
 	for i := range uint64(8) {
-		want := tip{blocks: 9, templates: 3, base: i & 1, quiet: i & 2, moved: moved{tiles: i & 4}, cosignature: []byte("c")}
+		want := tip{blocks: 9, templates: 3, base: i & 1, quiet: i & 2, moved: coldExtent{tiles: i & 4},
+			cosignature: []byte("c")}
 		if got, err := decodeTip(want.encode()[sealBytes:]); err != nil || fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Errorf("%+v is read as %+v (%v)", want, got, err)
 		}

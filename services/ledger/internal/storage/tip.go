@@ -12,26 +12,26 @@ import (
 // tip describes the newest commit. It is a single value with everything that exists once per ledger. Every
 // transaction writes it, so nothing in it can lag behind the blocks.
 type tip struct {
-	blocks      uint64   // number of blocks; the newest has height blocks-1
-	size        uint64   // number of leaves
-	end         position // where the next frame goes
-	applied     uint64   // applied index of the ordering log (rule R4)
-	entries     uint64   // number of entry digests kept
-	stateKeys   uint64   // number of state keys, counted to detect a key hidden by a damaged page
-	packed      uint32   // segments up to this number are packed
-	cold        uint32   // raw vectors of segments up to this number are in cold storage
-	dropped     uint32   // raw vectors of segments up to this number expired and were dropped
-	erased      uint32   // cold storage has no objects for segments up to this number
-	lacking     uint64   // number of raw vectors that expired before their blocks were fetched
-	pages       uint64   // how many of stateKeys are in tablePages
-	changes     uint32   // number of values in tableChanges
-	templates   uint64   // number of values in tableTemplates
-	prunedBelow uint64   // raw vectors of lower heights may be absent, if an expiry decision covers them
-	quiet       uint64   // this replica signs nothing below this height (rule C7); 0 if there is no such promise
-	base        uint64   // height of the first stored block; 0 unless the store began with a snapshot (base.go)
-	moved       moved    // the records in cold storage
-	lock        Lock     // checkpoint that was last signed (rule C1)
-	cosignature []byte   // the newest exact signature lines over lock
+	blocks      uint64     // number of blocks; the newest has height blocks-1
+	size        uint64     // number of leaves
+	end         position   // where the next frame goes
+	applied     uint64     // applied index of the ordering log (rule R4)
+	entries     uint64     // number of entry digests kept
+	stateKeys   uint64     // number of state keys, counted to detect a key hidden by a damaged page
+	packed      uint32     // segments up to this number are packed
+	cold        uint32     // raw vectors of segments up to this number are in cold storage
+	dropped     uint32     // raw vectors of segments up to this number expired and were dropped
+	erased      uint32     // cold storage has no objects for segments up to this number
+	lacking     uint64     // number of raw vectors that expired before their blocks were fetched
+	pages       uint64     // how many of stateKeys are in tablePages
+	changes     uint32     // number of values in tableChanges
+	templates   uint64     // number of values in tableTemplates
+	prunedBelow uint64     // raw vectors of lower heights may be absent, if an expiry decision covers them
+	quiet       uint64     // this replica signs nothing below this height (rule C7); 0 if there is no such promise
+	base        uint64     // height of the first stored block; 0 unless the store began with a snapshot (base.go)
+	moved       coldExtent // the records in cold storage
+	lock        Lock       // checkpoint that was last signed (rule C1)
+	cosignature []byte     // the newest exact signature lines over lock
 }
 
 // certificateTip counts certificates. It is separate from tip because certificates are written in separate
@@ -108,7 +108,7 @@ func (t *tip) encode() []byte {
 
 // laterFields returns the size of the fields that a version has in addition to those of version 1.
 func laterFields(version byte) int {
-	return [movedVersion + 1]int{0, 0, 4, 8, 24, 32, 36, 44, 44 + movedBytes}[version]
+	return [movedVersion + 1]int{0, 0, 4, 8, 24, 32, 36, 44, 44 + coldExtentBytes}[version]
 }
 
 func decodeTip(b []byte) (tip, error) {
@@ -179,8 +179,8 @@ func decodeTip(b []byte) (tip, error) {
 	}
 	if b[0] == movedVersion {
 		t.quiet = next()
-		t.moved = decodeMoved(r)
-		r = r[movedBytes:]
+		t.moved = decodeColdExtent(r)
+		r = r[coldExtentBytes:]
 		if t.moved.tiles == 0 {
 			return t, tableMeta.damage(keyTip, fmt.Sprintf("the value has version %d without records in cold storage",
 				movedVersion))

@@ -53,8 +53,7 @@ func (p *Proof) Open() (*state.Register, *recordv1.ProvenRecord, error) {
 }
 
 // Ranges returns the key ranges that a proof about a key must cover: the key's entries, their meters, and the doubts
-// about those meters. It derives them from the second argument, which is the part of the register obtained so far and
-// may be nil.
+// about those meters. It derives them from proven, which is the part of the register obtained so far and may be nil.
 func Ranges(key digest.Digest, proven *state.Register) []state.KeyRange {
 	ranges := []state.KeyRange{state.StationKeyRange(key)}
 	if proven == nil {

@@ -55,7 +55,7 @@ func (r *requests) add(q request, w *pendingRequest, most int) bool {
 	return true
 }
 
-// take removes a pending request and returns it. If the flag is set, take also records that the request was ordered.
+// take removes a pending request and returns it. If done is set, take also records that the request was ordered.
 func (r *requests) take(q request, done bool) *pendingRequest {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -79,8 +79,7 @@ func (v *views) record(m *protos.SavedMessage, write func() error) error {
 }
 
 // resume reads the log and returns the records that a new session starts with: the votes for an undecided proposal,
-// and then a pending view change. The second argument is the metadata of the last decision; resume advances it to the
-// current view.
+// and then a pending view change. last is the metadata of the last decision; resume advances it to the current view.
 func (v *views) resume(logged [][]byte, last *protos.ViewMetadata) (kept [][]byte, err error) {
 	v.note(viewBegun(last.GetViewId(), last.GetLatestSequence()))
 	for _, b := range logged {

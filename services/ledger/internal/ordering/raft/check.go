@@ -12,8 +12,7 @@ const maxSnapshot = contentHeader + maxPointer
 // checkRPC enforces the part of rule R0 that concerns messages. The given peer is the sender according to its
 // certificate, and every field that names the sender must agree. Since a peer may be Byzantine, checkRPC also refuses
 // messages that an honest sender never sends, and those that would make the library panic: a configuration that
-// raft.DecodeConfiguration cannot decode, or an unknown entry type. The second argument is the current leader if
-// known, or "".
+// raft.DecodeConfiguration cannot decode, or an unknown entry type. leader is the current leader if known, or "".
 func checkRPC(peer, leader string, rpc hraft.RPC) error {
 	message, ok := rpc.Command.(hraft.WithRPCHeader)
 	if !ok {
