@@ -19,7 +19,7 @@ import (
 // Authority names the sources of the configuration that determines who may sign.
 type Authority struct {
 	// Founding, if not nil, returns the configuration from a genesis file or a network's directory, or nil if there is
-	// neither. The flag is false if the user did not choose it; it is then ignored for another network's statements.
+	// neither. named is false if the user did not choose it; it is then ignored for another network's statements.
 	Founding func() (basis *signers.Basis, named bool, err error)
 	// Configurations is a file with the configurations since the genesis. It may be empty.
 	Configurations string
