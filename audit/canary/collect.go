@@ -130,6 +130,8 @@ func (c *Collector) Block(b *audit.Block, after state.View) {
 
 // statement keeps a commitment or a reveal.
 func (c *Collector) statement(e *envelope.Envelope, index uint64, ref state.BlockRef) {
+	// Ignores governance, modules, meters, retention, oversight, NationalTable, Correction, Doubt:
+	// not part of a canary test.
 	switch e.PayloadType {
 	case record.TypeCanaryCommitment:
 		m := new(recordv1.CanaryCommitment)

@@ -150,6 +150,8 @@ func (c *collector) wants(counter uint64, capturedAtUnixNano int64) bool {
 
 // statement keeps the meter's registration and the statements that give it a new key.
 func (c *collector) statement(e *recordv1.Envelope, at item) {
+	// Ignores governance, modules, canaries, retention, oversight, MeterStatus, MeterParameters, NationalTable,
+	// Correction, Doubt: they give a meter no key.
 	switch e.GetPayloadType() {
 	case record.TypeMeterRegistration:
 		m := new(recordv1.MeterRegistration)

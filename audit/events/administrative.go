@@ -26,6 +26,8 @@ const (
 // one.
 func administrative(payloadType string, payload []byte, view state.View,
 	previous *recordv1.NetworkConfig) (e Event, ok bool, err error) {
+	// Ignores modules, meters, canaries, retention, oversight, NationalTable, Correction, Doubt:
+	// events cover only the configuration and the nodes.
 	switch payloadType {
 	case record.TypeNodeRegistration:
 		n := new(recordv1.NodeRegistration)

@@ -45,6 +45,9 @@ func (r *run) inspect(view *follower.Snapshot, d *day, s *daily.Summary) (*inspe
 	for _, st := range r.known.Below(view.Head().Size) {
 		var flag *daily.Outlier
 		var err error
+		// Ignores governance, modules, canaries, retention, oversight, MeterRegistration, MeterStatus,
+		// MeterKeyRollover, MeterReverification, NationalTable, Doubt:
+		// only changed parameters and corrections are flagged for inspection.
 		switch st.Envelope.PayloadType {
 		case record.TypeMeterParameters:
 			flag, err = flagParameters(view, st, within)

@@ -120,6 +120,8 @@ func statedBy(payloadType string, payload []byte, recordedUnixNano int64) (*stat
 		}
 		return effective
 	}
+	// Ignores Approval, MeterParameters, MeterKeyRollover, Correction: the summary's fixed form quotes none of them.
+	// Ignores governance, canaries, retention, oversight, NationalTable: not about a meter or a module.
 	switch payloadType {
 	case record.TypeMeterRegistration:
 		m := new(recordv1.MeterRegistration)

@@ -205,6 +205,9 @@ func (c *collector) read(e *envelope.Envelope) (what string, err error) {
 	if err := record.Decode(e.Payload, record.MaxBytes, message); err != nil {
 		return "", err
 	}
+	// Ignores Approval: handled above.
+	// Default for canaries, retention, NodeRevocation, MeterStatus, MeterParameters, NationalTable, Correction, Doubt:
+	// they assign no signing key.
 	switch m := message.(type) {
 	case *recordv1.NetworkConfig:
 		return fmt.Sprintf("configuration %d", m.GetHeader().GetSequence()), c.network(m, e.Payload)

@@ -20,6 +20,8 @@ import (
 )
 
 // kindOf maps payload types to kinds of finding. The default is Statement.
+//
+// Default for governance, canaries, retention, oversight, NationalTable: not about a meter or a module.
 var kindOf = map[string]Kind{
 	record.TypeApproval: Approval, record.TypeAlgorithmStatus: Approval, record.TypeMeterRegistration: Meter,
 	record.TypeMeterStatus: Meter, record.TypeMeterKeyRollover: Meter, record.TypeMeterParameters: Parameters,
@@ -61,6 +63,8 @@ func (m *Monitor) statement(ref state.BlockRef, index uint64, e *envelope.Envelo
 	}
 	f := Finding{Kind: cmp.Or(kindOf[e.PayloadType], Statement), Subject: subject, Time: text(ref.BlockTimeUnixNano),
 		Record: &index}
+	// Default for retention, NationalTable: reported by the name of their type.
+	// Default for modules, meters, Correction, Doubt: receipt.Say describes them.
 	switch e.PayloadType {
 	case record.TypeCanaryCommitment:
 		c := new(recordv1.CanaryCommitment)

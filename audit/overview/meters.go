@@ -70,6 +70,9 @@ func (c *counters) take(firstCounter, counter uint64, within bool) {
 }
 
 // stated lists the types of statement that a report counts, in addition to those of package events.
+//
+// Ignores governance, canaries: the report lists events and canary tests separately.
+// Ignores retention: it concerns stored data, not meters or modules.
 var stated = []struct{ payload, what string }{
 	{record.TypeApproval, "approvals"}, {record.TypeAlgorithmStatus, "changes of approvals"},
 	{record.TypeMeterRegistration, "registrations of meters"}, {record.TypeMeterStatus, "changes of meters' standing"},
@@ -82,6 +85,10 @@ var stated = []struct{ payload, what string }{
 
 // objection records a statement if it may affect measurements.
 func (c *collector) objection(e *envelope.Envelope, index uint64) error {
+	// Ignores Approval, MeterReverification: treated as routine, although they can shorten an earlier validity.
+	// Ignores canaries: the report lists them separately.
+	// Ignores governance, retention, oversight, MeterRegistration, MeterParameters, MeterKeyRollover, NationalTable:
+	// they raise no objection.
 	switch e.PayloadType {
 	case record.TypeAlgorithmStatus, record.TypeCorrection, record.TypeDoubt:
 	case record.TypeMeterStatus:

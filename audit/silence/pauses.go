@@ -89,6 +89,9 @@ func (p *Pauses) Block(b *audit.Block, after state.View) error {
 // signOf returns the meter and the sign of life in a record. id is empty if the
 // record is not a sign of life.
 func signOf(r *recordv1.Record, leaf []byte, blockTime int64) (id string, heard Heard, err error) {
+	// Ignores governance, modules, canaries, retention, oversight, MeterStatus, MeterParameters, MeterKeyRollover,
+	// MeterReverification, NationalTable, Correction, Doubt:
+	// a registration starts the first pause, and after it only the meter's own records end one.
 	switch {
 	case r.GetMeasurement() != nil:
 		m, err := receipt.ParseMeasurement(leaf)

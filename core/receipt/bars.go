@@ -28,6 +28,9 @@ func (b *rangeBuilder) bars(statements []Stated, meter *statev1.Meter) error {
 			return err
 		}
 		index := int64(st.Index)
+		// Ignores Correction: isCorrected applies it.
+		// Ignores governance, modules, canaries, retention, oversight, MeterRegistration, MeterParameters,
+		// MeterKeyRollover, NationalTable, Doubt: they neither bar a meter nor end a bar.
 		if m, ok := m.(*recordv1.MeterReverification); ok {
 			seal = index
 			sealed = m.GetVerification().GetValidFromUnixNano()

@@ -202,6 +202,9 @@ func (c *checker) sealInForce() error {
 // inForce checks that the claim names the parameters that were in force at the capture. A version that a correction
 // dropped counts as never having been in force.
 func (c *checker) inForce(statements, corrections []MeterStatement) error {
+	// Default for MeterRegistration: it is the first of statements.
+	// Ignores governance, modules, canaries, retention, oversight, MeterStatus, MeterKeyRollover, MeterReverification,
+	// NationalTable, Doubt: they add or drop no version of the parameters.
 	dropped := map[digest.Digest]bool{}
 	for _, st := range corrections {
 		if k, ok := st.Message.(*recordv1.Correction); ok && len(k.GetParameters()) == 0 {
@@ -323,6 +326,8 @@ func byPlace(a, b MeterStatement) int { return cmp.Compare(a.Index, b.Index) }
 // DecodeOnMeter decodes a statement on a meter, a correction of such a statement, or a doubt.
 func DecodeOnMeter(e *envelope.Envelope) (StatementOnMeter, error) {
 	m := meterMessage(e.PayloadType)
+	// Default for meters: meterMessage knows them.
+	// Refuses governance, modules, canaries, retention, oversight, NationalTable: not about a meter.
 	switch e.PayloadType {
 	case record.TypeCorrection:
 		m = new(recordv1.Correction)
@@ -337,6 +342,8 @@ func DecodeOnMeter(e *envelope.Envelope) (StatementOnMeter, error) {
 
 // meterMessage returns an empty message for a payload type that concerns meters, or nil for any other type.
 func meterMessage(payloadType string) StatementOnMeter {
+	// Ignores governance, modules, canaries, retention, oversight, NationalTable, Correction, Doubt:
+	// not in a meter's chain.
 	for _, m := range []StatementOnMeter{
 		new(recordv1.MeterRegistration), new(recordv1.MeterParameters), new(recordv1.MeterStatus),
 		new(recordv1.MeterKeyRollover), new(recordv1.MeterReverification),

@@ -75,6 +75,8 @@ func (b *rangeBuilder) marks(meter *statev1.Meter, lives *Lives) error {
 	}
 	replaced := map[string]bool{} // each doubt replaces the previous one about its subject
 	for _, st := range slices.Backward(lives.Corrections) {
+		// Refuses governance, modules, meters, canaries, retention, oversight, NationalTable:
+		// decodeMark fails for them.
 		switch message, err := decodeMark(st.Envelope); m := message.(type) {
 		case nil:
 			return err
@@ -205,6 +207,8 @@ func correctionsOf(list []Stated) []Stated {
 
 // decodeMark decodes a Correction or a Doubt. It returns nil and an error for any other statement.
 func decodeMark(e *envelope.Envelope) (StatementOnMeter, error) {
+	// Refuses governance, modules, meters, canaries, retention, oversight, NationalTable:
+	// they neither correct a statement nor raise a doubt.
 	if e.PayloadType != record.TypeCorrection && e.PayloadType != record.TypeDoubt {
 		return nil, fmt.Errorf("a statement of type %q is neither a correction nor a doubt", e.PayloadType)
 	}
@@ -217,6 +221,7 @@ func decodeMark(e *envelope.Envelope) (StatementOnMeter, error) {
 
 // describeMark returns a short description of a correction or a doubt.
 func describeMark(m StatementOnMeter) string {
+	// Ignores governance, modules, meters, canaries, retention, oversight, NationalTable: callers pass only marks.
 	switch m := m.(type) {
 	case *recordv1.Correction:
 		text := "corrects a statement"

@@ -152,6 +152,8 @@ func (b *rangeBuilder) meterRange(st Stated) (Range, error) {
 	const replaced = "the verification that covered the capture was replaced by "
 	o := Objection{ID: MeterChanged, Of: b.meter}
 	what, from := "the data of meter "+b.meter+" were changed", int64(0)
+	// Default for governance, modules, canaries, retention, oversight, MeterParameters, MeterKeyRollover,
+	// NationalTable, Doubt: they never take a meter out of service.
 	switch m := m.(type) {
 	case *recordv1.MeterRegistration:
 		o.ID = MeterUnverified

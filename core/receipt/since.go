@@ -41,6 +41,8 @@ func (c *checker) standing() (string, error) {
 		if err != nil {
 			return "", err
 		}
+		// Default for governance, meters, retention, oversight, Approval, CanaryCommitment, NationalTable, Correction,
+		// Doubt: only their subject matters, which must be unrelated to the measurement.
 		if e.PayloadType == record.TypeCanaryReveal {
 			reveals = append(reveals, Stated{Index: p.GetIndex(), Envelope: e})
 		}
@@ -215,6 +217,8 @@ func byIndex(a, b *recordv1.ProvenRecord) int { return cmp.Compare(a.GetIndex(),
 // placeOnAlgorithm returns the sequence number and predecessor of a statement, which must be on the claim's module.
 func (c *checker) placeOnAlgorithm(e *envelope.Envelope) (sequence uint64, predecessor digest.Digest, err error) {
 	module, network := c.receipt.Claim.Algorithm, c.receipt.Sample.NetworkID
+	// Refuses governance, meters, canaries, retention, oversight, NationalTable, Correction, Doubt:
+	// not in a module's chain.
 	switch e.PayloadType {
 	case record.TypeApproval:
 		a, err := approval.Parse(e.Payload)

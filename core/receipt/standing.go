@@ -147,6 +147,8 @@ func (s *Standing) lines(line func(name, format string, args ...any)) {
 
 // Say returns a short description of a statement on a meter or a module.
 func Say(e *envelope.Envelope) (string, error) {
+	// Default for meters, Correction, Doubt: described below.
+	// Refuses governance, canaries, retention, oversight, NationalTable: not about a meter or a module.
 	switch e.PayloadType {
 	case record.TypeApproval:
 		a, err := approval.ParseAccepted(e.Payload)
@@ -191,6 +193,8 @@ func shortDigest(b []byte) string {
 
 // SayMeter returns a short description of a statement on a meter.
 func SayMeter(statement StatementOnMeter) string {
+	// Default for governance, modules, canaries, retention, oversight, NationalTable:
+	// DecodeOnMeter never returns them.
 	switch m := statement.(type) {
 	case *recordv1.MeterRegistration:
 		return fmt.Sprintf("registered, model %s, seal %s, verified until %s by %s",

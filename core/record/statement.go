@@ -104,6 +104,8 @@ func ToEnvelope(m *recordv1.Envelope) *envelope.Envelope {
 }
 
 // messages maps the payload type of each protobuf statement to a constructor.
+//
+// Ignores Approval: it is JSON.
 var messages = map[string]func() proto.Message{
 	TypeNetworkConfig:     func() proto.Message { return new(recordv1.NetworkConfig) },
 	TypeNodeRegistration:  func() proto.Message { return new(recordv1.NodeRegistration) },

@@ -75,6 +75,8 @@ type algorithmBody interface {
 func AlgorithmAfter(old *statev1.Algorithm, e *envelope.Envelope, index uint64) (*statev1.Algorithm, error) {
 	st := &link{envelope: e, digest: e.Digest()}
 	var body algorithmBody
+	// Refuses governance, meters, canaries, retention, oversight, NationalTable, Correction, Doubt:
+	// not in a module's chain.
 	switch e.PayloadType {
 	case record.TypeApproval:
 		a, err := approval.ParseAccepted(e.Payload)

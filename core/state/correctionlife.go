@@ -32,6 +32,8 @@ func (c correction) wrong() (*envelope.Envelope, headed, error) {
 	}
 	e := record.ToEnvelope(r.GetStatement())
 	m, _ := record.NewMessage(e.PayloadType).(headed)
+	// Refuses governance, modules, canaries, retention, oversight, MeterKeyRollover, NationalTable, Correction, Doubt:
+	// they give a meter no parameters, status or verification.
 	switch e.PayloadType {
 	case record.TypeMeterRegistration, record.TypeMeterParameters, record.TypeMeterStatus,
 		record.TypeMeterReverification:
@@ -53,6 +55,9 @@ func (c correction) wrong() (*envelope.Envelope, headed, error) {
 
 // after returns the meter's new state, in which the correction replaces the effect of the statement that it corrects.
 func (c correction) after(old *statev1.Meter, _ *link, ref *statev1.StatementRef) (*statev1.Meter, error) {
+	// Default for MeterParameters: its version is replaced or dropped.
+	// Refuses governance, modules, canaries, retention, oversight, MeterKeyRollover, NationalTable, Correction, Doubt:
+	// c.wrong fails for them.
 	e, wrong, err := c.wrong()
 	if err != nil {
 		return nil, err

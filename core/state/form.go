@@ -44,6 +44,8 @@ func (st *statement) checkForm(inForce uint32) error {
 		return nil
 	}
 	code := reason.NotCanonical
+	// Default for governance, modules, canaries, retention, MeterRegistration, MeterStatus, MeterParameters,
+	// MeterKeyRollover, NationalTable, Correction, Doubt: every released build knows their payload types.
 	switch st.body.(type) {
 	case meterReverification, responsibility, surveillance:
 		code = reason.Malformed // as for any unknown payload type

@@ -55,6 +55,8 @@ type meterBody interface {
 
 // meterBodyOf returns the rules for a statement that changes a registered meter, or nil for any other content.
 func meterBodyOf(content any) meterBody {
+	// Ignores governance, modules, canaries, retention, oversight, MeterRegistration, NationalTable, Doubt:
+	// they do not change the state of a registered meter.
 	switch m := content.(type) {
 	case *recordv1.MeterStatus:
 		return meterStatus{m}
@@ -99,6 +101,9 @@ func outOfService(id string, meter *statev1.Meter) error {
 // signatures or anything that depends on other state (approvals, counters, other keys); the ledger has done that.
 // Errors are *reason.Error.
 func MeterAfter(old *statev1.Meter, e *envelope.Envelope, index uint64) (*statev1.Meter, error) {
+	// Default for MeterStatus, MeterParameters, MeterKeyRollover, MeterReverification: meterBodyOf has their rules.
+	// Refuses governance, modules, canaries, retention, oversight, NationalTable, Doubt:
+	// they do not change a meter's state.
 	m, ok := record.NewMessage(e.PayloadType).(headed)
 	if !ok {
 		return nil, reason.New(reason.Malformed, "%q is not a statement about a meter", e.PayloadType)

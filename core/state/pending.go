@@ -18,6 +18,10 @@ func (b *Block) beyond(unixNano, margin int64) bool {
 // later statement can always shorten it.
 func (b *Block) checkHorizon(st *statement) error {
 	var begins int64
+	// Default for AlgorithmStatus, MeterRegistration, MeterStatus, MeterParameters, MeterReverification, Correction:
+	// they have an effective time or a verification.
+	// Ignores Doubt: a later doubt can remove its periods.
+	// Ignores governance, canaries, retention, oversight, MeterKeyRollover: they name no start time.
 	switch m := st.body.(type) {
 	case algorithmApproval:
 		begins, _ = validity(m.Approval)
@@ -46,6 +50,8 @@ func (b *Block) checkReplaced(old *approved, body algorithmBody) error {
 	if old == nil {
 		return nil
 	}
+	// Ignores governance, meters, canaries, retention, oversight, NationalTable, Correction, Doubt:
+	// not in a module's chain.
 	switch a := body.(type) {
 	case algorithmApproval:
 		if from, _ := validity(old.terms); a.NotBeforeUnix != old.terms.NotBeforeUnix && !b.replaceable(from) {

@@ -40,6 +40,7 @@ type statementBody interface {
 
 // bodyOf returns the rules for the content that readLink returned.
 func bodyOf(content any) statementBody {
+	// Default for MeterStatus, MeterParameters, MeterKeyRollover, MeterReverification, Correction: see meterBodyOf.
 	switch m := content.(type) {
 	case *approval.Approval:
 		return algorithmApproval{m}
@@ -75,6 +76,9 @@ func bodyOf(content any) statementBody {
 }
 
 // The type assertion in bodyOf succeeds for every statement that changes a registered meter.
+//
+// Ignores governance, modules, canaries, retention, oversight, MeterRegistration, NationalTable, Doubt:
+// bodyOf has cases for them.
 var _ = []statementBody{meterStatus{}, meterParameters{}, meterKeyRollover{}, meterReverification{}, correction{}}
 
 func parseStatement(e *envelope.Envelope) (*statement, error) {

@@ -115,6 +115,7 @@ func (x *Index) Add(st receipt.Stated) error {
 
 // place adds a statement to its timeline, and reports whether it has one.
 func (x *Index) place(st receipt.Stated) (bool, error) {
+	// Ignores governance, retention, oversight, CanaryCommitment, NationalTable: they raise no objection.
 	switch e := st.Envelope; e.PayloadType {
 	case record.TypeApproval:
 		terms, err := approval.ParseAccepted(e.Payload)
@@ -201,6 +202,8 @@ func (x *Index) timeline(subject string) *timeline {
 
 // add adds a statement and the capture times that it names.
 func (l *timeline) add(st receipt.Stated, times ...int64) {
+	// Default for modules, meters: they form the subject's chain.
+	// Ignores governance, canaries, retention, oversight, NationalTable: they are never added to a timeline.
 	if kind := st.Envelope.PayloadType; kind == record.TypeCorrection || kind == record.TypeDoubt {
 		l.marks = append(l.marks, st)
 		slices.SortFunc(l.marks, byIndex)

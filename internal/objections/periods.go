@@ -100,6 +100,8 @@ func acceptedAt(all []receipt.Stated, captured int64) (index uint64, standing st
 	var module *statev1.Algorithm
 	for i, st := range all {
 		wasBarred := meter.GetBarred()
+		// Default for meters: they change the meter's state.
+		// Refuses governance, canaries, retention, oversight, NationalTable, Doubt: state.MeterAfter fails for them.
 		if kind := st.Envelope.PayloadType; kind == record.TypeApproval || kind == record.TypeAlgorithmStatus {
 			module, err = state.AlgorithmAfter(module, st.Envelope, st.Index)
 		} else {

@@ -46,6 +46,9 @@ type Again struct {
 
 // errOther lists the statement types that cannot be redrafted from the ledger alone, each with the command that drafts
 // it.
+//
+// Ignores modules, oversight, MeterRegistration, MeterStatus, MeterParameters, NationalTable, Correction, Doubt:
+// they can be redrafted.
 var errOther = map[string]string{
 	record.TypeNetworkConfig:    "lacre network change draft",
 	record.TypeNodeRegistration: "lacre node register", record.TypeNodeRevocation: "lacre node revoke",
@@ -104,6 +107,8 @@ func (a *Again) checkCorrections(b Batch) error {
 		byDigest[e.Digest().String()] = e
 	}
 	for _, m := range b.Messages() {
+		// Ignores governance, modules, meters, canaries, retention, oversight, NationalTable:
+		// only a doubt or a correction names parameters by their digest.
 		switch m := m.(type) {
 		case *recordv1.Doubt:
 			if byDigest[strings.TrimPrefix(m.GetAbout(), "statement/")] != nil {
@@ -200,6 +205,9 @@ func (a *Again) one(e *envelope.Envelope, subject string, place statement.Place)
 
 // renew updates the contents of a statement.
 func (a *Again) renew(m proto.Message, subject string, place statement.Place, old *recordv1.StatementHeader) error {
+	// Ignores oversight, Approval, Doubt: only their position and time of issue are renewed.
+	// Ignores governance, canaries, retention, MeterKeyRollover, MeterReverification:
+	// Draft has refused them; see errOther.
 	switch m := m.(type) {
 	case *recordv1.MeterRegistration:
 		if place.Sequence > 1 {

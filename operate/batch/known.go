@@ -92,6 +92,9 @@ func (k *Known) before(number int, m proto.Message) (*Before, error) {
 	}
 	var b *Before
 	var err error
+	// Ignores Approval: not a message; it is compared as text.
+	// Ignores governance, canaries, retention, oversight, AlgorithmStatus, MeterRegistration, MeterKeyRollover,
+	// Correction, Doubt: their fields are shown without earlier values.
 	switch m := m.(type) {
 	case *recordv1.MeterParameters:
 		b, err = k.parameters(m)
@@ -209,9 +212,14 @@ func (k *Known) fromFile(m proto.Message) (*Before, error) {
 		return nil, err
 	}
 	source := "the previous statement's file, whose signatures are not checked here"
+	// Ignores MeterReverification: a known gap; it is shown without the values that it replaces.
+	// Ignores governance, modules, canaries, retention, oversight, MeterRegistration, MeterKeyRollover, Correction,
+	// Doubt: k.before does not pass them.
 	switch m := m.(type) {
 	case *recordv1.MeterParameters:
 		var before *recordv1.MeterParameters
+		// Refuses governance, modules, canaries, retention, oversight, MeterStatus, MeterKeyRollover,
+		// MeterReverification, NationalTable, Correction, Doubt: they contain no parameter values.
 		switch old := old.(type) {
 		case *recordv1.MeterRegistration:
 			before = &recordv1.MeterParameters{MeterId: old.GetMeterId(), Version: 1, Algorithm: old.GetAlgorithm(),
@@ -239,6 +247,9 @@ func (k *Known) fromFile(m proto.Message) (*Before, error) {
 			return nil, refuse("want the last verification of meter %s", m.GetMeterId())
 		}
 		b := &Before{Message: &recordv1.MeterStatus{Verification: verified.GetVerification()}, Source: source}
+		// Default for MeterStatus, MeterReverification, Correction: only their verification is compared.
+		// Refuses governance, modules, canaries, retention, oversight, MeterParameters, MeterKeyRollover, Doubt:
+		// they have no verification.
 		if r, ok := old.(*recordv1.MeterRegistration); ok {
 			b.Site, b.Seal = siteText(r.GetSite()), r.GetSeal()
 		}

@@ -25,6 +25,9 @@ type certified struct {
 
 // certifiedBy returns what a statement certifies, or nil if it certifies nothing.
 func certifiedBy(m proto.Message, before *Before) *certified {
+	// Ignores Correction: it amends an earlier verification.
+	// Ignores governance, modules, canaries, retention, oversight, MeterParameters, MeterKeyRollover, NationalTable,
+	// Doubt: they have no verification.
 	switch m := m.(type) {
 	case *recordv1.MeterRegistration:
 		return &certified{m.GetMeterId(), m.GetVerification().GetCertificate(), m.GetSite().GetName(), m.GetSeal()}

@@ -76,6 +76,8 @@ func Draft(ctx context.Context, client ledgerv1.LedgerServiceClient, o Order, ch
 		if err != nil {
 			return nil, err
 		}
+		// Refuses governance, modules, canaries, retention, oversight, MeterStatus, MeterKeyRollover,
+		// MeterReverification, NationalTable, Correction, Doubt: they contain no parameter values.
 		if right.Envelope.PayloadType == record.TypeMeterRegistration {
 			return nil, errors.New("a correction cannot name the registration; give the right values instead of --right")
 		}

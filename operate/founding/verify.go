@@ -180,6 +180,8 @@ func (v *verification) genesis(text []byte) (string, error) {
 		}
 		e := record.ToEnvelope(r.GetStatement())
 		v.signed = append(v.signed, e)
+		// Refuses modules, meters, canaries, retention, oversight, NodeRevocation, NationalTable, Correction, Doubt:
+		// they can only follow the founding.
 		switch e.PayloadType {
 		case record.TypeNetworkConfig:
 			v.config = new(recordv1.NetworkConfig)

@@ -207,6 +207,8 @@ func (*OldBasisError) Remedy() string {
 // on the ledger: the old key in a meter's key rollover, and the organisation of a node that is being
 // revoked. The error is a *RefusedError.
 func (b *Basis) Knows(e *envelope.Envelope) (bool, error) {
+	// Default for modules, meters, canaries, retention, oversight, NetworkConfig, NodeRegistration, NationalTable,
+	// Correction, Doubt: the code of the error shows whether their signers are recorded only on the ledger.
 	_, err := b.Parties(e)
 	why := reason.Of(err)
 	switch {

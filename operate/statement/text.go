@@ -45,6 +45,8 @@ type Computing func(meter string) digest.Digest
 // TextOf is like TextBy but formats the results of a revealed test using the schema of each meter's module. If
 // computing is nil, the results are shown as plain numbers.
 func TextOf(e *envelope.Envelope, schemas Schemas, computing Computing) (string, error) {
+	// Default for governance, meters, canaries, retention, oversight, NationalTable, Correction, Doubt:
+	// written field by field.
 	var b strings.Builder
 	if e.PayloadType == record.TypeApproval {
 		a, err := approval.Parse(e.Payload)
@@ -60,6 +62,10 @@ func TextOf(e *envelope.Envelope, schemas Schemas, computing Computing) (string,
 	}
 	fmt.Fprintf(&b, "%s\n", m.ProtoReflect().Descriptor().Name())
 	w := &writer{b: &b, schemas: schemas, computing: computing}
+	// Ignores Approval: handled above.
+	// Default for MeterRegistration, MeterParameters: they are parametrised.
+	// Default for governance, canaries, retention, oversight, AlgorithmStatus, MeterStatus, MeterKeyRollover,
+	// MeterReverification, Correction, Doubt: the writer needs no preparation for them.
 	switch m := m.(type) {
 	case parametrised:
 		w.parameters = named(m, schemas)

@@ -53,6 +53,9 @@ func (s *summariser) meter(signed *envelope.Envelope, m interface{ GetMeterId() 
 	}
 	about := any(m)
 	e.values["key"] = Phrase{key: fmt.Sprint("new key ", e.values["key"] != nil)}
+	// Default for MeterRegistration, MeterParameters, MeterKeyRollover, MeterReverification:
+	// they affect recorded captures only through the verifications, which are compared above.
+	// Ignores governance, modules, canaries, retention, oversight, NationalTable, Doubt: s.complete never passes them.
 	if c, ok := m.(*recordv1.Correction); ok {
 		if about, err = s.correction(c, life, e); err != nil {
 			return err
@@ -147,6 +150,8 @@ func (s *summariser) corrected(rightID, wrongID digest.Digest, wrong proto.Messa
 
 // valuesIn returns the parameters that a statement sets, or nil if it sets none or is malformed.
 func valuesIn(m proto.Message) (values *claim.Parameters) {
+	// Ignores governance, modules, canaries, retention, oversight, MeterStatus, MeterKeyRollover, MeterReverification,
+	// NationalTable, Correction, Doubt: they contain no parameter values.
 	switch m := m.(type) {
 	case *recordv1.MeterRegistration:
 		values, _ = claim.FirstParameters(m, digest.Zero) // nil after an error.

@@ -126,6 +126,8 @@ func (s *summariser) deciders(e *envelope.Envelope, m proto.Message) (body strin
 
 // oversight completes the effect of a claim, a transfer or an authority's permission.
 func (s *summariser) oversight(m proto.Message, e *effect) (err error) {
+	// Ignores canaries, retention, NodeRegistration, NodeRevocation: their fields are all that the summary needs.
+	// Ignores modules, meters, NetworkConfig, NationalTable, Correction, Doubt: s.complete handles them.
 	switch m := m.(type) {
 	case *recordv1.Responsibility:
 		e.values["name"], e.values["old"] = m.GetNotifiedBody(), Phrase{key: "uncompared"}

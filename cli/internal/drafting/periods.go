@@ -100,6 +100,8 @@ func (s *summariser) hideMeans(messages []proto.Message) {
 	for _, m := range messages {
 		earlier := previous[headerOf(m).GetSubject()]
 		previous[headerOf(m).GetSubject()] = m
+		// Ignores governance, modules, canaries, retention, oversight, MeterRegistration, MeterStatus,
+		// MeterKeyRollover, MeterReverification, NationalTable, Correction: never only the means of a correction.
 		switch m := m.(type) {
 		case *recordv1.MeterParameters:
 			if s.revisions[m.GetMeterId()] != nil {

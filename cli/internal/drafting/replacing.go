@@ -30,6 +30,9 @@ func checkHorizon(ledger *follower.Snapshot, start time.Time) error {
 // checkDecision refuses a table version or a module's status that begins too late, or that no body may sign. It only
 // warns of other refusals, because a statement that is signed at the same time may remove their cause.
 func (d *Desk) checkDecision(ledger *follower.Snapshot, m proto.Message) error {
+	// Ignores Approval: it is not a message, and its start is checked separately.
+	// Ignores governance, meters, canaries, retention, oversight, Correction, Doubt:
+	// not a decision about a table or a module.
 	table, isTable := m.(*recordv1.NationalTable)
 	status, isStatus := m.(*recordv1.AlgorithmStatus)
 	if !isTable && !isStatus {
@@ -68,6 +71,9 @@ func checkApproval(ledger *follower.Snapshot, a *approval.Approval, t Terms) err
 // replaced remarks on each pending decision that a statement replaces. The message is nil for an approval.
 func (s *summariser) replaced(e *envelope.Envelope, m proto.Message) error {
 	var module digest.Digest
+	// Default for Approval: it is the nil case.
+	// Ignores governance, meters, canaries, retention, oversight, Correction, Doubt:
+	// they replace no decision about a table or a module.
 	switch m := m.(type) {
 	case *recordv1.NationalTable:
 		table, err := state.GetTable(s.Certified, m.GetTableId())

@@ -181,6 +181,9 @@ func (d *Desk) examine(ctx context.Context, basis *signers.Basis, e *envelope.En
 			d.User.Note(line)
 		}
 	}
+	// Ignores NetworkConfig: handled above.
+	// Ignores meters, canaries, retention, oversight, NodeRegistration, NodeRevocation, AlgorithmStatus, Correction,
+	// Doubt: their text and summary are the whole review.
 	switch {
 	case e.PayloadType == record.TypeApproval:
 		terms, err := approval.Parse(e.Payload)

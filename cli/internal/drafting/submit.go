@@ -115,6 +115,8 @@ func (d *Desk) Foresee(ctx context.Context, b batch.Batch) error {
 
 // foresee is Foresee without the note. It also returns the statements that it checked.
 func (d *Desk) foresee(ctx context.Context, b batch.Batch) (*batch.Known, []proto.Message, error) {
+	// Ignores governance, modules, canaries, retention, oversight, MeterRegistration, MeterStatus, MeterKeyRollover,
+	// MeterReverification, Correction, Doubt: left to the dry run and the submission.
 	messages := slices.DeleteFunc(b.Messages(), func(m proto.Message) bool {
 		return record.TypeOf(m) != record.TypeMeterParameters && record.TypeOf(m) != record.TypeNationalTable
 	})

@@ -245,6 +245,8 @@ func (s *summariser) changes(key string, d batch.Described) (list []Phrase) {
 
 // describe finds the effect of a statement. Its key is the kind of statement, followed by its action or variant.
 func (s *summariser) describe(ctx context.Context, signed *envelope.Envelope, d batch.Described) error {
+	// Default for governance, canaries, retention, oversight, AlgorithmStatus, MeterStatus, MeterParameters,
+	// MeterKeyRollover, MeterReverification, NationalTable, Correction, Doubt: s.complete distinguishes them.
 	who := s.named(d.Subject)
 	kind, v := who.key, with{"who": who, "changes": Phrase{key: "uncompared"}}
 	e := &effect{Phrase: Phrase{d.Kind, v}, signed: signed, kind: kind, partial: true}
@@ -296,6 +298,9 @@ func (s *summariser) describe(ctx context.Context, signed *envelope.Envelope, d 
 
 // complete adds to an effect what depends on the kind of statement. The message is nil for an approval.
 func (s *summariser) complete(ctx context.Context, subject string, m proto.Message, e *effect) (err error) {
+	// Default for Approval: it is the nil case.
+	// Default for meters, Correction: they have GetMeterId.
+	// Default for canaries, retention, oversight, NodeRegistration, NodeRevocation: see s.oversight.
 	switch v := e.values; m := m.(type) {
 	case nil, *recordv1.NationalTable:
 		s.users(ctx, subject, e)

@@ -75,6 +75,8 @@ type timeline struct {
 func newTimeline(stated []receipt.Stated) (_ *timeline, err error) {
 	t := new(timeline)
 	for _, st := range stated {
+		// Default for meters: they form the meter's chain.
+		// Refuses governance, modules, canaries, retention, oversight, NationalTable: state.MeterAfter fails for them.
 		switch st.Envelope.PayloadType {
 		case record.TypeDoubt:
 			continue

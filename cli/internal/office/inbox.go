@@ -175,6 +175,8 @@ func commonAction(b batch.Batch) (common string) {
 	for i, e := range b {
 		m, _ := statement.Decode(e) // a statement that cannot be decoded has no action.
 		action := ""
+		// Ignores governance, canaries, retention, oversight, Approval, MeterRegistration, MeterParameters,
+		// MeterKeyRollover, MeterReverification, NationalTable, Correction, Doubt: they have no action.
 		switch m := m.(type) {
 		case *recordv1.MeterStatus:
 			action = statement.Word(m.GetAction())

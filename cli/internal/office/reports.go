@@ -124,6 +124,9 @@ func (r *Report) whyMissing(why string) string {
 
 // named returns the report that a statement names, without its content. Its digest is zero if there is none.
 func named(e *envelope.Envelope) (r Report, suspends bool) {
+	// Default for MeterRegistration, MeterReverification, Correction: their verification names the report.
+	// Ignores governance, canaries, retention, oversight, AlgorithmStatus, MeterParameters, MeterKeyRollover,
+	// NationalTable, Doubt: they name no report.
 	m, _ := statement.Decode(e) // an approval is not such a message.
 	if terms, err := approval.Parse(e.Payload); e.PayloadType == record.TypeApproval && err == nil {
 		r.Digest = terms.TestReport

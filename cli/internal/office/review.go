@@ -153,6 +153,8 @@ func (l *language) spell(phrases []drafting.Phrase) (texts []string) {
 }
 
 func (v *review) show(s *submission) error {
+	// Default for modules, meters, canaries, retention, oversight, NodeRegistration, NodeRevocation, NationalTable,
+	// Doubt: the page shows their fields unfolded.
 	number, n := s.pageNumber(), len(v.Statements)
 	last := v.Statements[n-1].Kind // a correction of parameters follows the right ones
 	corrects := last == "Correction" && n <= 2 || v.batch.Corrects() && v.batch.IsSequence()

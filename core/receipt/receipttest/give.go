@@ -19,6 +19,9 @@ func (n *Network) statements(b *recordv1.Bundle, m *receipt.Measurement, meter *
 		r, err := record.Parse(n.Store.Leaves[index])
 		n.must(err)
 		e := record.ToEnvelope(r.GetStatement())
+		// Default for MeterStatus, MeterParameters, MeterReverification: they form the history.
+		// Ignores governance, modules, canaries, retention, oversight, MeterRegistration, NationalTable, Correction,
+		// Doubt: they never follow the registration in a meter's chain.
 		switch {
 		case e.Digest() == m.Claim.Registration:
 			b.Parameters = n.Prove(index)

@@ -236,6 +236,9 @@ func (g *bundleBuilder) statements(b *recordv1.Bundle) error {
 		if err != nil {
 			return err
 		}
+		// Default for MeterStatus, MeterParameters, MeterReverification: they form the history.
+		// Ignores governance, modules, canaries, retention, oversight, MeterRegistration, NationalTable, Correction,
+		// Doubt: they never follow the registration in a meter's chain.
 		switch e := record.ToEnvelope(r.GetStatement()); {
 		case e.Digest() == g.measurement.Claim.Registration:
 			b.Parameters = proven

@@ -51,6 +51,9 @@ func (s *Store) apply(ctx context.Context, e Entry, meter, module string) (chang
 	st := *e.Statement
 	column := "module"
 	id := module
+	// Default for AlgorithmStatus, MeterStatus, MeterParameters, MeterKeyRollover, MeterReverification, Correction,
+	// Doubt: their meter or module is reassessed.
+	// Ignores governance, retention, oversight, CanaryCommitment: no other row follows from them.
 	switch kind := st.Envelope.PayloadType; {
 	case kind == record.TypeCanaryReveal:
 		canaries, err := s.reveal(ctx, e)
@@ -163,6 +166,9 @@ func (s *Store) describe(ctx context.Context, id string, x *objections.Index) er
 	for _, st := range x.OnMeter(id) {
 		message, err := receipt.DecodeOnMeter(st.Envelope)
 		var p *claim.Parameters
+		// Ignores Correction: x has applied it to the sites and the periods.
+		// Ignores governance, modules, canaries, retention, oversight, MeterStatus, MeterKeyRollover,
+		// MeterReverification, NationalTable, Doubt: they add no version of the parameters.
 		switch m := message.(type) {
 		case *recordv1.MeterRegistration:
 			registration = m

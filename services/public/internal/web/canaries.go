@@ -76,6 +76,8 @@ func describeCanary(id string, c *statev1.Canary, statement *recordv1.Envelope, 
 	reveal := new(recordv1.CanaryReveal)
 	commitment := new(recordv1.CanaryCommitment)
 	var issued int64
+	// Ignores governance, modules, meters, retention, oversight, NationalTable, Correction, Doubt:
+	// not part of a canary test.
 	switch statement.GetPayloadType() {
 	case record.TypeCanaryReveal:
 		if record.Decode(statement.GetPayload(), record.MaxBytes, reveal) == nil {

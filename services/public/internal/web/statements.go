@@ -232,6 +232,8 @@ func (t *teller) fill(facts *statementFacts, statement receipt.StatementOnMeter,
 		}
 	}
 	var next *claim.Parameters
+	// Ignores governance, modules, canaries, retention, oversight, NationalTable:
+	// receipt.DecodeOnMeter never returns them.
 	switch m := statement.(type) {
 	case *recordv1.MeterRegistration:
 		facts.Kind, t.registration = "registration", m
@@ -334,6 +336,9 @@ func (t *teller) given(p *claim.Parameters) ([]change, error) {
 // signers identifies a statement's signers by the current and former keys of the notified bodies and organisations,
 // and by the current keys of the authorities. An invalid signature is not attributed to any of them.
 func (t *teller) signers(st receipt.Stated, authorities []*recordv1.Surveillance) []hand {
+	// Default for MeterRegistration, MeterParameters, MeterKeyRollover, MeterReverification, Correction:
+	// no organisation or authority may sign them.
+	// Ignores governance, modules, canaries, retention, oversight, NationalTable: not in a meter's history.
 	hands := []hand{}
 	for _, s := range st.Envelope.Signatures {
 		signed := hand{Key: s.KeyID}
