@@ -61,7 +61,7 @@ NAME_MISSING := export LACRE_MISSING="$$($(PROBE) missing $$($(PROBE) list test)
 COMMANDS := $(wildcard services/*/cmd/*) $(wildcard cli/cmd/lacre)
 BASELINE := proto/baseline.binpb
 PLUGINS := bin/protoc-gen-go bin/protoc-gen-go-grpc
-TOOL_SOURCES := $(wildcard $(patsubst %,tools/%/*.go,api cross imports docs fuzz reach))
+TOOL_SOURCES := $(wildcard $(patsubst %,tools/%/*.go,api cross imports docs fuzz kinds reach))
 
 ##@ Build and run
 
@@ -165,7 +165,9 @@ tidy: ## run go mod tidy on the main module and examples/verify-go
 	cd examples/verify-go && GOWORK=off go mod tidy
 
 .PHONY: verify
-verify: verify-imports verify-generated verify-proto verify-api verify-pure verify-module-digest verify-page verify-docs verify-reach verify-deploy ## check imports, generated code, compatibility and docs; modifies no source files
+verify: verify-imports verify-generated verify-proto verify-api verify-pure verify-module-digest verify-page
+verify: verify-docs verify-reach verify-kinds verify-deploy
+verify: ## check imports, generated code, compatibility and docs; modifies no source files
 
 .PHONY: verify-imports
 verify-imports: bin/imports ## check import directions, that core is pure, and that every go.mod is tidy
@@ -219,6 +221,10 @@ verify-docs: bin/docs ## check that links, decision records, make targets and te
 verify-reach: bin/reach ## check the list of the verifier's files in docs/inspect.md, and their length
 	bin/reach
 
+.PHONY: verify-kinds
+verify-kinds: bin/kinds ## check that each consumer of statements handles or explicitly ignores every kind
+	bin/kinds
+
 .PHONY: verify-deploy
 verify-deploy: ## check the example configurations, and the metrics and runbooks that alerts and the dashboard refer to
 	go test -vet=off -count=1 -run "TestDeployExamples|TestAlerts|TestDashboard" ./operate/serviceconfig
@@ -226,7 +232,7 @@ verify-deploy: ## check the example configurations, and the metrics and runbooks
 ##@ Tools (pinned in tools/, outside the workspace)
 
 .PHONY: tools
-tools: bin/api bin/buf bin/golangci-lint bin/imports bin/docs bin/fuzz bin/reach $(PLUGINS) ## build the tools for `verify`, `lint` and `fuzz` into bin/
+tools: bin/api bin/buf bin/golangci-lint bin/imports bin/docs bin/fuzz bin/kinds bin/reach $(PLUGINS) ## build the tools for `verify`, `lint` and `fuzz` into bin/
 
 bin/buf: tools/buf/go.mod tools/buf/go.sum
 	cd tools/buf && GOWORK=off GOBIN='$(CURDIR)/bin' go install tool
@@ -248,8 +254,8 @@ $(PLUGINS) bin/govulncheck bin/benchstat: tools/go.mod tools/go.sum
 	cd tools && GOWORK=off go build -o '$(CURDIR)/$@' $(PACKAGE)
 	@touch $@
 
-bin/api bin/cross bin/imports bin/docs bin/fuzz bin/reach &: tools/go.mod tools/go.sum $(TOOL_SOURCES)
-	cd tools && GOWORK=off go build -o '$(CURDIR)/bin/' ./api ./cross ./imports ./docs ./fuzz ./reach
+bin/api bin/cross bin/imports bin/docs bin/fuzz bin/kinds bin/reach &: tools/go.mod tools/go.sum $(TOOL_SOURCES)
+	cd tools && GOWORK=off go build -o '$(CURDIR)/bin/' ./api ./cross ./imports ./docs ./fuzz ./kinds ./reach
 
 bin/mutants: tools/go.mod tools/go.sum $(wildcard tools/mutants/*)
 	cd tools && GOWORK=off go build -o '$(CURDIR)/$@' ./mutants
