@@ -6,8 +6,9 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/auditor"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/body"
-	"github.com/lacre-metrology/lacre/cli/internal/citizen"
+	"github.com/lacre-metrology/lacre/cli/internal/measurementcmd"
 	"github.com/lacre-metrology/lacre/cli/internal/metering"
+	"github.com/lacre-metrology/lacre/cli/internal/ocmfcheck"
 	"github.com/lacre-metrology/lacre/cli/internal/operator"
 )
 
@@ -28,8 +29,8 @@ registration, and outbox/ stores each sample until its receipt is verified.`,
 	}, metering.NewMeterKeygen(a), body.NewMeterRegister(a), metering.NewMeterSend(a), metering.NewMeterSimulate(a),
 		metering.NewMeterHeartbeat(a), metering.NewMeterEnrol(a), body.NewMeterChallenge(a),
 		metering.NewMeterOutbox(a), metering.NewMeterConformance(a),
-		citizen.NewMeterMeasurements(a), citizen.NewMeterBill(a), body.NewMeterHistory(a), auditor.NewMeterSilence(a),
-		body.NewMeterCompare(a), body.NewMeterStatus(a),
+		measurementcmd.NewMeterMeasurements(a), measurementcmd.NewMeterBill(a), body.NewMeterHistory(a),
+		auditor.NewMeterSilence(a), body.NewMeterCompare(a), body.NewMeterStatus(a),
 		body.NewMeterParameters(a),
 		body.NewMeterCorrect(a), body.NewMeterDoubt(a),
 		body.NewMeterRollover(a), body.NewMeterBatch(a), body.NewMeterList(a))
@@ -54,6 +55,6 @@ func newOCMF(a *base.App) *cobra.Command {
 		Long: `Charging stations sign records of the energy they deliver, usually in the Open
 Charge Metering Format (OCMF). See docs/charging-records.md for the supported
 formats and what a record proves.`,
-	}, citizen.NewOCMFVerify(a), citizen.NewOCMFKey(a), metering.NewOCMFStations(a), metering.NewOCMFImport(a),
+	}, ocmfcheck.NewOCMFVerify(a), ocmfcheck.NewOCMFKey(a), metering.NewOCMFStations(a), metering.NewOCMFImport(a),
 		metering.NewOCMFSimulate(a))
 }

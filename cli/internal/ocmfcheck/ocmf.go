@@ -1,4 +1,4 @@
-package citizen
+package ocmfcheck
 
 import (
 	"errors"
