@@ -9,6 +9,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/casefile"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -96,7 +97,7 @@ verified, but its result cannot be recomputed.`,
 			var answer *ledgerv1.GetBundleResponse
 			var table []byte
 			err = t.Replica(c.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-				answer, err = client.GetBundle(ctx, bundleRequest(key, check, without))
+				answer, err = client.GetBundle(ctx, casefile.BundleRequest(key, check, without))
 				if err == nil {
 					table, err = history.TableFile(ctx, client, answer.GetBundle())
 				}
@@ -146,12 +147,6 @@ verified, but its result cannot be recomputed.`,
 	c.Flags().BoolVar(&without, "without-raw-vector", false, "omit the raw vector from the bundle")
 	c.Flags().BoolVar(&within, "with-standing", false, "put later statements into the bundle instead of FILE.standing")
 	return c
-}
-
-// bundleRequest asks for a measurement's bundle with all later statements and a proof that no statement is missing.
-func bundleRequest(key *ledgerv1.MeasurementKey, check []byte, withoutRawVector bool) *ledgerv1.GetBundleRequest {
-	return &ledgerv1.GetBundleRequest{Measurement: key, NoticeCheck: check, WithoutRawVector: withoutRawVector,
-		WithStanding: true, WithCorrections: true, WithRegisterProof: true}
 }
 
 // withModule adds a built-in module or a module file to an encoded bundle.

@@ -4,47 +4,21 @@ package citizen
 
 import (
 	"context"
-	"slices"
 
-	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/core/approval"
-	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/cli/internal/casefile"
 	"github.com/lacre-metrology/lacre/core/receipt"
 )
 
-func isBuiltIn(module digest.Digest) bool {
-	_, known := instrument.ByModule(module)
-	return known != nil
-}
-
 // needsModule reports whether only the module is missing to recompute a bundle. c may be nil.
 func needsModule(c *receipt.Contents) bool {
-	return c != nil && c.RawVector != nil && c.Module == nil && !isBuiltIn(c.Receipt.Claim.Algorithm)
-}
-
-// isPublic reports whether the newest approval in a bundle makes its module public. That approval can be a renewal
-// which followed the measurement. c may be nil.
-func isPublic(c *receipt.Contents) bool {
-	if c == nil {
-		return false
-	}
-	if c.Lives != nil {
-		for _, stated := range slices.Backward(c.Lives.Algorithm) {
-			if stated.Envelope.PayloadType == envelope.InTotoType {
-				terms, err := approval.ParseAccepted(stated.Envelope.Payload)
-				return err == nil && terms.Disclosure == approval.Public
-			}
-		}
-	}
-	return c.Approval != nil && c.Approval.Disclosure == approval.Public
+	return c != nil && c.RawVector != nil && c.Module == nil && !casefile.IsBuiltInModule(c.Receipt.Claim.Algorithm)
 }
 
 // warnIfWithheld warns that a file for a third party contains a module which is not public.
 func warnIfWithheld(a *base.App, c *receipt.Contents) {
-	if c != nil && c.Approval != nil && !isPublic(c) && !isBuiltIn(c.Receipt.Claim.Algorithm) {
+	if c != nil && c.Approval != nil && !casefile.IsModulePublic(c) && !casefile.IsBuiltInModule(c.Receipt.Claim.Algorithm) {
 		a.Say("warning: the file contains a module that its approval withholds; keep the file confidential")
 	}
 }
@@ -55,7 +29,7 @@ func withPublicModule(ctx context.Context, a *base.App, t *base.Target, encoded 
 	if !needsModule(c) {
 		return encoded, nil
 	}
-	if !isPublic(c) {
+	if !casefile.IsModulePublic(c) {
 		a.Say("the bundle has no module, because the approval withholds it; ask the notified body for a copy")
 		return encoded, nil
 	}

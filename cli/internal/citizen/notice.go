@@ -13,6 +13,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/runner"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/casefile"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/sitelink"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -109,7 +110,7 @@ genuine; 2 if one could not be checked; 3 if one failed for another reason.`,
 	base.TimestampsFlag(f, &r.timestamps)
 	base.AuthoritiesFlag(f, &r.authorities)
 	r.reader.flags(f)
-	languageFlag(c, &r.language)
+	casefile.LanguageFlag(c, &r.language)
 	r.zone.Register(f, "for the times in the reports (default: this computer's)")
 	base.DurationVar(f, &r.stale, "stale", 10*time.Minute,
 		"write no notice if the replica's proof that there is no objection is older than this")
@@ -227,7 +228,7 @@ func (r *noticeRun) prepareCases(ctx context.Context, w *noticeWriter) (err erro
 	if w.stamps, err = r.Timestamps(ctx, r.timestamps); err != nil {
 		return err
 	}
-	return trustAuthorities(&w.options, r.authorities)
+	return casefile.TrustAuthorities(&w.options, r.authorities)
 }
 
 // writeNotices processes the list in order, prints the index, and returns the exit status.

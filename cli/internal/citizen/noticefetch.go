@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/casefile"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -62,10 +63,10 @@ func (w *noticeWriter) fetch(ctx context.Context, l listed, folders noticeFolder
 // fetchFiles sets all fields of n except folders and checked.
 func (w *noticeWriter) fetchFiles(ctx context.Context, l listed, n *noticeDraft) error {
 	key := &ledgerv1.MeasurementKey{MeterId: l.meter, Counter: l.counter}
-	answer, err := w.replica.GetBundle(ctx, bundleRequest(key, nil, false))
+	answer, err := w.replica.GetBundle(ctx, casefile.BundleRequest(key, nil, false))
 	if reason.Of(err) == reason.RawVectorExpired {
 		n.expiredErr = err
-		answer, err = w.replica.GetBundle(ctx, bundleRequest(key, nil, true))
+		answer, err = w.replica.GetBundle(ctx, casefile.BundleRequest(key, nil, true))
 	}
 	if err != nil {
 		return err
@@ -91,12 +92,12 @@ func (w *noticeWriter) fetchFiles(ctx context.Context, l listed, n *noticeDraft)
 // findModule sets n.module and n.confidential. It asks the endorsers only if there is no local copy.
 func (w *noticeWriter) findModule(ctx context.Context, n *noticeDraft, answer *ledgerv1.GetBundleResponse) {
 	claimed := receiptcheck.Claimed(n.files[bundleFile])
-	if isBuiltIn(claimed) {
+	if casefile.IsBuiltInModule(claimed) {
 		return
 	}
 	// The answer has the later approvals, which n.files keeps apart from the bundle.
 	contents, _ := receipt.Verifier{Trust: w.trust}.BundleWithRegister(answer.GetBundle(), answer.GetRegisterProof())
-	n.confidential = !isPublic(contents)
+	n.confidential = !casefile.IsModulePublic(contents)
 	n.module = w.modules[claimed]
 	if n.module == nil {
 		n.module = n.folders.keptModule(claimed)
@@ -156,7 +157,7 @@ func (n *noticeDraft) checkAnswer(ctx context.Context, a *receipt.Assessment) er
 			return err
 		}
 	}
-	if err := n.folders.checkCode(noticeCode(n.checked.Receipt)); err != nil {
+	if err := n.folders.checkCode(casefile.NoticeCode(n.checked.Receipt)); err != nil {
 		return err
 	}
 	known := n.checked.Receipt.Proof.Certificate.Checkpoint.Size - 1
@@ -213,7 +214,7 @@ func (n *noticeDraft) whyNotRecalculated() string {
 		return cmp.Or(r.Why, r.Considered.Why)
 	case n.checked.Contents.RawVector == nil:
 		return "the replica sent no raw vector; ask another one with --server"
-	case moduleOf(n.checked) == nil:
+	case casefile.ModuleOf(n.checked) == nil:
 		return "the module is withheld or could not be fetched; give --module FILE"
 	}
 	return "the correction names no parameters for this measurement's module"

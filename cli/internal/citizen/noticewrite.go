@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/receiptpage"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/casefile"
 	"github.com/lacre-metrology/lacre/cli/internal/sitelink"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/evidence"
@@ -126,7 +127,7 @@ func (w *noticeWriter) issue(ctx context.Context, n *noticeDraft, folder noticeF
 	if err := n.checkValue(ctx, row.Assessment, w.stale); err != nil {
 		return err
 	}
-	code := noticeCode(n.checked.Receipt)
+	code := casefile.NoticeCode(n.checked.Receipt)
 	link := w.page + "#" + code // browsers do not send the fragment to the server
 	n.files["link.txt"] = []byte(link + "\n")
 	if n.files["qr.svg"], n.files["qr.png"], err = sitelink.QR(link); err != nil {
@@ -200,17 +201,17 @@ func (w *noticeWriter) addCase(ctx context.Context, n *noticeDraft, earlier *rec
 	if n.module != nil {
 		e.Module = receiptcheck.CaseModule
 	}
-	if n.files[reportFile], err = reportPage(checked, e); err != nil {
+	if n.files[casefile.ReportName], err = casefile.RenderReport(checked, e); err != nil {
 		return err
 	}
-	module := moduleOf(checked)
+	module := casefile.ModuleOf(checked)
 	if n.confidential {
 		module = nil
 		if earlier != nil && earlier.Entries[receiptcheck.CaseModule] != nil {
 			w.exposed++
 		}
 	}
-	n.files[caseFile], err = packCase(n.file(), module, n.files[reportFile], earlier)
+	n.files[caseFile], err = casefile.Pack(n.file(), module, n.files[casefile.ReportName], earlier)
 	return err
 }
 

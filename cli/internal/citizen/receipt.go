@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/casefile"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -191,7 +192,7 @@ func (r *receiptRun) options() (o receiptfile.Options, err error) {
 			return o, fmt.Errorf("--retirements: %w", err)
 		}
 	}
-	err = trustAuthorities(&o, r.authorities)
+	err = casefile.TrustAuthorities(&o, r.authorities)
 	return o, err
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/casefile"
 	"github.com/lacre-metrology/lacre/core/notice"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -42,12 +43,6 @@ func codeOf(text string) (*ledgerv1.MeasurementKey, []byte, error) {
 			err.Error()) // not wrapped: the reason's remedy is meant for programmers
 	}
 	return &ledgerv1.MeasurementKey{MeterId: code.MeterID, Counter: code.Counter}, code.Check[:], nil
-}
-
-// noticeCode returns the notice code of a receipt's measurement.
-func noticeCode(r *receipt.Receipt) string {
-	return notice.Code{MeterID: r.Sample.MeterID, Counter: r.Sample.Counter,
-		Check: notice.CheckOf(r.Measurement.Message.GetSignature())}.String()
 }
 
 func newReceiptCode(a *base.App) *cobra.Command {
@@ -83,7 +78,7 @@ does not publish measurements.`,
 			if err != nil {
 				return err
 			}
-			code := noticeCode(r)
+			code := casefile.NoticeCode(r)
 			return a.Print(struct {
 				Code string `json:"notice_code"`
 			}{code}, code+"\n")

@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/casefile"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -100,7 +101,7 @@ func fetchReceipt(ctx context.Context, t *base.Target, key *ledgerv1.Measurement
 			return err
 		}
 		// A receipt cannot carry later statements, so they are taken from the bundle, if the replica provides one.
-		if beside, err := client.GetBundle(ctx, bundleRequest(key, check, true)); err == nil {
+		if beside, err := client.GetBundle(ctx, casefile.BundleRequest(key, check, true)); err == nil {
 			got.bundle, got.text = beside, underCurrentKeys(ctx, client, got.text, beside.GetBundle())
 		}
 		if got.table, err = history.TableFile(ctx, client, got.bundle.GetBundle()); err != nil {

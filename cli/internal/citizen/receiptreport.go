@@ -2,10 +2,8 @@ package citizen
 
 import (
 	"crypto/sha256"
-	"errors"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -13,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
 	"github.com/lacre-metrology/lacre/audit/receiptpage"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/casefile"
 )
 
 func newReceiptReport(a *base.App) *cobra.Command {
@@ -53,7 +52,7 @@ Exit code: 0 if verified; 1 if refuted; 2 if undecidable.`,
 			if err != nil {
 				return err
 			}
-			render := reportPage
+			render := casefile.RenderReport
 			if pack {
 				render = reportCase
 			}
@@ -65,7 +64,7 @@ Exit code: 0 if verified; 1 if refuted; 2 if undecidable.`,
 			if err := a.WriteFile(out, page); err != nil {
 				return err
 			}
-			if pack && moduleOf(x.checked) == nil {
+			if pack && casefile.ModuleOf(x.checked) == nil {
 				a.Say("the case file has no module, so its value cannot be recomputed; give --module FILE")
 			} else if pack {
 				warnIfWithheld(a, x.checked.Contents)
@@ -74,32 +73,13 @@ Exit code: 0 if verified; 1 if refuted; 2 if undecidable.`,
 		},
 	}
 	r.flags(c)
-	languageFlag(c, &language)
+	casefile.LanguageFlag(c, &language)
 	c.Flags().StringVar(&out, "out", "", "file to write (default: stdout)")
 	c.Flags().BoolVar(&pack, "zip", false, "write a case file, which has the report and all the evidence")
 	return c
 }
 
-// languageFlag adds --lang, which sets the language of a report.
-func languageFlag(c *cobra.Command, language *string) {
-	c.Flags().Func("lang", "`language` of the report: en (the default) or pt-BR", func(name string) error {
-		known := map[string]string{"en": "en", "pt": "pt-BR", "pt-br": "pt-BR"}
-		if *language = known[strings.ToLower(name)]; *language == "" {
-			return errors.New("the report does not exist in this language; use en or pt-BR")
-		}
-		return nil
-	})
-}
-
-// reportPage returns the printable report on a verified file, dated now.
-func reportPage(checked *receiptfile.Verified, e receiptpage.Examination) ([]byte, error) {
-	e.Made = time.Now()
-	page, err := receiptpage.HTML(checked, e)
-	// Names and reasons are untrusted, so remove characters that could reorder the displayed text.
-	return []byte(base.Plain(string(page))), err
-}
-
-// reportCase is like reportPage but returns a case file. The report in it describes the entry "bundle".
+// reportCase is like casefile.RenderReport but returns a case file. The report in it describes the entry "bundle".
 func reportCase(checked *receiptfile.Verified, e receiptpage.Examination) ([]byte, error) {
 	if !checked.Bundle {
 		return nil, base.Usage("--zip needs a bundle, and %s is a receipt: get one with \"lacre bundle get\"", e.File)
@@ -117,12 +97,12 @@ func reportCase(checked *receiptfile.Verified, e receiptpage.Examination) ([]byt
 	entry := *checked
 	entry.Case = nil
 	entry.SHA256, entry.Bytes, e.File = sha256.Sum256(file.Content), len(file.Content), bundleFile
-	if moduleOf(checked) != nil {
+	if casefile.ModuleOf(checked) != nil {
 		e.Module = receiptcheck.CaseModule
 	}
-	page, err := reportPage(&entry, e)
+	page, err := casefile.RenderReport(&entry, e)
 	if err != nil {
 		return nil, err
 	}
-	return packCase(file, moduleOf(checked), page, checked.Case)
+	return casefile.Pack(file, casefile.ModuleOf(checked), page, checked.Case)
 }
