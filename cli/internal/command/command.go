@@ -28,8 +28,10 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/auditor"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/body"
-	"github.com/lacre-metrology/lacre/cli/internal/citizen"
+	"github.com/lacre-metrology/lacre/cli/internal/evidencecmd"
+	"github.com/lacre-metrology/lacre/cli/internal/noticecmd"
 	"github.com/lacre-metrology/lacre/cli/internal/operator"
+	"github.com/lacre-metrology/lacre/cli/internal/receiptcmd"
 	"github.com/lacre-metrology/lacre/cli/internal/try"
 	"github.com/lacre-metrology/lacre/platform/version"
 )
@@ -117,8 +119,8 @@ func users(a *base.App) []user {
 		{"try", "Try it on this machine:", []*cobra.Command{try.NewDemo(a), try.NewDev(a), try.NewAttack(a),
 			try.NewBench(a)}},
 		{"meter", "Run a meter, or check one of your measurements:", []*cobra.Command{
-			newMeter(a), citizen.NewReceipt(a), citizen.NewBundle(a), citizen.NewEvidence(a), citizen.NewNotice(a),
-			newOCMF(a),
+			newMeter(a), receiptcmd.NewReceipt(a), receiptcmd.NewBundle(a), evidencecmd.NewEvidence(a),
+			noticecmd.NewNotice(a), newOCMF(a),
 		}},
 		{"body", "Approve and test, as a notified body:", []*cobra.Command{
 			body.NewOffice(a), newModule(a), newApproval(a), body.NewTable(a), body.NewCanary(a), body.NewAffected(a),

@@ -25,7 +25,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
 	"github.com/lacre-metrology/lacre/audit/timestamp"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/citizen"
+	"github.com/lacre-metrology/lacre/cli/internal/receiptcmd"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -226,7 +226,7 @@ func once() bool { return false }
 // receipt runs "lacre receipt". The prefix @ stands for the world's folder.
 func (w *world) receipt(line string) (code int, stdout, stderr string) {
 	var out, errs strings.Builder
-	c := citizen.NewReceipt(&base.App{Out: &out, Err: &errs})
+	c := receiptcmd.NewReceipt(&base.App{Out: &out, Err: &errs})
 	args := strings.Fields(line)
 	for i := range args {
 		args[i] = strings.Replace(args[i], "@", w.dir+"/", 1)

@@ -1,4 +1,4 @@
-package citizen
+package noticecmd
 
 import (
 	"cmp"
@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/receiptpage"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/casefile"
+	"github.com/lacre-metrology/lacre/cli/internal/evidencecmd"
 	"github.com/lacre-metrology/lacre/cli/internal/sitelink"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/evidence"
@@ -37,7 +38,7 @@ type noticeWriter struct {
 	runner    receipt.Runner
 	replica   ledgerv1.LedgerServiceClient
 	gateway   evidencev1.EvidenceServiceClient
-	reader    *evidenceReader     // nil without --key
+	reader    *evidencecmd.Reader // nil without --key
 	reveals   *objections.Index   // nil until the first bundle has arrived
 	withdraw  bool                // withdraw every notice, and ask no replica
 	reissue   bool                // write notices with recalculated values
@@ -279,7 +280,7 @@ func (w *noticeWriter) download(ctx context.Context, file string, piece digest.D
 	if w.gatewayLost != nil {
 		return w.gatewayLost
 	}
-	content, _, err := w.reader.read(ctx, w.gateway, piece, of)
+	content, _, err := w.reader.Read(ctx, w.gateway, piece, of)
 	if err != nil {
 		err = fmt.Errorf("cannot read evidence %s: %w", piece.Short(), err)
 		if base.Unreached(err) {

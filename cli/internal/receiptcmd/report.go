@@ -1,4 +1,4 @@
-package citizen
+package receiptcmd
 
 import (
 	"crypto/sha256"
@@ -96,7 +96,7 @@ func reportCase(checked *receiptfile.Verified, e receiptpage.Examination) ([]byt
 	}
 	entry := *checked
 	entry.Case = nil
-	entry.SHA256, entry.Bytes, e.File = sha256.Sum256(file.Content), len(file.Content), bundleFile
+	entry.SHA256, entry.Bytes, e.File = sha256.Sum256(file.Content), len(file.Content), receiptcheck.CaseBundle
 	if casefile.ModuleOf(checked) != nil {
 		e.Module = receiptcheck.CaseModule
 	}

@@ -1,4 +1,4 @@
-package citizen
+package noticecmd
 
 // This file recovers from a measurement's earlier notices what a replica cannot supply. Anyone may have changed those
 // files, so everything is verified again, and a damaged copy counts as a missing one.

@@ -1,4 +1,4 @@
-package citizen
+package receiptcmd
 
 // This file decides when a measurement's module is fetched, and when it may be passed on.
 

@@ -1,4 +1,4 @@
-package citizen
+package noticecmd
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/casefile"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/cli/internal/evidencecmd"
 	"github.com/lacre-metrology/lacre/cli/internal/sitelink"
 	"github.com/lacre-metrology/lacre/core/digest"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
@@ -26,7 +27,7 @@ import (
 type noticeRun struct {
 	base.Target
 	trust    base.TrustFlags
-	reader   readerFlags
+	reader   evidencecmd.ReaderFlags
 	zone     base.ZoneFlag
 	language string
 	out, url string
@@ -109,7 +110,7 @@ genuine; 2 if one could not be checked; 3 if one failed for another reason.`,
 		"`file` of a module that is withheld or cannot be fetched; may be repeated")
 	base.TimestampsFlag(f, &r.timestamps)
 	base.AuthoritiesFlag(f, &r.authorities)
-	r.reader.flags(f)
+	r.reader.Register(f)
 	casefile.LanguageFlag(c, &r.language)
 	r.zone.Register(f, "for the times in the reports (default: this computer's)")
 	base.DurationVar(f, &r.stale, "stale", 10*time.Minute,
@@ -124,7 +125,7 @@ func (r *noticeRun) check() (page string, err error) {
 		return "", base.Usage("give --out DIR: the directory for the notices")
 	case r.stale <= 0:
 		return "", base.Usage("--stale is %s, want more than 0", r.stale)
-	case (r.reader.key == "") != (r.reader.purpose == ""):
+	case (r.reader.KeyFile == "") != (r.reader.Purpose == ""):
 		return "", base.Usage("give --key and --purpose together: the ledger records why evidence is read")
 	case r.withdraw && r.reissue:
 		return "", base.Usage("give either --withdraw or --reissue, which withdraws the notices that it replaces")
@@ -182,12 +183,12 @@ func runNotice(ctx context.Context, a *base.App, r *noticeRun, args []string) er
 	if err := r.prepareCases(ctx, w); err != nil {
 		return err
 	}
-	if r.reader.key != "" {
+	if r.reader.KeyFile != "" {
 		network, err := r.Required()
 		if err != nil {
 			return err
 		}
-		if w.reader, err = r.reader.open(a, network); err != nil {
+		if w.reader, err = r.reader.Open(a, network); err != nil {
 			return err
 		}
 	}
@@ -207,7 +208,7 @@ func runNotice(ctx context.Context, a *base.App, r *noticeRun, args []string) er
 			return writeNotices(ctx, a, w, list)
 		}
 		gateways := &base.Target{Dir: r.Dir, Patience: r.Patience} // --server names the replica
-		return callGateway(ctx, gateways, w.reader.identity,
+		return evidencecmd.CallGateway(ctx, gateways, w.reader.Identity,
 			func(ctx context.Context, gateway evidencev1.EvidenceServiceClient) error {
 				w.gateway = gateway
 				return writeNotices(ctx, a, w, list)

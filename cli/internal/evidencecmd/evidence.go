@@ -1,4 +1,4 @@
-package citizen
+package evidencecmd
 
 import (
 	"bytes"
@@ -83,8 +83,8 @@ func (p *pieceFlags) piece(ctx context.Context, text string) (digest.Digest, err
 	return id, nil
 }
 
-// callGateway calls f with a connection to the gateway, presenting the given identity as the client certificate.
-func callGateway(ctx context.Context, t *base.Target, as *identity.Node,
+// CallGateway calls f with a connection to the gateway, presenting the given identity as the client certificate.
+func CallGateway(ctx context.Context, t *base.Target, as *identity.Node,
 	f func(context.Context, evidencev1.EvidenceServiceClient) error) error {
 	address, spki, err := t.Endpoint(recordv1.Role_ROLE_GATEWAY)
 	if err != nil {
@@ -137,7 +137,7 @@ the SDK.`,
 				return err
 			}
 			before := false
-			err = callGateway(c.Context(), &p.Target, as,
+			err = CallGateway(c.Context(), &p.Target, as,
 				func(ctx context.Context, client evidencev1.EvidenceServiceClient) (err error) {
 					before, err = upload(ctx, client, piece.Digest, sealed.Bytes())
 					return err
@@ -182,19 +182,26 @@ func upload(ctx context.Context, client evidencev1.EvidenceServiceClient, piece 
 	return response.GetKeptBefore(), err
 }
 
-// readerFlags identify who reads evidence, with which key, and why.
-type readerFlags struct{ id, key, passphraseFile, purpose string }
+// ReaderFlags identify who reads evidence, with which key, and why.
+type ReaderFlags struct {
+	KeyFile string // has the authority's private evidence key
+	Purpose string // is published on the ledger
 
-func (r *readerFlags) flags(f *pflag.FlagSet) {
-	f.StringVar(&r.id, "reader", "reader", "id of the reader whose keys are in the network directory")
-	f.StringVar(&r.key, "key", "", "file with the authority's private evidence key")
-	base.PassphraseVar(f, &r.passphraseFile)
-	f.StringVar(&r.purpose, "purpose", "", "reason for the access, such as \"case 17\"; published on the ledger")
+	id             string
+	passphraseFile string
 }
 
-// open loads the evidence key and the reader's TLS key.
-func (r *readerFlags) open(a *base.App, n *netdir.Network) (*evidenceReader, error) {
-	private, err := evidencekey.Open(r.key, a.Passphrase(r.key, r.passphraseFile))
+// Register adds the flags to f.
+func (r *ReaderFlags) Register(f *pflag.FlagSet) {
+	f.StringVar(&r.id, "reader", "reader", "id of the reader whose keys are in the network directory")
+	f.StringVar(&r.KeyFile, "key", "", "file with the authority's private evidence key")
+	base.PassphraseVar(f, &r.passphraseFile)
+	f.StringVar(&r.Purpose, "purpose", "", "reason for the access, such as \"case 17\"; published on the ledger")
+}
+
+// Open loads the evidence key and the reader's TLS key.
+func (r *ReaderFlags) Open(a *base.App, n *netdir.Network) (*Reader, error) {
+	private, err := evidencekey.Open(r.KeyFile, a.Passphrase(r.KeyFile, r.passphraseFile))
 	if err != nil {
 		return nil, err
 	}
@@ -202,18 +209,18 @@ func (r *readerFlags) open(a *base.App, n *netdir.Network) (*evidenceReader, err
 	if err != nil {
 		return nil, fmt.Errorf("cannot load reader %q, which \"lacre evidence reader\" creates: %w", r.id, err)
 	}
-	return &evidenceReader{identity: as, private: private, purpose: r.purpose}, nil
+	return &Reader{Identity: as, private: private, purpose: r.Purpose}, nil
 }
 
-// evidenceReader downloads and decrypts evidence for an authority.
-type evidenceReader struct {
-	identity *identity.Node // TLS identity to present to the gateway
+// Reader downloads and decrypts evidence for an authority.
+type Reader struct {
+	Identity *identity.Node // TLS identity to present to the gateway
 	private  *ecdh.PrivateKey
 	purpose  string
 }
 
-// read returns the content of a piece of evidence, and the index of the ledger record that logs this access.
-func (r *evidenceReader) read(ctx context.Context, client evidencev1.EvidenceServiceClient, piece digest.Digest,
+// Read returns the content of a piece of evidence, and the index of the ledger record that logs this access.
+func (r *Reader) Read(ctx context.Context, client evidencev1.EvidenceServiceClient, piece digest.Digest,
 	where evidence.Context) (content []byte, index uint64, err error) {
 	sealed, index, err := pieces.Fetch(ctx, client, piece, r.purpose)
 	if other := (*pieces.OtherPieceError)(nil); errors.As(err, &other) {
@@ -231,7 +238,7 @@ func (r *evidenceReader) read(ctx context.Context, client evidencev1.EvidenceSer
 
 func newEvidenceGet(a *base.App) *cobra.Command {
 	var p pieceFlags
-	var flags readerFlags
+	var flags ReaderFlags
 	var out string
 	c := a.Reading(&cobra.Command{
 		Use:   "get DIGEST",
@@ -263,15 +270,15 @@ never a person.`,
 			if err != nil {
 				return err
 			}
-			reader, err := flags.open(a, n)
+			reader, err := flags.Open(a, n)
 			if err != nil {
 				return err
 			}
 			var content []byte
 			var index uint64
-			err = callGateway(c.Context(), &p.Target, reader.identity,
+			err = CallGateway(c.Context(), &p.Target, reader.Identity,
 				func(ctx context.Context, client evidencev1.EvidenceServiceClient) (err error) {
-					content, index, err = reader.read(ctx, client, piece, where)
+					content, index, err = reader.Read(ctx, client, piece, where)
 					return err
 				})
 			if err != nil {
@@ -292,7 +299,7 @@ never a person.`,
 		},
 	})
 	p.flags(c)
-	flags.flags(c.Flags())
+	flags.Register(c.Flags())
 	c.Flags().StringVar(&out, "out", "", "file to write the content to, created with mode 0600")
 	return c
 }

@@ -1,4 +1,4 @@
-package citizen
+package evidencecmd
 
 import (
 	"context"
@@ -35,7 +35,7 @@ Exit code: 0 if no piece is absent; 1 otherwise.`,
 			if err != nil {
 				return err
 			}
-			err = callGateway(c.Context(), &t, nil,
+			err = CallGateway(c.Context(), &t, nil,
 				func(ctx context.Context, client evidencev1.EvidenceServiceClient) error {
 					return evidence.Ask(ctx, client, list)
 				})
