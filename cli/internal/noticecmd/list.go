@@ -152,3 +152,14 @@ func parseListed(meter, counter string) listed {
 	return listed{meter: meter,
 		err: fmt.Errorf("invalid counter %.40q: want a whole number from 1, without thousands separators", counter)}
 }
+
+// String identifies the row in messages.
+func (l listed) String() string {
+	switch {
+	case l.err != nil:
+		return fmt.Sprintf("line %d", l.line)
+	case l.line == 0:
+		return fmt.Sprintf("%s %d", l.meter, l.counter)
+	}
+	return fmt.Sprintf("line %d (%s %d)", l.line, l.meter, l.counter)
+}

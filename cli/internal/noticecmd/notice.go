@@ -283,14 +283,3 @@ func writeNotices(ctx context.Context, a *base.App, w *noticeWriter, list []list
 	}
 	return base.Exit(exit)
 }
-
-// String identifies the row in messages.
-func (l listed) String() string {
-	switch {
-	case l.err != nil:
-		return fmt.Sprintf("line %d", l.line)
-	case l.line == 0:
-		return fmt.Sprintf("%s %d", l.meter, l.counter)
-	}
-	return fmt.Sprintf("line %d (%s %d)", l.line, l.meter, l.counter)
-}

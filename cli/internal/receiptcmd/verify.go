@@ -23,15 +23,6 @@ import (
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
-// NewReceipt returns the command "lacre receipt".
-func NewReceipt(a *base.App) *cobra.Command {
-	return base.Group(&cobra.Command{
-		Use:   "receipt",
-		Short: "Fetch the proof of a measurement and verify it offline",
-	}, newReceiptGet(a), newReceiptVerify(a), newReceiptShow(a), newReceiptReport(a), newReceiptRenew(a),
-		newReceiptCode(a))
-}
-
 // receiptRun holds the flags that control how a receipt or bundle is verified.
 type receiptRun struct {
 	trust            base.TrustFlags
