@@ -37,7 +37,10 @@ func TestParseNamesTheFirstFault(t *testing.T) {
 		{Header + "certificate\n", "line 2: "},
 		{Header + "certificate ?\n", "line 2: illegal base64"},
 		{head + "proof 1 x\nproof 1 2 ?\n", "line 3: invalid syntax"},
-		{head + "proof 2 2\n", "surplus or misplaced"},
+		{head + "proof 2 2\n", "line 3: the proof leads from size 2 to 2"},
+		{head + "proof 1 3\nproof 1 2\n", "surplus or misplaced"},
+		{head + strings.Repeat("proof 1 2\n", maxProofs+1), "line 67: the file has more than 64 proofs"},
+		{head + "proof 1 2" + strings.Repeat(" x", maxPathHashes+1), "line 3: the proof has more than 64 hashes"},
 		{head + "stamp\n", "line 3: the stamp has 0 responses"},
 	} {
 		if _, err := Parse([]byte(c.content)); !strings.Contains(fmt.Sprint(err), c.want) {
