@@ -83,8 +83,8 @@ func OpenCase(content []byte) (*Case, error) {
 		}
 	}
 	if bundles != 1 {
-		return nil, fmt.Errorf("it is a ZIP archive with %d entries named %q, but a case file has one; unpack it, and "+
-			"check the files inside", bundles, CaseBundle)
+		return nil, fmt.Errorf("it is a ZIP archive with %d entries named %q, but a case file has one; "+
+			"unpack it, and check the files inside", bundles, CaseBundle)
 	}
 	for _, f := range archive.File {
 		folder, name := split(f)
@@ -131,13 +131,19 @@ func unpack(f *zip.File, limitBytes int) ([]byte, error) {
 	return io.ReadAll(r)
 }
 
-// File returns the bundle with its companion files.
+// File returns the bundle with its companion files. [File.Beside] is the field for the standing file.
 func (c *Case) File() File {
 	entry := func(name string) func() (string, []byte, error) {
 		return func() (string, []byte, error) { return name, c.Entries[name], nil }
 	}
-	return File{Name: CaseBundle, Content: c.Entries[CaseBundle], Beside: entry(CaseStanding),
-		Register: entry(CaseRegister), Table: entry(CaseTable), Renewal: entry(CaseRenewal)}
+	return File{
+		Name:     CaseBundle,
+		Content:  c.Entries[CaseBundle],
+		Beside:   entry(CaseStanding),
+		Register: entry(CaseRegister),
+		Table:    entry(CaseTable),
+		Renewal:  entry(CaseRenewal),
+	}
 }
 
 // PackCase returns a case file with the given entries, except those that are nil. If earlier is not nil, the result
@@ -193,7 +199,8 @@ func verifyCase(file File, o Options) (*Verified, error) {
 		}
 		return nil, &UnknownError{file.Name, what}
 	}
-	inner, module := c.File(), c.Entries[CaseModule]
+	inner := c.File()
+	module := c.Entries[CaseModule]
 	matches := module != nil && digest.Plain(module) == Claimed(inner.Content)
 	if b, err := receipt.ParseBundle(inner.Content); err == nil && matches && o.Module == nil && b.GetModule() == nil {
 		o.Module = func(digest.Digest) ([]byte, error) { return module, nil }

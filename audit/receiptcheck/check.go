@@ -60,7 +60,10 @@ func (o *Options) now() time.Time {
 type File struct {
 	Name    string // for messages
 	Content []byte // as it was read
-	// Beside, if set, returns the name and content of the accompanying standing file. content is nil if there is none.
+	// Beside, if set, returns the name and content of the standing file, FILE.standing. That file has the later
+	// statements about the measurement's meter and module, such as a withdrawal. content is nil if there is none.
+	//
+	// Despite its name, Beside returns no other file that is stored beside FILE. Each has its own field below.
 	Beside func() (name string, content []byte, err error)
 	// Register is like Beside, for the file with the register proof (see RegisterFile).
 	Register func() (name string, content []byte, err error)
@@ -204,7 +207,7 @@ func verify(file File, o Options) (*Verified, error) {
 	v.source = source
 	v.readTable(file)
 	if v.Verdict == receipt.Verified {
-		v.renew(file, o)
+		v.checkRenewal(file, o)
 	}
 	v.Recalculate(verifier.Runner, lives)
 	if contents == nil || contents.Approval == nil {

@@ -55,11 +55,11 @@ func TestTheReportExplainsAMissingOrLaterDate(t *testing.T) {
 func TestB6_OnlyTheDateOfAStampThatCoversATreeSettlesIt(t *testing.T) {
 	trusted := succeed(trust.Parse(renewalVector("newest.trust")))
 	p := laterProofs{
-		File:    succeed(renewal.Parse(succeed(OpenCase(renewalVector("2041.zip"))).Entries[CaseRenewal])),
+		file:    succeed(renewal.Parse(succeed(OpenCase(renewalVector("2041.zip"))).Entries[CaseRenewal])),
 		retired: succeed(renewal.VerifyRetirements(renewalVector("retirements"), trusted)),
 	}
-	last := p.Stamps[len(p.Stamps)-1]
-	p.Stamps = []*renewal.Stamp{p.Stamps[0], last}
+	last := p.file.Stamps[len(p.file.Stamps)-1]
+	p.file.Stamps = []*renewal.Stamp{p.file.Stamps[0], last}
 	retired := p.retired[trusted.RetiredAt(last.Certificate)]
 	inTime := retired.Add(-time.Second)
 	dates := []time.Time{{}, inTime, retired, retired.Add(time.Second)}
