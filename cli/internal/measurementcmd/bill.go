@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -75,102 +74,57 @@ is missing or the trust bundle is too old to decide.`,
 	base.ValuesVar(c, &r.values, "sum", "`name` of a value to sum (repeatable; default: all energy values)")
 	base.Alias(f, "sum", "value")
 	f.BoolVar(&r.csv, "csv", false, "print CSV instead of text")
-	f.StringVar(&r.every, "every", "", "length of the steps: day, month, 1h, or minutes such as 15m (default: no steps)")
+	f.StringVar(&r.every, "every", "",
+		"length of the steps: day, month, 1h, or minutes such as 15m (default: no steps)")
 	f.BoolVar(&r.all, "all", false, "bill every electricity meter of the ledger; needs --csv or --json")
-	f.BoolVar(&r.deliveries, "deliveries", false, "each measurement is a separate delivery; nothing flows between them")
+	f.BoolVar(&r.deliveries, "deliveries", false,
+		"each measurement is a separate delivery; nothing flows between them")
 	return c
 }
 
 // billRun holds the flags of "meter bill".
 type billRun struct {
-	measurementsRun
-	values     []string
+	queryFlags
+	values     []string // --sum
 	every      string
 	all        bool
 	deliveries bool
 }
 
-// check returns the options that the flags select.
-func (r *billRun) check(a *base.App, meters []string) (o bills.Options, err error) {
-	o = bills.Options{FromUnixNano: r.from, UntilUnixNano: r.until, Zone: a.Zone.Given, Values: r.values,
-		Deliveries: r.deliveries}
-	switch {
-	case r.all && r.deliveries:
-		return o, base.Usage("--all bills only electricity meters: with --deliveries, give a METER")
-	case r.all && len(meters) > 0:
-		return o, base.Usage("give METER or --all, not both")
-	case r.all && (r.from == 0 || r.until == 0):
-		return o, base.Usage("--all needs --from and --until")
-	case r.all && r.every != "":
-		return o, base.Usage("--all has no steps: leave out --every, and run the command for each period")
-	case r.all && !r.csv && !a.JSON:
-		return o, base.Usage("--all prints a table for programs: give --csv or --json")
-	case !r.all && len(meters) == 0:
-		return o, base.Usage("give a METER, several meters that replaced one another, or --all")
-	}
-	for i, meter := range meters {
-		if slices.Contains(meters[:i], meter) {
-			return o, base.Usage("meter %s is given twice", meter)
-		}
-	}
-	if r.every != "" {
-		if o.Every, err = bills.ParseEvery(r.every); err != nil {
-			return o, base.Usage("--every: %w", err)
-		}
-	}
-	return o, nil
-}
-
+// runBill prints one bill for meters, which replaced one another, or with --all a bill for each meter of the ledger.
 func runBill(ctx context.Context, a *base.App, r *billRun, meters []string) error {
-	period, err := r.check(a, meters)
+	if err := r.checkSelection(a, meters); err != nil {
+		return err
+	}
+	options, err := r.billOptions(a)
 	if err != nil {
 		return err
 	}
-	o, err := measurementsOptions(ctx, a, &r.measurementsRun, strings.Join(meters, " "))
+	if err := r.checkPeriodAndFormat(a); err != nil {
+		return err
+	}
+	trusted, err := r.newestTrust(ctx)
 	if err != nil {
 		return err
 	}
-	label := "counters"
+
+	progressUnit := "counters"
 	if r.all {
-		label = "blocks"
+		progressUnit = "blocks"
 	}
-	bar := progress.New(a.Err, label)
+	bar := progress.New(a.Err, progressUnit)
 	defer bar.Stop()
-	o.Progress = func(done, total uint64) { bar.Set(int(done), int(total)) }
-	complete := false
+	printer := &billPrinter{app: a, flags: &r.queryFlags, options: options, bar: bar}
+
+	var complete bool
 	err = r.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
-		ledger := bills.Ledger{Client: client, Trust: o.Trust, Progress: o.Progress}
+		ledger := bills.Ledger{Client: client, Trust: trusted, Progress: printer.showProgress}
 		if r.all {
-			complete, err = r.printAll(ctx, a, ledger, period, bar.Stop)
-			return err
+			complete, err = printer.printAll(ctx, ledger)
+		} else {
+			complete, err = printer.printOne(ctx, ledger, meters)
 		}
-		if o.Reveals, err = base.Present(client).Reveals(ctx, o.Trust); err != nil {
-			return err
-		}
-		if ledger.Reveals, err = objections.Of(o.Reveals); err != nil {
-			return err
-		}
-		if len(meters) == 1 && period.Every == 0 && !r.deliveries {
-			b, err := measurements.ReadBill(ctx, client, o, r.values)
-			if err == nil {
-				bar.Stop()
-				complete = b.Complete
-				if r.csv {
-					return b.WriteCSV(&base.PlainWriter{Out: a.Out})
-				}
-				return a.Print(b, b.String())
-			}
-			if !errors.Is(err, measurements.ErrIntervals) {
-				return err
-			}
-		}
-		b, err := ledger.Read(ctx, meters, period)
-		if err != nil {
-			return err
-		}
-		bar.Stop()
-		complete = b.Complete
-		return r.print(a, b)
+		return err
 	})
 	switch {
 	case errors.Is(err, bills.ErrNotDeliveries):
@@ -180,66 +134,201 @@ func runBill(ctx context.Context, a *base.App, r *billRun, meters []string) erro
 	case err != nil:
 		return base.Judged(ctx, err)
 	case !complete:
-		return base.Exit(base.ExitUndecidable)
+		return base.Exit(base.ExitUndecidable) // the bill lists what is missing
 	}
 	return nil
 }
 
-func (r *billRun) print(a *base.App, b *bills.Bill) error {
-	if !r.csv {
-		return a.Print(b, b.String())
+// checkSelection fails unless the command line has either distinct meters, or --all and the flags that suit it.
+func (r *billRun) checkSelection(a *base.App, meters []string) error {
+	if !r.all {
+		return checkMeters(meters)
 	}
-	for _, note := range b.Notes {
-		a.Say("note: %s", note)
+	switch {
+	case r.deliveries:
+		return base.Usage("--all bills only electricity meters: with --deliveries, give a METER")
+	case len(meters) > 0:
+		return base.Usage("give METER or --all, not both")
+	case r.from == 0 || r.until == 0:
+		return base.Usage("--all needs --from and --until")
+	case r.every != "":
+		return base.Usage("--all has no steps: leave out --every, and run the command for each period")
+	case !r.csv && !a.JSON:
+		return base.Usage("--all prints a table for programs: give --csv or --json")
 	}
-	for _, problem := range b.Problems() {
-		a.Say("%s", problem)
-	}
-	out := bills.NewCSV(&base.PlainWriter{Out: a.Out}, len(b.Steps) > 0)
-	return errors.Join(out.Write(b), out.Flush())
+	return nil
 }
 
-// printAll prints the bills of all meters, and reports whether all are complete. It calls the last argument before
-// each bill.
-func (r *billRun) printAll(ctx context.Context, a *base.App, ledger bills.Ledger, o bills.Options,
-	stopProgress func()) (complete bool, err error) {
-	var write func(*bills.Bill) error
-	var flush func() error
-	if r.csv {
-		out := bills.NewCSV(&base.PlainWriter{Out: a.Out}, false)
-		write, flush = out.Write, out.Flush
-	} else {
-		out := bufio.NewWriter(a.Out)
-		lines := json.NewEncoder(out)
-		write, flush = func(b *bills.Bill) error { return lines.Encode(b) }, out.Flush
+func checkMeters(meters []string) error {
+	if len(meters) == 0 {
+		return base.Usage("give a METER, several meters that replaced one another, or --all")
 	}
-	stopProgress = sync.OnceFunc(stopProgress)
-	s, err := ledger.All(ctx, o, func(b *bills.Bill) error {
-		stopProgress()
-		return write(b)
-	})
-	if stopProgress(); err != nil {
-		if s.Bills > 0 {
-			err = errors.Join(fmt.Errorf("the table ends after %d meters: %w", s.Bills, err), flush())
+	for i, meter := range meters {
+		if slices.Contains(meters[:i], meter) {
+			return base.Usage("meter %s is given twice", meter)
 		}
+	}
+	return nil
+}
+
+// billOptions returns the options that the flags select.
+func (r *billRun) billOptions(a *base.App) (bills.Options, error) {
+	options := bills.Options{
+		FromUnixNano:  r.from,
+		UntilUnixNano: r.until,
+		Zone:          a.Zone.Given,
+		Values:        r.values,
+		Deliveries:    r.deliveries,
+	}
+	if r.every != "" {
+		every, err := bills.ParseEvery(r.every)
+		if err != nil {
+			return bills.Options{}, base.Usage("--every: %w", err)
+		}
+		options.Every = every
+	}
+	return options, nil
+}
+
+// A billPrinter reads bills from a ledger and prints them.
+type billPrinter struct {
+	app     *base.App
+	flags   *queryFlags
+	options bills.Options
+	bar     *progress.Progress // must be stopped before any output, which would otherwise share its line
+}
+
+func (p *billPrinter) showProgress(done, total uint64) { p.bar.Set(int(done), int(total)) }
+
+// printOne prints the joint bill of meters, and reports whether it is complete.
+//
+// A bill has one of two forms, whose CSV and JSON differ. The simple form, [measurements.Bill], is for one meter
+// without --every or --deliveries, unless that is an interval meter. All other bills have the general form,
+// [bills.Bill].
+func (p *billPrinter) printOne(ctx context.Context, ledger bills.Ledger, meters []string) (complete bool, err error) {
+	// A reveal is the statement that identifies the signals of a canary test, which must not be billed.
+	reveals, err := base.Present(ledger.Client).Reveals(ctx, ledger.Trust)
+	if err != nil {
 		return false, err
 	}
-	if err := flush(); err != nil {
+	ledger.Reveals, err = objections.Of(reveals)
+	if err != nil {
 		return false, err
 	}
-	a.Say("bills: %d, of which %d incomplete; from %d samples in %d certified blocks, as of %s", s.Bills, s.Incomplete,
-		s.Samples, s.Blocks, notation.Second(s.AsOf.UnixNano()))
-	if s.Noted > 0 && r.csv {
-		a.Say("bills with notes, which only --json shows: %d", s.Noted)
+
+	mayBeSimple := len(meters) == 1 && p.options.Every == 0 && !p.options.Deliveries
+	if mayBeSimple {
+		query := p.flags.readerOptions(p.app, meters[0], ledger.Trust)
+		query.Progress = p.showProgress
+		query.Reveals = reveals
+		bill, err := measurements.ReadBill(ctx, ledger.Client, query, p.options.Values)
+		switch {
+		case errors.Is(err, measurements.ErrIntervals):
+			// It is an interval meter, so continue with the general form.
+		case err != nil:
+			return false, err
+		default:
+			return bill.Complete, p.printSimpleForm(bill)
+		}
 	}
-	if s.Others > 0 {
-		a.Say("meters left out, because their module is not energy, interval or ocmf: %d", s.Others)
+
+	bill, err := ledger.Read(ctx, meters, p.options)
+	if err != nil {
+		return false, err
 	}
-	if s.Idle > 0 {
-		a.Say("meters left out, because they have no data in this period and were not in service: %d", s.Idle)
+	return bill.Complete, p.printGeneralForm(bill)
+}
+
+func (p *billPrinter) printSimpleForm(bill *measurements.Bill) error {
+	p.bar.Stop()
+	if !p.flags.csv {
+		return p.app.Print(bill, bill.String())
 	}
-	if s.Bills == 0 {
+	return bill.WriteCSV(&base.PlainWriter{Out: p.app.Out})
+}
+
+func (p *billPrinter) printGeneralForm(bill *bills.Bill) error {
+	p.bar.Stop()
+	if !p.flags.csv {
+		return p.app.Print(bill, bill.String())
+	}
+	// Notes and problems go to standard error, so that standard output has only the table.
+	for _, note := range bill.Notes {
+		p.app.Say("note: %s", note)
+	}
+	for _, problem := range bill.Problems() {
+		p.app.Say("%s", problem)
+	}
+	withSteps := len(bill.Steps) > 0
+	table := bills.NewCSV(&base.PlainWriter{Out: p.app.Out}, withSteps)
+	writeErr := table.Write(bill)
+	flushErr := table.Flush()
+	return errors.Join(writeErr, flushErr)
+}
+
+// printAll prints a bill for each electricity meter of the ledger, and reports whether all are complete.
+func (p *billPrinter) printAll(ctx context.Context, ledger bills.Ledger) (complete bool, err error) {
+	table := p.newTable()
+	stopProgress := sync.OnceFunc(p.bar.Stop)
+	summary, err := ledger.All(ctx, p.options, func(bill *bills.Bill) error {
+		stopProgress()
+		return table.Write(bill)
+	})
+	stopProgress()
+	if err != nil {
+		if summary.Bills == 0 {
+			return false, err
+		}
+		// Print the buffered bills too, so that the table does not end within a row.
+		flushErr := table.Flush()
+		return false, errors.Join(fmt.Errorf("the table ends after %d meters: %w", summary.Bills, err), flushErr)
+	}
+	if err := table.Flush(); err != nil {
+		return false, err
+	}
+
+	p.printSummary(summary)
+	if summary.Bills == 0 {
 		return false, errors.New("no waveform meter, interval meter or charging station was in service in this period")
 	}
-	return s.Incomplete == 0, nil
+	return summary.Incomplete == 0, nil
 }
+
+// printSummary prints to standard error what --all has billed and what it has left out.
+func (p *billPrinter) printSummary(s bills.Summary) {
+	p.app.Say("bills: %d, of which %d incomplete; from %d samples in %d certified blocks, as of %s",
+		s.Bills, s.Incomplete, s.Samples, s.Blocks, notation.Second(s.AsOf.UnixNano()))
+	if s.Noted > 0 && p.flags.csv {
+		p.app.Say("bills with notes, which only --json shows: %d", s.Noted)
+	}
+	if s.Others > 0 {
+		p.app.Say("meters left out, because their module is not energy, interval or ocmf: %d", s.Others)
+	}
+	if s.Idle > 0 {
+		p.app.Say("meters left out, because they have no data in this period and were not in service: %d", s.Idle)
+	}
+}
+
+// A billTable is the buffered output of --all.
+type billTable interface {
+	Write(*bills.Bill) error
+	Flush() error
+}
+
+func (p *billPrinter) newTable() billTable {
+	if p.flags.csv {
+		const withSteps = false
+		return bills.NewCSV(&base.PlainWriter{Out: p.app.Out}, withSteps)
+	}
+	buffer := bufio.NewWriter(p.app.Out)
+	return jsonTable{buffer: buffer, encoder: json.NewEncoder(buffer)}
+}
+
+// A jsonTable writes each bill as one line of JSON.
+type jsonTable struct {
+	buffer  *bufio.Writer
+	encoder *json.Encoder // writes to buffer
+}
+
+func (t jsonTable) Write(bill *bills.Bill) error { return t.encoder.Encode(bill) }
+func (t jsonTable) Flush() error                 { return t.buffer.Flush() }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/core/reason"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -20,14 +19,12 @@ import (
 	"github.com/lacre-metrology/lacre/operate/change"
 )
 
-// measurementsRun holds the flags of "meter measurements" and "meter bill".
+// measurementsRun holds the flags of "meter measurements".
 type measurementsRun struct {
-	base.Target
-	trust       base.TrustFlags
-	from, until int64 // Unix nanoseconds; 0: not given
-	csv, follow bool
-	out         string
-	sum         []string
+	queryFlags
+	follow bool
+	out    string
+	sum    []string
 
 	usable []measurements.Place // rows that the file shows as usable, until they are rechecked
 }
@@ -81,36 +78,24 @@ bundle is too old to decide.`,
 	return c
 }
 
-func measurementsOptions(ctx context.Context, a *base.App, r *measurementsRun,
-	meter string) (o measurements.Options, err error) {
-	o.Meter, o.FromUnixNano, o.UntilUnixNano = meter, r.from, r.until
-	o.Zone = a.Zone.Given
-	if err := drafting.CheckPeriod(r.from, r.until); err != nil {
-		return o, err
+// checkFlags fails if the flags contradict each other.
+func (r *measurementsRun) checkFlags(a *base.App) error {
+	if err := r.checkPeriodAndFormat(a); err != nil {
+		return err
 	}
-	r.out = base.FileOrStdout(r.out)
 	switch {
-	case a.JSON && r.csv:
-		return o, base.Usage("give --json or --csv, not both")
 	case r.out != "" && !a.JSON && !r.csv:
-		return o, base.Usage("give --csv or --json with --out: a text table cannot be appended to")
+		return base.Usage("give --csv or --json with --out: a text table cannot be appended to")
 	case len(r.sum) > 0 && (r.csv || r.follow || r.out != ""):
-		return o, base.Usage("--sum prints totals, not rows: leave out --csv, --follow and --out")
+		return base.Usage("--sum prints totals, not rows: leave out --csv, --follow and --out")
 	case r.follow && r.until != 0:
-		return o, base.Usage("--follow runs until interrupted: leave out --until")
+		return base.Usage("--follow runs until interrupted: leave out --until")
 	}
-	if err := base.CheckOutputs([]string{r.out}, r.trust.File); err != nil {
-		return o, err
-	}
-	if o.Trust, err = r.trust.Required(&r.Target); err != nil {
-		return o, err
-	}
-	o.Trust, err = r.Newer(ctx, "", o.Trust)
-	return o, err
+	return base.CheckOutputs([]string{r.out}, r.trust.File)
 }
 
-// rowsTo returns the writer for the rows and a function that flushes or closes it.
-func rowsTo(a *base.App, r *measurementsRun, o *measurements.Options) (out measurements.Writer, done func() error,
+// openOutput returns the writer for the rows and a function that flushes or closes it.
+func openOutput(a *base.App, r *measurementsRun, o *measurements.Options) (out measurements.Writer, done func() error,
 	err error) {
 	dropped := func(column string, counter uint64) {
 		a.Say("warning: from counter %d on the meter also reports %s, for which the table has no column; "+
@@ -125,7 +110,8 @@ func rowsTo(a *base.App, r *measurementsRun, o *measurements.Options) (out measu
 		if c, ok := file.Writer.(*measurements.CSV); ok {
 			c.Dropped = dropped
 		}
-		o.Have, r.usable = file.Have, file.Usable
+		o.Have = file.Have
+		r.usable = file.Usable
 		return file, file.Close, nil
 	case a.JSON:
 		out = measurements.NewJSON(a.Out)
@@ -140,17 +126,23 @@ func rowsTo(a *base.App, r *measurementsRun, o *measurements.Options) (out measu
 }
 
 func runMeasurements(ctx context.Context, a *base.App, r *measurementsRun, meter string) error {
-	o, err := measurementsOptions(ctx, a, r, meter)
+	r.out = base.FileOrStdout(r.out)
+	if err := r.checkFlags(a); err != nil {
+		return err
+	}
+	trusted, err := r.newestTrust(ctx)
 	if err != nil {
 		return err
 	}
-	out, done, err := rowsTo(a, r, &o)
+	o := r.readerOptions(a, meter, trusted)
+	out, done, err := openOutput(a, r, &o)
 	if err != nil {
 		return err
 	}
 	bar := progress.New(a.Err, "counters")
 	defer bar.Stop()
-	if !r.follow && (r.out != "" || len(r.sum) > 0 || !progress.Scrolls(a.Out)) { // otherwise the rows show the progress
+	rowsShowProgress := r.out == "" && len(r.sum) == 0 && progress.Scrolls(a.Out)
+	if !r.follow && !rowsShowProgress {
 		o.Progress = func(counter, newest uint64) { bar.Set(int(counter), int(newest)) }
 	}
 	totals := measurements.NewTotals(meter, r.sum, o.Have)
@@ -162,7 +154,8 @@ func runMeasurements(ctx context.Context, a *base.App, r *measurementsRun, meter
 		a.Say("%v", none)
 		return done()
 	}
-	if err = errors.Join(err, done()); err != nil {
+	closeErr := done()
+	if err := errors.Join(err, closeErr); err != nil {
 		return base.JudgedRow(err)
 	}
 	switch {
@@ -187,13 +180,14 @@ func writeRows(ctx context.Context, a *base.App, r *measurementsRun, o measureme
 	totals *measurements.Totals, out measurements.Writer) error {
 	var replica anyReplica
 	reader := measurements.New(ledgerv1.NewLedgerServiceClient(&replica), o)
-	following, lost := false, false
+	following := false // all earlier rows are written, and --follow waits for new ones
+	lost := false      // the user has been told that no replica answers
 	for {
 		err := r.Call(ctx, recordv1.Role_ROLE_REPLICA, func(ctx context.Context, c grpc.ClientConnInterface) error {
 			replica.ClientConnInterface = c
 			for {
-				if err := r.newRows(ctx, reader, totals, out); err != nil {
-					if following && r.extend(ctx, c, reader, &o, err) {
+				if err := r.writeNewRows(ctx, reader, totals, out); err != nil {
+					if following && r.extendTrust(ctx, c, reader, &o, err) {
 						continue
 					}
 					return err
@@ -203,13 +197,15 @@ func writeRows(ctx context.Context, a *base.App, r *measurementsRun, o measureme
 					return err
 				}
 				a.SayStale(r.out, stale)
-				if r.usable = nil; !r.follow {
+				r.usable = nil
+				if !r.follow {
 					return reader.Conclude(ctx, totals)
 				}
 				if lost {
 					a.Say("a replica answers again; nothing was left out")
 				}
-				following, lost = true, false
+				following = true
+				lost = false
 				if err := sleep.For(ctx, followEvery); err != nil {
 					return err
 				}
@@ -218,7 +214,7 @@ func writeRows(ctx context.Context, a *base.App, r *measurementsRun, o measureme
 		switch {
 		case following && ctx.Err() != nil:
 			return out.Flush()
-		case !following || !passing(err):
+		case !following || !isTransient(err):
 			return err
 		case !lost:
 			a.Say("%v; asking again until a replica answers", err)
@@ -228,15 +224,15 @@ func writeRows(ctx context.Context, a *base.App, r *measurementsRun, o measureme
 	}
 }
 
-// passing reports whether err is transient: the replica is unreachable or shutting down.
-func passing(err error) bool { return base.Unreached(err) || reason.Of(err) == reason.NotReady }
+// isTransient reports whether err is transient: the replica is unreachable or shutting down.
+func isTransient(err error) bool { return base.Unreached(err) || reason.Of(err) == reason.NotReady }
 
-// extend updates the reader's trust bundle if a configuration change made a row undecidable. It reports whether the
-// reader can continue.
-func (r *measurementsRun) extend(ctx context.Context, c grpc.ClientConnInterface, reader *measurements.Reader,
-	o *measurements.Options, why error) bool {
+// extendTrust updates the reader's trust bundle if a configuration change made a row undecidable. It reports whether
+// the reader can continue.
+func (r *measurementsRun) extendTrust(ctx context.Context, c grpc.ClientConnInterface, reader *measurements.Reader,
+	o *measurements.Options, rowErr error) bool {
 	var judged *base.ExitError
-	if !errors.As(base.JudgedRow(why), &judged) || judged.Code != base.ExitUndecidable {
+	if !errors.As(base.JudgedRow(rowErr), &judged) || judged.Code != base.ExitUndecidable {
 		return false
 	}
 	later := change.Newer(ctx, ledgerv1.NewLedgerServiceClient(c), o.Trust)
@@ -248,8 +244,8 @@ func (r *measurementsRun) extend(ctx context.Context, c grpc.ClientConnInterface
 	return true
 }
 
-// newRows writes or sums the rows added since the last call.
-func (r *measurementsRun) newRows(ctx context.Context, reader *measurements.Reader, totals *measurements.Totals,
+// writeNewRows writes or sums the rows added since the last call.
+func (r *measurementsRun) writeNewRows(ctx context.Context, reader *measurements.Reader, totals *measurements.Totals,
 	out measurements.Writer) error {
 	for row, err := range reader.Rows(ctx) {
 		if err != nil {

@@ -22,7 +22,7 @@ func TestAListThatFollowsOutlastsAReplicaThatStops(t *testing.T) {
 		"refused":  {&rpcerror.Error{Code: codes.PermissionDenied, Reason: reason.PermissionDenied}, false},
 		"damaged":  {&rpcerror.Error{Code: codes.DataLoss, Reason: reason.DataLoss}, false},
 	} {
-		if passing(c.err) != c.goes {
+		if isTransient(c.err) != c.goes {
 			t.Errorf("%s: goes on is %v", name, !c.goes)
 		}
 	}

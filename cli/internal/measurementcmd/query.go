@@ -1,0 +1,49 @@
+package measurementcmd
+
+import (
+	"context"
+
+	"github.com/lacre-metrology/lacre/audit/measurements"
+	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/core/trust"
+)
+
+// queryFlags holds the flags that "meter measurements" and "meter bill" share.
+type queryFlags struct {
+	base.Target
+	trust       base.TrustFlags
+	from, until int64 // Unix nanoseconds; 0: not given
+	csv         bool
+}
+
+// checkPeriodAndFormat fails if the shared flags contradict each other.
+func (q *queryFlags) checkPeriodAndFormat(a *base.App) error {
+	if err := drafting.CheckPeriod(q.from, q.until); err != nil {
+		return err
+	}
+	if a.JSON && q.csv {
+		return base.Usage("give --json or --csv, not both")
+	}
+	return nil
+}
+
+// newestTrust returns the user's trust bundle, extended with the later configurations that a replica proves.
+func (q *queryFlags) newestTrust(ctx context.Context) (*trust.Bundle, error) {
+	pinned, err := q.trust.Required(&q.Target)
+	if err != nil {
+		return nil, err
+	}
+	return q.Newer(ctx, "", pinned)
+}
+
+// readerOptions returns the options for reading the measurements of meter in the period.
+func (q *queryFlags) readerOptions(a *base.App, meter string, trusted *trust.Bundle) measurements.Options {
+	return measurements.Options{
+		Trust:         trusted,
+		Meter:         meter,
+		FromUnixNano:  q.from,
+		UntilUnixNano: q.until,
+		Zone:          a.Zone.Given,
+	}
+}
