@@ -9,6 +9,7 @@ import (
 )
 
 // BundleRequest asks for a measurement's bundle with all later statements and a proof that no statement is missing.
+// check is the check value of a notice code, or nil.
 func BundleRequest(key *ledgerv1.MeasurementKey, check []byte, withoutRawVector bool) *ledgerv1.GetBundleRequest {
 	return &ledgerv1.GetBundleRequest{Measurement: key, NoticeCheck: check, WithoutRawVector: withoutRawVector,
 		WithStanding: true, WithCorrections: true, WithRegisterProof: true}
@@ -26,8 +27,9 @@ func TrustAuthorities(o *receiptcheck.Options, file string) error {
 		return nil
 	}
 	authorities, err := base.ReadAuthorities(file)
-	if err == nil {
-		o.Authorities = authorities.Verify
+	if err != nil {
+		return err
 	}
-	return err
+	o.Authorities = authorities.Verify
+	return nil
 }

@@ -11,13 +11,14 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 )
 
+// IsBuiltInModule reports whether this program contains the module with the given digest.
 func IsBuiltInModule(module digest.Digest) bool {
 	_, known := instrument.ByModule(module)
 	return known != nil
 }
 
-// IsModulePublic reports whether the newest approval in a bundle makes its module public. That approval can be a renewal
-// which followed the measurement. c may be nil.
+// IsModulePublic reports whether the newest approval in a bundle makes its module public. That approval can be a
+// renewal which followed the measurement. c may be nil.
 func IsModulePublic(c *receipt.Contents) bool {
 	if c == nil {
 		return false

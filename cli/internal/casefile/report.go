@@ -16,7 +16,8 @@ import (
 func LanguageFlag(c *cobra.Command, language *string) {
 	c.Flags().Func("lang", "`language` of the report: en (the default) or pt-BR", func(name string) error {
 		known := map[string]string{"en": "en", "pt": "pt-BR", "pt-br": "pt-BR"}
-		if *language = known[strings.ToLower(name)]; *language == "" {
+		*language = known[strings.ToLower(name)]
+		if *language == "" {
 			return errors.New("the report does not exist in this language; use en or pt-BR")
 		}
 		return nil

@@ -15,9 +15,9 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
 
-// sayAgainst prints the objections in a fetched bundle and returns its contents, or nil if the bundle is missing or
-// invalid. It does not check who certified the bundle.
-func sayAgainst(a *base.App, answer *ledgerv1.GetBundleResponse) *receipt.Contents {
+// printObjections prints the objections in a fetched bundle and returns its contents, or nil if the bundle is missing
+// or invalid. It does not check who certified the bundle.
+func printObjections(a *base.App, answer *ledgerv1.GetBundleResponse) *receipt.Contents {
 	contents, report := receipt.Verifier{}.BundleWithRegister(answer.GetBundle(), answer.GetRegisterProof())
 	if contents == nil || report.Verdict == receipt.Refuted {
 		return nil
@@ -59,7 +59,7 @@ func NewBundle(a *base.App) *cobra.Command {
 func newBundleGet(a *base.App) *cobra.Command {
 	var t base.Target
 	var out, module string
-	var without, within bool
+	var withoutRawVector, withStanding bool
 	c := a.Reading(&cobra.Command{
 		Use:   "get METER COUNTER | get CODE",
 		Short: "Fetch the bundle of a measurement from the ledger",
@@ -97,7 +97,7 @@ verified, but its result cannot be recomputed.`,
 			var answer *ledgerv1.GetBundleResponse
 			var table []byte
 			err = t.Replica(c.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-				answer, err = client.GetBundle(ctx, casefile.BundleRequest(key, check, without))
+				answer, err = client.GetBundle(ctx, casefile.BundleRequest(key, check, withoutRawVector))
 				if err == nil {
 					table, err = history.TableFile(ctx, client, answer.GetBundle())
 				}
@@ -106,9 +106,9 @@ verified, but its result cannot be recomputed.`,
 			if err != nil {
 				return err
 			}
-			contents := sayAgainst(a, answer)
+			contents := printObjections(a, answer)
 			encoded := answer.GetBundle()
-			if !within {
+			if !withStanding {
 				if encoded, err = receiptfile.WithoutStanding(encoded); err != nil {
 					return err
 				}
@@ -126,10 +126,10 @@ verified, but its result cannot be recomputed.`,
 				if err := a.WriteFile(out, encoded); err != nil {
 					return err
 				}
-				if within {
+				if withStanding {
 					writeRegister(a, out, answer)
 				} else {
-					writeBeside(a, out, answer)
+					writeStandingAndRegister(a, out, answer)
 				}
 				writeTable(a, out, table)
 			}
@@ -144,8 +144,9 @@ verified, but its result cannot be recomputed.`,
 	t.Flags(c)
 	c.Flags().StringVar(&out, "out", "", "file to write the bundle to")
 	c.Flags().StringVar(&module, "module", "", "module to include: a file, or "+base.ModuleNames())
-	c.Flags().BoolVar(&without, "without-raw-vector", false, "omit the raw vector from the bundle")
-	c.Flags().BoolVar(&within, "with-standing", false, "put later statements into the bundle instead of FILE.standing")
+	c.Flags().BoolVar(&withoutRawVector, "without-raw-vector", false, "omit the raw vector from the bundle")
+	c.Flags().BoolVar(&withStanding, "with-standing", false,
+		"put later statements into the bundle instead of FILE.standing")
 	return c
 }
 

@@ -2,7 +2,6 @@ package receiptcmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 
@@ -17,7 +16,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
 
-// measurementKey parses METER COUNTER or a notice code. The second result is set only for a notice code.
+// measurementKey parses METER COUNTER or a notice code. check is set only for a notice code.
 func measurementKey(args []string) (key *ledgerv1.MeasurementKey, check []byte, err error) {
 	if len(args) == 1 {
 		return codeOf(args[0])
@@ -34,7 +33,7 @@ const witnessedSuffix = ".witnessed"
 
 func newReceiptGet(a *base.App) *cobra.Command {
 	var t base.Target
-	var out, seenBy string
+	var out, witnessedAt string
 	c := a.Reading(&cobra.Command{
 		Use:   "get METER COUNTER | get CODE",
 		Short: "Fetch the receipt of a measurement from the ledger",
@@ -64,84 +63,105 @@ receipt itself is not affected.`,
 			if err != nil {
 				return err
 			}
-			if seenBy != "" && (out == "" || out == "-") {
+			if witnessedAt != "" && (out == "" || out == "-") {
 				return base.Usage("--witnessed writes a file beside the receipt: give --out FILE too")
 			}
-			got, err := fetchReceipt(c.Context(), &t, key, check, seenBy)
+			got, err := fetchReceipt(c.Context(), &t, key, check, witnessedAt)
 			if err != nil {
 				return err
 			}
-			return giveReceipt(c.Context(), a, got, out)
+			return writeReceipt(c.Context(), a, got, out)
 		},
 	})
 	t.Flags(c)
 	c.Flags().StringVar(&out, "out", "", "file to write (default: stdout)")
-	c.Flags().StringVar(&seenBy, "witnessed", "",
+	c.Flags().StringVar(&witnessedAt, "witnessed", "",
 		"URL or file of a checkpoint cosigned by witnesses; also writes FILE.witnessed")
 	return c
 }
 
-// gotten is a fetched receipt and the data that is written beside it.
-type gotten struct {
-	text      []byte
-	bundle    *ledgerv1.GetBundleResponse // has the later statements; nil if the replica did not provide it
-	table     []byte                      // nil unless a correction names another national table
-	witnessed []byte                      // nil unless requested and available
-	unseen    error                       // why there is no witnessed receipt
+// fetchedReceipt is a fetched receipt and the data that is written beside it.
+type fetchedReceipt struct {
+	text       []byte
+	bundle     *ledgerv1.GetBundleResponse // has the later statements; nil if the replica did not provide it
+	table      []byte                      // nil unless a correction names another national table
+	witnessed  []byte                      // nil unless requested and available
+	witnessErr error                       // why there is no witnessed receipt
 }
 
-// fetchReceipt fetches a measurement's receipt. If seenBy names a witnessed checkpoint, it also fetches a receipt
+// fetchReceipt fetches a measurement's receipt. If witnessedAt names a witnessed checkpoint, it also fetches a receipt
 // against that checkpoint.
 func fetchReceipt(ctx context.Context, t *base.Target, key *ledgerv1.MeasurementKey, check []byte,
-	seenBy string) (got gotten,
-	err error) {
+	witnessedAt string) (got fetchedReceipt, err error) {
 	err = t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		response, err := client.GetReceipt(ctx, &ledgerv1.GetReceiptRequest{Measurement: key, NoticeCheck: check})
-		if got.text = response.GetReceipt(); err != nil {
+		if err != nil {
 			return err
 		}
+		got.text = response.GetReceipt()
 		// A receipt cannot carry later statements, so they are taken from the bundle, if the replica provides one.
 		if beside, err := client.GetBundle(ctx, casefile.BundleRequest(key, check, true)); err == nil {
-			got.bundle, got.text = beside, underCurrentKeys(ctx, client, got.text, beside.GetBundle())
+			got.bundle = beside
+			got.text = underCurrentKeys(ctx, client, got.text, beside.GetBundle())
 		}
 		if got.table, err = history.TableFile(ctx, client, got.bundle.GetBundle()); err != nil {
 			return err
 		}
-		if seenBy != "" {
-			var seen []byte
-			if seen, got.unseen = base.ReadWitnessed(ctx, seenBy); got.unseen == nil {
-				got.witnessed, got.unseen = feeder.Receipt(ctx, client, got.text, seen)
-			}
+		if witnessedAt != "" {
+			got.witnessed, got.witnessErr = fetchWitnessed(ctx, client, got.text, witnessedAt)
 		}
 		return nil
 	})
 	return got, err
 }
 
+// fetchWitnessed proves the record of a receipt against the witnessed checkpoint at location, a URL or a file.
+func fetchWitnessed(ctx context.Context, client ledgerv1.LedgerServiceClient, receiptText []byte,
+	location string) ([]byte, error) {
+	checkpoint, err := base.ReadWitnessed(ctx, location)
+	if err != nil {
+		return nil, err
+	}
+	return feeder.Receipt(ctx, client, receiptText, checkpoint)
+}
+
 // underCurrentKeys returns the bundle's receipt, which has the newest certificate, if the signers of the first receipt
 // have been replaced (rule B6). The replica's trust bundle only decides between the two; nothing is verified here.
 func underCurrentKeys(ctx context.Context, client ledgerv1.LedgerServiceClient, first, bundle []byte) []byte {
-	answer, errAnswer := client.GetTrust(ctx, &ledgerv1.GetTrustRequest{})
-	claimed, errTrust := trust.Parse(answer.GetTrust())
-	r, errReceipt := receipt.Parse(first)
-	b, errBundle := receipt.ParseBundle(bundle)
-	if errors.Join(errAnswer, errTrust, errReceipt, errBundle) != nil || !claimed.Replaced(r.Proof.Certificate) {
+	answer, err := client.GetTrust(ctx, &ledgerv1.GetTrustRequest{})
+	if err != nil {
+		return first
+	}
+	claimed, err := trust.Parse(answer.GetTrust())
+	if err != nil {
+		return first
+	}
+	r, err := receipt.Parse(first)
+	if err != nil {
+		return first
+	}
+	if !claimed.Replaced(r.Proof.Certificate) {
+		return first
+	}
+	b, err := receipt.ParseBundle(bundle)
+	if err != nil {
 		return first
 	}
 	return b.GetReceipt()
 }
 
-// giveReceipt writes the receipt and its companion files, and prints the JSON output if requested.
-func giveReceipt(ctx context.Context, a *base.App, got gotten, out string) error {
-	contents := sayAgainst(a, got.bundle)
+// writeReceipt writes the receipt and its companion files, and prints the JSON output if requested.
+func writeReceipt(ctx context.Context, a *base.App, got fetchedReceipt, out string) error {
+	contents := printObjections(a, got.bundle)
 	if !a.JSON || out != "" {
 		if err := a.WriteFile(out, got.text); err != nil {
 			return err
 		}
-		writeBeside(a, out, got.bundle)
+		writeStandingAndRegister(a, out, got.bundle)
 		writeTable(a, out, got.table)
-		if got.unseen != nil {
-			return base.Undecided(ctx, fmt.Errorf("wrote the receipt, but cannot get a witnessed one: %w", got.unseen))
+		if got.witnessErr != nil {
+			return base.Undecided(ctx,
+				fmt.Errorf("wrote the receipt, but cannot get a witnessed one: %w", got.witnessErr))
 		}
 		if got.witnessed != nil {
 			if err := a.WriteFile(out+witnessedSuffix, got.witnessed); err != nil {

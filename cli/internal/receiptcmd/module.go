@@ -18,7 +18,10 @@ func needsModule(c *receipt.Contents) bool {
 
 // warnIfWithheld warns that a file for a third party contains a module which is not public.
 func warnIfWithheld(a *base.App, c *receipt.Contents) {
-	if c != nil && c.Approval != nil && !casefile.IsModulePublic(c) && !casefile.IsBuiltInModule(c.Receipt.Claim.Algorithm) {
+	if c == nil || c.Approval == nil {
+		return
+	}
+	if !casefile.IsModulePublic(c) && !casefile.IsBuiltInModule(c.Receipt.Claim.Algorithm) {
 		a.Say("warning: the file contains a module that its approval withholds; keep the file confidential")
 	}
 }

@@ -64,19 +64,33 @@ time stamps because of a failure.`,
 	return c
 }
 
-// renewed is the outcome of "receipt renew".
-type renewed struct {
+// renewOutput is what "receipt renew --json" prints.
+type renewOutput struct {
 	File   string `json:"file"` // the file that was written
 	Stamps int    `json:"stamps"`
 	// Assessment and Summary are those of "receipt verify --today".
 	Assessment receipt.Assessment `json:"assessment"`
 	Summary    *receipt.Summary   `json:"summary"`
-
-	checked   *receiptcheck.Verified
-	content   []byte
-	unstamped error // why no new time stamps were added
 }
 
+// A renewalDraft is a renewal that has been fetched but not yet written.
+type renewalDraft struct {
+	checked *receiptcheck.Verified // the user's file
+	trust   *trust.Bundle          // the user's trust bundle, extended to today's configuration
+
+	path       string // of FILE.renewal, or of the case file
+	content    []byte // to write to path
+	stampCount int    // the number of time stamps in the renewal file
+	stampErr   error  // why the new time stamps had to be left out
+}
+
+// errNotGenuine marks the failures that refute a file. Other failures to fetch a renewal leave the file undecided.
+var errNotGenuine = errors.New("the file is not genuine")
+
+// runRenew renews the receipt, bundle or case file with the given name.
+//
+// A renewal is useful even without new time stamps, because the newest keys confirm the file. A failure that concerns
+// only the stamps is therefore reported last, after the renewal has been written.
 func runRenew(ctx context.Context, a *base.App, r *renewRun, name string) error {
 	file, err := receiptfile.Open(name)
 	if err != nil {
@@ -86,103 +100,157 @@ func runRenew(ctx context.Context, a *base.App, r *renewRun, name string) error 
 	if err != nil {
 		return err
 	}
-	stamps, unread := r.Timestamps(ctx, r.timestamps)
-	request := feeder.Renewal{Stamps: stamps}
-	var got renewed
-	err = r.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-		request.Trust = change.Newer(ctx, client, pinned)
-		got, err = renew(ctx, client, file, request)
+	stamps, openStampsErr := r.Timestamps(ctx, r.timestamps)
+
+	var draft *renewalDraft
+	err = r.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+		trusted := change.Newer(ctx, client, pinned)
+		draft, err = draftRenewal(ctx, client, file, trusted, stamps)
 		return err
 	})
-	if err == nil {
-		err = r.assess(ctx, a, got.checked, request.Trust)
+	if err != nil {
+		return exitNotRenewed(ctx, name, err)
 	}
-	if errors.Is(err, errNotGenuine) {
-		return &base.ExitError{Code: base.ExitRefuted, Err: err}
-	} else if err != nil {
-		return base.Undecided(ctx, fmt.Errorf("%s was not renewed: %w", name, err))
+	if err := r.assessToday(ctx, a, draft); err != nil {
+		return exitNotRenewed(ctx, name, err)
 	}
-	if err := a.WriteFile(got.File, got.content); err != nil {
+	if err := a.WriteFile(draft.path, draft.content); err != nil {
 		return err
 	}
-	got.Assessment = got.checked.Assessment()
-	got.Summary = got.checked.Summary
-	text := got.checked.Lead(r.zone.Display())
-	text += fmt.Sprintf("renewed: today's ledger has this record; time stamps: %d\n", got.Stamps)
-	if err := a.Print(got, text); err != nil {
+	if err := r.printOutcome(a, draft); err != nil {
 		return err
 	}
-	if len(request.Trust.Epochs()) > len(pinned.Epochs()) {
-		a.Say("the trust bundle is older than the network's configuration; run \"lacre trust update\" before you verify")
+
+	if len(draft.trust.Epochs()) > len(pinned.Epochs()) {
+		a.Say("the trust bundle is older than the network's configuration; " +
+			"run \"lacre trust update\" before you verify")
 	}
-	switch failed := errors.Join(unread, got.unstamped); {
-	case failed != nil:
-		return base.Undecided(ctx, fmt.Errorf("no new time stamps were added: %w; check --timestamps", failed))
+	stampErr := errors.Join(openStampsErr, draft.stampErr)
+	switch {
+	case stampErr != nil:
+		return base.Undecided(ctx, fmt.Errorf("no new time stamps were added: %w; check --timestamps", stampErr))
 	case stamps == nil:
 		a.Say("no time stamps were fetched; give --timestamps with the address of the network's web site")
-	case got.Stamps == 0:
+	case draft.stampCount == 0:
 		a.Say("no time stamp contains this record yet; renew it again after the next one, usually within a day")
 	}
 	return nil
 }
 
-var errNotGenuine = errors.New("the file is not genuine")
+// exitNotRenewed attaches the exit code to err, which prevented the renewal of the file with the given name.
+func exitNotRenewed(ctx context.Context, name string, err error) error {
+	if errors.Is(err, errNotGenuine) {
+		return &base.ExitError{Code: base.ExitRefuted, Err: err}
+	}
+	return base.Undecided(ctx, fmt.Errorf("%s was not renewed: %w", name, err))
+}
 
-// assess updates a verified file with today's statements. If the replica does not prove them, the outcome is unknown,
-// which does not prevent the renewal.
-func (r *renewRun) assess(ctx context.Context, a *base.App, checked *receiptcheck.Verified, t *trust.Bundle) error {
+// draftRenewal verifies file and fetches its renewal. If stamps is nil, the file keeps the time stamps that it has.
+func draftRenewal(ctx context.Context, client ledgerv1.LedgerServiceClient, file receiptcheck.File,
+	trusted *trust.Bundle, stamps *feeder.Timestamps) (*renewalDraft, error) {
+	checked, err := requireVerified(file, trusted)
+	if err != nil {
+		return nil, err
+	}
+	path, earlier, err := findRenewal(file, checked)
+	if err != nil {
+		return nil, err
+	}
+	draft := &renewalDraft{checked: checked, trust: trusted, path: path}
+
+	request := feeder.Renewal{
+		Trust:   trusted,
+		Index:   checked.Receipt.Proof.Index,
+		Trees:   checked.Trees(),
+		Earlier: earlier,
+		Stamps:  stamps,
+	}
+	draft.content, draft.stampCount, err = request.Fetch(ctx, client)
+	if err != nil && stamps != nil { // the new stamps may be the cause, so retry without them
+		draft.stampErr = err
+		request.Stamps = nil
+		draft.content, draft.stampCount, err = request.Fetch(ctx, client)
+	}
+	if errors.Is(err, feeder.ErrForged) {
+		return nil, fmt.Errorf("%w: %w", errNotGenuine, err)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	if checked.Case != nil { // the renewal file goes into the archive
+		entries := map[string][]byte{receiptcheck.CaseRenewal: draft.content}
+		draft.content, err = receiptcheck.PackCase(entries, time.Now(), checked.Case)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return draft, nil
+}
+
+// requireVerified verifies file offline, and fails unless the verdict is "verified".
+func requireVerified(file receiptcheck.File, trusted *trust.Bundle) (*receiptcheck.Verified, error) {
+	checked, err := receiptcheck.Verify(file, receiptcheck.Options{Trust: trusted, Schema: statement.BuiltIn})
+	if err != nil {
+		return nil, err
+	}
+	switch checked.Verdict {
+	case receipt.Verified:
+		return checked, nil
+	case receipt.Refuted:
+		return nil, fmt.Errorf("%w: %s", errNotGenuine, checked.Conclusion)
+	default:
+		return nil, errors.New(checked.Conclusion)
+	}
+}
+
+// findRenewal returns the path at which the renewal of file is stored, and the earlier renewal file or nil.
+func findRenewal(file receiptcheck.File, checked *receiptcheck.Verified) (path string, earlier []byte, err error) {
+	if checked.Case != nil {
+		return file.Name, checked.Case.Entries[receiptcheck.CaseRenewal], nil
+	}
+	return file.Renewal()
+}
+
+// assessToday updates draft.checked with today's statements. If the replica does not prove them, the outcome is
+// unknown, which does not prevent the renewal.
+func (r *renewRun) assessToday(ctx context.Context, a *base.App, draft *renewalDraft) error {
+	checked := draft.checked
 	if module := r.fetchModule(ctx, a, checked); module != nil {
 		checked.Contents.Module = module // for a recalculation
 	}
-	filed := checked.Objections()
-	x := &examined{verdict: verdict{Report: checked.Report, Summary: checked.Summary}, checked: checked, trust: t}
+	objectionsInFile := checked.Objections()
+	x := &examination{
+		verdict: verdict{Report: checked.Report, Summary: checked.Summary},
+		checked: checked,
+		trust:   draft.trust,
+	}
 	if err := r.consult(ctx, x); err != nil {
 		return err
 	}
-	same := func(a, b receipt.Objection) bool { return a.ID == b.ID && a.Record == b.Record }
 	switch {
 	case checked.Verdict == receipt.Refuted:
 		return fmt.Errorf("%w: %s", errNotGenuine, checked.Conclusion)
-	case x.unasked != nil:
-		a.Say("warning: the record's status today is unknown: %v", x.unasked)
-	case !slices.EqualFunc(filed, checked.Objections(), same):
+	case x.todayErr != nil:
+		a.Say("warning: the record's status today is unknown: %v", x.todayErr)
+	case !slices.EqualFunc(objectionsInFile, checked.Objections(), isSameObjection):
 		a.Say("warning: the file lacks later statements about this measurement, so an offline check will not show " +
 			"them; fetch it again, or verify it with --today")
 	}
 	return nil
 }
 
-// renew verifies a file, and returns its renewal file or, for a case file, its new content.
-func renew(ctx context.Context, client ledgerv1.LedgerServiceClient, file receiptcheck.File,
-	request feeder.Renewal) (got renewed, err error) {
-	checked, err := receiptcheck.Verify(file, receiptcheck.Options{Trust: request.Trust, Schema: statement.BuiltIn})
-	got.checked = checked
-	switch {
-	case err != nil:
-		return got, err
-	case checked.Verdict == receipt.Refuted:
-		return got, fmt.Errorf("%w: %s", errNotGenuine, checked.Conclusion)
-	case checked.Verdict != receipt.Verified:
-		return got, errors.New(checked.Conclusion)
-	case checked.Case != nil:
-		got.File, request.Earlier = file.Name, checked.Case.Entries[receiptcheck.CaseRenewal]
-	default:
-		if got.File, request.Earlier, err = file.Renewal(); err != nil {
-			return got, err
-		}
+func isSameObjection(a, b receipt.Objection) bool { return a.ID == b.ID && a.Record == b.Record }
+
+// printOutcome prints whether the value may be used today, and that the file was renewed.
+func (r *renewRun) printOutcome(a *base.App, draft *renewalDraft) error {
+	output := renewOutput{
+		File:       draft.path,
+		Stamps:     draft.stampCount,
+		Assessment: draft.checked.Assessment(),
+		Summary:    draft.checked.Summary,
 	}
-	request.Index, request.Trees = checked.Receipt.Proof.Index, checked.Trees()
-	got.content, got.Stamps, err = request.Fetch(ctx, client)
-	if err != nil && request.Stamps != nil { // the newest keys can still settle the file
-		got.unstamped, request.Stamps = err, nil
-		got.content, got.Stamps, err = request.Fetch(ctx, client)
-	}
-	if errors.Is(err, feeder.ErrForged) {
-		err = fmt.Errorf("%w: %w", errNotGenuine, err)
-	}
-	if err == nil && checked.Case != nil {
-		entries := map[string][]byte{receiptcheck.CaseRenewal: got.content}
-		got.content, err = receiptcheck.PackCase(entries, time.Now(), checked.Case)
-	}
-	return got, err
+	text := draft.checked.Lead(r.zone.Display())
+	text += fmt.Sprintf("renewed: today's ledger has this record; time stamps: %d\n", draft.stampCount)
+	return a.Print(output, text)
 }

@@ -96,7 +96,9 @@ func reportCase(checked *receiptfile.Verified, e receiptpage.Examination) ([]byt
 	}
 	entry := *checked
 	entry.Case = nil
-	entry.SHA256, entry.Bytes, e.File = sha256.Sum256(file.Content), len(file.Content), receiptcheck.CaseBundle
+	entry.SHA256 = sha256.Sum256(file.Content)
+	entry.Bytes = len(file.Content)
+	e.File = receiptcheck.CaseBundle
 	if casefile.ModuleOf(checked) != nil {
 		e.Module = receiptcheck.CaseModule
 	}

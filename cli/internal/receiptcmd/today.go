@@ -68,10 +68,11 @@ func (t *todayFlags) fetchModule(ctx context.Context, a *base.App, checked *rece
 }
 
 // consult compares a verified file with today's ledger and, if the ledger has it, updates its standing. It sets
-// x.unasked if either remains unknown.
-func (t *todayFlags) consult(ctx context.Context, x *examined) error {
+// x.todayErr if either remains unknown.
+func (t *todayFlags) consult(ctx context.Context, x *examination) error {
 	r := x.checked.Receipt
-	seen, trusted := history.ForReceipt(r), x.trust
+	seen := history.ForReceipt(r)
+	trusted := x.trust
 	var current receiptcheck.Current
 	var standing *receipt.Standing
 	var statementsErr error // such as an unknown meter, which must not hide that the file is forged
@@ -84,15 +85,18 @@ func (t *todayFlags) consult(ctx context.Context, x *examined) error {
 			return err
 		})
 	}
-	if behind := (*history.BehindError)(nil); errors.As(statementsErr, &behind) {
+	if behind, ok := errors.AsType[*history.BehindError](statementsErr); ok {
 		err = fmt.Errorf("%w; ask another one with --server", behind)
 	}
-	x.unasked = x.checked.Confirm(trusted, current, err)
-	switch x.Report = x.checked.Report; {
-	case x.unasked != nil || x.Verdict != receipt.Verified:
+	x.todayErr = x.checked.Confirm(trusted, current, err)
+	x.Report = x.checked.Report
+	switch {
+	case x.todayErr != nil || x.Verdict != receipt.Verified:
 		x.Today = nil
 	case statementsErr != nil:
-		if x.Today, x.unasked = nil, statementsErr; x.Summary.Standing != nil {
+		x.Today = nil
+		x.todayErr = statementsErr
+		if x.Summary.Standing != nil {
 			x.Summary.Standing.Whole = false
 		}
 	default:

@@ -138,13 +138,13 @@ type verdict struct {
 	Today   *history.Today   `json:"today,omitempty"`   // set with --today
 }
 
-// examined is a verdict together with the data it is based on.
-type examined struct {
+// examination is a verdict together with the data it is based on.
+type examination struct {
 	verdict
-	checked *receiptfile.Verified
-	trust   *trust.Bundle
-	strict  bool  // --require-unchallenged
-	unasked error // why the --today query failed
+	checked  *receiptfile.Verified
+	trust    *trust.Bundle
+	strict   bool  // --require-unchallenged
+	todayErr error // why the --today query failed
 }
 
 func runVerify(ctx context.Context, a *base.App, file string, r *receiptRun, steps bool) error {
@@ -188,13 +188,13 @@ func (r *receiptRun) options() (o receiptfile.Options, err error) {
 }
 
 // examineReceipt verifies a file according to the flags in r.
-func examineReceipt(ctx context.Context, a *base.App, file string, r *receiptRun) (x *examined, err error) {
+func examineReceipt(ctx context.Context, a *base.App, file string, r *receiptRun) (x *examination, err error) {
 	o, err := r.options()
 	if err != nil {
 		return nil, err
 	}
 	checked, err := r.today.verify(ctx, a, file, o)
-	unknown := (*receiptfile.UnknownError)(nil)
+	var unknown *receiptfile.UnknownError
 	switch {
 	case errors.As(err, &unknown):
 		return nil, &base.ExitError{Code: base.ExitUndecidable, Err: err}
@@ -206,8 +206,9 @@ func examineReceipt(ctx context.Context, a *base.App, file string, r *receiptRun
 	case err != nil:
 		return nil, err
 	}
-	if r.builtIn && r.module == "" && checked.Conclusion == receipt.ConclusionEndorsed &&
-		checked.Step(receipt.StepRawVector).Verdict == receipt.Verified {
+	lacksOnlyModule := checked.Conclusion == receipt.ConclusionEndorsed &&
+		checked.Step(receipt.StepRawVector).Verdict == receipt.Verified
+	if r.builtIn && r.module == "" && lacksOnlyModule {
 		if known, _ := instrument.ByModule(checked.Receipt.Claim.Algorithm); known != nil {
 			r.module = known.Name
 			return examineReceipt(ctx, a, file, r)
@@ -219,7 +220,7 @@ func examineReceipt(ctx context.Context, a *base.App, file string, r *receiptRun
 	for _, note := range checked.Ignored {
 		a.Say("%s", note)
 	}
-	x = &examined{verdict: verdict{File: file, Kind: "receipt", Report: checked.Report, Summary: checked.Summary},
+	x = &examination{verdict: verdict{File: file, Kind: "receipt", Report: checked.Report, Summary: checked.Summary},
 		checked: checked, trust: o.Trust, strict: r.unchallenged}
 	if checked.Bundle {
 		x.Kind = "bundle"
@@ -232,31 +233,36 @@ func examineReceipt(ctx context.Context, a *base.App, file string, r *receiptRun
 			return nil, err
 		}
 	}
-	x.Against, x.Development, x.Assessment = checked.Against(), checked.Development, checked.Assessment()
+	x.Against = checked.Against()
+	x.Development = checked.Development
+	x.Assessment = checked.Assessment()
 	x.Existed = checked.Existed
 	return x, nil
 }
 
 // concludeReceipt prints hints on how to check more, and returns the exit status for the verdict.
-func concludeReceipt(ctx context.Context, a *base.App, x *examined) error {
-	if x.unasked != nil {
+func concludeReceipt(ctx context.Context, a *base.App, x *examination) error {
+	if x.todayErr != nil {
 		return base.Undecided(ctx, fmt.Errorf("the receipt is verified, but its status today is unknown: %w",
-			x.unasked))
+			x.todayErr))
 	}
 	if x.Verdict == receipt.Verified && (x.Summary.Standing == nil || !x.Summary.Standing.Whole) {
 		a.Say("there may be later objections to the value; use --today to ask a replica for them")
 	}
 	if s := x.Summary; s != nil && len(s.Measured) > 0 && s.Measured[0].Name == "" {
-		a.Say("the values have no names or units, because those are in the module's approval: give it with --approval FILE")
+		a.Say("the values have no names or units, because those are in the module's approval: " +
+			"give it with --approval FILE")
 	}
 	if len(x.Unchecked) > 0 {
-		a.Say("not checked in the case file: %.80q; rely only on a report that you write with \"lacre receipt report\"",
-			x.Unchecked)
+		a.Say("not checked in the case file: %.80q; "+
+			"rely only on a report that you write with \"lacre receipt report\"", x.Unchecked)
 	}
 	if x.trust == nil {
-		a.Say("give --trust FILE: the trust bundle lists the keys that may certify; \"lacre trust show\" prints its digest")
+		a.Say("give --trust FILE: the trust bundle lists the keys that may certify; " +
+			"\"lacre trust show\" prints its digest")
 	}
-	switch outcome := x.Assessment.Outcome; {
+	outcome := x.Assessment.Outcome
+	switch {
 	case !x.strict, x.Verdict != receipt.Verified:
 		return base.Exit(base.ExitOf(x.Verdict))
 	case outcome == receipt.OutcomeUnchallenged && x.Assessment.Use != receipt.NoValue:
@@ -289,7 +295,8 @@ func (v *verdict) text() string {
 	s := *v.Summary
 	if s.Standing != nil { // the objections were already printed
 		standing := *s.Standing
-		standing.Against, s.Standing = nil, &standing
+		standing.Against = nil
+		s.Standing = &standing
 	}
 	b.WriteString("\n" + s.String())
 	if v.Today != nil {
