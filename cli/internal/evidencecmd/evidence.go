@@ -51,20 +51,21 @@ func (p *pieceFlags) piece(ctx context.Context, text string) (digest.Digest, err
 	if p.meter == "" {
 		return id, base.Usage("%w", err)
 	}
-	list, _, failed := namedEvidence(ctx, &p.Target, p.meter)
-	if failed != nil {
-		return id, failed
+	list, _, listErr := namedEvidence(ctx, &p.Target, p.meter)
+	if listErr != nil {
+		return id, listErr
 	}
 	found := map[digest.Digest]bool{}
 	for _, e := range list {
 		if e.Digest.Begins(text) {
-			id, found[e.Digest] = e.Digest, true
+			id = e.Digest
+			found[e.Digest] = true
 		}
 	}
 	if len(found) != 1 {
-		return id,
-			base.Usage("the prefix %q matches %d pieces of evidence of meter %s; \"lacre evidence list %s\" shows them",
-				text, len(found), p.meter, p.meter)
+		return id, base.Usage(
+			"the prefix %q matches %d pieces of evidence of meter %s; \"lacre evidence list %s\" shows them",
+			text, len(found), p.meter, p.meter)
 	}
 	return id, nil
 }

@@ -75,7 +75,7 @@ type Reader struct {
 func (r *Reader) Read(ctx context.Context, client evidencev1.EvidenceServiceClient, piece digest.Digest,
 	where evidence.Context) (content []byte, index uint64, err error) {
 	sealed, index, err := pieces.Fetch(ctx, client, piece, r.purpose)
-	if other := (*pieces.OtherPieceError)(nil); errors.As(err, &other) {
+	if errors.As(err, new(*pieces.OtherPieceError)) {
 		return nil, 0, &base.ExitError{Code: base.ExitRefuted, Err: err}
 	}
 	if err != nil {

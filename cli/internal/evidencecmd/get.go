@@ -66,12 +66,13 @@ never a person.`,
 			if err := os.WriteFile(out, content, 0o600); err != nil {
 				return err
 			}
+			text := fmt.Sprintf("wrote    %s (%d bytes)\nthe access is on the ledger as record %d\n",
+				out, len(content), index)
 			return a.Print(struct {
 				File   string `json:"file"`
 				Size   int    `json:"size"`
 				Record uint64 `json:"record_index"`
-			}{out, len(content), index}, fmt.Sprintf("wrote    %s (%d bytes)\nthe access is on the ledger as "+
-				"record %d\n", out, len(content), index))
+			}{File: out, Size: len(content), Record: index}, text)
 		},
 	})
 	p.flags(c)

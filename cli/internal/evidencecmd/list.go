@@ -72,7 +72,7 @@ Exit code: 0 if no piece is absent; 1 otherwise.`,
 	return c
 }
 
-// namedEvidence asks a replica for the evidence that a meter's measurements refer to. The second result is true if the
+// namedEvidence asks a replica for the evidence that a meter's measurements refer to. unknown is true if the
 // replica does not report objections to the measured values.
 func namedEvidence(ctx context.Context, t *base.Target, meter string) (list []evidence.Piece, unknown bool,
 	err error) {

@@ -66,13 +66,14 @@ the SDK.`,
 			if err != nil {
 				return err
 			}
+			text := fmt.Sprintf("evidence %s\nsize     %d bytes, encrypted\ntype     %s\n",
+				piece.Digest, piece.Size, piece.MediaType)
 			return a.Print(struct {
 				Digest    digest.Digest `json:"digest"`
 				Size      uint64        `json:"size"`
 				MediaType string        `json:"media_type"`
 				Before    bool          `json:"kept_before"`
-			}{piece.Digest, piece.Size, piece.MediaType, before}, fmt.Sprintf("evidence %s\nsize     %d bytes, "+
-				"encrypted\ntype     %s\n", piece.Digest, piece.Size, piece.MediaType))
+			}{Digest: piece.Digest, Size: piece.Size, MediaType: piece.MediaType, Before: before}, text)
 		},
 	})
 	p.flags(c)
@@ -80,6 +81,8 @@ the SDK.`,
 		"the authority's public evidence key in hexadecimal")
 	return c
 }
+
+const uploadChunkBytes = 64 << 10
 
 // upload sends encrypted evidence to a gateway and reports whether the gateway already had it.
 func upload(ctx context.Context, client evidencev1.EvidenceServiceClient, piece digest.Digest,
@@ -91,7 +94,7 @@ func upload(ctx context.Context, client evidencev1.EvidenceServiceClient, piece 
 	first := &evidencev1.Piece{Digest: piece.Bytes(), Size: uint64(len(sealed))}
 	request := &evidencev1.PutRequest{Part: &evidencev1.PutRequest_Piece{Piece: first}}
 	for stream.Send(request) == nil && len(sealed) > 0 { // if Send fails, CloseAndRecv returns the cause
-		n := min(len(sealed), 64<<10)
+		n := min(len(sealed), uploadChunkBytes)
 		request = &evidencev1.PutRequest{Part: &evidencev1.PutRequest_Chunk{Chunk: sealed[:n]}}
 		sealed = sealed[n:]
 		if len(sealed) == 0 {

@@ -25,14 +25,14 @@ import (
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
 )
 
-// order holds the flags of the commands with which an organisation signs a statement about evidence.
-type order struct {
+// statementFlags holds the flags of the commands with which an organisation signs a statement about evidence.
+type statementFlags struct {
 	base.Target
 	key               base.RootKey
 	organisation, out string
 }
 
-func (o *order) flags(c *cobra.Command) {
+func (o *statementFlags) flags(c *cobra.Command) {
 	o.Flags(c)
 	c.Flags().StringVar(&o.organisation, "organisation", "", "id of your organisation")
 	o.key.Flags(c.Flags())
@@ -40,19 +40,17 @@ func (o *order) flags(c *cobra.Command) {
 		"write the signed statement to this file, to submit later with \"lacre statement submit\"")
 }
 
-// give drafts the next statement on a subject and signs it with the root key and with any additional signers given. It
+// sign drafts the next statement on a subject and signs it with the root key and with cosigners. It
 // then submits the statement or writes it to a file.
-func (o *order) give(ctx context.Context, a *base.App, subject string,
-	draft func(*recordv1.StatementHeader) proto.Message,
-	along ...crypto.Signer) error {
+func (o *statementFlags) sign(ctx context.Context, a *base.App, subject string,
+	draft func(*recordv1.StatementHeader) proto.Message, cosigners ...crypto.Signer) error {
 	return o.key.Use(ctx, a, func(root crypto.Signer) error {
-		return o.submit(ctx, a, subject, draft, append([]crypto.Signer{root}, along...))
+		return o.submit(ctx, a, subject, draft, append([]crypto.Signer{root}, cosigners...))
 	})
 }
 
-func (o *order) submit(ctx context.Context, a *base.App, subject string,
-	draft func(*recordv1.StatementHeader) proto.Message,
-	by []crypto.Signer) error {
+func (o *statementFlags) submit(ctx context.Context, a *base.App, subject string,
+	draft func(*recordv1.StatementHeader) proto.Message, by []crypto.Signer) error {
 	return o.Approver(ctx, func(ctx context.Context, client approvalv1.ApprovalServiceClient) error {
 		place, err := statement.PlaceOf(ctx, client, subject)
 		if err != nil {
@@ -62,7 +60,8 @@ func (o *order) submit(ctx context.Context, a *base.App, subject string,
 		if err != nil {
 			return err
 		}
-		if a.Say("%s", drafting.Brief(ctx, signed, nil)); o.out != "" {
+		a.Say("%s", drafting.Brief(ctx, signed, nil))
+		if o.out != "" {
 			file, err := signed.Encode()
 			if err != nil {
 				return err
@@ -82,7 +81,7 @@ func (o *order) submit(ctx context.Context, a *base.App, subject string,
 }
 
 func newEvidenceErase(a *base.App) *cobra.Command {
-	var o order
+	var o statementFlags
 	var rule, public string
 	c := a.Reading(&cobra.Command{
 		Use:   "erase DIGEST",
@@ -107,10 +106,10 @@ on the ledger but nothing is erased.`,
 			}
 			key, err := hex.DecodeString(public)
 			if err != nil || len(key) != evidence.KeySize {
-				return base.Usage("--evidence-key HEX is missing or invalid: give the public key that the piece was encrypted " +
-					"with")
+				return base.Usage("--evidence-key HEX is missing or invalid: give the public key " +
+					"that the piece was encrypted with")
 			}
-			return o.give(c.Context(), a, record.SubjectEvidence(piece),
+			return o.sign(c.Context(), a, record.SubjectEvidence(piece),
 				func(h *recordv1.StatementHeader) proto.Message {
 					return &recordv1.EvidenceErasure{Header: h, Evidence: piece.Bytes(), Organisation: o.organisation,
 						Rule: rule, EvidenceKey: key}
@@ -118,13 +117,14 @@ on the ledger but nothing is erased.`,
 		},
 	})
 	o.flags(c)
-	base.PublicKeyVar(c.Flags(), &public, "evidence-key", "public key that the piece was encrypted with, in hexadecimal")
+	base.PublicKeyVar(c.Flags(), &public, "evidence-key",
+		"public key that the piece was encrypted with, in hexadecimal")
 	c.Flags().StringVar(&rule, "rule", "", "legal rule that requires or allows the erasure; published on the ledger")
 	return c
 }
 
 func newEvidenceReader(a *base.App) *cobra.Command {
-	var o order
+	var o statementFlags
 	c := a.Reading(&cobra.Command{
 		Use:   "reader ID",
 		Short: "Register a key that an authority uses to download evidence",
@@ -145,8 +145,8 @@ authenticate to the gateway. A reader does not run a service.`,
 			if err := os.MkdirAll(n.NodeDir(id), 0o700); err != nil {
 				return err
 			}
-			tlsFile, signingFile := filepath.Join(n.NodeDir(id), "tls.pem"), filepath.Join(n.NodeDir(id),
-				"signing.pem")
+			tlsFile := filepath.Join(n.NodeDir(id), "tls.pem")
+			signingFile := filepath.Join(n.NodeDir(id), "signing.pem")
 			tls, err := identity.Generate(tlsFile)
 			if err != nil {
 				return err
@@ -160,7 +160,7 @@ authenticate to the gateway. A reader does not run a service.`,
 			if err != nil {
 				return err
 			}
-			err = o.give(c.Context(), a, record.SubjectNode(id), func(h *recordv1.StatementHeader) proto.Message {
+			err = o.sign(c.Context(), a, record.SubjectNode(id), func(h *recordv1.StatementHeader) proto.Message {
 				registration.Header = h
 				return registration
 			}, signing)

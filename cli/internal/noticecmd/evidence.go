@@ -54,14 +54,14 @@ func copyEvidence(from, to string) error {
 
 // download decrypts a piece of evidence into a file.
 func (w *noticeWriter) download(ctx context.Context, file string, piece digest.Digest, of evidence.Context) error {
-	if w.gatewayLost != nil {
-		return w.gatewayLost
+	if w.gatewayErr != nil {
+		return w.gatewayErr
 	}
 	content, _, err := w.reader.Read(ctx, w.gateway, piece, of)
 	if err != nil {
 		err = fmt.Errorf("cannot read evidence %s: %w", piece.Short(), err)
 		if base.Unreached(err) {
-			w.gatewayLost = err
+			w.gatewayErr = err
 		}
 		return err
 	}

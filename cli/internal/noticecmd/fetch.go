@@ -37,14 +37,14 @@ func (n *noticeDraft) file() receiptcheck.File { return (&receiptcheck.Case{Entr
 
 // fetch downloads a measurement's bundle and splits it into the files that "bundle get" writes. It verifies exactly
 // those bytes, as "receipt verify" would.
-func (w *noticeWriter) fetch(ctx context.Context, l listed, folders noticeFolders) (*noticeDraft, error) {
-	if w.replicaLost != nil {
-		return nil, w.replicaLost
+func (w *noticeWriter) fetch(ctx context.Context, l listRow, folders noticeFolders) (*noticeDraft, error) {
+	if w.replicaErr != nil {
+		return nil, w.replicaErr
 	}
 	n := &noticeDraft{folders: folders}
 	err := w.fetchFiles(ctx, l, n)
 	if base.Unreached(err) {
-		w.replicaLost = err
+		w.replicaErr = err
 	}
 	if err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func (w *noticeWriter) fetch(ctx context.Context, l listed, folders noticeFolder
 }
 
 // fetchFiles sets all fields of n except folders and checked.
-func (w *noticeWriter) fetchFiles(ctx context.Context, l listed, n *noticeDraft) error {
+func (w *noticeWriter) fetchFiles(ctx context.Context, l listRow, n *noticeDraft) error {
 	key := &ledgerv1.MeasurementKey{MeterId: l.meter, Counter: l.counter}
 	answer, err := w.replica.GetBundle(ctx, casefile.BundleRequest(key, nil, false))
 	if reason.Of(err) == reason.RawVectorExpired {
@@ -126,16 +126,22 @@ func (w *noticeWriter) addReveals(ctx context.Context, checked *receiptcheck.Ver
 		return nil
 	}
 	if w.reveals == nil {
-		all, err := base.Present(w.replica).Reveals(ctx, w.trust)
-		if err == nil {
-			w.reveals, err = objections.Of(all)
-		}
-		if err != nil {
+		if err := w.fetchReveals(ctx); err != nil {
 			return base.Undecided(ctx, fmt.Errorf("cannot read the canary tests: %w", err))
 		}
 	}
 	list, err := w.reveals.Revealing(checked.Receipt.Measurement)
 	checked.Summary.Standing.Objections = append(checked.Summary.Standing.Objections, list...)
+	return err
+}
+
+// fetchReveals sets w.reveals. A reveal is the statement that identifies the signals of a canary test.
+func (w *noticeWriter) fetchReveals(ctx context.Context) error {
+	all, err := base.Present(w.replica).Reveals(ctx, w.trust)
+	if err != nil {
+		return err
+	}
+	w.reveals, err = objections.Of(all)
 	return err
 }
 

@@ -1,7 +1,6 @@
 package noticecmd
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -42,7 +41,7 @@ var evidenceExtensions = map[string]string{"image/jpeg": ".jpg", "image/png": ".
 
 // folder returns the name of a valid row's folder. Ids contain no underscore, so names are unique. Dots are replaced
 // because Windows reserves names such as "con.1".
-func (l listed) folder() string {
+func (l listRow) folder() string {
 	return fmt.Sprintf("%s_%d", strings.ReplaceAll(l.meter, ".", "_"), l.counter)
 }
 
@@ -70,9 +69,21 @@ func exists(name string) bool {
 func (f noticeFolder) withdraw() error {
 	err := move(string(f), f.withdrawn())
 	if errors.Is(err, fs.ErrNotExist) {
-		err = cmp.Or(os.MkdirAll(f.withdrawn(), noticeDirMode), durable.SyncDir(filepath.Dir(string(f))))
+		err = f.createWithdrawn()
 	}
-	return cmp.Or(err, f.discardPartial())
+	discardErr := f.discardPartial() // even after a failure, because it may contain decrypted evidence
+	if err != nil {
+		return err
+	}
+	return discardErr
+}
+
+// createWithdrawn durably creates the withdrawn folder, unless it exists.
+func (f noticeFolder) createWithdrawn() error {
+	if err := os.MkdirAll(f.withdrawn(), noticeDirMode); err != nil {
+		return err
+	}
+	return durable.SyncDir(filepath.Dir(string(f)))
 }
 
 // discardPartial removes an incomplete folder, unless it has the mark of a canary. The mark lets a later run withhold
@@ -181,7 +192,10 @@ func (f noticeFolders) cancellation() string {
 
 // cancel withdraws all notices on request, including those for later corrections.
 func (f noticeFolders) cancel() error {
-	if err := errors.Join(f.original.withdraw(), f.withdrawExcept(f.original)); err != nil {
+	// A failure with one notice must not leave the others ready to send.
+	originalErr := f.original.withdraw()
+	reissuedErr := f.withdrawExcept(f.original)
+	if err := errors.Join(originalErr, reissuedErr); err != nil {
 		return err
 	}
 	if exists(f.cancellation()) {

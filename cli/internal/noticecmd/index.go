@@ -91,8 +91,8 @@ func (r *indexRow) explain(err error) {
 	}
 }
 
-var indexColumns = []string{"line", "meter", "counter", "status", "assessment", "use", "considered", "measured", "unit",
-	"captured_at", "site", "as_of", "caveats", "notice_code", "link", "folder", "evidence", "reason"}
+var indexColumns = []string{"line", "meter", "counter", "status", "assessment", "use", "considered", "measured",
+	"unit", "captured_at", "site", "as_of", "caveats", "notice_code", "link", "folder", "evidence", "reason"}
 
 // cells returns the row in the order of indexColumns.
 func (r *indexRow) cells() []any {
@@ -120,5 +120,13 @@ func newIndex(a *base.App) (write func(*indexRow) error, err error) {
 		return func(r *indexRow) error { return encoder.Encode(r) }, nil
 	}
 	out := table.NewCSV(&base.PlainWriter{Out: a.Out}, indexColumns...)
-	return func(r *indexRow) error { return cmp.Or(out.Row(r.cells()...), out.Flush()) }, out.Flush()
+	if err := out.Flush(); err != nil { // prints the header
+		return nil, err
+	}
+	return func(r *indexRow) error {
+		if err := out.Row(r.cells()...); err != nil {
+			return err
+		}
+		return out.Flush()
+	}, nil
 }

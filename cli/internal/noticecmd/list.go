@@ -17,8 +17,8 @@ import (
 // maxListRows limits the rows of a list of measurements.
 const maxListRows = 1_000_000
 
-// listed is one row of a list of measurements.
-type listed struct {
+// listRow is one row of a list of measurements.
+type listRow struct {
 	line    int // line number; 0 if the measurement came from the command line
 	meter   string
 	counter uint64
@@ -33,41 +33,48 @@ var (
 )
 
 // readList reads a list of measurements from a file, or from stdin if name is "-".
-func readList(name string, stdin io.Reader) ([]listed, error) {
+func readList(name string, stdin io.Reader) ([]listRow, error) {
 	var text []byte
 	var err error
-	if name != "-" {
-		if text, err = userfile.ReadText(name); err != nil {
-			return nil, err
+	if name == "-" {
+		name = "standard input"
+		text, err = readStream(stdin)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 	} else {
-		name = "standard input"
-		switch text, err = io.ReadAll(io.LimitReader(stdin, userfile.MaxTextBytes+1)); {
-		case err != nil:
-		case len(text) > userfile.MaxTextBytes:
-			err = fmt.Errorf("more than %s; split the list", userfile.Size(userfile.MaxTextBytes))
-		default:
-			text, err = userfile.Text(text)
+		text, err = userfile.ReadText(name)
+		if err != nil {
+			return nil, err
 		}
 	}
-	var list []listed
-	if err == nil {
-		list, err = parseList(string(text))
-	}
+	list, err := parseList(string(text))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return list, nil
 }
 
+// readStream is like userfile.ReadText for a list that is not in a file.
+func readStream(r io.Reader) ([]byte, error) {
+	content, err := io.ReadAll(io.LimitReader(r, userfile.MaxTextBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(content) > userfile.MaxTextBytes {
+		return nil, fmt.Errorf("more than %s; split the list", userfile.Size(userfile.MaxTextBytes))
+	}
+	return userfile.Text(content)
+}
+
 // parseList parses a table with the columns meter and counter. A table without a header must have exactly those two
 // columns, in that order. An invalid row is returned with its error, so that the other rows can still be used.
-func parseList(text string) ([]listed, error) {
+func parseList(text string) ([]listRow, error) {
 	rows, err := tabular.Paragraphs(strings.ReplaceAll(text, "│", "|"), maxListRows) // as in sqlite3 -box
 	if err != nil {
 		return nil, err
 	}
-	rows = slices.DeleteFunc(rows, func(r tabular.Row) bool { return decoration.MatchString(strings.Join(r.Cells, "")) })
+	rows = slices.DeleteFunc(rows, isDecoration)
 	if !slices.ContainsFunc(rows, func(r tabular.Row) bool { return len(r.Cells) > 1 }) {
 		for i, r := range rows { // the columns are separated by spaces
 			rows[i].Cells = strings.Fields(r.Cells[0])
@@ -85,15 +92,16 @@ func parseList(text string) ([]listed, error) {
 					"a measurement comes before the header in line %d; move the header to the top", rows[at].Line)}
 			}
 		}
-		header, rows = rows[at].Cells, rows[at+1:]
+		header = rows[at].Cells
+		rows = rows[at+1:]
 	}
-	var list []listed
+	var list []listRow
 	for _, r := range rows {
 		if !slices.Equal(r.Cells, header) { // concatenated exports repeat the header
 			list = append(list, columns.parse(r))
 		}
 	}
-	if header == nil && len(list) > 0 && !slices.ContainsFunc(list, func(l listed) bool { return l.err == nil }) {
+	if header == nil && len(list) > 0 && !slices.ContainsFunc(list, func(l listRow) bool { return l.err == nil }) {
 		return nil, fmt.Errorf(`no header names the columns "meter" and "counter", and no row is METER,COUNTER `+
 			"(line %d: %w)", list[0].line, list[0].err)
 	}
@@ -109,13 +117,19 @@ func isMeterColumn(name string) bool {
 
 func isCounterColumn(name string) bool { return strings.EqualFold(name, "counter") }
 
+func isDecoration(r tabular.Row) bool { return decoration.MatchString(strings.Join(r.Cells, "")) }
+
 func isListHeader(r tabular.Row) bool {
 	return slices.ContainsFunc(r.Cells, isMeterColumn) && slices.ContainsFunc(r.Cells, isCounterColumn)
 }
 
 func columnsOf(header tabular.Row) (listColumns, error) {
 	names := header.Cells
-	c := listColumns{slices.IndexFunc(names, isMeterColumn), slices.IndexFunc(names, isCounterColumn), len(names)}
+	c := listColumns{
+		meter:   slices.IndexFunc(names, isMeterColumn),
+		counter: slices.IndexFunc(names, isCounterColumn),
+		width:   len(names),
+	}
 	if slices.ContainsFunc(names[c.meter+1:], isMeterColumn) ||
 		slices.ContainsFunc(names[c.counter+1:], isCounterColumn) {
 		return c, &tabular.Error{Line: header.Line, Reason: "the header names the meter or the counter twice; " +
@@ -124,8 +138,8 @@ func columnsOf(header tabular.Row) (listColumns, error) {
 	return c, nil
 }
 
-func (c listColumns) parse(r tabular.Row) listed {
-	var l listed
+func (c listColumns) parse(r tabular.Row) listRow {
+	var l listRow
 	switch n := len(r.Cells); {
 	case n > c.width: // an unquoted separator may have shifted another number into the counter's column
 		l.err = fmt.Errorf("the row has %d cells, want %d; name every column in a header, "+
@@ -133,28 +147,28 @@ func (c listColumns) parse(r tabular.Row) listed {
 	case n <= max(c.meter, c.counter) || r.Cells[c.meter] == "": // such as a row of totals
 		l.err = fmt.Errorf("%.80q lacks the meter or the counter", strings.Join(r.Cells, ","))
 	default:
-		l = parseListed(r.Cells[c.meter], r.Cells[c.counter])
+		l = parseListRow(r.Cells[c.meter], r.Cells[c.counter])
 	}
 	l.line = r.Line
 	return l
 }
 
-// parseListed validates a meter id and a counter.
-func parseListed(meter, counter string) listed {
+// parseListRow validates a meter id and a counter.
+func parseListRow(meter, counter string) listRow {
 	if err := record.CheckID(meter); err != nil {
-		return listed{err: errors.New("invalid meter: " + err.Error())} // not wrapped: its remedy is for programmers
+		return listRow{err: errors.New("invalid meter: " + err.Error())} // not wrapped: its remedy is for programmers
 	}
 	if digits := wholeNumber.FindStringSubmatch(counter); digits != nil {
 		if n, err := strconv.ParseUint(digits[1], 10, 63); err == nil && n > 0 {
-			return listed{meter: meter, counter: n}
+			return listRow{meter: meter, counter: n}
 		}
 	}
-	return listed{meter: meter,
+	return listRow{meter: meter,
 		err: fmt.Errorf("invalid counter %.40q: want a whole number from 1, without thousands separators", counter)}
 }
 
 // String identifies the row in messages.
-func (l listed) String() string {
+func (l listRow) String() string {
 	switch {
 	case l.err != nil:
 		return fmt.Sprintf("line %d", l.line)

@@ -105,7 +105,8 @@ genuine; 2 if one could not be checked; 3 if one failed for another reason.`,
 	f.StringVar(&r.url, "url", "", "address of the network's public web site, such as https://radar.example")
 	f.StringVar(&r.out, "out", "", "directory for the notices; created if it does not exist")
 	f.BoolVar(&r.withdraw, "withdraw", false, "withdraw the listed notices, whatever their assessment")
-	f.BoolVar(&r.reissue, "reissue", false, "write a notice with the recalculated value for each corrected measurement")
+	f.BoolVar(&r.reissue, "reissue", false,
+		"write a notice with the recalculated value for each corrected measurement")
 	f.StringArrayVar(&r.modules, "module", nil,
 		"`file` of a module that is withheld or cannot be fetched; may be repeated")
 	base.TimestampsFlag(f, &r.timestamps)
@@ -143,13 +144,13 @@ func (r *noticeRun) check() (page string, err error) {
 }
 
 // noticeList returns the measurements that the arguments name.
-func noticeList(a *base.App, args []string) ([]listed, error) {
+func noticeList(a *base.App, args []string) ([]listRow, error) {
 	if len(args) == 2 {
-		one := parseListed(args[0], args[1])
+		one := parseListRow(args[0], args[1])
 		if one.err != nil {
 			return nil, base.Usage("%w", one.err)
 		}
-		return []listed{one}, nil
+		return []listRow{one}, nil
 	}
 	list, err := readList(args[0], a.In)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -203,7 +204,8 @@ func runNotice(ctx context.Context, a *base.App, r *noticeRun, args []string) er
 	w.runner = engine
 	w.fetchModule = r.PublicModules(a)
 	return r.Replica(ctx, func(ctx context.Context, replica ledgerv1.LedgerServiceClient) error {
-		w.replica, w.trust = replica, change.Newer(ctx, replica, w.trust)
+		w.replica = replica
+		w.trust = change.Newer(ctx, replica, w.trust)
 		if w.reader == nil {
 			return writeNotices(ctx, a, w, list)
 		}
@@ -218,7 +220,8 @@ func runNotice(ctx context.Context, a *base.App, r *noticeRun, args []string) er
 
 // prepareCases reads what the case files need besides the replica's answers.
 func (r *noticeRun) prepareCases(ctx context.Context, w *noticeWriter) (err error) {
-	w.authorities, w.modules = r.authorities, make(map[digest.Digest][]byte)
+	w.authorities = r.authorities
+	w.modules = make(map[digest.Digest][]byte)
 	for _, name := range r.modules {
 		module, err := drafting.ReadModule(name)
 		if err != nil {
@@ -233,7 +236,7 @@ func (r *noticeRun) prepareCases(ctx context.Context, w *noticeWriter) (err erro
 }
 
 // writeNotices processes the list in order, prints the index, and returns the exit status.
-func writeNotices(ctx context.Context, a *base.App, w *noticeWriter, list []listed) (err error) {
+func writeNotices(ctx context.Context, a *base.App, w *noticeWriter, list []listRow) (err error) {
 	if w.reissued, err = findReissued(w.dir); err != nil {
 		return err
 	}
@@ -241,9 +244,10 @@ func writeNotices(ctx context.Context, a *base.App, w *noticeWriter, list []list
 	if err != nil {
 		return err
 	}
-	exit, counts := base.ExitOK, map[string]int{}
+	exit := base.ExitOK
+	counts := map[string]int{}
 	seen := map[string]int{} // line number, by folder name
-	var unreached error      // the last failure to reach a node, which is reported with its remedy
+	var unreachedErr error   // the last failure to reach a node, which is reported with its remedy
 	for _, l := range list {
 		if l.err == nil {
 			if first, ok := seen[l.folder()]; ok { // a second row could become a second ticket
@@ -263,7 +267,7 @@ func writeNotices(ctx context.Context, a *base.App, w *noticeWriter, list []list
 			a.Say("%s: %s: %s", l, row.Status, row.Reason)
 		}
 		if row.err != nil && base.Unreached(row.err) {
-			unreached = row.err
+			unreachedErr = row.err
 		}
 		exit = max(exit, row.exit)
 		counts[row.Status]++
@@ -274,12 +278,12 @@ func writeNotices(ctx context.Context, a *base.App, w *noticeWriter, list []list
 		total += fmt.Sprintf(", %d reissued", counts[statusReissued])
 	}
 	if w.exposed > 0 {
-		a.Say("warning: case files from an earlier run contain a module that is now withheld (%d in all): write notices "+
-			"that you have not sent yet to a new folder", w.exposed)
+		a.Say("warning: case files from an earlier run contain a module that is now withheld (%d in all): "+
+			"write notices that you have not sent yet to a new folder", w.exposed)
 	}
 	a.Say("notices in %s: %s", w.dir, total)
-	if unreached != nil {
-		return &base.ExitError{Code: exit, Err: unreached}
+	if unreachedErr != nil {
+		return &base.ExitError{Code: exit, Err: unreachedErr}
 	}
 	return base.Exit(exit)
 }

@@ -48,11 +48,11 @@ type noticeWriter struct {
 	exposed     int                      // the number of case files that keep a withheld module from an earlier run
 
 	// Once a node is unreachable, later rows fail at once with the same error, and do not wait for the timeout again.
-	replicaLost, gatewayLost error
+	replicaErr, gatewayErr error
 }
 
 // process verifies one measurement, and writes, withholds or withdraws its notice.
-func (w *noticeWriter) process(ctx context.Context, l listed) *indexRow {
+func (w *noticeWriter) process(ctx context.Context, l listRow) *indexRow {
 	row := &indexRow{Line: l.line, Meter: l.meter, Counter: l.counter}
 	if err := w.decide(ctx, l, row); err != nil {
 		row.Status = statusFailed
@@ -61,11 +61,15 @@ func (w *noticeWriter) process(ctx context.Context, l listed) *indexRow {
 	return row
 }
 
-func (w *noticeWriter) decide(ctx context.Context, l listed, row *indexRow) error {
+// decide does the work of process, and completes row unless it returns an error.
+func (w *noticeWriter) decide(ctx context.Context, l listRow, row *indexRow) error {
 	if l.err != nil {
 		return l.err
 	}
-	folders := noticeFolders{noticeFolder(filepath.Join(w.dir, l.folder())), w.reissued[l.folder()]}
+	folders := noticeFolders{
+		original:    noticeFolder(filepath.Join(w.dir, l.folder())),
+		corrections: w.reissued[l.folder()],
+	}
 	if w.withdraw {
 		row.Status = statusWithdrawn
 		row.Reason = "withdrawn on request"

@@ -121,7 +121,7 @@ func TestOnlyAProvenUnchallengedMeasurementBecomesANotice(t *testing.T) {
 			w := &noticeWriter{dir: t.TempDir(), page: "https://radar.example/check/", zone: time.UTC,
 				stale: math.MaxInt64, trust: n.Trust(), reveals: reveals,
 				replica: &fixedReplica{answer: &ledgerv1.GetBundleResponse{Bundle: encoded, RegisterProof: proof}}}
-			row := w.process(t.Context(), listed{meter: c.meter, counter: 1})
+			row := w.process(t.Context(), listRow{meter: c.meter, counter: 1})
 			if row.Status != c.status || row.exit != c.exit || !strings.Contains(row.Reason, c.cause) {
 				t.Errorf("got %s, exit code %d: %s; want %s, %d: %s", row.Status, row.exit, row.Reason, c.status, c.exit, c.cause)
 			}
@@ -169,7 +169,7 @@ func TestAReissueNeedsTheSameProofsAsANotice(t *testing.T) {
 			modules: map[digest.Digest][]byte{n.Algorithm: algorithm.Module},
 			replica: &fixedReplica{answer: &ledgerv1.GetBundleResponse{Bundle: encoded, RegisterProof: n.RegisterProof(b)}}}
 	}
-	l := listed{meter: "m-1", counter: 1}
+	l := listRow{meter: "m-1", counter: 1}
 	reveal := revealOf(t, must(receipt.ParseMeasurement(n.Store.Leaves[index])).Sample, index+10)
 	for cause, spoil := range map[string]func(*noticeWriter){
 		"--module":    func(w *noticeWriter) { w.modules = nil },
@@ -206,7 +206,7 @@ func TestALostReplicaIsAskedOnce(t *testing.T) {
 	replica := &fixedReplica{err: &base.UnreachedError{Address: "replica.example:7401", Silent: true}}
 	w := &noticeWriter{replica: replica}
 	for counter := range uint64(3) {
-		if row := w.process(t.Context(), listed{meter: "m-1", counter: counter + 1}); row.exit != base.ExitFailed {
+		if row := w.process(t.Context(), listRow{meter: "m-1", counter: counter + 1}); row.exit != base.ExitFailed {
 			t.Errorf("got %+v, want a failure", row)
 		}
 	}

@@ -128,7 +128,8 @@ too weak for new approvals.`,
 			list := make([]string, len(parameters))
 			named := map[string]string{}
 			for i, v := range approval.Values(approval.SchemaOf(ocmf2.Schema()).Parameters, parameters) {
-				list[i], named[v.Name] = "--parameter="+v.Name+"="+v.Text, v.Text
+				list[i] = "--parameter=" + v.Name + "=" + v.Text
+				named[v.Name] = v.Text
 			}
 			return a.Print(named, strings.Join(list, "\n")+"\n")
 		},
