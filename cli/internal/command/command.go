@@ -1,6 +1,7 @@
-// Package command is the root of the command line `lacre`. It builds the command tree from one package for each role:
-// try, metering, citizen, body, statements, operator and auditor. Package base holds what they share. A command only
-// translates between the command line and the packages that do the work (operate, audit, meter, testbed).
+// Package command is the root of the command line `lacre`. It builds the command tree from one package for each role
+// or job: try, metering, receiptcmd, noticecmd, evidencecmd, measurementcmd, ocmfcheck, body, statements, operator and
+// auditor. Package base holds what they share. A command only translates between the command line and the packages
+// that do the work (operate, audit, meter, testbed).
 //
 // The tests here run the whole tree.
 //
