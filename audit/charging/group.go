@@ -74,17 +74,17 @@ func resultOf(records []*Record) ocmf2.Result {
 // grouping groups the pages that one key signed into runs.
 type grouping struct {
 	byNumber map[int64][]*page // transaction pages; a restarted counter repeats numbers
-	marks    []*account.Marks
+	marks    []*account.SessionStarts
 }
 
 // group returns the runs of pages, ordered by their first page. The given marks show where the sessions on the ledger
 // begin.
-func group(pages []*page, known *account.Marks) ([]*run, *grouping) {
-	g := &grouping{byNumber: map[int64][]*page{}, marks: []*account.Marks{known, new(account.Marks)}}
-	slices.SortStableFunc(pages, func(a, b *page) int { return cmp.Compare(a.First(), b.First()) })
+func group(pages []*page, known *account.SessionStarts) ([]*run, *grouping) {
+	g := &grouping{byNumber: map[int64][]*page{}, marks: []*account.SessionStarts{known, new(account.SessionStarts)}}
+	slices.SortStableFunc(pages, func(a, b *page) int { return cmp.Compare(a.FirstPage(), b.FirstPage()) })
 	for _, p := range pages {
-		if !p.Fiscal() {
-			g.byNumber[p.First()] = append(g.byNumber[p.First()], p)
+		if !p.IsFiscal() {
+			g.byNumber[p.FirstPage()] = append(g.byNumber[p.FirstPage()], p)
 		}
 		if p.begins {
 			g.marks[1].Add(p.Begin())
@@ -119,10 +119,10 @@ func (g *grouping) next(r *run) *page {
 		if from == last && to.begins && to.SameBegin(&begin.Entry) {
 			return account.Distance{}
 		}
-		return from.End().To(to.Begin())
+		return from.End().DistanceTo(to.Begin())
 	}
 	var best *page
-	for _, p := range g.byNumber[last.First()+1] {
+	for _, p := range g.byNumber[last.FirstPage()+1] {
 		if p.taken || !r.sameMeter(p) || g.separate(begin, p) {
 			continue
 		}
@@ -132,10 +132,10 @@ func (g *grouping) next(r *run) *page {
 		}
 	}
 	// After a counter restart, two pages can have the same number, and the other one may be the better predecessor.
-	if best != nil && slices.ContainsFunc(g.byNumber[last.First()], func(rival *page) bool {
+	if best != nil && slices.ContainsFunc(g.byNumber[last.FirstPage()], func(rival *page) bool {
 		fits := func(p *page) bool { return !g.separate(rival, p) }
 		return !rival.ends && rival.Begin().Comparable(best.Begin()) && distance(rival, best).Less(distance(last, best)) &&
-			fits(best) && !slices.ContainsFunc(g.byNumber[best.First()], func(own *page) bool {
+			fits(best) && !slices.ContainsFunc(g.byNumber[best.FirstPage()], func(own *page) bool {
 			return distance(rival, own).Less(distance(rival, best)) && fits(own)
 		})
 	}) {
@@ -148,7 +148,7 @@ func (g *grouping) next(r *run) *page {
 // but another state of the clock is more likely that of the previous session than of one without energy.
 func (g *grouping) separate(first, p *page) bool {
 	a, b := first.Begin(), p.Begin()
-	return a.Separate(b, g.marks...) || p.ends && !p.begins && a.Total > 0 && a.Total == b.Total && a.Clock != b.Clock
+	return a.RulesOutSameSession(b, g.marks...) || p.ends && !p.begins && a.Total > 0 && a.Total == b.Total && a.Clock != b.Clock
 }
 
 // sameMeter reports whether p is from the run's meter. A record that reports an error may name another meter, or no

@@ -15,7 +15,7 @@ import (
 type Ledger struct {
 	entries []*account.Entry
 	index   account.Index
-	marks   account.Marks
+	marks   account.SessionStarts
 	meter   int64 // digest of the serial number in the first valid session; 0 if unknown
 }
 
@@ -28,7 +28,7 @@ func (l *Ledger) Add(result abi.Output) {
 	}
 	l.entries = append(l.entries, &e)
 	l.index.Add(&e)
-	if e.Session() {
+	if e.IsSession() {
 		l.marks.Add(e.Begin())
 	}
 	if e.Code == ocmf2.Valid {

@@ -27,7 +27,7 @@ func (p *planner) leave(r *Record, format string, args ...any) {
 }
 
 func (p *planner) recognise(e *account.Entry) {
-	if e.Session() {
+	if e.IsSession() {
 		p.known[e] = true
 	}
 }
@@ -52,14 +52,14 @@ func (p *planner) fresh(pages []*page) []*page {
 				return true
 			}
 		}
-		e := p.find(page.Fiscal(), page.First(), func(e *account.Entry) bool {
-			return !e.Old && e.Session() && page.in(e) && (e.Values[total] != 0 || page.Values[total] == 0 ||
+		e := p.find(page.IsFiscal(), page.FirstPage(), func(e *account.Entry) bool {
+			return !e.Version1 && e.IsSession() && page.in(e) && (e.Values[total] != 0 || page.Values[total] == 0 ||
 				e.Code != ocmf2.Valid || p.old)
 		})
 		if e != nil {
 			p.recognise(e)
 		}
-		return e != nil || p.old && page.Fiscal() // version 1.0.0 has no place for fiscal readings, and no bill needs them
+		return e != nil || p.old && page.IsFiscal() // version 1.0.0 has no place for fiscal readings, and no bill needs them
 	})
 }
 
@@ -67,12 +67,12 @@ func (p *planner) fresh(pages []*page) []*page {
 // restart.
 func (p *page) in(e *account.Entry) bool {
 	own, v := &p.Values, &e.Values
-	if e.Old && e.Code != ocmf2.Valid && e.Session() { // version 1.0.0 stops reading at an error
+	if e.Version1 && e.Code != ocmf2.Valid && e.IsSession() { // version 1.0.0 stops reading at an error
 		return v[ocmf2.ValueBegunAt] == 0 || own[ocmf2.ValueBegunAt] == v[ocmf2.ValueBegunAt] ||
-			!p.begins && !e.Begin().Apart(p.Begin())
+			!p.begins && !e.Begin().RulesOutNext(p.Begin())
 	}
-	same := own[ocmf2.ValueRegister] == v[ocmf2.ValueRegister] || e.Old && own[ocmf2.ValueTotalBegin] > 0
-	if begin := e.Begin().Total; !e.Old && e.Code == ocmf2.Valid && begin > 0 && p.End().Total > 0 &&
+	same := own[ocmf2.ValueRegister] == v[ocmf2.ValueRegister] || e.Version1 && own[ocmf2.ValueTotalBegin] > 0
+	if begin := e.Begin().Total; !e.Version1 && e.Code == ocmf2.Valid && begin > 0 && p.End().Total > 0 &&
 		own[ocmf2.ValueTotalRegister] == v[ocmf2.ValueTotalRegister] &&
 		(p.End().Total < begin || p.End().Total > e.End().Total) {
 		return false
@@ -81,22 +81,22 @@ func (p *page) in(e *account.Entry) bool {
 	switch {
 	case p.begins:
 		return equal(ocmf2.ValueBegunAt, ocmf2.ValueRegisterBegin) &&
-			(!p.ends || e.Old || equal(ocmf2.ValueEndedAt, ocmf2.ValueRegisterEnd) || e.Code == ocmf2.TwoSessions)
-	case e.Old && !e.Session():
-		return equal(ocmf2.ValueBegunAt, ocmf2.ValueRegisterBegin) || e.First() < p.First() && !e.Begin().Apart(p.Begin())
-	case p.ends, e.First() == e.Last():
+			(!p.ends || e.Version1 || equal(ocmf2.ValueEndedAt, ocmf2.ValueRegisterEnd) || e.Code == ocmf2.TwoSessions)
+	case e.Version1 && !e.IsSession():
+		return equal(ocmf2.ValueBegunAt, ocmf2.ValueRegisterBegin) || e.FirstPage() < p.FirstPage() && !e.Begin().RulesOutNext(p.Begin())
+	case p.ends, e.FirstPage() == e.LastPage():
 		return equal(ocmf2.ValueEndedAt, ocmf2.ValueRegisterEnd)
 	}
 	inside := func(at, begin, end int) bool { return v[begin] <= own[at] && own[at] <= v[end] }
 	timely := inside(ocmf2.ValueEndedAt, ocmf2.ValueBegunAt, ocmf2.ValueEndedAt) || v[ocmf2.ValueTimeError] != 0
 	counted := inside(ocmf2.ValueRegisterEnd, ocmf2.ValueRegisterBegin, ocmf2.ValueRegisterEnd)
-	return p.First() > e.First() && timely && (counted || !same || e.Session() && e.Code != ocmf2.Valid)
+	return p.FirstPage() > e.FirstPage() && timely && (counted || !same || e.IsSession() && e.Code != ocmf2.Valid)
 }
 
 // place decides whether a run is known, is imported or must wait.
 func (p *planner) place(r *run) {
 	own := r.entry()
-	if e := p.find(own.Fiscal(), own.First(), own.Equal); e != nil {
+	if e := p.find(own.IsFiscal(), own.FirstPage(), own.Equal); e != nil {
 		p.recognise(e)
 		return
 	}
@@ -105,7 +105,7 @@ func (p *planner) place(r *run) {
 		return
 	}
 	unmeasured := slices.DeleteFunc(slices.Clone(r.pages), p.measured)
-	if len(unmeasured) == len(r.pages) && (own.Fiscal() || p.settled(r)) {
+	if len(unmeasured) == len(r.pages) && (own.IsFiscal() || p.settled(r)) {
 		p.add(p.measurement(r))
 		return
 	}
@@ -119,7 +119,7 @@ func (p *planner) place(r *run) {
 
 // measured reports whether a measurement accounts for the page.
 func (p *planner) measured(page *page) bool {
-	e := p.find(page.Fiscal(), page.First(), page.in)
+	e := p.find(page.IsFiscal(), page.FirstPage(), page.in)
 	if e != nil {
 		p.recognise(e)
 	}
@@ -132,22 +132,22 @@ func (p *planner) session(r *run, own *account.Entry) {
 	v, valid := &own.Values, own.Code == ocmf2.Valid
 	sameSession := func(e *account.Entry) bool {
 		begun := e.Values[ocmf2.ValueBegunAt]
-		return e.Old && e.Session() && e.First() <= own.First() && e.Last() == own.Last() &&
+		return e.Version1 && e.IsSession() && e.FirstPage() <= own.FirstPage() && e.LastPage() == own.LastPage() &&
 			(begun == v[ocmf2.ValueBegunAt] || begun == 0 && e.Code != ocmf2.Valid)
 	}
-	e := p.find(false, own.Last(), func(e *account.Entry) bool {
+	e := p.find(false, own.LastPage(), func(e *account.Entry) bool {
 		return sameSession(e) && (e.Code == ocmf2.Valid) == valid && (!valid || e.SameBegin(own) &&
 			e.Values[ocmf2.ValueEnergy] == v[ocmf2.ValueEnergy])
 	})
 	filled := func(e *account.Entry) bool {
-		return !valid || e.Last()-e.First() < 2 ||
-			p.find(false, e.First()+1, func(f *account.Entry) bool { return f.Fills(e) }) != nil
+		return !valid || e.LastPage()-e.FirstPage() < 2 ||
+			p.find(false, e.FirstPage()+1, func(f *account.Entry) bool { return f.Fills(e) }) != nil
 	}
 	switch {
-	case e != nil && (e.First() < own.First() || filled(e)) && (p.old || v[ocmf2.ValueExportEnergy] == 0):
+	case e != nil && (e.FirstPage() < own.FirstPage() || filled(e)) && (p.old || v[ocmf2.ValueExportEnergy] == 0):
 		p.recognise(e)
 		return
-	case e == nil && valid && p.old && p.find(false, own.Last(), func(e *account.Entry) bool {
+	case e == nil && valid && p.old && p.find(false, own.LastPage(), func(e *account.Entry) bool {
 		return sameSession(e) && e.Code == ocmf2.Valid && e.SameBegin(own) && v[ocmf2.ValueRegisterBegin] > 0
 	}) != nil:
 		p.leave(r.first().record, "page %s is already used by another session of this station", own.Pages())
@@ -160,7 +160,7 @@ func (p *planner) session(r *run, own *account.Entry) {
 		p.recognise(e)
 	}
 	if p.old && valid && len(r.pages) > 2 {
-		m.Text, m.Session = filler(own.First()+1, own.Last()-1, v), false
+		m.Text, m.Session = filler(own.FirstPage()+1, own.LastPage()-1, v), false
 		m.Result = measure(m.Text)
 		p.add(m)
 	}
@@ -170,20 +170,20 @@ func (p *planner) session(r *run, own *account.Entry) {
 func (p *planner) settled(r *run) bool {
 	first := r.first()
 	follows := func(a, b account.Point) bool {
-		return !a.Separate(b, p.marks...) && (b.Total == 0 || a.Total <= b.Total)
+		return !a.RulesOutSameSession(b, p.marks...) && (b.Total == 0 || a.Total <= b.Total)
 	}
 	if !first.begins {
-		return first.First() <= 1 || p.find(false, first.First()-1, func(e *account.Entry) bool {
-			return e.Last() == first.First()-1 && (follows(e.Begin(), first.Begin()) ||
-				first.Code == ocmf2.NoSession && e.Session() && !first.Begin().Reliable())
+		return first.FirstPage() <= 1 || p.find(false, first.FirstPage()-1, func(e *account.Entry) bool {
+			return e.LastPage() == first.FirstPage()-1 && (follows(e.Begin(), first.Begin()) ||
+				first.Code == ocmf2.NoSession && e.IsSession() && !first.Begin().Reliable())
 		}) != nil
 	}
 	closes := func(e *account.Entry) bool {
-		return e.First() == r.last().First()+1 &&
+		return e.FirstPage() == r.last().FirstPage()+1 &&
 			(e.SameBegin(&first.Entry) || first.Begin().Comparable(e.Begin()) && follows(first.Begin(), e.Begin()))
 	}
 	next := p.next(r)
-	return next != nil && closes(&next.Entry) || p.find(false, r.last().First()+1, closes) != nil
+	return next != nil && closes(&next.Entry) || p.find(false, r.last().FirstPage()+1, closes) != nil
 }
 
 func (p *planner) add(m Measurement) {
@@ -198,7 +198,7 @@ func (p *planner) measurement(r *run) Measurement {
 		return oldMeasurement(records, &r.result)
 	}
 	own := r.entry()
-	m := Measurement{Records: records, Session: own.Session(), Why: driverIn(records),
+	m := Measurement{Records: records, Session: own.IsSession(), Why: driverIn(records),
 		Result: abi.Output{Code: own.Code, Values: own.Values[:]}}
 	signed := joined(records, func(r *Record) string {
 		return ocmf2.Signed(r.Payload, p.key.Point().Curve.Raw(r.r, r.s))

@@ -65,7 +65,7 @@ func (r *Record) Station() Station {
 // have every page from begin to end, and all other records.
 func Sessions(records []*Record) (list []*Session, alone []*Record) {
 	pages, alone := pagesOf(records)
-	runs, _ := group(pages, new(account.Marks))
+	runs, _ := group(pages, new(account.SessionStarts))
 	for _, r := range runs {
 		if !r.whole() {
 			alone = append(alone, r.records()...)

@@ -102,7 +102,7 @@ func (r *Report) add(records []*Record) {
 	for _, record := range unnumbered {
 		r.Alone = append(r.Alone, record.Place+": "+Refusal(ocmf2.MalformedRecord))
 	}
-	runs, _ := group(pages, new(account.Marks))
+	runs, _ := group(pages, new(account.SessionStarts))
 	var sessions []*run
 	var latest account.Entry // the most recent session
 	for i, one := range runs {
@@ -113,13 +113,13 @@ func (r *Report) add(records []*Record) {
 			r.Other = append(r.Other, where+"it repeats session "+latest.Pages())
 		case one.whole():
 			sessions, latest = append(sessions, one), own
-		case own.Code == ocmf2.NoSession && (own.Fiscal() || latest.Last()+1 == own.First()):
+		case own.Code == ocmf2.NoSession && (own.IsFiscal() || latest.LastPage()+1 == own.FirstPage()):
 			r.Other = append(r.Other, where+"a reading outside any session")
 		default:
 			text := where + "no session has both its start and its end in these records"
-			if i+1 < len(runs) && !runs[i+1].first().begins && !runs[i+1].first().Fiscal() && !one.last().ends {
-				if next := runs[i+1].first().First(); next > own.Last()+1 {
-					text += fmt.Sprintf("; the pages between T%d and T%d are missing", own.Last(), next)
+			if i+1 < len(runs) && !runs[i+1].first().begins && !runs[i+1].first().IsFiscal() && !one.last().ends {
+				if next := runs[i+1].first().FirstPage(); next > own.LastPage()+1 {
+					text += fmt.Sprintf("; the pages between T%d and T%d are missing", own.LastPage(), next)
 				}
 			}
 			if own.Code == ocmf2.MeterError {

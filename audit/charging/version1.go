@@ -17,7 +17,7 @@ import (
 // result instead.
 func oldMeasurement(records []*Record, right *ocmf2.Result) Measurement {
 	v, own := &right.Values, entryOf(right)
-	m := Measurement{Records: records, Session: own.Session(), Why: driverIn(records)}
+	m := Measurement{Records: records, Session: own.IsSession(), Why: driverIn(records)}
 	if m.Why == "" && m.Session {
 		ends := slices.Compact([]*Record{records[0], records[len(records)-1]})
 		text := joined(ends, (*Record).text)
@@ -40,7 +40,7 @@ func oldMeasurement(records []*Record, right *ocmf2.Result) Measurement {
 	if m.Why != "" {
 		m.Sealed = joined(records, (*Record).text)
 	}
-	if m.Text = filler(own.First(), own.Last(), v); m.Session {
+	if m.Text = filler(own.FirstPage(), own.LastPage(), v); m.Session {
 		m.Text = oldExtract(right)
 	}
 	m.Result = measure(m.Text)

@@ -1,280 +1,420 @@
 package account
 
 import (
-	"cmp"
 	"fmt"
-	"math"
+	"slices"
 
-	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 )
 
-// reader is the state of Read.
-type reader struct {
-	History
+// A checker walks through a station's items, once they are ordered and dated, and writes the History.
+type checker struct {
+	history History
 
-	items   []*item
-	inParts bool     // the station has signed a session in several records
-	last    *item    // the last valid session
-	totals  [2]*item // the last rows with a reading of the running totals of import and export
+	items                    []*item
+	multiPageStation         bool  // the station has signed a session in several records
+	lastBilled               *item // the latest session that has energy to bill
+	importTotal, exportTotal totalTracker
 }
 
-// between records a finding between two items.
-func (c *reader) between(kind Kind, a, b *item, format string, args ...any) {
-	c.Findings = append(c.Findings,
-		Finding{kind, a.low, b.high, a.at, max(a.at, b.begun()), -1, fmt.Sprintf(format, args...)})
+// A totalTracker follows one running total from item to item.
+type totalTracker struct {
+	name     string // for findings
+	register func(*Entry) Register
+	last     *item // the latest item with a reading to compare with, or nil
 }
 
-// about records a finding about one item.
-func (c *reader) about(kind Kind, it *item, format string, args ...any) {
-	c.Findings = append(c.Findings,
-		Finding{kind, it.low, it.high, it.begun(), it.at, it.index, fmt.Sprintf(format, args...)})
-	if kind == Fault {
-		c.widen(it.claimed)
-	}
-	if it.Code == ocmf2.Incomplete { // the session may have ended before its last reading
-		c.widen(it.begun())
+func newChecker(items []*item) *checker {
+	return &checker{
+		items:            items,
+		multiPageStation: slices.ContainsFunc(items, (*item).isMultiPage),
+		importTotal:      totalTracker{name: "the register", register: (*Entry).Total},
+		exportTotal:      totalTracker{name: "the export register", register: (*Entry).Export},
 	}
 }
 
-// widen makes the last finding concern the given times too, unless they are 0.
-func (c *reader) widen(times ...int64) {
-	f := &c.Findings[len(c.Findings)-1]
-	for _, at := range times {
-		f.Low, f.High = min(f.Low, cmp.Or(at, f.Low)), max(f.High, at)
+// reportRowsWithoutPages lists each row that has no place in the order as a refused session, at the time of its import.
+func (c *checker) reportRowsWithoutPages(rows []Row) {
+	for i := range rows {
+		row := &rows[i]
+		if row.HasPages() {
+			continue
+		}
+		at := row.ImportedAt
+		c.history.Sessions = append(c.history.Sessions, Session{Row: i, Begun: at, Low: at, At: at, High: at})
+		text := "refused or late: " + codeName(row.Code)
+		c.report(Finding{Kind: Fault, Low: at, High: at, From: at, Until: at, Row: i, Text: text})
 	}
 }
 
-// begun returns when the item began. If the item's own time is unusable, it returns the estimated end time.
-func (it *item) begun() int64 {
-	if at := it.Values[ocmf2.ValueBegunAt]; at >= schema.Earliest && at <= it.at &&
-		it.at == it.Values[ocmf2.ValueEndedAt] {
-		return at
-	}
-	return it.at
-}
-
-// step accounts for one item and for what lies between it and the one before.
-func (c *reader) step(i int) {
+// checkItem accounts for item i, and for the pages and the energy between it and the previous item.
+func (c *checker) checkItem(i int) {
 	it := c.items[i]
-	var before *item
+	var previous, next *item
 	if i > 0 {
-		before = c.items[i-1]
-		c.pages(before, it)
+		previous = c.items[i-1]
 	}
-	if c.repeated(i) {
+	if i+1 < len(c.items) {
+		next = c.items[i+1]
+	}
+
+	if previous != nil {
+		c.checkPages(previous, it)
+	}
+
+	// An item that repeats another's readings accounts for its pages, and for nothing else.
+	if it.copyOf != nil {
+		c.reportCopy(it)
 		return
 	}
-	// A record that repeats the first reading of a voided fragment belongs to the same session.
-	voided := it.Code == ocmf2.Valid && before != nil && before.Code != ocmf2.Valid && before.Session() &&
-		it.SameBegin(&before.Entry) && it.Values[ocmf2.ValueBegunAt] > 0
-	known := c.follow(0, total, it, voided)
-	c.follow(1, exported, it, voided)
-	valid := false
+	if it.isFragment() && (it.repeatsBeginOf(next) || it.repeatsEndOf(c.lastBilled)) {
+		return
+	}
+
+	voided := it.continuesRefusedSession(previous)
+	hasTotal := c.checkTotal(&c.importTotal, it, voided)
+	c.checkTotal(&c.exportTotal, it, voided)
+
+	billed := false
 	switch {
 	case it.Code == ocmf2.NoSession:
-	case it.Code == ocmf2.Incomplete:
-		if !known {
-			c.about(Fault, it, "%s: the session has no begin or no end, so its energy is unknown", it.Pages())
-			c.widen(c.items[min(i+1, len(c.items)-1)].high) // it may have ended later
+		// A reading between sessions has nothing to bill.
+	case it.isFragment():
+		if !hasTotal { // otherwise checkTotal reports any energy
+			c.reportUnknownEnergy(it, next)
 		}
-	case it.Code != ocmf2.Valid, it.Late:
-		c.about(Fault, it, "refused or late: %s", codeName(it.Code))
+	case !it.IsValid() || it.Late:
+		c.report(findingAbout(Fault, it, "refused or late: %s", codeName(it.Code)))
 	case voided:
-		c.about(Fault, it, "%s: an earlier page of this session is refused: %s", it.Pages(), codeName(before.Code))
+		c.report(findingAbout(Fault, it, "%s: an earlier page of this session is refused: %s",
+			it.Pages(), codeName(previous.Code)))
 	default:
-		valid, c.last = true, it
-		c.remark(it)
+		billed = true
+		c.lastBilled = it
+		c.checkBilledSession(it)
 	}
-	if it.Session() {
-		c.Sessions = append(c.Sessions, it.session(valid))
+	if it.IsSession() {
+		c.history.Sessions = append(c.history.Sessions, it.toSession(billed))
 	}
 }
 
-func (it *item) session(valid bool) Session {
-	s := Session{Row: it.index, Pages: it.Pages(), Begun: it.begun(), Low: it.low, At: it.at, High: it.high,
-		Undated: !it.believed(), Claimed: it.claimed, Valid: valid,
-		Extract: it.Values[ocmf2.ValueSignatures] == 0 || it.filled}
-	for i, d := range []direction{imported, exported} {
-		code := ocmf2.Register(it.Values[d.register])
-		s.Readings[i] = Reading{code, code.PerSession() || d == imported && it.perSession, it.Values[d.begin],
-			it.Values[d.energy]}
+// checkPages checks that b starts on the page after the last page of a, the item before it.
+func (c *checker) checkPages(a, b *item) {
+	expected := a.LastPage() + 1
+	if b.FirstPage() > expected {
+		c.reportMissingPages(a, b, expected)
 	}
-	return s
+	if b.FirstPage() > a.LastPage() {
+		return
+	}
+
+	// The page number did not rise: either one page is in two items, or the page counter restarted.
+	samePage := a.FirstPage() == b.FirstPage() && a.BegunAt() == b.BegunAt() && a.Begin().Time > 0
+	if samePage {
+		c.report(findingBetween(Fault, a, b, "page T%d is there twice", b.FirstPage()))
+		return
+	}
+	c.reportRestart(a, b)
+	if b.FirstPage() > 1 {
+		c.reportMissingPages(a, b, 1)
+	}
 }
 
-// copied reports a session that repeats energy of an earlier one, and is therefore not billed.
-func (c *reader) copied(it *item) {
-	first, v := it.copyOf, &it.Values
-	same := it.agrees(&first.Entry, ocmf2.ValueEnergy, ocmf2.ValueExportEnergy) && it.SameBegin(&first.Entry)
+// reportMissingPages reports the pages between a and b, which start at the number first.
+func (c *checker) reportMissingPages(a, b *item, first int64) {
+	last := b.FirstPage() - 1
+	pages := formatPages('T', first, last)
+	c.history.MissingPages = append(c.history.MissingPages, pages)
+
+	text := "pages " + pages + " are not on the ledger"
+	if first == last {
+		text = "page " + pages + " is not on the ledger"
+	}
+	// The pages can belong to another meter that shares the page counter. But if b is one record, and the station
+	// signs sessions in several, they can be earlier pages of b, and one of them can report an error.
+	mayBelongToB := c.multiPageStation && !b.isMultiPage()
+	if noEnergyBetween(&a.Entry, &b.Entry) && !mayBelongToB {
+		c.report(findingBetween(Note, a, b, "%s, but the running total did not move", text))
+	} else {
+		c.report(findingBetween(Fault, a, b, "%s", text))
+	}
+}
+
+// reportRestart reports that the page counter restarted between a and b. The last page before a restart is unknown, so
+// only running totals can show that no energy is missing; checkTotal compares them.
+func (c *checker) reportRestart(a, b *item) {
+	text := fmt.Sprintf("the page counter restarted: T%d follows T%d", b.FirstPage(), a.LastPage())
+	importCovered := a.Total().isRunningTotal() && b.Total().isRunningTotal()
+	exportCovered := !b.Export().Present() || b.Export().isRunningTotal()
+	if importCovered && exportCovered {
+		c.report(findingBetween(Note, a, b, "%s", text))
+	} else {
+		c.report(findingBetween(Fault, a, b, "%s, and no running total shows that no session is missing", text))
+	}
+}
+
+// noEnergyBetween reports whether running totals show that no energy flowed from the end of a to the begin of b.
+func noEnergyBetween(a, b *Entry) bool {
+	unchanged := func(before, after Register) bool {
+		return before.Code == after.Code && before.End == after.Begin && before.isRunningTotal()
+	}
+	if a.Total().End <= 0 || !unchanged(a.Total(), b.Total()) {
+		return false
+	}
+	exports := a.Export().Present() || b.Export().Present()
+	return !exports || unchanged(a.Export(), b.Export())
+}
+
+// reportCopy reports a session that repeats energy of an earlier one, and is therefore not billed.
+func (c *checker) reportCopy(it *item) {
+	original := it.copyOf
+	hasTimeOrTotal := it.EndedAt() != 0 || it.Total().End != 0
+	if hasTimeOrTotal && it.Repeats(&original.Entry) {
+		return // an exact repetition is normal
+	}
+
+	sameEnergy := it.ImportEnergy() == original.ImportEnergy() && it.ExportEnergy() == original.ExportEnergy()
+	bothSynchronised := it.Begin().Clock == synchronised && original.Begin().Clock == synchronised
 	switch {
-	case it.Repeats(&first.Entry) && (v[ocmf2.ValueEndedAt] != 0 || it.End().Total != 0):
-	case same && (it.End().Total > 0 || it.Begin().Clock == synchronised && first.Begin().Clock == synchronised):
-		c.between(Note, first, first, "%s repeats session %s, which is billed once", it.Pages(), first.Pages())
-	case same:
-		c.between(Fault, first, it, "%s has the energy of %s and no reliable time, so it may or may not repeat it",
-			it.Pages(), first.Pages())
+	case !sameEnergy || !it.SameBegin(&original.Entry):
+		f := findingBetween(Fault, original, it,
+			"%s overlaps session %s, with different readings; only %[2]s is billed", it.Pages(), original.Pages())
+		// The original may pair pages from both sides of a restart, and then contains other sessions.
+		f.extendTo(original.estimatedBegin())
+		f.extendTo(it.ownTime())
+		c.report(f)
+	case it.Total().End > 0 || bothSynchronised:
+		c.report(findingBetween(Note, original, original,
+			"%s repeats session %s, which is billed once", it.Pages(), original.Pages()))
 	default:
-		c.between(Fault, first, it, "%s overlaps session %s, with different readings; only %[2]s is billed", it.Pages(),
-			first.Pages())
-		// The earlier session may pair pages from both sides of a restart, and then contains other sessions.
-		c.widen(first.begun(), it.time())
+		c.report(findingBetween(Fault, original, it,
+			"%s has the energy of %s and no reliable time, so it may or may not repeat it",
+			it.Pages(), original.Pages()))
 	}
 }
 
-// repeated reports whether the item only repeats readings of the session before or after it.
-func (c *reader) repeated(i int) bool {
-	it := c.items[i]
-	if it.Code == ocmf2.Incomplete && i+1 < len(c.items) && c.items[i+1].Code == ocmf2.Valid &&
-		it.SameBegin(&c.items[i+1].Entry) {
-		return true
+// repeatsBeginOf reports whether session, which may be nil, is valid and has the same first reading as the item.
+func (it *item) repeatsBeginOf(session *item) bool {
+	return session != nil && session.IsValid() && it.SameBegin(&session.Entry)
+}
+
+// repeatsEndOf reports whether the item only repeats the last reading of session, which may be nil.
+func (it *item) repeatsEndOf(session *item) bool {
+	if session == nil {
+		return false
 	}
-	if it.copyOf != nil {
-		c.copied(it)
-		return true
-	}
-	last, v := c.last, &it.Values
-	if last == nil {
+	register := it.Import()
+	if register.Begin != register.End || register.End != session.Import().End {
 		return false
 	}
 	// Version 1.0.0 refuses a reading between sessions as INCOMPLETE too. It still shows the last session's energy.
-	idle := it.filler() && it.First() == it.Last() && v[ocmf2.ValueRegisterEnd] > 0 && last.perSession
-	return it.Code == ocmf2.Incomplete && v[ocmf2.ValueRegisterBegin] == v[ocmf2.ValueRegisterEnd] &&
-		it.agrees(&last.Entry, ocmf2.ValueRegisterEnd) && (idle || it.agrees(&last.Entry, ocmf2.ValueEndedAt))
+	betweenSessions := it.isFiller() && it.FirstPage() == it.LastPage() && register.End > 0 && session.perSession
+	return betweenSessions || it.EndedAt() == session.EndedAt()
 }
 
-func (it *item) inParts() bool { return it.First() < it.Last() || it.Code == ocmf2.Incomplete }
-
-// still reports whether running totals show that no energy flowed from the end of a to the begin of b.
-func still(a, b *item) bool {
-	equal := func(d direction) bool {
-		return d.running(&a.Entry) && d.running(&b.Entry) && a.agrees(&b.Entry, d.register) &&
-			a.Values[d.end] == b.Values[d.begin]
+// continuesRefusedSession reports whether a valid item repeats the first reading of previous, a refused session or
+// nil. The item then belongs to that session, and is void too.
+func (it *item) continuesRefusedSession(previous *item) bool {
+	if previous == nil || !previous.IsRefusedSession() {
+		return false
 	}
-	return equal(total) && a.End().Total > 0 &&
-		(equal(exported) || a.Values[exported.register] == 0 && b.Values[exported.register] == 0)
+	return it.IsValid() && it.BegunAt() > 0 && it.SameBegin(&previous.Entry)
 }
 
-// pages checks that item b starts on the page after the last page of item a.
-func (c *reader) pages(a, b *item) {
-	missing := func(first, last int64) {
-		text := pages('T', first, last)
-		c.MissingPages = append(c.MissingPages, text)
-		if text = "page " + text + " is"; first != last {
-			text = "pages " + pages('T', first, last) + " are"
-		}
-		// The pages can belong to another meter that shares the page counter. But if b is one record, and the station
-		// signs sessions in several, they can be earlier pages of b, and one of them can report an error.
-		if still(a, b) && (!c.inParts || b.inParts()) {
-			c.between(Note, a, b, "%s not on the ledger, but the running total did not move", text)
-		} else {
-			c.between(Fault, a, b, "%s not on the ledger", text)
-		}
-	}
-	if b.First() > a.Last()+1 {
-		missing(a.Last()+1, b.First()-1)
-	}
-	if b.First() > a.Last() {
-		return
-	}
-	if a.First() == b.First() && a.agrees(&b.Entry, ocmf2.ValueBegunAt) && a.Begin().Time > 0 {
-		c.between(Fault, a, b, "page T%d is there twice", b.First())
-		return
-	}
-	// The last page before a restart is unknown, so only running totals can show that no energy is missing.
-	restart := fmt.Sprintf("the page counter restarted: T%d follows T%d", b.First(), a.Last())
-	switch export := b.Values[exported.register] != 0; {
-	case !total.running(&a.Entry) || !total.running(&b.Entry) || export && !exported.running(&b.Entry):
-		c.between(Fault, a, b, "%s, and no running total shows that no session is missing", restart)
-	default:
-		c.between(Note, a, b, "%s", restart)
-	}
-	if b.First() > 1 {
-		missing(1, b.First()-1)
-	}
-}
-
-// follow checks that a running total rose only within sessions. It reports whether the item has a reading of it.
-func (c *reader) follow(n int, d direction, it *item, voided bool) bool {
-	last, valid := c.totals[n], it.Code == ocmf2.Valid
-	if !d.running(&it.Entry) {
-		if valid {
-			c.totals[n] = nil
+// checkTotal checks that a running total moved only within sessions, and reports whether the item has a reading of it.
+// If voided is set, the item starts over at the begin of the previous one, so the two are not compared.
+func (c *checker) checkTotal(tracker *totalTracker, it *item, voided bool) bool {
+	register := tracker.register(&it.Entry)
+	if !register.isRunningTotal() {
+		if it.IsValid() {
+			tracker.last = nil // the session moved the total by an unknown amount
 		}
 		return false
 	}
-	changed := last != nil && !last.Old && !it.Old && !it.agrees(&last.Entry, d.register)
-	if changed && !valid {
+	last := tracker.last
+	bothNameRegister := last != nil && !last.Version1 && !it.Version1
+	registerChanged := bothNameRegister && tracker.register(&last.Entry).Code != register.Code
+	if registerChanged && !it.IsValid() {
 		return false // readings outside sessions may list fewer registers
 	}
-	c.totals[n] = it
-	if own := it.Values[d.end] - it.Values[d.begin]; own != 0 && !it.Session() {
-		c.about(Fault, it, "%s counted %s without a session, in %s", d.name, Energy(own), it.Pages())
+	tracker.last = it
+
+	// Energy within the item.
+	if register.End != register.Begin && !it.IsSession() {
+		c.report(findingAbout(Fault, it, "%s counted %s without a session, in %s",
+			tracker.name, Energy(register.End-register.Begin), it.Pages()))
 	}
+
+	// Energy between the last reading and the item.
 	if last == nil || voided {
 		return true
 	}
-	switch step := it.Values[d.begin] - last.Values[d.end]; {
-	case changed && last.Code == ocmf2.Valid:
-		c.between(Fault, last, it, "the station reports another register from T%d on", it.First())
-	case changed:
-	case step > 0:
-		c.between(Fault, last, it, "%s counted %s without a session", d.name, Energy(step))
-	case step < 0:
-		c.between(Fault, last, it, "%s fell by %s from T%d to T%d", d.name, Energy(-step), last.Last(), it.First())
+	rise := register.Begin - tracker.register(&last.Entry).End
+	switch {
+	case registerChanged:
+		if last.IsValid() {
+			c.report(findingBetween(Fault, last, it,
+				"the station reports another register from T%d on", it.FirstPage()))
+		}
+	case rise > 0:
+		c.report(findingBetween(Fault, last, it, "%s counted %s without a session", tracker.name, Energy(rise)))
+	case rise < 0:
+		c.report(findingBetween(Fault, last, it, "%s fell by %s from T%d to T%d",
+			tracker.name, Energy(-rise), last.LastPage(), it.FirstPage()))
 	}
 	return true
 }
 
-// remark records the findings about a valid session.
-func (c *reader) remark(it *item) {
-	v := &it.Values
-	if it.Old && it.Last()-it.First() > 1 && !it.filled {
-		c.about(Fault, it, "module 1.0.0 did not read %s, so %s may be two sessions or a void one: import the records again",
-			pages('T', it.First()+1, it.Last()-1), it.Pages())
+// reportUnknownEnergy reports a fragment without a running total. Its session may have lasted until the item next,
+// which is nil at the end of the history.
+func (c *checker) reportUnknownEnergy(fragment, next *item) {
+	f := findingAbout(Fault, fragment,
+		"%s: the session has no begin or no end, so its energy is unknown", fragment.Pages())
+	if next != nil {
+		f.extendTo(next.latestEnd)
 	}
-	if n := v[ocmf2.ValueAssignmentError]; n > 0 && n <= int64(len(ocmf2.AssignmentErrors)) {
-		c.about(Note, it, "%s: the station reports %s for the driver's identification", it.Pages(),
-			ocmf2.AssignmentErrors[n-1])
+	c.report(f)
+}
+
+// checkBilledSession reports the defects that do not keep a session from being billed.
+func (c *checker) checkBilledSession(it *item) {
+	if it.Version1 && it.HasInnerPages() && !it.filled {
+		c.report(findingAbout(Fault, it,
+			"module 1.0.0 did not read %s, so %s may be two sessions or a void one: import the records again",
+			formatPages('T', it.FirstPage()+1, it.LastPage()-1), it.Pages()))
+	}
+	if n := it.Values[ocmf2.ValueAssignmentError]; n > 0 && n <= int64(len(ocmf2.AssignmentErrors)) {
+		c.report(findingAbout(Note, it, "%s: the station reports %s for the driver's identification",
+			it.Pages(), ocmf2.AssignmentErrors[n-1]))
 	}
 }
 
-// ends records the times before and after which the rows do not show all sessions. The pages at the ends set these
-// times, and a fiscal reading extends them if the running totals had not moved. Nothing precedes a station's first
-// page if its running totals are at zero.
-func (c *reader) ends(fiscal []*item) {
+func (it *item) toSession(billed bool) Session {
+	imported := Reading{
+		Register:   it.Import().Code,
+		PerSession: it.perSession,
+		Begin:      it.Import().Begin,
+		Energy:     it.ImportEnergy(),
+	}
+	exported := Reading{
+		Register:   it.Export().Code,
+		PerSession: it.Export().Code.PerSession(),
+		Begin:      it.Export().Begin,
+		Energy:     it.ExportEnergy(),
+	}
+	return Session{
+		Row:      it.rowIndex,
+		Pages:    it.Pages(),
+		Begun:    it.estimatedBegin(),
+		Low:      it.earliestEnd,
+		At:       it.billedAt,
+		High:     it.latestEnd,
+		Undated:  !it.isBelieved(),
+		Claimed:  it.disputedEnd,
+		Valid:    billed,
+		Extract:  it.Values[ocmf2.ValueSignatures] == 0 || it.filled,
+		Readings: [2]Reading{imported, exported},
+	}
+}
+
+// reportEnds reports the times before and after which the ledger may lack sessions. The pages at the ends set these
+// times, and a fiscal reading extends them if the running totals had not moved.
+func (c *checker) reportEnds(fiscalReadings []*Row) {
 	if len(c.items) == 0 {
-		c.Findings = append(c.Findings, Finding{Kind: End, High: math.MaxInt64, Text: "the ledger has no page"})
+		c.report(Finding{Kind: End, High: unbounded, Text: "the ledger has no page"})
 		return
 	}
 	first, last := c.items[0], c.items[len(c.items)-1]
-	c.Earliest, c.Latest = first.at, last.at
-	start, end := first.limit(), last.signedAfter(last.low)
-	for _, reading := range fiscal {
-		if reading.vouches(first) && still(reading, first) {
-			start = min(start, reading.time())
+	c.history.Earliest = first.billedAt
+	c.history.Latest = last.billedAt
+
+	coveredFrom := first.latestBegin()
+	coveredUntil := last.limitToImport(last.earliestEnd)
+	lastHasCheckedTotal := c.importTotal.last == last
+	for _, reading := range fiscalReadings {
+		if mayExtend(reading, first) && noEnergyBetween(&reading.Entry, &first.Entry) {
+			coveredFrom = min(coveredFrom, reading.ownTime())
 		}
-		if c.totals[0] == last && reading.vouches(last) && still(last, reading) {
-			end = max(end, reading.signedAfter(reading.time()))
+		if lastHasCheckedTotal && mayExtend(reading, last) && noEnergyBetween(&last.Entry, &reading.Entry) {
+			coveredUntil = max(coveredUntil, reading.limitToImport(reading.ownTime()))
 		}
 	}
-	if v := &first.Values; first.First() > 1 || !total.running(&first.Entry) || v[total.begin]+v[exported.begin] > 0 {
-		c.Findings = append(c.Findings, Finding{Kind: Start, High: start, Text: fmt.Sprintf(
-			"the ledger has no page before T%d, and the station may have signed earlier ones", first.First())})
+
+	if !first.isFirstEver() {
+		text := fmt.Sprintf("the ledger has no page before T%d, and the station may have signed earlier ones",
+			first.FirstPage())
+		c.report(Finding{Kind: Start, High: coveredFrom, Text: text})
 	}
-	c.Findings = append(c.Findings, Finding{Kind: End, Low: end, High: math.MaxInt64, Text: fmt.Sprintf(
-		"the ledger has no page after T%d, and the station may have signed more", last.Last())})
+	text := fmt.Sprintf("the ledger has no page after T%d, and the station may have signed more", last.LastPage())
+	c.report(Finding{Kind: End, Low: coveredUntil, High: unbounded, Text: text})
 }
 
-// vouches reports whether a fiscal reading can extend what a page shows. If it has the better clock, the page's own
-// time is unconfirmed.
-func (it *item) vouches(page *item) bool { return page.Old || it.End().Clock <= page.End().Clock }
+// isFirstEver reports whether no energy can precede the item. Page T1 may follow a restart, so the running totals must
+// be at zero too.
+func (it *item) isFirstEver() bool {
+	return it.FirstPage() <= 1 && it.Total().isRunningTotal() && it.Total().Begin+it.Export().Begin <= 0
+}
 
-// signedAfter limits a time that the row claims: a record cannot show what happened after its import.
-func (r *Row) signedAfter(at int64) int64 { return min(at, cmp.Or(r.ImportedAt, at)) }
+// mayExtend reports whether fiscalReading can extend the time that outermost, the first or the last item, covers. It
+// cannot if it has the better clock, because the item's own time is then unconfirmed.
+func mayExtend(fiscalReading *Row, outermost *item) bool {
+	return outermost.Version1 || fiscalReading.End().Clock <= outermost.End().Clock
+}
+
+// limitToImport returns the earlier of t and the row's import: a record cannot show what happened after its import.
+func (r *Row) limitToImport(t int64) int64 {
+	if r.ImportedAt == 0 {
+		return t
+	}
+	return min(t, r.ImportedAt)
+}
+
+func (c *checker) report(f Finding) { c.history.Findings = append(c.history.Findings, f) }
+
+// findingBetween returns a finding about the time from item a to item b.
+func findingBetween(kind Kind, a, b *item, format string, args ...any) Finding {
+	return Finding{
+		Kind:  kind,
+		Low:   a.earliestEnd,
+		High:  b.latestEnd,
+		From:  a.billedAt,
+		Until: max(a.billedAt, b.estimatedBegin()),
+		Row:   noRow,
+		Text:  fmt.Sprintf(format, args...),
+	}
+}
+
+// findingAbout returns a finding about one item.
+func findingAbout(kind Kind, it *item, format string, args ...any) Finding {
+	f := Finding{
+		Kind:  kind,
+		Low:   it.earliestEnd,
+		High:  it.latestEnd,
+		From:  it.estimatedBegin(),
+		Until: it.billedAt,
+		Row:   it.rowIndex,
+		Text:  fmt.Sprintf(format, args...),
+	}
+	if kind == Fault {
+		f.extendTo(it.disputedEnd) // that time may be right after all
+	}
+	if it.isFragment() {
+		f.extendTo(it.estimatedBegin()) // the session may have ended before its last reading
+	}
+	return f
+}
+
+// extendTo makes the finding concern the time t too, unless t is 0.
+func (f *Finding) extendTo(t int64) {
+	if t != 0 {
+		f.Low = min(f.Low, t)
+		f.High = max(f.High, t)
+	}
+}
 
 var refusals = ocmf2.Schema().Refusals
 
+// codeName returns the name of one of the module's result codes.
 func codeName(code uint32) string {
 	for _, r := range refusals {
 		if r.Code == code {

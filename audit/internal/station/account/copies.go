@@ -1,44 +1,49 @@
 package account
 
-import (
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
-)
-
-// findCopies marks the valid sessions that repeat energy of an earlier one. Such a session has the same begin reading,
-// or overlaps the session before it in its running total or, without one, by a synchronised clock.
-func findCopies(items []*item) {
-	var last *item
-	begun := map[[2]int64]*item{}
+// markCopies sets copyOf in each valid session that repeats energy of an earlier one, so that no energy is billed
+// twice. It compares a session with two originals: the latest that has the same begin reading, and the latest of all.
+// The items are in the station's order.
+func markCopies(items []*item) {
+	type beginReading struct{ time, register int64 }
+	originals := map[beginReading]*item{}
+	var latestOriginal *item
 	for _, it := range items {
-		v := &it.Values
-		if it.Code != ocmf2.Valid || it.Late || v[ocmf2.ValueEnergy]+v[ocmf2.ValueExportEnergy] == 0 {
+		if !it.IsValid() || it.Late || it.ImportEnergy()+it.ExportEnergy() == 0 {
 			continue
 		}
-		begin := [2]int64{v[ocmf2.ValueBegunAt], v[ocmf2.ValueRegisterBegin]}
-		for _, first := range []*item{begun[begin], last} {
-			if first != nil && it.copyOf == nil && it.repeatsPartOf(first) {
-				it.copyOf = first
-			}
-		}
-		if it.copyOf == nil {
-			begun[begin], last = it, it
+		begin := beginReading{time: it.BegunAt(), register: it.Import().Begin}
+		sameBegin := originals[begin]
+		switch {
+		case sameBegin != nil && it.repeatsPartOf(sameBegin):
+			it.copyOf = sameBegin
+		case latestOriginal != nil && it.repeatsPartOf(latestOriginal):
+			it.copyOf = latestOriginal
+		default:
+			originals[begin] = it
+			latestOriginal = it
 		}
 	}
 }
 
-func (it *item) repeatsPartOf(first *item) bool {
-	a, b := [2]Point{first.Begin(), first.End()}, [2]Point{it.Begin(), it.End()}
+// repeatsPartOf reports whether the item has some or all of the energy of original. The best evidence decides.
+func (it *item) repeatsPartOf(original *item) bool {
 	switch {
-	case it.Repeats(&first.Entry):
+	case it.Repeats(&original.Entry):
 		return true
-	case a[1].totals(b[1]):
-		return a[0].Total < b[1].Total && b[0].Total < a[1].Total
-	case it.SameBegin(&first.Entry) && b[0].Time != 0:
+	case haveTotals(original.End(), it.End()):
+		return original.Total().Begin < it.Total().End && it.Total().Begin < original.Total().End
+	case it.SameBegin(&original.Entry) && it.Begin().Time != 0:
 		return true
+	default:
+		return it.overlapsInTime(original)
 	}
-	return a[1].Clock == synchronised && b[0].Clock == synchronised && a[0].Time != 0 && a[0].Time < b[1].Time &&
-		b[0].Time != 0 && b[0].Time+clockSlip < a[1].Time
 }
 
-// clockSlip is how far synchronising may set a clock back between two sessions, in seconds.
-const clockSlip = 60
+// overlapsInTime reports whether synchronised clocks show that the item and original ran at the same time.
+func (it *item) overlapsInTime(original *item) bool {
+	begin := it.Begin()
+	if original.End().Clock != synchronised || begin.Clock != synchronised || !haveTimes(original.Begin(), begin) {
+		return false
+	}
+	return original.Begin().Time < it.End().Time && begin.Time+maxClockSlipSeconds < original.End().Time
+}

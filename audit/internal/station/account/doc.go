@@ -1,5 +1,19 @@
 // Package account puts the measurements of one charging station in order and checks that their readings add up. The
-// importer and the bill share it, so that both agree on which pages follow each other.
+// importer and the bill share it, so that both agree on which pages follow each other. [Read] is the main path.
+//
+// Source: docs/charging-records.md, "Missing pages".
+//
+// Terms:
+//   - A page is one record that the station signed. The page counter numbers the pages T1, T2 and so on. It can
+//     restart, so a number can occur several times.
+//   - A session is one charge, from a begin reading to an end reading. It has one page or several consecutive ones.
+//   - A fragment is a part of a session that lacks the begin or the end. The module refuses it as INCOMPLETE.
+//   - A filler is a measurement that only accounts for pages that version 1.0.0 of the module cannot read as part of a
+//     session, such as those between a session's first and last page.
+//   - A fiscal reading is a reading outside the sessions, numbered F1, F2 and so on by a separate counter.
+//   - A running total is an energy register that does not restart with each session.
+//
+// Times are in Unix seconds, and energy is in mWh.
 //
 // Invariants:
 //   - Every page and every watt-hour between the first and the last page is in a valid session or in a finding.

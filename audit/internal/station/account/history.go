@@ -2,7 +2,6 @@ package account
 
 import (
 	"math/big"
-	"slices"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
@@ -22,17 +21,17 @@ type Session struct {
 	Row                  int
 	Pages                string
 	Begun, Low, At, High int64
-	Undated              bool  // its own time is not usable
-	Claimed              int64 // its own time, if that is not usable but no better clock refutes it; otherwise 0
-	Valid                bool  // it has energy to bill; otherwise a finding gives the reason
-	Extract              bool  // only the importer has checked a signature
-	Readings             [2]Reading
+	Undated              bool       // its own time is not usable
+	Claimed              int64      // its own time, if that is not usable but no better clock refutes it; otherwise 0
+	Valid                bool       // it has energy to bill; otherwise a finding gives the reason
+	Extract              bool       // only the importer has checked a signature
+	Readings             [2]Reading // import, then export
 }
 
 // Reading is the imported or the exported energy of a session, in mWh.
 type Reading struct {
 	Register      ocmf2.Register // None if the station has no register for this direction
-	PerSession    bool
+	PerSession    bool           // the register restarts with each session
 	Begin, Energy int64
 }
 
@@ -56,51 +55,44 @@ type Finding struct {
 	Text        string
 }
 
-// direction names the values of a register.
-type direction struct {
-	energy, begin, end, register int
-	name                         string
-}
-
-var (
-	imported = direction{ocmf2.ValueEnergy, ocmf2.ValueRegisterBegin, ocmf2.ValueRegisterEnd, ocmf2.ValueRegister,
-		"the register"}
-	exported = direction{ocmf2.ValueExportEnergy, ocmf2.ValueExportBegin, ocmf2.ValueExportEnd,
-		ocmf2.ValueExportRegister, "the export register"}
-	total = direction{0, ocmf2.ValueTotalBegin, ocmf2.ValueTotalEnd, ocmf2.ValueTotalRegister, "the register"}
-)
-
-// running reports whether the row has a running total of this direction.
-func (d direction) running(e *Entry) bool {
-	code := ocmf2.Register(e.Values[d.register])
-	return code != ocmf2.None && !code.PerSession()
-}
+// noRow is the Row of a finding that lies between rows.
+const noRow = -1
 
 // Read puts rows in the station's order, and checks that their pages and readings add up. The rows must be sorted by
-// counter.
+// counter, which is the order of their import.
 func Read(rows []Row) *History {
-	c := reader{items: order(current(rows))}
-	c.inParts = slices.ContainsFunc(c.items, (*item).inParts)
-	findCopies(c.items)
-	var fiscal []*item // the readings with a usable time
-	for i, row := range rows {
-		if row.Fiscal() && row.Code == ocmf2.NoSession && row.time() != 0 && row.End().Clock != unsynchronised {
-			fiscal = append(fiscal, &item{Row: row})
-		}
-		if at := row.ImportedAt; !row.HasPages() {
-			c.Sessions = append(c.Sessions, Session{Row: i, Begun: at, Low: at, At: at, High: at})
-			c.Findings = append(c.Findings, Finding{Fault, at, at, at, at, i, "refused or late: " + codeName(row.Code)})
-		}
+	items := currentItems(rows)
+	markPerSessionRegisters(items)
+	items = sortAsSigned(items)
+	markCopies(items)
+	fiscalReadings := datedFiscalReadings(rows)
+	assignTimes(items, fiscalReadings)
+
+	c := newChecker(items)
+	c.reportRowsWithoutPages(rows)
+	for i := range items {
+		c.checkItem(i)
 	}
-	date(c.items, fiscal)
-	for i := range c.items {
-		c.step(i)
-	}
-	c.ends(fiscal)
-	return &c.History
+	c.reportEnds(fiscalReadings)
+	return &c.history
 }
 
-// Energy formats mWh as kWh.
+// datedFiscalReadings returns the fiscal readings that have a usable time.
+func datedFiscalReadings(rows []Row) []*Row {
+	var readings []*Row
+	for i := range rows {
+		row := &rows[i]
+		isReading := row.IsFiscal() && row.Code == ocmf2.NoSession
+		if isReading && row.ownTime() != 0 && row.End().Clock != unsynchronised {
+			readings = append(readings, row)
+		}
+	}
+	return readings
+}
+
+// Energy formats mWh as kWh, without trailing zeros.
 func Energy(mWh int64) string {
-	return strings.TrimSuffix(strings.TrimRight(big.NewRat(mWh, 1_000_000).FloatString(6), "0"), ".") + " kWh"
+	kWh := big.NewRat(mWh, 1_000_000).FloatString(6)
+	kWh = strings.TrimRight(kWh, "0")
+	return strings.TrimSuffix(kWh, ".") + " kWh"
 }

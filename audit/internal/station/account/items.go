@@ -7,113 +7,153 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 )
 
+// This file selects the rows that count. The ledger only grows, so it also has rows that later imports superseded.
+
 // Row is an entry on the ledger.
 type Row struct {
 	Entry
 
-	ImportedAt int64 // Unix seconds; 0 if unknown
+	ImportedAt int64 // by the importer's clock; 0 if unknown
 	Late       bool  // recorded too late to count
 }
 
-// item is a row with its place in the station's history.
+// An item is a row with what the steps of Read have found out about it.
 type item struct {
 	Row
 
-	index      int   // among the caller's rows
+	rowIndex   int   // among the rows passed to Read
 	filled     bool  // a filler accounts for its inner pages
 	perSession bool  // its import register restarts with each session
 	copyOf     *item // an earlier session whose energy it repeats, in whole or in part
 
-	// The item ended between two bounds (low, high), which are equal if its own time is usable. A third time (at)
-	// determines the period in which the item is billed.
-	low, at, high int64
-	claimed       int64 // as in a Session
+	// The remaining fields are set by assignTimes.
+	earliestEnd, latestEnd int64 // both are the item's own time if that is believed
+	billedAt               int64 // the best estimate of the end, which determines the billing period
+	disputedEnd            int64 // its own time, if only clocks of the same rank contradict it; otherwise 0
 }
 
-// current returns the rows with transaction pages that no later row replaces.
-func current(rows []Row) []*item {
-	var index Index
-	var all []*item
-	live := map[*Entry]*item{}
+// currentItems returns an item for each row with transaction pages, except for duplicates, rows that a later one
+// supersedes, and the fillers of sessions.
+func currentItems(rows []Row) []*item {
+	var items []*item
+	var index Index               // of all items, including the superseded ones
+	current := map[*Entry]*item{} // the items that still count
 	for i, row := range rows {
-		if !row.HasPages() || row.Fiscal() {
+		if !row.HasPages() || row.IsFiscal() {
 			continue
 		}
-		it := &item{Row: row, index: i}
-		e := &it.Entry
-		if index.Find(false, e.First(), func(old *Entry) bool { return live[old] != nil && e.Equal(old) }) != nil {
+		it := &item{Row: row, rowIndex: i}
+		entry := &it.Entry
+		isDuplicate := func(earlier *Entry) bool { return current[earlier] != nil && entry.Equal(earlier) }
+		if index.Find(false, entry.FirstPage(), isDuplicate) != nil {
 			continue
 		}
-		for old := range index.overlapping(e) {
-			if e.replaces(old) {
-				delete(live, old)
+		for earlier := range index.overlapping(entry) {
+			if entry.supersedes(earlier) {
+				delete(current, earlier)
 			}
 		}
-		index.Add(e)
-		all, live[e] = append(all, it), it
+		index.Add(entry)
+		current[entry] = it
+		items = append(items, it)
 	}
-	for _, it := range all {
-		if !it.filler() {
+
+	// A filler and its session can be in either order, so they are paired once all rows are indexed.
+	for _, it := range items {
+		if !it.isFiller() {
 			continue
 		}
-		for session := range index.overlapping(&it.Entry) {
-			if !it.Fills(session) {
+		for entry := range index.overlapping(&it.Entry) {
+			if !it.Fills(entry) {
 				continue
 			}
-			if delete(live, &it.Entry); live[session] != nil {
-				live[session].filled = true
+			delete(current, &it.Entry)
+			if session := current[entry]; session != nil {
+				session.filled = true
 			}
 		}
 	}
-	all = slices.DeleteFunc(all, func(it *item) bool { return live[&it.Entry] == nil })
-	findPerSession(all)
-	return all
+	return slices.DeleteFunc(items, func(it *item) bool { return current[&it.Entry] == nil })
 }
 
-// replaces reports whether the later measurement e supersedes the old one. That is the case if the old one is a
-// fragment of the session e, or is the same session without its running total or as measured by version 1.0.0.
-// The two entries share a page.
-func (e *Entry) replaces(old *Entry) bool {
-	within := func(begin, end int) bool {
-		return e.Values[begin] <= old.Values[begin] && old.Values[end] <= e.Values[end]
-	}
+// supersedes reports whether e replaces the measurement earlier, with which it shares a page number. The number alone
+// does not show this, because the page counter may have restarted.
+func (e *Entry) supersedes(earlier *Entry) bool {
 	switch {
-	case !e.Session():
+	case !e.IsSession():
 		return false
-	case !old.Session():
-		return within(ocmf2.ValueFirstPage, ocmf2.ValueLastPage) && within(ocmf2.ValueBegunAt, ocmf2.ValueEndedAt) &&
-			(e.Code != ocmf2.Valid || within(ocmf2.ValueRegisterBegin, ocmf2.ValueRegisterEnd))
-	case !old.Old:
-		return e.AddsTotal(old)
+	case !earlier.IsSession():
+		return e.contains(earlier)
+	case earlier.Version1:
+		return e.remeasures(earlier)
+	default:
+		return e.addsTotalTo(earlier)
 	}
-	same := func(at, register int) bool {
-		return e.agrees(old, at) && (e.Values[at] >= schema.Earliest || e.agrees(old, register))
-	}
-	return same(ocmf2.ValueBegunAt, ocmf2.ValueRegisterBegin) || same(ocmf2.ValueEndedAt, ocmf2.ValueRegisterEnd) ||
-		old.Code != ocmf2.Valid && old.Values[ocmf2.ValueEndedAt] == 0 && e.Code != ocmf2.Valid
 }
 
-// findPerSession marks the registers that restart with each session. If the OBIS code does not show this, a register
-// is assumed to restart if every session begins at zero and at least two sessions end above zero.
-func findPerSession(items []*item) {
-	restarts, running, named := map[int64]int{}, map[int64]bool{}, false
+// contains reports whether part, a fragment or a separate reading, is within the session e. The register of a refused
+// session is no evidence.
+func (e *Entry) contains(part *Entry) bool {
+	byPages := e.FirstPage() <= part.FirstPage() && part.LastPage() <= e.LastPage()
+	byTime := e.BegunAt() <= part.BegunAt() && part.EndedAt() <= e.EndedAt()
+	byRegister := e.Import().Begin <= part.Import().Begin && part.Import().End <= e.Import().End
+	return byPages && byTime && (byRegister || !e.IsValid())
+}
+
+// remeasures reports whether e is the session that version 1.0.0 measured as earlier. The versions may read different
+// registers, so a time identifies a reading. Only if the clock was never set must the register match too.
+func (e *Entry) remeasures(earlier *Entry) bool {
+	sameBegin := e.BegunAt() == earlier.BegunAt() &&
+		(e.BegunAt() >= schema.Earliest || e.Import().Begin == earlier.Import().Begin)
+	sameEnd := e.EndedAt() == earlier.EndedAt() &&
+		(e.EndedAt() >= schema.Earliest || e.Import().End == earlier.Import().End)
+	// Version 1.0.0 stops reading at an error, and may then have no time to compare.
+	refusedAgain := !earlier.IsValid() && earlier.EndedAt() == 0 && !e.IsValid()
+	return sameBegin || sameEnd || refusedAgain
+}
+
+// addsTotalTo reports whether e differs from earlier only in having a running total.
+func (e *Entry) addsTotalTo(earlier *Entry) bool {
+	withoutTotal := *e
+	withoutTotal.setTotal(Register{})
+	return e.Total().Present() && withoutTotal.Equal(earlier)
+}
+
+// markPerSessionRegisters marks the items whose import register restarts with each session, and removes the supposed
+// running totals that restart. If the OBIS code does not show this, a register is assumed to restart if every session
+// begins at zero and at least two sessions end above zero.
+func markPerSessionRegisters(items []*item) {
+	beginsAboveZero := map[ocmf2.Register]bool{}
+	risesFromZero := map[ocmf2.Register]int{} // the number of such sessions
+	hasPerSessionCode := false
 	for _, it := range items {
-		v := &it.Values
-		it.perSession = ocmf2.Register(v[ocmf2.ValueRegister]).PerSession()
-		named = named || it.perSession
-		switch code := v[ocmf2.ValueTotalRegister]; {
-		case it.Code != ocmf2.Valid:
-		case v[ocmf2.ValueTotalBegin] > 0:
-			running[code] = true
-		case v[ocmf2.ValueTotalEnd] > 0:
-			restarts[code]++
+		if it.Import().Code.PerSession() {
+			it.perSession = true
+			hasPerSessionCode = true
+		}
+		if !it.IsValid() {
+			continue
+		}
+		if total := it.Total(); total.Begin > 0 {
+			beginsAboveZero[total.Code] = true
+		} else if total.End > 0 {
+			risesFromZero[total.Code]++
 		}
 	}
+
 	for _, it := range items {
-		v := &it.Values
-		if code := v[ocmf2.ValueTotalRegister]; code != 0 && !running[code] && (restarts[code] > 1 || it.Old && named) {
-			it.perSession = it.perSession || v[ocmf2.ValueRegister] == code
-			v[ocmf2.ValueTotalRegister], v[ocmf2.ValueTotalBegin], v[ocmf2.ValueTotalEnd] = 0, 0, 0
+		total := it.Total()
+		if !total.Present() || beginsAboveZero[total.Code] {
+			continue
 		}
+		// Version 1.0.0 reports no code, so the codes in the station's other rows count for it.
+		restarts := risesFromZero[total.Code] >= 2 || (it.Version1 && hasPerSessionCode)
+		if !restarts {
+			continue
+		}
+		if it.Import().Code == total.Code {
+			it.perSession = true
+		}
+		it.setTotal(Register{})
 	}
 }

@@ -3,61 +3,23 @@ package account
 import (
 	"cmp"
 	"slices"
-
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 )
 
-// order sorts items as the station produced them. It joins consecutive pages into runs, and sorts the runs by the
-// running total. If the station has none, it sorts the runs by time, and uses only the best clock within each run.
-func order(items []*item) []*item {
-	slices.SortStableFunc(items, func(a, b *item) int { return cmp.Compare(a.First(), b.First()) })
-	next, previous := link(items)
-	byTotal := slices.ContainsFunc(items, func(it *item) bool { return it.Code == ocmf2.Valid && it.End().Total > 0 })
-	type run struct {
-		items           []*item
-		first, last, at int64
+// sortAsSigned returns the items in the order in which the station signed them. Page numbers alone do not give that
+// order, because the page counter can restart. So it joins consecutive pages into runs, and sorts the runs by the
+// running total or, if the station has none, by time. It also reorders its argument.
+func sortAsSigned(items []*item) []*item {
+	slices.SortStableFunc(items, func(a, b *item) int { return cmp.Compare(a.FirstPage(), b.FirstPage()) })
+	runs := joinIntoRuns(items)
+
+	byTotal := slices.ContainsFunc(items, func(it *item) bool { return it.IsValid() && it.End().Total > 0 })
+	var previousKey int64
+	for i := range runs {
+		runs[i].setKeys(byTotal, previousKey)
+		previousKey = runs[i].lastKey
 	}
-	var runs []run
-	var before int64 // a run without a sort key follows the run with the next lower page numbers
-	for _, it := range items {
-		if previous[it] != nil {
-			continue
-		}
-		r, best := run{first: -1}, unsynchronised
-		for ; it != nil; it = next[it] {
-			if r.items = append(r.items, it); it.End().Time > 0 {
-				best = max(best, it.End().Clock)
-			}
-		}
-		for _, it := range r.items {
-			var at int64
-			if it.End().Clock == best {
-				at = it.End().Time
-			}
-			r.at = cmp.Or(r.at, at)
-			begin, end := at, at
-			if byTotal {
-				begin, end = it.Begin().Total, it.End().Total
-			}
-			if end > 0 && it.Code != ocmf2.Valid && byTotal {
-				end = begin // the end may be the reason for the refusal
-			}
-			if end > 0 && r.first < 0 {
-				r.first = begin
-			}
-			r.last = cmp.Or(end, r.last)
-		}
-		if r.first < 0 {
-			r.first, r.last = before, before
-		}
-		runs, before = append(runs, r), r.last
-	}
-	slices.SortStableFunc(runs, func(a, b run) int {
-		if c := cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(a.last, b.last)); c != 0 || a.at == 0 || b.at == 0 {
-			return c
-		}
-		return cmp.Compare(a.at, b.at)
-	})
+	slices.SortStableFunc(runs, compareRuns)
+
 	sorted := make([]*item, 0, len(items))
 	for _, r := range runs {
 		sorted = append(sorted, r.items...)
@@ -65,51 +27,193 @@ func order(items []*item) []*item {
 	return sorted
 }
 
-// link finds the neighbours of each item. After a restart several items have the same page; the closest pair wins.
-func link(items []*item) (next, previous map[*item]*item) {
-	var marks Marks
-	starting, ending := map[int64][]*item{}, map[int64][]*item{}
+// A run is a sequence of items that the station signed directly after each other.
+type run struct {
+	items []*item
+
+	firstKey, lastKey int64 // the run's first and last running total or, if the station has none, time
+	firstTime         int64 // decides between runs with equal keys; 0 if unknown
+}
+
+// setKeys sets the fields by which runs are sorted. Only the times of the run's best clock count. A run without a
+// usable reading gets previousKey, so that it follows the run with the next lower page numbers.
+func (r *run) setKeys(byTotal bool, previousKey int64) {
+	bestClock := r.bestClock()
+	r.firstKey = -1 // none yet
+	for _, it := range r.items {
+		var endedAt int64
+		if end := it.End(); end.Clock == bestClock {
+			endedAt = end.Time
+		}
+		if r.firstTime == 0 {
+			r.firstTime = endedAt
+		}
+
+		beginKey, endKey := endedAt, endedAt
+		if byTotal {
+			beginKey, endKey = it.totalsForSorting()
+		}
+		if r.firstKey < 0 && endKey > 0 {
+			r.firstKey = beginKey
+		}
+		if endKey != 0 {
+			r.lastKey = endKey
+		}
+	}
+	if r.firstKey < 0 {
+		r.firstKey = previousKey
+		r.lastKey = previousKey
+	}
+}
+
+// bestClock returns the highest rank among the run's usable end times.
+func (r *run) bestClock() ClockRank {
+	best := unsynchronised
+	for _, it := range r.items {
+		if end := it.End(); end.Time > 0 {
+			best = max(best, end.Clock)
+		}
+	}
+	return best
+}
+
+// totalsForSorting returns the item's readings of the running total. It ignores the end reading of a refused item,
+// because that reading may be the reason for the refusal.
+func (it *item) totalsForSorting() (begin, end int64) {
+	total := it.Total()
+	if !it.IsValid() && total.End > 0 {
+		return total.Begin, total.Begin
+	}
+	return total.Begin, total.End
+}
+
+func compareRuns(a, b run) int {
+	switch {
+	case a.firstKey != b.firstKey:
+		return cmp.Compare(a.firstKey, b.firstKey)
+	case a.lastKey != b.lastKey:
+		return cmp.Compare(a.lastKey, b.lastKey)
+	case a.firstTime != 0 && b.firstTime != 0:
+		return cmp.Compare(a.firstTime, b.firstTime)
+	default:
+		return 0
+	}
+}
+
+// joinIntoRuns splits items into runs. The items and the result are sorted by first page. After a restart, several
+// items have the same page number and compete for a neighbour; the closest pair wins.
+func joinIntoRuns(items []*item) []run {
+	l := newLinker(items)
 	for _, it := range items {
-		marks.Add(it.Begin())
-		starting[it.First()], ending[it.Last()] = append(starting[it.First()], it), append(ending[it.Last()], it)
+		successor := l.closestSuccessor(it)
+		if successor != nil && !l.hasCloserRival(it, successor) {
+			l.next[it] = successor
+			l.previous[successor] = it
+		}
 	}
-	latest, at := map[*item]int64{}, int64(0) // the latest time of each item and of those with higher pages
+
+	var runs []run
+	for _, first := range items {
+		if l.previous[first] != nil {
+			continue
+		}
+		var r run
+		for it := first; it != nil; it = l.next[it] {
+			r.items = append(r.items, it)
+		}
+		runs = append(runs, r)
+	}
+	return runs
+}
+
+// A linker finds the item that the station signed directly after each item.
+type linker struct {
+	byFirstPage, byLastPage map[int64][]*item
+	starts                  SessionStarts
+	latestTimeFrom          map[*item]int64 // the latest time of the item and of all items with higher pages
+
+	next, previous map[*item]*item // the links made so far
+}
+
+// newLinker indexes items, which are sorted by first page.
+func newLinker(items []*item) *linker {
+	l := &linker{
+		byFirstPage:    map[int64][]*item{},
+		byLastPage:     map[int64][]*item{},
+		latestTimeFrom: make(map[*item]int64, len(items)),
+		next:           map[*item]*item{},
+		previous:       map[*item]*item{},
+	}
+	for _, it := range items {
+		l.starts.Add(it.Begin())
+		l.byFirstPage[it.FirstPage()] = append(l.byFirstPage[it.FirstPage()], it)
+		l.byLastPage[it.LastPage()] = append(l.byLastPage[it.LastPage()], it)
+	}
+	var latest int64
 	for _, it := range slices.Backward(items) {
-		at = max(at, it.End().Time)
-		latest[it] = at
+		latest = max(latest, it.End().Time)
+		l.latestTimeFrom[it] = latest
 	}
-	next, previous = map[*item]*item{}, map[*item]*item{}
-	for _, a := range items {
-		var best *item
-		for _, b := range starting[a.Last()+1] {
-			// A clock that is not synchronised is no evidence against page numbers that occur only once, if it
-			// recovers later. Otherwise the higher pages may precede a restart.
-			plain := len(starting[b.First()])+len(ending[a.Last()]) == 2 && !a.End().totals(b.Begin()) &&
-				min(a.End().Clock, b.Begin().Clock) < synchronised && latest[b] >= a.End().Time
-			follows := plain || b.SameBegin(&a.Entry) || !a.End().Apart(b.Begin(), &marks) && !a.passed(b, previous[a])
-			if previous[b] == nil && follows && (best == nil || a.to(b).Less(a.to(best))) {
-				best = b
-			}
-		}
-		if best != nil && !slices.ContainsFunc(ending[a.Last()], func(rival *item) bool {
-			return next[rival] == nil && rival.to(best).Less(a.to(best))
-		}) {
-			next[a], previous[best] = best, a
-		}
-	}
-	return next, previous
+	return l
 }
 
-// passed reports whether both the running total and the clock place b earlier than the item's predecessor (before),
-// which may be nil. The item's own time then does not show that b follows it, because its clock may have jumped back.
-func (it *item) passed(b, before *item) bool {
-	return before != nil && before.End().totals(b.Begin()) && b.Begin().Total < it.End().Total &&
-		before.End().times(b.Begin()) && before.End().Clock == b.Begin().Clock && before.End().Apart(b.Begin())
+// closestSuccessor returns the closest item that may follow a and has no predecessor yet, or nil.
+func (l *linker) closestSuccessor(a *item) *item {
+	var closest *item
+	for _, b := range l.byFirstPage[a.LastPage()+1] {
+		if l.previous[b] != nil || !l.mayFollow(a, b) {
+			continue
+		}
+		if closest == nil || distance(a, b).Less(distance(a, closest)) {
+			closest = b
+		}
+	}
+	return closest
 }
 
-func (it *item) to(b *item) Distance {
-	if it.Begin().Comparable(b.Begin()) && it.SameBegin(&b.Entry) { // b repeats the first reading
+// hasCloserRival reports whether another unlinked item with the same last page as a is closer to successor.
+func (l *linker) hasCloserRival(a, successor *item) bool {
+	return slices.ContainsFunc(l.byLastPage[a.LastPage()], func(rival *item) bool {
+		return l.next[rival] == nil && distance(rival, successor).Less(distance(a, successor))
+	})
+}
+
+// mayFollow reports whether b, which has the next page number, can have been signed directly after a.
+func (l *linker) mayFollow(a, b *item) bool {
+	if l.pagesOutweighClock(a, b) || b.SameBegin(&a.Entry) {
+		return true
+	}
+	return !a.End().RulesOutNext(b.Begin(), &l.starts) && !l.predecessorRulesOut(a, b)
+}
+
+// pagesOutweighClock reports whether b follows a whatever their times. A clock that is not synchronised is no evidence
+// against page numbers that occur only once, if it recovers later. Otherwise the higher pages may precede a restart.
+func (l *linker) pagesOutweighClock(a, b *item) bool {
+	end, begin := a.End(), b.Begin()
+	if haveTotals(end, begin) || min(end.Clock, begin.Clock) == synchronised {
+		return false
+	}
+	pagesAreUnique := len(l.byLastPage[a.LastPage()]) == 1 && len(l.byFirstPage[b.FirstPage()]) == 1
+	clockRecovers := l.latestTimeFrom[b] >= end.Time
+	return pagesAreUnique && clockRecovers
+}
+
+// predecessorRulesOut reports whether both the running total and the clock place b earlier than the predecessor of a.
+// The time of a then does not show that b follows it, because its clock may have jumped back.
+func (l *linker) predecessorRulesOut(a, b *item) bool {
+	predecessor := l.previous[a]
+	if predecessor == nil {
+		return false
+	}
+	end, begin := predecessor.End(), b.Begin()
+	hasAllEvidence := haveTotals(end, begin) && haveTimesOfOneRank(end, begin)
+	return hasAllEvidence && begin.Total < a.End().Total && end.RulesOutNext(begin)
+}
+
+// distance returns how closely b follows a. An item that repeats the first reading of a is as close as can be.
+func distance(a, b *item) Distance {
+	if a.SameBegin(&b.Entry) && a.Begin().Comparable(b.Begin()) {
 		return Distance{}
 	}
-	return it.End().To(b.Begin())
+	return a.End().DistanceTo(b.Begin())
 }

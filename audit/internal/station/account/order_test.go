@@ -40,7 +40,8 @@ func TestAWorseClockDoesNotReorderPagesAroundAGap(t *testing.T) {
 				t.Run(fmt.Sprintf("T%d in state %d is off by %d days", wrong, state, days), func(t *testing.T) {
 					var rows []Row
 					for _, page := range pages {
-						if rows = append(rows, row(page, start+page*day, stateS)); page == wrong {
+						rows = append(rows, row(page, start+page*day, stateS))
+						if page == wrong {
 							rows[len(rows)-1] = row(page, start+(page+days)*day, state)
 						}
 					}
@@ -50,7 +51,8 @@ func TestAWorseClockDoesNotReorderPagesAroundAGap(t *testing.T) {
 						if page == wrong {
 							continue
 						}
-						if got = append(got, page); s.Undated || s.At != start+page*day {
+						got = append(got, page)
+						if s.Undated || s.At != start+page*day {
 							t.Errorf("T%d is billed at %d, want its own time %d", page, s.At, start+page*day)
 						}
 					}

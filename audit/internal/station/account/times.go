@@ -7,180 +7,260 @@ import (
 	"sort"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
-	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 )
 
-// ahead is how far a station's clock may be ahead of the importer's before its time is ignored, in seconds.
-const ahead = 366 * 86_400
+// This file decides when each item ended. The order of the items is settled, and a station's clock can be wrong, so a
+// time is believed only if it agrees with that order.
 
-// time returns when the row ended by the station's clock, or 0 if that clock was evidently wrong.
-func (r *Row) time() int64 {
-	if at := r.End().Time; r.ImportedAt == 0 || at < r.ImportedAt+ahead {
-		return at
+const (
+	// maxClockLeadSeconds is how far a station's clock may be ahead of the importer's before its time is ignored.
+	maxClockLeadSeconds = 366 * 86_400
+	// nearbyItems is how many items on each side show what clock a station usually has. A session can have several.
+	nearbyItems = 4
+	// unbounded is an upper bound on a time about which nothing is known.
+	unbounded = math.MaxInt64
+)
+
+// assignTimes sets the times of items, which are in the station's order. It believes synchronised clocks first, then
+// the unchecked ones that agree with them, and then the unsynchronised ones. Every item whose time is not believed
+// ended between its neighbours.
+func assignTimes(items []*item, fiscalReadings []*Row) {
+	for _, it := range items {
+		it.earliestEnd = 0
+		it.latestEnd = unbounded
 	}
-	return 0
+	for rank := synchronised; rank >= unsynchronised; rank-- {
+		believeClocks(items, rank)
+		propagateBounds(items)
+		boundByFiscalReadings(items, fiscalReadings, rank)
+		propagateBounds(items)
+	}
+	boundByNextBegin(items)
+	propagateBounds(items)
+	chooseBillingTimes(items)
 }
 
-// date assigns times to the ordered items. It believes synchronised clocks first, then the unchecked ones that agree
-// with them, and then the unsynchronised ones. Every item whose time is not believed ended between its neighbours.
-func date(items []*item, fiscal []*item) {
-	for _, it := range items {
-		it.low, it.high = 0, math.MaxInt64
+// ownTime returns when the row ended by the station's clock, or 0 if that clock was evidently wrong.
+func (r *Row) ownTime() int64 {
+	endedAt := r.usableTime(r.EndedAt())
+	if r.isLongAfterImport(endedAt) {
+		return 0
 	}
-	for clock := synchronised; clock >= unsynchronised; clock-- {
-		var candidates []*item
-		for i, it := range items {
-			if at := it.time(); at != 0 && it.End().Clock == clock && it.copyOf == nil && it.low <= at && at <= it.high &&
-				(it.Old || !unconfirmed(items, i)) { // version 1.0.0 does not report the state of the clock
-				candidates = append(candidates, it)
-			}
+	return endedAt
+}
+
+func (r *Row) isLongAfterImport(t int64) bool {
+	return r.ImportedAt != 0 && t >= r.ImportedAt+maxClockLeadSeconds
+}
+
+// isBelieved reports whether assignTimes accepted the item's own time.
+func (it *item) isBelieved() bool {
+	return it.earliestEnd == it.latestEnd && it.earliestEnd == it.ownTime()
+}
+
+// believeClocks accepts the own times of one rank that contradict neither a better clock nor each other.
+func believeClocks(items []*item, rank ClockRank) {
+	var candidates []*item
+	for i, it := range items {
+		own := it.ownTime()
+		if own == 0 || it.End().Clock != rank || it.copyOf != nil {
+			continue
 		}
-		for i, believed := range inOrder(candidates) {
-			if it := candidates[i]; believed {
-				it.low, it.high = it.time(), it.time()
-			} else {
-				it.claimed = it.time()
-			}
+		if own < it.earliestEnd || own > it.latestEnd {
+			continue // a better clock refutes it
 		}
-		spread(items)
-		narrow(items, fiscal, clock)
-		spread(items)
+		// Version 1.0.0 does not report the state of the clock, so its clock only seems to be worse than others.
+		if it.Version1 || !isUnconfirmed(items, i) {
+			candidates = append(candidates, it)
+		}
 	}
-	endBeforeNext(items)
-	var before int64
-	for _, it := range items {
-		it.at = max(it.low, before)
-		if own := it.Values[ocmf2.ValueEndedAt]; own >= max(it.at, schema.Earliest) && own <= it.high &&
-			(it.ImportedAt == 0 || own < it.ImportedAt+ahead) {
-			it.at = own
-		} else if it.at == 0 && it.high != math.MaxInt64 {
-			it.at = it.high
+	undisputed := findUndisputed(candidates)
+	for i, it := range candidates {
+		if undisputed[i] {
+			it.earliestEnd = it.ownTime()
+			it.latestEnd = it.ownTime()
+		} else {
+			it.disputedEnd = it.ownTime()
 		}
-		before = it.at
 	}
 }
 
-// believed reports whether date accepted the item's own time.
-func (it *item) believed() bool { return it.low == it.high && it.low == it.time() }
+// isUnconfirmed reports whether items[i] has a worse clock than an item nearby, and pages are missing on either side
+// of it before such a clock is reached. Those pages could show that its time is wrong.
+func isUnconfirmed(items []*item, i int) bool {
+	betterBefore, gapBefore := seekBetterClock(items, i, -1)
+	betterAfter, gapAfter := seekBetterClock(items, i, +1)
+	return (betterBefore || betterAfter) && (gapBefore || gapAfter)
+}
 
-// spread passes the bounds of each item on to its neighbours.
-func spread(items []*item) {
+// seekBetterClock looks for a better clock than that of items[from] among the nearby items in one direction, -1 or +1.
+// It also reports whether it met a gap: an end of the history, or missing pages that could have energy.
+func seekBetterClock(items []*item, from, direction int) (found, gap bool) {
+	rank := items[from].End().Clock
+	i := from
+	for range nearbyItems {
+		next := i + direction
+		if next < 0 || next == len(items) {
+			return false, true
+		}
+		earlier, later := items[min(i, next)], items[max(i, next)]
+		if earlier.LastPage()+1 != later.FirstPage() && !noEnergyBetween(&earlier.Entry, &later.Entry) {
+			gap = true
+		}
+		if items[next].ownTime() != 0 && items[next].End().Clock > rank {
+			return true, gap
+		}
+		i = next
+	}
+	return false, gap
+}
+
+// findUndisputed reports for each item whether its own time is in every longest chain. A chain is a subsequence of the
+// times that never runs backwards. If two times contradict each other, and no other time decides between them, both
+// are disputed: of 1, 3, 2, 4, only 1 and 4 are undisputed.
+func findUndisputed(items []*item) []bool {
+	// A chain that starts at a time is one that ends there if the times are reversed and negated.
+	times := make([]int64, len(items))
+	mirrored := make([]int64, len(items))
+	for i, it := range items {
+		times[i] = it.ownTime()
+		mirrored[len(items)-1-i] = -times[i]
+	}
+	endingAt, longest := chainLengths(times)
+	startingAt, _ := chainLengths(mirrored)
+	slices.Reverse(startingAt)
+	inSomeLongestChain := func(i int) bool { return endingAt[i]+startingAt[i]-1 == longest }
+
+	// In a longest chain, time i has position endingAt[i]. It is in all of them if no other time can take its position.
+	contenders := make([]int, longest+1) // by position
+	for i := range items {
+		if inSomeLongestChain(i) {
+			contenders[endingAt[i]]++
+		}
+	}
+	undisputed := make([]bool, len(items))
+	for i := range items {
+		undisputed[i] = inSomeLongestChain(i) && contenders[endingAt[i]] == 1
+	}
+	return undisputed
+}
+
+// chainLengths returns the length of the longest non-decreasing subsequence that ends at each of the times, and the
+// greatest of these lengths. It uses patience sorting.
+func chainLengths(times []int64) (lengths []int, longest int) {
+	var tails []int64 // tails[n] is the earliest time that ends a subsequence of n+1 times
+	lengths = make([]int, len(times))
+	for i, t := range times {
+		n := sort.Search(len(tails), func(n int) bool { return tails[n] > t })
+		if n == len(tails) {
+			tails = append(tails, t)
+		} else {
+			tails[n] = t
+		}
+		lengths[i] = n + 1
+	}
+	return lengths, len(tails)
+}
+
+// propagateBounds applies the order to the bounds: no item ended before the previous one, or after the next one.
+func propagateBounds(items []*item) {
 	for i := 1; i < len(items); i++ {
-		j := len(items) - i
-		items[i].low, items[j-1].high = max(items[i].low, items[i-1].low), min(items[j-1].high, items[j].high)
+		items[i].earliestEnd = max(items[i].earliestEnd, items[i-1].earliestEnd)
+	}
+	for i := len(items) - 2; i >= 0; i-- {
+		items[i].latestEnd = min(items[i].latestEnd, items[i+1].latestEnd)
 	}
 }
 
-// endBeforeNext bounds each session whose time is not believed by the begin of the next item whose time is.
-func endBeforeNext(items []*item) {
-	var next *item
-	for _, it := range slices.Backward(items) {
-		switch {
-		case it.believed():
-			next = it
-		case next != nil && it.Code == ocmf2.Valid && it.copyOf == nil && !next.SameBegin(&it.Entry):
-			if limit := next.limit(); limit >= it.low {
-				it.high = min(it.high, limit)
-			}
+// boundByFiscalReadings bounds sessions by the fiscal readings of one rank. A session ended after every reading of at
+// most the total at its begin, and before every reading of at least the total at its end.
+func boundByFiscalReadings(items []*item, fiscalReadings []*Row, rank ClockRank) {
+	var points []Point
+	for _, reading := range fiscalReadings {
+		if p := reading.End(); p.Clock == rank && p.Total > 0 {
+			points = append(points, p)
 		}
 	}
-	spread(items)
-}
-
-// limit returns the time by which all sessions before the item had ended. The begin of an item counts only if its end
-// is believed, and its clock was no worse at the begin.
-func (it *item) limit() int64 {
-	begin, end := it.Begin(), it.End()
-	if it.believed() && begin.Time != 0 && begin.Clock >= end.Clock {
-		return min(begin.Time, it.high)
-	}
-	return it.high
-}
-
-// narrow bounds sessions by the fiscal readings with a given clock: a session ended after every reading of at most the
-// total at its begin, and before every reading of at least the total at its end.
-func narrow(items, fiscal []*item, clock int) {
-	var readings []Point
-	for _, reading := range fiscal {
-		if p := reading.End(); p.Clock == clock && p.Total > 0 {
-			readings = append(readings, p)
-		}
-	}
-	slices.SortFunc(readings, func(a, b Point) int {
+	slices.SortFunc(points, func(a, b Point) int {
 		return cmp.Or(cmp.Compare(a.Total, b.Total), cmp.Compare(a.Time, b.Time))
 	})
-	from := func(total int64) int {
-		return sort.Search(len(readings), func(i int) bool { return readings[i].Total >= total })
-	}
-	var floor int64 // keeps the bounds in order if the readings are not
+
+	var floor int64 // the highest lower bound so far; it keeps the bounds in order if the readings' times are not
 	for _, it := range items {
-		if begin, end := it.Begin().Total, it.End().Total; it.Code == ocmf2.Valid && begin < end && it.low < it.high {
-			if i := from(begin+1) - 1; i >= 0 && readings[i].Time > it.low && readings[i].Time < it.high {
-				it.low = readings[i].Time
+		total := it.Total()
+		if it.IsValid() && total.Begin < total.End && it.earliestEnd < it.latestEnd {
+			before := sort.Search(len(points), func(i int) bool { return points[i].Total > total.Begin }) - 1
+			if before >= 0 && it.isNarrowedBy(points[before].Time) {
+				it.earliestEnd = points[before].Time
 			}
-			if i := from(end); i < len(readings) && readings[i].Time > max(it.low, floor) && readings[i].Time < it.high {
-				it.high = readings[i].Time
+			after := sort.Search(len(points), func(i int) bool { return points[i].Total >= total.End })
+			if after < len(points) && it.isNarrowedBy(points[after].Time) && points[after].Time > floor {
+				it.latestEnd = points[after].Time
 			}
 		}
-		floor = max(floor, it.low)
+		floor = max(floor, it.earliestEnd)
 	}
 }
 
-// nearby is how many items on each side show what clock a station usually has. One session can have several items.
-const nearby = 4
+// isNarrowedBy reports whether t is strictly between the bounds of the item's end.
+func (it *item) isNarrowedBy(t int64) bool { return it.earliestEnd < t && t < it.latestEnd }
 
-// unconfirmed reports whether an item has a worse clock than one nearby, and pages are missing on either side of it
-// before such a clock is reached. Those pages could show that the item's time is wrong.
-func unconfirmed(items []*item, i int) bool {
-	var better, missing bool
-	for _, step := range []int{-1, 1} {
-		for j := i + step; max(j-i, i-j) <= nearby; j += step {
-			if j < 0 || j == len(items) {
-				missing = true
-				break
-			}
-			a, b := items[min(j, j-step)], items[max(j, j-step)]
-			missing = missing || a.Last()+1 != b.First() && !still(a, b)
-			if items[j].time() != 0 && items[j].End().Clock > items[i].End().Clock {
-				better = true
-				break
-			}
+// boundByNextBegin bounds each session whose time is not believed by the begin of the next item whose time is.
+func boundByNextBegin(items []*item) {
+	var nextBelieved *item
+	for _, it := range slices.Backward(items) {
+		if it.isBelieved() {
+			nextBelieved = it
+			continue
+		}
+		if nextBelieved == nil || !it.IsValid() || it.copyOf != nil {
+			continue
+		}
+		if nextBelieved.SameBegin(&it.Entry) {
+			continue // both are records of one session
+		}
+		if bound := nextBelieved.latestBegin(); bound >= it.earliestEnd {
+			it.latestEnd = min(it.latestEnd, bound)
 		}
 	}
-	return better && missing
 }
 
-// inOrder reports for each item whether it is part of every longest sequence of times that never runs backwards. If
-// two times contradict each other, and no other time decides between them, neither is.
-func inOrder(items []*item) []bool {
-	// lengths returns the length of the longest sequence that ends at each time.
-	lengths := func(times []int64) []int {
-		var tails []int64 // tails[n] ends the best sequence of n+1 times
-		list := make([]int, len(times))
-		for i, at := range times {
-			n := sort.Search(len(tails), func(n int) bool { return tails[n] > at })
-			if n == len(tails) {
-				tails = append(tails, at)
-			}
-			tails[n], list[i] = at, n+1
+// latestBegin returns the time by which the item had begun, and so all sessions before it had ended. The time of its
+// begin reading counts only if its end is believed, and its clock was no worse at the begin.
+func (it *item) latestBegin() int64 {
+	begin := it.Begin()
+	if it.isBelieved() && begin.Time != 0 && begin.Clock >= it.End().Clock {
+		return min(begin.Time, it.latestEnd)
+	}
+	return it.latestEnd
+}
+
+// chooseBillingTimes sets billedAt, which never decreases from one item to the next. It prefers the time that the
+// station stated, believed or not, then the lower bound, and then the upper bound.
+func chooseBillingTimes(items []*item) {
+	var previous int64
+	for _, it := range items {
+		earliest := max(it.earliestEnd, previous)
+		stated := it.EndedAt()
+		plausible := stated >= schema.Earliest && !it.isLongAfterImport(stated)
+		switch {
+		case plausible && earliest <= stated && stated <= it.latestEnd:
+			it.billedAt = stated
+		case earliest == 0 && it.latestEnd != unbounded:
+			it.billedAt = it.latestEnd
+		default:
+			it.billedAt = earliest
 		}
-		return list
+		previous = it.billedAt
 	}
-	forwards, backwards := make([]int64, len(items)), make([]int64, len(items))
-	for i, it := range items {
-		forwards[i], backwards[len(items)-1-i] = it.time(), -it.time()
+}
+
+// estimatedBegin returns the stated time of the item's begin, if that is plausible and the item is billed at its
+// stated end. Otherwise it returns the estimated end.
+func (it *item) estimatedBegin() int64 {
+	stated := it.BegunAt()
+	if it.billedAt == it.EndedAt() && schema.Earliest <= stated && stated <= it.billedAt {
+		return stated
 	}
-	before, after := lengths(forwards), lengths(backwards)
-	slices.Reverse(after)
-	longest := slices.Max(append([]int{0}, before...))
-	rivals, believed := map[int]int{}, make([]bool, len(items))
-	for i := range items {
-		if believed[i] = before[i]+after[i]-1 == longest; believed[i] {
-			rivals[before[i]]++
-		}
-	}
-	for i := range items {
-		believed[i] = believed[i] && rivals[before[i]] == 1
-	}
-	return believed
+	return it.billedAt
 }
