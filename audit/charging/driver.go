@@ -14,7 +14,8 @@ import (
 var (
 	levels = strings.Fields("NONE HEARSAY TRUSTED VERIFIED CERTIFIED SECURE MISMATCH INVALID OUTDATED UNKNOWN")
 	flags  = strings.Fields("RFID_NONE RFID_PLAIN RFID_RELATED RFID_PSK OCPP_NONE OCPP_RS OCPP_AUTH OCPP_RS_TLS " +
-		"OCPP_AUTH_TLS OCPP_CACHE OCPP_WHITELIST OCPP_CERTIFIED ISO15118_NONE ISO15118_PNC PLMN_NONE PLMN_RING PLMN_SMS")
+		"OCPP_AUTH_TLS OCPP_CACHE OCPP_WHITELIST OCPP_CERTIFIED ISO15118_NONE ISO15118_PNC PLMN_NONE " +
+		"PLMN_RING PLMN_SMS")
 	types = strings.Fields("NONE DENIED UNDEFINED ISO14443 ISO15693 EMAID EVCCID EVCOID ISO7812 CARD_TXN_NR CENTRAL " +
 		"CENTRAL_1 CENTRAL_2 LOCAL LOCAL_1 LOCAL_2 PHONE_NUMBER KEY_CODE")
 	short = regexp.MustCompile(`^[0-9A-Za-z:.,*+ -]{0,40}$`)
@@ -61,9 +62,13 @@ func readings(raw json.RawMessage) bool {
 	}
 	for _, one := range list {
 		found, err := members(one)
-		if err != nil || !only("TM", "TX", "RV", "RI", "RU", "RT", "CL", "EF", "ST")(one) ||
-			slices.ContainsFunc(found, func(m member) bool { return !short.MatchString(strings.Trim(string(m.value), `"`)) }) {
+		if err != nil || !only("TM", "TX", "RV", "RI", "RU", "RT", "CL", "EF", "ST")(one) {
 			return false
+		}
+		for _, m := range found {
+			if !short.MatchString(strings.Trim(string(m.value), `"`)) {
+				return false
+			}
 		}
 	}
 	return true

@@ -111,7 +111,8 @@ func unescapeJSON(text string) string {
 		if r, ok := unit(text); ok {
 			text = text[6:]
 			if low, ok := unit(text); ok && utf16.IsSurrogate(r) {
-				r, text = utf16.DecodeRune(r, low), text[6:]
+				r = utf16.DecodeRune(r, low)
+				text = text[6:]
 			}
 			b.WriteRune(r)
 			continue
@@ -135,9 +136,11 @@ func unescapeXML(text string) string {
 		if c, ok := entities[name]; ok {
 			return c
 		}
-		digits, base := strings.Trim(name, "&#;"), 10
+		digits := strings.Trim(name, "&#;")
+		base := 10
 		if digits[0] == 'x' {
-			digits, base = digits[1:], 16
+			digits = digits[1:]
+			base = 16
 		}
 		code, _ := strconv.ParseInt(digits, base, 32) // the pattern admits only such numbers
 		return string(rune(code))

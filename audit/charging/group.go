@@ -13,9 +13,9 @@ type page struct {
 	account.Entry
 
 	record       *Record
-	index        int // position in the caller's list
-	begins, ends bool
-	taken        bool // the page belongs to a run
+	index        int  // position in the caller's list
+	begins, ends bool // the record has the begin reading of a session, or the end reading
+	taken        bool // the page continues a run
 }
 
 // pagesOf reads records and drops copies. It returns records without a valid pagination separately.
@@ -50,14 +50,14 @@ type run struct {
 func (r *run) first() *page { return r.pages[0] }
 func (r *run) last() *page  { return r.pages[len(r.pages)-1] }
 
-// whole reports whether the run has both a begin and an end.
-func (r *run) whole() bool { return r.first().begins && r.last().ends }
+// isWhole reports whether the run has both a begin and an end.
+func (r *run) isWhole() bool { return r.first().begins && r.last().ends }
 
 func (r *run) entry() account.Entry { return entryOf(&r.result) }
 
-func (r *run) records() []*Record {
-	records := make([]*Record, len(r.pages))
-	for i, p := range r.pages {
+func recordsOf(pages []*page) []*Record {
+	records := make([]*Record, len(pages))
+	for i, p := range pages {
 		records[i] = p.record
 	}
 	return records
@@ -71,84 +71,122 @@ func resultOf(records []*Record) ocmf2.Result {
 	return ocmf2.Read(payloads...)
 }
 
-// grouping groups the pages that one key signed into runs.
+// A grouping is the pages that one key signed, grouped into runs.
 type grouping struct {
+	runs     []*run            // ordered by their first page
 	byNumber map[int64][]*page // transaction pages; a restarted counter repeats numbers
-	marks    []*account.SessionStarts
+
+	ledgerStarts *account.SessionStarts // of the sessions on the ledger
+	pageStarts   account.SessionStarts  // of the sessions that begin among the pages
 }
 
-// group returns the runs of pages, ordered by their first page. The given marks show where the sessions on the ledger
-// begin.
-func group(pages []*page, known *account.SessionStarts) ([]*run, *grouping) {
-	g := &grouping{byNumber: map[int64][]*page{}, marks: []*account.SessionStarts{known, new(account.SessionStarts)}}
+// groupPages sorts pages by number and groups them into runs. No run reaches across one of ledgerStarts.
+func groupPages(pages []*page, ledgerStarts *account.SessionStarts) *grouping {
+	g := &grouping{byNumber: map[int64][]*page{}, ledgerStarts: ledgerStarts}
 	slices.SortStableFunc(pages, func(a, b *page) int { return cmp.Compare(a.FirstPage(), b.FirstPage()) })
 	for _, p := range pages {
 		if !p.IsFiscal() {
 			g.byNumber[p.FirstPage()] = append(g.byNumber[p.FirstPage()], p)
 		}
 		if p.begins {
-			g.marks[1].Add(p.Begin())
+			g.pageStarts.Add(p.Begin())
 		}
 	}
-	var runs []*run
 	for _, p := range pages {
-		if p.taken {
-			continue
+		if !p.taken {
+			g.runs = append(g.runs, g.takeRun(p))
 		}
-		r := &run{pages: []*page{p}}
-		for p.begins && !r.last().ends {
-			next := g.next(r)
-			if next == nil || !r.continuedBy(next) {
-				break
-			}
-			next.taken, r.pages = true, append(r.pages, next)
-		}
-		r.result = ocmf2.Result{Code: p.Code, Values: p.Values}
-		if len(r.pages) > 1 {
-			r.result = resultOf(r.records())
-		}
-		runs = append(runs, r)
 	}
-	return runs, g
+	return g
 }
 
-// next returns the page that the station signed directly after the run, or nil if that page is absent.
-func (g *grouping) next(r *run) *page {
-	begin, last := r.first(), r.last()
-	distance := func(from, to *page) account.Distance {
-		if from == last && to.begins && to.SameBegin(&begin.Entry) {
-			return account.Distance{}
+// takeRun returns the run that starts with first. Only the begin of a session is continued by other pages.
+func (g *grouping) takeRun(first *page) *run {
+	r := &run{pages: []*page{first}}
+	for first.begins && !r.last().ends {
+		next := g.nextPage(r)
+		if next == nil || !r.continuedBy(next) {
+			break
 		}
-		return from.End().DistanceTo(to.Begin())
+		next.taken = true
+		r.pages = append(r.pages, next)
 	}
-	var best *page
-	for _, p := range g.byNumber[last.FirstPage()+1] {
-		if p.taken || !r.sameMeter(p) || g.separate(begin, p) {
+	if len(r.pages) == 1 {
+		r.result = ocmf2.Result{Code: first.Code, Values: first.Values}
+	} else {
+		r.result = resultOf(recordsOf(r.pages))
+	}
+	return r
+}
+
+// nextPage returns the page that the station signed directly after r, or nil if that page is absent. After a counter
+// restart, several pages have the next number; the closest wins.
+func (g *grouping) nextPage(r *run) *page {
+	var closest *page
+	for _, p := range g.byNumber[r.last().FirstPage()+1] {
+		if p.taken || !r.sameMeter(p) || !g.mayShareSession(r.first(), p) {
 			continue
 		}
-		if best == nil || distance(last, p).Less(distance(last, best)) ||
-			distance(last, p) == distance(last, best) && !r.continuedBy(best) {
-			best = p
+		if closest == nil || r.prefers(p, closest) {
+			closest = p
 		}
 	}
-	// After a counter restart, two pages can have the same number, and the other one may be the better predecessor.
-	if best != nil && slices.ContainsFunc(g.byNumber[last.FirstPage()], func(rival *page) bool {
-		fits := func(p *page) bool { return !g.separate(rival, p) }
-		return !rival.ends && rival.Begin().Comparable(best.Begin()) && distance(rival, best).Less(distance(last, best)) &&
-			fits(best) && !slices.ContainsFunc(g.byNumber[best.FirstPage()], func(own *page) bool {
-			return distance(rival, own).Less(distance(rival, best)) && fits(own)
-		})
-	}) {
+	if closest == nil {
 		return nil
 	}
-	return best
+	for _, rival := range g.byNumber[r.last().FirstPage()] {
+		if rival != r.last() && g.isBetterPredecessor(rival, closest, r.distanceTo(closest)) {
+			return nil
+		}
+	}
+	return closest
 }
 
-// separate reports whether a page cannot belong to the session with the given first page. An end with the same total
-// but another state of the clock is more likely that of the previous session than of one without energy.
-func (g *grouping) separate(first, p *page) bool {
-	a, b := first.Begin(), p.Begin()
-	return a.RulesOutSameSession(b, g.marks...) || p.ends && !p.begins && a.Total > 0 && a.Total == b.Total && a.Clock != b.Clock
+// isBetterPredecessor reports whether next continues the page rival rather than a run at runDistance from next. That
+// requires that rival is closer to next, and has no closer successor.
+func (g *grouping) isBetterPredecessor(rival, next *page, runDistance account.Distance) bool {
+	if rival.ends || !rival.Begin().Comparable(next.Begin()) {
+		return false
+	}
+	distance := rival.distanceTo(next)
+	if !distance.Less(runDistance) || !g.mayShareSession(rival, next) {
+		return false
+	}
+	hasCloserSuccessor := slices.ContainsFunc(g.byNumber[next.FirstPage()], func(other *page) bool {
+		return rival.distanceTo(other).Less(distance) && g.mayShareSession(rival, other)
+	})
+	return !hasCloserSuccessor
+}
+
+// mayShareSession reports whether the page later can belong to the session of the page earlier. An end with the same
+// total but another state of the clock is more likely that of the previous session than of one without energy.
+func (g *grouping) mayShareSession(earlier, later *page) bool {
+	a, b := earlier.Begin(), later.Begin()
+	sameTotal := a.Total > 0 && a.Total == b.Total
+	endsPreviousSession := later.ends && !later.begins && sameTotal && a.Clock != b.Clock
+	return !endsPreviousSession && !g.rulesOutSameSession(a, b)
+}
+
+func (g *grouping) rulesOutSameSession(a, b account.Point) bool {
+	return a.RulesOutSameSession(b, g.ledgerStarts, &g.pageStarts)
+}
+
+func (p *page) distanceTo(next *page) account.Distance { return p.End().DistanceTo(next.Begin()) }
+
+// distanceTo returns how closely next follows the run. A page that repeats the run's begin is as close as can be.
+func (r *run) distanceTo(next *page) account.Distance {
+	if next.begins && next.SameBegin(&r.first().Entry) {
+		return account.Distance{}
+	}
+	return r.last().distanceTo(next)
+}
+
+// prefers reports whether candidate is a better next page for the run than current.
+func (r *run) prefers(candidate, current *page) bool {
+	if r.distanceTo(candidate) == r.distanceTo(current) {
+		return !r.continuedBy(current)
+	}
+	return r.distanceTo(candidate).Less(r.distanceTo(current))
 }
 
 // sameMeter reports whether p is from the run's meter. A record that reports an error may name another meter, or no
@@ -158,12 +196,14 @@ func (r *run) sameMeter(p *page) bool {
 		p.Values[ocmf2.ValueMeter] == r.first().Values[ocmf2.ValueMeter]
 }
 
-// continuedBy reports whether the page after the run belongs to the run's session.
+// continuedBy reports whether p, the page after the run, belongs to the run's session.
 func (r *run) continuedBy(p *page) bool {
 	if p.begins && !p.SameBegin(&r.first().Entry) {
 		return false
 	}
+	firstDriver := r.first().record.member("ID")
+	driver := p.record.member("ID")
+	driverChanged := firstDriver != "" && driver != "" && driver != firstDriver
 	// A station that was stopped with another card reports that as an error of the assignment.
-	before, now := r.first().record.member("ID"), p.record.member("ID")
-	return before == "" || now == "" || before == now || p.Values[ocmf2.ValueAssignmentError] != 0
+	return !driverChanged || p.Values[ocmf2.ValueAssignmentError] != 0
 }

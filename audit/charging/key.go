@@ -37,22 +37,35 @@ func ParseKey(text []byte) (*Key, error) { return parseKey(text, nil) }
 
 // parseKey is like ParseKey. If hint is not nil, it selects the curve of a bare compressed point.
 func parseKey(text []byte, hint *curve.Curve) (*Key, error) {
-	b, err := decode(string(text))
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		if b, err = block.Bytes, nil; block.Type != "EC PARAMETERS" {
-			break
-		}
-	}
+	b, err := decodeKey(text)
 	if err != nil || len(b) == 0 {
 		return nil, errors.New("the public key is neither hexadecimal nor base64")
 	}
 	point, err := curve.Parse(b, hint)
 	if unknown, ok := errors.AsType[*curve.UnknownError](err); ok {
 		return &Key{Curve: unknown.OID}, nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return nil, err
 	}
 	return newKey(point), nil
+}
+
+// decodeKey returns the bytes of a key in PEM, hexadecimal or base64. In PEM, the curve's parameters may come first.
+func decodeKey(text []byte) ([]byte, error) {
+	block, rest := pem.Decode(text)
+	if block == nil {
+		return decode(string(text))
+	}
+	for block.Type == "EC PARAMETERS" {
+		var next *pem.Block
+		next, rest = pem.Decode(rest)
+		if next == nil {
+			break
+		}
+		block = next
+	}
+	return block.Bytes, nil
 }
 
 // Point returns the key in the form that verifies signatures, or nil if OCMF does not have its curve.

@@ -1,13 +1,12 @@
 package charging
 
 import (
-	"cmp"
+	"slices"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/audit/internal/station/account"
-	"github.com/lacre-metrology/lacre/core/receipt"
 )
 
 // Ledger summarises the measurements of one station that are on the ledger, using about 250 bytes per measurement. The
@@ -15,7 +14,7 @@ import (
 type Ledger struct {
 	entries []*account.Entry
 	index   account.Index
-	marks   account.SessionStarts
+	starts  account.SessionStarts
 	meter   int64 // digest of the serial number in the first valid session; 0 if unknown
 }
 
@@ -29,10 +28,10 @@ func (l *Ledger) Add(result abi.Output) {
 	l.entries = append(l.entries, &e)
 	l.index.Add(&e)
 	if e.IsSession() {
-		l.marks.Add(e.Begin())
+		l.starts.Add(e.Begin())
 	}
-	if e.Code == ocmf2.Valid {
-		l.meter = cmp.Or(l.meter, e.Values[ocmf2.ValueMeter])
+	if l.meter == 0 && e.IsValid() {
+		l.meter = e.Values[ocmf2.ValueMeter]
 	}
 }
 
@@ -87,24 +86,22 @@ func (l *Ledger) Plan(parameters []int64, records []*Record) (*Batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := planner{ledger: l, key: key, old: len(parameters) == ocmf.ParameterCount, known: map[*account.Entry]bool{}}
-	var genuine []*Record
-	for _, c := range checkAll(records, key) {
-		if c.Verdict == receipt.Verified {
-			genuine = append(genuine, c.Record)
-		} else {
-			p.leave(c.Record, "%s: %s", c.headline(), c.Why)
-		}
+	p := planner{
+		ledger:        l,
+		key:           key,
+		version1:      len(parameters) == ocmf.ParameterCount,
+		knownSessions: map[*account.Entry]bool{},
 	}
-	pages, unnumbered := pagesOf(genuine)
-	for _, r := range unnumbered {
-		p.leave(r, "%s", Refusal(ocmf2.MalformedRecord))
+	pages := p.genuinePages(records)
+	pages = p.dropOtherMeters(pages)
+	pages = p.dropKnownSessions(pages)
+	if p.version1 { // it has no place for fiscal readings, and no bill needs them
+		pages = slices.DeleteFunc(pages, (*page).IsFiscal)
 	}
-	var runs []*run
-	runs, p.grouping = group(p.fresh(pages), &l.marks)
-	for _, r := range runs {
-		p.place(r)
+	p.grouping = groupPages(pages, &l.starts)
+	for _, r := range p.grouping.runs {
+		p.planRun(r)
 	}
-	p.Known = len(p.known)
-	return &p.Batch, nil
+	p.batch.Known = len(p.knownSessions)
+	return &p.batch, nil
 }

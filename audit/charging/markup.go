@@ -10,7 +10,10 @@ import (
 	"golang.org/x/text/encoding/charmap"
 )
 
-const maxTagBytes = 4096
+const (
+	maxTagBytes     = 4096
+	longDERSequence = "\x30\x82" // begins a sequence whose length takes two bytes
+)
 
 var errXMLCutShort = errors.New("this XML file is incomplete: copy it again")
 
@@ -26,7 +29,9 @@ var (
 	encodingAttribute = regexp.MustCompile(`\sencoding\s*=\s*["']([^"']*)`)
 )
 
-func isTagStart(c int) bool { return c == '?' || c == '!' || c|0x20 >= 'a' && c|0x20 <= 'z' }
+func isTagStart(c int) bool {
+	return c == '?' || c == '!' || ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z')
+}
 
 // scanMarkup consumes the XML markup at a "<", and reports whether there was any. It does not validate the document,
 // and it never expands an entity that the document defines.
@@ -55,7 +60,8 @@ func (s *scanner) scanMarkup() bool {
 			quote = c
 		}
 	}
-	at, tag := s.position, string(s.text[1:n])
+	at := s.position
+	tag := string(s.text[1:n])
 	s.skip(n + 1)
 	s.keyNamed = false
 	switch {
@@ -79,7 +85,8 @@ func attribute(pattern *regexp.Regexp, tag string) string {
 func (s *scanner) closeElement() {
 	for len(s.found.scopes) > s.floor {
 		kind := s.found.top().kind
-		if s.found.close(); kind >= elementScope {
+		s.found.close()
+		if kind >= elementScope {
 			return
 		}
 	}
@@ -87,7 +94,7 @@ func (s *scanner) closeElement() {
 
 func (s *scanner) openElement(at Position, tag string) {
 	name := tag[:strings.IndexAny(tag+" ", blanks)]
-	name = name[strings.LastIndexByte(name, ':')+1:]
+	name = name[strings.LastIndexByte(name, ':')+1:] // without the namespace
 	if name == "value" {
 		s.found.open(valueScope)
 	} else {
@@ -115,10 +122,11 @@ func (s *scanner) openElement(at Position, tag string) {
 	case name == "publicKey":
 		s.scanEncoded(at, content, true)
 	default:
-		if s.scanEncoded(at, content, false); s.found.count == before {
+		s.scanEncoded(at, content, false)
+		if s.found.count == before {
 			label := attribute(formatAttribute, tag)
 			format := foreignLabel(label)
-			if label == "OCMF" && bytes.HasPrefix(decodePrefix(content), []byte{0x30, 0x82}) {
+			if label == "OCMF" && bytes.HasPrefix(decodePrefix(content), []byte(longDERSequence)) {
 				format = "sealed binary (SAFESeal, RSA)"
 			}
 			s.found.add(at, nil, &FormatError{Format: format})
@@ -152,7 +160,8 @@ func (s *scanner) fromXML(text string) string {
 		}
 		text = b.String()
 	}
-	if text = strings.ReplaceAll(text, "\r\n", "\n"); s.cdata {
+	text = strings.ReplaceAll(text, "\r\n", "\n")
+	if s.cdata {
 		return text
 	}
 	return unescapeXML(text)

@@ -45,11 +45,11 @@ func NewPlan(records []*Record, key *Key, have []Pages) (*Plan, error) {
 	for _, c := range checkAll(records, key) {
 		switch r := c.Record; {
 		case c.Verdict != receipt.Verified:
-			p.left(r, "%s: %s", c.headline(), c.Why)
+			p.leaveOut(r, "%s: %s", c.headline(), c.Why)
 		case c.key.Point().Curve != curve.P256:
-			p.left(r, "its key uses the curve %s, but module ocmf 1.0.0 checks only P-256", c.key.Curve)
+			p.leaveOut(r, "its key uses the curve %s, but module ocmf 1.0.0 checks only P-256", c.key.Curve)
 		case pageNumber(r) < 0:
-			p.left(r, "page %q does not belong to a transaction", r.member("PG"))
+			p.leaveOut(r, "page %q does not belong to a transaction", r.member("PG"))
 		default:
 			good = append(good, r)
 		}
@@ -61,7 +61,7 @@ func NewPlan(records []*Record, key *Key, have []Pages) (*Plan, error) {
 	slices.SortStableFunc(good, func(a, b *Record) int { return cmp.Compare(pageNumber(a), pageNumber(b)) })
 	sessions, alone := Sessions(good)
 	for _, r := range alone {
-		p.left(r, "page T%d: another page of its session is missing", pageNumber(r))
+		p.leaveOut(r, "page T%d: another page of its session is missing", pageNumber(r))
 	}
 	have = slices.Clone(have)
 	slices.SortFunc(have, byPage)
@@ -69,7 +69,9 @@ func NewPlan(records []*Record, key *Key, have []Pages) (*Plan, error) {
 		have = p.place(s, have)
 	}
 	for i := 1; i < len(have); i++ {
-		if from, to := have[i-1].Last+1, have[i].First-1; from == to {
+		from := have[i-1].Last + 1
+		to := have[i].First - 1
+		if from == to {
 			p.Gaps = append(p.Gaps, fmt.Sprintf("T%d", from))
 		} else if from < to {
 			p.Gaps = append(p.Gaps, fmt.Sprintf("T%d to T%d", from, to))
@@ -86,7 +88,8 @@ func byStation(records []*Record) (lists [][]*Record) {
 		i, known := at[station]
 		if !known {
 			i = len(lists)
-			at[station], lists = i, append(lists, nil)
+			at[station] = i
+			lists = append(lists, nil)
 		}
 		lists[i] = append(lists[i], r)
 	}
@@ -95,7 +98,7 @@ func byStation(records []*Record) (lists [][]*Record) {
 
 func byPage(a, b Pages) int { return cmp.Compare(a.First, b.First) }
 
-func (p *Plan) left(r *Record, format string, args ...any) {
+func (p *Plan) leaveOut(r *Record, format string, args ...any) {
 	p.Left = append(p.Left, r.Place+": "+fmt.Sprintf(format, args...))
 }
 
@@ -104,28 +107,33 @@ func pageNumber(r *Record) int64 { return ocmf.Page(ocmf.Member(r.Payload, "PG")
 
 // place inserts a session among those on the ledger, if it is consistent with them.
 func (p *Plan) place(s *Session, have []Pages) []Pages {
-	own, r := s.pages(), s.Records[0]
+	own := s.pages()
+	r := s.Records[0]
 	at, known := slices.BinarySearchFunc(have, own, byPage)
 	kwh := func(n int64) string { return approval.Field{Unit: "Wh", Scale: -3}.Value(n).Readable() }
+	overlapsPrevious := at > 0 && have[at-1].Last >= own.First
+	overlapsNext := at < len(have) && have[at].First <= own.Last
 	switch {
 	case known && have[at] == own:
 		p.Known++
 		return have
-	case known || at > 0 && have[at-1].Last >= own.First || at < len(have) && have[at].First <= own.Last:
-		p.left(r, "page %s is already used by another session of this station: was the station's page counter reset?",
+	case known || overlapsPrevious || overlapsNext:
+		p.leaveOut(r,
+			"page %s is already used by another session of this station: was the station's page counter reset?",
 			s.Pages())
 		return have
 	}
 	counted := func(p Pages) bool { return !p.Refused }
 	if !own.Refused {
 		if i := lastIndex(have[:at], counted); i >= 0 && have[i].End > own.Begin {
-			p.left(r, "the register runs backwards: page T%d ended at %s, but page T%d begins at %s. If the station's meter "+
-				"was replaced, register the new meter", have[i].Last, kwh(have[i].End), own.First, kwh(own.Begin))
+			p.leaveOut(r, "the register runs backwards: page T%d ended at %s, but page T%d begins at %s. "+
+				"If the station's meter was replaced, register the new meter",
+				have[i].Last, kwh(have[i].End), own.First, kwh(own.Begin))
 			return have
 		}
 		if i := slices.IndexFunc(have[at:], counted); i >= 0 && own.End > have[at+i].Begin {
-			p.left(r, "the register runs backwards: page T%d ends at %s, but page T%d on the ledger began at %s", own.Last,
-				kwh(own.End), have[at+i].First, kwh(have[at+i].Begin))
+			p.leaveOut(r, "the register runs backwards: page T%d ends at %s, but page T%d on the ledger began at %s",
+				own.Last, kwh(own.End), have[at+i].First, kwh(have[at+i].Begin))
 			return have
 		}
 	}
@@ -151,11 +159,12 @@ var ErrNoExtract = errors.New("it names its driver, and numbers alone do not sho
 // version would misread the session, the text is an extract of numbers alone, and the second result holds the signed
 // records, which must be kept as sealed evidence.
 func (s *Session) Recording() (text string, sealed string, err error) {
-	right := resultOf(s.Records)
-	if own := entryOf(&right); len(s.Records) == 0 || !own.HasPages() {
-		return "", "", errors.New(Refusal(right.Code))
+	result := resultOf(s.Records)
+	correct := entryOf(&result)
+	if len(s.Records) == 0 || !correct.HasPages() {
+		return "", "", errors.New(Refusal(correct.Code))
 	}
-	m := oldMeasurement(s.Records, &right)
+	m := version1Measurement(s.Records, &correct)
 	return m.Text, m.Sealed, nil
 }
 

@@ -1,218 +1,366 @@
 package charging
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/audit/internal/station/account"
+	"github.com/lacre-metrology/lacre/core/receipt"
 )
 
-// planner is the state of one call of Plan.
+// This file decides what to import of each run of pages. Package account defines the terms.
+
+// planner is the state of one call of Ledger.Plan.
 type planner struct {
-	Batch
-	*grouping
+	ledger   *Ledger
+	key      *Key
+	version1 bool      // the station is registered with version 1.0.0 of the module
+	grouping *grouping // of the pages that are being planned
 
-	ledger  *Ledger
-	planned account.Index
-	key     *Key
-	old     bool                    // the station is registered with version 1.0.0
-	known   map[*account.Entry]bool // sessions that the ledger already has
+	batch         Batch
+	planned       account.Index           // the results of batch.Import
+	knownSessions map[*account.Entry]bool // measured sessions to which some of the records belong
 }
 
-func (p *planner) leave(r *Record, format string, args ...any) {
-	p.Left = append(p.Left, Left{r, fmt.Sprintf(format, args...)})
-}
-
-func (p *planner) recognise(e *account.Entry) {
-	if e.IsSession() {
-		p.known[e] = true
+// genuinePages returns the records that the station's key signed and that have a page number. It leaves out the others.
+func (p *planner) genuinePages(records []*Record) []*page {
+	var genuine []*Record
+	for _, c := range checkAll(records, p.key) {
+		if c.Verdict == receipt.Verified {
+			genuine = append(genuine, c.Record)
+		} else {
+			p.leaveOut(c.Record, "%s: %s", c.headline(), c.Why)
+		}
 	}
+	pages, unnumbered := pagesOf(genuine)
+	for _, r := range unnumbered {
+		p.leaveOut(r, "%s", Refusal(ocmf2.MalformedRecord))
+	}
+	return pages
 }
 
-// find searches the measurements that are planned or on the ledger.
-func (p *planner) find(fiscal bool, page int64, match func(*account.Entry) bool) *account.Entry {
-	return cmp.Or(p.planned.Find(fiscal, page, match), p.ledger.index.Find(fiscal, page, match))
-}
-
-// fresh drops the pages of other meters, and those of sessions that version 2 has measured. Pages that are on the
-// ledger as fragments stay, because they may turn out to be part of a session. So do the pages of a
-// session whose extract lacks their running total.
-func (p *planner) fresh(pages []*page) []*page {
-	const total = ocmf2.ValueTotalRegister
-	meter := p.ledger.meter
-	return slices.DeleteFunc(pages, func(page *page) bool {
-		if own := page.Values[ocmf2.ValueMeter]; own != 0 && page.Code != ocmf2.MeterError {
-			if meter = cmp.Or(meter, own); own != meter {
-				p.leave(page.record, "%s: the key is the same, but the record is from %s; register a separate meter for that "+
-					"station",
-					otherStation, page.record.Station())
-				return true
-			}
+// dropOtherMeters leaves out the pages that name another meter than the ledger or, if the ledger names none, than the
+// first page that does. A record that reports a meter error may name any meter.
+func (p *planner) dropOtherMeters(pages []*page) []*page {
+	expected := p.ledger.meter
+	return slices.DeleteFunc(pages, func(pg *page) bool {
+		meter := pg.Values[ocmf2.ValueMeter]
+		if meter == 0 || pg.Code == ocmf2.MeterError {
+			return false
 		}
-		e := p.find(page.IsFiscal(), page.FirstPage(), func(e *account.Entry) bool {
-			return !e.Version1 && e.IsSession() && page.in(e) && (e.Values[total] != 0 || page.Values[total] == 0 ||
-				e.Code != ocmf2.Valid || p.old)
-		})
-		if e != nil {
-			p.recognise(e)
+		if expected == 0 {
+			expected = meter
 		}
-		return e != nil || p.old && page.IsFiscal() // version 1.0.0 has no place for fiscal readings, and no bill needs them
+		if meter == expected {
+			return false
+		}
+		p.leaveOut(pg.record,
+			"%s: the key is the same, but the record is from %s; register a separate meter for that station",
+			otherStation, pg.record.Station())
+		return true
 	})
 }
 
-// in reports whether the page belongs to an entry with its page number, rather than to the other side of a counter
-// restart.
-func (p *page) in(e *account.Entry) bool {
-	own, v := &p.Values, &e.Values
-	if e.Version1 && e.Code != ocmf2.Valid && e.IsSession() { // version 1.0.0 stops reading at an error
-		return v[ocmf2.ValueBegunAt] == 0 || own[ocmf2.ValueBegunAt] == v[ocmf2.ValueBegunAt] ||
-			!p.begins && !e.Begin().RulesOutNext(p.Begin())
-	}
-	same := own[ocmf2.ValueRegister] == v[ocmf2.ValueRegister] || e.Version1 && own[ocmf2.ValueTotalBegin] > 0
-	if begin := e.Begin().Total; !e.Version1 && e.Code == ocmf2.Valid && begin > 0 && p.End().Total > 0 &&
-		own[ocmf2.ValueTotalRegister] == v[ocmf2.ValueTotalRegister] &&
-		(p.End().Total < begin || p.End().Total > e.End().Total) {
-		return false
-	}
-	equal := func(at, register int) bool { return own[at] == v[at] && (!same || own[register] == v[register]) }
-	switch {
-	case p.begins:
-		return equal(ocmf2.ValueBegunAt, ocmf2.ValueRegisterBegin) &&
-			(!p.ends || e.Version1 || equal(ocmf2.ValueEndedAt, ocmf2.ValueRegisterEnd) || e.Code == ocmf2.TwoSessions)
-	case e.Version1 && !e.IsSession():
-		return equal(ocmf2.ValueBegunAt, ocmf2.ValueRegisterBegin) || e.FirstPage() < p.FirstPage() && !e.Begin().RulesOutNext(p.Begin())
-	case p.ends, e.FirstPage() == e.LastPage():
-		return equal(ocmf2.ValueEndedAt, ocmf2.ValueRegisterEnd)
-	}
-	inside := func(at, begin, end int) bool { return v[begin] <= own[at] && own[at] <= v[end] }
-	timely := inside(ocmf2.ValueEndedAt, ocmf2.ValueBegunAt, ocmf2.ValueEndedAt) || v[ocmf2.ValueTimeError] != 0
-	counted := inside(ocmf2.ValueRegisterEnd, ocmf2.ValueRegisterBegin, ocmf2.ValueRegisterEnd)
-	return p.FirstPage() > e.FirstPage() && timely && (counted || !same || e.IsSession() && e.Code != ocmf2.Valid)
+// dropKnownSessions drops the pages of the sessions that version 2 has measured. Pages that are on the ledger as
+// fragments stay, because they may turn out to be part of a session. So do the pages of a session whose extract lacks
+// their running total.
+func (p *planner) dropKnownSessions(pages []*page) []*page {
+	return slices.DeleteFunc(pages, func(pg *page) bool {
+		return p.recognise(&pg.Entry, func(e *account.Entry) bool {
+			if e.Version1 || !e.IsSession() || !pg.belongsTo(e) {
+				return false
+			}
+			canAddTotal := !p.version1 && e.IsValid() && !e.Total().Present() && pg.Total().Present()
+			return !canAddTotal
+		})
+	})
 }
 
-// place decides whether a run is known, is imported or must wait.
-func (p *planner) place(r *run) {
-	own := r.entry()
-	if e := p.find(own.IsFiscal(), own.FirstPage(), own.Equal); e != nil {
-		p.recognise(e)
+// planRun decides whether a run is known, is imported or must wait.
+func (p *planner) planRun(r *run) {
+	entry := r.entry()
+	if p.recognise(&entry, entry.Equal) {
 		return
 	}
-	if r.whole() {
-		p.session(r, &own)
+	if r.isWhole() {
+		p.planSession(r, &entry)
 		return
 	}
-	unmeasured := slices.DeleteFunc(slices.Clone(r.pages), p.measured)
-	if len(unmeasured) == len(r.pages) && (own.IsFiscal() || p.settled(r)) {
-		p.add(p.measurement(r))
+
+	var unmeasured []*page
+	for _, pg := range r.pages {
+		if !p.recognise(&pg.Entry, pg.belongsTo) {
+			unmeasured = append(unmeasured, pg)
+		}
+	}
+	allNew := len(unmeasured) == len(r.pages)
+	if allNew && p.staysIncomplete(r) {
+		p.addImport(p.measurementOf(r))
 		return
 	}
 	// If a session's begin is new, all of its pages wait. After a counter restart with an unset clock, a later page can
 	// resemble one that is on the ledger.
+	waiting := unmeasured
 	if r.first().begins && slices.Contains(unmeasured, r.first()) {
-		unmeasured = r.pages
+		waiting = r.pages
 	}
-	p.Waiting = append(p.Waiting, (&run{pages: unmeasured}).records()...)
+	p.batch.Waiting = append(p.batch.Waiting, recordsOf(waiting)...)
 }
 
-// measured reports whether a measurement accounts for the page.
-func (p *planner) measured(page *page) bool {
-	e := p.find(page.IsFiscal(), page.FirstPage(), page.in)
-	if e != nil {
-		p.recognise(e)
-	}
-	return e != nil
-}
-
-// session plans the import of a whole session. If version 1.0.0 measured the session with a different result, the
-// session is measured again, and the bill uses the later result.
-func (p *planner) session(r *run, own *account.Entry) {
-	v, valid := &own.Values, own.Code == ocmf2.Valid
-	sameSession := func(e *account.Entry) bool {
-		begun := e.Values[ocmf2.ValueBegunAt]
-		return e.Version1 && e.IsSession() && e.FirstPage() <= own.FirstPage() && e.LastPage() == own.LastPage() &&
-			(begun == v[ocmf2.ValueBegunAt] || begun == 0 && e.Code != ocmf2.Valid)
-	}
-	e := p.find(false, own.LastPage(), func(e *account.Entry) bool {
-		return sameSession(e) && (e.Code == ocmf2.Valid) == valid && (!valid || e.SameBegin(own) &&
-			e.Values[ocmf2.ValueEnergy] == v[ocmf2.ValueEnergy])
+// planSession plans the import of a whole run, whose result is session. If version 1.0.0 measured the session with a
+// different result, the session is measured again, and the bill uses the later result.
+func (p *planner) planSession(r *run, session *account.Entry) {
+	earlier := p.findTransaction(session.LastPage(), func(e *account.Entry) bool {
+		return isVersion1ResultOf(e, session) && sameOutcome(e, session)
 	})
-	filled := func(e *account.Entry) bool {
-		return !valid || e.LastPage()-e.FirstPage() < 2 ||
-			p.find(false, e.FirstPage()+1, func(f *account.Entry) bool { return f.Fills(e) }) != nil
-	}
-	switch {
-	case e != nil && (e.FirstPage() < own.FirstPage() || filled(e)) && (p.old || v[ocmf2.ValueExportEnergy] == 0):
-		p.recognise(e)
-		return
-	case e == nil && valid && p.old && p.find(false, own.LastPage(), func(e *account.Entry) bool {
-		return sameSession(e) && e.Code == ocmf2.Valid && e.SameBegin(own) && v[ocmf2.ValueRegisterBegin] > 0
-	}) != nil:
-		p.leave(r.first().record, "page %s is already used by another session of this station", own.Pages())
+	if earlier != nil && p.isSufficient(earlier, session) {
+		p.countKnown(earlier)
 		return
 	}
-	m := p.measurement(r)
-	if e == nil || !p.old {
-		p.add(m)
+	if earlier == nil && p.version1 && p.contradictsVersion1Result(session) {
+		p.leaveOut(r.first().record, "page %s is already used by another session of this station", session.Pages())
+		return
+	}
+
+	m := p.measurementOf(r)
+	if earlier != nil && p.version1 {
+		p.countKnown(earlier) // only its filler is missing
 	} else {
-		p.recognise(e)
+		p.addImport(m)
 	}
-	if p.old && valid && len(r.pages) > 2 {
-		m.Text, m.Session = filler(own.FirstPage()+1, own.LastPage()-1, v), false
-		m.Result = measure(m.Text)
-		p.add(m)
+	if p.version1 && session.IsValid() && len(r.pages) > 2 {
+		filler := m // with the same records and sealed evidence
+		filler.Session = false
+		filler.Text = fillerExtract(session.FirstPage()+1, session.LastPage()-1, session)
+		filler.Result = measure(filler.Text)
+		p.addImport(filler)
 	}
 }
 
-// settled reports whether the neighbouring page shows that a run without a begin or an end will never get one.
-func (p *planner) settled(r *run) bool {
-	first := r.first()
-	follows := func(a, b account.Point) bool {
-		return !a.RulesOutSameSession(b, p.marks...) && (b.Total == 0 || a.Total <= b.Total)
-	}
-	if !first.begins {
-		return first.FirstPage() <= 1 || p.find(false, first.FirstPage()-1, func(e *account.Entry) bool {
-			return e.LastPage() == first.FirstPage()-1 && (follows(e.Begin(), first.Begin()) ||
-				first.Code == ocmf2.NoSession && e.IsSession() && !first.Begin().Reliable())
-		}) != nil
-	}
-	closes := func(e *account.Entry) bool {
-		return e.FirstPage() == r.last().FirstPage()+1 &&
-			(e.SameBegin(&first.Entry) || first.Begin().Comparable(e.Begin()) && follows(first.Begin(), e.Begin()))
-	}
-	next := p.next(r)
-	return next != nil && closes(&next.Entry) || p.find(false, r.last().FirstPage()+1, closes) != nil
+// isVersion1ResultOf reports whether e is a result of version 1.0.0, right or wrong, for session. That version may
+// refuse a session before it has read a time.
+func isVersion1ResultOf(e, session *account.Entry) bool {
+	coversPages := e.FirstPage() <= session.FirstPage() && e.LastPage() == session.LastPage()
+	refusedUnread := e.BegunAt() == 0 && !e.IsValid()
+	return e.Version1 && e.IsSession() && coversPages && (e.BegunAt() == session.BegunAt() || refusedUnread)
 }
 
-func (p *planner) add(m Measurement) {
-	e := account.EntryOf(m.Result)
-	p.planned.Add(&e)
-	p.Import = append(p.Import, m)
+// sameOutcome reports whether a and b are both refused, or give the same energy from the same begin.
+func sameOutcome(a, b *account.Entry) bool {
+	if a.IsValid() && b.IsValid() {
+		return a.SameBegin(b) && a.ImportEnergy() == b.ImportEnergy()
+	}
+	return !a.IsValid() && !b.IsValid()
 }
 
-func (p *planner) measurement(r *run) Measurement {
-	records := r.records()
-	if p.old {
-		return oldMeasurement(records, &r.result)
+// isSufficient reports whether another measurement of session would add nothing to earlier, a result of version 1.0.0
+// with the same outcome. That version reads neither the exported energy nor the inner pages.
+func (p *planner) isSufficient(earlier, session *account.Entry) bool {
+	if !p.version1 && session.ExportEnergy() != 0 {
+		return false
 	}
-	own := r.entry()
-	m := Measurement{Records: records, Session: own.IsSession(), Why: driverIn(records),
-		Result: abi.Output{Code: own.Code, Values: own.Values[:]}}
-	signed := joined(records, func(r *Record) string {
+	needsFiller := session.IsValid() && earlier.HasInnerPages() && earlier.FirstPage() == session.FirstPage()
+	if !needsFiller {
+		return true
+	}
+	filler := p.findTransaction(earlier.FirstPage()+1, func(e *account.Entry) bool { return e.Fills(earlier) })
+	return filler != nil
+}
+
+// contradictsVersion1Result reports whether version 1.0.0 accepted another session with the pages and the begin reading
+// of session. The caller has found no result with the same energy. A reading of zero identifies no register.
+func (p *planner) contradictsVersion1Result(session *account.Entry) bool {
+	if !session.IsValid() || session.Import().Begin <= 0 {
+		return false
+	}
+	other := p.findTransaction(session.LastPage(), func(e *account.Entry) bool {
+		return isVersion1ResultOf(e, session) && e.IsValid() && e.SameBegin(session)
+	})
+	return other != nil
+}
+
+// staysIncomplete reports whether a run without a begin or an end will never get one, so that it need not wait.
+func (p *planner) staysIncomplete(r *run) bool {
+	entry := r.entry()
+	switch {
+	case entry.IsFiscal():
+		return true
+	case r.first().begins:
+		return p.hasFollowingPage(r)
+	default:
+		return r.first().FirstPage() <= 1 || p.hasPrecedingPage(r.first())
+	}
+}
+
+// hasPrecedingPage reports whether a measurement ends with the page that the station signed directly before pg.
+func (p *planner) hasPrecedingPage(pg *page) bool {
+	number := pg.FirstPage() - 1
+	// Only its number places a reading outside sessions that has neither a total nor a synchronised time.
+	placedByNumber := pg.Code == ocmf2.NoSession && !pg.Begin().Reliable()
+	precedes := func(e *account.Entry) bool {
+		if e.LastPage() != number {
+			return false
+		}
+		return p.inSequence(e.Begin(), pg.Begin()) || (placedByNumber && e.IsSession())
+	}
+	return p.findTransaction(number, precedes) != nil
+}
+
+// hasFollowingPage reports whether the page that the station signed directly after r is among the records or starts a
+// measurement. That page did not continue the run, so no other will.
+func (p *planner) hasFollowingPage(r *run) bool {
+	number := r.last().FirstPage() + 1
+	begin := r.first().Begin()
+	follows := func(e *account.Entry) bool {
+		if e.FirstPage() != number {
+			return false
+		}
+		return e.SameBegin(&r.first().Entry) || (begin.Comparable(e.Begin()) && p.inSequence(begin, e.Begin()))
+	}
+	if next := p.grouping.nextPage(r); next != nil && follows(&next.Entry) {
+		return true
+	}
+	return p.findTransaction(number, follows) != nil
+}
+
+// inSequence reports whether reading b can come after reading a without another session between them.
+func (p *planner) inSequence(a, b account.Point) bool {
+	totalFell := b.Total != 0 && b.Total < a.Total
+	return !totalFell && !p.grouping.rulesOutSameSession(a, b)
+}
+
+// measurementOf returns what to submit for a run: its signed records if possible, and otherwise an extract.
+func (p *planner) measurementOf(r *run) Measurement {
+	records := recordsOf(r.pages)
+	entry := r.entry()
+	if p.version1 {
+		return version1Measurement(records, &entry)
+	}
+	m := Measurement{
+		Records: records,
+		Why:     driverIn(records),
+		Result:  abi.Output{Code: entry.Code, Values: entry.Values[:]},
+		Session: entry.IsSession(),
+	}
+	signed := joinRecords(records, func(r *Record) string {
 		return ocmf2.Signed(r.Payload, p.key.Point().Curve.Raw(r.r, r.s))
 	})
-	switch {
-	case m.Why != "":
-	case len(records) > ocmf2.MaxPages || len(signed) > ocmf2.MaxText:
+	tooLarge := len(records) > ocmf2.MaxPages || len(signed) > ocmf2.MaxText
+	if m.Why == "" && tooLarge {
 		m.Why = fmt.Sprintf("it has %d pages and %d bytes, but the module checks at most %d pages and %d bytes",
-			len(records),
-			len(signed), ocmf2.MaxPages, ocmf2.MaxText)
-	default:
-		m.Text, m.Result.Values[ocmf2.ValueSignatures] = signed, int64(len(records))
+			len(records), len(signed), ocmf2.MaxPages, ocmf2.MaxText)
+	}
+	if m.Why != "" {
+		m.Text = r.result.Extract()
+		m.Sealed = signed
 		return m
 	}
-	m.Text, m.Sealed = r.result.Extract(), signed
+	m.Text = signed
+	m.Result.Values[ocmf2.ValueSignatures] = int64(len(records))
 	return m
+}
+
+func (p *planner) addImport(m Measurement) {
+	entry := account.EntryOf(m.Result)
+	p.planned.Add(&entry)
+	p.batch.Import = append(p.batch.Import, m)
+}
+
+func (p *planner) leaveOut(r *Record, format string, args ...any) {
+	p.batch.Left = append(p.batch.Left, Left{Record: r, Cause: fmt.Sprintf(format, args...)})
+}
+
+// countKnown counts e towards Batch.Known if it is a session.
+func (p *planner) countKnown(e *account.Entry) {
+	if e.IsSession() {
+		p.knownSessions[e] = true
+	}
+}
+
+// recognise reports whether a measurement has the first page of entry and satisfies match, and counts it as known.
+func (p *planner) recognise(entry *account.Entry, match func(*account.Entry) bool) bool {
+	found := p.find(entry.IsFiscal(), entry.FirstPage(), match)
+	if found == nil {
+		return false
+	}
+	p.countKnown(found)
+	return true
+}
+
+// find is like account.Index.Find, for the measurements that are planned or on the ledger.
+func (p *planner) find(fiscal bool, number int64, match func(*account.Entry) bool) *account.Entry {
+	if e := p.planned.Find(fiscal, number, match); e != nil {
+		return e
+	}
+	return p.ledger.index.Find(fiscal, number, match)
+}
+
+func (p *planner) findTransaction(number int64, match func(*account.Entry) bool) *account.Entry {
+	return p.find(false, number, match)
+}
+
+// belongsTo reports whether the page is part of e, an entry that has its page number, rather than from the other side
+// of a counter restart.
+func (p *page) belongsTo(e *account.Entry) bool {
+	if e.Version1 && e.IsRefusedSession() {
+		// Version 1.0.0 stops reading at an error, so at most the begin is known.
+		if e.BegunAt() == 0 || e.BegunAt() == p.BegunAt() {
+			return true
+		}
+		return !p.begins && !e.Begin().RulesOutNext(p.Begin())
+	}
+	if p.hasTotalOutside(e) {
+		return false
+	}
+
+	otherRegister := !p.sharesRegisterWith(e) // then only the times can be compared
+	sameBegin := p.BegunAt() == e.BegunAt() && (otherRegister || p.Import().Begin == e.Import().Begin)
+	sameEnd := p.EndedAt() == e.EndedAt() && (otherRegister || p.Import().End == e.Import().End)
+	switch {
+	case p.begins:
+		endMustMatch := p.ends && !e.Version1 && e.Code != ocmf2.TwoSessions
+		return sameBegin && (sameEnd || !endMustMatch)
+	case e.Version1 && !e.IsSession(): // a filler, which has only a begin reading
+		mayBeLaterPage := e.FirstPage() < p.FirstPage() && !e.Begin().RulesOutNext(p.Begin())
+		return sameBegin || mayBeLaterPage
+	case p.ends || e.FirstPage() == e.LastPage():
+		return sameEnd
+	default:
+		return p.isIntermediateReadingOf(e)
+	}
+}
+
+// sharesRegisterWith reports whether the page and e take their energy from the same register. Version 1.0.0 names no
+// register, and is assumed to have read the running total.
+func (p *page) sharesRegisterWith(e *account.Entry) bool {
+	return p.Import().Code == e.Import().Code || (e.Version1 && p.Total().Begin > 0)
+}
+
+// hasTotalOutside reports whether the running total shows that the page is from before or after the valid session e.
+func (p *page) hasTotalOutside(e *account.Entry) bool {
+	if e.Version1 || !e.IsValid() {
+		return false
+	}
+	own, session := p.Total(), e.Total()
+	if own.Code != session.Code || own.End <= 0 || session.Begin <= 0 {
+		return false
+	}
+	return own.End < session.Begin || own.End > session.End
+}
+
+// isIntermediateReadingOf reports whether the page's time and register are within those of e, where those are usable.
+func (p *page) isIntermediateReadingOf(e *account.Entry) bool {
+	if p.FirstPage() <= e.FirstPage() {
+		return false
+	}
+	timesUsable := e.Values[ocmf2.ValueTimeError] == 0
+	if timesUsable && (p.EndedAt() < e.BegunAt() || p.EndedAt() > e.EndedAt()) {
+		return false
+	}
+	if !p.sharesRegisterWith(e) || e.IsRefusedSession() {
+		return true
+	}
+	return e.Import().Begin <= p.Import().End && p.Import().End <= e.Import().End
 }

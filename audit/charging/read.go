@@ -73,7 +73,8 @@ type Item struct {
 // innermost JSON object, XML element or line around it that has one. Nothing else is taken from the container.
 func Scan(r io.Reader, from Position) iter.Seq2[Item, error] {
 	return func(yield func(Item, error) bool) {
-		text, wide := r, false
+		text := r
+		wide := false
 		if from.Offset == 0 {
 			var err error
 			if text, wide, err = asUTF8(r); err != nil {
@@ -102,7 +103,8 @@ func asUTF8(r io.Reader) (text io.Reader, wide bool, err error) {
 	}
 	head, _ := b.Peek(min(b.Buffered(), 256)) // these bytes are buffered
 	if bytes.HasPrefix(head, []byte("\xff\xfe")) || bytes.HasPrefix(head, []byte("\xfe\xff")) {
-		text, wide = unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Reader(b), true
+		text = unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Reader(b)
+		wide = true
 		head = head[:min(len(head), 4)]
 	} else {
 		text = b
@@ -122,14 +124,14 @@ func Read(file []byte) ([]*Record, error) {
 		return nil, err
 	}
 	var all []*Record
-	var foreign error
+	var formatErr error
 	seen := map[string]*Record{}
 	found := newCollector(Position{}, func(item Item) bool {
 		r := item.Record
 		switch {
 		case errors.Is(item.Err, ErrNoRecord):
-			if foreign == nil {
-				foreign = item.Err
+			if formatErr == nil {
+				formatErr = item.Err
 			}
 		case errors.Is(item.Err, errXMLCutShort):
 			err = item.Err
@@ -138,19 +140,22 @@ func Read(file []byte) ([]*Record, error) {
 		default:
 			id := string(r.hash[:]) + r.signature
 			if first := seen[id]; first == nil {
-				seen[id], all = r, append(all, r)
+				seen[id] = r
+				all = append(all, r)
 			} else if first.Key == nil && first.KeyFault == nil {
-				first.Key, first.KeyFault = r.Key, r.KeyFault
+				first.Key = r.Key
+				first.KeyFault = r.KeyFault
 			}
 		}
 		return err == nil
 	})
-	(&scanner{text: text, err: io.EOF, found: found}).scanStream()
+	s := &scanner{text: text, err: io.EOF, found: found}
+	s.scanStream()
 	switch {
 	case err != nil:
 		return nil, err
-	case len(all) == 0 && foreign != nil:
-		return nil, foreign
+	case len(all) == 0 && formatErr != nil:
+		return nil, formatErr
 	case len(all) == 0:
 		return nil, ErrNoRecord
 	}

@@ -67,10 +67,13 @@ func parse(text string) (r *Record, rest string, err error) {
 // setSignature stores a signature. It converts an unambiguous signature to DER, so that all encodings of a record are
 // equal.
 func (r *Record) setSignature(b []byte) {
-	r.signature, r.r, r.s = string(b), new(big.Int), new(big.Int)
+	r.signature = string(b)
+	r.r = new(big.Int)
+	r.s = new(big.Int)
 	readings := curve.Readings(b)
 	if len(readings) > 0 {
-		r.r, r.s = readings[0].R, readings[0].S
+		r.r = readings[0].R
+		r.s = readings[0].S
 	}
 	if len(readings) == 1 && cmp.Or(curve.ByAlgorithm(r.Algorithm), curve.P256).Fits(b) {
 		r.signature = string(curve.DER(r.r, r.s))
@@ -102,7 +105,10 @@ func (r *Record) signedBy(key *curve.Key) bool {
 		payload := ends.Replace(r.Payload)
 		for _, one := range curve.Readings([]byte(r.signature)) {
 			if hash := sha256.Sum256([]byte(payload)); key.Verify(hash, one.R, one.S) {
-				r.Payload, r.hash, r.r, r.s = payload, hash, one.R, one.S
+				r.Payload = payload
+				r.hash = hash
+				r.r = one.R
+				r.s = one.S
 				return true
 			}
 		}

@@ -13,6 +13,8 @@ const (
 	minEncodedBytes = 32   // shorter words are not decoded
 	maxKeyBytes     = 1024 // limit for a key, before decoding
 	maxWrapWidth    = 132  // longer lines of base64 or hexadecimal are not treated as wrapped
+	minWrappedBytes = 16   // a shorter word does not continue on the next line
+	maxGapBytes     = 256  // limit for looking ahead over white space
 )
 
 var (
@@ -95,7 +97,7 @@ const blanks = " \t\r\n"
 
 // afterBlanks returns the index of the first byte from i on that is not white space. It looks a bounded way ahead.
 func (s *scanner) afterBlanks(i int) int {
-	for end := i + 256; i < end && oneOf(s.at(i), blanks); {
+	for end := i + maxGapBytes; i < end && oneOf(s.at(i), blanks); {
 		i++
 	}
 	return i
@@ -130,18 +132,22 @@ func (s *scanner) scan() {
 		case c == '<' && s.xml && !s.cdata && s.scanMarkup():
 			continue
 		case c == ']' && s.cdata && s.has(0, "]]>"):
-			s.cdata, width = false, 3
+			s.cdata = false
+			width = 3
 		case c == '{':
 			s.found.open(objectScope)
 		case c == '[':
 			s.found.open(arrayScope)
 		case c == '}' || c == ']':
-			if kind := s.found.top().kind; len(s.found.scopes) > s.floor && (kind == objectScope || kind == arrayScope) {
+			kind := s.found.top().kind
+			if len(s.found.scopes) > s.floor && (kind == objectScope || kind == arrayScope) {
 				s.found.close()
 			}
 		}
 		s.skip(width)
-		if (c == '\n' || c == '\r' && s.at(0) != '\n') && width == 1 && s.layer == 0 && !s.continues(last) {
+		endsLine := c == '\n' || (c == '\r' && s.at(0) != '\n')
+		literal := width == 1 && s.layer == 0 // neither escaped nor encoded
+		if endsLine && literal && !s.continues(last) {
 			s.found.endLine(s.position)
 		}
 		if !oneOf(c, blanks) {
@@ -176,7 +182,8 @@ func (s *scanner) scanWord() {
 	s.appendGroups(width)
 	if len(s.word) >= minEncodedBytes {
 		s.scanEncoded(at, s.word, s.keyNamed)
-		s.previous, s.keyNamed = "", false
+		s.previous = ""
+		s.keyNamed = false
 		return
 	}
 	if name := strings.ToLower(string(s.word)); name != "quot" {
@@ -210,26 +217,53 @@ func (s *scanner) appendRun() (n int) {
 // appendGroups continues a word that is written in groups ("30 59 30") or wrapped into lines of equal width.
 func (s *scanner) appendGroups(width int) {
 	grouped := (width == 2 || width == 4 || width == 8) && isHex(s.word)
-	if !grouped && (width < minEncodedBytes || width > maxWrapWidth || !startsEncoded(s.word)) {
+	wrapped := width >= minEncodedBytes && width <= maxWrapWidth && startsEncoded(s.word)
+	if !grouped && !wrapped {
 		return
 	}
-	for n := width; n == width; n = s.appendRun() {
-		gap, lines := 0, 0
-		c, w := s.char(0)
-		for ; gap < 256 && (oneOf(c, blanks) || grouped && c == ':'); c, w = s.char(gap) {
-			if gap += w; c == '\n' {
-				lines++
-			}
-		}
-		run := 0
-		for i := gap; run <= width && isWordByte(c) && (!grouped || isHexByte(c)); c, w = s.char(i) {
-			run, i = run+1, i+w
-		}
+	for {
+		gap, lineEnds := s.peekGap(grouped)
+		length, after := s.peekGroup(gap, width, grouped)
+		isGroup := length > 0 && length <= width && !isWordByte(after) && after != '|'
 		// Short numbers at the end of a log line must not join the next line.
-		if run == 0 || run > width || isWordByte(c) || c == '|' || lines > 1 || lines > 0 && len(s.word) < 16 {
+		adjoins := lineEnds == 0 || (lineEnds == 1 && len(s.word) >= minWrappedBytes)
+		if !isGroup || !adjoins {
 			return
 		}
 		s.skip(gap)
+		appended := s.appendRun()
+		if appended != width { // only the last group is shorter
+			return
+		}
+	}
+}
+
+// peekGap returns the size in bytes of the white space ahead, and its number of line ends. If colons is set, colons
+// count as white space.
+func (s *scanner) peekGap(colons bool) (size, lineEnds int) {
+	for {
+		c, width := s.char(size)
+		separates := oneOf(c, blanks) || (colons && c == ':')
+		if !separates || size >= maxGapBytes {
+			return size, lineEnds
+		}
+		size += width
+		if c == '\n' {
+			lineEnds++
+		}
+	}
+}
+
+// peekGroup counts the base64 characters, or with hexOnly the hexadecimal digits, that start offset bytes ahead. It
+// stops at one more than limit, and also returns the character after those that it counted.
+func (s *scanner) peekGroup(offset, limit int, hexOnly bool) (length, after int) {
+	for {
+		c, width := s.char(offset)
+		if length > limit || !isWordByte(c) || (hexOnly && !isHexByte(c)) {
+			return length, c
+		}
+		length++
+		offset += width
 	}
 }
 
@@ -279,18 +313,22 @@ func (s *scanner) scanRecord(at Position) {
 		}
 		r, _, err = parse(unescape(text))
 	}
-	switch {
-	case err == nil:
+	if err == nil {
 		s.skip(n)
 		s.found.add(at, r, nil)
-	case !s.xml || s.layer > 0 || !s.found.unfinished || len(s.found.scopes) == 1: // otherwise scanStream reports it
+		return
+	}
+	inTruncatedXML := s.xml && s.layer == 0 && s.found.unfinished && len(s.found.scopes) > 1
+	if !inTruncatedXML { // scanStream reports that fault
 		s.found.add(at, nil, err)
 	}
 }
 
 // recordLength returns the length of the payload and the signature section.
 func (s *scanner) recordLength() (int, error) {
-	signature, depth, last := false, 0, 0
+	signature := false // the signature section has begun
+	depth := 0         // of braces in that section
+	last := 0          // the last byte that is not white space
 	for i := range maxValueBytes {
 		c := s.at(i)
 		switch {
@@ -303,7 +341,8 @@ func (s *scanner) recordLength() (int, error) {
 		case c == '{' && signature:
 			depth++
 		case c == '}' && signature:
-			if depth--; depth <= 0 {
+			depth--
+			if depth <= 0 {
 				return i + 1, nil
 			}
 		}

@@ -84,7 +84,8 @@ func (c *collector) open(kind scopeKind) {
 	}
 	if kind == valueScope {
 		c.values++
-		c.value, c.before = c.values, c.count
+		c.value = c.values
+		c.before = c.count
 	}
 	c.scopes = append(c.scopes, scope{kind: kind, first: c.count})
 }
@@ -119,18 +120,19 @@ func (c *collector) assign(s scope, items []Item) {
 	if s.empty() {
 		return
 	}
-	for _, item := range items[min(max(s.first-(c.count-len(c.pending)), 0), len(items)):] {
+	released := c.count - len(c.pending)
+	firstInScope := max(s.first-released, 0) // an index into c.pending
+	for _, item := range items[min(firstInScope, len(items)):] {
 		if r := item.Record; r != nil && r.Key == nil && r.KeyFault == nil {
-			r.Key, r.KeyFault = s.key, s.fault
+			r.Key = s.key
+			r.KeyFault = s.fault
 		}
 	}
 }
 
 // add queues a record or a fault. Consecutive signs of one foreign format count once.
 func (c *collector) add(at Position, r *Record, err error) {
-	var this, last *FormatError
-	if n := len(c.pending); n > 0 && (c.value == 0 || c.count > c.before) &&
-		errors.As(err, &this) && errors.As(c.pending[n-1].Err, &last) && *this == *last {
+	if c.repeatsFormatError(err) {
 		return
 	}
 	c.count++
@@ -148,25 +150,39 @@ func (c *collector) add(at Position, r *Record, err error) {
 	}
 }
 
-// release yields the n oldest items with the keys known so far. The given position becomes the last item's Resume.
+// repeatsFormatError reports whether err names the same foreign format as the last pending item. The first item of a
+// <value> element repeats nothing.
+func (c *collector) repeatsFormatError(err error) bool {
+	firstOfValue := c.value != 0 && c.count <= c.before
+	if len(c.pending) == 0 || firstOfValue {
+		return false
+	}
+	var this, last *FormatError
+	return errors.As(err, &this) && errors.As(c.pending[len(c.pending)-1].Err, &last) && *this == *last
+}
+
+// release yields the n oldest items with the keys known so far. The last item gets next as its Resume.
 func (c *collector) release(n int, next Position) {
 	for _, s := range slices.Backward(c.scopes) {
 		c.assign(s, c.pending[:n])
 	}
 	for i, item := range c.pending[:n] {
-		item.Resume, item.Unfinished = c.resume, c.unfinished
+		item.Resume = c.resume
+		item.Unfinished = c.unfinished
 		if i == n-1 {
 			item.Resume = next
 		}
 		if item.Record != nil {
 			c.bytes -= len(item.Record.Payload)
 		}
-		c.stopped = c.stopped || !c.yield(item)
+		if !c.stopped {
+			c.stopped = !c.yield(item)
+		}
 	}
 	c.pending = slices.Delete(c.pending, 0, n)
 }
 
-// endLine closes all scopes and yields their items. The next line begins at the given position.
+// endLine closes all scopes and yields their items. The following line begins at next.
 func (c *collector) endLine(next Position) {
 	c.closeTo(1)
 	if c.unfinished {
@@ -176,7 +192,8 @@ func (c *collector) endLine(next Position) {
 		c.loose.add(keySlot{key: c.top().key})
 	}
 	c.release(len(c.pending), next)
-	c.scopes[0], c.resume = scope{first: c.count}, next
+	c.scopes[0] = scope{first: c.count}
+	c.resume = next
 }
 
 // parseKey is ParseKey with a cache, because a log repeats the same keys.

@@ -65,14 +65,14 @@ func (r *Record) Station() Station {
 // have every page from begin to end, and all other records.
 func Sessions(records []*Record) (list []*Session, alone []*Record) {
 	pages, alone := pagesOf(records)
-	runs, _ := group(pages, new(account.SessionStarts))
-	for _, r := range runs {
-		if !r.whole() {
-			alone = append(alone, r.records()...)
+	for _, r := range groupPages(pages, new(account.SessionStarts)).runs {
+		if !r.isWhole() {
+			alone = append(alone, recordsOf(r.pages)...)
 			continue
 		}
-		s := &Session{Records: r.records()}
-		s.Result = oldMeasurement(s.Records, &r.result).Result
+		s := &Session{Records: recordsOf(r.pages)}
+		correct := r.entry()
+		s.Result = version1Measurement(s.Records, &correct).Result
 		s.Result.Values[ocmf.ValueSignatures] = 0
 		list = append(list, s)
 	}

@@ -102,7 +102,7 @@ func (r *Report) add(records []*Record) {
 	for _, record := range unnumbered {
 		r.Alone = append(r.Alone, record.Place+": "+Refusal(ocmf2.MalformedRecord))
 	}
-	runs, _ := group(pages, new(account.SessionStarts))
+	runs := groupPages(pages, new(account.SessionStarts)).runs
 	var sessions []*run
 	var latest account.Entry // the most recent session
 	for i, one := range runs {
@@ -111,27 +111,36 @@ func (r *Report) add(records []*Record) {
 		switch {
 		case own.Repeats(&latest):
 			r.Other = append(r.Other, where+"it repeats session "+latest.Pages())
-		case one.whole():
-			sessions, latest = append(sessions, one), own
+		case one.isWhole():
+			sessions = append(sessions, one)
+			latest = own
 		case own.Code == ocmf2.NoSession && (own.IsFiscal() || latest.LastPage()+1 == own.FirstPage()):
 			r.Other = append(r.Other, where+"a reading outside any session")
 		default:
-			text := where + "no session has both its start and its end in these records"
-			if i+1 < len(runs) && !runs[i+1].first().begins && !runs[i+1].first().IsFiscal() && !one.last().ends {
-				if next := runs[i+1].first().FirstPage(); next > own.LastPage()+1 {
-					text += fmt.Sprintf("; the pages between T%d and T%d are missing", own.LastPage(), next)
-				}
-			}
-			if own.Code == ocmf2.MeterError {
-				text += "; " + Refusal(own.Code)
-			}
-			r.Alone = append(r.Alone, text)
+			r.Alone = append(r.Alone, where+describeIncomplete(one, runs[i+1:]))
 		}
 	}
 	slices.SortStableFunc(sessions, func(a, b *run) int { return cmp.Compare(a.first().index, b.first().index) })
 	for _, s := range sessions {
 		r.Sessions = append(r.Sessions, s.energy())
 	}
+}
+
+// describeIncomplete explains why r is not a session. The runs in later have the same or higher page numbers.
+func describeIncomplete(r *run, later []*run) string {
+	entry := r.entry()
+	text := "no session has both its start and its end in these records"
+	if len(later) > 0 && !r.last().ends {
+		next := later[0].first()
+		mayContinue := !next.begins && !next.IsFiscal()
+		if mayContinue && next.FirstPage() > entry.LastPage()+1 {
+			text += fmt.Sprintf("; the pages between T%d and T%d are missing", entry.LastPage(), next.FirstPage())
+		}
+	}
+	if entry.Code == ocmf2.MeterError {
+		text += "; " + Refusal(entry.Code)
+	}
+	return text
 }
 
 const (
@@ -145,24 +154,33 @@ const (
 // unless the given key verifies another record of the station that it names.
 func checkAll(records []*Record, key *Key) []Checked {
 	var list []Checked
-	own := map[Station]bool{}
+	verifiedStations := map[Station]bool{}
 	for _, r := range records {
 		c := check(r, key)
-		if list = append(list, c); c.Verdict == receipt.Verified {
-			own[c.Station] = true
+		list = append(list, c)
+		if c.Verdict == receipt.Verified {
+			verifiedStations[c.Station] = true
 		}
+	}
+	if key == nil {
+		return list
 	}
 	for i := range list {
 		c := &list[i]
-		if key != nil && c.Verdict != receipt.Verified && c.Key != nil && !own[c.Station] && !key.same(c.Key) &&
-			check(c.Record, nil).Verdict == receipt.Verified {
-			c.OtherStation, c.Remedy = true, ""
-			if c.Verdict == receipt.Refuted { // otherwise Why names the two curves
-				c.Why = "this station's key did not sign it"
-			}
-			c.Why += fmt.Sprintf("; it names %s, and is signed with the key that came with it, which may belong to a forger",
-				c.Station)
+		if verifiedStations[c.Station] {
+			continue
 		}
+		cameWithOtherKey := c.Key != nil && !key.same(c.Key)
+		if !cameWithOtherKey || check(c.Record, nil).Verdict != receipt.Verified {
+			continue
+		}
+		c.OtherStation = true
+		c.Remedy = ""
+		if c.Verdict == receipt.Refuted { // otherwise Why names the two curves
+			c.Why = "this station's key did not sign it"
+		}
+		c.Why += fmt.Sprintf(
+			"; it names %s, and is signed with the key that came with it, which may belong to a forger", c.Station)
 	}
 	return list
 }
@@ -175,21 +193,25 @@ func (c *Checked) headline() string {
 	return words[c.Verdict]
 }
 
+// check returns the verdict on r under key or, if key is nil, under the key that came with r.
 func check(r *Record, key *Key) Checked {
 	c := Checked{Record: r, Place: r.Place, Page: r.member("PG"), Station: r.Station(), KeyFrom: "caller"}
 	unknown := func(remedy, format string, args ...any) Checked {
-		c.Why, c.Remedy = fmt.Sprintf(format, args...), remedy
+		c.Why = fmt.Sprintf(format, args...)
+		c.Remedy = remedy
 		return c
 	}
-	fault := error(nil)
+	var keyErr error
 	if key == nil {
-		key, fault, c.KeyFrom = r.Key, r.KeyFault, "file"
+		key = r.Key
+		keyErr = r.KeyFault
+		c.KeyFrom = "file"
 	}
 	c.key = key
 	named := curve.ByAlgorithm(r.Algorithm)
 	switch {
-	case fault != nil:
-		return unknown(keyRemedy, "%v", fault)
+	case keyErr != nil:
+		return unknown(keyRemedy, "%v", keyErr)
 	case named == nil:
 		return unknown(curveRemedy, "it is signed with the algorithm %s, which OCMF does not define", r.Algorithm)
 	case key == nil:
@@ -198,18 +220,21 @@ func check(r *Record, key *Key) Checked {
 	case key.Point() == nil:
 		return unknown(curveRemedy, "its key uses the curve %s, which OCMF does not define", key.Curve)
 	case r.Algorithm != "" && named != key.Point().Curve:
-		return unknown(keyRemedy, "it is signed with the curve %s, but its key uses the curve %s", named.Name, key.Curve)
+		return unknown(keyRemedy, "it is signed with the curve %s, but its key uses the curve %s",
+			named.Name, key.Curve)
 	}
 	if !r.signedBy(key.Point()) {
 		if !key.Point().Curve.Fits([]byte(r.signature)) {
-			return unknown("copy the record again; if that does not help, "+curveRemedy, "its signature cannot be checked: "+
-				"it is neither DER nor raw r and s for the curve %s", key.Curve)
+			return unknown("copy the record again; if that does not help, "+curveRemedy,
+				"its signature cannot be checked: it is neither DER nor raw r and s for the curve %s", key.Curve)
 		}
-		c.Verdict, c.Why = receipt.Refuted, "the holder of this key did not sign this: the record was changed, or the "+
-			"key belongs to another station"
+		c.Verdict = receipt.Refuted
+		c.Why = "the holder of this key did not sign this: the record was changed, " +
+			"or the key belongs to another station"
 		return c
 	}
-	c.Verdict, c.Why = receipt.Verified, "the holder of the key signed exactly this"
+	c.Verdict = receipt.Verified
+	c.Why = "the holder of the key signed exactly this"
 	c.Warning = key.Point().Curve.Warning()
 	if c.KeyFrom == "file" {
 		c.Why += "; the key came with the record, so compare it with the one on the station's label"
@@ -222,46 +247,53 @@ func (r *run) energy() Energy {
 	own := r.entry()
 	v := &own.Values
 	e := Energy{Station: r.first().record.Station(), Pages: own.Pages(), values: *v,
-		Register: r.identifier(ocmf2.ValueRegister)}
+		Register: r.identifier(own.Import().Code)}
 	for _, p := range r.pages {
-		e.NamesBy = cmp.Or(e.NamesBy, p.record.Names())
+		if e.NamesBy == "" {
+			e.NamesBy = p.record.Names()
+		}
 	}
 	if n := v[ocmf2.ValueAssignmentError]; n != 0 {
 		e.Remarks = append(e.Remarks, "the station reports "+ocmf2.AssignmentErrors[n-1]+
 			" for the driver's identification: the session may be assigned to the wrong person")
 	}
 	if v[ocmf2.ValueTimeError] != 0 {
-		e.Remarks = append(e.Remarks, "a time is marked as unusable, is unreadable or runs backwards: do not bill by time")
+		e.Remarks = append(e.Remarks,
+			"a time is marked as unusable, is unreadable or runs backwards: do not bill by time")
 	}
 	if own.Code != ocmf2.Valid {
 		e.Refused = Refusal(own.Code)
 		return e
 	}
-	wh := func(at int) string { return approval.Decimal(v[at], -3) }
-	e.WattHour, e.Begin, e.End = wh(ocmf2.ValueEnergy), wh(ocmf2.ValueRegisterBegin), wh(ocmf2.ValueRegisterEnd)
-	register := ocmf2.Register(v[ocmf2.ValueRegister])
-	e.PerSession, e.Compensated = register.PerSession(), register.Compensated()
-	if v[ocmf2.ValueExportRegister] != 0 {
-		e.ExportWattHour, e.ExportRegister = wh(ocmf2.ValueExportEnergy), r.identifier(ocmf2.ValueExportRegister)
+	wh := func(mWh int64) string { return approval.Decimal(mWh, -3) }
+	register := own.Import()
+	e.WattHour = wh(own.ImportEnergy())
+	e.Begin = wh(register.Begin)
+	e.End = wh(register.End)
+	e.PerSession = register.Code.PerSession()
+	e.Compensated = register.Code.Compensated()
+	if own.Export().Present() {
+		e.ExportWattHour = wh(own.ExportEnergy())
+		e.ExportRegister = r.identifier(own.Export().Code)
 	}
-	unix := func(at int) string { return time.Unix(v[at], 0).UTC().Format(time.RFC3339) }
-	clock := func(at int) string {
+	describeClock := func(state int64) string {
 		switch {
 		case v[ocmf2.ValueTimeError] != 0:
 			return "the session's times are not usable"
-		case v[at] == 0:
+		case state == 0:
 			return Clock("")
 		}
-		return Clock(" " + ocmf2.ClockStates[v[at]-1:v[at]])
+		return Clock(" " + ocmf2.ClockStates[state-1:state])
 	}
-	e.BegunAt, e.EndedAt = unix(ocmf2.ValueBegunAt), unix(ocmf2.ValueEndedAt)
-	e.BegunClock, e.EndedClock = clock(ocmf2.ValueBegunClock), clock(ocmf2.ValueEndedClock)
+	e.BegunAt = time.Unix(own.BegunAt(), 0).UTC().Format(time.RFC3339)
+	e.EndedAt = time.Unix(own.EndedAt(), 0).UTC().Format(time.RFC3339)
+	e.BegunClock = describeClock(v[ocmf2.ValueBegunClock])
+	e.EndedClock = describeClock(v[ocmf2.ValueEndedClock])
 	return e
 }
 
-// identifier returns the code of the register in a value as the station writes it, or "".
-func (r *run) identifier(value int) string {
-	code := ocmf2.Register(r.result.Values[value])
+// identifier returns a register's code as the station writes it, or "".
+func (r *run) identifier(code ocmf2.Register) string {
 	for _, reading := range ocmf.Readings(r.first().record.Payload) {
 		if code != ocmf2.None && ocmf2.RegisterOf(reading.Identifier) == code {
 			return reading.Identifier

@@ -10,86 +10,110 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
+	"github.com/lacre-metrology/lacre/audit/internal/station/account"
 )
 
-// oldMeasurement returns the measurement of records for version 1.0.0 of the module. That version reads two records
-// and their first energy register. If this would give a wrong result, the module gets an extract of the correct
-// result instead.
-func oldMeasurement(records []*Record, right *ocmf2.Result) Measurement {
-	v, own := &right.Values, entryOf(right)
-	m := Measurement{Records: records, Session: own.IsSession(), Why: driverIn(records)}
+// Values of the fields TX and ST of a reading.
+const (
+	readingBegin    = "B"
+	readingCharging = "C"
+	readingEnd      = "E"
+
+	statusGood  = "G"
+	statusError = "X"
+)
+
+// version1Measurement returns the measurement of records for version 1.0.0 of the module. That version reads two
+// records and their first energy register. If this would not give the result correct, which is that of version 2, the
+// module gets an extract instead.
+func version1Measurement(records []*Record, correct *account.Entry) Measurement {
+	m := Measurement{Records: records, Session: correct.IsSession(), Why: driverIn(records)}
 	if m.Why == "" && m.Session {
-		ends := slices.Compact([]*Record{records[0], records[len(records)-1]})
-		text := joined(ends, (*Record).text)
-		result := measure(joined(ends, func(r *Record) string { return ocmf.Extract(r.Payload) }))
-		from := ocmf.ValueEnergy
-		if right.Code != ocmf2.Valid {
-			from = ocmf.ValueFirstPage
-		}
-		if len(text) <= ocmf.MaxText && result.Code == right.Code &&
-			result.Values[ocmf.ValueBegunAt] == v[ocmf2.ValueBegunAt] &&
-			slices.Equal(result.Values[from:ocmf.ValueSignatures], v[from:ocmf2.ValueSignatures]) {
-			m.Text, m.Result = text, result
-			m.Result.Values[ocmf.ValueSignatures] = int64(len(ends))
+		firstAndLast := slices.Compact([]*Record{records[0], records[len(records)-1]})
+		signed := joinRecords(firstAndLast, (*Record).text)
+		unsigned := joinRecords(firstAndLast, func(r *Record) string { return ocmf.Extract(r.Payload) })
+		result := measure(unsigned)
+		if len(signed) <= ocmf.MaxText && version1Agrees(result, correct) {
+			m.Text = signed
+			m.Result = result
+			m.Result.Values[ocmf.ValueSignatures] = int64(len(firstAndLast))
 			return m
 		}
-		if right.Code == ocmf2.Valid {
+		if correct.IsValid() {
 			m.Why = "module ocmf 1.0.0 would misread it; version 2.0.0 reads it correctly"
 		}
 	}
 	if m.Why != "" {
-		m.Sealed = joined(records, (*Record).text)
+		m.Sealed = joinRecords(records, (*Record).text)
 	}
-	if m.Text = filler(own.FirstPage(), own.LastPage(), v); m.Session {
-		m.Text = oldExtract(right)
+	if m.Session {
+		m.Text = sessionExtract(correct)
+	} else {
+		m.Text = fillerExtract(correct.FirstPage(), correct.LastPage(), correct)
 	}
 	m.Result = measure(m.Text)
 	return m
 }
 
-// oldExtract returns an extract for which version 1.0.0 gives the correct result or, failing that, its closest refusal
-// code.
-func oldExtract(right *ocmf2.Result) string {
-	v := &right.Values
-	number, status := wattHours(v[ocmf2.ValueRegisterEnd]), "G"
-	switch {
-	case right.Code == ocmf2.MeterError:
-		status = "X"
-	case right.Code == ocmf2.Valid:
-	case right.Code != ocmf2.RegisterBackwards || v[ocmf2.ValueRegisterEnd] >= v[ocmf2.ValueRegisterBegin]:
-		number = "null"
+// version1Agrees reports whether a result of version 1.0.0 matches the correct one. Of a refusal, only the code, the
+// time of the begin and the pages must match.
+func version1Agrees(result abi.Output, correct *account.Entry) bool {
+	if result.Code != correct.Code {
+		return false
 	}
-	return oldPages(v[ocmf2.ValueFirstPage], v[ocmf2.ValueLastPage], v,
-		oldReading("E", v[ocmf2.ValueEndedAt], number, status))
+	if correct.IsValid() {
+		return slices.Equal(result.Values[:ocmf.ValueSignatures], correct.Values[:ocmf2.ValueSignatures])
+	}
+	return result.Values[ocmf.ValueBegunAt] == correct.BegunAt() &&
+		result.Values[ocmf.ValueFirstPage] == correct.FirstPage() &&
+		result.Values[ocmf.ValueLastPage] == correct.LastPage()
 }
 
-// filler returns an extract that only accounts for pages. Version 1.0.0 refuses it as INCOMPLETE.
-func filler(first, last int64, v *[ocmf2.ValueCount]int64) string {
-	return oldPages(first, last, v, oldReading("C", v[ocmf2.ValueBegunAt], wattHours(v[ocmf2.ValueRegisterBegin]), "G"))
+// sessionExtract returns an extract for which version 1.0.0 gives the correct result or, failing that, its closest
+// refusal code.
+func sessionExtract(correct *account.Entry) string {
+	register := correct.Import()
+	value := wattHours(register.End)
+	status := statusGood
+	visiblyBackwards := correct.Code == ocmf2.RegisterBackwards && register.End < register.Begin
+	if correct.Code == ocmf2.MeterError {
+		status = statusError
+	} else if !correct.IsValid() && !visiblyBackwards {
+		value = "null" // the two readings do not show the fault, so an unreadable value causes the refusal
+	}
+	end := readingJSON(readingEnd, correct.EndedAt(), value, status)
+	return version1Extract(correct.FirstPage(), correct.LastPage(), correct, end)
 }
 
-// oldPages returns an extract with the begin in v on the first page, and another reading on the last.
-func oldPages(first, last int64, v *[ocmf2.ValueCount]int64, end string) string {
+// fillerExtract returns an extract that only accounts for pages, and repeats the begin reading of e. Version 1.0.0
+// refuses it as INCOMPLETE.
+func fillerExtract(firstPage, lastPage int64, e *account.Entry) string {
+	repeated := readingJSON(readingCharging, e.BegunAt(), wattHours(e.Import().Begin), statusGood)
+	return version1Extract(firstPage, lastPage, e, repeated)
+}
+
+// version1Extract returns an extract with the begin reading of e on firstPage, and lastReading on lastPage.
+func version1Extract(firstPage, lastPage int64, e *account.Entry, lastReading string) string {
 	payload := func(page int64, readings ...string) string {
 		return ocmf.Extract(fmt.Sprintf(`{"PG":"T%d","RD":[%s]}`, page, strings.Join(readings, ",")))
 	}
-	begin := oldReading("B", v[ocmf2.ValueBegunAt], wattHours(v[ocmf2.ValueRegisterBegin]), "G")
-	if first == last {
-		return payload(first, begin, end)
+	begin := readingJSON(readingBegin, e.BegunAt(), wattHours(e.Import().Begin), statusGood)
+	if firstPage == lastPage {
+		return payload(firstPage, begin, lastReading)
 	}
-	return payload(first, begin) + payload(last, end)
+	return payload(firstPage, begin) + payload(lastPage, lastReading)
 }
 
-func oldReading(reason string, at int64, number, status string) string {
+func readingJSON(reason string, atUnix int64, value, status string) string {
+	at := time.Unix(atUnix, 0).UTC().Format("2006-01-02T15:04:05,000-0700")
 	//nolint:gocritic // JSON is not quoted as Go is.
-	return fmt.Sprintf(`{"TM":"%s","TX":"%s","RV":%s,"RU":"Wh","EF":"","ST":"%s"}`,
-		strings.Replace(time.Unix(at, 0).UTC().Format("2006-01-02T15:04:05.000-0700"), ".", ",", 1), reason, number, status)
+	return fmt.Sprintf(`{"TM":"%s","TX":"%s","RV":%s,"RU":"Wh","EF":"","ST":"%s"}`, at, reason, value, status)
 }
 
 func wattHours(mWh int64) string { return fmt.Sprintf("%d.%03d", mWh/1000, mWh%1000) }
 
-// joined returns the texts of records, one to a line.
-func joined(records []*Record, text func(*Record) string) string {
+// joinRecords returns the texts of records, one to a line.
+func joinRecords(records []*Record, text func(*Record) string) string {
 	var b strings.Builder
 	for _, r := range records {
 		b.WriteString(text(r) + "\n")

@@ -17,7 +17,8 @@ var start = time.Date(2026, time.March, 1, 12, 0, 0, 0, time.UTC).Unix()
 func row(page, at, state int64) Row {
 	e := Entry{Code: ocmf2.Valid}
 	v := &e.Values
-	v[ocmf2.ValueFirstPage], v[ocmf2.ValueLastPage], v[ocmf2.ValueEnergy] = page, page, 1000
+	v[ocmf2.ValueFirstPage], v[ocmf2.ValueLastPage] = page, page
+	v[ocmf2.ValueEnergy] = 1000
 	v[ocmf2.ValueBegunAt], v[ocmf2.ValueEndedAt] = at-3600, at
 	v[ocmf2.ValueBegunClock], v[ocmf2.ValueEndedClock] = state, state
 	return Row{Entry: e}
