@@ -2,11 +2,17 @@ package state
 
 // This file decides which notified body is responsible for a meter, a module or a table (rule S13).
 //
-// No step visits all subjects. A subject without an Assignment belongs to the heir, so the upgrade writes nothing and a
-// network with one body stores nothing for a meter. A transfer of everything appends one Handover.
+// An Assignment names the body that was made responsible for one subject. The network's only Oversight has what
+// concerns many subjects, so that no step has to visit them all:
+//   - The heir is the body that was the only one when the network reached record version 6. It is "" if there were
+//     several. A subject without an Assignment counts as assigned to the heir, so the upgrade writes nothing, and a
+//     network with one body stores nothing for a meter.
+//   - A Handover transfers everything that one body has at that point of the log to another.
+//
+// The responsible body is thus the assigned one, followed through all later handovers. A table that does not exist yet
+// is reserved for the body that first names it in a meter's parameters.
 
 import (
-	"cmp"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -29,7 +35,8 @@ func (c *Config) assignsBodies() bool {
 // subject. That body may have left the network. The result is empty before record version 6, for an earlier subject
 // that was neither claimed nor assigned, and for a subject that neither exists nor is reserved.
 //
-// Outside ResidentRanges, it reads a meter's entry and PrefixAssignment+subject, or a table's under PrefixReserved.
+// A view that has only [ResidentRanges] is not enough. It also needs the key PrefixAssignment+subject and, for a meter,
+// the meter's entry or, for a table, its reservation under [PrefixReserved].
 func ResponsibleBody(view View, subject string) (string, error) {
 	r := newReader(view)
 	config, err := r.loadConfig()
@@ -39,34 +46,43 @@ func ResponsibleBody(view View, subject string) (string, error) {
 	return r.responsible(config, subject)
 }
 
-// single reports whether a subject is that of a meter, a module or a table.
-func single(subject string) bool {
+// isSingleSubject reports whether subject is one meter, module or table, rather than a group of them.
+func isSingleSubject(subject string) bool {
 	return assignable(subject) && subject != record.SubjectUnassigned &&
 		!strings.HasPrefix(subject, record.SubjectBody(""))
 }
 
+// responsible implements ResponsibleBody.
 func (r *reader) responsible(config *Config, subject string) (string, error) {
-	if !config.assignsBodies() || !single(subject) {
+	if !config.assignsBodies() || !isSingleSubject(subject) {
 		return "", nil
 	}
-	all, err := r.oversight(config)
+	oversight, err := r.oversight(config)
 	if err != nil {
 		return "", err
 	}
-	a, err := r.assignment(all, subject)
+	a, err := r.assignment(oversight, subject)
 	if err != nil || a == nil {
 		return "", err
 	}
-	return successorOf(all, a.GetNotifiedBody(), a.GetIndex()), nil
+	return successorOf(oversight, a.GetNotifiedBody(), a.GetIndex()), nil
 }
 
 // assignment returns who was made responsible for a subject, or nil if the subject neither exists nor is reserved.
-func (r *reader) assignment(all *statev1.Oversight, subject string) (*statev1.Assignment, error) {
-	if a, err := message[statev1.Assignment](r, PrefixAssignment+subject); err != nil || a != nil {
-		return a, err
+func (r *reader) assignment(oversight *statev1.Oversight, subject string) (*statev1.Assignment, error) {
+	stored, err := message[statev1.Assignment](r, PrefixAssignment+subject)
+	if err != nil {
+		return nil, err
 	}
-	if last, err := r.lastStatement(subject); err != nil || last != nil {
-		return &statev1.Assignment{NotifiedBody: all.GetHeir()}, err
+	if stored != nil {
+		return stored, nil
+	}
+	last, err := r.lastStatement(subject)
+	if err != nil {
+		return nil, err
+	}
+	if last != nil { // the subject exists
+		return &statev1.Assignment{NotifiedBody: oversight.GetHeir()}, nil
 	}
 	if table, ok := strings.CutPrefix(subject, record.SubjectTable("")); ok {
 		return message[statev1.Assignment](r, PrefixReserved+table)
@@ -74,9 +90,9 @@ func (r *reader) assignment(all *statev1.Oversight, subject string) (*statev1.As
 	return nil, nil
 }
 
-// successorOf returns the body that now has what another body had at an index of the log.
-func successorOf(all *statev1.Oversight, body string, index uint64) string {
-	for _, h := range all.GetHandovers() {
+// successorOf returns the body that now has what body had at index in the log. Index 0 precedes all handovers.
+func successorOf(oversight *statev1.Oversight, body string, index uint64) string {
+	for _, h := range oversight.GetHandovers() {
 		if h.GetIndex() > index && h.GetFrom() == body {
 			body = h.GetTo()
 		}
@@ -84,14 +100,23 @@ func successorOf(all *statev1.Oversight, body string, index uint64) string {
 	return body
 }
 
-// oversight returns the decisions that concern many subjects. The block that raises the record version follows the old
-// rules and cannot store the heir. The next configuration does, so without a stored value, config raised the version.
+// oversight returns the network's Oversight, which the caller must not modify. config is the configuration in force.
 func (r *reader) oversight(config *Config) (*statev1.Oversight, error) {
-	if all, err := message[statev1.Oversight](r, keyOversight); err != nil || all != nil {
-		return all, err
+	stored, err := message[statev1.Oversight](r, keyOversight)
+	if err != nil {
+		return nil, err
 	}
-	return &statev1.Oversight{Since: config.Message.GetHeader().GetSequence(),
-		Heir: cmp.Or(soleBody(config.Message), soleBody(config.Previous))}, nil
+	if stored != nil {
+		return stored, nil
+	}
+	// The block that raises the record version follows the old rules, so it cannot store an Oversight. carryOversight
+	// stores one at the latest with the next configuration. As there is none, config is still the first configuration
+	// of the new version, and the heir follows from it.
+	heir := soleBody(config.Message)
+	if heir == "" {
+		heir = soleBody(config.Previous) // config may have added bodies as it raised the version
+	}
+	return &statev1.Oversight{Since: config.Message.GetHeader().GetSequence(), Heir: heir}, nil
 }
 
 // soleBody returns the id of a configuration's notified body, or "" if it has several.
@@ -102,90 +127,133 @@ func soleBody(m *recordv1.NetworkConfig) string {
 	return ""
 }
 
-// carryOversight stores the heir before a configuration replaces the one in force. If the only body is replaced by
+// carryOversight stores the heir before next replaces the configuration in force. If the only body is replaced by
 // another, the new one takes over.
 func (b *Block) carryOversight(next *recordv1.NetworkConfig, ref *statev1.StatementRef) error {
 	if !b.config.assignsBodies() {
 		return nil
 	}
-	if from, to := soleBody(b.config.Message), soleBody(next); from != "" && to != "" && from != to {
+	from := soleBody(b.config.Message)
+	to := soleBody(next)
+	replacesSoleBody := from != "" && to != "" && from != to
+	if replacesSoleBody {
 		return b.handOver(from, to, ref)
 	}
-	all, err := b.oversight(b.config)
-	if err == nil {
-		b.putMessage(keyOversight, all)
+	oversight, err := b.oversight(b.config)
+	if err != nil {
+		return err
 	}
-	return err
+	b.putMessage(keyOversight, oversight)
+	return nil
 }
 
 // maxHandovers bounds the transfers of everything, which every follower keeps in memory.
 const maxHandovers = 1024
 
+// handOver transfers all subjects of one body to another. An empty from stands for the subjects without a body.
 func (b *Block) handOver(from, to string, ref *statev1.StatementRef) error {
-	all, err := b.oversight(b.config)
+	oversight, err := b.oversight(b.config)
 	if err != nil {
 		return err
 	}
-	if len(all.GetHandovers()) >= maxHandovers {
-		return invalid("all of a body's subjects were transferred %d times, which is the limit; transfer single subjects",
-			maxHandovers)
+	if len(oversight.GetHandovers()) >= maxHandovers {
+		return invalid("all of a body's subjects were transferred %d times, which is the limit; "+
+			"transfer single subjects", maxHandovers)
 	}
-	all = proto.CloneOf(all)
-	all.Handovers = append(all.Handovers, &statev1.Handover{From: from, To: to, Index: ref.GetIndex()})
-	b.putMessage(keyOversight, all)
+	oversight = proto.CloneOf(oversight)
+	oversight.Handovers = append(oversight.Handovers, &statev1.Handover{From: from, To: to, Index: ref.GetIndex()})
+	b.putMessage(keyOversight, oversight)
 	return nil
 }
 
 // deciders returns who must sign a decision about a subject: the responsible body, or any body if there is none.
 func (r *reader) deciders(config *Config, subject string) ([]signers, error) {
 	id, err := r.responsible(config, subject)
-	if err != nil || id == "" || id == soleBody(config.Message) {
-		return []signers{notifiedBodies(config)}, err
+	if err != nil {
+		return nil, err
+	}
+	if id == "" || id == soleBody(config.Message) {
+		return []signers{notifiedBodies(config)}, nil
 	}
 	body := config.NotifiedBody(id)
 	if body == nil {
-		return nil, reason.New(reason.NotAuthorised, "notified body %s is responsible for %s and has left the network; "+
-			"the organisations must transfer the responsibility (lacre responsibility transfer)", id, subject)
+		return nil, reason.New(reason.NotAuthorised,
+			"notified body %s is responsible for %s and has left the network; "+
+				"the organisations must transfer the responsibility (lacre responsibility transfer)", id, subject)
 	}
-	return []signers{{who: "notified body " + id + " (responsible for " + subject + ")",
-		sets: []keySet{bodyKeys(body)}}}, nil
+	who := "notified body " + id + " (responsible for " + subject + ")"
+	return []signers{{who: who, sets: []keySet{bodyKeys(body)}}}, nil
 }
 
-// mayDecide refuses a statement that names its notified body, if another body is responsible for the subject.
+// mayDecide refuses a statement that names body as its author, if another body is responsible for subject.
 func (r *reader) mayDecide(config *Config, body, subject string) error {
 	id, err := r.responsible(config, subject)
-	if err != nil || id == "" || id == body {
+	if err != nil {
 		return err
+	}
+	if id == "" || id == body {
+		return nil
 	}
 	return reason.New(reason.NotAuthorised, "notified body %s is responsible for %s, so %.80s cannot decide about it; "+
 		"record a doubt, or ask the organisations for a transfer", id, subject, body)
 }
 
-// acquired returns the state keys under which a statement makes its signer responsible: for a new subject, and for a
-// table that it is the first to name. It returns none for an unsigned draft.
-func (b *Block) acquired(st *statement) (body string, keys []string, err error) {
-	all, err := b.oversight(b.config)
-	if err != nil || !single(st.subject) || len(st.envelope.Signatures) == 0 {
+// newAssignments returns the body that signed st, and the state keys under which st makes that body responsible: for a
+// table that st is the first to name, and for a new subject. It returns no keys for an unsigned draft.
+func (b *Block) newAssignments(st *statement) (body string, keys []string, err error) {
+	oversight, err := b.oversight(b.config)
+	if err != nil {
 		return "", nil, err
 	}
-	if m, ok := st.body.(versioned); ok && m.GetNationalTable() != "" {
-		if a, err := b.assignment(all, record.SubjectTable(m.GetNationalTable())); err != nil {
-			return "", nil, err
-		} else if a == nil {
-			keys = append(keys, PrefixReserved+m.GetNationalTable())
-		}
-	}
-	if st.sequence > 1 && len(keys) == 0 {
+	if !isSingleSubject(st.subject) || len(st.envelope.Signatures) == 0 {
 		return "", nil, nil
 	}
-	if body, err = b.signerOf(st); err != nil || st.sequence > 1 || body == successorOf(all, all.GetHeir(), 0) {
-		return body, keys, err
+	table, err := b.tableToReserve(oversight, st)
+	if err != nil {
+		return "", nil, err
 	}
-	assigned, err := message[statev1.Assignment](b.reader, PrefixAssignment+st.subject) // a table, before it exists
-	if assigned == nil {
-		keys = append(keys, PrefixAssignment+st.subject)
+	isNewSubject := st.sequence <= 1
+	if !isNewSubject && table == "" {
+		return "", nil, nil
 	}
-	return body, keys, err
+
+	body, err = b.signerOf(st)
+	if err != nil {
+		return "", nil, err
+	}
+	if table != "" {
+		keys = append(keys, PrefixReserved+table)
+	}
+	// The heir, or its successor, is responsible without an Assignment.
+	if isNewSubject && body != successorOf(oversight, oversight.GetHeir(), 0) {
+		key := PrefixAssignment + st.subject
+		existing, err := message[statev1.Assignment](b.reader, key)
+		if err != nil {
+			return "", nil, err
+		}
+		if existing == nil { // a table can be assigned before it exists
+			keys = append(keys, key)
+		}
+	}
+	return body, keys, nil
+}
+
+// tableToReserve returns the id of the table that st names in a meter's parameters. It returns "" if there is none, or
+// if the table already exists, is assigned or is reserved.
+func (b *Block) tableToReserve(oversight *statev1.Oversight, st *statement) (string, error) {
+	parameters, ok := st.body.(versioned)
+	if !ok || parameters.GetNationalTable() == "" {
+		return "", nil
+	}
+	table := parameters.GetNationalTable()
+	existing, err := b.assignment(oversight, record.SubjectTable(table))
+	if err != nil {
+		return "", err
+	}
+	if existing != nil {
+		return "", nil
+	}
+	return table, nil
 }
 
 // signerOf returns the notified body that has signed an authorised statement.

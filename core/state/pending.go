@@ -9,9 +9,14 @@ import (
 // HorizonNano is how far ahead a decision may begin: five years.
 const HorizonNano = 1827 * 86_400 * 1_000_000_000
 
-// beyond reports whether a time is more than margin after the latest capture that the block could accept.
-func (b *Block) beyond(unixNano, margin int64) bool {
-	return unixNano > 0 && unixNano-b.blockTimeUnixNano > b.config.Message.GetLimits().GetFutureBoundNano()+margin
+// isAfterFutureBound reports whether unixNano is more than marginNano after the latest capture that the block could
+// accept, which is the block time plus the network's future bound.
+func (b *Block) isAfterFutureBound(unixNano, marginNano int64) bool {
+	if unixNano <= 0 { // the difference could overflow
+		return false
+	}
+	aheadNano := unixNano - b.blockTimeUnixNano
+	return aheadNano > b.config.Message.GetLimits().GetFutureBoundNano()+marginNano
 }
 
 // checkHorizon refuses a decision that begins unreasonably far ahead. The end of a validity is not limited, because a
@@ -33,16 +38,16 @@ func (b *Block) checkHorizon(st *statement) error {
 	if m, ok := st.body.(interface{ GetVerification() *recordv1.Verification }); ok {
 		begins = max(begins, m.GetVerification().GetValidFromUnixNano())
 	}
-	if b.beyond(begins, HorizonNano) {
-		return invalid("the statement takes effect at %s, more than five years after the block time %s; correct the date, "+
-			"or record the statement later", moment(begins), moment(b.blockTimeUnixNano))
+	if b.isAfterFutureBound(begins, HorizonNano) {
+		return invalid("the statement takes effect at %s, more than five years after the block time %s; "+
+			"correct the date, or record the statement later", moment(begins), moment(b.blockTimeUnixNano))
 	}
 	return nil
 }
 
-// replaceable reports whether a decision that takes effect at the given time can still be replaced.
+// replaceable reports whether a decision that takes effect at unixNano can still be replaced.
 func (b *Block) replaceable(unixNano int64) bool {
-	return b.config.assignsBodies() && b.beyond(unixNano, 0)
+	return b.config.assignsBodies() && b.isAfterFutureBound(unixNano, 0)
 }
 
 // checkReplaced refuses a statement on a module that would replace a decision that is already in force.
@@ -54,7 +59,9 @@ func (b *Block) checkReplaced(old *approved, body algorithmBody) error {
 	// not in a module's chain.
 	switch a := body.(type) {
 	case algorithmApproval:
-		if from, _ := validity(old.terms); a.NotBeforeUnix != old.terms.NotBeforeUnix && !b.replaceable(from) {
+		from, _ := validity(old.terms)
+		movesStart := a.NotBeforeUnix != old.terms.NotBeforeUnix
+		if movesStart && !b.replaceable(from) {
 			return invalid("the start of validity of module %s is %s and cannot change", a.Module.Short(), moment(from))
 		}
 	case algorithmStatus:
@@ -64,14 +71,16 @@ func (b *Block) checkReplaced(old *approved, body algorithmBody) error {
 }
 
 func (a algorithmStatus) checkReplaced(b *Block, old *approved) error {
-	switch spans, at := old.state.GetSuspensions(), old.state.GetSupersededAtUnixNano(); a.GetAction() {
+	switch a.GetAction() {
 	case recordv1.AlgorithmAction_ALGORITHM_ACTION_SUSPEND, recordv1.AlgorithmAction_ALGORITHM_ACTION_RESUME:
+		spans := old.state.GetSuspensions()
 		_, replaced, err := a.reschedule(spans)
 		if !b.replaceable(replaced) {
 			_, err = a.extend(spans) // fails if the status would replace another
 		}
 		return err
 	case recordv1.AlgorithmAction_ALGORITHM_ACTION_SUPERSEDE:
+		at := old.state.GetSupersededAtUnixNano()
 		if at == 0 && a.cancels() {
 			return invalid("there is no supersession to cancel")
 		}

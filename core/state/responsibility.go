@@ -18,6 +18,9 @@ type responsibility struct{ *recordv1.Responsibility }
 
 func (responsibility) since() uint32 { return ResponsibleSince }
 
+// isClaim reports whether t is a claim, which comes with the subject's first statement, rather than a transfer.
+func (t responsibility) isClaim() bool { return t.GetFirst() != nil }
+
 func (t responsibility) check(st *link) error {
 	if !assignable(t.GetAbout()) {
 		return reason.New(reason.Malformed, "%.80q is not meter/ID, algorithm/HEX, table/ID, body/ID or unassigned",
@@ -32,8 +35,8 @@ func (t responsibility) check(st *link) error {
 	switch {
 	case t.GetAbout() == record.SubjectBody(t.GetNotifiedBody()):
 		return invalid("the subjects of notified body %s cannot be transferred to itself", t.GetNotifiedBody())
-	case t.GetFirst() != nil:
-		if _, err := t.first(); err != nil {
+	case t.isClaim():
+		if _, err := t.firstStatement(); err != nil {
 			return err
 		}
 	case t.GetHeight() != 0:
@@ -42,72 +45,89 @@ func (t responsibility) check(st *link) error {
 	return checkText("reason", t.GetReason(), MaxReason)
 }
 
-// first returns the statement on which a claim is based.
-func (t responsibility) first() (*statement, error) {
+// firstStatement returns the statement on which a claim is based.
+func (t responsibility) firstStatement() (*statement, error) {
 	r, err := record.Parse(t.GetFirst().GetRecord())
 	if err != nil {
 		return nil, err
 	}
 	st, err := parseStatement(record.ToEnvelope(r.GetStatement()))
-	if err == nil && (st.subject != t.GetAbout() || st.sequence != 1) {
-		err = invalid("a claim needs the first statement on %s, but has statement %d on %.80q", t.GetAbout(), st.sequence,
-			st.subject)
+	if err != nil {
+		return nil, err
 	}
-	return st, err
+	if st.subject != t.GetAbout() || st.sequence != 1 {
+		return nil, invalid("a claim needs the first statement on %s, but has statement %d on %.80q",
+			t.GetAbout(), st.sequence, st.subject)
+	}
+	return st, nil
 }
 
 func (t responsibility) authority(_ *reader, config *Config) ([]signers, error) {
-	if t.GetFirst() != nil {
+	if t.isClaim() {
 		return bodySigns(config, t.GetNotifiedBody())
 	}
 	return []signers{majority(config.Message)}, nil
 }
 
 func (t responsibility) apply(b *Block, _ *statement, ref *statev1.StatementRef) error {
-	about, to := t.GetAbout(), t.GetNotifiedBody()
+	about := t.GetAbout()
+	to := t.GetNotifiedBody()
 	if b.config.NotifiedBody(to) == nil {
 		return invalid("%s is not a notified body of the network; add it to the configuration first", to)
 	}
-	err := b.exists(about) // a table can be assigned before it exists
-	switch from, isBody := strings.CutPrefix(about, record.SubjectBody("")); {
-	case err != nil:
-	case t.GetFirst() != nil:
+	if err := b.exists(about); err != nil { // accepts any table, which can be assigned before it exists
+		return err
+	}
+	from, isBody := strings.CutPrefix(about, record.SubjectBody(""))
+	var err error
+	switch {
+	case t.isClaim():
 		err = t.checkClaim(b)
 	case isBody:
 		err = b.handOver(from, to, ref)
 	case about == record.SubjectUnassigned:
 		err = b.handOver("", to, ref)
 	}
-	if err == nil {
-		b.putMessage(PrefixAssignment+about, &statev1.Assignment{Last: ref, NotifiedBody: to, Index: ref.GetIndex()})
+	if err != nil {
+		return err
 	}
-	return err
+	// A handover gets an Assignment too, because the next statement on the same subject links to Last.
+	b.putMessage(PrefixAssignment+about, &statev1.Assignment{Last: ref, NotifiedBody: to, Index: ref.GetIndex()})
+	return nil
 }
 
-// checkClaim needs the inclusion proof because a statement's digest, which the state has, omits the signatures.
+// checkClaim checks that the subject has no responsible body, and that its first statement entitles the claiming body.
+// It needs that statement with an inclusion proof, because the digest in the state omits the signatures.
 func (t responsibility) checkClaim(b *Block) error {
-	if id, err := b.responsible(b.config, t.GetAbout()); err != nil {
+	current, err := b.responsible(b.config, t.GetAbout())
+	if err != nil {
 		return err
-	} else if id != "" {
-		return reason.New(reason.NotAuthorised, "notified body %s is already responsible for %s; only the organisations "+
-			"can change that", id, t.GetAbout())
+	}
+	if current != "" {
+		return reason.New(reason.NotAuthorised,
+			"notified body %s is already responsible for %s; only the organisations can change that",
+			current, t.GetAbout())
 	}
 	if err := b.proveLeaf(t.GetFirst(), t.GetHeight()); err != nil {
 		return err
 	}
-	first, err := t.first()
+	first, err := t.firstStatement()
 	if err != nil {
 		return err
 	}
-	switch id, err := b.claimant(b.config, first); {
-	case err != nil:
+	entitled, err := b.claimant(b.config, first)
+	if err != nil {
 		return err
-	case id == "":
-		return reason.New(reason.NotAuthorised, "the keys that signed the first statement on %s are not known to be one "+
-			"body's; the organisations must assign it (lacre responsibility transfer)", t.GetAbout())
-	case id != t.GetNotifiedBody():
-		return reason.New(reason.NotAuthorised, "the first statement on %s entitles notified body %s to claim it, not %s",
-			t.GetAbout(), id, t.GetNotifiedBody())
+	}
+	if entitled == "" {
+		return reason.New(reason.NotAuthorised,
+			"the keys that signed the first statement on %s are not known to be one body's; "+
+				"the organisations must assign it (lacre responsibility transfer)", t.GetAbout())
+	}
+	if entitled != t.GetNotifiedBody() {
+		return reason.New(reason.NotAuthorised,
+			"the first statement on %s entitles notified body %s to claim it, not %s",
+			t.GetAbout(), entitled, t.GetNotifiedBody())
 	}
 	return nil
 }
@@ -123,22 +143,27 @@ func Claimant(view View, config *Config, first *envelope.Envelope) (string, erro
 	return newReader(view).claimant(config, st)
 }
 
-func (r *reader) claimant(config *Config, first *statement) (author string, err error) {
-	all, err := r.oversight(config)
+func (r *reader) claimant(config *Config, first *statement) (string, error) {
+	oversight, err := r.oversight(config)
 	if err != nil {
 		return "", err
 	}
 	if a, ok := first.body.(algorithmApproval); ok {
-		return successorOf(all, a.NotifiedBody, 0), nil
+		return successorOf(oversight, a.NotifiedBody, 0), nil
 	}
+	var author string
 	for _, s := range first.envelope.Signatures {
 		owner, err := r.keyOwner(config, s.KeyID)
-		if err != nil || owner == "" || author != "" && owner != author {
+		if err != nil {
 			return "", err
+		}
+		severalBodies := author != "" && owner != author
+		if owner == "" || severalBodies {
+			return "", nil
 		}
 		author = owner
 	}
-	return successorOf(all, author, 0), nil
+	return successorOf(oversight, author, 0), nil
 }
 
 // keyOwner returns the notified body that has or had a key, or "" if that is unknown.

@@ -183,7 +183,7 @@ func (b *Block) applyStatement(st *statement, ref *statev1.StatementRef) error {
 	if err := b.checkHorizon(st); err != nil {
 		return err
 	}
-	body, keys, err := b.acquired(st)
+	body, keys, err := b.newAssignments(st)
 	if err != nil {
 		return err
 	}

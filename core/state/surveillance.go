@@ -25,25 +25,19 @@ type surveillance struct{ *recordv1.Surveillance }
 
 func (surveillance) since() uint32 { return ResponsibleSince }
 
+// grants reports whether s grants a permission. A statement without keys ends one.
+func (s surveillance) grants() bool { return len(s.GetKeys()) > 0 }
+
 func (s surveillance) check(st *link) error {
-	id, keys, threshold := s.GetAuthorityId(), s.GetKeys(), s.GetThreshold()
+	id := s.GetAuthorityId()
 	if err := record.CheckID(id); err != nil {
 		return err
 	}
 	if err := st.wantSubject(record.SubjectSurveillance(id)); err != nil {
 		return err
 	}
-	if n := len(keys); n > MaxBodyKeys || threshold > uint32(n) || n > 0 && threshold == 0 {
-		return invalid("authority %s has %d keys, %d of which must sign: want at most %d keys and a threshold from 1 to "+
-			"their number", id, n, threshold, MaxBodyKeys)
-	}
-	for i, key := range keys {
-		if i > 0 && bytes.Compare(keys[i-1], key) >= 0 {
-			return invalid("authority %s: its keys are not distinct and in ascending order", id)
-		}
-		if err := checkKey("key of authority "+id, key, signature.Ed25519, signature.P256); err != nil {
-			return err
-		}
+	if err := s.checkKeys(); err != nil {
+		return err
 	}
 	var bodies ascending
 	for _, body := range s.GetNotifiedBodies() {
@@ -54,9 +48,33 @@ func (s surveillance) check(st *link) error {
 	return checkText("reason", s.GetReason(), MaxReason)
 }
 
+func (s surveillance) checkKeys() error {
+	id := s.GetAuthorityId()
+	keys := s.GetKeys()
+	threshold := s.GetThreshold()
+	unreachable := threshold > uint32(len(keys))
+	needsNoSignature := s.grants() && threshold == 0
+	if len(keys) > MaxBodyKeys || unreachable || needsNoSignature {
+		return invalid("authority %s has %d keys, %d of which must sign: "+
+			"want at most %d keys and a threshold from 1 to their number", id, len(keys), threshold, MaxBodyKeys)
+	}
+	for i, key := range keys {
+		if i > 0 && bytes.Compare(keys[i-1], key) >= 0 {
+			return invalid("authority %s: its keys are not distinct and in ascending order", id)
+		}
+		if err := checkKey("key of authority "+id, key, signature.Ed25519, signature.P256); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// authority returns who must sign s: a majority of the root keys, and each key that s registers.
 func (s surveillance) authority(_ *reader, config *Config) ([]signers, error) {
 	groups := []signers{majority(config.Message)}
-	for _, key := range s.GetKeys()[:min(len(s.GetKeys()), MaxBodyKeys+1)] { // check refuses more
+	// check has not run yet, and will refuse too many keys. Until then, bound the work that they cause.
+	count := min(len(s.GetKeys()), MaxBodyKeys+1)
+	for _, key := range s.GetKeys()[:count] {
 		groups = append(groups, proofOfPossession("a key of the market surveillance authority", key))
 	}
 	return groups, nil
@@ -71,7 +89,7 @@ func (s surveillance) apply(b *Block, st *statement, ref *statev1.StatementRef) 
 			return invalid("%s is not a notified body of the network", id)
 		}
 	}
-	all, err := b.oversight(b.config)
+	oversight, err := b.oversight(b.config)
 	if err != nil {
 		return err
 	}
@@ -79,22 +97,25 @@ func (s surveillance) apply(b *Block, st *statement, ref *statev1.StatementRef) 
 	if err != nil {
 		return err
 	}
-	all = proto.CloneOf(all)
-	if i := slices.IndexFunc(authorities, func(a *recordv1.Surveillance) bool {
+	earlier := slices.IndexFunc(authorities, func(a *recordv1.Surveillance) bool {
 		return a.GetAuthorityId() == s.GetAuthorityId()
-	}); i >= 0 {
-		all.Surveillance = slices.Delete(all.Surveillance, i, i+1)
-	} else if len(s.GetKeys()) == 0 {
+	})
+	if earlier < 0 && !s.grants() {
 		return invalid("authority %s has no permission that could end", s.GetAuthorityId())
 	}
-	if len(s.GetKeys()) > 0 {
-		all.Surveillance = append(all.Surveillance, st.envelope.Payload)
+
+	oversight = proto.CloneOf(oversight)
+	if earlier >= 0 {
+		oversight.Surveillance = slices.Delete(oversight.Surveillance, earlier, earlier+1)
 	}
-	if len(all.Surveillance) > maxAuthorities {
+	if s.grants() {
+		oversight.Surveillance = append(oversight.Surveillance, st.envelope.Payload)
+	}
+	if len(oversight.Surveillance) > maxAuthorities {
 		return invalid("%d authorities may already suspend, which is the limit; end a permission first", maxAuthorities)
 	}
-	b.putMessage(keyOversight, all)
-	b.putMessage(PrefixAssignment+st.subject, &statev1.Assignment{Last: ref})
+	b.putMessage(keyOversight, oversight)
+	b.putMessage(PrefixAssignment+st.subject, &statev1.Assignment{Last: ref}) // for the next statement to link to
 	return nil
 }
 
@@ -104,9 +125,9 @@ func checkSubstitutable(config *Config) error {
 	if config.Message.GetHeader().GetSequence() > 1 {
 		return nil
 	}
-	return invalid("under the founding configuration, verifiers accept only notified bodies as signers; record a second "+
-		"configuration first, which need not change anything (lacre network change draft --record-version %d)",
-		config.Message.GetRecordVersion())
+	return invalid("under the founding configuration, verifiers accept only notified bodies as signers; "+
+		"record a second configuration first, which need not change anything "+
+		"(lacre network change draft --record-version %d)", config.Message.GetRecordVersion())
 }
 
 // SurveillanceAuthorities returns the permission of each market surveillance authority that may suspend.
@@ -114,43 +135,58 @@ func SurveillanceAuthorities(view View) ([]*recordv1.Surveillance, error) {
 	return lookup(view).authorities()
 }
 
-func (r *reader) authorities() (list []*recordv1.Surveillance, err error) {
-	all, err := message[statev1.Oversight](r, keyOversight)
-	for _, payload := range all.GetSurveillance() {
+// authorities decodes the permissions in Oversight.Surveillance, and keeps their order.
+func (r *reader) authorities() ([]*recordv1.Surveillance, error) {
+	oversight, err := message[statev1.Oversight](r, keyOversight)
+	if err != nil {
+		return nil, err
+	}
+	var list []*recordv1.Surveillance
+	for _, payload := range oversight.GetSurveillance() {
 		s := new(recordv1.Surveillance)
 		if err := proto.Unmarshal(payload, s); err != nil {
 			return nil, corrupt("market surveillance authority: %w", err)
 		}
 		list = append(list, s)
 	}
-	return list, err
+	return list, nil
 }
 
-// surveyors returns the authorities as substitutes for a status, which they may sign only if it suspends.
-func (r *reader) surveyors(config *Config, subject string, suspends bool) (list []substitute, err error) {
+// authoritySubstitutes returns every authority as a substitute signer of a status on subject. An authority may sign
+// only if it oversees the responsible body and suspends is set; otherwise its substitute has the refusal.
+func (r *reader) authoritySubstitutes(config *Config, subject string, suspends bool) ([]substitute, error) {
 	authorities, err := r.authorities()
 	if err != nil || len(authorities) == 0 {
 		return nil, err
 	}
-	body, err := r.responsible(config, subject)
+	// An authority that oversees all bodies does not depend on this lookup, so the list is returned even with an error.
+	body, lookupErr := r.responsible(config, subject)
+	var list []substitute
 	for _, a := range authorities {
-		s := substitute{signers: signers{who: "market surveillance authority " + a.GetAuthorityId(),
-			sets: []keySet{bodyKeys(&recordv1.NotifiedBody{Keys: a.GetKeys(), Threshold: a.GetThreshold()})}}}
-		if scope := a.GetNotifiedBodies(); len(scope) > 0 && !slices.Contains(scope, body) {
-			s.refusal = reason.New(reason.NotAuthorised, "%s oversees only the notified bodies %v, but %s is responsible "+
-				"for %.80s", s.who, scope, cmp.Or(body, "no body"), subject)
-		} else if !suspends {
-			s.refusal = reason.New(reason.NotAuthorised, "%s can only begin a suspension; %s decides everything else "+
-				"about %.80s", s.who, cmp.Or(body, "a notified body"), subject)
+		who := "market surveillance authority " + a.GetAuthorityId()
+		keys := bodyKeys(&recordv1.NotifiedBody{Keys: a.GetKeys(), Threshold: a.GetThreshold()})
+		s := substitute{signers: signers{who: who, sets: []keySet{keys}}}
+
+		scope := a.GetNotifiedBodies()
+		overseesBody := len(scope) == 0 || slices.Contains(scope, body)
+		switch {
+		case !overseesBody:
+			s.refusal = reason.New(reason.NotAuthorised,
+				"%s oversees only the notified bodies %v, but %s is responsible for %.80s",
+				who, scope, cmp.Or(body, "no body"), subject)
+		case !suspends:
+			s.refusal = reason.New(reason.NotAuthorised,
+				"%s can only begin a suspension; %s decides everything else about %.80s",
+				who, cmp.Or(body, "a notified body"), subject)
 		}
 		list = append(list, s)
 	}
-	return list, err
+	return list, lookupErr
 }
 
 func (m meterStatus) substitutes(r *reader, config *Config) ([]substitute, error) {
-	return r.surveyors(config, record.SubjectMeter(m.GetMeterId()),
-		m.GetAction() == recordv1.MeterAction_METER_ACTION_SUSPEND)
+	suspends := m.GetAction() == recordv1.MeterAction_METER_ACTION_SUSPEND
+	return r.authoritySubstitutes(config, record.SubjectMeter(m.GetMeterId()), suspends)
 }
 
 // substitutes does not let an authority postpone a planned suspension by replacing it.
@@ -162,7 +198,8 @@ func (a algorithmStatus) substitutes(r *reader, config *Config) ([]substitute, e
 		return nil, err
 	}
 	spans := old.GetSuspensions()
-	postpones := Covers(spans, math.MaxInt64) && spans[len(spans)-1].GetFromUnixNano() < a.GetEffectiveAtUnixNano()
-	return r.surveyors(config, record.SubjectAlgorithm(module),
-		a.GetAction() == recordv1.AlgorithmAction_ALGORITHM_ACTION_SUSPEND && !postpones)
+	lastIsOpenEnded := Covers(spans, math.MaxInt64)
+	postpones := lastIsOpenEnded && spans[len(spans)-1].GetFromUnixNano() < a.GetEffectiveAtUnixNano()
+	suspends := a.GetAction() == recordv1.AlgorithmAction_ALGORITHM_ACTION_SUSPEND && !postpones
+	return r.authoritySubstitutes(config, record.SubjectAlgorithm(module), suspends)
 }

@@ -20,23 +20,37 @@ func Authority(m *recordv1.Surveillance) string {
 // Say returns a short description of a Responsibility or a Surveillance statement.
 func Say(e *envelope.Envelope) (string, error) {
 	if e.PayloadType == record.TypeResponsibility {
-		m, format := new(recordv1.Responsibility), "%s is transferred to notified body %s"
-		err := record.Decode(e.Payload, record.MaxBytes, m)
-		if m.GetFirst() != nil {
-			format = "%s is claimed by notified body %s"
+		m := new(recordv1.Responsibility)
+		if err := record.Decode(e.Payload, record.MaxBytes, m); err != nil {
+			return "", err
 		}
-		about := strings.Replace(m.GetAbout(), record.SubjectBody(""), "everything of notified body ", 1)
-		if about == record.SubjectUnassigned {
-			about = "everything without a responsible body"
-		}
-		return fmt.Sprintf(format, about, m.GetNotifiedBody()), err
+		return describeResponsibility(m), nil
 	}
-	m, may := new(recordv1.Surveillance), " may suspend all meters and modules"
-	err := record.Decode(e.Payload, record.MaxBytes, m)
+	m := new(recordv1.Surveillance)
+	if err := record.Decode(e.Payload, record.MaxBytes, m); err != nil {
+		return "", err
+	}
+	return describeSurveillance(m), nil
+}
+
+func describeResponsibility(m *recordv1.Responsibility) string {
+	about := strings.Replace(m.GetAbout(), record.SubjectBody(""), "everything of notified body ", 1)
+	if about == record.SubjectUnassigned {
+		about = "everything without a responsible body"
+	}
+	if m.GetFirst() != nil { // only a claim comes with the subject's first statement
+		return fmt.Sprintf("%s is claimed by notified body %s", about, m.GetNotifiedBody())
+	}
+	return fmt.Sprintf("%s is transferred to notified body %s", about, m.GetNotifiedBody())
+}
+
+func describeSurveillance(m *recordv1.Surveillance) string {
 	if len(m.GetKeys()) == 0 {
-		may = " may no longer suspend"
-	} else if bodies := m.GetNotifiedBodies(); len(bodies) > 0 {
-		may += " of " + strings.Join(bodies, ", ")
+		return Authority(m) + " may no longer suspend"
 	}
-	return Authority(m) + may, err
+	text := Authority(m) + " may suspend all meters and modules"
+	if bodies := m.GetNotifiedBodies(); len(bodies) > 0 {
+		text += " of " + strings.Join(bodies, ", ")
+	}
+	return text
 }
