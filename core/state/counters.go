@@ -11,11 +11,10 @@ import (
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
 
-// earlierSample searches the history for a leaf that already has the sample's counter. If that leaf holds the
-// same sample, the second result is an *earlierError with DUPLICATE. If it holds a different sample, the first result
-// is an EQUIVOCATION error, which applies only once the meter's signature is verified. Both results are nil if the
-// counter is unused.
-func (h *history) earlierSample(s *sample.Sample) (used, err error) {
+// earlierSample searches the history for a leaf that already has the sample's counter. If that leaf holds the same
+// sample, err is an *earlierError with DUPLICATE. If it holds a different sample, equivocationErr is the refusal, which
+// applies only once the meter's signature is verified. Both results are nil if the counter is unused.
+func (h *history) earlierSample(s *sample.Sample) (equivocationErr, err error) {
 	index, ok, err := h.indexOf(s.MeterID, s.Counter)
 	if err != nil || !ok {
 		return nil, err
@@ -25,8 +24,8 @@ func (h *history) earlierSample(s *sample.Sample) (used, err error) {
 		return nil, err
 	}
 	if earlier.Digest == s.Digest {
-		return nil, &earlierError{reason.New(reason.Duplicate, "sample %s is already leaf %d", s.Digest.Short(), index),
-			index}
+		duplicateErr := reason.New(reason.Duplicate, "sample %s is already leaf %d", s.Digest.Short(), index)
+		return nil, &earlierError{refusal: duplicateErr, index: index}
 	}
 	return reason.New(reason.Equivocation, "counter %d of meter %s is sample %s in leaf %d, this is %s",
 		s.Counter, s.MeterID, earlier.Digest.Short(), index, s.Digest.Short()), nil
@@ -46,11 +45,13 @@ func (h *history) measurementAt(meter string, counter, index uint64) (*recordv1.
 func measurementIn(leaf []byte, meter string, counter, index uint64) (*recordv1.Measurement, *sample.Sample, error) {
 	r, err := record.Parse(leaf)
 	if err != nil || r.GetMeasurement() == nil {
-		return nil, nil, corrupt("counter %d of %s points to leaf %d, which is not a measurement", counter, meter, index)
+		return nil, nil, corrupt("counter %d of %s points to leaf %d, which is not a measurement",
+			counter, meter, index)
 	}
 	s, err := sample.Parse(r.GetMeasurement().GetHeader())
 	if err != nil || s.MeterID != meter || s.Counter != counter {
-		return nil, nil, corrupt("counter %d of %s points to leaf %d, which is another measurement", counter, meter, index)
+		return nil, nil, corrupt("counter %d of %s points to leaf %d, which is another measurement",
+			counter, meter, index)
 	}
 	return r.GetMeasurement(), s, nil
 }
@@ -62,12 +63,12 @@ type advance struct {
 	startsPage bool
 }
 
-// advanceChain returns the meter's chain with the sample added, or the reason that it cannot be added (rule S3). The
-// number given is the meter's first counter.
+// advanceChain returns the meter's chain with the sample added, or the reason that it cannot be added (rule S3).
+// first is the meter's first counter.
 func (b *Block) advanceChain(chain *statev1.MeterChain, first uint64, s *sample.Sample) (advance, error) {
 	if (s.Counter == first) != s.Previous.IsZero() {
-		return advance{}, reason.New(reason.Malformed, "counter %d with previous sample %s; every sample except the meter's "+
-			"first, %d, needs a previous sample",
+		return advance{}, reason.New(reason.Malformed,
+			"counter %d with previous sample %s; every sample except the meter's first, %d, needs a previous sample",
 			s.Counter, s.Previous.Short(), first)
 	}
 	next, err := extend(chain, first, s)
@@ -88,7 +89,8 @@ func (b *Block) advanceChain(chain *statev1.MeterChain, first uint64, s *sample.
 		}
 		next.Missing = next.Missing[1:]
 	}
-	return advance{next, gaps[:len(gaps)-len(next.GetMissing())], startsPage(chain, s.Counter)}, nil
+	givenUp := gaps[:len(gaps)-len(next.GetMissing())]
+	return advance{chain: next, givenUp: givenUp, startsPage: startsPage(chain, s.Counter)}, nil
 }
 
 // putAdvance records a sample that became the leaf at index.
@@ -120,7 +122,10 @@ func extend(chain *statev1.MeterChain, first uint64, s *sample.Sample) (*statev1
 		expected = chain.GetNewestCounter() + 1
 	}
 	if s.CapturedAtUnixNano < chain.GetNewestCapturedAtUnixNano() {
-		return nil, decreasing(s, chain.GetNewestCapturedAtUnixNano(), s.CapturedAtUnixNano)
+		return nil, reason.New(reason.TimeNotMonotonic,
+			"counter %d of meter %s was captured at %s, but the earlier counter %d was captured at %s",
+			s.Counter, s.MeterID, moment(s.CapturedAtUnixNano),
+			chain.GetNewestCounter(), moment(chain.GetNewestCapturedAtUnixNano()))
 	}
 	if s.Counter == expected {
 		return next, linksTo(s, chain.GetNewestSample())
@@ -150,14 +155,15 @@ func searchGaps(chain *statev1.MeterChain, counter uint64) (at int, found bool) 
 func fill(chain *statev1.MeterChain, s *sample.Sample) (*statev1.MeterChain, error) {
 	at, found := searchGaps(chain, s.Counter)
 	if !found { // see advanceChain
-		return nil, reason.New(reason.CounterOutOfRange,
-			"counter %d of meter %s is in a gap that was given up: the sample is late, and newer gaps have replaced that gap",
-			s.Counter,
-			s.MeterID)
+		return nil, reason.New(reason.CounterOutOfRange, "counter %d of meter %s is in a gap that was given up: "+
+			"the sample is late, and newer gaps have replaced that gap", s.Counter, s.MeterID)
 	}
 	gap := chain.GetMissing()[at]
 	if s.CapturedAtUnixNano < gap.GetNotBeforeUnixNano() || s.CapturedAtUnixNano > gap.GetNotAfterUnixNano() {
-		return nil, decreasing(s, gap.GetNotBeforeUnixNano(), gap.GetNotAfterUnixNano())
+		return nil, reason.New(reason.TimeNotMonotonic,
+			"counter %d of meter %s was captured at %s, but its neighbours were captured at %s and %s",
+			s.Counter, s.MeterID, moment(s.CapturedAtUnixNano),
+			moment(gap.GetNotBeforeUnixNano()), moment(gap.GetNotAfterUnixNano()))
 	}
 	if s.Counter == gap.GetFirst() {
 		if err := linksTo(s, gap.GetPrevious()); err != nil {
@@ -190,20 +196,14 @@ func fill(chain *statev1.MeterChain, s *sample.Sample) (*statev1.MeterChain, err
 	}, nil
 }
 
-// linksTo checks that the sample refers to the given stored digest as its predecessor.
+// linksTo checks that s names previous, a stored digest, as its predecessor.
 func linksTo(s *sample.Sample, previous []byte) error {
 	if want := orZero(previous); !bytes.Equal(s.Previous[:], want) {
-		return reason.New(reason.Equivocation, "counter %d of meter %s names %s as the previous sample, but the ledger "+
-			"has %s",
+		return reason.New(reason.Equivocation,
+			"counter %d of meter %s names %s as the previous sample, but the ledger has %s",
 			s.Counter, s.MeterID, s.Previous.Short(), shortOf(want))
 	}
 	return nil
-}
-
-func decreasing(s *sample.Sample, notBefore, notAfter int64) error {
-	return reason.New(reason.TimeNotMonotonic, "counter %d of meter %s was captured at %s, but its neighbours were "+
-		"captured at %s and %s",
-		s.Counter, s.MeterID, moment(s.CapturedAtUnixNano), moment(notBefore), moment(notAfter))
 }
 
 // setIndexOf records the leaf index of a measurement.
