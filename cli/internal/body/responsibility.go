@@ -17,6 +17,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/table"
 	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
 // NewResponsibility returns the command "lacre responsibility".
@@ -27,7 +28,11 @@ func NewResponsibility(a *base.App) *cobra.Command {
 		Long: `From record version 6, only the responsible notified body decides about a meter,
 a module or a table. Any other body can record a doubt. Draft a change here, then
 use "lacre statement sign" and "lacre statement submit".`,
-	}, newResponsibilityList(a), assigning(a, "notified-body", &cobra.Command{
+	}, newResponsibilityList(a), newResponsibilityClaim(a), newResponsibilityTransfer(a), newSurveillance(a))
+}
+
+func newResponsibilityClaim(a *base.App) *cobra.Command {
+	c := &cobra.Command{
 		Use:   "claim [SUBJECT...] --notified-body ID",
 		Short: "Draft a body's claim to what it recorded before record version 6",
 		Long: `A body can claim an unassigned subject whose first statement it signed. SUBJECT is
@@ -35,31 +40,40 @@ meter/ID, module/NAME or table/ID. The default is everything that the body may
 claim, about 20,000 subjects at a time. That body signs the draft.`,
 		Example: `  lacre responsibility claim --notified-body north --out claim.json`,
 		Args:    cobra.ArbitraryArgs,
-	}), assigning(a, "to", &cobra.Command{
+	}
+	bindResponsibilityRequest(a, c, "notified-body", drafting.ResponsibilityRequest{Claim: true})
+	return c
+}
+
+func newResponsibilityTransfer(a *base.App) *cobra.Command {
+	c := &cobra.Command{
 		Use:   "transfer SUBJECT... --to ID",
 		Short: "Draft the transfer of responsibility to a notified body",
 		Long: `SUBJECT is meter/ID, module/NAME, table/ID, body/ID for everything that this body
 is responsible for, or "unassigned". A majority of the root keys signs the draft.`,
 		Example: `  lacre responsibility transfer body/north --to south --reason merger --out transfer.json`,
 		Args:    base.AtLeastOne,
-	}), newSurveillance(a))
+	}
+	bindResponsibilityRequest(a, c, "to", drafting.ResponsibilityRequest{})
+	return c
 }
 
-// assigning completes the command for a claim or a transfer. The given flag names the new responsible body.
-func assigning(a *base.App, flag string, c *cobra.Command) *cobra.Command {
+// bindResponsibilityRequest makes c fill in request from its flags and arguments, and draft it. bodyFlag is the name of
+// the flag for the body that becomes responsible.
+func bindResponsibilityRequest(a *base.App, c *cobra.Command, bodyFlag string, request drafting.ResponsibilityRequest) {
 	var d statements.Drafting
 	d.Flags(c)
-	body := c.Flags().String(flag, "", "id of the notified body that becomes responsible")
-	why := c.Flags().String("reason", "", "reason to record on the ledger, at most 256 bytes")
+	c.Flags().StringVar(&request.Body, bodyFlag, "", "id of the notified body that becomes responsible")
+	c.Flags().StringVar(&request.Reason, "reason", "", "reason to record on the ledger, at most 256 bytes")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if *body == "" {
-			return base.Usage("give --%s ID, the notified body that becomes responsible", flag)
+		if request.Body == "" {
+			return base.Usage("give --%s ID, the notified body that becomes responsible", bodyFlag)
 		}
+		request.Subjects = args
 		return d.Run(a, func(desk *drafting.Desk) (*drafting.Draft, error) {
-			return desk.DraftResponsibility(c.Context(), c.Name() == "claim", *body, *why, args)
+			return desk.DraftResponsibility(c.Context(), request)
 		})
 	}
-	return c
 }
 
 func newSurveillance(a *base.App) *cobra.Command {
@@ -76,21 +90,13 @@ so does each of the authority's keys. The responsible body ends a suspension.`,
   lacre responsibility surveillance market --end --out end.json`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			m.AuthorityId = args[0]
-			if end == strings.Contains(args[0], "=") || strings.Contains(args[0], "@") ||
-				end && m.NotifiedBodies != nil {
-				return base.Usage("give ID=KEY to grant a permission, or only ID and --end to end all of it")
-			} else if !end {
-				b, err := founding.ParseBody(args[0])
-				if err != nil {
-					return base.Usage("authority %.40s: %w", args[0], err)
-				}
-				m.AuthorityId = b.ID
-				m.Keys = b.Message().GetKeys()
-				m.Threshold = b.Threshold
+			if err := setAuthority(m, args[0], end); err != nil {
+				return err
 			}
 			m.NotifiedBodies = slices.Compact(slices.Sorted(slices.Values(m.NotifiedBodies)))
-			return d.Run(a, func(desk *drafting.Desk) (*drafting.Draft, error) { return desk.DraftSurveillance(c.Context(), m) })
+			return d.Run(a, func(desk *drafting.Desk) (*drafting.Draft, error) {
+				return desk.DraftSurveillance(c.Context(), m)
+			})
 		},
 	}
 	d.Flags(c)
@@ -98,6 +104,33 @@ so does each of the authority's keys. The responsible body ends a suspension.`,
 	c.Flags().BoolVar(&end, "end", false, "end the permission")
 	c.Flags().StringVar(&m.Reason, "reason", "", "reason to record on the ledger, at most 256 bytes")
 	return c
+}
+
+// setAuthority fills in m from arg, which is ID=KEYS[:M] to grant a permission or, if end is set, only the ID.
+func setAuthority(m *recordv1.Surveillance, arg string, end bool) error {
+	hasKeys := strings.Contains(arg, "=")
+	switch {
+	case strings.Contains(arg, "@"): // founding.ParseBody accepts it, but only for a notified body
+		return base.Usage(`an authority has the form ID[=KEYS[:M]], without "@"`)
+	case !end && !hasKeys:
+		return base.Usage("give ID=KEY to grant a permission, or only ID and --end to end all of it")
+	case end && hasKeys:
+		return base.Usage("--end takes only the authority's ID, without keys")
+	case end && m.NotifiedBodies != nil:
+		return base.Usage("--end ends all of a permission, so it cannot be combined with --notified-body")
+	}
+	if end {
+		m.AuthorityId = arg
+		return nil
+	}
+	authority, err := founding.ParseBody(arg)
+	if err != nil {
+		return base.Usage("authority %.40s: %w", arg, err)
+	}
+	m.AuthorityId = authority.ID
+	m.Keys = authority.Message().GetKeys()
+	m.Threshold = authority.Threshold
+	return nil
 }
 
 func newResponsibilityList(a *base.App) *cobra.Command {
@@ -123,48 +156,105 @@ func newResponsibilityList(a *base.App) *cobra.Command {
 	return c
 }
 
+// responsibilityList is the output of "lacre responsibility list". An empty list is [] in JSON, never null.
+type responsibilityList struct {
+	Authorities     []listedAuthority `json:"authorities"`
+	CertifiedHeight uint64            `json:"certified_height"`
+	NotifiedBodies  []string          `json:"notified_bodies"`
+	Subjects        []listedSubject   `json:"subjects"`
+}
+
+type listedAuthority struct {
+	ID             string   `json:"id"`
+	Keys           []string `json:"keys"`
+	NotifiedBodies []string `json:"notified_bodies"` // empty for all
+	Threshold      uint32   `json:"threshold"`
+}
+
+type listedSubject struct {
+	NotifiedBody string `json:"notified_body"`
+	State        string `json:"state"`
+	Subject      string `json:"subject"`
+}
+
 func listResponsibility(ctx context.Context, a *base.App, desk *drafting.Desk) error {
-	ledger, err := desk.Assigning(ctx)
+	ledger, err := desk.LedgerWithAssignments(ctx)
 	if err != nil {
 		return err
 	}
-	by, err := drafting.Subjects(ctx, ledger)
-	permissions, failed := state.SurveillanceAuthorities(ledger)
-	if err := cmp.Or(err, failed); err != nil {
+	subjectsByBody, err := drafting.Subjects(ctx, ledger)
+	if err != nil {
 		return err
 	}
-	type object = map[string]any
-	subjects := []object{}
-	authorities := []object{}
-	bodies := []string{}
+	permissions, err := state.SurveillanceAuthorities(ledger)
+	if err != nil {
+		return err
+	}
+
+	list := responsibilityList{
+		Authorities:     []listedAuthority{},
+		CertifiedHeight: ledger.Head().Height,
+		NotifiedBodies:  []string{},
+		Subjects:        []listedSubject{},
+	}
+	for _, body := range slices.Sorted(maps.Keys(subjectsByBody)) {
+		for _, subject := range subjectsByBody[body] {
+			listed := listedSubject{NotifiedBody: body, State: assignmentState(ledger, subject, body), Subject: subject}
+			list.Subjects = append(list.Subjects, listed)
+		}
+	}
+	for _, body := range ledger.Config().Message.GetNotifiedBodies() {
+		list.NotifiedBodies = append(list.NotifiedBodies, body.GetId())
+	}
+	for _, permission := range permissions {
+		list.Authorities = append(list.Authorities, newListedAuthority(permission))
+	}
+	return a.Print(list, list.text())
+}
+
+// assignmentState returns the column STATE for subject. body is its responsible body, or "" if it has none.
+func assignmentState(ledger *follower.Snapshot, subject, body string) string {
+	unpublished := drafting.Unpublished(ledger, subject)
+	switch {
+	case body == "" && unpublished:
+		return "unreserved"
+	case body == "":
+		return "unassigned"
+	case ledger.Config().NotifiedBody(body) == nil:
+		return "body left"
+	case unpublished:
+		return "reserved"
+	default:
+		return "assigned"
+	}
+}
+
+func newListedAuthority(permission *recordv1.Surveillance) listedAuthority {
+	authority := listedAuthority{
+		ID:             permission.GetAuthorityId(),
+		NotifiedBodies: append([]string{}, permission.GetNotifiedBodies()...),
+		Threshold:      permission.GetThreshold(),
+	}
+	for _, tagged := range permission.GetKeys() {
+		key := tagged[1:] // the first byte gives the kind of key
+		authority.Keys = append(authority.Keys, fmt.Sprintf("%x", key))
+	}
+	return authority
+}
+
+func (l responsibilityList) text() string {
 	rows := new(table.Text)
 	rows.Row("STATE", "BODY", "SUBJECT")
-	for _, body := range slices.Sorted(maps.Keys(by)) {
-		for _, subject := range by[body] {
-			is := map[bool]string{false: "assigned", true: "reserved"}[drafting.Unpublished(ledger, subject)]
-			if body == "" {
-				is = "un" + is
-			} else if ledger.Config().NotifiedBody(body) == nil {
-				is = "body left"
-			}
-			rows.Row(is, cmp.Or(body, "-"), subject)
-			subjects = append(subjects, object{"subject": subject, "notified_body": body, "state": is})
-		}
+	for _, s := range l.Subjects {
+		rows.Row(s.State, cmp.Or(s.NotifiedBody, "-"), s.Subject)
 	}
-	for _, n := range ledger.Config().Message.GetNotifiedBodies() {
-		bodies = append(bodies, n.GetId())
+	var text strings.Builder
+	text.WriteString(rows.String())
+	fmt.Fprintf(&text, "notified bodies at block %d: %s\n", l.CertifiedHeight, strings.Join(l.NotifiedBodies, ", "))
+	for _, authority := range l.Authorities {
+		scope := cmp.Or(strings.Join(authority.NotifiedBodies, ", "), "all bodies")
+		fmt.Fprintf(&text, "authority %s may suspend the meters and modules of %s, with %d of %d keys\n",
+			authority.ID, scope, authority.Threshold, len(authority.Keys))
 	}
-	text := fmt.Sprintf("%snotified bodies at block %d: %s\n", rows, ledger.Head().Height, strings.Join(bodies, ", "))
-	for _, p := range permissions {
-		var keys []string
-		for _, tagged := range p.GetKeys() {
-			keys = append(keys, fmt.Sprintf("%x", tagged[1:]))
-		}
-		authorities = append(authorities, object{"id": p.GetAuthorityId(), "keys": keys, "threshold": p.GetThreshold(),
-			"notified_bodies": append([]string{}, p.GetNotifiedBodies()...)})
-		text += fmt.Sprintf("authority %s may suspend the meters and modules of %s, with %d of %d keys\n", p.GetAuthorityId(),
-			cmp.Or(strings.Join(p.GetNotifiedBodies(), ", "), "all bodies"), p.GetThreshold(), len(keys))
-	}
-	return a.Print(object{"certified_height": ledger.Head().Height, "notified_bodies": bodies, "subjects": subjects,
-		"authorities": authorities}, text)
+	return text.String()
 }

@@ -2,7 +2,6 @@ package drafting
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,197 +20,347 @@ import (
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
-// maxClaims keeps a file of claims, each with a statement and its proof, well below batch.MaxFileBytes.
-const maxClaims = 20_000
+const (
+	// maxClaims keeps a file of claims, each with a statement and its proof, well below batch.MaxFileBytes.
+	maxClaims = 20_000
+
+	subjectsPerRequest = 1000
+	statementsPerPage  = 500
+)
 
 // Subjects returns the subjects of all meters, modules and tables by responsible body, sorted. Those without a body are
 // under "". Tables that are only reserved, or only named by a meter, are included.
 func Subjects(ctx context.Context, ledger *follower.Snapshot) (map[string][]string, error) {
-	all, now := make(map[string]bool), time.Now().UnixNano()
 	if err := ledger.Load(ctx, state.WithPrefix(state.PrefixAssignment)); err != nil {
 		return nil, err
 	}
-	for prefix, kind := range map[string]string{state.PrefixMeter: "meter/", state.PrefixAlgorithm: "algorithm/",
-		state.PrefixTable: "table/", state.PrefixReserved: "table/", state.PrefixAssignment + "table/": "table/"} {
-		if err := ledger.Scan(ctx, state.WithPrefix(prefix), func(key string, value []byte) error {
-			if all[kind+key[len(prefix):]] = true; prefix != state.PrefixMeter {
-				return nil
-			}
-			meter := new(statev1.Meter)
-			if err := proto.Unmarshal(value, meter); err != nil {
-				return err
-			}
-			for _, v := range append(meter.GetParameters(), nil) {
-				if p, err := state.ParametersAt(meter, max(now, v.GetFromUnixNano())); err != nil {
-					return err
-				} else if p.NationalTable != "" {
-					all[record.SubjectTable(p.NationalTable)] = true
-				}
-			}
-			return nil
-		}); err != nil {
-			return nil, err
-		}
+	subjects, err := allSubjects(ctx, ledger)
+	if err != nil {
+		return nil, err
 	}
-	by := make(map[string][]string)
-	for _, subject := range slices.Sorted(maps.Keys(all)) {
+	byBody := make(map[string][]string)
+	for _, subject := range subjects {
 		body, err := state.ResponsibleBody(ledger, subject)
 		if err != nil {
 			return nil, err
 		}
-		by[body] = append(by[body], subject)
+		byBody[body] = append(byBody[body], subject)
 	}
-	return by, nil
+	return byBody, nil
 }
 
-// Unpublished reports whether a subject is a table that has no version.
-func Unpublished(ledger *follower.Snapshot, subject string) bool {
-	id, isTable := strings.CutPrefix(subject, record.SubjectTable(""))
-	table, err := state.GetTable(ledger, id)
-	return isTable && err == nil && table == nil
+// subjectSources lists the state keys that end in the id of a subject.
+var subjectSources = []struct{ keyPrefix, subjectPrefix string }{
+	{state.PrefixMeter, "meter/"},
+	{state.PrefixAlgorithm, "algorithm/"},
+	{state.PrefixTable, "table/"},
+	{state.PrefixReserved, "table/"},
+	{state.PrefixAssignment + "table/", "table/"},
 }
 
-// Assigning returns the certified ledger, or an error if its record version has no responsible bodies.
-func (d *Desk) Assigning(ctx context.Context) (*follower.Snapshot, error) {
-	ledger, err := d.Network.Certified(ctx, d.NetworkID)
-	if err == nil && !assigns(ledger) {
-		err = fmt.Errorf("the network has record version %d, so any notified body decides about everything; raise it with "+
-			"\"lacre network change draft --record-version 6\"", ledger.Config().Message.GetRecordVersion())
-	}
-	return ledger, err
-}
-
-// DraftResponsibility drafts a body's claims to subjects, or else their transfer to it. A subject may also have the
-// form module/NAME. Without subjects, the body claims everything that it may.
-func (d *Desk) DraftResponsibility(ctx context.Context, claim bool, body, why string, about []string) (*Draft, error) {
-	ledger, err := d.Assigning(ctx)
-	if err != nil {
-		return nil, err
-	} else if ledger.Config().NotifiedBody(body) == nil {
-		return nil, wrong("", "%.80q is not a notified body of the network; see \"lacre responsibility list\"", body)
-	}
-	for i := range about {
-		if about[i], err = d.subject(ctx, ledger, about[i], claim); err != nil {
-			return nil, err
-		}
-	}
-	var first map[string]*recordv1.ProvenRecord
-	if claim {
-		if first, err = d.claimable(ctx, ledger, body, about); err != nil {
-			return nil, err
-		}
-		about = slices.Sorted(maps.Keys(first))
-	}
-	var messages []proto.Message
-	for _, subject := range about {
-		m := &recordv1.Responsibility{About: subject, NotifiedBody: body, Reason: why, First: first[subject]}
-		m.Header, err = headerOn(ledger, record.SubjectResponsibility(subject))
-		if claim {
-			m.Height = ledger.Head().Height
-		} else if err == nil {
-			err = state.CheckMeterDraft(ledger, m, nil, time.Now().UnixNano())
-		}
-		messages = append(messages, m)
+// allSubjects returns the subjects in subjectSources and the tables that meters name, sorted.
+func allSubjects(ctx context.Context, ledger *follower.Snapshot) ([]string, error) {
+	subjects := make(map[string]bool)
+	nowUnixNano := time.Now().UnixNano()
+	for _, source := range subjectSources {
+		err := ledger.Scan(ctx, state.WithPrefix(source.keyPrefix), func(key string, value []byte) error {
+			id := strings.TrimPrefix(key, source.keyPrefix)
+			subjects[source.subjectPrefix+id] = true
+			if source.keyPrefix == state.PrefixMeter {
+				return addNamedTables(subjects, value, nowUnixNano)
+			}
+			return nil
+		})
 		if err != nil {
 			return nil, err
 		}
 	}
-	draft, b, err := d.noted(ctx, &batch.Known{Ledger: ledger}, messages)
-	if err == nil {
-		d.show(ctx, b, ledger, `"lacre statement show FILE" lists the statements.`)
-	}
-	return draft, err
+	return slices.Sorted(maps.Keys(subjects)), nil
 }
 
-// subject returns the subject that the user typed, in the ledger's form.
-func (d *Desk) subject(ctx context.Context, ledger *follower.Snapshot, typed string, claim bool) (string, error) {
-	switch kind, id, _ := strings.Cut(typed, "/"); {
-	case kind == "module" || kind == "algorithm":
-		module, err := d.Approved(ctx, id)
-		return record.SubjectAlgorithm(module), err
-	case !claim && (kind == "body" && id != "" || typed == record.SubjectUnassigned):
-		by, err := Subjects(ctx, ledger)
-		n := len(slices.DeleteFunc(by[id], func(s string) bool { return id == "" && Unpublished(ledger, s) }))
-		if err == nil && n == 0 {
-			return "", wrong("", "%.80q has nothing to transfer; see \"lacre responsibility list\"", typed)
+// addNamedTables adds to subjects the tables that a meter's current and scheduled parameters name.
+func addNamedTables(subjects map[string]bool, storedMeter []byte, nowUnixNano int64) error {
+	meter := new(statev1.Meter)
+	if err := proto.Unmarshal(storedMeter, meter); err != nil {
+		return err
+	}
+	times := []int64{nowUnixNano}
+	for _, version := range meter.GetParameters() {
+		if from := version.GetFromUnixNano(); from > nowUnixNano {
+			times = append(times, from)
 		}
-		return typed, err
-	case kind != "meter" && kind != "table" || record.CheckID(id) != nil:
-		return "", wrong("", "%.80q is not meter/ID, module/NAME, table/ID or, for a transfer, body/ID or unassigned", typed)
-	case Unpublished(ledger, typed):
-		d.note("warning: %s has no version on the ledger; check its id", typed)
 	}
-	return typed, nil
+	for _, at := range times {
+		parameters, err := state.ParametersAt(meter, at)
+		if err != nil {
+			return err
+		}
+		if parameters.NationalTable != "" {
+			subjects[record.SubjectTable(parameters.NationalTable)] = true
+		}
+	}
+	return nil
 }
 
-// claimable returns the first statement of each named subject or, if there are none, of each that a body may claim.
-func (d *Desk) claimable(ctx context.Context, ledger *follower.Snapshot, body string,
-	named []string) (map[string]*recordv1.ProvenRecord, error) {
-	by, err := Subjects(ctx, ledger)
+// Unpublished reports whether subject is a table that has no version.
+func Unpublished(ledger *follower.Snapshot, subject string) bool {
+	id, isTable := strings.CutPrefix(subject, record.SubjectTable(""))
+	if !isTable {
+		return false
+	}
+	table, err := state.GetTable(ledger, id)
+	return err == nil && table == nil
+}
+
+// LedgerWithAssignments returns the certified ledger, or an error if its record version has no responsible bodies.
+func (d *Desk) LedgerWithAssignments(ctx context.Context) (*follower.Snapshot, error) {
+	ledger, err := d.Network.Certified(ctx, d.NetworkID)
 	if err != nil {
 		return nil, err
 	}
-	open := slices.DeleteFunc(by[""], func(s string) bool { return len(named) > 0 && !slices.Contains(named, s) })
-	first, claimants := make(map[string]*recordv1.ProvenRecord), make(map[string]string)
-	for some := range slices.Chunk(open, 1000) {
-		if len(named) == 0 && len(first) >= maxClaims {
-			d.note("warning: the file is full; once it is recorded, repeat this command for the remaining subjects")
-			break
-		}
-		if err := d.eachStatement(ctx, some, ledger.Head().Height, func(p *recordv1.ProvenRecord) error {
-			r, err := record.Parse(p.GetRecord())
-			if err != nil {
-				return err
-			}
-			e := record.ToEnvelope(r.GetStatement())
-			subject, err := state.SubjectOf(e)
-			if _, seen := claimants[subject]; err == nil && !seen && slices.Contains(some, subject) {
-				if claimants[subject], err = state.Claimant(ledger, ledger.Config(), e); claimants[subject] == body {
-					first[subject] = p
-				}
-			}
-			return err
-		}); err != nil {
+	if !assigns(ledger) {
+		return nil, fmt.Errorf("the network has record version %d, so any notified body decides about everything; "+
+			`raise it with "lacre network change draft --record-version 6"`, ledger.Config().Message.GetRecordVersion())
+	}
+	return ledger, nil
+}
+
+// A ResponsibilityRequest asks to make a notified body responsible for subjects.
+type ResponsibilityRequest struct {
+	Claim  bool // the body claims the subjects; otherwise the organisations transfer them
+	Body   string
+	Reason string
+	// Subjects are as the user typed them, and may have the form module/NAME. A claim without subjects is for
+	// everything that the body may claim.
+	Subjects []string
+}
+
+// DraftResponsibility drafts a claim or a transfer for each subject of request.
+func (d *Desk) DraftResponsibility(ctx context.Context, request ResponsibilityRequest) (*Draft, error) {
+	ledger, err := d.LedgerWithAssignments(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if ledger.Config().NotifiedBody(request.Body) == nil {
+		return nil, wrong("", `%.80q is not a notified body of the network; see "lacre responsibility list"`,
+			request.Body)
+	}
+	subjects := make([]string, len(request.Subjects))
+	for i, typed := range request.Subjects {
+		subjects[i], err = d.resolveSubject(ctx, ledger, typed, request.Claim)
+		if err != nil {
 			return nil, err
 		}
 	}
-	const remedy = `the organisations can assign subjects with "lacre responsibility transfer"`
-	for _, subject := range named {
-		if has, _ := state.ResponsibleBody(ledger, subject); has != "" { // Subjects has read it.
-			return nil, fmt.Errorf("notified body %s is already responsible for %s; %s", has, subject, remedy)
-		} else if first[subject] == nil {
-			return nil, fmt.Errorf("the ledger has no first statement on %s that %s signed; %s", subject, body, remedy)
-		}
+
+	var messages []proto.Message
+	if request.Claim {
+		messages, err = d.buildClaims(ctx, ledger, request, subjects)
+	} else {
+		messages, err = buildTransfers(ledger, request, subjects)
 	}
-	if len(first) == 0 {
-		return nil, errors.New("notified body " + body + " has nothing to claim; " + remedy)
+	if err != nil {
+		return nil, err
 	}
-	return first, nil
+	draft, drafted, err := d.noted(ctx, &batch.Known{Ledger: ledger}, messages)
+	if err != nil {
+		return nil, err
+	}
+	d.show(ctx, drafted, ledger, `"lacre statement show FILE" lists the statements.`)
+	return draft, nil
 }
 
-// eachStatement visits the statements on subjects in the order of the log. It leaves their proofs to the ledger.
+// resolveSubject returns the subject that the user typed, in the ledger's form. A claim cannot be for a group.
+func (d *Desk) resolveSubject(ctx context.Context, ledger *follower.Snapshot,
+	typed string, claim bool) (string, error) {
+	kind, id, _ := strings.Cut(typed, "/")
+	isGroup := (kind == "body" && id != "") || typed == record.SubjectUnassigned
+	switch {
+	case kind == "module" || kind == "algorithm":
+		module, err := d.Approved(ctx, id)
+		return record.SubjectAlgorithm(module), err
+	case (kind == "meter" || kind == "table") && record.CheckID(id) == nil:
+		if Unpublished(ledger, typed) {
+			d.note("warning: %s has no version on the ledger; check its id", typed)
+		}
+		return typed, nil
+	case isGroup && !claim:
+		return typed, checkGroupHasSubjects(ctx, ledger, typed, id)
+	default:
+		return "", wrong("",
+			"%.80q is not meter/ID, module/NAME, table/ID or, for a transfer, body/ID or unassigned", typed)
+	}
+}
+
+// checkGroupHasSubjects refuses a transfer of group that would move nothing. The group is all subjects of body or, if
+// that is empty, the unassigned ones.
+func checkGroupHasSubjects(ctx context.Context, ledger *follower.Snapshot, group, body string) error {
+	byBody, err := Subjects(ctx, ledger)
+	if err != nil {
+		return err
+	}
+	for _, subject := range byBody[body] {
+		unreserved := body == "" && Unpublished(ledger, subject) // such a table must be transferred by name
+		if !unreserved {
+			return nil
+		}
+	}
+	return wrong("", `%.80q has nothing to transfer; see "lacre responsibility list"`, group)
+}
+
+// statementOn returns the part of the statement on subject that a claim and a transfer have in common.
+func (r ResponsibilityRequest) statementOn(ledger *follower.Snapshot,
+	subject string) (*recordv1.Responsibility, error) {
+	header, err := headerOn(ledger, record.SubjectResponsibility(subject))
+	if err != nil {
+		return nil, err
+	}
+	return &recordv1.Responsibility{Header: header, About: subject, NotifiedBody: r.Body, Reason: r.Reason}, nil
+}
+
+// buildTransfers returns a transfer of each of subjects, and checks that the ledger would accept it.
+func buildTransfers(ledger *follower.Snapshot, request ResponsibilityRequest,
+	subjects []string) ([]proto.Message, error) {
+	var transfers []proto.Message
+	for _, subject := range subjects {
+		transfer, err := request.statementOn(ledger, subject)
+		if err != nil {
+			return nil, err
+		}
+		if err := state.CheckMeterDraft(ledger, transfer, nil, time.Now().UnixNano()); err != nil {
+			return nil, err
+		}
+		transfers = append(transfers, transfer)
+	}
+	return transfers, nil
+}
+
+// buildClaims returns a claim to each subject in named or, if that is empty, to each that the body may claim.
+func (d *Desk) buildClaims(ctx context.Context, ledger *follower.Snapshot, request ResponsibilityRequest,
+	named []string) ([]proto.Message, error) {
+	proofs, err := d.findClaimProofs(ctx, ledger, request.Body, named)
+	if err != nil {
+		return nil, err
+	}
+	if err := proofs.checkComplete(ledger, request.Body, named); err != nil {
+		return nil, err
+	}
+	var claims []proto.Message
+	for _, subject := range slices.Sorted(maps.Keys(proofs)) {
+		claim, err := request.statementOn(ledger, subject)
+		if err != nil {
+			return nil, err
+		}
+		claim.First = proofs[subject]
+		claim.Height = ledger.Head().Height
+		claims = append(claims, claim)
+	}
+	return claims, nil
+}
+
+// claimProofs maps each subject that a body may claim to its first statement, which proves the claim.
+type claimProofs map[string]*recordv1.ProvenRecord
+
+// findClaimProofs searches the subjects in named for those that body may claim. If named is empty, it searches all
+// unassigned subjects, until it has found about maxClaims.
+func (d *Desk) findClaimProofs(ctx context.Context, ledger *follower.Snapshot, body string,
+	named []string) (claimProofs, error) {
+	byBody, err := Subjects(ctx, ledger)
+	if err != nil {
+		return nil, err
+	}
+	candidates := byBody[""]
+	if len(named) > 0 {
+		candidates = slices.DeleteFunc(candidates, func(s string) bool { return !slices.Contains(named, s) })
+	}
+
+	proofs := make(claimProofs)
+	seen := make(map[string]bool) // the subjects whose first statement has been visited
+	for chunk := range slices.Chunk(candidates, subjectsPerRequest) {
+		if len(named) == 0 && len(proofs) >= maxClaims {
+			d.note("warning: the file is full; once it is recorded, repeat this command for the remaining subjects")
+			break
+		}
+		visit := func(proven *recordv1.ProvenRecord) error {
+			parsed, err := record.Parse(proven.GetRecord())
+			if err != nil {
+				return err
+			}
+			signed := record.ToEnvelope(parsed.GetStatement())
+			subject, err := state.SubjectOf(signed)
+			if err != nil {
+				return err
+			}
+			if seen[subject] || !slices.Contains(chunk, subject) {
+				return nil
+			}
+			seen[subject] = true
+			claimant, err := state.Claimant(ledger, ledger.Config(), signed)
+			if err != nil {
+				return err
+			}
+			if claimant == body {
+				proofs[subject] = proven
+			}
+			return nil
+		}
+		if err := d.eachStatement(ctx, chunk, ledger.Head().Height, visit); err != nil {
+			return nil, err
+		}
+	}
+	return proofs, nil
+}
+
+// checkComplete returns an error if body cannot claim one of the subjects in named, or has nothing to claim.
+func (p claimProofs) checkComplete(ledger *follower.Snapshot, body string, named []string) error {
+	const advice = `the organisations can assign subjects with "lacre responsibility transfer"`
+	for _, subject := range named {
+		current, _ := state.ResponsibleBody(ledger, subject) // Subjects has already read it without an error
+		if current != "" {
+			return fmt.Errorf("notified body %s is already responsible for %s; %s", current, subject, advice)
+		}
+		if p[subject] == nil {
+			return fmt.Errorf("the ledger has no first statement on %s that %s signed; %s", subject, body, advice)
+		}
+	}
+	if len(p) == 0 {
+		return fmt.Errorf("notified body %s has nothing to claim; %s", body, advice)
+	}
+	return nil
+}
+
+// eachStatement visits the statements on subjects in the order of the log. It does not verify their proofs; the ledger
+// does that when it receives a claim.
 func (d *Desk) eachStatement(ctx context.Context, subjects []string, height uint64,
 	visit func(*recordv1.ProvenRecord) error) error {
 	return d.Network.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-		for request := (&ledgerv1.ListStatementsRequest{Subjects: subjects, Height: &height, PageSize: 500}); ; {
+		request := &ledgerv1.ListStatementsRequest{Subjects: subjects, Height: &height, PageSize: statementsPerPage}
+		for {
 			page, err := client.ListStatements(ctx, request)
-			for i := 0; i < len(page.GetStatements()) && err == nil; i++ {
-				err = visit(page.GetStatements()[i].GetRecord())
-			}
-			if request.PageToken = page.GetNextPageToken(); err != nil || request.PageToken == "" {
+			if err != nil {
 				return err
 			}
+			for _, listed := range page.GetStatements() {
+				if err := visit(listed.GetRecord()); err != nil {
+					return err
+				}
+			}
+			if page.GetNextPageToken() == "" {
+				return nil
+			}
+			request.PageToken = page.GetNextPageToken()
 		}
 	})
 }
 
 // DraftSurveillance drafts m as the next statement on a market surveillance authority.
 func (d *Desk) DraftSurveillance(ctx context.Context, m *recordv1.Surveillance) (*Draft, error) {
-	ledger, err := d.Assigning(ctx)
+	ledger, err := d.LedgerWithAssignments(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if m.Header, err = headerOn(ledger, record.SubjectSurveillance(m.GetAuthorityId())); err != nil {
+	m.Header, err = headerOn(ledger, record.SubjectSurveillance(m.GetAuthorityId()))
+	if err != nil {
 		return nil, err
 	}
 	if err := state.CheckMeterDraft(ledger, m, nil, time.Now().UnixNano()); err != nil {
@@ -221,8 +370,11 @@ func (d *Desk) DraftSurveillance(ctx context.Context, m *recordv1.Surveillance) 
 }
 
 // headerOn returns the header of the next statement on a subject.
-func headerOn(ledger *follower.Snapshot, subject string) (_ *recordv1.StatementHeader, err error) {
-	place := statement.Place{NetworkID: ledger.Config().NetworkID}
-	place.Sequence, place.Predecessor, err = state.NextStatement(ledger, subject)
-	return place.Header(subject, time.Now()), err
+func headerOn(ledger *follower.Snapshot, subject string) (*recordv1.StatementHeader, error) {
+	sequence, predecessor, err := state.NextStatement(ledger, subject)
+	if err != nil {
+		return nil, err
+	}
+	place := statement.Place{NetworkID: ledger.Config().NetworkID, Sequence: sequence, Predecessor: predecessor}
+	return place.Header(subject, time.Now()), nil
 }
