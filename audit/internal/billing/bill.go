@@ -1,20 +1,8 @@
-// Package billing computes every bill. It turns charging sessions, intervals, waveform windows and deliveries into
-// spans, and Close closes a period over them. Package bills and measurements.ReadBill supply verified measurements.
-//
-// Source: docs/reference/measurements.md, "Bills", which also lists the exceptions to these invariants.
-//
-// Invariants:
-//   - A complete bill equals the energy that was delivered, and more data never changes its amount.
-//   - If all data of a sound meter arrives, in any order and any number of times, its bill is complete.
-//   - A span belongs to one period and one step. Nothing is split or estimated, so steps and adjacent bills add up.
-//   - No bill counts any energy twice.
 package billing
 
 import (
 	"cmp"
-	"fmt"
 	"math"
-	"strings"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/approval"
@@ -129,33 +117,6 @@ func sumOf(fields []approval.Field, windows uint64, amounts pair) Sum {
 			Difference: approval.Decimal(amounts[i], f.Scale)}
 	}
 	return s
-}
-
-// counters is an inclusive range of counters. The zero value is empty.
-type counters struct{ first, last uint64 }
-
-func (c counters) String() string {
-	if c.first == c.last {
-		return fmt.Sprintf("counter %d", c.first)
-	}
-	return fmt.Sprintf("counters %d to %d", c.first, c.last)
-}
-
-// Quantity formats an exact decimal for display. An empty decimal is zero.
-func Quantity(decimal, unit string) string {
-	if strings.Contains(decimal, ".") {
-		decimal = strings.TrimSuffix(strings.TrimRight(decimal, "0"), ".")
-	}
-	decimal, unit = approval.Scaled(cmp.Or(decimal, "0"), unit)
-	return approval.Value{Text: decimal, Unit: unit}.Quantity()
-}
-
-// Uncertainty formats the uncertainty u of a billed amount for display. Both are exact decimals, and u may be empty.
-func Uncertainty(u, amount, unit string) string {
-	if u == "" && strings.ContainsAny(amount, "123456789") {
-		return "not stated"
-	}
-	return Quantity(u, unit)
 }
 
 func (o *Options) end() int64 { return cmp.Or(o.UntilUnixNano, math.MaxInt64) }

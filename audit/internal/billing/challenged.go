@@ -1,10 +1,7 @@
 package billing
 
 import (
-	"fmt"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/notation"
@@ -42,28 +39,6 @@ func (c *Challenged) add(s owned, from, until int64, registers []approval.Field)
 	for i, f := range registers {
 		p.Amounts[i] = f.Value(p.Amounts[i].Number + s.amounts[i])
 	}
-}
-
-// Lines returns a line for each part, with its times in the given zone. A nil zone means UTC.
-func (c *Challenged) Lines(zone *time.Location) (lines []string) {
-	for _, p := range *c {
-		var amounts []string
-		for _, v := range p.Amounts {
-			amounts = append(amounts, v.Name+" "+v.Readable())
-		}
-		lines = append(lines, fmt.Sprintf("%s: %s until %s, meter %s, %v: %s", p.Outcome, Local(p.From, zone),
-			Local(p.Until, zone), p.Meter, counters{p.FirstCounter, p.LastCounter}, strings.Join(amounts, ", ")))
-	}
-	return lines
-}
-
-// Local returns an RFC 3339 time with the offset of a zone. A nil zone leaves it in UTC.
-func Local(moment string, zone *time.Location) string {
-	t, err := time.Parse(time.RFC3339Nano, moment)
-	if err != nil || zone == nil {
-		return moment
-	}
-	return t.In(zone).Format(time.RFC3339Nano)
 }
 
 // seriousness orders the outcomes that a billed measurement can have.

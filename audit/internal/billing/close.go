@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -15,11 +14,6 @@ import (
 
 // ErrRough indicates that a meter's spans overlap or do not continue, so that only Read can bill them.
 var ErrRough = errors.New("the bill needs each of the meter's measurements")
-
-// maxSteps is enough for a year in steps of 5 minutes.
-const maxSteps = 110_000
-
-var errSteps = fmt.Errorf("the period has more than %d steps: choose longer steps or a shorter period", maxSteps)
 
 // named is a meter in a bill.
 type named struct {
@@ -57,12 +51,6 @@ type closing struct {
 	unbilled    []owned // the spans that can explain a gap
 	reported    []bool  // for each of unbilled
 	passed      int     // number of unbilled spans that end before the current gap
-}
-
-// Close returns the bill of one meter whose measurements were added with the given layout. The bill has no
-// assessment. The error can be ErrRough.
-func (m *Meter) Close(o *Options, l *Layout, id string) (*Bill, error) {
-	return closePeriod(o, l.fields, []*named{{Meter: m, ID: id}})
 }
 
 // closePeriod returns the bill of the meters. With ErrNothing, only the bill's Station is valid.
@@ -259,47 +247,33 @@ func withU(s Sum, u pair) Sum {
 	return s
 }
 
-// listSteps lists every step of the period, including those without a span.
-func (c *closing) listSteps(meters []*named) error {
-	for at := c.from; at < c.until; {
-		if len(c.Steps) == maxSteps {
-			return errSteps
+// checkRegisters checks that each of a meter's billed intervals continues the readings of the one before it. The first
+// must continue from the previous period, whose bill ends before any jump.
+func (c *closing) checkRegisters(m *named) error {
+	before := m.edges
+	for _, s := range m.billed {
+		own := append([]*span{s.span}, s.copies...)
+		continues := func(end *span) bool {
+			return slices.ContainsFunc(own, func(start *span) bool { return start.opening == end.closing() })
 		}
-		_, until := c.Every.around(at, c.Bill.zone)
-		until = min(until, c.until)
-		c.Steps = append(c.Steps, Step{From: utc(at), Until: utc(until), Local: c.local(at)})
-		at = until
-	}
-	stepAt := func(at time.Time) int {
-		return sort.Search(len(c.Steps)-1, func(i int) bool { return c.Steps[i].Until.After(at) })
-	}
-	sums := make([]pair, len(c.Steps))
-	for _, m := range meters {
-		for _, s := range m.billed {
-			if s.windows == 0 {
-				continue
-			}
-			i := stepAt(utc(s.at()))
-			step := &c.Steps[i]
-			if step.Windows += uint64(s.windows); utc(s.until).After(step.Until) {
-				step.Straddling++
-			}
-			step.objected = step.objected || s.assessment != nil && len(s.assessment.Objections) > 0
-			if err := sums[i].add(s.amounts); err != nil {
-				return err
-			}
+		switch {
+		case len(before) == 0 || before[0].until != s.from || before[0].closing() == s.opening:
+		case slices.ContainsFunc(before, continues):
+			m.unjoined = m.unjoined || s.from > c.from
+		case before[0].calibration[1] != s.calibration[0]:
+			c.note("the parameters of meter %s changed at %s, so its readings before and after cannot be compared",
+				m.ID, c.local(s.from))
+		case before[0].last > s.first && s.carried:
+			m.unjoined = m.unjoined || s.from > c.from
+			c.note("meter %s filled a gap that ends at %s, so its readings before and after cannot be compared", m.ID,
+				c.local(s.from))
+		case !m.apart, before[0].last > s.first && !m.thorough: // a merged or an earlier sample may explain it
+			return ErrRough
+		default:
+			c.miss(s.from, s.from, owned{meter: m, span: &span{counters: counters{s.first, s.first}}},
+				"the registers do not continue from the previous interval")
 		}
-	}
-	for _, m := range c.Missing {
-		first := stepAt(m.From)
-		for i := first; i == first || i < len(c.Steps) && c.Steps[i].From.Before(m.Until); i++ {
-			c.Steps[i].Missing++
-		}
-	}
-	for i := range c.Steps {
-		s := &c.Steps[i]
-		s.Sum = sumOf(c.fields, s.Windows, sums[i])
-		s.Complete = s.Missing == 0 && !s.objected && (c.Station == nil || c.Station.settles(s))
+		before = own
 	}
 	return nil
 }

@@ -156,34 +156,3 @@ func (c *closing) gap(from, until int64, otherwise string) {
 		c.miss(at, until, owned{}, otherwise)
 	}
 }
-
-// checkRegisters checks that each of a meter's billed intervals continues the readings of the one before it. The first
-// must continue from the previous period, whose bill ends before any jump.
-func (c *closing) checkRegisters(m *named) error {
-	before := m.edges
-	for _, s := range m.billed {
-		own := append([]*span{s.span}, s.copies...)
-		continues := func(end *span) bool {
-			return slices.ContainsFunc(own, func(start *span) bool { return start.opening == end.closing() })
-		}
-		switch {
-		case len(before) == 0 || before[0].until != s.from || before[0].closing() == s.opening:
-		case slices.ContainsFunc(before, continues):
-			m.unjoined = m.unjoined || s.from > c.from
-		case before[0].calibration[1] != s.calibration[0]:
-			c.note("the parameters of meter %s changed at %s, so its readings before and after cannot be compared",
-				m.ID, c.local(s.from))
-		case before[0].last > s.first && s.carried:
-			m.unjoined = m.unjoined || s.from > c.from
-			c.note("meter %s filled a gap that ends at %s, so its readings before and after cannot be compared", m.ID,
-				c.local(s.from))
-		case !m.apart, before[0].last > s.first && !m.thorough: // a merged or an earlier sample may explain it
-			return ErrRough
-		default:
-			c.miss(s.from, s.from, owned{meter: m, span: &span{counters: counters{s.first, s.first}}},
-				"the registers do not continue from the previous interval")
-		}
-		before = own
-	}
-	return nil
-}

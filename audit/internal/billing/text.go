@@ -3,12 +3,12 @@ package billing
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/internal/table"
@@ -158,44 +158,41 @@ func (b *Bill) stepTable(out *strings.Builder) {
 	out.WriteString(t.String())
 }
 
-// CSV writes bills as a table. Its first columns are those of measurements.Bill.WriteCSV.
-type CSV struct{ *table.CSV }
-
-// NewCSV writes the header. Either all bills must have steps, or none.
-func NewCSV(w io.Writer, steps bool) *CSV {
-	header := []string{"meter", "from", "until", "register", "unit", "opening", "closing", "difference",
-		"expanded_uncertainty", "windows", "missing", "complete", "assessment", "use", "problem"}
-	if steps {
-		header = append(header[:len(header)-1], "local_from", "straddling")
+// Quantity formats an exact decimal for display. An empty decimal is zero.
+func Quantity(decimal, unit string) string {
+	if strings.Contains(decimal, ".") {
+		decimal = strings.TrimSuffix(strings.TrimRight(decimal, "0"), ".")
 	}
-	return &CSV{table.NewCSV(w, header...)}
+	decimal, unit = approval.Scaled(cmp.Or(decimal, "0"), unit)
+	return approval.Value{Text: decimal, Unit: unit}.Quantity()
 }
 
-// Write writes a line for each register of each step or, without steps, of the whole bill. The lines therefore add up
-// to the bill.
-func (c *CSV) Write(b *Bill) error {
-	a := cmp.Or(b.Assessment, new(receipt.Assessment))
-	write := func(s *Step, last ...any) error {
-		for _, r := range s.Registers {
-			if err := c.Row(append([]any{b.Meter, notation.Time(s.From), notation.Time(s.Until), r.Name, r.Unit,
-				table.Verbatim(r.Opening), table.Verbatim(r.Closing), table.Verbatim(r.Difference), table.Verbatim(r.U),
-				s.Windows, s.Missing, s.Complete, a.Outcome, a.Use}, last...)...); err != nil {
-				return err
-			}
+// Uncertainty formats the uncertainty u of a billed amount for display. Both are exact decimals, and u may be empty.
+func Uncertainty(u, amount, unit string) string {
+	if u == "" && strings.ContainsAny(amount, "123456789") {
+		return "not stated"
+	}
+	return Quantity(u, unit)
+}
+
+// Lines returns a line for each part, with its times in the given zone. A nil zone means UTC.
+func (c *Challenged) Lines(zone *time.Location) (lines []string) {
+	for _, p := range *c {
+		var amounts []string
+		for _, v := range p.Amounts {
+			amounts = append(amounts, v.Name+" "+v.Readable())
 		}
-		return nil
+		lines = append(lines, fmt.Sprintf("%s: %s until %s, meter %s, %v: %s", p.Outcome, Local(p.From, zone),
+			Local(p.Until, zone), p.Meter, counters{p.FirstCounter, p.LastCounter}, strings.Join(amounts, ", ")))
 	}
-	for i := range b.Steps {
-		if err := write(&b.Steps[i], b.Steps[i].Local, b.Steps[i].Straddling); err != nil {
-			return err
-		}
+	return lines
+}
+
+// Local returns an RFC 3339 time with the offset of a zone. A nil zone leaves it in UTC.
+func Local(moment string, zone *time.Location) string {
+	t, err := time.Parse(time.RFC3339Nano, moment)
+	if err != nil || zone == nil {
+		return moment
 	}
-	if len(b.Steps) > 0 {
-		return nil
-	}
-	problem := ""
-	if problems := b.Problems(); len(problems) > 0 {
-		problem = problems[0]
-	}
-	return write(&Step{From: b.From, Until: b.Until, Sum: b.Sum, Missing: len(b.Missing), Complete: b.Complete}, problem)
+	return t.In(zone).Format(time.RFC3339Nano)
 }

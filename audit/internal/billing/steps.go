@@ -2,6 +2,7 @@ package billing
 
 import (
 	"fmt"
+	"sort"
 	"strings"
 	"time"
 
@@ -67,4 +68,54 @@ func midnight(year int, month time.Month, day int, zone *time.Location) int64 {
 		}
 		t = end
 	}
+}
+
+// maxSteps is enough for a year in steps of 5 minutes.
+const maxSteps = 110_000
+
+var errSteps = fmt.Errorf("the period has more than %d steps: choose longer steps or a shorter period", maxSteps)
+
+// listSteps lists every step of the period, including those without a span.
+func (c *closing) listSteps(meters []*named) error {
+	for at := c.from; at < c.until; {
+		if len(c.Steps) == maxSteps {
+			return errSteps
+		}
+		_, until := c.Every.around(at, c.Bill.zone)
+		until = min(until, c.until)
+		c.Steps = append(c.Steps, Step{From: utc(at), Until: utc(until), Local: c.local(at)})
+		at = until
+	}
+	stepAt := func(at time.Time) int {
+		return sort.Search(len(c.Steps)-1, func(i int) bool { return c.Steps[i].Until.After(at) })
+	}
+	sums := make([]pair, len(c.Steps))
+	for _, m := range meters {
+		for _, s := range m.billed {
+			if s.windows == 0 {
+				continue
+			}
+			i := stepAt(utc(s.at()))
+			step := &c.Steps[i]
+			if step.Windows += uint64(s.windows); utc(s.until).After(step.Until) {
+				step.Straddling++
+			}
+			step.objected = step.objected || s.assessment != nil && len(s.assessment.Objections) > 0
+			if err := sums[i].add(s.amounts); err != nil {
+				return err
+			}
+		}
+	}
+	for _, m := range c.Missing {
+		first := stepAt(m.From)
+		for i := first; i == first || i < len(c.Steps) && c.Steps[i].From.Before(m.Until); i++ {
+			c.Steps[i].Missing++
+		}
+	}
+	for i := range c.Steps {
+		s := &c.Steps[i]
+		s.Sum = sumOf(c.fields, s.Windows, sums[i])
+		s.Complete = s.Missing == 0 && !s.objected && (c.Station == nil || c.Station.settles(s))
+	}
+	return nil
 }
