@@ -285,7 +285,7 @@ func (p *pass) bill(ctx context.Context, id string, value []byte) (*billing.Bill
 		if err == nil && b.Windows > 0 {
 			b.Assessment = m.unchallenged(p.Trust.Origin(), p.AsOf)
 		}
-		if !errors.Is(err, billing.ErrRough) {
+		if !errors.Is(err, billing.ErrNeedsFullRead) {
 			return b, err
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
 )
 
@@ -87,15 +86,26 @@ type Step struct {
 	objected bool // an interval is contested or corrected
 }
 
-// Missing is a time that is not accounted for exactly once. From equals Until if the fault lies between two intervals.
+// Missing is a fault: a time that is not accounted for exactly once. From equals Until if the fault is at the boundary
+// between two intervals.
 type Missing struct {
 	From         time.Time `json:"from"`
 	Until        time.Time `json:"until"`
-	Meter        string    `json:"meter,omitempty"` // set if the counters are
+	Meter        string    `json:"meter,omitempty"` // empty if the fault concerns no particular meter
 	FirstCounter uint64    `json:"firstCounter,omitempty"`
 	LastCounter  uint64    `json:"lastCounter,omitempty"`
 	Why          string    `json:"why"`
 }
+
+// NoMeasurement is the reason for a gap at either end of a period.
+const NoMeasurement = "no measurement on the ledger"
+
+// The other values of Missing.Why that are used in several places.
+const (
+	notOnLedger         = "not on the ledger" // the meter signed samples that never arrived
+	notMeasured         = "not measured"      // a gap between two intervals
+	measuredDifferently = "measured twice, with different results; billed once"
+)
 
 // Options selects what to bill.
 type Options struct {
@@ -107,24 +117,17 @@ type Options struct {
 	Deliveries bool
 }
 
-func utc(unixNano int64) time.Time { return time.Unix(0, unixNano).UTC() }
-
-// sumOf describes amounts that are in the scales of the fields.
-func sumOf(fields []approval.Field, windows uint64, amounts pair) Sum {
-	s := Sum{Windows: windows, Registers: make([]Register, len(fields))}
-	for i, f := range fields {
-		s.Registers[i] = Register{Name: f.Name, Unit: f.Unit, Scale: f.Scale, Amount: amounts[i],
-			Difference: approval.Decimal(amounts[i], f.Scale)}
-	}
-	return s
-}
-
+// end returns the end of the period, or the largest time if the end is open.
 func (o *Options) end() int64 { return cmp.Or(o.UntilUnixNano, math.MaxInt64) }
 
 func (o *Options) zone() *time.Location { return cmp.Or(o.Zone, time.UTC) }
 
-// within reports whether the period contains a time.
-func (o *Options) within(at int64) bool { return at >= o.FromUnixNano && at < o.end() }
+// contains reports whether the period contains a time.
+func (o *Options) contains(at int64) bool { return at >= o.FromUnixNano && at < o.end() }
 
-// touches reports whether the period contains a time from low to high, inclusive.
-func (o *Options) touches(low, high int64) bool { return high >= o.FromUnixNano && low < o.end() }
+// touches reports whether the period contains any time from earliest to latest, inclusive.
+func (o *Options) touches(earliest, latest int64) bool {
+	return latest >= o.FromUnixNano && earliest < o.end()
+}
+
+func utc(unixNano int64) time.Time { return time.Unix(0, unixNano).UTC() }

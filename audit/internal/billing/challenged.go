@@ -23,56 +23,85 @@ type ChallengedPart struct {
 	Amounts []approval.Value `json:"amounts"`
 }
 
-// add adds a billed span, if it is contested or corrected.
-func (c *Challenged) add(s owned, from, until int64, registers []approval.Field) {
-	outcome := s.assessment.Outcome
-	if outcome != receipt.OutcomeContested && outcome != receipt.OutcomeCorrected {
-		return
-	}
-	n := len(*c) - 1
-	if n < 0 || (*c)[n].Meter != s.meter.ID || (*c)[n].Outcome != outcome || s.first-(*c)[n].LastCounter > 1 {
-		n, *c = n+1, append(*c, ChallengedPart{Meter: s.meter.ID, From: notation.Moment(from),
-			FirstCounter: s.first, Outcome: outcome, Amounts: make([]approval.Value, len(registers))})
-	}
-	p := &(*c)[n]
-	p.Until, p.LastCounter = notation.Moment(until), s.last
-	for i, f := range registers {
-		p.Amounts[i] = f.Value(p.Amounts[i].Number + s.amounts[i])
+// applyAssessments gives the bill the assessments and objections of its billed spans (stage 7). It changes no amount.
+func (b *billBuilder) applyAssessments() {
+	for _, m := range b.meters {
+		for _, s := range m.billed {
+			if s.isLeadIn() || s.assessment == nil {
+				continue
+			}
+			b.bill.mergeAssessment(s.assessment)
+			switch s.assessment.Outcome {
+			case receipt.OutcomeContested, receipt.OutcomeCorrected:
+				b.addChallenged(s)
+			}
+		}
 	}
 }
 
-// seriousness orders the outcomes that a billed measurement can have.
-var seriousness = []receipt.Outcome{receipt.OutcomeUnchallenged, receipt.OutcomeUnknown, receipt.OutcomeCorrected,
-	receipt.OutcomeContested}
-
-// assess adds the assessment of a billed span to the bill's.
-func (c *closing) assess(s owned) {
-	if s.assessment == nil {
-		return
-	}
+// mergeAssessment adds the caveats and objections of a to the bill, and keeps the more serious assessment.
+func (b *Bill) mergeAssessment(a *receipt.Assessment) {
 	var caveats []receipt.Caveat
-	if c.Assessment != nil {
-		caveats = c.Assessment.Caveats
+	if b.Assessment != nil {
+		caveats = b.Assessment.Caveats
 	}
-	if c.Assessment == nil ||
-		slices.Index(seriousness, s.assessment.Outcome) > slices.Index(seriousness, c.Assessment.Outcome) {
-		c.Assessment = new(*s.assessment)
+	if b.Assessment == nil || seriousness(a.Outcome) > seriousness(b.Assessment.Outcome) {
+		b.Assessment = new(*a) // a copy, because spans share a
 	}
-	c.Assessment.Caveats = union(caveats, s.assessment.Caveats...)
-	for _, o := range s.assessment.Objections {
-		c.Against = union(c.Against, o.Text)
+	b.Assessment.Caveats = appendDistinct(caveats, a.Caveats...)
+	for _, objection := range a.Objections {
+		b.Against = appendDistinct(b.Against, objection.Text)
 	}
-	from := s.from
-	if !s.session {
-		from = max(from, c.from)
-	}
-	c.Challenged.add(s, from, min(s.until, c.until), c.fields)
 }
 
-func union[T comparable](list []T, more ...T) []T {
-	for _, one := range more {
-		if !slices.Contains(list, one) {
-			list = append(list, one)
+// billedOutcomes lists the outcomes that a billed measurement can have, from the least to the most serious.
+var billedOutcomes = []receipt.Outcome{
+	receipt.OutcomeUnchallenged,
+	receipt.OutcomeUnknown,
+	receipt.OutcomeCorrected,
+	receipt.OutcomeContested,
+}
+
+func seriousness(outcome receipt.Outcome) int { return slices.Index(billedOutcomes, outcome) }
+
+// addChallenged lists the contested or corrected span s, in the last part if s continues it.
+func (b *billBuilder) addChallenged(s meterSpan) {
+	if !b.bill.Challenged.continuesWith(s) {
+		from := s.from
+		if !s.discrete {
+			from = max(from, b.from) // s may have been merged with a lead-in
+		}
+		b.bill.Challenged = append(b.bill.Challenged, ChallengedPart{
+			Meter:        s.meter.id,
+			From:         notation.Moment(from),
+			FirstCounter: s.first,
+			Outcome:      s.assessment.Outcome,
+			Amounts:      make([]approval.Value, len(b.fields)),
+		})
+	}
+	part := &b.bill.Challenged[len(b.bill.Challenged)-1]
+	part.Until = notation.Moment(min(s.until, b.until))
+	part.LastCounter = s.last
+	for i, f := range b.fields {
+		part.Amounts[i] = f.Value(part.Amounts[i].Number + s.amounts[i])
+	}
+}
+
+// continuesWith reports whether s directly follows the last part, with the same meter and outcome.
+func (c *Challenged) continuesWith(s meterSpan) bool {
+	parts := *c
+	if len(parts) == 0 {
+		return false
+	}
+	last := &parts[len(parts)-1]
+	return last.Meter == s.meter.id && last.Outcome == s.assessment.Outcome && isSameOrNext(last.LastCounter, s.first)
+}
+
+// appendDistinct appends the items that are not yet in list.
+func appendDistinct[T comparable](list []T, items ...T) []T {
+	for _, item := range items {
+		if !slices.Contains(list, item) {
+			list = append(list, item)
 		}
 	}
 	return list

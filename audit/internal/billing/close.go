@@ -1,279 +1,428 @@
 package billing
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/lacre-metrology/lacre/core/approval"
 )
 
-// ErrRough indicates that a meter's spans overlap or do not continue, so that only Read can bill them.
-var ErrRough = errors.New("the bill needs each of the meter's measurements")
+// ErrNeedsFullRead indicates that a meter's spans overlap or that its readings do not continue, and that the
+// explanation may be in an interval that was merged or not read. Read handles this case by reading everything again.
+var ErrNeedsFullRead = errors.New("the bill needs each of the meter's measurements")
 
-// named is a meter in a bill.
-type named struct {
+// closeBill returns the bill of meters whose measurements have been read. fields describes the billed values. With
+// ErrNothing, only the bill's Station is valid.
+//
+// The numbers are those of the stages in docs/reference/measurements.md, "How a bill is closed".
+func closeBill(o *Options, fields []approval.Field, meters []*billedMeter) (*Bill, error) {
+	b := &billBuilder{bill: newBill(o, meters), options: o, fields: fields, meters: meters}
+
+	// 1. Find the sessions of charging stations.
+	b.findSessions()
+
+	// 2. Set aside what cannot be billed.
+	for _, m := range meters {
+		b.classifySpans(m)
+		b.addLostSamples(m)
+	}
+
+	// 3. Fix the ends of the period.
+	b.fixPeriod()
+	if b.from >= b.until {
+		return b.bill, ErrNothing
+	}
+
+	// 4. Account for the whole period. For charging stations, stage 1 has done so.
+	switch {
+	case b.isContinuous():
+		if err := b.sweepPeriod(); err != nil {
+			return nil, err
+		}
+	case o.Deliveries:
+		for _, m := range meters {
+			b.checkDeliveries(m)
+		}
+	}
+
+	for _, m := range meters {
+		// 5. Check that the readings continue.
+		if err := b.checkReadings(m); err != nil {
+			return nil, err
+		}
+
+		// 6. Add up.
+		if err := b.addMeterShare(m); err != nil {
+			return nil, err
+		}
+	}
+	b.setTotal()
+
+	// 7. Apply the objections.
+	b.applyAssessments()
+
+	// 8. Decide whether the bill is complete.
+	b.decideCompleteness()
+
+	// 9. Divide the bill into steps.
+	if o.Every == 0 {
+		return b.bill, nil
+	}
+	return b.bill, b.divideIntoSteps()
+}
+
+// A billBuilder holds a bill under construction, and what one stage passes to the next.
+type billBuilder struct {
+	bill    *Bill
+	options *Options
+	fields  []approval.Field // the billed values
+	meters  []*billedMeter
+
+	candidates  []meterSpan // from stage 2: the valid intervals of all meters, including copies
+	unbillable  []meterSpan // from stage 2: the samples that are invalid or lost, which may explain a gap
+	from, until int64       // from stage 3: the period, with both ends
+	total       tally       // from stage 6: the sum of all meters
+}
+
+// A billedMeter is one of the meters of a bill.
+type billedMeter struct {
 	*Meter
-	ID       string
-	thorough bool     // all of its measurements were read, and no spans were merged
-	before   *pair    // for a meter without its own readings: the sum of its earlier spans, if they were read
-	reached  int64    // the end of the last valid sample that was read
-	counted  pair     // the readings at that time
-	pages    *station // nil unless it is a charging station
+	id string
 
+	// These fields are set while the measurements are read.
+	fullyRead  bool         // the measurements were read from the very first, and no valid spans were merged
+	earlierSum *pair        // the sum before the period, which replaces a missing opening reading; nil if unknown
+	station    *stationLog  // nil unless the meter is a charging station
 	deliveries *deliveryLog // nil without Options.Deliveries
 
-	billed   []owned // by their time
-	edges    []*span // the copies of the interval that ends where the period begins
-	copies   int     // number of intervals that repeat one of its billed intervals
-	shared   int     // number of intervals that repeat one of another meter
-	unjoined bool    // its readings come from different series
+	// These fields are set while the bill is closed.
+	billed          []meterSpan // the spans that count, in order; a lead-in among them adds nothing
+	previousEnds    []*span     // the interval that ends exactly where the period begins, and its copies
+	copiedIntervals int         // number of intervals that repeat a billed interval of this meter
+	sharedIntervals int         // number of intervals that repeat an interval of another meter
+	mixedSeries     bool        // the first and the last readings count from different origins, so neither is shown
 }
 
-// owned is a span with its meter.
-type owned struct {
+// A meterSpan is a span with its meter.
+type meterSpan struct {
 	*span
-	meter  *named
-	copies []*span // spans of the same meter with the same time and energy
+	meter  *billedMeter
+	copies []*span // the meter's other spans that agree with this one; their readings may differ
 }
 
-// closing is a bill under construction.
-type closing struct {
-	*Bill
-	*Options
-	fields      []approval.Field
-	from, until int64   // the period, with any open end set to that of the spans
-	covering    []owned // the intervals and windows, by their start
-	unbilled    []owned // the spans that can explain a gap
-	reported    []bool  // for each of unbilled
-	passed      int     // number of unbilled spans that end before the current gap
-}
-
-// closePeriod returns the bill of the meters. With ErrNothing, only the bill's Station is valid.
-func closePeriod(o *Options, fields []approval.Field, meters []*named) (*Bill, error) {
-	c := &closing{Bill: &Bill{zone: o.zone(), Deliveries: o.Deliveries}, Options: o, fields: fields}
+// newBill returns an empty bill for meters.
+func newBill(o *Options, meters []*billedMeter) *Bill {
 	var ids []string
 	for _, m := range meters {
-		ids = append(ids, m.ID)
-		if m.pages != nil {
-			c.sessions(m)
-		}
-		c.collect(m)
+		ids = append(ids, m.id)
 	}
-	for _, m := range meters {
-		if c.Station != nil && m.pages == nil {
-			c.Open = append(c.Open, "the ledger has no page of meter "+m.ID)
-			c.Station.unsettled = append(c.Station.unsettled, [2]int64{0, math.MaxInt64})
-		}
-	}
-	c.Meter = strings.Join(ids, " ")
-	if !c.bound(meters) {
-		return c.Bill, ErrNothing
-	}
-	if o.Deliveries {
-		for _, m := range meters {
-			c.closeDeliveries(m)
-		}
-	}
-	continuous := c.Station == nil && !o.Deliveries
-	if continuous {
-		if err := c.sweep(meters); err != nil {
-			return nil, err
-		}
-	}
-	var sum, u pair
-	for _, m := range meters {
-		if m.readings {
-			if err := c.checkRegisters(m); err != nil {
-				return nil, err
-			}
-		}
-		own, ownU, err := c.part(m)
-		if err := cmp.Or(err, sum.add(own), u.add(ownU)); err != nil {
-			return nil, err
-		}
-	}
-	if c.Sum = withU(sumOf(fields, c.Windows, sum), u); len(meters) == 1 {
-		c.Sum, c.Meters = c.Meters[0].Sum, nil
-	}
-	if continuous && len(c.Missing) == 0 && c.Windows == 0 {
-		c.miss(c.from, c.until, owned{}, "no interval begins in this period")
-	}
-	slices.SortStableFunc(c.Missing, func(a, b Missing) int { return a.From.Compare(b.From) })
-	c.Complete = len(c.Missing)+len(c.Open)+len(c.Against) == 0
-	if o.Every != 0 {
-		return c.Bill, c.listSteps(meters)
-	}
-	return c.Bill, nil
+	return &Bill{Meter: strings.Join(ids, " "), Deliveries: o.Deliveries, zone: o.zone()}
 }
 
-const absent = "not on the ledger"
+// isContinuous reports whether intervals must cover the whole period. It is valid after stage 1.
+func (b *billBuilder) isContinuous() bool {
+	return b.bill.Station == nil && !b.options.Deliveries
+}
 
-// collect sorts a meter's spans by their use. It adds a span for each range of counters that is missing.
-func (c *closing) collect(m *named) {
+// classifySpans sorts the spans of m by their use (stage 2). Sessions and deliveries are billed at once. Intervals are
+// only candidates, because they may repeat each other.
+func (b *billBuilder) classifySpans(m *billedMeter) {
 	for i := range m.spans {
-		switch s := (owned{span: &m.spans[i], meter: m}); {
-		case s.why != "":
-			c.unbilled = append(c.unbilled, s)
-		case s.session:
+		s := meterSpan{span: &m.spans[i], meter: m}
+		switch {
+		case !s.isBillable():
+			b.unbillable = append(b.unbillable, s)
+		case s.discrete:
 			m.billed = append(m.billed, s)
-		case s.from == s.until && s.windows == 0:
-			m.edges = append(m.edges, s.span)
+		case s.isLeadIn() && s.from == s.until:
+			m.previousEnds = append(m.previousEnds, s.span)
 		default:
-			c.covering = append(c.covering, s)
-		}
-	}
-	for i := 1; i < len(m.seen); i++ {
-		before, after := &m.seen[i-1], &m.seen[i]
-		if until := max(before.until, after.from); until > c.FromUnixNano && before.until < c.end() {
-			c.unbilled = append(c.unbilled, owned{meter: m, span: &span{counters: counters{before.last + 1, after.first - 1},
-				from: before.until, until: until, remarks: &remarks{why: absent}}})
+			b.candidates = append(b.candidates, s)
 		}
 	}
 }
 
-// bound sets the period. An open end is that of the spans. It returns false if there are none.
-func (c *closing) bound(meters []*named) bool {
-	first, last := int64(math.MaxInt64), int64(0)
-	newest := map[*named]uint64{} // the last counter of each meter's intervals
-	for _, s := range c.covering {
-		newest[s.meter] = max(newest[s.meter], s.last)
-	}
-	for _, s := range slices.Concat(c.covering, c.unbilled) {
-		if !s.guessed || len(c.covering) == 0 {
-			first = min(first, s.from)
-		}
-		if !s.guessed || s.last > newest[s.meter] {
-			last = max(last, s.until)
-		}
-	}
-	for _, m := range meters {
-		if m.pages != nil {
-			first, last = min(first, m.pages.from), max(last, m.pages.until)
-		}
-		if m.deliveries != nil {
-			first = min(first, m.deliveries.firstAt)
-			last = max(last, m.deliveries.end())
-		}
-	}
-	c.from, c.until = cmp.Or(c.FromUnixNano, first), cmp.Or(c.UntilUnixNano, last)
-	c.From, c.Until = utc(c.from), utc(c.until)
-	return c.from < c.until
-}
-
-func (c *closing) note(format string, args ...any) {
-	c.Notes = append(c.Notes, fmt.Sprintf(format, args...))
-}
-
-func (c *closing) local(unixNano int64) string { return c.Bill.local(time.Unix(0, unixNano)) }
-
-// miss records a fault, limited to the period. s has the counters that are involved, if there are any.
-func (c *closing) miss(from, until int64, s owned, why string) {
-	within := func(at int64) time.Time { return utc(min(max(at, c.from), c.until)) }
-	m := Missing{From: within(from), Until: within(until), Why: why}
-	if s.span != nil {
-		m.Meter, m.FirstCounter, m.LastCounter = s.meter.ID, s.first, s.last
-	}
-	if n := len(c.Missing) - 1; n >= 0 && from < until {
-		if last := &c.Missing[n]; last.Why == why && last.Meter == m.Meter && last.Until.Equal(m.From) &&
-			m.FirstCounter-last.LastCounter <= 1 {
-			last.Until, last.LastCounter = m.Until, m.LastCounter
-			return
-		}
-	}
-	c.Missing = append(c.Missing, m)
-}
-
-// part adds a meter's share to the bill, and returns its amounts and their uncertainties.
-func (c *closing) part(m *named) (sum, u pair, err error) {
-	var windows, powerCuts uint64
-	stated := map[uint64]bool{} // the samples whose uncertainty was added
-	for _, s := range m.billed {
-		if s.windows == 0 {
+// addLostSamples adds an unbillable span for each range of counters that m signed and the ledger lacks (stage 2). The
+// span covers the time between the neighbouring samples.
+func (b *billBuilder) addLostSamples(m *billedMeter) {
+	for i := 1; i < len(m.recorded); i++ {
+		before := &m.recorded[i-1]
+		after := &m.recorded[i]
+		from := before.until
+		until := max(before.until, after.from)
+		if until <= b.options.FromUnixNano || from >= b.options.end() {
 			continue
 		}
-		windows, powerCuts = windows+uint64(s.windows), powerCuts+uint64(s.powerCuts)
-		if err = cmp.Or(err, sum.add(s.amounts)); !stated[s.first] {
-			stated[s.first], err = true, cmp.Or(err, u.add(s.u))
+		lost := &span{
+			counters: counters{first: before.last + 1, last: after.first - 1},
+			from:     from,
+			until:    until,
+			status:   &status{whyUnbillable: notOnLedger},
 		}
-		c.assess(s)
+		b.unbillable = append(b.unbillable, meterSpan{span: lost, meter: m})
 	}
-	if powerCuts > 0 {
-		c.note("meter %s reports a power cut in %d of its intervals", m.ID, powerCuts)
-	}
-	if m.copies > 0 {
-		c.note("meter %s delivered %d intervals again; the copies agree, and are billed once", m.ID, m.copies)
-	}
-	if m.shared > 0 {
-		c.note("meter %s has %d intervals that another meter measured with the same results; they are billed for that "+
-			"meter", m.ID, m.shared)
-	}
-	p := Part{Meter: m.ID, Sum: withU(sumOf(c.fields, windows, sum), u)}
-	var opening, closing pair
-	known := m.before != nil && !m.readings
-	if known {
-		opening, closing = *m.before, *m.before
-		known = closing.add(sum) == nil
-	}
-	if n := len(m.billed); n > 0 {
-		p.From, p.Until = utc(m.billed[0].from), utc(m.billed[n-1].until)
-		if m.readings {
-			opening, closing, known = m.billed[0].opening, m.billed[n-1].closing(), !m.unjoined
-		}
-	}
-	for i := range p.Registers {
-		r := &p.Registers[i]
-		if m.pages != nil {
-			opening[i], closing[i] = c.stationRegister(m, i, r, opening[i])
-		}
-		if known && !r.Absent {
-			r.Opening, r.Closing = approval.Decimal(opening[i], r.Scale), approval.Decimal(closing[i], r.Scale)
-		}
-	}
-	c.Meters, c.Windows = append(c.Meters, p), c.Windows+windows
-	return sum, u, err
 }
 
-func withU(s Sum, u pair) Sum {
-	for i := range s.Registers {
-		if u[i] > 0 {
-			s.Registers[i].U = approval.Decimal(u[i], s.Registers[i].Scale)
-		}
+// fixPeriod sets the ends of the period (stage 3). An end that the options leave open is that of the data.
+func (b *billBuilder) fixPeriod() {
+	b.from, b.until = b.extentOfData()
+	if b.options.FromUnixNano != 0 {
+		b.from = b.options.FromUnixNano
 	}
-	return s
+	if b.options.UntilUnixNano != 0 {
+		b.until = b.options.UntilUnixNano
+	}
+	b.bill.From = utc(b.from)
+	b.bill.Until = utc(b.until)
 }
 
-// checkRegisters checks that each of a meter's billed intervals continues the readings of the one before it. The first
-// must continue from the previous period, whose bill ends before any jump.
-func (c *closing) checkRegisters(m *named) error {
-	before := m.edges
+// extentOfData returns the times at which the meters' data begins and ends. Without data, from is after until.
+func (b *billBuilder) extentOfData() (from, until int64) {
+	from = math.MaxInt64
+	lastValidCounter := map[*billedMeter]uint64{}
+	for _, s := range b.candidates {
+		from = min(from, s.from)
+		until = max(until, s.until)
+		lastValidCounter[s.meter] = max(lastValidCounter[s.meter], s.last)
+	}
+	for _, s := range b.unbillable {
+		// A sample of unknown time has wide bounds, which could create a false gap. Its start counts only if there is
+		// no valid interval, and its end only if the meter signed no valid interval after it.
+		if !s.timeUnknown || len(b.candidates) == 0 {
+			from = min(from, s.from)
+		}
+		if !s.timeUnknown || s.last > lastValidCounter[s.meter] {
+			until = max(until, s.until)
+		}
+	}
+	for _, m := range b.meters {
+		if m.station != nil {
+			from = min(from, m.station.from)
+			until = max(until, m.station.until)
+		}
+		if m.deliveries != nil {
+			from = min(from, m.deliveries.firstAt)
+			until = max(until, m.deliveries.end())
+		}
+	}
+	return from, until
+}
+
+// checkReadings checks that each billed interval of m starts with the readings at which the previous interval ended
+// (stage 5). The first interval must continue from the previous period, because no other bill would see a jump there.
+func (b *billBuilder) checkReadings(m *billedMeter) error {
+	if !m.hasRegisters {
+		return nil
+	}
+	previous := m.previousEnds
 	for _, s := range m.billed {
-		own := append([]*span{s.span}, s.copies...)
-		continues := func(end *span) bool {
-			return slices.ContainsFunc(own, func(start *span) bool { return start.opening == end.closing() })
+		current := append([]*span{s.span}, s.copies...)
+		// Only adjacent intervals can be compared. Stage 4 has reported the gaps.
+		adjacent := len(previous) > 0 && previous[0].until == s.from
+		if adjacent && previous[0].endReadings() != s.startReadings {
+			if err := b.explainJump(m, previous, current); err != nil {
+				return err
+			}
 		}
-		switch {
-		case len(before) == 0 || before[0].until != s.from || before[0].closing() == s.opening:
-		case slices.ContainsFunc(before, continues):
-			m.unjoined = m.unjoined || s.from > c.from
-		case before[0].calibration[1] != s.calibration[0]:
-			c.note("the parameters of meter %s changed at %s, so its readings before and after cannot be compared",
-				m.ID, c.local(s.from))
-		case before[0].last > s.first && s.carried:
-			m.unjoined = m.unjoined || s.from > c.from
-			c.note("meter %s filled a gap that ends at %s, so its readings before and after cannot be compared", m.ID,
-				c.local(s.from))
-		case !m.apart, before[0].last > s.first && !m.thorough: // a merged or an earlier sample may explain it
-			return ErrRough
-		default:
-			c.miss(s.from, s.from, owned{meter: m, span: &span{counters: counters{s.first, s.first}}},
-				"the registers do not continue from the previous interval")
-		}
-		before = own
+		previous = current
 	}
 	return nil
 }
+
+// explainJump records a fault for two adjacent intervals of m whose readings differ, unless the cause is harmless.
+// previous and current each hold one of the intervals, followed by its copies.
+func (b *billBuilder) explainJump(m *billedMeter, previous, current []*span) error {
+	before := previous[0]
+	after := current[0]
+	withinPeriod := after.from > b.from
+	signedOutOfOrder := before.last > after.first
+
+	switch {
+	case anyReadingsContinue(previous, current):
+		// A copy bridges the jump, so no energy is missing.
+		if withinPeriod {
+			m.mixedSeries = true
+		}
+	case before.lastCalibration != after.firstCalibration:
+		b.addNote("the parameters of meter %s changed at %s, so its readings before and after cannot be compared",
+			m.id, b.localTime(after.from))
+	case signedOutOfOrder && after.readingsAssumed:
+		if withinPeriod {
+			m.mixedSeries = true
+		}
+		b.addNote("meter %s filled a gap that ends at %s, so its readings before and after cannot be compared",
+			m.id, b.localTime(after.from))
+	case !m.noMerge:
+		return ErrNeedsFullRead // merging may have hidden the explanation
+	case signedOutOfOrder && !m.fullyRead:
+		return ErrNeedsFullRead // an earlier sample may show that the readings were assumed
+	default:
+		b.addMissing(after.from, after.from, m.samples(oneCounter(after.first)),
+			"the registers do not continue from the previous interval")
+	}
+	return nil
+}
+
+// anyReadingsContinue reports whether any span in current starts with the end readings of any span in previous.
+func anyReadingsContinue(previous, current []*span) bool {
+	for _, before := range previous {
+		for _, after := range current {
+			if before.endReadings() == after.startReadings {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// addMeterShare adds the billed spans of m to the total, and lists them as the meter's share (stage 6).
+func (b *billBuilder) addMeterShare(m *billedMeter) error {
+	sum, err := m.addUp()
+	if err != nil {
+		return err
+	}
+	if sum.powerCuts > 0 {
+		b.addNote("meter %s reports a power cut in %d of its intervals", m.id, sum.powerCuts)
+	}
+	if m.copiedIntervals > 0 {
+		b.addNote("meter %s delivered %d intervals again; the copies agree, and are billed once",
+			m.id, m.copiedIntervals)
+	}
+	if m.sharedIntervals > 0 {
+		b.addNote("meter %s has %d intervals that another meter measured with the same results; "+
+			"they are billed for that meter", m.id, m.sharedIntervals)
+	}
+
+	share := Part{Meter: m.id, Sum: sum.toSum(b.fields)}
+	if len(m.billed) > 0 {
+		share.From = utc(m.billed[0].from)
+		share.Until = utc(m.billed[len(m.billed)-1].until)
+	}
+	opening, closing, known := m.periodReadings(sum.amounts)
+	for i := range share.Registers {
+		r := &share.Registers[i]
+		if m.station != nil {
+			opening[i], closing[i] = b.closeStationRegister(m.station, i, r, opening[i])
+		}
+		if known && !r.Absent {
+			r.Opening = approval.Decimal(opening[i], r.Scale)
+			r.Closing = approval.Decimal(closing[i], r.Scale)
+		}
+	}
+	b.bill.Meters = append(b.bill.Meters, share)
+	return b.total.add(sum)
+}
+
+// addUp returns the sum of the meter's billed spans.
+func (m *billedMeter) addUp() (tally, error) {
+	var sum tally
+	uncertaintyAdded := map[uint64]bool{} // by counter
+	for _, s := range m.billed {
+		if s.isLeadIn() {
+			continue
+		}
+		part := tally{count: uint64(s.count), powerCuts: uint64(s.powerCuts), amounts: s.amounts}
+		// A sample states one uncertainty for all of its intervals.
+		if !uncertaintyAdded[s.first] {
+			uncertaintyAdded[s.first] = true
+			part.uncertainty = s.uncertainty
+		}
+		if err := sum.add(part); err != nil {
+			return tally{}, err
+		}
+	}
+	return sum, nil
+}
+
+// periodReadings returns the meter's readings before and after its billed spans, whose sum is amounts. For a meter
+// without registers, a reading is the sum of everything that the meter has measured so far.
+func (m *billedMeter) periodReadings(amounts pair) (opening, closing pair, known bool) {
+	switch {
+	case m.hasRegisters && len(m.billed) > 0:
+		opening = m.billed[0].startReadings
+		closing = m.billed[len(m.billed)-1].endReadings()
+		return opening, closing, !m.mixedSeries
+	case !m.hasRegisters && m.earlierSum != nil:
+		opening = *m.earlierSum
+		closing = opening
+		overflowErr := closing.add(amounts)
+		return opening, closing, overflowErr == nil
+	default:
+		return pair{}, pair{}, false
+	}
+}
+
+// setTotal sets the bill's sum (stage 6). The share of a single meter becomes that sum, and keeps its readings.
+func (b *billBuilder) setTotal() {
+	if len(b.meters) == 1 {
+		b.bill.Sum = b.bill.Meters[0].Sum
+		b.bill.Meters = nil
+		return
+	}
+	b.bill.Sum = b.total.toSum(b.fields)
+}
+
+// decideCompleteness puts the faults in order, and gives the verdict (stage 8).
+func (b *billBuilder) decideCompleteness() {
+	bill := b.bill
+	// A period that lies within one interval has no gap, but its amount of zero is not what the meter counted.
+	if b.isContinuous() && len(bill.Missing) == 0 && bill.Windows == 0 {
+		b.addMissing(b.from, b.until, noSamples, "no interval begins in this period")
+	}
+	slices.SortStableFunc(bill.Missing, func(x, y Missing) int { return x.From.Compare(y.From) })
+	bill.Complete = len(bill.Missing) == 0 && len(bill.Open) == 0 && len(bill.Against) == 0
+}
+
+// A sampleRef names the samples that a fault concerns.
+type sampleRef struct {
+	meterID string
+	counters
+}
+
+// noSamples is for a fault that concerns no particular meter or sample.
+var noSamples sampleRef
+
+func (m *billedMeter) samples(c counters) sampleRef { return sampleRef{meterID: m.id, counters: c} }
+
+func (s meterSpan) samples() sampleRef { return s.meter.samples(s.counters) }
+
+// addMissing records a fault, with its times limited to the period. A fault that has a duration and continues the
+// previous fault extends it, so that a long outage is listed once.
+func (b *billBuilder) addMissing(from, until int64, samples sampleRef, why string) {
+	fault := Missing{
+		From:         utc(b.clamp(from)),
+		Until:        utc(b.clamp(until)),
+		Meter:        samples.meterID,
+		FirstCounter: samples.first,
+		LastCounter:  samples.last,
+		Why:          why,
+	}
+	if len(b.bill.Missing) > 0 && from < until {
+		previous := &b.bill.Missing[len(b.bill.Missing)-1]
+		if fault.continues(previous) {
+			previous.Until = fault.Until
+			previous.LastCounter = fault.LastCounter
+			return
+		}
+	}
+	b.bill.Missing = append(b.bill.Missing, fault)
+}
+
+// continues reports whether m has the same cause as previous, and follows it directly in time and counters.
+func (m *Missing) continues(previous *Missing) bool {
+	sameCause := m.Why == previous.Why && m.Meter == previous.Meter
+	return sameCause && m.From.Equal(previous.Until) && isSameOrNext(previous.LastCounter, m.FirstCounter)
+}
+
+// clamp limits a time to the period, including its end.
+func (b *billBuilder) clamp(at int64) int64 { return min(max(at, b.from), b.until) }
+
+func (b *billBuilder) addNote(format string, args ...any) {
+	b.bill.Notes = append(b.bill.Notes, fmt.Sprintf(format, args...))
+}
+
+// localTime formats a time in the bill's zone.
+func (b *billBuilder) localTime(unixNano int64) string { return b.bill.local(utc(unixNano)) }

@@ -170,7 +170,7 @@ func (h *history) bill(ledger []*receipt.Measurement, p period) verdict {
 		summary := func(b *Bill) string {
 			return fmt.Sprint(b.Windows, b.Complete, b.Registers[0].Amount, b.Registers[0].U, b.Registers[1].Amount)
 		}
-		if passed, err := passOf(o, ledger); !errors.Is(err, ErrRough) {
+		if passed, err := passOf(o, ledger); !errors.Is(err, ErrNeedsFullRead) {
 			h.require(err == nil && summary(passed) == summary(b), fmt.Sprint("a pass gives ", err, "\n", passed), p,
 				len(ledger), v)
 		}

@@ -15,21 +15,56 @@ import (
 const maxRescale = 9
 
 var (
-	errMixed = errors.New("a charging station cannot be billed with another kind of meter: bill each separately")
+	errMixedKinds = errors.New("a charging station cannot be billed with another kind of meter: bill each separately")
 	// errColumnsChanged indicates that the amounts read so far are in outdated columns, and must be read again.
 	errColumnsChanged = errors.New("the bill's columns have changed")
 )
 
-// columns are the values of a bill whose measurements may come from several modules. They have the order and the units
-// of the first module, and the finest scales of all, so that every conversion is exact.
+// columns are the values of a bill whose measurements may come from several modules, as after an upgrade. They have
+// the order and the units of the first module, and the finest scales of all, so that every conversion is exact. A scale
+// is a power of ten: a value in Wh with the scale -3 counts mWh.
 type columns struct {
-	layout   *Layout // nil until a module has the selected values
-	used     bool    // a measurement of the period has been converted
-	unstated [2]bool // a module of the period states no uncertainty for that column
+	layout           *Layout          // nil until a module has the selected values
+	proposalErr      error            // why a meter's first module lacks the selected values
+	used             bool             // a module of the period relies on the columns, so they can be refined but not replaced
+	lacksUncertainty [maxColumns]bool // a module of the period states no uncertainty for that column
 }
 
-// convert makes own convert its values to the columns. If the columns are too coarse for that, convert refines them
-// and returns errColumnsChanged.
+// propose derives the columns from each meter's first measurement. That measurement may be long before the period, so
+// a mismatch is not an error yet, unless it is between a charging station and another kind of meter.
+func (c *columns) propose(o *Options, sources []Source) error {
+	for _, source := range sources {
+		if source.First == nil {
+			continue
+		}
+		own, err := source.First.ownLayout(o)
+		if err != nil {
+			if c.proposalErr == nil {
+				c.proposalErr = fmt.Errorf("meter %s: %w", source.ID, err)
+			}
+			continue
+		}
+		if err := c.convert(own); errors.Is(err, errMixedKinds) {
+			return fmt.Errorf("meter %s: %w", source.ID, err)
+		}
+	}
+	return nil
+}
+
+// fields returns the name, unit and scale of each column, or the reason why there are no columns.
+func (c *columns) fields() ([]approval.Field, error) {
+	switch {
+	case c.layout != nil:
+		return c.layout.fields, nil
+	case c.proposalErr != nil:
+		return nil, c.proposalErr
+	default:
+		return nil, ErrNothing
+	}
+}
+
+// convert changes own, the layout of one module, so that it returns its values in the columns. If there are no columns
+// yet, or if they are too coarse for own, convert updates them and returns errColumnsChanged.
 func (c *columns) convert(own *Layout) error {
 	if c.layout == nil {
 		c.layout = own
@@ -52,28 +87,32 @@ func (c *columns) convert(own *Layout) error {
 	return nil
 }
 
-// require is like convert for a module that measured in the period. Such a module replaces columns that only modules
-// of other periods have.
+// require is like convert, for a module that measured in the period. If the columns come only from modules of other
+// periods and own does not match them, own replaces them.
 func (c *columns) require(own *Layout) error {
 	replaceable := !c.used
 	c.used = true
 	err := c.convert(own)
-	switch {
-	case err == nil:
-		for i := range own.fields {
-			c.unstated[i] = c.unstated[i] || own.u[i] < 0
-		}
-	case replaceable && !errors.Is(err, errColumnsChanged) && !errors.Is(err, errMixed):
+	mismatch := err != nil && !errors.Is(err, errColumnsChanged) && !errors.Is(err, errMixedKinds)
+	if mismatch && replaceable {
 		c.layout = own
 		return errColumnsChanged
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	for i := range own.fields {
+		if own.uncertaintyAt[i] == notStated {
+			c.lacksUncertainty[i] = true
+		}
+	}
+	return nil
 }
 
 // dropPartialUncertainties removes the uncertainties that would cover only some of a bill's measurements.
 func (c *columns) dropPartialUncertainties(b *Bill) {
 	for i := range b.Registers {
-		if !c.unstated[i] {
+		if !c.lacksUncertainty[i] {
 			continue
 		}
 		b.Registers[i].U = ""
@@ -83,29 +122,42 @@ func (c *columns) dropPartialUncertainties(b *Bill) {
 	}
 }
 
-// scaleTo makes l return its values in the order, units and scales of another layout, which must not be coarser.
-func (l *Layout) scaleTo(other *Layout) error {
-	if l.sessions != other.sessions {
-		return errMixed
+// scaleTo makes l return its values in the order, units and scales of target. After an error, l is unchanged.
+func (l *Layout) scaleTo(target *Layout) error {
+	if l.sessions != target.sessions {
+		return errMixedKinds
+	}
+	mismatch := func(cause string) error {
+		return fmt.Errorf("its values (%s) cannot be added to the bill's (%s), because %s: bill that part separately",
+			describeFields(l.fields), describeFields(target.fields), cause)
+	}
+	if len(l.fields) != len(target.fields) {
+		return mismatch("they differ in number")
 	}
 	converted := *l
-	converted.fields = other.fields
-	for i, column := range other.fields {
+	converted.fields = target.fields
+	for i, column := range target.fields {
 		at, scale, ok := l.find(column)
-		power := scale - column.Scale
-		if !ok || power < 0 || power > maxRescale || len(l.fields) != len(other.fields) {
-			return fmt.Errorf("its values (%s) cannot be added to the bill's (%s): bill that part separately",
-				describe(l.fields), describe(other.fields))
+		if !ok {
+			return mismatch("it has no " + column.Name + " in a compatible unit")
 		}
-		converted.value[i] = l.value[at]
-		converted.u[i] = l.u[at]
+		power := scale - column.Scale
+		if power < 0 {
+			return mismatch("its " + column.Name + " would have to be rounded")
+		}
+		if power > maxRescale {
+			return mismatch(fmt.Sprintf("the steps of %s differ by more than 10^%d", column.Name, maxRescale))
+		}
+		converted.valueAt[i] = l.valueAt[at]
+		converted.uncertaintyAt[i] = l.uncertaintyAt[at]
 		converted.factor[i] = int64(math.Pow10(power))
 	}
 	*l = converted
 	return nil
 }
 
-// find returns the position of the billed value that has a column's name, and its scale in the column's unit.
+// find returns the index in l.fields of the value that has the name of column, and its scale in the unit of column.
+// ok is false if there is no such value, or if the units do not differ by a power of ten.
 func (l *Layout) find(column approval.Field) (at, scale int, ok bool) {
 	at = slices.IndexFunc(l.fields, func(f approval.Field) bool { return f.Name == column.Name })
 	if at < 0 {
@@ -125,10 +177,15 @@ func unitPower(large, small string) (n int, ok bool) {
 		return 0, true
 	}
 	factor, err := approval.Field{Unit: small}.Parse("1 " + large)
-	return len(strconv.FormatInt(factor, 10)) - 1, err == nil
+	if err != nil {
+		return 0, false
+	}
+	zeros := len(strconv.FormatInt(factor, 10)) - 1
+	return zeros, true
 }
 
-func describe(fields []approval.Field) string {
+// describeFields lists fields for an error message.
+func describeFields(fields []approval.Field) string {
 	list := make([]string, len(fields))
 	for i, f := range fields {
 		list[i] = f.Name + " in steps of " + f.Step()

@@ -1,7 +1,6 @@
 package billing
 
 import (
-	"cmp"
 	"io"
 
 	"github.com/lacre-metrology/lacre/core/notation"
@@ -14,10 +13,17 @@ type CSV struct{ *table.CSV }
 
 // NewCSV writes the header. Either all bills must have steps, or none.
 func NewCSV(w io.Writer, steps bool) *CSV {
-	header := []string{"meter", "from", "until", "register", "unit", "opening", "closing", "difference",
-		"expanded_uncertainty", "windows", "missing", "complete", "assessment", "use", "problem"}
+	header := []string{
+		"meter", "from", "until",
+		"register", "unit",
+		"opening", "closing", "difference", "expanded_uncertainty",
+		"windows", "missing", "complete",
+		"assessment", "use",
+	}
 	if steps {
-		header = append(header[:len(header)-1], "local_from", "straddling")
+		header = append(header, "local_from", "straddling")
+	} else {
+		header = append(header, "problem")
 	}
 	return &CSV{table.NewCSV(w, header...)}
 }
@@ -25,28 +31,45 @@ func NewCSV(w io.Writer, steps bool) *CSV {
 // Write writes a line for each register of each step or, without steps, of the whole bill. The lines therefore add up
 // to the bill.
 func (c *CSV) Write(b *Bill) error {
-	a := cmp.Or(b.Assessment, new(receipt.Assessment))
-	write := func(s *Step, last ...any) error {
-		for _, r := range s.Registers {
-			if err := c.Row(append([]any{b.Meter, notation.Time(s.From), notation.Time(s.Until), r.Name, r.Unit,
-				table.Verbatim(r.Opening), table.Verbatim(r.Closing), table.Verbatim(r.Difference), table.Verbatim(r.U),
-				s.Windows, s.Missing, s.Complete, a.Outcome, a.Use}, last...)...); err != nil {
-				return err
-			}
-		}
-		return nil
+	if len(b.Steps) == 0 {
+		return c.writeWhole(b)
 	}
 	for i := range b.Steps {
-		if err := write(&b.Steps[i], b.Steps[i].Local, b.Steps[i].Straddling); err != nil {
+		step := &b.Steps[i]
+		if err := c.writeStep(b, step, step.Local, step.Straddling); err != nil {
 			return err
 		}
 	}
-	if len(b.Steps) > 0 {
-		return nil
-	}
-	problem := ""
+	return nil
+}
+
+// writeWhole writes b as if it were a single step, followed by its first problem.
+func (c *CSV) writeWhole(b *Bill) error {
+	firstProblem := ""
 	if problems := b.Problems(); len(problems) > 0 {
-		problem = problems[0]
+		firstProblem = problems[0]
 	}
-	return write(&Step{From: b.From, Until: b.Until, Sum: b.Sum, Missing: len(b.Missing), Complete: b.Complete}, problem)
+	whole := &Step{From: b.From, Until: b.Until, Sum: b.Sum, Missing: len(b.Missing), Complete: b.Complete}
+	return c.writeStep(b, whole, firstProblem)
+}
+
+// writeStep writes a line for each register of step. Each line ends with lastCells.
+func (c *CSV) writeStep(b *Bill, step *Step, lastCells ...any) error {
+	var assessment receipt.Assessment
+	if b.Assessment != nil {
+		assessment = *b.Assessment
+	}
+	for _, r := range step.Registers {
+		cells := []any{
+			b.Meter, notation.Time(step.From), notation.Time(step.Until),
+			r.Name, r.Unit,
+			table.Verbatim(r.Opening), table.Verbatim(r.Closing), table.Verbatim(r.Difference), table.Verbatim(r.U),
+			step.Windows, step.Missing, step.Complete,
+			assessment.Outcome, assessment.Use,
+		}
+		if err := c.Row(append(cells, lastCells...)...); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
-	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/heartbeat"
 	"github.com/lacre-metrology/lacre/core/receipt"
 )
@@ -18,94 +17,125 @@ var ErrNotDeliveries = errors.New("its measurements are not separate deliveries"
 
 const (
 	unclosed       = "no later sample or heartbeat closes the period"
-	conflicting    = "the meter signed conflicting samples"
 	deliveriesHint = "if each measurement is a separate delivery, and nothing flows between them, give --deliveries"
 )
 
-// Conflict is an equivocation on the ledger (rule S3).
+// Conflict is an equivocation on the ledger: the meter signed two different samples with one counter (rule S3).
 type Conflict struct {
 	Counter        uint64
 	LatestUnixNano int64 // neither sample was captured after this time
 }
 
-// checkDeliveries returns ErrNotDeliveries if a row's module is known to measure something else.
-func checkDeliveries(row Row) error {
-	if of, _ := instrument.ByModule(row.Measurement.Claim.Algorithm); of != nil {
-		return fmt.Errorf("%w, because it uses the built-in module %s", ErrNotDeliveries, of.Name)
+// checkMayBeDelivery returns ErrNotDeliveries if the module of row is known to measure something else.
+func checkMayBeDelivery(row Row) error {
+	if builtIn := row.builtInInstrument(); builtIn != nil {
+		return fmt.Errorf("%w, because it uses the built-in module %s", ErrNotDeliveries, builtIn.Name)
 	}
-	blank := abi.Output{Values: make([]int64, len(row.Fields))}
-	if _, has := receipt.PeriodOf(row.Fields, blank, 0); has {
+	blank := abi.Output{Values: make([]int64, len(row.Fields))} // only the fields matter, not their values
+	if _, hasPeriod := receipt.PeriodOf(row.Fields, blank, 0); hasPeriod {
 		return fmt.Errorf("%w, because each result states the period that it covers", ErrNotDeliveries)
 	}
 	return nil
 }
 
-// deliveryLog is the evidence that none of a meter's deliveries is missing. A delivery belongs to the period that
+// A deliveryLog is the evidence that none of a meter's deliveries is missing. A delivery belongs to the period that
 // contains its capture time. Capture times never decrease with the counter (rule S2), so a sample that is not on the
-// ledger was captured between its neighbours.
+// ledger was captured between its neighbours. A heartbeat, in which the meter signs the time and its newest counter,
+// proves that no sample followed the last.
 type deliveryLog struct {
-	heartbeat *heartbeat.Heartbeat // the newest; may be nil
-	conflicts []span               // each covers the times at which the other sample may have been captured
-	unproven  bool                 // the replica could have hidden a conflict
-	faults    []span               // missing, refused and late samples of any period, with inclusive times
-	canaries  []uint64             // the counters of the period's test signals
+	heartbeat         *heartbeat.Heartbeat // the newest; may be nil
+	faults            []deliveryFault      // the lost samples of any period, and the invalid samples of this one
+	conflicts         []deliveryFault      // the counters that were signed twice
+	conflictsUnproven bool                 // the replica could have hidden a conflict
+	canaries          []uint64             // the counters of the period's test signals
 
 	firstAt, lastAt int64  // the capture times of the first and the last sample that were read
 	lastCounter     uint64 // 0 if no sample was read
-	longest         int64  // the duration of the longest sample
+	longestNano     int64  // the duration of the longest sample
+}
+
+// A deliveryFault stands for deliveries that cannot be billed.
+type deliveryFault struct {
+	counters
+	earliest, latest int64 // inclusive bounds of their capture times
+	why              string
 }
 
 func newDeliveryLog(source Source) *deliveryLog {
-	d := &deliveryLog{heartbeat: source.Heartbeat, unproven: source.ConflictsUnproven, firstAt: math.MaxInt64}
+	d := &deliveryLog{
+		heartbeat:         source.Heartbeat,
+		conflictsUnproven: source.ConflictsUnproven,
+		firstAt:           math.MaxInt64,
+	}
 	for _, c := range source.Conflicts {
-		d.conflicts = append(d.conflicts, fault(counters{c.Counter, c.Counter}, 0, c.LatestUnixNano, conflicting))
+		d.conflicts = append(d.conflicts, deliveryFault{
+			counters: oneCounter(c.Counter),
+			latest:   c.LatestUnixNano,
+			why:      "the meter signed conflicting samples",
+		})
 	}
 	return d
 }
 
-func fault(of counters, earliest, latest int64, why string) span {
-	return span{counters: of, from: earliest, until: latest, remarks: &remarks{why: why}}
-}
-
-// addDelivery adds a sample. Samples must be added in the order of their counters.
-func (m *named) addDelivery(o *Options, s *sample) {
+// addDelivery adds the sample s. Samples must be added in the order of their counters.
+func (m *billedMeter) addDelivery(o *Options, s *sample) {
 	d := m.deliveries
 	d.advance(s)
-	own := counters{s.counter, s.counter}
+	if !o.contains(s.from) {
+		return
+	}
 	switch {
-	case !o.within(s.from):
 	case s.assessment.Applies(receipt.OutcomeCanary):
 		d.canaries = append(d.canaries, s.counter)
-	case s.why != "":
-		d.faults = append(d.faults, fault(own, s.from, s.from, s.why))
+	case !s.isBillable():
+		d.faults = append(d.faults, deliveryFault{
+			counters: oneCounter(s.counter),
+			earliest: s.from,
+			latest:   s.from,
+			why:      s.whyUnbillable,
+		})
 	default:
-		m.spans = append(m.spans, span{counters: own, from: s.from, until: s.from, amounts: s.amounts[0], u: s.u,
-			remarks: new(s.remarks), windows: 1, session: true})
+		m.spans = append(m.spans, span{
+			counters:    oneCounter(s.counter),
+			from:        s.from,
+			until:       s.from, // only the capture time matters
+			amounts:     s.amounts[0],
+			uncertainty: s.uncertainty,
+			status:      new(s.status),
+			count:       1,
+			discrete:    true,
+		})
 	}
 }
 
-// advance records what a sample proves about the samples that are not on the ledger.
+// advance records what s proves about the samples that are not on the ledger.
 func (d *deliveryLog) advance(s *sample) {
-	if !s.first && s.counter != d.lastCounter+1 {
-		d.faults = append(d.faults, fault(counters{d.lastCounter + 1, s.counter - 1}, d.lastAt, s.from, absent))
+	if !s.isFirst && s.counter != d.lastCounter+1 {
+		d.faults = append(d.faults, deliveryFault{
+			counters: counters{first: d.lastCounter + 1, last: s.counter - 1},
+			earliest: d.lastAt,
+			latest:   s.from,
+			why:      notOnLedger,
+		})
 	}
+	// A conflict concerns the time from the sample before it until at least its own sample on the ledger.
 	for i := range d.conflicts {
 		conflict := &d.conflicts[i]
 		if s.counter < conflict.first {
-			conflict.from = s.from
+			conflict.earliest = s.from
 		}
 		if s.counter <= conflict.first {
-			conflict.until = max(conflict.until, s.from)
+			conflict.latest = max(conflict.latest, s.from)
 		}
 	}
 	d.firstAt = min(d.firstAt, s.from)
 	d.lastAt = s.from
 	d.lastCounter = s.counter
-	d.longest = max(d.longest, s.length)
+	d.longestNano = max(d.longestNano, s.intervalNano)
 }
 
-// closedUntil returns the time before which the meter has captured nothing after the last sample that was read.
-func (d *deliveryLog) closedUntil() int64 {
+// idleUntil returns the time until which the meter provably captured nothing after the last sample that was read.
+func (d *deliveryLog) idleUntil() int64 {
 	if d.heartbeat != nil && d.heartbeat.NewestCounter == d.lastCounter {
 		return max(d.lastAt, d.heartbeat.AtUnixNano)
 	}
@@ -120,46 +150,58 @@ func (d *deliveryLog) end() int64 {
 	return max(d.lastAt+1, d.heartbeat.AtUnixNano)
 }
 
-// closeDeliveries records every reason why the period may have a delivery that is not billed.
-func (c *closing) closeDeliveries(m *named) {
+// checkDeliveries records every reason why the period may have a delivery of m that is not billed (stage 4).
+func (b *billBuilder) checkDeliveries(m *billedMeter) {
 	d := m.deliveries
-	for _, f := range slices.Concat(d.faults, d.conflicts) {
-		if !c.touches(f.from, f.until) {
+	for _, fault := range slices.Concat(d.faults, d.conflicts) {
+		if !b.options.touches(fault.earliest, fault.latest) {
 			continue
 		}
-		if f.until > f.from {
-			f.until++ // the end of a Missing is exclusive
+		until := fault.latest
+		if fault.latest > fault.earliest {
+			until++ // the end of a Missing is exclusive, unless the fault is a single instant
 		}
-		c.miss(f.from, f.until, owned{meter: m, span: &f}, f.why)
+		b.addMissing(fault.earliest, until, m.samples(fault.counters), fault.why)
 	}
 	for _, counter := range d.canaries {
-		c.note("meter %s, counter %d: a test signal, which is not billed", m.ID, counter)
+		b.addNote("meter %s, counter %d: a test signal, which is not billed", m.id, counter)
 	}
-	if d.unproven {
-		c.note("the replica's list of conflicting samples of meter %s could not be verified", m.ID)
+	if d.conflictsUnproven {
+		b.addNote("the replica's list of conflicting samples of meter %s could not be verified", m.id)
 	}
-	switch closed := d.closedUntil(); {
-	case d.lastAt >= c.until: // a later sample closes the period
+	b.checkEndOfDeliveries(m)
+}
+
+// checkEndOfDeliveries checks that a later sample or heartbeat of m rules out further deliveries in the period.
+func (b *billBuilder) checkEndOfDeliveries(m *billedMeter) {
+	d := m.deliveries
+	if d.lastAt >= b.until {
+		return // a later sample closes the period
+	}
+	idleUntil := d.idleUntil()
+	switch {
 	case d.heartbeat != nil && d.heartbeat.NewestCounter > d.lastCounter:
-		signed := &span{counters: counters{d.lastCounter + 1, d.heartbeat.NewestCounter}}
-		c.miss(closed, c.until, owned{meter: m, span: signed}, absent)
-	case closed < c.until:
-		c.miss(closed, c.until, owned{meter: m, span: new(span)}, unclosed)
-	case closed-c.until < max(d.longest, int64(time.Hour)):
-		c.note("the heartbeat of meter %s at %s closes the period, provided that no delivery was in progress then",
-			m.ID, c.Bill.local(utc(closed).Truncate(time.Second)))
+		lost := counters{first: d.lastCounter + 1, last: d.heartbeat.NewestCounter}
+		b.addMissing(idleUntil, b.until, m.samples(lost), notOnLedger)
+	case idleUntil < b.until:
+		b.addMissing(idleUntil, b.until, sampleRef{meterID: m.id}, unclosed)
+	case idleUntil-b.until < max(d.longestNano, int64(time.Hour)):
+		// A delivery is signed when it ends, so a heartbeat this early may precede one that began in the period.
+		b.addNote("the heartbeat of meter %s at %s closes the period, provided that no delivery was in progress then",
+			m.id, b.bill.local(utc(idleUntil).Truncate(time.Second)))
 	}
 }
 
 // hintAtDeliveries sets the hint of a bill of windows if it has faults that separate deliveries would explain.
 func (b *Bill) hintAtDeliveries(sources []Source) {
 	for _, source := range sources {
-		if source.First != nil && checkDeliveries(*source.First) != nil {
+		if source.First != nil && checkMayBeDelivery(*source.First) != nil {
 			return
 		}
 	}
-	for _, m := range b.Missing {
-		if m.Why == NoMeasurement || m.Why == notMeasured || m.Why == measuredDifferently {
+	for _, fault := range b.Missing {
+		switch fault.Why {
+		case NoMeasurement, notMeasured, measuredDifferently:
 			b.Hint = deliveriesHint
 		}
 	}

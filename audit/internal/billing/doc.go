@@ -1,11 +1,64 @@
-// Package billing computes every bill. It turns charging sessions, intervals, waveform windows and deliveries into
-// spans, and Close closes a period over them. Package bills and measurements.ReadBill supply verified measurements.
+// Package billing computes every bill. Package bills and measurements.ReadBill supply verified measurements.
 //
-// Source: docs/reference/measurements.md, "Bills", which also lists the exceptions to these invariants.
+// Source: docs/reference/measurements.md, "Bills". Its section "How a bill is closed" has nine numbered stages, and
+// closeBill in close.go has the same stages in the same order. Start reading there.
 //
-// Invariants:
+// # Invariants
+//
+// The source lists the exceptions to these invariants.
+//
 //   - A complete bill equals the energy that was delivered, and more data never changes its amount.
 //   - If all data of a sound meter arrives, in any order and any number of times, its bill is complete.
 //   - A span belongs to one period and one step. Nothing is split or estimated, so steps and adjacent bills add up.
 //   - No bill counts any energy twice.
+//
+// # Terms
+//
+// A meter signs samples, and numbers them with a counter. A module computes the values of a sample, and the ledger
+// records both as a measurement. There are four kinds of meter:
+//
+//   - An interval meter signs a table of intervals, such as quarter hours. The table also has readings: the values of
+//     the meter's running totals, which are called registers.
+//   - A waveform meter signs windows, which are consecutive recordings of a signal. A window counts as one interval.
+//   - A charging station signs numbered pages, which describe charging sessions.
+//   - A meter of deliveries, such as a fuel dispenser, signs one sample for each delivery.
+//
+// The first two kinds are continuous: their intervals must cover all time. The other two are idle between their
+// sessions or deliveries, and prove with page numbers or counters that none is missing.
+//
+//   - The period is the time that a bill is for. A step is a part of it, such as a day.
+//   - A span is what a meter counted between two times. Every interval, session and delivery becomes a span.
+//   - A copy is an interval that a meter signed again in another sample.
+//   - A fault is a time that is not accounted for exactly once (Bill.Missing). It makes the bill incomplete.
+//   - A note is a remark that leaves the bill complete.
+//   - An objection is a statement on the ledger that contests or corrects a measurement. An assessment summarises the
+//     objections and caveats that apply to a measurement.
+//   - A canary is a test signal that was sent like a real sample, and revealed later.
+//
+// Times of type int64 are Unix nanoseconds, and "until" is exclusive, unless a comment says otherwise.
+//
+// # Files
+//
+// There are two entry points. [Read] fetches the measurements of some meters, and can compute any bill. A [Meter]
+// accepts the measurements of a continuous meter in any order and needs little memory, but leaves hard cases to Read.
+//
+// From measurements to spans:
+//
+//	read.go        Read: which measurements are fetched, and when they are fetched again
+//	layout.go      where a module's results have the billed values
+//	columns.go     common units and scales for the values of several modules
+//	sample.go      a measurement, reduced to its times and amounts
+//	meter.go       Meter: cuts samples into spans, and merges the spans that join
+//	span.go        the span and its parts
+//
+// From spans to a bill:
+//
+//	close.go       the main path, and stages 2, 3, 5, 6 and 8
+//	station.go     stage 1, and the readings of a charging station
+//	sweep.go       stage 4 for continuous meters
+//	deliveries.go  stage 4 for deliveries
+//	challenged.go  stage 7
+//	steps.go       stage 9, and the calendar
+//
+// The result is declared in bill.go, and formatted by text.go and csv.go.
 package billing

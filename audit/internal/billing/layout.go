@@ -11,54 +11,91 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 )
 
-// A Layout describes where a module's results have the values of a bill.
+// A Layout describes where a module's results have the values of a bill. Each billed value is a column of the bill.
+// The zero value has no columns, and reads only the times of a window.
 type Layout struct {
-	intervals, sessions bool
-	fields              []approval.Field // the billed values
-	value, u            [2]int           // their indices in a result; -1 for no uncertainty
-	factor              pair             // converts them to the bill's scale
+	intervals bool // the results are the tables of an interval meter
+	sessions  bool // the results are the sessions of a charging station
+
+	fields        []approval.Field // the name, unit and scale of each column
+	valueAt       positions        // for sessions, these are indices in account.Session.Readings
+	uncertaintyAt positions        // may be notStated
+	factor        pair             // multiplies a result's values to give them the scales of fields
 }
 
-// LayoutOf finds the named values, or all energies if there are no names. of is nil if the module is not built in.
-func LayoutOf(fields []approval.Field, of *instrument.Instrument, names []string) (*Layout, error) {
-	l := &Layout{intervals: of != nil && of.Intervals, sessions: of != nil && of.Session != nil, factor: pair{1, 1}}
-	if l.intervals {
-		fields = fields[:interval.ValueStart]
-	} else if l.sessions { // for both versions of the module
+// positions holds, for each column, an index in the values of a result.
+type positions [maxColumns]int
+
+// notStated is the position of an uncertainty that the module does not state.
+const notStated = -1
+
+// LayoutOf returns the layout for a module whose results have the given fields. It selects the values in names, or all
+// energies if names is empty. builtIn is the module's instrument, or nil if the module is not built in.
+func LayoutOf(fields []approval.Field, builtIn *instrument.Instrument, names []string) (*Layout, error) {
+	l := &Layout{factor: pair{1, 1}}
+	if builtIn != nil {
+		l.intervals = builtIn.Intervals
+		l.sessions = builtIn.Session != nil
+	}
+	switch {
+	case l.intervals:
+		fields = fields[:interval.ValueStart] // the total import and export, with their uncertainties
+	case l.sessions:
+		// Package account converts the results of both versions of the module to the form of the second.
 		all := approval.SchemaOf(ocmf2.Schema()).Values
 		fields = []approval.Field{all[ocmf2.ValueEnergy], all[ocmf2.ValueExportEnergy]}
 	}
-	var additive []string
-	for at, f := range fields {
+
+	var available []string
+	for index, f := range fields {
 		if strings.HasSuffix(f.Name, approval.UncertaintySuffix) {
 			continue
 		}
-		additive = append(additive, f.Name)
-		energy := strings.HasSuffix(f.Unit, "Wh") || strings.HasSuffix(f.Unit, "J")
-		if !slices.Contains(names, f.Name) && (len(names) > 0 || !energy) {
+		available = append(available, f.Name)
+		if !isSelected(f, names) {
 			continue
 		}
-		n := len(l.fields)
-		if n >= len(l.value) {
-			l.fields = append(l.fields, f)
-			continue
+		column := len(l.fields)
+		l.fields = append(l.fields, f)
+		if column < maxColumns { // any further fields are collected only for the error
+			l.valueAt[column] = index
+			l.uncertaintyAt[column] = findUncertainty(fields, f)
 		}
-		l.fields, l.value[n] = append(l.fields, f), at
-		l.u[n] = slices.IndexFunc(fields, func(u approval.Field) bool {
-			return u.Name == f.Name+approval.UncertaintySuffix && u.Unit == f.Unit && u.Scale == f.Scale
-		})
 	}
-	if len(l.fields) < max(1, len(union(nil, names...))) {
-		return nil, &NoRegisterError{Given: additive}
+
+	distinctNames := appendDistinct(nil, names...)
+	if len(l.fields) == 0 || len(l.fields) < len(distinctNames) {
+		return nil, &NoRegisterError{Given: available}
 	}
-	if len(l.fields) > len(l.value) {
+	if len(l.fields) > maxColumns {
 		return nil, &TooManyError{Values: l.fields}
 	}
 	return l, nil
 }
 
+// isSelected reports whether f is in names or, if names is empty, whether f is an energy.
+func isSelected(f approval.Field, names []string) bool {
+	if len(names) > 0 {
+		return slices.Contains(names, f.Name)
+	}
+	return strings.HasSuffix(f.Unit, "Wh") || strings.HasSuffix(f.Unit, "J")
+}
+
+// findUncertainty returns the index of the field that has the uncertainty of value, in the same unit and scale. It
+// returns notStated if there is none.
+func findUncertainty(fields []approval.Field, value approval.Field) int {
+	for index, f := range fields {
+		if f.Name == value.Name+approval.UncertaintySuffix && f.Unit == value.Unit && f.Scale == value.Scale {
+			return index
+		}
+	}
+	return notStated
+}
+
 // NoRegisterError indicates that a meter measures no energy, or lacks one of the requested values.
-type NoRegisterError struct{ Given []string }
+type NoRegisterError struct {
+	Given []string // the names of the values that the meter has
+}
 
 func (e *NoRegisterError) Error() string {
 	return "the meter measures no energy, or has no value of that name: use --sum to choose one of the additive " +

@@ -33,7 +33,7 @@ func TestALayoutSelectsTheValuesOfAnyModule(t *testing.T) {
 		if err == nil {
 			err = l.read(m, "", nil, &s)
 		}
-		if got := fmt.Sprint(s.amounts, s.u, err); !strings.Contains(got, c.want) {
+		if got := fmt.Sprint(s.amounts, s.uncertainty, err); !strings.Contains(got, c.want) {
 			t.Errorf("%q: got %s, want %s", c.names, got, c.want)
 		}
 	}

@@ -1,7 +1,6 @@
 package billing
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -15,29 +14,36 @@ import (
 // A Meter holds one meter's spans in a period. It is small, because a pass over the ledger keeps one for every meter.
 // The zero value is empty, and merges the spans that join: a meter without faults then has one span.
 type Meter struct {
-	spans    []span // ordered by counter
-	seen     []seen // all samples that were added, including those outside the period
-	readings bool   // the spans have the meter's own registers
-	apart    bool   // billed spans are not merged
+	spans        []span        // ordered by counter
+	recorded     []sampleRange // all added samples, of any period; the counters between two ranges are lost
+	hasRegisters bool          // the spans have the meter's own readings
+	noMerge      bool          // each valid interval remains a separate span
 }
 
-// seen is a range of consecutive samples.
-type seen struct {
+// A sampleRange is a run of samples with consecutive counters.
+type sampleRange struct {
 	counters
-	from, until int64 // the start of the first, and the end of the last
+	from, until int64 // the start of the first sample, and the end of the last
 }
 
-// Add adds a measurement whose result code has the given name, and returns the time that it covers if the period has
-// any of its energy. Each measurement must be added only once, in any order.
+// Add adds the measurement found, whose result code is called codeName. It returns the time that the measurement
+// covers if the period has any of its energy. Each measurement must be added only once, in any order.
 func (m *Meter) Add(o *Options, l *Layout, found *receipt.Measurement, codeName string) (receipt.Span, error) {
 	var s sample
 	if err := l.read(found, codeName, nil, &s); err != nil {
 		return receipt.Span{}, err
 	}
-	if billed, err := m.add(o, &s); !billed {
+	inPeriod, err := m.addSample(o, &s)
+	if err != nil || !inPeriod {
 		return receipt.Span{}, err
 	}
 	return receipt.Span{From: s.from, Until: s.until}, nil
+}
+
+// Close returns the bill of the meter, which is called id. The arguments o and l must be those that Add received. The
+// bill has no assessment. The error can be ErrNeedsFullRead.
+func (m *Meter) Close(o *Options, l *Layout, id string) (*Bill, error) {
+	return closeBill(o, l.fields, []*billedMeter{{Meter: m, id: id}})
 }
 
 // Empty reports whether no sample of the meter touches the period.
@@ -46,106 +52,159 @@ func (m *Meter) Empty(o *Options) bool {
 }
 
 // Size returns the number of items that the meter keeps. It is 2 for a meter without faults.
-func (m *Meter) Size() int { return len(m.spans) + len(m.seen) }
+func (m *Meter) Size() int { return len(m.spans) + len(m.recorded) }
 
-// add adds a span for each interval of a sample, and reports whether any of them belongs to the period.
-func (m *Meter) add(o *Options, s *sample) (billed bool, err error) {
-	m.see(s)
-	m.readings = m.readings || s.readings
-	if s.until < o.FromUnixNano || s.from >= o.end() {
+// addSample adds the spans of s, and reports whether a valid interval of s belongs to the period.
+func (m *Meter) addSample(o *Options, s *sample) (inPeriod bool, err error) {
+	m.recordSample(s)
+	if s.hasRegisters {
+		m.hasRegisters = true
+	}
+	switch {
+	case !o.touches(s.from, s.until):
 		return false, nil
+	case s.isBillable():
+		return m.addIntervals(o, s)
+	case s.until == o.FromUnixNano:
+		return false, nil // only a valid sample can be a lead-in
+	default:
+		return false, m.insert(o, s.emptySpan())
 	}
-	whole := span{counters: counters{s.counter, s.counter}, from: s.from, until: s.until, opening: s.opening,
-		remarks: &noRemarks, calibration: [2]uint32{s.calibration, s.calibration},
-		slack: int32(min(s.slack, math.MaxInt32))}
-	if s.remarks != noRemarks {
-		whole.remarks = new(s.remarks)
+}
+
+// recordSample adds s to m.recorded, and joins the ranges that it connects.
+func (m *Meter) recordSample(s *sample) {
+	i := sort.Search(len(m.recorded), func(i int) bool { return m.recorded[i].first > s.counter })
+	own := sampleRange{counters: oneCounter(s.counter), from: s.from, until: s.until}
+	if i > 0 && m.recorded[i-1].last+1 == s.counter {
+		i--
+		m.recorded[i].extend(own)
+	} else {
+		m.recorded = slices.Insert(m.recorded, i, own)
 	}
-	if s.why != "" && s.until > o.FromUnixNano {
-		return false, m.insert(o, whole)
+
+	next := i + 1
+	if next < len(m.recorded) && m.recorded[next].first == s.counter+1 {
+		m.recorded[i].extend(m.recorded[next])
+		m.recorded = slices.Delete(m.recorded, next, next+1)
 	}
-	for i, amount := range s.amounts {
-		one := whole
-		one.from = s.from + int64(i)*s.length
-		one.until = min(one.from+s.length, s.until)
-		one.unfinished, one.carried = one.until-one.from < s.length, s.carried && i == 0
-		one.installed = s.first && i == 0 && s.powerCuts&1 != 0
-		if s.readings {
-			if err := whole.opening.add(amount); err != nil {
+}
+
+func (r *sampleRange) extend(next sampleRange) {
+	r.last = next.last
+	r.until = next.until
+}
+
+// emptySpan returns a span that covers the whole sample, and has no amounts.
+func (s *sample) emptySpan() span {
+	kept := &plainStatus
+	if s.status != plainStatus {
+		kept = new(s.status) // a copy, because s is reused
+	}
+	return span{
+		counters:         oneCounter(s.counter),
+		from:             s.from,
+		until:            s.until,
+		status:           kept,
+		firstCalibration: s.calibration,
+		lastCalibration:  s.calibration,
+		slackNano:        int32(min(s.slackNano, math.MaxInt32)),
+	}
+}
+
+// addIntervals adds a span for each interval of the valid sample s that touches the period. It reports whether any of
+// them begins in the period, and so belongs to it.
+func (m *Meter) addIntervals(o *Options, s *sample) (inPeriod bool, err error) {
+	template := s.emptySpan()
+	readings := s.startReadings
+	for i, amounts := range s.amounts {
+		interval := template
+		interval.from = s.from + int64(i)*s.intervalNano
+		interval.until = min(interval.from+s.intervalNano, s.until)
+		interval.unfinished = interval.until-interval.from < s.intervalNano
+		interval.startReadings = readings
+		if i == 0 {
+			interval.readingsAssumed = s.readingsAssumed
+			interval.needsPredecessor = s.isFirst && s.hasPowerCut(0)
+		}
+		if s.hasRegisters {
+			if err := readings.add(amounts); err != nil {
 				return false, err
 			}
 		}
+
 		switch {
-		case one.from >= o.end(), one.until < o.FromUnixNano:
+		case !o.touches(interval.from, interval.until):
 			continue
-		case one.from < o.FromUnixNano:
-			if one.opening = whole.opening; one.until == o.FromUnixNano {
-				one.from = one.until
+		case interval.from < o.FromUnixNano:
+			// This is a lead-in. If it covers none of the period, it shrinks to the instant of its end.
+			interval.startReadings = readings
+			if interval.until == o.FromUnixNano {
+				interval.from = interval.until
 			}
-		case o.Every != 0 && s.length > int64(o.Every):
+		case o.Every != 0 && s.intervalNano > int64(o.Every):
 			return false, fmt.Errorf("its intervals last %s, so it cannot be billed in shorter steps",
-				notation.Duration(time.Duration(s.length)))
+				notation.Duration(time.Duration(s.intervalNano)))
 		default:
-			billed, one.windows, one.powerCuts, one.amounts, one.u = true, 1, uint32(s.powerCuts>>i&1), amount, s.u
+			interval.count = 1
+			interval.amounts = amounts
+			interval.uncertainty = s.uncertainty
+			if s.hasPowerCut(i) {
+				interval.powerCuts = 1
+			}
+			inPeriod = true
 		}
-		if err := m.insert(o, one); err != nil {
+		if err := m.insert(o, interval); err != nil {
 			return false, err
 		}
 	}
-	return billed, nil
+	return inPeriod, nil
 }
 
-// see records that the ledger has a sample.
-func (m *Meter) see(s *sample) {
-	at := sort.Search(len(m.seen), func(i int) bool { return m.seen[i].first > s.counter })
-	if at > 0 && m.seen[at-1].last+1 == s.counter {
-		at--
-		m.seen[at].last, m.seen[at].until = s.counter, s.until
+// insert adds s in the order of counters, and merges it with its neighbours if it can.
+func (m *Meter) insert(o *Options, s span) error {
+	i := sort.Search(len(m.spans), func(i int) bool { return m.spans[i].first > s.first })
+	if i > 0 && m.canMerge(o, &m.spans[i-1], &s) {
+		i--
+		if err := m.spans[i].extend(&s); err != nil {
+			return err
+		}
 	} else {
-		m.seen = slices.Insert(m.seen, at, seen{counters{s.counter, s.counter}, s.from, s.until})
+		m.spans = slices.Insert(m.spans, i, s)
 	}
-	if next := at + 1; next < len(m.seen) && m.seen[next].first == s.counter+1 {
-		m.seen[at].last, m.seen[at].until = m.seen[next].last, m.seen[next].until
-		m.seen = slices.Delete(m.seen, next, next+1)
-	}
-}
 
-// insert adds a span, and merges it with its neighbours if they join.
-func (m *Meter) insert(o *Options, s span) (err error) {
-	at := sort.Search(len(m.spans), func(i int) bool { return m.spans[i].first > s.first })
-	if at > 0 && m.joins(o, &m.spans[at-1], &s) {
-		at--
-		err = m.spans[at].extend(&s)
-	} else {
-		m.spans = slices.Insert(m.spans, at, s)
-	}
-	if next := at + 1; next < len(m.spans) && m.joins(o, &m.spans[at], &m.spans[next]) {
-		err = cmp.Or(err, m.spans[at].extend(&m.spans[next]))
+	next := i + 1
+	if next < len(m.spans) && m.canMerge(o, &m.spans[i], &m.spans[next]) {
+		if err := m.spans[i].extend(&m.spans[next]); err != nil {
+			return err
+		}
 		m.spans = slices.Delete(m.spans, next, next+1)
 	}
-	return err
+	return nil
 }
 
-// joins reports whether next continues s in its counters, times and readings, within one step.
-func (m *Meter) joins(o *Options, s, next *span) bool {
-	apart := next.from - s.until
-	switch {
-	case next.first-s.last > 1, s.why != next.why, s.guessed != next.guessed:
+// canMerge reports whether next continues s in its counters, status, times and readings, within one step.
+func (m *Meter) canMerge(o *Options, s, next *span) bool {
+	if !isSameOrNext(s.last, next.first) {
 		return false
-	case s.why != "":
-		return s.guessed || max(apart, -apart) <= int64(s.slack)
-	case m.apart, s.assessment != next.assessment, max(apart, -apart) > int64(s.slack),
-		m.readings && s.closing() != next.opening:
-		return false
-	case o.Every != 0:
-		_, end := o.Every.around(max(s.from, o.FromUnixNano), o.zone())
-		return next.from < end
 	}
-	return true
-}
+	if s.whyUnbillable != next.whyUnbillable || s.timeUnknown != next.timeUnknown {
+		return false
+	}
+	if !s.isBillable() {
+		return s.timeUnknown || s.endsAt(next.from)
+	}
 
-// Close returns the bill of one meter whose measurements were added with the given layout. The bill has no
-// assessment. The error can be ErrRough.
-func (m *Meter) Close(o *Options, l *Layout, id string) (*Bill, error) {
-	return closePeriod(o, l.fields, []*named{{Meter: m, ID: id}})
+	// Consecutive samples with equal assessments share a pointer: see meterReader.addRow.
+	if m.noMerge || s.assessment != next.assessment || !s.endsAt(next.from) {
+		return false
+	}
+	if m.hasRegisters && s.endReadings() != next.startReadings {
+		return false
+	}
+	if o.Every == 0 {
+		return true
+	}
+	_, stepEnd := o.Every.around(max(s.from, o.FromUnixNano), o.zone())
+	return next.from < stepEnd
 }

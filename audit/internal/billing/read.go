@@ -1,7 +1,6 @@
 package billing
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -45,192 +44,263 @@ type Source struct {
 var ErrNothing = errors.New("there is no certified measurement in this period")
 
 // Read returns one bill for meters that replaced one another, in any order.
+//
+// It reads the meters and closes the bill. Two events make it start again: a module needs other columns than those
+// read so far, or the first, economical reading cannot explain an overlap or a jump in the readings.
 func Read(o Options, sources ...Source) (*Bill, error) {
-	var values columns
-	var unbillable error // why a meter's first module lacks the selected values
-	for _, source := range sources {
-		if source.First == nil {
-			continue
-		}
-		own, err := layoutOfRow(*source.First, &o)
-		if err != nil {
-			unbillable = cmp.Or(unbillable, fmt.Errorf("meter %s: %w", source.ID, err))
-		} else if err := values.convert(own); errors.Is(err, errMixed) { // other errors may not concern the period
-			return nil, fmt.Errorf("meter %s: %w", source.ID, err)
-		}
+	var cols columns
+	if err := cols.propose(&o, sources); err != nil {
+		return nil, err
 	}
-	thorough := false
+	fullRead := false
 	for {
-		meters, err := readMeters(&o, sources, &values, thorough)
-		switch {
-		case errors.Is(err, errColumnsChanged):
+		meters, err := readMeters(&o, sources, &cols, fullRead)
+		if errors.Is(err, errColumnsChanged) {
 			continue
-		case err != nil:
+		}
+		if err != nil {
 			return nil, err
-		case values.layout == nil:
-			return nil, cmp.Or(unbillable, ErrNothing)
 		}
-		b, err := closePeriod(&o, values.layout.fields, meters)
-		if errors.Is(err, ErrRough) && !thorough {
-			thorough = true
+		fields, err := cols.fields()
+		if err != nil {
+			return nil, err
+		}
+
+		bill, err := closeBill(&o, fields, meters)
+		if errors.Is(err, ErrNeedsFullRead) && !fullRead {
+			fullRead = true
 			continue
 		}
-		if err == nil {
-			values.dropPartialUncertainties(b)
-			b.hintAtDeliveries(sources)
+		if err != nil {
+			return bill, err // see ErrNothing
 		}
-		return b, err
+		cols.dropPartialUncertainties(bill)
+		bill.hintAtDeliveries(sources)
+		return bill, nil
 	}
 }
 
-func readMeters(o *Options, sources []Source, values *columns, thorough bool) ([]*named, error) {
-	meters := make([]*named, len(sources))
+// readMeters reads each source. With fullRead, it starts at each meter's first measurement, and merges no valid spans.
+func readMeters(o *Options, sources []Source, cols *columns, fullRead bool) ([]*billedMeter, error) {
+	meters := make([]*billedMeter, len(sources))
 	for i, source := range sources {
-		meters[i] = &named{ID: source.ID, Meter: &Meter{apart: thorough}, thorough: thorough}
+		m := &billedMeter{Meter: &Meter{noMerge: fullRead}, id: source.ID, fullyRead: fullRead}
 		if o.Deliveries {
-			meters[i].deliveries = newDeliveryLog(source)
+			m.deliveries = newDeliveryLog(source)
 		}
-		if err := meters[i].read(o, source, values); err != nil {
+		reader := meterReader{meter: m, options: o, columns: cols, layouts: map[layoutKey]*Layout{}}
+		if err := reader.read(source); err != nil {
 			return nil, fmt.Errorf("meter %s: %w", source.ID, err)
 		}
+		meters[i] = m
 	}
 	return meters, nil
 }
 
-func layoutOfRow(row Row, o *Options) (*Layout, error) {
-	if o.Deliveries {
-		if err := checkDeliveries(row); err != nil {
-			return nil, err
-		}
-	}
-	of, module := instrument.ByModule(row.Measurement.Claim.Algorithm)
-	if module != nil && of.Intervals && len(row.Fields) != len(module.Values) {
-		return nil, errors.New("the approval of its module does not describe that module's values")
-	}
-	return LayoutOf(row.Fields, of, o.Values)
+// A meterReader adds the rows of one source to a meter.
+type meterReader struct {
+	meter   *billedMeter
+	options *Options
+	columns *columns
+	layouts map[layoutKey]*Layout // a cache for layoutFor
+
+	sample      sample              // reused for each row
+	assessment  *receipt.Assessment // of the latest row
+	validUntil  int64               // the end of the last valid table, or the latest end of a valid window
+	endReadings pair                // the readings at the end of the last valid table
 }
 
-// layoutFor returns the layout that converts a row to the bill's columns. A row of another period may get a layout
-// without values, so that an upgrade outside the period never prevents a bill.
-func (m *named) layoutFor(row Row, o *Options, values *columns) (*Layout, error) {
-	own, err := layoutOfRow(row, o)
-	of, _ := instrument.ByModule(row.Measurement.Claim.Algorithm)
-	ownTimes := of != nil && (of.Intervals || of.Session != nil)
-	captured := row.Measurement.Sample.CapturedAtUnixNano
-	if ownTimes || o.within(captured) {
-		if lacking, ok := errors.AsType[*NoRegisterError](err); ok && values.used {
-			return nil, fmt.Errorf("its values (%s) do not include the bill's (%s): bill that part separately",
-				strings.Join(lacking.Given, ", "), describe(values.layout.fields))
-		}
-		if err != nil {
-			return nil, err
-		}
-		return own, values.require(own)
-	}
-	if o.Deliveries || captured >= o.end() {
-		return new(Layout), nil
-	}
-	if err == nil { // an earlier window counts towards the opening readings
-		err = values.convert(own)
-	}
-	if err == nil || errors.Is(err, errColumnsChanged) {
-		return own, err
-	}
-	m.before = nil
-	return new(Layout), nil
-}
-
-// layoutKey identifies the rows for which layoutFor returns the same layout.
+// A layoutKey identifies the rows that share a layout.
 type layoutKey struct {
 	approval digest.Digest
 	inPeriod bool
 }
 
-// read adds a meter's measurements.
-func (m *named) read(o *Options, source Source, values *columns) error {
+// read adds the rows of source that the bill needs.
+func (r *meterReader) read(source Source) error {
 	if source.First == nil {
 		return nil
 	}
-	var from int64 // stations need their earlier pages, and waveform meters their earlier windows, for the readings
-	switch of, _ := instrument.ByModule(source.First.Measurement.Claim.Algorithm); {
-	case o.Deliveries: // they have no readings, but the sample before the period can be of any age
-	case of == nil || !of.Intervals:
-		m.before = new(pair)
-	case !m.thorough:
-		m.apart = true
-		from = max(0, o.FromUnixNano-LookBack)
+	var from int64 // 0 starts at the meter's first measurement
+	builtIn := source.First.builtInInstrument()
+	isIntervalMeter := builtIn != nil && builtIn.Intervals
+	switch {
+	case r.options.Deliveries:
+		// The last sample before the period proves its start, and can be of any age.
+	case !isIntervalMeter:
+		// All earlier windows or sessions are needed for the opening readings.
+		r.meter.earlierSum = new(pair)
+	case !r.meter.fullyRead:
+		// An interval meter has its own readings, so earlier samples are rarely needed. Its intervals stay separate,
+		// so that copies can be compared without a second reading.
+		r.meter.noMerge = true
+		from = max(0, r.options.FromUnixNano-LookBack)
 	}
-	layouts := map[layoutKey]*Layout{}
-	var s sample
-	var assessment *receipt.Assessment
+
 	for row, err := range source.Rows(from) {
 		if err != nil {
 			return err
 		}
-		header := row.Measurement.Sample
-		key := layoutKey{row.Measurement.Approval, o.within(header.CapturedAtUnixNano)}
-		l := layouts[key]
-		if l == nil {
-			l, err = m.layoutFor(row, o, values)
-			if err != nil && values.used {
-				return fmt.Errorf("from counter %d onwards, captured %s: %w", header.Counter,
-					notation.Moment(header.CapturedAtUnixNano), err)
-			}
-			if err != nil {
-				return err
-			}
-			layouts[key] = l
-		}
-		if assessment == nil || !reflect.DeepEqual(*assessment, row.Assessment) {
-			assessment = new(row.Assessment) // a copy, which does not keep the row in memory
-		}
-		if l.sessions {
-			m.addPages(l, row, assessment)
-			continue
-		}
-		if err := l.read(row.Measurement, row.CodeName, assessment, &s); err != nil {
+		layout, err := r.layoutFor(row)
+		if err != nil {
 			return err
 		}
-		if err := m.addSample(o, &s); err != nil {
+		if err := r.addRow(row, layout); err != nil {
 			return err
 		}
-		if !l.intervals && s.from >= o.end() {
-			break // a window or a delivery is captured when it begins, so no later one belongs to the period
+		// A window or a delivery is captured when it begins, so after one beyond the period, none can belong to it.
+		hasOwnTimes := layout.intervals || layout.sessions
+		if !hasOwnTimes && row.capturedAt() >= r.options.end() {
+			break
 		}
 	}
 	return nil
 }
 
-func (m *named) addSample(o *Options, s *sample) error {
-	if o.Deliveries {
-		m.addDelivery(o, s)
+// addRow adds row to the meter in the way that its kind requires.
+func (r *meterReader) addRow(row Row, layout *Layout) error {
+	// Consecutive rows with equal assessments share one copy. That lets their spans merge, and keeps no row in memory.
+	if r.assessment == nil || !reflect.DeepEqual(*r.assessment, row.Assessment) {
+		r.assessment = new(row.Assessment)
+	}
+	if layout.sessions {
+		r.meter.addStationRow(layout, row, r.assessment)
 		return nil
 	}
-	if err := m.follow(o, s); err != nil {
+
+	s := &r.sample
+	if err := layout.read(row.Measurement, row.CodeName, r.assessment, s); err != nil {
 		return err
 	}
-	_, err := m.add(o, s)
+	if r.options.Deliveries {
+		r.meter.addDelivery(r.options, s)
+		return nil
+	}
+	if err := r.trackReadings(s); err != nil {
+		return err
+	}
+	_, err := r.meter.addSample(r.options, s)
 	return err
 }
 
-// follow relates a sample to the valid ones that the meter signed before it.
-func (m *named) follow(o *Options, s *sample) error {
-	if s.why != "" {
+// trackReadings follows a continuous meter's readings through its valid samples, in the order of signing.
+func (r *meterReader) trackReadings(s *sample) error {
+	switch {
+	case !s.isBillable():
 		return nil
+	case s.hasRegisters:
+		return r.trackRegisters(s)
+	default:
+		return r.trackEarlierSum(s)
 	}
-	if !s.readings {
-		repeated := overlaps(m.reached, s.from, s.until)
-		if m.reached = max(m.reached, s.until); m.before == nil || repeated || s.from >= o.FromUnixNano {
-			return nil
-		}
-		return m.before.add(s.amounts[0])
-	}
-	s.carried = s.opening == pair{} || s.opening == m.counted && s.from != m.reached
-	m.counted, m.reached = s.opening, s.until
-	for _, amount := range s.amounts {
-		if err := m.counted.add(amount); err != nil {
+}
+
+// trackRegisters sets s.readingsAssumed by comparing the table s with the previous one, and then remembers its end.
+func (r *meterReader) trackRegisters(s *sample) error {
+	startsAtZero := s.startReadings == pair{}
+	carriedOverGap := s.startReadings == r.endReadings && s.from != r.validUntil
+	s.readingsAssumed = startsAtZero || carriedOverGap
+
+	r.validUntil = s.until
+	r.endReadings = s.startReadings
+	for _, amounts := range s.amounts {
+		if err := r.endReadings.add(amounts); err != nil {
 			return err
 		}
 	}
 	return nil
 }
+
+// trackEarlierSum adds the window s to the opening readings, if it begins before the period and repeats no other.
+func (r *meterReader) trackEarlierSum(s *sample) error {
+	repeated := repeatsTime(r.validUntil, s.from, s.until)
+	r.validUntil = max(r.validUntil, s.until)
+	if r.meter.earlierSum == nil || repeated || s.from >= r.options.FromUnixNano {
+		return nil
+	}
+	return r.meter.earlierSum.add(s.amounts[0])
+}
+
+// layoutFor returns the layout that converts row to the bill's columns. It can return errColumnsChanged.
+func (r *meterReader) layoutFor(row Row) (*Layout, error) {
+	key := layoutKey{approval: row.Measurement.Approval, inPeriod: r.options.contains(row.capturedAt())}
+	if cached := r.layouts[key]; cached != nil {
+		return cached, nil
+	}
+	layout, err := r.newLayout(row)
+	if err != nil && r.columns.used {
+		// The user needs to know where to divide the period.
+		return nil, fmt.Errorf("from counter %d onwards, captured %s: %w",
+			row.Measurement.Sample.Counter, notation.Moment(row.capturedAt()), err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	r.layouts[key] = layout
+	return layout, nil
+}
+
+// newLayout is like layoutFor without the cache. A row of another period may get a layout without columns, so that an
+// upgrade of the module outside the period never prevents a bill.
+func (r *meterReader) newLayout(row Row) (*Layout, error) {
+	// Tables and sessions have their own times, so they may belong to the period whenever they were captured.
+	builtIn := row.builtInInstrument()
+	hasOwnTimes := builtIn != nil && (builtIn.Intervals || builtIn.Session != nil)
+	switch {
+	case hasOwnTimes || r.options.contains(row.capturedAt()):
+		return r.layoutInPeriod(row)
+	case r.options.Deliveries || row.capturedAt() >= r.options.end():
+		return new(Layout), nil // only its counter and its time matter
+	default:
+		return r.layoutOfEarlierWindow(row)
+	}
+}
+
+// layoutInPeriod returns the layout of a row that may be billed. Its values must match the bill's columns.
+func (r *meterReader) layoutInPeriod(row Row) (*Layout, error) {
+	layout, err := row.ownLayout(r.options)
+	if registerErr, ok := errors.AsType[*NoRegisterError](err); ok && r.columns.used {
+		return nil, fmt.Errorf("its values (%s) do not include the bill's (%s): bill that part separately",
+			strings.Join(registerErr.Given, ", "), describeFields(r.columns.layout.fields))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return layout, r.columns.require(layout)
+}
+
+// layoutOfEarlierWindow returns the layout of a row that counts only towards the opening readings. If its values do
+// not match the bill's columns, the meter gets no readings.
+func (r *meterReader) layoutOfEarlierWindow(row Row) (*Layout, error) {
+	layout, err := row.ownLayout(r.options)
+	if err == nil {
+		err = r.columns.convert(layout)
+	}
+	if err == nil || errors.Is(err, errColumnsChanged) {
+		return layout, err
+	}
+	r.meter.earlierSum = nil
+	return new(Layout), nil
+}
+
+// ownLayout returns the layout of the values that o selects, in the units and scales of the row's module.
+func (row Row) ownLayout(o *Options) (*Layout, error) {
+	if o.Deliveries {
+		if err := checkMayBeDelivery(row); err != nil {
+			return nil, err
+		}
+	}
+	builtIn, module := instrument.ByModule(row.Measurement.Claim.Algorithm)
+	if module != nil && builtIn.Intervals && len(row.Fields) != len(module.Values) {
+		return nil, errors.New("the approval of its module does not describe that module's values")
+	}
+	return LayoutOf(row.Fields, builtIn, o.Values)
+}
+
+// builtInInstrument returns the instrument of the row's module, or nil if the module is not built in.
+func (row Row) builtInInstrument() *instrument.Instrument {
+	builtIn, _ := instrument.ByModule(row.Measurement.Claim.Algorithm)
+	return builtIn
+}
+
+func (row Row) capturedAt() int64 { return row.Measurement.Sample.CapturedAtUnixNano }

@@ -10,98 +10,201 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
-// longestSample is the longest time that one sample of an interval meter can cover.
-const longestSample = int64(interval.MaxIntervals * time.Hour)
+const (
+	nanosPerSecond = int64(time.Second)
+	// longestSampleNano is the longest time that one sample of an interval meter can cover.
+	longestSampleNano = int64(interval.MaxIntervals * time.Hour)
+	// slackDivisor allows for the drift of a sample clock: a window may miss the next by a thousandth of its length.
+	slackDivisor = 1000
+)
 
-// A sample is a measurement, reduced to what a bill needs. Times are in Unix nanoseconds.
+// A sample is a measurement, reduced to what a bill needs. A window or a delivery is a sample with one interval.
 type sample struct {
-	counter     uint64
-	from, until int64  // its last interval ends early if it was signed unfinished
-	length      int64  // of each interval
-	amounts     []pair // of each interval
-	u           pair
-	slack       int64 // by how much the next sample may begin early or late
-	remarks
-	first   bool // it is the meter's very first
-	carried bool // as in a span
+	status
+	counter      uint64
+	isFirst      bool   // it is the meter's very first
+	from, until  int64  // the last interval ends early if it was signed unfinished
+	intervalNano int64  // the full length of each interval
+	slackNano    int64  // by how much the next sample may begin early or late
+	amounts      []pair // of each interval; empty if the sample is unbillable
+	uncertainty  pair   // of all intervals together
+	calibration  uint32 // distinguishes the versions of the meter's parameters
 
-	readings    bool   // it has the meter's own registers
-	opening     pair   // their readings at its start
-	calibration uint32 // distinguishes the versions of the meter's parameters
-	powerCuts   uint64 // a bit for each interval
+	// The remaining fields are for interval meters.
+	hasRegisters  bool
+	startReadings pair
+	// readingsAssumed reports that startReadings are zero, or were carried over a gap in time. A program that signs a
+	// table without registers makes up such readings, so they prove nothing about the time before the sample.
+	readingsAssumed bool
+	powerCutBits    uint64 // bit i is set if interval i had a power cut
 }
 
-// read fills s from a measurement whose result code has the given name. It reuses s.amounts. The assessment may be
-// nil.
-func (l *Layout) read(m *receipt.Measurement, codeName string, a *receipt.Assessment, s *sample) (err error) {
-	h, v := &m.Sample.Header, m.Result.Values
-	captured := h.CapturedAtUnixNano
-	*s = sample{counter: h.Counter, amounts: s.amounts[:0], readings: l.intervals, first: h.Previous.IsZero(),
-		remarks:     remarks{assessment: a},
-		calibration: binary.BigEndian.Uint32(m.Claim.Registration[:])}
+// hasPowerCut reports whether the meter lost power in interval i.
+func (s *sample) hasPowerCut(i int) bool { return s.powerCutBits&(1<<i) != 0 }
+
+// read fills s from m, whose result code is called codeName. It reuses s.amounts. assessment may be nil.
+func (l *Layout) read(m *receipt.Measurement, codeName string, assessment *receipt.Assessment, s *sample) error {
+	*s = sample{
+		counter:      m.Sample.Counter,
+		isFirst:      m.Sample.Previous.IsZero(),
+		amounts:      s.amounts[:0],
+		calibration:  binary.BigEndian.Uint32(m.Claim.Registration[:]), // the start of a digest
+		hasRegisters: l.intervals,
+	}
+	s.assessment = assessment
 	switch {
-	case m.Result.Code != interval.Valid:
-		s.why = "refused: " + codeName
-	case m.Message.GetDisposition() == recordv1.Disposition_DISPOSITION_LATE:
-		s.why = "recorded too late to count"
-	case a != nil && a.Applies(receipt.OutcomeCanary):
-		s.why = "a test signal"
+	case m.Result.Code != interval.Valid: // that code is the same for all modules
+		s.reject("refused: " + codeName)
+	case isLate(m):
+		s.reject("recorded too late to count")
+	case assessment != nil && assessment.Applies(receipt.OutcomeCanary):
+		s.reject("a test signal")
 	}
-	// pick returns the billed values that are at the given indices.
-	pick := func(index func(register int) int) (p pair) {
-		for i := range l.fields {
-			if at := index(i); at >= len(v) {
-				err = fmt.Errorf("the result of counter %d has no %s", h.Counter, l.fields[i].Name)
-			} else if at >= 0 {
-				if p[i] = v[at] * l.factor[i]; p[i]/l.factor[i] != v[at] {
-					err = errTooLarge
-				}
-			}
-		}
-		return p
-	}
+
 	if l.intervals {
-		s.place(v, captured, m.Result.Code)
+		s.setTableTimes(m)
 	} else {
-		s.length = int64(uint64(h.SamplesPerChannel) * 1_000_000_000_000 / h.SampleRateMillihertz)
-		s.from, s.until, s.slack = captured, captured+s.length, s.length/1000 // its sample clock drifts
+		s.setWindowTimes(m)
 	}
-	if s.why != "" {
+	if !s.isBillable() {
 		return nil
 	}
-	s.u = pick(func(i int) int { return l.u[i] })
-	if !l.intervals {
-		s.amounts = append(s.amounts, pick(func(i int) int { return l.value[i] }))
+
+	var err error
+	if l.intervals {
+		err = l.readTable(m, s)
+	} else {
+		err = l.readWindow(m, s)
+	}
+	if err != nil {
 		return err
 	}
-	direction := func(i int) int { return l.value[i] / interval.ValueExport }
-	s.opening = pick(func(i int) int { return interval.ValueImportRegister + direction(i) })
-	s.powerCuts = uint64(v[interval.ValuePowerCuts])
-	for n := range int(v[interval.ValueIntervals]) {
-		s.amounts = append(s.amounts,
-			pick(func(i int) int { return interval.ValueImports + direction(i)*interval.MaxIntervals + n }))
-	}
+	s.uncertainty, err = l.pick(m, l.uncertaintyAt)
 	return err
 }
 
-// place sets the times of an interval meter's sample. The module cannot compare them with the capture time.
-func (s *sample) place(v []int64, captured int64, code uint32) {
-	const second = int64(time.Second)
-	s.from, s.until, s.guessed = captured-longestSample, captured, true
-	if len(v) != interval.ValueCount || v[interval.ValueIntervals] < 1 ||
-		v[interval.ValueIntervals] > interval.MaxIntervals || code == interval.ClockInvalid {
-		if s.why == "" { // the approved module never returns this
-			s.why = "its result is malformed"
-		}
+// isLate reports whether m reached the ledger after the lateness bound.
+func isLate(m *receipt.Measurement) bool {
+	return m.Message.GetDisposition() == recordv1.Disposition_DISPOSITION_LATE
+}
+
+// reject makes the sample unbillable. Of several reasons, the first is kept.
+func (s *sample) reject(why string) {
+	if s.isBillable() {
+		s.whyUnbillable = why
+	}
+}
+
+// setWindowTimes sets the times of a window or a delivery, which begins at its capture time.
+func (s *sample) setWindowTimes(m *receipt.Measurement) {
+	const nanosAtOneMillihertz = uint64(1000 * time.Second)
+	s.intervalNano = int64(uint64(m.Sample.SamplesPerChannel) * nanosAtOneMillihertz / m.Sample.SampleRateMillihertz)
+	s.from = m.Sample.CapturedAtUnixNano
+	s.until = s.from + s.intervalNano
+	s.slackNano = s.intervalNano / slackDivisor
+}
+
+// setTableTimes sets the times of an interval meter's sample from its result. It also compares them with the time of
+// signing, which the module cannot see.
+func (s *sample) setTableTimes(m *receipt.Measurement) {
+	values := m.Result.Values
+	signedAt := m.Sample.CapturedAtUnixNano
+	if !isTable(values) || m.Result.Code == interval.ClockInvalid {
+		// The approved module refuses such a sample, and that reason takes precedence.
+		s.reject("its result is malformed")
+		s.setUnknownTime(signedAt)
 		return
 	}
-	start, end := v[interval.ValueStart], v[interval.ValueEnd]
-	seconds := (end - start) / v[interval.ValueIntervals]
-	if last := end - seconds; last > (captured-1)/second {
-		if s.why == "" {
-			s.why = "it has intervals that start after it was signed"
-		}
+
+	startSeconds := values[interval.ValueStart]
+	endSeconds := values[interval.ValueEnd]
+	intervalSeconds := (endSeconds - startSeconds) / values[interval.ValueIntervals]
+	lastStartSeconds := endSeconds - intervalSeconds
+	secondBeforeSigning := (signedAt - 1) / nanosPerSecond
+	if lastStartSeconds > secondBeforeSigning {
+		s.reject("it has intervals that start after it was signed")
+		s.setUnknownTime(signedAt)
 		return
 	}
-	s.from, s.until, s.length, s.guessed = start*second, min(end*second, captured), seconds*second, false
+	s.from = startSeconds * nanosPerSecond
+	s.until = min(endSeconds*nanosPerSecond, signedAt)
+	s.intervalNano = intervalSeconds * nanosPerSecond
+}
+
+// isTable reports whether values has the form of an interval meter's result.
+func isTable(values []int64) bool {
+	if len(values) != interval.ValueCount {
+		return false
+	}
+	count := values[interval.ValueIntervals]
+	return count >= 1 && count <= interval.MaxIntervals
+}
+
+// setUnknownTime gives s the times of the longest sample that could end at signedAt.
+func (s *sample) setUnknownTime(signedAt int64) {
+	s.from = signedAt - longestSampleNano
+	s.until = signedAt
+	s.timeUnknown = true
+}
+
+// readWindow sets the amounts of a window or a delivery.
+func (l *Layout) readWindow(m *receipt.Measurement, s *sample) error {
+	amounts, err := l.pick(m, l.valueAt)
+	if err != nil {
+		return err
+	}
+	s.amounts = append(s.amounts, amounts)
+	return nil
+}
+
+// readTable sets the readings, the power cuts and the amounts of an interval meter's sample.
+func (l *Layout) readTable(m *receipt.Measurement, s *sample) error {
+	// The layout points to the sample's total import or export. Each direction also has a register, and a list with
+	// an amount for each interval.
+	var registerAt, listAt positions
+	for column := range l.fields {
+		if l.valueAt[column] < interval.ValueExport {
+			registerAt[column] = interval.ValueImportRegister
+			listAt[column] = interval.ValueImports
+		} else {
+			registerAt[column] = interval.ValueExportRegister
+			listAt[column] = interval.ValueExports
+		}
+	}
+
+	readings, err := l.pick(m, registerAt)
+	if err != nil {
+		return err
+	}
+	s.startReadings = readings
+	s.powerCutBits = uint64(m.Result.Values[interval.ValuePowerCuts])
+	for i := range int(m.Result.Values[interval.ValueIntervals]) {
+		amounts, err := l.pick(m, positions{listAt[0] + i, listAt[1] + i})
+		if err != nil {
+			return err
+		}
+		s.amounts = append(s.amounts, amounts)
+	}
+	return nil
+}
+
+// pick returns the values of m at indices, converted to the bill's scales. A value that is not stated is zero.
+func (l *Layout) pick(m *receipt.Measurement, indices positions) (pair, error) {
+	var picked pair
+	for column := range l.fields {
+		index := indices[column]
+		if index == notStated {
+			continue
+		}
+		if index >= len(m.Result.Values) {
+			return pair{}, fmt.Errorf("the result of counter %d has no %s", m.Sample.Counter, l.fields[column].Name)
+		}
+		value := m.Result.Values[index]
+		converted := value * l.factor[column]
+		if converted/l.factor[column] != value { // the product overflowed
+			return pair{}, errTooLarge
+		}
+		picked[column] = converted
+	}
+	return picked, nil
 }

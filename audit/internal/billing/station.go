@@ -1,7 +1,6 @@
 package billing
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -14,7 +13,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
 // Station is the part of a bill that only charging stations have.
@@ -23,7 +21,7 @@ type Station struct {
 	// Earliest and Latest are the times of the first and the last page on the ledger, in any period.
 	Earliest, Latest time.Time
 
-	unsettled [][2]int64 // inclusive ranges of time in which a step cannot be complete
+	unsettled []timeRange // the times to which missing or undated energy may belong
 }
 
 // Session is a charging session in a bill.
@@ -35,184 +33,336 @@ type Session struct {
 	Assessment  *receipt.Assessment
 }
 
-// settles reports whether nothing that may belong to a step is in doubt.
-func (s *Station) settles(step *Step) bool {
-	return !slices.ContainsFunc(s.unsettled, func(r [2]int64) bool {
-		return r[1] >= step.From.UnixNano() && r[0] < step.Until.UnixNano()
+// A timeRange includes both of its ends.
+type timeRange struct{ earliest, latest int64 }
+
+// markUnsettled prevents the steps from earliest to latest, inclusive, from being complete.
+func (s *Station) markUnsettled(earliest, latest int64) {
+	s.unsettled = append(s.unsettled, timeRange{earliest: earliest, latest: latest})
+}
+
+// isSettled reports whether no missing or undated energy may belong to step.
+func (s *Station) isSettled(step *Step) bool {
+	return !slices.ContainsFunc(s.unsettled, func(r timeRange) bool {
+		return r.latest >= step.From.UnixNano() && r.earliest < step.Until.UnixNano()
 	})
 }
 
-// station holds all measurements of a charging station.
-type station struct {
-	layout *Layout
-	rows   []account.Row
-	judged []judged // for each row
+// A stationLog holds the measurements of a charging station, of all periods.
+type stationLog struct {
+	layout      *Layout
+	rows        []account.Row
+	assessments []rowAssessment // one for each row
 
-	from, until    int64              // enclose the period's sessions and faults
-	billed, before []*account.Session // the valid sessions of the period, and of earlier periods
+	// Stage 1 sets the remaining fields.
+	from, until int64              // enclose the period's sessions and faults
+	billed      []*account.Session // the valid sessions of the period
+	earlier     []*account.Session // the valid sessions before the period
 }
 
-// judged is the assessment of a row, and what it depends on.
-type judged struct {
+// A rowAssessment is the assessment of a measurement, with everything needed to repeat it for another time.
+type rowAssessment struct {
 	receipt.Case
 	assessment *receipt.Assessment
 	module     digest.Digest
-	lives      *receipt.Lives
+	lives      *receipt.Lives // the histories of the meter and the module
 }
 
-// addPages adds a measurement of a charging station.
-func (m *named) addPages(l *Layout, row Row, a *receipt.Assessment) {
-	if m.pages == nil {
-		m.pages = &station{layout: l, from: math.MaxInt64}
+// addStationRow adds a measurement of a charging station.
+func (m *billedMeter) addStationRow(layout *Layout, row Row, assessment *receipt.Assessment) {
+	if m.station == nil {
+		m.station = &stationLog{layout: layout, from: math.MaxInt64}
 	}
-	if a.Applies(receipt.OutcomeCanary) { // it is not one of the station's sessions
+	if assessment.Applies(receipt.OutcomeCanary) { // it is not one of the station's sessions
 		return
 	}
-	p, found := m.pages, row.Measurement
-	p.rows = append(p.rows, account.Row{Entry: account.EntryOf(found.Result),
-		ImportedAt: found.Sample.CapturedAtUnixNano / int64(time.Second),
-		Late:       found.Message.GetDisposition() == recordv1.Disposition_DISPOSITION_LATE})
-	p.judged = append(p.judged,
-		judged{receipt.CaseOf(found, row.Record, row.Fields), a, found.Claim.Algorithm, row.Lives})
+	found := row.Measurement
+	m.station.rows = append(m.station.rows, account.Row{
+		Entry:      account.EntryOf(found.Result),
+		ImportedAt: found.Sample.CapturedAtUnixNano / nanosPerSecond,
+		Late:       isLate(found),
+	})
+	m.station.assessments = append(m.station.assessments, rowAssessment{
+		Case:       receipt.CaseOf(found, row.Record, row.Fields),
+		assessment: assessment,
+		module:     found.Claim.Algorithm,
+		lives:      row.Lives,
+	})
 }
 
-// nanos converts Unix seconds. A station's clock may show years that do not fit in an int64 of nanoseconds.
+// reading returns what session s counted for one of the bill's columns.
+func (l *stationLog) reading(s *account.Session, column int) account.Reading {
+	direction := l.layout.valueAt[column]
+	return s.Readings[direction]
+}
+
+// enclose widens l.from and l.until to include from and until.
+func (l *stationLog) enclose(from, until int64) {
+	l.from = min(l.from, from)
+	l.until = max(l.until, until)
+}
+
+// nanos converts the Unix seconds of package account. It caps them, because a station's clock may show years that do
+// not fit in an int64 of nanoseconds.
 func nanos(seconds int64) int64 {
-	return min(seconds, math.MaxInt64/int64(time.Second)) * int64(time.Second)
+	return min(seconds, math.MaxInt64/nanosPerSecond) * nanosPerSecond
 }
 
-// sessions makes a span of each session that a station ended in the period, and records the findings that may concern
-// the period. Package account has put the pages in order and has compared their readings.
-func (c *closing) sessions(m *named) {
-	p, h := m.pages, account.Read(m.pages.rows)
-	c.Station, m.before = cmp.Or(c.Station, new(Station)), new(pair)
-	c.Station.Earliest, c.Station.Latest = utc(nanos(h.Earliest)), utc(nanos(h.Latest))
-	for i := range h.Sessions {
-		s := &h.Sessions[i]
-		j := &p.judged[s.Row]
-		one := span{counters: counters{j.Counter, j.Counter}, from: nanos(s.Begun), until: nanos(s.At),
-			remarks: &remarks{assessment: j.assessment}, windows: 1, session: true}
-		if s.Valid {
-			for r := range p.layout.fields {
-				one.amounts[r] = s.Readings[p.layout.value[r]].Energy
-			}
-			c.checkTime(m, s)
-		}
-		if one.until < c.FromUnixNano && s.Valid {
-			p.before = append(p.before, s)
-			_ = m.before.add(one.amounts) // a session has at most ocmf2.MaxEnergy
-		}
-		if !c.within(one.until) {
-			continue
-		}
-		if s.Valid && s.Undated && s.Claimed == 0 && s.Low != 0 && s.High != math.MaxInt64 {
-			one.assessment = j.during(m.ID, receipt.Span{From: nanos(s.Low), Until: nanos(s.High) + 1})
-		}
-		c.Station.Sessions = append(c.Station.Sessions,
-			Session{one.first, utc(one.from), utc(one.until), s.Valid, s.Extract, one.assessment})
-		if p.from, p.until = min(p.from, one.from), max(p.until, one.until+int64(time.Second)); s.Valid {
-			m.spans, p.billed = append(m.spans, one), append(p.billed, s)
+// findSessions makes a span of each valid session that ended in the period, and records what may be missing (stage 1).
+// It does nothing unless a meter is a charging station.
+func (b *billBuilder) findSessions() {
+	for _, m := range b.meters {
+		if m.station != nil {
+			b.addStation(m)
 		}
 	}
-	for _, f := range h.Findings {
-		c.find(m, f)
-	}
-}
-
-// during returns the assessment of a session that lies within a span, by the better clocks of other pages. A receipt
-// has only the session's own times. If those are outside the span, the statements about the span count instead.
-func (j *judged) during(meter string, span receipt.Span) *receipt.Assessment {
-	if j.lives == nil || j.Period.Empty() || !j.Period.And(span).Empty() {
-		return j.assessment
-	}
-	objections, err := receipt.NewObjectionSet(meter, j.module, j.lives)
-	if err != nil { // the first assessment was made from the same statements
-		return j.assessment
-	}
-	moved := j.Case
-	moved.Period = span
-	return new(receipt.Assess(receipt.Facts{Verdict: receipt.Verified, Objections: objections.To(moved),
-		AsOf: j.assessment.AsOf, Caveats: j.assessment.Caveats}))
-}
-
-// checkTime reports a session without a usable time. Its pages place it between two other sessions, which settles its
-// period only if both are on the same side of each end of the period.
-func (c *closing) checkTime(m *named, s *account.Session) {
-	low, high := nanos(s.Low), nanos(s.High)
-	if !s.Undated || s.Readings[0].Energy+s.Readings[1].Energy == 0 {
+	if b.bill.Station == nil {
 		return
 	}
-	f := account.Finding{Kind: account.Note, Low: s.Low, High: s.High, From: s.Low, Until: s.At, Row: s.Row,
-		Text: s.Pages + " has no usable time, and is billed by its pages"}
-	claimed := s.Claimed != 0 && c.within(nanos(s.Claimed)) && !c.within(nanos(s.At))
-	if claimed {
-		f.Low, f.High = min(f.Low, s.Claimed), max(f.High, s.Claimed)
+	// Stations are billed only with other stations, so any other meter is a station that has sent nothing.
+	for _, m := range b.meters {
+		if m.station == nil {
+			b.bill.Open = append(b.bill.Open, "the ledger has no page of meter "+m.id)
+			b.bill.Station.markUnsettled(0, math.MaxInt64)
+		}
 	}
-	if claimed || !c.within(low) || !c.within(high) {
-		f.Kind, f.Text = account.Fault, fmt.Sprintf("%s has no usable time, so its %s may belong to another period",
-			s.Pages, account.Energy(s.Readings[0].Energy))
-	}
-	c.Station.unsettled = append(c.Station.unsettled, [2]int64{low, high}, [2]int64{nanos(s.Claimed), nanos(s.Claimed)})
-	c.find(m, f)
 }
 
-// find records a finding, if it may concern the period.
-func (c *closing) find(m *named, f account.Finding) {
-	low, high := nanos(f.Low), nanos(f.High)
-	if !c.touches(low, high) || f.Kind == account.Start && c.FromUnixNano == 0 ||
-		f.Kind == account.End && c.UntilUnixNano == 0 {
-		return
+// addStation adds the sessions and findings of m that concern the period. Package account derives both for all
+// periods at once, by putting the pages in order and comparing their readings.
+func (b *billBuilder) addStation(m *billedMeter) {
+	all := account.Read(m.station.rows)
+	if b.bill.Station == nil {
+		b.bill.Station = new(Station)
 	}
-	if f.Kind == account.Note {
-		c.note("%s", f.Text)
-		return
+	b.bill.Station.Earliest = utc(nanos(all.Earliest))
+	b.bill.Station.Latest = utc(nanos(all.Latest))
+
+	m.earlierSum = new(pair)
+	for i := range all.Sessions {
+		s := &all.Sessions[i]
+		if s.Valid && s.Undated {
+			b.reportUndated(m, s)
+		}
+		endedAt := nanos(s.At)
+		switch {
+		case b.options.contains(endedAt):
+			b.addSession(m, s)
+		case s.Valid && endedAt < b.options.FromUnixNano:
+			m.station.earlier = append(m.station.earlier, s)
+			_ = m.earlierSum.add(m.station.amountsOf(s)) // no overflow: a session has at most ocmf2.MaxEnergy
+		}
 	}
-	if c.Station.unsettled = append(c.Station.unsettled, [2]int64{low, high}); f.Kind != account.Fault {
-		c.Open = append(c.Open, f.Text)
-		return
+	for _, finding := range all.Findings {
+		b.addFinding(m, finding)
 	}
-	p := m.pages
-	missing := Missing{From: utc(nanos(f.From)), Until: utc(nanos(f.Until)), Why: f.Text}
-	if f.Row >= 0 {
-		missing.Meter, missing.FirstCounter, missing.LastCounter = m.ID, p.judged[f.Row].Counter, p.judged[f.Row].Counter
-	}
-	c.Missing, p.until = append(c.Missing, missing), max(p.until, nanos(f.Until)+1)
-	p.from = min(p.from, nanos(f.Until))
 }
 
-// stationRegister names the station's register that has a value of the bill, and returns its readings. The last
-// argument is the sum of the earlier sessions. The last check here is the definition of a complete bill, regardless of
-// what the other checks found.
-func (c *closing) stationRegister(m *named, value int, r *Register, earlier int64) (opening, closing int64) {
-	readingsOf := func(sessions []*account.Session) (list []account.Reading) {
-		for _, s := range sessions {
-			if reading := s.Readings[m.pages.layout.value[value]]; reading.Register != ocmf2.None {
-				list = append(list, reading)
-			}
+// amountsOf returns the energy of session s in the bill's columns.
+func (l *stationLog) amountsOf(s *account.Session) pair {
+	var amounts pair
+	for column := range l.layout.fields {
+		amounts[column] = l.reading(s, column).Energy
+	}
+	return amounts
+}
+
+// addSession lists a session of the period, and gives m a span for it if it is valid.
+func (b *billBuilder) addSession(m *billedMeter, s *account.Session) {
+	row := &m.station.assessments[s.Row]
+	assessment := row.assessment
+	if s.Valid && isDatedByNeighbours(s) {
+		assessment = row.reassess(m.id, receipt.Span{From: nanos(s.Low), Until: nanos(s.High) + 1})
+	}
+	from := nanos(s.Begun)
+	until := nanos(s.At)
+	b.bill.Station.Sessions = append(b.bill.Station.Sessions, Session{
+		Counter:    row.Counter,
+		From:       utc(from),
+		Until:      utc(until),
+		Billed:     s.Valid,
+		Extract:    s.Extract,
+		Assessment: assessment,
+	})
+	m.station.enclose(from, until+nanosPerSecond) // the period must contain the session's end
+	if !s.Valid {
+		return
+	}
+	m.station.billed = append(m.station.billed, s)
+	m.spans = append(m.spans, span{
+		counters: oneCounter(row.Counter),
+		from:     from,
+		until:    until,
+		amounts:  m.station.amountsOf(s),
+		status:   &status{assessment: assessment},
+		count:    1,
+		discrete: true,
+	})
+}
+
+// isDatedByNeighbours reports whether the time of s is absent or refuted, and other pages bound it on both sides.
+func isDatedByNeighbours(s *account.Session) bool {
+	noOwnTime := s.Undated && s.Claimed == 0
+	bounded := s.Low != 0 && s.High != math.MaxInt64
+	return noOwnTime && bounded
+}
+
+// reassess returns the assessment of a session that the better clocks of other pages place within actual. The first
+// assessment used the session's own times. If those are outside actual, the statements about actual count instead.
+func (r *rowAssessment) reassess(meterID string, actual receipt.Span) *receipt.Assessment {
+	misdated := !r.Period.Empty() && r.Period.And(actual).Empty()
+	if !misdated || r.lives == nil {
+		return r.assessment
+	}
+	statements, err := receipt.NewObjectionSet(meterID, r.module, r.lives)
+	if err != nil { // not expected: the first assessment was made from the same statements
+		return r.assessment
+	}
+	moved := r.Case
+	moved.Period = actual
+	return new(receipt.Assess(receipt.Facts{
+		Verdict:    receipt.Verified,
+		Objections: statements.To(moved),
+		AsOf:       r.assessment.AsOf,
+		Caveats:    r.assessment.Caveats,
+	}))
+}
+
+// reportUndated reports a session without a usable time. Its pages show that it ended between s.Low and s.High. That
+// needs only a note if the period contains both times, and is a fault if the session may or may not be in the period.
+func (b *billBuilder) reportUndated(m *billedMeter, s *account.Session) {
+	imported := s.Readings[0].Energy
+	exported := s.Readings[1].Energy
+	if imported+exported == 0 {
+		return // no amount depends on its time
+	}
+	earliest := nanos(s.Low)
+	latest := nanos(s.High)
+	claimed := nanos(s.Claimed)
+	b.bill.Station.markUnsettled(earliest, latest)
+	b.bill.Station.markUnsettled(claimed, claimed)
+
+	finding := account.Finding{Low: s.Low, High: s.High, From: s.Low, Until: s.At, Row: s.Row}
+	// The session's own clock may put it in this period, although it is billed in another.
+	onlyClaimsPeriod := s.Claimed != 0 && b.options.contains(claimed) && !b.options.contains(nanos(s.At))
+	if onlyClaimsPeriod {
+		finding.Low = min(finding.Low, s.Claimed)
+		finding.High = max(finding.High, s.Claimed)
+	}
+	boundsInPeriod := b.options.contains(earliest) && b.options.contains(latest)
+	if boundsInPeriod && !onlyClaimsPeriod {
+		finding.Kind = account.Note
+		finding.Text = s.Pages + " has no usable time, and is billed by its pages"
+	} else {
+		finding.Kind = account.Fault
+		finding.Text = fmt.Sprintf("%s has no usable time, so its %s may belong to another period",
+			s.Pages, account.Energy(imported))
+	}
+	b.addFinding(m, finding)
+}
+
+// addFinding records f as a note, an unproven end or a fault, if f concerns the period.
+func (b *billBuilder) addFinding(m *billedMeter, f account.Finding) {
+	if !concernsPeriod(f, b.options) {
+		return
+	}
+	switch f.Kind {
+	case account.Note:
+		b.addNote("%s", f.Text)
+	case account.Fault:
+		b.bill.Station.markUnsettled(nanos(f.Low), nanos(f.High))
+		fault := Missing{From: utc(nanos(f.From)), Until: utc(nanos(f.Until)), Why: f.Text}
+		if f.Row >= 0 {
+			fault.Meter = m.id
+			fault.FirstCounter = m.station.assessments[f.Row].Counter
+			fault.LastCounter = fault.FirstCounter
 		}
-		return list
+		b.bill.Missing = append(b.bill.Missing, fault)
+		m.station.enclose(nanos(f.Until), nanos(f.Until)+1)
+	default: // sessions may precede the first page, or follow the last
+		b.bill.Station.markUnsettled(nanos(f.Low), nanos(f.High))
+		b.bill.Open = append(b.bill.Open, f.Text)
 	}
-	read := readingsOf(m.pages.billed)
-	if n := len(read); n > 0 {
-		opening, closing = read[0].Begin, read[n-1].Begin+read[n-1].Energy
-	} else if before := readingsOf(m.pages.before); len(before) > 0 {
-		read = before[len(before)-1:]
-		opening, closing = read[0].Begin+read[0].Energy, read[0].Begin+read[0].Energy
+}
+
+// concernsPeriod reports whether f may concern the period. An end that o leaves open needs no proof.
+func concernsPeriod(f account.Finding, o *Options) bool {
+	if f.Kind == account.Start && o.FromUnixNano == 0 {
+		return false
 	}
-	var codes []string
-	r.Compensated, r.Absent = len(read) > 0, len(read) == 0
-	for _, reading := range read {
-		if reading.Register != ocmf2.Unnamed {
-			codes = union(codes, approval.Field{Unit: schema.OBIS}.Value(int64(reading.Register)).Text)
-		}
-		r.PerSession, r.Compensated = r.PerSession || reading.PerSession, r.Compensated && reading.Register.Compensated()
+	if f.Kind == account.End && o.UntilUnixNano == 0 {
+		return false
 	}
-	if r.OBIS = strings.Join(codes, " "); r.PerSession {
-		return earlier, earlier + r.Amount
+	return o.touches(nanos(f.Low), nanos(f.High))
+}
+
+// closeStationRegister describes in r the station's register for a column of the bill, and returns the register's
+// readings (stage 6). earlierSum is the sum of the sessions before the period. It serves as the opening reading if the
+// register restarts with each session.
+func (b *billBuilder) closeStationRegister(station *stationLog, column int, r *Register,
+	earlierSum int64) (opening, closing int64) {
+	readings := station.periodReadings(column)
+	r.describeStationRegister(readings)
+	if r.PerSession {
+		return earlierSum, earlierSum + r.Amount
 	}
-	if closing-opening != r.Amount && len(c.Missing) == 0 {
-		c.miss(m.pages.from, m.pages.until, owned{}, fmt.Sprintf("the register of %s counted %s, and the sessions %s",
-			r.Name, account.Energy(closing-opening), account.Energy(r.Amount)))
+	if len(readings) > 0 {
+		last := readings[len(readings)-1]
+		opening = readings[0].Begin
+		closing = last.Begin + last.Energy
+	}
+
+	// By definition, a complete bill equals what the register counted. This catches whatever the other checks missed.
+	counted := closing - opening
+	if counted != r.Amount && len(b.bill.Missing) == 0 {
+		why := fmt.Sprintf("the register of %s counted %s, and the sessions %s",
+			r.Name, account.Energy(counted), account.Energy(r.Amount))
+		b.addMissing(station.from, station.until, noSamples, why)
 	}
 	return opening, closing
+}
+
+// periodReadings returns the readings of the billed sessions for a column. If there are none, the register stood
+// still, and the result is one reading without energy at the end of the last earlier session, if there is one.
+func (l *stationLog) periodReadings(column int) []account.Reading {
+	var readings []account.Reading
+	for _, s := range l.billed {
+		if reading := l.reading(s, column); reading.Register != ocmf2.None {
+			readings = append(readings, reading)
+		}
+	}
+	if len(readings) > 0 {
+		return readings
+	}
+	for _, s := range slices.Backward(l.earlier) {
+		if reading := l.reading(s, column); reading.Register != ocmf2.None {
+			reading.Begin += reading.Energy
+			reading.Energy = 0
+			return []account.Reading{reading}
+		}
+	}
+	return nil
+}
+
+// describeStationRegister sets the fields of r that identify the station's registers behind readings.
+func (r *Register) describeStationRegister(readings []account.Reading) {
+	if len(readings) == 0 {
+		r.Absent = true
+		return
+	}
+	obis := approval.Field{Unit: schema.OBIS}
+	var names []string
+	r.Compensated = true
+	for _, reading := range readings {
+		if reading.Register != ocmf2.Unnamed {
+			names = appendDistinct(names, obis.Value(int64(reading.Register)).Text)
+		}
+		if reading.PerSession {
+			r.PerSession = true
+		}
+		if !reading.Register.Compensated() {
+			r.Compensated = false
+		}
+	}
+	r.OBIS = strings.Join(names, " ")
 }

@@ -29,93 +29,145 @@ func ParseEvery(text string) (Every, error) {
 		return Month, nil
 	}
 	d, err := notation.ParseDuration(text)
-	if err != nil || d <= 0 || d%time.Minute != 0 || time.Hour%d != 0 {
-		return 0, fmt.Errorf("%.40q is not a step: want day, month, 1h, or minutes that divide an hour, such as 15m", text)
+	if err != nil || !isMinutesDividingHour(d) {
+		return 0, fmt.Errorf("%.40q is not a step: want day, month, 1h, or minutes that divide an hour, such as 15m",
+			text)
 	}
 	return Every(d), nil
 }
 
-// around returns the step that contains a time.
+func isMinutesDividingHour(d time.Duration) bool {
+	return d > 0 && d%time.Minute == 0 && time.Hour%d == 0
+}
+
+// around returns the ends of the step that contains unixNano.
 func (e Every) around(unixNano int64, zone *time.Location) (from, until int64) {
 	year, month, day := time.Unix(0, unixNano).In(zone).Date()
-	start := func(n int) int64 { // of the nth day or month after that date's
+	// start returns the start of the nth day or month after the one of unixNano.
+	start := func(n int) int64 {
 		if e == Month {
 			return midnight(year, month+time.Month(n), 1, zone)
 		}
 		return midnight(year, month, day+n, zone)
 	}
-	if from, until = start(0), start(1); until <= unixNano { // the clocks went back across midnight
-		from, until = until, start(2)
+	from = start(0)
+	until = start(1)
+	if until <= unixNano { // the clocks went back across midnight, so the next day has already begun
+		from = until
+		until = start(2)
 	}
-	if e < Day {
-		from += (unixNano - from) / int64(e) * int64(e)
-		until = min(until, from+int64(e))
+	if e >= Day {
+		return from, until
 	}
-	return from, until
+
+	// Shorter steps count from midnight, and the last one ends with the day.
+	length := int64(e)
+	earlierSteps := (unixNano - from) / length
+	from += earlierSteps * length
+	return from, min(until, from+length)
 }
 
 // midnight returns the first instant of a local date. In some zones the clocks change at midnight, so that 00:00 is
-// skipped or occurs twice, and time.Date does not promise which instant it returns.
+// skipped or occurs twice, and time.Date does not promise which instant it returns. midnight therefore tries each of
+// the zone's offsets in turn, from a day earlier, until one lasts long enough to reach the date.
 func midnight(year int, month time.Month, day int, zone *time.Location) int64 {
-	date := time.Date(year, month, day, 0, 0, 0, 0, time.UTC)
-	for t := date.Add(-24 * time.Hour).In(zone); ; { // visit each offset in turn
-		_, offset := t.Zone()
-		_, end := t.ZoneBounds()
-		at := date.Add(-time.Duration(offset) * time.Second)
-		// The end is zero if the offset never changes. On the last day of a leap year, it can be t or earlier.
-		if !end.After(t) || at.Before(end) {
-			return max(at.UnixNano(), t.UnixNano())
+	midnightUTC := time.Date(year, month, day, 0, 0, 0, 0, time.UTC)
+	offsetFrom := midnightUTC.Add(-24 * time.Hour).In(zone)
+	for {
+		_, offsetSeconds := offsetFrom.Zone()
+		_, offsetUntil := offsetFrom.ZoneBounds()
+		candidate := midnightUTC.Add(-time.Duration(offsetSeconds) * time.Second)
+		// offsetUntil is zero if the offset never changes. On the last day of a leap year, it can be in the past.
+		isLastOffset := !offsetUntil.After(offsetFrom)
+		if isLastOffset || candidate.Before(offsetUntil) {
+			// If 00:00 was skipped, the date begins with the offset.
+			return max(candidate.UnixNano(), offsetFrom.UnixNano())
 		}
-		t = end
+		offsetFrom = offsetUntil
 	}
 }
 
 // maxSteps is enough for a year in steps of 5 minutes.
 const maxSteps = 110_000
 
-var errSteps = fmt.Errorf("the period has more than %d steps: choose longer steps or a shorter period", maxSteps)
+var errTooManySteps = fmt.Errorf("the period has more than %d steps: choose longer steps or a shorter period",
+	maxSteps)
 
-// listSteps lists every step of the period, including those without a span.
-func (c *closing) listSteps(meters []*named) error {
-	for at := c.from; at < c.until; {
-		if len(c.Steps) == maxSteps {
-			return errSteps
+// divideIntoSteps distributes the billed spans and the faults over the steps of the period (stage 9).
+func (b *billBuilder) divideIntoSteps() error {
+	if err := b.listSteps(); err != nil {
+		return err
+	}
+	if err := b.addSpansToSteps(); err != nil {
+		return err
+	}
+	b.addFaultsToSteps()
+	for i := range b.bill.Steps {
+		step := &b.bill.Steps[i]
+		settled := b.bill.Station == nil || b.bill.Station.isSettled(step)
+		step.Complete = settled && step.Missing == 0 && !step.objected
+	}
+	return nil
+}
+
+// listSteps gives the bill empty steps that cover the period exactly.
+func (b *billBuilder) listSteps() error {
+	for from := b.from; from < b.until; {
+		if len(b.bill.Steps) == maxSteps {
+			return errTooManySteps
 		}
-		_, until := c.Every.around(at, c.Bill.zone)
-		until = min(until, c.until)
-		c.Steps = append(c.Steps, Step{From: utc(at), Until: utc(until), Local: c.local(at)})
-		at = until
+		_, until := b.options.Every.around(from, b.bill.zone)
+		until = min(until, b.until)
+		b.bill.Steps = append(b.bill.Steps, Step{From: utc(from), Until: utc(until), Local: b.localTime(from)})
+		from = until
 	}
-	stepAt := func(at time.Time) int {
-		return sort.Search(len(c.Steps)-1, func(i int) bool { return c.Steps[i].Until.After(at) })
-	}
-	sums := make([]pair, len(c.Steps))
-	for _, m := range meters {
+	return nil
+}
+
+// addSpansToSteps sets the sum of each step. A span counts wholly in one step.
+func (b *billBuilder) addSpansToSteps() error {
+	amounts := make([]pair, len(b.bill.Steps))
+	for _, m := range b.meters {
 		for _, s := range m.billed {
-			if s.windows == 0 {
+			if s.isLeadIn() {
 				continue
 			}
-			i := stepAt(utc(s.at()))
-			step := &c.Steps[i]
-			if step.Windows += uint64(s.windows); utc(s.until).After(step.Until) {
+			i := b.bill.stepIndex(utc(s.billedAt()))
+			step := &b.bill.Steps[i]
+			step.Windows += uint64(s.count)
+			if utc(s.until).After(step.Until) {
 				step.Straddling++
 			}
-			step.objected = step.objected || s.assessment != nil && len(s.assessment.Objections) > 0
-			if err := sums[i].add(s.amounts); err != nil {
+			if s.assessment != nil && len(s.assessment.Objections) > 0 {
+				step.objected = true
+			}
+			if err := amounts[i].add(s.amounts); err != nil {
 				return err
 			}
 		}
 	}
-	for _, m := range c.Missing {
-		first := stepAt(m.From)
-		for i := first; i == first || i < len(c.Steps) && c.Steps[i].From.Before(m.Until); i++ {
-			c.Steps[i].Missing++
-		}
-	}
-	for i := range c.Steps {
-		s := &c.Steps[i]
-		s.Sum = sumOf(c.fields, s.Windows, sums[i])
-		s.Complete = s.Missing == 0 && !s.objected && (c.Station == nil || c.Station.settles(s))
+	for i := range b.bill.Steps {
+		step := &b.bill.Steps[i]
+		sum := tally{count: step.Windows, amounts: amounts[i]}
+		step.Sum = sum.toSum(b.fields)
 	}
 	return nil
+}
+
+// addFaultsToSteps counts each fault in the step in which it begins, and in every later step that it reaches.
+func (b *billBuilder) addFaultsToSteps() {
+	steps := b.bill.Steps
+	for _, fault := range b.bill.Missing {
+		first := b.bill.stepIndex(fault.From)
+		steps[first].Missing++
+		for i := first + 1; i < len(steps) && steps[i].From.Before(fault.Until); i++ {
+			steps[i].Missing++
+		}
+	}
+}
+
+// stepIndex returns the index of the step that contains t, or of the nearest step if t is outside the period.
+func (b *Bill) stepIndex(t time.Time) int {
+	last := len(b.Steps) - 1
+	return sort.Search(last, func(i int) bool { return b.Steps[i].Until.After(t) })
 }

@@ -7,152 +7,240 @@ import (
 	"strings"
 )
 
-// NoMeasurement is the reason for a gap at either end of a period.
-const NoMeasurement = "no measurement on the ledger"
+// A sweep is stage 4 for continuous meters. It goes through the intervals of all meters in the order of time, bills
+// each time once, and records a fault for every time that the intervals do not cover or on which they disagree.
+type sweep struct {
+	*billBuilder
+	explainsGap    []bool // for each unbillable span, whether it was given as the reason for a gap
+	nextUnbillable int    // the unbillable spans below this index end before the current gap
+}
 
-const (
-	notMeasured         = "not measured"
-	measuredDifferently = "measured twice, with different results; billed once"
-)
+// sweepPeriod runs a sweep, which fills each meter's list of billed spans. It can return ErrNeedsFullRead.
+func (b *billBuilder) sweepPeriod() error {
+	slices.SortFunc(b.candidates, compareCandidates)
+	slices.SortStableFunc(b.unbillable, func(x, y meterSpan) int { return cmp.Compare(x.from, y.from) })
+	w := sweep{billBuilder: b, explainsGap: make([]bool, len(b.unbillable))}
 
-// overlaps reports whether a span repeats time that earlier spans cover until reach. A smaller overlap can come from a
-// sample clock that is too fast: the module for waveforms accepts an error of one part in 40.
-func overlaps(reach, from, until int64) bool { return reach-from > (until-from)/40 }
+	if len(b.candidates) == 0 {
+		w.addGap(b.from, b.until, NoMeasurement)
+		w.reportRemainingUnbillable()
+		return nil
+	}
 
-// sweep goes through the intervals and windows of the period. It bills each time once, and records every time that
-// they do not cover or on which they disagree. Of several copies, it bills the longest, and then the first signed.
-func (c *closing) sweep(meters []*named) error {
-	slices.SortFunc(c.covering, func(a, b owned) int {
-		return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(b.until, a.until),
-			strings.Compare(a.meter.ID, b.meter.ID), cmp.Compare(a.first, b.first))
-	})
-	slices.SortStableFunc(c.unbilled, func(a, b owned) int { return cmp.Compare(a.from, b.from) })
-	c.reported = make([]bool, len(c.unbilled))
-	var reach owned // the span that reaches furthest so far
-	for _, s := range c.covering {
-		billed := true
-		switch slack := int64(cmp.Or(reach.span, s.span).slack); {
-		case reach.span == nil && s.from < c.from:
-			c.note("an interval that began at %s extends into this period; it belongs to the previous one", c.local(s.from))
-		case reach.span == nil && s.from-c.from > slack:
-			c.gap(c.from, s.from, NoMeasurement)
-		case reach.span == nil:
-		case s.from-reach.until > slack && s.meter == reach.meter:
-			c.gap(reach.until, s.from, notMeasured)
-		case s.from-reach.until > slack:
-			c.gap(reach.until, s.from, fmt.Sprintf("not measured, between meters %s and %s", reach.meter.ID, s.meter.ID))
-		case reach.until-s.from <= slack:
-		case !s.meter.apart || !reach.meter.apart:
-			return ErrRough
-		default:
-			billed = c.overlap(reach, s)
+	first := b.candidates[0]
+	w.checkStart(first)
+	first.markBilled()
+	furthest := first // of the spans so far, the one that ends last
+	for _, s := range b.candidates[1:] {
+		if err := w.visit(furthest, s); err != nil {
+			return err
 		}
-		if billed {
-			s.meter.billed = append(s.meter.billed, s)
-		}
-		if reach.span == nil || s.until > reach.until {
-			reach = s
+		if s.until > furthest.until {
+			furthest = s
 		}
 	}
+	w.checkEnd(furthest)
+	w.checkPredecessor(first)
+	w.reportRemainingUnbillable()
+	return nil
+}
+
+// compareCandidates orders spans by their start. Of spans that start together, the one to bill comes first: the
+// longest, then that of the meter with the lowest id, and then the first signed.
+func compareCandidates(x, y meterSpan) int {
+	return cmp.Or(
+		cmp.Compare(x.from, y.from),
+		cmp.Compare(y.until, x.until),
+		strings.Compare(x.meter.id, y.meter.id),
+		cmp.Compare(x.first, y.first),
+	)
+}
+
+func (s meterSpan) markBilled() { s.meter.billed = append(s.meter.billed, s) }
+
+// checkStart compares the first span with the start of the period.
+func (w *sweep) checkStart(first meterSpan) {
 	switch {
-	case reach.span == nil:
-		c.gap(c.from, c.until, NoMeasurement)
-	case c.until-reach.until > int64(reach.slack):
-		c.gap(reach.until, c.until, NoMeasurement)
-	case reach.until > c.until && reach.unfinished && reach.windows > 0:
-		c.miss(c.until, c.until, reach, "the last interval was signed before it ended")
-	case reach.until > c.until:
-		c.note("the last interval ends at %s, after this period; it is billed in full", c.local(reach.until))
+	case first.from < w.from:
+		w.addNote("an interval that began at %s extends into this period; it belongs to the previous one",
+			w.localTime(first.from))
+	case first.from-w.from > first.slack():
+		w.addGap(w.from, first.from, NoMeasurement)
 	}
-	c.checkInstalled(meters)
-	for i, s := range c.unbilled {
-		switch {
-		case c.reported[i]:
-		case s.why != absent:
-			c.note("meter %s, %s: not billed (%s), but that leaves no gap in this period", s.meter.ID, s.counters, s.why)
-		case s.from > c.FromUnixNano && s.until < c.end():
-			c.miss(s.from, s.until, s, absent)
+}
+
+// visit handles s, which either joins the span earlier, leaves a gap after it, or overlaps it.
+func (w *sweep) visit(earlier, s meterSpan) error {
+	switch {
+	case earlier.endsAt(s.from):
+		s.markBilled()
+	case s.from > earlier.until:
+		why := notMeasured
+		if s.meter != earlier.meter {
+			why = fmt.Sprintf("not measured, between meters %s and %s", earlier.meter.id, s.meter.id)
 		}
+		w.addGap(earlier.until, s.from, why)
+		s.markBilled()
+	case s.meter.noMerge && earlier.meter.noMerge:
+		w.resolveOverlap(earlier, s)
+	default:
+		return ErrNeedsFullRead // merged spans cannot be compared interval by interval
 	}
 	return nil
 }
 
-// overlap handles a span that begins before an earlier one ends, and reports whether it is billed.
-func (c *closing) overlap(earlier, s owned) (billed bool) {
-	m, together := s.meter, s.from == earlier.from
-	n := len(m.billed) - 1
-	again := n >= 0 && m.billed[n].from == s.from
-	if together && !again && m != earlier.meter && s.unfinished && earlier.installed {
-		earlier.installed = false // checkInstalled has nothing more to ask
-		c.note("meter %s replaced meter %s at %s; that interval is billed for both", earlier.meter.ID, m.ID,
-			c.local(s.until))
-		return true
+// resolveOverlap handles an interval s that begins before the interval earlier ends. Copies that agree and the
+// replacement of a meter are harmless. Any other overlap is a fault.
+func (w *sweep) resolveOverlap(earlier, s meterSpan) {
+	m := s.meter
+	original := m.lastBilledFrom(s.from)
+	switch {
+	case original != nil && s.isCopyOf(original.span):
+		original.copies = append(original.copies, s.span)
+		m.copiedIntervals += int(s.count)
+	case original != nil:
+		w.reportOverlap(earlier, s)
+	case s.isReplacedBy(earlier):
+		// The new meter's interval came first because it is longer. s is the part that it lacks.
+		earlier.needsPredecessor = false
+		w.addNote("meter %s replaced meter %s at %s; that interval is billed for both",
+			earlier.meter.id, m.id, w.localTime(s.until))
+		s.markBilled()
+	case !s.measuresSameAs(earlier.span):
+		w.reportOverlap(earlier, s)
+	case m != earlier.meter:
+		m.sharedIntervals += int(s.count)
+	default:
+		// s is a copy of earlier, which is not billed and has already been reported.
 	}
-	same := together && s.until == earlier.until && s.amounts == earlier.amounts
-	if again {
-		// The meter may have signed the interval once while it was unfinished, and once in full.
-		first := &m.billed[n]
-		same = s.until == first.until && s.amounts == first.amounts ||
-			s.until < first.until && s.unfinished && s.amounts[0] <= first.amounts[0] && s.amounts[1] <= first.amounts[1]
-		if same {
-			first.copies = append(first.copies, s.span)
-		}
+}
+
+// lastBilledFrom returns the meter's last billed span if that span begins at from, and nil otherwise.
+func (m *billedMeter) lastBilledFrom(from int64) *meterSpan {
+	last := len(m.billed) - 1
+	if last < 0 || m.billed[last].from != from {
+		return nil
 	}
+	return &m.billed[last]
+}
+
+// measuresSameAs reports whether s and other have the same times and amounts.
+func (s *span) measuresSameAs(other *span) bool {
+	return s.from == other.from && s.until == other.until && s.amounts == other.amounts
+}
+
+// isCopyOf reports whether s agrees with original, which has the same start. A meter may sign an interval once while
+// it is unfinished and once in full, so an unfinished copy may have less energy.
+func (s *span) isCopyOf(original *span) bool {
+	if s.unfinished && s.until < original.until {
+		return s.amounts[0] <= original.amounts[0] && s.amounts[1] <= original.amounts[1]
+	}
+	return s.measuresSameAs(original)
+}
+
+// isReplacedBy reports whether s and successor are the two parts of an interval in which a meter was replaced.
+func (s meterSpan) isReplacedBy(successor meterSpan) bool {
+	sharedInterval := s.from == successor.from && s.meter != successor.meter
+	return sharedInterval && s.unfinished && successor.needsPredecessor
+}
+
+// reportOverlap records a fault for the time that earlier and s share. It bills s only if both are of one meter and
+// the overlap is slight.
+func (w *sweep) reportOverlap(earlier, s meterSpan) {
 	until := min(s.until, earlier.until)
 	switch {
-	case same && again:
-		m.copies += int(s.windows)
-	case same && m != earlier.meter:
-		m.shared += int(s.windows)
-	case same: // both copies repeat an interval that is not billed
-	case m != earlier.meter:
-		c.miss(s.from, until, owned{}, fmt.Sprintf("measured by both %s and %s, with different results; billed for %[1]s",
-			earlier.meter.ID, m.ID))
-	case overlaps(earlier.until, s.from, s.until):
-		c.miss(s.from, until, s, measuredDifferently)
+	case s.meter != earlier.meter:
+		why := fmt.Sprintf("measured by both %s and %s, with different results; billed for %s",
+			earlier.meter.id, s.meter.id, earlier.meter.id)
+		w.addMissing(s.from, until, noSamples, why)
+	case repeatsTime(earlier.until, s.from, s.until):
+		w.addMissing(s.from, until, s.samples(), measuredDifferently)
 	default:
-		c.miss(s.from, until, s, "measured twice")
-		return true
+		w.addMissing(s.from, until, s.samples(), "measured twice")
+		s.markBilled()
 	}
-	return false
 }
 
-// checkInstalled reports a meter that may have replaced another within the period's first interval, if the other has
-// signed nothing for that time. Later in the period, that would leave a gap.
-func (c *closing) checkInstalled(meters []*named) {
-	if len(meters) < 2 || len(c.covering) == 0 {
+// clockErrorDivisor gives the largest error of a sample clock that the module for waveforms accepts: one part in 40.
+const clockErrorDivisor = 40
+
+// repeatsTime reports whether the interval [from, until) overlaps the time before coveredUntil by more than a fast
+// sample clock can explain.
+func repeatsTime(coveredUntil, from, until int64) bool {
+	return coveredUntil-from > (until-from)/clockErrorDivisor
+}
+
+// checkEnd compares the span that ends last with the end of the period.
+func (w *sweep) checkEnd(last meterSpan) {
+	endsLater := last.until > w.until
+	switch {
+	case w.until-last.until > last.slack():
+		w.addGap(last.until, w.until, NoMeasurement)
+	case endsLater && last.unfinished && !last.isLeadIn():
+		// The whole interval belongs to this period, and it may yet get more energy.
+		w.addMissing(w.until, w.until, last.samples(), "the last interval was signed before it ended")
+	case endsLater:
+		w.addNote("the last interval ends at %s, after this period; it is billed in full", w.localTime(last.until))
+	}
+}
+
+// checkPredecessor records a fault if a meter may have replaced another within the period's first interval, and the
+// other has signed nothing for that time. Later in the period, the missing data would show as a gap.
+func (w *sweep) checkPredecessor(first meterSpan) {
+	if len(w.meters) < 2 || !first.needsPredecessor || first.isLeadIn() {
 		return
 	}
-	if s := c.covering[0]; s.installed && s.windows > 0 &&
-		slices.ContainsFunc(meters, func(m *named) bool { return len(m.billed)+len(m.edges) == 0 }) {
-		c.miss(s.from, s.from, s, "this meter had no power for part of its first interval, and no other meter has "+
-			"signed that part")
+	isSilent := func(m *billedMeter) bool { return len(m.billed) == 0 && len(m.previousEnds) == 0 }
+	if slices.ContainsFunc(w.meters, isSilent) {
+		w.addMissing(first.from, first.from, first.samples(),
+			"this meter had no power for part of its first interval, and no other meter has signed that part")
 	}
 }
 
-// gap records a time without a span. The unbilled spans explain what they can, and the rest gets the given reason.
-func (c *closing) gap(from, until int64, otherwise string) {
-	at, slack := from, int64(0)
-	for c.passed < len(c.unbilled) && c.unbilled[c.passed].until <= from {
-		c.passed++
+// addGap records faults for a time that no valid interval covers. Each unbillable span in the gap gives the reason
+// for its part, and the other parts get defaultWhy. Gaps must be added in the order of time.
+func (w *sweep) addGap(from, until int64, defaultWhy string) {
+	for w.nextUnbillable < len(w.unbillable) && w.unbillable[w.nextUnbillable].until <= from {
+		w.nextUnbillable++
 	}
-	for i := c.passed; i < len(c.unbilled) && c.unbilled[i].from < until; i++ {
-		s := c.unbilled[i]
-		own := int64(s.slack)
-		if s.until-own <= from || s.from+own >= until {
+	reportedUntil := from
+	var previousSlack int64
+	for i := w.nextUnbillable; i < len(w.unbillable) && w.unbillable[i].from < until; i++ {
+		s := w.unbillable[i]
+		reachesIntoGap := s.until-s.slack() > from && s.from+s.slack() < until
+		if !reachesIntoGap {
 			continue
 		}
-		if s.from-at > max(slack, own) {
-			c.miss(at, s.from, owned{}, otherwise)
+		if s.from-reportedUntil > max(previousSlack, s.slack()) {
+			w.addMissing(reportedUntil, s.from, noSamples, defaultWhy)
 		}
-		why := s.why
-		if s.guessed {
+		why := s.whyUnbillable
+		if s.timeUnknown {
 			why += " (its time is unknown)"
 		}
-		c.miss(max(from, s.from), min(until, s.until), s, why)
-		c.reported[i], at, slack = true, max(at, s.until), own
+		w.addMissing(max(from, s.from), min(until, s.until), s.samples(), why)
+		w.explainsGap[i] = true
+		reportedUntil = max(reportedUntil, s.until)
+		previousSlack = s.slack()
 	}
-	if until-at > slack {
-		c.miss(at, until, owned{}, otherwise)
+	if until-reportedUntil > previousSlack {
+		w.addMissing(reportedUntil, until, noSamples, defaultWhy)
+	}
+}
+
+// reportRemainingUnbillable reports the unbillable spans that left no gap. An invalid sample then needs only a note.
+// A lost sample within the period is still a fault, because its content is unknown.
+func (w *sweep) reportRemainingUnbillable() {
+	for i, s := range w.unbillable {
+		if w.explainsGap[i] {
+			continue
+		}
+		switch {
+		case s.whyUnbillable != notOnLedger:
+			w.addNote("meter %s, %s: not billed (%s), but that leaves no gap in this period",
+				s.meter.id, s.counters, s.whyUnbillable)
+		case s.from > w.options.FromUnixNano && s.until < w.options.end():
+			w.addMissing(s.from, s.until, s.samples(), notOnLedger)
+		}
 	}
 }

@@ -3,7 +3,6 @@ package billing
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,36 +13,16 @@ import (
 	"github.com/lacre-metrology/lacre/internal/table"
 )
 
+// local formats t in the bill's zone.
 func (b *Bill) local(t time.Time) string { return t.In(b.zone).Format(time.RFC3339Nano) }
 
 // String formats the bill for display.
 func (b *Bill) String() string {
 	var out strings.Builder
-	billed := "in this period"
-	if a := b.Assessment; a != nil {
-		if fmt.Fprintln(&out, a.HeadlineIn(b.zone)); a.Use == receipt.NoValue {
-			out.WriteString("DO NOT USE this bill: it includes contested or corrected values\n")
-			billed = "not to be used"
-		}
-		for _, caveat := range a.Caveats {
-			fmt.Fprintln(&out, caveat.Text())
-		}
-	}
-	for _, p := range b.Meters {
-		if p.From.IsZero() {
-			fmt.Fprintf(&out, "meter %s: nothing to bill in this period\n", p.Meter)
-			continue
-		}
-		fmt.Fprintf(&out, "meter %s, %s until %s: %s\n", p.Meter, b.local(p.From), b.local(p.Until), b.count(&p.Sum))
-		b.table(&out, &p.Sum, billed)
-	}
-	b.stepTable(&out)
-	name := "meter " + b.Meter
-	if len(b.Meters) > 0 {
-		name = "all meters"
-	}
-	fmt.Fprintf(&out, "%s, %s until %s: %s\n", name, b.local(b.From), b.local(b.Until), b.count(&b.Sum))
-	b.table(&out, &b.Sum, billed)
+	b.writeAssessment(&out)
+	b.writeShares(&out)
+	b.writeSteps(&out)
+	b.writeTotal(&out)
 	for _, note := range b.Notes {
 		fmt.Fprintf(&out, "note: %s\n", note)
 	}
@@ -59,6 +38,46 @@ func (b *Bill) String() string {
 	return out.String()
 }
 
+// isUnusable reports whether the bill includes values that must not be used.
+func (b *Bill) isUnusable() bool {
+	return b.Assessment != nil && b.Assessment.Use == receipt.NoValue
+}
+
+func (b *Bill) writeAssessment(out *strings.Builder) {
+	if b.Assessment == nil {
+		return
+	}
+	fmt.Fprintln(out, b.Assessment.HeadlineIn(b.zone))
+	if b.isUnusable() {
+		out.WriteString("DO NOT USE this bill: it includes contested or corrected values\n")
+	}
+	for _, caveat := range b.Assessment.Caveats {
+		fmt.Fprintln(out, caveat.Text())
+	}
+}
+
+// writeShares writes each meter's share, if the bill has several meters.
+func (b *Bill) writeShares(out *strings.Builder) {
+	for _, share := range b.Meters {
+		if share.From.IsZero() {
+			fmt.Fprintf(out, "meter %s: nothing to bill in this period\n", share.Meter)
+			continue
+		}
+		fmt.Fprintf(out, "meter %s, %s until %s: %s\n",
+			share.Meter, b.local(share.From), b.local(share.Until), b.formatCount(share.Windows))
+		b.writeRegisters(out, share.Registers)
+	}
+}
+
+func (b *Bill) writeTotal(out *strings.Builder) {
+	name := "meter " + b.Meter
+	if len(b.Meters) > 0 {
+		name = "all meters"
+	}
+	fmt.Fprintf(out, "%s, %s until %s: %s\n", name, b.local(b.From), b.local(b.Until), b.formatCount(b.Windows))
+	b.writeRegisters(out, b.Registers)
+}
+
 // Problems returns a line for each reason why the bill is not complete.
 func (b *Bill) Problems() (lines []string) {
 	for _, m := range b.Missing {
@@ -70,7 +89,7 @@ func (b *Bill) Problems() (lines []string) {
 			text += ", meter " + m.Meter
 		}
 		if m.FirstCounter != 0 {
-			text += ", " + counters{m.FirstCounter, m.LastCounter}.String()
+			text += ", " + counters{first: m.FirstCounter, last: m.LastCounter}.String()
 		}
 		lines = append(lines, text+": "+m.Why)
 	}
@@ -83,6 +102,7 @@ func (b *Bill) Problems() (lines []string) {
 	return append(lines, b.Challenged.Lines(b.zone)...)
 }
 
+// noun returns the word for the things that the bill adds up.
 func (b *Bill) noun() string {
 	if b.Station != nil {
 		return "session"
@@ -100,36 +120,44 @@ func (b *Bill) plural() string {
 	return b.noun() + "s"
 }
 
-func (b *Bill) count(s *Sum) string {
-	if s.Windows == 1 {
+// formatCount returns a text such as "1 session" or "96 intervals".
+func (b *Bill) formatCount(n uint64) string {
+	if n == 1 {
 		return "1 " + b.noun()
 	}
-	return fmt.Sprintf("%d %s", s.Windows, b.plural())
+	return fmt.Sprintf("%d %s", n, b.plural())
 }
 
-// table writes the registers.
-func (b *Bill) table(out *strings.Builder, s *Sum, billed string) {
+// writeRegisters writes a table with a line for each register. It omits the readings if they are unknown.
+func (b *Bill) writeRegisters(out *strings.Builder, registers []Register) {
 	t := table.Text{Right: true}
-	readings := s.Registers[0].Opening != ""
-	line := func(cells ...string) {
-		if !readings {
-			cells = slices.Delete(cells, 1, 3)
+	hasReadings := registers[0].Opening != ""
+	addRow := func(name, opening, closing, amount, uncertainty string) {
+		if hasReadings {
+			t.Row(name, opening, closing, amount, uncertainty, "")
+		} else {
+			t.Row(name, amount, uncertainty, "")
 		}
-		t.Row(append(cells, "")...)
 	}
-	line("", "opening", "closing", billed, "U (k = 2)")
-	for _, r := range s.Registers {
-		text := func(decimal string) string { return Quantity(decimal, r.Unit) }
+
+	amountHeading := "in this period"
+	if b.isUnusable() {
+		amountHeading = "not to be used"
+	}
+	addRow("", "opening", "closing", amountHeading, "U (k = 2)")
+	for _, r := range registers {
+		format := func(decimal string) string { return Quantity(decimal, r.Unit) }
 		uncertainty := Uncertainty(r.U, r.Difference, r.Unit)
 		if b.Station != nil {
 			uncertainty = "not stated"
 		}
-		line(r.Name, text(r.Opening), text(r.Closing), text(r.Difference), uncertainty)
+		addRow(r.Name, format(r.Opening), format(r.Closing), format(r.Difference), uncertainty)
 	}
 	out.WriteString(t.String())
 }
 
-func (b *Bill) stepTable(out *strings.Builder) {
+// writeSteps writes a table with a line for each step, if the bill has steps.
+func (b *Bill) writeSteps(out *strings.Builder) {
 	if len(b.Steps) == 0 {
 		return
 	}
@@ -169,7 +197,8 @@ func Quantity(decimal, unit string) string {
 
 // Uncertainty formats the uncertainty u of a billed amount for display. Both are exact decimals, and u may be empty.
 func Uncertainty(u, amount, unit string) string {
-	if u == "" && strings.ContainsAny(amount, "123456789") {
+	isZero := !strings.ContainsAny(amount, "123456789")
+	if u == "" && !isZero {
 		return "not stated"
 	}
 	return Quantity(u, unit)
@@ -182,8 +211,9 @@ func (c *Challenged) Lines(zone *time.Location) (lines []string) {
 		for _, v := range p.Amounts {
 			amounts = append(amounts, v.Name+" "+v.Readable())
 		}
-		lines = append(lines, fmt.Sprintf("%s: %s until %s, meter %s, %v: %s", p.Outcome, Local(p.From, zone),
-			Local(p.Until, zone), p.Meter, counters{p.FirstCounter, p.LastCounter}, strings.Join(amounts, ", ")))
+		samples := counters{first: p.FirstCounter, last: p.LastCounter}
+		lines = append(lines, fmt.Sprintf("%s: %s until %s, meter %s, %v: %s",
+			p.Outcome, Local(p.From, zone), Local(p.Until, zone), p.Meter, samples, strings.Join(amounts, ", ")))
 	}
 	return lines
 }
