@@ -1,7 +1,6 @@
 package bills
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,8 +27,9 @@ import (
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
-// maxSize limits the spans and the ranges of counters that a pass keeps for one meter.
-const maxSize = 8
+// maxMeterSize limits the spans and the ranges of counters that a pass keeps for one meter. A meter that needs more is
+// billed from its receipts.
+const maxMeterSize = 8
 
 // Summary counts the bills of a pass.
 type Summary struct {
@@ -42,7 +42,7 @@ type Summary struct {
 	AsOf              time.Time
 }
 
-// All passes the bill of each waveform meter, interval meter and charging station to the callback, ordered by id. It
+// All passes the bill of each waveform meter, interval meter and charging station to visit, ordered by id. It
 // includes the meters that sent nothing, unless they were out of service for the whole period. The period must have
 // both ends, and no steps.
 //
@@ -52,150 +52,118 @@ type Summary struct {
 // may object to a meter's values, if the meter has many gaps or any overlap, or if it is a charging station, All reads
 // that meter's receipts, as Read does. Otherwise a waveform meter gets no opening and closing readings.
 func (l Ledger) All(ctx context.Context, o billing.Options, visit func(*billing.Bill) error) (Summary, error) {
-	if o.FromUnixNano == 0 || o.UntilUnixNano <= o.FromUnixNano || o.Every != 0 {
-		return Summary{}, errors.New("the bills of all meters need a period with both ends, and have no steps")
+	if err := checkPassOptions(&o); err != nil {
+		return Summary{}, err
 	}
-	if o.Deliveries {
-		return Summary{}, errors.New("the bills of all meters cover no deliveries: bill each such meter by its name")
-	}
-	canaries := history.NewChronicle(history.NoRecord, record.SubjectCanary(""))
-	register, err := history.Replica{Client: l.Client}.Prove(ctx, l.Trust, canaries)
-	if errors.Is(err, follower.ErrNoRegister) {
-		return Summary{}, fmt.Errorf("billing all meters needs record version 5; until then, bill each meter by its "+
-			"name: %w", err)
-	}
+	p, err := newPass(ctx, l, &o)
 	if err != nil {
 		return Summary{}, err
 	}
-	if l.Reveals, err = objections.Of(canaries.On(record.SubjectCanary(""), register.Head().Height)); err != nil {
-		return Summary{}, err
-	}
-	p := &pass{Ledger: l, Options: &o, register: register, modules: map[digest.Digest]*module{},
-		meters: map[string]*passed{}}
-	p.filter = objections.Filter{Doubts: map[string]*statev1.Doubts{}, Module: p.approved}
-	p.AsOf = time.Unix(0, register.Head().BlockTimeUnixNano).UTC()
-	if err := register.Walk(ctx, state.WithPrefix(state.PrefixDoubt), p.doubt); err != nil {
-		return p.Summary, err
+	if err := p.register.Walk(ctx, state.WithPrefix(state.PrefixDoubt), p.addDoubts); err != nil {
+		return p.summary, err
 	}
 	if err := p.readBlocks(ctx); err != nil {
-		return p.Summary, err
+		return p.summary, err
 	}
-	p.Progress = nil
-	err = register.Walk(ctx, state.WithPrefix(state.PrefixMeter), func(key string, value []byte) error {
-		id := strings.TrimPrefix(key, state.PrefixMeter)
-		b, err := p.bill(ctx, id, value)
-		if err != nil {
-			return fmt.Errorf("meter %s: %w", id, err)
-		}
-		if b == nil {
-			return nil
-		}
-		if p.Bills++; !b.Complete {
-			p.Incomplete++
-		}
-		if len(b.Notes) > 0 {
-			p.Noted++
-		}
-		return visit(b)
-	})
-	return p.Summary, err
+	err = p.billMeters(ctx, visit)
+	return p.summary, err
 }
 
-// A pass is the state of All.
-type pass struct {
-	Ledger
-	*billing.Options
-	Summary
-	register *follower.Snapshot
-	modules  map[digest.Digest]*module // nil for a module that is not billed
-	meters   map[string]*passed
-	filter   objections.Filter
-}
-
-// A module is a built-in module whose results add up.
-type module struct {
-	*billing.Layout
-	of    *instrument.Instrument
-	state *statev1.Algorithm
-	terms *approval.Approval
-}
-
-// passed summarises one meter in the blocks read so far.
-type passed struct {
-	billing.Meter
-	module  *module
-	covered receipt.Span // contains the periods and capture times of its billed measurements
-	reread  bool         // Meter is not valid
-	// unsynchronised and flagged report that a billed sample has such a clock, or status flags.
-	unsynchronised, flagged bool
-}
-
-// observe records the caveats of a billed sample.
-func (m *passed) observe(found *receipt.Measurement) {
-	clock := found.Sample.ClockSync
-	m.unsynchronised = m.unsynchronised ||
-		clock != recordv1.ClockSync_CLOCK_SYNC_SYNCHRONISED && clock != recordv1.ClockSync_CLOCK_SYNC_HOLDOVER
-	m.flagged = m.flagged || found.Sample.StatusFlags != 0
-}
-
-// unchallenged returns the assessment that the meter's receipts would give if no statement objects to them.
-func (m *passed) unchallenged(origin string, asOf time.Time) *receipt.Assessment {
-	f := receipt.Facts{Verdict: receipt.Verified, AsOf: notation.Time(asOf)}
-	add := func(caveat receipt.Caveat, applies bool) {
-		if applies {
-			f.Caveats = append(f.Caveats, caveat)
-		}
-	}
-	add(receipt.CaveatDevelopment, tlog.Development(origin) != "")
-	add(receipt.CaveatClock, m.unsynchronised)
-	add(receipt.CaveatStatusFlags, m.flagged)
-	add(receipt.CaveatCountsOnly, m.module.of.Intervals)
-	a := receipt.Assess(f)
-	return &a
-}
-
-func (p *pass) doubt(key string, value []byte) error {
-	about := strings.TrimPrefix(key, state.PrefixDoubt)
-	d := new(statev1.Doubts)
-	if err := proto.Unmarshal(value, d); err != nil {
-		return fmt.Errorf("doubt about %s: %w", about, err)
-	}
-	if len(d.GetSpans()) > 0 {
-		p.filter.Doubts[about] = d
+func checkPassOptions(o *billing.Options) error {
+	switch {
+	case o.FromUnixNano == 0:
+		return errors.New("the bills of all meters need a period with both ends, but it has no start")
+	case o.UntilUnixNano <= o.FromUnixNano:
+		return errors.New("the bills of all meters need a period with both ends, but it has no end after its start")
+	case o.Every != 0:
+		return errors.New("the bills of all meters have no steps: bill a meter by its name to get them")
+	case o.Deliveries:
+		return errors.New("the bills of all meters cover no deliveries: bill each such meter by its name")
 	}
 	return nil
 }
 
-// module returns a module as of the register, or nil if its meters are not billed.
-func (p *pass) module(id digest.Digest) (*module, error) {
-	if m, ok := p.modules[id]; ok {
-		return m, nil
-	}
-	of, built := instrument.ByModule(id)
-	if of == nil || !of.Joined && !of.Intervals && of.Session == nil {
-		p.modules[id] = nil
-		return nil, nil
-	}
-	m := &module{of: of}
-	var err error
-	if m.Layout, err = billing.LayoutOf(approval.SchemaOf(built.Definition).Values, of, p.Values); err != nil {
-		return nil, err
-	}
-	if m.state, m.terms, err = p.approved(id); err != nil {
-		return nil, fmt.Errorf("approval of module %s: %w", id.Short(), err)
-	}
-	p.modules[id] = m
-	return m, nil
+// A pass is the state of All.
+type pass struct {
+	ledger   Ledger
+	options  *billing.Options
+	register *follower.Snapshot        // the ledger's certified state at the pass's checkpoint
+	filter   objections.Filter         // finds the meters to which a statement may object
+	modules  map[digest.Digest]*module // a cache; nil for a module that is not billed
+	meters   map[string]*passMeter
+	summary  Summary
 }
 
+// A module is a built-in module whose results add up.
+type module struct {
+	layout     *billing.Layout
+	instrument *instrument.Instrument
+	entry      *statev1.Algorithm // in the register
+	approval   *approval.Approval
+}
+
+// A passMeter summarises one meter in the blocks read so far.
+type passMeter struct {
+	billing.Meter
+	module         *module
+	covered        receipt.Span // contains the periods and capture times of its billed measurements
+	needsReceipts  bool         // the pass cannot bill the meter, and Meter is not valid
+	unsynchronised bool         // a billed sample has a clock that was not synchronised
+	flagged        bool         // a billed sample has status flags
+}
+
+// newPass proves the newest register, and reads the reveals of canary tests up to it.
+func newPass(ctx context.Context, l Ledger, o *billing.Options) (*pass, error) {
+	allCanaries := record.SubjectCanary("")
+	canaries := history.NewChronicle(history.NoRecord, allCanaries)
+	register, err := history.Replica{Client: l.Client}.Prove(ctx, l.Trust, canaries)
+	if errors.Is(err, follower.ErrNoRegister) {
+		return nil, fmt.Errorf("billing all meters needs record version 5; until then, bill each meter by its name: %w",
+			err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	l.Reveals, err = objections.Of(canaries.On(allCanaries, register.Head().Height))
+	if err != nil {
+		return nil, err
+	}
+	p := &pass{
+		ledger:   l,
+		options:  o,
+		register: register,
+		modules:  map[digest.Digest]*module{},
+		meters:   map[string]*passMeter{},
+		summary:  Summary{AsOf: time.Unix(0, register.Head().BlockTimeUnixNano).UTC()},
+	}
+	p.filter = objections.Filter{Doubts: map[string]*statev1.Doubts{}, Module: p.lookUpApproval}
+	return p, nil
+}
+
+// addDoubts adds an entry of the register, which has the doubts about one subject, to the filter.
+func (p *pass) addDoubts(key string, value []byte) error {
+	subject := strings.TrimPrefix(key, state.PrefixDoubt)
+	doubts := new(statev1.Doubts)
+	if err := proto.Unmarshal(value, doubts); err != nil {
+		return fmt.Errorf("doubt about %s: %w", subject, err)
+	}
+	if len(doubts.GetSpans()) > 0 {
+		p.filter.Doubts[subject] = doubts
+	}
+	return nil
+}
+
+// readBlocks adds the measurements of every block that can concern the period.
 func (p *pass) readBlocks(ctx context.Context) error {
-	ledger, limits := blocks.At(p.Client, p.register.Head()), p.register.Config().Message.GetLimits()
-	from, err := ledger.Search(ctx, p.FromUnixNano-billing.LookBack-limits.GetFutureBoundNano())
+	chain := blocks.At(p.ledger.Client, p.register.Head())
+	// A capture time can be ahead of its block's time by the future bound.
+	futureBoundNano := p.register.Config().Message.GetLimits().GetFutureBoundNano()
+	from, err := chain.Search(ctx, p.options.FromUnixNano-billing.LookBack-futureBoundNano)
 	if err != nil {
 		return err
 	}
-	until := ledger.Head.Height + 1
-	for b, err := range ledger.Read(ctx, from, until, blocks.Records) {
+	until := chain.Head.Height + 1
+	for b, err := range chain.Read(ctx, from, until, blocks.Records) {
 		if err != nil {
 			return err
 		}
@@ -203,118 +171,245 @@ func (p *pass) readBlocks(ctx context.Context) error {
 			if record.Kind(leaf.Record) != record.KindMeasurement {
 				continue
 			}
-			if err := p.measurement(leaf.Record); err != nil {
+			if err := p.addMeasurement(leaf.Record); err != nil {
 				return fmt.Errorf("record %d: %w", b.FirstIndex+uint64(i), err)
 			}
 		}
-		if p.Blocks++; p.Progress != nil {
-			p.Progress(p.Blocks, until-from)
+		p.summary.Blocks++
+		if p.ledger.Progress != nil {
+			p.ledger.Progress(p.summary.Blocks, until-from)
 		}
 	}
 	return nil
 }
 
-// measurement adds a measurement to its meter.
-func (p *pass) measurement(leaf []byte) error {
+// addMeasurement adds the measurement in leaf to its meter, or finds that the meter must be billed from its receipts.
+func (p *pass) addMeasurement(leaf []byte) error {
 	found, err := receipt.ParseMeasurement(leaf)
 	if err != nil {
 		return err
 	}
-	module, err := p.module(found.Claim.Algorithm)
-	if err != nil || module == nil {
-		return err
-	}
-	p.Samples++
-	m := p.meters[found.Sample.MeterID]
-	if m == nil {
-		m = &passed{module: module}
-		p.meters[strings.Clone(found.Sample.MeterID)] = m
-	}
-	if m.reread = m.reread || module != m.module || module.of.Session != nil; m.reread {
-		return nil
-	}
-	billed, err := m.Add(p.Options, module.Layout, found, module.terms.Schema.CodeName(found.Result.Code))
+	module, err := p.lookUpModule(found.Claim.Algorithm)
 	if err != nil {
 		return err
 	}
-	if !billed.Empty() {
-		m.covered = receipt.Span{From: min(cmp.Or(m.covered.From, billed.From), billed.From),
-			Until: max(m.covered.Until, found.Sample.CapturedAtUnixNano+1)}
-		m.observe(found)
+	if module == nil {
+		return nil
 	}
-	if !billed.Empty() && p.Reveals.Tested(found.Sample.MeterID, found.Sample.Counter) || m.Size() > maxSize {
-		m.reread, m.Meter = true, billing.Meter{}
+	p.summary.Samples++
+	id := found.Sample.MeterID
+	m := p.meters[id]
+	if m == nil {
+		m = &passMeter{module: module}
+		p.meters[strings.Clone(id)] = m // the clone keeps no record in memory
+	}
+
+	moduleChanged := module != m.module
+	isStation := module.instrument.Session != nil
+	if moduleChanged || isStation {
+		m.needsReceipts = true
+	}
+	if m.needsReceipts {
+		return nil
+	}
+
+	billed, err := m.Add(p.options, module.layout, found, module.approval.Schema.CodeName(found.Result.Code))
+	if err != nil {
+		return err
+	}
+	billedCanary := false
+	if !billed.Empty() {
+		m.cover(billed.From, found.Sample.CapturedAtUnixNano+1)
+		m.recordCaveats(found)
+		billedCanary = p.ledger.Reveals.Tested(id, found.Sample.Counter)
+	}
+	if billedCanary || m.Size() > maxMeterSize {
+		m.needsReceipts = true
+		m.Meter = billing.Meter{} // frees the spans
 	}
 	return nil
 }
 
-// bill returns the bill of a registered meter, or nil if the meter has none.
-func (p *pass) bill(ctx context.Context, id string, value []byte) (*billing.Bill, error) {
-	registered := new(statev1.Meter)
-	if err := proto.Unmarshal(value, registered); err != nil {
+// cover widens m.covered to include the given times.
+func (m *passMeter) cover(fromUnixNano, untilUnixNano int64) {
+	if m.covered.From == 0 || fromUnixNano < m.covered.From {
+		m.covered.From = fromUnixNano
+	}
+	m.covered.Until = max(m.covered.Until, untilUnixNano)
+}
+
+// recordCaveats records the caveats of a billed measurement.
+func (m *passMeter) recordCaveats(found *receipt.Measurement) {
+	clock := found.Sample.ClockSync
+	if clock != recordv1.ClockSync_CLOCK_SYNC_SYNCHRONISED && clock != recordv1.ClockSync_CLOCK_SYNC_HOLDOVER {
+		m.unsynchronised = true
+	}
+	if found.Sample.StatusFlags != 0 {
+		m.flagged = true
+	}
+}
+
+// billMeters calls visit with the bill of each meter in the register that has one.
+func (p *pass) billMeters(ctx context.Context, visit func(*billing.Bill) error) error {
+	p.ledger.Progress = nil // the progress of a pass counts blocks, not the receipts that follow
+	return p.register.Walk(ctx, state.WithPrefix(state.PrefixMeter), func(key string, value []byte) error {
+		id := strings.TrimPrefix(key, state.PrefixMeter)
+		b, err := p.billMeter(ctx, id, value)
+		if err != nil {
+			return fmt.Errorf("meter %s: %w", id, err)
+		}
+		if b == nil {
+			return nil
+		}
+		p.summary.Bills++
+		if !b.Complete {
+			p.summary.Incomplete++
+		}
+		if len(b.Notes) > 0 {
+			p.summary.Noted++
+		}
+		return visit(b)
+	})
+}
+
+// billMeter returns the bill of a meter, or nil if the meter is left out. encodedEntry is its value in the register.
+func (p *pass) billMeter(ctx context.Context, id string, encodedEntry []byte) (*billing.Bill, error) {
+	entry := new(statev1.Meter)
+	if err := proto.Unmarshal(encodedEntry, entry); err != nil {
 		return nil, err
 	}
 	m := p.meters[id]
-	if m == nil {
-		parameters, err := state.ParametersAt(registered, p.UntilUnixNano-1)
+	if m == nil { // the blocks had nothing to bill
+		module, err := p.moduleAtEnd(entry)
 		if err != nil {
 			return nil, err
 		}
-		m = new(passed)
-		if m.module, err = p.module(parameters.Algorithm); err != nil {
-			return nil, err
-		}
-		if m.module == nil {
-			p.Others++
+		if module == nil {
+			p.summary.Others++
 			return nil, nil
 		}
+		m = &passMeter{module: module}
 	}
-	if !m.reread && m.Empty(p.Options) && !p.installed(registered) {
-		p.Idle++
+
+	if m.needsReceipts {
+		return p.billFromReceipts(ctx, id, entry)
+	}
+	if m.Empty(p.options) && !p.wasInService(entry) {
+		p.summary.Idle++
 		return nil, nil
 	}
-	if !m.reread && !m.covered.Empty() {
-		may, err := p.filter.MayObject(id, registered, m.covered, true)
+	if !m.covered.Empty() {
+		const withPeriods = true
+		mayObject, err := p.filter.MayObject(id, entry, m.covered, withPeriods)
 		if err != nil {
 			return nil, err
 		}
-		m.reread = may || registered.GetLastCorrection() != nil // any correction may give a caveat
-	}
-	if !m.reread {
-		b, err := m.Close(p.Options, m.module.Layout, id)
-		if err == nil && b.Windows > 0 {
-			b.Assessment = m.unchallenged(p.Trust.Origin(), p.AsOf)
-		}
-		if !errors.Is(err, billing.ErrNeedsFullRead) {
-			return b, err
+		if mayObject || entry.GetLastCorrection() != nil { // any correction may give a caveat
+			return p.billFromReceipts(ctx, id, entry)
 		}
 	}
-	p.Reread++
-	b, err := p.Read(ctx, []string{id}, *p.Options)
-	if err == nil && b.Station != nil && len(b.Station.Sessions) == 0 && !p.installed(registered) {
-		p.Idle++
+
+	b, err := m.Close(p.options, m.module.layout, id)
+	if errors.Is(err, billing.ErrNeedsFullRead) {
+		return p.billFromReceipts(ctx, id, entry)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if b.Windows > 0 {
+		b.Assessment = m.assessUnchallenged(p.ledger.Trust.Origin(), p.summary.AsOf)
+	}
+	return b, nil
+}
+
+// billFromReceipts bills a meter as Read does. It returns nil for a station that was out of service and had no session.
+func (p *pass) billFromReceipts(ctx context.Context, id string, entry *statev1.Meter) (*billing.Bill, error) {
+	p.summary.Reread++
+	b, err := p.ledger.Read(ctx, []string{id}, *p.options)
+	if err != nil {
+		return nil, err
+	}
+	unusedStation := b.Station != nil && len(b.Station.Sessions) == 0
+	if unusedStation && !p.wasInService(entry) {
+		p.summary.Idle++
 		return nil, nil
 	}
-	return b, err
+	return b, nil
 }
 
-// installed reports whether a meter was first verified before the period ended, and not decommissioned before it
-// began.
-func (p *pass) installed(m *statev1.Meter) bool {
-	removed := m.GetDecommissionedAtUnixNano()
-	return (removed == 0 || removed > p.FromUnixNano) && slices.ContainsFunc(m.GetVerifications(),
-		func(v *statev1.Span) bool { return v.GetFromUnixNano() < p.UntilUnixNano })
-}
-
-// approved returns a module's entry in the register, and its approval.
-func (p *pass) approved(id digest.Digest) (*statev1.Algorithm, *approval.Approval, error) {
-	if m := p.modules[id]; m != nil {
-		return m.state, m.terms, nil
+// assessUnchallenged returns the assessment that the meter's receipts would give if no statement objects to them.
+// origin is the name of the ledger's log.
+func (m *passMeter) assessUnchallenged(origin string, asOf time.Time) *receipt.Assessment {
+	facts := receipt.Facts{Verdict: receipt.Verified, AsOf: notation.Time(asOf)}
+	if tlog.Development(origin) != "" {
+		facts.Caveats = append(facts.Caveats, receipt.CaveatDevelopment)
 	}
-	value, err := state.GetAlgorithm(p.register, id)
+	if m.unsynchronised {
+		facts.Caveats = append(facts.Caveats, receipt.CaveatClock)
+	}
+	if m.flagged {
+		facts.Caveats = append(facts.Caveats, receipt.CaveatStatusFlags)
+	}
+	if m.module.instrument.Intervals {
+		facts.Caveats = append(facts.Caveats, receipt.CaveatCountsOnly)
+	}
+	return new(receipt.Assess(facts))
+}
+
+// wasInService reports whether a meter was first verified before the period ended, and not decommissioned before it
+// began.
+func (p *pass) wasInService(entry *statev1.Meter) bool {
+	decommissionedAt := entry.GetDecommissionedAtUnixNano()
+	if decommissionedAt != 0 && decommissionedAt <= p.options.FromUnixNano {
+		return false
+	}
+	return slices.ContainsFunc(entry.GetVerifications(), func(v *statev1.Span) bool {
+		return v.GetFromUnixNano() < p.options.UntilUnixNano
+	})
+}
+
+// moduleAtEnd is like lookUpModule, for the module that a meter had at the end of the period.
+func (p *pass) moduleAtEnd(entry *statev1.Meter) (*module, error) {
+	parameters, err := state.ParametersAt(entry, p.options.UntilUnixNano-1)
+	if err != nil {
+		return nil, err
+	}
+	return p.lookUpModule(parameters.Algorithm)
+}
+
+// lookUpModule returns a module as of the register, or nil if its meters are not billed.
+func (p *pass) lookUpModule(id digest.Digest) (*module, error) {
+	if m, ok := p.modules[id]; ok {
+		return m, nil
+	}
+	builtIn, version := instrument.ByModule(id)
+	addsUp := builtIn != nil && (builtIn.Joined || builtIn.Intervals || builtIn.Session != nil)
+	if !addsUp {
+		p.modules[id] = nil
+		return nil, nil
+	}
+	layout, err := billing.LayoutOf(approval.SchemaOf(version.Definition).Values, builtIn, p.options.Values)
+	if err != nil {
+		return nil, err
+	}
+	entry, terms, err := p.lookUpApproval(id)
+	if err != nil {
+		return nil, fmt.Errorf("approval of module %s: %w", id.Short(), err)
+	}
+	m := &module{layout: layout, instrument: builtIn, entry: entry, approval: terms}
+	p.modules[id] = m
+	return m, nil
+}
+
+// lookUpApproval returns a module's entry in the register, and its approval.
+func (p *pass) lookUpApproval(id digest.Digest) (*statev1.Algorithm, *approval.Approval, error) {
+	if m := p.modules[id]; m != nil {
+		return m.entry, m.approval, nil
+	}
+	entry, err := state.GetAlgorithm(p.register, id)
 	if err != nil {
 		return nil, nil, err
 	}
-	terms, err := approval.ParseAccepted(value.GetApprovalPayload())
-	return value, terms, err
+	terms, err := approval.ParseAccepted(entry.GetApprovalPayload())
+	return entry, terms, err
 }

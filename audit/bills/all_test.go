@@ -84,9 +84,9 @@ func TestReceiptsAndThePassGiveTheSameWarnings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &passed{module: &module{of: instrument.Named("interval")}}
-	m.observe(found)
-	got := m.unchallenged(n.Trust().Origin(), day).Caveats
+	m := &passMeter{module: &module{instrument: instrument.Named("interval")}}
+	m.recordCaveats(found)
+	got := m.assessUnchallenged(n.Trust().Origin(), day).Caveats
 	if len(got) < 3 || !slices.Equal(got, b.Assessment.Caveats) {
 		t.Errorf("the pass gives the caveats %v, and the receipts %v", got, b.Assessment.Caveats)
 	}
@@ -105,7 +105,7 @@ func TestAPassKeepsLittleForEachMeter(t *testing.T) {
 		runtime.ReadMemStats(&stats)
 		return int64(stats.HeapAlloc)
 	}
-	o, all, before := &billing.Options{FromUnixNano: day.UnixNano()}, map[string]*passed{}, heap()
+	o, all, before := &billing.Options{FromUnixNano: day.UnixNano()}, map[string]*passMeter{}, heap()
 	for n, result := range hours(t, day.Add(-2*time.Hour), 8) {
 		m := &receipt.Measurement{Result: result, Message: new(recordv1.Measurement), Claim: new(claim.Claim),
 			Sample: &header.Sample{Header: header.Header{Counter: uint64(n) + 1,
@@ -113,7 +113,7 @@ func TestAPassKeepsLittleForEachMeter(t *testing.T) {
 		for i := range meters {
 			id := fmt.Sprintf("household-%07d", i)
 			if all[id] == nil {
-				all[id] = new(passed)
+				all[id] = new(passMeter)
 			}
 			if _, err := all[id].Add(o, l, m, ""); err != nil {
 				t.Fatal(err)

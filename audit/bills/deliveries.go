@@ -24,10 +24,13 @@ func (l Ledger) addEvidence(ctx context.Context, source *billing.Source) (err er
 	if source.Heartbeat, err = reader.NewestHeartbeat(ctx); err != nil {
 		return err
 	}
-	wanted := events.Options{Trust: l.Trust, Kinds: []string{"METER_EQUIVOCATION"},
-		Subject: record.SubjectMeter(source.ID)}
+	wanted := events.Options{
+		Trust:   l.Trust,
+		Kinds:   []string{"METER_EQUIVOCATION"},
+		Subject: record.SubjectMeter(source.ID),
+	}
 	list, err := events.Proven(ctx, l.Client, wanted)
-	if errors.Is(err, follower.ErrNoRegister) {
+	if errors.Is(err, follower.ErrNoRegister) { // before record version 5, nothing proves that the list is complete
 		list, err = events.Listed(ctx, l.Client, wanted)
 	}
 	if err != nil {

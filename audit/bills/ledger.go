@@ -1,7 +1,8 @@
 // Package bills computes bills from an untrusted replica: those of some meters from their receipts, or those of all
 // meters in one pass over the blocks.
 //
-// Source: docs/reference/measurements.md, "Bills".
+// Source: docs/reference/measurements.md, "Bills". This package fetches and verifies the measurements, and
+// audit/internal/billing applies the rule.
 //
 // Invariant: a pass gives each meter the same amounts and the same verdict on completeness as its receipts do.
 package bills
@@ -54,33 +55,55 @@ type Ledger struct {
 // Read returns one bill for meters that replaced one another, in any order. It verifies the receipt of every
 // measurement, and can return the errors of measurements.Reader.Rows.
 func (l Ledger) Read(ctx context.Context, meters []string, o billing.Options) (*billing.Bill, error) {
-	sources, empty := make([]billing.Source, len(meters)), true
+	sources := make([]billing.Source, len(meters))
+	anyMeasurement := false
 	for i, id := range meters {
-		sources[i] = billing.Source{ID: id,
-			Rows: func(from int64) iter.Seq2[billing.Row, error] { return l.rows(ctx, id, from) }}
-		for row, err := range sources[i].Rows(0) {
-			if err != nil {
-				return nil, err
-			}
-			sources[i].First, empty = &row, false
-			break
+		source, err := l.openSource(ctx, id)
+		if err != nil {
+			return nil, err
+		}
+		if source.First != nil {
+			anyMeasurement = true
 		}
 		if o.Deliveries {
-			if err := l.addEvidence(ctx, &sources[i]); err != nil {
+			if err := l.addEvidence(ctx, &source); err != nil {
 				return nil, fmt.Errorf("meter %s: %w", id, err)
 			}
 		}
+		sources[i] = source
 	}
 	b, err := billing.Read(o, sources...)
-	if empty && errors.Is(err, billing.ErrNothing) {
+	if !anyMeasurement && errors.Is(err, billing.ErrNothing) {
 		return nil, &measurements.NoneError{Meter: meters[0]}
 	}
 	return b, err
 }
 
-func (l Ledger) rows(ctx context.Context, meter string, from int64) iter.Seq2[billing.Row, error] {
-	o := measurements.Options{Trust: l.Trust, Meter: meter, FromUnixNano: from, Progress: l.Progress,
-		RequireSettled: true}
+// openSource returns the source of a meter's measurements, and fetches the first of them.
+func (l Ledger) openSource(ctx context.Context, meter string) (billing.Source, error) {
+	source := billing.Source{
+		ID:   meter,
+		Rows: func(fromUnixNano int64) iter.Seq2[billing.Row, error] { return l.rows(ctx, meter, fromUnixNano) },
+	}
+	for row, err := range source.Rows(0) {
+		if err != nil {
+			return billing.Source{}, err
+		}
+		source.First = &row
+		break
+	}
+	return source, nil
+}
+
+// rows yields the verified measurements that meter captured at or after fromUnixNano, in the order of their counters.
+func (l Ledger) rows(ctx context.Context, meter string, fromUnixNano int64) iter.Seq2[billing.Row, error] {
+	o := measurements.Options{
+		Trust:          l.Trust,
+		Meter:          meter,
+		FromUnixNano:   fromUnixNano,
+		Progress:       l.Progress,
+		RequireSettled: true,
+	}
 	if l.Reveals != nil {
 		o.Reveals = l.Reveals.Reveals(meter)
 	}
