@@ -28,27 +28,37 @@ const pageSize = 1000
 // proven yet: see Prove.
 func (l *Ledger) Listed(s Selection) iter.Seq2[Sign, error] {
 	return func(yield func(Sign, error) bool) {
-		next, last := max(s.First, 1), cmp.Or(s.Last, math.MaxInt64)
-		for size := uint64(1); next <= last; size = min(8*size, pageSize) { // many callers stop early
-			page, err := l.client.ListMeasurements(l.ctx, &ledgerv1.ListMeasurementsRequest{MeterId: s.Meter,
-				FromCounter: next, PageSize: uint32(min(last-next+1, size)),
-				FromCapturedAtUnixNano: s.FromUnixNano, UntilCapturedAtUnixNano: s.UntilUnixNano})
+		next := max(s.First, 1)
+		last := cmp.Or(s.Last, math.MaxInt64)
+		// The pages start small and grow, because many callers stop early.
+		for size := uint64(1); next <= last; size = min(8*size, pageSize) {
+			page, err := l.client.ListMeasurements(l.ctx, &ledgerv1.ListMeasurementsRequest{
+				MeterId:                 s.Meter,
+				FromCounter:             next,
+				PageSize:                uint32(min(last-next+1, size)),
+				FromCapturedAtUnixNano:  s.FromUnixNano,
+				UntilCapturedAtUnixNano: s.UntilUnixNano,
+			})
 			if err != nil {
 				yield(Sign{}, err)
 				return
 			}
-			for _, m := range page.GetMeasurements() {
-				id, signs, err := signsOf(m.GetRecord(), m.GetIndex())
-				one := signs.Measurement
-				if err != nil || id != s.Meter || one.Counter < next {
-					yield(Sign{}, fmt.Errorf("%w: record %d is not a measurement of meter %s from counter %d on",
-						blocks.ErrRefuted, m.GetIndex(), s.Meter, next))
+			for _, listed := range page.GetMeasurements() {
+				sign, err := parseListed(listed, s.Meter, next)
+				if err != nil {
+					yield(Sign{}, err)
 					return
 				}
-				if one.Counter > last || one.Index < l.Head.Size && !yield(one, nil) {
+				if sign.Counter > last {
 					return
 				}
-				next = one.Counter + 1
+				next = sign.Counter + 1
+				if sign.Index >= l.Head.Size {
+					continue // it was recorded after Head
+				}
+				if !yield(sign, nil) {
+					return
+				}
 			}
 			if page.GetNextPageToken() == "" || len(page.GetMeasurements()) == 0 {
 				return
@@ -57,12 +67,29 @@ func (l *Ledger) Listed(s Selection) iter.Seq2[Sign, error] {
 	}
 }
 
+// parseListed returns the sign of listed, which must be a measurement of meter with a counter of at least minCounter.
+func parseListed(listed *ledgerv1.ListedMeasurement, meter string, minCounter uint64) (Sign, error) {
+	signs, err := signsOfMeter(meter, listed.GetRecord(), listed.GetIndex())
+	if err != nil {
+		return Sign{}, err
+	}
+	if signs.Measurement.Counter < minCounter {
+		return Sign{}, fmt.Errorf("%w: record %d is not a measurement of meter %s from counter %d on",
+			blocks.ErrRefuted, listed.GetIndex(), meter, minCounter)
+	}
+	return signs.Measurement, nil
+}
+
 // Prove proves a measurement that Listed yielded, and returns its leaf and inclusion proof.
 func (l *Ledger) Prove(meter string, listed Sign) (leaf []byte, path []digest.Digest, err error) {
 	if leaf, path, err = l.Ledger.Record(l.ctx, listed.Index); err != nil {
 		return nil, nil, err
 	}
-	if id, s, err := signsOf(leaf, listed.Index); err != nil || id != meter || s.Measurement != listed {
+	signs, err := signsOfMeter(meter, leaf, listed.Index)
+	if err != nil {
+		return nil, nil, err
+	}
+	if signs.Measurement != listed {
 		return nil, nil, fmt.Errorf("%w: record %d is not counter %d of meter %s as it was listed", blocks.ErrRefuted,
 			listed.Index, listed.Counter, meter)
 	}
@@ -80,8 +107,7 @@ func (l *Ledger) Measurement(meter string, counter uint64) (Sign, error) {
 	return Sign{}, nil
 }
 
-// IndexOf replaces state.IndexOf, which needs counters that a Ledger does not
-// have.
+// IndexOf replaces state.IndexOf, which needs counters that a Ledger does not have.
 func (l *Ledger) IndexOf(meter string, counter uint64) (index uint64, ok bool, err error) {
 	s, err := l.Measurement(meter, counter)
 	if reason.Of(err) == reason.NotFound { // no such meter
@@ -93,6 +119,7 @@ func (l *Ledger) IndexOf(meter string, counter uint64) (index uint64, ok bool, e
 // Below returns the proven measurement with the highest counter less than counter, among the first size records. It
 // returns the zero Sign if the replica lists none.
 func (l *Ledger) Below(meter string, counter, size uint64) (found Sign, err error) {
+	// A replica lists only upwards, so the search goes down in ranges that double in length.
 	for step := uint64(1); counter > 1 && found.Index == 0; step *= 2 {
 		first := counter - min(step, counter-1)
 		for s, err := range l.Listed(Selection{Meter: meter, First: first, Last: counter - 1}) {
@@ -121,19 +148,15 @@ func (l *Ledger) Late(s Selection, height uint64) ([]Range, error) {
 	if err != nil {
 		return nil, err
 	}
-	ids := []string{s.Meter}
-	if s.Meter == "" {
-		if ids, err = l.IDs(state.PrefixMeter); err != nil {
-			return nil, err
-		}
-	} else if known, err := state.GetMeter(l, s.Meter); err != nil || known == nil {
+	ids, err := l.selectedMeters(s)
+	if err != nil {
 		return nil, err
 	}
 	indices := make([][]uint64, len(ids))
-	if err := Concurrently(len(ids), func(i int) error {
-		one := s
-		one.Meter = ids[i]
-		for m, err := range l.Listed(one) {
+	err = Concurrently(len(ids), func(i int) error {
+		ofMeter := s
+		ofMeter.Meter = ids[i]
+		for m, err := range l.Listed(ofMeter) {
 			if err != nil {
 				return err
 			}
@@ -142,10 +165,23 @@ func (l *Ledger) Late(s Selection, height uint64) ([]Range, error) {
 			}
 		}
 		return nil
-	}); err != nil {
+	})
+	if err != nil {
 		return nil, err
 	}
 	return l.blocksOf(slices.Concat(indices...))
+}
+
+// selectedMeters returns the ids of the registered meters that s selects.
+func (l *Ledger) selectedMeters(s Selection) ([]string, error) {
+	if s.Meter == "" {
+		return l.IDs(state.PrefixMeter)
+	}
+	entry, err := state.GetMeter(l, s.Meter)
+	if err != nil || entry == nil {
+		return nil, err
+	}
+	return []string{s.Meter}, nil
 }
 
 // blocksOf returns the blocks that have the records at some indices, ascending.
@@ -153,12 +189,12 @@ func (l *Ledger) blocksOf(indices []uint64) (ranges []Range, err error) {
 	var ref state.BlockRef
 	for _, index := range slices.Sorted(slices.Values(indices)) {
 		if index < ref.Size {
-			continue
+			continue // it is in the block that was added last
 		}
 		if ref, err = l.BlockOf(l.ctx, index); err != nil {
 			return nil, err
 		}
-		ranges = append(ranges, Range{ref.Height, ref.Height + 1})
+		ranges = append(ranges, Range{From: ref.Height, Until: ref.Height + 1})
 	}
 	return ranges, nil
 }

@@ -12,10 +12,15 @@ import (
 	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
-// Undelivered counts the counters that a meter has signed above the newest one on the ledger.
+// Undelivered counts the samples that meter has signed after its newest one on the ledger. newest is the highest
+// counter on the ledger, and signed is the highest that the meter is known to have used.
 func Undelivered(meter *statev1.Meter, newest, signed uint64) uint64 {
-	next := max(newest+1, state.FirstCounter(meter))
-	return max(signed+1, next) - next
+	expected := max(newest+1, state.FirstCounter(meter))
+	unused := signed + 1
+	if unused <= expected {
+		return 0
+	}
+	return unused - expected
 }
 
 // Meter is a registered meter with what the replica reports of its counters.
@@ -35,12 +40,18 @@ func (l *Ledger) Meters() ([]Meter, error) {
 		return nil, err
 	}
 	answers := make([]*ledgerv1.GetMeterResponse, len(ids))
-	if err := Concurrently(len(ids), func(i int) (err error) {
-		if answers[i], err = l.client.GetMeter(l.ctx, &ledgerv1.GetMeterRequest{MeterId: ids[i]}); err == nil {
-			answers[i].Registration, answers[i].Current = nil, nil // large, and not used
+	err = Concurrently(len(ids), func(i int) error {
+		answer, err := l.client.GetMeter(l.ctx, &ledgerv1.GetMeterRequest{MeterId: ids[i]})
+		if err != nil {
+			return err
 		}
-		return err
-	}); err != nil {
+		// These two fields are large, and not used.
+		answer.Registration = nil
+		answer.Current = nil
+		answers[i] = answer
+		return nil
+	})
+	if err != nil {
 		return nil, err
 	}
 	if err := l.pin(); err != nil {
@@ -60,27 +71,44 @@ func (l *Ledger) Meters() ([]Meter, error) {
 	})
 }
 
-// proveNewest proves the records that a replica names as a meter's newest.
-func (l *Ledger) proveNewest(m *Meter, answer *ledgerv1.GetMeterResponse) error {
+// proveNewest fills m from the replica's answer, and proves the records that the answer names as the newest.
+func (l *Ledger) proveNewest(m *Meter, answer *ledgerv1.GetMeterResponse) (err error) {
 	m.Missing = answer.GetMissing()
 	if index := answer.GetHeartbeatIndex(); index > 0 {
-		leaf, err := l.Record(index)
+		m.Newest.Heartbeat, err = l.proveHeartbeat(m.ID, index)
 		if err != nil {
 			return err
 		}
-		id, s, err := signsOf(leaf, index)
-		if m.Newest.Heartbeat = s.Heartbeat; err != nil || id != m.ID || s.Heartbeat.Index == 0 {
-			return fmt.Errorf("%w: record %d is not a heartbeat of meter %s", blocks.ErrRefuted, index, m.ID)
-		}
 	}
-	if counter := answer.GetNewestCounter(); counter > 0 {
-		var err error
-		if m.Newest.Measurement, err = l.Measurement(m.ID, counter); err == nil && m.Newest.Measurement.Index == 0 {
-			err = fmt.Errorf("%w: it names counter %d of meter %s, but does not serve it", blocks.ErrRefuted, counter, m.ID)
-		}
+	counter := answer.GetNewestCounter()
+	if counter == 0 {
+		return nil
+	}
+	m.Newest.Measurement, err = l.Measurement(m.ID, counter)
+	if err != nil {
 		return err
 	}
+	if m.Newest.Measurement.Index == 0 {
+		return fmt.Errorf("%w: it names counter %d of meter %s, but does not serve it",
+			blocks.ErrRefuted, counter, m.ID)
+	}
 	return nil
+}
+
+// proveHeartbeat proves that the record at index is a heartbeat of meter.
+func (l *Ledger) proveHeartbeat(meter string, index uint64) (Sign, error) {
+	leaf, err := l.Record(index)
+	if err != nil {
+		return Sign{}, err
+	}
+	signs, err := signsOfMeter(meter, leaf, index)
+	if err != nil {
+		return Sign{}, err
+	}
+	if signs.Heartbeat.Index == 0 {
+		return Sign{}, fmt.Errorf("%w: record %d is not a heartbeat of meter %s", blocks.ErrRefuted, index, meter)
+	}
+	return signs.Heartbeat, nil
 }
 
 // inFlight is the number of calls that Concurrently runs at a time, to hide network latency.
@@ -89,19 +117,23 @@ const inFlight = 16
 // Concurrently calls f for 0 to n-1, a few at a time, and returns the first error.
 func Concurrently(n int, f func(i int) error) error {
 	var next atomic.Int64
-	var failed atomic.Pointer[error]
+	var firstErr atomic.Pointer[error]
 	var workers sync.WaitGroup
 	for range min(n, inFlight) {
 		workers.Go(func() {
-			for i := int(next.Add(1)) - 1; i < n && failed.Load() == nil; i = int(next.Add(1)) - 1 {
+			for firstErr.Load() == nil {
+				i := int(next.Add(1)) - 1
+				if i >= n {
+					return
+				}
 				if err := f(i); err != nil {
-					failed.CompareAndSwap(nil, &err)
+					firstErr.CompareAndSwap(nil, &err)
 				}
 			}
 		})
 	}
 	workers.Wait()
-	if err := failed.Load(); err != nil {
+	if err := firstErr.Load(); err != nil {
 		return *err
 	}
 	return nil
@@ -120,10 +152,13 @@ func (l *Ledger) CountersBefore(height uint64, meters []Meter) ([]uint64, error)
 	}
 	return counters, Concurrently(len(meters), func(i int) error {
 		m := meters[i]
-		if counters[i] = m.Newest.Measurement.Counter; m.Newest.Measurement.Index < end.Size {
+		counters[i] = m.Newest.Measurement.Counter
+		if m.Newest.Measurement.Index < end.Size {
 			return nil
 		}
-		above := counters[i] // this counter and all higher ones were recorded later
+		// Search downwards from a counter that was certainly recorded later: the first one that was captured too late
+		// for the earlier blocks, or else the newest.
+		above := counters[i]
 		for s, err := range l.Listed(Selection{Meter: m.ID, FromUnixNano: end.BlockTimeUnixNano + l.Future + 1}) {
 			if err != nil {
 				return err

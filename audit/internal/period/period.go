@@ -7,10 +7,12 @@
 //   - Nothing is replayed: a quorum's certificate vouches that the records follow the rules.
 //   - Counters and heartbeats are not in the register. Outside the blocks that are read, the replica supplies
 //     their locations. It cannot invent a record, but it can withhold one.
+//
+// The register is the certified part of the ledger's state. period.go pins a checkpoint and reads blocks and the
+// register. meters.go lists the meters, measurements.go finds their measurements, and signs.go their signs of life.
 package period
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,17 +45,18 @@ type Ledger struct {
 	Register       *follower.Snapshot // at Head
 	NetworkID      digest.Digest
 	Configurations []governance.Configuration // up to Head, oldest first
-	// Future and Lateness are the largest bounds ever configured, in nanoseconds.
+	// Future and Lateness are the largest bounds ever configured, in nanoseconds: how far a capture time may be ahead
+	// of its block's time, and how far behind it before the measurement is late.
 	Future, Lateness int64
 	// Progress, if set, is called after each block.
 	Progress func(audit.Progress)
 
-	ctx      context.Context //nolint:containedctx // the methods of state.View take none.
-	client   ledgerv1.LedgerServiceClient
-	trust    *trust.Bundle
-	report   *audit.Report
-	replaced bool           // only replaced keys certify Head, or an earlier Head (rule B6)
-	current  state.BlockRef // the block that Visit passed last
+	ctx          context.Context //nolint:containedctx // the methods of state.View take none.
+	client       ledgerv1.LedgerServiceClient
+	trust        *trust.Bundle
+	report       *audit.Report
+	keysReplaced bool           // only replaced keys certify Head, or an earlier Head (rule B6)
+	current      state.BlockRef // the block that Visit passed last
 }
 
 // Open pins a replica's newest checkpoint. It returns ErrReplay if client is nil.
@@ -80,12 +83,15 @@ func (l *Ledger) pin() error {
 	if l.Ledger != nil && pinned.Head.Height < l.Head.Height {
 		return fmt.Errorf("the replica went back from block %d to block %d", l.Head.Height, pinned.Head.Height)
 	}
-	l.replaced = l.replaced || !blocks.Current(l.trust, pinned.Certificate)
-	unchanged := l.Ledger != nil && pinned.Head.Admin == l.Head.Admin
-	if l.Ledger = pinned; unchanged {
+	if !blocks.Current(l.trust, pinned.Certificate) {
+		l.keysReplaced = true
+	}
+	registerUnchanged := l.Ledger != nil && pinned.Head.Admin == l.Head.Admin
+	l.Ledger = pinned
+	if registerUnchanged {
 		return nil
 	}
-	if err := l.configurations(); err != nil {
+	if err := l.loadConfigurations(); err != nil {
 		return err
 	}
 	newest, err := follower.Prove(l.ctx, l.client, l.NetworkID)
@@ -95,13 +101,14 @@ func (l *Ledger) pin() error {
 	if err != nil {
 		return err
 	}
+	// The replica may have advanced since it served the checkpoint, so go back from its newest register to Head.
 	l.Register = newest
 	l.Register, err = l.RegisterAt(l.Head)
 	return err
 }
 
-// configurations verifies the configurations up to Head, and takes the bounds from them.
-func (l *Ledger) configurations() error {
+// loadConfigurations verifies the configurations up to Head, and takes the bounds from them.
+func (l *Ledger) loadConfigurations() error {
 	listed, err := follower.Configurations(l.ctx, l.client)
 	if err != nil {
 		return err
@@ -117,7 +124,8 @@ func (l *Ledger) configurations() error {
 		return fmt.Errorf("%w: it withholds configuration %s, which is in force at block %d", blocks.ErrRefuted,
 			l.Head.Config.Short(), l.Head.Height)
 	}
-	l.NetworkID, l.Configurations = verified.NetworkID, verified.Configurations[:last+1]
+	l.NetworkID = verified.NetworkID
+	l.Configurations = verified.Configurations[:last+1]
 	if l.Configurations[last].Message.GetRecordVersion() < state.RegisterSince {
 		return ErrReplay
 	}
@@ -133,20 +141,22 @@ func (l *Ledger) RegisterAt(ref state.BlockRef) (*follower.Snapshot, error) {
 	s := l.Register
 	if s.Head().Height != ref.Height {
 		var err error
-		if s, err = s.At(l.ctx, ref.Height); errors.Is(err, follower.ErrNoRegister) {
+		s, err = s.At(l.ctx, ref.Height)
+		if errors.Is(err, follower.ErrNoRegister) {
 			return nil, ErrReplay
-		} else if err != nil {
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
 	if s.Head().Header != ref.Header {
-		return nil, fmt.Errorf("%w: it proves two different headers for block %d, %s and %s", blocks.ErrRefuted, ref.Height,
-			ref.Header.Short(), s.Head().Header.Short())
+		return nil, fmt.Errorf("%w: it proves two different headers for block %d, %s and %s",
+			blocks.ErrRefuted, ref.Height, ref.Header.Short(), s.Head().Header.Short())
 	}
 	return s, nil
 }
 
-// Answer calls the first callback (read) if the replica supports reading a period, and the second (replay) otherwise.
+// Answer calls read if the replica supports reading a period, and replay otherwise.
 // If the replica does not serve the certified ledger, Answer returns the zero T and a report with the reason, as a
 // replay would.
 func Answer[T any](ctx context.Context, client ledgerv1.LedgerServiceClient, trusted *trust.Bundle,
@@ -168,13 +178,20 @@ func Answer[T any](ctx context.Context, client ledgerv1.LedgerServiceClient, tru
 	if l != nil {
 		report = l.Report()
 	}
+	markRefuted(report, err)
+	return none, report, nil
+}
+
+// markRefuted makes the refutation err the verdict and the only finding of report.
+func markRefuted(report *audit.Report, err error) {
 	f := audit.Finding{Kind: audit.WrongRoot, Height: report.FromHeight, Detail: err.Error()}
-	if found := (*findingError)(nil); errors.As(err, &found) {
-		f = found.Finding
+	if findingErr, ok := errors.AsType[*findingError](err); ok {
+		f = findingErr.Finding
 	}
 	f.Verdict = receipt.Refuted
-	report.Verdict, report.Conclusion, report.Findings = receipt.Refuted, f.Detail, []audit.Finding{f}
-	return none, report, nil
+	report.Verdict = receipt.Refuted
+	report.Conclusion = f.Detail
+	report.Findings = []audit.Finding{f}
 }
 
 // findingError is a refutation of a known kind.
@@ -186,24 +203,32 @@ func (e *findingError) Unwrap() error { return blocks.ErrRefuted }
 // Report describes the certified ledger and counts what Visit has read of it. Its State is nil.
 func (l *Ledger) Report() *audit.Report {
 	if l.report == nil {
-		l.report = &audit.Report{Verdict: receipt.Verified, FromHeight: l.Head.Height + 1, Certified: true,
-			Conclusion: "the blocks that were read are certified; they were not replayed",
-			Codes:      map[uint32]uint64{}, Refusals: map[string]uint64{}, Computations: map[string]uint64{},
-			Findings: []audit.Finding{}, Expired: audit.Expired{Decisions: []audit.Decision{}}}
+		l.report = &audit.Report{
+			Verdict:      receipt.Verified,
+			FromHeight:   l.Head.Height + 1,
+			Certified:    true,
+			Conclusion:   "the blocks that were read are certified; they were not replayed",
+			Codes:        map[uint32]uint64{},
+			Refusals:     map[string]uint64{},
+			Computations: map[string]uint64{},
+			Findings:     []audit.Finding{},
+			Expired:      audit.Expired{Decisions: []audit.Decision{}},
+		}
 	}
-	if l.replaced {
+	if l.keysReplaced {
 		l.report.Unconfirmed = blocks.Unconfirmed
 	}
-	r := l.report
-	r.Network, r.Height, r.CertifiedHeight, r.TreeSize = l.NetworkID, l.Head.Height, l.Head.Height, l.Head.Size
-	return r
+	l.report.Network = l.NetworkID
+	l.report.Height = l.Head.Height
+	l.report.CertifiedHeight = l.Head.Height
+	l.report.TreeSize = l.Head.Size
+	return l.report
 }
 
 // Range is the half-open range of block heights [From, Until).
 type Range struct{ From, Until uint64 }
 
-// Recorded returns the blocks whose time is in a period. The end is exclusive, and 0 means no
-// bound.
+// Recorded returns the blocks whose time is in a period. The end is exclusive, and 0 means no bound.
 func (l *Ledger) Recorded(fromUnixNano, untilUnixNano int64) (r Range, err error) {
 	if r.From, err = l.Search(l.ctx, fromUnixNano); err != nil {
 		return r, err
@@ -228,11 +253,12 @@ func (l *Ledger) Captured(fromUnixNano, untilUnixNano int64) (Range, error) {
 // checks more without reading more.
 func (l *Ledger) Whole(r Range) bool { return r.From == 0 && r.Until > l.Head.Height }
 
-// Visit passes the blocks of a range to the callback, with the state after each. That state is fetched only if the
-// callback reads it; where the state at Head suffices, the Ledger itself is cheaper. In the RawVectors view, Visit
+// Visit calls visit for each block of r, with the state after that block. The state is fetched only if visit
+// reads it; where the state at Head suffices, the Ledger itself is cheaper. In the RawVectors view, Visit
 // checks each raw vector against its measurement.
 func (l *Ledger) Visit(r Range, view ledgerv1.StreamView, visit func(b *audit.Block, after state.View) error) error {
-	report, after := l.Report(), &earlier{Ledger: l}
+	report := l.Report()
+	after := &pastView{Ledger: l}
 	for proven, err := range l.Read(l.ctx, r.From, r.Until, view) {
 		if err != nil {
 			return err
@@ -241,22 +267,30 @@ func (l *Ledger) Visit(r Range, view ledgerv1.StreamView, visit func(b *audit.Bl
 		if b.Leaves, b.Raw, err = blocks.Contents(proven.Served); err != nil {
 			return fmt.Errorf("%w: %w", blocks.ErrRefuted, err)
 		}
-		l.current, report.FromHeight = proven.BlockRef, min(report.FromHeight, b.Height)
+		l.current = proven.BlockRef
+		report.FromHeight = min(report.FromHeight, b.Height)
 		report.Records += uint64(len(b.Leaves))
 		for i, leaf := range b.Leaves {
 			if record.Kind(leaf) != record.KindMeasurement {
 				continue
 			}
-			if report.Measurements++; view == blocks.RawVectors {
+			report.Measurements++
+			if view == blocks.RawVectors {
 				if err := l.checkRaw(leaf, b.Raw[i], proven.FirstIndex+uint64(i)); err != nil {
 					return err
 				}
 			}
 		}
 		if after.ref.Admin != proven.Admin {
-			after = &earlier{Ledger: l, ref: proven.BlockRef}
+			after = &pastView{Ledger: l, ref: proven.BlockRef}
 		}
-		if err := cmp.Or(visit(b, after), after.err, l.ctx.Err()); err != nil {
+		if err := visit(b, after); err != nil {
+			return err
+		}
+		if after.err != nil { // visit may have ignored a failed Get
+			return after.err
+		}
+		if err := l.ctx.Err(); err != nil {
 			return err
 		}
 		if l.Progress != nil {
@@ -266,8 +300,7 @@ func (l *Ledger) Visit(r Range, view ledgerv1.StreamView, visit func(b *audit.Bl
 	return nil
 }
 
-// checkRaw checks that a raw vector is the signed one or, if it is absent, that it has
-// expired.
+// checkRaw checks that a raw vector is the signed one or, if it is absent, that it has expired.
 func (l *Ledger) checkRaw(leaf, raw []byte, index uint64) error {
 	m, err := receipt.ParseMeasurement(leaf)
 	if err != nil {
@@ -278,14 +311,19 @@ func (l *Ledger) checkRaw(leaf, raw []byte, index uint64) error {
 		if sample.DigestRaw(raw) == m.Sample.RawDigest {
 			return nil
 		}
-		f.Kind, f.Detail = audit.RawVectorAltered, "the raw vector is not the one that the meter signed"
+		f.Kind = audit.RawVectorAltered
+		f.Detail = "the raw vector is not the one that the meter signed"
 		return &findingError{f}
 	}
 	expiry, err := state.NewestExpiry(l)
-	if err != nil || f.Height < expiry.GetBelowHeight() {
+	if err != nil {
 		return err
 	}
-	f.Kind, f.Detail = audit.DataLoss, "the raw vector is missing, and no expiry decision covers it"
+	if f.Height < expiry.GetBelowHeight() {
+		return nil
+	}
+	f.Kind = audit.DataLoss
+	f.Detail = "the raw vector is missing, and no expiry decision covers it"
 	return &findingError{f}
 }
 
@@ -317,27 +355,26 @@ func (l *Ledger) Record(index uint64) ([]byte, error) {
 	return leaf, err
 }
 
-// earlier is the state after an earlier block. It is valid until the next block with a
-// statement.
-type earlier struct {
+// A pastView is the state after the block ref. It is valid until the next block with a statement.
+type pastView struct {
 	*Ledger
 	ref      state.BlockRef
 	register *follower.Snapshot // nil before the first Get
-	err      error
+	err      error              // from fetching register
 }
 
 // Get implements state.View.
-func (e *earlier) Get(key []byte) ([]byte, error) {
-	if e.ref.Admin == e.Head.Admin || !state.InRegister(string(key)) {
-		return e.Ledger.Get(key)
+func (v *pastView) Get(key []byte) ([]byte, error) {
+	if v.ref.Admin == v.Head.Admin || !state.InRegister(string(key)) {
+		return v.Ledger.Get(key)
 	}
-	if e.register == nil && e.err == nil {
-		e.register, e.err = e.RegisterAt(e.ref)
+	if v.register == nil && v.err == nil {
+		v.register, v.err = v.RegisterAt(v.ref)
 	}
-	if e.err != nil {
-		return nil, e.err
+	if v.err != nil {
+		return nil, v.err
 	}
-	return e.register.Get(key)
+	return v.register.Get(key)
 }
 
 // Each visits the entries of the register with a prefix, ascending. It passes the rest of each key as the id.

@@ -15,7 +15,8 @@ import (
 	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
-// Sign is a proven measurement or heartbeat, or the registration of a meter. The zero value means none.
+// Sign is a sign of life: a proven measurement or heartbeat, or the registration of a meter. The zero value means none.
+// No sign has the index 0, because the ledger begins with its configuration.
 type Sign struct {
 	AtUnixNano int64  // by the meter's clock; the block time for a registration
 	Index      uint64 // index of the record
@@ -74,27 +75,46 @@ func EachSign(b *audit.Block, after state.View, visit func(meter string, s Signs
 	return nil
 }
 
-// signsOf returns the meter and the sign of a measurement or a heartbeat. For other records, meter is
-// empty.
+// signsOf returns the meter and the sign of leaf, the record at index. meter is empty unless the record is a
+// measurement or a heartbeat.
 func signsOf(leaf []byte, index uint64) (meter string, s Signs, err error) {
 	r, err := record.Parse(leaf)
-	switch {
-	case err != nil:
-	case r.GetMeasurement() != nil:
-		var m *sample.Sample
-		if m, err = sample.Parse(r.GetMeasurement().GetHeader()); err == nil {
-			return m.MeterID, Signs{Measurement: Sign{m.CapturedAtUnixNano, index, m.Counter}}, nil
-		}
-	case r.GetHeartbeat() != nil:
-		var h *heartbeat.Heartbeat
-		if h, err = heartbeat.Parse(r.GetHeartbeat().GetHeartbeat()); err == nil {
-			return h.MeterID, Signs{Heartbeat: Sign{h.AtUnixNano, index, h.NewestCounter}}, nil
-		}
-	}
 	if err != nil {
-		return "", s, fmt.Errorf("record %d: %w", index, err)
+		return "", Signs{}, fmt.Errorf("record %d: %w", index, err)
 	}
-	return "", s, nil
+	switch {
+	case r.GetMeasurement() != nil:
+		m, err := sample.Parse(r.GetMeasurement().GetHeader())
+		if err != nil {
+			return "", Signs{}, fmt.Errorf("sample in record %d: %w", index, err)
+		}
+		sign := Sign{AtUnixNano: m.CapturedAtUnixNano, Index: index, Counter: m.Counter}
+		return m.MeterID, Signs{Measurement: sign}, nil
+	case r.GetHeartbeat() != nil:
+		h, err := heartbeat.Parse(r.GetHeartbeat().GetHeartbeat())
+		if err != nil {
+			return "", Signs{}, fmt.Errorf("heartbeat in record %d: %w", index, err)
+		}
+		sign := Sign{AtUnixNano: h.AtUnixNano, Index: index, Counter: h.NewestCounter}
+		return h.MeterID, Signs{Heartbeat: sign}, nil
+	default:
+		return "", Signs{}, nil
+	}
+}
+
+// signsOfMeter is like signsOf, for a record that the replica presents as a sign of meter. Any other record refutes
+// the replica.
+func signsOfMeter(meter string, leaf []byte, index uint64) (Signs, error) {
+	id, signs, err := signsOf(leaf, index)
+	if err != nil {
+		// err is not wrapped, so that callers do not take its reason for a refusal by the replica.
+		return Signs{}, fmt.Errorf("%w: %s", blocks.ErrRefuted, err.Error())
+	}
+	if id != meter {
+		return Signs{}, fmt.Errorf("%w: record %d is neither a measurement nor a heartbeat of meter %s",
+			blocks.ErrRefuted, index, meter)
+	}
+	return signs, nil
 }
 
 // Before returns each meter's last sign of life before the block at height, or its registration if there is none.
@@ -111,43 +131,90 @@ func (l *Ledger) Before(height uint64, meters []Meter, span time.Duration) (map[
 	if err != nil {
 		return nil, err
 	}
-	open, heard := slices.Clone(meters), Heard{}
-	// The blocks read so far start at the block height and the record index first. They contain every sign whose time
-	// is at or after the value of complete.
-	first, complete, from := end.Size, int64(math.MaxInt64), end.BlockTimeUnixNano
+	search := &signSearch{
+		ledger:               l,
+		endIndex:             end.Size,
+		pending:              meters,
+		found:                last,
+		heard:                Heard{},
+		firstHeight:          height,
+		firstIndex:           end.Size,
+		completeFromUnixNano: math.MaxInt64,
+	}
+	from := end.BlockTimeUnixNano
 	for step := int64(min(span, 24*time.Hour)) + l.Future; ; step *= 2 {
-		var still []Meter
-		for _, m := range open {
-			known, err := state.GetMeter(l, m.ID)
-			if err != nil {
-				return nil, err
-			}
-			switch s := heard[m.ID].Last(); {
-			case known.GetRegistrationIndex() >= end.Size:
-			case max(m.Newest.Measurement.Index, m.Newest.Heartbeat.Index) < end.Size:
-				last[m.ID] = later(m.Newest.Last(), Sign{Index: known.GetRegistrationIndex()})
-			case s.AtUnixNano >= complete || known.GetRegistrationIndex() >= first:
-				last[m.ID] = later(s, Sign{Index: known.GetRegistrationIndex()})
-			default:
-				still = append(still, m)
-			}
+		if err := search.settle(); err != nil {
+			return nil, err
 		}
-		if open = still; len(open) == 0 {
+		if len(search.pending) == 0 {
 			return last, l.dateRegistrations(last)
 		}
 		from = max(0, from-step)
-		r := Range{Until: height}
-		if r.From, err = l.Search(l.ctx, from); err != nil {
+		if err := search.readBackTo(from); err != nil {
 			return nil, err
 		}
-		if err := l.Visit(r, blocks.Records, func(b *audit.Block, after state.View) error {
-			first = min(first, l.current.FirstIndex)
-			return heard.Add(b, after)
-		}); err != nil {
-			return nil, err
-		}
-		height, complete = min(height, r.From), from+l.Future
 	}
+}
+
+// A signSearch is the state of Before.
+type signSearch struct {
+	ledger   *Ledger
+	endIndex uint64          // only the records below this index count
+	pending  []Meter         // the meters whose last sign is not known yet
+	found    map[string]Sign // the result
+
+	// The remaining fields describe the blocks read so far.
+	heard                Heard
+	firstHeight          uint64
+	firstIndex           uint64
+	completeFromUnixNano int64 // no earlier block has a sign at or after this time
+}
+
+// settle moves each meter whose last sign is now certain from s.pending to s.found.
+func (s *signSearch) settle() error {
+	var pending []Meter
+	for _, m := range s.pending {
+		entry, err := state.GetMeter(s.ledger, m.ID)
+		if err != nil {
+			return err
+		}
+		registration := Sign{Index: entry.GetRegistrationIndex()}
+		lastHeard := s.heard[m.ID].Last()
+		silentSinceEnd := max(m.Newest.Measurement.Index, m.Newest.Heartbeat.Index) < s.endIndex
+		readFarEnough := lastHeard.AtUnixNano >= s.completeFromUnixNano || registration.Index >= s.firstIndex
+		switch {
+		case registration.Index >= s.endIndex:
+			// The meter did not exist yet.
+		case silentSinceEnd:
+			s.found[m.ID] = later(m.Newest.Last(), registration)
+		case readFarEnough:
+			s.found[m.ID] = later(lastHeard, registration)
+		default:
+			pending = append(pending, m)
+		}
+	}
+	s.pending = pending
+	return nil
+}
+
+// readBackTo reads the unread blocks whose time is at or after fromUnixNano.
+func (s *signSearch) readBackTo(fromUnixNano int64) error {
+	l := s.ledger
+	height, err := l.Search(l.ctx, fromUnixNano)
+	if err != nil {
+		return err
+	}
+	unread := Range{From: height, Until: s.firstHeight}
+	err = l.Visit(unread, blocks.Records, func(b *audit.Block, after state.View) error {
+		s.firstIndex = min(s.firstIndex, l.current.FirstIndex)
+		return s.heard.Add(b, after)
+	})
+	if err != nil {
+		return err
+	}
+	s.firstHeight = min(s.firstHeight, height)
+	s.completeFromUnixNano = fromUnixNano + l.Future // a meter's clock may be ahead of the block's time
+	return nil
 }
 
 // dateRegistrations sets the time of each registration, which is the only kind of sign without one, to its

@@ -1,5 +1,4 @@
-// Package periodtest serves a finished test network to code that uses package
-// period.
+// Package periodtest serves a finished test network to code that uses package period.
 package periodtest
 
 import (
@@ -80,7 +79,8 @@ func (r *Replica) GetMeter(_ context.Context, q *ledgerv1.GetMeterRequest,
 // ListMeasurements returns a page of a meter's measurements.
 func (r *Replica) ListMeasurements(_ context.Context, q *ledgerv1.ListMeasurementsRequest,
 	_ ...grpc.CallOption) (*ledgerv1.ListMeasurementsResponse, error) {
-	store, answer := r.Network.Store, &ledgerv1.ListMeasurementsResponse{}
+	store := r.Network.Store
+	answer := &ledgerv1.ListMeasurementsResponse{}
 	chain, err := state.GetMeterChain(store, q.GetMeterId())
 	if err != nil {
 		return nil, err
@@ -97,8 +97,7 @@ func (r *Replica) ListMeasurements(_ context.Context, q *ledgerv1.ListMeasuremen
 		if err != nil {
 			return nil, err
 		}
-		if at, until := m.Sample.CapturedAtUnixNano, q.GetUntilCapturedAtUnixNano(); at < q.GetFromCapturedAtUnixNano() ||
-			until != 0 && at >= until {
+		if !selectsTime(q, m.Sample.CapturedAtUnixNano) {
 			continue
 		}
 		if len(answer.Measurements) == int(q.GetPageSize()) {
@@ -112,4 +111,13 @@ func (r *Replica) ListMeasurements(_ context.Context, q *ledgerv1.ListMeasuremen
 		r.OnList(answer)
 	}
 	return answer, nil
+}
+
+// selectsTime reports whether q asks for a measurement with the given capture time.
+func selectsTime(q *ledgerv1.ListMeasurementsRequest, capturedAtUnixNano int64) bool {
+	if capturedAtUnixNano < q.GetFromCapturedAtUnixNano() {
+		return false
+	}
+	until := q.GetUntilCapturedAtUnixNano()
+	return until == 0 || capturedAtUnixNano < until
 }
