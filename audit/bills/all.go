@@ -118,8 +118,8 @@ func newPass(ctx context.Context, l Ledger, o *billing.Options) (*pass, error) {
 	canaries := history.NewChronicle(history.NoRecord, allCanaries)
 	register, err := history.Replica{Client: l.Client}.Prove(ctx, l.Trust, canaries)
 	if errors.Is(err, follower.ErrNoRegister) {
-		return nil, fmt.Errorf("billing all meters needs record version 5; until then, bill each meter by its name: %w",
-			err)
+		return nil, fmt.Errorf("billing all meters needs record version 5; "+
+			"until then, bill each meter by its name: %w", err)
 	}
 	if err != nil {
 		return nil, err
@@ -322,7 +322,7 @@ func (p *pass) billMeter(ctx context.Context, id string, encodedEntry []byte) (*
 	return b, nil
 }
 
-// billFromReceipts bills a meter as Read does. It returns nil for a station that was out of service and had no session.
+// billFromReceipts bills a meter as Read does. It returns nil for a station that was out of service and unused.
 func (p *pass) billFromReceipts(ctx context.Context, id string, entry *statev1.Meter) (*billing.Bill, error) {
 	p.summary.Reread++
 	b, err := p.ledger.Read(ctx, []string{id}, *p.options)

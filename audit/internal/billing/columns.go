@@ -21,12 +21,12 @@ var (
 )
 
 // columns are the values of a bill whose measurements may come from several modules, as after an upgrade. They have
-// the order and the units of the first module, and the finest scales of all, so that every conversion is exact. A scale
-// is a power of ten: a value in Wh with the scale -3 counts mWh.
+// the order and the units of the first module, and the finest scales of all, so that every conversion is exact.
+// A scale is a power of ten: a value in Wh with the scale -3 counts mWh.
 type columns struct {
 	layout           *Layout          // nil until a module has the selected values
 	proposalErr      error            // why a meter's first module lacks the selected values
-	used             bool             // a module of the period relies on the columns, so they can be refined but not replaced
+	used             bool             // a module of the period uses the columns, so they cannot be replaced
 	lacksUncertainty [maxColumns]bool // a module of the period states no uncertainty for that column
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
-// Sign is a sign of life: a proven measurement or heartbeat, or the registration of a meter. The zero value means none.
+// Sign is a sign of life: a proven measurement or heartbeat, or a meter's registration. The zero value means none.
 // No sign has the index 0, because the ledger begins with its configuration.
 type Sign struct {
 	AtUnixNano int64  // by the meter's clock; the block time for a registration
