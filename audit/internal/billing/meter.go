@@ -68,7 +68,8 @@ func (m *Meter) addSample(o *Options, s *sample) (inPeriod bool, err error) {
 	case s.until == o.FromUnixNano:
 		return false, nil // only a valid sample can be a lead-in
 	default:
-		return false, m.insert(o, s.emptySpan())
+		unbillable := s.emptySpan()
+		return false, m.insert(o, &unbillable)
 	}
 }
 
@@ -154,23 +155,23 @@ func (m *Meter) addIntervals(o *Options, s *sample) (inPeriod bool, err error) {
 			}
 			inPeriod = true
 		}
-		if err := m.insert(o, interval); err != nil {
+		if err := m.insert(o, &interval); err != nil {
 			return false, err
 		}
 	}
 	return inPeriod, nil
 }
 
-// insert adds s in the order of counters, and merges it with its neighbours if it can.
-func (m *Meter) insert(o *Options, s span) error {
+// insert adds a copy of s in the order of counters, and merges it with its neighbours if it can.
+func (m *Meter) insert(o *Options, s *span) error {
 	i := sort.Search(len(m.spans), func(i int) bool { return m.spans[i].first > s.first })
-	if i > 0 && m.canMerge(o, &m.spans[i-1], &s) {
+	if i > 0 && m.canMerge(o, &m.spans[i-1], s) {
 		i--
-		if err := m.spans[i].extend(&s); err != nil {
+		if err := m.spans[i].extend(s); err != nil {
 			return err
 		}
 	} else {
-		m.spans = slices.Insert(m.spans, i, s)
+		m.spans = slices.Insert(m.spans, i, *s)
 	}
 
 	next := i + 1

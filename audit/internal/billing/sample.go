@@ -200,8 +200,10 @@ func (l *Layout) pick(m *receipt.Measurement, indices positions) (pair, error) {
 			return pair{}, fmt.Errorf("the result of counter %d has no %s", m.Sample.Counter, l.fields[column].Name)
 		}
 		value := m.Result.Values[index]
-		converted := value * l.factor[column]
-		if converted/l.factor[column] != value { // the product overflowed
+		factor := l.factor[column]
+		converted := value * factor
+		overflowed := factor != 1 && converted/factor != value // the usual factor needs no slow division
+		if overflowed {
 			return pair{}, errTooLarge
 		}
 		picked[column] = converted
