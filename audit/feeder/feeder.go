@@ -27,8 +27,9 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
-	"time"
 
+	"github.com/lacre-metrology/lacre/audit/feeder/internal/replica"
+	"github.com/lacre-metrology/lacre/audit/feeder/internal/stamper"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/tlog"
@@ -69,7 +70,7 @@ type Config struct {
 }
 
 // answerTimeout is the timeout of each request to a replica or a witness.
-const answerTimeout = 15 * time.Second
+const answerTimeout = replica.Timeout
 
 // Feeder signs checkpoints and submits them to witnesses. Create one with Open. Feed and Close must not
 // be called concurrently; Handler is safe for concurrent use.
@@ -79,11 +80,10 @@ type Feeder struct {
 	verifier  *signature.Cache
 	signed    *signed // nil until a checkpoint is signed
 	witnesses []*witnessState
-	stamps    *stamper // nil without Stamping
+	stamps    *stamper.Stamper // nil without Stamping
 
 	mu        sync.Mutex
 	published []byte // guarded by mu
-	metrics   []byte // guarded by mu
 }
 
 // signed is a checkpoint with the feeder's signature.
@@ -141,7 +141,7 @@ func Open(c Config) (_ *Feeder, err error) {
 	}
 	f := &Feeder{Config: c, lock: lock, verifier: signature.NewCache(1 << 10)}
 	if c.Stamping != nil {
-		if err := f.openStamps(); err != nil {
+		if f.stamps, err = stamper.Open(f.stampsPath(), f.stamperConfig()); err != nil {
 			return nil, err
 		}
 	}
@@ -263,15 +263,5 @@ func (r Replica) proof(ctx context.Context, from, to uint64) ([]digest.Digest, e
 // Proof fetches a consistency proof between two tree sizes from a replica (RFC 6962, section 2.1.2). It does
 // not verify the proof.
 func Proof(ctx context.Context, client ledgerv1.LedgerServiceClient, from, to uint64) ([]digest.Digest, error) {
-	response, err := client.GetConsistencyProof(ctx, &ledgerv1.GetConsistencyProofRequest{FromSize: from, ToSize: to})
-	if err != nil {
-		return nil, err
-	}
-	proof := make([]digest.Digest, len(response.GetProof()))
-	for i, hash := range response.GetProof() {
-		if proof[i], err = digest.FromBytes(hash); err != nil {
-			return nil, err
-		}
-	}
-	return proof, nil
+	return replica.Proof(ctx, client, from, to)
 }

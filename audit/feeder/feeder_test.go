@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/lacre-metrology/lacre/audit/feeder/internal/backoff"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/witness"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -235,7 +236,7 @@ func TestAFailingWitnessIsAskedLessOften(t *testing.T) {
 			t.Errorf("the remedy is missing: %+v", r.Witnesses[2])
 		}
 		n.witnesses[2].Refuse = 0
-		<-time.After(retryMost)
+		<-time.After(backoff.Max)
 		if r := n.feed(f); r.Witnesses[2].Cosigned.IsZero() || r.Witnesses[2].Problem != "" {
 			t.Errorf("it works again: %+v", r.Witnesses[2])
 		}

@@ -26,6 +26,8 @@ import (
 	"github.com/smallstep/pkcs7"
 	"google.golang.org/grpc"
 
+	"github.com/lacre-metrology/lacre/audit/feeder/internal/backoff"
+	"github.com/lacre-metrology/lacre/audit/feeder/internal/stampfolder"
 	"github.com/lacre-metrology/lacre/audit/internal/renewal"
 	"github.com/lacre-metrology/lacre/audit/timestamp"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
@@ -214,7 +216,7 @@ func TestABadAuthorityDoesNotStopTheOther(t *testing.T) {
 			n.hosts["one.example"] = handler
 			count++
 			said := n.round(f, day, count, 1).String() + n.logged.String() + served(f, "/metrics").Body.String()
-			if len(n.stored().entries[count-1].signers) != 1 || strings.Contains(said, "sesame") {
+			if len(n.stored().folder.Entries[count-1].Signers) != 1 || strings.Contains(said, "sesame") {
 				t.Fatalf("want one response and no password:\n%s", said)
 			}
 			n.metric(f, failures, int64(count))
@@ -241,7 +243,7 @@ func TestFailedStampsAreRetriedWithBackOff(t *testing.T) {
 		}
 		n.metric(f, "stamp_time_seconds", 0)
 		n.hosts["one.example"] = n.one.ServeHTTP
-		n.round(f, retryMost, 1, 1)
+		n.round(f, backoff.Max, 1, 1)
 	})
 }
 
@@ -332,7 +334,7 @@ func TestTheEndOfAnEpochIsStamped(t *testing.T) {
 				source := n.stored()
 				n.folder = t.TempDir()
 				n.must(source.CopyTo(n.folder))
-				if ends, err := renewal.VerifyRetirements(n.file(retirementsFile), f.Trust); len(ends) != 1 {
+				if ends, err := renewal.VerifyRetirements(n.file(stampfolder.RetirementsFile), f.Trust); len(ends) != 1 {
 					t.Errorf("the copy has the retirements %v, %v; want one", ends, err)
 				}
 			})

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lacre-metrology/lacre/audit/feeder/internal/backoff"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/witness"
@@ -47,13 +48,6 @@ func (e *sizeError) Error() string {
 	return fmt.Sprintf("it has meanwhile cosigned %d records for another feeder with this key", e.size)
 }
 
-// The back-off for a failing witness starts at retryFirst and doubles up to retryMost. Jitter shortens it by up
-// to half, so that feeders do not retry in step.
-const (
-	retryFirst = 10 * time.Second
-	retryMost  = 10 * time.Minute
-)
-
 // submit requests a witness's cosignature for the current checkpoint, unless the witness is in
 // back-off.
 func (f *Feeder) submit(ctx context.Context, w *witnessState) {
@@ -64,10 +58,11 @@ func (f *Feeder) submit(ctx context.Context, w *witnessState) {
 		w.failures = 0
 		return
 	}
-	wait := min(retryFirst<<min(w.failures, 10), retryMost)
+	wait := backoff.Delay(w.failures)
 	if refused := (*refusedError)(nil); errors.As(w.problem, &refused) {
-		wait = max(wait, min(refused.wait, retryMost))
+		wait = max(wait, min(refused.wait, backoff.Max))
 	}
+	// Jitter shortens the delay by up to half, so that feeders do not retry in step.
 	w.next = time.Now().Add(wait - rand.N(wait/2)) //nolint:gosec // jitter need not be secret.
 	w.failures++
 	f.Log.WarnContext(ctx, "a witness did not cosign", "witness", w.Name, "url", w.url, "error", w.problem)

@@ -1,4 +1,4 @@
-package feeder
+package renewer
 
 import (
 	"context"
@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/lacre-metrology/lacre/audit/feeder/internal/replica"
+	"github.com/lacre-metrology/lacre/audit/feeder/internal/stampfolder"
 	"github.com/lacre-metrology/lacre/audit/internal/renewal"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/signature"
@@ -18,19 +20,19 @@ import (
 // ErrForged indicates that the keys in force have certified a ledger that begins differently from a file's tree.
 var ErrForged = errors.New("the file's tree is not part of today's ledger")
 
-// Renewal describes the renewal of one receipt or bundle.
-type Renewal struct {
-	Trust   *trust.Bundle     // must include the newest epoch
-	Index   uint64            // of the record
-	Trees   []tlog.Checkpoint // the file's own, and then that of its standing file if it differs
-	Earlier []byte            // the existing renewal file, or nil
-	Stamps  *Timestamps       // if nil, the stamps of Earlier are kept
+// Request describes the renewal of one receipt or bundle.
+type Request struct {
+	Trust   *trust.Bundle       // must include the newest epoch
+	Index   uint64              // of the record
+	Trees   []tlog.Checkpoint   // the file's own, and then that of its standing file if it differs
+	Earlier []byte              // the existing renewal file, or nil
+	Stamps  *stampfolder.Reader // if nil, the stamps of Earlier are kept
 }
 
 // Fetch returns a renewal file with a replica's proofs, and the number of stamps in it. It verifies the proofs, but
 // leaves the authorities to the verifier.
-func (r Renewal) Fetch(ctx context.Context, client ledgerv1.LedgerServiceClient) (file []byte, stamps int, err error) {
-	b := &renewer{Renewal: r, client: client, file: &renewal.File{Proofs: make(map[[2]uint64][]digest.Digest)}}
+func (r Request) Fetch(ctx context.Context, client ledgerv1.LedgerServiceClient) (file []byte, stamps int, err error) {
+	b := &renewer{Request: r, client: client, file: &renewal.File{Proofs: make(map[[2]uint64][]digest.Digest)}}
 	if err := b.proveToday(ctx); err != nil {
 		return nil, 0, err
 	}
@@ -58,7 +60,7 @@ func (r Renewal) Fetch(ctx context.Context, client ledgerv1.LedgerServiceClient)
 
 // renewer builds one renewal file.
 type renewer struct {
-	Renewal
+	Request
 	client ledgerv1.LedgerServiceClient
 	today  *blocks.Ledger
 	file   *renewal.File
@@ -120,7 +122,7 @@ func (b *renewer) chooseStamps(ctx context.Context) error {
 	t := b.Stamps
 	var required, links []int
 	for i, s := range b.file.Stamps {
-		if s.Number >= uint64(t.Len()) || t.entries[s.Number].hash != s.Hash() {
+		if s.Number >= uint64(t.Len()) || t.Entries[s.Number].Hash != s.Hash() {
 			return fmt.Errorf("the folder lacks the file's time stamp %d, so it is older or from another feeder "+
 				"(if the network has lost that stamp, keep this file, and renew a copy without its renewal file)", s.Number)
 		}
@@ -134,7 +136,7 @@ func (b *renewer) chooseStamps(ctx context.Context) error {
 			return err
 		}
 		if first < t.Len() {
-			required, links = append(required, first, t.Len()-1), append(links, t.links(first)...)
+			required, links = append(required, first, t.Len()-1), append(links, linksOf(t, first)...)
 		}
 	}
 	links = slices.Compact(slices.Sorted(slices.Values(links)))
@@ -143,12 +145,12 @@ func (b *renewer) chooseStamps(ctx context.Context) error {
 	}
 	b.file.Stamps, b.file.Covers = nil, nil
 	for i, number := range slices.Compact(slices.Sorted(slices.Values(required))) {
-		s, err := t.stamp(number)
+		s, err := t.Stamp(number)
 		if err != nil {
 			return err
 		}
 		if i > 0 {
-			path, err := tlog.InclusionProof(t.nodes, b.file.Stamps[i-1].Number, s.Number)
+			path, err := tlog.InclusionProof(t.Nodes, b.file.Stamps[i-1].Number, s.Number)
 			if err != nil {
 				return err
 			}
@@ -161,11 +163,11 @@ func (b *renewer) chooseStamps(ctx context.Context) error {
 
 // firstStamp returns the number of the first stamp of today's ledger with at least the given size, or Stamps.Len.
 func (b *renewer) firstStamp(ctx context.Context, size uint64) (int, error) {
-	for number, e := range b.Stamps.entries {
-		if e.size < size || e.size > b.today.Head.Size {
+	for number, e := range b.Stamps.Entries {
+		if e.Size < size || e.Size > b.today.Head.Size {
 			continue
 		}
-		s, err := b.Stamps.stamp(number)
+		s, err := b.Stamps.Stamp(number)
 		if err != nil {
 			return 0, err
 		}
@@ -178,10 +180,10 @@ func (b *renewer) firstStamp(ctx context.Context, size uint64) (int, error) {
 
 // links returns the first stamp of each signer's certificate, from a given stamp on. Whichever authorities a verifier
 // trusts, a later stamp by the same certificate adds nothing: it has a later date, and expires at the same time.
-func (t *Timestamps) links(from int) (numbers []int) {
+func linksOf(t *stampfolder.Reader, from int) (numbers []int) {
 	seen := make(map[string]bool)
 	for number := from; number < t.Len(); number++ {
-		for _, signer := range t.entries[number].signers {
+		for _, signer := range t.Entries[number].Signers {
 			if !seen[signer] {
 				seen[signer], numbers = true, append(numbers, number)
 			}
@@ -226,7 +228,7 @@ func (b *renewer) connect(ctx context.Context, small, large tlog.Checkpoint) err
 	if b.file.BeginsWith(large, small) {
 		return nil
 	}
-	proof, err := Proof(ctx, b.client, small.Size, large.Size)
+	proof, err := replica.Proof(ctx, b.client, small.Size, large.Size)
 	if err != nil {
 		return err
 	}

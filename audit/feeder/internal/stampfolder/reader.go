@@ -1,4 +1,4 @@
-package feeder
+package stampfolder
 
 import (
 	"context"
@@ -16,51 +16,51 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 )
 
-// TimestampsDir is the folder of PublicDir that has the time stamps (docs/formats.md, "Time stamps").
-const TimestampsDir = "timestamps"
+// Name is the folder of PublicDir that has the time stamps (docs/formats.md, "Time stamps").
+const Name = "timestamps"
 
 const (
-	indexFile       = "index"
-	retirementsFile = "retirements"
+	IndexFile       = "index"
+	RetirementsFile = "retirements"
 	maxIndexBytes   = 64 << 20 // hourly stamps by eight authorities for thirty years
 )
 
 func statementFile(number int) string   { return fmt.Sprintf("%06d.txt", number) }
 func responseFile(number, i int) string { return fmt.Sprintf("%06d-%d.tsr", number, i+1) }
 
-// Timestamps is a folder of time stamps. Its content is not trusted. It is not safe for concurrent use.
-type Timestamps struct {
+// Reader is a folder of time stamps. Its content is not trusted. It is not safe for concurrent use.
+type Reader struct {
 	open    func(name string) (io.ReadCloser, error)
-	entries []indexEntry
-	tree    *tlog.Range
-	nodes   stampNodes
+	Entries []Entry
+	Tree    *tlog.Range
+	Nodes   stampNodes
 	cache   map[int]*renewal.Stamp
 }
 
-// indexEntry is a line of the index.
-type indexEntry struct {
-	size     uint64
-	dateUnix int64
-	hash     digest.Digest
-	signers  []string // one for each response
+// Entry is a line of the index.
+type Entry struct {
+	Size     uint64
+	DateUnix int64
+	Hash     digest.Digest
+	Signers  []string // one for each response
 }
 
 type stampNodes map[tlog.NodeID]digest.Digest
 
 func (n stampNodes) Node(id tlog.NodeID) (digest.Digest, error) { return n[id], nil }
 
-func newTimestamps(folder fs.FS) *Timestamps {
-	return &Timestamps{open: func(name string) (io.ReadCloser, error) { return folder.Open(name) },
-		tree: tlog.NewRange(), nodes: make(stampNodes), cache: make(map[int]*renewal.Stamp)}
+func newReader(folder fs.FS) *Reader {
+	return &Reader{open: func(name string) (io.ReadCloser, error) { return folder.Open(name) },
+		Tree: tlog.NewRange(), Nodes: make(stampNodes), cache: make(map[int]*renewal.Stamp)}
 }
 
-// OpenTimestamps reads the index of a folder of time stamps. The location is the path or the URL of that folder, or of
+// Open reads the index of a folder of time stamps. The location is the path or the URL of that folder, or of
 // the one above it, such as the address of the web site. ctx applies to all later downloads too. The error matches
 // fs.ErrNotExist if there is no index.
-func OpenTimestamps(ctx context.Context, location string) (t *Timestamps, err error) {
+func Open(ctx context.Context, location string) (t *Reader, err error) {
 	location = strings.TrimSuffix(location, "/")
-	for _, folder := range []string{location + "/" + TimestampsDir, location} {
-		t = newTimestamps(os.DirFS(folder))
+	for _, folder := range []string{location + "/" + Name, location} {
+		t = newReader(os.DirFS(folder))
 		if strings.HasPrefix(folder, "http://") || strings.HasPrefix(folder, "https://") {
 			t.open = func(name string) (io.ReadCloser, error) { return download(ctx, folder+"/"+name) }
 		}
@@ -93,7 +93,7 @@ func download(ctx context.Context, url string) (io.ReadCloser, error) {
 	return nil, errors.Join(err, response.Body.Close())
 }
 
-func (t *Timestamps) read(name string, limitBytes int) ([]byte, error) {
+func (t *Reader) read(name string, limitBytes int) ([]byte, error) {
 	f, err := t.open(name)
 	if err != nil {
 		return nil, err
@@ -106,43 +106,43 @@ func (t *Timestamps) read(name string, limitBytes int) ([]byte, error) {
 	return content, err
 }
 
-func (t *Timestamps) readIndex() error {
-	text, err := t.read(indexFile, maxIndexBytes)
+func (t *Reader) readIndex() error {
+	text, err := t.read(IndexFile, maxIndexBytes)
 	if err != nil {
 		return err
 	}
 	for line := range strings.Lines(string(text)) {
-		var e indexEntry
+		var e Entry
 		words := strings.SplitN(strings.TrimSpace(line), " ", 3+renewal.MaxResponses)
-		if _, err = fmt.Sscanf(line, "%d %d", &e.size, &e.dateUnix); err == nil && len(words) > 3 {
-			e.signers = words[3:]
-			e.hash, err = digest.Parse(words[2])
+		if _, err = fmt.Sscanf(line, "%d %d", &e.Size, &e.DateUnix); err == nil && len(words) > 3 {
+			e.Signers = words[3:]
+			e.Hash, err = digest.Parse(words[2])
 		}
-		if err != nil || e.signers == nil {
-			return fmt.Errorf("line %d of the file %q is malformed", t.Len()+1, indexFile)
+		if err != nil || e.Signers == nil {
+			return fmt.Errorf("line %d of the file %q is malformed", t.Len()+1, IndexFile)
 		}
 		t.add(e)
 	}
 	return nil
 }
 
-func (t *Timestamps) index() (text []byte) {
-	for _, e := range t.entries {
-		text = fmt.Appendf(text, "%d %d %s %s\n", e.size, e.dateUnix, e.hash, strings.Join(e.signers, " "))
+func (t *Reader) Index() (text []byte) {
+	for _, e := range t.Entries {
+		text = fmt.Appendf(text, "%d %d %s %s\n", e.Size, e.DateUnix, e.Hash, strings.Join(e.Signers, " "))
 	}
 	return text
 }
 
-func (t *Timestamps) add(e indexEntry) {
-	t.entries = append(t.entries, e)
-	t.tree.AppendVisit([]digest.Digest{e.hash}, func(id tlog.NodeID, hash digest.Digest) { t.nodes[id] = hash })
+func (t *Reader) add(e Entry) {
+	t.Entries = append(t.Entries, e)
+	t.Tree.AppendVisit([]digest.Digest{e.Hash}, func(id tlog.NodeID, hash digest.Digest) { t.Nodes[id] = hash })
 }
 
 // Len returns the number of stamps.
-func (t *Timestamps) Len() int { return len(t.entries) }
+func (t *Reader) Len() int { return len(t.Entries) }
 
 // load reads a stamp with at most the given number of responses.
-func (t *Timestamps) load(number, limit int) (*renewal.Stamp, error) {
+func (t *Reader) load(number, limit int) (*renewal.Stamp, error) {
 	statement, err := t.read(statementFile(number), renewal.MaxStatementBytes)
 	if err != nil {
 		return nil, err
@@ -161,12 +161,12 @@ func (t *Timestamps) load(number, limit int) (*renewal.Stamp, error) {
 }
 
 // stamp returns a stamp that the index lists.
-func (t *Timestamps) stamp(number int) (*renewal.Stamp, error) {
+func (t *Reader) Stamp(number int) (*renewal.Stamp, error) {
 	if s := t.cache[number]; s != nil {
 		return s, nil
 	}
-	s, err := t.load(number, len(t.entries[number].signers))
-	if err == nil && (s.Hash() != t.entries[number].hash || s.Number != uint64(number)) {
+	s, err := t.load(number, len(t.Entries[number].Signers))
+	if err == nil && (s.Hash() != t.Entries[number].Hash || s.Number != uint64(number)) {
 		err = errors.New("its files do not match the index")
 	}
 	if err != nil {
