@@ -12,7 +12,8 @@ import (
 // ErrForged indicates that the keys in force have certified a ledger that begins differently from a file's tree.
 var ErrForged = renewer.ErrForged
 
-// Renewal describes the renewal of one receipt or bundle.
+// Renewal describes the renewal of one receipt or bundle. Its renewal file connects it to today's ledger and to time
+// stamps, so that it outlives the keys that signed it (docs/formats.md, "Renewal files").
 type Renewal struct {
 	Trust   *trust.Bundle     // must include the newest epoch
 	Index   uint64            // of the record
@@ -28,5 +29,5 @@ func (r Renewal) Fetch(ctx context.Context, client ledgerv1.LedgerServiceClient)
 	if r.Stamps != nil {
 		request.Stamps = &r.Stamps.folder
 	}
-	return request.Fetch(ctx, client)
+	return renewer.Renew(ctx, client, request)
 }

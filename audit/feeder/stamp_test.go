@@ -216,7 +216,7 @@ func TestABadAuthorityDoesNotStopTheOther(t *testing.T) {
 			n.hosts["one.example"] = handler
 			count++
 			said := n.round(f, day, count, 1).String() + n.logged.String() + served(f, "/metrics").Body.String()
-			if len(n.stored().folder.Entries[count-1].Signers) != 1 || strings.Contains(said, "sesame") {
+			if len(n.stored().folder.Entry(count-1).Signers) != 1 || strings.Contains(said, "sesame") {
 				t.Fatalf("want one response and no password:\n%s", said)
 			}
 			n.metric(f, failures, int64(count))

@@ -13,7 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 )
 
-// Stamping configures a Feeder's time stamps.
+// Stamping is the configuration of a Feeder's time stamps.
 type Stamping struct {
 	URLs        []*url.URL             // of 1 to 8 authorities (RFC 3161 over HTTP); a password in one is never shown
 	Authorities *timestamp.Authorities // a response is kept only if these accept it

@@ -1,20 +1,27 @@
+// Package stamper has a ledger's checkpoints time-stamped by authorities, and publishes the stamps in a folder. Package
+// stampfolder defines a stamp and describes that folder.
+//
+// A stamp is due once in each period, and when an epoch ends. An epoch is the part of the ledger that one configuration
+// of replicas certifies. The stamp at its end shows what those replicas had certified when their keys were retired.
+//
+// Source: RFC 3161; docs/operate/timestamps.md.
+//
+// Invariants:
+//   - A response is stored only if a trusted authority signed it for this request.
+//   - One response is enough for a stamp. An authority that failed is asked again for the next stamp.
+//   - No error, log or metric has the password or the query of an authority's URL.
 package stamper
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto"
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"math/big"
 	"net/http"
 	"net/url"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/feeder/internal/backoff"
@@ -22,248 +29,167 @@ import (
 	"github.com/lacre-metrology/lacre/audit/feeder/internal/stampfolder"
 	"github.com/lacre-metrology/lacre/audit/internal/renewal"
 	"github.com/lacre-metrology/lacre/audit/timestamp"
-	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
-	"github.com/lacre-metrology/lacre/internal/blocks"
-	"github.com/lacre-metrology/lacre/internal/failover"
 )
 
-// Config configures a Feeder's time stamps.
+const (
+	defaultHash   = crypto.SHA256
+	defaultPeriod = 24 * time.Hour
+)
+
+// Config configures a Stamper.
 type Config struct {
-	URLs        []*url.URL             // of 1 to 8 authorities (RFC 3161 over HTTP); a password in one is never shown
+	URLs        []*url.URL             // of the authorities
 	Authorities *timestamp.Authorities // a response is kept only if these accept it
-	Hash        crypto.Hash            // default: SHA-256
-	Every       time.Duration          // one stamp is made in each such period; default: each day in UTC
-	Trust       *trust.Bundle
-	Replicas    []replica.Replica
+	Hash        crypto.Hash            // default: defaultHash
+	Every       time.Duration          // length of a period; default: defaultPeriod
+	Trust       *trust.Bundle          // lists the epochs
+	Replicas    []replica.Replica      // prove when each epoch ended
 	HTTP        *http.Client
 	Log         *slog.Logger
 }
 
-func (s *Config) period() time.Duration { return cmp.Or(s.Every, 24*time.Hour) }
+func (c *Config) hash() crypto.Hash     { return cmp.Or(c.Hash, defaultHash) }
+func (c *Config) period() time.Duration { return cmp.Or(c.Every, defaultPeriod) }
 
-// Status is the state of the time stamps after a round.
+// Status is the state of the time stamps after a call to Stamp.
 type Status struct {
-	Count int       `json:"count"`         // number of stamps in the folder
-	Size  uint64    `json:"size"`          // number of records in the newest stamp's checkpoint
-	Date  time.Time `json:"date,omitzero"` // of the newest stamp
-	// Problems lists the authorities that failed when they were last asked, and any failure to write the files.
-	Problems []string `json:"problems,omitempty"`
+	Count    int       // number of stamps in the folder
+	Size     uint64    // number of records in the newest stamp's checkpoint
+	Date     time.Time // of the newest stamp; zero if there is none
+	Problems []string  // the failures of the last attempt to obtain a stamp, and any failure to publish
 }
 
-// maxClockSkew bounds the difference between an authority's clock and the feeder's. A stamp that is dated far ahead
-// would postpone all later ones.
-const maxClockSkew = 10 * time.Minute
-
-// stamper is the feeder's state for time stamps.
+// Stamper maintains one folder of time stamps. Only Metrics may be called concurrently with its other methods.
 type Stamper struct {
-	Config
-	mu      sync.Mutex
-	metrics []byte
-	*stampfolder.Writer
-	indexed  int       // number of stamps in the published index
-	retired  int       // number of epochs in the published retirements file
-	problems []error   // of the last attempt
-	failures int       // number of consecutive attempts that stored no stamp
-	missed   []int     // number of consecutive failures of each authority
-	stored   time.Time // when this process last stored a stamp; the authority's clock may be behind
-	retry    time.Time // earliest time of the next attempt
+	Config // may change between calls to Stamp, except for the number of URLs
+
+	folder               *stampfolder.Writer
+	metrics              *metrics
+	publishedRetirements int // number of epochs in the retirements file that this process last wrote
+
+	storedAt          time.Time // when this process last stored a stamp
+	retryAt           time.Time // earliest time of the next attempt
+	failedAttempts    int       // number of consecutive attempts that stored no stamp
+	authorityFailures []int     // for each of URLs, the number of consecutive failed requests
+	attemptErrs       []error   // the failures of the last attempt
 }
 
-func Open(dir string, c Config) (*Stamper, error) {
-	f := &Stamper{Config: c}
-	if n := len(f.URLs); n == 0 || n > renewal.MaxResponses || f.Authorities == nil {
-		return nil, fmt.Errorf("time stamps need the URLs of 1 to %d authorities, and their certificates", renewal.MaxResponses)
+// Open checks the stamps in dir, which it creates if necessary, and returns a Stamper that continues them.
+func Open(dir string, config Config) (*Stamper, error) {
+	if count := len(config.URLs); count == 0 || count > renewal.MaxResponses {
+		return nil, fmt.Errorf("time stamps need the URLs of 1 to %d authorities, got %d", renewal.MaxResponses, count)
+	}
+	if config.Authorities == nil {
+		return nil, errors.New("time stamps need the certificates of the trusted authorities")
 	}
 	folder, err := stampfolder.OpenWriter(dir)
-	if err == nil {
-		f = &Stamper{Config: c, Writer: folder, indexed: folder.Len(), missed: make([]int, len(f.URLs))}
-		f.updateMetrics(nil)
+	if err != nil {
+		return nil, err
 	}
-	return f, err
+	s := &Stamper{
+		Config:            config,
+		folder:            folder,
+		metrics:           newMetrics(),
+		authorityFailures: make([]int, len(config.URLs)),
+	}
+	s.updateMetrics(nil)
+	return s, nil
 }
 
-// stamp time-stamps a certified checkpoint if a stamp is due, and updates the other published files. text is the
-// certificate with any cosignatures. An authority that fails while another responds is asked again for the next stamp.
-func (f *Stamper) Stamp(ctx context.Context, c *tlog.Certificate, text []byte) *Status {
-	s := f
-	if f.stampDue(c.Checkpoint.Size) && !time.Now().Before(s.retry) {
-		before := s.Len()
-		s.problems = f.obtain(ctx, renewal.Statement(s.Tree.Size(), s.Tree.Root(), text))
-		if s.Len() > before {
-			s.failures, s.stored = 0, time.Now()
-		} else {
-			s.retry = time.Now().Add(backoff.Delay(s.failures))
-			s.failures++
-		}
-		if err := errors.Join(s.problems...); err != nil {
-			f.Log.WarnContext(ctx, "a time stamp was not obtained", "error", err)
-		}
+// Stamp time-stamps the checkpoint of certificate if a stamp is due, and brings the folder's other files up to date.
+// The caller has verified certificate, and text is its text with any witnesses' cosignatures. Stamp logs failures and
+// lists them in the result; a later call retries.
+func (s *Stamper) Stamp(ctx context.Context, certificate *tlog.Certificate, text []byte) *Status {
+	due := s.periodLacksStamp() || s.epochEndLacksStamp(certificate.Checkpoint.Size)
+	backingOff := time.Now().Before(s.retryAt)
+	if due && !backingOff {
+		s.attempt(ctx, text)
 	}
-	unpublished := errors.Join(s.publishIndex(), f.publishRetirements(ctx, c))
-	if unpublished != nil {
-		f.Log.WarnContext(ctx, "cannot update the folder of time stamps", "error", unpublished)
+
+	// The two files are independent, so a failure of one does not delay the other.
+	indexErr := s.folder.PublishIndex()
+	retirementsErr := s.publishRetirements(ctx, certificate)
+	publishErr := errors.Join(indexErr, retirementsErr)
+	if publishErr != nil {
+		s.Log.WarnContext(ctx, "cannot update the folder of time stamps", "error", publishErr)
 	}
-	f.updateMetrics(unpublished)
-	return s.status(unpublished)
+
+	s.updateMetrics(publishErr)
+	return s.status(publishErr)
 }
 
-// updateMetrics renders the metrics in Prometheus's text format, so that a scrape never waits for a round.
-func (f *Stamper) updateMetrics(unpublished error) {
-	const gauge = "# TYPE lacre_feeder_%[1]s gauge\nlacre_feeder_%[1]s %[2]d\n"
-	stale := 0
-	if unpublished != nil {
-		stale = 1
-	}
-	text := fmt.Appendf(nil, gauge, "stamp_time_seconds", max(f.status(nil).Date.Unix(), 0))
-	text = fmt.Appendf(text, gauge, "stamp_period_seconds", f.period()/time.Second)
-	text = fmt.Appendf(text, gauge, "folder_stale", stale)
-	text = append(text, "# TYPE lacre_feeder_authority_failures gauge\n"...)
-	for i, address := range f.URLs {
-		text = fmt.Appendf(text, "lacre_feeder_authority_failures{authority=%q,position=\"%d\"} %d\n", address.Host,
-			i+1, f.missed[i])
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.metrics = text
+// periodLacksStamp reports whether no stamp was made in the current period. If an authority's clock is behind, a stamp
+// from this period can be dated in the previous one, so the time at which it was stored counts too.
+func (s *Stamper) periodLacksStamp() bool {
+	periodStart := time.Now().Truncate(s.period())
+	_, stampDate := s.newestStamp()
+	return stampDate.Before(periodStart) && s.storedAt.Before(periodStart)
 }
 
-func (s *Stamper) status(unpublished error) *Status {
-	status := &Status{Count: s.Len()}
-	if s.Len() > 0 {
-		newest := s.Entries[s.Len()-1]
-		status.Size, status.Date = newest.Size, time.Unix(newest.DateUnix, 0).UTC()
+// epochEndLacksStamp reports whether an epoch ended while the ledger grew from the newest stamp's size to ledgerSize.
+func (s *Stamper) epochEndLacksStamp(ledgerSize uint64) bool {
+	stampedSize, _ := s.newestStamp()
+	if ledgerSize <= stampedSize {
+		return false
 	}
-	for _, err := range append(slices.Clone(s.problems), unpublished) {
-		if err != nil {
-			status.Problems = append(status.Problems, err.Error())
-		}
-	}
-	return status
+	return slices.ContainsFunc(s.Trust.Epochs(), func(epoch trust.Epoch) bool {
+		return stampedSize <= epoch.LastSize && epoch.LastSize <= ledgerSize
+	})
 }
 
-// stampDue reports whether the current period has no stamp yet, or an epoch has ended since the newest stamp.
-func (f *Stamper) stampDue(size uint64) bool {
-	newest := f.status(nil)
-	ended := func(e trust.Epoch) bool { return newest.Size <= e.LastSize && e.LastSize <= size }
-	start := time.Now().Truncate(f.period())
-	return newest.Date.Before(start) && f.stored.Before(start) ||
-		size > newest.Size && slices.ContainsFunc(f.Trust.Epochs(), ended)
+// newestStamp returns the ledger size and the date of the newest stamp, or zero values if there is none.
+func (s *Stamper) newestStamp() (size uint64, date time.Time) {
+	if s.folder.Len() == 0 {
+		return 0, time.Time{}
+	}
+	newest := s.folder.Entry(s.folder.Len() - 1)
+	return newest.Size, time.Unix(newest.DateUnix, 0).UTC()
 }
 
-// obtain sends a statement to all authorities, and stores it if any of them responds. The errors may be nil.
-func (f *Stamper) obtain(ctx context.Context, statement []byte) []error {
-	responses, problems := make([][]byte, len(f.URLs)), make([]error, len(f.URLs))
-	var wait sync.WaitGroup
-	for i, address := range f.URLs {
-		wait.Go(func() {
-			var err error
-			if responses[i], err = f.askAuthority(ctx, address, statement); err != nil {
-				problems[i] = fmt.Errorf("%s%s: %w", address.Host, address.Path, err)
-				f.missed[i]++
-			} else {
-				f.missed[i] = 0
-			}
-		})
+// attempt tries once to obtain a stamp, records the outcome, and schedules a retry if no stamp was stored.
+func (s *Stamper) attempt(ctx context.Context, certificateText []byte) {
+	stored, errs := s.obtainStamp(ctx, certificateText)
+	if stored {
+		s.storedAt = time.Now()
+		s.failedAttempts = 0
+	} else {
+		s.retryAt = time.Now().Add(backoff.Delay(s.failedAttempts))
+		s.failedAttempts++
 	}
-	wait.Wait()
-	responses = slices.DeleteFunc(responses, func(r []byte) bool { return r == nil })
+	s.attemptErrs = errs
+	if len(errs) > 0 {
+		s.Log.WarnContext(ctx, "a time stamp was not obtained", "error", errors.Join(errs...))
+	}
+}
+
+// obtainStamp sends the next statement to all authorities, and stores it if any of them responds. errs has the other
+// authorities' failures even then.
+func (s *Stamper) obtainStamp(ctx context.Context, certificateText []byte) (stored bool, errs []error) {
+	statement := s.folder.NextStatement(certificateText)
+	responses, errs := s.askAuthorities(ctx, statement)
 	if len(responses) == 0 {
-		return problems
+		return false, errs
 	}
 	stamp, err := renewal.NewStamp(statement, responses)
-	if err == nil {
-		err = f.Append(stamp)
+	if err != nil {
+		return false, append(errs, err)
 	}
-	return slices.Concat(problems, []error{err})
+	if err := s.folder.Append(stamp); err != nil {
+		return false, append(errs, err)
+	}
+	return true, errs
 }
 
-// askAuthority returns an authority's verified response to a statement.
-func (f *Stamper) askAuthority(ctx context.Context, address *url.URL, statement []byte) ([]byte, error) {
-	nonce, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 64))
-	if err != nil {
-		return nil, err
+func (s *Stamper) status(publishErr error) *Status {
+	size, date := s.newestStamp()
+	status := &Status{Count: s.folder.Len(), Size: size, Date: date}
+	for _, err := range s.attemptErrs {
+		status.Problems = append(status.Problems, err.Error())
 	}
-	query, err := timestamp.Request(statement, cmp.Or(f.Hash, crypto.SHA256), nonce)
-	if err != nil {
-		return nil, err
+	if publishErr != nil {
+		status.Problems = append(status.Problems, publishErr.Error())
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address.String(), bytes.NewReader(query))
-	if err != nil {
-		return nil, err
-	}
-	request.Header.Set("Content-Type", "application/timestamp-query")
-	answer, err := f.HTTP.Do(request)
-	if err != nil {
-		return nil, cmp.Or(errors.Unwrap(err), err) // without the URL, whose query may have a secret
-	}
-	defer answer.Body.Close() // the body is only read
-	if answer.StatusCode/100 != 2 {
-		return nil, fmt.Errorf("the authority returned %d %s; check its URL and your account", answer.StatusCode,
-			http.StatusText(answer.StatusCode))
-	}
-	response, err := io.ReadAll(io.LimitReader(answer.Body, renewal.MaxResponseBytes+1))
-	if err != nil {
-		return nil, err
-	}
-	token, err := timestamp.Parse(statement, response)
-	switch {
-	case err != nil:
-		return nil, err
-	case token.Nonce == nil || token.Nonce.Cmp(nonce) != 0:
-		return nil, errors.New("the token lacks the request's nonce")
-	case time.Since(token.Date).Abs() > maxClockSkew:
-		return nil, fmt.Errorf("the token is dated %s, but this machine's time is %s; check both clocks",
-			token.Date.Format(time.RFC3339), time.Now().UTC().Format(time.RFC3339))
-	}
-	if _, _, _, err := f.Authorities.Verify(statement, response); err != nil {
-		return nil, fmt.Errorf("%w; check the file of authorities", err)
-	}
-	return response, nil
-}
-
-func (s *Stamper) publishIndex() error {
-	if s.indexed == s.Len() {
-		return nil
-	}
-	err := s.Write(stampfolder.IndexFile, s.Index())
-	if err == nil {
-		s.indexed = s.Len()
-	}
-	return err
-}
-
-// publishRetirements writes the retirements file once the newest epoch has certified a checkpoint.
-func (f *Stamper) publishRetirements(ctx context.Context, c *tlog.Certificate) error {
-	epochs := f.Trust.Epochs()
-	ended := epochs[:len(epochs)-1]
-	if len(ended) == f.retired || c.Checkpoint.Size <= ended[len(ended)-1].LastSize {
-		return nil
-	}
-	r := renewal.Retirements{Certificate: c, Headers: make(map[uint64]renewal.Leaf)}
-	head, ring := state.BlockRef{Size: c.Checkpoint.Size, Root: c.Checkpoint.Root}, new(failover.Ring)
-	for _, e := range ended {
-		err := ring.Try(ctx, len(f.Replicas), func(i int) (string, error) {
-			ctx, cancel := context.WithTimeout(ctx, replica.Timeout)
-			defer cancel()
-			leaf, path, err := blocks.At(f.Replicas[i].Client, head).Record(ctx, e.LastSize-1)
-			r.Headers[e.LastSize-1] = renewal.Leaf{Record: leaf, Path: path}
-			return f.Replicas[i].Name, err
-		})
-		if err != nil {
-			return fmt.Errorf("no replica proves when the epoch up to size %d ended: %w", e.LastSize, err)
-		}
-	}
-	err := f.Write(stampfolder.RetirementsFile, r.Bytes())
-	if err == nil {
-		f.retired = len(ended)
-	}
-	return err
-}
-
-func (f *Stamper) Metrics() []byte {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.metrics
+	return status
 }

@@ -9,131 +9,135 @@ import (
 	"path/filepath"
 
 	"github.com/lacre-metrology/lacre/audit/internal/renewal"
-	"github.com/lacre-metrology/lacre/audit/timestamp"
-	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
-// next returns the index entry for a stamp, which must cover all stamps so far.
-func (t *Reader) next(s *renewal.Stamp) (Entry, error) {
-	e := Entry{Size: s.Certificate.Checkpoint.Size, Hash: s.Hash()}
-	if s.Number != t.Tree.Size() || s.Earlier != t.Tree.Root() {
-		return e, errors.New("it does not cover the earlier stamps")
-	}
-	for i, response := range s.Responses {
-		token, err := timestamp.Parse(s.Statement, response)
-		if err != nil {
-			return e, err
-		}
-		if i == 0 {
-			e.DateUnix = token.Date.Unix()
-		}
-		e.Signers = append(e.Signers, digest.Plain(token.Signer.Raw).String()[:16])
-	}
-	return e, nil
-}
-
-// Writer is a folder of time stamps that this process writes.
+// Writer adds stamps to a folder on disk. The caller ensures that a folder has only one Writer. A Writer is not safe
+// for concurrent use.
 type Writer struct {
-	*Reader
-	dir string
+	index          // of all stamps in the folder
+	dir            string
+	publishedCount int // number of stamps that IndexFile lists
 }
 
-// OpenWriter checks every stamp in a folder, and adds those that the index lacks after a crash. Damage is an
-// error, because a new stamp would otherwise overwrite evidence or cease to cover it.
+// OpenWriter creates dir if necessary, checks every stamp in it, and rewrites the index, which may lack stamps after a
+// crash. Damage is an error, because a new stamp would otherwise overwrite evidence or cease to cover it.
 func OpenWriter(dir string) (*Writer, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil { //nolint:gosec // a web server reads it.
 		return nil, err
 	}
-	f := &Writer{newReader(os.DirFS(dir)), dir}
-	if err := f.scan(); err != nil {
-		return nil, fmt.Errorf("%s is damaged: %w\n       Remedy: restore the folder from a backup", dir, err)
+	w := &Writer{index: newIndex(), dir: dir}
+	if err := w.rebuildIndex(); err != nil {
+		return nil, remedy.With(fmt.Errorf("%s is damaged: %w", dir, err), "restore the folder from a backup")
 	}
-	return f, errors.Join(f.Write(IndexFile, f.Index()), durable.SyncDir(filepath.Dir(dir)))
+	if err := w.writeIndex(); err != nil {
+		return nil, err
+	}
+	if err := durable.SyncDir(filepath.Dir(dir)); err != nil { // dir may be new
+		return nil, err
+	}
+	return w, nil
 }
 
-func (f *Writer) scan() error {
-	statements, err := fs.Glob(os.DirFS(f.dir), "[0-9][0-9][0-9][0-9][0-9]*[0-9].txt")
+// rebuildIndex fills the index in memory from the stamps' files, and compares it with IndexFile.
+func (w *Writer) rebuildIndex() error {
+	files := newDiskSource(w.dir)
+	statements, err := fs.Glob(os.DirFS(w.dir), statementPattern)
 	if err != nil {
 		return err
 	}
-	for number := range statements {
-		var e Entry
-		s, err := f.load(number, renewal.MaxResponses)
-		if err == nil {
-			e, err = f.next(s)
-		}
+	// The statements are only counted. A gap in their numbers shows as a missing file.
+	for number := range len(statements) {
+		stamp, err := files.readStamp(number, renewal.MaxResponses)
 		if err != nil {
 			return fmt.Errorf("time stamp %d: %w", number, err)
 		}
-		f.add(e)
-	}
-	listed, err := f.read(IndexFile, maxIndexBytes)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if !bytes.HasPrefix(f.Index(), listed) {
-		return fmt.Errorf("the index does not match the %d stamps in the folder", f.Len())
-	}
-	return nil
-}
-
-func (f *Writer) Write(name string, content []byte) error {
-	return durable.WriteFile(filepath.Join(f.dir, name), content, 0o644)
-}
-
-// append stores the next stamp, but does not write the index. The statement is written last, and commits the stamp.
-func (f *Writer) Append(s *renewal.Stamp) error {
-	e, err := f.next(s)
-	if err != nil {
-		return fmt.Errorf("time stamp %d: %w", s.Number, err)
-	}
-	stale := []string{statementFile(f.Len())} // what a failed attempt may have left
-	for i := range renewal.MaxResponses {
-		stale = append(stale, responseFile(f.Len(), i))
-	}
-	for _, name := range stale {
-		if err := os.Remove(filepath.Join(f.dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	for i, response := range s.Responses {
-		if err := f.Write(responseFile(f.Len(), i), response); err != nil {
-			return err
-		}
-	}
-	if err := f.Write(statementFile(f.Len()), s.Statement); err != nil {
-		return err
-	}
-	f.add(e)
-	return nil
-}
-
-// CopyTo checks the stamps and copies them, with the retirements file, into a folder that is new or has an older copy.
-// The feeder may be running meanwhile.
-func (t *Reader) CopyTo(dir string) error {
-	copied, err := OpenWriter(dir)
-	if err != nil {
-		return err
-	}
-	if !bytes.HasPrefix(t.Index(), copied.Index()) {
-		return fmt.Errorf("%s has time stamps that the source lacks; copy into an empty folder", dir)
-	}
-	for number := copied.Len(); number < t.Len(); number++ {
-		s, err := t.Stamp(number)
-		if err == nil {
-			err = copied.Append(s)
-		}
+		entry, err := w.checkNext(stamp)
 		if err != nil {
-			return err
+			return fmt.Errorf("time stamp %d: %w", number, err)
 		}
+		w.add(entry)
 	}
-	retirements, err := t.read(RetirementsFile, renewal.MaxBytes)
-	if err == nil {
-		err = copied.Write(RetirementsFile, retirements)
-	}
+
+	// No stamp covers the newest one, so only IndexFile can reveal that it was lost.
+	published, err := files.readFile(IndexFile, maxIndexBytes)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return copied.Write(IndexFile, copied.Index())
+	if !bytes.HasPrefix(w.indexText(), published) {
+		return fmt.Errorf("the index does not match the %d stamps in the folder", w.Len())
+	}
+	return nil
+}
+
+// NextStatement returns the statement for the next stamp. certificateText is the certificate of the checkpoint to
+// stamp, with any witnesses' cosignatures.
+func (w *Writer) NextStatement(certificateText []byte) []byte {
+	return renewal.Statement(w.tree.Size(), w.tree.Root(), certificateText)
+}
+
+// Append checks and stores the next stamp. Readers see it only after PublishIndex.
+func (w *Writer) Append(stamp *renewal.Stamp) error {
+	entry, err := w.checkNext(stamp)
+	if err != nil {
+		return fmt.Errorf("time stamp %d: %w", stamp.Number, err)
+	}
+	number := w.Len()
+	if err := w.removeLeftovers(number); err != nil {
+		return err
+	}
+	for position, response := range stamp.Responses {
+		if err := w.writeFile(responseFile(number, position), response); err != nil {
+			return err
+		}
+	}
+	// This write commits the stamp. After a crash before it, the responses are leftovers. After a crash that follows
+	// it, OpenWriter finds the stamp and adds it to the index.
+	if err := w.writeFile(statementFile(number), stamp.Statement); err != nil {
+		return err
+	}
+	w.add(entry)
+	return nil
+}
+
+// removeLeftovers removes the files of a failed attempt to store a stamp, which could otherwise be read as part of the
+// new stamp with that number. It removes the statement first, because a statement without responses counts as damage.
+func (w *Writer) removeLeftovers(number int) error {
+	names := []string{statementFile(number)}
+	for position := range renewal.MaxResponses {
+		names = append(names, responseFile(number, position))
+	}
+	for _, name := range names {
+		err := os.Remove(filepath.Join(w.dir, name))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// PublishIndex rewrites IndexFile if it lacks any stamp.
+func (w *Writer) PublishIndex() error {
+	if w.publishedCount == w.Len() {
+		return nil
+	}
+	return w.writeIndex()
+}
+
+func (w *Writer) writeIndex() error {
+	if err := w.writeFile(IndexFile, w.indexText()); err != nil {
+		return err
+	}
+	w.publishedCount = w.Len()
+	return nil
+}
+
+// WriteRetirements replaces RetirementsFile. It does not check content.
+func (w *Writer) WriteRetirements(content []byte) error {
+	return w.writeFile(RetirementsFile, content)
+}
+
+func (w *Writer) writeFile(name string, content []byte) error {
+	return durable.WriteFile(filepath.Join(w.dir, name), content, 0o644)
 }
