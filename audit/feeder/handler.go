@@ -4,50 +4,69 @@ import (
 	"io/fs"
 	"net/http"
 	"os"
-	"path/filepath"
+	"strings"
 )
 
 // Handler serves what is in PublicDir: /checkpoint, /witnesses and /timestamps/NAME. It also serves /metrics.
 func (f *Feeder) Handler() http.Handler {
 	mux := http.NewServeMux()
-	serve := func(path string, content func() []byte) {
-		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) {
-			body := content()
-			header := w.Header()
-			header.Set("Content-Type", "text/plain; charset=utf-8")
-			header.Set("X-Content-Type-Options", "nosniff")
-			header.Set("Access-Control-Allow-Origin", "*") // for verifiers in browsers
-			header.Set("Cache-Control", "no-cache")
-			if body == nil {
-				http.Error(w, "no checkpoint was cosigned by enough witnesses yet", http.StatusNotFound)
-				return
-			}
-			_, _ = w.Write(body) // the client is gone if this fails
-		})
-	}
-	serve("/"+CheckpointFile, func() []byte {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		return f.published
-	})
+	mux.HandleFunc("GET /"+CheckpointFile, f.serveCheckpoint)
 	if f.Policy != nil {
-		serve("/"+PolicyFile, f.Policy.Text)
+		mux.HandleFunc("GET /"+PolicyFile, f.servePolicy)
 	}
-	serve("/metrics", func() []byte {
-		if f.stamps == nil {
-			return []byte{} // empty, but not missing
-		}
-		return f.stamps.Metrics()
-	})
-	stamps := os.DirFS(filepath.Join(f.Dir, PublicDir, TimestampsDir))
-	mux.HandleFunc("GET /"+TimestampsDir+"/{name}", func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Access-Control-Allow-Origin", "*")
-		w.Header().Set("Cache-Control", "no-cache")
-		if name := r.PathValue("name"); fs.ValidPath(name) && name[0] != '.' { // not a temporary file
-			http.ServeFileFS(w, r, stamps, name) //nolint:gosec // a valid path cannot leave the folder.
-		} else {
-			http.NotFound(w, r)
-		}
-	})
+	mux.HandleFunc("GET /metrics", f.serveMetrics)
+	mux.HandleFunc("GET /"+TimestampsDir+"/{name}", f.serveStampFile)
 	return mux
+}
+
+func (f *Feeder) serveCheckpoint(w http.ResponseWriter, _ *http.Request) {
+	f.mu.Lock()
+	published := f.published
+	f.mu.Unlock()
+	if published == nil {
+		setPublicHeaders(w)
+		http.Error(w, "no checkpoint was cosigned by enough witnesses yet", http.StatusNotFound)
+		return
+	}
+	writeText(w, published)
+}
+
+func (f *Feeder) servePolicy(w http.ResponseWriter, _ *http.Request) {
+	writeText(w, f.Policy.Text())
+}
+
+func (f *Feeder) serveMetrics(w http.ResponseWriter, _ *http.Request) {
+	if f.stamps == nil {
+		writeText(w, nil) // all metrics are about time stamps, but a scrape should still succeed
+		return
+	}
+	text, err := f.stamps.Metrics()
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	writeText(w, text)
+}
+
+func (f *Feeder) serveStampFile(w http.ResponseWriter, r *http.Request) {
+	setPublicHeaders(w)
+	name := r.PathValue("name")
+	isTemporary := strings.HasPrefix(name, ".")
+	if isTemporary || !fs.ValidPath(name) {
+		http.NotFound(w, r)
+		return
+	}
+	http.ServeFileFS(w, r, os.DirFS(f.stampsPath()), name) //nolint:gosec // a valid path cannot leave the folder.
+}
+
+func writeText(w http.ResponseWriter, text []byte) {
+	setPublicHeaders(w)
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	_, _ = w.Write(text) // the client is gone if this fails
+}
+
+func setPublicHeaders(w http.ResponseWriter) {
+	w.Header().Set("Access-Control-Allow-Origin", "*") // for verifiers in browsers
+	w.Header().Set("Cache-Control", "no-cache")
 }

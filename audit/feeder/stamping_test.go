@@ -251,6 +251,7 @@ func TestStampsAndMetricsAreServedWithoutReplicas(t *testing.T) {
 		n.Must(err)
 		names := regexp.MustCompile(`lacre_feeder_\w+`).FindAllString
 		got, listed := slices.Compact(names(served(f, "/metrics").Body.String(), -1)), names(string(page), -1)
+		slices.Sort(listed)
 		if !slices.Equal(got, listed) {
 			t.Errorf("the metrics are %v, but the reference lists %v", got, listed)
 		}

@@ -170,7 +170,10 @@ func (f *Fixture) File(name string) []byte {
 
 // Metrics returns the metrics of s as text.
 func (f *Fixture) Metrics(s *stamper.Stamper) string {
-	return string(s.Metrics())
+	f.t.Helper()
+	text, err := s.Metrics()
+	f.Must(err)
+	return string(text)
 }
 
 // Metric checks one series in the metrics of s.
@@ -182,7 +185,7 @@ func (f *Fixture) Metric(s *stamper.Stamper, name string, want int64) {
 // MetricIn checks one series in text. name has the labels, but not the prefix that all metrics share.
 func (f *Fixture) MetricIn(text, name string, want int64) {
 	f.t.Helper()
-	if !strings.Contains(text, fmt.Sprintf("\nlacre_feeder_%s %d\n", name, want)) {
+	if !strings.Contains(text, fmt.Sprintf("\nlacre_feeder_%s %g\n", name, float64(want))) {
 		f.t.Errorf("want %s %d in\n%s", name, want, text)
 	}
 }
