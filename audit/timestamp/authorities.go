@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -103,6 +104,42 @@ func parsePEM(content []byte) (all []*x509.Certificate, limits map[*x509.Certifi
 		return nil, nil, errors.New("it ends inside a certificate, or with a line \"until\", which belongs before one")
 	}
 	return all, limits, nil
+}
+
+// Verify checks that a trusted authority time-stamped data. It returns the authority's name, the date by which the data
+// existed, and the end of the trust in the signer. After that end, the response counts only if it is known to be older.
+func (a *Authorities) Verify(data, response []byte) (authority string, date, end time.Time, err error) {
+	t, err := Parse(data, response)
+	if err != nil {
+		return "", date, end, err
+	}
+	authority = name(t.Signer)
+	options := x509.VerifyOptions{Roots: a.roots, Intermediates: x509.NewCertPool(), CurrentTime: t.made,
+		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageTimeStamping}}
+	for _, c := range t.certificates {
+		options.Intermediates.AddCert(c)
+	}
+	chains, err := t.Signer.Verify(options)
+	if err != nil {
+		return "", date, end, fmt.Errorf("the signer %.100q is not a trusted authority: %w", authority, err)
+	}
+	end = a.end(chains)
+	if t.Date.After(end) || t.made.IsZero() { // for the zero time, package x509 has used the clock
+		return "", date, end, fmt.Errorf("the token is dated %s, but %.100q is trusted only until %s",
+			t.Date.Format(time.RFC3339), authority, end.Format(time.RFC3339))
+	}
+	return authority, t.Date, end, nil
+}
+
+// name returns a certificate's common name and organisation as one line of printable text.
+func name(c *x509.Certificate) string {
+	text, o := c.Subject.CommonName, c.Subject.Organization //nolint:misspell // the field's name.
+	if text == "" {
+		text = c.Subject.String()
+	} else if len(o) > 0 && !strings.Contains(text, o[0]) {
+		text += " (" + o[0] + ")"
+	}
+	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }), " ")
 }
 
 // end returns the time until which a signer with the given chains is trusted. The user's limit on any chain applies.

@@ -11,8 +11,6 @@ package timestamp
 import (
 	"bytes"
 	"crypto"
-	"crypto/rsa"
-	_ "crypto/sha512" // registers SHA-384 and SHA-512
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
@@ -22,43 +20,12 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/smallstep/pkcs7"
 
 	"github.com/lacre-metrology/lacre/audit/internal/renewal"
 	"github.com/lacre-metrology/lacre/internal/rfc3161"
 )
-
-// algorithm is a supported hash function.
-type algorithm struct {
-	hash crypto.Hash
-	oid  asn1.ObjectIdentifier
-	pss  x509.SignatureAlgorithm
-}
-
-var algorithms = []algorithm{
-	{crypto.SHA256, pkcs7.OIDDigestAlgorithmSHA256, x509.SHA256WithRSAPSS},
-	{crypto.SHA384, pkcs7.OIDDigestAlgorithmSHA384, x509.SHA384WithRSAPSS},
-	{crypto.SHA512, pkcs7.OIDDigestAlgorithmSHA512, x509.SHA512WithRSAPSS},
-}
-
-var oidPSS = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 1, 10}
-
-func algorithmOf(id pkix.AlgorithmIdentifier) (algorithm, error) {
-	for _, a := range algorithms {
-		if a.oid.Equal(id.Algorithm) {
-			return a, nil
-		}
-	}
-	return algorithm{}, fmt.Errorf("the token uses the hash function %s, want SHA-256, SHA-384 or SHA-512", id.Algorithm)
-}
-
-func (a algorithm) sum(data []byte) []byte {
-	h := a.hash.New()
-	h.Write(data)
-	return h.Sum(nil)
-}
 
 // Request returns a request to time-stamp data. It reveals only the hash of the data.
 func Request(data []byte, hash crypto.Hash, nonce *big.Int) ([]byte, error) {
@@ -143,90 +110,4 @@ func wellNested(der []byte, depth int) bool {
 		der = rest
 	}
 	return true
-}
-
-// checkSigner checks that the signed attributes name the signer's certificate, and that it is fit for time stamps.
-func checkSigner(signed *pkcs7.PKCS7, signer *x509.Certificate) error {
-	var named rfc3161.SigningCertificate
-	a, err := algorithm{hash: crypto.SHA256}, signed.UnmarshalSignedAttribute(rfc3161.OIDSigningCertificateV2, &named)
-	if err != nil { // SHA-1 only selects a certificate here, and is the default of many authorities
-		a.hash, err = crypto.SHA1, signed.UnmarshalSignedAttribute(rfc3161.OIDSigningCertificate, &named)
-	}
-	if err == nil && len(named.Certificates) > 0 && named.Certificates[0].Hash.Algorithm != nil {
-		a, err = algorithmOf(named.Certificates[0].Hash)
-	}
-	if err != nil || len(named.Certificates) == 0 || !bytes.Equal(named.Certificates[0].Digest, a.sum(signer.Raw)) {
-		return errors.New("the token's signed attributes do not name the signer's certificate")
-	}
-	critical := slices.ContainsFunc(signer.Extensions, func(e pkix.Extension) bool {
-		return e.Critical && e.Id.Equal(rfc3161.OIDExtendedKeyUsage)
-	})
-	if !critical || len(signer.UnknownExtKeyUsage) > 0 ||
-		!slices.Equal(signer.ExtKeyUsage, []x509.ExtKeyUsage{x509.ExtKeyUsageTimeStamping}) {
-		return errors.New("the signer's certificate is not reserved for time stamps")
-	}
-	if key, ok := signer.PublicKey.(*rsa.PublicKey); ok && key.N.BitLen() < 2048 {
-		return fmt.Errorf("the signer's RSA key has %d bits, want at least 2048", key.N.BitLen())
-	}
-	return nil
-}
-
-func checkSignature(signed *pkcs7.PKCS7, signer *x509.Certificate) error {
-	info := signed.Signers[0]
-	a, err := algorithmOf(info.DigestAlgorithm)
-	switch scheme := info.DigestEncryptionAlgorithm.Algorithm; {
-	case err != nil:
-		return err
-	case scheme.Equal(pkcs7.OIDDigestAlgorithmECDSASHA1):
-		return errors.New("it uses SHA-1")
-	case !scheme.Equal(oidPSS):
-		return signed.VerifyWithChainAtTime(nil, time.Time{}) // Authorities.Verify checks the chain
-	}
-	// Package pkcs7 lacks RSA-PSS.
-	var digest []byte
-	if signed.UnmarshalSignedAttribute(pkcs7.OIDAttributeMessageDigest, &digest) != nil ||
-		!bytes.Equal(digest, a.sum(signed.Content)) {
-		return errors.New("it is for other content")
-	}
-	attributes, err := asn1.MarshalWithParams(info.AuthenticatedAttributes, "set")
-	if err != nil {
-		return err
-	}
-	return signer.CheckSignature(a.pss, attributes, info.EncryptedDigest)
-}
-
-// Verify checks that a trusted authority time-stamped data. It returns the authority's name, the date by which the data
-// existed, and the end of the trust in the signer. After that end, the response counts only if it is known to be older.
-func (a *Authorities) Verify(data, response []byte) (authority string, date, end time.Time, err error) {
-	t, err := Parse(data, response)
-	if err != nil {
-		return "", date, end, err
-	}
-	authority = name(t.Signer)
-	options := x509.VerifyOptions{Roots: a.roots, Intermediates: x509.NewCertPool(), CurrentTime: t.made,
-		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageTimeStamping}}
-	for _, c := range t.certificates {
-		options.Intermediates.AddCert(c)
-	}
-	chains, err := t.Signer.Verify(options)
-	if err != nil {
-		return "", date, end, fmt.Errorf("the signer %.100q is not a trusted authority: %w", authority, err)
-	}
-	end = a.end(chains)
-	if t.Date.After(end) || t.made.IsZero() { // for the zero time, package x509 has used the clock
-		return "", date, end, fmt.Errorf("the token is dated %s, but %.100q is trusted only until %s",
-			t.Date.Format(time.RFC3339), authority, end.Format(time.RFC3339))
-	}
-	return authority, t.Date, end, nil
-}
-
-// name returns a certificate's common name and organisation as one line of printable text.
-func name(c *x509.Certificate) string {
-	text, o := c.Subject.CommonName, c.Subject.Organization //nolint:misspell // the field's name.
-	if text == "" {
-		text = c.Subject.String()
-	} else if len(o) > 0 && !strings.Contains(text, o[0]) {
-		text += " (" + o[0] + ")"
-	}
-	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }), " ")
 }
