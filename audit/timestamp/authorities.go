@@ -109,58 +109,84 @@ func parsePEM(content []byte) (all []*x509.Certificate, limits map[*x509.Certifi
 // Verify checks that a trusted authority time-stamped data. It returns the authority's name, the date by which the data
 // existed, and the end of the trust in the signer. After that end, the response counts only if it is known to be older.
 func (a *Authorities) Verify(data, response []byte) (authority string, date, end time.Time, err error) {
-	t, err := Parse(data, response)
+	token, err := Parse(data, response)
 	if err != nil {
 		return "", date, end, err
 	}
-	authority = name(t.Signer)
-	options := x509.VerifyOptions{Roots: a.roots, Intermediates: x509.NewCertPool(), CurrentTime: t.made,
-		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageTimeStamping}}
-	for _, c := range t.certificates {
-		options.Intermediates.AddCert(c)
-	}
-	chains, err := t.Signer.Verify(options)
+	authority = displayName(token.Signer)
+	chains, err := a.findChains(token)
 	if err != nil {
 		return "", date, end, fmt.Errorf("the signer %.100q is not a trusted authority: %w", authority, err)
 	}
-	end = a.end(chains)
-	if t.Date.After(end) || t.made.IsZero() { // for the zero time, package x509 has used the clock
+	end = a.endOfTrust(chains)
+	if token.signedAt.IsZero() { // package x509 has then checked the chains at the present time
+		return "", date, end, errors.New("the token's time is the start of the year 1, which cannot be checked")
+	}
+	if token.Date.After(end) {
 		return "", date, end, fmt.Errorf("the token is dated %s, but %.100q is trusted only until %s",
-			t.Date.Format(time.RFC3339), authority, end.Format(time.RFC3339))
+			token.Date.Format(time.RFC3339), authority, end.Format(time.RFC3339))
 	}
-	return authority, t.Date, end, nil
+	return authority, token.Date, end, nil
 }
 
-// name returns a certificate's common name and organisation as one line of printable text.
-func name(c *x509.Certificate) string {
-	text, o := c.Subject.CommonName, c.Subject.Organization //nolint:misspell // the field's name.
-	if text == "" {
-		text = c.Subject.String()
-	} else if len(o) > 0 && !strings.Contains(text, o[0]) {
-		text += " (" + o[0] + ")"
+// findChains returns the chains from the signer of token to a trusted certificate that were valid when it was signed.
+func (a *Authorities) findChains(token *Token) ([][]*x509.Certificate, error) {
+	intermediates := x509.NewCertPool()
+	for _, certificate := range token.certificates {
+		intermediates.AddCert(certificate)
 	}
-	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }), " ")
+	return token.Signer.Verify(x509.VerifyOptions{
+		Roots:         a.roots,
+		Intermediates: intermediates,
+		CurrentTime:   token.signedAt,
+		KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageTimeStamping},
+	})
 }
 
-// end returns the time until which a signer with the given chains is trusted. The user's limit on any chain applies.
-func (a *Authorities) end(chains [][]*x509.Certificate) (end time.Time) {
+// endOfTrust returns the time until which the signer of chains is trusted.
+func (a *Authorities) endOfTrust(chains [][]*x509.Certificate) time.Time {
+	// One valid chain is enough, so the latest expiry counts.
+	var end time.Time
 	for _, chain := range chains {
-		expiry := chain[0].NotAfter
-		for _, c := range chain {
-			if c.NotAfter.Before(expiry) {
-				expiry = c.NotAfter
-			}
-		}
-		if expiry.After(end) {
+		if expiry := earliestExpiry(chain); expiry.After(end) {
 			end = expiry
 		}
 	}
+	// The user's limit on a key in any chain applies, so that another chain cannot bypass it.
 	for _, chain := range chains {
-		for _, c := range chain {
-			if until, ok := a.until[string(c.RawSubjectPublicKeyInfo)]; ok && until.Before(end) {
+		for _, certificate := range chain {
+			until, limited := a.until[publicKeyOf(certificate)]
+			if limited && until.Before(end) {
 				end = until
 			}
 		}
 	}
 	return end
+}
+
+func earliestExpiry(chain []*x509.Certificate) time.Time {
+	expiry := chain[0].NotAfter
+	for _, certificate := range chain {
+		if certificate.NotAfter.Before(expiry) {
+			expiry = certificate.NotAfter
+		}
+	}
+	return expiry
+}
+
+func publicKeyOf(certificate *x509.Certificate) string {
+	return string(certificate.RawSubjectPublicKeyInfo)
+}
+
+// displayName returns a certificate's common name and organisation as one line of printable text.
+func displayName(certificate *x509.Certificate) string {
+	name := certificate.Subject.CommonName
+	organisations := certificate.Subject.Organization //nolint:misspell // the field's name.
+	if name == "" {
+		name = certificate.Subject.String()
+	} else if len(organisations) > 0 && !strings.Contains(name, organisations[0]) {
+		name += " (" + organisations[0] + ")"
+	}
+	isUnprintable := func(r rune) bool { return !unicode.IsPrint(r) }
+	return strings.Join(strings.FieldsFunc(name, isUnprintable), " ")
 }

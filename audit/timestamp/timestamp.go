@@ -1,5 +1,8 @@
 // Package timestamp creates requests for time-stamping authorities and verifies their responses.
 //
+// A response has a token: the hash of some data and a time, signed by the authority. [Parse] checks everything that
+// needs only the response and the data. [Authorities.Verify] also checks that the caller trusts the signer.
+//
 // Source: RFC 3161, RFC 5816; docs/formats.md, "Time stamps".
 //
 // Invariants:
@@ -17,7 +20,6 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"slices"
 	"strings"
 	"time"
 
@@ -27,16 +29,24 @@ import (
 	"github.com/lacre-metrology/lacre/internal/rfc3161"
 )
 
+// maxNesting bounds the depth of the ASN.1 values in a response.
+const maxNesting = 32
+
 // Request returns a request to time-stamp data. It reveals only the hash of the data.
 func Request(data []byte, hash crypto.Hash, nonce *big.Int) ([]byte, error) {
-	for _, a := range algorithms {
-		if a.hash == hash {
-			id := pkix.AlgorithmIdentifier{Algorithm: a.oid, Parameters: asn1.NullRawValue}
-			return asn1.Marshal(rfc3161.Request{Version: 1, Imprint: rfc3161.Imprint{Hash: id, Digest: a.sum(data)},
-				Nonce: nonce, WantCertificate: true})
-		}
+	requested, err := algorithmByHash(hash)
+	if err != nil {
+		return nil, err
 	}
-	return nil, fmt.Errorf("cannot time-stamp with %v, want SHA-256, SHA-384 or SHA-512", hash)
+	return asn1.Marshal(rfc3161.Request{
+		Version: rfc3161.Version,
+		Imprint: rfc3161.Imprint{
+			Hash:   pkix.AlgorithmIdentifier{Algorithm: requested.oid, Parameters: asn1.NullRawValue},
+			Digest: digestOf(hash, data),
+		},
+		Nonce:           nonce,
+		WantCertificate: true,
+	})
 }
 
 // Token is a time stamp whose signature is valid, but whose signer may not be trusted.
@@ -45,69 +55,129 @@ type Token struct {
 	Date   time.Time // the token's time plus its accuracy, rounded up to a second
 	Nonce  *big.Int  // nil if the request had none
 
-	made         time.Time
-	certificates []*x509.Certificate
+	signedAt     time.Time           // the token's time, without its accuracy
+	certificates []*x509.Certificate // all that the token includes; they may lead from Signer to a trusted one
 }
 
 // Parse parses a response, and checks that it has a correctly signed token for data.
 func Parse(data, response []byte) (*Token, error) {
-	var r rfc3161.Response
+	signed, err := extractToken(response)
+	if err != nil {
+		return nil, err
+	}
+	signer, err := verifySigner(signed)
+	if err != nil {
+		return nil, err
+	}
+	info, err := parseInfo(signed)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkImprint(info.Imprint, data); err != nil {
+		return nil, err
+	}
+	// A token proves that the data existed by some time, so only the late end of its accuracy is safe to use.
+	latest := info.Time.Add(info.Accuracy.Duration())
+	return &Token{
+		Signer:       signer,
+		Date:         roundUpToSecond(latest).UTC(),
+		Nonce:        info.Nonce,
+		signedAt:     info.Time,
+		certificates: signed.Certificates,
+	}, nil
+}
+
+// extractToken returns the token in response, without verifying it.
+func extractToken(response []byte) (*pkcs7.PKCS7, error) {
 	if len(response) > renewal.MaxResponseBytes {
 		return nil, fmt.Errorf("the response has more than %d bytes", renewal.MaxResponseBytes)
 	}
-	if rest, err := asn1.Unmarshal(response, &r); err != nil || len(rest) > 0 || !wellNested(response, 32) {
-		return nil, errors.New("the response is not an RFC 3161 response in DER")
+	const malformed = "the response is not an RFC 3161 response in DER"
+	var parsed rfc3161.Response
+	rest, err := asn1.Unmarshal(response, &parsed)
+	if err != nil {
+		return nil, errors.New(malformed) // the errors of encoding/asn1 print its internal state
 	}
-	if r.Status.Code != 0 && r.Status.Code != 1 {
-		return nil, fmt.Errorf("the authority refused with status %d: %.200q", r.Status.Code,
-			strings.Join(r.Status.Text, "; "))
+	if len(rest) > 0 {
+		return nil, fmt.Errorf("%s: %d bytes follow its end", malformed, len(rest))
 	}
-	signed, err := pkcs7.Parse(r.Token.FullBytes)
+	if err := checkNesting(response, 1); err != nil {
+		return nil, fmt.Errorf("%s: %w", malformed, err)
+	}
+	if !parsed.Status.Granted() {
+		explanation := strings.Join(parsed.Status.Text, "; ")
+		return nil, fmt.Errorf("the authority refused with status %d: %.200q", parsed.Status.Code, explanation)
+	}
+	signed, err := pkcs7.Parse(parsed.Token.FullBytes)
 	if err != nil {
 		return nil, fmt.Errorf("the token is malformed: %w", err)
 	}
-	signer := signed.GetOnlySigner()
-	if signer == nil {
-		return nil, errors.New("the token must have one signer, and include that signer's certificate")
-	}
-	if err := checkSigner(signed, signer); err != nil {
-		return nil, err
-	}
-	if err := checkSignature(signed, signer); err != nil {
-		return nil, fmt.Errorf("the token's signature is not accepted: %w", err)
-	}
-	var info rfc3161.Info
-	var kind asn1.ObjectIdentifier
-	_, err = asn1.Unmarshal(signed.Content, &info)
-	accuracy := info.Accuracy
-	if err != nil || signed.UnmarshalSignedAttribute(pkcs7.OIDAttributeContentType, &kind) != nil ||
-		!kind.Equal(rfc3161.OIDInfo) || info.Version != 1 || min(accuracy.Seconds, accuracy.Millis, accuracy.Micros) < 0 ||
-		slices.ContainsFunc(info.Extensions, func(e pkix.Extension) bool { return e.Critical }) {
-		return nil, errors.New("the token's content is not a TSTInfo of version 1 without critical extensions")
-	}
-	a, err := algorithmOf(info.Imprint.Hash)
-	if err != nil {
-		return nil, err
-	}
-	if want := a.sum(data); !bytes.Equal(info.Imprint.Digest, want) {
-		return nil, fmt.Errorf("the token is for data with digest %.8x, want %.8x", info.Imprint.Digest, want)
-	}
-	latest := info.Time.Add(time.Duration(accuracy.Seconds)*time.Second +
-		time.Duration(accuracy.Millis)*time.Millisecond + time.Duration(accuracy.Micros)*time.Microsecond)
-	return &Token{Signer: signer, Date: latest.Add(time.Second - 1).Truncate(time.Second).UTC(), Nonce: info.Nonce,
-		made: info.Time, certificates: signed.Certificates}, nil
+	return signed, nil
 }
 
-// wellNested reports whether every value ends within its parent, at a bounded depth. Package pkcs7 checks neither, and
-// takes exponential time on values that overlap.
-func wellNested(der []byte, depth int) bool {
+// checkNesting checks that every value in der ends within its parent, and is at most maxNesting deep. depth is that of
+// the outermost values in der. Package pkcs7 checks neither rule, and takes exponential time on values that overlap.
+func checkNesting(der []byte, depth int) error {
 	for len(der) > 0 {
-		var v asn1.RawValue
-		rest, err := asn1.Unmarshal(der, &v)
-		if err != nil || depth == 0 || v.IsCompound && !wellNested(v.Bytes, depth-1) {
-			return false
+		if depth > maxNesting {
+			return fmt.Errorf("its values are nested more than %d deep", maxNesting)
+		}
+		var value asn1.RawValue
+		rest, err := asn1.Unmarshal(der, &value)
+		if err != nil {
+			return fmt.Errorf("a value at depth %d has an invalid tag or length", depth)
+		}
+		if value.IsCompound {
+			if err := checkNesting(value.Bytes, depth+1); err != nil {
+				return err
+			}
 		}
 		der = rest
 	}
-	return true
+	return nil
+}
+
+// parseInfo returns the content of a token.
+func parseInfo(signed *pkcs7.PKCS7) (*rfc3161.Info, error) {
+	var contentType asn1.ObjectIdentifier
+	if err := signed.UnmarshalSignedAttribute(pkcs7.OIDAttributeContentType, &contentType); err != nil {
+		return nil, errors.New("the token's signed attributes have no valid content type")
+	}
+	if !contentType.Equal(rfc3161.OIDInfo) {
+		return nil, fmt.Errorf("the token has the content type %.100s, want %s (TSTInfo)", contentType, rfc3161.OIDInfo)
+	}
+	var info rfc3161.Info
+	if _, err := asn1.Unmarshal(signed.Content, &info); err != nil {
+		return nil, errors.New("the token's content is not a TSTInfo in DER")
+	}
+	if info.Version != rfc3161.Version {
+		return nil, fmt.Errorf("the token's TSTInfo has version %d, want %d", info.Version, rfc3161.Version)
+	}
+	accuracy := info.Accuracy
+	if accuracy.Seconds < 0 || accuracy.Millis < 0 || accuracy.Micros < 0 {
+		return nil, fmt.Errorf("the token's accuracy has a negative part: %+v", accuracy)
+	}
+	for _, extension := range info.Extensions {
+		if extension.Critical { // a reader must understand such an extension, and this one understands none
+			return nil, fmt.Errorf("the token has the unsupported critical extension %.100s", extension.Id)
+		}
+	}
+	return &info, nil
+}
+
+// checkImprint checks that imprint is the hash of data.
+func checkImprint(imprint rfc3161.Imprint, data []byte) error {
+	used, err := algorithmByID(imprint.Hash)
+	if err != nil {
+		return err
+	}
+	want := digestOf(used.hash, data)
+	if !bytes.Equal(imprint.Digest, want) {
+		return fmt.Errorf("the token is for data with digest %.8x, want %.8x", imprint.Digest, want)
+	}
+	return nil
+}
+
+func roundUpToSecond(t time.Time) time.Time {
+	return t.Add(time.Second - time.Nanosecond).Truncate(time.Second)
 }

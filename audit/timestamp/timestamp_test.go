@@ -142,6 +142,55 @@ func TestUnfitResponsesAreRefused(t *testing.T) {
 	}
 }
 
+func TestEachFaultOfASignedTokenHasItsOwnMessage(t *testing.T) {
+	type parts struct {
+		info        rfc3161.Info
+		content     []byte // replaces info
+		contentType asn1.ObjectIdentifier
+		attribute   asn1.ObjectIdentifier
+		ids         []rfc3161.CertificateID
+	}
+	a := newAuthority(t)
+	other := asn1.ObjectIdentifier{2, 999}
+	var request rfc3161.Request
+	must(asn1.Unmarshal(must(Request(data, crypto.SHA256, nil)), &request))
+	for want, change := range map[string]func(*parts){
+		"content type 2.999":   func(p *parts) { p.contentType = other },
+		"not a TSTInfo":        func(p *parts) { p.content = data },
+		"version 2, want 1":    func(p *parts) { p.info.Version = 2 },
+		"negative part":        func(p *parts) { p.info.Accuracy = rfc3161.Accuracy{Seconds: 1, Micros: -1} },
+		"critical extension":   func(p *parts) { p.info.Extensions = []pkix.Extension{{Id: other, Critical: true}} },
+		"of either version":    func(p *parts) { p.attribute = other },
+		"is empty":             func(p *parts) { p.ids = nil },
+		"hash function 2.999":  func(p *parts) { p.ids[0].Hash.Algorithm = other },
+		"they have the digest": func(p *parts) { p.ids[0].Digest[0]++ },
+		"the year 1":           func(p *parts) { p.info.Time = time.Time{} },
+	} {
+		p := parts{
+			info: rfc3161.Info{Version: 1, Policy: other, Imprint: request.Imprint, Serial: big.NewInt(1),
+				Time: inYears(1)},
+			contentType: rfc3161.OIDInfo,
+			attribute:   rfc3161.OIDSigningCertificateV2,
+			ids:         []rfc3161.CertificateID{{Digest: digestOf(crypto.SHA256, a.Certificate.Raw)}},
+		}
+		change(&p)
+		if p.content == nil {
+			p.content = must(asn1.Marshal(p.info))
+		}
+		signed := must(pkcs7.NewSignedData(p.content))
+		signed.SetDigestAlgorithm(pkcs7.OIDDigestAlgorithmSHA256)
+		signed.GetSignedData().ContentInfo.ContentType = p.contentType
+		attributes := []pkcs7.Attribute{{Type: p.attribute, Value: rfc3161.SigningCertificate{Certificates: p.ids}}}
+		must(0, signed.AddSigner(a.Certificate, a.Key, pkcs7.SignerInfoConfig{ExtraSignedAttributes: attributes}))
+		response := must(asn1.Marshal(rfc3161.Response{Token: asn1.RawValue{FullBytes: must(signed.Finish())}}))
+
+		_, _, _, err := must(ParseAuthorities(a.PEM())).Verify(data, response)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
+}
+
 // flipEachByte checks that no changed response is accepted with another meaning. CMS leaves some bytes unsigned.
 func flipEachByte(t *testing.T, a *devtsa.Authority, response []byte) {
 	t.Helper()
