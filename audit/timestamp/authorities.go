@@ -3,14 +3,11 @@ package timestamp
 import (
 	"bytes"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"strings"
 	"time"
 	"unicode"
-
-	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
 // MaxAuthoritiesBytes is the size limit of a file of authorities.
@@ -28,82 +25,35 @@ func ParseAuthorities(content []byte) (*Authorities, error) {
 	if len(content) > MaxAuthoritiesBytes {
 		return nil, fmt.Errorf("%d bytes, want at most %d", len(content), MaxAuthoritiesBytes)
 	}
-	var limits map[*x509.Certificate]time.Time
-	all, err := x509.ParseCertificates(content)
+	file, err := parseAuthorityFile(content)
 	if err != nil {
-		if all, limits, err = parsePEM(content); err != nil {
-			return nil, err
-		}
-	}
-	if len(all) == 0 {
-		return nil, errors.New("it has no certificate; give the authorities' root certificates in PEM or DER")
+		return nil, err
 	}
 	a := &Authorities{roots: x509.NewCertPool(), until: make(map[string]time.Time)}
-	for _, c := range all {
-		a.roots.AddCert(c)
+	for _, certificate := range file.certificates {
+		a.roots.AddCert(certificate)
 	}
-	for c, until := range limits {
-		a.limit(c, until, all)
+	for certificate, until := range file.limits {
+		a.limitTrust(certificate, until, file.certificates)
 	}
 	return a, nil
 }
 
-// limit ends the trust in a certificate and in the listed ones that it issued, at which a chain can end too.
-func (a *Authorities) limit(c *x509.Certificate, until time.Time, all []*x509.Certificate) {
-	key := string(c.RawSubjectPublicKeyInfo)
-	if known, ok := a.until[key]; ok && !until.Before(known) {
-		return
+// limitTrust ends the trust in the key of certificate at until, unless it already ends earlier. It does the same for
+// the certificates in listed that this key issued, because a chain can end at one of those and never reach the issuer.
+func (a *Authorities) limitTrust(certificate *x509.Certificate, until time.Time, listed []*x509.Certificate) {
+	key := publicKeyOf(certificate)
+	current, limited := a.until[key]
+	if limited && !until.Before(current) {
+		return // this also ends the recursion at a self-signed certificate
 	}
 	a.until[key] = until
-	for _, issued := range all {
-		if bytes.Equal(issued.RawIssuer, c.RawSubject) && issued.CheckSignatureFrom(c) == nil {
-			a.limit(issued, until, all)
+	for _, other := range listed {
+		namesIssuer := bytes.Equal(other.RawIssuer, certificate.RawSubject)
+		if namesIssuer && other.CheckSignatureFrom(certificate) == nil {
+			a.limitTrust(other, until, listed)
 		}
 	}
-}
-
-// parsePEM returns the certificates and the dates of their "until" lines. Unlike pem.Decode, it does not skip a damaged
-// certificate, whose date would then apply to the next one.
-func parsePEM(content []byte) (all []*x509.Certificate, limits map[*x509.Certificate]time.Time, err error) {
-	if content, err = userfile.Text(content); err != nil {
-		return nil, nil, err
-	}
-	// Files that were joined may have a byte-order mark inside, or no newline between them.
-	text := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "", "E-----", "E-----\n").Replace(string(content))
-	limits = make(map[*x509.Certificate]time.Time)
-	var block []byte
-	var until *time.Time
-	for line := range strings.Lines(text) {
-		line = strings.TrimSpace(line)
-		if date, ok := strings.CutPrefix(strings.ToLower(line), "until"); ok && block == nil {
-			day, err := time.Parse(time.DateOnly, strings.TrimSpace(strings.TrimPrefix(date, ":")))
-			if err != nil || until != nil {
-				return nil, nil, fmt.Errorf("line %.40q: want one line \"until YYYY-MM-DD\" before a certificate", line)
-			}
-			until = &day
-		} else if line != "" && (block != nil || line == "-----BEGIN CERTIFICATE-----") {
-			block = append(block, line+"\n"...)
-		}
-		if line != "-----END CERTIFICATE-----" {
-			continue
-		}
-		decoded, _ := pem.Decode(block)
-		if decoded == nil || bytes.Count(block, []byte("-----BEGIN")) != 1 {
-			return nil, nil, fmt.Errorf("certificate %d is damaged; copy it again", len(all)+1)
-		}
-		c, err := x509.ParseCertificate(decoded.Bytes)
-		if err != nil {
-			return nil, nil, fmt.Errorf("certificate %d: %w; copy it again", len(all)+1, err)
-		}
-		if until != nil {
-			limits[c] = *until
-		}
-		all, block, until = append(all, c), nil, nil
-	}
-	if block != nil || until != nil {
-		return nil, nil, errors.New("it ends inside a certificate, or with a line \"until\", which belongs before one")
-	}
-	return all, limits, nil
 }
 
 // Verify checks that a trusted authority time-stamped data. It returns the authority's name, the date by which the data

@@ -90,6 +90,8 @@ func TestTrustEndsWithTheChainOrAtTheUsersDate(t *testing.T) {
 		"a limit that has passed": {[][]byte{until(-1), unit.PEM()}, 0},
 		"a gap in the chain":      {[][]byte{root.PEM()}, 0},
 		"a namesake":              {[][]byte{issue(t, nil, ca("middle", 5)).PEM()}, 0},
+		"a limit skips another label": {[][]byte{until(2),
+			bytes.ReplaceAll(newAuthority(t).PEM(), []byte(" CERT"), []byte(" X509 CERT")), unit.PEM()}, 2},
 		"joined on Windows": {[][]byte{[]byte("subject=x\r\n"), bytes.TrimSpace(root.PEM()), []byte("\ufeff"),
 			bytes.ToUpper(until(2)), bytes.ReplaceAll(middle.PEM(), []byte("\n"), []byte(" \r\n\r\n  "))}, 2},
 	} {
@@ -102,9 +104,10 @@ func TestTrustEndsWithTheChainOrAtTheUsersDate(t *testing.T) {
 
 func TestBadFilesOfAuthorities(t *testing.T) {
 	good := string(newAuthority(t).PEM())
+	twice := &pem.Block{Type: "CERTIFICATE", Bytes: bytes.Repeat(newAuthority(t).Certificate.Raw, 2)}
 	for _, text := range []string{"", "no certificate", good[:200], good[:200] + "\n" + good, good[5:] + good,
 		"until 01/02/2030\n" + good, good + "until 2030-01-01\n", "until 2030-01-01\nuntil 2031-01-01\n" + good,
-		good + strings.Repeat(" ", MaxAuthoritiesBytes)} {
+		good + strings.Repeat(" ", MaxAuthoritiesBytes), string(pem.EncodeToMemory(twice))} {
 		if _, err := ParseAuthorities([]byte(text)); err == nil {
 			t.Errorf("%.80q is accepted", text)
 		}

@@ -8,17 +8,18 @@ import (
 	"bytes"
 	"crypto/rand"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"strings"
 
 	"github.com/spf13/pflag"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/attestation"
+	"github.com/lacre-metrology/lacre/internal/certfile"
 	"github.com/lacre-metrology/lacre/meter/enrolment"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -76,23 +77,23 @@ func Certificates(path string) ([]*x509.Certificate, error) {
 	return read(path, 4<<20, parseCertificates)
 }
 
-func parseCertificates(der []byte) ([]*x509.Certificate, error) {
-	want := 1
-	if text, _, err := userfile.Lines(der); err == nil && bytes.Contains(text, []byte("-----BEGIN")) {
-		der, want = nil, bytes.Count(text, []byte("-----BEGIN"))
-		// Files that were concatenated may have had a byte-order mark, or no final line feed.
-		text = bytes.ReplaceAll(text, []byte("\ufeff"), nil)
-		text = bytes.ReplaceAll(text, []byte("----------BEGIN"), []byte("-----\n-----BEGIN"))
-		for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-			der = append(der, block.Bytes...)
-		}
-	}
-	all, err := x509.ParseCertificates(der)
-	if err == nil && len(all) < want {
-		err = errors.New("one is missing or incomplete")
-	}
+// parseCertificates returns at least one certificate. It ignores comments, but refuses a PEM block with anything else,
+// such as a key.
+func parseCertificates(content []byte) ([]*x509.Certificate, error) {
+	const want = "want only X.509 certificates, in PEM or DER"
+	items, err := certfile.Parse(content)
 	if err != nil {
-		return nil, fmt.Errorf("want only X.509 certificates, in PEM or DER: %w", err)
+		return nil, fmt.Errorf("%s: %w", want, err)
+	}
+	var all []*x509.Certificate
+	for _, item := range items {
+		if strings.Contains(item.Text, certfile.BeginPrefix) {
+			return nil, fmt.Errorf("%s: the block at %.30q is not one", want, item.Text)
+		}
+		all = append(all, item.Certificates...)
+	}
+	if len(all) == 0 {
+		return nil, fmt.Errorf("%s: the file has none", want)
 	}
 	return all, nil
 }
