@@ -1,6 +1,10 @@
 // Package feeder submits a network's checkpoints to witnesses for cosigning. A witness knows one key per log, but a
-// network has one per replica. The network therefore names a feeder, which holds a single long-lived key. The feeder
-// also has checkpoints time-stamped, with or without witnesses. Renewal connects a receipt to those time stamps.
+// network has one per replica. The network therefore names a feeder, which holds a single long-lived key.
+//
+// The package also has the entry points to time stamps, each of which an internal package implements:
+//   - [Stamping] makes a feeder obtain time stamps, with or without witnesses (internal/stamper).
+//   - [Timestamps] reads and copies the folder in which a feeder publishes them (internal/stampfolder).
+//   - [Renewal] connects a receipt to them (internal/renewer).
 //
 // Source: C2SP tlog-witness (add-checkpoint), tlog-cosignature; RFC 3161; docs/operate/witnesses.md.
 //
@@ -37,6 +41,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/witness"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/failover"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
@@ -78,7 +83,7 @@ type Feeder struct {
 	Config
 	lock      *durable.Lock
 	verifier  *signature.Cache
-	signed    *signed // nil until a checkpoint is signed
+	signed    *signedCheckpoint // nil until a checkpoint is signed
 	witnesses []*witnessState
 	stamps    *stamper.Stamper // nil without Stamping
 
@@ -86,13 +91,13 @@ type Feeder struct {
 	published []byte // guarded by mu
 }
 
-// signed is a checkpoint with the feeder's signature.
-type signed struct {
+// signedCheckpoint is a checkpoint with the feeder's signature.
+type signedCheckpoint struct {
 	certificate *tlog.Certificate
 	feeder      tlog.LogSignature
 }
 
-func (s *signed) text() []byte {
+func (s *signedCheckpoint) text() []byte {
 	return (&witness.Signatures{Feeder: s.feeder}).Behind(s.certificate.Text())
 }
 
@@ -103,7 +108,8 @@ func (c *Config) check() error {
 	if c.Policy == nil {
 		return nil
 	}
-	public, err := tlog.SignLog(c.Key, tlog.Checkpoint{Origin: c.Trust.Origin(), Root: tlog.EmptyRoot()})
+	// A trial signature shows that the key works, and has the key's ID.
+	trial, err := tlog.SignLog(c.Key, tlog.Checkpoint{Origin: c.Trust.Origin(), Root: tlog.EmptyRoot()})
 	if err != nil {
 		return fmt.Errorf("feeder's key: %w", err)
 	}
@@ -111,9 +117,9 @@ func (c *Config) check() error {
 		return fmt.Errorf("the witness policy is for %s, but the trust bundle is for %s", c.Policy.Origin(),
 			c.Trust.Origin())
 	}
-	if !slices.ContainsFunc(c.Policy.Logs, func(key tlog.VerifierKey) bool { return key.ID() == public.KeyID }) {
+	if !slices.ContainsFunc(c.Policy.Logs, func(key tlog.VerifierKey) bool { return key.ID() == trial.KeyID }) {
 		return fmt.Errorf("the witness policy does not list the feeder's log key, whose ID is %08x: add the line "+
-			"that \"lacre witness key\" prints", public.KeyID)
+			"that \"lacre witness key\" prints", trial.KeyID)
 	}
 	return nil
 }
@@ -141,7 +147,8 @@ func Open(c Config) (_ *Feeder, err error) {
 	}
 	f := &Feeder{Config: c, lock: lock, verifier: signature.NewCache(1 << 10)}
 	if c.Stamping != nil {
-		if f.stamps, err = stamper.Open(f.stampsPath(), f.stamperConfig()); err != nil {
+		f.stamps, err = stamper.Open(f.stampsPath(), f.stamperConfig())
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -185,27 +192,37 @@ func (f *Feeder) restore() error {
 	if err != nil {
 		return err
 	}
-	certified, behind, err := witness.Cut(text)
-	if err == nil && behind == nil {
-		err = errors.New("the feeder's signature is missing")
-	}
-	s := new(signed)
-	if err == nil {
-		s.feeder = behind.Feeder
-		s.certificate, err = tlog.ParseCertificate(certified)
-	}
+	certificate, _, err := parseSignedCheckpoint(text)
 	if err != nil {
-		return fmt.Errorf("%s is damaged: %w\n       Remedy: move the file away; the witnesses still have what they "+
-			"cosigned", path, err)
+		return remedy.With(fmt.Errorf("%s is damaged: %w", path, err),
+			"move the file away; the witnesses still have what they cosigned")
 	}
-	if s.feeder, err = tlog.SignLog(f.Key, s.certificate.Checkpoint); err != nil { // the key may have changed
+	logSignature, err := tlog.SignLog(f.Key, certificate.Checkpoint) // the key may have changed
+	if err != nil {
 		return err
 	}
-	f.signed = s
+	f.signed = &signedCheckpoint{certificate: certificate, feeder: logSignature}
 	for _, w := range f.witnesses {
-		w.size = s.certificate.Checkpoint.Size // the witness corrects a wrong size
+		w.size = certificate.Checkpoint.Size // the witness corrects a wrong size
 	}
 	return nil
+}
+
+// parseSignedCheckpoint parses a certificate that is followed by the feeder's signature and any witnesses'
+// cosignatures. It verifies none of them.
+func parseSignedCheckpoint(text []byte) (*tlog.Certificate, *witness.Signatures, error) {
+	certificateText, signatures, err := witness.Cut(text)
+	if err != nil {
+		return nil, nil, err
+	}
+	if signatures == nil {
+		return nil, nil, errors.New("it has no feeder or witness signatures")
+	}
+	certificate, err := tlog.ParseCertificate(certificateText)
+	if err != nil {
+		return nil, nil, err
+	}
+	return certificate, signatures, nil
 }
 
 // Close unlocks the directory.
@@ -216,9 +233,9 @@ func (f *Feeder) Close() error { return f.lock.Unlock() }
 func (f *Feeder) sign(ctx context.Context, c *tlog.Certificate) error {
 	if f.signed != nil {
 		if f.signed.certificate.Checkpoint.Size == c.Checkpoint.Size { // same size, different root
-			return &ForkError{f.signed.certificate, c}
+			return &ForkError{A: f.signed.certificate, B: c}
 		}
-		if err := f.extends(ctx, f.signed.certificate.Checkpoint, c.Checkpoint); err != nil {
+		if err := f.checkExtends(ctx, f.signed.certificate.Checkpoint, c.Checkpoint); err != nil {
 			return err
 		}
 	}
@@ -226,7 +243,7 @@ func (f *Feeder) sign(ctx context.Context, c *tlog.Certificate) error {
 	if err != nil {
 		return fmt.Errorf("feeder's key: %w", err)
 	}
-	next := &signed{c, signature}
+	next := &signedCheckpoint{certificate: c, feeder: signature}
 	if err := durable.WriteFile(filepath.Join(f.Dir, signedFile), next.text(), 0o600); err != nil {
 		return err
 	}
@@ -237,9 +254,8 @@ func (f *Feeder) sign(ctx context.Context, c *tlog.Certificate) error {
 	return nil
 }
 
-// extends returns an error unless some replica proves that the later checkpoint (after) is consistent with the earlier
-// one (before).
-func (f *Feeder) extends(ctx context.Context, before, after tlog.Checkpoint) error {
+// checkExtends returns an error unless some replica proves that the tree after begins with the tree before.
+func (f *Feeder) checkExtends(ctx context.Context, before, after tlog.Checkpoint) error {
 	err := new(failover.Ring).Try(ctx, len(f.Replicas), func(i int) (string, error) {
 		proof, err := f.Replicas[i].proof(ctx, before.Size, after.Size)
 		if err == nil {

@@ -78,7 +78,7 @@ func (f *Feeder) newest(ctx context.Context) (*tlog.Certificate, error) {
 
 // ask fetches one replica's newest certificate. If the trust bundle rejects it or is outdated, ask tries again with
 // the newer configurations that the replica can prove.
-func (f *Feeder) ask(ctx context.Context, r Replica) (t checkpointReply) {
+func (f *Feeder) ask(ctx context.Context, r Replica) checkpointReply {
 	response, err := r.Client.GetCheckpoint(ctx, &ledgerv1.GetCheckpointRequest{})
 	if err != nil {
 		return checkpointReply{err: err}
@@ -87,9 +87,9 @@ func (f *Feeder) ask(ctx context.Context, r Replica) (t checkpointReply) {
 	if err != nil {
 		return checkpointReply{err: err}
 	}
-	refused := f.Trust.Check(f.verifier, c)
-	known := checkpointReply{err: refused}
-	if refused == nil {
+	trustErr := f.Trust.Check(f.verifier, c)
+	known := checkpointReply{err: trustErr}
+	if trustErr == nil {
 		known = checkpointReply{certificate: c, trust: f.Trust}
 		if !f.epochEnded(ctx, r) {
 			return known

@@ -49,11 +49,10 @@ type refusedError struct {
 
 func (e *refusedError) Error() string { return e.text }
 
-// refusal converts a response to an error, with a remedy for known status
-// codes.
+// refusal converts a response to an error, with a remedy for known status codes.
 func (a *answer) refusal() error {
-	text := fmt.Sprintf("the witness returned %d %s: "+
-		"%.200q", a.status, http.StatusText(a.status), bytes.TrimSpace(a.body))
+	text := fmt.Sprintf("the witness returned %d %s: %.200q",
+		a.status, http.StatusText(a.status), bytes.TrimSpace(a.body))
 	switch a.status {
 	case http.StatusNotFound:
 		text += "; it does not know this log, or the URL is wrong: " +

@@ -40,21 +40,22 @@ func (r *Round) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "checkpoint  %d records, root %s\n", r.Size, r.Root)
 	for _, w := range r.Witnesses {
-		said := "waiting to retry"
+		status := "waiting to retry"
 		switch {
 		case w.Problem != "":
-			said = w.Problem
+			status = w.Problem
 		case !w.Cosigned.IsZero():
-			said = "cosigned at " + w.Cosigned.UTC().Format(time.RFC3339)
+			status = "cosigned at " + w.Cosigned.UTC().Format(time.RFC3339)
 		}
-		fmt.Fprintf(&b, "witness     %s: %s\n", w.Name, said)
+		fmt.Fprintf(&b, "witness     %s: %s\n", w.Name, status)
 	}
 	if s := r.Stamped; s != nil {
 		for _, problem := range s.Problems {
 			fmt.Fprintf(&b, "time stamp  %s\n", problem)
 		}
 		if s.Count > 0 {
-			fmt.Fprintf(&b, "time stamp  number %d, of %d records, dated %s\n", s.Count-1, s.Size, s.Date.Format(time.RFC3339))
+			fmt.Fprintf(&b, "time stamp  number %d, of %d records, dated %s\n",
+				s.Count-1, s.Size, s.Date.Format(time.RFC3339))
 		}
 	}
 	if r.Reached {
@@ -70,41 +71,57 @@ func (r *Round) String() string {
 // fresh time stamps show that it is still the newest. Feed then asks the authorities for a time stamp, if one is due.
 // It can return both a Round and an error, for example if no new checkpoint could be signed.
 func (f *Feeder) Feed(ctx context.Context) (*Round, error) {
-	c, err := f.newest(ctx)
-	var round *Round
-	if f.Policy != nil {
-		round, err = f.witness(ctx, c, err)
+	certificate, err := f.newest(ctx)
+	if err == nil && f.needsSignature(certificate.Checkpoint) {
+		err = f.sign(ctx, certificate)
 	}
-	if f.stamps == nil || c == nil || errors.As(err, new(*ForkError)) {
+	if errors.As(err, new(*ForkError)) {
+		return nil, err
+	}
+
+	// After any other error, the witnesses still get the checkpoint that was signed before.
+	var round *Round
+	if f.Policy != nil && f.signed != nil {
+		f.submitToAll(ctx)
+		var publishErr error
+		round, publishErr = f.publish()
+		err = errors.Join(err, publishErr)
+	}
+
+	if f.stamps == nil || certificate == nil {
 		return round, err
 	}
+	checkpoint := certificate.Checkpoint
 	if round == nil {
-		round = &Round{Size: c.Checkpoint.Size, Root: c.Checkpoint.Root, Witnesses: []Answer{}}
+		round = &Round{Size: checkpoint.Size, Root: checkpoint.Root, Witnesses: []Answer{}}
 	}
-	text := c.Text()
-	if round.witnessed != nil && round.Root == c.Checkpoint.Root {
-		text = round.witnessed
+	text := certificate.Text()
+	if round.witnessed != nil && round.Root == checkpoint.Root {
+		text = round.witnessed // the stamp then dates the cosignatures too
 	}
-	round.Stamped = f.stamp(ctx, c, text)
+	round.Stamped = f.stamp(ctx, certificate, text)
 	return round, err
 }
 
-// witness runs the witnesses' part of a round. c and err are the results of newest.
-func (f *Feeder) witness(ctx context.Context, c *tlog.Certificate, err error) (*Round, error) {
-	if err == nil && (f.signed == nil || c.Checkpoint.Size >= f.signed.certificate.Checkpoint.Size &&
-		c.Checkpoint != f.signed.certificate.Checkpoint) {
-		err = f.sign(ctx, c)
+// needsSignature reports whether there are witnesses, and checkpoint is neither the signed one nor smaller than that.
+func (f *Feeder) needsSignature(checkpoint tlog.Checkpoint) bool {
+	if f.Policy == nil {
+		return false
 	}
-	if f.signed == nil || errors.As(err, new(*ForkError)) {
-		return nil, err
+	if f.signed == nil {
+		return true
 	}
+	previous := f.signed.certificate.Checkpoint
+	return checkpoint != previous && checkpoint.Size >= previous.Size
+}
+
+// submitToAll submits the signed checkpoint to all witnesses at once, and waits for them.
+func (f *Feeder) submitToAll(ctx context.Context) {
 	var wait sync.WaitGroup
 	for _, w := range f.witnesses {
 		wait.Go(func() { f.submit(ctx, w) })
 	}
 	wait.Wait()
-	round, failed := f.publish()
-	return round, errors.Join(err, failed)
 }
 
 // publish writes the checkpoint with its cosignatures if they form a quorum.
@@ -128,7 +145,8 @@ func (f *Feeder) publish() (*Round, error) {
 		return r, err
 	}
 	r.witnessed = signatures.Behind(f.signed.certificate.Text())
-	if r.Reached = f.Policy.Judge(f.verifier, checkpoint, signatures).Reached; !r.Reached {
+	r.Reached = f.Policy.Judge(f.verifier, checkpoint, signatures).Reached
+	if !r.Reached {
 		return r, nil
 	}
 	if err := durable.WriteFile(filepath.Join(f.Dir, PublicDir, CheckpointFile), r.witnessed, 0o644); err != nil {

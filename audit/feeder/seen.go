@@ -2,7 +2,6 @@ package feeder
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -17,7 +16,8 @@ import (
 type AnotherLedgerError struct{ Err error }
 
 func (e *AnotherLedgerError) Error() string {
-	return fmt.Sprintf("the replica does not prove that its ledger extends the ledger that the witnesses saw: %v", e.Err)
+	return fmt.Sprintf("the replica does not prove that its ledger extends the ledger that the witnesses saw: %v",
+		e.Err)
 }
 
 func (e *AnotherLedgerError) Unwrap() error { return e.Err }
@@ -40,8 +40,8 @@ func Extended(ctx context.Context, client ledgerv1.LedgerServiceClient, trusted 
 	}
 	today = newest.Checkpoint
 	if today.Size < seen.Size {
-		return today, fmt.Errorf("the replica has only %d records so far, but the witnesses saw %d: ask again later, or "+
-			"ask another replica", today.Size, seen.Size)
+		return today, fmt.Errorf("the replica has only %d records so far, but the witnesses saw %d: "+
+			"ask again later, or ask another replica", today.Size, seen.Size)
 	}
 	proof, err := Proof(ctx, client, seen.Size, today.Size)
 	if err != nil {
@@ -56,14 +56,7 @@ func Extended(ctx context.Context, client ledgerv1.LedgerServiceClient, trusted 
 // Receipt converts a receipt into one whose proof leads to a witnessed checkpoint. It verifies only that the
 // record is in that checkpoint's tree.
 func Receipt(ctx context.Context, client ledgerv1.LedgerServiceClient, certified, witnessed []byte) ([]byte, error) {
-	text, signatures, err := witness.Cut(witnessed)
-	if err == nil && signatures == nil {
-		err = errors.New("it has no feeder or witness signatures")
-	}
-	var c *tlog.Certificate
-	if err == nil {
-		c, err = tlog.ParseCertificate(text)
-	}
+	c, signatures, err := parseSignedCheckpoint(witnessed)
 	if err != nil {
 		return nil, fmt.Errorf("not a witnessed checkpoint: %w", err)
 	}
@@ -72,8 +65,8 @@ func Receipt(ctx context.Context, client ledgerv1.LedgerServiceClient, certified
 		return nil, err
 	}
 	if r.Proof.Index >= c.Checkpoint.Size {
-		return nil, fmt.Errorf("witnesses have cosigned %d records so far, but this is record %d: try again in a minute",
-			c.Checkpoint.Size, r.Proof.Index)
+		return nil, fmt.Errorf("witnesses have cosigned %d records so far, but this is record %d: "+
+			"try again in a minute", c.Checkpoint.Size, r.Proof.Index)
 	}
 	proof, err := Proof(ctx, client, witness.ConsistentFrom(r.Proof.Index), c.Checkpoint.Size)
 	if err != nil {

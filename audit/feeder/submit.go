@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/bits"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -15,8 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/witness"
 )
 
-// witnessState is the feeder's state for one witness. During a round, one goroutine
-// owns it.
+// witnessState is the feeder's state for one witness. During a round, one goroutine owns it.
 type witnessState struct {
 	tlog.Witness
 	url         string
@@ -40,27 +40,26 @@ func (e *ConflictError) Error() string {
 		"checkpoint (docs/operate/witnesses.md)", e.Witness, e.Size)
 }
 
-// sizeError is a witness's response that its last cosigned tree has a different
-// size.
+// sizeError is a witness's response that its last cosigned tree has a different size.
 type sizeError struct{ size uint64 }
 
 func (e *sizeError) Error() string {
 	return fmt.Sprintf("it has meanwhile cosigned %d records for another feeder with this key", e.size)
 }
 
-// submit requests a witness's cosignature for the current checkpoint, unless the witness is in
-// back-off.
+// submit requests a witness's cosignature for the current checkpoint, unless the witness is in back-off.
 func (f *Feeder) submit(ctx context.Context, w *witnessState) {
 	if time.Now().Before(w.next) {
 		return
 	}
-	if w.problem = f.attempt(ctx, w); w.problem == nil || ctx.Err() != nil {
+	w.problem = f.attempt(ctx, w)
+	if w.problem == nil || ctx.Err() != nil {
 		w.failures = 0
 		return
 	}
 	wait := backoff.Delay(w.failures)
-	if refused := (*refusedError)(nil); errors.As(w.problem, &refused) {
-		wait = max(wait, min(refused.wait, backoff.Max))
+	if refusedErr, ok := errors.AsType[*refusedError](w.problem); ok {
+		wait = max(wait, min(refusedErr.wait, backoff.Max))
 	}
 	// Jitter shortens the delay by up to half, so that feeders do not retry in step.
 	w.next = time.Now().Add(wait - rand.N(wait/2)) //nolint:gosec // jitter need not be secret.
@@ -73,20 +72,19 @@ func (f *Feeder) submit(ctx context.Context, w *witnessState) {
 func (f *Feeder) attempt(ctx context.Context, w *witnessState) error {
 	certified := f.signed.certificate.Checkpoint.Size
 	err := f.offer(ctx, w, min(w.size, certified))
-	other := (*sizeError)(nil)
-	if !errors.As(err, &other) {
+	sizeErr, ok := errors.AsType[*sizeError](err)
+	if !ok {
 		return err
 	}
-	if w.size > 0 && other.size > w.size {
+	if w.size > 0 && sizeErr.size > w.size {
 		f.Log.WarnContext(ctx, "a witness cosigned more than this feeder submitted: "+
-			"another feeder uses the same key, or this directory is an old copy", "witness", w.Name, "submitted", w.size,
-			"cosigned", other.size)
+			"another feeder uses the same key, or this directory is an old copy",
+			"witness", w.Name, "submitted", w.size, "cosigned", sizeErr.size)
 	}
-	w.size = other.size
+	w.size = sizeErr.size
 	if w.size > certified {
-		return fmt.Errorf("it has already cosigned %d records, but the replicas that respond have certified only "+
-			"%d", w.size,
-			certified)
+		return fmt.Errorf("it has already cosigned %d records, but the replicas that respond have certified only %d",
+			w.size, certified)
 	}
 	return f.offer(ctx, w, w.size)
 }
@@ -105,7 +103,7 @@ func (f *Feeder) offer(ctx context.Context, w *witnessState, old uint64) error {
 		proof, err := r.proof(ctx, old, c.Size)
 		var proven bool
 		if err == nil {
-			proven, err = leads(old, proof, c)
+			proven, err = checkProof(old, proof, c)
 		}
 		if err != nil {
 			failures = append(failures, fmt.Errorf("%s: %w", r.Name, err))
@@ -115,12 +113,12 @@ func (f *Feeder) offer(ctx context.Context, w *witnessState, old uint64) error {
 			continue
 		}
 		tried = append(tried, proof)
-		wrong, err := f.present(ctx, w, old, proof)
+		proofRejected, err := f.present(ctx, w, old, proof)
 		switch {
-		case !wrong:
+		case !proofRejected:
 			return err
 		case proven:
-			return &ConflictError{w.Name, old}
+			return &ConflictError{Witness: w.Name, Size: old}
 		}
 	}
 	switch {
@@ -128,37 +126,38 @@ func (f *Feeder) offer(ctx context.Context, w *witnessState, old uint64) error {
 		return fmt.Errorf("no replica proves that the tree of %d records extends the tree of %d: %w",
 			c.Size, old, errors.Join(failures...))
 	case len(failures) > 0:
-		return fmt.Errorf("the witness rejected the proof that the tree of %d records extends the tree of %d, and some "+
-			"replicas gave no proof: %w", c.Size,
-			old, errors.Join(failures...))
+		return fmt.Errorf("the witness rejected the proof that the tree of %d records extends the tree of %d, "+
+			"and some replicas gave no proof: %w", c.Size, old, errors.Join(failures...))
 	}
-	return &ConflictError{w.Name, old}
+	return &ConflictError{Witness: w.Name, Size: old}
 }
 
-// leads returns an error if a proof does not lead to the checkpoint. This prevents a dishonest replica from causing a
+// checkProof returns an error if proof does not lead to c. This prevents a dishonest replica from causing a
 // rejection that would be blamed on the witness.
 //
-// Only the witness knows the old root. If the old size is a power of two, that root is not part of the proof, so leads
-// can check only the proof's form and returns false.
-func leads(old uint64, proof []digest.Digest, c tlog.Checkpoint) (proven bool, err error) {
+// Only the witness knows the old root. If the old size is a power of two, that root is not part of the proof, so
+// checkProof can check only the proof's form and returns false.
+func checkProof(old uint64, proof []digest.Digest, c tlog.Checkpoint) (proven bool, err error) {
+	// A check against a wrong old root fails with an error that has the old root which the proof implies.
 	err = tlog.VerifyConsistency(old, c.Size, proof, digest.Zero, c.Root)
-	from := (*tlog.RootError)(nil)
-	if !errors.As(err, &from) { // malformed; no tree has a zero root
+	rootErr, ok := errors.AsType[*tlog.RootError](err)
+	if !ok { // malformed; no tree has a zero root
 		return false, err
 	}
-	if old&(old-1) == 0 {
+	isPowerOfTwo := bits.OnesCount64(old) == 1
+	if isPowerOfTwo {
 		return false, nil
 	}
-	return true, tlog.VerifyConsistency(old, c.Size, proof, from.Got, c.Root)
+	return true, tlog.VerifyConsistency(old, c.Size, proof, rootErr.Got, c.Root)
 }
 
 // lastTime is the end of the year 9999 in Unix seconds. Later times cannot be represented in RFC 3339 or JSON.
 const lastTime = 253402300799
 
-// present submits the checkpoint and stores the cosignature. The first result reports whether the witness rejected the
+// present submits the checkpoint and stores the cosignature. proofRejected reports whether the witness rejected the
 // proof. The error is nil only if the witness cosigned.
 func (f *Feeder) present(ctx context.Context, w *witnessState, old uint64,
-	proof []digest.Digest) (wrong bool, err error) {
+	proof []digest.Digest) (proofRejected bool, err error) {
 	c := f.signed.certificate.Checkpoint
 	answer, err := f.post(ctx, w.url, witness.Request(old, proof, c, f.signed.feeder))
 	if err != nil {
@@ -173,7 +172,8 @@ func (f *Feeder) present(ctx context.Context, w *witnessState, old uint64,
 		if err != nil {
 			return false, err
 		}
-		w.cosignature, w.size = &cosignature, c.Size
+		w.cosignature = &cosignature
+		w.size = c.Size
 		return false, nil
 	case http.StatusConflict:
 		size, err := witness.Size(answer.body)
@@ -181,14 +181,14 @@ func (f *Feeder) present(ctx context.Context, w *witnessState, old uint64,
 			return false, &sizeError{size}
 		}
 		if old == c.Size { // older witnesses return 409 for a different root, possibly without a size
-			return false, &ConflictError{w.Name, old}
+			return false, &ConflictError{Witness: w.Name, Size: old}
 		}
 	case http.StatusUnprocessableEntity:
 		if len(proof) > 0 {
 			return true, answer.refusal()
 		}
 		if old == c.Size && old > 0 { // there is no proof to reject, so the witness has another root at this size
-			return false, &ConflictError{w.Name, old}
+			return false, &ConflictError{Witness: w.Name, Size: old}
 		}
 	}
 	return false, answer.refusal()

@@ -10,10 +10,12 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
@@ -35,9 +37,7 @@ type witnessFeed struct {
 	every     time.Duration
 	once      bool
 
-	tsa                             []string
-	tsaFile, authorities, stampHash string
-	stampEvery                      time.Duration
+	stamps stampFlags
 }
 
 func newWitnessFeed(a *base.App) *cobra.Command {
@@ -69,18 +69,7 @@ not be published.`,
   lacre witness feed --key feeder.pem --witnesses witnesses --dir feeder --once --json
   lacre witness feed --tsa https://tsa.example/ --authorities authorities.pem --dir feeder`,
 		Args: base.Exactly(0),
-		RunE: func(c *cobra.Command, _ []string) error {
-			if r.every < time.Second {
-				return base.Usage("--every is %s, want at least 1s", r.every)
-			}
-			if (len(r.tsa) > 0 || r.tsaFile+r.authorities != "") && r.witnesses+r.key.File+r.key.Program == "" {
-				return runFeeder(c.Context(), a, &r, nil)
-			}
-			if err := r.key.check(); err != nil {
-				return err
-			}
-			return r.key.Use(c.Context(), a, func(signer crypto.Signer) error { return runFeeder(c.Context(), a, &r, signer) })
-		},
+		RunE: func(c *cobra.Command, _ []string) error { return r.run(c.Context(), a) },
 	})
 	r.Flags(c)
 	r.trust.Flags(c)
@@ -91,84 +80,35 @@ not be published.`,
 	f.StringVar(&r.listen, "listen", "", "HOST:PORT on which to serve DIR/public and metrics, over plain HTTP")
 	base.DurationVar(f, &r.every, "every", time.Minute, "how often to ask the replicas and the witnesses")
 	f.BoolVar(&r.once, "once", false, "run one round, print the result and exit")
-	f.StringArrayVar(&r.tsa, "tsa", nil, "`URL` of a time-stamping authority; can be repeated")
-	f.StringVar(&r.tsaFile, "tsa-file", "", "private `file` with one such URL per line, for URLs with a password")
-	base.AuthoritiesFlag(f, &r.authorities)
-	f.StringVar(&r.stampHash, "stamp-hash", "sha256", "hash function for time stamps: sha256, sha384 or sha512")
-	base.DurationVar(f, &r.stampEvery, "stamp-every", 24*time.Hour, "how often to obtain a time stamp")
+	r.stamps.declare(f)
 	return c
 }
 
-// stamping returns the settings for time stamps, or nil if none are wanted. Its errors never quote a URL.
-func (r *witnessFeed) stamping() (s *feeder.Stamping, err error) {
-	addresses := r.tsa
-	if r.tsaFile != "" {
-		text, err := userfile.ReadText(r.tsaFile)
-		if err != nil {
-			return nil, fmt.Errorf("--tsa-file: %w", err)
-		}
-		if info, err := os.Stat(r.tsaFile); err == nil && info.Mode()&0o007 != 0 { // the group may have access
-			if err := portable.CheckPrivate(r.tsaFile, info); err != nil {
-				return nil, base.Usage("--tsa-file: %w", err)
-			}
-		}
-		addresses = append(addresses, strings.Fields(string(text))...)
+// run checks the command line, and runs the feeder with its key if it needs one.
+func (r *witnessFeed) run(ctx context.Context, a *base.App) error {
+	if r.every < time.Second {
+		return base.Usage("--every is %s, want at least 1s", r.every)
 	}
-	hashes := map[string]crypto.Hash{"sha256": crypto.SHA256, "sha384": crypto.SHA384, "sha512": crypto.SHA512}
-	s = &feeder.Stamping{Hash: hashes[r.stampHash], Every: r.stampEvery}
-	switch {
-	case s.Hash == 0:
-		return nil, base.Usage("--stamp-hash is %q, want sha256, sha384 or sha512", r.stampHash)
-	case s.Every < time.Second:
-		return nil, base.Usage("--stamp-every is %s, want at least 1s", s.Every)
-	case len(addresses) == 0 && r.tsaFile+r.authorities == "":
-		return nil, nil
-	case len(addresses) == 0 || r.authorities == "":
-		return nil, base.Usage("time stamps need --authorities FILE, and a URL in --tsa or --tsa-file")
+	wantsWitnesses := r.witnesses != "" || r.key.File != "" || r.key.Program != ""
+	if r.stamps.wanted() && !wantsWitnesses {
+		return r.feed(ctx, a, nil)
 	}
-	for i, address := range addresses {
-		u, err := url.Parse(address)
-		// An unescaped "/", "?" or "#" in a password would move parts of it into the host and path, which are logged.
-		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" ||
-			strings.Contains(u.EscapedPath()+u.RawQuery+u.Fragment, "@") {
-			return nil, base.Usage("the URL of authority %d is malformed: want http[s]://[USER:PASSWORD@]HOST/PATH, "+
-				"with special characters percent-encoded", i+1)
-		}
-		s.URLs = append(s.URLs, u)
+	if err := r.key.check(); err != nil {
+		return err
 	}
-	s.Authorities, err = base.ReadAuthorities(r.authorities)
-	return s, err
+	return r.key.Use(ctx, a, func(signer crypto.Signer) error { return r.feed(ctx, a, signer) })
 }
 
-// runFeeder runs the feeder. signer is nil if there are no witnesses.
-func runFeeder(ctx context.Context, a *base.App, r *witnessFeed, signer crypto.Signer) (err error) {
-	c := feeder.Config{Dir: r.dir, Key: signer, Log: slog.New(slog.NewTextHandler(a.Err, nil))}
-	if c.Stamping, err = r.stamping(); err != nil {
-		return err
-	}
-	if c.Trust, err = r.trust.Required(&r.Target); err != nil {
-		return err
-	}
-	if signer != nil {
-		if c.Policy, err = witnessPolicy(r.witnesses); err != nil {
-			return err
-		}
-	}
-	replicas, err := r.Endpoints(recordv1.Role_ROLE_REPLICA)
+// feed runs one round, or rounds until ctx ends. signer is nil if there are no witnesses.
+func (r *witnessFeed) feed(ctx context.Context, a *base.App, signer crypto.Signer) (err error) {
+	config, err := r.feederConfig(ctx, a, signer)
 	if err != nil {
 		return err
-	}
-	for _, e := range replicas { // the feeder compares the replicas' checkpoints
-		conn, err := r.Dial(ctx, e, rpcclient.Options{})
-		if err != nil {
-			return err
-		}
-		c.Replicas = append(c.Replicas, feeder.Replica{Name: e.Address, Client: ledgerv1.NewLedgerServiceClient(conn)})
 	}
 	if err := os.MkdirAll(r.dir, 0o755); err != nil { //nolint:gosec // a web server reads it.
 		return err
 	}
-	f, err := feeder.Open(c)
+	f, err := feeder.Open(*config)
 	if err != nil {
 		return err
 	}
@@ -187,6 +127,45 @@ func runFeeder(ctx context.Context, a *base.App, r *witnessFeed, signer crypto.S
 	return nil
 }
 
+// feederConfig reads the files that the flags name, and connects to the replicas.
+func (r *witnessFeed) feederConfig(ctx context.Context, a *base.App, signer crypto.Signer) (*feeder.Config, error) {
+	stamping, err := r.stamps.config()
+	if err != nil {
+		return nil, err
+	}
+	bundle, err := r.trust.Required(&r.Target)
+	if err != nil {
+		return nil, err
+	}
+	config := &feeder.Config{
+		Dir:      r.dir,
+		Key:      signer,
+		Trust:    bundle,
+		Stamping: stamping,
+		Log:      slog.New(slog.NewTextHandler(a.Err, nil)),
+	}
+	if signer != nil {
+		config.Policy, err = witnessPolicy(r.witnesses)
+		if err != nil {
+			return nil, err
+		}
+	}
+	endpoints, err := r.Endpoints(recordv1.Role_ROLE_REPLICA)
+	if err != nil {
+		return nil, err
+	}
+	for _, endpoint := range endpoints { // one connection each, because the feeder compares the replicas' checkpoints
+		conn, err := r.Dial(ctx, endpoint, rpcclient.Options{})
+		if err != nil {
+			return nil, err
+		}
+		client := ledgerv1.NewLedgerServiceClient(conn)
+		config.Replicas = append(config.Replicas, feeder.Replica{Name: endpoint.Address, Client: client})
+	}
+	return config, nil
+}
+
+// feedOnce runs one round and prints it. The error sets the exit code that the command's help describes.
 func feedOnce(ctx context.Context, a *base.App, f *feeder.Feeder) error {
 	round, err := f.Feed(ctx)
 	if errors.As(err, new(*feeder.ForkError)) {
@@ -195,15 +174,18 @@ func feedOnce(ctx context.Context, a *base.App, f *feeder.Feeder) error {
 	if round == nil {
 		return err
 	}
-	if failed := a.Print(round, round.String()); failed != nil || err != nil {
-		return errors.Join(err, failed)
+	printErr := a.Print(round, round.String()) // a round that partly failed is printed too
+	if err != nil || printErr != nil {
+		return errors.Join(err, printErr)
 	}
 	for _, w := range round.Witnesses {
 		if w.Conflict {
 			return base.Exit(base.ExitRefuted)
 		}
 	}
-	if f.Policy != nil && !round.Reached || round.Stamped != nil && len(round.Stamped.Problems) > 0 {
+	tooFewWitnesses := f.Policy != nil && !round.Reached
+	stampFailed := round.Stamped != nil && len(round.Stamped.Problems) > 0
+	if tooFewWitnesses || stampFailed {
 		return base.Exit(base.ExitUndecidable)
 	}
 	return nil
@@ -224,4 +206,102 @@ func serveWitnessed(ctx context.Context, a *base.App, address string, f *feeder.
 	}
 	a.Say("serving http://%s/%s", listener.Addr(), path)
 	return func() { server.Close() }, nil //nolint:errcheck // readers lose a connection, nothing else.
+}
+
+// stampFlags are the flags of `witness feed` for time stamps. No error quotes a URL, because it may have a password.
+type stampFlags struct {
+	urls        []string
+	urlFile     string
+	authorities string
+	hash        string
+	every       time.Duration
+}
+
+// stampHashes has the values of --stamp-hash.
+var stampHashes = map[string]crypto.Hash{"sha256": crypto.SHA256, "sha384": crypto.SHA384, "sha512": crypto.SHA512}
+
+func (s *stampFlags) declare(f *pflag.FlagSet) {
+	f.StringArrayVar(&s.urls, "tsa", nil, "`URL` of a time-stamping authority; can be repeated")
+	f.StringVar(&s.urlFile, "tsa-file", "", "private `file` with one such URL per line, for URLs with a password")
+	base.AuthoritiesFlag(f, &s.authorities)
+	f.StringVar(&s.hash, "stamp-hash", "sha256", "hash function for time stamps: sha256, sha384 or sha512")
+	base.DurationVar(f, &s.every, "stamp-every", 24*time.Hour, "how often to obtain a time stamp")
+}
+
+// wanted reports whether any flag asks for time stamps.
+func (s *stampFlags) wanted() bool {
+	return len(s.urls) > 0 || s.urlFile != "" || s.authorities != ""
+}
+
+// config returns the settings for time stamps, or nil if none are wanted.
+func (s *stampFlags) config() (*feeder.Stamping, error) {
+	addresses, err := s.readAddresses()
+	if err != nil {
+		return nil, err
+	}
+	hash, hashIsKnown := stampHashes[s.hash]
+	switch {
+	case !hashIsKnown:
+		return nil, base.Usage("--stamp-hash is %q, want sha256, sha384 or sha512", s.hash)
+	case s.every < time.Second:
+		return nil, base.Usage("--stamp-every is %s, want at least 1s", s.every)
+	case !s.wanted():
+		return nil, nil
+	case len(addresses) == 0:
+		return nil, base.Usage("time stamps need a URL in --tsa or --tsa-file")
+	case s.authorities == "":
+		return nil, base.Usage("time stamps need --authorities FILE")
+	}
+	var urls []*url.URL
+	for i, address := range addresses {
+		parsed, err := parseAuthorityURL(address)
+		if err != nil {
+			return nil, base.Usage("the URL of authority %d is malformed: %w; "+
+				"want http[s]://[USER:PASSWORD@]HOST/PATH, with special characters percent-encoded", i+1, err)
+		}
+		urls = append(urls, parsed)
+	}
+	authorities, err := base.ReadAuthorities(s.authorities)
+	if err != nil {
+		return nil, err
+	}
+	return &feeder.Stamping{URLs: urls, Authorities: authorities, Hash: hash, Every: s.every}, nil
+}
+
+// readAddresses returns the values of --tsa, followed by the URLs in --tsa-file.
+func (s *stampFlags) readAddresses() ([]string, error) {
+	if s.urlFile == "" {
+		return s.urls, nil
+	}
+	text, err := userfile.ReadText(s.urlFile)
+	if err != nil {
+		return nil, fmt.Errorf("--tsa-file: %w", err)
+	}
+	const otherUsers = 0o007 // the permissions of everyone but the file's owner and group, who may both have access
+	info, statErr := os.Stat(s.urlFile)
+	if statErr == nil && info.Mode()&otherUsers != 0 {
+		if err := portable.CheckPrivate(s.urlFile, info); err != nil {
+			return nil, base.Usage("--tsa-file: %w", err)
+		}
+	}
+	return slices.Concat(s.urls, strings.Fields(string(text))), nil
+}
+
+func parseAuthorityURL(address string) (*url.URL, error) {
+	parsed, err := url.Parse(address)
+	if err != nil {
+		return nil, errors.New("it cannot be parsed") // err quotes the URL
+	}
+	if parsed.Scheme != "http" && parsed.Scheme != "https" {
+		return nil, errors.New("its scheme is neither http nor https")
+	}
+	if parsed.Host == "" {
+		return nil, errors.New("it has no host")
+	}
+	// An unescaped "/", "?" or "#" in a password would move parts of it into the host and path, which are logged.
+	afterHost := parsed.EscapedPath() + parsed.RawQuery + parsed.Fragment
+	if strings.Contains(afterHost, "@") {
+		return nil, errors.New(`it has "@" after the host`)
+	}
+	return parsed, nil
 }

@@ -27,7 +27,8 @@ func Proof(ctx context.Context, client ledgerv1.LedgerServiceClient, from, to ui
 	}
 	proof := make([]digest.Digest, len(response.GetProof()))
 	for i, hash := range response.GetProof() {
-		if proof[i], err = digest.FromBytes(hash); err != nil {
+		proof[i], err = digest.FromBytes(hash)
+		if err != nil {
 			return nil, err
 		}
 	}
