@@ -56,7 +56,8 @@ func (f *Feeder) newest(ctx context.Context) (*tlog.Certificate, error) {
 		}
 		if a.err != nil {
 			answers[i].certificate = nil
-			f.Log.WarnContext(ctx, "a replica's checkpoint was not used", "replica", f.Replicas[i].Name, "error", a.err)
+			f.Log.WarnContext(ctx, "a replica's checkpoint was not used",
+				"replica", f.Replicas[i].Name, "error", a.err)
 			failures = append(failures, fmt.Errorf("%s: %w", f.Replicas[i].Name, a.err))
 			continue
 		}

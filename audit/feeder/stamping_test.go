@@ -196,7 +196,8 @@ func TestTheEndOfAnEpochIsStamped(t *testing.T) {
 				source := n.stored()
 				n.Folder = t.TempDir()
 				n.Must(source.CopyTo(n.Folder))
-				if ends, err := renewal.VerifyRetirements(n.File(stampfolder.RetirementsFile), f.Trust); len(ends) != 1 {
+				ends, err := renewal.VerifyRetirements(n.File(stampfolder.RetirementsFile), f.Trust)
+				if len(ends) != 1 {
 					t.Errorf("the copy has the retirements %v, %v; want one", ends, err)
 				}
 			})

@@ -56,8 +56,9 @@ func (a *Authorities) limitTrust(certificate *x509.Certificate, until time.Time,
 	}
 }
 
-// Verify checks that a trusted authority time-stamped data. It returns the authority's name, the date by which the data
-// existed, and the end of the trust in the signer. After that end, the response counts only if it is known to be older.
+// Verify checks that a trusted authority time-stamped data. It returns the authority's name, the date by which the
+// data existed, and the end of the trust in the signer. After that end, the response counts only if it is known to be
+// older.
 func (a *Authorities) Verify(data, response []byte) (authority string, date, end time.Time, err error) {
 	token, err := Parse(data, response)
 	if err != nil {

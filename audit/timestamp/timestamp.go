@@ -144,7 +144,7 @@ func parseInfo(signed *pkcs7.PKCS7) (*rfc3161.Info, error) {
 		return nil, errors.New("the token's signed attributes have no valid content type")
 	}
 	if !contentType.Equal(rfc3161.OIDInfo) {
-		return nil, fmt.Errorf("the token has the content type %.100s, want %s (TSTInfo)", contentType, rfc3161.OIDInfo)
+		return nil, fmt.Errorf("the token has content type %.100s, want %s (TSTInfo)", contentType, rfc3161.OIDInfo)
 	}
 	var info rfc3161.Info
 	if _, err := asn1.Unmarshal(signed.Content, &info); err != nil {

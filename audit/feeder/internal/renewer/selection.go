@@ -84,8 +84,8 @@ func (b *builder) findFirstStamp(ctx context.Context, size uint64) (first int, f
 }
 
 // findLinks returns the number of each signing certificate's earliest stamp, starting at the stamp numbered first.
-// Whichever authorities a verifier trusts, a later stamp by the same certificate adds nothing: it has a later date, and
-// expires at the same time.
+// Whichever authorities a verifier trusts, a later stamp by the same certificate adds nothing: it has a later date,
+// and expires at the same time.
 func (b *builder) findLinks(first int) []int {
 	var numbers []int
 	seen := make(map[string]bool)

@@ -1,8 +1,9 @@
-// Package stamper has a ledger's checkpoints time-stamped by authorities, and publishes the stamps in a folder. Package
-// stampfolder defines a stamp and describes that folder.
+// Package stamper has a ledger's checkpoints time-stamped by authorities, and publishes the stamps in a folder.
+// Package stampfolder defines a stamp and describes that folder.
 //
-// A stamp is due once in each period, and when an epoch ends. An epoch is the part of the ledger that one configuration
-// of replicas certifies. The stamp at its end shows what those replicas had certified when their keys were retired.
+// A stamp is due once in each period, and when an epoch ends. An epoch is the part of the ledger that one
+// configuration of replicas certifies. The stamp at its end shows what those replicas had certified when
+// their keys were retired.
 //
 // Source: RFC 3161; docs/operate/timestamps.md.
 //
