@@ -14,6 +14,9 @@ type App struct {
 	Out, Err io.Writer
 	JSON     bool     // --json flag of the running command
 	Zone     ZoneFlag // --zone of a command that takes a time
+
+	// Interrupted is closed when a signal interrupts the command, which cancels its prompts. It may be nil.
+	Interrupted <-chan struct{}
 }
 
 // Group makes c a command that only groups subcommands.

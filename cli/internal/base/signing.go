@@ -1,7 +1,6 @@
 package base
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"crypto"
@@ -10,13 +9,11 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"golang.org/x/term"
 
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/envelope"
@@ -59,7 +56,9 @@ func (s *Signing) Each(ctx context.Context, a *App, use func(name string, signer
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(use(command, external), external.Close()); err != nil {
+		useErr := use(command, external)
+		closeErr := external.Close()
+		if err := errors.Join(useErr, closeErr); err != nil {
 			return err
 		}
 	}
@@ -90,7 +89,7 @@ func (k *RootKey) Check() error {
 	return nil
 }
 
-// Use opens the key, calls the callback and closes the key.
+// Use opens the key, calls use and closes the key.
 func (k *RootKey) Use(ctx context.Context, a *App, use func(root crypto.Signer) error) error {
 	if err := k.Check(); err != nil {
 		return err
@@ -123,12 +122,12 @@ func (a *App) PublicHalf(path, passphraseFile string) (crypto.PublicKey, error) 
 	if !errors.Is(err, statement.ErrKeyFile) {
 		return public, err
 	}
-	key, errPrivate := a.OpenKey(path, passphraseFile)
-	if errors.Is(errPrivate, statement.ErrKeyFile) {
+	key, privateErr := a.OpenKey(path, passphraseFile)
+	if errors.Is(privateErr, statement.ErrKeyFile) {
 		return nil, err
 	}
-	if errPrivate != nil {
-		return nil, errPrivate
+	if privateErr != nil {
+		return nil, privateErr
 	}
 	return key.Public(), nil
 }
@@ -154,46 +153,24 @@ func (a *App) Passphrases(file string) func(key string) (string, error) {
 	return func(key string) (string, error) { return a.Passphrase(key, file)() }
 }
 
-// askPassphrase prompts on the terminal and reads the answer without echoing it.
-func (a *App) askPassphrase(prompt string) (string, error) {
-	in, ok := a.In.(*os.File)
-	if !ok || !a.OnTerminal() {
-		return "", Usage("no terminal on which to ask for the %s: give --passphrase-file FILE", prompt)
-	}
-	fmt.Fprintf(a.Err, "%s: ", Plain(prompt)) //nolint:errcheck // the answer is still read.
-	secret, err := term.ReadPassword(int(in.Fd()))
-	fmt.Fprintln(a.Err) //nolint:errcheck // as above.
-	return string(secret), err
-}
-
 // ErrNoDigest reports that the signer did not confirm a digest.
 var ErrNoDigest = errors.New("the statement's digest is missing; type it, or give --digest HEX")
 
-// OnTerminal reports whether the command runs interactively.
-func (a *App) OnTerminal() bool {
-	in, ok := a.In.(*os.File)
-	return ok && term.IsTerminal(int(in.Fd()))
-}
-
-// AskDigest returns the digest that the signer confirms. That is the first argument, which comes from the command
-// line. If it is empty, AskDigest shows the expected digest and asks the signer to type a digest.
+// AskDigest returns the digest that the signer confirms. It returns given, the digest on the command line, unless that
+// is empty. Otherwise it shows want, the statement's digest, and asks the signer to type a digest.
 func (a *App) AskDigest(given, want string) (string, error) {
-	if given == "" {
-		const ask = "\nThe statement has the digest\n  %s\n" +
-			"To sign, type the digest or fingerprint that you received separately from this file: "
-		fmt.Fprintf(a.Err, ask, want) //nolint:errcheck // the answer is still read.
-		line, err := bufio.NewReader(io.LimitReader(a.In, 256)).ReadString('\n')
-		if err != nil && !errors.Is(err, io.EOF) {
-			return "", err
-		}
-		if errors.Is(err, io.EOF) {
-			fmt.Fprintln(a.Err) //nolint:errcheck // as above: the input had no newline.
-		}
-		if given = strings.TrimSpace(line); given == "" {
-			return "", Usage("not signed: %w", ErrNoDigest)
-		}
+	if given != "" {
+		return given, nil
 	}
-	return given, nil
+	typed, err := a.Ask("\nThe statement has the digest\n  " + want + "\n" +
+		"To sign, type the digest or fingerprint that you received separately from this file: ")
+	if err != nil {
+		return "", err
+	}
+	if typed == "" {
+		return "", Usage("not signed: %w", ErrNoDigest)
+	}
+	return typed, nil
 }
 
 // Confirm is like AskDigest, but also compares the digest with the expected one.
@@ -212,7 +189,8 @@ func (a *App) NewPassphrase(path, file string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if len(secret) < statement.MinPassphrase { // check before the second prompt; an empty one would disable encryption
+	// The length is checked before the second prompt. An empty passphrase would disable encryption.
+	if len(secret) < statement.MinPassphrase {
 		return "", fmt.Errorf("%w: it has %d bytes, want at least %d", statement.ErrPassphrase, len(secret),
 			statement.MinPassphrase)
 	}

@@ -42,7 +42,7 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
-	root := newRoot(&base.App{In: stdin, Out: stdout, Err: stderr})
+	root := newRoot(&base.App{In: stdin, Out: stdout, Err: stderr, Interrupted: ctx.Done()})
 	root.SetArgs(args)
 	return base.Finish(stderr, root.ExecuteContext(ctx))
 }

@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -129,10 +128,8 @@ func (s *syncing) choose(drafts []digest.Digest, show func(i int) error) (i int,
 		err = show(0)
 	}
 	if err == nil && typed == "" {
-		s.a.Say("drafts in the folder: %d. To sign, type the fingerprint that the drafter read out:", len(drafts))
-		in := bufio.NewScanner(s.a.In)
-		in.Scan()
-		typed, err = strings.TrimSpace(in.Text()), in.Err()
+		const prompt = "drafts in the folder: %d. To sign, type the fingerprint that the drafter read out:\n"
+		typed, err = s.a.Ask(fmt.Sprintf(prompt, len(drafts)))
 	}
 	i = slices.IndexFunc(drafts, func(d digest.Digest) bool { return drafting.CheckFingerprint(typed, d) == nil })
 	if i < 0 && typed != "" && err == nil {

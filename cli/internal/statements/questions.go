@@ -1,9 +1,7 @@
 package statements
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -53,13 +51,14 @@ func (t terminal) Unattended() bool { return !t.app.OnTerminal() }
 // Ask asks questions on the terminal. A question that a flag has already answered is printed as a warning instead. If
 // there is no terminal, the error names the flags to use.
 func (t terminal) Ask(questions []statement.Question) error {
-	a, q := t.app, t.answers
+	a := t.app
 	var open, flags []string
 	warnings := make(map[statement.Answer]int)
 	for _, question := range questions {
 		flagless := question.Answer == statement.OddNumbers || question.Answer == drafting.OddReport
-		if q.given(question.Answer) || flagless && !a.OnTerminal() {
-			if warnings[question.Answer]++; warnings[question.Answer] <= mostWarnings {
+		if t.answers.given(question.Answer) || flagless && !a.OnTerminal() {
+			warnings[question.Answer]++
+			if warnings[question.Answer] <= mostWarnings {
 				a.Say("warning: %s", question)
 			}
 			continue
@@ -81,30 +80,15 @@ func (t terminal) Ask(questions []statement.Question) error {
 		open = append(open[:mostQuestions], fmt.Sprintf("and %d more", more))
 	}
 	text := strings.Join(open, "\n  ")
-	if a.OnTerminal() {
-		question := base.Plain("\n  " + text + "\nIs all of this intended? Type yes to continue: ")
-		fmt.Fprintf(a.Err, "%s", question) //nolint:errcheck // the answer is still read.
-		yes, err := readYes(a.In)
-		if err != nil || yes {
-			return err
-		}
+	if !a.OnTerminal() {
+		return base.Usage("%s\n       If this is intended, add %s", text, strings.Join(flags, " "))
+	}
+	yes, err := a.AskYes("\n  " + text + "\nIs all of this intended? Type yes to continue: ")
+	if err != nil {
+		return err
+	}
+	if !yes {
 		return base.Usage("nothing was done: correct the input, or answer yes")
 	}
-	return base.Usage("%s\n       If this is intended, add %s", text, strings.Join(flags, " "))
-}
-
-// readYes reads exactly one line, because the following bytes may answer the next question.
-func readYes(in io.Reader) (bool, error) {
-	var line []byte
-	for one := make([]byte, 1); len(line) < 256; {
-		n, err := in.Read(one)
-		if n == 1 && one[0] == '\n' || errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			return false, err
-		}
-		line = append(line, one[:n]...)
-	}
-	return strings.EqualFold(strings.TrimSpace(string(line)), "yes"), nil
+	return nil
 }
