@@ -101,9 +101,10 @@ func runInitialise(ctx context.Context, a *base.App, i *initialise, dir string) 
 	if err := founding.CheckEmpty(dir); err != nil {
 		return err
 	}
-	shared := &folder{a: a, path: i.folder}
+	var shared *sharedFolder
 	if i.folder != "" {
-		if err := shared.read(dir); err != nil {
+		shared, err = readSharedFolder(a, i.folder, dir)
+		if err != nil {
 			return err
 		}
 	}

@@ -165,11 +165,12 @@ func runChangeDraft(ctx context.Context, a *base.App, d *changeDraft) error {
 			"one with --submit instead of --out", d.out)
 		return printChange(ctx, a, e, basis)
 	}
-	if shared := (&folder{a: a, path: d.folder}); d.folder != "" {
-		if err := shared.read(d.from.Dir); err != nil {
+	if d.folder != "" {
+		shared, err := readSharedFolder(a, d.folder, d.from.Dir)
+		if err != nil {
 			return err
 		}
-		if n := len(shared.pending(basis)); n > 0 {
+		if n := len(shared.pendingChanges(basis)); n > 0 {
 			a.Say("warning: the folder has other drafts (%d); only the first that is fully signed takes effect", n)
 		}
 	}
@@ -178,7 +179,7 @@ func runChangeDraft(ctx context.Context, a *base.App, d *changeDraft) error {
 		return err
 	}
 	if d.folder != "" {
-		a.Say(readOut, drafting.Fingerprint(e.Digest()))
+		announceFingerprint(a, e.Digest())
 	} else {
 		a.Say("each key holder signs it: \"lacre statement sign %s --key KEY.pem --network DIR --out SIGNED\"", d.out)
 	}

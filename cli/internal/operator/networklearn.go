@@ -22,15 +22,15 @@ import (
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
-// learning is the command line of `network learn`.
-type learning struct {
+// learnCommand is the command line of `network learn`.
+type learnCommand struct {
 	from              base.Target
 	trust             base.TrustFlags
 	gone, keys, moved []string
 }
 
 func newNetworkLearn(a *base.App) *cobra.Command {
-	var l learning
+	var l learnCommand
 	c := a.Reading(&cobra.Command{
 		Use:   "learn [FILE]...",
 		Short: "Update your network directory after the network has changed",
@@ -72,7 +72,7 @@ without interruption.`,
 	return c
 }
 
-func runLearn(ctx context.Context, a *base.App, l *learning, files []string) error {
+func runLearn(ctx context.Context, a *base.App, l *learnCommand, files []string) error {
 	if l.from.Dir == "" {
 		return base.Usage("give --network DIR, the directory to bring up to date")
 	}
@@ -84,7 +84,7 @@ func runLearn(ctx context.Context, a *base.App, l *learning, files []string) err
 }
 
 // learn updates the directory from the files, the flags and, where these need it, the ledger.
-func (l *learning) learn(ctx context.Context, a *base.App, files []string) (*founding.Lesson, error) {
+func (l *learnCommand) learn(ctx context.Context, a *base.App, files []string) (*founding.Lesson, error) {
 	dir := l.from.Dir
 	news, err := l.news(dir, files)
 	if err != nil {
@@ -124,7 +124,7 @@ func (l *learning) learn(ctx context.Context, a *base.App, files []string) (*fou
 }
 
 // movedIn returns the nodes that prove their registered key at another address book's address, and not at this one's.
-func (l *learning) movedIn(ctx context.Context, news founding.News) (moved []founding.PlannedNode) {
+func (l *learnCommand) movedIn(ctx context.Context, news founding.News) (moved []founding.PlannedNode) {
 	own, err := founding.ReadBook(l.from.Dir)
 	if err != nil {
 		return nil // LearnNews reports it
@@ -142,7 +142,7 @@ func (l *learning) movedIn(ctx context.Context, news founding.News) (moved []fou
 	return moved
 }
 
-func (l *learning) answers(ctx context.Context, address, spki string) bool {
+func (l *learnCommand) answers(ctx context.Context, address, spki string) bool {
 	key, err := digest.Parse(spki)
 	return err == nil && nil == l.from.CallAt(ctx, address, identity.SPKI(key), nil,
 		func(ctx context.Context, c grpc.ClientConnInterface) error {
@@ -152,7 +152,7 @@ func (l *learning) answers(ctx context.Context, address, spki string) bool {
 }
 
 // news collects the updates given on the command line.
-func (l *learning) news(dir string, files []string) (news founding.News, err error) {
+func (l *learnCommand) news(dir string, files []string) (news founding.News, err error) {
 	news.Gone, news.Renewed = l.gone, make(map[string]digest.Digest)
 	for _, text := range l.keys {
 		id, hex, _ := strings.Cut(text, "=")
@@ -183,7 +183,7 @@ func (l *learning) news(dir string, files []string) (news founding.News, err err
 }
 
 // move parses a node's new address. The node's role determines its ports.
-func (l *learning) move(news *founding.News, dir, text string) error {
+func (l *learnCommand) move(news *founding.News, dir, text string) error {
 	id, _, ok := strings.Cut(text, "=")
 	if !ok {
 		return base.Usage("--address is %q, want ID=HOST[:PORT]", text)
@@ -220,7 +220,7 @@ func readNews(path string) (*founding.Member, *founding.Book, error) {
 
 // askLedger extends the trust bundle and returns all nodes registered on the certified ledger. If the directory's
 // replicas fail, it asks those of the other address books. The trust bundle checks every answer.
-func (l *learning) askLedger(ctx context.Context, others ...*founding.Book) ([]founding.Registered, error) {
+func (l *learnCommand) askLedger(ctx context.Context, others ...*founding.Book) ([]founding.Registered, error) {
 	ask := func(t *base.Target) ([]founding.Registered, error) {
 		if _, _, _, err := t.ExtendTrust(ctx, &l.trust, ""); err != nil {
 			return nil, err

@@ -8,32 +8,33 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
-	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/operate/founding"
 )
 
-const (
-	readOut = "fingerprint %s\nread it out to every signer, and never put it into the folder"
-	// signedFile has the founding draft that the organisation signed last, an empty line, and its signatures. They cover
-	// neither addresses nor the other organisations' registrations, so only this copy of the draft is ever installed.
-	signedFile = "founding.signed"
-)
+// syncCommand is one run of `network sync` (docs/adr/0051).
+//
+// A run never waits for another organisation. It does what the shared folder and the organisation's directory allow
+// now, and notes with await what it lacks. The user repeats the command, so every step must be safe to repeat.
+type syncCommand struct {
+	app *base.App
 
-// syncing is the command line and the state of `network sync` (docs/adr/0051).
-type syncing struct {
-	folder
-	learning
-	keys                          base.Signing
-	terms                         networkDraft
-	organisations, admin, awaited []string
-	fingerprint                   string
-	me                            *founding.Member
-	repeatsFounding               bool // the fingerprint is that of the founding, which is complete
+	// The command line.
+	target        base.Target // the network, as DIR describes it
+	folderPath    string
+	keys          base.Signing
+	fingerprint   string
+	organisations []string     // given only to draft a founding
+	terms         networkDraft // given only to draft a founding
+	adminPorts    []string
+
+	// The state of the run.
+	dir     *organisationDir
+	folder  *sharedFolder
+	awaited []string
 }
 
 func newNetworkSync(a *base.App) *cobra.Command {
-	s := &syncing{folder: folder{a: a}}
+	s := &syncCommand{app: a}
 	c := &cobra.Command{
 		Use:   "sync DIR",
 		Short: "Found or change a network through an untrusted shared folder",
@@ -49,55 +50,113 @@ Exit code: 0 nothing is awaited; 1 wrong fingerprint or draft; 2 something is aw
 		Example: `  lacre network sync institute --folder shared --key /media/a/keys/institute.pem`,
 		Args:    base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			s.from.Dir = args[0]
-			if err := s.run(c.Context()); err != nil || len(s.awaited) == 0 {
-				return err
-			}
-			return a.Both(base.Exit(base.ExitUndecidable), a.Print(nil, "awaited: "+strings.Join(s.awaited, "; ")+"\n"))
+			s.target.Dir = args[0]
+			return s.run(c.Context())
 		},
 	}
 	s.terms.flags(c)
 	s.keys.Flags(c)
-	s.from.Patience.Flags(c)
+	s.target.Patience.Flags(c)
 	f := c.Flags()
-	f.StringVar(&s.path, "folder", "", "folder that the organisations share")
+	f.StringVar(&s.folderPath, "folder", "", "folder that the organisations share")
 	f.StringSliceVar(&s.organisations, "organisations", nil, "draft a network of these organisations: ID,ID,..")
 	f.StringVar(&s.fingerprint, "fingerprint", "", "40 digits that the drafter read out to you (default: prompt)")
-	f.StringArrayVar(&s.admin, "admin", nil, "ID=HOST:PORT of a node's admin port, as in \"lacre init\" (repeat)")
+	f.StringArrayVar(&s.adminPorts, "admin", nil, "ID=HOST:PORT of a node's admin port, as in \"lacre init\" (repeat)")
 	return c
 }
 
-func (s *syncing) run(ctx context.Context) (err error) {
-	drafts, own := len(s.organisations) > 0, s.glob("*.member")
-	if s.path == "" || len(own) != 1 || drafts != (s.terms.name != "") || drafts != (len(s.terms.bodies) > 0) {
-		return base.Usage("give the directory of one \"lacre init\" and --folder; to draft a network, also give " +
-			"--organisations, --name and --notified-body")
+func (s *syncCommand) run(ctx context.Context) error {
+	err := s.checkFlags()
+	if err != nil {
+		return err
 	}
-	if s.me, _, err = founding.ReadMember(own[0]); err == nil {
-		err = s.read(s.from.Dir)
+	s.dir, err = openOrganisationDir(s.target.Dir)
+	if err != nil {
+		return err
+	}
+	s.folder, err = readSharedFolder(s.app, s.folderPath, s.dir.path)
+	if err != nil {
+		return err
+	}
+	signedDraft, err := s.publishOwnFiles()
+	if err != nil {
+		return err
+	}
+
+	switch {
+	case s.dir.hasNetwork():
+		err = s.advanceChanges(ctx, signedDraft)
+	case s.isDrafting():
+		err = s.draftFounding()
+	default:
+		err = s.advanceFounding(ctx, signedDraft)
 	}
 	if err != nil {
 		return err
 	}
-	signed, err := s.republish()
-	for _, path := range append(s.glob("nodes/*/*.member"), own[0]) {
-		err = errors.Join(err, s.publishMember(path))
-	}
-	if err != nil {
-		return err
-	}
-	if len(s.glob(founding.BookFile)) == 0 {
-		return s.found(ctx, signed)
-	}
-	s.repeatsFounding = signed != nil && drafting.CheckFingerprint(s.fingerprint, digest.Plain(signed.Bytes())) == nil
-	return s.change(ctx)
+	return s.reportAwaited()
 }
 
-// withRoot returns the keys on the command line, or else the root key in the organisation's directory.
-func (s *syncing) withRoot() base.Signing {
+func (s *syncCommand) checkFlags() error {
+	hasName := s.terms.name != ""
+	hasBodies := len(s.terms.bodies) > 0
+	switch {
+	case s.folderPath == "":
+		return base.Usage("give --folder, the folder that the organisations share")
+	case s.isDrafting() && !hasName:
+		return base.Usage("--organisations drafts a network, which needs a name: give --name")
+	case s.isDrafting() && !hasBodies:
+		return base.Usage("--organisations drafts a network, which needs a notified body: give --notified-body")
+	case !s.isDrafting() && hasName:
+		return base.Usage("--name is only for drafting a network: omit it, or give --organisations")
+	case !s.isDrafting() && hasBodies:
+		return base.Usage("--notified-body is only for drafting a network: omit it, or give --organisations")
+	}
+	return nil
+}
+
+// isDrafting reports whether the command line asks for a founding draft.
+func (s *syncCommand) isDrafting() bool { return len(s.organisations) > 0 }
+
+// hasGivenKeys reports whether the command line has --key or --signer.
+func (s *syncCommand) hasGivenKeys() bool { return len(s.keys.Keys)+len(s.keys.Programs) > 0 }
+
+// givenKeysOrRoot returns the keys on the command line, or else the root key if the organisation's directory has it.
+func (s *syncCommand) givenKeysOrRoot() base.Signing {
 	keys := s.keys
-	if len(keys.Keys)+len(keys.Programs) == 0 {
-		keys.Keys = s.glob("keys/" + s.me.Organisation + ".pem")
+	if !s.hasGivenKeys() {
+		keys.Keys = s.dir.rootKeyFiles()
 	}
 	return keys
+}
+
+// publishOwnFiles publishes those of the organisation's files that the folder lacks, so that deleting them from the
+// folder only causes a delay. A file that fails does not hold back the others. It returns the founding draft that the
+// organisation has signed, or nil.
+func (s *syncCommand) publishOwnFiles() (*founding.Draft, error) {
+	var failures []error
+	signedDraft, err := s.publishSignedFounding()
+	if err != nil {
+		failures = append(failures, err)
+	}
+	for _, path := range s.dir.memberFiles() {
+		if err := s.folder.publishMember(path); err != nil {
+			failures = append(failures, err)
+		}
+	}
+	return signedDraft, errors.Join(failures...)
+}
+
+// await notes what a later run needs, such as "the signature of institute".
+func (s *syncCommand) await(what ...string) {
+	s.awaited = append(s.awaited, what...)
+}
+
+// reportAwaited prints what is awaited, if anything, and returns an error that sets the exit code.
+func (s *syncCommand) reportAwaited() error {
+	if len(s.awaited) == 0 {
+		return nil
+	}
+	printErr := s.app.Print(nil, "awaited: "+strings.Join(s.awaited, "; ")+"\n")
+	return s.app.Both(base.Exit(base.ExitUndecidable), printErr)
 }

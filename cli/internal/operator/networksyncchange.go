@@ -2,7 +2,6 @@ package operator
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,107 +10,199 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
-	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/signature"
-	"github.com/lacre-metrology/lacre/operate/batch"
+	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
-// change advances the changes in the folder, and updates the organisation's directory.
-func (s *syncing) change(ctx context.Context) error {
-	_, history, err := s.from.VerifiedHistory(ctx, &s.trust, "")
+// This file changes a running network. A change is a draft of the next configuration, which "lacre network change
+// draft" puts into the folder. It is pending while its predecessor is in force. Each organisation publishes a signed
+// copy, and the first run that finds enough signatures submits the change.
+
+// advanceChanges signs a pending change, submits one that is fully signed, and updates the organisation's directory.
+// foundingDraft is the founding draft that the organisation signed, or nil.
+func (s *syncCommand) advanceChanges(ctx context.Context, foundingDraft *founding.Draft) error {
+	_, history, err := s.target.VerifiedHistory(ctx, &base.TrustFlags{}, "")
 	if base.Unreached(err) {
-		s.a.Say("%v\n       Remedy: your nodes are set up; start them, or run \"lacre doctor\"", err)
-		s.awaited = append(s.awaited, "a running replica")
+		s.app.Say("%v", remedy.With(err, `your nodes are set up; start them, or run "lacre doctor"`))
+		s.await("a running replica")
 		return nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return err
 	}
-	basis := &signers.Basis{Config: history.InForce()}
-	desk, pending := statements.NewDesk(s.a, &s.from, statements.Answered{}), s.pending(basis)
-	if err := s.signChange(ctx, desk, basis, pending); err != nil {
+	inForce := &signers.Basis{Config: history.InForce()}
+	pending := s.folder.pendingChanges(inForce)
+	desk := statements.NewDesk(s.app, &s.target, statements.Answered{})
+
+	shouldSign, err := s.shouldSignChange(inForce, pending, foundingDraft)
+	if err != nil {
 		return err
 	}
-	for _, e := range pending {
-		if missing := missingFrom(basis, e); len(missing) > 0 {
-			s.awaited = append(s.awaited, missing...)
-		} else if _, err = desk.Submit(ctx, e); err == nil {
-			s.a.Say("the change is certified; every organisation now runs this command again")
-			s.awaited = nil // no other draft can follow it
-			break
+	if shouldSign {
+		if err := s.chooseAndSignChange(ctx, desk, inForce, pending); err != nil {
+			return err
 		}
 	}
-	return errors.Join(err, s.learnMembers(ctx))
+
+	// The directory is updated even if the submission fails, because the ledger may have changed in other ways.
+	submitErr := s.submitSignedChange(ctx, desk, inForce, pending)
+	updateErr := s.updateDirectory(ctx)
+	return errors.Join(submitErr, updateErr)
 }
 
-// missingFrom describes the signatures that a pending change lacks.
-func missingFrom(basis *signers.Basis, e *envelope.Envelope) (missing []string) {
-	parties, _ := basis.Parties(e) // pending has checked it
-	for _, p := range parties {
-		who := p.Who
-		for _, o := range basis.Config.Message.GetOrganisations() {
-			if lacks(e, p.Keys, o.GetRootKey()) {
-				who += ", not yet " + o.GetId()
+// shouldSignChange reports whether the signer must choose a change to sign: either an incomplete change needs a
+// signature from this organisation, or --fingerprint asks for one.
+func (s *syncCommand) shouldSignChange(inForce *signers.Basis, pending []*envelope.Envelope,
+	foundingDraft *founding.Draft) (bool, error) {
+	signatureDue := false
+	for _, change := range pending {
+		_, due, err := s.keysFor(inForce, change)
+		if err != nil {
+			return false, err
+		}
+		if due && len(missingSignatures(inForce, change)) > 0 {
+			signatureDue = true
+		}
+	}
+
+	// A repeated command line may have the fingerprint of a draft that has taken effect. That asks for no signature.
+	repeatsChange := isFingerprintOf(s.fingerprint, inForce.Config.Digest)
+	if repeatsChange {
+		return false, nil
+	}
+	repeatsFounding := foundingDraft != nil && isFingerprintOf(s.fingerprint, foundingDigest(foundingDraft))
+	requested := s.fingerprint != "" && !repeatsFounding
+	return signatureDue || requested, nil
+}
+
+// chooseAndSignChange adds the organisation's signatures to the element of pending that the signer chooses, if any,
+// and publishes that change.
+func (s *syncCommand) chooseAndSignChange(ctx context.Context, desk *drafting.Desk, inForce *signers.Basis,
+	pending []*envelope.Envelope) error {
+	desk.Authority.Online = true // the effects of a change are judged against the certified ledger
+	show := func(change *envelope.Envelope) error { return s.showPendingChange(ctx, desk, change) }
+	change, err := chooseDraft(s, pending, (*envelope.Envelope).Digest, show)
+	if err != nil {
+		return err
+	}
+	if change == nil {
+		return nil
+	}
+
+	keys, due, err := s.keysFor(inForce, change)
+	if err != nil {
+		return err
+	}
+	// A copy is never published unsigned. If there is no key, Sign tells the user to give one.
+	if due || len(change.Signatures) == 0 {
+		if err := keys.Sign(ctx, s.app, inForce, change); err != nil {
+			return err
+		}
+	}
+	signed, err := change.Encode()
+	if err != nil {
+		return err
+	}
+	return s.folder.publish(s.dir.organisation()+".dsse", signed)
+}
+
+// showPendingChange prints change and its effects, but not its digest. If the ledger cannot be read, it prints the
+// change alone and returns the error.
+func (s *syncCommand) showPendingChange(ctx context.Context, desk *drafting.Desk, change *envelope.Envelope) error {
+	certified, ledgerErr := desk.Signers(ctx, change)
+	warnOfLossIn(ctx, s.app, &s.target, change, certified)
+	showErr := showChange(ctx, s.app, change, certified, "")
+	return errors.Join(ledgerErr, showErr)
+}
+
+// keysFor returns the keys with which to sign change: those on the command line, and the organisation's keys whose
+// signatures change lacks. due reports whether there is any such key, even a root key that is kept elsewhere and is
+// therefore not in keys.
+func (s *syncCommand) keysFor(inForce *signers.Basis,
+	change *envelope.Envelope) (keys base.Signing, due bool, err error) {
+	keys = s.keys
+	due = s.hasGivenKeys()
+	authorised := inForce.Keys(change)
+
+	rootKey := inForce.Config.Organisation(s.dir.organisation()).GetRootKey()
+	if lacksSignature(change, authorised, rootKey) {
+		keys = s.givenKeysOrRoot()
+		due = true
+	}
+
+	for _, path := range s.dir.replicaKeyFiles() {
+		private, err := s.app.OpenKey(path, "")
+		if errors.Is(err, context.Canceled) { // at the prompt for the key's passphrase
+			return base.Signing{}, false, err
+		}
+		if err != nil {
+			s.app.Say("warning: %v", err)
+			continue
+		}
+		public, err := statement.VerifierKey(private.Public())
+		if err != nil {
+			continue // this kind of key cannot sign a statement
+		}
+		if lacksSignature(change, authorised, public.Bytes()) {
+			keys.Keys = slices.Concat(keys.Keys, []string{path}) // append could write to the array of s.keys
+			due = true
+		}
+	}
+	return keys, due, nil
+}
+
+// submitSignedChange submits the fully signed changes in turn, until the ledger certifies one. If it certifies none,
+// the missing signatures are awaited, and the error is that of the last submission.
+func (s *syncCommand) submitSignedChange(ctx context.Context, desk *drafting.Desk, inForce *signers.Basis,
+	pending []*envelope.Envelope) error {
+	var awaited []string
+	var submitErr error
+	for _, change := range pending {
+		missing := missingSignatures(inForce, change)
+		if len(missing) > 0 {
+			awaited = append(awaited, missing...)
+			continue
+		}
+		_, submitErr = desk.Submit(ctx, change)
+		if submitErr == nil {
+			s.app.Say("the change is certified; every organisation now runs this command again")
+			return nil // the other changes are no longer pending, so their signatures are not awaited
+		}
+	}
+	s.await(awaited...)
+	return submitErr
+}
+
+// missingSignatures describes the signatures that a pending change lacks, with one element for each party. A party is
+// a set of keys of which a certain number must sign.
+func missingSignatures(inForce *signers.Basis, change *envelope.Envelope) []string {
+	parties, _ := inForce.Parties(change) // pendingChanges has checked the change
+	var missing []string
+	for _, party := range parties {
+		if party.Missing <= 0 {
+			continue
+		}
+		text := fmt.Sprintf("%d more of %s", party.Missing, party.Who)
+		for _, organisation := range inForce.Config.Message.GetOrganisations() {
+			if lacksSignature(change, party.Keys, organisation.GetRootKey()) {
+				text += ", not yet " + organisation.GetId()
 			}
 		}
-		if p.Missing > 0 {
-			missing = append(missing, fmt.Sprintf("%d more of %s", p.Missing, who))
-		}
+		missing = append(missing, text)
 	}
 	return missing
 }
 
-// lacks reports whether an encoded key is among the given keys, and has not signed e.
-func lacks(e *envelope.Envelope, keys []signature.Key, encoded []byte) bool {
-	i := slices.IndexFunc(keys, func(k signature.Key) bool { return bytes.Equal(k.Bytes(), encoded) })
-	return i >= 0 && e.Verify(signature.Direct{}, keys[i]) != nil
-}
-
-// keysFor returns the keys on the command line, and the root key and the local replicas' keys that a change lacks.
-// It also reports whether there is any such key, even if the root key is elsewhere.
-func (s *syncing) keysFor(basis *signers.Basis, e *envelope.Envelope) (keys base.Signing, wanted bool) {
-	keys, wanted = s.keys, len(s.keys.Keys)+len(s.keys.Programs) > 0
-	if lacks(e, basis.Keys(e), basis.Config.Organisation(s.me.Organisation).GetRootKey()) {
-		keys, wanted = s.withRoot(), true
-	}
-	for _, path := range append(s.glob("nodes/*/cosigner.pem"), s.glob("nodes/*/log.pem")...) {
-		if private, err := s.a.OpenKey(path, ""); err != nil {
-			s.a.Say("warning: %v", err)
-		} else if key, err := statement.VerifierKey(private.Public()); err == nil && lacks(e, basis.Keys(e), key.Bytes()) {
-			keys.Keys, wanted = append(slices.Clip(keys.Keys), path), true
+// lacksSignature reports whether encodedKey is among the authorised keys, and has not signed change.
+func lacksSignature(change *envelope.Envelope, authorised []signature.Key, encodedKey []byte) bool {
+	for _, key := range authorised {
+		if bytes.Equal(key.Bytes(), encodedKey) {
+			return change.Verify(signature.Direct{}, key) != nil
 		}
 	}
-	return keys, wanted
-}
-
-// signChange signs and publishes the pending change whose fingerprint the signer enters.
-func (s *syncing) signChange(ctx context.Context, desk *drafting.Desk, basis *signers.Basis, list batch.Batch) error {
-	var digests []digest.Digest
-	ask := s.fingerprint != "" && !s.repeatsFounding
-	for _, e := range list {
-		_, wanted := s.keysFor(basis, e)
-		digests, ask = append(digests, e.Digest()), ask || wanted && len(missingFrom(basis, e)) > 0
-	}
-	if !ask || drafting.CheckFingerprint(s.fingerprint, basis.Config.Digest) == nil { // that change is in force already
-		return nil
-	}
-	desk.Authority.Online = true
-	i, err := s.choose(digests, func(i int) error {
-		known, err := desk.Signers(ctx, list[i])
-		warnOfLossIn(ctx, s.a, &s.from, list[i], known)
-		return errors.Join(err, showChange(ctx, s.a, list[i], known, ""))
-	})
-	if err != nil || i < 0 {
-		return err
-	}
-	if keys, wanted := s.keysFor(basis, list[i]); wanted || len(list[i].Signatures) == 0 {
-		err = keys.Sign(ctx, s.a, basis, list[i])
-	}
-	signed, failed := list[i].Encode()
-	if err := cmp.Or(err, failed); err != nil {
-		return err
-	}
-	return s.publish(s.me.Organisation+".dsse", signed)
+	return false
 }

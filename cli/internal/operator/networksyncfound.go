@@ -1,13 +1,10 @@
 package operator
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"crypto"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"reflect"
 	"slices"
@@ -15,146 +12,214 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/operate/founding"
-	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
-// republish returns the founding draft that the organisation signed, or nil. It publishes that draft and the
-// signatures if the folder lacks them.
-func (s *syncing) republish() (*founding.Draft, error) {
-	text, err := founding.ReadFile(s.at(signedFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	draft, signatures, _ := bytes.Cut(text, []byte("\n\n"))
-	d, malformed := founding.ParseDraft(draft)
-	if err := cmp.Or(err, malformed); err != nil {
-		return nil, fmt.Errorf("%s: %w", s.at(signedFile), err)
-	}
-	return d, errors.Join(s.publish("network.draft", d.Bytes()), s.publish(s.me.Organisation+".sig", signatures))
-}
+// This file founds a network. Every organisation publishes its member file, and one of them makes a draft from those
+// files (draftFounding). Then each signs the draft, and installs the network once all have signed (advanceFounding).
 
-// found advances the founding. The argument is the draft that the organisation has signed, or nil.
-func (s *syncing) found(ctx context.Context, d *founding.Draft) (err error) {
-	if len(s.organisations) > 0 {
-		return s.draft()
+// foundingDraftFile is the name under which a founding draft is published.
+const foundingDraftFile = "network.draft"
+
+// foundingDigest returns the digest behind a founding's fingerprint. It covers the whole draft file, because the
+// network id covers neither the nodes' registrations nor their addresses.
+func foundingDigest(draft *founding.Draft) digest.Digest { return digest.Plain(draft.Bytes()) }
+
+// draftFounding publishes a draft once the folder has the member files of all founders.
+func (s *syncCommand) draftFounding() error {
+	terms, err := s.terms.terms()
+	if err != nil {
+		return err
 	}
-	if d == nil && len(s.drafts) == 0 && s.fingerprint == "" {
-		s.awaited = append(s.awaited, "a draft, which one organisation makes with --organisations")
+	// The draft bears the date of the drafter's member file, so that repeating the command gives the same draft.
+	info, err := os.Stat(s.dir.memberFile)
+	if err != nil {
+		return err
+	}
+	terms.IssuedAtUnixNano = min(terms.IssuedAtUnixNano, info.ModTime().UnixNano())
+
+	founders, complete := s.collectFounders()
+	if !complete {
 		return nil
 	}
-	if d == nil || s.fingerprint != "" {
-		if d, err = s.signFounding(ctx); err != nil || d == nil {
-			s.awaited = append(s.awaited, "your signature")
+	var memberFiles [][]byte
+	replicas := 0
+	for _, file := range founders {
+		memberFiles = append(memberFiles, file.content)
+		replicas += file.member.Replicas()
+	}
+	if terms.Quorum == 0 {
+		terms.Quorum = founding.DefaultQuorum(replicas)
+	}
+	draft, err := founding.NewDraft(terms, memberFiles...)
+	if err != nil {
+		return err
+	}
+
+	// The drafter sees the draft even if it cannot be published.
+	publishErr := s.folder.publish(foundingDraftFile, draft.Bytes())
+	printErr := printDraft(s.app, draft)
+	if err := errors.Join(publishErr, printErr); err != nil {
+		return err
+	}
+	announceFingerprint(s.app, foundingDigest(draft))
+
+	// The drafter signs last. The folder cannot prove whose member file is whose, but an organisation signs only a
+	// draft that has its own. So this run only reports whose signatures are awaited.
+	if _, err := s.collectSignatures(draft); err != nil {
+		return err
+	}
+	s.await("your signature, once all others have told you that they signed")
+	return nil
+}
+
+// collectFounders prints and returns the member files of the organisations in --organisations. It awaits the missing
+// files, and reports whether every organisation has one.
+func (s *syncCommand) collectFounders() (founders []sharedMember, complete bool) {
+	complete = true
+	for _, id := range s.organisations {
+		files := s.folder.membersOf(id)
+		if len(files) == 0 {
+			s.await("the member file of " + id)
+			complete = false
+		}
+		for _, file := range files { // founding.NewDraft refuses several; the drafter must see which to remove
+			s.app.Say("%q: %s, root key %x", file.name, id, file.member.RootKey.Raw())
+		}
+		founders = append(founders, files...)
+	}
+	return founders, complete
+}
+
+// advanceFounding signs a draft, and installs the network once all founders have signed the same one. signedDraft is
+// the draft that the organisation signed in an earlier run, or nil.
+func (s *syncCommand) advanceFounding(ctx context.Context, signedDraft *founding.Draft) error {
+	firstSignatureDue := signedDraft == nil && len(s.folder.foundingDrafts) > 0
+	switch {
+	case firstSignatureDue || s.fingerprint != "": // --fingerprint can also replace signedDraft
+		chosen, err := s.chooseAndSignFounding(ctx)
+		if err != nil {
 			return err
 		}
-	} else if len(s.drafts) > 1 {
-		s.a.Say("the folder has other drafts than the one that you signed; to sign one instead, give its --fingerprint")
-	}
-	files, err := s.collect(d)
-	if err != nil || len(s.awaited) > 0 {
-		return err
-	}
-	return s.install(d, files)
-}
-
-// collect returns the signature files of a founding draft, and notes those that are awaited.
-func (s *syncing) collect(d *founding.Draft) (files []founding.Signatures, err error) {
-	by := s.signatures(d)
-	for _, m := range d.Members {
-		if files = append(files, by[m.Organisation]...); len(by[m.Organisation]) == 0 {
-			s.awaited = append(s.awaited, "the signature of "+m.Organisation)
-		} else if len(by[m.Organisation]) > 1 { // each would give a different genesis
-			return nil, fmt.Errorf("%s has signed this draft in two ways: draft again with other terms", m.Organisation)
+		if chosen == nil {
+			s.await("your signature")
+			return nil
 		}
-	}
-	return files, nil
-}
-
-// draft publishes a draft once all member files are there. The draft bears the date of the drafter's member file, so
-// that repeating the command gives the same draft.
-func (s *syncing) draft() error {
-	terms, err := s.terms.terms()
-	info, failed := os.Stat(s.glob("*.member")[0])
-	if err := cmp.Or(err, failed); err != nil {
-		return err
-	}
-	var files [][]byte
-	replicas := 0
-	for _, id := range s.organisations {
-		before := len(files)
-		for _, m := range s.members {
-			if m.value.Organisation == id {
-				s.a.Say("%q: %s, root key %x", m.name, id, m.value.RootKey.Raw())
-				files, replicas = append(files, m.content), replicas+m.value.Replicas()
-			}
-		}
-		if len(files) == before {
-			s.awaited = append(s.awaited, "the member file of "+id)
-		}
-	}
-	if len(s.awaited) > 0 {
+		signedDraft = chosen
+	case signedDraft == nil:
+		s.await("a draft, which one organisation makes with --organisations")
 		return nil
+	case len(s.folder.foundingDrafts) > 1:
+		s.app.Say("the folder has other drafts than the one that you signed; to sign one instead, give its " +
+			"--fingerprint")
 	}
-	terms.Quorum = cmp.Or(terms.Quorum, founding.DefaultQuorum(replicas))
-	terms.IssuedAtUnixNano = min(terms.IssuedAtUnixNano, info.ModTime().UnixNano())
-	d, err := founding.NewDraft(terms, files...)
-	if err == nil {
-		err = errors.Join(s.publish("network.draft", d.Bytes()), printDraft(s.a, d))
-	}
-	if err == nil {
-		s.a.Say(readOut, drafting.Fingerprint(digest.Plain(d.Bytes())))
-		_, err = s.collect(d)
-		s.awaited = append(s.awaited, "your signature, once all others have told you that they signed")
-	}
-	return err
-}
 
-// signFounding signs the draft whose fingerprint the signer enters. It returns nil if the signer enters none.
-func (s *syncing) signFounding(ctx context.Context) (*founding.Draft, error) {
-	var digests []digest.Digest
-	for _, d := range s.drafts {
-		digests = append(digests, digest.Plain(d.Bytes()))
-	}
-	i, err := s.choose(digests, func(i int) error { return printDraft(s.a, s.drafts[i]) })
-	if err != nil || i < 0 {
-		return nil, err
-	}
-	d, keys := s.drafts[i], s.withRoot()
-	if !slices.ContainsFunc(d.Members, func(m *founding.Member) bool { return reflect.DeepEqual(m, s.me) }) {
-		return nil, &drafting.MismatchError{Err: fmt.Errorf("not signed: the draft lacks your member file, so someone "+
-			"else may appear in it as %s. Tell the other organisations not to sign it", s.me.Organisation)}
-	}
-	keep := func(text []byte) error {
-		return durable.WriteFile(s.at(signedFile), slices.Concat(d.Bytes(), []byte("\n"), text), 0o644)
-	}
-	if earlier := s.signatures(d)[s.me.Organisation]; len(earlier) > 0 { // a second signature might differ
-		err = keep(earlier[0].Text)
-	} else {
-		err = keys.Each(ctx, s.a, func(name string, root crypto.Signer) error {
-			who, text, err := founding.Sign(d, root, nil)
-			if err != nil || who != s.me.Organisation {
-				return cmp.Or(err, fmt.Errorf("%s is the root key of %s, not of %s", name, who, s.me.Organisation))
-			}
-			return keep(text)
-		})
-	}
-	if err != nil {
-		return nil, err
-	}
-	s.a.Say("signed for %s", s.me.Organisation)
-	return s.republish()
-}
-
-// install assembles the network in DIR/founded, and sets up the organisation's nodes from it.
-func (s *syncing) install(d *founding.Draft, files []founding.Signatures) error {
-	f, err := founding.Assemble(d, files...)
+	signatures, err := s.collectSignatures(signedDraft)
 	if err != nil {
 		return err
 	}
-	i := &initialise{network: s.at("founded"), networkID: d.NetworkID().String(), admin: s.admin}
+	if len(signatures) < len(signedDraft.Members) {
+		return nil // the others are awaited
+	}
+	return s.installNetwork(signedDraft, signatures)
+}
+
+// chooseAndSignFounding signs, publishes and returns the draft that the signer chooses. It returns nil if the signer
+// chooses none.
+func (s *syncCommand) chooseAndSignFounding(ctx context.Context) (*founding.Draft, error) {
+	show := func(draft *founding.Draft) error { return printDraft(s.app, draft) }
+	draft, err := chooseDraft(s, s.folder.foundingDrafts, foundingDigest, show)
+	if err != nil {
+		return nil, err
+	}
+	if draft == nil {
+		return nil, nil
+	}
+	isOwn := func(member *founding.Member) bool { return reflect.DeepEqual(member, s.dir.member) }
+	if !slices.ContainsFunc(draft.Members, isOwn) {
+		return nil, &drafting.MismatchError{Err: fmt.Errorf("not signed: the draft lacks your member file, so "+
+			"someone else may appear in it as %s. Tell the other organisations not to sign it", s.dir.organisation())}
+	}
+	if err := s.signFounding(ctx, draft); err != nil {
+		return nil, err
+	}
+	s.app.Say("signed for %s", s.dir.organisation())
+	return s.publishSignedFounding() // after a crash here, the next run publishes the stored signatures
+}
+
+// signFounding signs draft with the root key, and stores the draft and the signatures in the organisation's directory.
+func (s *syncCommand) signFounding(ctx context.Context, draft *founding.Draft) error {
+	organisation := s.dir.organisation()
+
+	// Signing twice might give different signatures, which collectSignatures refuses. So earlier ones are reused.
+	earlier := s.folder.foundingSignatures(draft)[organisation]
+	if len(earlier) > 0 {
+		return s.dir.writeSignedFounding(draft, earlier[0].Text)
+	}
+
+	keys := s.givenKeysOrRoot()
+	return keys.Each(ctx, s.app, func(keyName string, root crypto.Signer) error {
+		owner, signatures, err := founding.Sign(draft, root, nil)
+		if err != nil {
+			return err
+		}
+		if owner != organisation {
+			return fmt.Errorf("%s is the root key of %s, not of %s", keyName, owner, organisation)
+		}
+		return s.dir.writeSignedFounding(draft, signatures)
+	})
+}
+
+// publishSignedFounding publishes the draft and the signatures that signFounding stored, and returns the draft. It
+// returns nil if the organisation has signed none.
+func (s *syncCommand) publishSignedFounding() (*founding.Draft, error) {
+	draft, signatures, err := s.dir.readSignedFounding()
+	if err != nil {
+		return nil, err
+	}
+	if draft == nil {
+		return nil, nil
+	}
+	draftErr := s.folder.publish(foundingDraftFile, draft.Bytes())
+	signaturesErr := s.folder.publish(s.dir.organisation()+".sig", signatures)
+	return draft, errors.Join(draftErr, signaturesErr)
+}
+
+// collectSignatures returns one signature file for each founder that has signed draft, and awaits the others.
+func (s *syncCommand) collectSignatures(draft *founding.Draft) ([]founding.Signatures, error) {
+	byOrganisation := s.folder.foundingSignatures(draft)
+	var collected []founding.Signatures
+	for _, member := range draft.Members {
+		id := member.Organisation
+		files := byOrganisation[id]
+		switch len(files) {
+		case 0:
+			s.await("the signature of " + id)
+		case 1:
+			collected = append(collected, files[0])
+		default: // each file would give a different genesis
+			return nil, fmt.Errorf("%s has signed this draft in two ways: draft again with other terms", id)
+		}
+	}
+	return collected, nil
+}
+
+// installNetwork assembles the network in DIR/founded, and sets up the organisation's nodes from it.
+func (s *syncCommand) installNetwork(draft *founding.Draft, signatures []founding.Signatures) error {
+	network, err := founding.Assemble(draft, signatures...)
+	if err != nil {
+		return err
+	}
+	networkDir := s.dir.pathOf("founded")
+	if err := os.RemoveAll(networkDir); err != nil { // an earlier run may have stopped halfway
+		return err
+	}
+	if err := network.Write(networkDir); err != nil {
+		return err
+	}
 	//nolint:gosec // the user of each service must reach its node's directory.
-	if err := errors.Join(os.RemoveAll(i.network), f.Write(i.network), os.Chmod(s.at("nodes"), 0o711)); err != nil {
+	if err := os.Chmod(s.dir.pathOf("nodes"), 0o711); err != nil {
 		return err
 	}
-	return i.join(s.a, s.from.Dir)
+	setup := &initialise{network: networkDir, networkID: draft.NetworkID().String(), admin: s.adminPorts}
+	return setup.join(s.app, s.dir.path)
 }

@@ -148,7 +148,7 @@ func (order *nodeNew) update(ctx context.Context, a *base.App, dir, firstID stri
 	}
 	_, unmade := book.Node(firstID)
 	if len(order.learn) > 0 {
-		l := learning{from: base.Target{Dir: dir}, gone: order.replaces}
+		l := learnCommand{from: base.Target{Dir: dir}, gone: order.replaces}
 		_, err := l.learn(ctx, a, order.learn)
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package operator
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -24,74 +23,151 @@ import (
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
-// A folder is a shared folder, read once. Anyone may have written to it, so files are known by their content and never
-// by their names. Messages do not quote a rejected file, which could spell out a fingerprint.
-type folder struct {
-	a       *base.App
-	path    string
-	seen    map[string]bool // by content
-	members []entry[*founding.Member]
-	drafts  []*founding.Draft
-	signed  []entry[*envelope.Envelope] // files that begin with a configuration
+// Limits on what is read from a shared folder.
+const (
+	maxSharedFileBytes   = 4 << 20
+	maxSharedFolderBytes = 64 << 20
+)
+
+// A sharedFolder is the folder through which organisations exchange files (docs/adr/0051). It has the files that were
+// there when it was read, and those that this run has published.
+//
+// Anyone may have written to the folder, so files are known by their content and never by their names. Messages do not
+// quote a rejected file, which could spell out a fingerprint.
+type sharedFolder struct {
+	app  *base.App
+	path string
+
+	members        []sharedMember
+	foundingDrafts []*founding.Draft
+	configurations []sharedConfiguration
+	contents       map[string]bool // the normalised content of each of these files
 }
 
-type entry[T any] struct {
+// A sharedFile is a file in a shared folder.
+type sharedFile struct {
 	name    string // safe to show
-	content []byte
-	value   T
+	content []byte // normalised
 }
 
-// read reads the folder, unless it contains the organisation's directory.
-func (f *folder) read(dir string) error {
-	for dir, _ = filepath.Abs(dir); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		target, _ := filepath.EvalSymlinks(dir) // empty if it does not exist yet
-		if dir = cmp.Or(target, dir); base.SameFile(dir, f.path) {
-			return base.Usage("the shared folder %s would contain your keys: keep your directory outside it", f.path)
+// A sharedMember is a member file. It may be an impostor's.
+type sharedMember struct {
+	sharedFile
+	member *founding.Member
+}
+
+// A sharedConfiguration is a file whose first statement is a network configuration. It is either a change, or an
+// organisation's signatures on a founding draft. Its signatures have not been verified.
+type sharedConfiguration struct {
+	sharedFile
+	statement *envelope.Envelope
+}
+
+// readSharedFolder reads the folder at path. It refuses a folder that contains ownDir, the organisation's directory.
+func readSharedFolder(a *base.App, path, ownDir string) (*sharedFolder, error) {
+	if isWithin(ownDir, path) {
+		return nil, base.Usage("the shared folder %s would contain your keys: keep your directory outside it", path)
+	}
+	f := &sharedFolder{app: a, path: path, contents: make(map[string]bool)}
+	visit := func(name string, content []byte, whyUnread string) {
+		name = office.ShortName(name)
+		outcome := fileRejected
+		if whyUnread == "" {
+			outcome = f.add(name, content)
+		}
+		if outcome == fileRejected {
+			a.Say("ignored %q: not a regular, readable file with a valid member, draft or signature", name)
 		}
 	}
-	f.seen = make(map[string]bool)
-	err := office.ReadFolder(f.path, 4<<20, 64<<20, func(name string, content []byte, why string) {
-		if name = office.ShortName(name); why != "" || !f.add(name, content) {
-			f.a.Say("ignored %q: not a regular, readable file with a valid member, draft or signature", name)
-		}
-	})
+	err := office.ReadFolder(path, maxSharedFileBytes, maxSharedFolderBytes, visit)
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("--folder: %w; mount or create the shared folder", err)
+		return nil, fmt.Errorf("--folder: %w; mount or create the shared folder", err)
 	}
-	return err
+	if err != nil {
+		return nil, err
+	}
+	return f, nil
 }
 
-// add sorts content by its kind, unless it is a copy. It reports whether the kind is known.
-func (f *folder) add(name string, content []byte) bool {
-	lines, err := signedfile.Values(content) // undoes reformatting, such as of line endings
-	if content = append(bytes.Join(lines, []byte("\n")), '\n'); err != nil || len(lines) == 0 || f.seen[string(content)] {
-		return err == nil && len(lines) > 0
+// isWithin reports whether dir is folder or is below it, following symbolic links. dir need not exist yet.
+func isWithin(dir, folder string) bool {
+	ancestor, _ := filepath.Abs(dir) // it fails only without a working directory, where dir cannot be used either
+	for ancestor != filepath.Dir(ancestor) {
+		if target, err := filepath.EvalSymlinks(ancestor); err == nil {
+			ancestor = target
+		}
+		if base.SameFile(ancestor, folder) {
+			return true
+		}
+		ancestor = filepath.Dir(ancestor)
 	}
-	if m, _, err := founding.ParseMember(content); err == nil {
-		f.members = append(f.members, entry[*founding.Member]{name, content, m})
-	} else if d, err := founding.ParseDraft(content); err == nil && founding.CheckName(d.Terms.Name) == nil {
-		f.drafts = append(f.drafts, d)
-	} else if e, err := statement.ParseDraft(lines[0]); err == nil && e.PayloadType == record.TypeNetworkConfig {
-		f.signed = append(f.signed, entry[*envelope.Envelope]{name, content, e})
-	} else {
-		return false
-	}
-	f.seen[string(content)] = true
-	return true
+	return false
 }
 
-// publish adds a file atomically, unless the folder has its content already.
-func (f *folder) publish(name string, content []byte) error {
-	before := len(f.seen)
-	if f.add(name, content); len(f.seen) == before {
+// An addOutcome is the result of [sharedFolder.add].
+type addOutcome int
+
+const (
+	fileRejected  addOutcome = iota // malformed, or of no known kind
+	fileDuplicate                   // the folder has the same content already
+	fileAdded
+)
+
+// add records a file in memory, unless it is a duplicate or is rejected.
+func (f *sharedFolder) add(name string, content []byte) addOutcome {
+	// Normalising undoes reformatting, such as of line endings, so that a reformatted copy is a duplicate.
+	lines, err := signedfile.Values(content)
+	if err != nil || len(lines) == 0 {
+		return fileRejected
+	}
+	normalised := append(bytes.Join(lines, []byte("\n")), '\n')
+	if f.contents[string(normalised)] {
+		return fileDuplicate
+	}
+	outcome := f.addByKind(sharedFile{name: name, content: normalised}, lines[0])
+	if outcome == fileAdded {
+		f.contents[string(normalised)] = true
+	}
+	return outcome
+}
+
+// addByKind tries the parser of each kind of file, and appends file to the list of the first kind that accepts it.
+func (f *sharedFolder) addByKind(file sharedFile, firstLine []byte) addOutcome {
+	member, _, err := founding.ParseMember(file.content)
+	if err == nil {
+		f.members = append(f.members, sharedMember{sharedFile: file, member: member})
+		return fileAdded
+	}
+	draft, err := founding.ParseDraft(file.content)
+	if err == nil && founding.CheckName(draft.Terms.Name) == nil {
+		f.foundingDrafts = append(f.foundingDrafts, draft)
+		return fileAdded
+	}
+	first, err := statement.ParseDraft(firstLine)
+	if err == nil && first.PayloadType == record.TypeNetworkConfig {
+		f.configurations = append(f.configurations, sharedConfiguration{sharedFile: file, statement: first})
+		return fileAdded
+	}
+	return fileRejected
+}
+
+// publish writes content to a new file atomically. It writes nothing if the folder has that content already, or if a
+// reader of the folder would reject it.
+func (f *sharedFolder) publish(name string, content []byte) error {
+	outcome := f.add(name, content)
+	if outcome != fileAdded {
 		return nil
 	}
-	return f.a.CreateFile(freeName(f.path, name), content)
+	return f.app.CreateFile(freeName(f.path, name), content)
 }
 
-func (f *folder) publishMember(path string) error {
+// publishMember publishes the member file at path.
+func (f *sharedFolder) publishMember(path string) error {
 	_, text, err := founding.ReadMember(path)
-	return cmp.Or(err, f.publish(filepath.Base(path), text))
+	if err != nil {
+		return err
+	}
+	return f.publish(filepath.Base(path), text)
 }
 
 // freeName returns a path for a new file in a shared folder. The name gets a random prefix if it is taken.
@@ -102,31 +178,59 @@ func freeName(folder, name string) string {
 	return filepath.Join(folder, name)
 }
 
-// signatures returns the valid signature files of a founding draft, by organisation.
-func (f *folder) signatures(d *founding.Draft) map[string][]founding.Signatures {
-	by := make(map[string][]founding.Signatures)
-	for _, file := range f.signed {
-		who := d.Signer(file.content)
-		by[who] = append(by[who], founding.Signatures{Name: file.name, Text: file.content})
+// membersOf returns the member files that claim to be those of organisation.
+func (f *sharedFolder) membersOf(organisation string) []sharedMember {
+	var files []sharedMember
+	for _, file := range f.members {
+		if file.member.Organisation == organisation {
+			files = append(files, file)
+		}
 	}
-	return by
+	return files
 }
 
-// pending returns the changes that follow the configuration in force, with the valid signatures of all their copies.
-func (f *folder) pending(basis *signers.Basis) (list batch.Batch) {
-	for _, file := range f.signed {
-		c, _ := drafting.ConfigurationOf(file.value) // Parties reports a malformed one
-		if !bytes.Equal(c.GetHeader().GetPredecessor(), basis.Config.Digest.Bytes()) || c.GetRecovery() != nil {
+// foundingSignatures returns the valid signature files of draft, by organisation.
+func (f *sharedFolder) foundingSignatures(draft *founding.Draft) map[string][]founding.Signatures {
+	byOrganisation := make(map[string][]founding.Signatures)
+	for _, file := range f.configurations {
+		id := draft.Signer(file.content)
+		if id != "" {
+			byOrganisation[id] = append(byOrganisation[id], founding.Signatures{Name: file.name, Text: file.content})
+		}
+	}
+	return byOrganisation
+}
+
+// pendingChanges returns the changes that follow the configuration in force, except recoveries. Each change appears
+// once, with the signatures of all its valid copies.
+func (f *sharedFolder) pendingChanges(inForce *signers.Basis) []*envelope.Envelope {
+	var pending []*envelope.Envelope
+	for _, file := range f.configurations {
+		config, _ := drafting.ConfigurationOf(file.statement) // Parties reports a malformed one
+		isNext := bytes.Equal(config.GetHeader().GetPredecessor(), inForce.Config.Digest.Bytes())
+		isRecovery := config.GetRecovery() != nil
+		if !isNext || isRecovery {
 			continue
 		}
-		i := slices.IndexFunc(list, func(e *envelope.Envelope) bool { return e.Digest() == file.value.Digest() })
-		if _, err := basis.Parties(file.value); err != nil {
-			f.a.Say("ignored %q: the change or one of its signatures is not valid", file.name)
-		} else if i < 0 {
-			list = append(list, file.value)
-		} else if merged, err := batch.Merge(list[i:i+1], batch.Batch{file.value}); err == nil {
-			list[i] = merged[0]
+		if _, err := inForce.Parties(file.statement); err != nil {
+			f.app.Say("ignored %q: the change or one of its signatures is not valid", file.name)
+			continue
 		}
+		pending = mergeChange(pending, file.statement)
+	}
+	return pending
+}
+
+// mergeChange adds the signatures of change to its copy in list, or appends change if list has no copy. If the
+// signatures cannot be merged, the copy stays as it is.
+func mergeChange(list []*envelope.Envelope, change *envelope.Envelope) []*envelope.Envelope {
+	i := slices.IndexFunc(list, func(e *envelope.Envelope) bool { return e.Digest() == change.Digest() })
+	if i < 0 {
+		return append(list, change)
+	}
+	merged, err := batch.Merge(batch.Batch{list[i]}, batch.Batch{change})
+	if err == nil {
+		list[i] = merged[0]
 	}
 	return list
 }
