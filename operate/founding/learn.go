@@ -75,7 +75,7 @@ type Learnt struct {
 	Restart bool     `json:"restart"` // its listen address changed; otherwise a reload is enough
 }
 
-// News holds updates about the network's nodes for an organisation's directory.
+// News holds the updates that [LearnNews] applies to an organisation's address book. Every field is optional.
 type News struct {
 	Members []*Member                // provide the addresses of new nodes
 	Books   []*Book                  // other address books, possibly old; used for nodes that this book lacks
@@ -94,10 +94,10 @@ type Registered struct {
 	Ended        bool          `json:"-"`
 }
 
-// Lesson is the result of LearnNews.
+// Lesson reports what [LearnNews] changed, and what the operator must still resolve.
 type Lesson struct {
-	Book     *Book
-	Changed  []Learnt
+	Book     *Book        // the updated address book
+	Changed  []Learnt     // local nodes whose configuration was rewritten
 	Gone     []string     // nodes removed from the address book
 	Unplaced []Registered // nodes in force whose address is unknown
 	Disputed []Node       // entries of other address books with a conflicting address
@@ -111,51 +111,75 @@ type Lesson struct {
 // A known node that a configuration omits stays omitted, with two exceptions. The replicas of one organisation always
 // list each other, as do its gateways. A member file of a node in dir adds that node wherever it is missing.
 func LearnNews(dir string, news News) (*Lesson, error) {
-	b, err := ReadBook(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		if again, failed := rebuildBook(dir); !errors.Is(failed, fs.ErrNotExist) { // without a genesis there is no network
-			b, err = again, failed
-		}
-	}
+	book, err := readOrRebuildBook(dir)
 	if err != nil {
 		return nil, err
 	}
-	before := slices.Clone(b.Nodes)
-	l := &Lesson{Book: b}
-	nodes, err := l.told(news)
+	before := slices.Clone(book.Nodes)
+	lesson := &Lesson{Book: book}
+
+	// Update the address book in memory. A node in news.Gone is removed, whatever else news has about it.
+	updated, err := lesson.updatedNodes(news)
 	if err != nil {
 		return nil, err
 	}
-	nodes = slices.DeleteFunc(nodes, func(n Node) bool { return slices.Contains(news.Gone, n.ID) })
-	gone := slices.DeleteFunc(slices.Clone(news.Gone), func(id string) bool { // an earlier call may have removed it
-		return !among(id, b.Nodes) && slices.ContainsFunc(news.Ledger, func(r Registered) bool { return r.ID == id })
-	})
-	for _, r := range news.Ledger {
-		if _, err := b.Node(r.ID); err == nil && r.Ended {
-			gone = append(gone, r.ID)
-		}
-	}
-	if err := b.learn(nodes, gone); err != nil {
+	updated = slices.DeleteFunc(updated, func(n Node) bool { return slices.Contains(news.Gone, n.ID) })
+	if err := book.learn(updated, news.nodesToRemove(book)); err != nil {
 		return nil, err
 	}
-	if err := l.place(dir, slices.DeleteFunc(slices.Clone(news.Ledger), func(r Registered) bool {
-		return slices.Contains(news.Gone, r.ID)
-	})); err != nil {
+	registered := slices.Clone(news.Ledger)
+	registered = slices.DeleteFunc(registered, func(r Registered) bool { return slices.Contains(news.Gone, r.ID) })
+	if err := lesson.place(dir, registered); err != nil {
 		return nil, err
 	}
 	for _, n := range before {
-		if _, err := b.Node(n.ID); err != nil {
-			l.Gone = append(l.Gone, n.ID)
+		if !among(n.ID, book.Nodes) {
+			lesson.Gone = append(lesson.Gone, n.ID)
 		}
 	}
-	if l.Changed, err = b.rewrite(dir, before, b.local(dir, news.Members)); err != nil {
+
+	// Write the nodes' configurations, and then the address book.
+	lesson.Changed, err = book.rewrite(dir, before, book.local(dir, news.Members))
+	if err != nil {
 		return nil, err
 	}
-	return l, b.keep(dir)
+	return lesson, book.keep(dir)
 }
 
-// told returns the updated entries of the nodes that news mentions.
-func (l *Lesson) told(news News) (nodes []Node, err error) {
+// readOrRebuildBook reads the address book of dir, or rebuilds it if it is lost.
+func readOrRebuildBook(dir string) (*Book, error) {
+	book, readErr := ReadBook(dir)
+	if !errors.Is(readErr, fs.ErrNotExist) {
+		return book, readErr
+	}
+	book, rebuildErr := rebuildBook(dir)
+	if errors.Is(rebuildErr, fs.ErrNotExist) { // without a genesis there is no network
+		return nil, readErr
+	}
+	return book, rebuildErr
+}
+
+// nodesToRemove returns the ids of the nodes that are gone or have ended. It keeps an id of news.Gone that neither
+// book nor the ledger has, so that [Book.learn] reports the typing error.
+func (news News) nodesToRemove(book *Book) []string {
+	var ids []string
+	for _, id := range news.Gone {
+		onLedger := slices.ContainsFunc(news.Ledger, func(r Registered) bool { return r.ID == id })
+		removedEarlier := onLedger && !among(id, book.Nodes)
+		if !removedEarlier {
+			ids = append(ids, id)
+		}
+	}
+	for _, r := range news.Ledger {
+		if r.Ended && among(r.ID, book.Nodes) {
+			ids = append(ids, r.ID)
+		}
+	}
+	return ids
+}
+
+// updatedNodes returns the updated entries of the nodes that news mentions, and fills in l.Disputed.
+func (l *Lesson) updatedNodes(news News) (nodes []Node, err error) {
 	b := l.Book
 	for _, m := range news.Members {
 		nodes = append(nodes, m.nodes()...)

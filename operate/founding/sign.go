@@ -2,7 +2,6 @@ package founding
 
 import (
 	"bytes"
-	"cmp"
 	"crypto"
 	"errors"
 	"fmt"
@@ -129,18 +128,34 @@ type Signatures struct {
 // as Sign writes it, so that different files of one organisation have different signatures.
 func (d *Draft) Signer(file []byte) string {
 	got := make(collected)
-	err := d.take(Signatures{Text: file}, got)
+	if err := d.take(Signatures{Text: file}, got); err != nil {
+		return ""
+	}
 	for organisation := range got[d.configuration.what] {
-		var want []byte
-		for _, s := range d.signs(organisation) {
-			line, unsigned := cmp.Or(got[s.what][organisation], s.envelope()).Encode()
-			want, err = append(append(want, line...), '\n'), cmp.Or(err, unsigned)
-		}
-		if err == nil && bytes.Equal(file, want) {
+		if d.isSignatureFileOf(organisation, file, got) {
 			return organisation
 		}
 	}
 	return ""
+}
+
+// isSignatureFileOf reports whether file has exactly the statements that organisation must sign, in the order and
+// encoding of Sign. got has the verified signatures in file.
+func (d *Draft) isSignatureFileOf(organisation string, file []byte, got collected) bool {
+	var want []byte
+	for _, s := range d.signs(organisation) {
+		signed := got[s.what][organisation]
+		if signed == nil {
+			return false
+		}
+		line, err := signed.Encode()
+		if err != nil {
+			return false
+		}
+		want = append(want, line...)
+		want = append(want, '\n')
+	}
+	return bytes.Equal(file, want)
 }
 
 // collected holds the verified signatures on a draft's statements.
