@@ -10,6 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
@@ -81,7 +82,7 @@ func (t terminal) Ask(questions []statement.Question) error {
 	}
 	text := strings.Join(open, "\n  ")
 	if !a.OnTerminal() {
-		return base.Usage("%s\n       If this is intended, add %s", text, strings.Join(flags, " "))
+		return remedy.With(base.Usage("%s", text), "if this is intended, add "+strings.Join(flags, " "))
 	}
 	yes, err := a.AskYes("\n  " + text + "\nIs all of this intended? Type yes to continue: ")
 	if err != nil {
