@@ -102,7 +102,7 @@ func (v *Verified) checkTimestamps(file *renewal.File, o Options) []renewal.Date
 	first := -1
 	if file != nil {
 		ownTree := v.certificates[0].Checkpoint
-		first = file.Containing(ownTree, v.Receipt.Proof.Index)
+		first = file.FirstStampContaining(ownTree, v.Receipt.Proof.Index)
 	}
 	if first < 0 {
 		v.setUndated("the files have no time stamp that contains this record; \"lacre receipt renew\" fetches them")

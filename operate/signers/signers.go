@@ -196,8 +196,8 @@ type OldBasisError struct{ Err error }
 func (e *OldBasisError) Error() string { return e.Err.Error() }
 func (e *OldBasisError) Unwrap() error { return e.Err }
 
-// Remedy returns advice for the case that the configuration is outdated. The error's text leaves it out, because reports
-// quote that text and give other advice.
+// Remedy returns advice for the case that the configuration is outdated. The error's text leaves it out, because
+// reports quote that text and give other advice.
 func (*OldBasisError) Remedy() string {
 	return "If the network has changed since, run \"lacre trust update --network DIR\" or add --online, and sign " +
 		"again. Otherwise sign with an authorised key."

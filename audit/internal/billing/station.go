@@ -172,7 +172,7 @@ func (b *billBuilder) addSession(m *billedMeter, s *account.Session) {
 	row := &m.station.assessments[s.Row]
 	assessment := row.assessment
 	if s.Valid && isDatedByNeighbours(s) {
-		assessment = row.reassess(m.id, receipt.Span{From: nanos(s.Low), Until: nanos(s.High) + 1})
+		assessment = row.reassess(m.id, receipt.Span{From: nanos(s.Earliest), Until: nanos(s.Latest) + 1})
 	}
 	from := nanos(s.Begun)
 	until := nanos(s.At)
@@ -202,8 +202,8 @@ func (b *billBuilder) addSession(m *billedMeter, s *account.Session) {
 
 // isDatedByNeighbours reports whether the time of s is absent or refuted, and other pages bound it on both sides.
 func isDatedByNeighbours(s *account.Session) bool {
-	noOwnTime := s.Undated && s.Claimed == 0
-	bounded := s.Low != 0 && s.High != math.MaxInt64
+	noOwnTime := s.Undated && s.DisputedEnd == 0
+	bounded := s.Earliest != 0 && s.Latest != math.MaxInt64
 	return noOwnTime && bounded
 }
 
@@ -228,26 +228,27 @@ func (r *rowAssessment) reassess(meterID string, actual receipt.Span) *receipt.A
 	}))
 }
 
-// reportUndated reports a session without a usable time. Its pages show that it ended between s.Low and s.High. That
-// needs only a note if the period contains both times, and is a fault if the session may or may not be in the period.
+// reportUndated reports a session without a usable time. Its pages show that it ended between s.Earliest and s.Latest.
+// That needs only a note if the period contains both times, and is a fault if the session may or may not be in the
+// period.
 func (b *billBuilder) reportUndated(m *billedMeter, s *account.Session) {
 	imported := s.Readings[0].Energy
 	exported := s.Readings[1].Energy
 	if imported+exported == 0 {
 		return // no amount depends on its time
 	}
-	earliest := nanos(s.Low)
-	latest := nanos(s.High)
-	claimed := nanos(s.Claimed)
+	earliest := nanos(s.Earliest)
+	latest := nanos(s.Latest)
+	claimed := nanos(s.DisputedEnd)
 	b.bill.Station.markUnsettled(earliest, latest)
 	b.bill.Station.markUnsettled(claimed, claimed)
 
-	finding := account.Finding{Low: s.Low, High: s.High, From: s.Low, Until: s.At, Row: s.Row}
+	finding := account.Finding{Earliest: s.Earliest, Latest: s.Latest, From: s.Earliest, Until: s.At, Row: s.Row}
 	// The session's own clock may put it in this period, although it is billed in another.
-	onlyClaimsPeriod := s.Claimed != 0 && b.options.contains(claimed) && !b.options.contains(nanos(s.At))
+	onlyClaimsPeriod := s.DisputedEnd != 0 && b.options.contains(claimed) && !b.options.contains(nanos(s.At))
 	if onlyClaimsPeriod {
-		finding.Low = min(finding.Low, s.Claimed)
-		finding.High = max(finding.High, s.Claimed)
+		finding.Earliest = min(finding.Earliest, s.DisputedEnd)
+		finding.Latest = max(finding.Latest, s.DisputedEnd)
 	}
 	boundsInPeriod := b.options.contains(earliest) && b.options.contains(latest)
 	if boundsInPeriod && !onlyClaimsPeriod {
@@ -270,7 +271,7 @@ func (b *billBuilder) addFinding(m *billedMeter, f account.Finding) {
 	case account.Note:
 		b.addNote("%s", f.Text)
 	case account.Fault:
-		b.bill.Station.markUnsettled(nanos(f.Low), nanos(f.High))
+		b.bill.Station.markUnsettled(nanos(f.Earliest), nanos(f.Latest))
 		fault := Missing{From: utc(nanos(f.From)), Until: utc(nanos(f.Until)), Why: f.Text}
 		if f.Row >= 0 {
 			fault.Meter = m.id
@@ -280,7 +281,7 @@ func (b *billBuilder) addFinding(m *billedMeter, f account.Finding) {
 		b.bill.Missing = append(b.bill.Missing, fault)
 		m.station.enclose(nanos(f.Until), nanos(f.Until)+1)
 	default: // sessions may precede the first page, or follow the last
-		b.bill.Station.markUnsettled(nanos(f.Low), nanos(f.High))
+		b.bill.Station.markUnsettled(nanos(f.Earliest), nanos(f.Latest))
 		b.bill.Open = append(b.bill.Open, f.Text)
 	}
 }
@@ -293,7 +294,7 @@ func concernsPeriod(f account.Finding, o *Options) bool {
 	if f.Kind == account.End && o.UntilUnixNano == 0 {
 		return false
 	}
-	return o.touches(nanos(f.Low), nanos(f.High))
+	return o.touches(nanos(f.Earliest), nanos(f.Latest))
 }
 
 // closeStationRegister describes in r the station's register for a column of the bill, and returns the register's

@@ -47,8 +47,8 @@ type File struct {
 	Proofs map[[2]uint64][]digest.Digest
 	// Stamps is a selection of the network's stamps, oldest first.
 	Stamps []*Stamp
-	// Covers[i] is the inclusion proof of Stamps[i] in the tree of stamps that Stamps[i+1] names.
-	Covers [][]digest.Digest
+	// CoverProofs[i] is the inclusion proof of Stamps[i] in the tree of stamps that Stamps[i+1] names.
+	CoverProofs [][]digest.Digest
 }
 
 // Bytes returns the file's text.
@@ -60,7 +60,7 @@ func (f *File) Bytes() []byte {
 	}
 	for i, stamp := range f.Stamps {
 		if i > 0 {
-			text = appendLine(text, "covers", nil, f.Covers[i-1])
+			text = appendLine(text, "covers", nil, f.CoverProofs[i-1])
 		}
 		text = stamp.appendLine(text)
 	}
@@ -120,7 +120,7 @@ func (f *File) readProofs(s *scanner) error {
 	return nil
 }
 
-// readStamps reads the "stamp" lines, if there are any, into f.Stamps, and the lines between them into f.Covers.
+// readStamps reads the "stamp" lines, if there are any, into f.Stamps, and the lines between them into f.CoverProofs.
 func (f *File) readStamps(s *scanner) error {
 	if !s.acceptLine("stamp") {
 		return nil
@@ -150,7 +150,7 @@ func (f *File) readStamps(s *scanner) error {
 		if err := stamp.checkCovers(previous, path); err != nil {
 			return err
 		}
-		f.Covers = append(f.Covers, path)
+		f.CoverProofs = append(f.CoverProofs, path)
 		f.Stamps = append(f.Stamps, stamp)
 	}
 	return nil
@@ -166,8 +166,9 @@ func (f *File) BeginsWith(tree, prefix tlog.Checkpoint) bool {
 	return tlog.VerifyConsistency(prefix.Size, tree.Size, proof, prefix.Root, tree.Root) == nil
 }
 
-// Containing returns the position in f.Stamps of the first stamp that contains the record at index in tree, or -1.
-func (f *File) Containing(tree tlog.Checkpoint, index uint64) int {
+// FirstStampContaining returns the position in f.Stamps of the first stamp that contains the record at index in tree,
+// or -1.
+func (f *File) FirstStampContaining(tree tlog.Checkpoint, index uint64) int {
 	for position, stamp := range f.Stamps {
 		stamped := stamp.Certificate.Checkpoint
 		if index >= stamped.Size {

@@ -54,7 +54,7 @@ func TestParse(t *testing.T) {
 		"another response":   changed(func(f *File) { f.Stamps[0].Responses[0][9]++ }),
 		"no response":        changed(func(f *File) { f.Stamps[len(f.Stamps)-1].Responses = nil }),
 		"another order":      changed(func(f *File) { slices.Reverse(f.Stamps) }),
-		"no covering proof":  changed(func(f *File) { f.Covers[0] = nil }),
+		"no covering proof":  changed(func(f *File) { f.CoverProofs[0] = nil }),
 	} {
 		if _, err := Parse([]byte(bad)); err == nil {
 			t.Errorf("a file with %s is accepted", name)
@@ -108,10 +108,10 @@ func TestDatesAgreeWithTheModel(t *testing.T) {
 func TestAStampContainsOnlyItsRecords(t *testing.T) {
 	f := must(Parse(renewed()))
 	first, newest := f.Stamps[0].Certificate.Checkpoint, f.Stamps[len(f.Stamps)-1].Certificate.Checkpoint
-	if got := f.Containing(newest, first.Size-1); got != 0 {
+	if got := f.FirstStampContaining(newest, first.Size-1); got != 0 {
 		t.Errorf("the last record of the first stamp is in stamp %d", got)
 	}
-	if got := f.Containing(newest, first.Size); got != len(f.Stamps)-1 {
+	if got := f.FirstStampContaining(newest, first.Size); got != len(f.Stamps)-1 {
 		t.Errorf("the next record is in stamp %d", got)
 	}
 }

@@ -26,7 +26,7 @@ type Stamp struct {
 
 	// The remaining fields are parsed from Statement.
 	Number      uint64            // counts from 0, so it is also the number of earlier stamps
-	Earlier     digest.Digest     // root of the tree of earlier stamps
+	EarlierRoot digest.Digest     // root of the tree of earlier stamps
 	Certificate *tlog.Certificate // not verified
 }
 
@@ -86,7 +86,7 @@ func parseStatement(statement []byte) (*Stamp, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Stamp{Statement: statement, Number: number, Earlier: earlier, Certificate: certificate}, nil
+	return &Stamp{Statement: statement, Number: number, EarlierRoot: earlier, Certificate: certificate}, nil
 }
 
 // readStamp reads the words of a "stamp" line: the statement, and then the responses.
@@ -117,7 +117,7 @@ func (s *Stamp) Hash() digest.Digest { return tlog.LeafHash(s.appendLine(nil)) }
 
 // checkCovers fails unless path proves that previous is in the tree of earlier stamps that s names.
 func (s *Stamp) checkCovers(previous *Stamp, path []digest.Digest) error {
-	if err := tlog.VerifyInclusion(previous.Hash(), previous.Number, s.Number, path, s.Earlier); err != nil {
+	if err := tlog.VerifyInclusion(previous.Hash(), previous.Number, s.Number, path, s.EarlierRoot); err != nil {
 		return fmt.Errorf("stamp %d does not cover stamp %d: %w", s.Number, previous.Number, err)
 	}
 	return nil

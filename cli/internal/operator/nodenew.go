@@ -131,7 +131,8 @@ func runNodeNew(ctx context.Context, a *base.App, order *nodeNew, dir string) er
 		}
 		if err := enlist(ctx, a, dir, root, added, order.replaces); err != nil {
 			return remedy.With(err, "the nodes' files are written; correct that and run this command again. "+
-				"If the network has lost its approval service, see docs/operate/incidents.md#no-approval-service-is-left")
+				"If the network has lost its approval service, see "+
+				"docs/operate/incidents.md#no-approval-service-is-left")
 		}
 		return nil
 	})

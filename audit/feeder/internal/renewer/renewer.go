@@ -133,7 +133,7 @@ func (b *builder) adoptEarlierStamps() error {
 			"replica, or delete that file if a recovery has abandoned records", b.today.Head.Size, proven.Size)
 	}
 	b.file.Stamps = earlier.Stamps
-	b.file.Covers = earlier.Covers
+	b.file.CoverProofs = earlier.CoverProofs
 	return nil
 }
 
@@ -176,7 +176,7 @@ func (b *builder) connectToStamps(ctx context.Context) error {
 		}
 		undated = slices.DeleteFunc(undated, datedByStamp)
 	}
-	recordIsStamped := b.file.Containing(b.Trees[receiptTree], b.Index) >= 0
+	recordIsStamped := b.file.FirstStampContaining(b.Trees[receiptTree], b.Index) >= 0
 	if !recordIsStamped {
 		return errors.New("the replica's ledger has no time-stamped tree with this record; ask another replica, or " +
 			"delete the renewal file if it belongs to another record")

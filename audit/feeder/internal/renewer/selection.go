@@ -103,7 +103,7 @@ func (b *builder) findLinks(first int) []int {
 // loadStamps sets the file's stamps, and the proofs that each covers the one before it. numbers must be ascending.
 func (b *builder) loadStamps(numbers []int) error {
 	b.file.Stamps = nil
-	b.file.Covers = nil
+	b.file.CoverProofs = nil
 	var previous *renewal.Stamp
 	for _, number := range numbers {
 		stamp, err := b.Stamps.Stamp(number)
@@ -115,7 +115,7 @@ func (b *builder) loadStamps(numbers []int) error {
 			if err != nil {
 				return err
 			}
-			b.file.Covers = append(b.file.Covers, proof)
+			b.file.CoverProofs = append(b.file.CoverProofs, proof)
 		}
 		b.file.Stamps = append(b.file.Stamps, stamp)
 		previous = stamp

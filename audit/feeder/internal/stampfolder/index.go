@@ -104,9 +104,9 @@ func (x *index) checkNext(stamp *renewal.Stamp) (Entry, error) {
 	if stamp.Number != x.tree.Size() {
 		return Entry{}, fmt.Errorf("it covers %d earlier stamps, but there are %d", stamp.Number, x.tree.Size())
 	}
-	if root := x.tree.Root(); stamp.Earlier != root {
+	if root := x.tree.Root(); stamp.EarlierRoot != root {
 		return Entry{}, fmt.Errorf("it covers stamps with root %s, but the earlier stamps have root %s",
-			stamp.Earlier.Short(), root.Short())
+			stamp.EarlierRoot.Short(), root.Short())
 	}
 	entry := Entry{Size: stamp.Certificate.Checkpoint.Size, Hash: stamp.Hash()}
 	for position, response := range stamp.Responses {

@@ -41,9 +41,9 @@ func (c *checker) reportRowsWithoutPages(rows []Row) {
 			continue
 		}
 		at := row.ImportedAt
-		c.history.Sessions = append(c.history.Sessions, Session{Row: i, Begun: at, Low: at, At: at, High: at})
+		c.history.Sessions = append(c.history.Sessions, Session{Row: i, Begun: at, Earliest: at, At: at, Latest: at})
 		text := "refused or late: " + codeName(row.Code)
-		c.report(Finding{Kind: Fault, Low: at, High: at, From: at, Until: at, Row: i, Text: text})
+		c.report(Finding{Kind: Fault, Earliest: at, Latest: at, From: at, Until: at, Row: i, Text: text})
 	}
 }
 
@@ -303,17 +303,17 @@ func (it *item) toSession(billed bool) Session {
 		Energy:     it.ExportEnergy(),
 	}
 	return Session{
-		Row:      it.rowIndex,
-		Pages:    it.Pages(),
-		Begun:    it.estimatedBegin(),
-		Low:      it.earliestEnd,
-		At:       it.billedAt,
-		High:     it.latestEnd,
-		Undated:  !it.isBelieved(),
-		Claimed:  it.disputedEnd,
-		Valid:    billed,
-		Extract:  it.Values[ocmf2.ValueSignatures] == 0 || it.filled,
-		Readings: [2]Reading{imported, exported},
+		Row:         it.rowIndex,
+		Pages:       it.Pages(),
+		Begun:       it.estimatedBegin(),
+		Earliest:    it.earliestEnd,
+		At:          it.billedAt,
+		Latest:      it.latestEnd,
+		Undated:     !it.isBelieved(),
+		DisputedEnd: it.disputedEnd,
+		Valid:       billed,
+		Extract:     it.Values[ocmf2.ValueSignatures] == 0 || it.filled,
+		Readings:    [2]Reading{imported, exported},
 	}
 }
 
@@ -321,7 +321,7 @@ func (it *item) toSession(billed bool) Session {
 // times, and a fiscal reading extends them if the running totals had not moved.
 func (c *checker) reportEnds(fiscalReadings []*Row) {
 	if len(c.items) == 0 {
-		c.report(Finding{Kind: End, High: unbounded, Text: "the ledger has no page"})
+		c.report(Finding{Kind: End, Latest: unbounded, Text: "the ledger has no page"})
 		return
 	}
 	first, last := c.items[0], c.items[len(c.items)-1]
@@ -343,10 +343,10 @@ func (c *checker) reportEnds(fiscalReadings []*Row) {
 	if !first.isFirstEver() {
 		text := fmt.Sprintf("the ledger has no page before T%d, and the station may have signed earlier ones",
 			first.FirstPage())
-		c.report(Finding{Kind: Start, High: coveredFrom, Text: text})
+		c.report(Finding{Kind: Start, Latest: coveredFrom, Text: text})
 	}
 	text := fmt.Sprintf("the ledger has no page after T%d, and the station may have signed more", last.LastPage())
-	c.report(Finding{Kind: End, Low: coveredUntil, High: unbounded, Text: text})
+	c.report(Finding{Kind: End, Earliest: coveredUntil, Latest: unbounded, Text: text})
 }
 
 // isFirstEver reports whether no energy can precede the item. Page T1 may follow a restart, so the running totals must
@@ -374,26 +374,26 @@ func (c *checker) report(f Finding) { c.history.Findings = append(c.history.Find
 // findingBetween returns a finding about the time from item a to item b.
 func findingBetween(kind Kind, a, b *item, format string, args ...any) Finding {
 	return Finding{
-		Kind:  kind,
-		Low:   a.earliestEnd,
-		High:  b.latestEnd,
-		From:  a.billedAt,
-		Until: max(a.billedAt, b.estimatedBegin()),
-		Row:   noRow,
-		Text:  fmt.Sprintf(format, args...),
+		Kind:     kind,
+		Earliest: a.earliestEnd,
+		Latest:   b.latestEnd,
+		From:     a.billedAt,
+		Until:    max(a.billedAt, b.estimatedBegin()),
+		Row:      noRow,
+		Text:     fmt.Sprintf(format, args...),
 	}
 }
 
 // findingAbout returns a finding about one item.
 func findingAbout(kind Kind, it *item, format string, args ...any) Finding {
 	f := Finding{
-		Kind:  kind,
-		Low:   it.earliestEnd,
-		High:  it.latestEnd,
-		From:  it.estimatedBegin(),
-		Until: it.billedAt,
-		Row:   it.rowIndex,
-		Text:  fmt.Sprintf(format, args...),
+		Kind:     kind,
+		Earliest: it.earliestEnd,
+		Latest:   it.latestEnd,
+		From:     it.estimatedBegin(),
+		Until:    it.billedAt,
+		Row:      it.rowIndex,
+		Text:     fmt.Sprintf(format, args...),
 	}
 	if kind == Fault {
 		f.extendTo(it.disputedEnd) // that time may be right after all
@@ -407,8 +407,8 @@ func findingAbout(kind Kind, it *item, format string, args ...any) Finding {
 // extendTo makes the finding concern the time t too, unless t is 0.
 func (f *Finding) extendTo(t int64) {
 	if t != 0 {
-		f.Low = min(f.Low, t)
-		f.High = max(f.High, t)
+		f.Earliest = min(f.Earliest, t)
+		f.Latest = max(f.Latest, t)
 	}
 }
 

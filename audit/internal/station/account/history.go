@@ -16,16 +16,18 @@ type History struct {
 	Earliest, Latest int64    // the times of the first and the last page
 }
 
-// Session is a charging session. It ended between Low and High, and At determines the period in which it is billed.
+// Session is a charging session.
 type Session struct {
-	Row                  int
-	Pages                string
-	Begun, Low, At, High int64
-	Undated              bool       // its own time is not usable
-	Claimed              int64      // its own time, if that is not usable but no better clock refutes it; otherwise 0
-	Valid                bool       // it has energy to bill; otherwise a finding gives the reason
-	Extract              bool       // only the importer has checked a signature
-	Readings             [2]Reading // import, then export
+	Row              int
+	Pages            string
+	Begun            int64
+	Earliest, Latest int64      // the bounds of its end
+	At               int64      // the time that determines the period in which it is billed
+	Undated          bool       // its own time is not usable
+	DisputedEnd      int64      // its own time, if that is not usable but no better clock refutes it; otherwise 0
+	Valid            bool       // it has energy to bill; otherwise a finding gives the reason
+	Extract          bool       // only the importer has checked a signature
+	Readings         [2]Reading // import, then export
 }
 
 // Reading is the imported or the exported energy of a session, in mWh.
@@ -46,13 +48,13 @@ const (
 	End               // sessions may follow the last page
 )
 
-// A Finding concerns every period that contains a time from Low to High.
+// A Finding concerns every period that contains a time from Earliest to Latest.
 type Finding struct {
-	Kind        Kind
-	Low, High   int64
-	From, Until int64 // the best estimate of its time
-	Row         int   // -1 if it lies between rows
-	Text        string
+	Kind             Kind
+	Earliest, Latest int64
+	From, Until      int64 // the best estimate of its time
+	Row              int   // -1 if it lies between rows
+	Text             string
 }
 
 // noRow is the Row of a finding that lies between rows.

@@ -103,12 +103,12 @@ func TestASessionEndedBeforeTheNextBegan(t *testing.T) {
 			rows[0].Values[ocmf2.ValueBegunClock] = test.begunClock
 			findings := Read(rows).Findings
 			i := slices.IndexFunc(findings, func(f Finding) bool { return f.Kind == Start })
-			if i < 0 || findings[i].High != test.want {
+			if i < 0 || findings[i].Latest != test.want {
 				t.Errorf("the findings are %v, want earlier sessions to end by %d", findings, test.want)
 			}
 			for _, late := range []Row{row(4, start+60*day, stateI), row(4, 3600, stateU)} {
 				s := Read(append(rows, withTotal(late, 4))).Sessions[0]
-				if !s.Undated || s.At != test.want || s.High != test.want {
+				if !s.Undated || s.At != test.want || s.Latest != test.want {
 					t.Errorf("the first session is %+v, want it undated and billed at %d", s, test.want)
 				}
 			}
