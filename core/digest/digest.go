@@ -21,10 +21,8 @@ package digest
 
 import (
 	"crypto/sha256"
-	"encoding/binary"
 	"encoding/hex"
 	"fmt"
-	"hash"
 )
 
 // Size is the length of a digest in bytes.
@@ -112,42 +110,6 @@ func Of(kind Kind, parts ...[]byte) Digest {
 	return d
 }
 
-// OfFields returns the digest of a list of fields under the given kind. Each field is preceded by its length, so that
-// different lists never collide. It panics on an unknown kind.
-func OfFields(kind Kind, fields ...[]byte) Digest {
-	h := sha256.New()
-	h.Write(kind.prefix(formFields))
-	var length [8]byte
-	for _, f := range fields {
-		binary.BigEndian.PutUint64(length[:], uint64(len(f)))
-		h.Write(length[:])
-		h.Write(f)
-	}
-	var d Digest
-	h.Sum(d[:0])
-	return d
-}
-
 // Plain returns the SHA-256 of b without a prefix. It is for identities that external standards define, such as a
 // module's in-toto subject.
 func Plain(b []byte) Digest { return sha256.Sum256(b) }
-
-// Hasher computes Of over bytes that arrive in pieces.
-type Hasher struct{ h hash.Hash }
-
-// New starts a digest of the kind; Hasher is an io.Writer that never fails.
-func New(kind Kind) *Hasher {
-	h := sha256.New()
-	h.Write(kind.prefix(formBytes))
-	return &Hasher{h: h}
-}
-
-// Write adds bytes.
-func (h *Hasher) Write(p []byte) (int, error) { return h.h.Write(p) }
-
-// Digest returns the digest of everything written so far. The caller may continue to write.
-func (h *Hasher) Digest() Digest {
-	var d Digest
-	h.h.Sum(d[:0])
-	return d
-}
