@@ -135,7 +135,7 @@ func (g *graph) addMethods() {
 
 // file is a file with a declaration that is reached.
 type file struct {
-	lines      int
+	lines      int    // lines of code
 	transition bool   // the file declares the transition's type, or mentions it in the same package
 	why        string // one of the ways in which the file is reached
 }
@@ -157,7 +157,7 @@ func (g *graph) files(transition types.Object) map[string]file {
 		if _, seen := files[name]; seen && (by == nil || pkg.Fset.File(by.Pos()) == source) {
 			continue // a mention in another file is the more useful reason
 		}
-		f := file{lines: source.LineCount(), transition: inTransition[source],
+		f := file{lines: codeLines(pkg, source), transition: inTransition[source],
 			why: object.Name() + " is an entry point or an initialiser"}
 		if by != nil {
 			f.why = by.Pkg().Name() + "." + by.Name() + " reaches " + object.Name()
@@ -165,4 +165,24 @@ func (g *graph) files(transition types.Object) map[string]file {
 		files[name] = f
 	}
 	return files
+}
+
+// codeLines returns the number of lines of source on which a piece of code begins or ends. Comments and blank lines do
+// not count, so that the bound never costs an explanation.
+func codeLines(pkg *packages.Package, source *token.File) int {
+	lines := map[int]bool{}
+	for _, syntax := range pkg.Syntax {
+		if pkg.Fset.File(syntax.Pos()) != source {
+			continue
+		}
+		for node := range ast.Preorder(syntax) {
+			switch node.(type) {
+			case *ast.CommentGroup, *ast.Comment:
+			default:
+				lines[source.Line(node.Pos())] = true
+				lines[source.Line(node.End()-1)] = true
+			}
+		}
+	}
+	return len(lines)
 }

@@ -35,7 +35,8 @@ func reachedFiles(t *testing.T) map[string]file {
 	pkg := &packages.Package{PkgPath: module + "core/a", Fset: token.NewFileSet(),
 		TypesInfo: &types.Info{Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{}}}
 	for name, text := range sources {
-		parsed, err := parser.ParseFile(pkg.Fset, name+".go", "package a\n"+text+"\n", 0)
+		parsed, err := parser.ParseFile(pkg.Fset, name+".go", "package a\n\n// Not counted.\n"+text+"\n",
+			parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -79,7 +80,7 @@ func TestCheckReportsEachFault(t *testing.T) {
 	}{
 		"does not list core/a/x.go": {with("core/a/x.go", file{}), list},
 		"lists core/a/x.go":         {good, append(slices.Clone(list), "core/a/x.go")},
-		"have 12001 lines":          {with("core/a/c.go", file{lines: 1}), list},
+		"have 9501 lines":           {with("core/a/c.go", file{lines: 1}), list},
 		"block transition":          {with("core/a/c.go", file{transition: true}), list},
 	} {
 		if _, err := check(c.files, c.list); err == nil || !strings.Contains(err.Error(), want) {
