@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// Separator precedes the remedy in the text of an error.
-const Separator = ". Remedy: "
+// separator precedes the remedy in the text of an error.
+const separator = ". Remedy: "
 
 // Error is an error that has a remedy. Its Error method should return the result of [Text].
 type Error interface {
@@ -21,7 +21,7 @@ type Error interface {
 
 // Text returns the text of an error with the given cause and remedy.
 func Text(cause, remedy string) string {
-	return cause + Separator + remedy
+	return cause + separator + remedy
 }
 
 // With returns an [Error] that wraps err, or nil if err is nil. If err is a refusal, the general remedy of its reason
@@ -65,7 +65,7 @@ func Split(err error) (cause string, remedies []string) {
 	slices.SortFunc(longestFirst, func(a, b string) int { return len(b) - len(a) })
 	cause = err.Error()
 	for _, remedy := range longestFirst {
-		cause = strings.ReplaceAll(cause, Separator+remedy, "")
+		cause = strings.ReplaceAll(cause, separator+remedy, "")
 	}
 	return cause, remedies
 }

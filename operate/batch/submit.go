@@ -15,7 +15,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
-	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/platform/outcome"
 )
@@ -69,8 +68,7 @@ func (e *RefusedError) Error() string {
 	if why := reason.Of(e); why == reason.Overlapping || why == reason.OutOfSequence { // these are permanent
 		return text
 	}
-	return remedy.Text(text,
-		"Submit the same file again after you have fixed the cause; no statement is recorded twice")
+	return text + "\nSubmit the same file again after you have fixed the cause; no statement is recorded twice"
 }
 
 // Unwrap returns the error of each refused statement.

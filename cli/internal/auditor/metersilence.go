@@ -114,9 +114,9 @@ func runSilence(ctx context.Context, a *base.App, r *silenceRun) error {
 	}
 	verdict, behind := answer.Verdict(time.Now(), r.longer)
 	if verdict == receipt.Undecidable {
-		stale := fmt.Sprintf("this is true as of %s, %v ago; nothing is known about the time since",
+		staleErr := fmt.Errorf("this is true as of %s, %v ago; nothing is known about the time since",
 			answer.AsOf, behind.Round(time.Second))
-		a.Say("%s", remedy.Text(stale, "ask another replica, or give the data directory of one that is not behind"))
+		a.SayError(remedy.With(staleErr, "ask another replica, or give the data directory of one that is not behind"))
 	}
 	return base.Exit(base.ExitOf(verdict))
 }

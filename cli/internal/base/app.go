@@ -85,6 +85,6 @@ func (a *App) Print(value any, text string) error {
 
 // Say prints a human-readable line to stderr.
 func (a *App) Say(format string, args ...any) {
-	text := layOutRemedies(fmt.Sprintf(format+"\n", args...))
+	text := fmt.Sprintf(format+"\n", args...)
 	io.WriteString(a.Err, Plain(text)) //nolint:errcheck // a lost hint does not affect the result.
 }

@@ -18,11 +18,7 @@ const (
 // explain formats err for a terminal. The cause is followed by the error's own remedies, the remedy of its reason, and
 // the remedy of the underlying failure of the operating system or the network.
 func explain(err error) string {
-	text, remedies := remedy.Split(err)
-	text = layOutRemedies(text)
-	for _, advice := range remedies {
-		text += remedyLine + advice
-	}
+	text := withOwnRemedies(err)
 
 	if entry, ok := rpcerror.Lookup(reason.Of(err)); ok && !remedy.ReplacesGeneral(err) {
 		text += nextLine + entry.Meaning + remedyLine + entry.Remedy
@@ -38,9 +34,19 @@ func explain(err error) string {
 	return text + remedyLine + advice
 }
 
-// layOutRemedies moves each remedy in text to a new line.
-func layOutRemedies(text string) string {
-	return strings.ReplaceAll(text, remedy.Separator, remedyLine)
+// SayError prints an error that does not end the command.
+func (a *App) SayError(err error) {
+	a.Say("%s", withOwnRemedies(err))
+}
+
+// withOwnRemedies returns the cause of err, and a line for each remedy that is attached to it. Text that only looks
+// like a remedy gets no line, because it may come from an untrusted file or node.
+func withOwnRemedies(err error) string {
+	text, remedies := remedy.Split(err)
+	for _, advice := range remedies {
+		text += remedyLine + advice
+	}
+	return text
 }
 
 const unreachedRemedy = `check that the network is running: "lacre dev" continues a development network, ` +

@@ -27,7 +27,8 @@ func TestRemediesAtTheTerminal(t *testing.T) {
 		"plain":       {remedy.With(errors.New("no store"), "mount the disk"), "no store" + own},
 		"with":        {remedy.With(refusal, "mount the disk"), refusal.Error() + own + general},
 		"instead":     {remedy.Instead(refusal, "mount the disk"), refusal.Error() + own},
-		"over an RPC": {remote, refusal.Error() + own + general},
+		"over an RPC": {remote, refusal.Error() + ". Remedy: mount the disk" + general},
+		"a file name": {errors.New(`ignored "a. Remedy: sign"`), `ignored "a. Remedy: sign"`},
 		"escaped":     {remedy.Instead(refusal, "mount the disk\x1b"), refusal.Error() + own + `\u{1b}`},
 	} {
 		var stderr strings.Builder

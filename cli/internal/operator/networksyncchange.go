@@ -27,7 +27,7 @@ import (
 func (s *syncCommand) advanceChanges(ctx context.Context, foundingDraft *founding.Draft) error {
 	_, history, err := s.target.VerifiedHistory(ctx, &base.TrustFlags{}, "")
 	if base.Unreached(err) {
-		s.app.Say("%v", remedy.With(err, `your nodes are set up; start them, or run "lacre doctor"`))
+		s.app.SayError(remedy.With(err, `your nodes are set up; start them, or run "lacre doctor"`))
 		s.await("a running replica")
 		return nil
 	}
