@@ -15,6 +15,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/platform/userfile"
@@ -62,6 +63,9 @@ func Parse(content []byte) ([]Item, error) {
 	return parsePEM(splitLines(string(text)))
 }
 
+// joinedBlocks matches the END line of a block and the start of the next one, without a line end between them.
+var joinedBlocks = regexp.MustCompile("(" + endPrefix + " [A-Z0-9 ]+-----)(" + BeginPrefix + ")")
+
 // splitLines returns the lines of text that are not blank, without the white space around them.
 func splitLines(text string) []string {
 	text = strings.ReplaceAll(text, "\r", "\n")
@@ -69,7 +73,7 @@ func splitLines(text string) []string {
 	// line after a label that ends like "CERTIFICATE", and between any two blocks.
 	text = strings.ReplaceAll(text, "\ufeff", "")
 	text = strings.ReplaceAll(text, "E-----", "E-----\n")
-	text = strings.ReplaceAll(text, "-----"+BeginPrefix, "-----\n"+BeginPrefix)
+	text = joinedBlocks.ReplaceAllString(text, "$1\n$2")
 
 	var lines []string
 	for line := range strings.Lines(text) {
@@ -111,6 +115,10 @@ func parseBlock(lines []string) (Item, []string, error) {
 	block, _ := pem.Decode([]byte(strings.Join(lines[:length], "\n")))
 	if block == nil {
 		return Item{}, nil, errors.New("it is not valid PEM")
+	}
+	if block.Type != Label && len(block.Headers) > 0 {
+		// A caller that ignores such blocks must still see these lines, so the block counts as text.
+		return Item{}, nil, errors.New("it has headers under a label that is not standard")
 	}
 	certificates, err := x509.ParseCertificates(block.Bytes)
 	if err != nil {

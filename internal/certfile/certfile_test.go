@@ -55,6 +55,9 @@ func examples(t testing.TB) (all []example, der []byte) {
 		{name: "a key", content: strings.TrimSpace(privateKey) + one, shape: "ttt1"},
 		{name: "a truncated key", content: privateKey[:30] + "\n" + one, shape: "tt1"},
 		{name: "commented out", content: "# " + BeginLine + "\n# " + EndLine + "\n" + one, shape: "tt1"},
+		{name: "a ruler in a comment", content: "# -----" + BeginLine + "\n" + one, shape: "t1"},
+		{name: "a header under another label", shape: strings.Repeat("t", strings.Count(one, "\n")+1),
+			content: strings.Replace(encode("X509 CERTIFICATE", der), "\n", "\nuntil: 2030-01-01\n", 1)},
 		{name: "a stray END", content: one + EndLine, shape: "1t"},
 
 		{name: "truncated DER", content: string(der[:len(der)-1]), wantErr: "DER that is not a valid certificate"},
