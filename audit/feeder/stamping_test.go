@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -106,6 +107,33 @@ func TestFailedStampsAreRetriedWithBackOff(t *testing.T) {
 		n.metric(f, "stamp_time_seconds", 0)
 		n.Hosts["one.example"] = n.One.ServeHTTP
 		n.round(f, backoff.Max, 1, 1)
+	})
+}
+
+func TestAFailedRoundShowsNoPassword(t *testing.T) {
+	withStamps(t, func(t *testing.T, n *stampedNetwork) {
+		f := n.open(n.config)
+		for i, handler := range []http.HandlerFunc{nil, http.NotFound} {
+			n.Hosts["one.example"] = handler
+			said := n.round(f, 24*time.Hour, i+1, 1).String() + served(f, "/metrics").Body.String()
+			if !strings.Contains(said, "one.example") || strings.Contains(said, "sesame") {
+				t.Errorf("want the authority without its password:\n%s", said)
+			}
+		}
+	})
+}
+
+func TestAFeederRefusesDamagedStamps(t *testing.T) {
+	withStamps(t, func(t *testing.T, n *stampedNetwork) {
+		f := n.open(n.config)
+		n.round(f, 0, 1, 0)
+		n.Must(f.Close())
+		n.Must(os.Remove(filepath.Join(n.Folder, "000000.txt")))
+		for range 2 { // the first refusal must release the lock
+			if _, err := Open(n.config); err == nil || !strings.Contains(err.Error(), "from a backup") {
+				t.Fatalf("got %v, want the advice to restore", err)
+			}
+		}
 	})
 }
 
