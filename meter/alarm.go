@@ -32,7 +32,7 @@ func (m *Meter) alarm(a Alarm) {
 	}
 }
 
-// raise queues an alarm. The caller holds m.recording and must release it by calling m.done.
+// raise queues an alarm. The caller holds m.recording and must release it by calling m.unlockAndAlarm.
 func (m *Meter) raise(a Alarm) { m.raised = append(m.raised, a) }
 
 // unlockAndAlarm unlocks m.recording and delivers the queued alarms.

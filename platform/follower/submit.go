@@ -236,7 +236,7 @@ func (f *Follower) seek(c *contact) {
 }
 
 // ask sends a submission to one replica. If the replica seems unreachable before it responds, ask sends the replica's
-// index on the second channel (doubts).
+// index on unreachable.
 func (f *Follower) ask(ctx context.Context, at int, c *contact, request *ledgerv1.SubmitRequest,
 	answers chan<- answer, unreachable chan<- int) {
 	ctx, cancel := context.WithTimeout(ctx, f.patience+allowance(request))

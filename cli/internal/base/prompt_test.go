@@ -72,7 +72,7 @@ func TestAnInterruptionCancelsThisPromptAndTheNext(t *testing.T) {
 }
 
 func TestTypedPassphrase(t *testing.T) {
-	for line, want := range map[string]string{" a b ": " a b ", "ab\r": "ab", "\bax\bb": "ab", "ç\xff": "ç\xff"} {
+	for line, want := range map[string]string{"  a b  ": "  a b  ", "ab\r": "ab", "\bax\bb": "ab", "ç\xff": "ç\xff"} {
 		if got := typedPassphrase(line); got != want {
 			t.Errorf("%q gives %q, want %q", line, got, want)
 		}

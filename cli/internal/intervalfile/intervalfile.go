@@ -376,7 +376,7 @@ func (r *reader) combine(all []*series, times []int64) error {
 					"unit, --energy and meter_constant", sum, uint32(math.MaxUint32))
 			}
 			c.Energy[s.direction] = uint32(sum)
-			c.Status = c.Status | v.status
+			c.Status |= v.status
 			one.Registers[s.direction] = v.register
 			line, found[s.direction] = v.line, found[s.direction]+1
 		}
