@@ -22,10 +22,10 @@ var thousands = regexp.MustCompile(`^([-+]?[1-9]\d{0,2})((?:,\d{3})+|(?:\.\d{3})
 
 // quantity is a number as it was written.
 type quantity struct {
-	number  *big.Rat
-	unit    string
-	mark    string // ".", "," or empty
-	grouped bool   // the mark could be a thousands separator, as in 1,234
+	number       *big.Rat
+	unit         string
+	mark         string // ".", "," or empty
+	mayBeGrouped bool   // the mark could be a thousands separator, as in 1,234
 }
 
 func parseQuantity(text string) (quantity, error) {
@@ -41,7 +41,7 @@ func parseQuantity(text string) (quantity, error) {
 	fraction := part[4]
 	exponent := part[5]
 	q := quantity{unit: part[6] + part[7], mark: part[3],
-		grouped: len(fraction) == 3 && len(whole) >= 1 && len(whole) <= 3 && whole[0] != '0' && exponent == ""}
+		mayBeGrouped: len(fraction) == 3 && len(whole) >= 1 && len(whole) <= 3 && whole[0] != '0' && exponent == ""}
 	if exponent == "" {
 		exponent = "0"
 	}
@@ -158,7 +158,7 @@ func parseBound(text, unit string) (bound, error) {
 		if err != nil {
 			return sum, err
 		}
-		if q.mark == "," && q.grouped {
+		if q.mark == "," && q.mayBeGrouped {
 			return sum, fmt.Errorf("%.40q is ambiguous: write a decimal point, and no thousands separator", term)
 		}
 		b, err := boundOf(q, unit)

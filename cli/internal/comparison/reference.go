@@ -13,6 +13,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/internal/walltime"
+	"github.com/lacre-metrology/lacre/platform/workbook"
 )
 
 // A reference is one row of the table.
@@ -93,11 +94,11 @@ func (l *layout) readTimes(o *Options, list []*reference) error {
 	for _, r := range l.above() {
 		titles = append(titles, strings.Join(r.texts(), " "))
 	}
-	order, unclear := walltime.OrderOf(stamps, headings, o.DateOrder)
+	order, orderErr := walltime.OrderOf(stamps, headings, o.DateOrder)
 	if l.zone, err = walltime.ZoneOf(stamps, headings, titles, o.Zone); l.zone == nil && err == nil {
 		l.zone, err = walltime.ZoneOf(stamps, headings, titles, o.DefaultZone)
 	}
-	if err = cmp.Or(err, unclear); err != nil {
+	if err = cmp.Or(err, orderErr); err != nil {
 		return optionError("%s: %v", l.name, err)
 	}
 	var faults FaultsError
@@ -161,11 +162,11 @@ func (l *layout) quantities(o *Options, columns ...*column) ([][]quantity, error
 			switch {
 			case err != nil:
 				faults.add(r, c.index, err)
-			case q.mark == "" || r.cell(c.index).Number || l.sheet && q.mark == "." && q.unit != "": // not typed as text
+			case !l.hasTypedMark(r.cell(c.index), q): // no evidence of the table's decimal mark
 			case mark != "" && q.mark != mark:
 				faults.add(r, c.index, fmt.Errorf("%.40q does not have the table's decimal mark %q: write all numbers "+
 					"alike, without thousands separators", text, mark))
-			case q.grouped && (q.mark == "," || !l.points):
+			case q.mayBeGrouped && (q.mark == "," || !l.pointIsDecimal):
 				mark = q.mark
 				doubtful.add(r, c.index, fmt.Errorf("%.40q may have a decimal mark or a thousands separator: give "+
 					"--decimal-mark, or remove the thousands separators", text))
@@ -182,12 +183,23 @@ func (l *layout) quantities(o *Options, columns ...*column) ([][]quantity, error
 	return all, faults.orNil()
 }
 
+// hasTypedMark reports whether q, the quantity in cell, has a decimal mark that the table's author chose. Package
+// workbook formats stored numbers with a point in every locale. It does not set Number for all of them, as for the
+// percentage "0.5%", so in a sheet any quantity with a point and a unit may be a stored number.
+func (l *layout) hasTypedMark(cell workbook.Cell, q quantity) bool {
+	if q.mark == "" || cell.Number {
+		return false
+	}
+	mayBeStoredNumber := l.sheet && q.mark == "." && q.unit != ""
+	return !mayBeStoredNumber
+}
+
 // unitSetting matches a title that states a unit, such as "Units: mph" or "Speeds in mph".
 var unitSetting = regexp.MustCompile(`(?i)\b(?:units?|unidades?|in|em)[ :=]+[(\[]?([\pL/]+)`)
 
 // settleUnit gives the column of values the unit that is stated above it, in a title or in a column "unit". All of
 // these must agree with its heading and with --unit.
-func (l *layout) settleUnit(value *column, o *Options, to string) error {
+func (l *layout) settleUnit(value *column, o *Options, targetUnit string) error {
 	var stated []string
 	for _, r := range l.above() {
 		stated = append(stated, strings.Trim(r.cell(value.index).Text, "()[]"))
@@ -195,9 +207,9 @@ func (l *layout) settleUnit(value *column, o *Options, to string) error {
 			stated = append(stated, m[1])
 		}
 	}
-	stated = slices.DeleteFunc(stated, func(text string) bool { return text == "" || factor(text, to) == nil })
+	stated = slices.DeleteFunc(stated, func(text string) bool { return text == "" || factor(text, targetUnit) == nil })
 	for _, c := range l.columns {
-		if c.named("unit", "units", "unidade") && factor(l.body[0].cell(c.index).Text, to) != nil {
+		if c.named("unit", "units", "unidade") && factor(l.body[0].cell(c.index).Text, targetUnit) != nil {
 			for _, r := range l.body {
 				stated = append(stated, r.cell(c.index).Text)
 			}
@@ -206,12 +218,23 @@ func (l *layout) settleUnit(value *column, o *Options, to string) error {
 	stated = append([]string{value.unit, o.Unit}, stated...)
 	value.unit = cmp.Or(stated...)
 	for _, other := range slices.Compact(stated) {
-		if a, b := factor(value.unit, to), factor(other, to); other != "" && a != nil && (b == nil || a.Cmp(b) != 0) {
+		if unitsConflict(value.unit, other, targetUnit) {
 			return optionError("%s: the unit of column %q is both %.40q and %.40q: check --unit, the titles and any "+
 				"column of units", l.name, value.heading, value.unit, other)
 		}
 	}
 	return nil
+}
+
+// unitsConflict reports whether other is stated and is not equivalent to chosen. If chosen cannot be converted to
+// targetUnit, there is no conflict: readValues rejects each value in that unit.
+func unitsConflict(chosen, other, targetUnit string) bool {
+	chosenFactor := factor(chosen, targetUnit)
+	if other == "" || chosenFactor == nil {
+		return false
+	}
+	otherFactor := factor(other, targetUnit)
+	return otherFactor == nil || chosenFactor.Cmp(otherFactor) != 0
 }
 
 // readValues fills in each reference's value and uncertainty, and describes their origin in the report.
@@ -223,7 +246,7 @@ func (l *layout) readValues(o *Options, f approval.Field, list []*reference, rep
 	if err := l.settleUnit(value, o, f.Unit); err != nil {
 		return err
 	}
-	var usual *bound
+	var defaultUncertainty *bound
 	var sources []string
 	if uncertainty != nil {
 		sources = append(sources, fmt.Sprintf("column %q", uncertainty.heading))
@@ -233,7 +256,8 @@ func (l *layout) readValues(o *Options, f approval.Field, list []*reference, rep
 		if err != nil {
 			return optionError("--uncertainty: %v", err)
 		}
-		usual, sources = &b, append(sources, b.text(f.Unit))
+		defaultUncertainty = &b
+		sources = append(sources, b.text(f.Unit))
 	}
 	if len(sources) == 0 {
 		return optionError("the reference's expanded uncertainty (k = 2) is missing: add a column \"uncertainty\", or " +
@@ -264,8 +288,8 @@ func (l *layout) readValues(o *Options, f approval.Field, list []*reference, rep
 			if b, err = boundOf(u, f.Unit); err == nil {
 				ref.uncertainty = b.at(ref.value)
 			}
-		case usual != nil:
-			ref.uncertainty = usual.at(ref.value)
+		case defaultUncertainty != nil:
+			ref.uncertainty = defaultUncertainty.at(ref.value)
 		default:
 			err = errors.New("the uncertainty is missing: fill in the cell, or give --uncertainty for empty cells")
 		}

@@ -33,9 +33,9 @@ type Table struct {
 	digest  digest.Digest
 	rows    []row
 	remarks []string
-	// points is true if a full stop in a number must be a decimal point, because commas separate the columns.
-	points bool
-	sheet  bool // the table comes from a workbook
+	// pointIsDecimal is true if a full stop in a number must be a decimal point, because commas separate the columns.
+	pointIsDecimal bool
+	sheet          bool // the table comes from a workbook
 }
 
 type row struct {
@@ -138,7 +138,7 @@ func (t *Table) readText(file []byte) error {
 	if err != nil {
 		return err
 	}
-	t.points = !bytes.ContainsAny(text, ";\t|")
+	t.pointIsDecimal = !bytes.ContainsAny(text, ";\t|")
 	for _, r := range rows {
 		cells := make([]workbook.Cell, len(r.Cells))
 		for i, c := range r.Cells {
