@@ -41,7 +41,7 @@ type contact struct {
 	noNewest    error                           // why newest is nil
 	certificate *tlog.Certificate               // newest certificate; nil unless verified
 	probed      probeResult
-	founder     bool                         // the key comes from the genesis file and may be outdated
+	fromPeers   bool                         // found by peersOf, so its key may be outdated
 	modules     []*computev1.LoadedAlgorithm // nil unless an endorser answered
 	short       bool                         // the node is a gateway that reaches too few endorsers
 	cutOff      bool                         // the node is a gateway that sees no blocks being certified
@@ -66,9 +66,9 @@ func (x *examination) network(ctx context.Context) {
 		}
 	}
 	snapshot := x.certified(ctx, replicas)
-	left, peers := x.peers(x.withoutEnded(ctx, contacts, snapshot), snapshot)
-	contacts = left
-	replicas = slices.DeleteFunc(replicas, func(c *contact) bool { return !slices.Contains(left, c) })
+	kept, peers := x.peers(x.withoutEnded(ctx, contacts, snapshot), snapshot)
+	contacts = kept
+	replicas = slices.DeleteFunc(replicas, func(c *contact) bool { return !slices.Contains(kept, c) })
 	x.look(ctx, peers)
 	for _, c := range x.distinct(slices.Concat(contacts, peers))[len(contacts):] {
 		x.status(c)
@@ -126,7 +126,7 @@ func (x *examination) contacts() []*contact {
 			before := len(list)
 			add(p)
 			if len(list) > before {
-				list[before].founder = true
+				list[before].fromPeers = true
 			}
 		}
 	}

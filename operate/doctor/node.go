@@ -91,7 +91,7 @@ func (x *examination) load() error {
 		return errors.New("nothing to check: give a network directory or a configuration file")
 	}
 	for _, file := range files {
-		if dir := bookOf(file); x.book.dir == "" && dir != "" {
+		if dir := networkDirOf(file); x.book.dir == "" && dir != "" {
 			if b, err := founding.ReadBook(dir); err == nil { // optional: it only adds nodes to query
 				x.book = book{dir: dir, networkID: b.NetworkID, trustFile: filepath.Join(dir, founding.TrustFile), nodes: b.Nodes}
 			}

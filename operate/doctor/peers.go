@@ -14,9 +14,9 @@ import (
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
 
-// bookOf returns the network directory that contains a node's configuration in the layout of "lacre init",
+// networkDirOf returns the network directory that contains a node's configuration in the layout of "lacre init",
 // or "" if the path does not match that layout.
-func bookOf(config string) string {
+func networkDirOf(config string) string {
 	node := filepath.Dir(config)
 	dir := filepath.Dir(filepath.Dir(node))
 	if founding.ConfigPath(dir, filepath.Base(node)) != config {
@@ -60,17 +60,17 @@ func peersOf(n *node) []founding.Node {
 	return list
 }
 
-// peers returns two lists. The second list has the replicas that appear only in another replica's configuration, with
-// their TLS keys from the ledger. The first list has the known contacts, except those that were queried with an
-// outdated key from the genesis file.
-func (x *examination) peers(known []*contact, snapshot *follower.Snapshot) (left, list []*contact) {
+// peers checks the peers in the replicas' configurations against the ledger. kept is known without the peers that were
+// dialled with an outdated key, whose connections it closes. toQuery has those peers and the ones that known lacks,
+// with their TLS keys from the ledger.
+func (x *examination) peers(known []*contact, snapshot *follower.Snapshot) (kept, toQuery []*contact) {
 	if snapshot == nil {
 		return known, nil
 	}
 	for _, n := range x.nodes {
 		for _, p := range n.peers {
 			same := func(c *contact) bool { return c.Address == p.Address }
-			if slices.ContainsFunc(list, same) {
+			if slices.ContainsFunc(toQuery, same) {
 				continue
 			}
 			entry, err := state.GetNode(snapshot, p.NodeID)
@@ -81,15 +81,16 @@ func (x *examination) peers(known []*contact, snapshot *follower.Snapshot) (left
 			}
 			spki := hex.EncodeToString(entry.GetTlsSpki())
 			if at := slices.IndexFunc(known, same); at >= 0 {
-				if c := known[at]; !c.founder || c.SPKI == spki {
+				keyOutdated := known[at].fromPeers && known[at].SPKI != spki
+				if !keyOutdated {
 					continue
 				}
 				known[at].close() // it was dialled with an old key and never answered
 				known = slices.Delete(slices.Clone(known), at, at+1)
 			}
-			list = append(list, &contact{Node: founding.Node{ID: p.NodeID, Role: recordv1.Role_ROLE_REPLICA, Address: p.Address,
-				SPKI: spki}})
+			peer := founding.Node{ID: p.NodeID, Role: recordv1.Role_ROLE_REPLICA, Address: p.Address, SPKI: spki}
+			toQuery = append(toQuery, &contact{Node: peer})
 		}
 	}
-	return known, list
+	return known, toQuery
 }

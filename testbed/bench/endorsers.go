@@ -46,8 +46,8 @@ func (o EndorserOptions) Check() error {
 	return f.join(o.Options.Check())
 }
 
-// endorsing is the load on endorsers.
-type endorsing struct {
+// endorserLoad is the load on endorsers.
+type endorserLoad struct {
 	run       *run
 	options   EndorserOptions
 	latencies *latencies
@@ -73,7 +73,7 @@ func Endorsers(ctx context.Context, o EndorserOptions) (report *EndorsersReport,
 	}
 	err = within(ctx, o.Options, func(ctx context.Context, r *run) error {
 		o.Options = r.Options // now includes the recordings' channel and sample counts
-		e := &endorsing{run: r, options: o, latencies: newLatencies()}
+		e := &endorserLoad{run: r, options: o, latencies: newLatencies()}
 		defer e.close()
 		if err := e.dial(); err != nil {
 			return err
@@ -85,7 +85,7 @@ func Endorsers(ctx context.Context, o EndorserOptions) (report *EndorsersReport,
 }
 
 // dial connects to every endorser as the gateway that contracted it.
-func (e *endorsing) dial() error {
+func (e *endorserLoad) dial() error {
 	gateway, err := e.run.network.NodeIdentity(devnet.Gateway)
 	if err != nil {
 		return err
@@ -108,14 +108,14 @@ func (e *endorsing) dial() error {
 	return nil
 }
 
-func (e *endorsing) close() {
+func (e *endorserLoad) close() {
 	for _, one := range e.endorsers {
 		_ = one.connection.Close() // everything was answered
 	}
 }
 
 // measure runs the load from warm-up to the last answer, and returns the report.
-func (e *endorsing) measure(ctx context.Context) (*EndorsersReport, error) {
+func (e *endorserLoad) measure(ctx context.Context) (*EndorsersReport, error) {
 	o := e.options
 	start := time.Now()
 	e.window = window{from: start.Add(o.Warmup), until: start.Add(o.Warmup + o.Duration)}
@@ -147,7 +147,7 @@ func (e *endorsing) measure(ctx context.Context) (*EndorsersReport, error) {
 }
 
 // batch requests the endorsement of one batch. Its samples come from the meters in turn.
-func (e *endorsing) batch(ctx context.Context, one *endorser) {
+func (e *endorserLoad) batch(ctx context.Context, one *endorser) {
 	module := digest.Digest(e.run.of().Current().Digest)
 	request := &computev1.EndorseRequest{Algorithm: module[:]}
 	for len(request.Samples) < e.options.Batch {
@@ -183,7 +183,7 @@ func signedSample(s *shot) *computev1.SignedSample {
 }
 
 // judge verifies an answer and counts its claims.
-func (e *endorsing) judge(one *endorser, module digest.Digest, samples int,
+func (e *endorserLoad) judge(one *endorser, module digest.Digest, samples int,
 	response *computev1.EndorseResponse) (int, error) {
 	if len(response.GetOutcomes()) != samples {
 		return 0, fmt.Errorf("%d outcomes for %d samples", len(response.GetOutcomes()), samples)
@@ -206,7 +206,7 @@ func (e *endorsing) judge(one *endorser, module digest.Digest, samples int,
 	return len(hashes), errors.Join(failures...)
 }
 
-func (e *endorsing) fail(format string, args ...any) {
+func (e *endorserLoad) fail(format string, args ...any) {
 	e.failures.Add(1)
 	e.run.tally.note(format, args...)
 }

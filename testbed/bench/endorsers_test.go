@@ -48,7 +48,7 @@ func TestEndorsementCountsWhenItVerifies(t *testing.T) {
 		{"altered", altered, 0, "does not verify"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			e := &endorsing{run: &run{networkID: network}}
+			e := &endorserLoad{run: &run{networkID: network}}
 			claims, err := e.judge(&endorser{key: key}, module, 2, c.answer)
 			if claims != c.claims || (err == nil) != (c.wrong == "") ||
 				err != nil && !strings.Contains(err.Error(), c.wrong) {

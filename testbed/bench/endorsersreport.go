@@ -31,7 +31,7 @@ type Endorsing struct {
 func (r *EndorsersReport) Failed() bool { return r.Failures > 0 || r.Claims == 0 }
 
 // report divides each process's resource usage by the claims that it handled.
-func (e *endorsing) report(g *gauge) (*EndorsersReport, error) {
+func (e *endorserLoad) report(g *gauge) (*EndorsersReport, error) {
 	r := &EndorsersReport{Failures: e.failures.Load(), Examples: e.run.tally.examples, Machine: e.run.machine,
 		Configuration: e.options, Latency: percentiles(e.latencies.take())}
 	r.Warnings = r.Machine.warnings()
@@ -39,20 +39,21 @@ func (e *endorsing) report(g *gauge) (*EndorsersReport, error) {
 	if err != nil {
 		r.Warnings = append(r.Warnings, err.Error())
 	}
-	each := func(name, program string, claims int64) Process {
+	// Report.account divides by the number of measurements, so each process gets a separate Report.
+	usagePerClaim := func(name, program string, claims int64) Process {
 		alone := &Report{Measurements: claims}
 		alone.account(g.before, g.after, map[string]string{name: program}, []string{name}, stages)
 		return alone.Processes[0]
 	}
 	for _, one := range e.endorsers {
 		claims := one.claims.Load()
-		p := each(one.node.ID, "lacre-compute", claims)
+		p := usagePerClaim(one.node.ID, "lacre-compute", claims)
 		r.Endorsers = append(r.Endorsers,
 			Endorsing{Process: p, Claims: claims, RatePerCore: 1e6 / max(p.CPUMicros, 0.001)})
 		r.Claims += claims
 	}
 	r.RatePerSecond = float64(r.Claims) / e.options.Duration.Seconds()
-	r.Generator = each(generatorName, "lacre", r.Claims)
+	r.Generator = usagePerClaim(generatorName, "lacre", r.Claims)
 	r.Machine.LoadAfter, err = loadAverage()
 	return r, err
 }
@@ -76,7 +77,9 @@ func (r *EndorsersReport) Text() string {
 	}
 	fmt.Fprintf(&b, "%-22s %14.1f %14s %12.1f\n\n", r.Generator.Name, r.Generator.CPUMicros, "",
 		float64(r.Generator.PeakBytes)/(1<<20))
-	if len(r.Endorsers) == 1 { // each endorser's CPU is per claim of that endorser, so a sum would be meaningless
+	// stageTable adds up the processes. Each endorser's CPU is per claim of that endorser, so a sum over several
+	// endorsers would be meaningless.
+	if len(r.Endorsers) == 1 {
 		endorser := r.Endorsers[0].Process
 		endorser.Program = "lacre-compute"
 		(&Report{Processes: []Process{r.Generator, endorser}}).stageTable(&b)

@@ -188,6 +188,7 @@ func (f *feed) first(ctx context.Context) error {
 		return err
 	}
 	s := f.run.senders[0]
+	// ctx bounds both the handshake and the life of the streams.
 	if err := s.connect(ctx, ctx, gateway); err != nil {
 		return err
 	}
@@ -211,16 +212,16 @@ func (f *feed) first(ctx context.Context) error {
 // not submitted, so the meters' chains restart from what the ledger has.
 func (f *feed) ask(ctx context.Context) error {
 	o := EndorserOptions{Options: f.options.Options, Batch: f.options.Batch, InFlight: 1}
-	e := &endorsing{run: f.run, options: o, latencies: newLatencies()}
+	e := &endorserLoad{run: f.run, options: o, latencies: newLatencies()}
 	defer e.close()
 	if err := e.dial(); err != nil {
 		return err
 	}
 	vectors, senders := f.run.vectors.vectors, f.run.senders
 	f.results, f.meters = make([]claim.Claim, len(vectors)), make([]claim.Claim, len(senders))
-	chain := make([]int, len(senders))
+	chainLengths := make([]int, len(senders))
 	for i, s := range senders {
-		chain[i] = len(s.samples)
+		chainLengths[i] = len(s.samples)
 	}
 	module := digest.Digest(f.run.of().Current().Digest)
 	client := computev1.NewComputeServiceClient(e.endorsers[0].connection)
@@ -249,8 +250,9 @@ func (f *feed) ask(ctx context.Context) error {
 		}
 	}
 	for i, s := range senders {
-		s.samples, s.fates = s.samples[:chain[i]], s.fates[:chain[i]]
-		s.forgets = true
+		s.samples = s.samples[:chainLengths[i]]
+		s.fates = s.fates[:chainLengths[i]]
+		s.forgets = true // keep only the newest sample's digest, so that memory does not grow with the feed
 	}
 	return nil
 }
@@ -260,8 +262,9 @@ func (f *feed) feed(ctx context.Context, total int64) error {
 	f.taken.Store(f.fed)
 	return parallel(ctx, f.options.InFlight, f.options.InFlight, func(int) error {
 		for ctx.Err() == nil {
-			end := f.taken.Add(int64(f.options.Batch))
-			begin, end := end-int64(f.options.Batch), min(end, total)
+			reserved := f.taken.Add(int64(f.options.Batch))
+			begin := reserved - int64(f.options.Batch)
+			end := min(reserved, total)
 			if begin >= end {
 				return nil
 			}
@@ -318,6 +321,7 @@ func (f *feed) submit(ctx context.Context, begin, end int) error {
 		}
 	}
 	// Verify only one receipt: all share the certificate, and an audit checks the rest.
+	// Outcome 0 is that of the endorsement set, so outcome 1 is that of the first measurement.
 	if _, err := f.run.verifier.Receipt(response.GetOutcomes()[1].GetReceipt(), ids[0]); err != nil {
 		return fmt.Errorf("the receipt of measurement %d: %w", begin, err)
 	}
@@ -385,10 +389,11 @@ func (f *feed) count(fed int64) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.fed += fed
-	if f.fed*feedIntervals/int64(f.options.Measurements) < int64(len(f.reading)) {
+	intervalsDone := f.fed * feedIntervals / int64(f.options.Measurements)
+	if intervalsDone < int64(len(f.reading)) { // reading n is due after n intervals
 		return nil
 	}
-	now, err := f.sample()
+	now, err := f.takeReading()
 	if err != nil {
 		return err
 	}
@@ -401,8 +406,8 @@ func (f *feed) count(fed int64) error {
 	return nil
 }
 
-// sample returns a reading as it would be without any restart.
-func (f *feed) sample() (reading, error) {
+// takeReading returns a reading as it would be without any restart.
+func (f *feed) takeReading() (reading, error) {
 	p, err := f.run.fleet.process(f.replica.ID)
 	if err != nil {
 		return reading{}, err

@@ -83,7 +83,7 @@ func (f *feed) report() (*FeedReport, error) {
 // examine waits for the replica's background work, restarts it after a graceful stop and after a kill, and measures
 // its disk. The time and the resources that this takes are left out of the intervals.
 func (f *feed) examine(ctx context.Context) error {
-	before, err := f.sample()
+	before, err := f.takeReading()
 	if err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ func (f *feed) examine(ctx context.Context) error {
 	}
 	f.sizes = append(f.sizes, size)
 	f.run.say("%s", size.text())
-	after, err := f.sample()
+	after, err := f.takeReading()
 	if err != nil {
 		return err
 	}
