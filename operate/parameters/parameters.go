@@ -26,12 +26,14 @@ type ValuesError struct{ text string }
 
 func (e *ValuesError) Error() string { return e.text }
 
-// Next returns the next version of a meter's parameters. It copies the newest version and calls the callback on the
-// copy. It then applies the given human-readable values, such as "channel_spacing": "2.5 m". The new version has no
-// header or effective time yet. The second result is the newest approval of the module. If there is none, that result
+// Next returns the next version of a meter's parameters. It copies the newest version and calls edit on the copy. The
+// new version has no header or effective time yet. terms is the newest approval of the module. If there is none, terms
 // is nil and the ledger will refuse the draft.
 //
-// If the callback changes the module and not its parameters, they are carried over as by statement.Parameters.
+// named has human-readable values, such as "channel_spacing": "2.5 m". If it is not empty, Next discards any change
+// that edit made to the field Parameters, and carries the other values over from the newest version, as
+// [statement.Parameters] does. It also carries them over if edit changes the module and leaves Parameters equal to
+// the old integers.
 func Next(ledger state.View, meter *statev1.Meter, named map[string]string,
 	edit func(*recordv1.MeterParameters)) (m *recordv1.MeterParameters, terms *approval.Approval, err error) {
 	before, err := state.ParametersAt(meter, math.MaxInt64)
@@ -45,7 +47,8 @@ func Next(ledger state.View, meter *statev1.Meter, named map[string]string,
 	return m, terms, err
 }
 
-// Values returns a statement that has a copy of the values of p, and no other field.
+// Values returns a statement with a copy of the module, sample rate, module parameters, site, seal and national table
+// of p. It sets no other field.
 func Values(p *claim.Parameters) *recordv1.MeterParameters {
 	m := &recordv1.MeterParameters{
 		Algorithm: p.Algorithm.Bytes(), SampleRateMillihertz: p.SampleRateMillihertz, Parameters: slices.Clone(p.Values),
@@ -64,8 +67,8 @@ func Edit(ledger state.View, before *claim.Parameters, named map[string]string,
 	if terms, err = typeapproval.Approved(ledger, module); err != nil {
 		return nil, nil, err
 	}
-	moved := module != before.Algorithm && slices.Equal(m.GetParameters(), before.Values)
-	if moved || len(named) > 0 {
+	needsConversion := module != before.Algorithm && slices.Equal(m.GetParameters(), before.Values)
+	if needsConversion || len(named) > 0 {
 		if m.Parameters, err = carry(ledger, before, module, named); err != nil {
 			return nil, nil, err
 		}

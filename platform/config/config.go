@@ -30,8 +30,8 @@ type Validator interface {
 }
 
 // Load reads the file at path into the struct that target points to, overwriting only the fields that the file sets.
-// It validates the result and expands Here in paths to the file's directory. The file never contains secrets, only
-// their paths.
+// It validates the result, and replaces the placeholder $CONFIG_DIR ([Here]) in paths with the file's directory. The
+// file never contains secrets, only their paths.
 func Load(path string, target any) error {
 	content, err := Read(path)
 	if err != nil {
@@ -76,7 +76,8 @@ func Decode(content []byte, into any) error {
 	}
 	problems := lookalikeProblems(&document)
 	if len(problems) > 0 && len(document.Content) == 1 && document.Content[0].Kind != yaml.MappingNode {
-		return joinByLine(problems, nil) // these characters hide the rest of the document
+		// A lookalike character, such as a no-break space after a colon, can keep YAML from seeing any keys.
+		return joinByLine(problems, nil)
 	}
 	content, misread := withUnits(content, &document, reflect.TypeOf(into))
 	problems = append(problems, misread...)
@@ -131,7 +132,8 @@ func violations(value reflect.Value, path string) []error {
 	return append(found, own(value, path)...)
 }
 
-// own calls the Validate method of the value itself, whether it has a value receiver or a pointer receiver.
+// own calls the Validate method of the value itself. It finds a method with a pointer receiver only if value is
+// addressable, which a struct that is stored by value in a map is not.
 func own(value reflect.Value, path string) []error {
 	validator, ok := value.Interface().(Validator)
 	if !ok && value.CanAddr() {
