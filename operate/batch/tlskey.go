@@ -14,7 +14,7 @@ import (
 // oddTLSKey returns a question if a statement gives a meter's signing key as its TLS key too.
 func oddTLSKey(m proto.Message) []statement.Question {
 	keys, ok := m.(interface {
-		GetMeterId() string
+		GetMeterId() string // restricts the check to statements about meters
 		GetKey() []byte
 		GetTlsSpki() []byte
 	})
@@ -25,6 +25,7 @@ func oddTLSKey(m proto.Message) []statement.Question {
 	if err != nil || !bytes.Equal(spki[:], keys.GetTlsSpki()) {
 		return nil
 	}
+	// OddNumbers is the kind of question that needs no flag: a script gets only a warning.
 	return []statement.Question{{Answer: statement.OddNumbers,
 		Text: "the digest of the TLS key is that of the signing key: does the meter use one key for both?"}}
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
-// Considered is the result of applying a national table to a measured value.
+// Considered is the result of applying a national table to a measured value. The considered value is the one that
+// counts legally: usually the measured value minus the permissible error, rounded. See [forensic.Consider].
 type Considered struct {
 	Measured         string `json:"measured"`
 	Displayed        string `json:"displayed,omitempty"` // the rounded Measured, if the table rounds it first
@@ -41,7 +42,7 @@ var ErrValue = errors.New("not a value")
 // text is invalid.
 func Consider(t *recordv1.NationalTable, value string) (*Considered, error) {
 	scale := int(t.GetScale())
-	name, _ := forensic.Subject(t)
+	name, firstRounding := forensic.Subject(t)
 	field := approval.Field{Name: name, Unit: t.GetUnit(), Scale: scale}
 	if strings.TrimRight(value, "+-0123456789. ") == "" { // default to the table's unit
 		value += " " + t.GetUnit()
@@ -58,7 +59,7 @@ func Consider(t *recordv1.NationalTable, value string) (*Considered, error) {
 		return nil, err
 	}
 	displayed := ""
-	if name != t.GetValue() {
+	if firstRounding != recordv1.Rounding_ROUNDING_UNSPECIFIED { // the table is for a value such as "floor(speed)"
 		displayed = receipt.Decimal(forensic.Displayed(t, measured), scale)
 	}
 	return &Considered{

@@ -2,7 +2,7 @@
 //
 //   - a relative link leads to a file, and a fragment to a heading of it;
 //   - a link to a Go file whose text is a name, such as `Server.Submit`, names a function or method of that file;
-//   - a page that code, a script or a configuration names is there, and so is its heading;
+//   - every page and heading that is mentioned in code, scripts or configuration files exists;
 //   - a `make target` named in a page is a target of the Makefile;
 //   - decisions in docs/adr are numbered without gaps, written as questions, and listed in their index;
 //   - a test named in docs/security.md, docs/testing.md, docs/reference/receipts.md or

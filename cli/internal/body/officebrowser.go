@@ -11,14 +11,14 @@ import (
 	"runtime"
 )
 
-// openInBrowser writes a link to a file in a new private directory, opens that file in the browser, and returns the
-// directory. The link itself must not be a command-line argument, because other users can read the arguments of every
-// process.
+// openInBrowser writes a page that redirects to link into a new private directory, and opens that page in the browser.
+// The link itself must not be a command-line argument, because other users can read the arguments of every process.
+// The caller removes dir, even after an error.
 //
 // On Linux, the directory is a visible one in the home directory if possible. A browser from Snap or Flatpak has a
 // private /tmp, and one from Snap cannot read hidden folders.
 func openInBrowser(ctx context.Context, link string) (dir string, err error) {
-	if home, unknown := os.UserHomeDir(); unknown == nil && runtime.GOOS == "linux" {
+	if home, homeErr := os.UserHomeDir(); homeErr == nil && runtime.GOOS == "linux" {
 		dir, err = os.MkdirTemp(home, "lacre-office-")
 	}
 	if dir == "" {

@@ -5,9 +5,9 @@
 // RFC 6962 section 2.1, RFC 9110 and 9111 for methods and caching;
 // architecture, rules B1 and C3.
 //
-//	/checkpoint                      the newest certificate: log signature and q cosignatures
+//	/checkpoint                      the newest certificate: log signature and a quorum of cosignatures
 //	/tile/<L>/<N>[.p/<W>]            hashes of one tile
-//	/tile/entries/<N>[.p/<W>]        its leaves, each prefixed with its length in two bytes
+//	/tile/entries/<N>[.p/<W>]        an entry bundle: a tile's leaves, each prefixed with its length in two bytes
 //
 // Invariants:
 //   - Nothing at or above the certified size is served (C3).
@@ -17,8 +17,8 @@
 //     stops all its service.
 //   - A tile's bytes never change, so it may be cached indefinitely. An error must not be cached, because the tile
 //     may exist a moment later.
-//   - Hash tiles and checkpoints are public. Entry tiles cannot omit entries, so if some measurements are
-//     restricted, entry tiles are served only to observers, who present their TLS key.
+//   - Hash tiles and checkpoints are public. Entry bundles cannot omit entries, so if some measurements are
+//     restricted, entry bundles are served only to observers, who present their TLS key.
 //   - The server is read-only: it accepts GET and HEAD, and keeps nothing from a request. Connections, concurrent
 //     requests, header bytes and the bytes that wait for slow readers are bounded.
 //
@@ -63,8 +63,8 @@ type Config struct {
 	Newest func() (*tlog.Certificate, error)
 	// Guard runs a read, unless damage was found before. Damage that the read finds stops the replica.
 	Guard func(ctx context.Context, read func(context.Context) error) error
-	// Entries returns an error if the client may not read leaves. The connection state is nil on plain HTTP. A nil
-	// Entries admits every client.
+	// Entries authorises a request for an entry bundle: it returns an error if the client may not read leaves. The
+	// connection state is nil on plain HTTP. A nil Entries admits every client.
 	Entries func(*tls.ConnectionState) error
 	// TLS is nil for plain HTTP, which is possible because the content is self-authenticating.
 	TLS *tls.Config
