@@ -6,7 +6,8 @@
 //
 // Invariants:
 //   - Only the pinned bundle is trusted. A configuration is accepted if it is in a tree certified by the quorum of
-//     its own block. That quorum consists of the old and the new replicas, or only the new ones for a recovery.
+//     its own block. That takes both a quorum of the old replicas and a quorum of the new ones. A recovery needs only
+//     the latter.
 //   - A configuration names its predecessor. It is signed by a majority of the predecessor's root keys and by every
 //     key that it introduces.
 //   - A configuration is alone in its block, so the last tree of the old replicas ends with the configuration and
@@ -251,6 +252,7 @@ func compare(pinned, proven []trust.Epoch) error {
 			return fmt.Errorf("%w: epoch %d is certified by\n%sin the history, by\n%sin the bundle", ErrFork, i,
 				proven[i].Policy.Text(), p.Policy.Text())
 		}
+		// The bundle's last epoch may still be open (LastSize is 0), in which case the history may end it at any size.
 		if last := i == len(pinned)-1 && p.LastSize == 0; !last && p.LastSize != proven[i].LastSize {
 			return fmt.Errorf("%w: epoch %d ends at size %d in the history, at %d in the bundle", ErrFork, i,
 				proven[i].LastSize, p.LastSize)
