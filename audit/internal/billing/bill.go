@@ -16,7 +16,7 @@ type Bill struct {
 	Sum
 	Meters  []Part    `json:"meters,omitempty"` // each meter's share, if there are several
 	Steps   []Step    `json:"steps,omitempty"`
-	Missing []Missing `json:"missing,omitempty"` // gaps and overlaps, in order
+	Missing []Missing `json:"missing,omitempty"` // the faults, in order
 	Open    []string  `json:"open,omitempty"`    // why sessions may be missing at the ends
 	Against []string  `json:"against,omitempty"` // later objections to billed values
 	// Challenged lists the energy that those objections concern.
@@ -80,8 +80,8 @@ type Step struct {
 	Local string    `json:"localFrom"` // From, with the offset of the bill's zone
 	Sum
 	Straddling uint64 `json:"straddling,omitempty"` // number of billed intervals that end after Until
-	Missing    int    `json:"missing,omitempty"`    // number of the bill's gaps and overlaps that touch the step
-	Complete   bool   `json:"complete"`             // Missing is 0, and no statement objects to a value of the step
+	Missing    int    `json:"missing,omitempty"`    // number of the bill's faults that touch the step
+	Complete   bool   `json:"complete"`             // no fault, unproven end, undated session or objection concerns it
 
 	objected bool // an interval is contested or corrected
 }

@@ -14,8 +14,8 @@ type Challenged []ChallengedPart
 // ChallengedPart is a run of consecutive measurements with the same outcome.
 type ChallengedPart struct {
 	Meter        string          `json:"meter"`
-	From         string          `json:"from"` // RFC 3339
-	Until        string          `json:"until"`
+	From         string          `json:"from"`  // RFC 3339
+	Until        string          `json:"until"` // limited to the period, although Amounts has the whole last interval
 	FirstCounter uint64          `json:"firstCounter"`
 	LastCounter  uint64          `json:"lastCounter"`
 	Outcome      receipt.Outcome `json:"outcome"`

@@ -93,8 +93,8 @@ type billedMeter struct {
 	id string
 
 	// These fields are set while the measurements are read.
-	fullyRead  bool         // the measurements were read from the very first, and no valid spans were merged
-	earlierSum *pair        // the sum before the period, which replaces a missing opening reading; nil if unknown
+	fullyRead  bool         // this is Read's second pass: it starts at the first sample, and merges no valid spans
+	earlierSum *pair        // the sum before the period, or nil; the opening reading if there is no running total
 	station    *stationLog  // nil unless the meter is a charging station
 	deliveries *deliveryLog // nil without Options.Deliveries
 
@@ -138,6 +138,7 @@ func (b *billBuilder) classifySpans(m *billedMeter) {
 		case s.discrete:
 			m.billed = append(m.billed, s)
 		case s.isLeadIn() && s.from == s.until:
+			// Meter.addIntervals shrank this lead-in, because it ends exactly where the period begins.
 			m.previousEnds = append(m.previousEnds, s.span)
 		default:
 			b.candidates = append(b.candidates, s)
@@ -237,8 +238,9 @@ func (b *billBuilder) checkReadings(m *billedMeter) error {
 func (b *billBuilder) explainJump(m *billedMeter, previous, current []*span) error {
 	before := previous[0]
 	after := current[0]
+	// A jump at the very start of the period precedes the opening readings, so the readings can still be shown.
 	withinPeriod := after.from > b.from
-	signedOutOfOrder := before.last > after.first
+	signedOutOfOrder := before.last > after.first // the earlier interval has the higher counter
 
 	switch {
 	case anyReadingsContinue(previous, current):
@@ -246,17 +248,18 @@ func (b *billBuilder) explainJump(m *billedMeter, previous, current []*span) err
 		if withinPeriod {
 			m.mixedSeries = true
 		}
-	case before.lastCalibration != after.firstCalibration:
+	case before.lastParametersID != after.firstParametersID:
 		b.addNote("the parameters of meter %s changed at %s, so its readings before and after cannot be compared",
 			m.id, b.localTime(after.from))
 	case signedOutOfOrder && after.readingsAssumed:
+		// The later interval was signed first, with made-up readings, and the gap before it was filled afterwards.
 		if withinPeriod {
 			m.mixedSeries = true
 		}
 		b.addNote("meter %s filled a gap that ends at %s, so its readings before and after cannot be compared",
 			m.id, b.localTime(after.from))
 	case !m.noMerge:
-		return ErrNeedsFullRead // merging may have hidden the explanation
+		return ErrNeedsFullRead // spans may have been merged, which can hide a copy
 	case signedOutOfOrder && !m.fullyRead:
 		return ErrNeedsFullRead // an earlier sample may show that the readings were assumed
 	default:

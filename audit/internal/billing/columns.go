@@ -22,6 +22,8 @@ var (
 
 // columns are the values of a bill whose measurements may come from several modules, as after an upgrade. They have
 // the order and the units of the first module, and the finest scales of all, so that every conversion is exact.
+// If the period's first module does not match them, its values become the columns: see require.
+//
 // A scale is a power of ten: a value in Wh with the scale -3 counts mWh.
 type columns struct {
 	layout           *Layout          // nil until a module has the selected values
@@ -44,7 +46,7 @@ func (c *columns) propose(o *Options, sources []Source) error {
 			}
 			continue
 		}
-		if err := c.convert(own); errors.Is(err, errMixedKinds) {
+		if err := c.reconcile(own); errors.Is(err, errMixedKinds) {
 			return fmt.Errorf("meter %s: %w", source.ID, err)
 		}
 	}
@@ -63,9 +65,9 @@ func (c *columns) fields() ([]approval.Field, error) {
 	}
 }
 
-// convert changes own, the layout of one module, so that it returns its values in the columns. If there are no columns
-// yet, or if they are too coarse for own, convert updates them and returns errColumnsChanged.
-func (c *columns) convert(own *Layout) error {
+// reconcile changes own, the layout of one module, so that it returns its values in the columns. If there are no
+// columns yet, or if they are too coarse for own, reconcile updates them and returns errColumnsChanged.
+func (c *columns) reconcile(own *Layout) error {
 	if c.layout == nil {
 		c.layout = own
 		return errColumnsChanged
@@ -87,12 +89,12 @@ func (c *columns) convert(own *Layout) error {
 	return nil
 }
 
-// require is like convert, for a module that measured in the period. If the columns come only from modules of other
+// require is like reconcile, for a module that measured in the period. If the columns come only from modules of other
 // periods and own does not match them, own replaces them.
 func (c *columns) require(own *Layout) error {
 	replaceable := !c.used
 	c.used = true
-	err := c.convert(own)
+	err := c.reconcile(own)
 	mismatch := err != nil && !errors.Is(err, errColumnsChanged) && !errors.Is(err, errMixedKinds)
 	if mismatch && replaceable {
 		c.layout = own
@@ -180,6 +182,7 @@ func unitPower(large, small string) (n int, ok bool) {
 	if err != nil {
 		return 0, false
 	}
+	// Parse converts only between units that differ by a power of ten, so factor is a 1 followed by zeros.
 	zeros := len(strconv.FormatInt(factor, 10)) - 1
 	return zeros, true
 }

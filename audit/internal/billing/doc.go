@@ -5,9 +5,9 @@
 //
 // # Invariants
 //
-// The source lists the exceptions to these invariants.
+// The section "Exceptions" of that document lists the cases in which these invariants do not apply.
 //
-//   - A complete bill equals the energy that was delivered, and more data never changes its amount.
+//   - A complete bill equals the energy that the meter counted, and more data never changes its amount.
 //   - If all data of a sound meter arrives, in any order and any number of times, its bill is complete.
 //   - A span belongs to one period and one step. Nothing is split or estimated, so steps and adjacent bills add up.
 //   - No bill counts any energy twice.
@@ -29,7 +29,10 @@
 //   - The period is the time that a bill is for. A step is a part of it, such as a day.
 //   - A span is what a meter counted between two times. Every interval, session and delivery becomes a span.
 //   - A copy is an interval that a meter signed again in another sample.
+//   - A lead-in is an interval of the previous period that reaches the start of this one. It adds no amount.
 //   - A fault is a time that is not accounted for exactly once (Bill.Missing). It makes the bill incomplete.
+//   - An unproven end (Bill.Open) means that the period may have sessions before a station's first page on the
+//     ledger, or after its last. It also makes the bill incomplete.
 //   - A note is a remark that leaves the bill complete.
 //   - An objection is a statement on the ledger that contests or corrects a measurement. An assessment summarises the
 //     objections and caveats that apply to a measurement.

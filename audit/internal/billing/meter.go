@@ -12,7 +12,7 @@ import (
 )
 
 // A Meter holds one meter's spans in a period. It is small, because a pass over the ledger keeps one for every meter.
-// The zero value is empty, and merges the spans that join: a meter without faults then has one span.
+// The zero value is empty, and merges the spans that join: a meter without faults then has one span for each step.
 type Meter struct {
 	spans        []span        // ordered by counter
 	recorded     []sampleRange // all added samples, of any period; the counters between two ranges are lost
@@ -51,7 +51,7 @@ func (m *Meter) Empty(o *Options) bool {
 	return !slices.ContainsFunc(m.spans, func(s span) bool { return s.until > o.FromUnixNano })
 }
 
-// Size returns the number of items that the meter keeps. It is 2 for a meter without faults.
+// Size returns the number of items that the meter keeps. It is 2 for a bill without faults or steps.
 func (m *Meter) Size() int { return len(m.spans) + len(m.recorded) }
 
 // addSample adds the spans of s, and reports whether a valid interval of s belongs to the period.
@@ -103,13 +103,13 @@ func (s *sample) emptySpan() span {
 		kept = new(s.status) // a copy, because s is reused
 	}
 	return span{
-		counters:         oneCounter(s.counter),
-		from:             s.from,
-		until:            s.until,
-		status:           kept,
-		firstCalibration: s.calibration,
-		lastCalibration:  s.calibration,
-		slackNano:        int32(min(s.slackNano, math.MaxInt32)),
+		counters:          oneCounter(s.counter),
+		from:              s.from,
+		until:             s.until,
+		status:            kept,
+		firstParametersID: s.parametersID,
+		lastParametersID:  s.parametersID,
+		slackNano:         int32(min(s.slackNano, math.MaxInt32)),
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 )
 
 // LookBack is how long before a period a window may begin, and still be found to extend into it.
+// Read's first pass over an interval meter also starts this early.
 const LookBack = int64(10 * time.Minute)
 
 // Row is a verified measurement.
@@ -39,14 +40,14 @@ type Source struct {
 	ConflictsUnproven bool // the replica could have hidden a conflict
 }
 
-// ErrNothing indicates that the meters have no measurement, or that a period with an open end has none. In the
-// second case, Read also returns a bill whose Station is valid.
+// ErrNothing indicates that the meters have no measurement, or that the period is empty, as when it has an open
+// end and no data. In the second case, Read also returns a bill, whose Station is set for charging stations.
 var ErrNothing = errors.New("there is no certified measurement in this period")
 
 // Read returns one bill for meters that replaced one another, in any order.
 //
 // It reads the meters and closes the bill. Two events make it start again: a module needs other columns than those
-// read so far, or the first, economical reading cannot explain an overlap or a jump in the readings.
+// read so far, or the first, economical pass cannot explain an overlap or a jump in the readings.
 func Read(o Options, sources ...Source) (*Bill, error) {
 	var cols columns
 	if err := cols.propose(&o, sources); err != nil {
@@ -132,7 +133,7 @@ func (r *meterReader) read(source Source) error {
 		r.meter.earlierSum = new(pair)
 	case !r.meter.fullyRead:
 		// An interval meter has its own readings, so earlier samples are rarely needed. Its intervals stay separate,
-		// so that copies can be compared without a second reading.
+		// so that copies can be compared without a second pass.
 		r.meter.noMerge = true
 		from = max(0, r.options.FromUnixNano-LookBack)
 	}
@@ -274,7 +275,7 @@ func (r *meterReader) layoutInPeriod(row Row) (*Layout, error) {
 func (r *meterReader) layoutOfEarlierWindow(row Row) (*Layout, error) {
 	layout, err := row.ownLayout(r.options)
 	if err == nil {
-		err = r.columns.convert(layout)
+		err = r.columns.reconcile(layout)
 	}
 	if err == nil || errors.Is(err, errColumnsChanged) {
 		return layout, err

@@ -28,7 +28,7 @@ type sample struct {
 	slackNano    int64  // by how much the next sample may begin early or late
 	amounts      []pair // of each interval; empty if the sample is unbillable
 	uncertainty  pair   // of all intervals together
-	calibration  uint32 // distinguishes the versions of the meter's parameters
+	parametersID uint32 // the first 32 bits of the digest of the registration that set the meter's parameters
 
 	// The remaining fields are for interval meters.
 	hasRegisters  bool
@@ -48,7 +48,7 @@ func (l *Layout) read(m *receipt.Measurement, codeName string, assessment *recei
 		counter:      m.Sample.Counter,
 		isFirst:      m.Sample.Previous.IsZero(),
 		amounts:      s.amounts[:0],
-		calibration:  binary.BigEndian.Uint32(m.Claim.Registration[:]), // the start of a digest
+		parametersID: binary.BigEndian.Uint32(m.Claim.Registration[:]),
 		hasRegisters: l.intervals,
 	}
 	s.assessment = assessment
@@ -120,7 +120,7 @@ func (s *sample) setTableTimes(m *receipt.Measurement) {
 	endSeconds := values[interval.ValueEnd]
 	intervalSeconds := (endSeconds - startSeconds) / values[interval.ValueIntervals]
 	lastStartSeconds := endSeconds - intervalSeconds
-	secondBeforeSigning := (signedAt - 1) / nanosPerSecond
+	secondBeforeSigning := (signedAt - 1) / nanosPerSecond // an interval must start strictly before signedAt
 	if lastStartSeconds > secondBeforeSigning {
 		s.reject("it has intervals that start after it was signed")
 		s.setUnknownTime(signedAt)

@@ -22,14 +22,14 @@ type span struct {
 	from, until   int64
 	amounts       pair
 	uncertainty   pair // of its whole samples
-	startReadings pair // if the meter has registers; a lead-in has the readings at its end instead
+	startReadings pair // if the meter has registers; a lead-in has no amounts, so it keeps its end readings here
 	*status
 
-	firstCalibration uint32 // sample.calibration of the first sample
-	lastCalibration  uint32 // and of the last
-	slackNano        int32  // by how much the next span may begin early or late
-	count            uint32 // number of intervals, sessions or deliveries that belong to the period
-	powerCuts        uint32 // number of those intervals with a power cut
+	firstParametersID uint32 // sample.parametersID of the first sample
+	lastParametersID  uint32 // and of the last
+	slackNano         int32  // by how much the next span may begin early or late
+	count             uint32 // number of intervals, sessions or deliveries that belong to the period
+	powerCuts         uint32 // number of those intervals with a power cut
 
 	discrete   bool // it is a session or a delivery, so the time around it need not be covered
 	unfinished bool // it was signed before its last interval ended
@@ -88,7 +88,7 @@ func (s *span) extend(next *span) error {
 	s.last = next.last
 	s.until = next.until
 	s.slackNano = next.slackNano
-	s.lastCalibration = next.lastCalibration
+	s.lastParametersID = next.lastParametersID
 	s.unfinished = next.unfinished
 	s.count += next.count
 	s.powerCuts += next.powerCuts

@@ -17,8 +17,9 @@ import (
 
 // Station is the part of a bill that only charging stations have.
 type Station struct {
-	Sessions []Session // those of the period, billed or not, in each station's order
+	Sessions []Session // those of the period, billed or not, ordered as in account.History for each station
 	// Earliest and Latest are the times of the first and the last page on the ledger, in any period.
+	// With several stations, they are those of the last station.
 	Earliest, Latest time.Time
 
 	unsettled []timeRange // the times to which missing or undated energy may belong
@@ -239,7 +240,7 @@ func (b *billBuilder) reportUndated(m *billedMeter, s *account.Session) {
 	}
 	earliest := nanos(s.Earliest)
 	latest := nanos(s.Latest)
-	claimed := nanos(s.DisputedEnd)
+	claimed := nanos(s.DisputedEnd) // 0 without a disputed end, which is before every step
 	b.bill.Station.markUnsettled(earliest, latest)
 	b.bill.Station.markUnsettled(claimed, claimed)
 
@@ -314,6 +315,7 @@ func (b *billBuilder) closeStationRegister(station *stationLog, column int, r *R
 	}
 
 	// By definition, a complete bill equals what the register counted. This catches whatever the other checks missed.
+	// The difference is not reported if the bill already has a fault, even one of another station.
 	counted := closing - opening
 	if counted != r.Amount && len(b.bill.Missing) == 0 {
 		why := fmt.Sprintf("the register of %s counted %s, and the sessions %s",

@@ -18,7 +18,7 @@ const (
 	Month = 28 * Day
 )
 
-// ParseEvery parses "day", "month", "hour", or a number of minutes that divides an hour, such as "15m".
+// ParseEvery parses "day", "1d", "month", "hour", or a number of minutes that divides an hour, such as "15m".
 func ParseEvery(text string) (Every, error) {
 	switch strings.ToLower(strings.TrimSpace(text)) {
 	case "hour":

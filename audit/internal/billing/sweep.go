@@ -30,7 +30,7 @@ func (b *billBuilder) sweepPeriod() error {
 	first := b.candidates[0]
 	w.checkStart(first)
 	first.markBilled()
-	furthest := first // of the spans so far, the one that ends last
+	furthest := first // of the spans so far, billed or not, the one that ends last
 	for _, s := range b.candidates[1:] {
 		if err := w.visit(furthest, s); err != nil {
 			return err
@@ -101,7 +101,7 @@ func (w *sweep) resolveOverlap(earlier, s meterSpan) {
 	case original != nil:
 		w.reportOverlap(earlier, s)
 	case s.isReplacedBy(earlier):
-		// The new meter's interval came first because it is longer. s is the part that it lacks.
+		// earlier is the new meter's interval, which sorts first because it is longer. s is the old meter's part.
 		earlier.needsPredecessor = false
 		w.addNote("meter %s replaced meter %s at %s; that interval is billed for both",
 			earlier.meter.id, m.id, w.localTime(s.until))
@@ -109,6 +109,7 @@ func (w *sweep) resolveOverlap(earlier, s meterSpan) {
 	case !s.measuresSameAs(earlier.span):
 		w.reportOverlap(earlier, s)
 	case m != earlier.meter:
+		// Two meters agree. The interval is billed for the one whose id sorts first.
 		m.sharedIntervals += int(s.count)
 	default:
 		// s is a copy of earlier, which is not billed and has already been reported.

@@ -13,7 +13,7 @@ type checker struct {
 
 	items                    []*item
 	multiPageStation         bool  // the station has signed a session in several records
-	lastBilled               *item // the latest session that has energy to bill
+	lastBilled               *item // the latest billed session
 	importTotal, exportTotal totalTracker
 }
 
@@ -130,8 +130,9 @@ func (c *checker) reportMissingPages(a, b *item, first int64) {
 	if first == last {
 		text = "page " + pages + " is not on the ledger"
 	}
-	// The pages can belong to another meter that shares the page counter. But if b is one record, and the station
-	// signs sessions in several, they can be earlier pages of b, and one of them can report an error.
+	// Equal totals show that the pages have no energy, as when another meter shares the page counter, so a note is
+	// enough. But if b is one record, and the station signs sessions in several, they may be earlier pages of b. One of
+	// them could then void b, so their absence is a fault.
 	mayBelongToB := c.multiPageStation && !b.isMultiPage()
 	if noEnergyBetween(&a.Entry, &b.Entry) && !mayBelongToB {
 		c.report(findingBetween(Note, a, b, "%s, but the running total did not move", text))
@@ -356,7 +357,8 @@ func (it *item) isFirstEver() bool {
 }
 
 // mayExtend reports whether fiscalReading can extend the time that outermost, the first or the last item, covers. It
-// cannot if it has the better clock, because the item's own time is then unconfirmed.
+// cannot if it has the better clock, because pages that have not arrived could then have such a clock too, and refute
+// the item's own time.
 func mayExtend(fiscalReading *Row, outermost *item) bool {
 	return outermost.Version1 || fiscalReading.End().Clock <= outermost.End().Clock
 }

@@ -8,17 +8,20 @@
 //     restart, so a number can occur several times.
 //   - A session is one charge, from a begin reading to an end reading. It has one page or several consecutive ones.
 //   - A fragment is a part of a session that lacks the begin or the end. The module refuses it as INCOMPLETE.
-//   - A filler is a measurement that only accounts for pages that version 1.0.0 of the module cannot read as part of a
-//     session, such as those between a session's first and last page.
+//   - A filler is a fragment that version 1.0.0 of the module measured. That version reads only a session's first and
+//     last page, so fillers account for the other pages.
 //   - A fiscal reading is a reading outside the sessions, numbered F1, F2 and so on by a separate counter.
 //   - A running total is an energy register that does not restart with each session.
+//   - An entry is a measurement's result, and a row is an entry on the ledger. An item is a row that still counts,
+//     with its place in the order and its time.
 //
 // Times are in Unix seconds, and energy is in mWh.
 //
 // Invariants:
 //   - Every page and every watt-hour between the first and the last page is in a valid session or in a finding.
+//     The exceptions are repetitions, and pages outside whole sessions that show no energy.
 //   - No energy is in two valid sessions.
-//   - Pages give the order. Registers and clocks decide only where pages are missing or the page counter restarted.
+//   - Pages give the order, unless some are missing, or registers and clocks suggest that the page counter restarted.
 //
 // Known holes: without a running total, a restart is undetectable if all pages after it are lost until the counter
 // reaches its previous value. Pages from both sides of a restart can be taken for one session if they arrive before

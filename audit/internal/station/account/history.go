@@ -10,7 +10,7 @@ import (
 // History is what a station's rows show, for all periods. Times are in Unix seconds, and rows are identified by their
 // index in the slice passed to Read.
 type History struct {
-	Sessions         []Session // in the station's order, without repetitions
+	Sessions         []Session // rows without pages, then sessions in the station's order, without repetitions
 	Findings         []Finding
 	MissingPages     []string // as in "T5 to T6"
 	Earliest, Latest int64    // the times of the first and the last page
@@ -24,8 +24,8 @@ type Session struct {
 	Earliest, Latest int64      // the bounds of its end
 	At               int64      // the time that determines the period in which it is billed
 	Undated          bool       // its own time is not usable
-	DisputedEnd      int64      // its own time, if that is not usable but no better clock refutes it; otherwise 0
-	Valid            bool       // it has energy to bill; otherwise a finding gives the reason
+	DisputedEnd      int64      // its own time, if only clocks of the same rank contradict it; otherwise 0
+	Valid            bool       // it is billed; otherwise a finding gives the reason
 	Extract          bool       // only the importer has checked a signature
 	Readings         [2]Reading // import, then export
 }
@@ -79,7 +79,7 @@ func Read(rows []Row) *History {
 	return &c.history
 }
 
-// datedFiscalReadings returns the fiscal readings that have a usable time.
+// datedFiscalReadings returns the fiscal readings that have a usable time from a synchronised or unchecked clock.
 func datedFiscalReadings(rows []Row) []*Row {
 	var readings []*Row
 	for i := range rows {

@@ -103,7 +103,7 @@ func (a Point) RulesOutNext(b Point, starts ...*SessionStarts) bool {
 		return false
 	}
 
-	// Evidence that is not available does not object.
+	// If only totals or only times are available, they decide alone.
 	earlierByTotal := !useTotals || b.Total < a.Total
 	earlierByTime := !useTimes || b.Time < a.Time-maxClockStepSeconds
 	if earlierByTotal && earlierByTime {

@@ -172,8 +172,8 @@ func propagateBounds(items []*item) {
 	}
 }
 
-// boundByFiscalReadings bounds sessions by the fiscal readings of one rank. A session ended after every reading of at
-// most the total at its begin, and before every reading of at least the total at its end.
+// boundByFiscalReadings bounds sessions by the fiscal readings of one rank. A session ended after each reading that is
+// not above its opening total, and before each that is not below its closing total.
 func boundByFiscalReadings(items []*item, fiscalReadings []*Row, rank ClockRank) {
 	var points []Point
 	for _, reading := range fiscalReadings {
