@@ -214,6 +214,9 @@ func (b *billBuilder) extentOfData() (from, until int64) {
 
 // checkReadings checks that each billed interval of m starts with the readings at which the previous interval ended
 // (stage 5). The first interval must continue from the previous period, because no other bill would see a jump there.
+//
+// Known hole: an interval that m shares with another meter is not compared if it is billed for that meter, so a jump
+// next to it goes unnoticed.
 func (b *billBuilder) checkReadings(m *billedMeter) error {
 	if !m.hasRegisters {
 		return nil
@@ -249,6 +252,7 @@ func (b *billBuilder) explainJump(m *billedMeter, previous, current []*span) err
 			m.mixedSeries = true
 		}
 	case before.lastParametersID != after.firstParametersID:
+		// Known hole: this excuses a jump of any size, even if the meter counted energy that is in no interval.
 		b.addNote("the parameters of meter %s changed at %s, so its readings before and after cannot be compared",
 			m.id, b.localTime(after.from))
 	case signedOutOfOrder && after.readingsAssumed:

@@ -172,6 +172,10 @@ func repeatsTime(coveredUntil, from, until int64) bool {
 }
 
 // checkEnd compares the span that ends last with the end of the period.
+//
+// Known holes: an unfinished interval that was signed exactly at the end of the period is no fault, so the amount of a
+// complete bill grows when the whole interval arrives. A lead-in that ends after the period gets the note "billed in
+// full", although it is billed in the previous period.
 func (w *sweep) checkEnd(last meterSpan) {
 	endsLater := last.until > w.until
 	switch {
@@ -231,6 +235,9 @@ func (w *sweep) addGap(from, until int64, defaultWhy string) {
 
 // reportRemainingUnbillable reports the unbillable spans that left no gap. An invalid sample then needs only a note.
 // A lost sample within the period is still a fault, because its content is unknown.
+//
+// Known hole: a lost sample whose bounds reach an end of the period is not reported. Two adjacent bills can therefore
+// be complete although the bill of their union is not.
 func (w *sweep) reportRemainingUnbillable() {
 	for i, s := range w.unbillable {
 		if w.explainsGap[i] {

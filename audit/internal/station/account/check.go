@@ -131,8 +131,8 @@ func (c *checker) reportMissingPages(a, b *item, first int64) {
 		text = "page " + pages + " is not on the ledger"
 	}
 	// Equal totals show that the pages have no energy, as when another meter shares the page counter, so a note is
-	// enough. But if b is one record, and the station signs sessions in several, they may be earlier pages of b. One of
-	// them could then void b, so their absence is a fault.
+	// enough. But if b is one record, and the station signs sessions in several, they may be earlier pages of b. One
+	// of them could then void b, so their absence is a fault.
 	mayBelongToB := c.multiPageStation && !b.isMultiPage()
 	if noEnergyBetween(&a.Entry, &b.Entry) && !mayBelongToB {
 		c.report(findingBetween(Note, a, b, "%s, but the running total did not move", text))

@@ -44,6 +44,7 @@ func currentItems(rows []Row) []*item {
 		}
 		it := &item{Row: row, rowIndex: i}
 		entry := &it.Entry
+		// Row.Late is not compared, so a late session stays late even if a timely row repeats it.
 		isDuplicate := func(earlier *Entry) bool { return current[earlier] != nil && entry.Equal(earlier) }
 		if index.Find(false, entry.FirstPage(), isDuplicate) != nil {
 			continue
