@@ -44,7 +44,7 @@ type Summary struct {
 
 // All passes the bill of each waveform meter, interval meter and charging station to visit, ordered by id. It
 // includes the meters that sent nothing, unless they were out of service for the whole period. The period must have
-// both ends, and no steps.
+// both ends, and no steps. A bill that cannot be divided into the options' tariff periods has none, and is incomplete.
 //
 // All reads the blocks once, proven against one checkpoint, and keeps about 400 bytes for each meter. It reads from
 // the start of the period to the newest block, because an interval or a copy of it can be signed at any later time. It
@@ -55,6 +55,7 @@ func (l Ledger) All(ctx context.Context, o billing.Options, visit func(*billing.
 	if err := checkPassOptions(&o); err != nil {
 		return Summary{}, err
 	}
+	billing.KeepUndivided(&o)
 	p, err := newPass(ctx, l, &o)
 	if err != nil {
 		return Summary{}, err

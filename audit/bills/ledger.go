@@ -34,13 +34,28 @@ type (
 	Every = billing.Every
 	// CSV writes bills as a table.
 	CSV = billing.CSV
+	// Tariffs assigns every local time to a named tariff period. Use ParseTariffs to get one.
+	Tariffs = billing.Tariffs
+	// TariffRule assigns some hours of some days to a tariff period.
+	TariffRule = billing.TariffRule
+	// TariffSum is the energy of one tariff period.
+	TariffSum = billing.TariffSum
 )
+
+// MaxTariffsBytes limits the size of a file of tariff periods.
+const MaxTariffsBytes = billing.MaxTariffsBytes
+
+// ParseTariffs reads a file of tariff periods, as docs/reference/tariffs.md describes it.
+func ParseTariffs(content []byte) (*Tariffs, error) { return billing.ParseTariffs(content) }
 
 // ParseEvery parses "day", "month", "hour", or a number of minutes that divides an hour, such as "15m".
 func ParseEvery(text string) (Every, error) { return billing.ParseEvery(text) }
 
 // NewCSV writes the header of a table of bills. Either all bills must have steps, or none.
 func NewCSV(w io.Writer, steps bool) *CSV { return billing.NewCSV(w, steps) }
+
+// NewTariffCSV is like NewCSV, but the table has separate lines for each tariff period, which its last column names.
+func NewTariffCSV(w io.Writer, steps bool) *CSV { return billing.NewTariffCSV(w, steps) }
 
 // Ledger is an untrusted replica, and the trust bundle that its answers are verified against.
 type Ledger struct {

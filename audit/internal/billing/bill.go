@@ -19,6 +19,8 @@ type Bill struct {
 	Missing []Missing `json:"missing,omitempty"` // the faults, in order
 	Open    []string  `json:"open,omitempty"`    // why sessions may be missing at the ends
 	Against []string  `json:"against,omitempty"` // later objections to billed values
+	// Tariffs has the energy of every tariff period, in the order of their file. The periods add up to Sum.
+	Tariffs []TariffSum `json:"tariffs,omitempty"`
 	// Challenged lists the energy that those objections concern.
 	Challenged Challenged `json:"challenged,omitempty"`
 	Notes      []string   `json:"notes,omitempty"` // remarks that do not make the bill incomplete
@@ -82,6 +84,8 @@ type Step struct {
 	Straddling uint64 `json:"straddling,omitempty"` // number of billed intervals that end after Until
 	Missing    int    `json:"missing,omitempty"`    // number of the bill's faults that touch the step
 	Complete   bool   `json:"complete"`             // no fault, unproven end, undated session or objection concerns it
+	// Tariffs has the energy of the tariff periods in which the step has intervals.
+	Tariffs []TariffSum `json:"tariffs,omitempty"`
 
 	objected bool // an interval is contested or corrected
 }
@@ -115,6 +119,10 @@ type Options struct {
 	Values                      []string       // names of the values to bill; empty means import and export
 	// Deliveries declares that each measurement is a separate delivery, and that nothing flows between them.
 	Deliveries bool
+	// Tariffs, if set, divides the energy of continuous meters into tariff periods. Zone must then be set too.
+	Tariffs *Tariffs
+
+	keepUndivided bool // see KeepUndivided
 }
 
 // end returns the end of the period, or the largest time if the end is open.

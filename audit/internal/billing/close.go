@@ -60,6 +60,9 @@ func closeBill(o *Options, fields []approval.Field, meters []*billedMeter) (*Bil
 		}
 	}
 	b.setTotal()
+	if err := b.divideIntoTariffs(); err != nil {
+		return nil, err
+	}
 
 	// 7. Apply the objections.
 	b.applyAssessments()

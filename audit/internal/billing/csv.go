@@ -9,10 +9,20 @@ import (
 )
 
 // CSV writes bills as a table. Its first columns are those of measurements.Bill.WriteCSV.
-type CSV struct{ *table.CSV }
+type CSV struct {
+	*table.CSV
+	tariffs bool // the last column names a tariff period
+}
 
 // NewCSV writes the header. Either all bills must have steps, or none.
-func NewCSV(w io.Writer, steps bool) *CSV {
+func NewCSV(w io.Writer, steps bool) *CSV { return &CSV{CSV: table.NewCSV(w, csvHeader(steps)...)} }
+
+// NewTariffCSV is like NewCSV, but the table has separate lines for each tariff period, which its last column names.
+func NewTariffCSV(w io.Writer, steps bool) *CSV {
+	return &CSV{CSV: table.NewCSV(w, append(csvHeader(steps), "tariff")...), tariffs: true}
+}
+
+func csvHeader(steps bool) []string {
 	header := []string{
 		"meter", "from", "until",
 		"register", "unit",
@@ -25,7 +35,7 @@ func NewCSV(w io.Writer, steps bool) *CSV {
 	} else {
 		header = append(header, "problem")
 	}
-	return &CSV{table.NewCSV(w, header...)}
+	return header
 }
 
 // Write writes a line for each register of each step or, without steps, of the whole bill. The lines therefore add up
@@ -50,11 +60,30 @@ func (c *CSV) writeWhole(b *Bill) error {
 		firstProblem = problems[0]
 	}
 	whole := &Step{From: b.From, Until: b.Until, Sum: b.Sum, Missing: len(b.Missing), Complete: b.Complete}
+	whole.Tariffs = b.Tariffs
 	return c.writeStep(b, whole, firstProblem)
 }
 
-// writeStep writes a line for each register of step. Each line ends with lastCells.
-func (c *CSV) writeStep(b *Bill, step *Step, lastCells ...any) error {
+// writeStep writes the lines of step, or those of each of its tariff periods. moreCells follow the common columns.
+func (c *CSV) writeStep(b *Bill, step *Step, moreCells ...any) error {
+	if !c.tariffs {
+		return c.writeRegisters(b, step, moreCells)
+	}
+	if len(step.Tariffs) == 0 {
+		return c.writeRegisters(b, step, append(moreCells, ""))
+	}
+	for _, period := range step.Tariffs {
+		part := *step
+		part.Sum = period.Sum
+		if err := c.writeRegisters(b, &part, append(moreCells, period.Name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeRegisters writes a line for each register of step. Each line ends with lastCells.
+func (c *CSV) writeRegisters(b *Bill, step *Step, lastCells []any) error {
 	var assessment receipt.Assessment
 	if b.Assessment != nil {
 		assessment = *b.Assessment

@@ -62,6 +62,7 @@
 //	deliveries.go  stage 4 for deliveries
 //	challenged.go  stage 7
 //	steps.go       stage 9, and the calendar
+//	tariffs.go     the tariff periods of stages 6 and 9; package tariff reads their file
 //
 // The result is declared in bill.go, and formatted by text.go and csv.go.
 package billing

@@ -149,6 +149,7 @@ func (m *Meter) addIntervals(o *Options, s *sample) (inPeriod bool, err error) {
 		default:
 			interval.count = 1
 			interval.amounts = amounts
+			interval.tariffs = newTariffSplit(o, &interval)
 			interval.uncertainty = s.uncertainty
 			if s.hasPowerCut(i) {
 				interval.powerCuts = 1

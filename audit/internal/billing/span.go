@@ -24,6 +24,7 @@ type span struct {
 	uncertainty   pair // of its whole samples
 	startReadings pair // if the meter has registers; a lead-in has no amounts, so it keeps its end readings here
 	*status
+	tariffs *tariffSplit // nil if the bill has no tariffs, or the span has no intervals
 
 	firstParametersID uint32 // sample.parametersID of the first sample
 	lastParametersID  uint32 // and of the last
@@ -92,6 +93,9 @@ func (s *span) extend(next *span) error {
 	s.unfinished = next.unfinished
 	s.count += next.count
 	s.powerCuts += next.powerCuts
+	if err := s.extendTariffs(next); err != nil {
+		return err
+	}
 	return s.amounts.add(next.amounts)
 }
 

@@ -101,6 +101,9 @@ func (b *billBuilder) divideIntoSteps() error {
 	if err := b.addSpansToSteps(); err != nil {
 		return err
 	}
+	if err := b.addTariffsToSteps(); err != nil {
+		return err
+	}
 	b.addFaultsToSteps()
 	for i := range b.bill.Steps {
 		step := &b.bill.Steps[i]

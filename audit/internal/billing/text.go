@@ -23,6 +23,7 @@ func (b *Bill) String() string {
 	b.writeShares(&out)
 	b.writeSteps(&out)
 	b.writeTotal(&out)
+	b.writeTariffs(&out)
 	for _, note := range b.Notes {
 		fmt.Fprintf(&out, "note: %s\n", note)
 	}
@@ -182,8 +183,42 @@ func (b *Bill) writeSteps(out *strings.Builder) {
 			remark += "  the last interval ends later"
 		}
 		t.Row(append(cells, remark)...)
+		for _, period := range s.Tariffs {
+			t.Row(period.stepCells()...)
+		}
 	}
 	out.WriteString(t.String())
+}
+
+// writeTariffs writes a table with a line for each tariff period, if the bill has tariffs.
+func (b *Bill) writeTariffs(out *strings.Builder) {
+	if len(b.Tariffs) == 0 {
+		return
+	}
+	fmt.Fprintf(out, "tariff periods, in the local time of %s:\n", b.zone)
+	t := table.Text{Right: true}
+	headings := []string{"", b.plural()}
+	for _, r := range b.Registers {
+		headings = append(headings, r.Name)
+	}
+	t.Row(append(headings, "")...)
+	for _, period := range b.Tariffs {
+		cells := []string{period.Name, strconv.FormatUint(period.Windows, 10)}
+		for _, r := range period.Registers {
+			cells = append(cells, Quantity(r.Difference, r.Unit))
+		}
+		t.Row(append(cells, "")...)
+	}
+	out.WriteString(t.String())
+}
+
+// stepCells returns the line of a tariff period in the table of steps.
+func (t *TariffSum) stepCells() []string {
+	cells := []string{t.Name, "", strconv.FormatUint(t.Windows, 10)}
+	for _, r := range t.Registers {
+		cells = append(cells, r.Difference)
+	}
+	return append(cells, "")
 }
 
 // Quantity formats an exact decimal for display. An empty decimal is zero.
