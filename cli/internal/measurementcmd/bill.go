@@ -20,6 +20,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/internal/objections"
+	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
 // NewMeterBill returns the command "lacre meter bill".
@@ -42,6 +43,15 @@ meter's own. --every divides the period into steps, which add up to the total.
 Dates, days and months are in UTC unless you give --zone. Several meters give
 one bill for a replaced meter, which lists any gap or overlap between them.
 
+--tariffs gives the energy of each tariff period, in the local time of --zone.
+A boundary inside an interval is refused. The file covers every time once:
+
+  name,days,from,until
+  peak,mon-fri,18:00,21:00
+  off-peak,mon-fri,21:00,18:00
+  off-peak,sat sun holiday,00:00,24:00
+  holiday,2026-12-25
+
 For a charging station, the bill adds up the sessions that ended in the period
 and names the register used. It is complete only if readings before and after
 the period show that every page and every watt-hour is accounted for. Leave out
@@ -62,6 +72,7 @@ is missing or the trust bundle is too old to decide.`,
   lacre meter bill my-water-meter --sum volume --json
   lacre meter bill my-pump --deliveries --sum volume --from 2026-01-01 --until 2026-02-01
   lacre meter bill my-home --from 2026-03-01 --until 2026-04-01 --zone Europe/Berlin --every day
+  lacre meter bill my-home --from 2026-03-01 --until 2026-04-01 --zone Europe/Berlin --tariffs tariffs.csv
   lacre meter bill old-meter new-meter --from 2026-01-01 --until 2026-02-01 --every 15m --csv
   lacre meter bill --all --from 2026-01-01 --until 2026-02-01 --csv`,
 		RunE: func(c *cobra.Command, args []string) error { return runBill(c.Context(), a, &r, args) },
@@ -76,6 +87,7 @@ is missing or the trust bundle is too old to decide.`,
 	f.BoolVar(&r.csv, "csv", false, "print CSV instead of text")
 	f.StringVar(&r.every, "every", "",
 		"length of the steps: day, month, 1h, or minutes such as 15m (default: no steps)")
+	f.StringVar(&r.tariffs, "tariffs", "", "`file` with a table of tariff periods; needs --zone")
 	f.BoolVar(&r.all, "all", false, "bill every electricity meter of the ledger; needs --csv or --json")
 	f.BoolVar(&r.deliveries, "deliveries", false,
 		"each measurement is a separate delivery; nothing flows between them")
@@ -87,6 +99,7 @@ type billRun struct {
 	queryFlags
 	values     []string // --sum
 	every      string
+	tariffs    string
 	all        bool
 	deliveries bool
 }
@@ -187,7 +200,36 @@ func (r *billRun) billOptions(a *base.App) (bills.Options, error) {
 		}
 		options.Every = every
 	}
+	if r.tariffs != "" {
+		tariffs, err := r.readTariffs(a)
+		if err != nil {
+			return bills.Options{}, err
+		}
+		options.Tariffs = tariffs
+	}
 	return options, nil
+}
+
+// readTariffs reads the file of --tariffs, after checking that the other flags suit it.
+func (r *billRun) readTariffs(a *base.App) (*bills.Tariffs, error) {
+	if r.deliveries {
+		return nil, base.Usage("deliveries cannot be divided into tariff periods: leave out --tariffs")
+	}
+	if a.Zone.Given == nil {
+		return nil, base.Usage("tariff periods are in local time: give --zone, such as America/Sao_Paulo or UTC")
+	}
+	content, err := userfile.Read(r.tariffs, bills.MaxTariffsBytes)
+	if err != nil {
+		return nil, fmt.Errorf("--tariffs: %w", err)
+	}
+	tariffs, err := bills.ParseTariffs(content)
+	if err != nil {
+		return nil, fmt.Errorf("--tariffs: %s: %w", r.tariffs, err)
+	}
+	for _, title := range tariffs.Titles() {
+		a.Say("note: %s: the title %.80q has no effect", r.tariffs, title)
+	}
+	return tariffs, nil
 }
 
 // A billPrinter reads bills from a ledger and prints them.
@@ -203,8 +245,8 @@ func (p *billPrinter) showProgress(done, total uint64) { p.bar.Set(int(done), in
 // printOne prints the joint bill of meters, and reports whether it is complete.
 //
 // A bill has one of two forms, whose CSV and JSON differ. The simple form, [measurements.Bill], is for one meter
-// without --every or --deliveries, unless that is an interval meter. All other bills have the general form,
-// [bills.Bill].
+// without --every, --tariffs or --deliveries, unless that is an interval meter. All other bills have the general
+// form, [bills.Bill].
 func (p *billPrinter) printOne(ctx context.Context, ledger bills.Ledger, meters []string) (complete bool, err error) {
 	// A reveal is the statement that identifies the signals of a canary test, which must not be billed.
 	reveals, err := base.Present(ledger.Client).Reveals(ctx, ledger.Trust)
@@ -216,7 +258,7 @@ func (p *billPrinter) printOne(ctx context.Context, ledger bills.Ledger, meters 
 		return false, err
 	}
 
-	mayBeSimple := len(meters) == 1 && p.options.Every == 0 && !p.options.Deliveries
+	mayBeSimple := len(meters) == 1 && p.options.Every == 0 && p.options.Tariffs == nil && !p.options.Deliveries
 	if mayBeSimple {
 		query := p.flags.readerOptions(p.app, meters[0], ledger.Trust)
 		query.Progress = p.showProgress
@@ -260,10 +302,18 @@ func (p *billPrinter) printGeneralForm(bill *bills.Bill) error {
 		p.app.Say("%s", problem)
 	}
 	withSteps := len(bill.Steps) > 0
-	table := bills.NewCSV(&base.PlainWriter{Out: p.app.Out}, withSteps)
+	table := p.newCSV(withSteps)
 	writeErr := table.Write(bill)
 	flushErr := table.Flush()
 	return errors.Join(writeErr, flushErr)
+}
+
+func (p *billPrinter) newCSV(withSteps bool) *bills.CSV {
+	out := &base.PlainWriter{Out: p.app.Out}
+	if p.options.Tariffs != nil {
+		return bills.NewTariffCSV(out, withSteps)
+	}
+	return bills.NewCSV(out, withSteps)
 }
 
 // printAll prints a bill for each electricity meter of the ledger, and reports whether all are complete.
@@ -318,7 +368,7 @@ type billTable interface {
 func (p *billPrinter) newTable() billTable {
 	if p.flags.csv {
 		const withSteps = false
-		return bills.NewCSV(&base.PlainWriter{Out: p.app.Out}, withSteps)
+		return p.newCSV(withSteps)
 	}
 	buffer := bufio.NewWriter(p.app.Out)
 	return jsonTable{buffer: buffer, encoder: json.NewEncoder(buffer)}
