@@ -20,6 +20,12 @@ func (b *Bill) local(t time.Time) string { return t.In(b.zone).Format(time.RFC33
 func (b *Bill) String() string {
 	var out strings.Builder
 	b.writeAssessment(&out)
+	return out.String() + b.Figures()
+}
+
+// Figures is like String without the assessment, for a caller that prints its own verdict.
+func (b *Bill) Figures() string {
+	var out strings.Builder
 	b.writeShares(&out)
 	b.writeSteps(&out)
 	b.writeTotal(&out)

@@ -1,0 +1,14 @@
+// Package billfile verifies bill files, from which a customer recomputes the bill of an interval meter offline. Both
+// the command line and the check page use it. Package bills fetches what a file contains.
+//
+// Source: docs/formats.md, "Bill files"; docs/adr/0059-a-bill-file-proves-a-run-of-counters.md.
+//
+// Invariants:
+//   - A file contains no amount. The one billing engine computes every amount from verified records.
+//   - Removing, repeating or exchanging records or statements never gives another complete amount.
+//   - All proofs of a file lead to one certified tree.
+//   - The package opens no connection, and no file except the system's time zones.
+//
+// Known hole: a file cannot show that the meter has no later counter. A later sample never changes a complete amount,
+// but it can contradict an interval and so make the bill incomplete.
+package billfile

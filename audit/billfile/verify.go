@@ -1,0 +1,297 @@
+package billfile
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lacre-metrology/lacre/audit/internal/archive"
+	"github.com/lacre-metrology/lacre/audit/internal/billing"
+	"github.com/lacre-metrology/lacre/audit/receiptcheck"
+	"github.com/lacre-metrology/lacre/core/completeness"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/tlog"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/remedy"
+)
+
+// Outcome answers whether a bill's amounts may be used. The names never change.
+type Outcome string
+
+// The outcomes, in order of precedence.
+const (
+	Forged      Outcome = "forged"      // a signature or a proof is false
+	Uncheckable Outcome = "uncheckable" // the trust bundle or a statement is missing, or the claims give no bill
+	Unconfirmed Outcome = "unconfirmed" // the signers were replaced, or a comparison with today's ledger failed
+	Contested   Outcome = "contested"   // a statement contests or corrects a billed record
+	Incomplete  Outcome = "incomplete"  // the file does not account for the whole period
+	Complete    Outcome = "complete"
+)
+
+// Step is a day or an hour of a bill.
+type Step = billing.Step
+
+// Verified is the outcome for a bill file.
+type Verified struct {
+	Outcome Outcome `json:"outcome"`
+	Problem string  `json:"problem,omitempty"` // why the file is forged, uncheckable or unconfirmed
+	Claims  Claims  `json:"claims"`
+	Findings
+	// Unchecked lists the entries that were not read, such as the instructions.
+	Unchecked []string `json:"unchecked,omitempty"`
+	// Newest is the record that reached the ledger last, verified as a receipt. Its certificate and its time stamps
+	// cover all records. It is nil unless the records are verified.
+	Newest *receiptcheck.Verified `json:"-"`
+
+	archive    *archive.Archive
+	options    billing.Options // from Claims
+	rows       []billing.Row   // in the order of their counters
+	statements *provenStatements
+}
+
+// Findings is what a file proves. It is zero if the file is forged or uncheckable.
+type Findings struct {
+	// FirstCounter and LastCounter are the ends of the examined range. Later counters may exist.
+	FirstCounter    uint64               `json:"firstCounter,omitempty"`
+	LastCounter     uint64               `json:"lastCounter,omitempty"`
+	MissingCounters []completeness.Range `json:"missingCounters,omitempty"`
+	// StartUnproven reports that counters before FirstCounter may have intervals of the period.
+	StartUnproven bool          `json:"startUnproven,omitempty"`
+	AsOf          time.Time     `json:"asOf,omitzero"`  // all statements up to this time were examined
+	Site          string        `json:"site,omitempty"` // of the meter, when it signed the newest record
+	Bill          *billing.Bill `json:"bill,omitempty"`
+}
+
+// Verify verifies the bill file called name, and recomputes its bill. It returns an error only if the file cannot be
+// read. It does not use the options for modules and approvals.
+func Verify(name string, content []byte, o receiptcheck.Options) (*Verified, error) {
+	v := new(Verified)
+	contents, err := v.unpack(content)
+	if err != nil {
+		err = fmt.Errorf("cannot read the bill file %s: %w", name, err)
+		return nil, remedy.With(err, "Ask the supplier for the file again, and check it with the newest release.")
+	}
+
+	judge := completeness.Judge{Trust: o.Trust, TrustMayBeOld: true}
+	newest, err := v.readRecords(contents.Records, judge)
+	if err != nil {
+		v.fail(Forged, err.Error())
+		return v, nil
+	}
+	if !v.checkCertificate(newest, o) {
+		return v, nil
+	}
+	if v.statements, err = contents.Standing.open(v.Newest.Receipt.Proof.Certificate); err != nil {
+		v.fail(Forged, err.Error())
+		return v, nil
+	}
+	v.conclude()
+	return v, nil
+}
+
+// unpack opens the archive and checks the form of the claims.
+func (v *Verified) unpack(content []byte) (contents *Contents, err error) {
+	if v.archive, err = archiveKind().Open(content); err != nil {
+		return nil, err
+	}
+	if contents, err = readContents(v.archive.Entries); err != nil {
+		return nil, err
+	}
+	v.Unchecked = v.archive.Others
+	v.Claims = contents.Claims
+	v.options, err = v.Claims.options()
+	return contents, err
+}
+
+func (v *Verified) fail(outcome Outcome, problem string) {
+	v.Outcome = outcome
+	v.Problem = problem
+	v.Findings = Findings{}
+}
+
+// readRecords verifies the completeness files, and sets the rows and the findings about counters. It returns a receipt
+// of the newest record. The certificate may still be unknown to the trust bundle.
+func (v *Verified) readRecords(files [][]byte, judge completeness.Judge) (newest []byte, err error) {
+	var results []*completeness.Result
+	var items []*recordv1.ProvenRecord
+	var certificate []byte
+	for i, encoded := range files {
+		file, err := completeness.Parse(encoded)
+		if err != nil {
+			return nil, fmt.Errorf("the records are malformed: %w", err)
+		}
+		if i > 0 && !bytes.Equal(file.GetCertificate(), certificate) {
+			return nil, errors.New("the records have different certificates")
+		}
+		if i > 0 && file.GetFirstCounter() <= results[i-1].Last {
+			return nil, fmt.Errorf("counter %d follows counter %d", file.GetFirstCounter(), results[i-1].Last)
+		}
+		certificate = file.GetCertificate()
+		results = append(results, judge.Verify(encoded))
+		items = append(items, file.GetMeasurements()...)
+	}
+	joined := completeness.Join(results)
+	switch {
+	case joined.Verdict == receipt.Refuted:
+		return nil, errors.New(joined.Conclusion)
+	case joined.Meter != v.Claims.Meter:
+		return nil, fmt.Errorf("the records are of meter %s, but the file names meter %s", joined.Meter, v.Claims.Meter)
+	case len(items) == 0:
+		return nil, errors.New("the file has no record")
+	}
+
+	for _, item := range items {
+		m, err := receipt.ParseMeasurement(item.GetRecord())
+		if err != nil {
+			return nil, err
+		}
+		v.rows = append(v.rows, billing.Row{Measurement: m, Record: item.GetIndex()})
+	}
+	v.FirstCounter = joined.First
+	v.LastCounter = joined.Last
+	v.MissingCounters = joined.Missing
+	return receiptOfNewest(items, certificate)
+}
+
+func receiptOfNewest(items []*recordv1.ProvenRecord, certificate []byte) ([]byte, error) {
+	newest := slices.MaxFunc(items, func(a, b *recordv1.ProvenRecord) int {
+		return cmp.Compare(a.GetIndex(), b.GetIndex())
+	})
+	path, err := pathOf(newest)
+	if err != nil {
+		return nil, err
+	}
+	parsed, err := tlog.ParseCertificate(certificate)
+	if err != nil {
+		return nil, err
+	}
+	return receipt.Build(newest.GetRecord(), newest.GetIndex(), path, parsed)
+}
+
+// checkCertificate verifies the receipt of the newest record together with the renewal file. It sets v.Newest and
+// returns true, or sets the outcome.
+func (v *Verified) checkCertificate(newest []byte, o receiptcheck.Options) bool {
+	o.Module = nil
+	o.Approval = nil
+	checked, err := receiptcheck.Verify(receiptcheck.File{
+		Name:    "the newest record",
+		Content: newest,
+		Renewal: func() (string, []byte, error) { return renewalEntry, v.Renewal(), nil },
+	}, o)
+	switch {
+	case err != nil:
+		v.fail(Uncheckable, err.Error())
+	case checked.Verdict == receipt.Refuted:
+		v.fail(Forged, checked.Conclusion)
+	case checked.Verdict != receipt.Verified:
+		v.fail(Uncheckable, checked.Conclusion)
+	default:
+		v.Newest = checked
+	}
+	return v.Newest != nil
+}
+
+// conclude computes the bill of the verified records and statements, and sets the outcome.
+func (v *Verified) conclude() {
+	if err := v.examine(); err != nil {
+		v.fail(Uncheckable, err.Error())
+		return
+	}
+	v.Problem = v.whyUnconfirmed()
+	switch {
+	case v.Problem != "":
+		v.Outcome = Unconfirmed
+	case len(v.Bill.Against) > 0:
+		v.Outcome = Contested
+	case !v.Bill.Complete:
+		v.Outcome = Incomplete
+	default:
+		v.Outcome = Complete
+	}
+}
+
+// examine sets the findings that depend on the statements.
+func (v *Verified) examine() (err error) {
+	for _, row := range v.rows {
+		if !row.HasIntervals() {
+			return fmt.Errorf("counter %d is not from a module for interval meters that this release knows",
+				row.Measurement.Sample.Counter)
+		}
+	}
+	if err := v.assessRows(); err != nil {
+		return err
+	}
+	if v.Site, err = v.statements.siteOf(v.Newest.Receipt.Measurement); err != nil {
+		return err
+	}
+
+	// Capture times rise with the counters (rule S2), and a sample counts only for the time before its capture. No
+	// counter before a sample that was captured before the period can therefore concern the period.
+	first := v.rows[0].Measurement.Sample
+	meter, err := state.GetMeter(v.statements.register, v.Claims.Meter)
+	if err != nil {
+		return err
+	}
+	v.StartUnproven = first.CapturedAtUnixNano >= v.options.FromUnixNano && first.Counter != state.FirstCounter(meter)
+
+	v.AsOf = v.statements.asOf
+	v.Bill, err = v.compute(v.options)
+	return err
+}
+
+// whyUnconfirmed returns the reason why the file's tree may not be part of today's ledger, or "".
+func (v *Verified) whyUnconfirmed() string {
+	if step := v.Newest.Step(receipt.StepCurrentLedger); step.Name != "" && step.Verdict != receipt.Verified {
+		return "the comparison with today's ledger failed: " + step.Detail
+	}
+	if step := v.Newest.Step(receipt.StepSigners); step.Name != "" && step.Verdict != receipt.Verified {
+		return "the keys that certified the records have been replaced"
+	}
+	return ""
+}
+
+// compute runs the billing engine. The engine assumes that it is given all of the ledger's records, so compute adds
+// the reasons why the file may not have them.
+func (v *Verified) compute(o billing.Options) (*billing.Bill, error) {
+	bill, err := billing.Read(o, billing.Source{ID: v.Claims.Meter, First: &v.rows[0], Rows: v.rowsFrom})
+	if err != nil {
+		return nil, err
+	}
+	if v.StartUnproven {
+		bill.Open = append(bill.Open, "the file begins neither before the period nor with the meter's first sample")
+	}
+	for _, missing := range v.MissingCounters {
+		bill.Open = append(bill.Open, fmt.Sprintf("counters are missing from the file: %s", missing))
+	}
+	if why := v.whyUnconfirmed(); why != "" {
+		bill.Open = append(bill.Open, why)
+	}
+	if len(bill.Open) > 0 {
+		bill.Complete = false
+	}
+	return bill, nil
+}
+
+// Days returns the energy of each day in the claimed zone. A step is complete if the file's records cover it; only
+// the Outcome says whether they may be used.
+func (v *Verified) Days() ([]Step, error) { return v.steps(billing.Day) }
+
+// Hours is like Days for each hour.
+func (v *Verified) Hours() ([]Step, error) { return v.steps(billing.Every(time.Hour)) }
+
+func (v *Verified) steps(every billing.Every) ([]Step, error) {
+	if v.Bill == nil {
+		return nil, errors.New(v.Problem)
+	}
+	o := v.options
+	o.Every = every
+	bill, err := v.compute(o)
+	if err != nil {
+		return nil, err
+	}
+	return bill.Steps, nil
+}
