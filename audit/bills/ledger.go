@@ -70,6 +70,9 @@ type Ledger struct {
 // Read returns one bill for meters that replaced one another, in any order. It verifies the receipt of every
 // measurement, and can return the errors of measurements.Reader.Rows.
 func (l Ledger) Read(ctx context.Context, meters []string, o billing.Options) (*billing.Bill, error) {
+	if len(meters) == 0 {
+		return nil, errors.New("a bill needs a meter")
+	}
 	sources := make([]billing.Source, len(meters))
 	anyMeasurement := false
 	for i, id := range meters {

@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/internal/objections"
@@ -52,6 +53,10 @@ A boundary inside an interval is refused. The file covers every time once:
   off-peak,sat sun holiday,00:00,24:00
   holiday,2026-12-25
 
+--out writes an interval meter's records with their proofs. From that file,
+"lacre receipt verify" and the check page recompute the bill offline. The
+command lists the hours outside the period that the file reveals.
+
 For a charging station, the bill adds up the sessions that ended in the period
 and names the register used. It is complete only if readings before and after
 the period show that every page and every watt-hour is accounted for. Leave out
@@ -73,6 +78,7 @@ is missing or the trust bundle is too old to decide.`,
   lacre meter bill my-pump --deliveries --sum volume --from 2026-01-01 --until 2026-02-01
   lacre meter bill my-home --from 2026-03-01 --until 2026-04-01 --zone Europe/Berlin --every day
   lacre meter bill my-home --from 2026-03-01 --until 2026-04-01 --zone Europe/Berlin --tariffs tariffs.csv
+  lacre meter bill my-home --from 2026-03-01 --until 2026-04-01 --zone Europe/Berlin --out bill.zip
   lacre meter bill old-meter new-meter --from 2026-01-01 --until 2026-02-01 --every 15m --csv
   lacre meter bill --all --from 2026-01-01 --until 2026-02-01 --csv`,
 		RunE: func(c *cobra.Command, args []string) error { return runBill(c.Context(), a, &r, args) },
@@ -88,6 +94,7 @@ is missing or the trust bundle is too old to decide.`,
 	f.StringVar(&r.every, "every", "",
 		"length of the steps: day, month, 1h, or minutes such as 15m (default: no steps)")
 	f.StringVar(&r.tariffs, "tariffs", "", "`file` with a table of tariff periods; needs --zone")
+	f.StringVar(&r.out, "out", "", "also write a ZIP `file` from which the customer recomputes the bill")
 	f.BoolVar(&r.all, "all", false, "bill every electricity meter of the ledger; needs --csv or --json")
 	f.BoolVar(&r.deliveries, "deliveries", false,
 		"each measurement is a separate delivery; nothing flows between them")
@@ -100,6 +107,7 @@ type billRun struct {
 	values     []string // --sum
 	every      string
 	tariffs    string
+	out        string
 	all        bool
 	deliveries bool
 }
@@ -107,6 +115,9 @@ type billRun struct {
 // runBill prints one bill for meters, which replaced one another, or with --all a bill for each meter of the ledger.
 func runBill(ctx context.Context, a *base.App, r *billRun, meters []string) error {
 	if err := r.checkSelection(a, meters); err != nil {
+		return err
+	}
+	if err := r.checkOut(a, meters); err != nil {
 		return err
 	}
 	options, err := r.billOptions(a)
@@ -132,9 +143,12 @@ func runBill(ctx context.Context, a *base.App, r *billRun, meters []string) erro
 	var complete bool
 	err = r.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
 		ledger := bills.Ledger{Client: client, Trust: trusted, Progress: printer.showProgress}
-		if r.all {
+		switch {
+		case r.all:
 			complete, err = printer.printAll(ctx, ledger)
-		} else {
+		case r.out != "":
+			complete, err = printer.printWithFile(ctx, ledger, meters[0], r.out)
+		default:
 			complete, err = printer.printOne(ctx, ledger, meters)
 		}
 		return err
@@ -142,6 +156,8 @@ func runBill(ctx context.Context, a *base.App, r *billRun, meters []string) erro
 	switch {
 	case errors.Is(err, bills.ErrNotDeliveries):
 		return base.Usage("%w: leave out --deliveries", err)
+	case errors.Is(err, bills.ErrNotIntervals):
+		return base.Usage("%w: leave out --out", err)
 	case errors.Is(err, blocks.ErrRefuted), errors.Is(err, history.ErrRefuted):
 		return &base.ExitError{Code: base.ExitRefuted, Err: err}
 	case err != nil:
@@ -248,12 +264,7 @@ func (p *billPrinter) showProgress(done, total uint64) { p.bar.Set(int(done), in
 // without --every, --tariffs or --deliveries, unless that is an interval meter. All other bills have the general
 // form, [bills.Bill].
 func (p *billPrinter) printOne(ctx context.Context, ledger bills.Ledger, meters []string) (complete bool, err error) {
-	// A reveal is the statement that identifies the signals of a canary test, which must not be billed.
-	reveals, err := base.Present(ledger.Client).Reveals(ctx, ledger.Trust)
-	if err != nil {
-		return false, err
-	}
-	ledger.Reveals, err = objections.Of(reveals)
+	reveals, err := loadReveals(ctx, &ledger)
 	if err != nil {
 		return false, err
 	}
@@ -279,6 +290,17 @@ func (p *billPrinter) printOne(ctx context.Context, ledger bills.Ledger, meters 
 		return false, err
 	}
 	return bill.Complete, p.printGeneralForm(bill)
+}
+
+// loadReveals sets ledger.Reveals, and also returns them as a list. A reveal is the statement that identifies the
+// signals of a canary test, which must not be billed.
+func loadReveals(ctx context.Context, ledger *bills.Ledger) ([]receipt.Stated, error) {
+	reveals, err := base.Present(ledger.Client).Reveals(ctx, ledger.Trust)
+	if err != nil {
+		return nil, err
+	}
+	ledger.Reveals, err = objections.Of(reveals)
+	return reveals, err
 }
 
 func (p *billPrinter) printSimpleForm(bill *measurements.Bill) error {
