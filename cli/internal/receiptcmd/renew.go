@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lacre-metrology/lacre/audit/billfile"
 	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
@@ -34,12 +35,12 @@ func newReceiptRenew(a *base.App) *cobra.Command {
 		Use:   "renew FILE",
 		Short: "Fetch time stamps and proofs, so that a file outlives its keys",
 		Long: `Fetches the proof that today's ledger begins with the tree of a receipt, a
-bundle or a case file. This settles a file whose signers have been replaced.
-It also fetches the earliest time stamp that contains the record, the newest
-one, and those that connect them.
+bundle, a case file or a bill file. This settles a file whose signers have been
+replaced. It also fetches the earliest time stamp that contains the record, the
+newest one, and those that connect them.
 
-The result is written to FILE.renewal; keep it beside FILE. A case file is
-updated in place, and keeps all its other entries.
+The result is written to FILE.renewal; keep it beside FILE. A case file or a bill
+file is updated in place, and keeps all its other entries.
 
 The first line of output states whether the value may be used today, as with
 "lacre receipt verify --today". Later statements are not added to FILE: to show
@@ -75,10 +76,11 @@ type renewOutput struct {
 
 // A renewalDraft is a renewal that has been fetched but not yet written.
 type renewalDraft struct {
-	checked *receiptcheck.Verified // the user's file
+	checked *receiptcheck.Verified // the user's file, or the newest record of a bill file
+	bill    *billfile.Verified     // nil unless the file is a bill file
 	trust   *trust.Bundle          // the user's trust bundle, extended to today's configuration
 
-	path       string // of FILE.renewal, or of the case file
+	path       string // of FILE.renewal, or of the archive
 	content    []byte // to write to path
 	stampCount int    // the number of time stamps in the renewal file
 	stampErr   error  // why the new time stamps had to be left out
@@ -87,7 +89,7 @@ type renewalDraft struct {
 // errNotGenuine marks the failures that refute a file. Other failures to fetch a renewal leave the file undecided.
 var errNotGenuine = errors.New("the file is not genuine")
 
-// runRenew renews the receipt, bundle or case file with the given name.
+// runRenew renews the receipt, bundle, case file or bill file with the given name.
 //
 // A renewal is useful even without new time stamps, because the newest keys confirm the file. A failure that concerns
 // only the stamps is therefore reported last, after the renewal has been written.
@@ -148,6 +150,9 @@ func exitNotRenewed(ctx context.Context, name string, err error) error {
 // draftRenewal verifies file and fetches its renewal. If stamps is nil, the file keeps the time stamps that it has.
 func draftRenewal(ctx context.Context, client ledgerv1.LedgerServiceClient, file receiptcheck.File,
 	trusted *trust.Bundle, stamps *feeder.Timestamps) (*renewalDraft, error) {
+	if receiptcheck.IsBill(file.Content) {
+		return draftBillRenewal(ctx, client, file, trusted, stamps)
+	}
 	checked, err := requireVerified(file, trusted)
 	if err != nil {
 		return nil, err
@@ -158,23 +163,7 @@ func draftRenewal(ctx context.Context, client ledgerv1.LedgerServiceClient, file
 	}
 	draft := &renewalDraft{checked: checked, trust: trusted, path: path}
 
-	request := feeder.Renewal{
-		Trust:   trusted,
-		Index:   checked.Receipt.Proof.Index,
-		Trees:   checked.Trees(),
-		Earlier: earlier,
-		Stamps:  stamps,
-	}
-	draft.content, draft.stampCount, err = request.Fetch(ctx, client)
-	if err != nil && stamps != nil { // the new stamps may be the cause, so retry without them
-		draft.stampErr = err
-		request.Stamps = nil
-		draft.content, draft.stampCount, err = request.Fetch(ctx, client)
-	}
-	if errors.Is(err, feeder.ErrForged) {
-		return nil, fmt.Errorf("%w: %w", errNotGenuine, err)
-	}
-	if err != nil {
+	if err := draft.fetch(ctx, client, earlier, stamps); err != nil {
 		return nil, err
 	}
 
@@ -186,6 +175,28 @@ func draftRenewal(ctx context.Context, client ledgerv1.LedgerServiceClient, file
 		}
 	}
 	return draft, nil
+}
+
+// fetch sets d.content to the new renewal file. earlier is the existing one, or nil.
+func (d *renewalDraft) fetch(ctx context.Context, client ledgerv1.LedgerServiceClient, earlier []byte,
+	stamps *feeder.Timestamps) (err error) {
+	request := feeder.Renewal{
+		Trust:   d.trust,
+		Index:   d.checked.Receipt.Proof.Index,
+		Trees:   d.checked.Trees(),
+		Earlier: earlier,
+		Stamps:  stamps,
+	}
+	d.content, d.stampCount, err = request.Fetch(ctx, client)
+	if err != nil && stamps != nil { // the new stamps may be the cause, so retry without them
+		d.stampErr = err
+		request.Stamps = nil
+		d.content, d.stampCount, err = request.Fetch(ctx, client)
+	}
+	if errors.Is(err, feeder.ErrForged) {
+		return fmt.Errorf("%w: %w", errNotGenuine, err)
+	}
+	return err
 }
 
 // requireVerified verifies file offline, and fails unless the verdict is "verified".
@@ -215,6 +226,9 @@ func findRenewal(file receiptcheck.File, checked *receiptcheck.Verified) (path s
 // assessToday updates draft.checked with today's statements. If the replica does not prove them, the outcome is
 // unknown, which does not prevent the renewal.
 func (r *renewRun) assessToday(ctx context.Context, a *base.App, draft *renewalDraft) error {
+	if draft.bill != nil {
+		return r.assessBillToday(ctx, a, draft)
+	}
 	checked := draft.checked
 	if module := r.fetchModule(ctx, a, checked); module != nil {
 		checked.Contents.Module = module // for a recalculation
@@ -244,6 +258,9 @@ func isSameObjection(a, b receipt.Objection) bool { return a.ID == b.ID && a.Rec
 
 // printOutcome prints whether the value may be used today, and that the file was renewed.
 func (r *renewRun) printOutcome(a *base.App, draft *renewalDraft) error {
+	if draft.bill != nil {
+		return printRenewedBill(a, draft)
+	}
 	output := renewOutput{
 		File:       draft.path,
 		Stamps:     draft.stampCount,

@@ -48,7 +48,11 @@ Exit code: 0 if verified; 1 if refuted; 2 if undecidable.`,
 			case !pack && strings.EqualFold(filepath.Ext(out), ".zip"):
 				a.Say("warning: %s will be an HTML page; give --zip for a case file", out)
 			}
-			x, err := examineReceipt(c.Context(), a, args[0], &r)
+			file, o, err := r.open(args[0])
+			if err != nil {
+				return err
+			}
+			x, err := examineReceipt(c.Context(), a, file, o, &r)
 			if err != nil {
 				return err
 			}

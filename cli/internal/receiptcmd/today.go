@@ -31,15 +31,11 @@ func (t *todayFlags) flags(c *cobra.Command) {
 	t.Flags(c)
 }
 
-// verify is like receiptfile.Verify. With --today, it recomputes a bundle that lacks its module.
-func (t *todayFlags) verify(ctx context.Context, a *base.App, name string,
+// verify verifies file with the sandbox. With --today, it recomputes a bundle that lacks its module.
+func (t *todayFlags) verify(ctx context.Context, a *base.App, file receiptcheck.File,
 	o receiptfile.Options) (*receiptfile.Verified, error) {
-	if !t.ask {
-		return receiptfile.Verify(ctx, name, o)
-	}
-	file, err := receiptfile.Open(name) // only once, because it may be a pipe
-	if err != nil {
-		return nil, err
+	if !receiptcheck.IsBundle(file.Content) { // a receipt has nothing to run
+		return receiptcheck.Verify(file, o)
 	}
 	engine, err := runner.New(ctx)
 	if err != nil {
@@ -48,8 +44,8 @@ func (t *todayFlags) verify(ctx context.Context, a *base.App, name string,
 	defer engine.Close() //nolint:errcheck // all results are already computed.
 	o.Runner = engine
 	checked, err := receiptcheck.Verify(file, o)
-	if err != nil {
-		return nil, err
+	if err != nil || !t.ask {
+		return checked, err
 	}
 	module := t.fetchModule(ctx, a, checked)
 	if module == nil {

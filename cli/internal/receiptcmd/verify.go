@@ -53,7 +53,7 @@ func newReceiptVerify(a *base.App) *cobra.Command {
 	var r receiptRun
 	c := a.Reading(&cobra.Command{
 		Use:   "verify FILE",
-		Short: "Verify a receipt, a bundle or a case file, offline",
+		Short: "Verify a receipt, a bundle, a case file or a bill file, offline",
 		Long: `Verifies a receipt (C2SP tlog-proof) or a bundle step by step, using only the
 file and the trust bundle. A receipt proves that the measurement is certified. A
 bundle also proves that endorsers signed its result and, together with the
@@ -76,11 +76,16 @@ If the keys that signed FILE have been replaced, the outcome is unknown until
 reveals this. With --authorities, the time stamps in FILE.renewal show by when
 the record existed.
 
+For a bill file ("lacre meter bill --out"), the command recomputes the energy of
+the period and of each tariff period. It exits with 0 only if that bill is
+complete and unchallenged.
+
 Exit code: 0 if verified; 1 if refuted; 2 if undecidable, for example because
 the trust bundle may be older than the certificate, no replica proved --today,
 or a program changed the file's line endings.`,
 		Example: `  lacre receipt verify receipt.tlog --trust trust
   lacre receipt verify bundle --trust trust --module speed.wasm
+  lacre receipt verify bill.zip --trust trust
   lacre receipt verify case.zip --trust trust --authorities authorities.pem
   lacre receipt verify bundle --trust trust --pin DIGEST --module speed --json
   lacre receipt verify bundle --trust trust --today --server ledger.example:7401 --spki HEX`,
@@ -105,6 +110,8 @@ time of capture. Anything that is not verified is marked as a claim.
 
 Later status changes are read from FILE.standing or, with --today, from a
 replica. See docs/reference/receipts.md for the meaning of each field.
+
+For a bill file, the command also lists the energy of each day.
 
 Exit code: 0 if verified; 1 if refuted; 2 if undecidable.`,
 		Example: `  lacre receipt show bundle --trust trust
@@ -147,8 +154,15 @@ type examination struct {
 	todayErr error // why the --today query failed
 }
 
-func runVerify(ctx context.Context, a *base.App, file string, r *receiptRun, steps bool) error {
-	x, err := examineReceipt(ctx, a, file, r)
+func runVerify(ctx context.Context, a *base.App, name string, r *receiptRun, steps bool) error {
+	file, o, err := r.open(name)
+	if err != nil {
+		return err
+	}
+	if receiptcheck.IsBill(file.Content) {
+		return verifyBill(ctx, a, file, o, r, !steps)
+	}
+	x, err := examineReceipt(ctx, a, file, o, r)
 	if err != nil {
 		return err
 	}
@@ -161,6 +175,21 @@ func runVerify(ctx context.Context, a *base.App, file string, r *receiptRun, ste
 	return concludeReceipt(ctx, a, x)
 }
 
+// open reads the files that the flags name, and the file to verify. Each is read once, because it may be a pipe.
+func (r *receiptRun) open(name string) (receiptcheck.File, receiptfile.Options, error) {
+	o, err := r.options()
+	if err != nil {
+		return receiptcheck.File{}, o, err
+	}
+	file, err := receiptfile.Open(name)
+	return file, o, err
+}
+
+// readModule implements receiptfile.Options.Module for --module.
+func (r *receiptRun) readModule(claimed digest.Digest) ([]byte, error) {
+	return drafting.ModuleOf(r.module, claimed)
+}
+
 // options reads the files that the flags name.
 func (r *receiptRun) options() (o receiptfile.Options, err error) {
 	o.Schema = statement.BuiltIn
@@ -168,7 +197,7 @@ func (r *receiptRun) options() (o receiptfile.Options, err error) {
 		return o, err
 	}
 	if r.module != "" {
-		o.Module = func(claimed digest.Digest) ([]byte, error) { return drafting.ModuleOf(r.module, claimed) }
+		o.Module = r.readModule
 	}
 	if r.approval != "" {
 		if o.Approval, err = typeapproval.ReadPayload(r.approval); err != nil {
@@ -188,11 +217,8 @@ func (r *receiptRun) options() (o receiptfile.Options, err error) {
 }
 
 // examineReceipt verifies a file according to the flags in r.
-func examineReceipt(ctx context.Context, a *base.App, file string, r *receiptRun) (x *examination, err error) {
-	o, err := r.options()
-	if err != nil {
-		return nil, err
-	}
+func examineReceipt(ctx context.Context, a *base.App, file receiptcheck.File, o receiptfile.Options,
+	r *receiptRun) (x *examination, err error) {
 	checked, err := r.today.verify(ctx, a, file, o)
 	var unknown *receiptfile.UnknownError
 	switch {
@@ -202,7 +228,7 @@ func examineReceipt(ctx context.Context, a *base.App, file string, r *receiptRun
 		return nil, base.Usage("--approval %s: %w", r.approval, err)
 	case errors.Is(err, receiptfile.ErrNoRawVector):
 		return nil, base.Usage("--module needs a bundle, and %s is a receipt, which has no raw vector: "+
-			"get a bundle with \"lacre bundle get\"", file)
+			"get a bundle with \"lacre bundle get\"", file.Name)
 	case err != nil:
 		return nil, err
 	}
@@ -211,7 +237,8 @@ func examineReceipt(ctx context.Context, a *base.App, file string, r *receiptRun
 	if r.builtIn && r.module == "" && lacksOnlyModule {
 		if known, _ := instrument.ByModule(checked.Receipt.Claim.Algorithm); known != nil {
 			r.module = known.Name
-			return examineReceipt(ctx, a, file, r)
+			o.Module = r.readModule
+			return examineReceipt(ctx, a, file, o, r)
 		}
 	}
 	if checked.Unused != "" {
@@ -220,8 +247,12 @@ func examineReceipt(ctx context.Context, a *base.App, file string, r *receiptRun
 	for _, note := range checked.Ignored {
 		a.Say("%s", note)
 	}
-	x = &examination{verdict: verdict{File: file, Kind: "receipt", Report: checked.Report, Summary: checked.Summary},
-		checked: checked, trust: o.Trust, strict: r.unchallenged}
+	x = &examination{
+		verdict: verdict{File: file.Name, Kind: "receipt", Report: checked.Report, Summary: checked.Summary},
+		checked: checked,
+		trust:   o.Trust,
+		strict:  r.unchallenged,
+	}
 	if checked.Bundle {
 		x.Kind = "bundle"
 	}
@@ -239,6 +270,9 @@ func examineReceipt(ctx context.Context, a *base.App, file string, r *receiptRun
 	x.Existed = checked.Existed
 	return x, nil
 }
+
+const trustHint = "give --trust FILE: the trust bundle lists the keys that may certify; " +
+	"\"lacre trust show\" prints its digest"
 
 // concludeReceipt prints hints on how to check more, and returns the exit status for the verdict.
 func concludeReceipt(ctx context.Context, a *base.App, x *examination) error {
@@ -258,8 +292,7 @@ func concludeReceipt(ctx context.Context, a *base.App, x *examination) error {
 			"rely only on a report that you write with \"lacre receipt report\"", x.Unchecked)
 	}
 	if x.trust == nil {
-		a.Say("give --trust FILE: the trust bundle lists the keys that may certify; " +
-			"\"lacre trust show\" prints its digest")
+		a.Say(trustHint)
 	}
 	outcome := x.Assessment.Outcome
 	switch {

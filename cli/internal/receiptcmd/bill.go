@@ -1,0 +1,157 @@
+package receiptcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"time"
+
+	"github.com/lacre-metrology/lacre/audit/billfile"
+	"github.com/lacre-metrology/lacre/audit/bills"
+	"github.com/lacre-metrology/lacre/audit/feeder"
+	"github.com/lacre-metrology/lacre/audit/receiptcheck"
+	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/trust"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/operate/change"
+)
+
+// billOutput is the JSON output for a bill file.
+type billOutput struct {
+	File string `json:"file"`
+	Kind string `json:"kind"` // always "bill"
+	*billfile.Verified
+	Tariffs string                `json:"claimedTariffs,omitempty"` // the text of the tariff file
+	Existed *receiptcheck.Existed `json:"existed,omitempty"`
+	Stamps  *int                  `json:"stamps,omitempty"` // set by "receipt renew"
+}
+
+func newBillOutput(file string, bill *billfile.Verified) billOutput {
+	output := billOutput{File: file, Kind: "bill", Verified: bill}
+	if bill.Claims.Tariffs != nil {
+		output.Tariffs = bill.Claims.Tariffs.String()
+	}
+	if bill.Newest != nil {
+		output.Existed = bill.Newest.Existed
+	}
+	return output
+}
+
+// verifyBill is "receipt verify" for a bill file or, with withDays, "receipt show".
+func verifyBill(ctx context.Context, a *base.App, file receiptcheck.File, o receiptcheck.Options, r *receiptRun,
+	withDays bool) error {
+	if r.module != "" || r.approval != "" {
+		return base.Usage("%s is a bill file: leave out --module and --approval", file.Name)
+	}
+	if r.zone.Given != nil {
+		a.Say("warning: --zone has no effect, because a bill file is shown in the zone that it names")
+	}
+	bill, err := billfile.Verify(file.Name, file.Content, o)
+	if err != nil {
+		return &base.ExitError{Code: base.ExitUndecidable, Err: err}
+	}
+	var todayErr error
+	if r.today.ask && bill.Bill != nil {
+		todayErr = r.today.consultBill(ctx, bill, o.Trust)
+	}
+	if withDays && bill.Bill != nil {
+		if bill.Bill.Steps, err = bill.Days(); err != nil {
+			return err
+		}
+	}
+	if err := a.Print(newBillOutput(file.Name, bill), bill.String()); err != nil {
+		return err
+	}
+	sayWhatWasNotUsed(a, bill)
+	if o.Trust == nil {
+		a.Say(trustHint)
+	}
+
+	switch {
+	case todayErr != nil:
+		return base.Undecided(ctx, fmt.Errorf("the bill's status today is unknown: %w", todayErr))
+	case bill.Outcome == billfile.Complete:
+		return nil
+	case bill.Outcome == billfile.Forged, bill.Outcome == billfile.Contested && r.unchallenged:
+		return base.Exit(base.ExitRefuted)
+	default:
+		return base.Exit(base.ExitUndecidable)
+	}
+}
+
+func sayWhatWasNotUsed(a *base.App, bill *billfile.Verified) {
+	if len(bill.Unchecked) > 0 {
+		a.Say("not checked in the bill file: %.80q", bill.Unchecked)
+	}
+	if bill.Newest == nil {
+		return
+	}
+	for _, note := range bill.Newest.Ignored {
+		a.Say("%s", note)
+	}
+	if step := bill.Newest.Step(receiptcheck.StepTimeStamp); step.Name != "" && step.Verdict != receipt.Verified {
+		a.Say("%s", step.Detail)
+	}
+}
+
+// consultBill compares a bill file with today's ledger, and recomputes it with today's statements. After an error, its
+// outcome is at best unconfirmed.
+func (t *todayFlags) consultBill(ctx context.Context, bill *billfile.Verified, trusted *trust.Bundle) error {
+	var today billfile.Today
+	err := t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+		trusted = change.Newer(ctx, client, trusted)
+		today, err = bills.Ledger{Client: client, Trust: trusted}.Today(ctx, bill)
+		return err
+	})
+	if err != nil {
+		return bill.Confirm(trusted, receiptcheck.Current{}, err)
+	}
+	return bill.Update(trusted, today)
+}
+
+// draftBillRenewal is draftRenewal for a bill file. The renewal of its newest record covers all of its records.
+func draftBillRenewal(ctx context.Context, client ledgerv1.LedgerServiceClient, file receiptcheck.File,
+	trusted *trust.Bundle, stamps *feeder.Timestamps) (*renewalDraft, error) {
+	bill, err := billfile.Verify(file.Name, file.Content, receiptcheck.Options{Trust: trusted})
+	switch {
+	case err != nil:
+		return nil, err
+	case bill.Outcome == billfile.Forged:
+		return nil, fmt.Errorf("%w: %s", errNotGenuine, bill.Problem)
+	case bill.Outcome == billfile.Uncheckable:
+		return nil, errors.New(bill.Problem)
+	}
+	draft := &renewalDraft{checked: bill.Newest, bill: bill, trust: trusted, path: file.Name}
+	if err := draft.fetch(ctx, client, bill.Renewal(), stamps); err != nil {
+		return nil, err
+	}
+	draft.content, err = bill.WithRenewal(draft.content, time.Now())
+	return draft, err
+}
+
+// assessBillToday is assessToday for a bill file.
+func (r *renewRun) assessBillToday(ctx context.Context, a *base.App, draft *renewalDraft) error {
+	bill := draft.bill
+	inFile := bill.Bill
+	err := r.consultBill(ctx, bill, draft.trust)
+	switch {
+	case bill.Outcome == billfile.Forged:
+		return fmt.Errorf("%w: %s", errNotGenuine, bill.Problem)
+	case err != nil:
+		a.Say("warning: the bill's status today is unknown: %v", err)
+	case !reflect.DeepEqual(inFile.Sum, bill.Bill.Sum) || !reflect.DeepEqual(inFile.Against, bill.Bill.Against):
+		a.Say("warning: the file lacks later statements about these records, so an offline check will not show " +
+			"them; ask the supplier for a new file, or verify it with --today")
+	}
+	return nil
+}
+
+func printRenewedBill(a *base.App, draft *renewalDraft) error {
+	output := newBillOutput(draft.path, draft.bill)
+	output.Stamps = &draft.stampCount
+	text := draft.bill.Lead()
+	text += fmt.Sprintf("renewed: today's ledger has these records; time stamps: %d\n", draft.stampCount)
+	return a.Print(output, text)
+}
