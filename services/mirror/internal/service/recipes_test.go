@@ -120,6 +120,9 @@ func TestRecipes(t *testing.T) {
 		m.sync()
 		db.Want(page("energy"), "off-peak|contested|1|50000", fmt.Sprint("off-peak|unchallenged|2|", 1<<53+4001),
 			"peak|unchallenged|2|320")
+		w.Do(func(n *statetest.Network) { approveIntervals(n) })
+		m.sync()
+		db.Want(page("intervals")) // TestTariffQueryEqualsTheBill runs it with interval meters
 		if len(used) != len(queries) {
 			t.Errorf("the page has %d queries, and only these were run: %v", len(queries), used)
 		}
