@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"regexp"
@@ -10,7 +9,7 @@ import (
 	"time"
 )
 
-const maxFrameBytes = 16 << 10 // a telegram has about 1 kB, plus a text message of up to 2 kB
+const registerLimitWh = 10_000_000_000_000 // far above any real register, and low enough that sums cannot overflow
 
 // A reading is what the bridge uses of one telegram.
 type reading struct {
@@ -20,54 +19,17 @@ type reading struct {
 	Wh        [2]uint64 // the import and export registers, over all tariffs
 }
 
-// readFrame returns the bytes from the next "/" to the end of the CRC. It skips noise and unfinished telegrams.
-func readFrame(r *bufio.Reader) ([]byte, error) {
-	var frame []byte
-	for bang := 0; ; {
-		c, err := r.ReadByte()
-		switch {
-		case err != nil:
-			return nil, err
-		case c == '/':
-			frame, bang = append(frame[:0], c), 0
-		case len(frame) == 0:
-		case bang > 0 && (c == '\r' || c == '\n'), len(frame) == maxFrameBytes:
-			return frame, nil
-		default:
-			frame = append(frame, c)
-			if c == '!' {
-				bang = len(frame)
-			} else if bang > 0 && len(frame) == bang+4 {
-				return frame, nil
-			}
-		}
-	}
-}
-
-// crc16 computes CRC-16/ARC: the polynomial x^16 + x^15 + x^2 + 1, least significant bit first, starting from 0.
-func crc16(text string) (crc uint16) {
-	for i := range 8 * len(text) {
-		bit := (crc ^ uint16(text[i/8]>>(i%8))) & 1
-		crc = crc>>1 ^ bit*0xA001
-	}
-	return crc
-}
-
 var (
 	usedLine  = regexp.MustCompile(`(?m)^(0-0:1\.0\.0|0-0:96\.1\.1|0-0:42\.0\.0|1-0:[12]\.8\.\d)\((.*)\)\r?$`)
 	timestamp = regexp.MustCompile(`^(\d{12})([SW])$`)
-	energy    = regexp.MustCompile(`^(\d{1,10})(?:\.(\d{1,3}))?\*kWh$`)
+	energy    = regexp.MustCompile(`^(\d+)(?:\.(\d+))?\*([kKM]?)[Ww][Hh]$`)
 )
 
 // parse checks a frame's CRC and extracts its reading. The offset is that of winter time from UTC.
 func parse(frame []byte, offset time.Duration) (r reading, err error) {
-	body, sum, ended := strings.Cut(string(frame), "!")
-	if ended && sum == "" {
-		return r, errors.New("it has no CRC: DSMR 2 and 3 are not supported")
-	}
-	want := crc16(body + "!")
-	if got, err := strconv.ParseUint(sum, 16, 16); err != nil || got != uint64(want) {
-		return r, fmt.Errorf("its CRC is wrong: got %.8q, want %04X", sum, want)
+	body, err := verifiedBody(frame)
+	if err != nil {
+		return r, err
 	}
 	values := map[string]string{}
 	for _, line := range usedLine.FindAllStringSubmatch(body, -1) {
@@ -106,13 +68,32 @@ func register(values map[string]string, prefix string) (sum uint64, err error) {
 		if !ok && tariff > '2' {
 			continue
 		}
-		number := energy.FindStringSubmatch(value)
-		if number == nil {
-			return 0, fmt.Errorf("a register is unreadable: %s%c is %.40q, want kWh with at most three decimals",
-				prefix, tariff, value)
+		wh, err := wattHours(value)
+		if err != nil {
+			return 0, fmt.Errorf("a register is unreadable: %s%c is %.40q, %w", prefix, tariff, value, err)
 		}
-		wh, _ := strconv.ParseUint(number[1]+(number[2] + "000")[:3], 10, 64) // at most 13 digits
 		sum += wh
 	}
 	return sum, nil
+}
+
+// exponents holds the power of ten of each prefix of Wh.
+var exponents = map[string]int{"": 0, "k": 3, "K": 3, "M": 6}
+
+// wattHours converts a value such as "012.345*kWh", without rounding.
+func wattHours(value string) (uint64, error) {
+	parts := energy.FindStringSubmatch(value)
+	if parts == nil {
+		return 0, errors.New("want a number in Wh, kWh or MWh")
+	}
+	decimals := strings.TrimRight(parts[2], "0")
+	exponent := exponents[parts[3]]
+	if len(decimals) > exponent {
+		return 0, errors.New("want whole watt-hours")
+	}
+	wh, err := strconv.ParseUint(parts[1]+decimals+strings.Repeat("0", exponent-len(decimals)), 10, 64)
+	if err != nil || wh >= registerLimitWh {
+		return 0, fmt.Errorf("want less than %d Wh", uint64(registerLimitWh))
+	}
+	return wh, nil
 }

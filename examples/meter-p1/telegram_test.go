@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -72,8 +73,19 @@ var telegrams = []struct {
 	{"3 tariffs", seal(noon, "1-0:1.8.1(1*kWh)", "1-0:1.8.2(2*kWh)", "1-0:1.8.3(4*kWh)", exported), 0, `[7000 600]`},
 	{"one tariff missing", seal(noon, "1-0:1.8.1(1*kWh)", exported), 0, `1-0:1.8.2 is ""`},
 	{"no export", seal(noon, imported), 0, `1-0:2.8.1 is ""`},
-	{"another unit", seal(noon, "1-0:1.8.0(12345*Wh)", exported), 0, "want kWh"},
-	{"four decimals", seal(noon, "1-0:1.8.0(1.2345*kWh)", exported), 0, "at most three decimals"},
+	{"Wh", seal(noon, "1-0:1.8.0(000012345*Wh)", exported), 0, "[12345 600]"},
+	{"MWh", seal(noon, "1-0:1.8.0(1.2345*MWh)", exported), 0, "[1234500 600]"},
+	{"mixed units", seal(noon, "1-0:1.8.1(1*KWH)", "1-0:1.8.2(2.0*wh)", exported), 0, "[1002 600]"},
+	{"padding", seal(noon, "1-0:1.8.0(000000000000012.3450000*kWh)", exported), 0, "[12345 600]"},
+	{"milliwatt-hours", seal(noon, "1-0:1.8.0(12345*mWh)", exported), 0, "Wh, kWh or MWh"},
+	{"power", seal(noon, "1-0:1.8.0(12345*kW)", exported), 0, "Wh, kWh or MWh"},
+	{"no unit", seal(noon, "1-0:1.8.0(12345)", exported), 0, "Wh, kWh or MWh"},
+	{"four decimals", seal(noon, "1-0:1.8.0(1.2345*kWh)", exported), 0, "whole watt-hours"},
+	{"half a Wh", seal(noon, "1-0:1.8.0(1.5*Wh)", exported), 0, "whole watt-hours"},
+	{"too large", seal(noon, "1-0:1.8.0(10000000*MWh)", exported), 0, "less than"},
+	{"a NUL under the CRC", seal(noon, "0-0:96.13.0(\x00)", imported, exported), 0, "[12345 600]"},
+	{"LF and a blank under the CRC", strings.ReplaceAll(seal(noon, "0-0:96.13.0() ", imported, exported), "\r", ""), 0,
+		"[12345 600]"},
 	{"a repeated line", seal(noon, imported, imported, exported), 0, "repeats a line: 1-0:1.8.0"},
 	{"no season", seal("0-0:1.0.0(250115120000)", imported, exported), 0, "S or W"},
 	{"no such day", seal("0-0:1.0.0(250230120000W)", imported, exported), 0, "day out of range"},
@@ -103,6 +115,55 @@ func TestShortCRC(t *testing.T) {
 	}
 }
 
+func lineEnds(end string) func(string) string { return strings.NewReplacer("\r\n", end).Replace }
+
+// savedAs holds the changes that terminals, loggers and editors make to a capture.
+var savedAs = map[string]func(string) string{
+	"LF":               lineEnds("\n"),
+	"CR":               lineEnds("\r"),
+	"CR CR LF":         lineEnds("\r\r\n"),
+	"LF LF":            lineEnds("\n\n"),
+	"trailing blanks":  lineEnds(" \t\r\n"),
+	"indentation":      lineEnds("\n    "),
+	"a logger's times": lineEnds("\n[2025-01-15 12:00:00.123] "),
+	"no empty line":    strings.NewReplacer("\r\n\r\n", "\n").Replace,
+	"no last line end": strings.TrimSpace,
+	"byte-order mark":  func(text string) string { return "\uFEFF" + text },
+	"UTF-16 LE":        func(s string) string { return "\xff\xfe" + strings.ReplaceAll(s, "", "\x00")[1:] },
+	"UTF-16 BE":        func(s string) string { return "\xfe\xff" + strings.ReplaceAll(s, "", "\x00")[:2*len(s)] },
+}
+
+func TestSavedCaptures(t *testing.T) {
+	for name, save := range savedAs {
+		for wh := range uint64(100) { // some of these have a short CRC
+			text := strings.Replace(twoTariffs("250115120000W", "41", [2]uint64{wh, 7}), "!0", "!", 1)
+			want, _ := scan(t, text+text, 0)
+			if got, faults := scan(t, save(text+text), 0); len(got) != 2 || !slices.Equal(got, want) {
+				t.Errorf("%s: got %v %q, want %v", name, got, faults, want)
+				break
+			}
+		}
+	}
+}
+
+func TestSavedCapturesNeedTheirCRC(t *testing.T) {
+	good := telegrams[0].text
+	body, _, _ := strings.Cut(good, "!")
+	damaged := []string{body + "!\r\n", strings.Replace(good, "!", "1-0:1.8.3(1*kWh)\r\n!", 1)}
+	for i, c := range good {
+		if c >= '0' && c <= '9' {
+			damaged = append(damaged, good[:i]+string(c^1)+good[i+1:])
+		}
+	}
+	for name, save := range savedAs {
+		for _, text := range damaged {
+			if got, _ := scan(t, save(text), 0); len(got) > 0 {
+				t.Errorf("%s: accepted %q", name, save(text))
+			}
+		}
+	}
+}
+
 func TestDamageCostsOnlyOneTelegram(t *testing.T) {
 	good := telegrams[0].text
 	want, _ := scan(t, good, 0)
@@ -128,6 +189,9 @@ func FuzzTelegram(f *testing.F) {
 		f.Add([]byte(c.text))
 	}
 	good := telegrams[0].text
+	for _, save := range savedAs {
+		f.Add([]byte(save(good)))
+	}
 	f.Fuzz(func(t *testing.T, input []byte) {
 		want, _ := scan(t, good, 0)
 		if got, _ := scan(t, string(input)+good, 0); len(got) == 0 || got[len(got)-1] != want[0] {
