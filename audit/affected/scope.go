@@ -24,6 +24,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/core/approval"
@@ -58,6 +59,8 @@ type Scope struct {
 	AsOf            string           // its time, RFC 3339
 
 	modules map[digest.Digest]*approval.Approval // first approval of each module
+	// endsEarly reports that the question's end may exclude intervals or sessions from before that end.
+	endsEarly bool
 }
 
 // Part is one period of one meter.
@@ -134,6 +137,12 @@ func Find(register *history.Register, q Question) (*Scope, error) {
 			part.Meter = id
 			s.Parts = append(s.Parts, part)
 		}
+		if w.mayCaptureLater(s, timelines[id]) {
+			s.endsEarly = true
+		}
+	}
+	if len(s.Parts) == 0 && s.endsEarly {
+		return nil, fmt.Errorf("%w; however, %s", ErrNothing, endsEarlyWarning)
 	}
 	if len(s.Parts) == 0 {
 		return nil, ErrNothing
@@ -229,6 +238,33 @@ func (w *wanted) parts(l *timeline) (parts []Part) {
 		parts = append(parts, Part{FromUnixNano: under.from, UntilUnixNano: until, timeline: l, certificate: certificates})
 	}
 	return parts
+}
+
+const endsEarlyWarning = "the period selects capture times, so intervals or sessions that were signed or imported " +
+	"after it are not listed; to list them, leave out the end of the period (--until)"
+
+// mayCaptureLater reports whether a meter can capture intervals or sessions that match the question but for its end.
+func (w *wanted) mayCaptureLater(s *Scope, l *timeline) bool {
+	if w.UntilUnixNano == 0 {
+		return false
+	}
+	later := *w
+	later.FromUnixNano = w.UntilUnixNano
+	later.UntilUnixNano = 0
+	later.used = map[digest.Digest]bool{}
+	later.parts(l) // fills later.used
+	for module := range later.used {
+		if terms := s.modules[module]; terms != nil && statesPeriod(terms.Schema.Values) {
+			return true
+		}
+	}
+	return false
+}
+
+// statesPeriod reports whether results with these fields state the time that they cover.
+func statesPeriod(fields []approval.Field) bool {
+	_, has := receipt.PeriodOf(fields, abi.Output{Values: make([]int64, len(fields))}, 0)
+	return has
 }
 
 // basis returns what a row depends on, or nil if the requested certificate does not cover the

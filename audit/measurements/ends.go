@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/heartbeat"
 	"github.com/lacre-metrology/lacre/core/notation"
@@ -41,7 +42,21 @@ func (r *Reader) Conclude(ctx context.Context, t *Totals) error {
 	}
 	t.open(why)
 	t.conclude()
+	hasPeriod := r.options.FromUnixNano != 0 || r.options.UntilUnixNano != 0
+	if m := t.last.Measurement; hasPeriod && m != nil && signsLater(m.Claim.Algorithm) {
+		t.Note = captureTimesNote
+	}
 	return nil
+}
+
+// captureTimesNote explains what a period selects of a meter for which signsLater is true.
+const captureTimesNote = "the period selects capture times, and intervals or sessions are captured when they are " +
+	`signed or imported; "lacre meter bill" selects them by their own times`
+
+// signsLater reports whether module is a built-in module for intervals or charging sessions.
+func signsLater(module digest.Digest) bool {
+	builtIn, _ := instrument.ByModule(module)
+	return builtIn != nil && (builtIn.Intervals || builtIn.Session != nil)
 }
 
 func (t *Totals) open(why string) {
@@ -191,15 +206,20 @@ func (r *Reader) heartbeat(ctx context.Context, meter *ledgerv1.GetMeterResponse
 type NoneError struct {
 	Meter       string
 	First, Last string // RFC 3339; empty if the meter never measured
+
+	signedLater bool // the meter measures intervals or charging sessions
 }
 
 func (e *NoneError) Error() string {
 	if e.First == "" {
 		return fmt.Sprintf("meter %s has no certified measurement yet", e.Meter)
 	}
-	return fmt.Sprintf("meter %s has no certified measurement in this period; its first was captured %s, and its last "+
-		"%s",
-		e.Meter, e.First, e.Last)
+	text := fmt.Sprintf("meter %s has no certified measurement in this period; its first was captured %s, and its "+
+		"last %s", e.Meter, e.First, e.Last)
+	if e.signedLater {
+		text += "; " + captureTimesNote
+	}
+	return text
 }
 
 func (r *Reader) none(ctx context.Context) error {
@@ -227,6 +247,7 @@ func (r *Reader) none(ctx context.Context) error {
 		}
 		e.First = notation.Moment(first.Sample.CapturedAtUnixNano)
 		e.Last = notation.Moment(last.Sample.CapturedAtUnixNano)
+		e.signedLater = signsLater(last.Claim.Algorithm)
 	}
 	return e
 }

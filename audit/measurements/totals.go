@@ -34,6 +34,8 @@ type Totals struct {
 	// there is none.
 	Assessment *receipt.Assessment `json:"assessment,omitempty"`
 	Zone       *time.Location      `json:"-"` // time zone that String uses; nil means UTC
+	// Note is a notice that the period selected intervals or sessions by their capture times. It is empty otherwise.
+	Note string `json:"note,omitempty"`
 
 	first, last *Row
 	counters    Counters
@@ -202,6 +204,9 @@ func (t *Totals) String() string {
 	}
 	for _, open := range t.Open {
 		fmt.Fprintf(&b, "not known to be complete: %s\n", open)
+	}
+	if t.Note != "" {
+		fmt.Fprintf(&b, "note: %s\n", t.Note)
 	}
 	if t.Development != "" {
 		fmt.Fprintf(&b, "no real measurements: %s\n", t.Development)

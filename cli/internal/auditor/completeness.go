@@ -13,6 +13,9 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/completeness"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
@@ -48,6 +51,10 @@ meter's clock, with --until exclusive. With times, the file also contains the
 samples just before and after the period, to prove that nothing is missing at
 either end. A file holds at most 1,024 counters; a longer period is written to
 FILE.1, FILE.2 and so on.
+
+The times are capture times. Intervals and charging sessions are captured when
+they are signed or imported, which can be much later. To prove the intervals of
+a period, use "lacre meter bill --out".
 
 Before record version 5, and with --state or --resume, the whole ledger is
 replayed. --state FILE saves the replay state, and --resume then replays only
@@ -135,11 +142,15 @@ func runCompleteness(ctx context.Context, a *base.App, r *completenessRun, meter
 			o.Replica, o.Progress = r.Seeker, progress
 			return collect.Of(ctx, s, o)
 		})
+	if o.First == 0 && reason.Of(err) == reason.NotFound {
+		return remedy.Instead(err, emptyPeriodRemedy(o))
+	}
 	if err != nil {
 		return err
 	}
 	a.SayOpen(report)
 	results := make([]*completeness.Result, len(files))
+	var measured measuredTimes
 	for i, file := range files {
 		path := r.out
 		if len(files) > 1 {
@@ -149,13 +160,17 @@ func runCompleteness(ctx context.Context, a *base.App, r *completenessRun, meter
 			return err
 		}
 		results[i] = completeness.Judge{Trust: o.Trust, TrustMayBeOld: true}.Verify(file)
+		measured.addFile(file)
 	}
-	return a.Both(judged(a, results), a.KeepState(r.State, report.State))
+	return a.Both(judged(a, results, measured), a.KeepState(r.State, report.State))
 }
 
 // judged prints the combined result of the files of one period and returns its exit status.
-func judged(a *base.App, results []*completeness.Result) error {
+func judged(a *base.App, results []*completeness.Result, measured measuredTimes) error {
 	result := completeness.Join(results)
+	if result.Verdict != receipt.Refuted {
+		measured.sayNote(a)
+	}
 	return a.Conclude(result, result.String(), base.ExitOf(result.Verdict))
 }
 
@@ -182,6 +197,7 @@ bundle was given.`,
 				return err
 			}
 			results := make([]*completeness.Result, len(args))
+			var measured measuredTimes
 			for i, path := range args {
 				file, err := userfile.Read(path, completeness.MaxBytes)
 				if err != nil {
@@ -191,8 +207,9 @@ bundle was given.`,
 					return &userfile.ChangedError{File: path, Changed: changed}
 				}
 				results[i] = completeness.Judge{Trust: trusted, TrustMayBeOld: true}.Verify(file)
+				measured.addFile(file)
 			}
-			return judged(a, results)
+			return judged(a, results, measured)
 		},
 	})
 	t.Flags(c)

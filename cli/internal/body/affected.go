@@ -33,7 +33,8 @@ func NewAffected(a *base.App) *cobra.Command {
 		Short: "List the measurements that depend on a module, meter, parameters or certificate",
 		Long: `Lists every measurement that is put in doubt by a defect, a broken seal or a
 wrong certificate, with its considered value and assessment. A measurement must
-match all given flags. Times are capture times, in UTC or in --zone.
+match all given flags. Times are capture times, in UTC or in --zone. Intervals
+and charging sessions can be captured much later, so leave out --until for them.
 
 The set of meters, and the periods in which each used the module, are derived
 from all statements about them, so a replica cannot hide a meter. Each row is

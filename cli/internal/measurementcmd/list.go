@@ -47,6 +47,9 @@ on the ledger. The command stops at the first row that fails. Times come from
 the meter's clock and are in UTC. --zone applies to the table, but not to CSV or
 JSON.
 
+--from and --until are capture times. Intervals and charging sessions can be
+captured much later, so use "lacre meter bill" for the energy of a period.
+
 The table shows only values that have an uncertainty. --csv and --json (one
 object per line) include all values. --out FILE appends to FILE, so you can
 rerun the same command after an interruption, or every night, without missing or
