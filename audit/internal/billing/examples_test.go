@@ -53,6 +53,9 @@ func (e *examples) full(title string, o Options, list ...*receipt.Measurement) {
 	e.check(err)
 	fmt.Fprintf(e, "# %s\n%s", title, b)
 	table := NewCSV(e, o.Every != 0)
+	if o.Tariffs != nil {
+		table = NewTariffCSV(e, o.Every != 0)
+	}
 	e.check(table.Write(b))
 	e.check(table.Flush())
 }

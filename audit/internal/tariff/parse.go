@@ -166,7 +166,7 @@ func parseHolidays(entries []entry) ([]time.Time, error) {
 	order, err := walltime.OrderOf(stamps, "", walltime.Unknown)
 	if orderErr, ok := errors.AsType[*walltime.OrderError](err); ok {
 		i := slices.IndexFunc(stamps, func(s walltime.Stamp) bool { return s.Text == orderErr.Example })
-		return nil, remedy.With(fmt.Errorf("line %d: %q can begin with the day or with the month",
+		return nil, remedy.With(fmt.Errorf("line %d: the date %q is ambiguous",
 			entries[i].line, orderErr.Example), "write the year first, as in 2026-12-25")
 	}
 	if err != nil {

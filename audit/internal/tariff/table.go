@@ -17,12 +17,13 @@ const (
 	headerRemedy = "begin the table with the line " + header
 )
 
-// columnOf maps each accepted heading to its column in header.
+// columnOf maps each accepted heading to its column. The column "remarks" is optional, and has no effect.
 var columnOf = map[string]string{
 	"name": "name", "period": "name", "tariff": "name",
 	"days": "days", "day": "days",
 	"from": "from", "start": "from",
 	"until": "until", "to": "until", "end": "until",
+	"remarks": "remarks",
 }
 
 // An entry is a row below the header.
