@@ -20,7 +20,7 @@ import (
 var tariffDates = []struct{ zone, date string }{
 	{"Europe/Berlin", "2026-03-29"}, {"Europe/Berlin", "2026-10-25"},
 	{"America/Sao_Paulo", "2018-11-04"}, {"America/Sao_Paulo", "2019-02-17"}, // at midnight
-	{"America/St_Johns", "2010-11-07"},                                           // back into the previous day, within an interval
+	{"America/St_Johns", "2010-11-07"},                                           // back to the day before
 	{"Australia/Lord_Howe", "2026-04-05"}, {"Australia/Lord_Howe", "2026-10-04"}, // by half an hour
 	{"Pacific/Chatham", "2026-04-05"}, {"Pacific/Chatham", "2026-09-27"},
 	{"Asia/Kolkata", "2026-06-03"}, {"Asia/Kathmandu", "2026-06-03"},

@@ -97,7 +97,8 @@ func (s *Schedule) checkNextMorning(r rule) error {
 		for _, morning := range s.days[day.next()] {
 			if morning.from < r.until && morning.rule.period != r.period {
 				err := fmt.Errorf("line %d crosses midnight on %s, but line %d gives %s at %s to another period",
-					r.line, shortDayNames[day], morning.rule.line, shortDayNames[day.next()], formatClock(morning.from))
+					r.line, shortDayNames[day], morning.rule.line, shortDayNames[day.next()],
+					formatClock(morning.from))
 				return remedy.With(err, "write one line until 24:00 and another from 00:00, each with its days")
 			}
 		}

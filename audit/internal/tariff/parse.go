@@ -176,7 +176,7 @@ func parseHolidays(entries []entry) ([]time.Time, error) {
 	for i, stamp := range stamps {
 		date, ok := stamp.Wall(order)
 		if !ok {
-			return nil, remedy.With(fmt.Errorf("line %d: the date %q does not exist, or is not written like the others",
+			return nil, remedy.With(fmt.Errorf("line %d: the date %q does not exist, or is in a different order",
 				entries[i].line, stamp.Text), "write the year first, as in 2026-12-25")
 		}
 		dates = append(dates, date)
