@@ -3,9 +3,4 @@
 // and the browser's verifier import it. Package all adds the rest, and a program may import both.
 package builtin
 
-import (
-	_ "github.com/lacre-metrology/lacre/algorithms/internal/energy/describe"   // electricity meter
-	_ "github.com/lacre-metrology/lacre/algorithms/internal/interval/describe" // interval meter
-	_ "github.com/lacre-metrology/lacre/algorithms/internal/ocmf/describe"     // charging station that signs records
-	_ "github.com/lacre-metrology/lacre/algorithms/internal/speed/describe"    // speed meter with loops in the road
-)
+import _ "github.com/lacre-metrology/lacre/algorithms/internal/interval/describe" // interval meter

@@ -16,6 +16,7 @@ func TestServicesLinkNoSimulatorAndNoTypeTest(t *testing.T) {
 	for _, programs := range []struct{ environment, packages string }{
 		{"", "./services/.../cmd/..."},
 		{"GOOS=js GOARCH=wasm", "./services/public/page/verifier ./services/public/page/charging"},
+		{"GOOS=js GOARCH=wasm", "./services/public/page/bill"},
 	} {
 		list := exec.CommandContext(t.Context(), "go", strings.Fields("list -deps "+programs.packages)...)
 		list.Dir, list.Env = "../..", append(os.Environ(), strings.Fields(programs.environment)...)

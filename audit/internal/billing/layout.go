@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	_ "github.com/lacre-metrology/lacre/algorithms/all" // fills the registry of instruments
+	_ "github.com/lacre-metrology/lacre/algorithms/builtin" // fills the registry of instruments
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"

@@ -1,4 +1,4 @@
-// Package page embeds the in-browser verifiers, which `make page` builds from the commands verifier and charging.
+// Package page embeds the in-browser verifiers, which `make page` builds from ./verifier, ./charging and ./bill.
 package page
 
 import (
@@ -12,7 +12,7 @@ const (
 	Glue    = "wasm_exec.js" // Go's JavaScript support file
 )
 
-//go:embed verifier.wasm.gz charging.wasm.gz wasm_exec.js
+//go:embed *.wasm.gz wasm_exec.js
 var files embed.FS
 
 // Files contains the committed build outputs.

@@ -29,12 +29,15 @@ var (
 	script = regexp.MustCompile(`<script defer src="([^"]+)"></script>\n`)
 )
 
-// Charging is the file of package page that checks charging records and time stamps.
-const Charging = "charging.wasm.gz"
+// The programs of package page that the served check page loads on demand.
+const (
+	Charging = "charging.wasm.gz" // checks charging records and time stamps
+	Bill     = "bill.wasm.gz"     // checks bill files
+)
 
-// WithCharging returns verifier if it has the file Charging, and otherwise the built-in files.
-func WithCharging(verifier fs.FS) fs.FS {
-	if _, err := fs.Stat(verifier, Charging); err != nil {
+// WithProgram returns verifier if it has the named program, and otherwise the built-in files.
+func WithProgram(verifier fs.FS, name string) fs.FS {
+	if _, err := fs.Stat(verifier, name); err != nil {
 		return page.Files
 	}
 	return verifier
@@ -61,7 +64,9 @@ func Check(verifier fs.FS, trust []byte) ([]byte, error) {
 		scripts.WriteString(";\n")
 	}
 	worker := append(read(verifier, page.Glue), append([]byte("\n;\n"), read(pages.Files, folder+"/worker.js")...)...)
-	program, stamps := read(verifier, page.Program), read(WithCharging(verifier), Charging)
+	program := read(verifier, page.Program)
+	stamps := read(WithProgram(verifier, Charging), Charging)
+	bills := read(WithProgram(verifier, Bill), Bill)
 	if failure != nil {
 		return nil, fmt.Errorf("single-file page: %w", failure)
 	}
@@ -75,7 +80,7 @@ func Check(verifier fs.FS, trust []byte) ([]byte, error) {
 	for _, data := range []struct {
 		id      string
 		content []byte
-	}{{"verifier", program}, {"stamps", stamps}, {"worker", worker}, {"trust", trust}} {
+	}{{"verifier", program}, {"stamps", stamps}, {"bills", bills}, {"worker", worker}, {"trust", trust}} {
 		head += `<script type="text/plain" id="` + data.id + `">` + base64.StdEncoding.EncodeToString(data.content) + "</script>\n"
 	}
 	html = strings.Replace(html, "</head>", head+"</head>", 1)

@@ -14,7 +14,7 @@ import (
 func TestFileHoldsEverythingAndAsksNobody(t *testing.T) {
 	program, certifiers := []byte("program </script>"), []byte("trust <b>bundle</b>")
 	files := fstest.MapFS{page.Program: {Data: program}, page.Glue: {Data: []byte("glue")},
-		Charging: {Data: []byte("second")}}
+		Charging: {Data: []byte("second")}, Bill: {Data: []byte("third")}}
 	html, err := Check(files, certifiers)
 	if err != nil {
 		t.Fatal(err)
@@ -22,7 +22,9 @@ func TestFileHoldsEverythingAndAsksNobody(t *testing.T) {
 	if again, err := Check(files, certifiers); err != nil || !bytes.Equal(html, again) {
 		t.Errorf("the same release gives two files, whose digests differ: %v", err)
 	}
-	for id, want := range map[string][]byte{"verifier": program, "stamps": []byte("second"), "trust": certifiers} {
+	for id, want := range map[string][]byte{
+		"verifier": program, "stamps": []byte("second"), "bills": []byte("third"), "trust": certifiers,
+	} {
 		found := regexp.MustCompile(`<script type="text/plain" id="` + id + `">([^<]*)</script>`).FindSubmatch(html)
 		if found == nil {
 			t.Errorf("%s is not in the file", id)

@@ -85,6 +85,7 @@ func TestVerifierAndPageAsOneFileAreServed(t *testing.T) {
 	if program := read("/check/verifier.wasm", "application/wasm"); !bytes.HasPrefix(program, []byte("\x00asm")) {
 		t.Errorf("the program begins with %x", program[:4])
 	}
+	read("/check/bill.wasm", "application/wasm")
 	read("/check/wasm_exec.js", "text/javascript")
 	page := read("/check.html", "text/html")
 	want := fmt.Sprintf("%x  check.html\n", sha256.Sum256(page))

@@ -44,9 +44,12 @@ func (s *Server) routesVerifier(mux *http.ServeMux) {
 	script := func(text []byte) (*body, error) { return newBody(contentType(page.Glue), text), nil }
 	serve("GET /check/verifier.wasm.gz", s.verifier, page.Program, gzipped)
 	serve("GET /check/wasm_exec.js", s.verifier, page.Glue, script)
+	bills := onefile.WithProgram(s.verifier, onefile.Bill)
+	serve("GET /check/bill.wasm", bills, onefile.Bill, unpacked)
+	serve("GET /check/bill.wasm.gz", bills, onefile.Bill, gzipped)
 	// The page for charging records runs its own program with the same loader, which asks for these names.
 	// The check page loads that program too, but only to verify time stamps.
-	program := onefile.WithCharging(s.verifier)
+	program := onefile.WithProgram(s.verifier, onefile.Charging)
 	serve("GET /charging/verifier.wasm", program, onefile.Charging, unpacked)
 	serve("GET /charging/verifier.wasm.gz", program, onefile.Charging, gzipped)
 	serve("GET /charging/wasm_exec.js", program, page.Glue, script)

@@ -27,6 +27,7 @@ import (
 const (
 	KindReceipt = "receipt"
 	KindBundle  = "bundle"
+	KindBill    = "bill" // not verified here: see package audit/billfile
 	KindTrust   = "trust"
 	KindUnknown = "unknown"
 )
@@ -132,6 +133,12 @@ func Check(q Question) Answer {
 			return a
 		}
 		o.Trust = bundle
+	}
+	if receiptcheck.IsBill(q.Content) {
+		sum := digest.Plain(q.Content)
+		a.Kind = KindBill
+		a.SHA256 = sum[:]
+		return a
 	}
 	if module := missingModule(q.Content, q.Module); module != nil {
 		o.Module = func(digest.Digest) ([]byte, error) { return module, nil }

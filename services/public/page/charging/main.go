@@ -12,13 +12,14 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/timestamp"
 	"github.com/lacre-metrology/lacre/services/public/internal/station"
+	"github.com/lacre-metrology/lacre/services/public/page/internal/bridge"
 )
 
 func main() {
 	js.Global().Set("lacreVerify", js.FuncOf(func(_ js.Value, arguments []js.Value) any {
-		q := station.Question{Content: fromJS(arguments[1]), Trust: fromJS(arguments[2]), Key: fromJS(arguments[5]),
-			Now: time.Now()}
-		if proof := fromJS(arguments[4]); proof != nil {
+		q := station.Question{Content: bridge.FromJS(arguments[1]), Trust: bridge.FromJS(arguments[2]),
+			Key: bridge.FromJS(arguments[5]), Now: time.Now()}
+		if proof := bridge.FromJS(arguments[4]); proof != nil {
 			if q.Proof = new(station.Proof); json.Unmarshal(proof, q.Proof) != nil {
 				q.Proof = new(station.Proof) // an empty proof, which fails verification
 			}
@@ -40,7 +41,7 @@ func exportTimeStamps() {
 	var trusted *timestamp.Authorities
 	js.Global().Set("lacreAuthorities", js.FuncOf(func(_ js.Value, arguments []js.Value) any {
 		var err error
-		if trusted, err = timestamp.ParseAuthorities(fromJS(arguments[0])); err != nil {
+		if trusted, err = timestamp.ParseAuthorities(bridge.FromJS(arguments[0])); err != nil {
 			return err.Error()
 		}
 		return ""
@@ -49,20 +50,10 @@ func exportTimeStamps() {
 		if trusted == nil {
 			return "no authority is trusted"
 		}
-		authority, date, end, err := trusted.Verify(fromJS(arguments[0]), fromJS(arguments[1]))
+		authority, date, end, err := trusted.Verify(bridge.FromJS(arguments[0]), bridge.FromJS(arguments[1]))
 		if err != nil {
 			return err.Error()
 		}
 		return map[string]any{"authority": authority, "dateUnix": date.Unix(), "endUnix": end.Unix()}
 	}))
-}
-
-// fromJS copies a Uint8Array. It returns nil for null.
-func fromJS(v js.Value) []byte {
-	if v.IsNull() || v.IsUndefined() {
-		return nil
-	}
-	b := make([]byte, v.Length())
-	js.CopyBytesToGo(b, v)
-	return b
 }

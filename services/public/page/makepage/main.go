@@ -1,4 +1,4 @@
-// Command makepage reproducibly builds the in-browser verifiers (../verifier, ../charging):
+// Command makepage reproducibly builds the in-browser verifiers (../verifier, ../charging, ../bill):
 //
 //	go run ./services/public/page/makepage           writes services/public/page/*.wasm.gz and wasm_exec.js
 //	go run ./services/public/page/makepage -out DIR  writes them to DIR: for tests and lacre-public's verifier setting
@@ -29,6 +29,7 @@ const (
 	experiment = "nojsonv2"
 	program    = "verifier.wasm.gz"
 	charging   = "charging.wasm.gz"
+	bill       = "bill.wasm.gz"
 	glue       = "wasm_exec.js" // Go's JavaScript support file, from the same toolchain
 )
 
@@ -75,8 +76,8 @@ func put(files map[string][]byte, out string, check bool) error {
 
 func build() (files map[string][]byte, err error) {
 	files = map[string][]byte{}
-	for _, name := range []string{program, charging} {
-		if files[name], err = compile("./" + committed + "/" + strings.TrimSuffix(name, ".wasm.gz")); err != nil {
+	for _, name := range []string{program, charging, bill} {
+		if files[name], err = compile(name); err != nil {
 			return nil, err
 		}
 	}
@@ -84,8 +85,8 @@ func build() (files map[string][]byte, err error) {
 	return files, err
 }
 
-// compile builds a command and compresses it.
-func compile(source string) ([]byte, error) {
+// compile builds the command for the named file and compresses it.
+func compile(name string) ([]byte, error) {
 	folder, err := os.MkdirTemp("", "makepage-*")
 	if err != nil {
 		return nil, err
@@ -93,6 +94,10 @@ func compile(source string) ([]byte, error) {
 	defer os.RemoveAll(folder) //nolint:errcheck // a leftover temporary folder does no harm.
 	wasm := filepath.Join(folder, "verifier.wasm")
 	arguments := append([]string{"build", "-o", wasm}, flags...)
+	if name == bill {
+		arguments = append(arguments, "-tags=lacre_interval_only") // see algorithms/builtin
+	}
+	source := "./" + committed + "/" + strings.TrimSuffix(name, ".wasm.gz")
 	if _, err := command(append(arguments, source)...); err != nil {
 		return nil, err
 	}

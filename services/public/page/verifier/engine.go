@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/sandbox/fuel"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
+	"github.com/lacre-metrology/lacre/services/public/page/internal/bridge"
 )
 
 // engine runs approved modules on the browser's own WebAssembly engine. The ledger's result and fuel are therefore
@@ -60,7 +61,7 @@ func (engine) Run(module, input []byte, limit uint64) (result []byte, used uint6
 func instantiate(binary []byte) (exports js.Value, err error) {
 	defer caught(func(thrown js.Error) { err = fmt.Errorf("this browser's engine: %w", thrown) })
 	api := js.Global().Get("WebAssembly")
-	return api.Get("Instance").New(api.Get("Module").New(toJS(binary))).Get("exports"), nil
+	return api.Get("Instance").New(api.Get("Module").New(bridge.ToJS(binary))).Get("exports"), nil
 }
 
 // measure calls the module. The engine throws an exception on a trap.

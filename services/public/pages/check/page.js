@@ -1,5 +1,5 @@
 "use strict";
-// The page that checks a measurement, given a file or a notice code.
+// The page that checks a measurement, given a file or a notice code, or the bill in a bill file.
 
 (() => {
   const { el, checkWords: t, result, verifier } = lacre;
@@ -55,11 +55,18 @@
   const downloaded = el("progress", { max: "100", "aria-hidden": "true" });
   verifier.listener.progress = (percent) => downloaded.setAttribute("value", String(percent));
 
+  /** @param {Answer} a */
+  const headline = (a) => a.kind === "bill" ? lacre.bill.headline(a) : result.headline(a);
+
+  /** Reports whether the page shows the result of a verification. */
+  const hasVerdict = () => Boolean(now.answer?.report || now.answer?.billOutcome);
+
   /** @param {Partial<typeof now>} change */
   const show = (change) => {
     now = { ...now, ...change };
     lacre.redraw();
-    const said = now.busy ? t(now.busy) : now.failure || (now.answer ? result.headline(now.answer) : "");
+    const said = now.busy ? t(now.busy) : now.failure || (now.answer ? headline(now.answer) : "");
+    spoken.lang = lacre.language; // the text stays if the reader changes the language
     setTimeout(() => { spoken.textContent = said; });
     if (now.answer || now.failure) {
       document.querySelector("h2")?.focus({ preventScroll: true });
@@ -157,7 +164,7 @@
   };
 
   /** Repeats the last check, if its result is shown. */
-  const refresh = () => now.content && now.answer?.report ?
+  const refresh = () => now.content && hasVerdict() ?
     judge(now.name, now.content, now.beside, now.source) : lacre.redraw();
 
   /**
@@ -295,7 +302,7 @@
     { id: "authorities-state", tabindex: "-1", "data-state": authorities.state },
     t(`authorities${authorities.state}`, { name: authorities.name || "" }),
     authorities.problem && [" ", t("technical"), el("span", { lang: "en" }, lacre.said(authorities.problem))],
-    authorities.state === "Used" && now.answer?.report && !now.answer.existed && " " + t("noStamp"));
+    authorities.state === "Used" && hasVerdict() && !now.answer?.existed && " " + t("noStamp"));
 
   const stamps = () => el("details",
     { class: "stamps", open: stampsOpen, toggle: (event) => { stampsOpen = event.target.open; } },
@@ -391,6 +398,19 @@
   };
 
   /**
+   * Offers to settle an unconfirmed bill with today's ledger. No other bill gets the offer, because the comparison
+   * brings no newer statements.
+   * @param {Answer} a
+   */
+  const confirmBill = (a) => lacre.root && a.billOutcome === "unconfirmed" && a.sizes &&
+    el("section", { class: "card screen" },
+      el("p", null, now.source === "file" ? lacre.billWords("compareWhy") : t("unconfirmedWhy")),
+      el("button", {
+        class: "button second", type: "button", id: "compare",
+        click: () => now.content && judge(now.name, now.content, now.beside, "compared"),
+      }, t("compare")));
+
+  /**
    * Explains why a bundle was not recomputed, and offers to download its module. For a local file, nothing is sent
    * before the reader clicks.
    * @param {Answer} a
@@ -435,6 +455,10 @@
 
   /** Puts a result before the form, so that it is on the first screen of a phone. */
   const content = () => {
+    const a = now.answer;
+    if (a?.kind === "bill") {
+      return [lacre.bill.card(a), confirmBill(a), ...lacre.bill.details(a), ask(), a.billOutcome && court(a)];
+    }
     const [first, comparison, download, ...rest] = shown();
     return first ? [first, comparison, download, ask(), ...rest] : [el("p", { class: "lead" }, t("lead")), ask()];
   };

@@ -14,7 +14,7 @@ var lacre = lacre || {};
  *   optional?: boolean}} Step */
 /**
  * @typedef {object} Answer what services/public/page/answer says of a file
- * @property {"receipt" | "bundle" | "trust" | "unknown"} kind
+ * @property {"receipt" | "bundle" | "bill" | "trust" | "unknown"} kind
  * @property {string} [sha256] in base64
  * @property {number} bytes
  * @property {string} [why]
@@ -39,6 +39,8 @@ var lacre = lacre || {};
  * @property {boolean} [development]
  * @property {{origin: string, digest: string}} [trust]
  * @property {Signals} [signals]
+ * @property {BillOutcome} [billOutcome] absent if the bill file cannot be read
+ * @property {Bill} [bill] absent if the bill file is forged or uncheckable
  */
 /**
  * @typedef {object} Signals
@@ -79,7 +81,7 @@ lacre.verifier = (() => {
    */
   const loader = (id, address) => code ? () => lacre.gunzip([/** @type {any} */ (bytes(inside(id)))]) :
     lacre.download(address, (percent) => listener.progress(percent));
-  const program = loader("verifier", "verifier.wasm"), second = loader("stamps", "../charging/verifier.wasm");
+  const program = loader("verifier", "verifier.wasm");
 
   /**
    * The worker's script with Go's support code. It is fetched here so that a failed request is a DownloadError.
@@ -141,29 +143,45 @@ lacre.verifier = (() => {
   };
 
   /**
-   * Checks a file.
+   * Returns a function that starts an additional program in the worker, once. After a failure it tries again.
+   * @param {() => Promise<ArrayBuffer>} load
+   */
+  const onDemand = (load) => {
+    /** @type {Promise<unknown> | undefined} */
+    let running;
+    return () => running = running || load().then((additional) => call({ additional })).catch((error) => {
+      running = undefined;
+      throw error;
+    });
+  };
+  const startStamps = onDemand(loader("stamps", "../charging/verifier.wasm"));
+  const startBills = onDemand(loader("bills", "bill.wasm"));
+
+  /**
+   * Checks a file. The first bill file loads the program for bills.
    * @param {string} name
    * @param {Uint8Array} content
    * @param {Uint8Array | null} trusted a trust bundle
    * @param {Beside} beside
    * @returns {Promise<Answer>}
    */
-  const judge = (name, content, trusted, beside) =>
-    call({ name, content, trust: trusted, nowUnixMilli: Date.now(), ...beside });
+  const judge = async (name, content, trusted, beside) => {
+    const message = { name, content, trust: trusted, nowUnixMilli: Date.now(), ...beside };
+    const answer = await call(message);
+    if (answer.kind !== "bill") {
+      return answer;
+    }
+    await startBills();
+    return { ...answer, ...await call({ ...message, isBill: true }) };
+  };
 
-  /** @type {Promise<unknown> | undefined} */
-  let secondStarted;
   /**
    * Sets the authorities for checks with Beside.timeStamps. The first call loads the program for time stamps.
    * @param {Uint8Array} authorities
    * @returns {Promise<string>} why the file cannot be used, in English; empty if it can
    */
   const setAuthorities = async (authorities) => {
-    secondStarted = secondStarted || second().then((wasm) => call({ second: wasm, authorities })).catch((error) => {
-      secondStarted = undefined;
-      throw error;
-    });
-    await secondStarted;
+    await startStamps();
     return call({ authorities });
   };
   return { judge, setAuthorities, listener, bytes, trust: trust ? bytes(trust) : null };

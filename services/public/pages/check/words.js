@@ -10,8 +10,8 @@ lacre.checkWords = lacre.words({
     code: "The code on your notice",
     anotherCode: "To check another notice, replace this code",
     get: "Check it",
-    drop: "Or drop the files that came with it here",
-    dropAlone: "Drop the files that came with your notice here",
+    drop: "Or drop the files that came with your notice or bill here",
+    dropAlone: "Drop the files that came with your notice or bill here",
     choose: "Choose a file",
     stays: "The file stays on this computer.",
     loading: "Loading the checker (about 3 MB, only once) …",
@@ -27,7 +27,7 @@ lacre.checkWords = lacre.words({
     cannotRead: "This browser cannot read the file. Was it moved, or is it on a drive that was removed?",
     tooLarge: "This file is larger than any receipt or bundle. Is it the right one?",
     unknownTitle: "This file cannot be checked",
-    unknown: "It is neither a receipt nor a bundle. Did you choose the right file?",
+    unknown: "It is not a receipt, a bundle or a bill file. Did you choose the right file?",
     trustTitle: "Your trust bundle is used now",
     trustUsed: "This page now checks every file against the keys in your trust bundle instead of the server's.",
     computed: "Your browser ran the approved software on the meter's own signals " +
@@ -164,7 +164,8 @@ lacre.checkWords = lacre.words({
     retirementsGiven: "Retirements file: {name}.",
     caseReport: "This is a case file. The report inside it was not checked, so compare it with this page.",
     besideCase: "The separate files, such as .standing, were not used, because a case file has its own.",
-    badCase: "This ZIP archive is damaged, too large or not a case file. Ask for the original file.",
+    badCase: "This ZIP archive is damaged, too large or neither a case file nor a bill file. " +
+      "Ask for the original file.",
     unsettledWhy: "This is common for an old file, but do not rely on the value yet.",
     settle: "To settle this, click “Compare with today's ledger”, or run “lacre receipt renew” on the file.",
     settleOffline: "To settle this, compare the file with today's ledger on the network's web site, fetch it " +
@@ -233,8 +234,8 @@ lacre.checkWords = lacre.words({
     code: "O código da sua notificação",
     anotherCode: "Para conferir outra notificação, troque este código",
     get: "Conferir",
-    drop: "Ou arraste para cá os arquivos que vieram com ela",
-    dropAlone: "Arraste para cá os arquivos que vieram com a notificação",
+    drop: "Ou arraste para cá os arquivos que vieram com a notificação ou a fatura",
+    dropAlone: "Arraste para cá os arquivos que vieram com a notificação ou a fatura",
     choose: "Escolher um arquivo",
     stays: "O arquivo não sai deste computador.",
     loading: "Carregando o verificador (cerca de 3 MB, uma única vez) …",
@@ -251,7 +252,7 @@ lacre.checkWords = lacre.words({
     cannotRead: "Este navegador não consegue ler o arquivo. Ele foi movido ou está em uma unidade removida?",
     tooLarge: "Este arquivo é maior do que qualquer recibo ou dossiê. É o arquivo certo?",
     unknownTitle: "Não é possível conferir este arquivo",
-    unknown: "Não é um recibo nem um dossiê. Você escolheu o arquivo certo?",
+    unknown: "Não é um recibo, um dossiê nem um arquivo de fatura. Você escolheu o arquivo certo?",
     trustTitle: "Seu pacote de confiança passa a valer",
     trustUsed: "A partir de agora, esta página confere os arquivos com as chaves do seu pacote, e não com as do " +
       "servidor.",
@@ -390,7 +391,8 @@ lacre.checkWords = lacre.words({
     retirementsGiven: "Arquivo com as datas de desativação: {name}.",
     caseReport: "Este é um dossiê em ZIP. O relatório contido nele não foi conferido: compare-o com esta página.",
     besideCase: "Os arquivos avulsos, como o .standing, não foram usados: só valem os que estão no ZIP.",
-    badCase: "Este arquivo ZIP está danificado, é grande demais ou não é um dossiê. Peça o arquivo original.",
+    badCase: "Este arquivo ZIP está danificado, é grande demais ou não é um dossiê nem um arquivo de fatura. " +
+      "Peça o arquivo original.",
     unsettledWhy: "Isso é comum em arquivos antigos, mas não use o valor ainda.",
     settle: "Para resolver a dúvida, clique em “Comparar com o livro de registros de hoje” ou execute “lacre " +
       "receipt renew” com o arquivo.",

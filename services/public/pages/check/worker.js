@@ -1,14 +1,14 @@
 "use strict";
 // Runs the verifier, a Go program, in a worker so that the page stays responsive. Go's wasm_exec.js precedes this
 // script. The first message carries the program's bytes, and each later message a file to check or a file of
-// authorities. The first file of authorities comes with a second program, which verifies time stamps.
+// authorities, or an additional program: the one for time stamps or the one for bills.
 
 (() => {
   /** @type {any} */
   const scope = globalThis;
   /** @type {Promise<void> | undefined} */
   let ready;
-  /** @type {Function} the first program's lacreVerify; the second program defines that name too */
+  /** @type {Function} the first program's lacreVerify; the one for time stamps defines that name too */
   let verify;
 
   /** @param {ArrayBuffer} program */
@@ -21,6 +21,25 @@
     });
   };
 
+  /**
+   * Returns the answer to a message in JSON, or undefined if the program has ended.
+   * @param {any} data
+   * @returns {Promise<string | undefined>}
+   */
+  const respond = async (data) => {
+    if (data.additional) {
+      await start(data.additional);
+      return "null";
+    }
+    if (data.authorities) {
+      return JSON.stringify(scope.lacreAuthorities(data.authorities));
+    }
+    if (data.isBill) {
+      return scope.lacreVerifyBill(data);
+    }
+    return verify(data.name, data.content, data.trust, data.standing, data.register, data.key, data.current, data);
+  };
+
   scope.onmessage = async (/** @type {MessageEvent} */ { data }) => {
     try {
       if (data.program) {
@@ -31,11 +50,7 @@
         return;
       }
       await ready;
-      if (data.second) {
-        await start(data.second);
-      }
-      const answer = data.authorities ? JSON.stringify(scope.lacreAuthorities(data.authorities)) :
-        verify(data.name, data.content, data.trust, data.standing, data.register, data.key, data.current, data);
+      const answer = await respond(data);
       scope.postMessage(answer === undefined ?
         { id: data.id, failure: "the verifier ended" } : { id: data.id, answer });
     } catch (error) {
