@@ -7,6 +7,7 @@ import (
 	"iter"
 	"time"
 
+	_ "github.com/lacre-metrology/lacre/algorithms/all" // importers rely on the whole registry of instruments
 	"github.com/lacre-metrology/lacre/audit/internal/billing"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/notation"
