@@ -109,6 +109,8 @@ const (
 	notOnLedger         = "not on the ledger" // the meter signed samples that never arrived
 	notMeasured         = "not measured"      // a gap between two intervals
 	measuredDifferently = "measured twice, with different results; billed once"
+	signedUnfinished    = "the last interval was signed before it ended"
+	nextWindowUnknown   = "the next window is missing, and may begin just before the end of this period or step"
 )
 
 // Options selects what to bill.

@@ -10,8 +10,9 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 )
 
-// ErrNeedsFullRead indicates that a meter's spans overlap or that its readings do not continue, and that the
-// explanation may be in an interval that was merged or not read. Read handles this case by reading everything again.
+// ErrNeedsFullRead indicates that a meter's spans overlap, that its readings do not continue or that its last interval
+// is unfinished, and that the explanation may be in an interval that was merged or not read, or in a statement. Read
+// handles this case by reading everything again.
 var ErrNeedsFullRead = errors.New("the bill needs each of the meter's measurements")
 
 // closeBill returns the bill of meters whose measurements have been read. fields describes the billed values. With
@@ -31,7 +32,9 @@ func closeBill(o *Options, fields []approval.Field, meters []*billedMeter) (*Bil
 	}
 
 	// 3. Fix the ends of the period.
-	b.fixPeriod()
+	if err := b.fixPeriod(); err != nil {
+		return nil, err
+	}
 	if b.from >= b.until {
 		return b.bill, ErrNothing
 	}
@@ -96,15 +99,17 @@ type billedMeter struct {
 	id string
 
 	// These fields are set while the measurements are read.
-	fullyRead  bool         // this is Read's second pass: it starts at the first sample, and merges no valid spans
-	earlierSum *pair        // the sum before the period, or nil; the opening reading if there is no running total
-	station    *stationLog  // nil unless the meter is a charging station
-	deliveries *deliveryLog // nil without Options.Deliveries
+	fullyRead  bool            // this is Read's second pass: it starts at the first sample, and merges no valid spans
+	earlierSum *pair           // the sum before the period, or nil; the opening reading if there is no running total
+	station    *stationLog     // nil unless the meter is a charging station
+	deliveries *deliveryLog    // nil without Options.Deliveries
+	statements meterStatements // empty unless Read has read an interval meter
 
 	// These fields are set while the bill is closed.
 	billed          []meterSpan // the spans that count, in order; a lead-in among them adds nothing
+	shared          []meterSpan // the intervals that are billed for another meter, which agrees; in order
 	previousEnds    []*span     // the interval that ends exactly where the period begins, and its copies
-	copiedIntervals int         // number of intervals that repeat a billed interval of this meter
+	copiedIntervals int         // number of intervals that repeat an interval of this meter
 	sharedIntervals int         // number of intervals that repeat an interval of another meter
 	mixedSeries     bool        // the first and the last readings count from different origins, so neither is shown
 }
@@ -157,7 +162,8 @@ func (b *billBuilder) addLostSamples(m *billedMeter) {
 		after := &m.recorded[i]
 		from := before.until
 		until := max(before.until, after.from)
-		if until <= b.options.FromUnixNano || from >= b.options.end() {
+		reachesIntoPeriod := from < b.options.end() && until > b.options.FromUnixNano
+		if !reachesIntoPeriod && !b.options.contains(from) {
 			continue
 		}
 		lost := &span{
@@ -171,16 +177,51 @@ func (b *billBuilder) addLostSamples(m *billedMeter) {
 }
 
 // fixPeriod sets the ends of the period (stage 3). An end that the options leave open is that of the data.
-func (b *billBuilder) fixPeriod() {
+func (b *billBuilder) fixPeriod() error {
 	b.from, b.until = b.extentOfData()
 	if b.options.FromUnixNano != 0 {
 		b.from = b.options.FromUnixNano
 	}
 	if b.options.UntilUnixNano != 0 {
 		b.until = b.options.UntilUnixNano
+	} else if err := b.endBeforeUnfinishedInterval(); err != nil {
+		return err
 	}
 	b.bill.From = utc(b.from)
 	b.bill.Until = utc(b.until)
+	return nil
+}
+
+// endBeforeUnfinishedInterval shortens a period without a given end if its last interval may get more energy, so that
+// the bill can be complete. It keeps that interval if the period has no other. It can return ErrNeedsFullRead.
+func (b *billBuilder) endBeforeUnfinishedInterval() error {
+	i := slices.IndexFunc(b.candidates, func(s meterSpan) bool { return s.until == b.until && b.mayGrow(s) })
+	if i < 0 {
+		return nil
+	}
+	last := b.candidates[i]
+	if !last.meter.noMerge {
+		return ErrNeedsFullRead // the span may include finished intervals
+	}
+	if last.from <= b.from {
+		return nil
+	}
+	b.addNote("meter %s signed the interval from %s before it ended, so the period ends there; if the meter was "+
+		"removed, bill it with its successor or decommission it", last.meter.id, b.localTime(last.from))
+	b.until = last.from
+	b.candidates = slices.DeleteFunc(b.candidates, func(s meterSpan) bool { return s.from >= b.until })
+	return nil
+}
+
+// mayGrow reports whether s ends with an unfinished interval of the period that may get more energy. That energy can
+// come from its meter, unless the meter is decommissioned, or from a successor whose samples have not arrived.
+func (b *billBuilder) mayGrow(s meterSpan) bool {
+	if !s.unfinished || s.isLeadIn() {
+		return false
+	}
+	beginsEarlier := func(other span) bool { return other.isBillable() && other.from < s.from }
+	mayBeSuccessor := func(m *billedMeter) bool { return m != s.meter && !slices.ContainsFunc(m.spans, beginsEarlier) }
+	return slices.ContainsFunc(b.meters, mayBeSuccessor) || !s.meter.statements.isDecommissioned(s.meter.id)
 }
 
 // extentOfData returns the times at which the meters' data begins and ends. Without data, from is after until.
@@ -215,17 +256,16 @@ func (b *billBuilder) extentOfData() (from, until int64) {
 	return from, until
 }
 
-// checkReadings checks that each billed interval of m starts with the readings at which the previous interval ended
-// (stage 5). The first interval must continue from the previous period, because no other bill would see a jump there.
-//
-// Known hole: an interval that m shares with another meter is not compared if it is billed for that meter, so a jump
-// next to it goes unnoticed.
+// checkReadings checks that each billed or shared interval of m starts with the readings at which the previous one
+// ended (stage 5). The first must continue from the previous period, because no other bill would see a jump there.
 func (b *billBuilder) checkReadings(m *billedMeter) error {
 	if !m.hasRegisters {
 		return nil
 	}
+	intervals := slices.Concat(m.billed, m.shared)
+	slices.SortStableFunc(intervals, compareCandidates)
 	previous := m.previousEnds
-	for _, s := range m.billed {
+	for _, s := range intervals {
 		current := append([]*span{s.span}, s.copies...)
 		// Only adjacent intervals can be compared. Stage 4 has reported the gaps.
 		adjacent := len(previous) > 0 && previous[0].until == s.from
@@ -249,13 +289,12 @@ func (b *billBuilder) explainJump(m *billedMeter, previous, current []*span) err
 	signedOutOfOrder := before.last > after.first // the earlier interval has the higher counter
 
 	switch {
-	case anyReadingsContinue(previous, current):
+	case anyPair(previous, current, readingsContinue):
 		// A copy bridges the jump, so no energy is missing.
 		if withinPeriod {
 			m.mixedSeries = true
 		}
-	case before.lastParametersID != after.firstParametersID:
-		// Known hole: this excuses a jump of any size, even if the meter counted energy that is in no interval.
+	case anyPair(previous, current, m.statements.explainReadings):
 		b.addNote("the parameters of meter %s changed at %s, so its readings before and after cannot be compared",
 			m.id, b.localTime(after.from))
 	case signedOutOfOrder && after.readingsAssumed:
@@ -266,7 +305,7 @@ func (b *billBuilder) explainJump(m *billedMeter, previous, current []*span) err
 		b.addNote("meter %s filled a gap that ends at %s, so its readings before and after cannot be compared",
 			m.id, b.localTime(after.from))
 	case !m.noMerge:
-		return ErrNeedsFullRead // spans may have been merged, which can hide a copy
+		return ErrNeedsFullRead // spans may have been merged, which can hide a copy, and the parameters are unknown
 	case signedOutOfOrder && !m.fullyRead:
 		return ErrNeedsFullRead // an earlier sample may show that the readings were assumed
 	default:
@@ -276,11 +315,13 @@ func (b *billBuilder) explainJump(m *billedMeter, previous, current []*span) err
 	return nil
 }
 
-// anyReadingsContinue reports whether any span in current starts with the end readings of any span in previous.
-func anyReadingsContinue(previous, current []*span) bool {
+func readingsContinue(before, after *span) bool { return before.endReadings() == after.startReadings }
+
+// anyPair reports whether match is true of any span in previous and any span in current.
+func anyPair(previous, current []*span, match func(before, after *span) bool) bool {
 	for _, before := range previous {
 		for _, after := range current {
-			if before.endReadings() == after.startReadings {
+			if match(before, after) {
 				return true
 			}
 		}

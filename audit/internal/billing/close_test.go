@@ -113,7 +113,7 @@ func assessedBillOf(o Options, list []*receipt.Measurement, assessments map[*rec
 		schema, id := schemas()[m.Claim.Algorithm], m.Sample.MeterID
 		rows[id] = append(rows[id], Row{Measurement: m,
 			Reading: &receipt.Reading{CodeName: schema.CodeName(m.Result.Code), Fields: schema.Values,
-				Assessment: assessments[m]}})
+				Assessment: assessments[m], Lives: livesOf(m)}})
 	}
 	var sources []Source
 	for _, id := range slices.Sorted(maps.Keys(rows)) {
@@ -158,15 +158,20 @@ func passOf(o Options, list []*receipt.Measurement) (*Bill, error) {
 // bill returns the product's bill of a period. It also checks that a pass over the blocks agrees with it.
 func (h *history) bill(ledger []*receipt.Measurement, p period) verdict {
 	o := Options{FromUnixNano: p.from, UntilUnixNano: p.until, Zone: h.zone, Every: h.every}
-	b, err := billOf(o, ledger, h.meters...)
+	b, err := assessedBillOf(o, ledger, h.canaries, h.meters...)
 	if len(ledger) == 0 && errors.Is(err, ErrNothing) {
 		return verdict{}
 	}
 	if err != nil {
 		h.Fatal(err)
 	}
-	v := verdict{pair{b.Registers[0].Amount, b.Registers[1].Amount}, b.Complete, b.Steps, b}
+	v := verdictOf(b)
 	if o.Every = 0; b.Station == nil && len(b.Meters) == 0 {
+		if len(h.canaries) > 0 { // a pass leaves them to its caller
+			if b, err = billOf(o, ledger); err != nil {
+				h.Fatal(err)
+			}
+		}
 		summary := func(b *Bill) string {
 			return fmt.Sprint(b.Windows, b.Complete, b.Registers[0].Amount, b.Registers[0].U, b.Registers[1].Amount)
 		}
@@ -357,7 +362,13 @@ func TestBillsNameWhatIsWrong(t *testing.T) {
 	differing := again(4)
 	differing.Result.Values[interval.ValueImports+1]++
 	recalibrated := hours("a", 0, 3)
-	recalibrated[2].Claim.Registration[0], recalibrated[2].Result.Values[interval.ValueImportRegister] = 1, 5
+	recalibrated[1].Claim.Registration = statementOf(coarseAndCorrected)
+	recalibrated[2].Claim.Registration = statementOf(coarseConstant)
+	for _, register := range []int{interval.ValueImportRegister, interval.ValueExportRegister} {
+		reading := &recalibrated[2].Result.Values[register]
+		counts := (*reading*3200 + 1_001_233) / 1_001_234
+		*reading = counts * 1_000_000 / 3200
+	}
 	skipped := hours("a", 0, 3)
 	skipped[2].Sample.Counter++
 	for name, c := range map[string]struct {

@@ -52,6 +52,7 @@
 //	columns.go     common units and scales for the values of several modules
 //	sample.go      a measurement, reduced to its times and amounts
 //	meter.go       Meter: cuts samples into spans, and merges the spans that join
+//	statements.go  an interval meter's calibrations, and whether it is decommissioned
 //	span.go        the span and its parts
 //
 // From spans to a bill:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/algorithms/interval"
+	"github.com/lacre-metrology/lacre/core/receipt"
 )
 
 // Beyond a zone's listed transitions, Time.ZoneBounds ends a leap year one day early.
@@ -44,8 +45,77 @@ func TestRegistersMustContinueFromThePreviousPeriod(t *testing.T) {
 		slices.Reverse(list)
 	}
 	list[1].Claim.Registration[0]++
-	if b := mustBill(t, Options{FromUnixNano: cut}, list); !b.Complete ||
-		!strings.Contains(b.String(), "note: the parameters of meter a changed at 2026-01-31T01:00:00Z") {
-		t.Errorf("want a complete bill that notes the new parameters:\n%s", b)
+	if b := mustBill(t, Options{FromUnixNano: cut}, list); !slices.Equal(b.Problems(), want) {
+		t.Errorf("unknown parameters explain no jump: want %q\n%s", want, b)
+	}
+}
+
+func TestNewParametersExplainOnlyTheirOwnEffectOnTheReadings(t *testing.T) {
+	const counts = 32_000_004 // at the change
+	for name, c := range map[string]struct {
+		version  int
+		opening  uint64
+		complete bool
+	}{
+		"a correction":                   {coarseAndCorrected, counts, true},
+		"a correction and a count more":  {coarseAndCorrected, counts + 1, false},
+		"a correction and a count less":  {coarseAndCorrected, counts - 1, false},
+		"a constant and the same counts": {doubleConstant, counts, true},
+		"a constant and the same energy": {doubleConstant, counts*625 + 600, true},
+		"a constant and more energy":     {doubleConstant, (counts + 2) * 625, false},
+		"a reset":                        {coarseAndCorrected, 0, true},
+	} {
+		first := interval.Sample{StartMinute: uint32(day.Unix() / 60), Registers: [2]uint64{counts - 9},
+			Intervals: []interval.Counts{{Energy: [2]uint32{9}}}}
+		second := first.Next(15)
+		second.Registers[0] = c.opening
+		second.Intervals = first.Intervals
+		list := []*receipt.Measurement{measuredWith(coarseConstant, "a", 1, first),
+			measuredWith(c.version, "a", 2, second),
+			window("b", 1, at(2*quarter), time.Second)} // a waveform meter gives the bill a finer scale
+		for _, b := range []*Bill{
+			mustBill(t, Options{}, list),
+			mustBill(t, Options{FromUnixNano: at(quarter)}, list[:2]),
+			mustBill(t, Options{Values: []string{"energy_import"}}, list[:2]),
+		} {
+			noted := strings.Contains(b.String(), "note: the parameters of meter a changed at 2026-01-31T00:15:00Z")
+			if b.Complete != c.complete || noted != c.complete {
+				t.Errorf("%s: want complete and noted: %t\n%s", name, c.complete, b)
+			}
+		}
+	}
+}
+
+func TestAnUnfinishedIntervalIsFinalOnlyIfNoMeterCanAddToIt(t *testing.T) {
+	const signed = 55 * time.Minute
+	m := hours("a", 0, 1)[0]
+	m.Sample.CapturedAtUnixNano = at(signed)
+	meter := func(lives *receipt.Lives) Source {
+		reading := &receipt.Reading{Fields: schemas()[m.Claim.Algorithm].Values, Lives: lives}
+		return sourceOf(Row{Measurement: m, Reading: reading})
+	}
+	running := []Source{meter(inService())}
+	removed := []Source{meter(decommissioned(time.Hour))}
+	replaced := []Source{removed[0], {ID: "successor"}}
+	for name, c := range map[string]struct {
+		sources   []Source
+		options   Options
+		until     time.Duration
+		intervals uint64
+		complete  bool
+	}{
+		"running, until the signing":  {running, between(0, signed), signed, 4, false},
+		"running, open end":           {running, Options{}, 3 * quarter, 3, true},
+		"running, no other interval":  {running, Options{FromUnixNano: at(3 * quarter)}, signed, 1, false},
+		"removed, until the signing":  {removed, between(0, signed), signed, 4, true},
+		"removed, open end":           {removed, Options{}, signed, 4, true},
+		"replaced, until the signing": {replaced, between(0, signed), signed, 4, false},
+		"replaced, open end":          {replaced, Options{}, 3 * quarter, 3, true},
+	} {
+		b, err := Read(c.options, c.sources...)
+		if err != nil || b.Until.UnixNano() != at(c.until) || b.Windows != c.intervals || b.Complete != c.complete {
+			t.Errorf("%s: want %d intervals until %v, complete: %t; got %v\n%v", name, c.intervals, c.until,
+				c.complete, err, b)
+		}
 	}
 }

@@ -132,6 +132,10 @@ func TestExamplesOfWindows(t *testing.T) {
 		e.brief(fmt.Sprint("a period that begins ", early, " early"), between(length-early, 2*length),
 			windows("a", "-v")...)
 	}
+	for _, letters := range []string{"vv", "vvv", "vvr", "vv-v", "vvxv", "vr"} {
+		e.brief(letters+", until just after the second", between(0, 2*length+slack), windows("a", letters)...)
+		e.brief(letters+", until just before its end", between(0, 2*length-slack), windows("a", letters)...)
+	}
 	e.brief("two meters refuse in turn", Options{}, append(windows("a", "vr"), windows("b", "--rv")...)...)
 
 	list := append(windows("a", "vvvvvv"), windows("b", "xxxxxxvvvvvvvvvvv-vvvvvvv")...)
@@ -205,6 +209,7 @@ func TestExamplesOfIntervals(t *testing.T) {
 	begun := hours("a", 0, 1)[0]
 	early(quarter-1, interval.Valid)(begun)
 	e.brief("an interval that has just begun", between(0, time.Hour), begun)
+	e.brief("an interval that has just begun, with open ends", Options{}, begun)
 	e.brief("an empty period", Options{FromUnixNano: at(time.Hour)}, hours("a", 0, 1)...)
 }
 
@@ -235,6 +240,12 @@ func TestExamplesOfCopies(t *testing.T) {
 		}
 		e.brief(fmt.Sprint("copies that differ in the intervals ", differing), Options{}, list...)
 	}
+	repeated := signed("1=5 1=5 0")
+	repeated[0].Result.Values[interval.ValueIntervals] = 1
+	repeated[0].Result.Values[interval.ValueEnd] = at(5*quarter) / nanosPerSecond
+	repeated[0].Result.Values[interval.ValueImports] = 0
+	repeated[0].Sample.CapturedAtUnixNano = at(61 * time.Minute)
+	e.brief("a jump before an interval that was first signed without energy", Options{}, repeated...)
 	const length = 10 * time.Second
 	for _, meter := range []string{"a", "b"} {
 		e.brief("a shorter window of "+meter, Options{}, window("a", 1, at(0), length), window(meter, 2, at(0), length/2))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	ocmfsim "github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 	"github.com/lacre-metrology/lacre/audit/charging"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -72,6 +73,11 @@ func TestExamplesOfSessions(t *testing.T) {
 			e.brief(fmt.Sprint("registers ", registers), between(from, from+quarter), list...)
 		}
 	}
+	e.brief("a period that contains only the time that a later session claims",
+		Options{UntilUnixNano: at(7 * time.Hour)}, e.sessions(lifeOnly, "iiiiiiiibi")...)
+	exporting := e.sessions(lifeOnly, "vzvvv")
+	exporting[1].Result.Values[ocmf2.ValueExportEnergy] = 5000
+	e.brief("an undated session with only export", middle, exporting...)
 	list := e.sessions(lifeOnly, "vvvvv")
 	e.full("a complete bill", middle, list...)
 	e.full("an incomplete bill", between(0, 2*time.Hour), list...)
@@ -79,4 +85,16 @@ func TestExamplesOfSessions(t *testing.T) {
 	e.meters = []string{"b"}
 	middle.Zone = zoneNamed(t, "Europe/Berlin")
 	e.brief("a doubt, and a station without pages", middle, list...)
+}
+
+func TestTheTimesOfThePagesCoverAllStations(t *testing.T) {
+	e := &examples{t: t}
+	for _, id := range []string{"0", "b"} { // before and after the other station
+		list := e.sessions(lifeOnly, "xvx")
+		list[0].Sample.MeterID = id
+		s := mustBill(t, Options{}, append(list, e.sessions(lifeOnly, "vvv")...)).Station
+		if s.Earliest.UnixNano() != at(time.Hour) || s.Latest.UnixNano() != at(3*time.Hour) {
+			t.Errorf("with station %s, the pages are from %v to %v", id, s.Earliest, s.Latest)
+		}
+	}
 }

@@ -16,8 +16,15 @@ import (
 type Meter struct {
 	spans        []span        // ordered by counter
 	recorded     []sampleRange // all added samples, of any period; the counters between two ranges are lost
+	following    sampleStart   // of the first sample that begins after the period; zero if there is none
 	hasRegisters bool          // the spans have the meter's own readings
 	noMerge      bool          // each valid interval remains a separate span
+}
+
+// A sampleStart is the counter of a sample, and the time at which its first interval begins.
+type sampleStart struct {
+	counter uint64
+	at      int64
 }
 
 // A sampleRange is a run of samples with consecutive counters.
@@ -57,6 +64,9 @@ func (m *Meter) Size() int { return len(m.spans) + len(m.recorded) }
 // addSample adds the spans of s, and reports whether a valid interval of s belongs to the period.
 func (m *Meter) addSample(o *Options, s *sample) (inPeriod bool, err error) {
 	m.recordSample(s)
+	if s.from >= o.end() && (m.following.at == 0 || s.counter < m.following.counter) {
+		m.following = sampleStart{counter: s.counter, at: s.from}
+	}
 	if s.hasRegisters {
 		m.hasRegisters = true
 	}

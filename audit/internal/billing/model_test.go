@@ -1,10 +1,11 @@
 package billing
 
 import (
-	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -14,12 +15,19 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/testseed"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
 // This file is the model of bills. It knows the energy that was delivered, and nothing about pages, registers or
-// counters. The generators pass that truth through a device and a delivery.
+// counters. The generators pass that truth through a device and a delivery:
+//
+//	modelstation_test.go    charging stations
+//	modelmeter_test.go      waveform meters, and the delivery of samples
+//	modelintervals_test.go  interval meters
+//	modelvariants_test.go   further checks of one period: objections, canaries, open ends and details
 
 var deliveries = flag.Int("deliveries", 0, "number of deliveries to generate from a fresh seed")
 
@@ -42,13 +50,58 @@ type history struct {
 	ledger []*receipt.Measurement // in the order of arrival
 	meters []string               // nil if there is only one
 	quirks map[string]bool
-	// unsound reports that data is lost, or that the device did something that must make a bill incomplete.
-	unsound bool
-	// disputed holds the times for which the ledger has copies that differ.
+	// length is that of an interval or a window. It is 0 for a station.
+	length time.Duration
+	// tolerance is the largest gap or overlap between two sound windows.
+	tolerance int64
+	// canaries holds the assessments of the test signals on the ledger. Their energy is not in the truth.
+	canaries map[*receipt.Measurement]receipt.Assessment
+	// damaged holds the times for which data is lost or the device misbehaved. All other bills must become complete.
+	damaged []period
+	// disputed holds the times at which the ledger contradicts itself. Their bills must become incomplete.
 	disputed []int64
-	spoilt   bool // a sample is lost, refused or late
+	spoilt   bool            // a sample is lost, refused or late
+	excused  map[string]bool // the checks that were skipped for at least one bill
 	log      []string
 	draws    uint64
+}
+
+func newHistory(t *rapid.T) *history {
+	return &history{
+		T:        t,
+		zone:     time.UTC,
+		quirks:   map[string]bool{},
+		canaries: map[*receipt.Measurement]receipt.Assessment{},
+		excused:  map[string]bool{},
+	}
+}
+
+// The checks from which a bill can be excused. All others apply to every bill of every delivery.
+const (
+	truthAtEndOfData = "1 and 2, for a period that ends with the data"
+	completeness     = "3"
+	openCompleteness = "3, for a period with an open end"
+	readingsAddUp    = "the readings differ by the amount"
+)
+
+// maxExcusedPercent limits the share of the deliveries that the fixed seeds excuse from each check.
+var maxExcusedPercent = map[string]int{
+	"1":              0,
+	"2":              0,
+	completeness:     21,
+	"4":              0,
+	"5":              0,
+	truthAtEndOfData: 4,
+	openCompleteness: 15,
+	readingsAddUp:    4,
+	anyCheck:         29,
+}
+
+const anyCheck = "any check"
+
+func (h *history) excuse(check string) {
+	h.excused[check] = true
+	h.excused[anyCheck] = true
 }
 
 // intN draws a number below n. Rapid prefers small numbers, which would make most choices alike, so they are
@@ -74,11 +127,16 @@ func (h *history) quirk(name string, n int) bool {
 	return happens
 }
 
-// fault is like quirk, for something that excuses an incomplete bill.
-func (h *history) fault(name string, n int) bool {
-	happens := h.quirk(name, n)
-	h.unsound = h.unsound || happens
-	return happens
+// damage allows incomplete bills for the periods that contain a time from earliest to latest, inclusive.
+func (h *history) damage(earliest, latest int64) {
+	h.damaged = append(h.damaged, period{earliest, latest + 1})
+}
+
+// endOfTime is later than every period.
+const endOfTime = math.MaxInt64 - 1
+
+func (h *history) isDamaged(p period) bool {
+	return slices.ContainsFunc(h.damaged, func(d period) bool { return d.from < p.until && p.from < d.until })
 }
 
 func (h *history) logf(format string, args ...any) {
@@ -95,6 +153,14 @@ func (h *history) deliver(at, export int64) pair {
 	return pair{imported, export}
 }
 
+// reveal marks m as a test signal.
+func (h *history) reveal(m *receipt.Measurement) {
+	h.canaries[m] = assessed(receipt.Objection{ID: receipt.CanaryRevealed})
+}
+
+// canaryImport is the energy of a test signal, in units. It looks like the first delivery counted twice.
+const canaryImport = 2
+
 func shuffle[T any](h *history, list []T) {
 	for i := range list {
 		j := i + h.intN(len(list)-i)
@@ -108,6 +174,10 @@ type verdict struct {
 	complete bool
 	steps    []Step
 	text     fmt.Stringer
+}
+
+func verdictOf(b *Bill) verdict {
+	return verdict{pair{b.Registers[0].Amount, b.Registers[1].Amount}, b.Complete, b.Steps, b}
 }
 
 type period struct{ from, until int64 }
@@ -124,7 +194,7 @@ func (h *history) require(holds bool, property string, p period, arrived int, v 
 func (h *history) truthOf(p period) (sum pair) {
 	for _, d := range h.truth {
 		if p.has(d.at) {
-			sum[0], sum[1] = sum[0]+d.amounts[0], sum[1]+d.amounts[1]
+			sum = plus(sum, d.amounts)
 		}
 	}
 	return sum
@@ -142,48 +212,131 @@ func (h *history) once(amount int64) bool {
 	return rest == 0 && amount%h.unit == 0
 }
 
+// carries reports whether a billable measurement for which the filter is true has the energy of d.
+func (h *history) carries(d delivered, filter func(*receipt.Measurement) bool) bool {
+	return slices.ContainsFunc(h.ledger, func(m *receipt.Measurement) bool {
+		_, isCanary := h.canaries[m]
+		late := m.Message.GetDisposition() == recordv1.Disposition_DISPOSITION_LATE
+		return m.Result.Code == abi.CodeValid && !late && !isCanary && d.in(m.Result.Values[0]) && filter(m)
+	})
+}
+
+// lacksEnergy reports whether some energy of p never reaches the ledger in a billable measurement. That includes an
+// interval of the previous period that extends into p.
+func (h *history) lacksEnergy(p period) bool {
+	if h.length > 0 {
+		p.from -= int64(h.length) - h.tolerance - 1
+	}
+	return slices.ContainsFunc(h.truth, func(d delivered) bool {
+		return p.has(d.at) && !h.carries(d, func(*receipt.Measurement) bool { return true })
+	})
+}
+
 // check bills each period and their union at several points of the delivery. It returns the number of bills, and of
 // complete ones.
 func (h *history) check() (bills, complete int) {
-	periods := []period{{h.cuts[0], h.cuts[len(h.cuts)-1]}}
-	for i := range h.cuts[1:] {
-		periods = append(periods, period{h.cuts[i], h.cuts[i+1]})
-	}
-	points := []int{h.intN(len(h.ledger) + 1), h.intN(len(h.ledger) + 1), max(0, len(h.ledger)-1), len(h.ledger)}
-	slices.Sort(points)
+	union := period{h.cuts[0], h.cuts[len(h.cuts)-1]}
 	settled := map[period]pair{}
-	for _, arrived := range slices.Compact(points) {
-		var union verdict
-		var sum pair
-		for i, p := range periods {
-			v, all := h.bill(h.ledger[:arrived], p), arrived == len(h.ledger)
-			require := func(holds bool, property string) { h.require(holds, property, p, arrived, v) }
-			require(!v.complete || v.amounts == h.truthOf(p), "1: a complete bill differs from the truth")
+	for _, arrived := range h.checkpoints() {
+		checkedBill := func(p period) verdict {
+			v := h.bill(h.ledger[:arrived], p)
+			h.checkAmounts(p, arrived, v)
 			earlier, was := settled[p]
-			require(!was || earlier == v.amounts, "2: more data changed the amount of a complete bill")
-			require(v.complete || !all || h.unsound, "3: all data of a sound device arrived, but the bill is incomplete")
-			require(h.once(v.amounts[0]), "5: the bill counts energy twice")
-			require(!v.complete || !all || !slices.ContainsFunc(h.disputed, p.has), "copies differ, but the bill is complete")
-			var steps pair
-			for _, s := range v.steps {
-				amounts := pair{s.Registers[0].Amount, s.Registers[1].Amount}
-				steps[0], steps[1] = steps[0]+amounts[0], steps[1]+amounts[1]
-				require(!s.Complete || amounts == h.truthOf(period{s.From.UnixNano(), s.Until.UnixNano()}),
-					"1: a complete step differs from the truth")
+			h.require(!was || earlier == v.amounts, "2: more data changed the amount of a complete bill",
+				p, arrived, v)
+			if arrived == len(h.ledger) {
+				h.checkCompleteness(p, v)
 			}
-			require(v.steps == nil || steps == v.amounts, "4: the steps do not add up to the bill")
-			if bills++; v.complete {
-				settled[p], complete = v.amounts, complete+1
+			bills++
+			if v.complete {
+				settled[p] = v.amounts
+				complete++
 			}
-			if i == 0 {
-				union = v
-			} else {
-				sum[0], sum[1] = sum[0]+v.amounts[0], sum[1]+v.amounts[1]
-			}
+			return v
 		}
-		h.require(sum == union.amounts, fmt.Sprint("4: adjacent bills add up to ", sum), periods[0], arrived, union)
+
+		var sum pair
+		partsComplete := true
+		for i := range h.cuts[1:] {
+			part := checkedBill(period{h.cuts[i], h.cuts[i+1]})
+			sum = plus(sum, part.amounts)
+			partsComplete = partsComplete && part.complete
+		}
+		v := checkedBill(union)
+		h.require(sum == v.amounts, fmt.Sprint("4: adjacent bills add up to ", sum), union, arrived, v)
+		h.require(v.complete || !partsComplete, "4: adjacent bills are complete, but not their union",
+			union, arrived, v)
+		h.checkEndOfData(arrived)
 	}
 	return bills, complete
+}
+
+// checkpoints returns the numbers of measurements after which to bill. A station's bills are slow, so it gets few.
+func (h *history) checkpoints() (points []int) {
+	all := len(h.ledger)
+	chosen := []int{h.intN(all + 1), h.intN(all + 1), all - 1, all}
+	for arrived := range all + 1 {
+		if h.length > 0 || slices.Contains(chosen, arrived) {
+			points = append(points, arrived)
+		}
+	}
+	return points
+}
+
+func plus(a, b pair) pair { return pair{a[0] + b[0], a[1] + b[1]} }
+
+// checkAmounts checks what applies to any bill, however little data has arrived.
+func (h *history) checkAmounts(p period, arrived int, v verdict) {
+	require := func(holds bool, property string) { h.require(holds, property, p, arrived, v) }
+	require(!v.complete || v.amounts == h.truthOf(p), "1: a complete bill differs from the truth")
+	require(h.once(v.amounts[0]), "5: the bill counts energy twice, or a canary")
+	var sum pair
+	for _, s := range v.steps {
+		amounts := pair{s.Registers[0].Amount, s.Registers[1].Amount}
+		sum = plus(sum, amounts)
+		require(!s.Complete || amounts == h.truthOf(period{s.From.UnixNano(), s.Until.UnixNano()}),
+			"1: a complete step differs from the truth")
+	}
+	require(v.steps == nil || sum == v.amounts, "4: the steps do not add up to the bill")
+}
+
+// checkCompleteness checks the verdict on a period after the whole delivery.
+func (h *history) checkCompleteness(p period, v verdict) {
+	require := func(holds bool, property string) { h.require(holds, property, p, len(h.ledger), v) }
+	switch {
+	case slices.ContainsFunc(h.disputed, p.has):
+		require(!v.complete, "1: the ledger contradicts itself, but the bill is complete")
+	case !h.isDamaged(p):
+		require(v.complete, "3: all data of a sound period arrived, but the bill is incomplete")
+	case h.lacksEnergy(p):
+		require(!v.complete, "1: energy is not on the ledger, but the bill is complete")
+	default:
+		h.excuse(completeness) // the energy is there, but the damage may keep the bill from proving that
+	}
+}
+
+// checkEndOfData checks the bills of a continuous meter that end with the newest arrival, and that have no given end.
+func (h *history) checkEndOfData(arrived int) {
+	if h.length == 0 || arrived == 0 {
+		return
+	}
+	for _, until := range []int64{h.extent(h.ledger[arrived-1]).until, 0} {
+		o := Options{FromUnixNano: h.cuts[0], UntilUnixNano: until, Zone: h.zone, Every: h.every}
+		b, err := assessedBillOf(o, h.ledger[:arrived], h.canaries, h.meters...)
+		if errors.Is(err, ErrNothing) {
+			continue
+		}
+		if err != nil {
+			h.Fatal(err)
+		}
+		p := period{o.FromUnixNano, b.Until.UnixNano()}
+		// An exception in the docs: a window ends exactly with the period, and the next begins slightly early.
+		if h.truthOf(period{p.until - h.tolerance, p.until}) != (pair{}) {
+			h.excuse(truthAtEndOfData)
+			continue
+		}
+		h.checkAmounts(p, arrived, verdictOf(b))
+	}
 }
 
 // midnights are local midnights next to a change of the clocks, or in zones with unusual offsets.
@@ -211,31 +364,39 @@ func TestBillsAgreeWithTheTruth(t *testing.T) {
 	for _, m := range midnights {
 		zones[m.zone] = zoneNamed(t, m.zone)
 	}
+	generated := 0
+	excused := map[string]int{}
 	for _, device := range []struct {
 		name     string
 		generate func(h *history, midnight time.Time)
 		quirks   int
-	}{{"station", generateStation, 22}, {"intervals", generateIntervals, 17}, {"waveform", generateWaveform, 12}} {
+	}{{"station", generateStation, 24}, {"intervals", generateIntervals, 23}, {"waveform", generateWaveform, 15}} {
 		t.Run(device.name, func(t *testing.T) {
 			var bills, complete, sound int
 			quirks := map[string]int{}
 			rapid.Check(t, func(t *rapid.T) {
-				h := &history{T: t, quirks: map[string]bool{}}
+				h := newHistory(t)
 				m := midnights[h.intN(len(midnights))]
 				date, _ := time.Parse(time.DateOnly, m.date)
 				h.zone = zones[m.zone]
 				device.generate(h, utc(midnight(date.Year(), date.Month(), date.Day(), h.zone)))
 				n, whole := h.check()
 				h.checkVariants()
-				if bills, complete = bills+n, complete+whole; !h.unsound {
+				generated++
+				bills += n
+				complete += whole
+				if len(h.damaged) == 0 {
 					sound++
+				}
+				for check := range h.excused {
+					excused[check]++
 				}
 				for name := range h.quirks {
 					quirks[name]++
 				}
 			})
 			t.Logf("%d deliveries, %d of them sound; %d bills, %d of them complete", checks, sound, bills, complete)
-			for _, name := range slices.SortedFunc(maps.Keys(quirks), cmp.Compare) {
+			for _, name := range slices.Sorted(maps.Keys(quirks)) {
 				t.Logf("%7d  %s", quirks[name], name)
 			}
 			if seed != 1 && device.name == "station" {
@@ -245,5 +406,13 @@ func TestBillsAgreeWithTheTruth(t *testing.T) {
 				t.Errorf("the deliveries cover too little: want %d quirks", device.quirks)
 			}
 		})
+	}
+	limitsApply := seed == 1 && generated == 3*checks // other seeds, or only some devices, give other shares
+	for _, check := range slices.Sorted(maps.Keys(maxExcusedPercent)) {
+		percent := 100 * float64(excused[check]) / float64(generated)
+		t.Logf("%4.1f %% of the deliveries have a bill that is excused from: %s", percent, check)
+		if limit := maxExcusedPercent[check]; limitsApply && percent > float64(limit) {
+			t.Errorf("too many deliveries are excused from %q: want at most %d %%", check, limit)
+		}
 	}
 }

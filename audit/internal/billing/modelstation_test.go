@@ -44,6 +44,34 @@ type charger struct {
 	begins          []time.Time // of the sessions, as they happened and as wrong clocks showed them
 	records         []*charging.Record
 	undated         []int // indices of the sessions with a wrong clock
+	broken          []int // indices of the sessions that have a fault or lack a record
+	pauses          []int // indices of the sessions that are followed by a disputed pause
+	sessionOf       []int // for each record, the index of the latest session that had begun
+}
+
+// fault is like quirk, for something that damages the latest session.
+func (c *charger) fault(name string, n int) bool {
+	happens := c.quirk(name, n)
+	if happens {
+		c.breakSession()
+	}
+	return happens
+}
+
+func (c *charger) breakSession() { c.broken = append(c.broken, len(c.truth)-1) }
+
+// disputePause records that energy may have flowed at any time since the last reading, which is at most an hour
+// after the latest session. No bill for a part of that time may be complete.
+func (c *charger) disputePause() {
+	latest := len(c.truth) - 1
+	c.pauses = append(c.pauses, latest)
+	pause := period{c.truth[latest].at + int64(time.Hour), c.now.UnixNano()}
+	for _, at := range append([]int64{pause.from}, c.cuts...) {
+		if pause.has(at) {
+			c.disputed = append(c.disputed, at)
+		}
+	}
+	c.disputed = append(c.disputed, pause.until)
 }
 
 // instant is what the station reads at one time.
@@ -99,6 +127,7 @@ func (c *charger) sign(instants ...instant) {
 	}
 	records[0].Place = fmt.Sprint("#", len(c.records))
 	c.records = append(c.records, records[0])
+	c.sessionOf = append(c.sessionOf, len(c.truth)-1)
 	c.logf("  #%d %s %v", len(c.records)-1, pagination, instants)
 }
 
@@ -138,11 +167,14 @@ func generateStation(h *history, first time.Time) {
 			c.page += int64(h.intN(4))
 		}
 		if i > 0 && restarts && h.quirk("the page counter restarts", 8) {
-			c.page, h.unsound = 1, h.unsound || !running
+			c.page = 1
+			if !running {
+				c.disputePause()
+			}
 		}
-		if i > 0 && running && faulty && h.fault("energy flows between sessions", 16) {
+		if i > 0 && running && faulty && h.quirk("energy flows between sessions", 16) {
 			c.total += 1 + int64(h.intN(500))
-			h.disputed = append(h.disputed, c.now.UnixNano())
+			c.disputePause()
 		}
 		wrong := inner && !wrongBefore && (!restarts || running && (c.state == "S" || c.page > 1)) && h.oneIn(7)
 		if wrongBefore = wrong; wrong {
@@ -158,6 +190,7 @@ func generateStation(h *history, first time.Time) {
 		c.now = c.now.Add(time.Hour + time.Duration(h.intN(40*24/n))*time.Hour)
 	}
 	c.importAll(faulty)
+	c.recordDamage()
 }
 
 // wrongClock returns the clock of one session. Such a session can be billed in the right period only if the sessions
@@ -171,6 +204,10 @@ func (c *charger) wrongClock() func(time.Time) string {
 			by += by / 100
 		}
 		c.begins = append(c.begins, c.now.Add(by))
+		if c.state != "S" { // an exception in the docs: no better clock refutes the time that the session claims
+			claimed := c.now.Add(by + time.Hour).UnixNano()
+			c.damage(claimed, claimed)
+		}
 		return func(at time.Time) string { return stamp(at.Add(by), "I") }
 	}
 	switch shift := time.Duration(1+c.intN(200)) * time.Hour; {
@@ -220,7 +257,9 @@ func (c *charger) session(clock func(time.Time) string, shape int, faulty bool) 
 			// An exception in the docs: pages that are missing between equal totals cannot be examined.
 		case c.quirk("the copy of a session ends later", 2):
 			end.clock = clock(c.now.Add(time.Minute))
-			c.unsound = c.unsound || c.state != "S" && c.registers == sessionOnly
+			if c.state != "S" && c.registers == sessionOnly {
+				c.breakSession()
+			}
 		}
 		c.sign(begin, end)
 	}
@@ -230,8 +269,9 @@ func (c *charger) session(clock func(time.Time) string, shape int, faulty bool) 
 func (c *charger) importAll(faulty bool) {
 	var queue []*charging.Record
 	lossy := faulty && !c.orderly
-	for _, r := range c.records {
-		if lossy && c.fault("a record is lost", 16) {
+	for i, r := range c.records {
+		if lossy && c.quirk("a record is lost", 16) {
+			c.broken = append(c.broken, c.sessionOf[i])
 			c.disputed = nil
 			continue
 		}
@@ -265,17 +305,65 @@ func (c *charger) importAll(faulty bool) {
 			}
 			ledger.Add(result)
 			c.logf("measured %s to %s: code %d", m.Records[0].Place, m.Records[len(m.Records)-1].Place, result.Code)
-			c.ledger = append(c.ledger, &receipt.Measurement{Result: result, Message: new(recordv1.Measurement),
-				Claim: &claim.Claim{Algorithm: instrument.ModuleNamed("ocmf").Digest},
-				Sample: &header.Sample{Header: header.Header{MeterID: "a", Counter: uint64(len(c.ledger)) + 1,
-					CapturedAtUnixNano: c.now.UnixNano()}}})
+			c.submit(result)
 		}
 		batch = plan.Waiting
 	}
-	for _, i := range c.undated {
-		before, after := c.truth[i-1].at, c.truth[i+1].at
-		c.unsound = c.unsound || slices.ContainsFunc(c.cuts, func(cut int64) bool { return before < cut && cut <= after })
+}
+
+// submit puts a result on the ledger, perhaps after a measurement that must not be billed.
+func (c *charger) submit(result abi.Output) {
+	switch {
+	case result.Code != ocmf2.Valid:
+	case c.quirk("a session is late, and sent again in time", 30):
+		c.record(result).Message.Disposition = recordv1.Disposition_DISPOSITION_LATE
+	case c.quirk("a canary is sent", 20):
+		signal := abi.Output{Values: slices.Clone(result.Values)}
+		signal.Values[ocmf2.ValueEnergy] = canaryImport * c.unit
+		c.reveal(c.record(signal))
 	}
+	c.record(result)
+}
+
+func (c *charger) record(result abi.Output) *receipt.Measurement {
+	m := &receipt.Measurement{Result: result, Message: new(recordv1.Measurement),
+		Claim: &claim.Claim{Algorithm: instrument.ModuleNamed("ocmf").Digest},
+		Sample: &header.Sample{Header: header.Header{MeterID: "a", Counter: uint64(len(c.ledger)) + 1,
+			CapturedAtUnixNano: c.now.UnixNano()}}}
+	c.ledger = append(c.ledger, m)
+	return m
+}
+
+// recordDamage allows incomplete bills around each broken session or pause, and around each session with a wrong
+// clock if a period ends there.
+func (c *charger) recordDamage() {
+	if c.quirks["the copy of a session differs"] && c.quirks["the page counter restarts"] {
+		c.damage(0, endOfTime) // the wrong total can join pages from both sides of a restart
+	}
+	for _, i := range slices.Concat(c.broken, c.pauses) {
+		c.damage(c.soundAround(i))
+	}
+	for _, i := range c.undated {
+		before, after := c.soundAround(i)
+		if slices.ContainsFunc(c.cuts, func(cut int64) bool { return before < cut && cut <= after }) {
+			c.damage(before, after)
+		}
+	}
+}
+
+// soundAround returns the ends of the last sound session up to session i, and of the first after it. A sound session
+// has no fault and a right clock.
+func (c *charger) soundAround(i int) (before, after int64) {
+	for other, d := range c.truth {
+		if slices.Contains(c.broken, other) || slices.Contains(c.undated, other) {
+			continue
+		}
+		if other > i {
+			return before, d.at
+		}
+		before = d.at
+	}
+	return before, endOfTime
 }
 
 func (c *charger) measure(key *charging.Key, text string) abi.Output {

@@ -5,10 +5,12 @@ package billing
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/core/receipt"
 )
 
@@ -31,16 +33,20 @@ func (h *history) checkVariants() {
 	v.checkGaps()
 	v.checkOneValue()
 	v.checkCanary()
-	if !h.unsound {
-		v.checkDetails()
-		v.checkOpenEnds()
-		v.checkObjections()
-	}
+	v.checkObjections()
+	v.checkCounts()
+	v.checkReadings()
+	v.checkOpenEnds()
+	v.checkPeriodWithinInterval()
 }
 
+// billWith returns a bill with the given assessments. The history's canaries keep theirs.
 func (v *variants) billWith(o Options, ledger []*receipt.Measurement,
 	assessments map[*receipt.Measurement]receipt.Assessment) *Bill {
-	b, err := assessedBillOf(o, ledger, assessments, v.meters...)
+	all := map[*receipt.Measurement]receipt.Assessment{}
+	maps.Copy(all, assessments)
+	maps.Copy(all, v.canaries)
+	b, err := assessedBillOf(o, ledger, all, v.meters...)
 	if err != nil {
 		v.Fatal(err)
 	}
@@ -90,12 +96,13 @@ func (v *variants) checkGaps() {
 		gaps := gapsIn(period{s.From.UnixNano(), s.Until.UnixNano()})
 		v.want(b, "the gaps of step "+s.Local, []any{s.Missing, s.Complete}, []any{gaps, gaps == 0})
 	}
+	reach := 1 + v.tolerance
 	if v.quirks["an unfinished interval is sent again in full"] || v.quirks["the meter is replaced within an interval"] {
-		return // a gap may then begin after its interval does
+		reach = int64(v.length) // a gap may begin after its interval does
 	}
 	for _, d := range v.truth {
 		if v.has(d.at) && !d.in(b.Registers[0].Amount) {
-			v.want(b, fmt.Sprint("a gap at ", utc(d.at)), gapsIn(period{d.at, d.at + 1}) > 0, true)
+			v.want(b, fmt.Sprint("a gap at ", utc(d.at)), gapsIn(period{d.at, d.at + reach}) > 0, true)
 		}
 	}
 }
@@ -132,31 +139,56 @@ func (v *variants) checkCanary() {
 	}
 }
 
-// checkDetails checks the counts and the readings of a sound device.
-func (v *variants) checkDetails() {
-	b := v.plain
-	sums := []Sum{b.Sum}
-	for _, p := range b.Meters {
+// sums returns the sums of the bill, of its meters and of its steps.
+func (v *variants) sums() []Sum {
+	sums := []Sum{v.plain.Sum}
+	for _, p := range v.plain.Meters {
 		sums = append(sums, p.Sum)
 	}
-	for _, s := range b.Steps {
+	for _, s := range v.plain.Steps {
 		sums = append(sums, s.Sum)
 	}
-	for _, s := range sums {
+	return sums
+}
+
+func (v *variants) isWaveform() bool { return v.ledger[0].Sample.SamplesPerChannel > 0 }
+
+// checkCounts checks the uncertainty, and the numbers of intervals or sessions in a complete bill.
+func (v *variants) checkCounts() {
+	b := v.plain
+	if v.isWaveform() {
+		v.want(b, "the uncertainty", steps(b.Registers[0].U), 7*b.Windows)
+	}
+	if !b.Complete {
+		return
+	}
+	for _, s := range v.sums() {
 		v.want(b, "the number of intervals or sessions", s.Windows, v.count(s.Registers[0].Amount))
+	}
+}
+
+// checkReadings checks the opening and closing readings of a complete bill.
+func (v *variants) checkReadings() {
+	b := v.plain
+	if !b.Complete {
+		return
+	}
+	earlier := period{0, v.from}
+	isSum := v.isWaveform() && v.meters == nil || b.Registers[0].PerSession
+	if isSum && !v.isDamaged(earlier) {
+		v.want(b, "the opening reading", steps(b.Registers[0].Opening), v.truthOf(earlier)[0])
+	}
+	metersAlternate := v.spoilt && v.quirks["both meters measure some intervals"]
+	if metersAlternate || v.quirks["the meter constant changes"] {
+		v.excuse(readingsAddUp)
+		return
+	}
+	for _, s := range v.sums() {
 		for _, r := range s.Registers {
 			if r.Opening != "" {
 				v.want(b, "the difference of the readings", steps(r.Closing)-steps(r.Opening), r.Amount)
 			}
 		}
-	}
-	r := b.Registers[0]
-	waveform := v.ledger[0].Sample.SamplesPerChannel > 0
-	if waveform && v.meters == nil || r.PerSession {
-		v.want(b, "the opening reading", steps(r.Opening), v.truthOf(period{0, v.from})[0])
-	}
-	if waveform {
-		v.want(b, "the uncertainty", steps(r.U), 7*b.Windows)
 	}
 }
 
@@ -168,11 +200,32 @@ func (v *variants) checkOpenEnds() {
 	} else {
 		o.UntilUnixNano = 0
 	}
-	b := v.billWith(o, v.ledger, nil)
-	v.want(b, "the amount with an open end", b.Registers[0].Amount, v.truthOf(period{o.FromUnixNano, o.end()})[0])
-	if !v.quirks["a sample is refused, and sent again"] { // a sample without a time may lie beyond all others
-		v.want(b, "whether a bill with an open end is complete", b.Complete, true)
+	p := period{o.FromUnixNano, o.end()}
+	if v.isDamaged(p) {
+		if !v.lacksEnergy(p) && !slices.ContainsFunc(v.disputed, p.has) {
+			v.excuse(openCompleteness)
+		}
+		return
 	}
+	b := v.billWith(o, v.ledger, nil)
+	v.want(b, "the amount with an open end", b.Registers[0].Amount, v.truthOf(p)[0])
+	lacksTime := func(m *receipt.Measurement) bool { return m.Result.Code == interval.ClockInvalid }
+	if v.length == quarter && o.UntilUnixNano == 0 && slices.ContainsFunc(v.ledger, lacksTime) {
+		v.excuse(openCompleteness) // that sample may lie beyond all others
+		return
+	}
+	v.want(b, "whether a bill with an open end is complete", b.Complete, true)
+}
+
+// checkPeriodWithinInterval checks that a period in which no interval begins neither bills one nor claims to.
+func (v *variants) checkPeriodWithinInterval() {
+	if v.length == 0 {
+		return
+	}
+	from := v.truth[v.intN(len(v.truth))].at + int64(v.length/10)
+	b := v.billWith(Options{FromUnixNano: from, UntilUnixNano: from + int64(v.length/10)}, v.ledger, nil)
+	v.want(b, "a period within an interval", []any{b.Windows, b.Complete}, []any{0, false})
+	v.want(b, "a note on a billed interval", strings.Contains(b.String(), "billed in full"), false)
 }
 
 // checkObjections contests or corrects some measurements. The amount must stay, and the bill must mark exactly the
@@ -214,7 +267,8 @@ func (v *variants) checkObjections() {
 		}
 	}
 	if b.Windows > 0 {
-		v.want(b, "the outcome", []any{b.Assessment.Outcome, b.Complete}, []any{worst, len(b.Challenged) == 0})
+		v.want(b, "the outcome", []any{b.Assessment.Outcome, b.Complete},
+			[]any{worst, v.plain.Complete && len(b.Challenged) == 0})
 	}
 	for i, s := range b.Steps {
 		challenged := slices.ContainsFunc(v.truth, func(d delivered) bool {
@@ -222,11 +276,4 @@ func (v *variants) checkObjections() {
 		})
 		v.want(b, "whether step "+s.Local+" is complete", s.Complete, v.plain.Steps[i].Complete && !challenged)
 	}
-}
-
-// carries reports whether a measurement for which the filter is true has the energy of d.
-func (h *history) carries(d delivered, filter func(*receipt.Measurement) bool) bool {
-	return slices.ContainsFunc(h.ledger, func(m *receipt.Measurement) bool {
-		return len(m.Result.Values) > 0 && d.in(m.Result.Values[0]) && filter(m)
-	})
 }

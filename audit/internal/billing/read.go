@@ -109,6 +109,14 @@ type meterReader struct {
 	assessment  *receipt.Assessment // of the latest row
 	validUntil  int64               // the end of the last valid table, or the latest end of a valid window
 	endReadings pair                // the readings at the end of the last valid table
+	lastStart   tableStart          // of the last valid table
+}
+
+// A tableStart is the time and the readings with which a table begins.
+type tableStart struct {
+	at       int64
+	readings pair
+	assumed  bool // see sample.readingsAssumed
 }
 
 // A layoutKey identifies the rows that share a layout.
@@ -177,6 +185,9 @@ func (r *meterReader) addRow(row Row, layout *Layout) error {
 		r.meter.addDelivery(r.options, s)
 		return nil
 	}
+	if layout.intervals {
+		r.meter.statements.add(row, layout, s)
+	}
 	if err := r.trackReadings(s); err != nil {
 		return err
 	}
@@ -201,7 +212,12 @@ func (r *meterReader) trackRegisters(s *sample) error {
 	startsAtZero := s.startReadings == pair{}
 	carriedOverGap := s.startReadings == r.endReadings && s.from != r.validUntil
 	s.readingsAssumed = startsAtZero || carriedOverGap
+	if s.from == r.lastStart.at && s.startReadings == r.lastStart.readings {
+		// s repeats the previous table. If that had no energy, its readings only seem to be carried over.
+		s.readingsAssumed = r.lastStart.assumed
+	}
 
+	r.lastStart = tableStart{at: s.from, readings: s.startReadings, assumed: s.readingsAssumed}
 	r.validUntil = s.until
 	r.endReadings = s.startReadings
 	for _, amounts := range s.amounts {

@@ -18,8 +18,7 @@ import (
 // Station is the part of a bill that only charging stations have.
 type Station struct {
 	Sessions []Session // those of the period, billed or not, ordered as in account.History for each station
-	// Earliest and Latest are the times of the first and the last page on the ledger, in any period.
-	// With several stations, they are those of the last station.
+	// Earliest and Latest are the times of the first and the last page on the ledger, of any station and period.
 	Earliest, Latest time.Time
 
 	unsettled []timeRange // the times to which missing or undated energy may belong
@@ -36,6 +35,20 @@ type Session struct {
 
 // A timeRange includes both of its ends.
 type timeRange struct{ earliest, latest int64 }
+
+// includePages widens s.Earliest and s.Latest to include the pages of one station. Both are the Unix epoch until a
+// station has a page with a time.
+func (s *Station) includePages(station *account.History) {
+	earliest := utc(nanos(station.Earliest))
+	latest := utc(nanos(station.Latest))
+	noneYet := s.Latest.Unix() <= 0
+	if noneYet || station.Latest > 0 && earliest.Before(s.Earliest) {
+		s.Earliest = earliest
+	}
+	if latest.After(s.Latest) {
+		s.Latest = latest
+	}
+}
 
 // markUnsettled prevents the steps from earliest to latest, inclusive, from being complete.
 func (s *Station) markUnsettled(earliest, latest int64) {
@@ -136,8 +149,7 @@ func (b *billBuilder) addStation(m *billedMeter) {
 	if b.bill.Station == nil {
 		b.bill.Station = new(Station)
 	}
-	b.bill.Station.Earliest = utc(nanos(all.Earliest))
-	b.bill.Station.Latest = utc(nanos(all.Latest))
+	b.bill.Station.includePages(all)
 
 	m.earlierSum = new(pair)
 	for i := range all.Sessions {
@@ -258,9 +270,17 @@ func (b *billBuilder) reportUndated(m *billedMeter, s *account.Session) {
 	} else {
 		finding.Kind = account.Fault
 		finding.Text = fmt.Sprintf("%s has no usable time, so its %s may belong to another period",
-			s.Pages, account.Energy(imported))
+			s.Pages, describeEnergy(imported, exported))
 	}
 	b.addFinding(m, finding)
+}
+
+// describeEnergy returns the energy of a session for a message. It names the directions only if there is export.
+func describeEnergy(imported, exported int64) string {
+	if exported == 0 {
+		return account.Energy(imported)
+	}
+	return fmt.Sprintf("%s of import and %s of export", account.Energy(imported), account.Energy(exported))
 }
 
 // addFinding records f as a note, an unproven end or a fault, if f concerns the period.

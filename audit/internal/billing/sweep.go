@@ -39,6 +39,9 @@ func (b *billBuilder) sweepPeriod() error {
 			furthest = s
 		}
 	}
+	if furthest.unfinished && !furthest.meter.noMerge {
+		return ErrNeedsFullRead // the meter may be decommissioned
+	}
 	w.checkEnd(furthest)
 	w.checkPredecessor(first)
 	w.reportRemainingUnbillable()
@@ -79,6 +82,7 @@ func (w *sweep) visit(earlier, s meterSpan) error {
 		if s.meter != earlier.meter {
 			why = fmt.Sprintf("not measured, between meters %s and %s", earlier.meter.id, s.meter.id)
 		}
+		w.checkStepBeforeGap(earlier)
 		w.addGap(earlier.until, s.from, why)
 		s.markBilled()
 	case s.meter.noMerge && earlier.meter.noMerge:
@@ -93,7 +97,7 @@ func (w *sweep) visit(earlier, s meterSpan) error {
 // replacement of a meter are harmless. Any other overlap is a fault.
 func (w *sweep) resolveOverlap(earlier, s meterSpan) {
 	m := s.meter
-	original := m.lastBilledFrom(s.from)
+	original := cmp.Or(lastIfFrom(m.billed, s.from), lastIfFrom(m.shared, s.from))
 	switch {
 	case original != nil && s.isCopyOf(original.span):
 		original.copies = append(original.copies, s.span)
@@ -110,19 +114,20 @@ func (w *sweep) resolveOverlap(earlier, s meterSpan) {
 		w.reportOverlap(earlier, s)
 	case m != earlier.meter:
 		// Two meters agree. The interval is billed for the one whose id sorts first.
+		m.shared = append(m.shared, s)
 		m.sharedIntervals += int(s.count)
 	default:
 		// s is a copy of earlier, which is not billed and has already been reported.
 	}
 }
 
-// lastBilledFrom returns the meter's last billed span if that span begins at from, and nil otherwise.
-func (m *billedMeter) lastBilledFrom(from int64) *meterSpan {
-	last := len(m.billed) - 1
-	if last < 0 || m.billed[last].from != from {
+// lastIfFrom returns the last of spans if that span begins at from, and nil otherwise.
+func lastIfFrom(spans []meterSpan, from int64) *meterSpan {
+	last := len(spans) - 1
+	if last < 0 || spans[last].from != from {
 		return nil
 	}
-	return &m.billed[last]
+	return &spans[last]
 }
 
 // measuresSameAs reports whether s and other have the same times and amounts.
@@ -172,20 +177,55 @@ func repeatsTime(coveredUntil, from, until int64) bool {
 }
 
 // checkEnd compares the span that ends last with the end of the period.
-//
-// Known holes: an unfinished interval that was signed exactly at the end of the period is no fault, so the amount of a
-// complete bill grows when the whole interval arrives. A lead-in that ends after the period gets the note "billed in
-// full", although it is billed in the previous period.
 func (w *sweep) checkEnd(last meterSpan) {
-	endsLater := last.until > w.until
 	switch {
 	case w.until-last.until > last.slack():
+		w.checkStepBeforeGap(last)
 		w.addGap(last.until, w.until, NoMeasurement)
-	case endsLater && last.unfinished && !last.isLeadIn():
-		// The whole interval belongs to this period, and it may yet get more energy.
-		w.addMissing(w.until, w.until, last.samples(), "the last interval was signed before it ended")
-	case endsLater:
+	case w.mayGrow(last):
+		w.checkStepBeforeGap(last)
+		w.addMissing(w.until, w.until, last.samples(), signedUnfinished)
+	case last.nextMayBeginBefore(w.until) && !w.isFollowedAfterPeriod(last):
+		w.addMissing(w.until, w.until, last.samples(), nextWindowUnknown)
+	case last.until > w.until && !last.isLeadIn():
 		w.addNote("the last interval ends at %s, after this period; it is billed in full", w.localTime(last.until))
+	}
+}
+
+// nextMayBeginBefore reports whether s ends so close to a boundary that the next window may begin on either side.
+//
+// Known hole: if s ends exactly at the boundary, the next window is assumed not to begin early. Otherwise no bill
+// could include a meter's last window.
+func (s *span) nextMayBeginBefore(boundary int64) bool {
+	return s.until != boundary && s.endsAt(boundary)
+}
+
+// isFollowedAfterPeriod reports whether the window after last is on the ledger, and belongs to a later period.
+func (w *sweep) isFollowedAfterPeriod(last meterSpan) bool {
+	if last.meter.following.counter == last.last+1 {
+		return true
+	}
+	return slices.ContainsFunc(w.meters, func(m *billedMeter) bool { return last.endsAt(m.following.at) })
+}
+
+// checkStepBeforeGap records a fault if the energy that is missing after s may belong to a step that ends before the
+// gap begins. It does for a step what checkEnd does for the period.
+func (w *sweep) checkStepBeforeGap(s meterSpan) {
+	if w.options.Every == 0 {
+		return
+	}
+	earliest := s.until - s.slack() // the earliest time at which the missing energy can be billed
+	if s.unfinished {
+		earliest = s.from
+	}
+	_, stepEnd := w.options.Every.around(earliest, w.options.zone())
+	switch {
+	case stepEnd <= w.from || stepEnd >= w.until || stepEnd > s.until:
+		// The step is not in the period, or it has the fault for the gap.
+	case s.unfinished && !s.isLeadIn():
+		w.addMissing(earliest, earliest, s.samples(), signedUnfinished)
+	case s.nextMayBeginBefore(stepEnd):
+		w.addMissing(earliest, earliest, s.samples(), nextWindowUnknown)
 	}
 }
 
@@ -228,16 +268,17 @@ func (w *sweep) addGap(from, until int64, defaultWhy string) {
 		reportedUntil = max(reportedUntil, s.until)
 		previousSlack = s.slack()
 	}
+	if until == w.until {
+		previousSlack = 0 // a window that begins just before the end belongs to the period
+	}
 	if until-reportedUntil > previousSlack {
 		w.addMissing(reportedUntil, until, noSamples, defaultWhy)
 	}
 }
 
 // reportRemainingUnbillable reports the unbillable spans that left no gap. An invalid sample then needs only a note.
-// A lost sample within the period is still a fault, because its content is unknown.
-//
-// Known hole: a lost sample whose bounds reach an end of the period is not reported. Two adjacent bills can therefore
-// be complete although the bill of their union is not.
+// A lost sample is still a fault, because its content is unknown. Like an interval, it belongs to the period in which
+// it begins, so that adjacent bills are complete only if the bill of their union is.
 func (w *sweep) reportRemainingUnbillable() {
 	for i, s := range w.unbillable {
 		if w.explainsGap[i] {
@@ -247,7 +288,7 @@ func (w *sweep) reportRemainingUnbillable() {
 		case s.whyUnbillable != notOnLedger:
 			w.addNote("meter %s, %s: not billed (%s), but that leaves no gap in this period",
 				s.meter.id, s.counters, s.whyUnbillable)
-		case s.from > w.options.FromUnixNano && s.until < w.options.end():
+		case w.options.contains(s.from):
 			w.addMissing(s.from, s.until, s.samples(), notOnLedger)
 		}
 	}

@@ -42,7 +42,7 @@ func (c *checker) reportRowsWithoutPages(rows []Row) {
 		}
 		at := row.ImportedAt
 		c.history.Sessions = append(c.history.Sessions, Session{Row: i, Begun: at, Earliest: at, At: at, Latest: at})
-		text := "refused or late: " + codeName(row.Code)
+		text := row.whyUnbillable()
 		c.report(Finding{Kind: Fault, Earliest: at, Latest: at, From: at, Until: at, Row: i, Text: text})
 	}
 }
@@ -84,7 +84,7 @@ func (c *checker) checkItem(i int) {
 			c.reportUnknownEnergy(it, next)
 		}
 	case !it.IsValid() || it.Late:
-		c.report(findingAbout(Fault, it, "refused or late: %s", codeName(it.Code)))
+		c.report(findingAbout(Fault, it, "%s", it.whyUnbillable()))
 	case voided:
 		c.report(findingAbout(Fault, it, "%s: an earlier page of this session is refused: %s",
 			it.Pages(), codeName(previous.Code)))
@@ -414,17 +414,22 @@ func (f *Finding) extendTo(t int64) {
 	}
 }
 
+// whyUnbillable returns the reason for not billing a row that is refused or late.
+func (r *Row) whyUnbillable() string {
+	if r.IsValid() {
+		return "recorded too late to count"
+	}
+	return "refused: " + codeName(r.Code)
+}
+
 var refusals = ocmf2.Schema().Refusals
 
-// codeName returns the name of one of the module's result codes.
+// codeName returns the name of the code of a refusal.
 func codeName(code uint32) string {
 	for _, r := range refusals {
 		if r.Code == code {
 			return r.Name
 		}
-	}
-	if code == ocmf2.Valid {
-		return "VALID"
 	}
 	return "EXECUTION_FAILED"
 }

@@ -44,9 +44,11 @@ func currentItems(rows []Row) []*item {
 		}
 		it := &item{Row: row, rowIndex: i}
 		entry := &it.Entry
-		// Row.Late is not compared, so a late session stays late even if a timely row repeats it.
 		isDuplicate := func(earlier *Entry) bool { return current[earlier] != nil && entry.Equal(earlier) }
-		if index.Find(false, entry.FirstPage(), isDuplicate) != nil {
+		if original := index.Find(false, entry.FirstPage(), isDuplicate); original != nil {
+			if first := current[original]; first.Late && !row.Late {
+				*first = *it // the timely row takes the place of the late one
+			}
 			continue
 		}
 		for earlier := range index.overlapping(entry) {
