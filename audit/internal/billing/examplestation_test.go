@@ -98,3 +98,12 @@ func TestTheTimesOfThePagesCoverAllStations(t *testing.T) {
 		}
 	}
 }
+
+// The session after a lost page claims to precede all others, which suggests that the page counter restarted.
+func TestAClockThatJumpsBackAfterALostPageHidesNoGap(t *testing.T) {
+	e := &examples{t: t}
+	list := e.sessions(sessionOnly, "ixbiiii")
+	if b := mustBill(t, between(90*time.Minute, 150*time.Minute), list); b.Complete {
+		t.Errorf("the lost session ended in this period:\n%s", b)
+	}
+}

@@ -64,6 +64,13 @@ func (r *run) setKeys(byTotal bool, previousKey int64) {
 		r.firstKey = previousKey
 		r.lastKey = previousKey
 	}
+
+	// A run from before a restart would also end before the lower pages do. If it ends later, its clock jumped back
+	// and recovered, so the pages decide.
+	clockRecovers := !byTotal && bestClock != synchronised && r.lastKey > previousKey
+	if clockRecovers {
+		r.firstKey = max(r.firstKey, previousKey)
+	}
 }
 
 // bestClock returns the highest rank among the run's usable end times.
