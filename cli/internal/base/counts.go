@@ -1,6 +1,7 @@
 package base
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -33,46 +34,88 @@ func (r *RecordingFlags) TableFlags(f *pflag.FlagSet) {
 		"an interval meter's `COLUMN` of energy drawn from the grid (repeat)")
 	f.StringArrayVar(&t.Columns[interval.Export], "export-column", nil,
 		"an interval meter's `COLUMN` of energy fed into the grid (repeat)")
-	f.StringVar(&t.Unit, "energy-unit", "", "unit of those columns: kWh, Wh, MWh or counts (default: from the file)")
-	f.StringVar(&t.Energy, "energy", "", `those columns have "amounts" for each interval, or a register's "readings"`)
-	f.StringVar(&t.Times, "times", "", `the times mark each interval's "start" or "end" (default: from the file)`)
+	f.StringVar(&t.Unit, "energy-unit", "",
+		"unit of those columns: kWh, Wh, MWh or counts, or kW, W or MW for power (default: from the file)")
+	f.StringVar(&t.Energy, "energy", "",
+		`those columns have "amounts" for each interval, a register's "readings", or each interval's mean "power"`)
+	f.BoolVar(&t.Net, "net", false, "a negative number in those columns is energy in the opposite direction")
+	f.BoolVar(&t.AddColumns, "add-columns", false, "add up those columns even if one looks like the total of others")
+	f.StringVar(&t.Times, "times", "",
+		`the times mark each interval's "start" or "end", or a day's intervals are "numbered" (default: from the file)`)
+	f.StringVar(&t.Midnight, "midnight", "", `00:00 "opens" or "closes" the date beside it (default: from the file)`)
 	f.StringVar(&t.DateOrder, "date-order", "", `"day-first" or "month-first" (default: from the file)`)
+	f.BoolVar(&t.SkipEstimates, "skip-estimates", false, "leave a gap for each row that is marked as estimated")
+	f.StringVar(&t.MeterNumber, "meter-number", "", "read only the rows of the meter with this `NUMBER` in the table")
+	f.StringArrayVar(&t.IgnoredColumns, "ignore-column", nil,
+		"a `COLUMN` that says nothing about the chosen energies, although it seems to (repeat)")
+	f.IntSliceVar(&t.IgnoredLines, "ignore-line", nil,
+		"the `NUMBER` of a title line that says nothing about the chosen energies, although it seems to (repeat)")
+}
+
+// tableOptions checks the flags for tables of intervals, and returns them.
+func (r *RecordingFlags) tableOptions(a *App) (intervalfile.Options, error) {
+	o := r.table
+	if wave := r.Options; len(wave.Scales) > 0 || wave.Offset != 0 || wave.Wide || r.separator != "" {
+		return o, Usage("a table of intervals is read as it is: leave out --scale, --offset, --wide and --separator")
+	}
+	if rate := r.Options.RateHz; rate != 0 && Millihertz(rate) != interval.RateMillihertz {
+		return o, Usage("--rate is %g Hz, but an interval meter has no sample rate: leave out --rate", rate)
+	}
+	err := errors.Join(r.timeColumns(),
+		oneOf("energy-unit", o.Unit, "kWh", "Wh", "MWh", "mWh", "counts", "kW", "W", "MW"),
+		oneOf("energy", o.Energy, "amounts", "readings", "power"),
+		oneOf("times", o.Times, "start", "end", "numbered"),
+		oneOf("midnight", o.Midnight, "opens", "closes"),
+		oneOf("date-order", o.DateOrder, "day-first", "month-first"))
+	o.TimeColumns = r.Options.TimeColumns
+	o.DecimalComma = r.Options.DecimalComma
+	o.Zone = a.Zone.Given
+	return o, err
+}
+
+// ForIntervals declares that the recordings are tables of an interval meter with the given parameters.
+func (r *RecordingFlags) ForIntervals(parameters []int64) {
+	parameters = IntervalParameters(parameters)
+	r.table.Minutes = parameters[interval.ParameterLength]
+	r.table.Constant = parameters[interval.ParameterConstant]
+	r.Options.RateHz = cmp.Or(r.Options.RateHz, interval.RateMillihertz/1000)
 }
 
 // ReadCounts reads the recordings of an interval meter, and prints what it skipped.
 func (r *RecordingFlags) ReadCounts(a *App) ([]*intervalfile.Table, error) {
-	if o := r.Options; len(o.Scales) > 0 || o.Offset != 0 || o.Wide || r.separator != "" {
-		return nil, Usage("a table of intervals is read as it is: leave out --scale, --offset, --wide and --separator")
-	}
-	if rate := r.Options.RateHz; rate != 0 && Millihertz(rate) != interval.RateMillihertz {
-		return nil, Usage("--rate is %g Hz, but an interval meter has no sample rate: leave out --rate", rate)
-	}
-	o := r.table
-	if err := errors.Join(r.timeColumns(), oneOf("energy-unit", o.Unit, "kWh", "Wh", "MWh", "mWh", "counts"),
-		oneOf("energy", o.Energy, "amounts", "readings"), oneOf("times", o.Times, "start", "end"),
-		oneOf("date-order", o.DateOrder, "day-first", "month-first")); err != nil {
+	if _, err := r.tableOptions(a); err != nil { // a wrong flag is reported before a missing file
 		return nil, err
 	}
-	o.TimeColumns = r.Options.TimeColumns
-	o.DecimalComma = r.Options.DecimalComma
-	o.Zone = a.Zone.Given
-	list := make([]*intervalfile.Table, len(r.Files))
+	tables := make([]*intervalfile.Table, len(r.Files))
 	for i, file := range r.Files {
-		b, err := userfile.Read(file, intervalfile.MaxBytes)
+		content, err := userfile.Read(file, intervalfile.MaxBytes)
 		if err != nil {
 			return nil, err
 		}
-		var question intervalfile.QuestionError
-		if list[i], err = intervalfile.Read(b, o); errors.As(err, &question) {
-			return nil, Usage("%s: %w", file, err)
-		} else if err != nil {
-			return nil, fmt.Errorf("%s: %w", file, err)
-		}
-		for _, remark := range list[i].Remarks {
-			a.Say("%s: %s", file, remark)
+		if tables[i], err = r.ParseCounts(a, file, content); err != nil {
+			return nil, err
 		}
 	}
-	return list, nil
+	return tables, nil
+}
+
+// ParseCounts is like ReadCounts for the content of one file.
+func (r *RecordingFlags) ParseCounts(a *App, file string, content []byte) (*intervalfile.Table, error) {
+	options, err := r.tableOptions(a)
+	if err != nil {
+		return nil, err
+	}
+	table, err := intervalfile.Read(content, options)
+	if errors.As(err, new(intervalfile.QuestionError)) {
+		return nil, Usage("%s: %w", file, err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	for _, remark := range table.Remarks {
+		a.Say("%s: %s", file, remark)
+	}
+	return table, nil
 }
 
 // oneOf checks that a flag is empty or has one of the given values.

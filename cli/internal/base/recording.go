@@ -1,10 +1,10 @@
 package base
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
+	"reflect"
 	"strconv"
 	"strings"
 
@@ -65,9 +65,10 @@ func (r *RecordingFlags) Read(a *App) ([][][]int16, error) {
 	if r.table.Minutes != 0 {
 		return r.samplesOfCounts(a)
 	}
-	if t := r.table; len(t.Columns[0])+len(t.Columns[1]) > 0 || t.Unit+t.Energy+t.Times+t.DateOrder != "" {
+	if !reflect.ValueOf(r.table).IsZero() {
 		return nil, Usage("only an interval meter takes --import-column, --export-column, --energy-unit, --energy, " +
-			"--times and --date-order: leave them out")
+			"--net, --add-columns, --times, --midnight, --date-order, --skip-estimates, --meter-number, " +
+			"--ignore-column and --ignore-line: leave them out")
 	}
 	switch runes := []rune(r.separator); {
 	case r.separator == "tab":
@@ -160,9 +161,7 @@ func (r *RecordingFlags) ScaledFor(m *meter.Registration) {
 func (r *RecordingFlags) scaledBy(i *instrument.Instrument, parameters []int64) {
 	r.unknown, r.Options.NoRamps = i == nil, i != nil
 	if i != nil && i.Intervals {
-		p := IntervalParameters(parameters)
-		r.table.Minutes, r.table.Constant = p[interval.ParameterLength], p[interval.ParameterConstant]
-		r.Options.RateHz = cmp.Or(r.Options.RateHz, interval.RateMillihertz/1000)
+		r.ForIntervals(parameters)
 	}
 	if i != nil && i.Scale != nil {
 		r.scaleOf = func(channel int) float64 { return i.Scale(parameters, channel) }

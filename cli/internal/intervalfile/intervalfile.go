@@ -36,15 +36,22 @@ const (
 
 // Options are the meter's parameters and the user's answers. An empty answer leaves the matter to the table.
 type Options struct {
-	Minutes, Constant int64       // interval_length and meter_constant
-	Columns           [2][]string // --import-column and --export-column
-	Unit              string      // --energy-unit
-	Energy            string      // --energy: "amounts" or "readings"
-	Times             string      // --times: "start" or "end"
-	DateOrder         string      // --date-order
-	TimeColumns       []int       // --time-column, counted from 1
-	DecimalComma      bool
-	Zone              *time.Location
+	Minutes, Constant int64          // interval_length and meter_constant
+	Columns           [2][]string    // --import-column and --export-column
+	Unit              string         // --energy-unit
+	Energy            string         // --energy: "amounts", "readings" or "power"
+	Net               bool           // --net
+	AddColumns        bool           // --add-columns
+	Times             string         // --times: "start", "end" or "numbered"
+	Midnight          string         // --midnight: "opens" or "closes"
+	DateOrder         string         // --date-order
+	TimeColumns       []int          // --time-column, counted from 1
+	SkipEstimates     bool           // --skip-estimates
+	MeterNumber       string         // --meter-number
+	IgnoredColumns    []string       // --ignore-column
+	IgnoredLines      []int          // --ignore-line
+	DecimalComma      bool           // --decimal-comma
+	Zone              *time.Location // --zone
 }
 
 // A Table holds the intervals of one file.

@@ -82,11 +82,21 @@ func (m *MeterFlags) journalOf(s *meter.Registration) (*journal, error) {
 	return readJournal(dir, s.Parameters, backlog.Refused)
 }
 
+// newJournal returns the journal of a meter that has signed nothing.
+func newJournal(parameters []int64) *journal {
+	parameters = base.IntervalParameters(parameters)
+	return &journal{
+		parameters: parameters,
+		minutes:    uint32(parameters[interval.ParameterLength]),
+		versions:   make(map[uint32][]version),
+		closing:    make(map[uint32][2]uint64),
+	}
+}
+
 // readJournal reads the journal in dir. It leaves out the samples that a gateway refused, which are not on the ledger.
 func readJournal(dir string, parameters []int64, refused []meter.Refused) (*journal, error) {
-	j := &journal{path: filepath.Join(dir, journalFile), parameters: base.IntervalParameters(parameters),
-		versions: make(map[uint32][]version), closing: make(map[uint32][2]uint64)}
-	j.minutes = uint32(j.parameters[interval.ParameterLength])
+	j := newJournal(parameters)
+	j.path = filepath.Join(dir, journalFile)
 	var old struct {
 		At     time.Time `json:"at"`
 		Import uint64    `json:"import_counts"`

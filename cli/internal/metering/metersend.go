@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/notation"
@@ -64,13 +65,18 @@ sends the sample again.`,
 	m.Flags(c)
 	m.Trust.Flags(c)
 	beside.Flags(c)
-	r.Flags(c.Flags(), "file of one recording (repeat)", "rows per second, in Hz")
-	r.TableFlags(c.Flags())
-	a.Zone.Register(c.Flags(), base.ZoneOfTables)
+	declareRecordingFlags(a, &r, c.Flags())
 	c.Flags().BoolVar(&m.consecutive, "consecutive", false,
 		"begin each recording where the previous one ends, and send them in real time")
 	base.DurationVar(c.Flags(), &timeout, "timeout", time.Minute, "how long to wait for the receipts")
 	return c
+}
+
+// declareRecordingFlags declares the flags that name and describe the files.
+func declareRecordingFlags(a *base.App, r *base.RecordingFlags, flags *pflag.FlagSet) {
+	r.Flags(flags, "file of one recording (repeat)", "rows per second, in Hz")
+	r.TableFlags(flags)
+	a.Zone.Register(flags, base.ZoneOfTables)
 }
 
 // recordings reads the raw vectors that a meter is to sign, and names the source of each.

@@ -1,0 +1,45 @@
+package metering
+
+import (
+	"io"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/lacre-metrology/lacre/cli/internal/base"
+)
+
+// An Importer runs the flags, the reader and the planner of "lacre meter send" for one interval meter, without a
+// network or a disk. Tests of generated files use it.
+type Importer struct{ signed *journal }
+
+// NewImporter returns the Importer of a meter that has signed nothing.
+func NewImporter(parameters []int64) *Importer { return &Importer{newJournal(parameters)} }
+
+// Import returns the raw vectors that the command would sign for a file with the flags in args, and remembers them as
+// signed. It writes the command's remarks to messages.
+func (im *Importer) Import(args []string, file []byte, now time.Time, messages io.Writer) ([][][]int16, error) {
+	const name = "table.csv"
+	app := &base.App{Err: messages}
+	var recording base.RecordingFlags
+	flags := pflag.NewFlagSet("send", pflag.ContinueOnError)
+	flags.SetOutput(messages)
+	declareRecordingFlags(app, &recording, flags)
+	if err := flags.Parse(args); err != nil {
+		return nil, err
+	}
+	recording.ForIntervals(im.signed.parameters)
+	table, err := recording.ParseCounts(app, name, file)
+	if err != nil {
+		return nil, err
+	}
+	samples, err := im.signed.plan(app, name, table, now)
+	if err != nil {
+		return nil, err
+	}
+	var vectors [][][]int16
+	for _, sample := range samples {
+		vectors = append(vectors, sample.Channels())
+	}
+	return vectors, nil
+}
