@@ -20,9 +20,10 @@ const CountsForm = `For an interval meter, a recording is a table of intervals o
 such as a utility's export, and needs no --rate. The columns "start", "import",
 "export", "status", "import_register" and "export_register" need no flags;
 without a unit such as kWh, their numbers are the metering chip's counts. If a
-table is ambiguous, the command names the flag that settles it. --import-column
-and --export-column take a heading or a number, add up all that they match (*
-stands for any text), and may select rows: "Volume where Register=Offtake*".`
+table is ambiguous, or has estimates, two meters or a total beside its parts,
+the command names the flag that settles it. --import-column and --export-column
+take a heading or a number, add up all that they match (* stands for any text),
+and may select rows: "Volume where Register=Offtake*".`
 
 // ZoneOfTables completes the help text of --zone for a command that reads tables of intervals.
 const ZoneOfTables = "of an interval meter's times that have no offset"
@@ -38,6 +39,7 @@ func (r *RecordingFlags) TableFlags(f *pflag.FlagSet) {
 		"unit of those columns: kWh, Wh, MWh or counts, or kW, W or MW for power (default: from the file)")
 	f.StringVar(&t.Energy, "energy", "",
 		`those columns have "amounts" for each interval, a register's "readings", or each interval's mean "power"`)
+	f.BoolVar(&t.DecimalPoint, "decimal-point", false, "in those columns, the point of 1.234 is a decimal point")
 	f.BoolVar(&t.Net, "net", false, "a negative number in those columns is energy in the opposite direction")
 	f.BoolVar(&t.AddColumns, "add-columns", false, "add up those columns even if one looks like the total of others")
 	f.StringVar(&t.Times, "times", "",
@@ -88,6 +90,9 @@ func (r *RecordingFlags) ReadCounts(a *App) ([]*intervalfile.Table, error) {
 	}
 	tables := make([]*intervalfile.Table, len(r.Files))
 	for i, file := range r.Files {
+		if err := checkCompanion(file); err != nil {
+			return nil, err
+		}
 		content, err := userfile.Read(file, intervalfile.MaxBytes)
 		if err != nil {
 			return nil, err

@@ -1,9 +1,12 @@
 package base
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
+	"io"
 	"os"
+	"path/filepath"
 	"reflect"
 	"strconv"
 	"strings"
@@ -68,7 +71,7 @@ func (r *RecordingFlags) Read(a *App) ([][][]int16, error) {
 	if !reflect.ValueOf(r.table).IsZero() {
 		return nil, Usage("only an interval meter takes --import-column, --export-column, --energy-unit, --energy, " +
 			"--net, --add-columns, --times, --midnight, --date-order, --skip-estimates, --meter-number, " +
-			"--ignore-column and --ignore-line: leave them out")
+			"--decimal-point, --ignore-column and --ignore-line: leave them out")
 	}
 	switch runes := []rune(r.separator); {
 	case r.separator == "tab":
@@ -92,6 +95,9 @@ func (r *RecordingFlags) Read(a *App) ([][][]int16, error) {
 	}
 	list := make([][][]int16, len(r.Files))
 	for i, file := range r.Files {
+		if err := checkCompanion(file); err != nil && r.Options.Scale == 0 && r.Options.Scales == nil {
+			return nil, err // with --scale, the user has supplied what the data file lacks
+		}
 		recording, err := importFile(file, r.Options)
 		if err == nil && r.Options.Scale == 0 && r.Options.Scales == nil {
 			recording, err = r.scaled(a, file, recording)
@@ -193,7 +199,15 @@ func importFile(file string, options meter.ImportOptions) (*meter.Recording, err
 	if err := userfile.Check(file, info, meter.MaxRecordingBytes); err != nil {
 		return nil, err
 	}
-	recording, err := meter.ReadRecording(f, options)
+	content := bufio.NewReaderSize(f, intervalfile.FormatBytes)
+	head, err := content.Peek(intervalfile.FormatBytes)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	if err := intervalfile.CheckFormat(head); err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	recording, err := meter.ReadRecording(content, options)
 	if errors.Is(err, meter.ErrTimeColumn) {
 		return nil, fmt.Errorf("%s: %w; to choose the column of times, give --time-column NUMBER or --time-column none",
 			file, err)
@@ -202,4 +216,25 @@ func importFile(file string, options meter.ImportOptions) (*meter.Recording, err
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	return recording, nil
+}
+
+// checkCompanion refuses the data file of a COMTRADE recording. That file looks like a table, but its scales are in the
+// configuration file beside it.
+func checkCompanion(file string) error {
+	const maxConfigurationBytes = 1 << 20
+	extension := filepath.Ext(file)
+	if !strings.EqualFold(extension, ".dat") {
+		return nil
+	}
+	for _, other := range []string{".cfg", ".CFG"} {
+		companion := strings.TrimSuffix(file, extension) + other
+		content, err := userfile.Read(companion, maxConfigurationBytes)
+		if err != nil {
+			continue
+		}
+		if err := intervalfile.CheckFormat(content); err != nil {
+			return fmt.Errorf("%s belongs to %s: %w", file, companion, err)
+		}
+	}
+	return nil
 }

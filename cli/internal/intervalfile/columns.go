@@ -1,11 +1,14 @@
 package intervalfile
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lacre-metrology/lacre/algorithms/interval"
 )
 
 var directions = [2]string{"import", "export"}
@@ -44,19 +47,116 @@ func (r *reader) names(columns []int) string {
 	return strings.Join(list, ", ")
 }
 
+// A column is what the reader knows about one column of the body.
+type column struct {
+	words    string   // the folded heading, without its unit
+	unit     string   // according to the heading
+	texts    []string // the first distinct cells that are not empty
+	role     string   // what the reader takes from it, or ""
+	ignored  bool     // by --ignore-column
+	silent   bool     // its cells say nothing about other columns
+	marks    markStyle
+	meanings map[string]meaning // cached by meaningAt
+}
+
+// maxDistinct bounds the texts and the meanings that are kept for a column.
+const maxDistinct = 200
+
+// Roles of columns and notes, as the user sees them.
+const (
+	roleEnergy = "the energy"
+	roleLength = "the length of the intervals"
+	roleMarks  = "the marks of estimates"
+	roleMeter  = "the meter number"
+	roleUnit   = "the unit"
+	roleZone   = "the time zone"
+)
+
+// use records a column's first role.
+func (col *column) use(role string) { col.role = cmp.Or(col.role, role) }
+
+func (col *column) has(text string) bool { return slices.Contains(col.texts, text) }
+
+func foldWithoutUnit(heading string) string {
+	return fold(unitInText.ReplaceAllString(heading, " "))
+}
+
+// chosen reports whether the options name the columns of energy.
+func (r *reader) chosen() bool { return len(r.Columns[0])+len(r.Columns[1]) > 0 }
+
+func (r *reader) hasDirection(direction int) bool {
+	return slices.ContainsFunc(r.sources, func(s source) bool { return s.direction == direction })
+}
+
 // chooseColumns finds the meaning of each column, from the options or else from the headings.
 func (r *reader) chooseColumns() error {
-	chosen := len(r.Columns[0])+len(r.Columns[1]) > 0
-	for _, row := range r.body {
-		for c, cell := range row.Cells {
-			if cell != "" && (c >= len(r.headings) || r.headings[c] == "" && !chosen && !slices.Contains(r.timeColumns, c)) {
-				return faultAt(row.Line, c, "%.40q is in a column without a heading: name the column or, if numbers have "+
+	for _, stage := range []func() error{r.surveyColumns, r.chooseTimeColumns, r.applyColumnOptions, r.findUsualColumns} {
+		if err := stage(); err != nil {
+			return err
+		}
+	}
+	for _, s := range r.sources {
+		r.columns[s.column].role = roleEnergy
+		r.columns[s.column].silent = true
+	}
+	unclear := !r.hasDirection(interval.Import)
+	for c := range r.columns {
+		r.classify(c)
+		unclear = unclear || r.mayHaveEnergy(c)
+	}
+	if unclear && !r.chosen() {
+		return r.unclearColumns()
+	}
+	for d, c := range r.registers {
+		if r.HasRegisters && c < 0 && r.hasDirection(d) {
+			return fmt.Errorf(`the column "%s_register" is missing: give both registers, or neither`, directions[d])
+		}
+		if c >= 0 && !r.hasDirection(d) {
+			return fmt.Errorf("the column %q is missing: add it, or remove its register", directions[d])
+		}
+	}
+	return nil
+}
+
+func (r *reader) unclearColumns() error {
+	return ask("it is unclear which columns have the energy: choose them with --import-column and --export-column, "+
+		"from %s", r.names(r.matching("*")))
+}
+
+// surveyColumns collects the heading and the texts of each column.
+func (r *reader) surveyColumns() error {
+	for _, heading := range r.headings {
+		r.columns = append(r.columns,
+			column{words: foldWithoutUnit(heading), unit: unitOf(heading), meanings: make(map[string]meaning)})
+	}
+	for _, t := range r.body {
+		for c, cell := range t.Cells {
+			if cell == "" {
+				continue
+			}
+			if c >= len(r.headings) || r.headings[c] == "" && !r.chosen() && !slices.Contains(r.timeColumns, c) {
+				return faultAt(t.Line, c, "%.40q is in a column without a heading: name the column or, if numbers have "+
 					"decimal commas, separate the columns with semicolons", cell)
+			}
+			if col := &r.columns[c]; len(col.texts) < maxDistinct && !col.has(cell) {
+				col.texts = append(col.texts, cell)
 			}
 		}
 	}
-	if err := r.chooseTimeColumns(); err != nil {
-		return err
+	return nil
+}
+
+// applyColumnOptions applies --ignore-column, --import-column and --export-column.
+func (r *reader) applyColumnOptions() error {
+	for _, name := range r.IgnoredColumns {
+		ignored, err := r.named(name)
+		if err != nil {
+			return ask("--ignore-column %q: %v", name, err)
+		}
+		for _, c := range ignored {
+			r.columns[c].ignored = true
+			r.columns[c].silent = true
+		}
 	}
 	for d, list := range r.Columns {
 		for _, text := range list {
@@ -65,32 +165,36 @@ func (r *reader) chooseColumns() error {
 			}
 		}
 	}
-	r.status, r.registers = -1, [2]int{-1, -1}
-	var others []int
-	seen, unclear := make(map[string]bool), false
+	return nil
+}
+
+// findUsualColumns finds the columns whose headings need no flag.
+func (r *reader) findUsualColumns() error {
+	seen := make(map[string]bool)
+	var hasTariffs [2]bool
 	for c, heading := range r.headings {
+		col := &r.columns[c]
 		name := words(heading)
 		part := usual.FindStringSubmatch(name)
 		register := slices.Index(directions[:], strings.TrimSuffix(name, " register"))
 		switch {
-		case slices.Contains(r.timeColumns, c), name == "remarks", heading == "",
-			slices.ContainsFunc(r.sources, func(s source) bool { return s.column == c || s.where == c }):
+		case col.role != "" || col.ignored:
 			continue
-		case part != nil && !chosen:
-			r.sources = append(r.sources, source{direction: slices.Index(directions[:], part[1]), column: c, where: -1})
-			unclear = unclear || seen[part[1]] || part[2] == "" && seen[part[1]+" tariff"] // a total beside its parts
-			seen[part[1]+" tariff"] = true
-		case name == "status" && (!chosen || !slices.ContainsFunc(r.body, func(t row) bool {
-			return strings.Trim(t.cell(c), "0123456789.,") != ""
+		case part != nil && !r.chosen():
+			direction := slices.Index(directions[:], part[1])
+			r.sources = append(r.sources, source{direction: direction, column: c, where: -1})
+			hasTariffs[direction] = hasTariffs[direction] || part[2] != ""
+		case name == "status" && (!r.chosen() || slices.ContainsFunc(r.body, func(t row) bool {
+			return isNumber(t.cell(c))
 		})):
 			r.status = c
+			col.use("the status")
 		case part == nil && register >= 0:
-			r.registers[register], r.HasRegisters = c, true
-		case unitCell.MatchString(r.body[0].cell(c)) || lengthCell.MatchString(r.body[0].cell(c)):
-			continue // readSeries checks these cells
+			r.registers[register] = c
+			r.HasRegisters = true
+			col.use("the " + name)
+			col.silent = true
 		default:
-			unit := r.units[c]
-			others, unclear = append(others, c), unclear || unit == "" || unit == counts || wattHours(unit) != nil
 			continue
 		}
 		if seen[name] {
@@ -98,24 +202,70 @@ func (r *reader) chooseColumns() error {
 		}
 		seen[name] = true
 	}
-	has := func(d int) bool {
-		return slices.ContainsFunc(r.sources, func(s source) bool { return s.direction == d })
-	}
-	if !chosen && (unclear || !has(0)) {
-		return ask("it is unclear which columns have the energy: choose them with --import-column and --export-column, "+
-			"from %s", r.names(r.matching("*")))
-	}
-	for d, c := range r.registers {
-		if r.HasRegisters && c < 0 && has(d) {
-			return fmt.Errorf(`the column "%s_register" is missing: give both registers, or neither`, directions[d])
-		} else if c >= 0 && !has(d) {
-			return fmt.Errorf("the column %q is missing: add it, or remove its register", directions[d])
+	for d, name := range directions {
+		if seen[name] && hasTariffs[d] { // a total beside its parts
+			return r.unclearColumns()
 		}
 	}
-	if len(others) > 0 {
-		r.remark("these columns are left out: %s", r.names(others))
-	}
 	return nil
+}
+
+// classify decides whether a column has marks of estimates, meter numbers or another quantity.
+func (r *reader) classify(c int) {
+	col := &r.columns[c]
+	if !col.silent && r.isAboutOtherValues(col) {
+		col.silent = true
+	}
+	switch {
+	case col.silent:
+	case col.hasMeterNumbers(len(r.body)):
+		r.meterColumns = append(r.meterColumns, c)
+		col.use(roleMeter)
+	default:
+		col.marks = col.markStyle()
+		if col.marks != noMarks {
+			col.use(roleMarks)
+		}
+	}
+	isOther := col.role == "" || col.role == roleEnergy && col.unit != r.columns[r.sources[0].column].unit
+	if isOther && slices.ContainsFunc(col.texts, isNumber) {
+		r.hasOtherNumbers = true
+	}
+}
+
+// isAboutOtherValues reports whether a heading is like "Cost status", or like "Export quality" beside a column of
+// export that is not chosen.
+func (r *reader) isAboutOtherValues(col *column) bool {
+	if otherSubject.MatchString(col.words) {
+		return true
+	}
+	for _, pattern := range saysDirection {
+		if !qualityHeading.MatchString(col.words) || !pattern.MatchString(col.words) {
+			continue
+		}
+		var chosen, leftOut bool
+		for _, other := range r.columns {
+			if other.unit != "" && pattern.MatchString(other.words) {
+				chosen = chosen || other.role == roleEnergy
+				leftOut = leftOut || other.role == ""
+			}
+		}
+		return leftOut && !chosen
+	}
+	return false
+}
+
+// mayHaveEnergy reports whether a column without a role might hold energy that the user wants to send.
+func (r *reader) mayHaveEnergy(c int) bool {
+	col := &r.columns[c]
+	if col.role != "" || col.ignored || col.words == "remarks" || r.headings[c] == "" {
+		return false
+	}
+	if first := r.body[0].cell(c); unitCell.MatchString(first) || lengthCell.MatchString(first) {
+		return false
+	}
+	unit := symbolOf(col.unit)
+	return unit == "" || unit == counts || wattHours[unit] != nil || r.Energy == power && microwatts[unit] != nil
 }
 
 // addSources adds the columns that one option names, as in "3", "Tariff *" or "Volume where Register=Offtake*".
@@ -135,16 +285,23 @@ func (r *reader) addSources(direction int, text string) error {
 		if !ok || len(where) > 1 {
 			return ask(`want one column and a value after "where", as in "Volume where Register=Offtake*"`)
 		}
-		s.where, s.pattern = where[0], wildcard(value)
+		s.where = where[0]
+		s.pattern = wildcard(value)
+		r.columns[s.where].use("the choice of rows")
 		if !slices.ContainsFunc(r.body, func(t row) bool { return s.pattern.MatchString(t.cell(s.where)) }) {
 			return ask("no row has that value in %s; the first has %.40q", r.name(s.where), r.body[0].cell(s.where))
 		}
+	}
+	columns = slices.DeleteFunc(columns, func(c int) bool { return r.columns[c].ignored || c == r.numberColumn })
+	if len(columns) == 0 {
+		return ask("that column is ignored, or numbers the intervals: check --ignore-column and --time-column")
 	}
 	if len(columns) > 1 {
 		r.remark("the %s is the sum of the columns %s", directions[direction], r.names(columns))
 	}
 	for _, s.column = range columns {
 		r.sources = append(r.sources, s)
+		r.columns[s.column].use(roleEnergy)
 	}
 	return nil
 }
@@ -177,6 +334,6 @@ func (r *reader) matching(name string) (columns []int) {
 
 // wildcard returns a pattern that matches text in any case, with * standing for any characters.
 func wildcard(text string) *regexp.Regexp {
-	quoted := regexp.QuoteMeta(strings.TrimSpace(string([]rune(text)))) // the conversion replaces invalid UTF-8
+	quoted := regexp.QuoteMeta(strings.TrimSpace(asUTF8(text)))
 	return regexp.MustCompile(`(?i)^` + strings.ReplaceAll(quoted, `\*`, `.*`) + `$`)
 }

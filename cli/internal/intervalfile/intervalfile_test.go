@@ -33,13 +33,15 @@ var countsForms = []string{
 }
 
 func TestFormsOfCountsAreReadAlike(t *testing.T) {
-	want := &Table{Rows: []interval.Sample{
+	want := []interval.Sample{
 		{StartMinute: 29_497_140, Intervals: []interval.Counts{{Energy: [2]uint32{70_000, 0}}}},
 		{StartMinute: 29_497_155, Intervals: []interval.Counts{{Energy: [2]uint32{1<<32 - 1, 5},
 			Status: interval.PowerWasCut}}},
-	}}
+	}
 	for _, text := range countsForms {
-		if got, err := read(text, Options{}); err != nil || !reflect.DeepEqual(got, want) {
+		got, err := read(text, Options{})
+		if err != nil || !reflect.DeepEqual(got.Rows, want) || got.HasRegisters || got.HasEnergies ||
+			strings.Contains(fmt.Sprint(got.Remarks), "warning") {
 			t.Errorf("%q: %+v, %v", text, got, err)
 		}
 	}

@@ -11,13 +11,27 @@ import (
 )
 
 // The values of Options.Times.
-const start, end = "start", "end"
+const (
+	start    = "start"
+	end      = "end"
+	numbered = "numbered"
+)
 
 var (
-	period    = regexp.MustCompile(`^(?:(.*:.*) (?:to|-|–) (.*:.*)|(\d\d?:\d\d)[-–](\d\d?:\d\d))$`)
-	saysStart = regexp.MustCompile(`\b(?:start|starts|starting|begin|beginning|from) ?(?:date|time)?\b`)
-	saysEnd   = regexp.MustCompile(`\b(?:end|ends|ending|until|to) ?(?:date|time)?\b`)
+	period   = regexp.MustCompile(`^(?:(.*:.*) (?:to|-|–) (.*:.*)|(\d\d?:\d\d)[-–](\d\d?:\d\d))$`)
+	lateHour = regexp.MustCompile(`^(.*[ T])?2([45])(:\d\d(?::00)?)$`)
 )
+
+// parseStamp is like walltime.Parse, but also reads the last hour of a 25-hour day.
+func parseStamp(text string) (walltime.Stamp, bool) {
+	if s, ok := walltime.Parse(text); ok {
+		return s, true
+	}
+	s, ok := walltime.Parse(lateHour.ReplaceAllString(text, "${1}0${2}${3}"))
+	s.Text = text
+	s.Clock += 20 * time.Hour
+	return s, ok && s.Clock <= hoursOfLongestDay*time.Hour
+}
 
 // stampsIn returns the time in a cell, or both times of a period such as "00:00-00:15", or nil.
 func stampsIn(cell string) (stamps []walltime.Stamp) {
@@ -26,7 +40,7 @@ func stampsIn(cell string) (stamps []walltime.Stamp) {
 		parts = []string{m[1] + m[3], m[2] + m[4]}
 	}
 	for _, part := range parts {
-		s, ok := walltime.Parse(part)
+		s, ok := parseStamp(part)
 		if !ok {
 			return nil
 		}
@@ -49,6 +63,15 @@ func (r *reader) chooseTimeColumns() error {
 	if len(r.timeColumns) == 0 || slices.Max(r.timeColumns) >= len(r.headings) {
 		return ask("give --time-column with the numbers of the columns of times, from 1 to %d", len(r.headings))
 	}
+	if r.Times == numbered {
+		if err := r.chooseNumberColumn(); err != nil {
+			return err
+		}
+	}
+	for _, c := range r.timeColumns {
+		r.columns[c].use("the time")
+		r.columns[c].silent = true
+	}
 	return nil
 }
 
@@ -62,8 +85,20 @@ func (r *reader) timeHeadings() (text string) {
 
 // statedTimes returns which end of an interval the times mark according to the table, or "".
 func (r *reader) statedTimes() string {
-	switch text := words(r.timeHeadings()); {
-	case r.hasEnd, saysStart.MatchString(text) && !saysEnd.MatchString(text):
+	if r.hasEnd {
+		return start
+	}
+	if stated := endNamedIn(r.timeHeadings()); stated != "" || r.timesNote == nil {
+		return stated
+	}
+	r.timesNote.use = "the meaning of the times"
+	return endNamedIn(aboutTimes.FindString(fold(r.timesNote.text)))
+}
+
+// endNamedIn returns the end of an interval that a text names, or "" if it names neither or both.
+func endNamedIn(text string) string {
+	switch text = fold(text); {
+	case saysStart.MatchString(text) && !saysEnd.MatchString(text):
 		return start
 	case saysEnd.MatchString(text) && !saysStart.MatchString(text):
 		return end
@@ -75,6 +110,13 @@ func (r *reader) statedTimes() string {
 func (r *reader) stampsOf(t row) (stamps []walltime.Stamp, err error) {
 	for _, c := range r.timeColumns {
 		found := stampsIn(t.cell(c))
+		if c == r.numberColumn {
+			elapsed, err := r.numberStamp(t)
+			if err != nil {
+				return nil, err
+			}
+			found = []walltime.Stamp{elapsed}
+		}
 		if len(found) == 0 || len(stamps) == 0 && !found[0].HasDate() {
 			return nil, faultAt(t.Line, c, "%.40q is not a date and time such as 2026-01-31 00:15: correct or delete "+
 				"the row", t.cell(c))
@@ -95,10 +137,13 @@ func (r *reader) stampsOf(t row) (stamps []walltime.Stamp, err error) {
 		return nil, ask("line %d has more than two times: choose the start and the end with --time-column, from %s",
 			t.Line, r.names(r.timeColumns))
 	}
+	if len(stamps) == 2 && isMidnight(stamps[1]) && stamps[1].Date == stamps[0].Date && stamps[0].Clock > day/2 {
+		stamps[1].Clock = day // the end closes the date of the start
+	}
 	return stamps, nil
 }
 
-// readTimes sets the instants of every row, and reverses a table that is in descending order.
+// readTimes sets the instants of every row.
 func (r *reader) readTimes() (err error) {
 	stamps := make([][]walltime.Stamp, len(r.body))
 	for i, t := range r.body {
@@ -108,11 +153,14 @@ func (r *reader) readTimes() (err error) {
 	}
 	all := slices.Concat(stamps...)
 	order, unclear := walltime.OrderOf(all, r.timeHeadings(), walltime.Order(r.DateOrder))
-	zone, err := walltime.ZoneOf(all, r.timeHeadings(), r.titles, r.Zone)
+	zone, err := r.zoneOf(all)
 	if err = cmp.Or(err, unclear); err != nil {
 		return ask("%v", err)
 	}
 	r.hasEnd = !slices.ContainsFunc(stamps, func(list []walltime.Stamp) bool { return len(list) < 2 })
+	if err := r.settleClocks(stamps, order); err != nil {
+		return err
+	}
 	rising := 0
 	for i := range r.body {
 		if err := r.place(&r.body[i], stamps[i], order, zone); err != nil {
@@ -122,8 +170,89 @@ func (r *reader) readTimes() (err error) {
 			rising += r.body[i].instants[0].Compare(r.body[i-1].instants[0])
 		}
 	}
-	if rising < 0 {
-		slices.Reverse(r.body)
+	r.descending = rising < 0
+	local := r.body[0].instants[0].In(cmp.Or(stamps[0][0].Zone, zone))
+	r.explain("times", "line %d is at %s", r.body[0].Line, local.Format("15:04 on 2 January 2006, UTC-07:00"))
+	return nil
+}
+
+// zoneOf returns the zone of the times that have no offset. A heading, a title or a constant column may state it.
+func (r *reader) zoneOf(stamps []walltime.Stamp) (*time.Location, error) {
+	zone, err := walltime.ZoneOf(stamps, r.timeHeadings(), nil, r.Zone)
+	if err != nil || statedZone(r.timeHeadings(), "") != nil ||
+		!slices.ContainsFunc(stamps, func(s walltime.Stamp) bool { return s.Zone == nil }) {
+		return zone, err
+	}
+	for i, n := range r.notes {
+		text := n.text
+		for _, f := range r.fieldsOf(i) {
+			if zoneHeading.MatchString(f.label) {
+				text += " zone " + f.value
+			}
+		}
+		if zone, err = walltime.ZoneOf(stamps, r.timeHeadings(), []string{text}, r.Zone); err != nil {
+			return nil, fmt.Errorf("%w, or --ignore-line %d if that line is about other times", err, n.Line)
+		}
+		if statedZone(r.timeHeadings(), text) != nil {
+			n.use = roleZone
+			if n.kind != titleNote || statedZone("", n.text) == nil { // "UTC+1" may stand for a zone with summer time
+				return cmp.Or(r.Zone, zone), nil
+			}
+			return zone, nil
+		}
+	}
+	for c, col := range r.columns {
+		if col.ignored || len(col.texts) != 1 || !zoneHeading.MatchString(col.words) {
+			continue
+		}
+		if zone, err = walltime.ZoneOf(stamps, "zone "+col.texts[0], nil, r.Zone); err != nil {
+			return nil, fmt.Errorf("%w, or --ignore-column %d if that column is about other times", err, c+1)
+		}
+		r.columns[c].use(roleZone)
+		return cmp.Or(r.Zone, zone), nil
+	}
+	return zone, nil
+}
+
+// statedZone returns the zone that the headings or a title state, or nil.
+func statedZone(headings, title string) *time.Location {
+	zone, _ := walltime.ZoneOf([]walltime.Stamp{{}}, headings, []string{title}, nil) // fails only with a given zone
+	return zone
+}
+
+// settleClocks decides whether the times of day are numbered intervals, and which day 00:00 belongs to.
+func (r *reader) settleClocks(stamps [][]walltime.Stamp, order walltime.Order) error {
+	firsts := make([]walltime.Stamp, len(stamps))
+	for i := range stamps {
+		firsts[i] = stamps[i][0]
+	}
+	late := slices.IndexFunc(firsts, func(s walltime.Stamp) bool { return s.Clock > day })
+	r.numbered = r.Times == numbered || late >= 0
+	switch {
+	case r.numbered && r.hasEnd:
+		return ask("the rows have two times, but numbered intervals have one: choose the date and the end with " +
+			"--time-column, or leave out --times")
+	case r.Times != numbered && late >= 0 && cmp.Or(r.Times, r.statedTimes()) != end:
+		return ask("line %d has a time after 24:00: give --times numbered if the times count the hours from midnight to "+
+			"the end of each interval", r.body[late].Line)
+	case r.hasEnd:
+		return nil
+	}
+	if r.numbered {
+		r.explain("times", "intervals are counted from local midnight, also when the clocks change")
+	}
+	if r.numberColumn >= 0 {
+		return r.checkNumberedLength(firsts)
+	}
+	closing, err := r.midnightCloses(firsts, order)
+	if err != nil || !closing {
+		return err
+	}
+	r.remark("00:00 is read as 24:00, the end of the date in its row")
+	for i := range stamps {
+		if isMidnight(stamps[i][0]) {
+			stamps[i][0].Clock = day
+		}
 	}
 	return nil
 }
@@ -143,6 +272,8 @@ func (r *reader) place(t *row, stamps []walltime.Stamp, order walltime.Order, zo
 	case zone == nil:
 		return ask("%.40q in line %d has no time zone: give --zone, such as --zone Europe/Berlin or --zone UTC",
 			t.cell(column), t.Line)
+	case r.numbered:
+		return r.placeNumbered(t, wall.Add(-stamps[0].Clock), stamps[0].Clock, zone)
 	}
 	if t.instants = walltime.Instants(wall, zone); t.instants == nil {
 		before := walltime.Instants(wall.Add(-time.Minute), zone)
@@ -162,7 +293,7 @@ func (r *reader) place(t *row, stamps []walltime.Stamp, order walltime.Order, zo
 	for _, to := range walltime.Instants(until, cmp.Or(stamps[1].Zone, zone)) {
 		lengths = append(lengths, to.Sub(t.instants[0]), to.Sub(t.instants[len(t.instants)-1]))
 	}
-	want := time.Duration(r.Minutes) * time.Minute
+	want := r.length()
 	if slices.ContainsFunc(lengths, func(d time.Duration) bool { return d <= want && d >= want-time.Minute && d > 0 }) {
 		return nil // some tables end a quarter hour at 00:14 or 00:14:59
 	}
@@ -173,5 +304,6 @@ func (r *reader) place(t *row, stamps []walltime.Stamp, order walltime.Order, zo
 
 func (r *reader) skippedTime(t row) error {
 	return ask("the time in line %d does not exist, because the clocks go forward then: check --zone; if the table "+
-		"keeps standard time all year, give a fixed zone such as Etc/GMT-1, which is UTC+1", t.Line)
+		"keeps standard time all year, give a fixed zone such as Etc/GMT-1, which is UTC+1; if it counts the "+
+		"hours of each day, give --times numbered", t.Line)
 }

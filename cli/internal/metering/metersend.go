@@ -2,7 +2,9 @@ package metering
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/meter"
 )
 
@@ -19,6 +22,7 @@ func NewMeterSend(a *base.App) *cobra.Command {
 	var r base.RecordingFlags
 	var beside Attached
 	var timeout time.Duration
+	var dryRun, yes bool
 	c := a.Reading(&cobra.Command{
 		Use:   "send METER --recording FILE --rate HZ",
 		Short: "Sign recordings from CSV files, send them, and wait for the receipts",
@@ -36,6 +40,11 @@ A table of intervals is split into samples of at most 24 intervals. Intervals
 that are already signed are skipped, so a longer export adds only what is new.
 Rows that the module will refuse go into separate samples.
 
+A signed interval cannot be replaced. --dry-run shows how a table is understood,
+with its period, total and gaps. It uses the registration in the meter's
+directory, and needs no network. At a terminal, the command shows the same and
+asks before it signs, unless you give --yes.
+
 Each sample stays in the outbox until its receipt is verified. If there is no
 answer within --timeout, the next "lacre meter send" or "lacre meter simulate"
 sends the sample again.`,
@@ -43,22 +52,37 @@ sends the sample again.`,
   lacre meter send my-meter --recording a.csv --recording b.csv --rate 1000 --scale 5000 --json
   lacre meter send my-meter --recording c.txt --rate 2000 --separator tab
   lacre meter send my-home --recording counts.csv
+  lacre meter send my-home --recording load.csv --energy power --skip-estimates --dry-run
   lacre meter send my-home --recording p1.csv --energy readings --zone Europe/Amsterdam
   lacre meter send my-home --recording utility.csv --import-column 'Volume where Type=Offtake*'`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			recordings, sources, err := m.recordings(c.Context(), a, &r, args[0])
+			if len(r.Files) == 0 {
+				return base.Usage(giveRecording)
+			}
+			lookUp := m.registration
+			if dryRun {
+				lookUp = m.storedRegistration
+			}
+			registered, err := lookUp(c.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			rate := r.Options.RateHz
-			return SendBeside(c.Context(), a, &m, &beside, args[0], timeout, len(recordings),
-				func(s *meter.Registration, i int) (SentSample, [][]int16, error) {
-					if s.SampleRateMillihertz != base.Millihertz(rate) {
-						return SentSample{}, nil, fmt.Errorf("--rate is %g Hz, but meter %s is registered for %g Hz: "+
-							"register it for the recording's rate", rate, s.MeterID, float64(s.SampleRateMillihertz)/1000)
-					}
-					return SentSample{Source: sources[i]}, recordings[i], nil
+			planned, err := m.planSending(a, &r, registered)
+			if err != nil {
+				return err
+			}
+			if dryRun {
+				return a.Print(planned.previews, previewText(planned.previews)+"This is a dry run: nothing was signed.\n")
+			}
+			if hasIntervals(registered) && len(planned.vectors) > 0 && a.OnTerminal() && !yes {
+				if err := m.confirm(a, registered, planned); err != nil {
+					return err
+				}
+			}
+			return SendBeside(c.Context(), a, &m, &beside, args[0], timeout, len(planned.vectors),
+				func(_ *meter.Registration, i int) (SentSample, [][]int16, error) {
+					return SentSample{Source: planned.sources[i]}, planned.vectors[i], nil
 				})
 		},
 	})
@@ -68,6 +92,8 @@ sends the sample again.`,
 	declareRecordingFlags(a, &r, c.Flags())
 	c.Flags().BoolVar(&m.consecutive, "consecutive", false,
 		"begin each recording where the previous one ends, and send them in real time")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "show how the files are understood, and sign nothing")
+	c.Flags().BoolVar(&yes, "yes", false, "sign a table of intervals without asking at a terminal")
 	base.DurationVar(c.Flags(), &timeout, "timeout", time.Minute, "how long to wait for the receipts")
 	return c
 }
@@ -79,43 +105,120 @@ func declareRecordingFlags(a *base.App, r *base.RecordingFlags, flags *pflag.Fla
 	a.Zone.Register(flags, base.ZoneOfTables)
 }
 
-// recordings reads the raw vectors that a meter is to sign, and names the source of each.
-func (m *MeterFlags) recordings(ctx context.Context, a *base.App, r *base.RecordingFlags, id string) (
-	vectors [][][]int16, sources []string, err error) {
-	to, err := m.registration(ctx, id)
-	if err == nil {
-		r.ScaledFor(to) // sets the rate of an interval meter
+const giveRecording = "give --recording FILE and --rate HZ"
+
+// storedRegistration returns the registration in the meter's directory. It contacts no gateway and writes nothing.
+func (m *MeterFlags) storedRegistration(_ context.Context, id string) (*meter.Registration, error) {
+	dir, err := m.At(id)
+	if err != nil {
+		return nil, err
 	}
-	if len(r.Files) == 0 || err == nil && !(r.Options.RateHz > 0) {
-		return nil, nil, base.Usage("give --recording FILE and --rate HZ")
+	stored, err := meter.ReadRegistration(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, remedy.With(fmt.Errorf("a dry run needs the registration of meter %s, but %s has none", id, dir),
+			`check the meter's id and --dir; for a registered meter, "lacre meter heartbeat `+id+`" fetches it`)
 	}
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	if !hasIntervals(to) {
-		r.Valued = true
-		vectors, err = r.Read(a)
-		return vectors, r.Files, err
+	if stored.MeterID != id {
+		return nil, base.Usage("%s belongs to meter %s, not to %s: check --dir", dir, stored.MeterID, id)
 	}
+	return stored, nil
+}
+
+// A sendPlan is what one run of the command is to sign.
+type sendPlan struct {
+	vectors       [][][]int16
+	sources       []string  // one for each vector
+	previews      []preview // one for each file
+	journalLength int64     // when the plan was made
+}
+
+// planSending reads the raw vectors that a meter is to sign.
+func (m *MeterFlags) planSending(a *base.App, r *base.RecordingFlags, to *meter.Registration) (*sendPlan, error) {
+	r.ScaledFor(to) // sets the rate of an interval meter
+	rate := r.Options.RateHz
+	if !(rate > 0) {
+		return nil, base.Usage(giveRecording)
+	}
+	var planned *sendPlan
+	var err error
+	if hasIntervals(to) {
+		planned, err = m.readTables(a, r, to)
+	} else {
+		planned, err = readWaveforms(a, r)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if to.SampleRateMillihertz != base.Millihertz(rate) {
+		return nil, fmt.Errorf("--rate is %g Hz, but meter %s is registered for %g Hz: register it for the recording's "+
+			"rate", rate, to.MeterID, float64(to.SampleRateMillihertz)/1000)
+	}
+	return planned, nil
+}
+
+func readWaveforms(a *base.App, r *base.RecordingFlags) (*sendPlan, error) {
+	r.Valued = true
+	vectors, err := r.Read(a)
+	if err != nil {
+		return nil, err
+	}
+	planned := &sendPlan{vectors: vectors, sources: r.Files}
+	for i, channels := range vectors {
+		shape := &waveformPreview{Channels: len(channels), Rows: len(channels[0]), RateHz: r.Options.RateHz}
+		planned.previews = append(planned.previews, preview{File: r.Files[i], Samples: 1, Waveform: shape})
+	}
+	return planned, nil
+}
+
+func (m *MeterFlags) readTables(a *base.App, r *base.RecordingFlags, to *meter.Registration) (*sendPlan, error) {
 	if m.consecutive {
-		return nil, nil, base.Usage("a table of intervals has its own times: leave out --consecutive")
+		return nil, base.Usage("a table of intervals has its own times: leave out --consecutive")
 	}
 	tables, err := r.ReadCounts(a)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	signed, err := m.journalOf(to)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
+	planned := &sendPlan{journalLength: signed.length}
 	for i, table := range tables {
-		samples, err := signed.plan(a, r.Files[i], table, time.Now())
+		file := r.Files[i]
+		samples, err := signed.plan(a, file, table, time.Now())
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		for _, s := range samples {
-			vectors, sources = append(vectors, s.Channels()), append(sources, r.Files[i]+" from "+notation.Time(s.Start()))
+			planned.vectors = append(planned.vectors, s.Channels())
+			planned.sources = append(planned.sources, file+" from "+notation.Time(s.Start()))
 		}
+		planned.previews = append(planned.previews,
+			preview{File: file, Samples: len(samples), Table: previewTable(table, samples, signed.parameters)})
 	}
-	return vectors, sources, nil
+	return planned, nil
+}
+
+// confirm shows how the tables were understood, and fails unless the user agrees to sign them.
+func (m *MeterFlags) confirm(a *base.App, to *meter.Registration, planned *sendPlan) error {
+	a.Say("%s", previewText(planned.previews))
+	yes, err := a.AskYes("A signed interval cannot be replaced. Type yes to sign as meter " + to.MeterID + ": ")
+	if err != nil {
+		return err
+	}
+	if !yes {
+		return base.Usage("nothing was signed: correct the flags, or answer yes")
+	}
+	signed, err := m.journalOf(to)
+	if err != nil {
+		return err
+	}
+	if signed.length != planned.journalLength {
+		return remedy.With(errors.New("nothing was signed, because another command has signed intervals in the meantime"),
+			"run the command again")
+	}
+	return nil
 }

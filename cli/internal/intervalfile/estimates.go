@@ -1,0 +1,138 @@
+package intervalfile
+
+import (
+	"slices"
+	"strings"
+)
+
+// A markStyle is how a column tells estimates from measurements.
+type markStyle int
+
+const (
+	noMarks       markStyle = iota // only a word such as "estimated" marks a row
+	qualityMarks                   // under a heading such as "Quality", codes such as E do too
+	estimateFlags                  // under a heading such as "Estimated", anything but "no" does
+	measuredFlags                  // under a heading such as "Measured", "no" does
+)
+
+// markStyle decides from the heading, or else from the texts, how a column marks estimates.
+func (col *column) markStyle() markStyle {
+	besidesEstimate := fillers.ReplaceAllString(saysEstimate.ReplaceAllString(col.words, ""), "")
+	switch {
+	case saysEstimate.MatchString(col.words) && strings.TrimSpace(besidesEstimate) == "":
+		return estimateFlags
+	case col.unit != "":
+		return noMarks
+	case qualityHeading.MatchString(col.words):
+		return qualityMarks
+	case len(col.words) > 3 && saysMeasured.MatchString(strings.TrimPrefix(col.words, "is ")) && len(col.texts) <= 2:
+		return measuredFlags
+	case col.has("E") && (col.has("A") || col.has("R")) && len(col.unknownMarks()) == 0,
+		col.has("A") && col.has("S") && len(col.texts) == 2:
+		return qualityMarks
+	}
+	return noMarks
+}
+
+// marksEstimate reports whether a cell of the column marks its row as not measured.
+func (col *column) marksEstimate(cell string) bool {
+	text := fold(cell)
+	if negated := negation.ReplaceAllString(text, ""); negated != text && !saysMeasured.MatchString(text) {
+		unmeasured := saysMeasured.MatchString(negated) && !strings.Contains(negated, "valid")
+		return col.marks != noMarks && (unmeasured || saysUnmeasured.FindString(text) == text)
+	}
+	if saysEstimate.MatchString(text) {
+		return !otherSubject.MatchString(text)
+	}
+	switch col.marks {
+	case estimateFlags:
+		return !isEmpty(cell) && !saysNo.MatchString(text) && (text == "v" || !saysMeasured.MatchString(text))
+	case measuredFlags:
+		return saysNo.MatchString(text)
+	case qualityMarks:
+		if text == "e" && italianHeading.MatchString(col.words) && col.has("S") && len(col.texts) == 2 {
+			return false
+		}
+		return cell == "*" || estimateCode.MatchString(text) || saysUnmeasured.MatchString(text)
+	default:
+		return false
+	}
+}
+
+// unknownMarks returns the texts of a column that stand for neither a measurement nor an estimate.
+func (col *column) unknownMarks() []string {
+	return slices.DeleteFunc(slices.Clone(col.texts), func(cell string) bool {
+		text := fold(cell)
+		return isEmpty(cell) || saysMeasured.MatchString(text) || estimateCode.MatchString(text) ||
+			col.marksEstimate(cell) || col.meaningOf(cell).unit != ""
+	})
+}
+
+// isEstimate reports whether a row's value is marked as not measured. Such a value needs --skip-estimates.
+func (r *reader) isEstimate(s *series, t row) (bool, error) {
+	const remedy = "estimates are never signed, so give --skip-estimates to leave gaps that measured values can fill"
+	number := t.cell(s.column)
+	if s.onlyEstimates && !isEmpty(number) && !isZero(number) {
+		if !r.SkipEstimates {
+			return false, ask("line %d has a value in %s: %s", t.Line, r.name(s.column), remedy)
+		}
+		return true, nil
+	}
+	for c, cell := range t.Cells {
+		if !r.meaningAt(t, c).estimate {
+			continue
+		}
+		if !r.SkipEstimates && !isEmpty(number) {
+			return false, ask("line %d is marked as estimated or not measured, by %.40q in %s: %s; if the mark means "+
+				"something else, give --ignore-column %d", t.Line, cell, r.name(c), remedy, c+1)
+		}
+		r.columns[c].use(roleMarks)
+		return true, nil
+	}
+	return false, nil
+}
+
+// dropEstimates removes the values of all series at each time for which one series has only an estimate.
+func (r *reader) dropEstimates(all []*series) {
+	estimated := make(map[int64]bool)
+	for _, s := range all {
+		for t, v := range s.values {
+			if v.estimate {
+				estimated[t] = true
+			}
+		}
+	}
+	for _, s := range all {
+		for t := range estimated {
+			delete(s.values, t)
+		}
+	}
+	r.Estimates = len(estimated)
+	if r.Estimates > 0 {
+		r.remark("warning: the estimates for %d of its times are left out; send the measured values to fill the gaps",
+			r.Estimates)
+	}
+}
+
+// checkEstimateNote fails if note i calls the whole table estimated. A longer text, such as a disclaimer or a legend,
+// gets a warning.
+func (r *reader) checkEstimateNote(i int) error {
+	const longestTitle = 4 // words
+	n := r.notes[i]
+	text := fold(n.text)
+	if !saysEstimate.MatchString(text) || otherSubject.MatchString(text) || negation.MatchString(text) ||
+		slices.ContainsFunc(r.columns, func(col column) bool { return col.marks != noMarks }) {
+		return nil
+	}
+	isTitle := len(n.Cells) == 1 && len(strings.Fields(text)) <= longestTitle && !hasDigit(text) &&
+		!strings.ContainsAny(n.text, ":=")
+	if isTitle || slices.ContainsFunc(r.fieldsOf(i), func(f field) bool {
+		return qualityHeading.MatchString(f.label) && saysEstimate.MatchString(fold(f.value))
+	}) {
+		return ask("line %d says %.60q, and estimates are never signed: export measured values, or give --ignore-line "+
+			"%[1]d if the rows are measured", n.Line, n.text)
+	}
+	r.remark("warning: a title or note mentions estimates, but no column of marks was found; check that all rows are " +
+		"measured")
+	return nil
+}

@@ -1,0 +1,179 @@
+package intervalfile
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/lacre-metrology/lacre/internal/walltime"
+	"github.com/lacre-metrology/lacre/platform/tabular"
+	"github.com/lacre-metrology/lacre/platform/userfile"
+)
+
+// findBody splits the file into titles, header, body and footer.
+func (r *reader) findBody(file []byte) error {
+	rows, err := r.splitRows(file)
+	if err != nil {
+		return err
+	}
+	first := slices.IndexFunc(rows, func(t tabular.Row) bool {
+		return isTimedRow(t) || r.Times == numbered && isNumberedRow(t)
+	})
+	if first < 0 {
+		return noIntervals(rows)
+	}
+	for c, cell := range rows[first].Cells {
+		if stampsIn(cell) != nil {
+			r.timeColumns = append(r.timeColumns, c)
+		}
+	}
+	for first > 0 && hasStamp(rows[first-1], walltime.Stamp.HasDate) { // rows without a value
+		first--
+	}
+	if first == 0 || !mayEndHead(rows[first-1]) {
+		return faultAt(rows[first].Line, -1, `this is the first row with a time and a number, but there is no header `+
+			`directly above it: correct the previous line, or add one such as "start,import,export"; if this line is a `+
+			`title, give --ignore-line %d`, rows[first].Line)
+	}
+	header, err := r.readHead(rows[:first])
+	if err != nil {
+		return err
+	}
+	// A row with no digit where its time belongs is not an interval.
+	body, remarks := tabular.CutFooter(rows[first:], func(t tabular.Row) bool {
+		return !hasDigit(row{Row: t}.cell(r.timeColumns[0]))
+	})
+	r.Remarks = append(r.Remarks, remarks...)
+	for _, t := range rows[first+len(body):] {
+		r.addNote(t, footerNote)
+	}
+	for _, t := range body {
+		if !slices.Equal(t.Cells, header.Cells) { // joined files repeat their header
+			r.body = append(r.body, row{Row: t})
+		}
+	}
+	return nil
+}
+
+// splitRows returns the rows of a file, without comments and ignored lines.
+func (r *reader) splitRows(file []byte) ([]tabular.Row, error) {
+	if err := CheckFormat(file); err != nil {
+		return nil, err
+	}
+	text, err := userfile.Text(file)
+	if err != nil {
+		return nil, err
+	}
+	if json.Valid(text) {
+		return nil, errors.New("this is JSON, not a table: export the intervals as CSV")
+	}
+	all, err := tabular.Texts(asUTF8(string(text)), maxRows)
+	if err != nil {
+		return nil, err
+	}
+	r.commas = !strings.ContainsAny(string(text), ";\t|")
+	rows := all[:0]
+	for _, t := range all {
+		switch {
+		case slices.Contains(r.IgnoredLines, t.Line):
+			r.remark("line %d is ignored: %.60q", t.Line, strings.Join(t.Cells, " "))
+		case len(t.Cells) == 1 && t.Cells[0][0] == '#':
+			r.addNote(t, commentNote)
+		default:
+			rows = append(rows, t)
+		}
+	}
+	return rows, nil
+}
+
+// asUTF8 reads the bytes of a text that are not UTF-8 as Latin-1, in which spreadsheets on Windows save accents.
+func asUTF8(text string) string {
+	if utf8.ValidString(text) {
+		return text
+	}
+	var b strings.Builder
+	for i, letter := range text {
+		if letter == utf8.RuneError {
+			letter = rune(text[i])
+		}
+		b.WriteRune(letter)
+	}
+	return b.String()
+}
+
+// readHead reads the rows above the body, and returns the header. A row of units may be above or below the header.
+func (r *reader) readHead(head []tabular.Row) (header tabular.Row, err error) {
+	header = head[len(head)-1]
+	titles := head[:len(head)-1]
+	var unitRow tabular.Row
+	if len(titles) > 0 {
+		switch above := titles[len(titles)-1]; {
+		case len(above.Cells) <= len(header.Cells) && onlyUnits(above.Cells):
+			unitRow = above
+			titles = titles[:len(titles)-1]
+		case len(above.Cells) >= len(header.Cells) && onlyUnits(header.Cells):
+			unitRow = header
+			header = above
+			titles = titles[:len(titles)-1]
+		}
+	}
+	r.headings = slices.Clone(header.Cells)
+	for c, unit := range unitRow.Cells {
+		if stated := unitOf(r.headings[c]); stated == "" {
+			r.headings[c] = strings.TrimSpace(r.headings[c] + " " + unit)
+		} else if unitOf(unit) != "" && unitOf(unit) != stated {
+			return header, faultAt(unitRow.Line, c, "the unit is %s here, but %s in the heading: correct one", unit, stated)
+		}
+	}
+	for _, t := range titles {
+		r.addNote(t, titleNote)
+	}
+	return header, nil
+}
+
+// noIntervals explains why no row is an interval.
+func noIntervals(rows []tabular.Row) error {
+	const hoursOfShortestDay = 23
+	switch i := slices.IndexFunc(rows, isNumberedRow); {
+	case i >= 0 && countNumbers(rows[i]) >= hoursOfShortestDay:
+		return errors.New("it seems to have one row for each day and a column for each interval: " + exportIntervals)
+	case i >= 0:
+		return ask("line %d has a date but no time of day: give --times numbered if a column numbers each day's "+
+			"intervals from 1; totals for days or months cannot be sent", rows[i].Line)
+	}
+	return errors.New(`it has no interval: want a header such as "start,import (kWh)" and rows such as ` +
+		`"2026-01-31 00:15,0.25"; totals for days or months have no time of day and ` +
+		`cannot be sent, so export one row for each interval of at most 60 minutes`)
+}
+
+// mayEndHead reports whether a row can be the header, or the row of units below it.
+func mayEndHead(t tabular.Row) bool {
+	return countNumbers(t) == 0 && (len(t.Cells) > 1 || onlyUnits(t.Cells))
+}
+
+func isTimedRow(t tabular.Row) bool {
+	return countNumbers(t) > 0 && hasStamp(t, walltime.Stamp.HasDate) && hasStamp(t, hasClock)
+}
+
+func isNumberedRow(t tabular.Row) bool {
+	return countNumbers(t) > 1 && hasStamp(t, walltime.Stamp.HasDate)
+}
+
+func hasClock(s walltime.Stamp) bool { return s.HasClock }
+
+func hasStamp(t tabular.Row, wanted func(walltime.Stamp) bool) bool {
+	return slices.ContainsFunc(t.Cells, func(cell string) bool { return slices.ContainsFunc(stampsIn(cell), wanted) })
+}
+
+func hasDigit(text string) bool { return strings.ContainsAny(text, "0123456789") }
+
+func countNumbers(t tabular.Row) (n int) {
+	for _, cell := range t.Cells {
+		if isNumber(cell) {
+			n++
+		}
+	}
+	return n
+}

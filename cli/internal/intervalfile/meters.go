@@ -1,0 +1,91 @@
+package intervalfile
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var (
+	serialNumber = regexp.MustCompile(`^[\pL\d -]*\d{5}[\pL\d -]*$`)
+	fraction     = regexp.MustCompile(`^\d+[.,]\d*[1-9]0*$`)
+)
+
+// hasMeterNumbers reports whether a column identifies the meter. A heading such as "Meter" may also be above readings,
+// and "Id" above row numbers, but those change in most rows.
+func (col *column) hasMeterNumbers(rows int) bool {
+	const fewMeters = 3
+	repeats := 2*len(col.texts) <= rows
+	if col.unit != "" || len(col.texts) == 0 || slices.ContainsFunc(col.texts, fraction.MatchString) {
+		return false
+	}
+	if col.words == "id" {
+		return repeats && len(col.texts) > 1 && len(col.texts) <= fewMeters
+	}
+	return meterHeading.MatchString(col.words) && (len(col.texts) <= fewMeters || repeats && len(col.texts) < maxDistinct)
+}
+
+// sameMeter reports whether two meter numbers are equal, apart from what a spreadsheet changes.
+func sameMeter(a, b string) bool {
+	return strings.EqualFold(strings.TrimLeft(a, "'0"), strings.TrimLeft(b, "'0"))
+}
+
+// selectMeter applies --meter-number. A row without a number belongs to the meter above it, as in merged cells.
+func (r *reader) selectMeter() error {
+	if r.MeterNumber == "" {
+		return nil
+	}
+	wanted := func(text string) bool { return sameMeter(text, r.MeterNumber) }
+	var numbers []string
+	for _, c := range r.meterColumns {
+		numbers = append(numbers, r.columns[c].texts...)
+		if !slices.ContainsFunc(r.columns[c].texts, wanted) {
+			continue
+		}
+		var selected []row
+		current := ""
+		for _, t := range r.body {
+			if !isEmpty(t.cell(c)) {
+				current = t.cell(c)
+			}
+			if wanted(current) {
+				selected = append(selected, t)
+			}
+		}
+		if others := len(r.body) - len(selected); others > 0 {
+			r.remark("%d rows are left out, because they are not of meter %.40q", others, r.MeterNumber)
+		}
+		r.body = selected
+		return nil
+	}
+	if numbers != nil {
+		return ask("--meter-number is %.40q, but the table has %s: give one of these", r.MeterNumber, quoted(numbers))
+	}
+	for _, n := range r.notes {
+		if slices.ContainsFunc(strings.Fields(n.text), wanted) {
+			n.use = roleMeter
+			return nil
+		}
+	}
+	return ask(`no column of meter numbers was found: leave out --meter-number, or choose the rows as in `+
+		`--import-column "COLUMN where COLUMN=%.40s"`, r.MeterNumber)
+}
+
+// checkOneMeter fails if the meter number changes within the rows of one series.
+func (r *reader) checkOneMeter(rows []row) error {
+	for _, c := range r.meterColumns {
+		first := ""
+		for _, t := range rows {
+			switch number := t.cell(c); {
+			case isEmpty(number):
+			case first == "":
+				first = number
+			case !sameMeter(first, number):
+				return ask("the meter changes from %.40q to %.40q in line %d: send each meter's rows to a separately "+
+					"registered meter, as with --meter-number %.40[1]q; if %[4]s does not identify the meter, give "+
+					"--ignore-column %[5]d", first, number, t.Line, r.name(c), c+1)
+			}
+		}
+	}
+	return nil
+}

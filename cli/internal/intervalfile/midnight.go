@@ -1,0 +1,82 @@
+package intervalfile
+
+import (
+	"slices"
+	"time"
+
+	"github.com/lacre-metrology/lacre/internal/walltime"
+)
+
+const (
+	closes = "closes" // a value of Options.Midnight
+	day    = 24 * time.Hour
+)
+
+func isMidnight(s walltime.Stamp) bool { return s.HasClock && s.Clock == 0 }
+
+// A sequence describes the order of the rows under one reading of 00:00.
+type sequence struct {
+	disorder int // steps against the prevailing direction
+	joins    int // steps of at most one interval to or from 00:00
+}
+
+// sequenceOf returns the order of the rows if shift is added to each 00:00.
+func (r *reader) sequenceOf(stamps []walltime.Stamp, order walltime.Order, shift time.Duration) (found sequence) {
+	var rises, falls int
+	var previous time.Time
+	for i, s := range stamps {
+		wall, _ := s.Wall(order) // place reports a wrong date
+		if isMidnight(s) {
+			wall = wall.Add(shift)
+		}
+		step := wall.Sub(previous)
+		previous = wall
+		if i == 0 || step == 0 {
+			continue
+		}
+		if step > 0 {
+			rises++
+		} else {
+			falls++
+		}
+		if (isMidnight(s) || isMidnight(stamps[i-1])) && step.Abs() <= r.length() {
+			found.joins++
+		}
+	}
+	found.disorder = min(rises, falls)
+	return found
+}
+
+// midnightCloses reports whether 00:00 stands for 24:00 in a table with one time in each row.
+func (r *reader) midnightCloses(stamps []walltime.Stamp, order walltime.Order) (bool, error) {
+	if i := slices.IndexFunc(stamps, func(s walltime.Stamp) bool { return s.Clock == day }); i >= 0 && r.Midnight == "" {
+		if r.Times == start && r.statedTimes() == "" {
+			return false, ask("--times is start, but line %d has 24:00, which normally ends an interval: give --times "+
+				"end, or add --midnight opens if it starts one", r.body[i].Line)
+		}
+	}
+	first := slices.IndexFunc(stamps, isMidnight)
+	if first < 0 || r.Midnight != "" {
+		return r.Midnight == closes, nil
+	}
+	opening := r.sequenceOf(stamps, order, 0)
+	closing := r.sequenceOf(stamps, order, day)
+	marksStart := r.Times == start || r.statedTimes() == start
+	shuffled := min(opening.disorder, closing.disorder) > len(stamps)/5+1
+	switch {
+	case opening.disorder < closing.disorder, opening.disorder == closing.disorder && closing.joins == 0:
+		if !marksStart && r.Energy != readings && first == 0 && stamps[len(stamps)-1].Clock == day-r.length() {
+			r.remark("warning: the first row ends at 00:00, so it belongs to the day before its date; if the rows were " +
+				"sorted and 00:00 stands for 24:00, give --midnight closes")
+		}
+		return false, nil
+	case shuffled && stamps[first].Zone != nil, marksStart && (shuffled || closing.joins < 2 || opening.joins > 0):
+		return false, nil
+	case !marksStart && !shuffled && closing.disorder < opening.disorder && closing.joins > opening.joins:
+		if opening.joins <= closing.disorder { // each block of rows may begin next to the previous block's 00:00
+			return true, nil
+		}
+	}
+	return false, ask("the order of the rows does not show whether 00:00, as in line %d, opens or closes its date: "+
+		"give --midnight opens or --midnight closes", r.body[first].Line)
+}

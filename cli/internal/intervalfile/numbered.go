@@ -1,0 +1,82 @@
+package intervalfile
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/lacre-metrology/lacre/internal/walltime"
+)
+
+const hoursOfLongestDay = 25
+
+var intervalNumber = regexp.MustCompile(`^[Hh]?(\d{1,4})(?:[.,]0+)?$`)
+
+// chooseNumberColumn finds the column that numbers each day's intervals, unless the rows have times of day.
+func (r *reader) chooseNumberColumn() error {
+	last := r.timeColumns[len(r.timeColumns)-1]
+	if slices.ContainsFunc(stampsIn(r.body[0].cell(last)), hasClock) {
+		return nil
+	}
+	if len(r.timeColumns) == 1 {
+		named := slices.IndexFunc(r.columns, func(col column) bool {
+			return (hourHeading.MatchString(col.words) || periodHeading.MatchString(col.words)) &&
+				slices.ContainsFunc(col.texts, intervalNumber.MatchString)
+		})
+		if named < 0 {
+			named = last + 1
+		}
+		r.timeColumns = append(r.timeColumns, named)
+	}
+	if len(r.timeColumns) != 2 || r.timeColumns[1] >= len(r.headings) {
+		return ask("give the columns of the date and of the interval's number, as in --time-column 1,2")
+	}
+	r.numberColumn = r.timeColumns[1]
+	return nil
+}
+
+// numberStamp returns a row's number as the time that has elapsed in its day at the end of the interval.
+func (r *reader) numberStamp(t row) (walltime.Stamp, error) {
+	m := intervalNumber.FindStringSubmatch(t.cell(r.numberColumn))
+	if m == nil {
+		return walltime.Stamp{}, ask("%.40q in line %d is not the number of an interval: give the columns of the date "+
+			"and of the number, as in --time-column 1,2", t.cell(r.numberColumn), t.Line)
+	}
+	elapsed := time.Duration(digitsValue(m[1])) * r.length()
+	return walltime.Stamp{Text: t.cell(r.timeColumns[0]), HasClock: true, Clock: elapsed}, nil
+}
+
+// checkNumberedLength fails if the table numbers intervals that are longer than the meter's.
+func (r *reader) checkNumberedLength(stamps []walltime.Stamp) error {
+	latest := slices.MaxFunc(stamps, func(a, b walltime.Stamp) int { return cmp.Compare(a.Clock, b.Clock) })
+	highest := int64(latest.Clock / r.length())
+	if r.Minutes != 60 && highest <= hoursOfLongestDay && hourHeading.MatchString(r.columns[r.numberColumn].words) {
+		return r.otherLength(r.name(r.numberColumn)+" numbers hours", 60)
+	}
+	if latest.Clock > hoursOfLongestDay*time.Hour/2 {
+		return nil
+	}
+	if slices.ContainsFunc(stamps, func(s walltime.Stamp) bool { return s.Date != latest.Date }) {
+		return r.otherLength(fmt.Sprintf("no day has more than %d intervals", highest), 0)
+	}
+	r.remark("warning: the numbers cover only part of a day; check that they count intervals of %d min", r.Minutes)
+	return nil
+}
+
+// placeNumbered sets the instant of a row whose interval ends at the given time after the start of its local day.
+func (r *reader) placeNumbered(t *row, date time.Time, elapsed time.Duration, zone *time.Location) error {
+	dayStart := walltime.StartOfDay(date, zone)
+	dayLength := walltime.StartOfDay(date.Add(day), zone).Sub(dayStart)
+	if elapsed == 0 {
+		return ask("line %d has the number 0, but --times numbered counts from 1: write times of day, and give --times "+
+			"start or --times end", t.Line)
+	}
+	if elapsed > dayLength {
+		return ask("line %d ends %g hours after midnight, but %s has %g hours in %s: check --zone, --times and the "+
+			"meter's interval_length", t.Line, elapsed.Hours(), date.Format(time.DateOnly), dayLength.Hours(), zone)
+	}
+	t.instants = []time.Time{dayStart.Add(elapsed).UTC()}
+	return nil
+}

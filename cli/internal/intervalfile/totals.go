@@ -1,0 +1,192 @@
+package intervalfile
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const (
+	maxCombined = 8 // with more parts than this, only the sum of all is tried
+	// An equality is taken for chance if it has fewer rows, or for numbered columns fewer distinct values, than these.
+	convincingRows   = 3
+	convincingValues = 4
+	roundingShare    = 0.05 // rounding explains at most this share of a total
+)
+
+var ordinal = regexp.MustCompile(`[1-9]|\b[abc]$`)
+
+// An addend is a series as the search for totals sees it.
+type addend struct {
+	*series
+	amounts map[int64]int64 // negative in the opposite direction; for readings, the rise since the previous time
+}
+
+// checkTotals fails if the series of one direction include both a total and its parts.
+func (r *reader) checkTotals(all []*series, times []int64) error {
+	for direction := range directions {
+		chosen := slices.DeleteFunc(slices.Clone(all), func(s *series) bool { return s.direction != direction })
+		if len(chosen) < 2 || r.AddColumns {
+			continue
+		}
+		addends, resolution := r.addendsOf(chosen, times)
+		for i, total := range addends {
+			others := slices.Delete(slices.Clone(addends), i, i+1)
+			if err := r.checkTotal(total, others, resolution); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// addendsOf returns the series that have any energy, and the greatest common divisor of their amounts.
+func (r *reader) addendsOf(chosen []*series, times []int64) (addends []addend, resolution int64) {
+	for _, s := range chosen {
+		a := addend{s, make(map[int64]int64)}
+		hasEnergy := false
+		for i, t := range times {
+			v, ok := s.values[t]
+			amount := int64(v.counts) - int64(v.opposite)
+			if r.Energy == readings {
+				previous, known := s.values[times[max(i-1, 0)]]
+				ok = ok && known
+				amount -= int64(previous.counts)
+			}
+			if ok {
+				a.amounts[t] = amount
+				hasEnergy = hasEnergy || amount != 0
+				resolution = gcd(resolution, abs(amount))
+			}
+		}
+		if hasEnergy {
+			addends = append(addends, a)
+		}
+	}
+	return addends, resolution
+}
+
+// checkTotal fails if a series is the total of some others, and warns if that may be chance.
+func (r *reader) checkTotal(total addend, others []addend, resolution int64) error {
+	named := slices.DeleteFunc(slices.Clone(others), func(part addend) bool {
+		return !total.isNamedTotalOf(part) || !total.covers(part, resolution)
+	})
+	if len(named) > 0 {
+		return r.countedTwice(total, named)
+	}
+	for _, parts := range combinations(others) {
+		if !total.equalsSum(parts, resolution) {
+			continue
+		}
+		if !total.mayBeChance(parts) {
+			return r.countedTwice(total, parts)
+		}
+		r.remark("warning: %s equals %s, perhaps by chance; all are added up", r.seriesName(total.series),
+			r.sumName(parts))
+	}
+	return nil
+}
+
+func (r *reader) countedTwice(total addend, parts []addend) error {
+	choice := fmt.Sprint(total.column + 1)
+	if total.where >= 0 {
+		choice = fmt.Sprintf("%q", fmt.Sprintf("%s where %d=%.60s", choice, total.where+1, total.key))
+	}
+	return ask("%s seems to be a total that includes %s, so their sum would count energy twice: choose only the "+
+		"total with --%s-column %s, or give --add-columns if they are separate", r.seriesName(total.series),
+		r.sumName(parts), directions[total.direction], choice)
+}
+
+func (r *reader) sumName(parts []addend) string {
+	var names []string
+	for _, part := range parts {
+		names = append(names, r.seriesName(part.series))
+	}
+	return strings.Join(names, " + ")
+}
+
+// combinations returns the non-empty subsets of addends, or only the whole set if it is large.
+func combinations(addends []addend) [][]addend {
+	if len(addends) > maxCombined {
+		return [][]addend{addends}
+	}
+	subsets := [][]addend{nil}
+	for _, a := range addends {
+		for _, subset := range subsets {
+			subsets = append(subsets, append(slices.Clip(subset), a))
+		}
+	}
+	return subsets[1:]
+}
+
+// isNamedTotalOf reports whether the labels are like "Total" and "Night", or like "Import" and "Import night".
+func (a addend) isNamedTotalOf(part addend) bool {
+	return saysTotal.MatchString(a.label) && !saysTotal.MatchString(part.label) ||
+		strings.HasPrefix(part.label, a.label+" ")
+}
+
+// covers reports whether a has energy together with part, and never less apart from rounding.
+func (a addend) covers(part addend, resolution int64) bool {
+	together := false
+	for t, amount := range a.amounts {
+		share := abs(part.amounts[t])
+		if abs(amount) < share-resolution {
+			return false
+		}
+		together = together || share > 0 && abs(amount) >= share
+	}
+	return together
+}
+
+// equalsSum reports whether a is the sum of parts at every time, apart from rounding and missing cells.
+func (a addend) equalsSum(parts []addend, resolution int64) bool {
+	var energy, deviation, unknown float64
+	for t, amount := range a.amounts {
+		rest := amount
+		complete := true
+		for _, part := range parts {
+			share, ok := part.amounts[t]
+			rest -= share
+			complete = complete && ok
+		}
+		switch {
+		case !complete && rest != 0:
+			unknown += float64(abs(amount))
+		case abs(rest) > resolution*int64(len(parts)-1):
+			return false
+		default:
+			energy += float64(abs(amount))
+			deviation += float64(abs(rest))
+		}
+	}
+	return energy > unknown && deviation <= roundingShare*energy
+}
+
+// mayBeChance reports whether separate registers could plausibly have the equality that equalsSum found.
+func (a addend) mayBeChance(parts []addend) bool {
+	rows := 0
+	distinct := make(map[int64]bool)
+	for _, amount := range a.amounts {
+		if amount != 0 {
+			rows++
+			distinct[amount] = true
+		}
+	}
+	for _, part := range parts {
+		if ordinal.ReplaceAllString(part.label, "#") != ordinal.ReplaceAllString(a.label, "#") {
+			return rows < convincingRows && !a.isNamedTotalOf(part)
+		}
+	}
+	balancedPhases := len(parts) == 1 && saysPhase.MatchString(a.label)
+	return balancedPhases || len(distinct) < convincingValues
+}
+
+func abs(n int64) int64 { return max(n, -n) }
+
+func gcd(a, b int64) int64 {
+	for b != 0 {
+		a, b = b, a%b
+	}
+	return a
+}
