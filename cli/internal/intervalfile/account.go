@@ -78,6 +78,9 @@ func (r *reader) warnOfColumn(c int) {
 				`--import-column "COLUMN where %d=MARK"`, r.name(c), quoted(unknown), c+1)
 		}
 	}
+	if col.ignored && slices.ContainsFunc(col.texts, col.marksEstimate) {
+		r.remark("warning: %s mentions estimates, but is ignored; its rows are taken as measured", r.name(c))
+	}
 	if col.role == "" && !col.silent && len(col.texts) == 2 && serialNumber.MatchString(col.texts[0]) {
 		r.remark("warning: %s has both %s; check that the meter does not change", r.name(c), quoted(col.texts))
 	}

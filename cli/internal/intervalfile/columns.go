@@ -28,7 +28,7 @@ var (
 
 // words returns a heading in lower case, without its unit and its punctuation.
 func words(heading string) string {
-	return strings.TrimSpace(notWord.ReplaceAllString(strings.ToLower(unitInText.ReplaceAllString(heading, " ")), " "))
+	return strings.TrimSpace(notWord.ReplaceAllString(strings.ToLower(withoutUnit(heading)), " "))
 }
 
 // name describes a column for a message.
@@ -77,9 +77,7 @@ func (col *column) use(role string) { col.role = cmp.Or(col.role, role) }
 
 func (col *column) has(text string) bool { return slices.Contains(col.texts, text) }
 
-func foldWithoutUnit(heading string) string {
-	return fold(unitInText.ReplaceAllString(heading, " "))
-}
+func foldWithoutUnit(heading string) string { return fold(withoutUnit(heading)) }
 
 // chosen reports whether the options name the columns of energy.
 func (r *reader) chosen() bool { return len(r.Columns[0])+len(r.Columns[1]) > 0 }

@@ -69,23 +69,41 @@ func (r *reader) splitRows(file []byte) ([]tabular.Row, error) {
 	if json.Valid(text) {
 		return nil, errors.New("this is JSON, not a table: export the intervals as CSV")
 	}
-	all, err := tabular.Texts(asUTF8(string(text)), maxRows)
+	all, err := tabular.Paragraphs(asUTF8(string(text)), maxRows)
 	if err != nil {
 		return nil, err
 	}
 	r.commas = !strings.ContainsAny(string(text), ";\t|")
 	rows := all[:0]
 	for _, t := range all {
+		if err := joinLines(t); err != nil {
+			return nil, err
+		}
 		switch {
 		case slices.Contains(r.IgnoredLines, t.Line):
 			r.remark("line %d is ignored: %.60q", t.Line, strings.Join(t.Cells, " "))
-		case len(t.Cells) == 1 && t.Cells[0][0] == '#':
+		case len(t.Cells) == 1 && strings.HasPrefix(t.Cells[0], "#"):
 			r.addNote(t, commentNote)
 		default:
 			rows = append(rows, t)
 		}
 	}
 	return rows, nil
+}
+
+// joinLines puts each cell on one line, such as a heading above its unit. It fails if a later line has a digit, because
+// a stray quotation mark may then have swallowed rows.
+func joinLines(t tabular.Row) error {
+	for c, cell := range t.Cells {
+		_, rest, broken := strings.Cut(cell, "\n")
+		if hasDigit(rest) {
+			return faultAt(t.Line, c, "%s", tabular.OneLine(cell))
+		}
+		if broken {
+			t.Cells[c] = strings.Join(strings.Fields(cell), " ")
+		}
+	}
+	return nil
 }
 
 // asUTF8 reads the bytes of a text that are not UTF-8 as Latin-1, in which spreadsheets on Windows save accents.

@@ -22,13 +22,14 @@ var (
 		`(?:(\.)\d{3})+(?:,\d+|\.\d{3})|(?:(['’\x{a0}\x{202f}])\d{3})+(?:[.,]\d+)?|(?:( )\d{3})+[.,]\d+)$`)
 	// zeroFraction matches the decimals that a spreadsheet adds to a whole number. Three zeros may be thousands.
 	zeroFraction = regexp.MustCompile(`[.,]00?$`)
+	otherMinus   = regexp.MustCompile(`^(?:−(.+)|\(([\d.,]+)\)|([\d.,]+)-)$`)
 	noValue      = []string{"", "-", "nan", "n/a", "#n/a", "null"}
 )
 
 // splitNumber returns a cell's number, without unambiguous thousands separators, and its unit. The number is "" if the
 // cell has none.
 func splitNumber(cell string) (number, unit string) {
-	cell = strings.Replace(cell, "−", "-", 1)
+	cell = withPlainSign(cell)
 	if separator := thousandsSeparator(cell); separator != "" {
 		cell = strings.ReplaceAll(cell, separator, "")
 	}
@@ -39,7 +40,7 @@ func splitNumber(cell string) (number, unit string) {
 }
 
 func thousandsSeparator(cell string) string {
-	if m := clearlyGrouped.FindStringSubmatch(cell); m != nil {
+	if m := clearlyGrouped.FindStringSubmatch(withPlainSign(cell)); m != nil {
 		return cmp.Or(m[1:]...)
 	}
 	return ""
@@ -50,10 +51,16 @@ func isNumber(cell string) bool {
 	return number != ""
 }
 
-func isEmpty(cell string) bool { return slices.Contains(noValue, strings.ToLower(cell)) }
-func isZero(cell string) bool  { return !strings.ContainsAny(cell, "123456789") }
-func isNegative(cell string) bool {
-	return strings.HasPrefix(cell, "-") || strings.HasPrefix(cell, "−")
+func isEmpty(cell string) bool    { return slices.Contains(noValue, strings.ToLower(cell)) }
+func isZero(cell string) bool     { return !strings.ContainsAny(cell, "123456789") }
+func isNegative(cell string) bool { return strings.HasPrefix(withPlainSign(cell), "-") }
+
+// withPlainSign rewrites the negative numbers of spreadsheets, such as (0.5) and 0.5-, as -0.5.
+func withPlainSign(cell string) string {
+	if !strings.ContainsAny(cell, "(-−") {
+		return cell
+	}
+	return otherMinus.ReplaceAllString(cell, "-$1$2$3")
 }
 
 // An amount is the content of a cell, in counts or, for power, in microwatts.
@@ -67,7 +74,7 @@ type amount struct {
 func (r *reader) amountAt(t row, column int) (amount, error) {
 	number, suffix := splitNumber(t.cell(column))
 	if number == "" {
-		return amount{}, faultAt(t.Line, column, "%.40q is not a number without thousands separators: correct it, or "+
+		return amount{}, faultAt(t.Line, column, "%.40q is not a number such as 1234.5: correct it, or "+
 			"empty the cell of an energy to leave a gap", t.cell(column))
 	}
 	unit, err := r.unitAt(t, column, suffix)

@@ -63,6 +63,10 @@ func (r *reader) chooseTimeColumns() error {
 	if len(r.timeColumns) == 0 || slices.Max(r.timeColumns) >= len(r.headings) {
 		return ask("give --time-column with the numbers of the columns of times, from 1 to %d", len(r.headings))
 	}
+	first := stampsIn(r.body[0].cell(r.timeColumns[0]))
+	if len(r.timeColumns) == 2 && first != nil && !first[0].HasDate() {
+		slices.Reverse(r.timeColumns) // the time of day precedes its date
+	}
 	if r.Times == numbered {
 		if err := r.chooseNumberColumn(); err != nil {
 			return err

@@ -34,6 +34,10 @@ func spacedUnits(text string) string {
 	return splitUnit.ReplaceAllString(joinedUnit.ReplaceAllString(text, "$1 $2"), "$1$2")
 }
 
+func withoutUnit(heading string) string {
+	return unitInText.ReplaceAllString(splitUnit.ReplaceAllString(heading, "$1$2"), " ")
+}
+
 // unitOf returns the unit that a heading or a cell names, or "".
 func unitOf(text string) string {
 	m := unitInText.FindStringSubmatch(spacedUnits(text))

@@ -282,7 +282,8 @@ func (j *journal) newRows(a *base.App, file string, table *intervalfile.Table, n
 			minuteText(conflicts[len(conflicts)-1].StartMinute+j.minutes),
 			first.Intervals[0].Energy, j.minutes, v.Energy, v.minutes)
 		return nil, remedy.With(err, "check the meter, the columns, the unit, --times and --zone; if they are right, "+
-			"delete those rows, because a signed interval cannot be replaced")
+			"delete those rows, because a signed interval cannot be replaced; if the signed ones are wrong, ask the "+
+			`notified body for "lacre meter doubt" and a new meter id`)
 	}
 	if unknown > 0 {
 		outcome := "are left out; to fill a gap, send them with the columns import_register and export_register"

@@ -107,7 +107,7 @@ var tableCases = []struct{ text, flags, answer, want string }{
 		"--skip-estimates", twoHours},
 
 	// Meters and directions.
-	{marked("Zählernummer", "007", "8"), secondColumn, "--meter-number 7", twoHours},
+	{hourlyTable("start;Wh;Zählernummer", "9;007", "5;", "4;8"), secondColumn, "--meter-number 7", twoHours},
 	{marked("Nº do medidor", "A1", "B2"), secondColumn, "--ignore-column 3", threeHours},
 	{marked("Meter", "007", "7"), secondColumn, "", threeHours},
 	{marked("Meter", "10,5", "11,5"), secondColumn, "", threeHours},
@@ -136,6 +136,10 @@ var tableCases = []struct{ text, flags, answer, want string }{
 	{titled("Times are the end of each interval\ntime;import Wh"), "--times start", "--ignore-line 1", threeHours},
 	{"Zona horaria;Asia/Tokyo\nstart;import Wh\n2026-01-20 0:00;9\n2026-01-20 1:00;5", "--zone UTC", "--ignore-line 1",
 		twoHours},
+
+	// Forms of spreadsheets.
+	{"From;Day;\"Import\n(K Wh)\"\n0:00;2026-01-20;0,009\n1:00;2026-01-20;0,005", "--zone UTC", "", twoHours},
+	{hourlyTable("start;Net Wh", "9", "(4)", "5-"), secondColumn, "--net", "3 from 20 00h: 9/9"},
 
 	// Numbers.
 	{hourlyTable("start;import kWh", "0.00899999999945", "-1.8e-12", "0.004999999888241291"), "", "",
