@@ -132,7 +132,8 @@ func Read(file []byte, o Options) (*Table, error) {
 	if err := r.findBody(file); err != nil {
 		return nil, err
 	}
-	for _, stage := range []func() error{r.chooseColumns, r.readNotes, r.readTimes, r.selectMeter, r.checkMarks} {
+	stages := []func() error{r.chooseColumns, r.readNotes, r.readTimes, r.selectMeter, r.checkReplacement, r.checkMarks}
+	for _, stage := range stages {
 		if err := stage(); err != nil {
 			return nil, err
 		}

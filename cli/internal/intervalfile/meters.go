@@ -71,7 +71,42 @@ func (r *reader) selectMeter() error {
 		`--import-column "COLUMN where COLUMN=%.40s"`, r.MeterNumber)
 }
 
-// checkOneMeter fails if the meter number changes within the rows of one series.
+// checkReplacement fails if the meter changes together with the tariff, so that each series has only one number. Meters
+// that run side by side, or that "where" names, are the user's choice.
+func (r *reader) checkReplacement() error {
+	if len(r.meterColumns) == 0 {
+		return nil
+	}
+	for direction := range directions {
+		var rows []row
+		for _, t := range r.body {
+			if slices.ContainsFunc(r.sources, func(s source) bool {
+				return s.direction == direction && s.selects(t) && !slices.Contains(r.meterColumns, s.where)
+			}) {
+				rows = append(rows, t)
+			}
+		}
+		if err := r.checkOneMeter(rows); err != nil && !r.metersOverlap(rows) {
+			return err
+		}
+	}
+	return nil
+}
+
+// metersOverlap reports whether two meters have a row for the same time.
+func (r *reader) metersOverlap(rows []row) bool {
+	seen := make(map[int64]row)
+	for _, t := range rows {
+		at := t.instants[0].Unix()
+		if other, ok := seen[at]; ok && len(t.instants) == 1 && r.checkOneMeter([]row{other, t}) != nil {
+			return true
+		}
+		seen[at] = t
+	}
+	return false
+}
+
+// checkOneMeter fails if the meter number changes within rows.
 func (r *reader) checkOneMeter(rows []row) error {
 	for _, c := range r.meterColumns {
 		first := ""

@@ -63,8 +63,10 @@ func (r *reader) midnightCloses(stamps []walltime.Stamp, order walltime.Order) (
 	closing := r.sequenceOf(stamps, order, day)
 	marksStart := r.Times == start || r.statedTimes() == start
 	shuffled := min(opening.disorder, closing.disorder) > len(stamps)/5+1
+	// A lone 00:00 before a gap fits both readings.
+	lone := opening.joins == 0 && !marksStart && r.Energy != readings && hasLaterDate(stamps, stamps[first], order)
 	switch {
-	case opening.disorder < closing.disorder, opening.disorder == closing.disorder && closing.joins == 0:
+	case opening.disorder < closing.disorder, opening.disorder == closing.disorder && closing.joins == 0 && !lone:
 		if !marksStart && r.Energy != readings && first == 0 && stamps[len(stamps)-1].Clock == day-r.length() {
 			r.remark("warning: the first row ends at 00:00, so it belongs to the day before its date; if the rows were " +
 				"sorted and 00:00 stands for 24:00, give --midnight closes")
@@ -79,4 +81,12 @@ func (r *reader) midnightCloses(stamps []walltime.Stamp, order walltime.Order) (
 	}
 	return false, ask("the order of the rows does not show whether 00:00, as in line %d, opens or closes its date: "+
 		"give --midnight opens or --midnight closes", r.body[first].Line)
+}
+
+func hasLaterDate(stamps []walltime.Stamp, midnight walltime.Stamp, order walltime.Order) bool {
+	date, _ := midnight.Wall(order)
+	return slices.ContainsFunc(stamps, func(s walltime.Stamp) bool {
+		wall, _ := s.Wall(order)
+		return wall.Sub(date) >= day
+	})
 }

@@ -59,7 +59,8 @@ func mentionedUnits(text string) (found []string) {
 		if otherQuantityBefore.MatchString(before) || otherQuantityAfter.MatchString(text[m[3]:]) {
 			continue
 		}
-		if !doubtfulUnit.MatchString(unit) || introducesUnit.MatchString(before) || text == "W" {
+		endsLabel := unit == "W" && m[3] == len(text) && !hasDigit(text) // as in "Volume W", but not in an address
+		if !doubtfulUnit.MatchString(unit) || introducesUnit.MatchString(before) || endsLabel {
 			found = append(found, unitOf(unit))
 		}
 	}

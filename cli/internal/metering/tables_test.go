@@ -75,6 +75,7 @@ func marked(heading, usual, second string) string {
 //nolint:misspell // Several languages.
 var tableCases = []struct{ text, flags, answer, want string }{
 	// Units.
+	{hourlyTable("start;import;Type", "9;Volume_W", "5;Volume_W"), secondColumn, "--energy power", twoHours},
 	{titled("Point;Unité\nX;W\nstart;Valeur"), secondColumn, "--energy power", threeHours},
 	{titled("Lastgang in W\nstart;import"), "", "--energy power", threeHours},
 	{titled("# unit: kW\nstart;import"), "--energy-unit Wh", "--ignore-line 1", threeHours},
@@ -107,6 +108,8 @@ var tableCases = []struct{ text, flags, answer, want string }{
 		"--skip-estimates", twoHours},
 
 	// Meters and directions.
+	{hourlyTable("start;Wh;Rate;Meter", "9;a;1", "5;a;1", "4;b;2"), "--import-column 2_where_3=*", "--meter-number 1",
+		twoHours},
 	{hourlyTable("start;Wh;Zählernummer", "9;007", "5;", "4;8"), secondColumn, "--meter-number 7", twoHours},
 	{marked("Nº do medidor", "A1", "B2"), secondColumn, "--ignore-column 3", threeHours},
 	{marked("Meter", "007", "7"), secondColumn, "", threeHours},
@@ -124,6 +127,8 @@ var tableCases = []struct{ text, flags, answer, want string }{
 	{hourlyTable("start;Import T0 Wh;Import T1 Wh;Import T2 Wh", "0;0;9", "0;0;5"), "", "", twoHours},
 
 	// Times.
+	{"end;import Wh\n2026-01-20 00:00;9\n2026-01-21 03:00;4\n2026-01-21 04:00;5", "--zone UTC", "--midnight closes",
+		"3 from 20 23h: 18/0"},
 	{"end;import Wh\n2026-01-20 23:00;9\n2026-01-20 00:00;4\n2026-01-21 01:00;5", "--zone UTC", "",
 		"3 from 20 22h: 18/0"},
 	{"end;import Wh\n2026-01-20 00:00;5\n2026-01-20 23:00;4\n2026-01-20 22:00;9", "--zone UTC", "",
