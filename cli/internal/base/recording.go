@@ -218,8 +218,8 @@ func importFile(file string, options meter.ImportOptions) (*meter.Recording, err
 	return recording, nil
 }
 
-// checkCompanion refuses the data file of a COMTRADE recording. That file looks like a table, but its scales are in the
-// configuration file beside it.
+// checkCompanion refuses the data file of a COMTRADE recording. That file looks like a table, but its scales are in
+// the configuration file beside it.
 func checkCompanion(file string) error {
 	const maxConfigurationBytes = 1 << 20
 	extension := filepath.Ext(file)

@@ -76,10 +76,11 @@ type reader struct {
 	Table
 
 	// The layout.
-	notes    []*note
-	headings []string
-	body     []row
-	commas   bool // commas separate the columns
+	notes     []*note
+	headings  []string
+	body      []row
+	commas    bool   // commas separate the columns
+	thousands string // the mark that separates thousands, if it is known
 
 	// The columns. A missing one is -1.
 	columns         []column
@@ -97,10 +98,11 @@ type reader struct {
 	statedMinutes                 int64 // according to lengthNote
 
 	// The times.
-	earliest, latest int64 // of the chosen rows, with or without a value, in minutes since 1970
-	hasEnd           bool  // every row states its start and its end
-	descending       bool  // the latest row comes first
-	numbered         bool  // times of day are the time since the day began, whatever the clocks show
+	earliest, latest int64  // of the chosen rows, with or without a value, in minutes since 1970
+	hasEnd           bool   // every row states its start and its end
+	trend            int    // positive if the rows ascend, negative if they descend, and 0 if they do not show it
+	unplaced         string // why rows of a repeated hour are left out, or ""
+	numbered         bool   // times of day are the time since the day began, whatever the clocks show
 }
 
 // length returns the length of the meter's intervals.
@@ -132,7 +134,7 @@ func Read(file []byte, o Options) (*Table, error) {
 	if err := r.findBody(file); err != nil {
 		return nil, err
 	}
-	stages := []func() error{r.chooseColumns, r.readNotes, r.readTimes, r.selectMeter, r.checkReplacement, r.checkMarks}
+	stages := []func() error{r.chooseColumns, r.readNotes, r.readTimes, r.selectMeter, r.checkReplacement, r.settleMarks}
 	for _, stage := range stages {
 		if err := stage(); err != nil {
 			return nil, err
@@ -146,7 +148,7 @@ func Read(file []byte, o Options) (*Table, error) {
 	// Estimates still show how long the rows are, and whether the series take turns.
 	times := timesOf(all)
 	if err := r.checkSteps(times); err != nil {
-		return nil, err
+		return nil, r.withUnplaced(err)
 	}
 	needed := r.neededValues(all, times)
 	r.dropEstimates(all)
@@ -161,9 +163,17 @@ func Read(file []byte, o Options) (*Table, error) {
 		r.coarsen(all, times, step)
 	}
 	if err := r.combine(all, needed); err != nil {
-		return nil, err
+		return nil, r.withUnplaced(err)
 	}
 	r.setPeriod()
 	r.account(all)
 	return &r.Table, nil
+}
+
+// withUnplaced explains an error that may be due to rows that were left out.
+func (r *reader) withUnplaced(err error) error {
+	if r.unplaced == "" {
+		return err
+	}
+	return fmt.Errorf("%s; without those rows, %w", r.unplaced, err)
 }

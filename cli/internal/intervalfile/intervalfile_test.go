@@ -198,6 +198,7 @@ func TestBadCountsAreRefusedWithTheirCause(t *testing.T) {
 	const hours = "2026-01-31T01:00Z,1\n2026-01-31T02:00Z,1\n2026-01-31T03:00Z,1\n2026-01-31T04:00Z,1\n"
 	for _, c := range [][2]string{
 		{"", "no interval"},
+		{"start (Europe/Berlin),import\n2025-10-26 02:00,1\n2025-10-26 02:00,2", "in a clear order"},
 		{first, "no header"},
 		{"start,import kWh\n,Wh\n" + first, "Wh here, but kWh in the heading"},
 		{`{"values": []}`, "this is JSON"},

@@ -91,8 +91,8 @@ func (r *reader) splitRows(file []byte) ([]tabular.Row, error) {
 	return rows, nil
 }
 
-// joinLines puts each cell on one line, such as a heading above its unit. It fails if a later line has a digit, because
-// a stray quotation mark may then have swallowed rows.
+// joinLines puts each cell on one line, such as a heading above its unit. It fails if a later line has a digit,
+// because a stray quotation mark may then have swallowed rows.
 func joinLines(t tabular.Row) error {
 	for c, cell := range t.Cells {
 		_, rest, broken := strings.Cut(cell, "\n")

@@ -71,8 +71,8 @@ func (r *reader) selectMeter() error {
 		`--import-column "COLUMN where COLUMN=%.40s"`, r.MeterNumber)
 }
 
-// checkReplacement fails if the meter changes together with the tariff, so that each series has only one number. Meters
-// that run side by side, or that "where" names, are the user's choice.
+// checkReplacement fails if the meter changes together with the tariff, so that each series has only one number.
+// Meters that run side by side, or that "where" names, are the user's choice.
 func (r *reader) checkReplacement() error {
 	if len(r.meterColumns) == 0 {
 		return nil

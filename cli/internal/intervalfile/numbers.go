@@ -19,7 +19,8 @@ var (
 	grouped = regexp.MustCompile(`^[-+]?[1-9]\d{0,2}[.,]\d{3}$`) // the mark might separate thousands
 	// clearlyGrouped matches a number whose first mark can only separate thousands.
 	clearlyGrouped = regexp.MustCompile(`^[-+]?[1-9]\d{0,2}(?:(?:(,)\d{3})+(?:\.\d+|,\d{3})|` +
-		`(?:(\.)\d{3})+(?:,\d+|\.\d{3})|(?:(['’\x{a0}\x{202f}])\d{3})+(?:[.,]\d+)?|(?:( )\d{3})+[.,]\d+)$`)
+		`(?:(\.)\d{3})+(?:,\d+|\.\d{3})|(?:(['’\x{a0}\x{202f}])\d{3})+(?:[.,]\d+)?|(?:( )\d{3})+[.,]\d+)` +
+		`(?:\pZ?` + units + `)?$`)
 	// zeroFraction matches the decimals that a spreadsheet adds to a whole number. Three zeros may be thousands.
 	zeroFraction = regexp.MustCompile(`[.,]00?$`)
 	otherMinus   = regexp.MustCompile(`^(?:−(.+)|\(([\d.,]+)\)|([\d.,]+)-)$`)
@@ -77,6 +78,9 @@ func (r *reader) amountAt(t row, column int) (amount, error) {
 		return amount{}, faultAt(t.Line, column, "%.40q is not a number such as 1234.5: correct it, or "+
 			"empty the cell of an energy to leave a gap", t.cell(column))
 	}
+	if r.thousands != "" {
+		number = strings.ReplaceAll(number, r.thousands, "")
+	}
 	unit, err := r.unitAt(t, column, suffix)
 	switch {
 	case err != nil:
@@ -117,8 +121,8 @@ func (r *reader) countAt(t row, column int, number string, stated bool) (amount,
 	if ok && (!negative || r.Net) {
 		return amount{size: size, negative: negative, unit: counts}, nil
 	}
-	err := faultAt(t.Line, column, "%.40q is not a count: want a whole number; for energy, give --energy-unit kWh or Wh; "+
-		"for net values, give --net", t.cell(column))
+	err := faultAt(t.Line, column, "%.40q is not a count: want a whole number; for energy, give --energy-unit kWh or "+
+		"Wh; for net values, give --net", t.cell(column))
 	if !stated && strings.ContainsAny(number, ".,") {
 		err = QuestionError(err.Error())
 	}
@@ -206,39 +210,6 @@ func (r *reader) checkSign(s *series, t row) error {
 	case !r.Net:
 		return ask("%s: give --net if positive numbers are %s and negative numbers are %s", finding,
 			directions[s.direction], directions[1-s.direction])
-	}
-	return nil
-}
-
-// checkMarks checks that all energies have the same decimal mark, and that it cannot be a thousands separator.
-func (r *reader) checkMarks() error {
-	var point, comma string // what shows that each is the decimal mark
-	certain := r.DecimalComma || r.DecimalPoint
-	for _, t := range r.body {
-		for _, s := range r.sources {
-			if !s.selects(t) {
-				continue
-			}
-			cell := t.cell(s.column)
-			number, _ := splitNumber(cell)
-			separator := thousandsSeparator(cell)
-			if point == "" && (strings.Contains(number, ".") || separator == ",") {
-				point = fmt.Sprintf("%.40q in line %d", cell, t.Line)
-			}
-			if comma == "" && (strings.Contains(number, ",") || separator == ".") {
-				comma = fmt.Sprintf("%.40q in line %d", cell, t.Line)
-			}
-			certain = certain || separator != "" || strings.ContainsAny(number, ".,") && !grouped.MatchString(number)
-		}
-	}
-	switch {
-	case (point != "" || r.DecimalPoint) && (comma != "" || r.DecimalComma):
-		return ask("%s suggests a decimal point, but %s a decimal comma: write all numbers alike, without thousands "+
-			"separators", cmp.Or(point, "--decimal-point"), cmp.Or(comma, "--decimal-comma"))
-	case comma != "" && !certain:
-		return ask("the comma of %s may separate thousands: give --decimal-comma if it does not, or remove it", comma)
-	case point != "" && !certain && !r.commas:
-		return ask("the point of %s may separate thousands: give --decimal-point if it does not, or remove it", point)
 	}
 	return nil
 }

@@ -83,7 +83,7 @@ func (r *reader) newSeries(from source, key string) *series {
 
 // readSeries reads the chosen columns. The rows that a pattern selects form one series for each matching text.
 func (r *reader) readSeries() (all []*series, err error) {
-	if r.descending {
+	if r.trend < 0 {
 		slices.Reverse(r.body)
 	}
 	for i, from := range r.sources {
@@ -133,10 +133,11 @@ func (r *reader) fill(s *series, rows []row) error {
 	for _, t := range rows {
 		at := t.instants[0].Unix()
 		if len(t.instants) == 2 {
-			if total[at] != 2 {
-				r.remark("warning: the clocks go back on %s (UTC), but the table does not have each repeated time exactly "+
-					"twice; those rows are left out, so check --zone, or give --times numbered if the hours are counted",
-					t.instants[0].Format(time.DateOnly))
+			if total[at] != 2 || r.trend == 0 {
+				r.unplaced = fmt.Sprintf("the clocks go back on %s (UTC), but the table does not have each repeated time "+
+					"exactly twice in a clear order; those rows are left out, so check --zone, export whole days, or give "+
+					"--times numbered if the hours are counted", t.instants[0].Format(time.DateOnly))
+				r.remark("warning: %s", r.unplaced)
 				continue
 			}
 			seen[at]++

@@ -165,19 +165,30 @@ func (r *reader) readTimes() (err error) {
 	if err := r.settleClocks(stamps, order); err != nil {
 		return err
 	}
-	rising := 0
 	for i := range r.body {
 		if err := r.place(&r.body[i], stamps[i], order, zone); err != nil {
 			return err
 		}
-		if i > 0 {
-			rising += r.body[i].instants[0].Compare(r.body[i-1].instants[0])
-		}
 	}
-	r.descending = rising < 0
+	r.trend = trendOf(r.body)
 	local := r.body[0].instants[0].In(cmp.Or(stamps[0][0].Zone, zone))
 	r.explain("times", "line %d is at %s", r.body[0].Line, local.Format("15:04 on 2 January 2006, UTC-07:00"))
 	return nil
+}
+
+// trendOf returns how much more often the rows' times rise than fall. Within a repeated hour, one step runs against
+// the order, so those steps count only if no others do.
+func trendOf(rows []row) int {
+	var outside, within int
+	for i := 1; i < len(rows); i++ {
+		step := rows[i].instants[0].Compare(rows[i-1].instants[0])
+		if len(rows[i].instants) == 2 && len(rows[i-1].instants) == 2 {
+			within += step
+		} else {
+			outside += step
+		}
+	}
+	return cmp.Or(outside, within/2)
 }
 
 // zoneOf returns the zone of the times that have no offset. A heading, a title or a constant column may state it.

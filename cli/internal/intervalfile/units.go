@@ -74,7 +74,8 @@ func onlyUnits(cells []string) bool {
 	})
 }
 
-var spelledOut = strings.NewReplacer("kilo", "k", "watts", "w", "watt", "w", "hours", "h", "hour", "h", "-", "", " ", "")
+var spelledOut = strings.NewReplacer("kilo", "k", "watts", "w", "watt", "w",
+	"hours", "h", "hour", "h", "-", "", " ", "")
 
 // symbolOf returns the usual spelling of a unit.
 func symbolOf(unit string) string {
@@ -149,8 +150,8 @@ func (r *reader) unitAt(t row, column int, suffix string) (string, error) {
 	return unit, nil
 }
 
-// unitClaims returns everything that states a cell's unit, beginning with the most specific. If the cell or its heading
-// has a unit, a claim elsewhere counts only if the table has no other numbers that it could describe.
+// unitClaims returns everything that states a cell's unit, beginning with the most specific. If the cell or its
+// heading has a unit, a claim elsewhere counts only if there are no other numbers that it could describe.
 func (r *reader) unitClaims(t row, column int, suffix string) (claims []unitClaim) {
 	for _, unit := range []string{unitOf(suffix), r.columns[column].unit} {
 		if unit != "" {

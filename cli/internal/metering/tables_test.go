@@ -69,8 +69,8 @@ func marked(heading, usual, second string) string {
 	return hourlyTable("start;Wh;"+heading, "9;"+usual, "4;"+second, "5;"+usual)
 }
 
-// tableCases lists tables with their flags. If answer is set, the table is refused with a message that names that flag,
-// and is read with it.
+// tableCases lists tables with their flags. If answer is set, the table is refused with a message that names that
+// flag, and is read with it.
 //
 //nolint:misspell // Several languages.
 var tableCases = []struct{ text, flags, answer, want string }{
@@ -147,6 +147,8 @@ var tableCases = []struct{ text, flags, answer, want string }{
 	{hourlyTable("start;Net Wh", "9", "(4)", "5-"), secondColumn, "--net", "3 from 20 00h: 9/9"},
 
 	// Numbers.
+	{hourlyTable("start;import Wh", "1.234", "5"), "", "--decimal-comma", "2 from 20 00h: 1239/0"},
+	{hourlyTable("start;import", "2,000.5 Wh", "1,000 Wh"), "", "", "2 from 20 00h: 3000.5/0"},
 	{hourlyTable("start;import kWh", "0.00899999999945", "-1.8e-12", "0.004999999888241291"), "", "",
 		"3 from 20 00h: 14/0"},
 	{hourlyTable("start;import Wh", "1.234,5", "0,5"), "", "", "2 from 20 00h: 1235/0"},
