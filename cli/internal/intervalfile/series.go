@@ -157,10 +157,6 @@ func (r *reader) fill(s *series, rows []row) error {
 			earlier := s.values[minute]
 			earlier.line = v.line
 			switch {
-			case t.skipped && !other.skipped:
-				return r.skippedTime(t)
-			case other.skipped && !t.skipped:
-				return r.skippedTime(other)
 			case v.estimate && (earlier.estimate || v.rows == 0):
 				continue
 			case earlier != v && earlier.rows > 0:

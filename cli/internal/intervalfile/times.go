@@ -173,6 +173,23 @@ func (r *reader) readTimes() (err error) {
 	r.trend = trendOf(r.body)
 	local := r.body[0].instants[0].In(cmp.Or(stamps[0][0].Zone, zone))
 	r.explain("times", "line %d is at %s", r.body[0].Line, local.Format("15:04 on 2 January 2006, UTC-07:00"))
+	return r.checkSkippedTimes()
+}
+
+// checkSkippedTimes fails if the table has a value for a time that the clocks skip, and a row for the time that they
+// skip to. It examines the rows of all meters and registers.
+func (r *reader) checkSkippedTimes() error {
+	skipped := make(map[int64]row)
+	for _, t := range r.body {
+		if t.skipped && slices.ContainsFunc(r.sources, func(s source) bool { return !isEmpty(t.cell(s.column)) }) {
+			skipped[t.instants[0].Unix()] = t
+		}
+	}
+	for _, t := range r.body {
+		if other, ok := skipped[t.instants[0].Unix()]; ok && !t.skipped {
+			return r.skippedTime(other)
+		}
+	}
 	return nil
 }
 

@@ -66,7 +66,7 @@ const numberWords = `n|no|nr|num|number|numero|nummer|id|sn|serial|serie|code|co
 //nolint:misspell // Several languages.
 var (
 	saysStart = anyWord(`(?:start|starts|starting|beginn?|beginning|from)(?:date|time|zeit|tijd|tid)?`,
-		`inicio|desde|debut|inizio|von|^van|van$|fra|fran|alkuaika`)
+		`inicio|desde|debut|inizio|von|^van|van$|van (?:utc|gmt|ces?t)|fra|fran|alkuaika`)
 	saysEnd = anyWord(`(?:end|ends|ending|until|to)(?:date|time|zeit)?`,
 		`fim|fin|hasta|fine|ende|bis|eind(?:e|tijd)|tot|till?|slutt?(?:tid)?|loppuaika`)
 	// aboutTimes matches a title such as "Times mark the end of each interval".
