@@ -167,6 +167,7 @@ func TestAmbiguousTablesAreQuestions(t *testing.T) {
 		{head + "2026-03-29 02:15,1", Options{Zone: berlin}, "the clocks go forward"},
 		{head + "2026-03-29 02:00,0\n2026-03-29 03:00,0", Options{Zone: berlin, Minutes: 60}, "the clocks go forward"},
 		{head + "2026-03-29 02:00,1\n2026-03-29 03:00,", Options{Zone: berlin, Minutes: 60}, "the clocks go forward"},
+		{"end,import\n2026-03-29 02:00,\n2026-03-29 03:00,1", Options{Zone: berlin, Minutes: 60}, "--times numbered"},
 		{"Datum van (UTC),import\n" + first, Options{Times: "end"}, "marks the start"},
 		{head + "01/02/2026 00:00Z,1", Options{}, "--date-order"},
 		{head + "26-01-31 00:00Z,1", Options{}, "--date-order"},

@@ -173,21 +173,27 @@ func (r *reader) readTimes() (err error) {
 	r.trend = trendOf(r.body)
 	local := r.body[0].instants[0].In(cmp.Or(stamps[0][0].Zone, zone))
 	r.explain("times", "line %d is at %s", r.body[0].Line, local.Format("15:04 on 2 January 2006, UTC-07:00"))
-	return r.checkSkippedTimes()
+	return r.checkSkippedTimes(zone)
 }
 
-// checkSkippedTimes fails if the table has a value for a time that the clocks skip, and a row for the time that they
-// skip to. It examines the rows of all meters and registers.
-func (r *reader) checkSkippedTimes() error {
-	skipped := make(map[int64]row)
+// checkSkippedTimes fails if the table has rows both for a time that the clocks skip and for the time that they skip
+// to. An empty row may be a placeholder, unless the day's end times stop before midnight, as counted hours do.
+func (r *reader) checkSkippedTimes(zone *time.Location) error {
+	present := make(map[int64]bool)
 	for _, t := range r.body {
-		if t.skipped && slices.ContainsFunc(r.sources, func(s source) bool { return !isEmpty(t.cell(s.column)) }) {
-			skipped[t.instants[0].Unix()] = t
+		if !t.skipped {
+			present[t.instants[0].Unix()] = true
 		}
 	}
 	for _, t := range r.body {
-		if other, ok := skipped[t.instants[0].Unix()]; ok && !t.skipped {
-			return r.skippedTime(other)
+		if !t.skipped || !present[t.instants[0].Unix()] {
+			continue
+		}
+		year, month, date := t.instants[0].In(zone).Date()
+		dayEnd := time.Date(year, month, date+1, 0, 0, 0, 0, zone)
+		mayBeCounted := cmp.Or(r.Times, r.statedTimes()) == end && !present[dayEnd.Unix()]
+		if mayBeCounted || slices.ContainsFunc(r.sources, func(s source) bool { return !isEmpty(t.cell(s.column)) }) {
+			return r.skippedTime(t)
 		}
 	}
 	return nil
