@@ -17,6 +17,7 @@ import (
 // A basis is what the measurements under one approval share.
 type basis struct {
 	approval   *approval.Approval
+	lives      *receipt.Lives
 	objections *receipt.ObjectionSet
 }
 
@@ -35,7 +36,7 @@ func (p *provenStatements) basisOf(m *receipt.Measurement) (*basis, error) {
 		return nil, err
 	}
 	objections, err := receipt.NewObjectionSet(m.Sample.MeterID, m.Claim.Algorithm, lives)
-	return &basis{approval: terms, objections: objections}, err
+	return &basis{approval: terms, lives: lives, objections: objections}, err
 }
 
 // assessRows gives each row the reading that the billing engine needs.
@@ -69,6 +70,7 @@ func (v *Verified) assess(row billing.Row, b *basis) *receipt.Reading {
 	return &receipt.Reading{
 		CodeName:   summary.CodeName,
 		Fields:     fields,
+		Lives:      b.lives,
 		Assessment: receipt.Assess(receipt.FactsOf(&v.Newest.Report, &summary)),
 	}
 }
@@ -103,6 +105,15 @@ func (v *Verified) rowsFrom(fromUnixNano int64) iter.Seq2[billing.Row, error] {
 			}
 		}
 	}
+}
+
+// hasFinishedEnd reports whether an unchallenged record has the whole of the period's last interval. Otherwise a later
+// counter may add energy to that interval, even if the meter has since been decommissioned.
+func (v *Verified) hasFinishedEnd() bool {
+	return slices.ContainsFunc(v.rows, func(row billing.Row) bool {
+		unchallenged := row.Assessment.Outcome == receipt.OutcomeUnchallenged
+		return unchallenged && row.FinishedCoverage().Contains(v.options.UntilUnixNano-1)
+	})
 }
 
 // Modules returns the modules that computed the file's records.

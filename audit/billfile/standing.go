@@ -31,7 +31,9 @@ type Standing struct {
 type provenStatements struct {
 	bySubject map[string][]receipt.Stated // each in order
 	register  *state.Register
-	asOf      time.Time
+	asOf      time.Time // no other statement existed at this time
+	blockTime time.Time // of the tree's last block
+	isToday   bool      // the statements are a replica's answer, and not the file's
 }
 
 // open verifies the items in the tree of a certificate, which the caller must have verified.
@@ -65,6 +67,7 @@ func (s Standing) open(certificate *tlog.Certificate) (*provenStatements, error)
 	p := &provenStatements{
 		bySubject: map[string][]receipt.Stated{},
 		asOf:      time.Unix(int64(min(certificate.MedianTime(), latestSecond)), 0).UTC(),
+		blockTime: time.Unix(0, lastHeader.GetBlockTimeUnixNano()).UTC(),
 	}
 	if p.register, err = state.OpenRegister(lastHeader, s.Register); err != nil {
 		return nil, err

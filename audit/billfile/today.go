@@ -30,16 +30,33 @@ type Today struct {
 	Standing Standing // in the tree of Current
 }
 
+// open verifies the statements. Confirm must have accepted t.Current with the same trust bundle.
+func (t Today) open(trusted *trust.Bundle) (*provenStatements, error) {
+	given, err := tlog.ParseCertificate(t.Current.Certificate)
+	if err != nil {
+		return nil, err
+	}
+	// Confirm verifies only the cosignatures of the newest keys, so no other may date the statements.
+	verified, err := trusted.Newest().Policy.Assemble(given.Checkpoint, given.Log, given.Cosignatures)
+	if err != nil {
+		return nil, err
+	}
+	statements, err := t.Standing.open(verified)
+	if err != nil {
+		return nil, err
+	}
+	statements.isToday = true
+	return statements, nil
+}
+
 // Update is like Confirm, and also replaces the file's statements with today's. It does not examine later counters.
 func (v *Verified) Update(trusted *trust.Bundle, today Today) error {
 	if err := v.Confirm(trusted, today.Current, nil); err != nil || v.Bill == nil {
 		return err
 	}
-	certificate, err := tlog.ParseCertificate(today.Current.Certificate) // Confirm has verified it
+	statements, err := today.open(trusted)
 	if err == nil {
-		v.statements, err = today.Standing.open(certificate)
-	}
-	if err == nil {
+		v.statements = statements
 		v.conclude()
 	} else {
 		v.fail(Uncheckable, err.Error()) // a replica's false answer does not make the file a forgery

@@ -222,6 +222,10 @@ func (v *Verified) examine() (err error) {
 				row.Measurement.Sample.Counter)
 		}
 	}
+	if signersReplaced := v.Newest.Step(receipt.StepSigners).Name != ""; signersReplaced && !v.statements.isToday {
+		// Retired keys can sign a real tree again with any date, so only a time inside the tree counts.
+		v.statements.asOf = v.statements.blockTime
+	}
 	if err := v.assessRows(); err != nil {
 		return err
 	}
@@ -269,6 +273,9 @@ func (v *Verified) compute(o billing.Options) (*billing.Bill, error) {
 	}
 	if why := v.whyUnconfirmed(); why != "" {
 		bill.Open = append(bill.Open, why)
+	}
+	if bill.Complete && len(bill.Open) == 0 && !v.hasFinishedEnd() {
+		bill.Open = append(bill.Open, "the last interval was signed before it ended, so a later counter may add to it")
 	}
 	if len(bill.Open) > 0 {
 		bill.Complete = false

@@ -10,7 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/billfile"
 	auditcompleteness "github.com/lacre-metrology/lacre/audit/completeness"
-	"github.com/lacre-metrology/lacre/audit/internal/billing"
+	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/internal/period"
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/source"
@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 )
 
@@ -36,8 +37,14 @@ type File struct {
 // o must not select values or deliveries.
 //
 // The file has the bill's amounts, and is complete only if the bill is. It can be incomplete although the bill is
-// complete, because it must also account for the counters around the period.
+// complete, because it must also account for the counters around the period, and for the whole of its last interval.
 func (l Ledger) File(ctx context.Context, meter string, o Options) (*Bill, *File, error) {
+	if len(o.Values) > 0 || o.Deliveries {
+		return nil, nil, errors.New("a bill file has import and export, so select neither values nor deliveries")
+	}
+	if err := l.checkIntervalMeter(ctx, meter, o.FromUnixNano); err != nil {
+		return nil, nil, err
+	}
 	ledger, err := period.Open(ctx, l.Client, l.Trust)
 	if errors.Is(err, period.ErrReplay) {
 		return nil, nil, remedy.With(errors.New("the replica cannot prove the register, which a bill file needs"),
@@ -46,38 +53,99 @@ func (l Ledger) File(ctx context.Context, meter string, o Options) (*Bill, *File
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := l.checkIntervalMeter(ctx, meter, o.FromUnixNano); err != nil {
-		return nil, nil, err
+	if l.Reveals == nil {
+		if l.Reveals, err = l.fetchReveals(ctx); err != nil {
+			return nil, nil, err
+		}
 	}
 	bill, err := l.Read(ctx, []string{meter}, o)
 	if err != nil {
 		return nil, nil, err
 	}
-	counters, err := l.chooseCounters(ctx, ledger, bill)
+	counters, err := l.findCounters(ctx, ledger, bill)
 	if err != nil {
 		return nil, nil, err
 	}
 
-	contents, err := l.fetchContents(ctx, meter, counters)
+	var file *File
+	if bill.Complete {
+		file, err = l.makeShortestFile(ctx, bill, o, counters)
+	} else {
+		file, err = l.makeFile(ctx, bill, o, completeness.Range{First: counters.first, Last: counters.last})
+	}
 	if err != nil {
 		return nil, nil, err
 	}
+	return bill, file, nil
+}
+
+// fetchReveals fetches the reveals of all canary tests.
+func (l Ledger) fetchReveals(ctx context.Context) (*objections.Index, error) {
+	reveals, err := history.Replica{Client: l.Client}.Reveals(ctx, l.Trust)
+	if err != nil {
+		return nil, err
+	}
+	return objections.Of(reveals)
+}
+
+// makeShortestFile makes the file of a complete bill. Every further counter reveals other hours and may be missing, so
+// the file has further counters only if they explain a jump in the readings: a later copy can bridge the jump, and an
+// earlier table can show that the readings were carried over a gap.
+func (l Ledger) makeShortestFile(ctx context.Context, bill *Bill, o Options, c fileCounters) (*File, error) {
+	usual := completeness.Range{First: c.first, Last: c.lastBilled}
+	file, err := l.makeFile(ctx, bill, o, usual)
+	if err != nil || len(file.Verified.Bill.Missing) == 0 {
+		return file, err
+	}
+	earlier, err := l.lastBillableUpTo(ctx, bill.Meter, c.first)
+	if err != nil {
+		return nil, err
+	}
+	for _, last := range slices.Compact([]uint64{c.lastBilled, c.last}) {
+		for _, first := range slices.Compact([]uint64{c.first, earlier}) {
+			counters := completeness.Range{First: first, Last: last}
+			if counters == usual || exceedsFile(counters) {
+				continue
+			}
+			longer, err := l.makeFile(ctx, bill, o, counters)
+			if err != nil || longer.Verified.Outcome == billfile.Complete {
+				return longer, err
+			}
+		}
+	}
+	return file, nil
+}
+
+func exceedsFile(counters completeness.Range) bool {
+	return counters.Last-counters.First >= billfile.MaxCounters
+}
+
+// makeFile makes a file with the given counters, verifies it as its recipient will, and compares it with bill.
+func (l Ledger) makeFile(ctx context.Context, bill *Bill, o Options, counters completeness.Range) (*File, error) {
+	if exceedsFile(counters) {
+		err := fmt.Errorf("the bill needs counters %s, but a file has at most %d", counters, billfile.MaxCounters)
+		return nil, remedy.With(err, "Divide the period, and write a file for each part.")
+	}
+	contents, err := l.fetchContents(ctx, bill.Meter, counters)
+	if err != nil {
+		return nil, err
+	}
 	contents.Claims = billfile.Claims{
-		Meter:   meter,
+		Meter:   bill.Meter,
 		From:    bill.From,
 		Until:   bill.Until,
 		Zone:    o.Zone.String(), // "UTC" if it is nil
 		Tariffs: o.Tariffs,
 	}
-	file := new(File)
-	if file.Content, err = contents.Pack(time.Now()); err != nil {
-		return nil, nil, fmt.Errorf("cannot make the bill file: %w", err)
-	}
-	file.Verified, err = billfile.Verify("of "+meter, file.Content, receiptcheck.Options{Trust: l.Trust})
+	content, err := contents.Pack(time.Now())
 	if err != nil {
-		return nil, nil, err
+		return nil, fmt.Errorf("cannot make the bill file: %w", err)
 	}
-	return bill, file, checkSameBill(file.Verified, bill)
+	verified, err := billfile.Verify("of "+bill.Meter, content, receiptcheck.Options{Trust: l.Trust})
+	if err != nil {
+		return nil, err
+	}
+	return &File{Content: content, Verified: verified}, checkSameBill(verified, bill)
 }
 
 // checkIntervalMeter refuses another kind of meter early, by its first measurement from a time onwards.
@@ -89,52 +157,6 @@ func (l Ledger) checkIntervalMeter(ctx context.Context, meter string, fromUnixNa
 		return err
 	}
 	return nil
-}
-
-// chooseCounters returns the counters that prove bill. They begin with the last sample captured before the period, or
-// with the meter's first. They end with the last sample that has an interval of the period or shows one of its faults.
-func (l Ledger) chooseCounters(ctx context.Context, ledger *period.Ledger, bill *Bill) (completeness.Range, error) {
-	var lastFaulty uint64
-	for _, fault := range bill.Missing {
-		lastFaulty = max(lastFaulty, fault.LastCounter)
-	}
-
-	var chosen completeness.Range
-	for row, err := range l.rows(ctx, bill.Meter, bill.From.UnixNano()) {
-		if err != nil {
-			return chosen, err
-		}
-		counter := row.Measurement.Sample.Counter
-		if chosen.First == 0 {
-			chosen.First = counter
-		}
-		if chosen.Last < lastFaulty || touchesPeriod(row, bill) {
-			chosen.Last = counter
-		}
-	}
-	if chosen.Last == 0 {
-		return chosen, billing.ErrNothing
-	}
-
-	before, err := ledger.Below(bill.Meter, chosen.First, ledger.Head.Size)
-	if err != nil {
-		return chosen, err
-	}
-	if before.Index > 0 {
-		chosen.First = before.Counter
-	}
-	if chosen.Last-chosen.First >= billfile.MaxCounters {
-		err := fmt.Errorf("the bill needs counters %s, but a file has at most %d", chosen, billfile.MaxCounters)
-		return chosen, remedy.With(err, "Divide the period, and write a file for each part.")
-	}
-	return chosen, nil
-}
-
-// touchesPeriod reports whether row has an interval of the bill's period, or the interval from which its readings must
-// continue.
-func touchesPeriod(row billing.Row, bill *Bill) bool {
-	covered := row.Coverage()
-	return !covered.Empty() && covered.Until >= bill.From.UnixNano() && covered.From < bill.Until.UnixNano()
 }
 
 // fetchContents fetches the records with the given counters and their standing, all in one tree.

@@ -13,10 +13,12 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/wire"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
 // Today fetches what [billfile.Verified.Update] needs for a file that is neither forged nor uncheckable. It reads only
@@ -26,7 +28,9 @@ func (l Ledger) Today(ctx context.Context, file *billfile.Verified) (today billf
 	if err != nil {
 		return today, err
 	}
-	today.Current.Certificate = newest.Certificate
+	if today.Current.Certificate, err = l.certificateOfNewestKeys(ctx, newest); err != nil {
+		return today, err
+	}
 	prefix := receiptcheck.Prefix{Size: file.Newest.Trees()[0].Size}
 	if prefix.Size > newest.Head.Size {
 		return today, fmt.Errorf("the replica has %d records, but the file's tree has %d; ask another replica",
@@ -38,6 +42,25 @@ func (l Ledger) Today(ctx context.Context, file *billfile.Verified) (today billf
 	today.Current.Prefixes = []receiptcheck.Prefix{prefix}
 	today.Standing, err = l.fetchStanding(ctx, newest.Head, file.Claims.Meter, file.Modules())
 	return today, err
+}
+
+// certificateOfNewestKeys returns the certificate of the newest block. If that block changes the replicas, its
+// checkpoint has only the old quorum, so the certificate comes from the list of configurations (rule C6).
+func (l Ledger) certificateOfNewestKeys(ctx context.Context, newest *blocks.Ledger) ([]byte, error) {
+	if policy, err := l.Trust.Policy(newest.Head.Size); err != nil || policy == l.Trust.Newest().Policy {
+		return newest.Certificate, err
+	}
+	listed, err := follower.Configurations(ctx, l.Client)
+	if err != nil {
+		return nil, err
+	}
+	for _, configuration := range listed.GetConfigurations() {
+		certificate, err := tlog.ParseCertificate(configuration.GetCertificate())
+		if err == nil && certificate.Checkpoint.Root == newest.Head.Root {
+			return configuration.GetCertificate(), nil
+		}
+	}
+	return newest.Certificate, nil // Update reports that it confirms nothing
 }
 
 // A standingFetcher collects statements, with proofs in the tree that ends with one block. Package billfile checks
