@@ -88,7 +88,10 @@ func (l *ledger) grow() {
 }
 
 // replace replaces the replicas at the given positions in one configuration.
-func (l *ledger) replace(positions ...int) {
+func (l *ledger) replace(positions ...int) { l.replaceAnd(func() {}, positions...) }
+
+// replaceAnd is like replace, and calls meanwhile while the configuration's block is the newest.
+func (l *ledger) replaceAnd(meanwhile func(), positions ...int) {
 	l.NowUnix = time.Now().Unix()
 	next, replicas := proto.CloneOf(l.Config), slices.Clone(l.Replicas)
 	signers := []crypto.Signer{statetest.Root("org-00"), statetest.Root("org-01"), statetest.Root("org-02")}
@@ -102,6 +105,7 @@ func (l *ledger) replace(positions ...int) {
 	index := l.Accept(l.Sign(next, signers...))
 	l.Replicas = both
 	l.noteConfiguration(index)
+	meanwhile()
 	l.grow()
 	l.Config, l.Replicas = next, replicas
 }
@@ -248,7 +252,13 @@ func (w *world) expect(want int, line string, texts ...string) {
 }
 
 // renew runs "lacre receipt renew" against a ledger, with the trust bundle of the founding.
-func (w *world) renew(want int, l *ledger, line string, texts ...string) {
+func (w *world) renew(want int, l ledgerv1.LedgerServiceServer, line string, texts ...string) {
+	w.t.Helper()
+	w.ask(want, l, "renew "+line+" --trust @founding.trust", texts...)
+}
+
+// ask is like expect for a command that consults a replica.
+func (w *world) ask(want int, l ledgerv1.LedgerServiceServer, line string, texts ...string) {
 	w.t.Helper()
 	node, allow := must(identity.NewNode(statetest.Key("tls"))), rpcserver.Allow{}
 	allow.AllowService(&ledgerv1.LedgerService_ServiceDesc, identity.RolePublic)
@@ -259,7 +269,7 @@ func (w *world) renew(want int, l *ledger, line string, texts ...string) {
 	ctx, stop := context.WithCancel(w.t.Context())
 	stopped := make(chan error)
 	go func() { stopped <- server.Run(ctx) }()
-	w.expect(want, fmt.Sprintf("renew %s --trust @founding.trust --server %s --spki %s", line, server.Addr(),
+	w.expect(want, fmt.Sprintf("%s --server %s --spki %s", line, server.Addr(),
 		hex.EncodeToString(new(node.SPKI())[:])), texts...)
 	stop()
 	check(<-stopped)
