@@ -203,6 +203,10 @@ recompute: ## compare the Python verifier with Lacre and Node on modules, and on
 	REQUIRE_PROGRAMS=1 $(IN_MEMORY) $(GO_TEST) -v -count=1 -timeout 4h ./cli/tests/standing -run TestPython \
 		-histories $(or $(ASSESSED),100)
 
+.PHONY: billfiles
+billfiles: ## compare the honest and altered bill files of BILLFILES (default: 2,000) generated histories with the truth
+	$(GO_TEST) -v -count=1 -timeout 4h ./audit/billfile -run TestFilesAgree -histories $(or $(BILLFILES),2000)
+
 .PHONY: bills
 bills: ## compare the bills of DELIVERIES (default: 100,000) generated deliveries with the truth
 	$(GO_TEST) -v -count=1 -timeout 4h ./audit/internal/billing -run TestBillsAgree -deliveries $(or $(DELIVERIES),100000)
