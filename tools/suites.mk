@@ -211,6 +211,10 @@ billfiles: ## compare the honest and altered bill files of BILLFILES (default: 2
 bills: ## compare the bills of DELIVERIES (default: 100,000) generated deliveries with the truth
 	$(GO_TEST) -v -count=1 -timeout 4h ./audit/internal/billing -run TestBillsAgree -deliveries $(or $(DELIVERIES),100000)
 
+.PHONY: exports
+exports: ## compare the bills of EXPORTS (default: 100,000) generated utilities' files with the truth
+	$(GO_TEST) -v -count=1 -timeout 4h ./cli/internal/metering -run TestBillsAgree -files $(or $(EXPORTS),100000)
+
 MUTATED := core/receipt/*.go core/state/*.go audit/internal/billing/*.go audit/internal/renewal/*.go
 MUTATED += audit/receiptcheck/renewal.go
 # The packages whose tests run against the mutants. Those that kill the most in the least time come first.
