@@ -53,6 +53,7 @@
 //	sample.go      a measurement, reduced to its times and amounts
 //	meter.go       Meter: cuts samples into spans, and merges the spans that join
 //	statements.go  an interval meter's calibrations, and whether it is decommissioned
+//	coverage.go    the time that a measurement covers, for bill files
 //	span.go        the span and its parts
 //
 // From spans to a bill:

@@ -17,7 +17,6 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/core/notation"
-	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/internal/objections"
@@ -264,7 +263,12 @@ func (p *billPrinter) showProgress(done, total uint64) { p.bar.Set(int(done), in
 // without --every, --tariffs or --deliveries, unless that is an interval meter. All other bills have the general
 // form, [bills.Bill].
 func (p *billPrinter) printOne(ctx context.Context, ledger bills.Ledger, meters []string) (complete bool, err error) {
-	reveals, err := loadReveals(ctx, &ledger)
+	// A reveal is the statement that identifies the signals of a canary test, which must not be billed.
+	reveals, err := base.Present(ledger.Client).Reveals(ctx, ledger.Trust)
+	if err != nil {
+		return false, err
+	}
+	ledger.Reveals, err = objections.Of(reveals)
 	if err != nil {
 		return false, err
 	}
@@ -290,17 +294,6 @@ func (p *billPrinter) printOne(ctx context.Context, ledger bills.Ledger, meters 
 		return false, err
 	}
 	return bill.Complete, p.printGeneralForm(bill)
-}
-
-// loadReveals sets ledger.Reveals, and also returns them as a list. A reveal is the statement that identifies the
-// signals of a canary test, which must not be billed.
-func loadReveals(ctx context.Context, ledger *bills.Ledger) ([]receipt.Stated, error) {
-	reveals, err := base.Present(ledger.Client).Reveals(ctx, ledger.Trust)
-	if err != nil {
-		return nil, err
-	}
-	ledger.Reveals, err = objections.Of(reveals)
-	return reveals, err
 }
 
 func (p *billPrinter) printSimpleForm(bill *measurements.Bill) error {

@@ -37,9 +37,6 @@ func (r *billRun) checkOut(a *base.App, meters []string) error {
 // printWithFile prints the bill of meter, and writes its bill file to path. It reports whether the customer will find
 // the file complete.
 func (p *billPrinter) printWithFile(ctx context.Context, ledger bills.Ledger, meter, path string) (bool, error) {
-	if _, err := loadReveals(ctx, &ledger); err != nil {
-		return false, err
-	}
 	bill, file, err := ledger.File(ctx, meter, p.options)
 	if err != nil {
 		return false, err
