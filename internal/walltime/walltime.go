@@ -39,8 +39,9 @@ var (
 		`(?:(?:T|,?\pZ+(?:(?:AT|ÀS|-)\pZ)?|,|\b)(\d\d?):([0-5]\d)(?::([0-5]\d)(?:[.,:](\d{1,9}))?)?` +
 		`\pZ*(?:([AP])\.? ?M\.?)?\pZ*(.*))?$`)
 	offsetPattern = regexp.MustCompile(`^(?:Z|(?:UTC|GMT)? ?(?:([-+])([01]?\d)(?::?([0-5]\d))?)?)$`)
-	weekday       = regexp.MustCompile(`^(?:MON|TUE|WED|THU|FRI|SAT|SUN|SEG|TER|QUA|QUI|SEX|SÁB|DOM)[\pL-]*\.?,? `)
-	namedDate     = regexp.MustCompile(`^(?:(\d{4}|\d\d?)(?:ST|ND|RD|TH|[º°])?(?: DE |[-/. ]*)(\pL{3,})|` +
+	weekday       = regexp.MustCompile(`^(?:MON|TUE|WED|THU|FRI|SAT|SUN|SEG|TER|QUA|QUI|SEX|SÁB|DOM|` +
+		`\pL+(?:TAG|DAG|TAI)|MITTWOCH|KESKIVIIKKO)[\pL-]*\.?,? `)
+	namedDate = regexp.MustCompile(`^(?:(\d{4}|\d\d?)(?:ST|ND|RD|TH|[º°])?(?: DE |[-/. ]*)(\pL{3,})|` +
 		`(\pL{3,})[-/. ]+(\d\d?)(?:ST|ND|RD|TH|\b))(?: DE |[-/., ]*)(\d{4}|\d\d?)($|[T,\pZ].*)`)
 )
 

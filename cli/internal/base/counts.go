@@ -40,6 +40,8 @@ func (r *RecordingFlags) TableFlags(f *pflag.FlagSet) {
 	f.StringVar(&t.Energy, "energy", "",
 		`those columns have "amounts" for each interval, a register's "readings", or each interval's mean "power"`)
 	f.BoolVar(&t.DecimalPoint, "decimal-point", false, "in those columns, the point of 1.234 is a decimal point")
+	f.BoolVar(&t.Thousands, "thousands", false,
+		"in those columns, 1.234 means 1234 with --decimal-comma, and 1,234 does with --decimal-point")
 	f.BoolVar(&t.Net, "net", false, "a negative number in those columns is energy in the opposite direction")
 	f.BoolVar(&t.AddColumns, "add-columns", false, "add up those columns even if one looks like the total of others")
 	f.StringVar(&t.Times, "times", "",
@@ -99,6 +101,11 @@ func (r *RecordingFlags) ReadCounts(a *App) ([]*intervalfile.Table, error) {
 		}
 		if tables[i], err = r.ParseCounts(a, file, content); err != nil {
 			return nil, err
+		}
+		for j, earlier := range tables[:i] {
+			if err := tables[i].CheckSameMeter(earlier); err != nil {
+				return nil, Usage("%s and %s: %w", r.Files[j], file, err)
+			}
 		}
 	}
 	return tables, nil

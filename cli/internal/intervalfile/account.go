@@ -78,10 +78,11 @@ func (r *reader) warnOfColumn(c int) {
 				`--import-column "COLUMN where %d=MARK"`, r.name(c), quoted(unknown), c+1)
 		}
 	}
-	if col.ignored && slices.ContainsFunc(col.texts, col.marksEstimate) {
-		r.remark("warning: %s mentions estimates, but is ignored; its rows are taken as measured", r.name(c))
+	dismissed := func(cell string) bool { return col.marksEstimate(cell) && !col.clearlyMarksEstimate(cell) }
+	if col.ignored && slices.ContainsFunc(col.texts, dismissed) {
+		r.remark("warning: %s may mark estimates, but is ignored; its rows are taken as measured", r.name(c))
 	}
-	if col.role == "" && !col.silent && len(col.texts) == 2 && serialNumber.MatchString(col.texts[0]) {
+	if col.role == "" && !col.silent && !col.ignored && len(col.texts) == 2 && serialNumber.MatchString(col.texts[0]) {
 		r.remark("warning: %s has both %s; check that the meter does not change", r.name(c), quoted(col.texts))
 	}
 }

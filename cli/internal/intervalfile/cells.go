@@ -3,6 +3,8 @@ package intervalfile
 import (
 	"regexp"
 	"strconv"
+	"strings"
+	"unicode"
 )
 
 var lengthCell = regexp.MustCompile(`(?i)^(?:(?:PT)?(\d{1,4}) ?(?:m|min|mins|minutes)|PT(\d\d?)H)$`)
@@ -23,10 +25,14 @@ func (r *reader) meaningAt(t row, c int) meaning {
 		return meaning{}
 	}
 	col := &r.columns[c]
+	if col.marks == noMarks && !strings.ContainsFunc(text, unicode.IsLetter) {
+		return meaning{}
+	}
 	m, known := col.meanings[text]
 	if !known {
 		m = col.meaningOf(text)
-		if len(col.meanings) < maxDistinct {
+		if r.cachedMeanings < maxRows {
+			r.cachedMeanings++
 			col.meanings[text] = m
 		}
 	}
@@ -36,6 +42,9 @@ func (r *reader) meaningAt(t row, c int) meaning {
 func (col *column) meaningOf(text string) (m meaning) {
 	if col.marks == noMarks && isNumber(text) {
 		return m
+	}
+	if col.ignored {
+		return meaning{estimate: col.clearlyMarksEstimate(text)}
 	}
 	m.estimate = col.marksEstimate(text)
 	if col.words == "remarks" || col.marks != noMarks && len(text) == 1 { // as a mark, W is not a unit
@@ -50,8 +59,9 @@ func (col *column) meaningOf(text string) (m meaning) {
 	if length := lengthCell.FindStringSubmatch(text); length != nil {
 		m.minutes = digitsValue(length[1]) + 60*digitsValue(length[2])
 	}
+	folded := fold(text)
 	for d, pattern := range saysDirection {
-		m.direction[d] = pattern.MatchString(fold(text))
+		m.direction[d] = pattern.MatchString(folded)
 	}
 	return m
 }

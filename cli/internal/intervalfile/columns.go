@@ -59,7 +59,7 @@ type column struct {
 	meanings map[string]meaning // cached by meaningAt
 }
 
-// maxDistinct bounds the texts and the meanings that are kept for a column.
+// maxDistinct bounds the texts that are kept for a column.
 const maxDistinct = 200
 
 // Roles of columns and notes, as the user sees them.
@@ -123,6 +123,10 @@ func (r *reader) unclearColumns() error {
 
 // surveyColumns collects the heading and the texts of each column.
 func (r *reader) surveyColumns() error {
+	width := len(r.headings)
+	if slices.ContainsFunc(r.body, func(t row) bool { return namesEstimate(t.cell(width)) }) {
+		r.headings = append(r.headings, "") // some exports append the mark to the row
+	}
 	for _, heading := range r.headings {
 		r.columns = append(r.columns,
 			column{words: foldWithoutUnit(heading), unit: unitOf(heading), meanings: make(map[string]meaning)})
@@ -132,7 +136,8 @@ func (r *reader) surveyColumns() error {
 			if cell == "" {
 				continue
 			}
-			if c >= len(r.headings) || r.headings[c] == "" && !r.chosen() && !slices.Contains(r.timeColumns, c) {
+			unnamed := c >= width || r.headings[c] == "" && !r.chosen() && !slices.Contains(r.timeColumns, c)
+			if unnamed && (c > width || !namesEstimate(cell)) {
 				return faultAt(t.Line, c, "%.40q is in a column without a heading: name the column or, if numbers have "+
 					"decimal commas, separate the columns with semicolons", cell)
 			}
@@ -153,7 +158,6 @@ func (r *reader) applyColumnOptions() error {
 		}
 		for _, c := range ignored {
 			r.columns[c].ignored = true
-			r.columns[c].silent = true
 		}
 	}
 	for d, list := range r.Columns {
@@ -216,6 +220,8 @@ func (r *reader) classify(c int) {
 	}
 	switch {
 	case col.silent:
+	case col.ignored:
+		col.marks = col.markStyle()
 	case col.hasMeterNumbers(len(r.body)):
 		r.meterColumns = append(r.meterColumns, c)
 		col.use(roleMeter)

@@ -49,6 +49,7 @@ func (r *reader) settleMarks() error {
 	const remedy = "write all numbers alike, or give the right one of --decimal-point and --decimal-comma"
 	point := r.surveyMark(".")
 	comma := r.surveyMark(",")
+	groupsAreCertain := r.Thousands || point.groups || comma.groups
 	if r.DecimalPoint {
 		point.decimal = "--decimal-point"
 		comma.groups = true
@@ -75,14 +76,19 @@ func (r *reader) settleMarks() error {
 	case comma.doubtful != "" && comma.decimal == "":
 		return ask("the comma of %s may separate thousands: give --decimal-comma if it does not, or --decimal-point if "+
 			"it does", comma.doubtful)
-	case point.doubtful != "" && point.decimal == "" && !r.commas:
+	case point.doubtful != "" && point.decimal == "" && (!r.commas || r.Thousands):
 		return ask("the point of %s may separate thousands: give --decimal-point if it does not, or --decimal-comma if "+
 			"it does", point.doubtful)
 	}
 	for _, usage := range []markUsage{point, comma} {
-		if usage.groups && usage.doubtful != "" {
-			r.remark("%s is read as a whole number with a thousands separator", usage.doubtful)
+		if !usage.groups || usage.doubtful == "" {
+			continue
 		}
+		if !groupsAreCertain { // a flag that was meant for another file would multiply the energy by 1000
+			return ask("%s does not have the decimal mark that the flag names: give --thousands if it is a whole number "+
+				"of 1000 or more; otherwise %s", usage.doubtful, remedy)
+		}
+		r.remark("%s is read as a whole number with a thousands separator", usage.doubtful)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package intervalfile
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -23,7 +24,8 @@ func (col *column) markStyle() markStyle {
 		return estimateFlags
 	case col.unit != "":
 		return noMarks
-	case qualityHeading.MatchString(col.words):
+	case qualityHeading.MatchString(col.words),
+		saysEstimate.MatchString(col.words) && namesMeasured.MatchString(col.words):
 		return qualityMarks
 	case len(col.words) > 3 && saysMeasured.MatchString(strings.TrimPrefix(col.words, "is ")) && len(col.texts) <= 2:
 		return measuredFlags
@@ -33,6 +35,9 @@ func (col *column) markStyle() markStyle {
 	}
 	return noMarks
 }
+
+// namesEstimate reports whether a cell marks an estimate under any heading.
+func namesEstimate(cell string) bool { return cell != "" && new(column).marksEstimate(cell) }
 
 // marksEstimate reports whether a cell of the column marks its row as not measured.
 func (col *column) marksEstimate(cell string) bool {
@@ -56,6 +61,25 @@ func (col *column) marksEstimate(cell string) bool {
 		return cell == "*" || estimateCode.MatchString(text) || saysUnmeasured.MatchString(text)
 	default:
 		return false
+	}
+}
+
+// clearlyMarksEstimate is like marksEstimate, but only for marks that --ignore-column cannot dismiss: a word such as
+// "estimated", a yes or no, or a code in a column that also marks rows as measured.
+func (col *column) clearlyMarksEstimate(cell string) bool {
+	if !col.marksEstimate(cell) {
+		return false
+	}
+	text := fold(cell)
+	switch {
+	case saysEstimate.MatchString(text):
+		return true
+	case col.marks == qualityMarks:
+		return estimateCode.MatchString(text) && slices.ContainsFunc(col.texts, func(other string) bool {
+			return saysMeasured.MatchString(fold(other))
+		})
+	default:
+		return col.unit == "" && len(col.texts) <= 2
 	}
 }
 
@@ -83,8 +107,12 @@ func (r *reader) isEstimate(s *series, t row) (bool, error) {
 			continue
 		}
 		if !r.SkipEstimates && !isEmpty(number) {
-			return false, ask("line %d is marked as estimated or not measured, by %.40q in %s: %s; if the mark means "+
-				"something else, give --ignore-column %d", t.Line, cell, r.name(c), remedy, c+1)
+			otherwise := fmt.Sprintf("if the mark means something else, give --ignore-column %d", c+1)
+			if r.columns[c].clearlyMarksEstimate(cell) {
+				otherwise = "this mark cannot be ignored"
+			}
+			return false, ask("line %d is marked as estimated or not measured, by %.40q in %s: %s; %s", t.Line, cell,
+				r.name(c), remedy, otherwise)
 		}
 		r.columns[c].use(roleMarks)
 		return true, nil
@@ -121,7 +149,7 @@ func (r *reader) checkEstimateNote(i int) error {
 	n := r.notes[i]
 	text := fold(n.text)
 	if !saysEstimate.MatchString(text) || otherSubject.MatchString(text) || negation.MatchString(text) ||
-		slices.ContainsFunc(r.columns, func(col column) bool { return col.marks != noMarks }) {
+		slices.ContainsFunc(r.columns, func(col column) bool { return col.marks != noMarks && !col.ignored }) {
 		return nil
 	}
 	isTitle := len(n.Cells) == 1 && len(strings.Fields(text)) <= longestTitle && !hasDigit(text) &&

@@ -19,7 +19,7 @@ var otherFormats = []struct {
 	pattern *regexp.Regexp
 	remedy  string
 }{
-	{"NEM12", regexp.MustCompile(`(?im)^"?100"?[,;\t] *"?NEM12\b|^200[,;\t]\w{10}[,;\t].*\s+300[,;\t]\d{8}[,;\t]`),
+	{"NEM12", regexp.MustCompile(`(?im)^"?100"?[,;\t] *"?NEM12\b|^200[,;\t].*\s+300[,;\t]\d{8}[,;\t]`),
 		exportIntervals},
 	{"NEM13", regexp.MustCompile(`(?im)^"?100"?[,;\t] *"?NEM13\b`), "ask for interval data as CSV"},
 	{"Green Button XML", regexp.MustCompile(`(?is)^\s*<.*(?:naesb\.org/espi|IntervalBlock|GreenButton)`),

@@ -45,6 +45,7 @@ type Options struct {
 	IgnoredLines      []int          // --ignore-line
 	DecimalComma      bool           // --decimal-comma
 	DecimalPoint      bool           // --decimal-point
+	Thousands         bool           // --thousands
 	Zone              *time.Location // --zone
 }
 
@@ -57,6 +58,8 @@ type Table struct {
 	Estimates    int               // times that are left out as estimated
 	Explanations []Explanation
 	Remarks      []string
+
+	meters map[string]*meterClaim // by the folded heading or label
 }
 
 // A QuestionError reports that a table is ambiguous, or that it contradicts the options.
@@ -90,6 +93,7 @@ type reader struct {
 	numberColumn    int
 	status          int
 	registers       [2]int
+	cachedMeanings  int  // in all columns
 	hasOtherNumbers bool // the table has quantities besides the chosen ones, or these differ in unit
 
 	// What the notes state.
@@ -166,6 +170,7 @@ func Read(file []byte, o Options) (*Table, error) {
 		return nil, r.withUnplaced(err)
 	}
 	r.setPeriod()
+	r.recordMeters()
 	r.account(all)
 	return &r.Table, nil
 }

@@ -43,18 +43,32 @@ func (r *reader) findBody(file []byte) error {
 	}
 	// A row with no digit where its time belongs is not an interval.
 	body, remarks := tabular.CutFooter(rows[first:], func(t tabular.Row) bool {
-		return !hasDigit(row{Row: t}.cell(r.timeColumns[0]))
+		hasChosenTime := len(r.TimeColumns) > 0 && stampsIn(row{Row: t}.cell(r.TimeColumns[0]-1)) != nil
+		return !hasChosenTime && !hasDigit(row{Row: t}.cell(r.timeColumns[0]))
 	})
 	r.Remarks = append(r.Remarks, remarks...)
 	for _, t := range rows[first+len(body):] {
 		r.addNote(t, footerNote)
 	}
-	for _, t := range body {
-		if !slices.Equal(t.Cells, header.Cells) { // joined files repeat their header
+	return r.setBody(body, header)
+}
+
+// setBody keeps the rows that do not repeat the header, as joined files do. A header below new titles begins another
+// table, which may be of another meter or direction.
+func (r *reader) setBody(rows []tabular.Row, header tabular.Row) error {
+	for _, t := range rows {
+		if !slices.Equal(t.Cells, header.Cells) {
 			r.body = append(r.body, row{Row: t})
+		} else if len(r.body) > 0 && r.isTitle(r.body[len(r.body)-1]) {
+			return faultAt(t.Line, -1, "this is the header of a second table: save each table with its titles as a "+
+				"separate file")
 		}
 	}
 	return nil
+}
+
+func (r *reader) isTitle(t row) bool {
+	return r.TimeColumns == nil && stampsIn(t.cell(r.timeColumns[0])) == nil && len(t.Cells) != len(r.headings)
 }
 
 // splitRows returns the rows of a file, without comments and ignored lines.

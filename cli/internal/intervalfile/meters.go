@@ -1,6 +1,8 @@
 package intervalfile
 
 import (
+	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -123,4 +125,54 @@ func (r *reader) checkOneMeter(rows []row) error {
 		}
 	}
 	return nil
+}
+
+// A meterClaim is the meter numbers that a table has under one heading or label.
+type meterClaim struct {
+	numbers []string
+	flag    string // dismisses the claim
+}
+
+// recordMeters records the meter numbers of the chosen rows and of the notes.
+func (r *reader) recordMeters() {
+	r.meters = make(map[string]*meterClaim)
+	record := func(label, number, flag string) {
+		if r.meters[label] == nil {
+			r.meters[label] = &meterClaim{flag: flag}
+		}
+		if claim := r.meters[label]; len(claim.numbers) < maxListed && !slices.Contains(claim.numbers, number) {
+			claim.numbers = append(claim.numbers, number)
+		}
+	}
+	for _, c := range r.meterColumns {
+		flag := fmt.Sprintf("--ignore-column %d", c+1)
+		for _, t := range r.body {
+			if !isEmpty(t.cell(c)) && slices.ContainsFunc(r.sources, func(s source) bool { return s.selects(t) }) {
+				record(r.columns[c].words, t.cell(c), flag)
+			}
+		}
+	}
+	for i, n := range r.notes {
+		for _, f := range r.fieldsOf(i) {
+			if meterHeading.MatchString(f.label) && hasDigit(f.value) {
+				record(f.label, f.value, fmt.Sprintf("--ignore-line %d", n.Line))
+			}
+		}
+	}
+}
+
+// CheckSameMeter fails if two tables have meter numbers under the same heading or label, but none in common.
+func (t *Table) CheckSameMeter(earlier *Table) error {
+	for _, label := range slices.Sorted(maps.Keys(t.meters)) {
+		claim := t.meters[label]
+		if before := earlier.meters[label]; before != nil && !slices.ContainsFunc(claim.numbers, before.has) {
+			return ask("the meter changes from %s to %s: send each file to a separately registered meter; if that number "+
+				"does not identify the meter, give %s", quoted(before.numbers), quoted(claim.numbers), claim.flag)
+		}
+	}
+	return nil
+}
+
+func (c *meterClaim) has(number string) bool {
+	return slices.ContainsFunc(c.numbers, func(own string) bool { return sameMeter(own, number) })
 }

@@ -170,8 +170,13 @@ func (r *reader) readTimes() (err error) {
 			return err
 		}
 	}
+	first := slices.IndexFunc(r.body, func(t row) bool { return t.instants != nil })
+	if first < 0 {
+		return r.skippedTime(r.body[0])
+	}
+	r.body = slices.DeleteFunc(r.body, func(t row) bool { return t.instants == nil })
 	r.trend = trendOf(r.body)
-	local := r.body[0].instants[0].In(cmp.Or(stamps[0][0].Zone, zone))
+	local := r.body[0].instants[0].In(cmp.Or(stamps[first][0].Zone, zone))
 	r.explain("times", "line %d is at %s", r.body[0].Line, local.Format("15:04 on 2 January 2006, UTC-07:00"))
 	return r.checkSkippedTimes(zone)
 }
@@ -179,8 +184,16 @@ func (r *reader) readTimes() (err error) {
 // checkSkippedTimes fails if the table has rows both for a time that the clocks skip and for the time that they skip
 // to. An empty row may be a placeholder, unless the day's end times stop before midnight, as counted hours do.
 func (r *reader) checkSkippedTimes(zone *time.Location) error {
+	if !slices.ContainsFunc(r.body, func(t row) bool { return t.skipped }) {
+		return nil
+	}
+	marksStart := cmp.Or(r.Times, r.statedTimes()) == start
+	valued := make(map[int64]bool)
 	present := make(map[int64]bool)
 	for _, t := range r.body {
+		if r.hasValue(t) && !t.skipped {
+			valued[t.instants[0].Unix()] = true
+		}
 		if !t.skipped {
 			present[t.instants[0].Unix()] = true
 		}
@@ -189,14 +202,21 @@ func (r *reader) checkSkippedTimes(zone *time.Location) error {
 		if !t.skipped || !present[t.instants[0].Unix()] {
 			continue
 		}
+		if marksStart && !valued[t.instants[0].Unix()] && valued[t.instants[0].Add(r.length()).Unix()] {
+			continue // the row fills a gap of exactly one interval, so its start is written in the earlier offset
+		}
 		year, month, date := t.instants[0].In(zone).Date()
 		dayEnd := time.Date(year, month, date+1, 0, 0, 0, 0, zone)
 		mayBeCounted := cmp.Or(r.Times, r.statedTimes()) == end && !present[dayEnd.Unix()]
-		if mayBeCounted || slices.ContainsFunc(r.sources, func(s source) bool { return !isEmpty(t.cell(s.column)) }) {
+		if mayBeCounted || r.hasValue(t) {
 			return r.skippedTime(t)
 		}
 	}
 	return nil
+}
+
+func (r *reader) hasValue(t row) bool {
+	return slices.ContainsFunc(r.sources, func(s source) bool { return !isEmpty(t.cell(s.column)) })
 }
 
 // trendOf returns how much more often the rows' times rise than fall. Within a repeated hour, one step runs against
@@ -295,7 +315,7 @@ func (r *reader) settleClocks(stamps [][]walltime.Stamp, order walltime.Order) e
 	return nil
 }
 
-// place sets a row's instants, and checks its end if it states one.
+// place sets a row's instants, and checks its end if it states one. A placeholder for a skipped time gets none.
 func (r *reader) place(t *row, stamps []walltime.Stamp, order walltime.Order, zone *time.Location) error {
 	column := r.timeColumns[0]
 	wall, ok := stamps[0].Wall(order)
@@ -314,6 +334,10 @@ func (r *reader) place(t *row, stamps []walltime.Stamp, order walltime.Order, zo
 		return r.placeNumbered(t, wall.Add(-stamps[0].Clock), stamps[0].Clock, zone)
 	}
 	if t.instants = walltime.Instants(wall, zone); t.instants == nil {
+		if !r.hasValue(*t) && cmp.Or(r.Times, r.statedTimes()) == start {
+			r.remark("empty rows for times that the clocks skip are left out")
+			return nil
+		}
 		before := walltime.Instants(wall.Add(-time.Minute), zone)
 		if before == nil {
 			return r.skippedTime(*t)
@@ -334,6 +358,11 @@ func (r *reader) place(t *row, stamps []walltime.Stamp, order walltime.Order, zo
 	want := r.length()
 	if slices.ContainsFunc(lengths, func(d time.Duration) bool { return d <= want && d >= want-time.Minute && d > 0 }) {
 		return nil // some tables end a quarter hour at 00:14 or 00:14:59
+	}
+	repeated := walltime.Instants(wall.Add(-time.Hour), zone)
+	if len(repeated) == 2 && until.Sub(wall) == want-time.Hour {
+		t.instants = repeated // the clocks have gone back, but the start is written in the earlier offset
+		return nil
 	}
 	minutes := int64(until.Sub(wall).Round(time.Minute) / time.Minute)
 	return r.otherLength(fmt.Sprintf("the times in line %d are %d min apart (--time-column chooses the start and the "+

@@ -15,20 +15,24 @@ var (
 	// saysEstimate marks an estimate in any column.
 	saysEstimate = anyWord(`estim(?:at|ad|ac|e)\w*|stim(?:at[aeio]|a)|substitu\w+|sustitu\w+|(?:inter|extra)pol\w+`,
 		`imputed|reconstitue\w*|ricostruit\w|ersatzwert\w*|geschae?tzt\w*|schae?tz(?:ung|wert)\w*|geschat\w*`,
-		`schatting|uppskatta\w+|stipulert|anslaa?(?:et|tt)|skonnet|arvio|arvioitu`)
+		`schatting|uppskatta\w+|stipulert|anslaa?(?:et|tt)|skonnet|arvio|arvioitu|rechnerisch ermittelt`)
 	// saysUnmeasured and estimateCode mark an estimate only in a column of quality marks.
 	saysUnmeasured = anyWord(`calcul\w+|calcolat\w|(?:be|er)rechnet|rechnerisch|berekend|beregnet|berakna\w+`,
 		`provis\w+|provvis\w+|vorlae?ufig\w*|voorlopig\w*|prelimin\w+|temporary|midlertidig|forecast|prognos\w+`,
 		`derived|profiled|missing|no data|invalid\w*|fault\w*|error|failed|bad|fehl\w+|gestort\w*|ungultig`,
-		`manquant\w*|mangler|saknas|puuttuva|epavarma|geen gegevens`)
+		`manquant\w*|mangler|saknas|puuttuva|epavarma|geen gegevens`,
+		`questionable|doubtful|suspect|uncertain|unreliable|fraglich|nicht gultig`)
 	estimateCode = wholeText(`[esf](?:\d\d)?|est|sub|subst|ew|l[23]|a0[235]`)
 	saysMeasured = wholeText(`[armvw]|ok|act|val|l1|a04|good|normal|valid\w*|actual(?: read\w*)?|measured|metered|read`,
 		`reale?|reel(?:le)?|medid[ao]|lid[ao]|mesuree?|misurat[ao]|effettiv[ao]|gemessen|messwert|wahrer wert`,
-		`gemeten|uitgelezen|gevalideerd|geen verbruik|maa?lt|avlest|uppmatt|mitattu`)
+		`gemeten|uitgelezen|gevalideerd|geen verbruik|maa?lt|avlest|uppmatt|mitattu`,
+		`no consumption|echtwert(?: gemessen)?|(?:(?:der )?wert ist )?gultig(?: l1)?`)
 	qualityHeading = anyWord(`\w*qualit\w+|qualidade|calidad|\w*kwaliteit|\w*kvalitet|laatu|\w*status|statut|estado`,
 		`stato|etat|situacao|flags?|validation|method|metodo|methode|nature|wertart|ableseart`,
 		`(?:read|reading|value|data) type|type de (?:releve|mesure|valeur)`,
 		`tipo (?:d[ei] )?(?:dato|leitura|lectura|lettura|medida|misura)`)
+	// A heading that has both saysEstimate and namesMeasured is a legend of its column's marks.
+	namesMeasured = anyWord(`actual|measured|reale?|reel(?:le)?|medid[ao]|gemessen|gemeten`)
 	// In Italian, E stands for "effettivo" and S for "stimato".
 	italianHeading = anyWord(`qualita|stato|dato|lettura|misura`)
 	// fillers are the words that may accompany saysEstimate in the heading of a column of marks.

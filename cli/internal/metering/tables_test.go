@@ -58,9 +58,10 @@ func billable(vectors [][][]int16) string {
 }
 
 const (
-	secondColumn = "--import-column 2"
-	threeHours   = "3 from 20 00h: 18/0"
-	twoHours     = "2 from 20 00h: 14/0"
+	secondColumn  = "--import-column 2"
+	ignoringThird = secondColumn + " --ignore-column 3"
+	threeHours    = "3 from 20 00h: 18/0"
+	twoHours      = "2 from 20 00h: 14/0"
 )
 
 func titled(head string) string { return hourlyTable(head, "9", "4", "5") }
@@ -98,6 +99,15 @@ var tableCases = []struct{ text, flags, answer, want string }{
 	{marked("isEstimated", "FALSE", "TRUE"), secondColumn, "--skip-estimates", twoHours},
 	{marked("Measured", "yes", "no"), secondColumn, "--skip-estimates", twoHours},
 	{marked("Kvalitet", "Målt", "Ikke målt"), secondColumn, "--skip-estimates", twoHours},
+	{marked("Status", "Wert ist gültig", "Wert fraglich"), secondColumn, "--skip-estimates", twoHours},
+	{marked("Art (VAL gemessen / EST geschätzt)", "VAL", "EST"), secondColumn, "--skip-estimates", twoHours},
+	{marked("", "", "rechnerisch ermittelt"), secondColumn, "--skip-estimates", twoHours},
+	{marked("Notes", "", "Estimated"), ignoringThird, "--skip-estimates", twoHours},
+	{marked("Quality", "A", "E"), ignoringThird, "--skip-estimates", twoHours},
+	{marked("Estimated", "no", "yes"), ignoringThird, "--skip-estimates", twoHours},
+	{marked("Measured", "yes", "no"), ignoringThird, "--skip-estimates", twoHours},
+	{marked("Tipo dato", "E", "E"), secondColumn, "--ignore-column 3", threeHours},
+	{marked("Gas", "", "Estimated"), ignoringThird, "", threeHours},
 	{marked("status", "OK", "4"), secondColumn, "", twoHours},
 	{marked("status", "0", "idle"), secondColumn, "--ignore-column 3", threeHours},
 	{marked("Estimated Cost (p)", "1", "2"), secondColumn, "", threeHours},
@@ -127,6 +137,15 @@ var tableCases = []struct{ text, flags, answer, want string }{
 	{hourlyTable("start;Import T0 Wh;Import T1 Wh;Import T2 Wh", "0;0;9", "0;0;5"), "", "", twoHours},
 
 	// Times.
+	{"date;from;to;import Wh\n2026-11-01;0:00;1:00;9\n2026-11-01;1:00;2:00;4\n2026-11-01;2:00;2:00;5",
+		"--zone America/Chicago", "", "3 from 01 05h: 18/0"},
+	{"day;start;Wh\n2026-01-20;2026-01-20T00:00Z;9\n;2026-01-20T01:00Z;5", "--time-column 2 --import-column 3", "",
+		twoHours},
+	{"start;import Wh\n2026-03-08 1:00;9\n2026-03-08 2:00;4\n2026-03-08 3:00;-\n2026-03-08 4:00;5",
+		"--zone America/Chicago", "", "3 from 08 07h: 18/0"},
+	{"start;import Wh\n2026-03-08 2:30;\n2026-03-08 3:00;9\n2026-03-08 3:30;5", "--zone America/Chicago", "",
+		"1 from 08 08h: 14/0"},
+	{"start;import Wh\nlauantai 24.1.2026 23:00;9\nsunnuntai 25.1.2026 0:00;5", "--zone UTC", "", "2 from 24 23h: 14/0"},
 	{"end;import Wh\n2026-01-20 00:00;9\n2026-01-21 03:00;4\n2026-01-21 04:00;5", "--zone UTC", "--midnight closes",
 		"3 from 20 23h: 18/0"},
 	{"end;import Wh\n2026-01-20 23:00;9\n2026-01-20 00:00;4\n2026-01-21 01:00;5", "--zone UTC", "",
@@ -147,7 +166,9 @@ var tableCases = []struct{ text, flags, answer, want string }{
 	{hourlyTable("start;Net Wh", "9", "(4)", "5-"), secondColumn, "--net", "3 from 20 00h: 9/9"},
 
 	// Numbers.
-	{hourlyTable("start;import Wh", "1.234", "5"), "", "--decimal-comma", "2 from 20 00h: 1239/0"},
+	{hourlyTable("start;import Wh", "1.234", "5"), "--thousands", "--decimal-comma", "2 from 20 00h: 1239/0"},
+	{hourlyTable("start;import Wh", "1.234", "1.100"), "--decimal-comma", "--thousands", "2 from 20 00h: 2334/0"},
+	{hourlyTable("start;import Wh", "1,234", "0.5"), "--decimal-point", "--thousands", "2 from 20 00h: 1234.5/0"},
 	{hourlyTable("start;import", "2,000.5 Wh", "1,000 Wh"), "", "", "2 from 20 00h: 3000.5/0"},
 	{hourlyTable("start;import kWh", "0.00899999999945", "-1.8e-12", "0.004999999888241291"), "", "",
 		"3 from 20 00h: 14/0"},
@@ -185,8 +206,18 @@ func TestUnusedContentIsReported(t *testing.T) {
 	}
 }
 
+func TestIgnoredCodesGetAWarning(t *testing.T) {
+	var messages strings.Builder
+	_, err := importHourly(marked("Quality", "", "E"), ignoringThird, &messages)
+	if err != nil || !strings.Contains(messages.String(), "taken as measured") {
+		t.Errorf("got %v and %q, want a warning", err, &messages)
+	}
+}
+
 func TestOtherFormatsAreNamed(t *testing.T) {
 	for text, want := range map[string]string{
+		"200,xxx,E1,E1,E1,,7,KWH,30,\n300,20260120,1,2":               "NEM12",
+		strings.Repeat(titled("Site A\nstart;import")+"\n", 2):        "second table",
 		"\ufeff100;NEM12;202601210000;A;B\r\n900":                     "NEM12",
 		`<?xml version="1.0"?><feed xmlns:e="http://naesb.org/espi">`: "Green Button",
 		"UNA:+.? 'UNB+UNOC:3+1+2'UNH+1+MSCONS:D:04B:UN:2.4'":          "MSCONS",
