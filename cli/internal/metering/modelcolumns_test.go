@@ -128,6 +128,11 @@ func (h *household) chooseNumberFormat() {
 	// Between commas, nothing distinguishes the thousands of 1.234 from a decimal fraction.
 	if (h.separator != "," || groupMark == ",") && h.quirk("thousands separators", 20) {
 		h.groupMark = groupMark
+		h.answer("--thousands")
+	} else if h.decimalMark == "." {
+		h.contradict("--decimal-comma")
+	} else {
+		h.contradict("--decimal-point")
 	}
 	h.noise = h.oneQuirkOf(append(slices.Repeat([]string{noNoise}, 8), lastBitNoise, differenceNoise)...)
 	h.decimals = h.unitExponent()
