@@ -49,7 +49,8 @@ func (r *reader) settleMarks() error {
 	const remedy = "write all numbers alike, or give the right one of --decimal-point and --decimal-comma"
 	point := r.surveyMark(".")
 	comma := r.surveyMark(",")
-	groupsAreCertain := r.Thousands || point.groups || comma.groups
+	// A wrong flag or one damaged number would multiply energies by 1000, so neither is enough.
+	groupsAreCertain := r.Thousands || point.groups && comma.decimal != "" || comma.groups && point.decimal != ""
 	if r.DecimalPoint {
 		point.decimal = "--decimal-point"
 		comma.groups = true
@@ -84,9 +85,9 @@ func (r *reader) settleMarks() error {
 		if !usage.groups || usage.doubtful == "" {
 			continue
 		}
-		if !groupsAreCertain { // a flag that was meant for another file would multiply the energy by 1000
-			return ask("%s does not have the decimal mark that the flag names: give --thousands if it is a whole number "+
-				"of 1000 or more; otherwise %s", usage.doubtful, remedy)
+		if !groupsAreCertain {
+			return ask("a flag or another number suggests that %s has a thousands separator: give --thousands if it "+
+				"is a whole number of 1000 or more; otherwise %s", usage.doubtful, remedy)
 		}
 		r.remark("%s is read as a whole number with a thousands separator", usage.doubtful)
 	}

@@ -166,6 +166,7 @@ var tableCases = []struct{ text, flags, answer, want string }{
 	{hourlyTable("start;Net Wh", "9", "(4)", "5-"), secondColumn, "--net", "3 from 20 00h: 9/9"},
 
 	// Numbers.
+	{hourlyTable("start;import", "1.000.000", "1.000"), "", "--thousands", "2 from 20 00h: 1001/0"},
 	{hourlyTable("start;import Wh", "1.234", "5"), "--thousands", "--decimal-comma", "2 from 20 00h: 1239/0"},
 	{hourlyTable("start;import Wh", "1.234", "1.100"), "--decimal-comma", "--thousands", "2 from 20 00h: 2334/0"},
 	{hourlyTable("start;import Wh", "1,234", "0.5"), "--decimal-point", "--thousands", "2 from 20 00h: 1234.5/0"},
