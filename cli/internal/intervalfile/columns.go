@@ -88,7 +88,8 @@ func (r *reader) hasDirection(direction int) bool {
 
 // chooseColumns finds the meaning of each column, from the options or else from the headings.
 func (r *reader) chooseColumns() error {
-	for _, stage := range []func() error{r.surveyColumns, r.chooseTimeColumns, r.applyColumnOptions, r.findUsualColumns} {
+	stages := []func() error{r.surveyColumns, r.chooseTimeColumns, r.applyColumnOptions, r.findUsualColumns}
+	for _, stage := range stages {
 		if err := stage(); err != nil {
 			return err
 		}
@@ -138,8 +139,8 @@ func (r *reader) surveyColumns() error {
 			}
 			unnamed := c >= width || r.headings[c] == "" && !r.chosen() && !slices.Contains(r.timeColumns, c)
 			if unnamed && (c > width || !namesEstimate(cell)) {
-				return faultAt(t.Line, c, "%.40q is in a column without a heading: name the column or, if numbers have "+
-					"decimal commas, separate the columns with semicolons", cell)
+				return faultAt(t.Line, c, "%.40q is in a column without a heading: name the column or, if numbers "+
+					"have decimal commas, separate the columns with semicolons", cell)
 			}
 			if col := &r.columns[c]; len(col.texts) < maxDistinct && !col.has(cell) {
 				col.texts = append(col.texts, cell)

@@ -75,11 +75,11 @@ func (r *reader) settleMarks() error {
 	case anyPoint != "" && anyComma != "":
 		return ask("%s has a point, but %s has a comma: %s", anyPoint, anyComma, remedy)
 	case comma.doubtful != "" && comma.decimal == "":
-		return ask("the comma of %s may separate thousands: give --decimal-comma if it does not, or --decimal-point if "+
-			"it does", comma.doubtful)
+		return ask("the comma of %s may separate thousands: give --decimal-comma if it does not, or --decimal-point "+
+			"if it does", comma.doubtful)
 	case point.doubtful != "" && point.decimal == "" && (!r.commas || r.Thousands):
-		return ask("the point of %s may separate thousands: give --decimal-point if it does not, or --decimal-comma if "+
-			"it does", point.doubtful)
+		return ask("the point of %s may separate thousands: give --decimal-point if it does not, or --decimal-comma "+
+			"if it does", point.doubtful)
 	}
 	for _, usage := range []markUsage{point, comma} {
 		if !usage.groups || usage.doubtful == "" {

@@ -138,7 +138,9 @@ func Read(file []byte, o Options) (*Table, error) {
 	if err := r.findBody(file); err != nil {
 		return nil, err
 	}
-	stages := []func() error{r.chooseColumns, r.readNotes, r.readTimes, r.selectMeter, r.checkReplacement, r.settleMarks}
+	stages := []func() error{
+		r.chooseColumns, r.readNotes, r.readTimes, r.selectMeter, r.checkReplacement, r.settleMarks,
+	}
 	for _, stage := range stages {
 		if err := stage(); err != nil {
 			return nil, err

@@ -106,8 +106,8 @@ func (r *reader) settle(all []*series, times []int64) error {
 	for _, s := range all {
 		if r.Energy == "" && !r.HasRegisters && (!slices.Contains(s.units, counts) || stated != start) &&
 			s.looksLikeReadings(times) {
-			return ask("the numbers in %s hardly ever fall: give --energy readings if they are a register's readings, or "+
-				"--energy amounts if each is the energy of one interval", r.name(s.column))
+			return ask("the numbers in %s hardly ever fall: give --energy readings if they are a register's readings, "+
+				"or --energy amounts if each is the energy of one interval", r.name(s.column))
 		}
 	}
 	switch {
@@ -161,13 +161,17 @@ func (r *reader) combine(all []*series, needed [2]int) error {
 		if sum.found != needed {
 			continue
 		}
-		one := interval.Sample{StartMinute: uint32(t), Registers: sum.registers, Intervals: []interval.Counts{sum.Counts}}
+		one := interval.Sample{
+			StartMinute: uint32(t),
+			Registers:   sum.registers,
+			Intervals:   []interval.Counts{sum.Counts},
+		}
 		if r.Times == end && r.Energy != readings {
 			one.StartMinute -= uint32(r.Minutes)
 		}
 		if r.HasRegisters && one.StartMinute == next.StartMinute && one.Registers != next.Registers {
-			return faultAt(sum.line, -1, "the registers (import, export) are %d, but the previous row leads to %d: give "+
-				"the readings at the start of each interval", one.Registers, next.Registers)
+			return faultAt(sum.line, -1, "the registers (import, export) are %d, but the previous row leads to %d: "+
+				"give the readings at the start of each interval", one.Registers, next.Registers)
 		}
 		r.Rows = append(r.Rows, one)
 		next = one.Next(r.Minutes)
@@ -208,8 +212,8 @@ func (r *reader) addUp(all []*series, minute int64) (sum intervalSum, err error)
 		for d, added := range energy {
 			total := uint64(sum.Energy[d]) + added
 			if max(total, added) > math.MaxUint32 {
-				return sum, faultAt(v.line, s.column, "%d is not a count that one interval can hold (0 to %d): check the "+
-					"unit, --energy and meter_constant", total, uint32(math.MaxUint32))
+				return sum, faultAt(v.line, s.column, "%d is not a count that one interval can hold (0 to %d): check "+
+					"the unit, --energy and meter_constant", total, uint32(math.MaxUint32))
 			}
 			sum.Energy[d] = uint32(total)
 		}
@@ -259,7 +263,8 @@ func (r *reader) setPeriod() {
 	r.Until = time.Unix(60*r.Minutes*(last+1), 0).UTC()
 	expected := last - first + 1
 	if missing := expected - int64(len(r.Rows)); missing > 0 {
-		r.remark("warning: %d of its %d intervals have no row or lack a value; a bill lists the gaps", missing, expected)
+		r.remark("warning: %d of its %d intervals have no row or lack a value; a bill lists the gaps",
+			missing, expected)
 	}
 }
 

@@ -34,8 +34,8 @@ func (r *reader) findBody(file []byte) error {
 	}
 	if first == 0 || !mayEndHead(rows[first-1]) {
 		return faultAt(rows[first].Line, -1, `this is the first row with a time and a number, but there is no header `+
-			`directly above it: correct the previous line, or add one such as "start,import,export"; if this line is a `+
-			`title, give --ignore-line %d`, rows[first].Line)
+			`directly above it: correct the previous line, or add one such as "start,import,export"; if this line is `+
+			`a title, give --ignore-line %d`, rows[first].Line)
 	}
 	header, err := r.readHead(rows[:first])
 	if err != nil {
@@ -156,7 +156,8 @@ func (r *reader) readHead(head []tabular.Row) (header tabular.Row, err error) {
 		if stated := unitOf(r.headings[c]); stated == "" {
 			r.headings[c] = strings.TrimSpace(r.headings[c] + " " + unit)
 		} else if unitOf(unit) != "" && unitOf(unit) != stated {
-			return header, faultAt(unitRow.Line, c, "the unit is %s here, but %s in the heading: correct one", unit, stated)
+			return header, faultAt(unitRow.Line, c, "the unit is %s here, but %s in the heading: correct one",
+				unit, stated)
 		}
 	}
 	for _, t := range titles {

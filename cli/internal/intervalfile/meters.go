@@ -24,7 +24,8 @@ func (col *column) hasMeterNumbers(rows int) bool {
 	if col.words == "id" {
 		return repeats && len(col.texts) > 1 && len(col.texts) <= fewMeters
 	}
-	return meterHeading.MatchString(col.words) && (len(col.texts) <= fewMeters || repeats && len(col.texts) < maxDistinct)
+	hasFewValues := len(col.texts) <= fewMeters || repeats && len(col.texts) < maxDistinct
+	return hasFewValues && meterHeading.MatchString(col.words)
 }
 
 // sameMeter reports whether two meter numbers are equal, apart from what a spreadsheet changes.
@@ -166,8 +167,9 @@ func (t *Table) CheckSameMeter(earlier *Table) error {
 	for _, label := range slices.Sorted(maps.Keys(t.meters)) {
 		claim := t.meters[label]
 		if before := earlier.meters[label]; before != nil && !slices.ContainsFunc(claim.numbers, before.has) {
-			return ask("the meter changes from %s to %s: send each file to a separately registered meter; if that number "+
-				"does not identify the meter, give %s", quoted(before.numbers), quoted(claim.numbers), claim.flag)
+			return ask("the meter changes from %s to %s: send each file to a separately registered meter; if that "+
+				"number does not identify the meter, give %s",
+				quoted(before.numbers), quoted(claim.numbers), claim.flag)
 		}
 	}
 	return nil

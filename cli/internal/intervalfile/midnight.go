@@ -49,7 +49,8 @@ func (r *reader) sequenceOf(stamps []walltime.Stamp, order walltime.Order, shift
 
 // midnightCloses reports whether 00:00 stands for 24:00 in a table with one time in each row.
 func (r *reader) midnightCloses(stamps []walltime.Stamp, order walltime.Order) (bool, error) {
-	if i := slices.IndexFunc(stamps, func(s walltime.Stamp) bool { return s.Clock == day }); i >= 0 && r.Midnight == "" {
+	closesDay := func(s walltime.Stamp) bool { return s.Clock == day }
+	if i := slices.IndexFunc(stamps, closesDay); i >= 0 && r.Midnight == "" {
 		if r.Times == start && r.statedTimes() == "" {
 			return false, ask("--times is start, but line %d has 24:00, which normally ends an interval: give --times "+
 				"end, or add --midnight opens if it starts one", r.body[i].Line)
@@ -68,8 +69,8 @@ func (r *reader) midnightCloses(stamps []walltime.Stamp, order walltime.Order) (
 	switch {
 	case opening.disorder < closing.disorder, opening.disorder == closing.disorder && closing.joins == 0 && !lone:
 		if !marksStart && r.Energy != readings && first == 0 && stamps[len(stamps)-1].Clock == day-r.length() {
-			r.remark("warning: the first row ends at 00:00, so it belongs to the day before its date; if the rows were " +
-				"sorted and 00:00 stands for 24:00, give --midnight closes")
+			r.remark("warning: the first row ends at 00:00, so it belongs to the day before its date; if the rows " +
+				"were sorted and 00:00 stands for 24:00, give --midnight closes")
 		}
 		return false, nil
 	case shuffled && stamps[first].Zone != nil, marksStart && (shuffled || closing.joins < 2 || opening.joins > 0):

@@ -98,7 +98,7 @@ func (r *reader) readNoteUnits(i int) {
 		}
 	}
 	// "Unit: BTU" names a unit that the reader does not know, but "Unit: B" may name a flat.
-	if m := labelled.FindStringSubmatch(n.text); m != nil && unitLabel.MatchString(fold(m[1]+m[3])) {
+	if m := labelled.FindStringSubmatch(n.text); len(m) > 0 && unitLabel.MatchString(fold(m[1]+m[3])) {
 		if name := m[2] + m[4]; unitName.MatchString(name) && n.kind == titleNote {
 			record(&r.mentionedUnits, cmp.Or(unitOf(name), name))
 		}

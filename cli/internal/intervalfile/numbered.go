@@ -70,8 +70,8 @@ func (r *reader) placeNumbered(t *row, date time.Time, elapsed time.Duration, zo
 	dayStart := walltime.StartOfDay(date, zone)
 	dayLength := walltime.StartOfDay(date.Add(day), zone).Sub(dayStart)
 	if elapsed == 0 {
-		return ask("line %d has the number 0, but --times numbered counts from 1: write times of day, and give --times "+
-			"start or --times end", t.Line)
+		return ask("line %d has the number 0, but --times numbered counts from 1: write times of day, and give "+
+			"--times start or --times end", t.Line)
 	}
 	if elapsed > dayLength {
 		return ask("line %d ends %g hours after midnight, but %s has %g hours in %s: check --zone, --times and the "+

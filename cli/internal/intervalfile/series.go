@@ -134,9 +134,9 @@ func (r *reader) fill(s *series, rows []row) error {
 		at := t.instants[0].Unix()
 		if len(t.instants) == 2 {
 			if total[at] != 2 || r.trend == 0 {
-				r.unplaced = fmt.Sprintf("the clocks go back on %s (UTC), but the table does not have each repeated time "+
-					"exactly twice in a clear order; those rows are left out, so check --zone, export whole days, or give "+
-					"--times numbered if the hours are counted", t.instants[0].Format(time.DateOnly))
+				r.unplaced = fmt.Sprintf("the clocks go back on %s (UTC), but the table does not have each repeated "+
+					"time exactly twice in a clear order; those rows are left out, so check --zone, export whole "+
+					"days, or give --times numbered if the hours are counted", t.instants[0].Format(time.DateOnly))
 				r.remark("warning: %s", r.unplaced)
 				continue
 			}
@@ -225,8 +225,8 @@ func (r *reader) statusOf(t row) (interval.Status, error) {
 	if saysMeasured.MatchString(fold(cell)) {
 		return 0, nil
 	}
-	return 0, faultAt(t.Line, r.status, "%.40q is not a status: want OK or the sum of 1 (power cut), 2 (invalid clock) "+
-		"and 4 (fault); if the column means something else, give --ignore-column %d", cell, r.status+1)
+	return 0, faultAt(t.Line, r.status, "%.40q is not a status: want OK or the sum of 1 (power cut), 2 (invalid "+
+		"clock) and 4 (fault); if the column means something else, give --ignore-column %d", cell, r.status+1)
 }
 
 // checkLength checks the interval length in the first cell after a column that states one, or else in a title.
@@ -239,7 +239,8 @@ func (r *reader) checkLength(t row, column int) error {
 			r.columns[c].use(roleLength)
 			return nil
 		default:
-			return r.otherLength(fmt.Sprintf("the table says that line %d covers %d min (if not, give --ignore-column %d)",
+			return r.otherLength(fmt.Sprintf(
+				"the table says that line %d covers %d min (if not, give --ignore-column %d)",
 				t.Line, minutes, c+1), minutes)
 		}
 	}

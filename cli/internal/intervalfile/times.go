@@ -291,8 +291,8 @@ func (r *reader) settleClocks(stamps [][]walltime.Stamp, order walltime.Order) e
 		return ask("the rows have two times, but numbered intervals have one: choose the date and the end with " +
 			"--time-column, or leave out --times")
 	case r.Times != numbered && late >= 0 && cmp.Or(r.Times, r.statedTimes()) != end:
-		return ask("line %d has a time after 24:00: give --times numbered if the times count the hours from midnight to "+
-			"the end of each interval", r.body[late].Line)
+		return ask("line %d has a time after 24:00: give --times numbered if the times count the hours from midnight "+
+			"to the end of each interval", r.body[late].Line)
 	case r.hasEnd:
 		return nil
 	}

@@ -107,9 +107,11 @@ type unitClaim struct {
 func (c unitClaim) remedy() string {
 	switch {
 	case c.note != nil:
-		return fmt.Sprintf("; if the %s in line %d is about something else, give --ignore-line %[2]d", c.unit, c.note.Line)
+		return fmt.Sprintf("; if the %s in line %d is about something else, give --ignore-line %[2]d",
+			c.unit, c.note.Line)
 	case c.column > 0:
-		return fmt.Sprintf("; if the %s in column %d is about something else, give --ignore-column %[2]d", c.unit, c.column)
+		return fmt.Sprintf("; if the %s in column %d is about something else, give --ignore-column %[2]d",
+			c.unit, c.column)
 	}
 	return ""
 }
@@ -128,7 +130,8 @@ func (r *reader) unitAt(t row, column int, suffix string) (string, error) {
 	}
 	for _, claim := range claims {
 		if symbolOf(claim.unit) != unit {
-			return "", ask("line %d gives %s in %s, not in %s: check the column, and correct or leave out --energy-unit%s",
+			return "", ask("line %d gives %s in %s, not in %s: check the column, "+
+				"and correct or leave out --energy-unit%s",
 				t.Line, r.name(column), first.unit, claim.unit, advice+first.remedy()+claim.remedy())
 		}
 		if claim.note != nil {

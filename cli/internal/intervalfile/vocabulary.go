@@ -9,8 +9,6 @@ import (
 // German, Dutch, Danish, Norwegian, Swedish and Finnish.
 
 // Estimates.
-//
-//nolint:misspell // Several languages.
 var (
 	// saysEstimate marks an estimate in any column.
 	saysEstimate = anyWord(`estim(?:at|ad|ac|e)\w*|stim(?:at[aeio]|a)|substitu\w+|sustitu\w+|(?:inter|extra)pol\w+`,
@@ -45,8 +43,6 @@ var (
 )
 
 // Meters, registers and units.
-//
-//nolint:misspell // Several languages.
 var (
 	meterHeading = wholeText(`(?:(?:` + numberWords + `|d[eiou]l?|electricity|smart) )*` +
 		`(?:meter|device|serial|serien?|medidor|contador|compteur|contatore|misuratore|matricola|matricule` +
@@ -56,7 +52,8 @@ var (
 		`[12] 8 0`)
 	saysPhase     = anyWord(`l[123]|phase|fase`)
 	saysDirection = [2]*regexp.Regexp{
-		anyWord(`import\w*|consum\w+|consommation|offtake|soutirage|prelievo|bezug|verbrauch|afname|levering|forbru\w+`),
+		anyWord(`import\w*|consum\w+|consommation|offtake|soutirage|prelievo`,
+			`bezug|verbrauch|afname|levering|forbru\w+`),
 		anyWord(`export\w*|inje[ck]\w+|inyec\w+|vertid[ao]|immissione|einspeisung|teruglevering|feed in|produ[ck]\w+`),
 	}
 	unitLabel = wholeText(`units?(?: of measure\w*)?|uom|unidade?(?: de medida)?|unite(?: de mesure)?`,
@@ -66,8 +63,6 @@ var (
 const numberWords = `n|no|nr|num|number|numero|nummer|id|sn|serial|serie|code|codigo|codice|identifi\w+|tunnus`
 
 // Times.
-//
-//nolint:misspell // Several languages.
 var (
 	saysStart = anyWord(`(?:start|starts|starting|beginn?|beginning|from)(?:date|time|zeit|tijd|tid)?`,
 		`inicio|desde|debut|inizio|von|^van|van$|van (?:utc|gmt|ces?t)|fra|fran|alkuaika`)

@@ -73,7 +73,8 @@ sends the sample again.`,
 				return err
 			}
 			if dryRun {
-				return a.Print(planned.previews, previewText(planned.previews)+"This is a dry run: nothing was signed.\n")
+				text := previewText(planned.previews) + "This is a dry run: nothing was signed.\n"
+				return a.Print(planned.previews, text)
 			}
 			if hasIntervals(registered) && len(planned.vectors) > 0 && a.OnTerminal() && !yes {
 				if err := m.confirm(a, registered, planned); err != nil {
@@ -153,8 +154,8 @@ func (m *MeterFlags) planSending(a *base.App, r *base.RecordingFlags, to *meter.
 		return nil, err
 	}
 	if to.SampleRateMillihertz != base.Millihertz(rate) {
-		return nil, fmt.Errorf("--rate is %g Hz, but meter %s is registered for %g Hz: register it for the recording's "+
-			"rate", rate, to.MeterID, float64(to.SampleRateMillihertz)/1000)
+		return nil, fmt.Errorf("--rate is %g Hz, but meter %s is registered for %g Hz: register it for the "+
+			"recording's rate", rate, to.MeterID, float64(to.SampleRateMillihertz)/1000)
 	}
 	return planned, nil
 }
@@ -217,7 +218,8 @@ func (m *MeterFlags) confirm(a *base.App, to *meter.Registration, planned *sendP
 		return err
 	}
 	if signed.length != planned.journalLength {
-		return remedy.With(errors.New("nothing was signed, because another command has signed intervals in the meantime"),
+		return remedy.With(
+			errors.New("nothing was signed, because another command has signed intervals in the meantime"),
 			"run the command again")
 	}
 	return nil

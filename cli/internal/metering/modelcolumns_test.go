@@ -126,12 +126,13 @@ func (h *household) chooseNumberFormat() {
 		h.answer("--decimal-point")
 	}
 	// Between commas, nothing distinguishes the thousands of 1.234 from a decimal fraction.
-	if (h.separator != "," || groupMark == ",") && h.quirk("thousands separators", 20) {
+	switch {
+	case (h.separator != "," || groupMark == ",") && h.quirk("thousands separators", 20):
 		h.groupMark = groupMark
 		h.answer("--thousands")
-	} else if h.decimalMark == "." {
+	case h.decimalMark == ".":
 		h.contradict("--decimal-comma")
-	} else {
+	default:
 		h.contradict("--decimal-point")
 	}
 	h.noise = h.oneQuirkOf(append(slices.Repeat([]string{noNoise}, 8), lastBitNoise, differenceNoise)...)

@@ -151,7 +151,7 @@ var flagName = regexp.MustCompile(`--[a-z-]+`)
 // answerTo returns the true arguments for the first flag that refusal names and args lacks, or nil.
 func (t *trial) answerTo(refusal error, args []string) []string {
 	for _, flag := range flagName.FindAllString(refusal.Error(), -1) {
-		if answer := t.answers[flag]; answer != nil && !slices.Contains(args, answer[0]) {
+		if answer := t.answers[flag]; len(answer) > 0 && !slices.Contains(args, answer[0]) {
 			return answer
 		}
 	}

@@ -18,7 +18,6 @@ type language struct {
 // marks describes a column that distinguishes measured values from estimates.
 type marks struct{ heading, measured, estimated string }
 
-//nolint:misspell // Portuguese, and other languages.
 var languages = map[string]language{
 	"English": {
 		dates: []string{"02/01/2006", "01/02/2006", "02-01-2006", "2 Jan 2006"},

@@ -72,8 +72,6 @@ func marked(heading, usual, second string) string {
 
 // tableCases lists tables with their flags. If answer is set, the table is refused with a message that names that
 // flag, and is read with it.
-//
-//nolint:misspell // Several languages.
 var tableCases = []struct{ text, flags, answer, want string }{
 	// Units.
 	{hourlyTable("start;import;Type", "9;Volume_W", "5;Volume_W"), secondColumn, "--energy power", twoHours},
@@ -145,7 +143,8 @@ var tableCases = []struct{ text, flags, answer, want string }{
 		"--zone America/Chicago", "", "3 from 08 07h: 18/0"},
 	{"start;import Wh\n2026-03-08 2:30;\n2026-03-08 3:00;9\n2026-03-08 3:30;5", "--zone America/Chicago", "",
 		"1 from 08 08h: 14/0"},
-	{"start;import Wh\nlauantai 24.1.2026 23:00;9\nsunnuntai 25.1.2026 0:00;5", "--zone UTC", "", "2 from 24 23h: 14/0"},
+	{"start;import Wh\nlauantai 24.1.2026 23:00;9\nsunnuntai 25.1.2026 0:00;5", "--zone UTC", "",
+		"2 from 24 23h: 14/0"},
 	{"end;import Wh\n2026-01-20 00:00;9\n2026-01-21 03:00;4\n2026-01-21 04:00;5", "--zone UTC", "--midnight closes",
 		"3 from 20 23h: 18/0"},
 	{"end;import Wh\n2026-01-20 23:00;9\n2026-01-20 00:00;4\n2026-01-21 01:00;5", "--zone UTC", "",
@@ -155,7 +154,8 @@ var tableCases = []struct{ text, flags, answer, want string }{
 	{"end;import Wh\n2026-01-20 00:00;9\n2026-01-21 01:00;5", "--zone UTC", "--midnight closes", "2 from 20 23h: 14/0"},
 	{numberedDay("2025-10-26;%d", 25), "--zone Europe/Madrid", "--times numbered", "25 from 25 22h: 38/0"},
 	{numberedDay("2025-10-26;%d:00", 25), "--zone Europe/Madrid --times end", "", "25 from 25 22h: 38/0"},
-	{numberedDay("2026-03-29;%d:00", 23), "--zone Europe/Madrid --times end", "--times numbered", "23 from 28 23h: 35/0"},
+	{numberedDay("2026-03-29;%d:00", 23), "--zone Europe/Madrid --times end", "--times numbered",
+		"23 from 28 23h: 35/0"},
 	{numberedDay("2026-01-20;%d:00", 24), "--zone UTC --times start", "--times end", "24 from 20 00h: 36/0"},
 	{titled("Times are the end of each interval\ntime;import Wh"), "--times start", "--ignore-line 1", threeHours},
 	{"Zona horaria;Asia/Tokyo\nstart;import Wh\n2026-01-20 0:00;9\n2026-01-20 1:00;5", "--zone UTC", "--ignore-line 1",
