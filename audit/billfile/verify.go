@@ -275,9 +275,10 @@ func (v *Verified) compute(o billing.Options) (*billing.Bill, error) {
 		bill.Open = append(bill.Open, why)
 	}
 	if bill.Complete && len(bill.Open) == 0 && !v.hasFinishedEnd() {
-		bill.Open = append(bill.Open, "the last interval was signed before it ended, so a later counter may add to it")
+		const why = "the last interval was signed before it ended, so a later counter may add to it"
+		bill.Missing = append(bill.Missing, billing.Missing{From: bill.Until, Until: bill.Until, Why: why})
 	}
-	if len(bill.Open) > 0 {
+	if len(bill.Open) > 0 || len(bill.Missing) > 0 {
 		bill.Complete = false
 	}
 	return bill, nil

@@ -45,6 +45,7 @@ lacre.bill = (() => {
     ["not measured", "noMeasurement"], ["no measurement", "noMeasurement"], ["not on the ledger", "noMeasurement"],
     ["refused", "refused"], ["a test signal", "canary"], ["recorded too late", "late"],
     ["measured twice", "measuredTwice"], ["the registers do not continue", "registersJump"],
+    ["the last interval was signed", "unfinished"],
   ]);
 
   /** @param {Answer} a */

@@ -46,6 +46,7 @@ lacre.billWords = lacre.words({
     late: "the measurement arrived after the deadline",
     measuredTwice: "measured twice, with different results",
     registersJump: "the meter's readings do not continue from the previous interval",
+    unfinished: "the last interval was signed before it ended",
     more: "{count} more",
 
     claims: "The supplier's claims",
@@ -136,6 +137,7 @@ lacre.billWords = lacre.words({
     late: "a medição chegou fora do prazo",
     measuredTwice: "há duas medições, com resultados diferentes",
     registersJump: "as leituras do medidor não dão sequência às do intervalo anterior",
+    unfinished: "o último intervalo foi assinado antes de terminar",
     more: "Mais {count}",
 
     claims: "Dados informados pela distribuidora",
