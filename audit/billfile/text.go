@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/internal/billing"
+	"github.com/lacre-metrology/lacre/core/receipt"
 )
 
 // Lead returns the lines that open a command's output: the outcome, and what it covers.
@@ -21,6 +22,8 @@ func (v *Verified) Lead() string {
 		for _, caveat := range v.Bill.Assessment.Caveats {
 			fmt.Fprintf(&out, "Note: %s\n", caveat.Text())
 		}
+	} else if v.Newest.Development != "" { // no record is billed
+		fmt.Fprintf(&out, "Note: %s\n", receipt.CaveatDevelopment.Text())
 	}
 	if existed := v.Newest.Existed; existed != nil {
 		fmt.Fprintf(&out, "The records existed by %s, according to %s. Renew the file before %s.\n",

@@ -3,6 +3,7 @@ package receiptcheck
 import (
 	"bytes"
 	"crypto/sha256"
+	"errors"
 	"strings"
 	"time"
 
@@ -57,6 +58,9 @@ type Case struct {
 
 // OpenCase unpacks a case file in memory.
 func OpenCase(content []byte) (*Case, error) {
+	if IsBill(content) {
+		return nil, errors.New(`it is a bill file; check it with "lacre receipt verify"`)
+	}
 	opened, err := caseKind.Open(content)
 	if err != nil {
 		return nil, err
@@ -90,9 +94,6 @@ func PackCase(entries map[string][]byte, modified time.Time, earlier *Case) ([]b
 
 // verifyCase verifies the bundle in a case file.
 func verifyCase(file File, o Options) (*Verified, error) {
-	if IsBill(file.Content) {
-		return nil, &UnknownError{file.Name, "it is a bill file; check it with \"lacre receipt verify\""}
-	}
 	c, err := OpenCase(file.Content)
 	if err != nil {
 		what := kindOf(file.Content) // an office document is a ZIP archive too

@@ -63,6 +63,9 @@ func restore(file File) (content []byte, changed string, err error) {
 
 // kindOf describes a file that is neither a receipt nor a bundle.
 func kindOf(content []byte) string {
+	if bytes.Contains(content, []byte(`"lacre/bill/`)) && !IsCase(content) {
+		return "it is one entry of a bill file; check the whole ZIP archive"
+	}
 	what := "is it the right file?"
 	if _, kind := userfile.Text(content); kind != nil {
 		what, _, _ = strings.Cut(kind.Error(), ";") // the rest applies only to text files

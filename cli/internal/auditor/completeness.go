@@ -9,6 +9,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit"
 	collect "github.com/lacre-metrology/lacre/audit/completeness"
+	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/completeness"
@@ -202,6 +203,9 @@ bundle was given.`,
 				file, err := userfile.Read(path, completeness.MaxBytes)
 				if err != nil {
 					return err
+				}
+				if receiptcheck.IsBill(file) {
+					return base.Usage(`%s is a bill file: check it with "lacre receipt verify"`, path)
 				}
 				if _, changed := completeForm.Restore(file); changed != "" {
 					return &userfile.ChangedError{File: path, Changed: changed}

@@ -106,7 +106,7 @@ func (r *reader) settle(all []*series, times []int64) error {
 	for _, s := range all {
 		if r.Energy == "" && !r.HasRegisters && (!slices.Contains(s.units, counts) || stated != start) &&
 			s.looksLikeReadings(times) {
-			return ask("the numbers in %s hardly ever fall: give --energy readings if they are a register's readings, "+
+			return ask("the numbers in %s seldom fall: give --energy readings if they are a register's readings, "+
 				"or --energy amounts if each is the energy of one interval", r.name(s.column))
 		}
 	}

@@ -130,7 +130,7 @@ func (r *reader) unitAt(t row, column int, suffix string) (string, error) {
 	}
 	for _, claim := range claims {
 		if symbolOf(claim.unit) != unit {
-			return "", ask("line %d gives %s in %s, not in %s: check the column, "+
+			return "", ask("for line %d, the file gives %s in %s, not in %s: check the column, "+
 				"and correct or leave out --energy-unit%s",
 				t.Line, r.name(column), first.unit, claim.unit, advice+first.remedy()+claim.remedy())
 		}
