@@ -135,7 +135,8 @@ func (s stage) withOtherSigners() string {
 	other, err := os.ReadFile(golden + "trust.bundle")
 	s.must(err)
 	logLine := regexp.MustCompile(`(?m)^log .*\n`).Find(own)
-	policy := string(logLine) + string(other[bytes.Index(other, []byte("witness ")):])
+	signers := regexp.MustCompile(`(?s)witness .*`).Find(other)
+	policy := string(logLine) + string(signers)
 	closed := strings.Replace(string(own), "\nepoch 0 ", "\nepoch 1000000 ", 1)
 	return s.write("replaced.trust", fmt.Sprintf("%sepoch 0 %d\n%s", closed, strings.Count(policy, "\n"), policy))
 }
@@ -221,22 +222,24 @@ func TestBillOfAMonthVerifiesWithoutANetwork(t *testing.T) {
 }
 
 func TestBillHasLargeAmountsOnlyIfComplete(t *testing.T) {
-	s := stage{t, browser.Network(t), t.TempDir()}
-	s.registerHome("home-72")
+	s := stage{t, browser.EmptyNetwork(t), t.TempDir()} // a broken seal would show in the shared network's statistics
+	s.approveInterval()
+	s.register("home-72", "--module", "interval")
 	s.sendOctober("home-72", func(at time.Time) bool {
 		isInOutage := (at.Day() == 4 && at.Hour() >= 16) || at.Day() == 5
 		return at.Day() < 8 && !isInOutage
 	})
 	complete := s.billFile("home-72", "2025-10-04", "complete.zip")
 	incomplete := s.billFile("home-72", "2025-10-08", "incomplete.zip")
+	sample := bundle(t, s.site, "home-72", "1")
 	s.state(nil, "meter", "status", "seal-broken", "home-72", "--reason", "<i>lacre</i> aberto")
 	contested := s.billFile("home-72", "2025-10-04", "contested.zip")
 
 	server := newTap(t, s.site)
 	page := browser.Open(t, server.URL+"check/?lang=en", browser.Phone)
-	choose(t, page, bundle(t, s.site, "meter-01", "1"))
+	choose(t, page, sample)
 	if asked := requestsFor(page, "bill.wasm"); len(asked) > 0 {
-		t.Errorf("a driver downloads %v", asked)
+		t.Errorf("checking a bundle downloads %v", asked)
 	}
 	server.take()
 	before := page.Received()
@@ -291,7 +294,7 @@ func TestBillHasLargeAmountsOnlyIfComplete(t *testing.T) {
 		t.Errorf("the comparison led to the requests %q", asked)
 	}
 
-	// The shared network keeps its keys, so the test changes the first answer to get a comparison that succeeds.
+	// The network keeps its keys, so the test changes the first answer to get a comparison that succeeds.
 	choose(t, page, s.site.Trust)
 	browser.Value[bool](page, `(window.judge = lacre.verifier.judge, lacre.verifier.judge = async (...all) => {
 		lacre.verifier.judge = judge;
@@ -302,7 +305,7 @@ func TestBillHasLargeAmountsOnlyIfComplete(t *testing.T) {
 	has(t, page, "Complete: ")
 
 	// The programs share a worker, and the first still answers.
-	if title := choose(t, page, bundle(t, s.site, "meter-01", "1")); title != unknown {
+	if title := choose(t, page, sample); title != unknown {
 		t.Errorf("after the bills, a bundle gives %q", title)
 	}
 }
