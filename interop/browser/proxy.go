@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"bytes"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -65,6 +66,16 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !ours {
 		refuse(w, r)
 		return
+	}
+	// The server closes r.Body when the response begins. If the transport had not yet read that body's end, it would
+	// then drop its connection and cut the response short.
+	if r.Body != http.NoBody {
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
 	}
 	r.RequestURI = ""
 	r.Header.Del("Proxy-Connection")
