@@ -89,6 +89,8 @@ func testC7_ReplicaFromABackupKeepsQuiet(t *testing.T) {
 	old := c.follower(four...)
 	others := slices.DeleteFunc(slices.Clone(four), func(id string) bool { return id == old })
 	n, dir := c.nodes[old], filepath.Join(t.TempDir(), "backup")
+	// The others certify without it, so it could otherwise apply every block before rule C7 lets it sign any.
+	c.until("it is ready", func() bool { return strings.Contains(c.readyz(old), `"ready":true`) })
 
 	var copying sync.WaitGroup
 	copying.Go(func() {
