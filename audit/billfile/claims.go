@@ -13,7 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 )
 
-// Claims is what the supplier chose to bill. The ledger cannot confirm it, so the customer must compare it with the
+// Claims holds the choices of the supplier. The ledger cannot confirm them, so the customer must compare them with the
 // bill and the contract.
 type Claims struct {
 	Meter   string           `json:"meter"`

@@ -14,7 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 )
 
-// A basis is what the measurements under one approval share.
+// A basis holds the data that the measurements under one approval share.
 type basis struct {
 	approval   *approval.Approval
 	lives      *receipt.Lives

@@ -53,7 +53,7 @@ type Verified struct {
 	statements *provenStatements
 }
 
-// Findings is what a file proves. It is zero if the file is forged or uncheckable.
+// Findings holds the facts that a file proves. It is zero if the file is forged or uncheckable.
 type Findings struct {
 	// FirstCounter and LastCounter are the ends of the examined range. Later counters may exist.
 	FirstCounter    uint64               `json:"firstCounter,omitempty"`
@@ -285,7 +285,7 @@ func (v *Verified) compute(o billing.Options) (*billing.Bill, error) {
 }
 
 // Days returns the energy of each day in the claimed zone. A step is complete if the file's records cover it; only
-// the Outcome says whether they may be used.
+// the Outcome reports whether they may be used.
 func (v *Verified) Days() ([]Step, error) { return v.steps(billing.Day) }
 
 // Hours is like Days for each hour.

@@ -9,7 +9,7 @@ import (
 
 var lengthCell = regexp.MustCompile(`(?i)^(?:(?:PT)?(\d{1,4}) ?(?:m|min|mins|minutes)|PT(\d\d?)H)$`)
 
-// A meaning is what a cell says about the energies in its row.
+// A meaning describes how a cell qualifies the energies in its row.
 type meaning struct {
 	unit      string
 	onlyUnit  bool    // the cell has nothing but the unit
