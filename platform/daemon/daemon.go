@@ -11,13 +11,11 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
-	"sync/atomic"
 	"syscall"
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/internal/redact"
 	"github.com/lacre-metrology/lacre/platform/cause"
-	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/version"
 )
 
@@ -45,9 +43,8 @@ func Main[C any](name string, args []string, stderr io.Writer,
 }
 
 // MainReloading is like Main for a service that can reload part of its configuration. The service's function (run)
-// enables reloading by registering a handler with the function that it receives (reload). From then on, every SIGHUP
-// rereads the file and passes the result to the handler. If the file is invalid or the handler rejects it, the error
-// is logged and nothing changes. A SIGHUP to a service that has not registered a handler is only logged.
+// enables reloading by registering a handler with the function that it receives (reload). The handler is called
+// when the file changes and on SIGHUP; see [Reloader]. A SIGHUP to a service without a handler is only logged.
 func MainReloading[C any](name string, args []string, stderr io.Writer,
 	run func(ctx context.Context, c C, reload func(apply func(C) error), log *slog.Logger) error) int {
 	path, says, probing, err := parse(name, args)
@@ -66,8 +63,8 @@ func MainReloading[C any](name string, args []string, stderr io.Writer,
 	}
 	TuneMemory()
 	log := slog.New(slog.NewJSONHandler(stderr, nil)).With("service", name)
-	var c C
-	if err := config.Load(path, &c); err != nil {
+	c, reloader, err := Load[C](path)
+	if err != nil {
 		fmt.Fprintf(stderr, "lacre-%s: %v\n", name, redact.Error(err)) //nolint:errcheck // nowhere else to report it.
 		if why, known := cause.Of(err); known {
 			fmt.Fprintln(stderr, why) //nolint:errcheck // as above.
@@ -84,12 +81,9 @@ func MainReloading[C any](name string, args []string, stderr io.Writer,
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends the process immediately
-	hangups := make(chan os.Signal, 1)
-	signal.Notify(hangups, syscall.SIGHUP) // unhandled, it would end the process
-	defer signal.Stop(hangups)
-	var applied atomic.Pointer[func(C) error]
-	go reloading(ctx, hangups, path, &applied, log)
-	err = run(ctx, c, func(apply func(C) error) { applied.Store(&apply) }, log)
+	stopReloading := reloader.Start(ctx, log)
+	defer stopReloading()
+	err = run(ctx, c, reloader.Handle, log)
 	switch {
 	case err == nil:
 		return ExitOK
@@ -133,31 +127,4 @@ func parse(name string, args []string) (path, says string, probing bool, err err
 		return "", "", false, errors.New("--config FILE is missing")
 	}
 	return path, "", probing, nil
-}
-
-func reloading[C any](ctx context.Context, hangups <-chan os.Signal, path string,
-	applied *atomic.Pointer[func(C) error], log *slog.Logger) {
-	for {
-		select {
-		case <-hangups:
-		case <-ctx.Done():
-			return
-		}
-		apply := applied.Load()
-		if apply == nil {
-			log.Warn("SIGHUP: this service cannot reload its configuration; restart it")
-			continue
-		}
-		var c C
-		err := config.Load(path, &c)
-		if err == nil {
-			err = (*apply)(c)
-		}
-		if err != nil {
-			log.Error("SIGHUP: the new configuration is invalid; the old one stays in force", "file", path, "error",
-				err)
-			continue
-		}
-		log.Info("SIGHUP: configuration reloaded", "file", path)
-	}
 }

@@ -65,7 +65,7 @@ Configuration:
 
 Signals:
   SIGTERM, SIGINT  finish the requests in flight, then exit
-  SIGHUP           reload the configured addresses of other nodes
+  SIGHUP           reload other nodes' addresses, as any change to FILE does
 
 Exit codes:
 `, service, keys)
