@@ -20,6 +20,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/internal/pace"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/config"
@@ -36,8 +37,8 @@ import (
 	"github.com/lacre-metrology/lacre/services/public"
 )
 
-// Names lists the services.
-var Names = []string{"ledger", "compute", "ingest", "approval", "public", "mirror"}
+// Names lists the services. Each has a program lacre-NAME, except the feeder, which is "lacre witness feed".
+var Names = []string{"ledger", "compute", "ingest", "approval", "public", "mirror", "feeder"}
 
 // Port is one port of a service.
 type Port struct {
@@ -64,6 +65,8 @@ var Ports = []Port{
 	{"approval", 7433, "admin.listen", "HTTP", "the operator, on this machine"},
 	{"public", 7441, "server.listen", "HTTP or HTTPS", "browsers, or the web server in front of it"},
 	{"public", 7443, "admin.listen", "HTTP", "the operator, on this machine"},
+	{"feeder", 7451, "listen", "HTTP", "the web server in front of it"},
+	{"feeder", 7453, "admin.listen", "HTTP", "the operator, on this machine"},
 	{"mirror", 7463, "admin.listen", "HTTP", "the operator, on this machine"},
 }
 
@@ -100,6 +103,8 @@ func empty(service string) any {
 		return new(public.Config)
 	case "mirror":
 		return new(mirror.Config)
+	case "feeder":
+		return new(feeder.ServiceConfig)
 	}
 	return nil
 }
@@ -149,6 +154,11 @@ func example(service string) any {
 		follow.State = config.Here + "/ledger.state"
 		return &mirror.Config{Database: mirror.Database{SQLite: config.Here + "/lacre.db"}, Trust: config.Here + "/trust",
 			Ledger: follow, Admin: operator}
+	}
+	if service == "feeder" {
+		follow.State = config.Here + "/ledger.state"
+		return &feeder.ServiceConfig{Dir: config.Here, Trust: lib + "trust", Ledger: follow, Every: time.Minute,
+			Listen: "127.0.0.1" + port("listen"), Admin: operator}
 	}
 	server := rpcserver.Config{Listen: port("server.listen")}
 	switch service {
@@ -213,7 +223,7 @@ func Detect(text []byte) (string, error) {
 	var fit []string
 	for service, own := range map[string][]string{
 		"ledger": {"data_dir", "genesis", "cosigner_key", "log_key", "raft_listen", "peers"}, "compute": {"modules"},
-		"ingest": {"endorsers"}, "mirror": {"database"},
+		"ingest": {"endorsers"}, "mirror": {"database"}, "feeder": {"dir", "timestamps"},
 	} {
 		if slices.ContainsFunc(own, func(key string) bool { _, ok := keys[key]; return ok }) {
 			fit = append(fit, service)

@@ -12,12 +12,15 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/audit/feeder"
+	"github.com/lacre-metrology/lacre/core/witness"
 	"github.com/lacre-metrology/lacre/platform/bucket"
 	"github.com/lacre-metrology/lacre/platform/cause"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/mounted"
 	"github.com/lacre-metrology/lacre/platform/trustfile"
+	"github.com/lacre-metrology/lacre/platform/userfile"
 	"github.com/lacre-metrology/lacre/services/approval"
 	"github.com/lacre-metrology/lacre/services/compute"
 	"github.com/lacre-metrology/lacre/services/ingest"
@@ -155,12 +158,51 @@ func files(c any) []error {
 		add("server", err)
 	case *mirror.Config:
 		keys(named{"tls_key", c.TLSKey})
-		if c.Trust != "" {
-			_, err := trustfile.Read(c.Trust)
-			add("trust", err)
+		add("trust", trustBundle(c.Trust))
+	case *feeder.ServiceConfig:
+		add("trust", trustBundle(c.Trust))
+		add("dir", directory(c.Dir))
+		add("witnesses", witnessFiles(c.Witnesses))
+		if c.Timestamps.Validate() == nil {
+			_, err := c.Timestamps.Read()
+			add("timestamps", err)
 		}
 	}
 	return failures
+}
+
+func trustBundle(path string) error {
+	if path == "" {
+		return nil
+	}
+	_, err := trustfile.Read(path)
+	return err
+}
+
+// witnessFiles checks the feeder's policy and key. It does not decrypt a key or run a signer.
+func witnessFiles(c feeder.WitnessConfig) error {
+	if c.Policy == "" {
+		return nil
+	}
+	text, err := userfile.ReadText(c.Policy)
+	if err != nil {
+		return fmt.Errorf("policy: %w", err)
+	}
+	if _, err := witness.ParsePolicy(string(text)); err != nil {
+		return fmt.Errorf("policy: %s: %w", c.Policy, err)
+	}
+	if c.Key == "" {
+		return nil
+	}
+	if c.PassphraseFile == "" {
+		_, err = identity.ReadKey(c.Key)
+	} else {
+		_, err = os.Stat(c.Key)
+	}
+	if err != nil {
+		return fmt.Errorf("key: %w", err)
+	}
+	return nil
 }
 
 // shared returns an error if one key has two uses.

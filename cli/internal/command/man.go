@@ -38,6 +38,9 @@ func writeManual(root *cobra.Command, dir string) error {
 		return os.WriteFile(path, []byte(page), 0o644) //nolint:gosec // as above.
 	}
 	for _, service := range serviceconfig.Names {
+		if service == "feeder" {
+			continue // its page is that of "lacre witness feed"
+		}
 		help := serviceconfig.Help(service)
 		summary, _, _ := strings.Cut(help, ".")
 		if err := write("lacre-"+service, 8, summary, help); err != nil {
