@@ -27,6 +27,7 @@ type syncCommand struct {
 	organisations []string     // given only to draft a founding
 	terms         networkDraft // given only to draft a founding
 	adminPorts    []string
+	recovery      recoveryFlags
 
 	// The state of the run.
 	dir     *organisationDir
@@ -63,6 +64,7 @@ awaited.`,
 	}
 	s.terms.flags(c)
 	s.keys.Flags(c)
+	s.recovery.declare(c)
 	s.target.Patience.Flags(c)
 	f := c.Flags()
 	f.StringVar(&s.folderPath, "folder", "", "`folder` that the organisations share")
@@ -87,6 +89,9 @@ func (s *syncCommand) run(ctx context.Context) error {
 	s.folder, err = readSharedFolder(s.app, s.folderPath, s.dir.path)
 	if err != nil {
 		return err
+	}
+	if s.recovery.isRequested() {
+		return s.runRecovery(ctx)
 	}
 	signedDraft, err := s.publishOwnFiles()
 	if err != nil {

@@ -41,6 +41,7 @@ type sharedFolder struct {
 	members        []sharedMember
 	foundingDrafts []*founding.Draft
 	configurations []sharedConfiguration
+	recoveryFiles  []sharedRecoveryFile
 	contents       map[string]bool // the normalised content of each of these files
 }
 
@@ -146,6 +147,10 @@ func (f *sharedFolder) addByKind(file sharedFile, firstLine []byte) addOutcome {
 	first, err := statement.ParseDraft(firstLine)
 	if err == nil && first.PayloadType == record.TypeNetworkConfig {
 		f.configurations = append(f.configurations, sharedConfiguration{sharedFile: file, statement: first})
+		return fileAdded
+	}
+	if err == nil && isRecoveryFile(first) {
+		f.recoveryFiles = append(f.recoveryFiles, sharedRecoveryFile{sharedFile: file, statement: first})
 		return fileAdded
 	}
 	return fileRejected
