@@ -42,11 +42,6 @@ func DigestVar(f *pflag.FlagSet, into *string, name, usage string) {
 	f.Var(notation.DigestFlag(into), name, usage)
 }
 
-// PublicKeyVar is like DigestVar for a public key in hexadecimal.
-func PublicKeyVar(f *pflag.FlagSet, into *string, name, usage string) {
-	f.Var(notation.KeyFlag(into), name, usage)
-}
-
 // PolicyVar declares a flag for an endorsement policy, stored in canonical form. The default is "".
 func PolicyVar(f *pflag.FlagSet, into *string, name, usage string) {
 	f.Var(notation.TextFlag(into, notation.KindPolicy, func(text string) (string, error) {

@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/office"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
+	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/policy"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/operate/batch"
@@ -108,7 +109,7 @@ func (d *approvalDraft) termFlags(f *pflag.FlagSet) {
 		"`file` of the manufacturer's public or private key; only the public key "+
 			"is used (default: the key in the network directory)")
 	base.PassphraseVar(f, &d.passphraseFile)
-	base.PublicKeyVar(f, &d.public, "manufacturer-public",
+	f.Var(notation.KeyFlag(&d.public), "manufacturer-public",
 		"the manufacturer's public key in hexadecimal, as \"lacre key show\" prints it, instead of --manufacturer-key")
 	base.TimeVar(f, &d.validFrom, "from", "first capture time that the approval covers (default: an hour ago)")
 	base.TimeVar(f, &d.validUntil, "until", "end of the approval's validity, not included (default: in ten years)")

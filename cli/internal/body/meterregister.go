@@ -68,7 +68,7 @@ other module, give all parameters.`,
 		Example: `  lacre meter register my-meter --key notified-body.pem
   lacre meter register br-001 --model "LX 2" --seal 4711 --certificate 2026/417 --from 2026-03-01 --draft br-001.json
   lacre meter register br-002 --module "speed 1.2.0" --parameter "channel_spacing=2.5 m" --draft br-002.json
-  lacre meter register br-003 --public-key element.pub --tls-spki HEX --draft br-003.json`,
+  lacre meter register br-003 --public-key element.pub --tls-spki tls.pub --draft br-003.json`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			var err error
@@ -90,8 +90,8 @@ other module, give all parameters.`,
 	f.StringVar(&r.public, "public-key", "",
 		"PEM `file` of the meter's public key, if the private key is in a secure "+
 			"element (default: from key.pem)")
-	f.Var(notation.TextFlag(&r.tls, notation.KindDigest, digestOrNone), "tls-spki", "SHA-256 of the meter's TLS public key "+
-		"in hexadecimal, or \"none\" if it sends through a site controller (default: that of tls.pem)")
+	f.Var(notation.TextFlag(&r.tls, notation.KindDigest, digestOrNone), "tls-spki", "file or SHA-256 of the meter's "+
+		"TLS public key, or \"none\" if it sends through a site controller (default: that of tls.pem)")
 	f.StringVar(&r.module, "module", "", "approved `module` that computes the results: "+approvedNames+" (default: "+
 		"the built-in one, or else the only other in force)")
 	f.StringArrayVar(&r.parameters, "parameter", nil, "module parameter as `NAME=VALUE` with its unit, such as "+
@@ -129,6 +129,10 @@ const noTLSKey = "none"
 func digestOrNone(text string) (string, error) {
 	if strings.EqualFold(strings.TrimSpace(text), noTLSKey) {
 		return noTLSKey, nil
+	}
+	text, err := base.ResolveTLSDigest(text)
+	if err != nil {
+		return "", err
 	}
 	d, err := digest.ParseTyped(text)
 	return d.String(), err

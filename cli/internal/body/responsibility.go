@@ -17,7 +17,6 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/plural"
 	"github.com/lacre-metrology/lacre/internal/table"
-	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -94,7 +93,7 @@ suspension.`,
   lacre responsibility surveillance market --end --out end.json`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := setAuthority(m, args[0], end); err != nil {
+			if err := setAuthority(a, m, args[0], end); err != nil {
 				return err
 			}
 			m.NotifiedBodies = slices.Compact(slices.Sorted(slices.Values(m.NotifiedBodies)))
@@ -111,7 +110,7 @@ suspension.`,
 }
 
 // setAuthority fills in m from arg, which is ID=KEYS[:M] to grant a permission or, if end is set, only the ID.
-func setAuthority(m *recordv1.Surveillance, arg string, end bool) error {
+func setAuthority(a *base.App, m *recordv1.Surveillance, arg string, end bool) error {
 	hasKeys := strings.Contains(arg, "=")
 	switch {
 	case strings.Contains(arg, "@"): // founding.ParseBody accepts it, but only for a notified body
@@ -127,7 +126,7 @@ func setAuthority(m *recordv1.Surveillance, arg string, end bool) error {
 		m.AuthorityId = arg
 		return nil
 	}
-	authority, err := founding.ParseBody(arg)
+	authority, err := a.ParseBody(arg)
 	if err != nil {
 		return base.Usage("authority %.40s: %w", arg, err)
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 func newEvidenceKey(a *base.App) *cobra.Command {
-	var passphraseFile string
+	var passphraseFile, publicOut string
 	var encrypt bool
 	c := a.Reading(&cobra.Command{
 		Use:   "key FILE",
@@ -23,7 +23,7 @@ file is protected with a passphrase, in the armoured age format.
 
 No node needs this file, so keep it offline with the organisation's root key. If
 it is lost, the evidence that was encrypted for it can never be read again.`,
-		Example: `  lacre evidence key authority.evidence.age --encrypt
+		Example: `  lacre evidence key authority.evidence.age --encrypt --public-out authority.evidence.pub
   lacre evidence key authority.evidence.age --passphrase-file secret`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -46,6 +46,9 @@ it is lost, the evidence that was encrypted for it can never be read again.`,
 			if err != nil {
 				return err
 			}
+			if err := a.WritePublicKey(publicOut, key.PublicKey()); err != nil {
+				return err
+			}
 			public := hex.EncodeToString(key.PublicKey().Bytes())
 			return a.Print(struct {
 				Public string `json:"evidence_key"`
@@ -53,6 +56,7 @@ it is lost, the evidence that was encrypted for it can never be read again.`,
 			}{public, args[0]}, public+"\n")
 		},
 	})
+	base.PublicOutVar(c.Flags(), &publicOut)
 	c.Flags().BoolVar(&encrypt, "encrypt", false, "protect a new file with a passphrase")
 	c.Flags().StringVar(&passphraseFile, "passphrase-file", "",
 		"`file` with the passphrase, mode 0600 (default: prompt for it)")

@@ -79,7 +79,7 @@ the SDK.`,
 	})
 	p.flags(c)
 	base.PublicKeyVar(c.Flags(), &public, "evidence-key",
-		"the authority's public evidence key in hexadecimal")
+		"the authority's public evidence key: a file, or hexadecimal")
 	return c
 }
 

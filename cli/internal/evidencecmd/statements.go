@@ -119,7 +119,7 @@ on the ledger but nothing is erased.`,
 	})
 	o.flags(c)
 	base.PublicKeyVar(c.Flags(), &public, "evidence-key",
-		"public key that the piece was encrypted with, in hexadecimal")
+		"public key that the piece was encrypted with: a file, or hexadecimal")
 	c.Flags().StringVar(&rule, "rule", "",
 		"legal `rule` that requires or allows the erasure; published on the ledger")
 	return c

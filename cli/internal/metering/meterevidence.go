@@ -62,7 +62,7 @@ func (e *Attached) Flags(c *cobra.Command) {
 	c.Flags().StringVar(&e.file, "evidence", "",
 		"`file` to attach to each sample as evidence; it is encrypted and uploaded")
 	base.PublicKeyVar(c.Flags(), &e.key, "evidence-key",
-		"public key of the authority that may open the evidence, in hexadecimal")
+		"public key of the authority that may open the evidence: a file, or hexadecimal")
 	c.Flags().StringVar(&e.mediaType, "media-type", "image/jpeg", "media `type` of the evidence")
 	base.OnlyWith(c, "evidence", "media-type")
 	base.Rare(c, "media-type")

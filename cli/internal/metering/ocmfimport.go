@@ -82,7 +82,7 @@ Exit code: 0 no record was left out; 3 some were left out, or the import failed.
 	o.Trust.Flags(c)
 	f := c.Flags()
 	base.PublicKeyVar(f, &o.evidenceKey, "evidence-key",
-		"public key of the authority that may open records that name a driver, in hexadecimal")
+		"public key of the authority that may open records that name a driver: a file, or hexadecimal")
 	base.DurationVar(f, &o.timeout, "timeout", 10*time.Minute, "how long to wait for a station's receipts")
 	f.BoolVar(&o.dry, "dry-run", false, "show what would be imported, without importing it")
 	f.BoolVar(&o.all, "all", false, "import the records of all stations, instead of one METER's")

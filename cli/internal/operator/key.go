@@ -3,16 +3,18 @@ package operator
 import (
 	"crypto"
 	"errors"
+	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
 // NewKeyNew returns the command "lacre key new".
 func NewKeyNew(a *base.App) *cobra.Command {
-	var kind, passphraseFile string
+	var kind, passphraseFile, publicOut string
 	var encrypt bool
 	c := a.Reading(&cobra.Command{
 		Use:   "new FILE",
@@ -23,7 +25,7 @@ with mode 0600. An existing file is never overwritten.
 --encrypt protects the file with a passphrase, as an armoured age file. Use it
 for keys that sign statements. Node and meter keys must not be encrypted,
 because nodes and meters start unattended.`,
-		Example: `  lacre key new notified-body.age --encrypt
+		Example: `  lacre key new notified-body.age --encrypt --public-out notified-body.pub
   lacre key new meter.pem --kind p256`,
 		Args: base.Exactly(1),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -33,19 +35,34 @@ because nodes and meters start unattended.`,
 			if passphraseFile != "" && !encrypt {
 				return base.Usage("--passphrase-file needs --encrypt")
 			}
+			if _, err := os.Lstat(publicOut); err == nil {
+				return base.Usage("--public-out: %s already exists, so no key was created; name a new file", publicOut)
+			}
 			key, err := generateKey(a, args[0], statement.KeyKind(kind), encrypt, passphraseFile)
+			if errors.Is(err, os.ErrExist) && publicOut != "" {
+				return remedy.With(err, `"lacre key show KEY --public-out FILE" writes an existing key's public key`)
+			}
 			if err != nil {
 				return err
 			}
-			return a.PrintKey(args[0], key.Public())
+			return publishKey(a, args[0], publicOut, key.Public())
 		},
 	})
 	c.Flags().StringVar(&kind, "kind", string(statement.Ed25519),
 		"ed25519, or p256, which secure elements and TPMs support")
+	base.PublicOutVar(c.Flags(), &publicOut)
 	c.Flags().BoolVar(&encrypt, "encrypt", false, "protect the file with a passphrase")
 	c.Flags().StringVar(&passphraseFile, "passphrase-file", "",
 		"`file` with the passphrase, mode 0600 (default: prompt twice)")
 	return c
+}
+
+// publishKey prints the public key of source, and writes it to the file publicOut unless that is empty.
+func publishKey(a *base.App, source, publicOut string, public crypto.PublicKey) error {
+	if err := a.WritePublicKey(publicOut, public); err != nil {
+		return err
+	}
+	return a.PrintKey(source, public)
 }
 
 func generateKey(a *base.App, path string, kind statement.KeyKind, encrypt bool, passphraseFile string) (crypto.Signer,
@@ -62,7 +79,7 @@ func generateKey(a *base.App, path string, kind statement.KeyKind, encrypt bool,
 
 // NewKeyShow returns the command "lacre key show".
 func NewKeyShow(a *base.App) *cobra.Command {
-	var passphraseFile, program string
+	var passphraseFile, program, publicOut string
 	c := a.Reading(&cobra.Command{
 		Use:   "show [FILE]",
 		Short: "Print the public key that belongs to a private key",
@@ -80,15 +97,19 @@ func NewKeyShow(a *base.App) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return errors.Join(a.PrintKey(program, external.Public()), external.Close())
+				return errors.Join(publishKey(a, program, publicOut, external.Public()), external.Close())
+			}
+			if public, err := statement.ReadPublicKey(args[0]); err == nil {
+				return publishKey(a, args[0], publicOut, public)
 			}
 			key, err := a.OpenKey(args[0], passphraseFile)
 			if err != nil {
 				return err
 			}
-			return a.PrintKey(args[0], key.Public())
+			return publishKey(a, args[0], publicOut, key.Public())
 		},
 	})
+	base.PublicOutVar(c.Flags(), &publicOut)
 	base.PassphraseVar(c.Flags(), &passphraseFile)
 	c.Flags().StringVar(&program, "signer", "",
 		"instead of FILE: `command` line of an external signer (docs/adr/0009)")

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
 
@@ -37,8 +36,9 @@ func newLedgerJoin(a *base.App) *cobra.Command {
 		Use:   "join CONFIG",
 		Short: "Create a new replica of a running ledger",
 		Long: `Creates the data directory of a new replica, or of one that lost its disk, from
-the genesis file named in its configuration. Get the network id from an
-independent source: it is the only proof that you are joining the right network.
+the genesis file named in its configuration. If that configuration is not in
+your organisation's directory, give --network-id from an independent source: it
+is then the only proof that you are joining the right network.
 
 Then start lacre-ledger with the same configuration. It fetches and verifies all
 blocks from the replicas in "peers", and starts voting once a network
@@ -52,15 +52,16 @@ fetches all blocks first.
 
 Register the node as a replica first, because replicas do not answer
 unregistered nodes. The command never overwrites a file.`,
-		Example: `  lacre ledger join /etc/lacre/ledger.yaml --network-id HEX
+		Example: `  lacre ledger join /var/lib/lacre/nodes/replica-county/config.yaml
+  lacre ledger join /etc/lacre/ledger.yaml --network-id HEX
   lacre doctor --config /etc/lacre/ledger.yaml`,
 		Args: base.Exactly(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			want, err := digest.ParseTyped(networkID)
-			if err != nil {
-				return base.Usage("--network-id: %w", err)
-			}
 			c, err := loadReplica(args[0])
+			if err != nil {
+				return err
+			}
+			want, err := expectedNetwork(networkID, args[0], c.NodeID)
 			if err != nil {
 				return err
 			}
@@ -73,6 +74,9 @@ unregistered nodes. The command never overwrites a file.`,
 			switch {
 			case errors.Is(err, datadir.ErrNoPeers):
 				return base.Usage("%s %w", args[0], err)
+			case errors.As(err, &other) && networkID == "":
+				return fmt.Errorf("%s is the genesis of network %s, and your organisation's directory is for %s: "+
+					"use the genesis file of the right network", other.Genesis, other.Network, want)
 			case errors.As(err, &other):
 				return fmt.Errorf("%s is the genesis of network %s, and --network-id is %s: "+
 					"use the genesis file of the right network", other.Genesis, other.Network, want)
@@ -84,7 +88,7 @@ unregistered nodes. The command never overwrites a file.`,
 				fmt.Sprintf("replica %s of network %s was created in %s\n", c.NodeID, want, c.DataDir))
 		},
 	})
-	base.DigestVar(c.Flags(), &networkID, "network-id", "the expected id of the network, from a source that you trust")
+	base.DigestVar(c.Flags(), &networkID, "network-id", expectedNetworkUsage)
 	c.Flags().BoolVar(&snapshot, "snapshot", false, "begin with a snapshot, and fetch the history while signing")
 	return c
 }

@@ -6,7 +6,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
 
@@ -22,14 +21,14 @@ Start the replica only when all others are running, because it has lost the
 record of its votes. It fetches the blocks newer than the backup, and does not
 sign at heights that it may have signed before. Its log shows the height at
 which it resumes signing.`,
-		Example: `  lacre ledger restore /backup/replica-institute --config /etc/lacre/ledger.yaml --network-id HEX`,
+		Example: `  lacre ledger restore /backup/replica-institute --config nodes/replica-institute/config.yaml`,
 		Args:    base.Exactly(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			want, err := digest.ParseTyped(networkID)
-			if err != nil {
-				return base.Usage("--network-id: %w", err)
-			}
 			c, err := loadReplica(to)
+			if err != nil {
+				return err
+			}
+			want, err := expectedNetwork(networkID, to, c.NodeID)
 			if err != nil {
 				return err
 			}
@@ -42,6 +41,6 @@ which it resumes signing.`,
 		},
 	})
 	c.Flags().StringVar(&to, "config", "", "the replica's configuration `file`")
-	base.DigestVar(c.Flags(), &networkID, "network-id", "the expected id of the network")
+	base.DigestVar(c.Flags(), &networkID, "network-id", expectedNetworkUsage)
 	return c
 }

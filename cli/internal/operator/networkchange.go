@@ -77,9 +77,9 @@ pass to the others.`,
 		Example: `  lacre network change draft --network institute --add-organisation county.member --out add-county.json
   lacre network change draft --network institute --add-replica county.member --out add-replica.json
   lacre network change draft --network institute --remove-replica replica-operator --out remove.json
-  lacre network change draft --network institute --root-key county=KEY --keep-node endorser-county --out key.json
+  lacre network change draft --network institute --root-key county=new.pub --keep-none --out key.json
   lacre network change draft --network institute --limit lateness=96h --limit max-missing-ranges=128 --out limits.json
-  lacre network change draft --network institute --notified-body inspection=KEY,KEY,KEY:2 --out body.json`,
+  lacre network change draft --network institute --notified-body inspection=a.pub,b.pub,c.pub:2 --out body.json`,
 		Args: base.Exactly(0),
 		RunE: func(c *cobra.Command, _ []string) error { return runChangeDraft(c.Context(), a, &d) },
 	})
@@ -93,7 +93,7 @@ pass to the others.`,
 	f.StringArrayVar(&d.order.RemoveOrganisations, "remove-organisation", nil,
 		"`id` of an organisation to remove (repeat)")
 	f.StringArrayVar(&d.order.RootKeys, "root-key", nil,
-		"new root key as ORGANISATION=KEY, with the public key as \"lacre key show\" prints it (repeat)")
+		"new root key as ORGANISATION=FILE, of which only the public key is used (repeat)")
 	f.StringArrayVar(&d.addReplicas, "add-replica", nil,
 		"member `file` of replicas to add to the quorum; register them first (repeat)")
 	f.StringArrayVar(&d.order.RemoveReplicas, "remove-replica", nil,
@@ -102,7 +102,7 @@ pass to the others.`,
 		"ID[@ORGANISATION]=KEYS[:M] as in \"lacre network draft\": added, or replaced if the id exists (repeat)")
 	f.StringArrayVar(&d.order.RemoveBodies, "remove-notified-body", nil, "`id` of a notified body to remove (repeat)")
 	f.StringArrayVar(&d.order.EvidenceKeys, "evidence-key", nil,
-		"ORGANISATION=HEX, or ORGANISATION= to remove it (repeat)")
+		"ORGANISATION=FILE of its public key for evidence, or ORGANISATION= to remove it (repeat)")
 	f.StringArrayVar(&d.order.Limits, "limit", nil, "NAME=VALUE; names are "+strings.Join(change.LimitNames(),
 		", ")+" (repeat)")
 	f.Uint32Var(&d.order.Quorum, "quorum", 0, "number of cosignatures that a certificate needs")
@@ -136,15 +136,7 @@ func runChangeDraft(ctx context.Context, a *base.App, d *changeDraft) error {
 			*list.into = append(*list.into, m)
 		}
 	}
-	for _, text := range d.bodies {
-		b, err := founding.ParseBody(text)
-		if err != nil {
-			return base.Usage("--notified-body %.40s: %w", text, err)
-		}
-		d.order.Bodies = append(d.order.Bodies, b)
-	}
-	var err error
-	if d.order.Readers, d.order.Observers, err = d.readers.parse(); err != nil {
+	if err := d.readKeys(a); err != nil {
 		return err
 	}
 	_, history, err := d.from.VerifiedHistory(ctx, &d.trust, d.history)
@@ -190,6 +182,25 @@ func runChangeDraft(ctx context.Context, a *base.App, d *changeDraft) error {
 		a.Say("each key holder signs it: \"lacre statement sign %s --key KEY.pem --network DIR --out SIGNED\"", d.out)
 	}
 	return printChange(ctx, a, e, basis)
+}
+
+// readKeys completes the order from the flags that name keys and readers.
+func (d *changeDraft) readKeys(a *base.App) (err error) {
+	for _, text := range d.bodies {
+		b, err := a.ParseBody(text)
+		if err != nil {
+			return base.Usage("--notified-body %.40s: %w", text, err)
+		}
+		d.order.Bodies = append(d.order.Bodies, b)
+	}
+	if d.order.Readers, d.order.Observers, err = d.readers.parse(a); err != nil {
+		return err
+	}
+	if d.order.RootKeys, err = a.ResolveNamedKeys("root-key", d.order.RootKeys, base.SigningKey); err != nil {
+		return err
+	}
+	d.order.EvidenceKeys, err = a.ResolveNamedKeys("evidence-key", d.order.EvidenceKeys, base.EvidenceKey)
+	return err
 }
 
 // draftSigned writes a configuration to a new file, signed by the keys of its drafter.

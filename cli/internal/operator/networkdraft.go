@@ -3,6 +3,7 @@ package operator
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -32,8 +33,8 @@ func newNetworkDraft(a *base.App) *cobra.Command {
 		Long: `Writes the draft that every organisation will sign: the member files, and the
 terms of the network.
 
-Give only the public keys of a notified body ("lacre key new" generates a key,
-and "lacre key show" prints its public key). If the body has several keys,
+Give the public keys of a notified body as the files that --public-out of
+"lacre key new" writes, or in hexadecimal. If the body has several keys,
 append :M to require M signatures on each statement. If an organisation's
 approval nodes act for the body, append @ORGANISATION to its id; only those
 nodes distribute the modules that the body withholds.
@@ -49,9 +50,9 @@ which is 2F+1 for n = 3F+1.
 --ordering selects the ordering engine and cannot be changed later. With raft, a
 Byzantine replica can halt the ledger but cannot falsify it. With bft it can do
 neither. bft costs more and needs at least four replicas.`,
-		Example: `  lacre network draft */*.member --name roads.example --notified-body inspection=HEX --out draft
-  lacre network draft */*.member --name roads.example --notified-body inspection@authority=HEX,HEX,HEX:2 --out draft
-  lacre network draft */*.member --name roads.example --notified-body inspection=HEX --ordering bft --out draft`,
+		Example: `  lacre network draft */*.member --name roads.example --notified-body inspection=body.pub --out draft
+  lacre network draft */*.member --name roads.example --notified-body inspection@authority=a.pub,b.pub:2 --out draft
+  lacre network draft */*.member --name roads.example --notified-body inspection=body.pub --ordering bft --out draft`,
 		Args: base.AtLeastOne,
 		RunE: func(_ *cobra.Command, args []string) error { return runNetworkDraft(a, &d, args) },
 	})
@@ -67,7 +68,7 @@ func (d *networkDraft) flags(c *cobra.Command) {
 		"permanent `name` of the network, such as roads.example; the first part of the log's origin")
 	f.Uint32Var(&d.quorum, "quorum", 0, "number of cosignatures that a certificate needs (default: the smallest that "+
 		"rule C6 allows)")
-	f.StringArrayVar(&d.bodies, "notified-body", nil, "notified body as ID=PUBLICKEY, in hexadecimal; ID=KEY,KEY,..:M "+
+	f.StringArrayVar(&d.bodies, "notified-body", nil, "notified body as ID=FILE of its public key; ID=FILE,FILE,..:M "+
 		"if M of several keys must sign; ID@ORGANISATION=.. if that organisation's approval nodes act for it (repeat)")
 	base.DurationVar(f, &d.lateness, "lateness", time.Duration(limits.LatenessBoundNano),
 		"age after which a sample is recorded as late")
@@ -92,7 +93,7 @@ var (
 )
 
 // terms returns the terms that the flags set. The quorum is 0 if it was not given.
-func (d *networkDraft) terms() (terms founding.Terms, err error) {
+func (d *networkDraft) terms(a *base.App) (terms founding.Terms, err error) {
 	if err := founding.CheckName(d.name); err != nil {
 		return terms, base.Usage("--name: %w", err)
 	}
@@ -102,13 +103,17 @@ func (d *networkDraft) terms() (terms founding.Terms, err error) {
 			MaxUncertifiedBlocks: d.maxUncertain,
 		}, Ordering: d.ordering, RecordVersion: d.recordVersion}
 	for _, text := range d.bodies {
-		body, err := founding.ParseBody(text)
+		body, err := a.ParseBody(text)
 		if err != nil {
 			return terms, base.Usage("--notified-body %.40s: %w", text, err)
 		}
 		terms.NotifiedBodies = append(terms.NotifiedBodies, body)
 	}
-	terms.Readers, terms.Observers, err = d.readers.parse()
+	terms.Readers, terms.Observers, err = d.readers.parse(a)
+	// The flag's first value replaces its default, and the ledger lets everybody read what no entry covers.
+	if !slices.ContainsFunc(terms.Readers, func(r founding.Readers) bool { return r.Instrument == "" }) {
+		terms.Readers = slices.Insert(terms.Readers, 0, founding.Readers{Audience: founding.Concerned})
+	}
 	return terms, err
 }
 
@@ -116,7 +121,7 @@ func runNetworkDraft(a *base.App, d *networkDraft, members []string) error {
 	if d.name == "" || len(d.bodies) == 0 || d.out == "" {
 		return base.Usage("give --name, --notified-body and --out")
 	}
-	terms, err := d.terms()
+	terms, err := d.terms(a)
 	if err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ func foundingDigest(draft *founding.Draft) digest.Digest { return digest.Plain(d
 
 // draftFounding publishes a draft once the folder has the member files of all founders.
 func (s *syncCommand) draftFounding() error {
-	terms, err := s.terms.terms()
+	terms, err := s.terms.terms(s.app)
 	if err != nil {
 		return err
 	}
