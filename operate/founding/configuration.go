@@ -24,13 +24,10 @@ import (
 // pinned is true, the configuration includes the keys of the peers. A node that joins later needs them, because its
 // ledger initially has only the nodes of the genesis file.
 func (b *Book) config(n Node, operator admin.Config, pinned bool) (any, error) {
-	at := func(name string) string { return config.Here + "/" + name }
+	at := besideConfig
 	server := rpcserver.Config{Listen: listenAt(n.Address)}
-	follow := follower.Config{NetworkID: b.NetworkID, State: at("ledger.state")}
+	follow := b.followerConfig()
 	replicas := b.ByRole(recordv1.Role_ROLE_REPLICA)
-	for _, r := range replicas {
-		follow.Replicas = append(follow.Replicas, follower.Endpoint{Address: r.Address, SPKI: r.SPKI})
-	}
 	switch n.Role {
 	case recordv1.Role_ROLE_REPLICA:
 		c := &replica.Config{
@@ -78,6 +75,18 @@ func (b *Book) config(n Node, operator admin.Config, pinned bool) (any, error) {
 			Ledger: follow, Admin: operator}, nil
 	}
 	return nil, fmt.Errorf("node %s: role %v has no service", n.ID, n.Role)
+}
+
+// besideConfig returns the path of a file relative to the configuration that names it.
+func besideConfig(name string) string { return config.Here + "/" + name }
+
+// followerConfig returns the settings for following all replicas.
+func (b *Book) followerConfig() follower.Config {
+	c := follower.Config{NetworkID: b.NetworkID, State: besideConfig("ledger.state")}
+	for _, r := range b.ByRole(recordv1.Role_ROLE_REPLICA) {
+		c.Replicas = append(c.Replicas, follower.Endpoint{Address: r.Address, SPKI: r.SPKI})
+	}
+	return c
 }
 
 // Admin maps node ids to the host:port of their admin ports; "" disables the port. A node that is not listed listens

@@ -106,6 +106,9 @@ func (f *Founded) follow(dir string, operator Admin, m *Member) error {
 	if err := createSame(files...); err != nil {
 		return err
 	}
+	if err := f.Book.configureCompanions(dir, f.Trust); err != nil {
+		return err
+	}
 	return create(public[last])
 }
 
@@ -165,6 +168,9 @@ func (f *Founded) install(dir string, operator Admin, organisations ...string) e
 		if err := f.setUp(dir, n, operator); err != nil {
 			return err
 		}
+	}
+	if err := f.Book.configureCompanions(dir, f.Trust); err != nil {
+		return err
 	}
 	return create(public[last])
 }

@@ -61,18 +61,19 @@ func Equip(dir, networkDir, networkID string, m *Member, replaces []string) (con
 	if err := create(file{ConfigPath(dir, n.ID), text, 0o600}); err != nil && !errors.Is(err, fs.ErrExist) {
 		return "", err
 	}
-	if _, err := b.rewrite(dir, before, nil); err != nil {
+	if _, err := b.rewrite(dir, before, nil, nil); err != nil {
 		return ConfigPath(dir, n.ID), err
 	}
 	return ConfigPath(dir, n.ID), b.keep(dir)
 }
 
-// Learnt describes a node whose configuration was changed.
+// Learnt describes a node or a [Companion] whose configuration was changed.
 type Learnt struct {
 	ID      string   `json:"id"`
-	Role    RoleName `json:"role"`
+	Role    RoleName `json:"role,omitempty"` // zero for a companion
 	Config  string   `json:"config"`
 	Restart bool     `json:"restart"` // its listen address changed; otherwise a reload is enough
+	Program string   `json:"program"`
 }
 
 // News holds the updates that [LearnNews] applies to an organisation's address book. Every field is optional.
@@ -103,7 +104,9 @@ type Lesson struct {
 	Disputed []Node       // entries of other address books with a conflicting address
 }
 
-// LearnNews updates the node addresses in the address book of dir and in each node configuration there.
+// LearnNews updates the node addresses in the address book of dir and in the configurations there,
+// including those of the web site, the mirror and the feeder.
+//
 // Other settings and comments are preserved. A lost address book is rebuilt from the genesis, the member files
 // and the configurations. Addresses and pinned keys are not trusted: the node that answers must hold the
 // key that the ledger registers.
@@ -139,7 +142,7 @@ func LearnNews(dir string, news News) (*Lesson, error) {
 	}
 
 	// Write the nodes' configurations, and then the address book.
-	lesson.Changed, err = book.rewrite(dir, before, book.local(dir, news.Members))
+	lesson.Changed, err = book.rewrite(dir, before, book.local(dir, news.Members), news.Ledger)
 	if err != nil {
 		return nil, err
 	}
@@ -260,11 +263,15 @@ func (b *Book) local(dir string, members []*Member) (nodes []Node) {
 	return nodes
 }
 
-// rewrite updates the configurations of the nodes in dir. It writes none unless all can be updated. The wanted nodes
-// are added where they are missing, even if the previous address book had them.
-func (b *Book) rewrite(dir string, before, wanted []Node) ([]Learnt, error) {
-	var changed []Learnt
-	var rewrites []file
+// rewrite updates the configurations of the nodes and companions in dir. It writes none unless all can be updated. The
+// wanted nodes are added where they are missing, even if the previous address book had them. ledger is nil unless b was
+// compared with the ledger.
+func (b *Book) rewrite(dir string, before, wanted []Node, ledger []Registered) ([]Learnt, error) {
+	update := companionUpdate{book: b, before: before, wanted: wanted, fromLedger: ledger != nil}
+	rewrites, changed, err := update.rewrites(dir)
+	if err != nil {
+		return nil, err
+	}
 	for _, n := range b.Nodes {
 		path := ConfigPath(dir, n.ID)
 		text, err := config.Read(path)
@@ -280,7 +287,7 @@ func (b *Book) rewrite(dir string, before, wanted []Node) ([]Learnt, error) {
 		}
 		if again != nil {
 			rewrites = append(rewrites, file{path: path, content: again})
-			changed = append(changed, Learnt{n.ID, RoleName(n.Role), path, moved})
+			changed = append(changed, Learnt{n.ID, RoleName(n.Role), path, moved, Program(n.Role)})
 		}
 	}
 	for _, r := range rewrites {

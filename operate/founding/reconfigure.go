@@ -33,7 +33,7 @@ func (b *Book) reconfigure(n Node, text []byte, before, wanted []Node) (again []
 		moved = move(c, before[i], n)
 	}
 	if ledger := commonOf(c).ledger; ledger != nil {
-		ledger.Replicas = b.replicas(ledger.Replicas, before, wanted)
+		ledger.Replicas = b.endpoints(recordv1.Role_ROLE_REPLICA, ledger.Replicas, before, wanted)
 	}
 	switch own := c.(type) {
 	case *replica.Config:
@@ -47,14 +47,15 @@ func (b *Book) reconfigure(n Node, text []byte, before, wanted []Node) (again []
 		return nil, false, err
 	}
 	if !bytes.Equal(text, was) {
-		again = edited(n.Role, text, was, again)
+		again = edited(empty(n.Role), text, was, again)
 	}
 	return again, moved, config.Validate(c)
 }
 
 // edited applies the difference between two generated configurations, was and now, to the operator's text of was,
 // so that its comments survive. It returns now if the result would have other settings, as it can with YAML aliases.
-func edited(role recordv1.Role, text, was, now []byte) []byte {
+// It decodes the result into c, an empty configuration of the same service.
+func edited(c any, text, was, now []byte) []byte {
 	var own, from, to yaml.Node
 	if yaml.Unmarshal(text, &own) != nil || yaml.Unmarshal(was, &from) != nil || yaml.Unmarshal(now, &to) != nil {
 		return now
@@ -65,7 +66,6 @@ func edited(role recordv1.Role, text, was, now []byte) []byte {
 	if encoder.Encode(patch(&own, &from, &to)) != nil || encoder.Close() != nil {
 		return now
 	}
-	c := empty(role)
 	if config.Decode(out.Bytes(), c) != nil {
 		return now
 	}
@@ -213,10 +213,9 @@ func (b *Book) peers(self Node, list []replica.Peer, before, wanted []Node) []re
 	return list
 }
 
-// replicas updates a list of replica endpoints. It matches a replica by key, or by address if the key is
-// outdated.
-func (b *Book) replicas(list []follower.Endpoint, before, wanted []Node) []follower.Endpoint {
-	come, gone, changed := b.difference(recordv1.Role_ROLE_REPLICA, before)
+// endpoints updates a list of the nodes with a role. It matches a node by key, or by address if the key is outdated.
+func (b *Book) endpoints(role recordv1.Role, list []follower.Endpoint, before, wanted []Node) []follower.Endpoint {
+	come, gone, changed := b.difference(role, before)
 	list = slices.DeleteFunc(list, func(e follower.Endpoint) bool {
 		return slices.ContainsFunc(gone, func(n Node) bool { return n.SPKI == e.SPKI })
 	})
@@ -230,7 +229,7 @@ func (b *Book) replicas(list []follower.Endpoint, before, wanted []Node) []follo
 			changed[at].apply(&e.Address, nil, &e.SPKI)
 		}
 	}
-	for _, n := range b.ByRole(recordv1.Role_ROLE_REPLICA) {
+	for _, n := range b.ByRole(role) {
 		listed := slices.ContainsFunc(list, func(e follower.Endpoint) bool { return e.SPKI == n.SPKI })
 		if !listed && among(n.ID, come, wanted) {
 			list = append(list, follower.Endpoint{Address: n.Address, SPKI: n.SPKI})

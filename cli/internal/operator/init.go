@@ -24,6 +24,9 @@ type initialise struct {
 	network, networkID  string
 	admin               []string
 
+	companionFlags companionFlags
+	companions     founding.CompanionPlan // from companionFlags
+
 	encrypt                 bool
 	passphraseFile, program string
 }
@@ -53,21 +56,18 @@ wrote, compares them with the keys in DIR, writes the configuration of each node
 and creates the ledger of each replica. This step does not need the root key:
 keep it offline.
 
+--site, --mirror and --feeder set up the web site, a mirror and the feeder.
+Give them with --organisation, or alone at any later time. A party without nodes
+adds --network. To choose an address, write --site=HOST:PORT. For time stamps,
+the feeder needs --tsa and --authorities.
+
 It never overwrites a file and opens no connection.`,
 		Example: `  lacre init institute --organisation institute --replica ledger.institute.example --endorser compute.institute.example --encrypt
   lacre init operator --organisation operator --replica 10.0.0.5 --endorser 10.0.0.5 --gateway meters.operator.example:443
-  lacre init institute --network network --network-id HEX`,
+  lacre init institute --network network --network-id HEX
+  lacre init institute --site --mirror`,
 		Args: base.Exactly(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			switch {
-			case (i.organisation == "") == (i.network == ""):
-				return base.Usage("give --organisation ID to make its keys, or --network NETDIR to set up its nodes")
-			case i.organisation != "":
-				return runInitialise(c.Context(), a, &i, args[0])
-			default:
-				return runJoin(a, &i, args[0])
-			}
-		},
+		RunE: func(c *cobra.Command, args []string) error { return i.run(c.Context(), a, args[0]) },
 	})
 	f := c.Flags()
 	f.StringVar(&i.organisation, "organisation", "", "`id` of the organisation: a-z, 0-9, '-' and '.'")
@@ -85,7 +85,23 @@ It never overwrites a file and opens no connection.`,
 	f.StringArrayVar(&i.admin, "admin", nil, "with --network: ID=HOST:PORT of a node's admin port, or ID= to disable "+
 		"it (default: loopback, the gRPC port + 2)")
 	base.Rare(c, "evidence-key", "passphrase-file", "signer", "admin")
+	i.companionFlags.declare(c)
 	return c
+}
+
+func (i *initialise) run(ctx context.Context, a *base.App, dir string) (err error) {
+	i.companions, err = i.companionFlags.plan()
+	if err != nil {
+		return err
+	}
+	switch {
+	case i.organisation != "" && i.network == "":
+		return runInitialise(ctx, a, i, dir)
+	case i.organisation == "" && (i.network != "" || len(i.companions.Companions) > 0):
+		return runJoin(a, i, dir)
+	}
+	return base.Usage("give --organisation ID to make its keys, or --network NETDIR to set up its nodes; " +
+		"--site, --mirror and --feeder also work alone")
 }
 
 func runInitialise(ctx context.Context, a *base.App, i *initialise, dir string) error {
@@ -128,6 +144,11 @@ func runInitialise(ctx context.Context, a *base.App, i *initialise, dir string) 
 	if err != nil {
 		return err
 	}
+	if err := founding.AddCompanions(dir, i.companions); err != nil {
+		return fmt.Errorf("the keys were made; repeat the command with only --site, --mirror or --feeder: %w", err)
+	}
+	companions := founding.Companions(dir)
+	adviseOnCompanions(a, companions)
 	path := founding.MemberPath(dir, m.Organisation)
 	if i.folder == "" {
 		sayFolded(a, "give %s to the other organisations", path)
@@ -155,19 +176,34 @@ func runInitialise(ctx context.Context, a *base.App, i *initialise, dir string) 
 	}
 	return a.Print(struct {
 		*founding.Member
-		P256Pins   map[string]string `json:"p256_spki"`
-		Dir        string            `json:"dir"`
-		MemberFile string            `json:"member_file"`
-	}{m, pins, dir, path}, b.String())
+		P256Pins   map[string]string         `json:"p256_spki"`
+		Dir        string                    `json:"dir"`
+		MemberFile string                    `json:"member_file"`
+		Companions []founding.CompanionSetup `json:"companions,omitempty"`
+	}{m, pins, dir, path, companions}, b.String()+listCompanions(companions))
 }
 
 func runJoin(a *base.App, i *initialise, dir string) error {
+	step := "--network"
+	if i.network == "" {
+		step = "without --organisation, --" + i.companions.Companions[0].Name
+	}
 	if i.encrypt || i.passphraseFile != "" || i.program != "" || i.folder != "" {
-		return base.Usage("--network needs no root key: leave out --encrypt, --passphrase-file, --signer and --folder")
+		return base.Usage("%s needs no root key: leave out --encrypt, --passphrase-file, --signer and --folder", step)
 	}
 	if nodes, err := i.nodes.parse(); err != nil || len(nodes) > 0 || i.evidenceKey != "" {
-		return base.Usage("--network cannot be combined with nodes or an evidence key: these come from the signed member " +
-			"file")
+		return base.Usage("%s cannot be combined with nodes or an evidence key: these come from the signed member "+
+			"file", step)
+	}
+	if len(i.companions.Companions) == 0 {
+		return i.join(a, dir)
+	}
+	own := &organisationDir{path: dir}
+	if i.network == "" || own.hasNetwork() || len(own.glob("*.member")) == 0 {
+		return runAddCompanions(a, i, dir)
+	}
+	if err := founding.AddCompanions(dir, i.companions); err != nil {
+		return err
 	}
 	return i.join(a, dir)
 }
@@ -209,12 +245,15 @@ func (i *initialise) join(a *base.App, dir string) error {
 			fmt.Fprintf(&b, "  %s -config %s\n", founding.Program(n.Role), path)
 		}
 	}
+	companions := founding.Companions(dir)
+	adviseOnCompanions(a, companions)
 	return a.Print(struct {
 		*founding.Book
-		TrustDigest   string `json:"trust_digest"`
-		GenesisDigest string `json:"genesis_sha256"`
-		Here          []set  `json:"here"` // the nodes that were set up
-	}{book, report.TrustDigest, report.GenesisDigest, here}, b.String())
+		TrustDigest   string                    `json:"trust_digest"`
+		GenesisDigest string                    `json:"genesis_sha256"`
+		Here          []set                     `json:"here"` // the nodes that were set up
+		Companions    []founding.CompanionSetup `json:"companions,omitempty"`
+	}{book, report.TrustDigest, report.GenesisDigest, here, companions}, b.String()+listCompanions(companions))
 }
 
 // plan returns the nodes to set up, from the command line.
