@@ -90,7 +90,7 @@ func (x *examination) network(ctx context.Context) {
 	x.clocks(ctx, replicas)
 	if snapshot != nil {
 		for _, n := range x.nodes {
-			if n.Service != site {
+			if n.companion == "" {
 				x.registration(n, snapshot)
 				x.enoughReplicas(n, snapshot)
 			}
@@ -100,6 +100,7 @@ func (x *examination) network(ctx context.Context) {
 	}
 	x.measuring(ctx, contacts, replicas, snapshot)
 	x.operators(ctx)
+	x.companions(ctx, replicas, snapshot)
 }
 
 // contacts returns the nodes in the address book and in the configurations, one for each address.

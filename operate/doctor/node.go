@@ -9,8 +9,10 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/lacre-metrology/lacre/audit/feeder"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/operate/internal/companion"
 	"github.com/lacre-metrology/lacre/operate/serviceconfig"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/config"
@@ -22,7 +24,6 @@ import (
 	"github.com/lacre-metrology/lacre/services/compute"
 	"github.com/lacre-metrology/lacre/services/ingest"
 	"github.com/lacre-metrology/lacre/services/ledger/replica"
-	"github.com/lacre-metrology/lacre/services/mirror"
 	"github.com/lacre-metrology/lacre/services/public"
 )
 
@@ -40,16 +41,17 @@ type node struct {
 	coldDeletes       bool   // expired raw vectors are deleted from that store
 	server            rpcserver.Config
 	admin             admin.Config
-	ledger            follower.Config   // set for every service except a replica
-	peers             []replica.Peer    // set only for a replica
-	endorsers         []ingest.Endorser // set only for a gateway
-	site              public.Server     // set only for a web site
+	ledger            follower.Config       // set for every service except a replica
+	peers             []replica.Peer        // set only for a replica
+	endorsers         []ingest.Endorser     // set only for a gateway
+	site              public.Server         // set only for a web site
+	feeder            *feeder.ServiceConfig // set only for a feeder
+	companion         string                // site, mirror or feeder; "" for a registered node
+	runs              bool                  // it answers at its admin port
+	adminErr          error                 // why that port does not answer
 	keys              map[string]crypto.Signer
 	networkID         string // according to its files; "" if unknown
 }
-
-// site is the only service that is not a node of the network. It has no key and no registration.
-const site = "public"
 
 // keyFile is a key that a configuration names.
 type keyFile struct{ use, path string }
@@ -81,11 +83,7 @@ func (x *examination) load() error {
 		}
 		x.book = book{dir: x.Dir, networkID: b.NetworkID, trustFile: filepath.Join(x.Dir, founding.TrustFile),
 			nodes: b.Nodes}
-		found, err := filepath.Glob(founding.ConfigPath(x.Dir, "*"))
-		if err != nil {
-			return err
-		}
-		files = append(files, found...)
+		files = append(files, companion.Configs(x.Dir, b.NetworkID)...)
 	}
 	if len(files) == 0 && len(x.book.nodes) == 0 {
 		return errors.New("nothing to check: give a network directory or a configuration file")
@@ -113,12 +111,8 @@ func (x *examination) loadNode(path string) {
 		x.add(path, "config", Fail, remedy, "%v", err)
 		return
 	}
-	if service == "mirror" { // not a node: its own /readyz reports on it
-		x.judge(path, "config", config.DecodeAt(path, text, new(mirror.Config)), remedy,
-			"%s is a valid configuration of %s", path, service)
-		return
-	}
-	n := &node{Path: path, Service: service, keys: make(map[string]crypto.Signer)}
+	n := &node{Path: path, Service: service, companion: companion.ByService[service],
+		keys: make(map[string]crypto.Signer)}
 	err = n.decode(text)
 	n.ID = cmp.Or(n.ID, path)
 	x.judge(n.ID, "config", err, remedy, "%s is a valid configuration of %s", path, service)
@@ -128,6 +122,9 @@ func (x *examination) loadNode(path string) {
 // decode fills in n from its configuration. It keeps the fields that could be decoded even if it returns an
 // error.
 func (n *node) decode(text []byte) error {
+	if n.companion != "" {
+		return n.decodeCompanion(text)
+	}
 	switch n.Service {
 	case "ledger":
 		var c replica.Config
@@ -166,14 +163,6 @@ func (n *node) decode(text []byte) error {
 		n.ledger = c.Ledger
 		n.evidence = c.Evidence.Store
 		n.endorsers, n.evidenceNote = c.Endorsers, mounted.Beside(c.SigningKey)
-		return err
-	case site:
-		var c public.Config
-		err := config.DecodeAt(n.Path, text, &c)
-		n.ID = filepath.Base(filepath.Dir(n.Path))
-		n.admin = c.Admin
-		n.ledger = c.Ledger
-		n.site = c.Server
 		return err
 	default:
 		var c approval.Config

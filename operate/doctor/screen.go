@@ -161,7 +161,7 @@ func (r *Report) Watched() Verdict {
 }
 
 // own lists the checks of the operator's nodes that Details shows even when they pass.
-var own = []string{"disk", "certificate", "ready"}
+var own = []string{"disk", "certificate", "ready", "stamps"}
 
 // Details formats the endorsers of each approval and the passed checks of the operator's own nodes.
 func (r *Report) Details() string {

@@ -23,7 +23,7 @@ func TestDoctorExaminesTheWebSite(t *testing.T) {
 		testwait.Until(t, "the site follows the ledger", func() error {
 			report = examine(t, doctor.Options{Dir: n.Dir})
 			text := report.Text()
-			state := testwait.Want(!strings.Contains(text, "not ready: ledger"), "the doctor reports\n%s", text)
+			state := testwait.Want(strings.Contains(text, "follows the ledger"), "the doctor reports\n%s", text)
 			if ctx.Err() != nil { // the site has stopped
 				return testwait.Final(state)
 			}

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -245,6 +246,13 @@ func (x *examination) algorithms(contacts []*contact, snapshot *follower.Snapsho
 	}
 }
 
+// readiness is the answer of an admin port at /readyz.
+type readiness struct {
+	Ready    bool            `json:"ready"`
+	Services map[string]bool `json:"services"`
+	Why      []string        `json:"why"`
+}
+
 // operators queries the admin ports on this machine.
 func (x *examination) operators(ctx context.Context) {
 	versions := make(map[string][]string)
@@ -254,21 +262,24 @@ func (x *examination) operators(ctx context.Context) {
 		}
 		var v admin.Version
 		if err := x.get(ctx, n.admin.Listen, "/version", &v); err != nil {
-			x.add(n.ID, "admin", Skipped, "", "%v", err)
+			n.adminErr = err
+			if n.companion == "" {
+				x.add(n.ID, "admin", Skipped, "", "%v", err)
+			}
 			continue
 		}
-		if v.Node != n.ID && (n.Service != site || v.Service != site) {
+		if v.Node != n.ID && (n.companion == "" || v.Service != n.Service) {
 			x.add(n.ID, "admin", Fail, "give every node a different admin.listen address",
 				"another node answers at %s: %q", n.admin.Listen,
-				v.Node)
+				cmp.Or(v.Node, v.Service))
 			continue
 		}
 		versions[v.Version] = append(versions[v.Version], n.ID)
-		var ready struct {
-			Ready    bool            `json:"ready"`
-			Services map[string]bool `json:"services"`
-			Why      []string        `json:"why"`
+		n.runs = true
+		if n.companion != "" {
+			continue
 		}
+		var ready readiness
 		if err := x.get(ctx, n.admin.Listen, "/readyz", &ready); err != nil {
 			x.add(n.ID, "ready", Fail, "check the node's log", "%v", err)
 			continue
@@ -325,20 +336,25 @@ func (x *examination) readiness(id string, ready bool, services map[string]bool,
 
 // get reads JSON from an admin port, regardless of the HTTP status.
 func (x *examination) get(ctx context.Context, address, path string, into any) error {
-	ctx, cancel := context.WithTimeout(ctx, x.Timeout)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+dialable(address)+path, nil)
-	if err != nil {
-		return err
-	}
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes))
+	text, err := x.fetch(ctx, address, path)
 	if err != nil {
 		return err
 	}
 	return json.NewDecoder(bytes.NewReader(text)).Decode(into)
+}
+
+// fetch returns the body of an answer of an admin port.
+func (x *examination) fetch(ctx context.Context, address, path string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, x.Timeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+dialable(address)+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	return io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes))
 }

@@ -233,11 +233,13 @@ func (b *Book) companionConfig(home string, c Companion) (any, error) {
 	switch c.Name {
 	case companion.Site:
 		site := &public.Config{
-			Server:    public.Server{Listen: c.Listen, BehindProxy: c.BehindProxy},
-			Ledger:    b.followerConfig(),
-			Daily:     besideConfig("../../daily"),
-			Witnesses: besideConfig("../../" + companion.Feeder + "/" + feeder.PublicDir),
-			Admin:     port,
+			Server: public.Server{Listen: c.Listen, BehindProxy: c.BehindProxy},
+			Ledger: b.followerConfig(),
+			Daily:  besideConfig("../../daily"),
+			Admin:  port,
+		}
+		if exists(filepath.Join(home, "..", "..", companion.Feeder)) {
+			site.Witnesses = besideConfig("../../" + companion.Feeder + "/" + feeder.PublicDir)
 		}
 		for _, e := range b.ByRole(recordv1.Role_ROLE_ENDORSER) {
 			site.Endorsers = append(site.Endorsers, public.Endorser{Address: e.Address, SPKI: e.SPKI})
@@ -258,7 +260,7 @@ func (b *Book) companionConfig(home string, c Companion) (any, error) {
 		feed.Timestamps.URLFile = besideConfig(tsaFile)
 		feed.Timestamps.Authorities = besideConfig(authoritiesFile)
 	}
-	if exists(filepath.Join(home, feeder.PolicyFile)) {
+	if exists(filepath.Join(home, feeder.PolicyFile)) && exists(filepath.Join(home, feederKeyFile)) {
 		feed.Witnesses.Policy = besideConfig(feeder.PolicyFile)
 		feed.Witnesses.Key = besideConfig(feederKeyFile)
 	}

@@ -37,6 +37,8 @@ It checks:
   - each replica's certified height and checkpoint, against the trust bundle
   - that all replicas have the same tree
   - clocks, certificate expiry and versions
+  - that the web site, the mirror and the feeder run and follow the ledger, and
+    that the newest time stamp is recent
   - approved algorithms and the endorsers that have them
   - the evidence store: its free space, and that it has all evidence that
     certified measurements refer to
