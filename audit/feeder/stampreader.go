@@ -2,6 +2,7 @@ package feeder
 
 import (
 	"context"
+	"time"
 
 	"github.com/lacre-metrology/lacre/audit/feeder/internal/stampfolder"
 )
@@ -27,6 +28,14 @@ func OpenTimestamps(ctx context.Context, location string) (*Timestamps, error) {
 
 // Len returns the number of stamps.
 func (t *Timestamps) Len() int { return t.folder.Len() }
+
+// NewestDate returns the date that the index lists for the newest stamp, or the zero time if there is no stamp.
+func (t *Timestamps) NewestDate() time.Time {
+	if t.Len() == 0 {
+		return time.Time{}
+	}
+	return time.Unix(t.folder.Entry(t.Len()-1).DateUnix, 0).UTC()
+}
 
 // CopyTo checks the stamps and copies them, with the retirements file, into a folder that is new or has an older copy.
 // The feeder may be running meanwhile.

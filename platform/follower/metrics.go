@@ -1,6 +1,10 @@
 package follower
 
-import "github.com/lacre-metrology/lacre/platform/admin"
+import (
+	"google.golang.org/grpc/connectivity"
+
+	"github.com/lacre-metrology/lacre/platform/admin"
+)
 
 // Gauges returns gauges for the follower's current and starting positions. They may be read before Run.
 func (f *Follower) Gauges() *admin.Gauges {
@@ -19,5 +23,15 @@ func (f *Follower) Gauges() *admin.Gauges {
 		"Number of blocks in the saved state when this process started; 0 if there was none.",
 		f.keeper.started.Load)
 	one("lacre_follower_kept_blocks", "Number of blocks in the state saved for the next start.", f.keeper.height.Load)
+	one("lacre_follower_connected_replicas", "Number of replicas to which a connection is open.", f.countConnected)
 	return g
+}
+
+func (f *Follower) countConnected() (count uint64) {
+	for _, c := range f.replicas.Load().list {
+		if c.connection.GetState() == connectivity.Ready {
+			count++
+		}
+	}
+	return count
 }

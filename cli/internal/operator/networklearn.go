@@ -271,7 +271,7 @@ func printLesson(a *base.App, l *founding.Lesson) error {
 		if n.Restart {
 			next = "restart"
 		}
-		fmt.Fprintf(&b, "  %-24s %s: %s %s\n", n.ID, n.Config, next, founding.Program(recordv1.Role(n.Role)))
+		fmt.Fprintf(&b, "  %-24s %s: %s %s\n", n.ID, n.Config, next, n.Program)
 	}
 	for _, n := range l.Disputed {
 		here, _ := l.Book.Node(n.ID) // the node is always in the book
