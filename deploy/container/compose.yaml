@@ -2,10 +2,10 @@
 #
 # Settings, in the file .env beside this one:
 #   ORG                 the organisation's id; its nodes have the default ids of `lacre init`, such as replica-ORG
-#   COMPOSE_PROFILES    its roles, separated by commas: replica, endorser, gateway, approval, site, mirror
+#   COMPOSE_PROFILES    its roles, separated by commas: replica, endorser, gateway, approval, site, mirror, feeder
 #   LACRE_TAG           the tag of the images (images.sh)
 #   LACRE_ADDRESS       the address of this machine on which the nodes' ports are published
-#   LACRE_SITE_ADDRESS  the same for the web site, which serves plain HTTP; default 127.0.0.1
+#   LACRE_SITE_ADDRESS  the same for the web site and the feeder, which serve plain HTTP; default 127.0.0.1
 #   LACRE_DIR           the organisation's directory; default /var/lib/lacre
 #   LACRE_USER          the owner of that directory; default 65532:65532
 #
@@ -15,6 +15,9 @@
 #     gateway:
 #       environment: {AWS_ACCESS_KEY_ID: "...", AWS_SECRET_ACCESS_KEY: "...", SSL_CERT_FILE: /authority.pem}
 #       volumes: ["/etc/lacre/authority.pem:/authority.pem:ro"]
+# A site that publishes the feeder's checkpoint and time stamps needs their folder, which the feeder creates:
+#     site:
+#       volumes: [{type: bind, source: /var/lib/lacre/feeder/public, target: /var/lib/lacre/feeder/public, read_only: true}]
 
 x-confined: &confined
   user: ${LACRE_USER:-65532:65532}
@@ -87,6 +90,17 @@ services:
     tmpfs: [/tmp]
     volumes:
       - {type: bind, source: "${LACRE_DIR:-/var/lib/lacre}/nodes/mirror", target: /var/lib/lacre/nodes/node}
+
+  feeder:
+    <<: *service
+    profiles: [feeder]
+    image: lacre:${LACRE_TAG:?}
+    working_dir: /var/lib/lacre/feeder
+    command: [witness, feed, --config, config.yaml]
+    healthcheck: {disable: true} # `lacre status` checks its time stamps
+    ports: ["${LACRE_SITE_ADDRESS:-127.0.0.1}:7451:7451"]
+    volumes:
+      - {type: bind, source: "${LACRE_DIR:-/var/lib/lacre}/feeder", target: /var/lib/lacre/feeder}
 
   # `docker compose run --rm lacre COMMAND` runs a command in the directory "files" beside this file.
   lacre:

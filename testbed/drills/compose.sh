@@ -19,7 +19,7 @@ if docker compose version >/dev/null 2>&1; then program=(docker compose); else p
 user=65532:65532
 [ "$(id -u)" -eq 0 ] || user=$(id -u):$(id -g)
 organisations=(authority institute operator university)
-declare -A address roles=([authority]="replica,approval" [institute]="replica,endorser,mirror"
+declare -A address roles=([authority]="replica,approval,feeder" [institute]="replica,endorser,mirror"
   [operator]="replica,endorser,gateway" [university]="replica,endorser,site")
 dir=/var/lib/lacre # inside the containers
 
@@ -103,17 +103,20 @@ for o in "${organisations[@]}"; do
   [[ ${roles[$o]} != *endorser* ]] || nodes+=(--endorser "${address[$o]}")
   [[ ${roles[$o]} != *gateway* ]] || nodes+=(--gateway "${address[$o]}")
   [[ ${roles[$o]} != *approval* ]] || nodes+=(--approval-service "${address[$o]}")
+  [[ ${roles[$o]} != *site* ]] || nodes+=(--site=:7441 --behind-proxy)
+  [[ ${roles[$o]} != *mirror* ]] || nodes+=(--mirror)
   quietly at "$o" init $dir --organisation "$o" "${nodes[@]}"
   cp "$o/lacre/$o.member" authority/files/
 done
 quietly "$lacre" key new authority/files/maker.pem
 inspection=$("$lacre" key new authority/files/inspection.pem | awk '/^public key/ {print $3}')
-observer=$("$lacre" key new observer.pem | awk '/^SPKI digest/ {print $3}') # for the institute's mirror
+mirror=institute/lacre/nodes/mirror
+quietly "$lacre" key show $mirror/observer.pem --public-out authority/files/mirror.pub
 own authority/files
 
 say "2. one drafts, each signs, one assembles, each sets up its nodes"
 quietly at authority network draft "${organisations[@]/%/.member}" --name roads.example \
-  ${ORDERING:+--ordering "$ORDERING"} --notified-body "inspection=$inspection" --observer "mirror=$observer" --out draft
+  ${ORDERING:+--ordering "$ORDERING"} --notified-body "inspection=$inspection" --observer mirror=mirror.pub --out draft
 id=$(awk '$1 == "id" {print $2}' said)
 for o in "${organisations[@]}"; do
   [ "$o" = authority ] || send authority "$o" draft
@@ -126,26 +129,19 @@ for o in "${organisations[@]}"; do
   [ "$o" = authority ] || send authority "$o" network
   quietly at "$o" init $dir --network network --network-id "$id"
 done
-follows() { # follows ORGANISATION: prints the section "ledger" of its endorser's configuration
-  sed -n '/^ledger:/,/^[a-z]/{/^ledger:/p;/^[a-z]/!p}' "$1/lacre/nodes/endorser-$1/config.yaml"
-}
-site=university/lacre/nodes/site mirror=institute/lacre/nodes/mirror
-mkdir $site $mirror
-cp institute/lacre/trust observer.pem $mirror/
-printf '%s\n' 'server: {listen: ":7441", behind_proxy: true}' 'admin: {listen: "127.0.0.1:7443"}' \
-  "$(follows university)" >$site/config.yaml
-printf '%s\n' 'database: {sqlite: lacre.db}' 'trust: trust' 'tls_key: observer.pem' \
-  'admin: {listen: "127.0.0.1:7463"}' "$(follows institute)" >$mirror/config.yaml
-own $site $mirror
+# The authority's URL is the feeder's own, which refuses the request.
+quietly at authority init $dir --feeder=:7451 --tsa http://127.0.0.1:7451/ --authorities $dir/ca/authority.crt
+sed -i -e 's/127.0.0.1:7443/site:7443/' -e 's/public: false/public: true/' university/lacre/nodes/site/config.yaml
+asked() { [[ $(docker logs "$1" 2>&1) == *"a time stamp was not obtained"* ]]; } # so it has a certified checkpoint
 
 say "3. four projects start; every container becomes healthy, and mounts only its own node"
 for o in "${organisations[@]}"; do quietly compose "$o" up --detach; done
 for o in "${organisations[@]}"; do
   for role in ${roles[$o]//,/ }; do
     container=$(containers "$o" "$role")
-    soon healthy "$container"
+    if [ "$role" = feeder ]; then soon asked "$container"; else soon healthy "$container"; fi
     for source in $(docker inspect --format '{{range .Mounts}}{{.Source}} {{end}}' "$container"); do
-      [[ $source == "$work/$o/lacre/"@(genesis|nodes/"$role"|nodes/"$role-$o") ]] || fail "$o's $role mounts $source"
+      [[ $source == "$work/$o/lacre/"@(genesis|"$role"|nodes/"$role"|nodes/"$role-$o") ]] || fail "$o's $role mounts $source"
     done
     echo "$o's $role is healthy"
   done
@@ -173,6 +169,8 @@ quietly at authority statement submit north.dsse --network $dir
 say "5. it measures, the mirror follows, and a replica is backed up through its admin port"
 measure 10
 soon grep -r -q -F --include 'lacre.db*' north $mirror
+at university doctor --network $dir >doctor.txt 2>&1 || cat doctor.txt
+grep -E '^ok +site +ready' doctor.txt
 replica=$(containers institute replica)
 quietly docker run --rm --network "container:$replica" --user "$user" --volume "$work/institute/files:/files" \
   "lacre:$tag" ledger backup --ledger 127.0.0.1:7403 --out /files/backup

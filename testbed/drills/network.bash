@@ -18,11 +18,7 @@ id=$(sed -n 's/^ *id  *\([0-9a-f]*\).*/\1/p' drafted) # these machines have no a
 lacre network sign draft --key /var/lib/lacre/keys/solo.pem --member /var/lib/lacre/solo.member --digest "$id" --out solo.sig
 lacre network assemble draft solo.sig --out network
 lacre init /var/lib/lacre --network network
-mkdir /var/lib/lacre/nodes/site # it follows the same ledger as the approval service
-{
-  printf 'server: {listen: "127.0.0.1:7441"}\nadmin: {listen: "127.0.0.1:7443"}\n'
-  sed -n '/^ledger:/,/^[a-z]/{/^ledger:/p;/^[a-z]/!p}' /var/lib/lacre/nodes/approval-solo/config.yaml
-} >/var/lib/lacre/nodes/site/config.yaml
+lacre init /var/lib/lacre --site
 lacre config validate public /var/lib/lacre/nodes/site/config.yaml
 FOUND
 }

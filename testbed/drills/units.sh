@@ -94,7 +94,7 @@ cp network.json trust /var/lib/lacre-monitor/
 install -D -t /var/lib/lacre-mirror/main -m 0644 trust # docs/operate/mirror.md
 {
   printf 'database: {sqlite: $CONFIG_DIR/lacre.db}\ntrust: $CONFIG_DIR/trust\nadmin: {listen: "127.0.0.1:7463"}\n'
-  sed -n '/^ledger:/,$p' nodes/site/config.yaml
+  sed -n '/^ledger:/,/^[a-z]/{/^ledger:/p;/^[a-z]/!p}' nodes/site/config.yaml
 } >/var/lib/lacre-mirror/main/config.yaml
 lacre config validate mirror /var/lib/lacre-mirror/main/config.yaml
 FOLLOWERS
@@ -117,11 +117,13 @@ soon inside setpriv --reuid lacre-public --regid lacre-public --clear-groups \
 inside systemctl stop "${followers[@]}"
 for unit in "${followers[@]}"; do soon shows "$unit" Result success; soon shows "$unit" NRestarts 0; done
 
-say "5a. the feeder asks for time stamps with the drop-in of docs/operate/timestamps.md, with and without witnesses"
+say "5a. the feeder asks for time stamps with a drop-in and no configuration, with and without witnesses"
 inside bash -ec 'cd /var/lib/lacre/feeder; cat ../ca/*.crt >authorities.pem
   echo http://127.0.0.1:7451/ >tsa; chmod 600 tsa; chown -R lacre-feeder: .' # its own address, which refuses it
 for lines in 2 3; do
-  grep -A $((lines - 1)) '^\[Service\]' "$here/../../docs/operate/timestamps.md" |
+  printf '%s\n' '[Service]' \
+    'Environment="TIMESTAMPS=--tsa-file /var/lib/lacre/feeder/tsa --authorities /var/lib/lacre/feeder/authorities.pem"' \
+    'Environment=WITNESSES=' | sed -n "1,${lines}p" |
     inside install -D -m 0644 /dev/stdin /etc/systemd/system/lacre-feeder.service.d/override.conf
   inside systemctl daemon-reload
   inside systemctl start lacre-feeder
@@ -140,6 +142,17 @@ soon inside test -e /var/lib/lacre-mirror/main/opened
 inside systemctl start lacre-mirror@main
 answers 7463 /metrics '^lacre_mirror_ready 1'
 inside systemctl stop lacre-mirror@main consumer
+
+say "5c. the mirror and the feeder start with the files that init writes"
+inside rm /etc/systemd/system/lacre-feeder.service.d/override.conf
+inside systemctl daemon-reload
+inside lacre init /var/lib/lacre --mirror --feeder
+inside systemctl start lacre-mirror lacre-feeder
+answers 7463 /metrics '^lacre_mirror_ready 1'
+answers 7451 /witnesses '^quorum w'
+answers 7451 /metrics '^lacre_feeder_authority_failures.* [1-9]'
+inside systemctl stop lacre-mirror lacre-feeder
+inside rm /var/lib/{lacre/feeder,lacre/nodes/mirror,lacre-mirror/main}/config.yaml # or status reports them as stopped
 
 say "6. the replica is killed, and restarted by systemd"
 inside systemctl kill --signal SIGKILL lacre-ledger@replica-solo
