@@ -34,7 +34,7 @@ ledger:
       # SHA-256 of its TLS key's SubjectPublicKeyInfo, in hexadecimal
       spki: "0000000000000000000000000000000000000000000000000000000000000000"
   # file that saves the verified state, so that the next start continues from it; empty: nothing is saved
-  state: /var/lib/lacre/public/ledger.state
+  state: $CONFIG_DIR/ledger.state
 # directory of the daily files that lacre daily writes, for the statistics; empty: none
 daily: /var/lib/lacre/daily
 # the feeder's public directory, with its checkpoint and time stamps; empty: none

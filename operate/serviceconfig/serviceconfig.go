@@ -196,6 +196,7 @@ func example(service string) any {
 		}
 		return c
 	case "public":
+		follow.State = config.Here + "/ledger.state" // its unit can write nowhere else
 		c := &public.Config{Server: public.Server{Listen: "127.0.0.1" + port("server.listen")}, Ledger: follow,
 			Daily: lib + "daily", Admin: operator}
 		for _, o := range []string{"b", "c", "d"} {

@@ -3,6 +3,7 @@ package follower
 import (
 	"fmt"
 	"maps"
+	"strings"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -33,12 +34,16 @@ type chain struct {
 
 	certified *Snapshot
 	tree      *tlog.Range // tree of the certified blocks
+	// nodesChanged is 1 + the height of the last certified block that changed a node or the configuration. It is 0 if
+	// there was none since the saved state.
+	nodesChanged uint64
 
-	ahead     *Snapshot       // state including the uncertified blocks; nil if there are none
-	aheadTree *tlog.Range     // nil if ahead is nil
-	path      []digest.Digest // inclusion proof of the last leaf of aheadTree, which is a header
-	changed   []string        // keys that the uncertified blocks changed and that ahead.values omits
-	private   bool            // ahead.values is a separate copy, not shared with the certified snapshot
+	ahead      *Snapshot       // state including the uncertified blocks; nil if there are none
+	aheadTree  *tlog.Range     // nil if ahead is nil
+	path       []digest.Digest // inclusion proof of the last leaf of aheadTree, which is a header
+	changed    []string        // keys that the uncertified blocks changed and that ahead.values omits
+	aheadNodes bool            // the uncertified blocks change a node or the configuration
+	private    bool            // ahead.values is a separate copy, not shared with the certified snapshot
 }
 
 func newChain(networkID digest.Digest, verifier signature.Verifier) *chain {
@@ -78,6 +83,7 @@ func (c *chain) forget() {
 	c.aheadTree = nil
 	c.path = nil
 	c.changed = nil
+	c.aheadNodes = false
 	c.private = false
 }
 
@@ -179,7 +185,11 @@ func (c *chain) extend(sealed *state.Sealed) error {
 		s.values, c.private = maps.Clone(s.values), true
 	}
 	for _, w := range sealed.Writes {
-		s.values[string(w.Key)] = w.Value
+		key := string(w.Key)
+		s.values[key] = w.Value
+		if key == state.KeyConfig || strings.HasPrefix(key, state.PrefixNode) {
+			c.aheadNodes = true
+		}
 	}
 	config, err := state.GetConfig(s)
 	if err != nil {
@@ -211,6 +221,9 @@ func (c *chain) settle(text []byte) (*Snapshot, error) {
 			maps.DeleteFunc(s.values, func(key string, value []byte) bool { return !staysResident(key, value) })
 		}
 		c.remote.advance(s.head.Admin, c.changed)
+	}
+	if c.aheadNodes {
+		c.nodesChanged = s.head.Height + 1
 	}
 	c.certified, c.tree = s, c.aheadTree
 	c.forget()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -56,12 +57,18 @@ func (f *Follower) Run(ctx context.Context) error {
 	kept := chain.certified // the saved state; nil if unused, or once a later block is certified
 	if kept != nil {
 		f.publish(kept)
-		if err := state.CheckVersion(kept); err != nil {
-			return err
-		}
+	}
+	f.loadedOnce.Do(func() { close(f.loaded) })
+	if err := f.unsupported(nil); err != nil {
+		return err
 	}
 	defer func() { f.keeper.finish(ctx, chain) }()
-	contradicted := make(map[*contact]bool) // replicas whose blocks do not extend the saved state
+	var examining sync.WaitGroup
+	defer examining.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	examining.Go(func() { f.examineRefused(ctx) }) // only now, so that every proof must extend the saved state
+	contradicted := make(map[*contact]bool)        // replicas whose blocks do not extend the saved state
 	var err, final error
 	leave := func(followed *contact, configured int) {
 		f.log.WarnContext(ctx, "replica does not serve the ledger, trying the next", "replica",

@@ -15,6 +15,8 @@
 //     header.
 //   - The verified state is saved in a file, and the ledger that is followed after a restart must extend it. A file
 //     that is damaged, or belongs to another network or version, is not used.
+//   - A server with an unknown TLS key gets only anonymous requests for public data, until it proves that the
+//     certified ledger registers that key for a replica (docs/adr/0062 has the limits).
 //   - What a Snapshot returns for a key never changes.
 //   - No single replica can block a follower: if one fails, lies or sends nothing, the follower switches to the
 //     next.
@@ -30,6 +32,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -111,27 +114,31 @@ var errQuiet = errors.New("no block arrived for a while")
 // Follower follows one ledger. Create it with New and start it with Run. The other methods may be called from any
 // goroutine.
 type Follower struct {
-	networkID digest.Digest
-	options   rpcclient.Options        // shared by all connections, except for the server check
-	replicas  atomic.Pointer[replicas] // replaced as a whole
-	registry  identity.Registry
-	servers   identity.Registry // like the registry above, but never calls a replica; used in handshakes with them
-	log       *slog.Logger
-	quiet     time.Duration // quietAfter; tests override it
-	doubt     time.Duration // doubtAfter; tests override it
-	ping      time.Duration // pingTimeout; tests override it
-	patience  time.Duration // submitTimeout; tests override it
-	late      time.Duration // lateAfter; tests override it
-	took      atomic.Int64  // moving average of the submission latency, in nanoseconds
-	probe     time.Duration // probeAfter; tests override it
-	snapshot  atomic.Pointer[Snapshot]
-	changed   atomic.Pointer[chan struct{}]
-	keeper    *keeper
-	verifier  signature.Verifier
-	behind    uint64                       // maxBehind; tests override it
-	cached    int                          // fetchedBytes; tests override it
-	onDemand  bool                         // see FetchOnDemand
-	see       func(state.BlockRef, []Leaf) // see Observe; may be nil
+	networkID  digest.Digest
+	options    rpcclient.Options        // shared by all connections, except for the server check
+	replicas   atomic.Pointer[replicas] // replaced as a whole
+	registry   identity.Registry
+	servers    identity.Registry // like the registry above, but never calls a replica; used in handshakes with them
+	log        *slog.Logger
+	quiet      time.Duration // quietAfter; tests override it
+	doubt      time.Duration // doubtAfter; tests override it
+	ping       time.Duration // pingTimeout; tests override it
+	patience   time.Duration // submitTimeout; tests override it
+	late       time.Duration // lateAfter; tests override it
+	took       atomic.Int64  // moving average of the submission latency, in nanoseconds
+	probe      time.Duration // probeAfter; tests override it
+	snapshot   atomic.Pointer[Snapshot]
+	changed    atomic.Pointer[chan struct{}]
+	hasSaved   bool          // New found a file with a saved state
+	loaded     chan struct{} // closed once Run has published the saved state, or found none
+	loadedOnce sync.Once
+	refusals   chan struct{} // wakes examineRefused
+	keeper     *keeper
+	verifier   signature.Verifier
+	behind     uint64                       // maxBehind; tests override it
+	cached     int                          // fetchedBytes; tests override it
+	onDemand   bool                         // see FetchOnDemand
+	see        func(state.BlockRef, []Leaf) // see Observe; may be nil
 
 	setting sync.Mutex // serialises SetReplicas and Close; guards gone
 	gone    []*contact // replicas removed from the configuration; their connections close soon
@@ -163,6 +170,10 @@ func New(c Config, node *identity.Node, log *slog.Logger, options ...Option) (*F
 	for _, option := range options {
 		option(&f.options)
 	}
+	_, statErr := os.Stat(c.State)
+	f.hasSaved = statErr == nil
+	f.loaded = make(chan struct{})
+	f.refusals = make(chan struct{}, 1)
 	changed := make(chan struct{})
 	f.changed.Store(&changed)
 	f.registry, f.servers = registry.Of(f.certified, log), registry.Of(f.certifiedLocally, log)

@@ -357,7 +357,7 @@ func TestN1_RegistryFollowsTheLedger(t *testing.T) {
 	if peer, ok := f.Registry().Role(own.SPKI()); ok {
 		t.Errorf("a revoked gateway is %+v", peer)
 	}
-	if err := f.replicaAt(own.SPKI())(own.SPKI()); reason.Of(err) != reason.KeyEnded {
+	if err := f.replicaAt(&contact{spki: own.SPKI()})(own.SPKI()); reason.Of(err) != reason.KeyEnded {
 		t.Errorf("a configured key that the ledger ended: %v", err)
 	}
 }

@@ -20,8 +20,8 @@ const (
 	// keepEvery is the number of blocks that a follower might have to reread after a crash: about two seconds of
 	// replay.
 	keepEvery = 4096
-	// keepAtMost is the minimum interval between saves. It limits disk writes during the first read of a long
-	// ledger.
+	// keepAtMost is the minimum interval between saves while no node changes. It limits disk writes during the first
+	// read of a long ledger.
 	keepAtMost = 30 * time.Second
 	// maxKeptBytes is the size limit for reading the file. The file has a few hundred bytes for each administrative
 	// statement, and 1.4 MB of block references.
@@ -41,9 +41,19 @@ type keeper struct {
 	started atomic.Uint64 // 1 + the height that Run resumed from; 0 if it started at the genesis block
 	height  atomic.Uint64 // saved height plus 1; 0 if nothing is saved
 
-	saving sync.WaitGroup
-	busy   atomic.Bool
-	last   time.Time // owned by Run's goroutine
+	saving  sync.WaitGroup
+	writing sync.Mutex              // serialises saves
+	pending atomic.Pointer[unsaved] // the newest state that waits for its save
+
+	// The following fields are owned by Run's goroutine.
+	last         time.Time // when a save was last requested
+	nodesChanged uint64    // the chain's nodesChanged at that time
+}
+
+// unsaved is a certified state and its tree.
+type unsaved struct {
+	snapshot *Snapshot
+	tree     *tlog.Range
 }
 
 func newKeeper(path string, networkID digest.Digest, log *slog.Logger) *keeper {
@@ -94,19 +104,37 @@ func (k *keeper) read(c *chain) (*Snapshot, *tlog.Range, error) {
 	return decodeFor(c.remote, b, k.networkID, c.verifier)
 }
 
-// offer saves a chain's certified state in the background if enough blocks and time have passed since the last
-// save.
+// offer saves a chain's certified state in the background if a save is due. At most one save runs and one waits.
 func (k *keeper) offer(ctx context.Context, c *chain) {
-	if k.path == "" || c.certified.head.Height+1 < k.height.Load()+k.every || time.Since(k.last) < k.atMost ||
-		k.busy.Swap(true) {
+	if !k.due(c) {
 		return
 	}
 	k.last = time.Now()
-	s, tree := c.certified, c.tree.Clone()
+	k.nodesChanged = c.nodesChanged
+	if k.pending.Swap(&unsaved{snapshot: c.certified, tree: c.tree.Clone()}) != nil {
+		return // the waiting save takes the newer state
+	}
 	k.saving.Go(func() {
-		defer k.busy.Store(false)
-		k.save(ctx, s, tree)
+		k.writing.Lock()
+		defer k.writing.Unlock()
+		next := k.pending.Swap(nil)
+		k.save(ctx, next.snapshot, next.tree)
 	})
+}
+
+// due reports whether to save a chain's certified state now. A change of a node or of the configuration is saved at
+// once, so that a crash does not bring retired keys back.
+func (k *keeper) due(c *chain) bool {
+	if k.path == "" {
+		return false
+	}
+	saved := k.height.Load()
+	nodesUnsaved := c.nodesChanged > saved
+	if nodesUnsaved && c.nodesChanged != k.nodesChanged {
+		return true
+	}
+	farAhead := c.certified.head.Height+1 >= saved+k.every
+	return (nodesUnsaved || farAhead) && time.Since(k.last) >= k.atMost
 }
 
 // finish waits for a pending save and then saves the final state.

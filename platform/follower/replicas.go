@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,6 +12,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/failover"
 	"github.com/lacre-metrology/lacre/internal/roundtrip"
@@ -32,6 +35,11 @@ type contact struct {
 	spki       identity.SPKI // as configured
 	connection *grpc.ClientConn
 	client     ledgerv1.LedgerServiceClient
+
+	accepted  atomic.Pointer[identity.SPKI] // see key
+	refused   atomic.Pointer[identity.SPKI] // key of a refused handshake, until it is examined
+	proven    atomic.Pointer[provenKey]     // result of the last successful examination
+	examining atomic.Bool
 
 	unreachable atomic.Bool // the replica failed to respond
 	overdue     atomic.Bool // a response to a submission was late, and none has arrived since
@@ -89,7 +97,7 @@ func (f *Follower) connect(e Endpoint) (*contact, error) {
 	}
 	c := &contact{endpoint: e, spki: identity.SPKI(spki)}
 	options := f.options
-	options.Server = f.replicaAt(c.spki)
+	options.Server = f.replicaAt(c)
 	if c.connection, err = rpcclient.Dial(e.Address, options); err != nil {
 		return nil, err
 	}
@@ -97,11 +105,34 @@ func (f *Follower) connect(e Endpoint) (*contact, error) {
 	return c, nil
 }
 
-// replicaAt returns a check that accepts the key of any registered replica. The check also accepts the configured key,
-// until the certified ledger ends that key's registration. In either case the follower verifies what the replica
-// serves.
-func (f *Follower) replicaAt(configured identity.SPKI) identity.Check {
-	return identity.PinnedOr(configured, f.servers, identity.Registered(f.servers, identity.RoleReplica))
+// key returns the key of the last accepted handshake, or the configured key before the first one.
+func (c *contact) key() identity.SPKI {
+	if accepted := c.accepted.Load(); accepted != nil {
+		return *accepted
+	}
+	return c.spki
+}
+
+// nodeAt returns the id of the registered node that has or had a contact's key, or "" if there is none.
+func (f *Follower) nodeAt(c *contact) string {
+	key := c.key()
+	if peer, ok := f.servers.Role(key); ok {
+		return peer.ID
+	}
+	s := f.snapshot.Load()
+	if s == nil {
+		return ""
+	}
+	subject := string(s.values[state.PrefixTLS+string(key[:])])
+	id, isNode := strings.CutPrefix(subject, record.SubjectNode(""))
+	if !isNode {
+		return ""
+	}
+	node, err := state.GetNode(local{s}, id)
+	if err != nil || node == nil || s.config.Lapsed(node) != nil {
+		return ""
+	}
+	return id
 }
 
 // SetReplicas replaces the list of replicas. Calls in flight to a removed replica are allowed to finish. On error,
@@ -160,6 +191,7 @@ func (f *Follower) Replicas() []ledgerv1.LedgerServiceClient {
 type Contact struct {
 	Endpoint Endpoint
 	Client   ledgerv1.LedgerServiceClient
+	NodeID   string // the registered node at the address, even if it has renewed its key; "" if unknown
 }
 
 // Contacts returns all configured replicas, in the configuration's order. Their responses are not verified.
@@ -167,7 +199,7 @@ func (f *Follower) Contacts() []Contact {
 	list := f.replicas.Load().list
 	contacts := make([]Contact, len(list))
 	for i, c := range list {
-		contacts[i] = Contact{Endpoint: c.endpoint, Client: c.client}
+		contacts[i] = Contact{Endpoint: c.endpoint, Client: c.client, NodeID: f.nodeAt(c)}
 	}
 	return contacts
 }

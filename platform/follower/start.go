@@ -82,6 +82,7 @@ func (f *Follower) skip(ctx context.Context, from *contact, c *chain) (behind bo
 	}
 	s := next.certified
 	*c = *next
+	c.nodesChanged = s.head.Height + 1 // any skipped block may have changed them
 	f.log.InfoContext(ctx, "following the ledger from a proof of the register", "height", s.head.Height,
 		"root", s.head.Root.String())
 	f.publish(s)
@@ -144,7 +145,10 @@ func (f *Follower) confirmed(ctx context.Context, from *contact, s *Snapshot) bo
 	defer cancel()
 	answers := make(chan bool, len(list))
 	for _, other := range list {
-		go func() { answers <- other.spki != from.spki && f.confirms(ctx, other.client, s) }()
+		go func() {
+			// The last comparison follows the call, whose handshake may show that one replica has both addresses.
+			answers <- other.spki != from.spki && f.confirms(ctx, other.client, s) && other.key() != from.key()
+		}()
 	}
 	for range list {
 		if <-answers {

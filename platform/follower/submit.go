@@ -194,7 +194,7 @@ func (r *replicas) first() int {
 func (f *Follower) noteLeader(replicas *replicas, at int, named string) {
 	if named != "" {
 		for i, c := range replicas.list {
-			if peer, ok := f.registry.Role(c.spki); ok && peer.ID == named {
+			if f.nodeAt(c) == named {
 				at = i
 				break
 			}

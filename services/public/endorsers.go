@@ -48,14 +48,16 @@ func (s *Service) setEndorsers(endorsers []Endorser) {
 	s.modules.Store(cache)
 }
 
-// dial returns an anonymous connection, which closes when ctx ends.
+// dial returns an anonymous connection, which closes when ctx ends. It accepts any registered endorser, because a
+// module is checked against its digest.
 func (s *Service) dial(ctx context.Context, e Endorser) (grpc.ClientConnInterface, error) {
 	spki, err := digest.ParseTyped(e.SPKI)
 	if err != nil {
 		return nil, err
 	}
-	pin := identity.Pin(identity.SPKI(spki))
-	connection, err := rpcclient.Dial(e.Address, rpcclient.Options{Server: pin, Logger: s.log})
+	nodes := s.follower.Registry()
+	check := identity.PinnedOr(identity.SPKI(spki), nodes, identity.Registered(nodes, identity.RoleEndorser))
+	connection, err := rpcclient.Dial(e.Address, rpcclient.Options{Server: check, Logger: s.log})
 	if err != nil {
 		return nil, err
 	}

@@ -12,8 +12,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/platform/follower"
-	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
 // checkpoint is the newest checkpoint that one replica reports.
@@ -31,7 +29,7 @@ func (s *Server) checkpoints(ctx context.Context) []*checkpoint {
 	var shown []*checkpoint
 	var asked sync.WaitGroup
 	for _, contact := range s.ledger.Contacts() {
-		c := &checkpoint{replica: contact.Client, nodeID: s.nodeAt(contact)}
+		c := &checkpoint{replica: contact.Client, nodeID: contact.NodeID}
 		shown = append(shown, c)
 		asked.Go(func() {
 			// An error means that the replica did not respond, or did not send a certificate.
@@ -123,16 +121,6 @@ func (s *Server) extends(ctx context.Context, c *checkpoint, from tlog.Checkpoin
 		return err
 	})
 	return err == nil && tlog.VerifyConsistency(from.Size, to.Size, path, from.Root, to.Root) == nil
-}
-
-// nodeAt returns the id of the node that is registered on the ledger with the contact's configured key.
-func (s *Server) nodeAt(contact follower.Contact) string {
-	spki, err := digest.ParseTyped(contact.Endpoint.SPKI)
-	if err != nil {
-		return ""
-	}
-	peer, _ := s.ledger.Registry().Role(identity.SPKI(spki))
-	return peer.ID
 }
 
 // rootText formats a root hash as it appears in checkpoints.
