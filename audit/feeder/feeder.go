@@ -43,6 +43,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/failover"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/platform/durable"
+	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
 // Files of the feeder's directory.
@@ -72,13 +73,16 @@ type Config struct {
 	Replicas []Replica
 	HTTP     *http.Client // default: times out after answerTimeout, follows no redirects
 	Log      *slog.Logger
+
+	// Follower, if not nil, supplies Replicas for each round. The caller runs it.
+	Follower *follower.Follower
 }
 
 // answerTimeout is the timeout of each request to a replica or a witness.
 const answerTimeout = replica.Timeout
 
 // Feeder signs checkpoints and submits them to witnesses. Create one with Open. Feed and Close must not
-// be called concurrently; Handler is safe for concurrent use.
+// be called concurrently; Handler and Problems are safe for concurrent use.
 type Feeder struct {
 	Config
 	lock      *durable.Lock
@@ -88,7 +92,8 @@ type Feeder struct {
 	stamps    *stamper.Stamper // nil without Stamping
 
 	mu        sync.Mutex
-	published []byte // guarded by mu
+	published []byte   // guarded by mu
+	problems  []string // of the last round of Run; guarded by mu
 }
 
 // signedCheckpoint is a checkpoint with the feeder's signature.
@@ -146,6 +151,7 @@ func Open(c Config) (_ *Feeder, err error) {
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	}
 	f := &Feeder{Config: c, lock: lock, verifier: signature.NewCache(1 << 10)}
+	f.problems = []string{"the first round has not ended yet"}
 	if c.Stamping != nil {
 		f.stamps, err = stamper.Open(f.stampsPath(), f.stamperConfig())
 		if err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -71,6 +72,7 @@ func (r *Round) String() string {
 // fresh time stamps show that it is still the newest. Feed then asks the authorities for a time stamp, if one is due.
 // It can return both a Round and an error, for example if no new checkpoint could be signed.
 func (f *Feeder) Feed(ctx context.Context) (*Round, error) {
+	f.updateReplicas()
 	certificate, err := f.newest(ctx)
 	if err == nil && f.needsSignature(certificate.Checkpoint) {
 		err = f.sign(ctx, certificate)
@@ -101,6 +103,17 @@ func (f *Feeder) Feed(ctx context.Context) (*Round, error) {
 	}
 	round.Stamped = f.stamp(ctx, certificate, text)
 	return round, err
+}
+
+// updateReplicas adopts the follower's replicas, if there is a follower.
+func (f *Feeder) updateReplicas() {
+	if f.Follower == nil {
+		return
+	}
+	f.Replicas = nil
+	for _, c := range f.Follower.Contacts() {
+		f.Replicas = append(f.Replicas, Replica{Name: c.Endpoint.Address, Client: c.Client})
+	}
 }
 
 // needsSignature reports whether there are witnesses, and checkpoint is neither the signed one nor smaller than that.
@@ -172,10 +185,35 @@ func (f *Feeder) Run(ctx context.Context, interval time.Duration) {
 		default:
 			f.Log.InfoContext(ctx, "round", "size", r.Size, "reached", r.Reached)
 		}
+		f.noteProblems(r, err)
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
 			return
 		}
 	}
+}
+
+// noteProblems records the result of Feed for Problems.
+func (f *Feeder) noteProblems(r *Round, err error) {
+	var problems []string
+	if err != nil {
+		problems = append(problems, err.Error())
+	}
+	if r != nil && f.Policy != nil && !r.Reached {
+		problems = append(problems, "too few witnesses cosigned")
+	}
+	if r != nil && r.Stamped != nil {
+		problems = append(problems, r.Stamped.Problems...)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.problems = problems
+}
+
+// Problems returns what failed in the last round of Run. It is empty only after a round that succeeded.
+func (f *Feeder) Problems() []string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Clone(f.problems)
 }

@@ -8,10 +8,10 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/url"
 	"os"
+	"os/signal"
 	"slices"
-	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,11 +19,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/portable"
-	"github.com/lacre-metrology/lacre/platform/rpcclient"
-	"github.com/lacre-metrology/lacre/platform/userfile"
+	"github.com/lacre-metrology/lacre/internal/tsaconfig"
 )
 
 // witnessFeed is the command line of `witness feed`.
@@ -38,6 +34,10 @@ type witnessFeed struct {
 	once      bool
 
 	stamps stampFlags
+
+	configPath    string
+	preferredPath string
+	file          *feeder.ServiceConfig // nil without a configuration file
 }
 
 func newWitnessFeed(a *base.App) *cobra.Command {
@@ -60,23 +60,30 @@ and when an epoch ends (docs/operate/timestamps.md). That needs neither --key
 nor --witnesses. Back up DIR/public/timestamps: lost stamps cannot be replaced.
 --listen also serves /timestamps/ and /metrics.
 
---once runs a single round and prints the result.
+"lacre config example feeder" prints a file for --config. The feeder rereads the
+replicas from that file, or else from the network directory, while it runs.
 
 Exit code with --once: 0 success; 1 a witness or the replicas have a different
 ledger; 2 too few witnesses cosigned, an authority failed, or a time stamp could
 not be published.`,
-		Example: `  lacre witness feed --key feeder.pem --witnesses witnesses --dir feeder --listen 127.0.0.1:7480
+		Example: `  lacre witness feed --config /var/lib/lacre/feeder/config.yaml
   lacre witness feed --key feeder.pem --witnesses witnesses --dir feeder --once --json
   lacre witness feed --tsa https://tsa.example/ --authorities authorities.pem --dir feeder`,
 		Args: base.Exactly(0),
 		RunE: func(c *cobra.Command, _ []string) error {
 			a.NoEffect(c, "on the feeder, which reads only public checkpoints", "as")
+			if err := r.configure(c.Flags()); err != nil {
+				return err
+			}
 			return r.run(c.Context(), a)
 		},
 	})
 	r.Flags(c)
 	r.trust.Flags(c)
 	f := c.Flags()
+	f.StringVar(&r.configPath, "config", "", "configuration `file`, instead of the other flags")
+	f.StringVar(&r.preferredPath, "prefer-config", "",
+		"like --config if the `file` exists; the other flags supply what it omits")
 	r.key.flags(f)
 	witnessesVar(f, &r.witnesses)
 	f.StringVar(&r.dir, "dir", "feeder", "the feeder's `directory`, created if necessary")
@@ -84,7 +91,8 @@ not be published.`,
 	base.DurationVar(f, &r.every, "every", time.Minute, "how often to ask the replicas and the witnesses")
 	f.BoolVar(&r.once, "once", false, "run one round, print the result and exit")
 	r.stamps.declare(f)
-	base.Rare(c, "passphrase-file", "signer", "every", "tsa-file", "stamp-hash", "stamp-every")
+	base.IgnoredWith(c, "config", "prefer-config")
+	base.Rare(c, "prefer-config", "passphrase-file", "signer", "every", "tsa-file", "stamp-hash", "stamp-every")
 	base.IgnoredWith(c, "once", "listen", "every")
 	base.OnlyWith(c, "once", "json")
 	base.OnlyWith(c, "key", "passphrase-file")
@@ -98,8 +106,12 @@ func (r *witnessFeed) run(ctx context.Context, a *base.App) error {
 	if r.every < time.Second {
 		return base.Usage("--every is %s, want at least 1s", r.every)
 	}
-	wantsWitnesses := r.witnesses != "" || r.key.File != "" || r.key.Program != ""
-	if r.stamps.wanted() && !wantsWitnesses {
+	if !r.once {
+		hangups := make(chan os.Signal, 1)
+		signal.Notify(hangups, syscall.SIGHUP) // unhandled, it would end the process; watchReplicas needs no signal
+		defer signal.Stop(hangups)
+	}
+	if r.wantsStamps() && !r.wantsWitnesses() {
 		return r.feed(ctx, a, nil)
 	}
 	if err := r.key.check(); err != nil {
@@ -110,7 +122,7 @@ func (r *witnessFeed) run(ctx context.Context, a *base.App) error {
 
 // feed runs one round, or rounds until ctx ends. signer is nil if there are no witnesses.
 func (r *witnessFeed) feed(ctx context.Context, a *base.App, signer crypto.Signer) (err error) {
-	config, err := r.feederConfig(ctx, a, signer)
+	config, err := r.feederConfig(a, signer)
 	if err != nil {
 		return err
 	}
@@ -122,27 +134,25 @@ func (r *witnessFeed) feed(ctx context.Context, a *base.App, signer crypto.Signe
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
+	disconnect, err := r.connect(ctx, f)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, disconnect()) }()
 	if r.once {
+		awaitFollower(ctx, f)
 		return feedOnce(ctx, a, f)
 	}
-	if r.listen != "" {
-		stop, err := serveWitnessed(ctx, a, r.listen, f)
-		if err != nil {
-			return err
-		}
-		defer stop()
-	}
-	f.Run(ctx, r.every)
-	return nil
+	return r.serve(ctx, a, f)
 }
 
-// feederConfig reads the files that the flags name, and connects to the replicas.
-func (r *witnessFeed) feederConfig(ctx context.Context, a *base.App, signer crypto.Signer) (*feeder.Config, error) {
-	stamping, err := r.stamps.config()
+// feederConfig reads the files that the settings name.
+func (r *witnessFeed) feederConfig(a *base.App, signer crypto.Signer) (*feeder.Config, error) {
+	stamping, err := r.stamping()
 	if err != nil {
 		return nil, err
 	}
-	bundle, err := r.trust.Required(&r.Target)
+	bundle, err := r.trustBundle()
 	if err != nil {
 		return nil, err
 	}
@@ -158,18 +168,6 @@ func (r *witnessFeed) feederConfig(ctx context.Context, a *base.App, signer cryp
 		if err != nil {
 			return nil, err
 		}
-	}
-	endpoints, err := r.Endpoints(recordv1.Role_ROLE_REPLICA)
-	if err != nil {
-		return nil, err
-	}
-	for _, endpoint := range endpoints { // one connection each, because the feeder compares the replicas' checkpoints
-		conn, err := r.Dial(ctx, endpoint, rpcclient.Options{})
-		if err != nil {
-			return nil, err
-		}
-		client := ledgerv1.NewLedgerServiceClient(conn)
-		config.Replicas = append(config.Replicas, feeder.Replica{Name: endpoint.Address, Client: client})
 	}
 	return config, nil
 }
@@ -226,9 +224,6 @@ type stampFlags struct {
 	every       time.Duration
 }
 
-// stampHashes has the values of --stamp-hash.
-var stampHashes = map[string]crypto.Hash{"sha256": crypto.SHA256, "sha384": crypto.SHA384, "sha512": crypto.SHA512}
-
 func (s *stampFlags) declare(f *pflag.FlagSet) {
 	f.StringArrayVar(&s.urls, "tsa", nil, "`URL` of a time-stamping authority; can be repeated")
 	f.StringVar(&s.urlFile, "tsa-file", "", "private `file` with one such URL per line, for URLs with a password")
@@ -244,11 +239,15 @@ func (s *stampFlags) wanted() bool {
 
 // config returns the settings for time stamps, or nil if none are wanted.
 func (s *stampFlags) config() (*feeder.Stamping, error) {
-	addresses, err := s.readAddresses()
-	if err != nil {
-		return nil, err
+	fromFile, err := tsaconfig.ReadURLs(s.urlFile)
+	if errors.As(err, new(*tsaconfig.ExposedError)) {
+		return nil, base.Usage("--tsa-file: %w", err)
 	}
-	hash, hashIsKnown := stampHashes[s.hash]
+	if err != nil {
+		return nil, fmt.Errorf("--tsa-file: %w", err)
+	}
+	addresses := slices.Concat(s.urls, fromFile)
+	hash, hashIsKnown := tsaconfig.Hashes[s.hash]
 	switch {
 	case !hashIsKnown:
 		return nil, base.Usage("--stamp-hash is %q, want sha256, sha384 or sha512", s.hash)
@@ -261,56 +260,13 @@ func (s *stampFlags) config() (*feeder.Stamping, error) {
 	case s.authorities == "":
 		return nil, base.Usage("time stamps need --authorities FILE")
 	}
-	var urls []*url.URL
-	for i, address := range addresses {
-		parsed, err := parseAuthorityURL(address)
-		if err != nil {
-			return nil, base.Usage("the URL of authority %d is malformed: %w; "+
-				"want http[s]://[USER:PASSWORD@]HOST/PATH, with special characters percent-encoded", i+1, err)
-		}
-		urls = append(urls, parsed)
+	urls, err := tsaconfig.ParseURLs(addresses)
+	if err != nil {
+		return nil, base.Usage("%w", err)
 	}
 	authorities, err := base.ReadAuthorities(s.authorities)
 	if err != nil {
 		return nil, err
 	}
 	return &feeder.Stamping{URLs: urls, Authorities: authorities, Hash: hash, Every: s.every}, nil
-}
-
-// readAddresses returns the values of --tsa, followed by the URLs in --tsa-file.
-func (s *stampFlags) readAddresses() ([]string, error) {
-	if s.urlFile == "" {
-		return s.urls, nil
-	}
-	text, err := userfile.ReadText(s.urlFile)
-	if err != nil {
-		return nil, fmt.Errorf("--tsa-file: %w", err)
-	}
-	const otherUsers = 0o007 // the permissions of everyone but the file's owner and group, who may both have access
-	info, statErr := os.Stat(s.urlFile)
-	if statErr == nil && info.Mode()&otherUsers != 0 {
-		if err := portable.CheckPrivate(s.urlFile, info); err != nil {
-			return nil, base.Usage("--tsa-file: %w", err)
-		}
-	}
-	return slices.Concat(s.urls, strings.Fields(string(text))), nil
-}
-
-func parseAuthorityURL(address string) (*url.URL, error) {
-	parsed, err := url.Parse(address)
-	if err != nil {
-		return nil, errors.New("it cannot be parsed") // err quotes the URL
-	}
-	if parsed.Scheme != "http" && parsed.Scheme != "https" {
-		return nil, errors.New("its scheme is neither http nor https")
-	}
-	if parsed.Host == "" {
-		return nil, errors.New("it has no host")
-	}
-	// An unescaped "/", "?" or "#" in a password would move parts of it into the host and path, which are logged.
-	afterHost := parsed.EscapedPath() + parsed.RawQuery + parsed.Fragment
-	if strings.Contains(afterHost, "@") {
-		return nil, errors.New(`it has "@" after the host`)
-	}
-	return parsed, nil
 }
