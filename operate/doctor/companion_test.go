@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/operate/doctor"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/internal/companion"
@@ -30,6 +31,7 @@ func (p adminPort) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func TestAStrandedCompanionIsUnsound(t *testing.T) {
+	testtier.Integration(t)
 	n := network(t)
 	start(t, n)
 	plan := founding.CompanionPlan{TSA: []byte("http://127.0.0.1/")}

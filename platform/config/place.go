@@ -25,6 +25,9 @@ func Place(path string, into any) error {
 		return err
 	}
 	eachString(reflect.ValueOf(into), func(value string) string {
+		if value == Here {
+			return dir
+		}
 		if rest, ok := strings.CutPrefix(value, Here+"/"); ok {
 			return filepath.Join(dir, rest)
 		}
