@@ -1,56 +1,513 @@
 package operator
 
 import (
+	"bytes"
 	"context"
-	"path/filepath"
+	"errors"
+	"fmt"
+	"maps"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 
+	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/envelope"
-	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/operate/batch"
+	"github.com/lacre-metrology/lacre/operate/recovery"
+	"github.com/lacre-metrology/lacre/operate/signers"
+	"github.com/lacre-metrology/lacre/operate/statement"
+	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
 
+// This file recovers a network through the shared folder (docs/adr/0013). Each survivor publishes its lock. The first
+// survivor in the order of rankLocks drafts, and every organisation publishes a signed copy. The last survivor in that
+// order then publishes the final copy, which all survivors apply.
+
+// noneLost is the value of --lost for replicas that are split.
+const noneLost = "none"
+
 // recoveryFlags are the flags of `network sync` for a recovery.
-type recoveryFlags struct{ lost []string }
+type recoveryFlags struct {
+	lost     []string // nil unless --lost is given
+	leaveOut []string
+	rejoin   bool
+}
 
 func (r *recoveryFlags) declare(c *cobra.Command) {
-	c.Flags().StringSliceVar(&r.lost, "lost", nil, "recover without these replicas: `ID,ID`, or none")
+	f := c.Flags()
+	f.StringSliceVar(&r.lost, "lost", nil, "recover without these replicas: `ID,ID`, or none")
+	f.StringSliceVar(&r.leaveOut, "leave-out", nil, "surviving replicas that the recovery removes: `ID,ID`")
+	f.BoolVar(&r.rejoin, "rejoin", false, "if your replica's newest block differs, move its data aside")
+	base.Rare(c, "leave-out", "rejoin")
+	base.OnlyWith(c, "lost", "leave-out", "rejoin")
 }
 
 func (r *recoveryFlags) isRequested() bool { return r.lost != nil }
 
-// A sharedRecoveryFile is a lock. Its signature has not been verified.
-type sharedRecoveryFile struct {
-	sharedFile
-	statement *envelope.Envelope
-}
-
-func isRecoveryFile(e *envelope.Envelope) bool { return e.PayloadType == record.TypeRecoveryLock }
-
-// runRecovery publishes the locks of the organisation's surviving replicas.
-func (s *syncCommand) runRecovery(context.Context) error {
-	for _, key := range s.dir.glob("nodes/*/cosigner.pem") {
-		c, err := loadReplica(filepath.Join(filepath.Dir(key), "config.yaml"))
-		if err != nil {
-			return err
-		}
-		if slices.Contains(s.recovery.lost, c.NodeID) {
-			continue
-		}
-		lock, err := datadir.LockOf(c)
-		if err != nil {
-			return err
-		}
-		text, err := lock.Encode()
-		if err != nil {
-			return err
-		}
-		if err := s.folder.publish(c.NodeID+".lock", text); err != nil {
-			return err
+// removal returns the replicas that the flags name.
+func (r *recoveryFlags) removal() (removal, error) {
+	named := removal{
+		Lost:    slices.Compact(slices.Sorted(slices.Values(r.lost))),
+		LeftOut: slices.Compact(slices.Sorted(slices.Values(r.leaveOut))),
+	}
+	if slices.Equal(named.Lost, []string{noneLost}) {
+		named.Lost = nil
+	} else if len(named.Lost) == 0 || slices.Contains(named.Lost, "") || slices.Contains(named.Lost, noneLost) {
+		return removal{}, base.Usage("give --lost either the ids of the lost replicas, or the word none")
+	}
+	for _, id := range named.LeftOut {
+		if slices.Contains(named.Lost, id) {
+			return removal{}, base.Usage("--leave-out is for survivors, but --lost names %s too: name it once", id)
 		}
 	}
-	s.await(`"lacre recovery draft" with all locks`)
+	return named, nil
+}
+
+// A recoveryRun is one run of `network sync --lost`.
+type recoveryRun struct {
+	*syncCommand
+	named removal // what this organisation agrees to
+
+	before *signers.Basis          // the configuration that the recovery replaces
+	own    *localReplica           // nil unless the directory has a surviving replica
+	locks  map[string]verifiedLock // the newest lock of each survivor
+}
+
+func (s *syncCommand) runRecovery(ctx context.Context) error {
+	if s.isDrafting() {
+		return base.Usage("--organisations founds a network, and --lost recovers one: give only one of them")
+	}
+	named, err := s.recovery.removal()
+	if err != nil {
+		return err
+	}
+	r := &recoveryRun{syncCommand: s, named: named}
+	if err := r.advance(ctx); err != nil {
+		return err
+	}
 	return s.reportAwaited()
+}
+
+func (r *recoveryRun) advance(ctx context.Context) error {
+	replicas, err := r.dir.replicasExcept(r.named.Lost)
+	if err != nil {
+		return err
+	}
+	// This step is first, because a replica that is halfway through a recovery must not make another lock.
+	if resumed, err := r.resume(replicas); resumed || err != nil {
+		return err
+	}
+	if err := r.findBasis(replicas); err != nil {
+		return err
+	}
+	if err := r.exchangeLocks(); err != nil {
+		return err
+	}
+
+	if final := r.findFinal(); final != nil {
+		if r.fingerprint != "" && !isFingerprintOf(r.fingerprint, final.digest()) {
+			return &drafting.MismatchError{Err: errors.New("nothing was done: the folder has a complete recovery " +
+				"with another fingerprint; check the 40 digits with the drafter")}
+		}
+		return r.conclude(final)
+	}
+
+	ownDraft, err := r.draftIfDue(ctx)
+	if err != nil {
+		return err
+	}
+	if ownDraft != nil && r.fingerprint == "" {
+		err = r.confirmAndSign(ctx, ownDraft)
+	} else {
+		err = r.chooseAndSign(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return r.finishOrAwait()
+}
+
+// findBasis sets r.own and r.before. A survivor relies only on its ledger. Any other directory may be many
+// configurations old, so it also accepts a newer configuration that a draft proves.
+func (r *recoveryRun) findBasis(replicas []*localReplica) error {
+	saved, err := signers.FromDirectory(r.dir.path)
+	if err != nil {
+		return err
+	}
+	if saved == nil {
+		return base.Usage("%s has no genesis file: copy it from another organisation, and compare its SHA-256",
+			r.dir.path)
+	}
+	r.own, err = findSurvivor(replicas, saved.Config)
+	if err != nil {
+		return err
+	}
+	if r.own == nil {
+		r.before = r.folder.newestProven(saved)
+		return nil
+	}
+	r.before = &signers.Basis{Config: r.own.inForce}
+	return r.named.checkAgainst(r.own.inForce)
+}
+
+// exchangeLocks publishes the lock of the organisation's survivor, if any, and sets r.locks.
+func (r *recoveryRun) exchangeLocks() (err error) {
+	if r.own == nil {
+		r.locks, err = r.folder.newestLocks(r.before.Config, r.named.Lost)
+		return err
+	}
+	id := r.own.config.NodeID
+	signed, err := lockReplica(r.app, r.own.config, "name it in --lost")
+	if err != nil {
+		return err
+	}
+	if err := r.folder.publishEnvelope(id+".lock", signed); err != nil {
+		return err
+	}
+	r.locks, err = r.folder.newestLocks(r.before.Config, r.named.Lost)
+	if err != nil {
+		return err
+	}
+	if r.locks[id].signed.Digest() != signed.Digest() {
+		return remedy.With(fmt.Errorf("the folder has a lock of %s that is newer than its disk", id),
+			"use its newest disk; otherwise it has forgotten signatures, and all must name it in --lost")
+	}
+	return nil
+}
+
+// missingLocks returns the survivors whose locks the folder lacks.
+func (r *recoveryRun) missingLocks() []string {
+	return slices.DeleteFunc(replicaIDs(r.before.Config.Message), func(id string) bool {
+		_, found := r.locks[id]
+		return found || slices.Contains(r.named.Lost, id)
+	})
+}
+
+// drafter returns the lock of the survivor that drafts. r.locks must not be empty.
+func (r *recoveryRun) drafter() verifiedLock { return rankLocks(r.locks, r.named.LeftOut)[0] }
+
+func (r *recoveryRun) isOwn(id string) bool { return r.own != nil && r.own.config.NodeID == id }
+
+// continues reports whether the organisation has a replica in the recovered network.
+func (r *recoveryRun) continues() bool {
+	return r.own != nil && !slices.Contains(r.named.LeftOut, r.own.config.NodeID)
+}
+
+// isCurrent reports whether no survivor is known to have run since p was drafted.
+func (r *recoveryRun) isCurrent(p *proposal) bool {
+	for id, drafted := range p.locks {
+		newest, found := r.locks[id]
+		if !found || newest.signed.Digest() == drafted.signed.Digest() {
+			continue
+		}
+		if r.isOwn(id) || compareProgress(newest, drafted) >= 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// currentDrafts returns the current drafts in the folder, whichever replicas they remove.
+func (r *recoveryRun) currentDrafts() []*proposal {
+	return slices.DeleteFunc(r.folder.proposals(r.before), func(p *proposal) bool { return !r.isCurrent(p) })
+}
+
+// agreedDrafts returns the current drafts that remove the replicas that the command line names.
+func (r *recoveryRun) agreedDrafts() []*proposal {
+	return slices.DeleteFunc(r.currentDrafts(), func(p *proposal) bool { return !p.removal.equal(r.named) })
+}
+
+// draftIfDue drafts, shows and publishes the recovery if that is this organisation's part. Otherwise it returns nil.
+func (r *recoveryRun) draftIfDue(ctx context.Context) (*proposal, error) {
+	if r.own == nil || len(r.missingLocks()) > 0 || !r.isOwn(r.drafter().GetNodeId()) {
+		return nil, nil
+	}
+	drafted, file, err := r.draft(ctx)
+	if _, refused := errors.AsType[*recovery.RefusedError](err); refused {
+		if len(r.agreedDrafts()) > 0 { // another survivor has followed the remedy
+			r.app.Say("warning: this replica cannot draft: %v", err)
+			return nil, nil
+		}
+		return nil, &base.ExitError{Code: base.ExitRefuted, Err: remedy.With(err,
+			`run "lacre recovery draft" on a replica that has the block, with --out in the shared folder`)}
+	}
+	if err != nil {
+		return nil, err
+	}
+	unsigned, err := statement.ParseDraft(file)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.folder.publish("recovery.json", file); err != nil {
+		return nil, err
+	}
+	if err := r.app.Print(nil, drafted.String()); err != nil {
+		return nil, err
+	}
+	announceFingerprint(r.app, unsigned.Digest())
+	for _, p := range r.agreedDrafts() {
+		if p.digest() == unsigned.Digest() {
+			return p, nil // it has the signatures from the folder
+		}
+	}
+	return parseProposal(unsigned, r.before)
+}
+
+// draft returns the recovery from r.locks, and its file. The file is the stored one unless the recovery has changed.
+func (r *recoveryRun) draft(ctx context.Context) (*recovery.Recovery, []byte, error) {
+	archive, err := r.own.openArchive(r.app)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer archive.Close() //nolint:errcheck // only read from.
+	var locks []*envelope.Envelope
+	for _, id := range slices.Sorted(maps.Keys(r.locks)) {
+		locks = append(locks, r.locks[id].signed)
+	}
+	drafted, err := recovery.Draft(archive, locks, recovery.Order{LeaveOut: r.named.LeftOut}, time.Now())
+	if err != nil {
+		return nil, nil, err
+	}
+	file, err := r.dir.storedDraftOf(drafted.Configuration)
+	if file != nil || err != nil {
+		return drafted, file, err
+	}
+	file, _, err = batch.DraftWith([]proto.Message{drafted.Configuration}, proofOfSigners(ctx, r.app, archive))
+	if err != nil {
+		return nil, nil, err
+	}
+	return drafted, file, durable.WriteFile(r.dir.pathOf(draftedRecoveryFile), file, 0o644)
+}
+
+// confirmAndSign asks the drafter whether to sign its own draft.
+func (r *recoveryRun) confirmAndSign(ctx context.Context, p *proposal) error {
+	if !r.isDue(p) {
+		return nil
+	}
+	if err := r.show(ctx, p); err != nil {
+		return err
+	}
+	answer, err := r.app.Ask("To sign your draft, type yes:\n")
+	if err != nil {
+		return err
+	}
+	if answer != "yes" && !isFingerprintOf(answer, p.digest()) {
+		r.app.Say("not signed")
+		return nil
+	}
+	return r.sign(ctx, p)
+}
+
+// chooseAndSign signs the draft whose fingerprint the signer enters, if any.
+func (r *recoveryRun) chooseAndSign(ctx context.Context) error {
+	drafts := r.currentDrafts()
+	if r.fingerprint == "" && !slices.ContainsFunc(drafts, r.isDue) {
+		return nil
+	}
+	show := func(p *proposal) error { return r.show(ctx, p) }
+	p, err := chooseDraft(r.syncCommand, drafts, (*proposal).digest, show)
+	if p == nil || err != nil {
+		return err
+	}
+	if !p.removal.equal(r.named) {
+		return &drafting.MismatchError{Err: fmt.Errorf("not signed: the draft has %s, but you gave %s. Ask the owner "+
+			"of each replica whether it is lost, because blocks that only lost replicas have are dropped",
+			p.removal, r.named)}
+	}
+	if !r.isDue(p) {
+		return nil
+	}
+	return r.sign(ctx, p)
+}
+
+// show prints a draft, but not its digest.
+func (r *recoveryRun) show(ctx context.Context, p *proposal) error {
+	for _, id := range p.removal.LeftOut { // its keys do not sign, so nothing else shows that its lock is current
+		r.app.Say("warning: %s is left out; ask its owner whether it is stopped, and its newest block is %d",
+			id, p.locks[id].GetHead().GetHeight())
+	}
+	return showChange(ctx, r.app, p.statement, r.before, "")
+}
+
+// isDue reports whether p lacks a signature that this run can add.
+func (r *recoveryRun) isDue(p *proposal) bool {
+	keys := r.dueKeys(p)
+	return len(keys.Keys)+len(keys.Programs) > 0
+}
+
+// dueKeys returns the available keys whose signatures p lacks. A survivor can continue without its root key.
+func (r *recoveryRun) dueKeys(p *proposal) base.Signing {
+	var keys base.Signing
+	authorised := r.before.Keys(p.statement)
+	if lacksSignature(p.statement, authorised, r.before.Config.Organisation(r.dir.organisation()).GetRootKey()) {
+		keys = r.givenKeysOrRoot()
+	}
+	if r.own == nil {
+		return keys
+	}
+	for path, public := range r.own.keysIn(p.config) {
+		if lacksSignature(p.statement, authorised, public) {
+			keys.Keys = slices.Concat(keys.Keys, []string{datadir.NextKeyFile(path)})
+		}
+	}
+	return keys
+}
+
+func (r *recoveryRun) sign(ctx context.Context, p *proposal) error {
+	keys := r.dueKeys(p)
+	if err := keys.Sign(ctx, r.app, r.before, p.statement); err != nil {
+		return err
+	}
+	return r.folder.publishEnvelope("recovery-"+r.dir.organisation()+".dsse", p.statement)
+}
+
+// finishOrAwait makes and applies the final copy if that is this organisation's part, or else notes what is awaited.
+func (r *recoveryRun) finishOrAwait() error {
+	drafts := r.agreedDrafts()
+	if len(drafts) == 0 {
+		r.awaitDraft()
+		return nil
+	}
+	var awaited []string
+	for _, p := range drafts {
+		missing := missingSignatures(r.before, p.statement)
+		switch {
+		case len(missing) > 0:
+			awaited = append(awaited, missing...)
+		case r.isOwn(p.finisher().GetNodeId()):
+			final, err := r.own.makeFinal(p)
+			if err != nil {
+				return err
+			}
+			return r.conclude(final)
+		default:
+			awaited = append(awaited, "the final copy from "+p.finisher().GetNodeId())
+		}
+	}
+	r.await(awaited...)
+	return nil
+}
+
+func (r *recoveryRun) awaitDraft() {
+	for _, p := range r.currentDrafts() {
+		r.app.Say("warning: a draft in the folder has %s, but you gave %s", p.removal, r.named)
+	}
+	if r.own == nil { // r.before may be too old to name the survivors
+		r.await("the draft of a survivor")
+		return
+	}
+	missing := r.missingLocks()
+	for _, id := range missing {
+		r.await("the lock of " + id)
+	}
+	if len(missing) > 0 {
+		return
+	}
+	drafter := r.drafter()
+	if r.continues() && !proto.Equal(drafter.GetHead(), r.locks[r.own.config.NodeID].GetHead()) {
+		r.app.Say("your newest block differs from that of %s, so you will need --rejoin", drafter.GetNodeId())
+	}
+	r.await("the draft of " + drafter.GetNodeId())
+}
+
+// findFinal returns the final copy of a current recovery that removes the named replicas, or nil. A continuing survivor
+// has confirmed that recovery, because its new keys have signed.
+func (r *recoveryRun) findFinal() *finalCopy {
+	for _, file := range r.folder.recoveryFiles {
+		final, err := verifyFinal(file.statement, r.before)
+		if err != nil || !final.removal.equal(r.named) {
+			continue
+		}
+		if r.isCurrent(final.proposal) {
+			return final
+		}
+		r.app.Say("warning: ignored %q: a survivor has run since that recovery was signed. If another survivor has "+
+			"applied it, give that survivor's %s to \"lacre recovery apply\"", file.name, signedRecoveryFile)
+	}
+	return nil
+}
+
+// conclude applies the final copy to the organisation's replica, if it has one that continues.
+func (r *recoveryRun) conclude(final *finalCopy) error {
+	if !r.continues() {
+		return r.app.Print(nil, "the recovery is fully signed; you have no replica to start\n")
+	}
+	own := r.locks[r.own.config.NodeID].GetHead()
+	stored := &storedRecovery{
+		Removal: r.named,
+		Rejoins: !bytes.Equal(own.GetHeader(), final.config.GetRecovery().GetHeader()),
+	}
+	// The copy is stored before it is published, so that a crash cannot lead to a second, different one.
+	if err := r.dir.storeRecovery(stored, final); err != nil {
+		return err
+	}
+	if err := r.folder.publish(finalRecoveryFile, stored.Final); err != nil {
+		return err
+	}
+	return r.apply(r.own, stored)
+}
+
+// resume handles a recovery that an earlier run has applied, or has begun to apply. It reports whether it did so.
+func (r *recoveryRun) resume(replicas []*localReplica) (bool, error) {
+	stored, err := r.dir.readRecovery()
+	if stored == nil || err != nil {
+		return false, err
+	}
+	isRepeat := stored.Removal.equal(r.named)
+	if isRepeat {
+		if err := r.folder.publish(finalRecoveryFile, stored.Final); err != nil {
+			return false, err
+		}
+	}
+	for _, local := range replicas {
+		switch {
+		case local.isHalfwayThrough(stored.config) && !isRepeat:
+			return true, base.Usage("%s has not finished the recovery with %s: repeat that command first",
+				local.config.NodeID, stored.Removal)
+		case local.isHalfwayThrough(stored.config):
+			return true, r.apply(local, stored)
+		case isRepeat && local.hasApplied(stored.config) && !r.beginsAnother(local, stored):
+			if err := keepReplicaOwner(local.config); err != nil { // the earlier run may have been killed before this
+				return true, err
+			}
+			r.app.Say("this recovery was applied earlier; another one would begin by stopping the replica")
+			return true, r.reportApplied(local, stored)
+		}
+	}
+	return false, nil
+}
+
+// beginsAnother reports whether the flags of an applied recovery now ask for a new one, as after a second split.
+func (r *recoveryRun) beginsAnother(local *localReplica, applied *storedRecovery) bool {
+	if local.openErr != nil || isFingerprintOf(r.fingerprint, applied.statement.Digest()) {
+		return false
+	}
+	hasRunSince := local.height > applied.config.GetRecovery().GetHeight()+1
+	return hasRunSince && r.named.checkAgainst(local.inForce) == nil
+}
+
+func (r *recoveryRun) apply(local *localReplica, stored *storedRecovery) error {
+	if stored.Rejoins && !r.recovery.rejoin {
+		return remedy.With(fmt.Errorf("not applied: the recovery continues from a block %d that is not the newest "+
+			"block of %s", stored.config.GetRecovery().GetHeight(), local.config.NodeID),
+			"add --rejoin: the replica then moves its data aside, and fetches the ledger from the others")
+	}
+	if _, err := applyRecovery(local.config, stored.statement, stored.Rejoins); err != nil {
+		return fmt.Errorf("%s: %w", local.config.DataDir, err)
+	}
+	return r.reportApplied(local, stored)
+}
+
+func (r *recoveryRun) reportApplied(local *localReplica, stored *storedRecovery) error {
+	applied := struct {
+		NodeID string `json:"node_id"`
+		Height uint64 `json:"height"`
+	}{local.config.NodeID, stored.config.GetRecovery().GetHeight() + 1}
+	return r.app.Print(applied, fmt.Sprintf("%s has applied the recovery, which is block %d. Unless it runs, "+
+		"start it:\n  systemctl start lacre-ledger@%[1]s\n", applied.NodeID, applied.Height))
 }

@@ -24,6 +24,7 @@ other replicas and new cosigner keys (rule C8):
   5. Create new replicas ("lacre node new --enlist"), and add them to the quorum
      ("lacre network change draft --add-replica").
 
+"lacre network sync --lost" does steps 1 to 4 through a shared folder.
 Running meters follow the recovery automatically.`,
 	}, newRecoveryLock(a), newRecoveryDraft(a), newRecoveryApply(a))
 }

@@ -7,9 +7,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
+	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
 
 func newRecoveryLock(a *base.App) *cobra.Command {
@@ -32,15 +34,9 @@ cosigner key and a new log key next to the old ones, in files ending in
 			if err != nil {
 				return err
 			}
-			e, err := datadir.LockOf(c)
+			e, err := lockReplica(a, c, "omit the lock")
 			if err != nil {
 				return err
-			}
-			if quiet, err := datadir.KeepsQuiet(c); err != nil {
-				return err
-			} else if quiet {
-				a.Say("warning: %s has an outdated disk, so a recovery with this lock may drop a certified block; "+
-					"omit the lock if other replicas survive", c.NodeID)
 			}
 			text, err := e.Encode()
 			if err != nil {
@@ -58,6 +54,23 @@ cosigner key and a new log key next to the old ones, in files ending in
 	})
 	c.Flags().StringVarP(&out, "out", "o", "", "new `file` to write")
 	return c
+}
+
+// lockReplica returns the lock of a stopped replica. ifOutdated is the advice for a replica with an outdated disk.
+func lockReplica(a *base.App, c replica.Config, ifOutdated string) (*envelope.Envelope, error) {
+	lock, err := datadir.LockOf(c)
+	if err != nil {
+		return nil, err
+	}
+	quiet, err := datadir.KeepsQuiet(c)
+	if err != nil {
+		return nil, err
+	}
+	if quiet {
+		a.Say("warning: %s has an outdated disk, so a recovery with this lock may drop a certified block; "+
+			"%s if other replicas survive", c.NodeID, ifOutdated)
+	}
+	return lock, nil
 }
 
 // shownPoint identifies a block in the output.

@@ -29,8 +29,8 @@ import (
 	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
 
-// nextKey returns the path of the key that replaces the one at path in a recovery.
-func nextKey(path string) string { return strings.TrimSuffix(path, ".pem") + ".next.pem" }
+// NextKeyFile returns the path of the key that replaces the one at path in a recovery.
+func NextKeyFile(path string) string { return strings.TrimSuffix(path, ".pem") + ".next.pem" }
 
 // asideSuffix marks the files that a recovery replaced. They are evidence and are never removed.
 const asideSuffix = ".before-recovery"
@@ -101,7 +101,7 @@ func LockOf(c replica.Config) (*envelope.Envelope, error) {
 		}
 		lock.Certified = recoveryPoint(block)
 	}
-	next := map[string]*[]byte{nextKey(c.CosignerKey): &lock.CosignerKey, nextKey(c.LogKey): &lock.LogKey}
+	next := map[string]*[]byte{NextKeyFile(c.CosignerKey): &lock.CosignerKey, NextKeyFile(c.LogKey): &lock.LogKey}
 	for path, into := range next {
 		key, err := identity.ReadKey(path)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -279,7 +279,7 @@ func recoveryBlock(
 		return nil, err
 	}
 	next := *c
-	next.CosignerKey, next.LogKey = nextKey(c.CosignerKey), nextKey(c.LogKey)
+	next.CosignerKey, next.LogKey = NextKeyFile(c.CosignerKey), NextKeyFile(c.LogKey)
 	config, err := state.GetConfig(store)
 	if err != nil {
 		return nil, err
@@ -303,7 +303,7 @@ func checkNextKeys(c *replica.Config, after *state.Config) error {
 	if own == nil {
 		return fmt.Errorf("the recovery does not name replica %s, which cannot continue", c.NodeID)
 	}
-	next := map[string][]byte{nextKey(c.CosignerKey): own.GetCosignerKey(), nextKey(c.LogKey): own.GetLogKey()}
+	next := map[string][]byte{NextKeyFile(c.CosignerKey): own.GetCosignerKey(), NextKeyFile(c.LogKey): own.GetLogKey()}
 	for path, want := range next {
 		key, err := identity.ReadKey(path)
 		if err != nil {
@@ -348,7 +348,7 @@ func beginOrdering(
 
 // replaceKey replaces the key at path with the new key.
 func replaceKey(path string) error {
-	if _, err := os.Stat(nextKey(path)); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(NextKeyFile(path)); errors.Is(err, fs.ErrNotExist) {
 		return nil // already done
 	}
 	if _, err := os.Stat(path + asideSuffix); errors.Is(err, fs.ErrNotExist) {
@@ -356,20 +356,29 @@ func replaceKey(path string) error {
 			return err
 		}
 	}
-	return os.Rename(nextKey(path), path)
+	return os.Rename(NextKeyFile(path), path)
+}
+
+// Config returns the configuration in force after the directory's newest block, which may not be certified.
+func (a *Archive) Config() (*state.Config, error) {
+	config, err := state.GetConfig(a.store)
+	if err != nil {
+		return nil, storage.AsReason(err)
+	}
+	if config == nil || a.Blocks() == 0 {
+		return nil, errors.New("the directory holds no ledger")
+	}
+	return config, nil
 }
 
 // PlanRecovery returns the directory's configuration and the plan for a recovery that continues from its newest
 // block, given the locks of the surviving replicas. The plan includes that block.
 func (a *Archive) PlanRecovery(locks []*envelope.Envelope) (*state.Config, *state.RecoveryPlan, error) {
-	config, err := state.GetConfig(a.store)
+	config, err := a.Config()
 	if err != nil {
-		return nil, nil, storage.AsReason(err)
+		return nil, nil, err
 	}
-	head, ok := a.store.Head()
-	if config == nil || !ok {
-		return nil, nil, errors.New("the directory holds no ledger")
-	}
+	head, _ := a.store.Head()
 	plan, err := state.PlanRecovery(a.store, head, locks, state.Options{})
 	return config, plan, storage.AsReason(err)
 }
