@@ -89,17 +89,20 @@ func (k *RootKey) Check() error {
 	return nil
 }
 
+// Signing returns a list with only this key.
+func (k *RootKey) Signing() Signing {
+	if k.Program != "" {
+		return Signing{Programs: []string{k.Program}}
+	}
+	return Signing{Keys: []string{k.File}, passphraseFile: k.PassphraseFile}
+}
+
 // Use opens the key, calls use and closes the key.
 func (k *RootKey) Use(ctx context.Context, a *App, use func(root crypto.Signer) error) error {
 	if err := k.Check(); err != nil {
 		return err
 	}
-	s := Signing{passphraseFile: k.PassphraseFile}
-	if k.Program != "" {
-		s.Programs = []string{k.Program}
-	} else {
-		s.Keys = []string{k.File}
-	}
+	s := k.Signing()
 	return s.Each(ctx, a, func(_ string, root crypto.Signer) error { return use(root) })
 }
 

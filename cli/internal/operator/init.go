@@ -210,13 +210,9 @@ func runJoin(a *base.App, i *initialise, dir string) error {
 
 // join verifies an assembled network, and sets up the nodes in dir.
 func (i *initialise) join(a *base.App, dir string) error {
-	operator := make(founding.Admin)
-	for _, text := range i.admin {
-		id, listen, ok := strings.Cut(text, "=")
-		if !ok {
-			return base.Usage("--admin is %q, want ID=HOST:PORT", text)
-		}
-		operator[id] = listen
+	operator, err := parseAdminPorts(i.admin)
+	if err != nil {
+		return err
 	}
 	book, report, err := founding.Join(dir, i.network, i.networkID, operator)
 	if err != nil {

@@ -32,6 +32,9 @@ type syncCommand struct {
 	// The state of the run.
 	dir     *organisationDir
 	folder  *sharedFolder
+	plan    *nodePlan
+	ledger  *ledgerView // nil until the ledger is read
+	learnt  founding.Lesson
 	awaited []string
 }
 
@@ -78,16 +81,10 @@ awaited.`,
 }
 
 func (s *syncCommand) run(ctx context.Context) error {
-	err := s.checkFlags()
-	if err != nil {
+	if err := s.checkFlags(); err != nil {
 		return err
 	}
-	s.dir, err = openOrganisationDir(s.target.Dir)
-	if err != nil {
-		return err
-	}
-	s.folder, err = readSharedFolder(s.app, s.folderPath, s.dir.path)
-	if err != nil {
+	if err := s.open(); err != nil {
 		return err
 	}
 	if s.recovery.isRequested() {
@@ -103,6 +100,8 @@ func (s *syncCommand) run(ctx context.Context) error {
 		err = s.advanceChanges(ctx, signedDraft)
 	case s.isDrafting():
 		err = s.draftFounding()
+	case s.isJoining(signedDraft):
+		err = s.advanceJoin(ctx)
 	default:
 		err = s.advanceFounding(ctx, signedDraft)
 	}
@@ -110,6 +109,20 @@ func (s *syncCommand) run(ctx context.Context) error {
 		return err
 	}
 	return s.reportAwaited()
+}
+
+// open reads the organisation's directory and the shared folder.
+func (s *syncCommand) open() (err error) {
+	s.dir, err = openOrganisationDir(s.target.Dir)
+	if err != nil {
+		return err
+	}
+	s.plan, err = s.dir.readPlan()
+	if err != nil {
+		return err
+	}
+	s.folder, err = readSharedFolder(s.app, s.folderPath, s.dir.path)
+	return err
 }
 
 func (s *syncCommand) checkFlags() error {
@@ -159,12 +172,17 @@ func (s *syncCommand) publishOwnFiles() (*founding.Draft, error) {
 			failures = append(failures, err)
 		}
 	}
+	failures = append(failures, s.folder.publishAddresses(s.dir), s.publishPlan())
 	return signedDraft, errors.Join(failures...)
 }
 
 // await notes what a later run needs, such as "the signature of institute".
 func (s *syncCommand) await(what ...string) {
-	s.awaited = append(s.awaited, what...)
+	for _, item := range what {
+		if !slices.Contains(s.awaited, item) {
+			s.awaited = append(s.awaited, item)
+		}
+	}
 }
 
 // reportAwaited prints what is awaited, if anything, and returns an error that sets the exit code.

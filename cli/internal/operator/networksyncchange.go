@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/signature"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signers"
@@ -22,10 +23,10 @@ import (
 // draft" puts into the folder. It is pending while its predecessor is in force. Each organisation publishes a signed
 // copy, and the first run that finds enough signatures submits the change.
 
-// advanceChanges signs a pending change, submits one that is fully signed, and updates the organisation's directory.
-// foundingDraft is the founding draft that the organisation signed, or nil.
-func (s *syncCommand) advanceChanges(ctx context.Context, foundingDraft *founding.Draft) error {
-	_, history, err := s.target.VerifiedHistory(ctx, &base.TrustFlags{}, "")
+// advanceChanges takes the next step of a pending change and of the organisation's new nodes, and updates the
+// organisation's directory. foundingDraft is the founding draft that the organisation signed, or nil.
+func (s *syncCommand) advanceChanges(ctx context.Context, foundingDraft *founding.Draft) (err error) {
+	s.ledger, err = readLedgerView(ctx, &s.target)
 	if base.Unreached(err) {
 		s.app.SayError(remedy.With(err, `your nodes are set up; start them, or run "lacre doctor"`))
 		s.await("a running replica")
@@ -34,10 +35,27 @@ func (s *syncCommand) advanceChanges(ctx context.Context, foundingDraft *foundin
 	if err != nil {
 		return err
 	}
-	inForce := &signers.Basis{Config: history.InForce()}
-	pending := s.folder.pendingChanges(inForce)
-	desk := statements.NewDesk(s.app, &s.target, statements.Answered{})
+	if len(s.plan.Nodes) > 0 { // a new replica needs its peers' addresses to fetch the ledger
+		if err := s.updateDirectory(ctx); err != nil {
+			return err
+		}
+	}
 
+	// Drafting comes first, because it may wait for a new replica, and no key is open yet.
+	inForce := &signers.Basis{Config: s.ledger.Config}
+	pending := s.folder.pendingChanges(inForce)
+	drafted, err := s.draftQuorumChange(ctx, inForce, pending)
+	if err != nil {
+		return err
+	}
+	if drafted != nil {
+		pending = append(pending, drafted)
+	}
+	if i := slices.IndexFunc(pending, s.isOwnChange); i >= 0 {
+		announceFingerprint(s.app, pending[i].Digest())
+	}
+
+	desk := statements.NewDesk(s.app, &s.target, statements.Answered{})
 	shouldSign, err := s.shouldSignChange(inForce, pending, foundingDraft)
 	if err != nil {
 		return err
@@ -48,10 +66,14 @@ func (s *syncCommand) advanceChanges(ctx context.Context, foundingDraft *foundin
 		}
 	}
 
-	// The directory is updated even if the submission fails, because the ledger may have changed in other ways.
+	// The directory is updated even if a submission fails, because the ledger may have changed in other ways.
 	submitErr := s.submitSignedChange(ctx, desk, inForce, pending)
+	nodesErr := s.advanceNodes(ctx)
 	updateErr := s.updateDirectory(ctx)
-	return errors.Join(submitErr, updateErr)
+	if updateErr == nil {
+		updateErr = printLesson(s.app, &s.learnt)
+	}
+	return errors.Join(submitErr, nodesErr, updateErr)
 }
 
 // shouldSignChange reports whether the signer must choose a change to sign: either an incomplete change needs a
@@ -64,7 +86,7 @@ func (s *syncCommand) shouldSignChange(inForce *signers.Basis, pending []*envelo
 		if err != nil {
 			return false, err
 		}
-		if due && len(missingSignatures(inForce, change)) > 0 {
+		if due && !s.isOwnChange(change) && len(missingSignatures(inForce, change)) > 0 {
 			signatureDue = true
 		}
 	}
@@ -103,11 +125,11 @@ func (s *syncCommand) chooseAndSignChange(ctx context.Context, desk *drafting.De
 			return err
 		}
 	}
-	signed, err := change.Encode()
-	if err != nil {
+	if err := s.folder.publishSigned(s.dir.organisation()+".dsse", change); err != nil {
 		return err
 	}
-	return s.folder.publish(s.dir.organisation()+".dsse", signed)
+	s.app.Say("signed for %s", s.dir.organisation())
+	return nil
 }
 
 // showPendingChange prints change and its effects, but not its digest. If the ledger cannot be read, it prints the
@@ -116,7 +138,18 @@ func (s *syncCommand) showPendingChange(ctx context.Context, desk *drafting.Desk
 	certified, ledgerErr := desk.Signers(ctx, change)
 	warnOfLossIn(ctx, s.app, &s.target, change, certified)
 	showErr := showChange(ctx, s.app, change, certified, "")
+	s.warnOfNewcomers(change)
 	return errors.Join(ledgerErr, showErr)
+}
+
+// warnOfNewcomers reminds the signer that the folder cannot prove whose key a new root key is.
+func (s *syncCommand) warnOfNewcomers(change *envelope.Envelope) {
+	config, _ := drafting.ConfigurationOf(change) // pendingChanges has checked the change
+	for _, id := range state.NewRootKeys(s.ledger.Config.Message, config) {
+		if id != s.dir.organisation() {
+			s.app.Say("sign only after %s has told you by telephone that it has signed this fingerprint", id)
+		}
+	}
 }
 
 // keysFor returns the keys with which to sign change: those on the command line, and the organisation's keys whose
@@ -128,8 +161,7 @@ func (s *syncCommand) keysFor(inForce *signers.Basis,
 	due = s.hasGivenKeys()
 	authorised := inForce.Keys(change)
 
-	rootKey := inForce.Config.Organisation(s.dir.organisation()).GetRootKey()
-	if lacksSignature(change, authorised, rootKey) {
+	if lacksSignature(change, authorised, s.dir.rootKeyIn(inForce.Config)) {
 		keys = s.givenKeysOrRoot()
 		due = true
 	}
@@ -169,8 +201,9 @@ func (s *syncCommand) submitSignedChange(ctx context.Context, desk *drafting.Des
 		}
 		_, submitErr = desk.Submit(ctx, change)
 		if submitErr == nil {
-			s.app.Say("the change is certified; every organisation now runs this command again")
-			return nil // the other changes are no longer pending, so their signatures are not awaited
+			s.app.Say("the change is certified")
+			// The other changes are no longer pending, so their signatures are not awaited.
+			return s.rereadUntil(ctx, func() bool { return s.ledger.Config.Index > inForce.Config.Index })
 		}
 	}
 	s.await(awaited...)

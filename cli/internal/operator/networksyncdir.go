@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
@@ -48,6 +49,30 @@ func (d *organisationDir) organisation() string { return d.member.Organisation }
 
 // hasNetwork reports whether a network is installed. An installation writes the address book last.
 func (d *organisationDir) hasNetwork() bool { return len(d.glob(founding.BookFile)) > 0 }
+
+// hasNode reports whether a node is configured in the directory.
+func (d *organisationDir) hasNode(id string) bool {
+	_, err := os.Stat(founding.ConfigPath(d.path, id))
+	return err == nil
+}
+
+// nodeFile returns the path of a file in a node's directory.
+func (d *organisationDir) nodeFile(id, name string) string {
+	return filepath.Join(founding.NodeDir(d.path, id), name)
+}
+
+// admitServices lets the user of each service reach its node's directory.
+func (d *organisationDir) admitServices() error {
+	return os.Chmod(d.pathOf("nodes"), 0o711) //nolint:gosec // each node's directory stays private.
+}
+
+// rootKeyIn returns the organisation's root key in config, or else the one with which it asks to join.
+func (d *organisationDir) rootKeyIn(config *state.Config) []byte {
+	if entry := config.Organisation(d.organisation()); entry != nil {
+		return entry.GetRootKey()
+	}
+	return d.member.RootKey.Bytes()
+}
 
 // memberFiles returns the paths of the member files that "lacre node new" made, and then that of the organisation's.
 func (d *organisationDir) memberFiles() []string {

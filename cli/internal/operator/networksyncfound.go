@@ -216,8 +216,7 @@ func (s *syncCommand) installNetwork(draft *founding.Draft, signatures []foundin
 	if err := network.Write(networkDir); err != nil {
 		return err
 	}
-	//nolint:gosec // the user of each service must reach its node's directory.
-	if err := os.Chmod(s.dir.pathOf("nodes"), 0o711); err != nil {
+	if err := s.dir.admitServices(); err != nil {
 		return err
 	}
 	setup := &initialise{network: networkDir, networkID: draft.NetworkID().String(), admin: s.adminPorts}

@@ -40,15 +40,8 @@ func enlist(ctx context.Context, a *base.App, dir string, root crypto.Signer, ad
 		return err
 	}
 	for _, m := range added {
-		if recordv1.Role(m.Nodes[0].Role) != recordv1.Role_ROLE_REPLICA {
-			continue
-		}
-		c, err := loadReplica(founding.ConfigPath(dir, m.Nodes[0].ID))
-		if err == nil {
-			err = datadir.Join(c, networkID, slog.New(slog.DiscardHandler))
-		}
-		if err != nil && !errors.Is(err, datadir.ErrInitialised) {
-			return fmt.Errorf("the ledger of %s: %w", m.Nodes[0].ID, err)
+		if err := joinLedger(dir, m.Nodes[0], networkID); err != nil {
+			return err
 		}
 	}
 	t := &base.Target{Dir: dir}
@@ -87,6 +80,21 @@ func enlist(ctx context.Context, a *base.App, dir string, root crypto.Signer, ad
 		if err != nil { // the new nodes work without it
 			a.Say("warning: %s was not revoked: %v; run \"lacre node revoke %[1]s\" unless it has ended", id, err)
 		}
+	}
+	return nil
+}
+
+// joinLedger creates the data directory of a new node in dir, if the node is a replica and has none.
+func joinLedger(dir string, node founding.MemberNode, networkID digest.Digest) error {
+	if recordv1.Role(node.Role) != recordv1.Role_ROLE_REPLICA {
+		return nil
+	}
+	c, err := loadReplica(founding.ConfigPath(dir, node.ID))
+	if err == nil {
+		err = datadir.Join(c, networkID, slog.New(slog.DiscardHandler))
+	}
+	if err != nil && !errors.Is(err, datadir.ErrInitialised) {
+		return fmt.Errorf("the ledger of %s: %w", node.ID, err)
 	}
 	return nil
 }

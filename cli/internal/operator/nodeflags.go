@@ -3,6 +3,7 @@ package operator
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/pflag"
 
@@ -54,4 +55,17 @@ func (n nodeFlags) parse() (nodes []founding.PlannedNode, err error) {
 		}
 	}
 	return nodes, err
+}
+
+// parseAdminPorts parses the values of --admin.
+func parseAdminPorts(values []string) (founding.Admin, error) {
+	ports := make(founding.Admin)
+	for _, text := range values {
+		id, listen, ok := strings.Cut(text, "=")
+		if !ok {
+			return nil, base.Usage("--admin is %q, want ID=HOST:PORT", text)
+		}
+		ports[id] = listen
+	}
+	return ports, nil
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -26,7 +25,7 @@ type nodeNew struct {
 	replaces, learn    []string
 	key                base.RootKey
 	network, networkID string
-	medium             string
+	medium, folder     string
 	register           bool
 }
 
@@ -35,35 +34,33 @@ func newNodeNew(a *base.App) *cobra.Command {
 	c := a.Reading(&cobra.Command{
 		Use:   "new DIR",
 		Short: "Generate the keys for additional nodes of an organisation",
-		Long: `Generates a node's keys and certificate in the organisation's directory, and its
-member file nodes/ID/ID.member, signed by the root key and every key of the
-node. Use that file with "lacre node register" and
-"lacre network change draft --add-replica", and send it to the other
-organisations for "lacre network learn".
+		Long: `Generates the keys, certificate, configuration and member file of each new node
+in the organisation's directory. With --folder, it also registers the nodes.
+"lacre network sync" then adds a replica to the quorum, and revokes the nodes
+of --replaces.
 
-If DIR has joined a network, the command also writes the node's configuration
-and adds the node to network.json and to the configurations of the other nodes
-in DIR. Reload their services afterwards. On a new machine, where DIR has only
-the organisation's member file and keys, give --network (the directory written
-by "lacre network assemble") and --network-id to check it. If the node takes
-over the address of a retired node, name that node with --replaces.
+On an empty machine, give --medium, a medium written by "lacre key backup". The
+public files are copied from it; the private keys stay on the medium.
 
-One call can create several nodes. On an empty machine, give --medium, a medium
-written by "lacre key backup". The public files are copied from it; the private
-keys stay on the medium. The network may have changed since, so also give
---learn the network.json of another organisation.
+Without --folder, use the member file nodes/ID/ID.member with
+"lacre node register" and "lacre network change draft --add-replica", and send
+it to the other organisations for "lacre network learn". If the network has
+changed since the medium was written, give --learn the network.json of another
+organisation. If DIR has only the organisation's member file and keys, give
+--network (written by "lacre network assemble") and --network-id to check it.
 
---enlist also registers the nodes, creates a replica's data directory
-("lacre ledger join"), and revokes the nodes of --replaces, except a replica
-that is still in the quorum. If no approval service answers, a replica in DIR
-submits the registrations.
+--enlist registers the nodes without a folder, creates a replica's data
+directory ("lacre ledger join"), and revokes the nodes of --replaces, except a
+replica that is still in the quorum. If no approval service answers, a replica
+in DIR submits the registrations.
 
 If the command is interrupted or fails, run it again. It keeps the nodes that it
-has made, and does what is left.`,
-		Example: `  lacre node new institute --key institute/keys/institute.pem --endorser second=compute2.institute.example
+has made, and does what is left.
+
+Exit code with --folder: 2 while something is awaited.`,
+		Example: `  lacre node new institute --key institute/keys/institute.pem --endorser second=compute2.institute.example --folder shared
   lacre node new county --key county/keys/county.pem --replica replica-county=ledger.county.example
-  lacre node new /var/lib/lacre --key institute.pem --replica replica-institute-2=ledger.institute.example --replaces replica-institute --network network --network-id HEX
-  lacre node new /var/lib/lacre --medium /media/a --key /media/a/keys/county.pem --replica replica-county-2=ledger.county.example --replaces replica-county --enlist`,
+  lacre node new /var/lib/lacre --medium /media/a --key /media/a/keys/county.pem --replica replica-county-2=ledger.county.example --replaces replica-county --folder /mnt/shared`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if !c.Flags().Changed("network") && n.networkID == "" {
@@ -85,8 +82,10 @@ has made, and does what is left.`,
 		"`medium` that \"lacre key backup\" wrote, with the public files and the CA's key")
 	f.StringArrayVar(&n.learn, "learn", nil, "`file` to pass to \"lacre network learn\" first (repeat)")
 	f.BoolVar(&n.register, "enlist", false, "also register the nodes, and revoke those that they replace")
+	f.StringVar(&n.folder, "folder", "", "shared `folder` through which \"lacre network sync\" continues")
 	n.nodes.flags(f, "ID=", "")
-	base.Rare(c, "passphrase-file", "signer", "network", "network-id", "medium", "learn")
+	base.Rare(c, "passphrase-file", "signer", "network", "network-id", "learn", "enlist")
+	base.IgnoredWith(c, "folder", "learn", "enlist")
 	base.OnlyWith(c, "network", "network-id")
 	return c
 }
@@ -106,6 +105,9 @@ func runNodeNew(ctx context.Context, a *base.App, order *nodeNew, dir string) er
 		if err := restoreDirectory(order.medium, dir); err != nil {
 			return err
 		}
+	}
+	if order.folder != "" {
+		return order.runWithFolder(ctx, a, dir, planned)
 	}
 	replaces, err := order.update(ctx, a, dir, planned[0].ID)
 	if err != nil {
@@ -134,9 +136,6 @@ func runNodeNew(ctx context.Context, a *base.App, order *nodeNew, dir string) er
 				return err
 			}
 			added, replaces = append(added, m), nil // the first node removes them from network.json
-		}
-		if configured, _ := filepath.Glob(founding.ConfigPath(dir, "*")); len(configured) > len(added) { // only a hint
-			a.Say("reload the other services of %s to apply their configurations: systemctl reload 'lacre-*'", dir)
 		}
 		if !order.register {
 			return nil

@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/office"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signedfile"
@@ -42,6 +43,8 @@ type sharedFolder struct {
 	foundingDrafts []*founding.Draft
 	configurations []sharedConfiguration
 	recoveryFiles  []sharedRecoveryFile
+	nodeStatements []*nodeStatement
+	addressFiles   []*addressFile
 	contents       map[string]bool // the normalised content of each of these files
 }
 
@@ -144,12 +147,24 @@ func (f *sharedFolder) addByKind(file sharedFile, firstLine []byte) addOutcome {
 		f.foundingDrafts = append(f.foundingDrafts, draft)
 		return fileAdded
 	}
+	addresses, err := parseAddressFile(file.content)
+	if err == nil {
+		f.addressFiles = append(f.addressFiles, addresses)
+		return fileAdded
+	}
 	first, err := statement.ParseDraft(firstLine)
-	if err == nil && first.PayloadType == record.TypeNetworkConfig {
+	if err != nil {
+		return fileRejected
+	}
+	if aboutNode, err := parseNodeStatement(first); err == nil {
+		f.nodeStatements = append(f.nodeStatements, aboutNode)
+		return fileAdded
+	}
+	if first.PayloadType == record.TypeNetworkConfig {
 		f.configurations = append(f.configurations, sharedConfiguration{sharedFile: file, statement: first})
 		return fileAdded
 	}
-	if err == nil && isRecoveryFile(first) {
+	if isRecoveryFile(first) {
 		f.recoveryFiles = append(f.recoveryFiles, sharedRecoveryFile{sharedFile: file, statement: first})
 		return fileAdded
 	}
@@ -164,6 +179,15 @@ func (f *sharedFolder) publish(name string, content []byte) error {
 		return nil
 	}
 	return f.app.CreateFile(freeName(f.path, name), content)
+}
+
+// publishSigned is like publish for a signed statement.
+func (f *sharedFolder) publishSigned(name string, signed *envelope.Envelope) error {
+	content, err := signed.Encode()
+	if err != nil {
+		return err
+	}
+	return f.publish(name, content)
 }
 
 // publishMember publishes the member file at path.
@@ -192,6 +216,24 @@ func (f *sharedFolder) membersOf(organisation string) []sharedMember {
 		}
 	}
 	return files
+}
+
+// addressFilesOf returns the address files that claim to be those of a network.
+func (f *sharedFolder) addressFilesOf(networkID string) []*addressFile {
+	files := slices.Clone(f.addressFiles)
+	return slices.DeleteFunc(files, func(file *addressFile) bool { return file.Book.NetworkID != networkID })
+}
+
+// changesNaming returns one copy of each change whose configuration has an organisation. They are not verified.
+func (f *sharedFolder) changesNaming(organisation string) []*envelope.Envelope {
+	var changes []*envelope.Envelope
+	for _, file := range f.configurations {
+		config, err := drafting.ConfigurationOf(file.statement)
+		if err == nil && (&state.Config{Message: config}).Organisation(organisation) != nil {
+			changes = mergeChange(changes, file.statement)
+		}
+	}
+	return changes
 }
 
 // foundingSignatures returns the valid signature files of draft, by organisation.

@@ -1,0 +1,141 @@
+package operator
+
+import (
+	"bytes"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/operate/change"
+	"github.com/lacre-metrology/lacre/operate/founding"
+)
+
+// This file leads a new machine to a running network: that of an organisation that joins (advanceJoin), or one that
+// replaces a lost machine (findNetwork).
+
+// errNoWayIn reports that no address file leads to the network.
+var errNoWayIn = remedy.With(errors.New("no address file in the folder leads to a replica of the network"),
+	`ask another organisation to run "lacre network sync", and check that this machine can reach its replica`)
+
+// isJoining reports whether the organisation, which has no network yet, joins a running one instead of founding one.
+func (s *syncCommand) isJoining(signedDraft *founding.Draft) bool {
+	hasOwnKey := func(draft *founding.Draft) bool {
+		return slices.ContainsFunc(draft.Members, func(m *founding.Member) bool {
+			return m.RootKey == s.dir.member.RootKey
+		})
+	}
+	return signedDraft == nil && len(s.folder.addressFiles) > 0 &&
+		!slices.ContainsFunc(s.folder.foundingDrafts, hasOwnKey)
+}
+
+// advanceJoin lets the signer choose the change that adds the organisation, installs the network of that change, and
+// signs it. The fingerprint covers the network's id, against which everything else is verified.
+func (s *syncCommand) advanceJoin(ctx context.Context) error {
+	organisation := s.dir.organisation()
+	invitations := s.folder.changesNaming(organisation)
+	if len(invitations) == 0 && s.fingerprint == "" {
+		s.await(`a change that adds you, which a member drafts with "lacre network change draft --add-organisation"`)
+		return nil
+	}
+	show := func(e *envelope.Envelope) error { return showChange(ctx, s.app, e, nil, "") }
+	invitation, err := chooseDraft(s, invitations, (*envelope.Envelope).Digest, show)
+	if err != nil {
+		return err
+	}
+	if invitation == nil {
+		s.await("your signature")
+		return nil
+	}
+	config, err := drafting.ConfigurationOf(invitation)
+	if err != nil {
+		return err
+	}
+	entry := (&state.Config{Message: config}).Organisation(organisation)
+	if !bytes.Equal(entry.GetRootKey(), s.dir.member.RootKey.Bytes()) {
+		return &drafting.MismatchError{Err: fmt.Errorf("not signed: the draft lacks your root key, so someone else "+
+			"appears in it as %s. Tell the other organisations not to sign it", organisation)}
+	}
+
+	if err := s.installRunningNetwork(ctx, hex.EncodeToString(config.GetHeader().GetNetworkId())); err != nil {
+		return err
+	}
+	s.fingerprint = drafting.Fingerprint(invitation.Digest()) // the signer has just entered it
+	return s.advanceChanges(ctx, nil)
+}
+
+// installRunningNetwork sets up the organisation's nodes from the first authentic address file of a network.
+func (s *syncCommand) installRunningNetwork(ctx context.Context, networkID string) error {
+	adminPorts, err := parseAdminPorts(s.adminPorts)
+	if err != nil {
+		return err
+	}
+	for _, file := range s.folder.addressFilesOf(networkID) {
+		book := file.Book
+		network, err := founding.FromGenesis(file.Genesis, &book)
+		if err != nil {
+			continue
+		}
+		ledger, err := s.readLedgerViewAt(ctx, file, network.Trust)
+		if err != nil {
+			s.app.Say("skipped an address file: %v", err) // it may be old or forged
+			continue
+		}
+		hasEnded := func(node founding.Node) bool { return !ledger.isActive(node.ID) }
+		book.Nodes = slices.DeleteFunc(slices.Clone(book.Nodes), hasEnded)
+
+		// The plan is written first, because a directory with a network never gets here again.
+		plan := new(nodePlan)
+		plan.add(s.dir.member, nil)
+		if err := s.dir.writePlan(plan); err != nil {
+			return err
+		}
+		if err := s.dir.admitServices(); err != nil {
+			return err
+		}
+		return network.Follow(s.dir.path, adminPorts)
+	}
+	return errors.Join(ctx.Err(), errNoWayIn)
+}
+
+// findNetwork reads the ledger and updates the directory, even if none of the directory's replicas is left.
+func (s *syncCommand) findNetwork(ctx context.Context) error {
+	var err error
+	s.ledger, err = readLedgerView(ctx, &s.target)
+	if base.Unreached(err) {
+		if err := s.learnFromAddressFiles(ctx); err != nil {
+			return err
+		}
+		s.ledger, err = readLedgerView(ctx, &s.target)
+	}
+	if err != nil {
+		return err
+	}
+	return s.updateDirectory(ctx)
+}
+
+// learnFromAddressFiles updates the directory through the replicas of the first authentic address file.
+func (s *syncCommand) learnFromAddressFiles(ctx context.Context) error {
+	book, err := founding.ReadBook(s.dir.path)
+	if err != nil {
+		return err
+	}
+	trusted, err := change.ReadTrust(s.dir.pathOf(founding.TrustFile))
+	if err != nil {
+		return err
+	}
+	for _, file := range s.folder.addressFilesOf(book.NetworkID) {
+		s.ledger, err = s.readLedgerViewAt(ctx, file, trusted)
+		if err == nil {
+			return s.updateDirectory(ctx)
+		}
+		s.app.Say("skipped an address file: %v", err)
+	}
+	return errors.Join(ctx.Err(), errNoWayIn)
+}

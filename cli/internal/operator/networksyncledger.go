@@ -1,0 +1,253 @@
+package operator
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/signature"
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/trust"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
+	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/operate/signers"
+)
+
+// A ledgerView is what the certified ledger has about the network's members. The files of a shared folder are checked
+// against it.
+type ledgerView struct {
+	*signers.Basis
+	registered []founding.Registered    // every node that was ever registered
+	states     map[string]*statev1.Node // by node id
+}
+
+// readLedgerView extends the trust bundle of target's directory, and reads the certified ledger.
+func readLedgerView(ctx context.Context, target *base.Target) (*ledgerView, error) {
+	// The snapshot is read first, so that the list of nodes is no older.
+	snapshot, err := target.Certified(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	learn := &learnCommand{from: *target}
+	registered, err := learn.askLedger(ctx)
+	if err != nil {
+		return nil, err
+	}
+	view := &ledgerView{Basis: signers.InForce(snapshot), states: make(map[string]*statev1.Node)}
+	for _, node := range registered {
+		recorded, err := state.GetNode(snapshot, node.ID)
+		if err != nil {
+			return nil, err
+		}
+		if recorded != nil {
+			view.registered = append(view.registered, node)
+			view.states[node.ID] = recorded
+		}
+	}
+	return view, nil
+}
+
+// readLedgerViewAt is like readLedgerView, but asks the replicas of an address file without presenting a key. It
+// fails unless the ledger, checked against trusted, shows that the file is authentic.
+func (s *syncCommand) readLedgerViewAt(ctx context.Context, file *addressFile,
+	trusted *trust.Bundle) (*ledgerView, error) {
+	dir, err := os.MkdirTemp("", "lacre-sync")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir) //nolint:errcheck // it has only public files.
+	book, err := json.Marshal(file.Book)
+	if err != nil {
+		return nil, err
+	}
+	for name, content := range map[string][]byte{founding.BookFile: book, founding.TrustFile: trusted.Bytes()} {
+		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
+			return nil, err
+		}
+	}
+	view, err := readLedgerView(ctx, &base.Target{Dir: dir, Patience: s.target.Patience})
+	if err != nil {
+		return nil, err
+	}
+	if !view.isAuthentic(file) {
+		return nil, errors.New("no node in force has signed the address file")
+	}
+	return view, nil
+}
+
+// node returns a node that was ever registered, and reports whether there is one.
+func (v *ledgerView) node(id string) (founding.Registered, bool) {
+	i := slices.IndexFunc(v.registered, func(r founding.Registered) bool { return r.ID == id })
+	if i < 0 {
+		return founding.Registered{}, false
+	}
+	return v.registered[i], true
+}
+
+// isActive reports whether a node is registered and has not ended. A replica ends when it leaves the quorum.
+func (v *ledgerView) isActive(id string) bool {
+	node, ok := v.node(id)
+	return ok && !node.Ended
+}
+
+// isRevocable reports whether a node's registration is in force, as it still is after a replica has left the quorum.
+func (v *ledgerView) isRevocable(id string) bool {
+	node := v.states[id]
+	return node != nil && v.Config.Organisation(node.GetOrganisation()) != nil && v.Config.Lapsed(node) == nil
+}
+
+// isCandidate reports whether a node is a replica that is registered, but not in the quorum yet.
+func (v *ledgerView) isCandidate(id string) bool {
+	node, _ := v.node(id)
+	return node.Role == recordv1.Role_ROLE_REPLICA && !node.Ended && v.Config.Replica(id) == nil
+}
+
+// isOvertaken reports whether the configuration has changed since a candidate was registered. The other replicas
+// ignore such a candidate until it is registered again.
+func (v *ledgerView) isOvertaken(id string) bool {
+	return v.isCandidate(id) && v.states[id].GetRegistrationIndex() < v.Config.Index
+}
+
+// isAuthentic reports whether an active node of the file's organisation has signed it.
+func (v *ledgerView) isAuthentic(file *addressFile) bool {
+	if file.Book.NetworkID != v.Config.NetworkID.String() {
+		return false
+	}
+	return slices.ContainsFunc(v.registered, func(node founding.Registered) bool {
+		if node.Ended || node.Organisation != file.Organisation {
+			return false
+		}
+		key, err := signature.ParseKey(v.states[node.ID].GetKey())
+		if err == nil && key.Kind() == signature.Ed25519ZIP215 { // an envelope is verified under the strict rules
+			key, err = signature.NewKey(signature.Ed25519, key.Raw())
+		}
+		return err == nil && file.signed.Verify(signature.Direct{}, key) == nil
+	})
+}
+
+// confirms reports whether the ledger has the root key of a member file, and one of its nodes as the file describes it.
+// A member file is signed by the keys that it lists, so anyone can make one.
+func (v *ledgerView) confirms(member *founding.Member, node founding.MemberNode) bool {
+	claimed := founding.Registered{
+		ID:           node.ID,
+		Organisation: member.Organisation,
+		Role:         recordv1.Role(node.Role),
+		SPKI:         node.SPKI,
+		Ended:        false,
+	}
+	rootKey := v.Config.Organisation(member.Organisation).GetRootKey()
+	return bytes.Equal(member.RootKey.Bytes(), rootKey) && slices.Contains(v.registered, claimed)
+}
+
+// A nodeStatement is a signed registration or revocation of a node.
+type nodeStatement struct {
+	signed *envelope.Envelope
+	nodeID string
+	header *recordv1.StatementHeader
+	kind   string // "registration" or "revocation"
+}
+
+func (n *nodeStatement) String() string { return fmt.Sprintf("the %s of %s", n.kind, n.nodeID) }
+
+// parseNodeStatement decodes the payload of a registration or a revocation. It does not verify the signatures.
+func parseNodeStatement(signed *envelope.Envelope) (*nodeStatement, error) {
+	parsed := &nodeStatement{signed: signed}
+	var message nodeMessage
+	// Refuses modules, meters, canaries, retention, oversight, NetworkConfig, NationalTable, Correction, Doubt: they
+	// are not about nodes.
+	switch signed.PayloadType {
+	case record.TypeNodeRegistration:
+		parsed.kind = "registration"
+		message = new(recordv1.NodeRegistration)
+	case record.TypeNodeRevocation:
+		parsed.kind = "revocation"
+		message = new(recordv1.NodeRevocation)
+	default:
+		return nil, errors.New("not a statement about a node")
+	}
+	if err := record.Decode(signed.Payload, record.MaxBytes, message); err != nil {
+		return nil, err
+	}
+	parsed.nodeID = message.GetNodeId()
+	parsed.header = message.GetHeader()
+	return parsed, record.CheckID(parsed.nodeID)
+}
+
+// isPending reports whether a statement is fully signed, and is the next one about its node.
+func (v *ledgerView) isPending(n *nodeStatement) bool {
+	isForNetwork := bytes.Equal(n.header.GetNetworkId(), v.Config.NetworkID.Bytes())
+	isNext := n.header.GetSequence() == v.states[n.nodeID].GetLast().GetSequence()+1
+	if !isForNetwork || !isNext {
+		return false
+	}
+	parties, err := v.Parties(n.signed)
+	return err == nil && !slices.ContainsFunc(parties, func(p state.Party) bool { return p.Missing > 0 })
+}
+
+// rereadEvery is how often the ledger is read while a submission is being certified.
+const rereadEvery = 200 * time.Millisecond
+
+// rereadUntil reads the ledger until recorded returns true. The replica that answers may be behind the one that
+// accepted a submission.
+func (s *syncCommand) rereadUntil(ctx context.Context, recorded func() bool) error {
+	limit, err := s.target.Limit()
+	if err != nil {
+		return err
+	}
+	deadline := time.Now().Add(limit)
+	for {
+		view, err := readLedgerView(ctx, &s.target)
+		if err != nil {
+			return err
+		}
+		s.ledger = view
+		if recorded() {
+			return nil
+		}
+		if time.Now().After(deadline) {
+			return fmt.Errorf("the submission is not on the certified ledger after %s: run \"lacre status\"", limit)
+		}
+		if err := sleep.For(ctx, rereadEvery); err != nil {
+			return err
+		}
+	}
+}
+
+// submitNodeStatements submits the folder's pending registrations and revocations, whoever signed them. A new machine
+// cannot submit its own if the network has lost its approval service, but any replica can.
+func (s *syncCommand) submitNodeStatements(ctx context.Context) error {
+	var submitted []*nodeStatement
+	for _, n := range s.folder.nodeStatements {
+		if !s.ledger.isPending(n) {
+			continue
+		}
+		_, err := submitAsNode(ctx, &s.target, n.signed)
+		if err != nil {
+			_, err = s.target.Desk(nil).Submit(ctx, n.signed)
+		}
+		if err == nil {
+			s.app.Say("submitted %s", n)
+			submitted = append(submitted, n)
+			continue
+		}
+		s.app.Say("%s was not submitted: %v", n, err)
+		if base.Unreached(err) {
+			break
+		}
+	}
+	if len(submitted) == 0 {
+		return ctx.Err()
+	}
+	return s.rereadUntil(ctx, func() bool { return !slices.ContainsFunc(submitted, s.ledger.isPending) })
+}

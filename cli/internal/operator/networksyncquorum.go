@@ -1,0 +1,162 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/state"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
+	"github.com/lacre-metrology/lacre/operate/change"
+	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/operate/netdir"
+	"github.com/lacre-metrology/lacre/operate/signers"
+	"github.com/lacre-metrology/lacre/operate/statement"
+)
+
+// draftQuorumChange drafts and signs the change that adds the planned replicas to the quorum, and removes those that
+// they replace. It does so only once they follow the ledger, because nothing is recorded after such a change until a
+// quorum of the new configuration has certified it. It returns nil if it has signed nothing.
+func (s *syncCommand) draftQuorumChange(ctx context.Context, inForce *signers.Basis,
+	pending []*envelope.Envelope) (*envelope.Envelope, error) {
+	var order change.Order
+	for _, node := range s.plan.Nodes {
+		if !s.ledger.isCandidate(node.ID) || isBeingAdded(node.ID, inForce, pending) {
+			continue
+		}
+		if s.ledger.isOvertaken(node.ID) {
+			s.await(node.ID + ", which must fetch the ledger")
+			return nil, nil
+		}
+		if err := s.waitUntilFollowing(ctx, node.MemberNode); err != nil {
+			s.await(fmt.Sprintf("%s, which must fetch the ledger (%v)", node.ID, err))
+			return nil, ctx.Err()
+		}
+		order.AddReplicas = append(order.AddReplicas, memberWith(s.dir.organisation(), node.MemberNode))
+		for _, old := range node.Replaces {
+			if inForce.Config.Replica(old.ID) != nil {
+				order.RemoveReplicas = append(order.RemoveReplicas, old.ID)
+			}
+		}
+	}
+	if len(order.AddReplicas) == 0 {
+		return nil, nil
+	}
+	order.AddReplicas = append(order.AddReplicas, s.otherCandidates(ctx)...)
+
+	config, err := change.Draft(inForce.Config, order, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	_, draft, err := statement.NewDraft(config)
+	if err != nil {
+		return nil, err
+	}
+	causes, err := (&changeDraft{from: s.target}).losses(ctx, inForce.Config, config)
+	warnOfLoss(s.app, causes, err)
+	if err := showChange(ctx, s.app, draft, s.ledger.Basis, ""); err != nil {
+		return nil, err
+	}
+	agreed, err := s.askToSign()
+	if err != nil || !agreed {
+		return nil, err
+	}
+	return draft, s.signOwnChange(ctx, inForce, draft)
+}
+
+// signOwnChange signs, stores and publishes a change that this run has drafted.
+func (s *syncCommand) signOwnChange(ctx context.Context, inForce *signers.Basis, draft *envelope.Envelope) error {
+	keys, _, err := s.keysFor(inForce, draft)
+	if err != nil {
+		return err
+	}
+	if err := keys.Sign(ctx, s.app, inForce, draft); err != nil {
+		return err
+	}
+	s.plan.Change, err = draft.Encode()
+	if err != nil {
+		return err
+	}
+	if err := s.dir.writePlan(s.plan); err != nil {
+		return err
+	}
+	return s.publishPlan()
+}
+
+// isOwnChange reports whether the organisation drafted a change itself, according to its directory.
+func (s *syncCommand) isOwnChange(e *envelope.Envelope) bool {
+	own, err := statement.ParseDraft(s.plan.Change)
+	return err == nil && own.Digest() == e.Digest()
+}
+
+// isBeingAdded reports whether a pending change that a member's root key has signed adds a replica to the quorum.
+func isBeingAdded(nodeID string, inForce *signers.Basis, pending []*envelope.Envelope) bool {
+	return slices.ContainsFunc(pending, func(e *envelope.Envelope) bool {
+		config, _ := drafting.ConfigurationOf(e) // pendingChanges has checked the change
+		hasSigned := func(o *recordv1.Organisation) bool { return !lacksSignature(e, inForce.Keys(e), o.GetRootKey()) }
+		return (&state.Config{Message: config}).Replica(nodeID) != nil &&
+			slices.ContainsFunc(inForce.Config.Message.GetOrganisations(), hasSigned)
+	})
+}
+
+// otherCandidates returns one replica that follows the ledger for each other organisation that has none in the quorum.
+// After a recovery, one change can then add all new replicas. Their organisations agree by signing with their keys.
+func (s *syncCommand) otherCandidates(ctx context.Context) []*founding.Member {
+	represented := map[string]bool{s.dir.organisation(): true}
+	for _, replica := range s.ledger.Config.Message.GetReplicas() {
+		represented[replica.GetOrganisation()] = true
+	}
+	var candidates []*founding.Member
+	for _, file := range s.folder.members {
+		organisation := file.member.Organisation
+		for _, node := range file.member.Nodes {
+			if represented[organisation] || !s.ledger.confirms(file.member, node) {
+				continue
+			}
+			if s.ledger.isCandidate(node.ID) && !s.ledger.isOvertaken(node.ID) && s.waitUntilFollowing(ctx, node) == nil {
+				candidates = append(candidates, memberWith(organisation, node))
+				represented[organisation] = true
+			}
+		}
+	}
+	return candidates
+}
+
+func memberWith(organisation string, node founding.MemberNode) *founding.Member {
+	return &founding.Member{Organisation: organisation, Nodes: []founding.MemberNode{node}}
+}
+
+// startWithin is how long a replica that was just started may take to listen.
+const startWithin = 5 * time.Second
+
+// waitUntilFollowing waits, at most for --timeout, until a running replica follows the ledger.
+func (s *syncCommand) waitUntilFollowing(ctx context.Context, replica founding.MemberNode) error {
+	network, err := netdir.Load(s.dir.path)
+	if err != nil {
+		return err
+	}
+	node, err := network.Node(replica.ID)
+	if err != nil {
+		return err
+	}
+	startedBy := time.Now().Add(startWithin)
+	for !s.answers(ctx, node) {
+		if time.Now().After(startedBy) || sleep.For(ctx, rereadEvery) != nil {
+			return fmt.Errorf("it does not answer at %s", node.Address)
+		}
+	}
+	limit, err := s.target.Limit()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	if network.WaitAble(ctx, node.ID) != nil {
+		return fmt.Errorf("it is not ready after %s; \"lacre doctor --details\" shows its progress", limit)
+	}
+	return nil
+}
