@@ -48,45 +48,42 @@ systemctl() { # runs a page's service commands on this machine
   local verb=$1 unit node
   shift
   if [ "$1" = --now ]; then shift; fi
-  if [ "$verb $1" = "reload lacre-*" ]; then
-    for node in "${!process[@]}"; do
-      if [ "$(home "$node")" = "$at" ] && kill -0 "${process[$node]}" 2>/dev/null; then kill -HUP "${process[$node]}"; fi
-    done
-    return
-  fi
   for unit in "$@"; do
     node=${unit#*@}
     if [ "$verb" != enable ]; then stop "$node"; fi
     if [ "$verb" != disable ]; then (cd "$work" && echo "-- $verb" >>"$node.log") && pushd "$work" >/dev/null && start "$node" "$bin" && popd >/dev/null; fi
   done
 }
-lacre() { # the signer types the digest received from the others
-  if [ "$1 ${2:-}" = "statement sign" ]; then
-    "$bin/lacre" statement show "$3" --digest | "$bin/lacre" "$@"
-  else
-    "$bin/lacre" "$@"
-  fi
+lacre() { # the officer answers the prompts, and repeats nothing: the pages' order leaves only later lines awaited
+  if [[ $* != *' --folder '* ]]; then "$bin/lacre" "$@"; return; fi
+  printf '%s\n' ${fingerprint:+"$fingerprint"} yes | "$bin/lacre" "$@" || [ "${PIPESTATUS[1]}" -eq 2 ]
+}
+applies() { # applies WHO ORGANISATION: whether a line that ends in "# at the WHO" is for an organisation
+  case $1 in
+  '' | "$2") true ;;
+  others) [ "$2" != "$subject" ] ;;
+  signers) [[ $2 =~ institute|operator|university ]] ;;
+  *) false ;;
+  esac
 }
 declare -A host # name in a page -> address here
-ID=
+fingerprint= # of the pending change
 run() { # run PAGE N [HEADING]: runs the Nth sh block of a page or section, each line on the machines that it applies to
   local line who o name
   while IFS= read -r line; do
     who=$(sed -nE 's/.*# at the ([a-z]+)$/\1/p' <<<"$line")
     for o in "${machines[@]}"; do
-      if [ -n "$who" ] && [ "$who" != "$o" ] && ! { [ "$who" = others ] && [ "$o" != county ]; }; then continue; fi
-      at=$o
+      applies "$who" "$o" || continue
+      ORG=$o
       cd "$work/at/$o"
       local text=${line//\/var\/lib\/lacre/"$work/$o"}
       text=${text//\/media\/a/"$work/$o"} # the stick with its keys
+      text=${text//\/mnt\/shared/"$work/shared"}
+      text=${text/ --encrypt/}
       for name in "${!host[@]}"; do text=${text//"$name"/"${host[$name]}"}; done
       eval "$text" </dev/null >"$work/said" 2>&1 || { echo "$1, at the $o: $line" >&2; cat "$work/said" >&2; exit 1; }
-      local file other # copy the new files to the other machines
-      for file in *.member *.dsse; do
-        for other in "${machines[@]}"; do
-          if [ -e "$file" ] && [ ! -e "$work/at/$other/$file" ]; then cp "$file" "$work/at/$other/"; fi
-        done
-      done
+      if grep -q '^fingerprint ' "$work/said"; then fingerprint=$(sed -n 's/^fingerprint //p' "$work/said"); fi
+      if grep -q '^the change is certified' "$work/said"; then fingerprint=; fi
     done
   done < <(awk -v n="$2" -v heading="${3:-}" '
     BEGIN { below = heading == "" }
@@ -100,10 +97,9 @@ run() { # run PAGE N [HEADING]: runs the Nth sh block of a page or section, each
 say "1. four organisations run a network"
 machines=("${organisations[@]}")
 found "$bin/lacre"
-ID=$id
+mkdir -p shared
 for o in "${organisations[@]}" county; do
   mkdir -p "at/$o"
-  ln -s "$work/network" "at/$o/network"
 done
 for node in "${nodes[@]}"; do start "$node" "$bin"; done
 quietly lacre network wait operator
@@ -125,13 +121,12 @@ say "2. an organisation joins"
 port; raft=$port; port; host[ledger.county.example]=127.0.0.1:$port,$raft
 port; host[compute.county.example]=127.0.0.1:$port
 machines+=(county)
-cp operator/network.json at/county
+subject=county
 for n in 1 2 3 4; do run changes/organisation-joins.md "$n"; done
 measures # the receipts have the cosignatures of another quorum
 
 say "3. it leaves"
 run changes/organisation-leaves.md 1
-run changes/organisation-leaves.md 2
 machines=("${organisations[@]}")
 measures
 measured=$(receipts)
@@ -150,6 +145,7 @@ measures
 say "5. a gateway is replaced; the running meter accepts the new one"
 host[ingest.operator.example]=${address[gateway-operator]}
 known=$(stat -c %s operator/meters/north/outbox/network.json)
+subject=operator
 run changes/replace-a-node.md 1
 soon --while "$meter" exceeds "$known" stat -c %s operator/meters/north/outbox/network.json # it learns of the gateway
 run changes/replace-a-node.md 2
@@ -157,11 +153,13 @@ measures
 
 say "6. an endorser is replaced"
 port; host[compute2.university.example]=127.0.0.1:$port
-for n in 3 4 5; do run changes/replace-a-node.md "$n"; done
+subject=university
+for n in 3 4; do run changes/replace-a-node.md "$n"; done
 quietly lacre network wait operator
 measures
 
 say "7. network.json is lost and regenerated"
+quietly lacre network learn --network operator # it drops the revoked endorser
 cp operator/network.json before.json
 rm operator/network.json
 quietly lacre network learn --network operator # reports what cannot be determined locally

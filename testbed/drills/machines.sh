@@ -72,11 +72,11 @@ block() { # block HEADING N: the Nth sh block of the pages directly below a head
 }
 run() { # run ORGANISATION HEADING N [EXIT CODE]: runs the lines of a block that apply to the organisation
   local text code=0
-  text=$(block "$2" "$3" | sed -E "/# at the /{/# at the ($1|others)\$/!d}")
+  text=$(block "$2" "$3" | sed -n "${line:-}p" | sed -E "/# at the /{/# at the ($1|others)\$/!d}")
   [ -n "$text" ] || return 0
   on "$1" env ORG="$1" ID="${id:-}" PIN="${pin:-}" DIGEST="${digest:-}" BODY="${body:-}" \
     FINGERPRINT="${fingerprint:-}" LACRE_PASSPHRASE_FILE=/run/passphrase \
-    bash -euo pipefail -c "$text" >"$work/said-$1" 2>&1 || code=$?
+    bash -euo pipefail -c "$text" <<<"${typed:-}" >"$work/said-$1" 2>&1 || code=$?
   [ "$code" -eq "${4:-0}" ] || { echo "at the $1:" "$text" >&2; cat "$work/said-$1" >&2; return 1; }
 }
 read_out() { digest=$(sed -n 's/^digest *\([0-9a-f]\{64\}\).*/\1/p' "$work/said-$1" | tail -n 1); } # what one machine printed, for all
@@ -182,23 +182,21 @@ from_safe() { # from_safe ORGANISATION: its stick is mounted again
   on "$1" tar -C /media/a -xf - <"$work/safes/$1.tar"
 }
 from_safe institute
-on operator cp /var/lib/lacre/network.json .
-carry operator institute network.json
-run institute 'Replace a lost machine' 1
-on institute sh -c 'cp /var/lib/lacre/nodes/*/*.member .'
-to_others institute replica-institute-2.member endorser-institute-2.member
-for o in authority operator university; do run "$o" 'Replace a lost machine' 2; done
-run institute 'Replace a lost machine' 3
-run institute 'Replace a lost machine' 4
-read_out institute
-carry institute operator swap-1.dsse
-from_safe operator
-run operator 'Replace a lost machine' 5
-carry operator university swap-2.dsse
-from_safe university
-run university 'Replace a lost machine' 5
-everywhere 'Replace a lost machine' 6
-everywhere 'Replace a lost machine' 7
+for o in operator university; do from_safe "$o"; done
+step() { # step ORGANISATION BLOCK LINE ANSWER [EXIT CODE]: runs one line, with an answer to its prompt
+  share
+  line=$3 typed=$4 run "$1" 'Replace a lost machine' "$2" "${5:-0}"
+}
+step institute 1 1 yes 2
+for o in authority operator university; do step "$o" 1 2 ''; done
+step institute 1 3 ''
+step institute 1 4 yes 2
+fingerprint=$(sed -n 's/^fingerprint //p' "$work/said-institute")
+step operator 2 1 "$fingerprint" 2
+step university 2 2 "$fingerprint"
+step institute 3 1 yes
+step operator 3 2 ''
+on institute lacre network wait /var/lib/lacre
 on institute lacre status --network /var/lib/lacre | grep -A 6 answer
 
 say "7. and it measures, with the new endorser too"

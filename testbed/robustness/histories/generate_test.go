@@ -66,7 +66,8 @@ type model struct {
 	organisations []string
 	joined        int // organisations that have joined since the founding
 	old           bool
-	recent        string // the organisation of the previous step
+	approving     []string // organisations that have added an approval service
+	recent        string   // the organisation of the previous step
 }
 
 // pick returns an organisation other than the given ones. It prefers the one that the previous step changed.
@@ -117,6 +118,12 @@ var procedures = map[string]procedure{
 		m.organisations = m.organisations[:len(founders)]
 		return leaving, len(leaving) > 0
 	}, (*network).removeOrganisation},
+	"add-approval-service": {1, func(m *model) ([]string, bool) {
+		organisation := m.pick("authority")
+		possible := !slices.Contains(m.approving, organisation)
+		m.approving = append(m.approving, organisation)
+		return []string{organisation}, possible
+	}, (*network).addApprovalService},
 	"join-by-replay":     {2, anywhere, (*network).joinByReplay},
 	"join-from-snapshot": {2, anywhere, (*network).joinFromSnapshot},
 	"change-in-folder":   {2, anywhere, (*network).changeInFolder},

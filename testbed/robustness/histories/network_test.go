@@ -154,8 +154,7 @@ func (n *network) run(dir, text, input string) (string, error) {
 	ctx, cancel := context.WithTimeout(n.t.Context(), testwait.Patience)
 	defer cancel()
 	c, began := n.command(ctx, dir, text), time.Now()
-	c.Stdin = strings.NewReader(input + "\n")
-	said, err := c.CombinedOutput()
+	said, err := converse(c, input)
 	_, failed := fmt.Fprintf(n.journal, "%s $ %s\n%s[%v, %.1f s]\n", began.UTC().Format(time.TimeOnly),
 		strings.ReplaceAll(text, n.dir+"/", ""), said, c.ProcessState, time.Since(began).Seconds())
 	n.must(failed)

@@ -70,20 +70,32 @@ func (n *network) replaceCA(args []string) {
 
 func (n *network) replaceEndorser(args []string) {
 	m, port := n.machine(args[0]), n.port()
-	n.open("changes/replace-a-node.md", "An endorser", cast{"university": one(m), "operator": one(n.machine("operator"))},
+	n.open("changes/replace-a-node.md", "An endorser",
+		cast{"university": one(m), "operator": one(n.machine("operator")), "others": n.others(m)},
 		"compute2.university.example", fmt.Sprint("127.0.0.1:", port)).rest()
+	n.revoked(m, endorser)
 	m.succeed(endorser, port)
 }
 
 func (n *network) replaceGateway([]string) {
 	m := n.machine("operator")
-	r := n.open("changes/replace-a-node.md", "A gateway", cast{"operator": one(m)})
+	r := n.open("changes/replace-a-node.md", "A gateway", cast{"operator": one(m), "others": n.others(m)})
 	r.block()
 	n.until("the meter knows the new gateway", func() error {
 		return testwait.Want(n.meterKnows(m.nextID(gateway)), "it does not")
 	})
 	r.rest()
+	n.revoked(m, gateway)
 	m.succeed(gateway, m.nodes[gateway].port)
+}
+
+// revoked checks that a procedure has revoked the machine's node with a role.
+func (n *network) revoked(m *machine, role string) {
+	id := m.nodes[role].id
+	n.until(id+" is revoked", func() error {
+		said := n.sh(n.dir, "lacre node show %s --network %s --json || true", id, m.dir())
+		return testwait.Want(strings.Contains(said, "revoked"), "%s", said)
+	})
 }
 
 // meterKnows reports whether the meter has saved the proof of a gateway's registration.
@@ -108,9 +120,9 @@ func (n *network) moveReplica(args []string) {
 
 func (n *network) addOrganisation(args []string) {
 	m := n.newMachine(args[0], replica, endorser)
+	parts := cast{"county": one(m), "others": n.others(), "signers": n.others()[:3]}
 	r := n.open("changes/organisation-joins.md", "Add an organisation",
-		n.signers(cast{"county": one(m), "others": n.others()}, []string{"institute", "operator", "university"}))
-	r.give(filepath.Join(n.others()[0].dir(), "network.json"))
+		n.signers(parts, []string{"institute", "operator", "university"}), " --encrypt", "")
 	n.machines = append(n.machines, m)
 	r.rest()
 	n.lockAway(m)
@@ -119,7 +131,7 @@ func (n *network) addOrganisation(args []string) {
 func (n *network) removeOrganisation(args []string) {
 	m := n.machine(args[0])
 	r := n.open("changes/organisation-leaves.md", "Remove an organisation",
-		n.signers(cast{"county": one(m), "others": n.others(m)}, []string{"institute", "operator", "university"}, m))
+		n.signers(cast{"county": one(m), "signers": n.others(m)[:3]}, []string{"operator"}, m))
 	r.adapt = func(_ *machine, command string) string {
 		if extra := m.nodes[approval]; extra != nil && strings.HasPrefix(command, "systemctl disable") {
 			command += " lacre-approval@" + extra.id
@@ -139,15 +151,8 @@ func (n *network) raiseVersion([]string) {
 func (n *network) changeInFolder(args []string) {
 	m, days := n.machine(args[0]), 4+n.rng.IntN(360)
 	r := n.open("change.md", "How every change is made", cast{"authority": one(m), "signers": n.others()[:3]},
-		"/mnt/shared", filepath.Join(n.dir, "shared"), "96h", fmt.Sprint(days*24, "h"))
-	lines := r.next()
-	said, err := r.try(m, lines[0])
-	fingerprint := regexp.MustCompile(`fingerprint ([0-9 ]{47})`).FindStringSubmatch(said)
-	if err != nil || fingerprint == nil {
-		n.t.Fatalf("at the %s: %s\n%v\n%s", m.name, lines[0], err, said)
-	}
-	r.typed = fingerprint[1]
-	r.lines(lines[1:]...)
+		"96h", fmt.Sprint(days*24, "h"))
+	r.rest()
 	n.sh(r.folder, "lacre network change draft --network %s --limit lateness=1h --out next.json | grep ' %dd  ->'",
 		m.dir(), days)
 }
@@ -232,47 +237,25 @@ func (n *network) lose(lost ...*machine) {
 
 var (
 	nodeFlags = regexp.MustCompile(`( --(replica|endorser|approval-service) \S+)+( --replaces \S+)+`)
-	newNodes  = regexp.MustCompile(` replica-\S+ (endorser|approval)-\S+$`)
 	newUnits  = regexp.MustCompile(`--now lacre-ledger@.*`)
 )
 
 // withOwnNodes makes a command for a lost machine name the nodes that this machine ran, instead of the example's.
 func withOwnNodes(m *machine, command string) string {
-	nodes, units, awaited := "", "--now", ""
+	nodes := ""
+	units := "--now"
 	for _, role := range m.roles() {
 		nodes += fmt.Sprintf(" %s %s=%s --replaces %s", flags[role], m.nextID(role), m.nodes[role].flag(), m.nodes[role].id)
 		units += fmt.Sprintf(" lacre-%s@%s", programs[role], m.nextID(role))
-		if role != gateway { // it is ready only once the endorsers have the module
-			awaited += " " + m.nextID(role)
-		}
 	}
-	command = newNodes.ReplaceAllString(command, awaited)
 	return newUnits.ReplaceAllString(nodeFlags.ReplaceAllString(command, nodes), units)
-}
-
-// newMachines runs the block that creates the nodes of new machines, and passes on their member files.
-func (r *runbook) newMachines(lost ...*machine) {
-	survivors := r.others(lost...)
-	if !slices.ContainsFunc(survivors, func(m *machine) bool { return m.nodes[approval] != nil }) {
-		r.addApprovalService(survivors[0], survivors)
-	}
-	for _, m := range survivors { // a service takes a moment to find restarted replicas
-		if node := m.nodes[approval]; node != nil {
-			r.sh(r.dir, "lacre network wait %s %s", m.dir(), node.id)
-		}
-	}
-	r.give(filepath.Join(survivors[0].dir(), "network.json"))
-	r.adapt = withOwnNodes
-	r.block()
-	for _, m := range lost {
-		r.give(m.dir() + "/nodes/*/*.member")
-	}
 }
 
 // replaced records the new nodes of lost machines. A meter whose only gateway was lost needs the new gateway's key.
 func (n *network) replaced(lost ...*machine) {
 	for _, m := range lost {
 		for role, node := range m.nodes {
+			n.revoked(m, role)
 			m.succeed(role, node.port)
 		}
 		if m.nodes[gateway] != nil {
@@ -283,9 +266,10 @@ func (n *network) replaced(lost ...*machine) {
 	}
 }
 
-func (n *network) addApprovalService(m *machine, running []*machine) {
+func (n *network) addApprovalService(args []string) {
+	m := n.machine(args[0])
 	port := n.port()
-	n.open("incidents.md", "No approval service is left", cast{"operator": one(m), "survivors": running},
+	n.open("incidents.md", "No approval service is left", cast{"operator": one(m), "others": n.others(m)},
 		"approval.operator.example", fmt.Sprint("127.0.0.1:", port)).rest()
 	m.succeed(approval, port)
 }
@@ -295,7 +279,7 @@ func (n *network) replaceMachine(args []string) {
 	n.lose(m)
 	r := n.open("change.md", "Replace a lost machine",
 		n.signers(cast{"institute": one(m), "others": n.others(m)}, []string{"operator", "university"}, m))
-	r.newMachines(m)
+	r.adapt = withOwnNodes
 	r.rest()
 	n.replaced(m)
 }
@@ -334,7 +318,7 @@ func (n *network) recoverByRootKeys(args []string) {
 		}
 	}
 	r.lines(applying[1:]...)
-	r.newMachines(lost...)
+	r.adapt = withOwnNodes
 	r.rest()
 	n.replaced(lost...)
 }

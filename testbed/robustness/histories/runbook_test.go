@@ -114,7 +114,7 @@ func (r *runbook) command(m *machine, line string) string {
 	line, _, _ = strings.Cut(line, " # ")
 	line = strings.ReplaceAll(line, "$node", "/var/lib/lacre/nodes/replica-$ORG")
 	pairs := append(slices.Clone(r.words), "/var/lib/lacre", m.dir(), "/media/", m.root+"/media/",
-		"/backup/", m.root+"/backup/", "$ID", r.id)
+		"/backup/", m.root+"/backup/", "$ID", r.id, "/mnt/shared", filepath.Join(r.dir, "shared"))
 	players := cast{"$ORG": one(m)}
 	maps.Copy(players, r.cast)
 	for example, by := range players {
@@ -173,7 +173,10 @@ func (r *runbook) try(m *machine, line string) (string, error) {
 	if interrupted && strings.Contains(said, "OUT_OF_SEQUENCE") { // the killed command's statement was still in flight
 		said, err = r.run(r.folder, command, digest)
 	}
-	if interrupted && done.MatchString(said) || strings.Contains(said, "\nawaited: ") {
+	if fingerprint := readOut.FindStringSubmatch(said); fingerprint != nil {
+		r.typed = fingerprint[1]
+	}
+	if interrupted && done.MatchString(said) || strings.Contains("\n"+said, "\nawaited: ") {
 		return said, nil
 	}
 	return said, err
