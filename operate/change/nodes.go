@@ -7,6 +7,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/roster"
 )
 
 // Unkept returns the ids of an organisation's currently registered nodes that the next configuration does not keep.
@@ -40,10 +41,5 @@ func Unkept(keys func(prefix string, visit func(key string)), view state.View, o
 // registration, which has the given record index. The registration of such a replica stays in force until its
 // organisation revokes it, which a lost organisation never does. The configurations are in ascending order.
 func Removed(configurations []governance.Configuration, id string, registered uint64) bool {
-	for i := len(configurations) - 1; i >= 0; i-- {
-		if (&state.Config{Message: configurations[i].Message}).Replica(id) != nil {
-			return i+1 < len(configurations) && registered < configurations[i+1].Index
-		}
-	}
-	return false
+	return roster.Removed(configurations, id, registered)
 }

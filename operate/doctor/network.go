@@ -58,6 +58,7 @@ func (x *examination) network(ctx context.Context) {
 	}()
 	var replicas []*contact
 	x.look(ctx, contacts)
+	x.followRenewals(ctx, contacts)
 	contacts = x.distinct(contacts)
 	for _, c := range contacts {
 		if c.Role == recordv1.Role_ROLE_REPLICA {

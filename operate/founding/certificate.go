@@ -183,13 +183,7 @@ func (o Offline) IssueCertificates(dir, id string, from, until time.Time, p256 b
 			return issued, err
 		}
 	}
-	at := PlannedNode{ID: id, Address: n.Address, RaftAddress: n.RaftAddress}
-	if b, err := ReadBook(dir); err == nil { // the node may have moved since its member file was written
-		if now, err := b.Node(id); err == nil {
-			at.Address, at.RaftAddress = now.Address, now.RaftAddress
-		}
-	}
-	files, err := a.certify(dir, at, from, until)
+	files, err := a.certify(dir, currentAddresses(dir, n), from, until)
 	if err != nil {
 		return issued, err
 	}
@@ -206,6 +200,16 @@ func (o Offline) IssueCertificates(dir, id string, from, until time.Time, p256 b
 		issued.Config, err = nameP256(dir, n)
 	}
 	return issued, err
+}
+
+// currentAddresses returns the addresses of a node, which may have moved since its member file was written.
+func currentAddresses(dir string, n *MemberNode) PlannedNode {
+	if b, err := ReadBook(dir); err == nil {
+		if now, err := b.Node(n.ID); err == nil {
+			return PlannedNode{ID: n.ID, Address: now.Address, RaftAddress: now.RaftAddress}
+		}
+	}
+	return PlannedNode{ID: n.ID, Address: n.Address, RaftAddress: n.RaftAddress}
 }
 
 // addKey creates a node's P-256 key and its authority if they are missing.

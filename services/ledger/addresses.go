@@ -1,15 +1,16 @@
 package ledger
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
 
-	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/roster"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/registry"
 	"github.com/lacre-metrology/lacre/platform/tracing"
@@ -24,13 +25,16 @@ type addressBook struct {
 	list   atomic.Pointer[[]Peer] // replaced as a whole
 	peers  *peers.Peers           // connections to the other replicas
 	log    *slog.Logger
-	newer  sync.Map // node id to the pinned key that check accepted in place of the node's registered one
+	newer  sync.Map // node id to the key that check accepted in place of the node's registered one
+
+	roster       atomic.Pointer[roster.Roster] // read from the peers while this replica was behind; may be nil
+	rosterWanted chan struct{}
 }
 
 func newAddressBook(
 	list []Peer, l *localLedger, node *identity.Node, traces *tracing.Traces, log *slog.Logger,
 ) (*addressBook, error) {
-	b := &addressBook{ledger: l, log: log}
+	b := &addressBook{ledger: l, log: log, rosterWanted: make(chan struct{}, 1)}
 	b.list.Store(&list)
 	var err error
 	b.peers, err = peers.New(b.connections(list), node, maxMessageBytes, traces, log)
@@ -61,8 +65,9 @@ func (b *addressBook) connections(list []Peer) []peers.Peer {
 }
 
 // check returns the check for a peer's server key. The key must be the one that the ledger registers for the node. A
-// replica that is behind may not have that registration yet, so the key pinned in the local configuration is accepted
-// too, unless this replica's ledger has already seen it and ended it. Fetched blocks carry their own proof.
+// replica that is behind may not have that registration yet. So it also accepts the key that its configuration pins,
+// or that the peers' certified ledger registers, unless its own ledger has already seen that key and ended it. Fetched
+// blocks carry their own proof.
 func (b *addressBook) check(id string) identity.Check {
 	registered := registry.Node(b.ledger.registry, id)
 	return func(spki identity.SPKI) error {
@@ -71,26 +76,30 @@ func (b *addressBook) check(id string) identity.Check {
 			b.newer.Delete(id)
 			return nil
 		}
-		pinned, _ := b.peer(id)
-		if want, failed := digest.ParseTyped(pinned.SPKI); failed != nil || identity.SPKI(want) != spki {
-			return err
-		}
 		node, failed := state.GetNode(b.ledger.store, id)
 		if failed != nil {
 			return errors.Join(err, failed)
 		}
-		if node == nil || node.GetRegistrationIndex() >= b.ledger.collector.Newest().Block.Size {
+		peer, _ := b.peer(id)
+		pinned := b.pinned(peer, spki)
+		uncertified := node == nil || node.GetRegistrationIndex() >= b.ledger.collector.Newest().Block.Size
+		if pinned && uncertified {
 			return nil
 		}
-		if holder, failed := state.TLSSubject(b.ledger.store, spki[:]); failed != nil || holder != "" {
+		pending := uncertified && bytes.Equal(node.GetTlsSpki(), spki[:])
+		if holder, failed := state.TLSSubject(b.ledger.store, spki[:]); failed != nil || holder != "" && !pending {
 			return errors.Join(err, failed)
+		}
+		if !pinned && !b.renewed(peer, spki) {
+			b.requestRoster()
+			return err
 		}
 		b.newer.Store(id, spki)
 		return nil
 	}
 }
 
-// unconfirmed reports whether a peer presented a pinned key that this replica's ledger has still not registered for it.
+// unconfirmed reports whether a peer presented a key that this replica's ledger has still not registered for it.
 func (b *addressBook) unconfirmed(id string) bool {
 	key, _ := b.newer.Load(id)
 	spki, ok := key.(identity.SPKI)

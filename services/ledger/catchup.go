@@ -29,9 +29,9 @@ type syncPoint struct{ height, index uint64 }
 func (s *startup) fetchTarget(
 	config *state.Config, others positions, answers map[string]*replicav1.PositionResponse, asked int, awaits bool,
 ) (syncPoint, bool) {
-	// After a recovery, fewer replicas may exist than the known configuration requires reports from. If the operator
-	// lists fewer peers than that, all of them must agree.
-	to, ok := mostReported(answers, min(reportsNeeded(config), len(s.peers.IDs())))
+	// After a recovery, fewer replicas may exist than the known configuration requires reports from. If fewer peers
+	// than that remain, all of them must agree.
+	to, ok := mostReported(answers, min(reportsNeeded(config), s.addresses.remaining()))
 	head := s.ledger.machine.Head().Block.Height
 	if !ok || to.height <= head {
 		return syncPoint{}, false

@@ -159,6 +159,7 @@ func (s *Service) Run(ctx context.Context) (err error) {
 	run.AddFunc("certificates", s.ledger.archive.Run)
 	run.AddFunc("seen", s.ledger.keepSeen)
 	run.AddFunc("peers", s.addresses.peers.Run)
+	run.AddFunc("peer keys", s.addresses.followRoster)
 	run.AddFunc("meter counts", s.servers.api.CountMeters)
 	run.AddFunc("grpc", s.servers.grpc.Run)
 	if s.servers.tiles != nil {

@@ -37,7 +37,7 @@ func newOrderer(
 	c *Config, l *localLedger, addresses *addressBook, node *identity.Node, log *slog.Logger,
 ) (*orderer, error) {
 	o := &orderer{
-		startup: startup{ledger: l, peers: addresses.peers, log: log},
+		startup: startup{ledger: l, peers: addresses.peers, addresses: addresses, log: log},
 		members: membership{ledger: l, addresses: addresses, leaderless: leaderless{bound: leaderlessBound}, log: log},
 	}
 	o.cutter = propose.NewCutter(&o.engine, l.collector, func() propose.Head {

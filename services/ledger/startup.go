@@ -31,6 +31,7 @@ const (
 type startup struct {
 	ledger     *localLedger
 	peers      *peers.Peers
+	addresses  *addressBook
 	leftBehind bool                        // the others continued without this replica, so it fetches every missing block
 	snapshot   func(context.Context) error // runs first; see joiner.takeSnapshot
 	reported   positions                   // the reports at this start
@@ -79,6 +80,9 @@ func (s *startup) run(ctx context.Context) error {
 			s.peers.Measure(ctx, maps.Keys(answers)) // the engine starts with timeouts that suit the measured round trips
 			steps.Record("start", config.Message.GetHeader().GetSequence(), others.seen, slices.Sorted(maps.Keys(answers)))
 			return s.enableSigning(ctx, others)
+		}
+		if asked%maxQueryRounds == 0 && len(answers) > 0 {
+			s.addresses.requestRoster() // the silent peers may have been removed
 		}
 		if asked%maxQueryRounds == 1 {
 			s.log.InfoContext(ctx, "waiting for other replicas before signing",

@@ -36,6 +36,8 @@ type Target struct {
 	As     string // --as
 	Patience
 	Watch func(address string, err error) // see failover.Conn
+
+	fromBook bool // Server and spki come from an address book, so the key may be outdated
 }
 
 // Flags declares --network, --server, --spki and --timeout.
@@ -181,6 +183,9 @@ func (t *Target) Call(ctx context.Context, role recordv1.Role, f func(context.Co
 // answer GetStatus with UNIMPLEMENTED, which still shows that they are reachable.
 func (t *Target) connect(ctx context.Context, role recordv1.Role, o rpcclient.Options) (*failover.Conn, error) {
 	all, err := t.Endpoints(role)
+	if role != recordv1.Role_ROLE_REPLICA { // an ended replica falls behind, so the connection avoids it anyway
+		all, err = t.InForce(ctx, role)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -203,7 +208,8 @@ func (t *Target) Dial(ctx context.Context, e Endpoint, o rpcclient.Options) (grp
 	if err != nil {
 		return nil, err
 	}
-	o.Server, o.Logger = identity.Pin(e.SPKI), slog.New(slog.DiscardHandler)
+	o.Server = t.serverCheck(ctx, e.SPKI)
+	o.Logger = slog.New(slog.DiscardHandler)
 	connection, err := rpcclient.Dial(e.Address, o)
 	if err != nil {
 		return nil, err

@@ -37,6 +37,11 @@ func (s *Signing) Flags(c *cobra.Command) {
 		"`command` line of an external signer, such as for an HSM (docs/adr/0009; repeat)")
 }
 
+// Passphrases is like App.Passphrases with the value of --passphrase-file.
+func (s *Signing) Passphrases(a *App) func(key string) (string, error) {
+	return a.Passphrases(s.passphraseFile)
+}
+
 // Each opens each signer in turn, and closes it after use.
 func (s *Signing) Each(ctx context.Context, a *App, use func(name string, signer crypto.Signer) error) error {
 	if len(s.Keys)+len(s.Programs) == 0 {

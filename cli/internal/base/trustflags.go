@@ -183,9 +183,11 @@ func exists(trustPath, name string) bool {
 	return err == nil
 }
 
-// Through returns a copy of t that asks only the node with the given address and TLS key.
+// Through returns a copy of t that asks only the replica that an address book lists with this address and TLS key.
 func (t *Target) Through(address, spki string) *Target {
 	one := *t
-	one.Server, one.spki = address, spki
+	one.Server = address
+	one.spki = spki
+	one.fromBook = true
 	return &one
 }

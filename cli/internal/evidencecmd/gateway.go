@@ -25,11 +25,12 @@ import (
 // CallGateway calls f with a connection to the gateway, presenting the given identity as the client certificate.
 func CallGateway(ctx context.Context, t *base.Target, as *identity.Node,
 	f func(context.Context, evidencev1.EvidenceServiceClient) error) error {
-	address, spki, err := t.Endpoint(recordv1.Role_ROLE_GATEWAY)
+	gateways, err := t.InForce(ctx, recordv1.Role_ROLE_GATEWAY)
 	if err != nil {
 		return err
 	}
-	return t.CallAt(ctx, address, spki, as, func(ctx context.Context, c grpc.ClientConnInterface) error {
+	first := gateways[0]
+	return t.CallAt(ctx, first.Address, first.SPKI, as, func(ctx context.Context, c grpc.ClientConnInterface) error {
 		return f(ctx, evidencev1.NewEvidenceServiceClient(c))
 	})
 }

@@ -31,7 +31,7 @@ func NewModuleInstall(a *base.App) *cobra.Command {
 	c := a.Reading(&cobra.Command{
 		Use:   "install FILE",
 		Short: "Send an approved module to the endorsers",
-		Long: `Sends a module to every endorser that the network directory lists, and
+		Long: `Sends a module to every active endorser that the network directory lists, and
 authenticates with the gateway's key. To send it to a single endorser, give
 --server, --spki and the TLS key of a registered gateway (--tls-key).
 
@@ -91,6 +91,7 @@ func install(ctx context.Context, t *base.Target, tlsKey string, module []byte) 
 	if err != nil {
 		return installed, err
 	}
+	n.Nodes, _ = t.Correct(ctx, n)
 	as, err := n.OwnIdentity(recordv1.Role_ROLE_GATEWAY)
 	if err != nil {
 		return installed, err

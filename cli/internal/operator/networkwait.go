@@ -16,7 +16,6 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/internal/sleep"
-	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
 )
@@ -110,49 +109,49 @@ func lacksHistory(ctx context.Context, n *netdir.Network, id string) (bool, erro
 	return response.GetStatus() == healthv1.HealthCheckResponse_NOT_SERVING, err
 }
 
-// askEndedEvery is how often a wait for all nodes asks the ledger whether some of them have ended.
-const askEndedEvery = 2 * time.Second
+// askLedgerEvery is how often a wait asks the ledger whether nodes have ended or have new TLS keys.
+const askLedgerEvery = 2 * time.Second
 
 // waitAble waits for the named nodes, or for all nodes that have not ended. The replicas may still be starting, so it
-// queries the ledger while it waits. It restarts the wait whenever the ledger shows that a node has ended.
+// queries the ledger while it waits. Whenever the ledger corrects the nodes of n, it updates n and restarts the wait.
 func waitAble(ctx context.Context, a *base.App, n *netdir.Network, ids []string) error {
-	if len(ids) > 0 {
-		return n.WaitAble(ctx, ids...)
-	}
 	for {
 		round, cancel := context.WithCancel(ctx)
-		found := make(chan []string, 1)
+		found := make(chan []netdir.Node, 1)
 		go func() {
-			found <- endedNodes(round, n)
+			found <- awaitCorrection(round, n, ids)
 			cancel()
 		}()
-		err := n.WaitAble(round)
+		err := n.WaitAble(round, ids...)
 		cancel()
-		ended := <-found
-		if err == nil || len(ended) == 0 || ctx.Err() != nil {
+		corrected := <-found
+		if err == nil || corrected == nil || ctx.Err() != nil {
 			return err
 		}
-		for _, id := range ended {
-			a.Say("%s has ended and is skipped; \"lacre network learn\" removes it from %s", id, founding.BookFile)
-		}
-		n.Nodes = slices.DeleteFunc(n.Nodes, func(node netdir.Node) bool { return slices.Contains(ended, node.ID) })
-	}
-}
-
-// endedNodes polls the ledger until it shows that some of the network's nodes have ended, and returns those nodes. It
-// returns nil when ctx is done.
-func endedNodes(ctx context.Context, n *netdir.Network) (ids []string) {
-	from := base.Target{Dir: n.Dir}
-	for len(ids) == 0 {
-		if sleep.For(ctx, askEndedEvery) != nil {
-			return nil
-		}
-		registered, _ := registeredNodes(ctx, &from, new(base.TrustFlags)) // the wait reports replicas that do not answer
-		for _, r := range registered {
-			if _, err := n.Node(r.ID); err == nil && r.Ended {
-				ids = append(ids, r.ID)
+		before := n.Nodes
+		n.Nodes = corrected
+		for _, node := range before {
+			if _, err := n.Node(node.ID); err != nil {
+				a.Say("%s has ended and is skipped", node.ID)
 			}
 		}
 	}
-	return ids
+}
+
+// awaitCorrection polls the ledger until it contradicts the nodes of n, and returns the corrected nodes. It keeps
+// ended nodes if the wait is for named ones. It returns nil when ctx is done.
+func awaitCorrection(ctx context.Context, n *netdir.Network, ids []string) []netdir.Node {
+	from := base.Target{Dir: n.Dir}
+	for {
+		nodes, ended := from.Correct(ctx, n)
+		if len(ids) > 0 {
+			nodes = append(nodes, ended...)
+		}
+		if len(nodes) > 0 && !slices.Equal(nodes, n.Nodes) {
+			return nodes
+		}
+		if sleep.For(ctx, askLedgerEvery) != nil {
+			return nil
+		}
+	}
 }

@@ -15,12 +15,10 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
-	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/record"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/election"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -89,13 +87,23 @@ func conclude(ctx context.Context, a *base.App, d *nodeDraft, m proto.Message, n
 			"nodes/NODE/signing.pem", d.out)
 		return printChange(ctx, a, e, nil)
 	}
-	_, e, err := statement.NewDraft(m)
+	e, err := d.showAndSign(ctx, a, m, nodeKey)
 	if err != nil {
 		return err
 	}
+	return statements.SubmitSigned(ctx, a, &d.Target, e)
+}
+
+// showAndSign prints a statement and signs it. If nodeKey is a file name, that key also signs.
+func (d *nodeDraft) showAndSign(ctx context.Context, a *base.App, m proto.Message,
+	nodeKey string) (*envelope.Envelope, error) {
+	_, e, err := statement.NewDraft(m)
+	if err != nil {
+		return nil, err
+	}
 	text, err := statement.Text(e)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	a.Say("%s\n%s", drafting.Brief(ctx, e, nil), strings.TrimRight(text, "\n"))
 	with := d.Signing
@@ -103,9 +111,9 @@ func conclude(ctx context.Context, a *base.App, d *nodeDraft, m proto.Message, n
 		with.Keys = append(slices.Clone(with.Keys), nodeKey)
 	}
 	if err := with.Sign(ctx, a, nil, e); err != nil {
-		return err
+		return nil, err
 	}
-	return statements.SubmitSigned(ctx, a, &d.Target, e)
+	return e, nil
 }
 
 // nodeRegistration registers a member file's entry, with the given TLS key digest or else the one in the file.
@@ -188,63 +196,6 @@ func registerAll(ctx context.Context, a *base.App, d *nodeDraft, path string, m 
 		return fmt.Errorf("all %d nodes of %s are registered already", known, path)
 	}
 	return nil
-}
-
-func newNodeRenewTLS(a *base.App) *cobra.Command {
-	var d nodeDraft
-	var key string
-	c := a.Reading(&cobra.Command{
-		Use:   "renew-tls MEMBERFILE ID",
-		Short: "Register a node again: with a new TLS key, or after a new root key",
-		Long: `A node's organisation, role and signing key never change; only its TLS key can
-be replaced. Give the member file and the new TLS key. Replace the old key file
-as soon as the statement is certified, but not before. The node loads the new
-key within ten seconds, and the other nodes accept it automatically.
-
-To restore a node that ended when its organisation got a new root key, give its
-existing TLS key. The new root key and the node's signing key must sign.`,
-		Example: `  lacre node renew-tls institute.member endorser-institute --tls-key new-tls.pem --key institute.pem --network institute
-  lacre node renew-tls institute.member endorser-institute --tls-key new-tls.pem --network institute --draft renew.json
-  lacre node renew-tls institute.member endorser-institute --tls-key nodes/endorser-institute/tls.pem --network institute --draft again.json`,
-		Args: base.Exactly(2),
-		RunE: func(c *cobra.Command, args []string) error {
-			if key == "" {
-				return base.Usage("give --tls-key FILE")
-			}
-			own, err := identity.Load(key)
-			if err != nil {
-				return err
-			}
-			m, _, err := founding.ReadMember(args[0])
-			if err != nil {
-				return err
-			}
-			n, err := m.Node(args[1])
-			if err != nil {
-				return fmt.Errorf("%s: %w", args[0], err)
-			}
-			spki := own.SPKI()
-			err = nodeRegistration(c.Context(), a, &d, args[0], m, n, &spki)
-			// An approval service loses its access to the ledger as soon as its own new key is recorded.
-			if why := reason.Of(err); n.Role != founding.RoleName(recordv1.Role_ROLE_APPROVAL) ||
-				why != reason.KeyEnded && why != reason.PermissionDenied {
-				return err
-			}
-			if _, unknown := election.Retry(c.Context(), func() (bool, error) {
-				if onLedger(c.Context(), &d.Target, n.ID, digest.Digest(spki).String()) {
-					return true, nil
-				}
-				return false, reason.New(reason.NotCertified, "the new key is not certified")
-			}); unknown != nil {
-				return err
-			}
-			a.Say("the ledger has the new TLS key of %s: install the key now", n.ID)
-			return nil
-		},
-	})
-	d.flags(c)
-	c.Flags().StringVar(&key, "tls-key", "", "`file` of the TLS key (PKCS#8 PEM), new or unchanged")
-	return c
 }
 
 func newNodeRevoke(a *base.App) *cobra.Command {

@@ -5,8 +5,9 @@
 //
 // Invariants:
 //   - A peer is identified by the TLS key that the ledger registers for its node id or, until the ledger knows the
-//     node, by the key that the configuration pins. Its address is local configuration and carries no trust.
-//   - A peer whose pinned key differs from the registered one gets no submission.
+//     key, by the one that the configuration pins or a newer certified ledger registers. Its address is local
+//     configuration and carries no trust.
+//   - A peer whose key differs from the registered one gets no submission.
 //   - One goroutine per peer pushes cosignatures from a bounded queue. A full queue drops its oldest entry, which a
 //     newer cosignature covers.
 package peers
@@ -169,7 +170,7 @@ func (p *Peers) Run(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// Unconfirmed reports whether a peer is known only by a pinned key that differs from its registered one. Such a peer
+// Unconfirmed reports whether a peer is known only by a key that differs from its registered one. Such a peer
 // may supply blocks, which prove themselves, but its word does not count.
 func (p *Peers) Unconfirmed(id string) bool {
 	to := p.all()[id]

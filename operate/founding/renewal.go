@@ -1,0 +1,189 @@
+package founding
+
+import (
+	"cmp"
+	"crypto/ecdsa"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/portable"
+	keyfile "github.com/lacre-metrology/lacre/operate/statement"
+	"github.com/lacre-metrology/lacre/platform/config"
+	"github.com/lacre-metrology/lacre/platform/durable"
+	"github.com/lacre-metrology/lacre/platform/identity"
+)
+
+// nextTLSFiles hold a node's new key and certificate until its renewal is complete.
+var nextTLSFiles = identity.Pair{Key: "tls.next.pem", Certificate: "tls.next.crt"}
+
+// A Renewal replaces the TLS key of a node in an organisation's directory. The caller runs Prepare, registers the key,
+// runs Install, and runs Finish once the node uses the key. Until then, a repeated renewal continues with the same key.
+type Renewal struct {
+	Member *Member
+	Node   *MemberNode
+
+	dir string
+}
+
+// NewRenewal checks that dir has a node's files, and that the node's configuration uses them. It writes nothing.
+func NewRenewal(dir, id string) (*Renewal, error) {
+	member, node, err := ownNode(dir, id)
+	if err != nil {
+		return nil, err
+	}
+	r := &Renewal{Member: member, Node: node, dir: dir}
+	if SigningKeyFile(node, dir) == "" {
+		return nil, fmt.Errorf("%s is missing, unreadable or not the signing key of %s: run the command on the node's "+
+			"machine, as root", r.path("signing.pem"), id)
+	}
+	if err := r.checkConfiguration(); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+func (r *Renewal) path(name string) string { return filepath.Join(NodeDir(r.dir, r.Node.ID), name) }
+
+// checkConfiguration refuses a node that would not load the installed files, because the renewal would lock it out.
+func (r *Renewal) checkConfiguration() error {
+	path := ConfigPath(r.dir, r.Node.ID)
+	text, err := config.Read(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	var named struct {
+		Key         string `yaml:"tls_key"`
+		Certificate string `yaml:"tls_certificate"`
+	}
+	if err := yaml.Unmarshal(text, &named); err != nil {
+		return fmt.Errorf("configuration %s: %w", path, err)
+	}
+	if err := config.Place(path, &named); err != nil {
+		return err
+	}
+	return cmp.Or(r.checkPath(named.Key, tlsFiles.Key), r.checkPath(named.Certificate, tlsFiles.Certificate))
+}
+
+// checkPath checks that a configured path, if there is one, is the file with the given name in the node's directory.
+func (r *Renewal) checkPath(configured, name string) error {
+	if configured == "" {
+		return nil
+	}
+	own, err := os.Stat(r.path(""))
+	if err != nil {
+		return err
+	}
+	named, err := os.Stat(filepath.Dir(configured))
+	if err == nil && os.SameFile(own, named) && filepath.Base(configured) == name {
+		return nil
+	}
+	return fmt.Errorf("node %s is configured to read %s, not %s: register a key with --tls-key, and install it yourself",
+		r.Node.ID, configured, r.path(name))
+}
+
+// Prepare stores a new key of the old key's kind, and its certificate. It reports whether it found the key of an
+// earlier call. It opens the CA's key only if the certificate is missing.
+func (r *Renewal) Prepare(keys Offline, now time.Time) (spki identity.SPKI, resumed bool, err error) {
+	keyPath := r.path(nextTLSFiles.Key)
+	if next, err := identity.LoadCertified(keyPath, r.path(nextTLSFiles.Certificate)); err == nil {
+		return next.SPKI(), true, nil
+	}
+	issuers, err := keys.authorities(r.dir, r.Member)
+	if err != nil {
+		return spki, false, err
+	}
+	kind := keyfile.Ed25519
+	issuer := issuers.first
+	old, _ := identity.ReadTLSKey(r.path(tlsFiles.Key)) // it may be lost
+	if _, p256 := old.(*ecdsa.PrivateKey); p256 {
+		kind = keyfile.P256
+		issuer = cmp.Or(issuers.p256, issuer)
+	}
+	_, err = keyfile.GenerateKey(keyPath, kind)
+	resumed = errors.Is(err, fs.ErrExist)
+	if err != nil && !resumed {
+		return spki, false, err
+	}
+	// A user who cannot give the file to the node must fail here, before the key is registered.
+	if err := durable.OwnLike(keyPath, SigningKeyFile(r.Node, r.dir)); err != nil {
+		return spki, false, err
+	}
+	if err := r.certify(issuer, now); err != nil {
+		return spki, false, err
+	}
+	next, err := identity.Load(keyPath)
+	if err != nil {
+		return spki, false, err
+	}
+	return next.SPKI(), resumed, nil
+}
+
+// certify writes the certificate of the new key, for the node's current addresses.
+func (r *Renewal) certify(issuer *identity.Authority, now time.Time) error {
+	key, err := identity.ReadTLSKey(r.path(nextTLSFiles.Key))
+	if err != nil {
+		return err
+	}
+	hosts := hostsOf(currentAddresses(r.dir, r.Node))
+	text, err := issuer.Certify(r.Node.ID, key.Public(), hosts, now.Add(-time.Hour), time.Time{})
+	if err != nil {
+		return err
+	}
+	return durable.WriteFile(r.path(nextTLSFiles.Certificate), text, 0o644)
+}
+
+// Install replaces the node's key and certificate with the prepared ones, and pins the key throughout the directory.
+// A running node ignores the files while only one of them is new.
+func (r *Renewal) Install() error {
+	if err := r.install(nextTLSFiles.Certificate, tlsFiles.Certificate, 0o644); err != nil {
+		return err
+	}
+	if err := r.install(nextTLSFiles.Key, tlsFiles.Key, 0o600); err != nil {
+		return err
+	}
+	installed, err := identity.LoadCertified(r.path(tlsFiles.Key), r.path(tlsFiles.Certificate))
+	if err != nil {
+		return err
+	}
+	_, err = LearnNews(r.dir, News{Renewed: map[string]digest.Digest{r.Node.ID: installed.SPKI()}})
+	return err
+}
+
+// install copies a file within the node's directory. The copy has its mode and owner before the node can see it.
+func (r *Renewal) install(from, to string, mode fs.FileMode) error {
+	content, err := ReadFile(r.path(from))
+	if err != nil {
+		return err
+	}
+	staged := r.path(to + ".new")
+	if err := durable.WriteFile(staged, content, mode); err != nil {
+		return err
+	}
+	if err := durable.OwnLike(staged, SigningKeyFile(r.Node, r.dir)); err != nil {
+		return err
+	}
+	if err := portable.Rename(staged, r.path(to)); err != nil {
+		return err
+	}
+	return durable.SyncDir(r.path(""))
+}
+
+// Finish removes the prepared files, so that the next renewal generates another key.
+func (r *Renewal) Finish() error {
+	for _, name := range []string{nextTLSFiles.Certificate, nextTLSFiles.Key} {
+		if err := portable.Remove(r.path(name)); err != nil {
+			return err
+		}
+	}
+	return durable.SyncDir(r.path(""))
+}

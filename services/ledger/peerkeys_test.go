@@ -1,0 +1,46 @@
+package ledger
+
+import (
+	"os"
+	"testing"
+
+	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/services/ledger/datadir"
+)
+
+// N1: neither the genesis file nor the configuration has a key that any peer still uses.
+func TestN1_AReplicaWithOutdatedPinsFindsItsPeers(t *testing.T) {
+	testtier.Integration(t)
+	simulate(t, func(t *testing.T) {
+		c, m := running(t)
+		lost := four[3]
+		c.pin(lost, four[0], four[0])
+		for _, r := range c.mirror.Replicas[:3] {
+			c.rekey(lost, r.Node)
+			c.halt(r.ID)
+			c.nodes[r.ID].config.TLSKey = c.key(t.TempDir(), r.ID, "tls", tlsKey(r.ID+" anew"))
+			c.start(r.ID)
+			c.measure(lost, m, 1)
+			c.same(four...)
+		}
+		c.halt(lost)
+		n := c.nodes[lost]
+		c.must(os.RemoveAll(n.config.DataDir))
+		c.must(datadir.InitAt(n.config, n.clock, n.log))
+		c.start(lost)
+		c.same(lost)
+		c.promised(lost)
+
+		book := c.nodes[lost].service.addresses
+		for _, key := range []string{four[0], four[1] + " anew", "unknown"} {
+			if book.check(four[0])(c.identity(key).SPKI()) == nil {
+				t.Errorf("the key %q is accepted for %s", key, four[0])
+			}
+		}
+		for _, peer := range c.pin(lost, four[0], "newer than the ledger") {
+			if peer.NodeID == four[0] && book.renewed(peer, c.identity(four[0]+" anew").SPKI()) {
+				t.Error("a ledger that lacks the pinned key has replaced it")
+			}
+		}
+	})
+}
