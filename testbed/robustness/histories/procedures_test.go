@@ -34,8 +34,7 @@ func (r *runbook) give(path string) { r.sh(r.folder, "cp %s .", path) }
 func (n *network) renewTLS(args []string) {
 	m := n.machine(args[0])
 	node := m.nodes[args[1]]
-	n.open("change.md", "Give a node a new TLS key", cast{"institute": one(m)},
-		"replica-institute", node.id, "$MEMBER", node.member).rest()
+	n.open("change.md", "Give a node a new TLS key", cast{"institute": one(m)}, "replica-institute", node.id).rest()
 }
 
 // newSticks runs the block that writes the sticks c and d, which then replace a and b.
