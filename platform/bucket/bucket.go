@@ -5,6 +5,7 @@
 //
 // Invariants:
 //   - an object is stored completely or not at all;
+//   - a dropped connection is retried, and never looks like the end or the absence of an object;
 //   - erasing an object removes all its versions;
 //   - no error contains credentials or the query of a store's URL;
 //   - no metadata service is asked for credentials, unless the environment names it or the machine runs on Amazon

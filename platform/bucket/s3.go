@@ -1,7 +1,9 @@
 package bucket
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -30,6 +32,8 @@ type s3 struct {
 	prefix string // prefix of the object keys
 	sse    encrypt.ServerSide
 	http   *http.Transport
+
+	attempts int // for each request
 }
 
 // Put implements Store. It sends the bytes unframed, with their MD5 in a header, because some stores keep the framing
@@ -39,33 +43,71 @@ func (s *s3) Put(ctx context.Context, name string, from io.Reader, size int64) e
 		ContentType: "application/octet-stream", ServerSideEncryption: s.sse,
 		PartSize: partBytes, NumThreads: 1, SendContentMd5: true, DisableContentSha256: true,
 	}
-	_, err := s.client.PutObject(ctx, s.bucket, s.prefix+name, &exactly{from: from, size: size}, size, options)
+	source := &exactly{from: from, size: size}
+	sum := sha256.New()
+	_, err := s.client.PutObject(ctx, s.bucket, s.prefix+name, io.TeeReader(source, sum), size, options)
+	if answerOf(err).Code == minio.NoSuchUpload && source.read == size && s.hasDigest(ctx, name, sum.Sum(nil)) {
+		return nil // the reply to the upload's completion was lost, and the store refused to complete it twice
+	}
 	return failure(err)
+}
+
+// hasDigest reports whether an object is readable and has the given SHA-256.
+func (s *s3) hasDigest(ctx context.Context, name string, want []byte) bool {
+	r, err := s.Open(ctx, name, 0, -1)
+	if err != nil {
+		return false
+	}
+	defer r.Close()
+	sum := sha256.New()
+	_, err = io.Copy(sum, r)
+	return err == nil && bytes.Equal(sum.Sum(nil), want)
 }
 
 // Open implements Store.
 func (s *s3) Open(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
-	var options minio.GetObjectOptions
-	switch {
-	case length == 0:
+	if length == 0 {
 		return http.NoBody, nil
-	case length > 0:
-		if err := options.SetRange(offset, offset+length-1); err != nil {
-			return nil, err
-		}
-	case offset > 0:
-		if err := options.SetRange(offset, 0); err != nil {
-			return nil, err
-		}
 	}
-	body, _, _, err := s.core.GetObject(ctx, s.bucket, s.prefix+name, options)
+	body, info, _, err := s.get(ctx, name, offset, length)
 	if answerOf(err).StatusCode == http.StatusRequestedRangeNotSatisfiable { // the object ends before offset
 		return http.NoBody, nil
 	}
 	if err != nil {
 		return nil, failure(err)
 	}
-	return body, nil
+	end := offset + info.Size
+	if info.Size < 0 { // in a reply without a length, a dropped connection can look like the end
+		whole, err := s.client.StatObject(ctx, s.bucket, s.prefix+name, minio.StatObjectOptions{})
+		if err == nil && whole.Size < 0 {
+			err = errors.New("the store does not report the object's size")
+		}
+		if err != nil {
+			return nil, errors.Join(failure(err), body.Close())
+		}
+		end = whole.Size
+	}
+	if length > 0 {
+		end = min(end, offset+length)
+	}
+	return &download{ctx: ctx, store: s, name: name, etag: info.ETag, offset: offset, end: end, body: body}, nil
+}
+
+// get requests length bytes of an object from an offset. A negative length requests the rest.
+func (s *s3) get(ctx context.Context, name string, offset, length int64,
+) (io.ReadCloser, minio.ObjectInfo, http.Header, error) {
+	var options minio.GetObjectOptions
+	var err error
+	switch {
+	case length > 0:
+		err = options.SetRange(offset, offset+length-1)
+	case offset > 0:
+		err = options.SetRange(offset, 0)
+	}
+	if err != nil {
+		return nil, minio.ObjectInfo{}, nil, err
+	}
+	return s.core.GetObject(ctx, s.bucket, s.prefix+name, options)
 }
 
 // Has implements Store.
@@ -211,6 +253,10 @@ func failure(err error) error {
 	r := answerOf(err)
 	switch r.Code {
 	case "":
+		ended := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+		if ended && !errors.As(err, new(*sourceError)) {
+			return interrupted(err)
+		}
 		return err
 	case minio.NoSuchKey, minio.NoSuchVersion:
 		return fmt.Errorf("%w: %w", ErrAbsent, response{r})

@@ -110,6 +110,8 @@ func openS3(bucket string, query url.Values, prefix string) (Store, error) {
 	if path := strings.TrimSuffix(endpoint.Path, "/"); path != "" {
 		options.Transport = &below{next: transport, host: endpoint.Host, path: path, region: p.region, keys: keys}
 	}
+	options.Transport = wholeReplies{options.Transport}
+	options.MaxRetries = minio.MaxRetry
 	if attempts, err := strconv.Atoi(os.Getenv("AWS_MAX_ATTEMPTS")); err == nil && attempts > 0 {
 		options.MaxRetries = attempts
 	}
@@ -122,6 +124,7 @@ func openS3(bucket string, query url.Values, prefix string) (Store, error) {
 		client.SetS3TransferAccelerate("s3-accelerate.amazonaws.com")
 	}
 	s := &s3{client: client, core: minio.Core{Client: client}, bucket: bucket, http: transport}
+	s.attempts = options.MaxRetries
 	s.prefix = escape(prefix, func(before string, c rune) bool {
 		return c < ' ' || c == '/' && strings.HasSuffix(before, "..")
 	})

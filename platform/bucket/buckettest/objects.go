@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"encoding/xml"
 	"fmt"
+	"hash/crc32"
 	"net/http"
 	"slices"
 	"strconv"
@@ -167,7 +168,7 @@ func (s *Server) get(w http.ResponseWriter, r *http.Request, b *bucket, key, id 
 		w.Header().Set("X-Amz-Delete-Marker", "true")
 		return noKey
 	}
-	w.Header().Set("Etag", `"of a version"`)
+	w.Header().Set("Etag", fmt.Sprintf(`"%x"`, crc32.ChecksumIEEE(v.content)))
 	http.ServeContent(w, r, "", v.at, bytes.NewReader(v.content))
 	return nil
 }

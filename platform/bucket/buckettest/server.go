@@ -12,11 +12,13 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -51,6 +53,10 @@ type Server struct {
 	// Forgets, the connection is closed before the action.
 	Loses   func(action string) bool
 	Forgets bool
+	// Cuts reports whether to close the connection in the middle of the body of the reply to an action.
+	Cuts func(action string) bool
+	// Unframed makes a reply that is cut declare no length, so that the cut looks like its end.
+	Unframed bool
 	// Path is the endpoint's path, such as "/storage/s3", or "" for none.
 	Path string
 
@@ -192,6 +198,11 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	if loses && s.Forgets {
 		panic(http.ErrAbortHandler)
 	}
+	if s.Cuts != nil && s.Cuts(action) {
+		whole := httptest.NewRecorder()
+		defer s.sendHalf(w, whole)
+		w = whole
+	}
 	answer := s.answer(w, r, action, name, key, body, below)
 	if loses {
 		panic(http.ErrAbortHandler)
@@ -203,6 +214,20 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 			write(w, answer)
 		}
 	}
+}
+
+// sendHalf sends a reply's header and half of its body. Package http then closes the connection.
+func (s *Server) sendHalf(w http.ResponseWriter, reply *httptest.ResponseRecorder) {
+	maps.Copy(w.Header(), reply.Header())
+	body := reply.Body.Bytes()
+	if s.Unframed {
+		w.Header().Del("Content-Length")
+		w.Header().Set("Transfer-Encoding", "identity")
+	} else if len(body) > 0 {
+		w.Header().Set("Content-Length", strconv.Itoa(len(body)))
+	}
+	w.WriteHeader(reply.Code)
+	_, _ = w.Write(body[:len(body)/2]) // an error means that the client has disconnected
 }
 
 func (s *Server) answer(w http.ResponseWriter, r *http.Request, action, name, key string, body []byte, below bool,

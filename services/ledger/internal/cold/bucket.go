@@ -193,7 +193,7 @@ func (b *Bucket) Range(ctx context.Context, name string, offset, length int64) (
 	got := make([]byte, length)
 	n, err := io.ReadFull(r, got)
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		err = nil // the object ends early
+		err = nil // the object ends early; a Store reports a dropped connection with neither error
 	}
 	return got[:n], errors.Join(err, r.Close())
 }

@@ -174,3 +174,23 @@ func TestStoreWithoutTheClaimIsUnreachable(t *testing.T) {
 		})
 	}
 }
+
+// The store takes a short result without an error for damage.
+func TestDroppedConnectionIsNotAShortObject(t *testing.T) {
+	server := buckettest.New(t)
+	server.Make("vectors", buckettest.Never, 0)
+	server.Keep("vectors", "1.raw", []byte("0123456789"))
+	b := open(t, server.Location("vectors"))
+	server.Set(func(s *buckettest.Server) { s.Cuts = func(string) bool { return true } })
+	if got, err := b.Range(t.Context(), "1.raw", 0, 10); err == nil || errors.Is(err, storage.ErrAbsent) {
+		t.Errorf("over a failing connection: %q, %v", got, err)
+	}
+	if unreadable, _ := b.Retry(t.Context()); unreadable != 1 {
+		t.Errorf("%d objects are unreadable, want 1", unreadable)
+	}
+	server.Set(func(s *buckettest.Server) { s.Cuts = nil })
+	server.Keep("vectors", "1.raw", []byte("01234"))
+	if got, err := b.Range(t.Context(), "1.raw", 0, 10); err != nil || string(got) != "01234" {
+		t.Errorf("a truncated object: %q, %v", got, err)
+	}
+}
