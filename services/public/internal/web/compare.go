@@ -5,23 +5,33 @@ import (
 	"context"
 	"encoding/base64"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/peer"
+
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
 // checkpoint is the newest checkpoint that one replica reports.
 type checkpoint struct {
 	replica     ledgerv1.LedgerServiceClient
-	nodeID      string // registered node ID; "" for an unregistered key
+	expectedID  string // the node that was last known at the address
+	nodeID      string // the node whose TLS key authenticated the response; "" if there is none
 	height      uint64
 	certificate *tlog.Certificate // nil if the replica did not respond
 	proven      bool              // a quorum signed it
 	extends     bool              // whether it extends the tree that is being compared
+	unanswered  bool              // the request for that proof failed
 }
 
 // checkpoints asks all replicas concurrently for their newest checkpoints.
@@ -29,14 +39,19 @@ func (s *Server) checkpoints(ctx context.Context) []*checkpoint {
 	var shown []*checkpoint
 	var asked sync.WaitGroup
 	for _, contact := range s.ledger.Contacts() {
-		c := &checkpoint{replica: contact.Client, nodeID: contact.NodeID}
+		c := &checkpoint{replica: contact.Client, expectedID: contact.NodeID}
 		shown = append(shown, c)
 		asked.Go(func() {
 			// An error means that the replica did not respond, or did not send a certificate.
 			_ = s.askOne(ctx, c.replica, func(ctx context.Context, replica ledgerv1.LedgerServiceClient) error {
-				answer, err := replica.GetCheckpoint(ctx, &ledgerv1.GetCheckpointRequest{})
+				var server peer.Peer
+				answer, err := replica.GetCheckpoint(ctx, &ledgerv1.GetCheckpointRequest{}, grpc.Peer(&server))
 				if err != nil {
 					return err
+				}
+				session, _ := server.AuthInfo.(credentials.TLSInfo)
+				if spki, ok := identity.PeerSPKI(session.State); ok {
+					c.nodeID = s.nodeWithKey(spki)
 				}
 				c.height = answer.GetHeight()
 				c.certificate, err = tlog.ParseCertificate(answer.GetCertificate())
@@ -78,8 +93,7 @@ func (s *Server) compare(ctx context.Context, shown []*checkpoint) *tlog.Checkpo
 		return cmp.Compare(a.certificate.Checkpoint.Size, b.certificate.Checkpoint.Size)
 	})
 	for i, smallest := range proven {
-		rest := proven[i:]
-		if n := s.continuing(ctx, smallest.certificate.Checkpoint, rest); 2*n > len(rest) || i == len(proven)-1 {
+		if s.mostExtend(ctx, smallest.certificate.Checkpoint, proven[i:]) {
 			return &smallest.certificate.Checkpoint
 		}
 		smallest.extends = false // most replicas have a different ledger; try the next checkpoint
@@ -87,30 +101,38 @@ func (s *Server) compare(ctx context.Context, shown []*checkpoint) *tlog.Checkpo
 	return nil
 }
 
-// continuing counts the replicas whose trees extend a checkpoint, and records the result for each.
-func (s *Server) continuing(ctx context.Context, from tlog.Checkpoint, replicas []*checkpoint) (n int) {
+// mostExtend reports whether most nodes that answer extend a checkpoint, and records the result for each replica. A
+// node counts once, however many addresses lead to it.
+func (s *Server) mostExtend(ctx context.Context, from tlog.Checkpoint, replicas []*checkpoint) bool {
 	var asked sync.WaitGroup
 	for _, c := range replicas {
-		asked.Go(func() { c.extends = s.extends(ctx, c, from) })
+		asked.Go(func() { c.extends, c.unanswered = s.extends(ctx, c, from) })
 	}
 	asked.Wait()
+	answering := map[string]bool{}
+	extending := map[string]bool{}
 	for _, c := range replicas {
+		if !c.unanswered {
+			answering[c.nodeID] = true
+		}
 		if c.extends {
-			n++
+			extending[c.nodeID] = true
 		}
 	}
-	return n
+	return 2*len(extending) > len(answering)
 }
 
-func (s *Server) extends(ctx context.Context, c *checkpoint, from tlog.Checkpoint) bool {
+// extends reports whether a replica proves that its tree extends a checkpoint, and whether the request failed.
+func (s *Server) extends(ctx context.Context, c *checkpoint, from tlog.Checkpoint) (proved, unanswered bool) {
 	to := c.certificate.Checkpoint
 	if to.Size == from.Size {
-		return to.Root == from.Root
+		return to.Root == from.Root, false
 	}
 	var path []digest.Digest
 	err := s.askOne(ctx, c.replica, func(ctx context.Context, replica ledgerv1.LedgerServiceClient) error {
 		answer, err := replica.GetConsistencyProof(ctx,
 			&ledgerv1.GetConsistencyProofRequest{FromSize: from.Size, ToSize: to.Size})
+		unanswered = err != nil
 		for _, hash := range answer.GetProof() {
 			node, err := digest.FromBytes(hash)
 			if err != nil {
@@ -120,7 +142,22 @@ func (s *Server) extends(ctx context.Context, c *checkpoint, from tlog.Checkpoin
 		}
 		return err
 	})
-	return err == nil && tlog.VerifyConsistency(from.Size, to.Size, path, from.Root, to.Root) == nil
+	return err == nil && tlog.VerifyConsistency(from.Size, to.Size, path, from.Root, to.Root) == nil, unanswered
+}
+
+// nodeWithKey returns the id of the node for which the ledger has registered a TLS key, or "". The key may have been
+// replaced since: the follower refuses it in new handshakes, but an open connection outlives a renewal.
+func (s *Server) nodeWithKey(spki identity.SPKI) string {
+	snapshot, err := s.ledger.Snapshot()
+	if err != nil {
+		return ""
+	}
+	subject, err := state.TLSSubject(snapshot, spki[:])
+	id, isNode := strings.CutPrefix(subject, record.SubjectNode(""))
+	if err != nil || !isNode {
+		return ""
+	}
+	return id
 }
 
 // rootText formats a root hash as it appears in checkpoints.

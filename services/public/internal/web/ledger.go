@@ -3,7 +3,6 @@ package web
 import (
 	"context"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -35,7 +34,7 @@ type standing struct {
 	TrustDigest string            `json:"trust_digest"` // digest of the bundle that /api/trust serves
 	Quorum      uint32            `json:"quorum"`       // signatures required on a checkpoint
 	Ordering    notation.Engine   `json:"ordering"`     // the ordering engine
-	Verdict     string            `json:"verdict"`      // one of the states below
+	Verdict     string            `json:"verdict"`      // same, silent, different or undecided
 	Compared    *compared         `json:"compared,omitempty"`
 	Replicas    []replicaStanding `json:"replicas"`
 	Cosigners   []cosigner        `json:"cosigners"` // cosigners of the newest checkpoint
@@ -43,13 +42,16 @@ type standing struct {
 	Timestamp   *stamp            `json:"timestamp,omitempty"`
 }
 
-// States of a replica. The overall verdict is the worst state among "same", "silent" and "different".
+// States of a replica.
 const (
 	same      = "same"      // it has the same ledger as the majority
 	different = "different" // it has a different ledger, or no quorum signed its checkpoint
 	silent    = "silent"    // it did not answer
 	notAsked  = "not asked" // this site does not know its address
 )
+
+// undecided is the verdict if no replica differs, but fewer than a quorum answered.
+const undecided = "unknown"
 
 // compared is the newest tree that all responding replicas have.
 type compared struct {
@@ -89,12 +91,10 @@ func (s *Server) standing(ctx context.Context) (*standing, error) {
 	}
 	for _, replica := range config.Message.GetReplicas() {
 		row := replicaStanding{NodeID: replica.GetNodeId(), Organisation: replica.GetOrganisation(), State: notAsked}
-		if i := slices.IndexFunc(shown, func(c *checkpoint) bool { return c.nodeID == row.NodeID }); i >= 0 {
-			shown[i].describe(&row)
-		}
+		row.fill(shown)
 		result.Replicas = append(result.Replicas, row)
 	}
-	result.Verdict = verdict(result.Replicas)
+	result.Verdict = verdict(result.Replicas, result.Quorum)
 	if result.Timestamp, err = s.newestStamp(); err != nil {
 		s.log.WarnContext(ctx, "cannot read the index of the time stamps", "error", err)
 	}
@@ -105,14 +105,34 @@ func (s *Server) standing(ctx context.Context) (*standing, error) {
 	return result, nil
 }
 
-// verdict returns the worst state among the replicas that were asked.
-func verdict(replicas []replicaStanding) string {
-	for _, worst := range []string{different, silent, same} {
-		if slices.ContainsFunc(replicas, func(r replicaStanding) bool { return r.State == worst }) {
-			return worst
+// fill describes the response that the replica itself sent, at whichever address. Among several responses, a different
+// ledger takes precedence.
+func (r *replicaStanding) fill(shown []*checkpoint) {
+	for _, c := range shown {
+		switch {
+		case c.nodeID == r.NodeID && r.State != different:
+			c.describe(r)
+		case c.expectedID == r.NodeID && r.State == notAsked:
+			r.State = silent
 		}
 	}
-	return silent
+}
+
+// verdict summarises the states of the replicas. Both same and silent mean that a quorum has the same ledger.
+func verdict(replicas []replicaStanding, quorum uint32) string {
+	count := map[string]uint32{}
+	for _, r := range replicas {
+		count[r.State]++
+	}
+	switch {
+	case count[different] > 0:
+		return different
+	case count[same] < quorum:
+		return undecided
+	case count[silent] > 0:
+		return silent
+	}
+	return same
 }
 
 // cosigners returns the cosigners of the newest proven checkpoint.
@@ -136,7 +156,7 @@ func cosigners(shown []*checkpoint) []cosigner {
 
 func (c *checkpoint) describe(row *replicaStanding) {
 	switch {
-	case c.certificate == nil:
+	case c.certificate == nil || c.unanswered:
 		row.State = silent
 		return
 	case c.proven && c.extends:

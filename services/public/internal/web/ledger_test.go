@@ -18,6 +18,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
 )
 
@@ -110,6 +111,54 @@ func TestSilentReplicaIsNoAlarm(t *testing.T) {
 	}
 	if got := get[securityEvents](s, "/api/events"); got.Total != 0 {
 		t.Errorf("another replica tells %d events", got.Total)
+	}
+}
+
+func TestAgreementNeedsAQuorumOfProvenReplicas(t *testing.T) {
+	for name, c := range map[string]struct {
+		answering       []int // the replica that answers at the address of each configured one
+		verdict, states string
+	}{
+		"one":                    {[]int{0}, "unknown", "same, silent, silent, silent"},
+		"two":                    {[]int{0, 1}, "unknown", "same, same, silent, silent"},
+		"a quorum":               {[]int{0, 1, 2}, same, "same, same, same, silent"},
+		"one at every address":   {[]int{0, 0, 0, 0}, "unknown", "same, silent, silent, silent"},
+		"at exchanged addresses": {[]int{1, 0, 3, 2}, same, "same, same, same, same"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, nil)
+			var nodes []statetest.Replica
+			s.ledger.Do(func(n *statetest.Network) { nodes = n.Replicas })
+			var endpoints []follower.Endpoint
+			for configured, answering := range c.answering {
+				server := s.ledger.Serve(t, nodes[answering].ID)
+				endpoints = append(endpoints,
+					follower.Endpoint{Address: server.Address, SPKI: s.replicas[configured].SPKI})
+			}
+			if err := s.Server.ledger.SetReplicas(endpoints); err != nil {
+				t.Fatal(err)
+			}
+			got := get[standing](s, "/api/ledger")
+			if got.Verdict != c.verdict || strings.ReplaceAll(got.states(), notAsked, silent) != c.states {
+				t.Errorf("verdict %s, replicas %s; want %s, %s", got.Verdict, got.states(), c.verdict, c.states)
+			}
+		})
+	}
+}
+
+func TestReplicaThatStopsBeforeItsProofIsSilent(t *testing.T) {
+	s := newSite(t, map[int]*ledgertest.Ledger{3: newLedger(t)})
+	s.ledger.Do(func(n *statetest.Network) { n.Register("m-1") })
+	shown := s.checkpoints(t.Context())
+	s.replicas[1].Stop()
+	s.replicas[2].Stop()
+	s.Server.compare(t.Context(), shown)
+	got := standing{Replicas: make([]replicaStanding, len(shown))}
+	for i, c := range shown {
+		c.describe(&got.Replicas[i])
+	}
+	if got.states() != "same, silent, silent, same" {
+		t.Errorf("replicas %s", got.states())
 	}
 }
 

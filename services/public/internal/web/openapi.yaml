@@ -583,7 +583,12 @@ components:
         trust_digest: {type: string}
         quorum: {type: integer}
         ordering: {type: string, enum: [raft, bft]}
-        verdict: {type: string, enum: [same, silent, different]}
+        verdict:
+          type: string
+          enum: [same, silent, different, unknown]
+          description: >-
+            With same or silent, a quorum of replicas answered with the same ledger; with silent, another did not
+            answer. With unknown, no replica differs, but fewer than a quorum answered.
         compared: {$ref: "#/components/schemas/Tree"}
         replicas: {type: array, items: {$ref: "#/components/schemas/Replica"}}
         cosigners: {type: array, items: {$ref: "#/components/schemas/Cosigner"}}

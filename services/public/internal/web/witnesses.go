@@ -46,7 +46,7 @@ func (s *Server) witnesses(ctx context.Context, bundle *trust.Bundle, shown []*c
 	for _, c := range shown {
 		if c.proven && c.extends && c.certificate.Checkpoint.Size >= report.Size {
 			asked++
-			if continued = s.extends(ctx, c, report.Checkpoint); continued {
+			if continued, _ = s.extends(ctx, c, report.Checkpoint); continued {
 				break
 			}
 		}

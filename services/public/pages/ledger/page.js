@@ -20,7 +20,7 @@
    * @property {string} trust_digest
    * @property {number} quorum
    * @property {"raft" | "bft"} ordering
-   * @property {"same" | "silent" | "different"} verdict
+   * @property {"same" | "silent" | "different" | "unknown"} verdict
    * @property {{tree_size: string}} [compared]
    * @property {Replica[]} replicas
    * @property {{node_id: string, time: string}[]} cosigners
@@ -64,12 +64,14 @@
     const asked = standing.replicas.filter((replica) => replica.state !== "not asked");
     const same = asked.filter((replica) => replica.state === "same");
     const newest = same.map((replica) => replica.time || "").sort().pop() || "";
-    const state = /** @type {const} */ ({ same: "good", silent: "doubt", different: "bad" })[standing.verdict];
+    const colours = /** @type {const} */ ({ same: "good", silent: "doubt", unknown: "doubt", different: "bad" });
+    const state = colours[standing.verdict];
     return el("section", { class: "card verdict " + state, "aria-live": "polite" },
       el("h2", null, t("question")),
       el("p", { class: "figure" }, badge(state, t(standing.verdict))),
       el("p", null, t(/** @type {"sameWhy"} */ (standing.verdict + "Why"), {
-        asked: asked.length, same: same.length, records: number(standing.compared?.tree_size || 0), age: ago(newest),
+        asked: asked.length, same: same.length, records: number(standing.compared?.tree_size || 0),
+        age: newest && ago(newest), all: standing.replicas.length, quorum: standing.quorum,
       })),
       el("button", { class: "button second screen", type: "button", click: load }, t("again")));
   };

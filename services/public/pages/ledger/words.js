@@ -15,6 +15,9 @@ lacre.ledgerWords = lacre.words({
     silent: "Some organisations did not respond",
     silentWhy: "{same} of {asked} organisations show the same ledger, and the others did not respond. This can " +
       "happen during maintenance. Check again later.",
+    unknown: "Unknown",
+    unknownWhy: "This site received an answer from {same} of {all} organisations, and needs {quorum} to confirm " +
+      "that they agree. This does not mean that their ledgers differ. Check again later.",
     different: "No",
     differentWhy: "At least one organisation shows a different ledger, or one with too few signatures. This needs " +
       "to be investigated. The table shows which organisation it is.",
@@ -105,6 +108,9 @@ lacre.ledgerWords = lacre.words({
     silent: "Nem todas responderam",
     silentWhy: "{same} de {asked} organizações mostram o mesmo livro; as outras não responderam agora. " +
       "Isso acontece durante manutenções; confira de novo mais tarde.",
+    unknown: "Não foi possível confirmar",
+    unknownWhy: "Este site recebeu resposta de {same} de {all} organizações e precisa de {quorum} para confirmar " +
+      "que elas concordam. Isso não significa que os livros sejam diferentes. Confira de novo mais tarde.",
     different: "Não",
     differentWhy: "Pelo menos uma organização mostra um livro diferente, ou um livro sem assinaturas suficientes. " +
       "Isso precisa ser apurado. A tabela mostra qual é a organização.",

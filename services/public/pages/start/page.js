@@ -3,8 +3,20 @@
 
 (() => {
   const { el, sharedWords, startWords: t } = lacre;
-  /** @type {string | undefined} whether all show the same ledger; unknown until the server said it */
-  let verdict;
+  /** @typedef {{verdict: string, replicas: {state: string}[]}} Agreement */
+  /** @type {Agreement | undefined} whether all show the same ledger; undefined until the server responds */
+  let agreement;
+
+  /** @param {Agreement} answer */
+  const describe = (answer) => {
+    if (answer.verdict === "different") {
+      return t("ledgerElse");
+    }
+    if (answer.verdict === "unknown") {
+      return t("ledgerUnknown");
+    }
+    return answer.replicas.every((replica) => replica.state === "same") ? t("ledgerSame") : t("ledgerMost");
+  };
 
   // The code is passed in the URL's fragment, which browsers do not send to the server.
   /** @param {SubmitEvent} event */
@@ -47,15 +59,15 @@
         step(t("stepCompute"), t("stepComputeText")), step(t("stepKeep"), t("stepKeepText"))),
       el("h2", null, t("more")),
       el("div", { class: "cards links" }, link("meters", t("metersText")), link("sites", t("sitesText")),
-        link("statistics", t("statisticsText")), link("ledger", t("ledgerText"), verdict && " ",
-          verdict && el("strong", null, verdict === "same" ? t("ledgerSame") : t("ledgerElse")))),
+        link("statistics", t("statisticsText")), link("ledger", t("ledgerText"), agreement && " ",
+          agreement && el("strong", null, describe(agreement)))),
     ],
   });
 
   // Do not redraw while the visitor is filling in the form.
   lacre.loadInstruments().then(() => document.getElementById("charged")?.toggleAttribute("hidden", onlyOthers()));
   lacre.get("/api/ledger").then((answer) => {
-    verdict = answer.verdict;
+    agreement = answer;
     if (!document.activeElement || document.activeElement === document.body) {
       lacre.redraw();
     }

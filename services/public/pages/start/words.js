@@ -28,6 +28,8 @@ lacre.startWords = lacre.words({
     statisticsText: "Which meters show unusual figures, such as many refusals or long silences?",
     ledgerText: "Do all organisations have the same ledger?",
     ledgerSame: "Right now they do.",
+    ledgerMost: "Right now most do. This site has no answer from the others.",
+    ledgerUnknown: "Right now this is unknown, because too few answered.",
     ledgerElse: "Right now not all do.",
   },
   "pt-BR": {
@@ -55,6 +57,8 @@ lacre.startWords = lacre.words({
     statisticsText: "Quais equipamentos têm números fora do comum, como muitas recusas ou longos períodos sem sinal.",
     ledgerText: "Todas as organizações têm o mesmo livro de registros?",
     ledgerSame: "Neste momento, sim.",
+    ledgerMost: "Neste momento, a maioria tem. Este site não tem resposta das demais.",
+    ledgerUnknown: "Neste momento, não é possível confirmar: faltam respostas.",
     ledgerElse: "Neste momento, nem todas.",
   },
 });
