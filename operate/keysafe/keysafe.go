@@ -22,6 +22,7 @@ import (
 	"slices"
 
 	"github.com/lacre-metrology/lacre/internal/portable"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -77,6 +78,9 @@ func Copy(dir string, media []string, ask Passphrases, remove bool) ([]Copied, e
 	if err := apart(append([]string{dir}, media...)); err != nil {
 		return list, err
 	}
+	if err := flushCopies(list); err != nil {
+		return list, err
+	}
 	for i, name := range names {
 		path := filepath.Join(dir, name)
 		if err := errors.Join(os.Remove(path), durable.SyncDir(filepath.Dir(path))); err != nil {
@@ -85,6 +89,19 @@ func Copy(dir string, media []string, ask Passphrases, remove bool) ([]Copied, e
 		list[i].Removed = true
 	}
 	return list, nil
+}
+
+// flushCopies makes the names of the copies durable. Unlike durable.SyncDir, it never settles for a warning.
+func flushCopies(list []Copied) error {
+	for _, key := range list {
+		for _, path := range key.Copies {
+			if err := portable.SyncDir(filepath.Dir(path)); err != nil {
+				return remedy.With(fmt.Errorf("no key was removed, because a power cut could lose %s: %w", path, err),
+					"use another medium")
+			}
+		}
+	}
+	return nil
 }
 
 func find(dir string, patterns []string) (names []string, err error) {

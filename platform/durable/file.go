@@ -10,7 +10,8 @@
 //
 // A known hole: a disk that acknowledges a flush without performing it breaks the second invariant, and no program
 // can detect that. The protection against it is the replicas of other organisations, not this package. On Windows,
-// a network share that cannot flush a directory breaks that invariant too.
+// a network share that cannot flush a directory breaks that invariant too, as it does elsewhere after
+// AllowUnsyncedDirs.
 package durable
 
 import (
@@ -121,14 +122,6 @@ func createUnlinked(temporary, path string, content []byte, mode fs.FileMode) er
 	}
 	if err = errors.Join(err, file.Close()); err != nil {
 		return errors.Join(err, os.Remove(path))
-	}
-	return nil
-}
-
-// SyncDir makes the entries of a directory durable: creations, renames and removals that happened before the call.
-func SyncDir(dir string) error {
-	if err := portable.SyncDir(dir); err != nil {
-		return fmt.Errorf("sync directory %s: %w", dir, err)
 	}
 	return nil
 }
