@@ -7,14 +7,19 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"strings"
+
+	"github.com/lacre-metrology/lacre/internal/memlimit"
 )
 
 // TuneMemory tunes allocation and garbage collection. A service's live heap is tens of megabytes, and each batch
 // produces about as much garbage.
 func TuneMemory() {
-	hugePages()
+	if memlimit.Runtime() >= softLimit { // huge pages can keep that much resident, even if Go has released parts
+		hugePages()
+	}
 	collectRarely()
-	if os.Getenv("GOMEMLIMIT") == "" && debug.SetMemoryLimit(-1) == math.MaxInt64 {
+	memlimit.Apply()
+	if os.Getenv("GOMEMLIMIT") == "" && debug.SetMemoryLimit(-1) == memlimit.Runtime() { // the program set no lower one
 		limitMemory()
 	}
 	if !strings.Contains(os.Getenv("GODEBUG"), "memprofilerate=") {
@@ -55,10 +60,11 @@ const softLimit = 1 << 30
 // is always well above that need, because a process that is close to its limit does little else than collect.
 func limitFor(needed uint64) int64 { return max(softLimit, int64(min(needed, math.MaxInt64/2))*2) }
 
-// limitMemory applies limitFor now and after every collection.
+// limitMemory applies limitFor now and after every collection, within what the cgroup allows.
 func limitMemory() {
 	used := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
 	metrics.Read(used)
-	debug.SetMemoryLimit(limitFor(used[0].Value.Uint64() + used[1].Value.Uint64()))
+	needed := used[0].Value.Uint64() + used[1].Value.Uint64()
+	debug.SetMemoryLimit(min(limitFor(needed), memlimit.Runtime()))
 	runtime.AddCleanup(new(*byte), func(struct{}) { limitMemory() }, struct{}{}) // the next collection frees the pointer
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/memlimit"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
 )
 
@@ -86,7 +87,7 @@ type fetchedPage struct {
 // newRemote returns a remote whose cache of single values has at most twice limit bytes; 0 means no limit.
 func newRemote(ask asker, limit int) *remote {
 	return &remote{ask: ask, slots: make(chan struct{}, fetchSlots), values: cache.Recent[string, fetchedValue]{
-		Limit: limit,
+		Limit: memlimit.Cache(limit),
 		Weigh: func(key string, v fetchedValue) int { return len(key) + len(v.value) + entryOverhead }}}
 }
 

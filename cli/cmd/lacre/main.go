@@ -3,11 +3,26 @@
 package main
 
 import (
+	"fmt"
 	"os"
+	"sync"
 
 	"github.com/lacre-metrology/lacre/cli/internal/command"
+	"github.com/lacre-metrology/lacre/internal/memlimit"
+	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
 func main() {
+	memlimit.Apply()
+	durable.AllowUnsyncedDirs(warnUnsynced)
 	os.Exit(command.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+}
+
+var unsyncedWarning sync.Once
+
+func warnUnsynced(dir string) {
+	unsyncedWarning.Do(func() {
+		fmt.Fprintf(os.Stderr, "warning: the file system of %q cannot flush a directory, so a power cut can lose "+
+			"new files; keep keys on a local disk\n", dir)
+	})
 }

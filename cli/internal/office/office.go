@@ -38,6 +38,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/attestation"
+	"github.com/lacre-metrology/lacre/internal/memlimit"
 	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/operate/register"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -207,7 +208,7 @@ func (s *shelf[T]) put(value T) (id string) {
 		s.values = make(map[string]T)
 	}
 	s.bytes += value.sizeBytes()
-	for len(s.ids) == shelfSize || len(s.ids) > 0 && s.bytes > shelfBytes {
+	for len(s.ids) == shelfSize || len(s.ids) > 0 && s.bytes > memlimit.Cache(shelfBytes) {
 		s.bytes -= s.values[s.ids[0]].sizeBytes()
 		delete(s.values, s.ids[0])
 		s.ids = s.ids[1:]

@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/tlog"
+	"github.com/lacre-metrology/lacre/internal/memlimit"
 	"go.etcd.io/bbolt"
 )
 
@@ -39,7 +40,7 @@ type ColdDamage struct {
 func (c *coldTiles) init() {
 	c.found, c.damaged = make(chan struct{}, 1), make(map[recordObject]ColdDamage)
 	c.raws = make(map[uint32]*DataLossError)
-	c.cache.Limit = tilesKeptBytes / 2
+	c.cache.Limit = memlimit.Cache(tilesKeptBytes) / 2
 	c.cache.Weigh = func(_ [sha256.Size]byte, t *coldTile) int { return t.bytes + len(t.hashes)*digest.Size }
 }
 

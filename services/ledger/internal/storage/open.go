@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/memlimit"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
@@ -107,11 +108,11 @@ func newStore(dir string, options Options) *Store {
 	s := new(Store)
 	s.dir = dir
 	s.options = options
-	s.memory = state.NewMemory(memoryBytes)
+	s.memory = state.NewMemory(memlimit.Cache(memoryBytes))
 	s.full = make(chan struct{}, 1)
 	s.hot.unmerged = make(map[string][]byte)
 	s.hot.values.Weigh = hotWeight
-	s.hot.values.Limit = hotBytes
+	s.hot.values.Limit = memlimit.Cache(hotBytes)
 	s.packed.dir, s.packed.of = dir, s.packedSegment
 	s.packed.coldStore, s.packed.timeout = options.Cold, options.ColdTimeout
 	s.packed.bound()

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/internal/memlimit"
 )
 
 // answers returns a handler that responds with the result of the callback, encoded as JSON. A *file is sent unchanged,
@@ -175,14 +176,14 @@ func (f *fresh) keep(path string, k *kept) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.drop(path)
-	if len(f.byPath) >= maxKept || f.bytes+k.size() > maxKeptBytes {
+	if len(f.byPath) >= maxKept || f.bytes+k.size() > memlimit.Cache(maxKeptBytes) {
 		for old, other := range f.byPath { // evict stale entries first, then arbitrary ones
 			if time.Now().After(other.until) {
 				f.drop(old)
 			}
 		}
 		for old := range f.byPath {
-			if len(f.byPath) < maxKept && f.bytes+k.size() <= maxKeptBytes {
+			if len(f.byPath) < maxKept && f.bytes+k.size() <= memlimit.Cache(maxKeptBytes) {
 				break
 			}
 			f.drop(old)
