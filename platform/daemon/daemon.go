@@ -44,7 +44,8 @@ func Main[C any](name string, args []string, stderr io.Writer,
 
 // MainReloading is like Main for a service that can reload part of its configuration. The service's function (run)
 // enables reloading by registering a handler with the function that it receives (reload). The handler is called
-// when the file changes and on SIGHUP; see [Reloader]. A SIGHUP to a service without a handler is only logged.
+// on SIGHUP, and within a second after the file's content has changed. If the file is invalid or the handler rejects
+// it, the error is logged and nothing changes. A SIGHUP to a service without a handler is only logged.
 func MainReloading[C any](name string, args []string, stderr io.Writer,
 	run func(ctx context.Context, c C, reload func(apply func(C) error), log *slog.Logger) error) int {
 	path, says, probing, err := parse(name, args)
@@ -63,7 +64,7 @@ func MainReloading[C any](name string, args []string, stderr io.Writer,
 	}
 	TuneMemory()
 	log := slog.New(slog.NewJSONHandler(stderr, nil)).With("service", name)
-	c, reloader, err := Load[C](path)
+	c, reloader, err := load[C](path)
 	if err != nil {
 		fmt.Fprintf(stderr, "lacre-%s: %v\n", name, redact.Error(err)) //nolint:errcheck // nowhere else to report it.
 		if why, known := cause.Of(err); known {
@@ -81,9 +82,9 @@ func MainReloading[C any](name string, args []string, stderr io.Writer,
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends the process immediately
-	stopReloading := reloader.Start(ctx, log)
+	stopReloading := reloader.start(ctx, log)
 	defer stopReloading()
-	err = run(ctx, c, reloader.Handle, log)
+	err = run(ctx, c, reloader.handle, log)
 	switch {
 	case err == nil:
 		return ExitOK

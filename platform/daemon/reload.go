@@ -18,11 +18,10 @@ import (
 // system, and follows a file or symbolic link that is replaced.
 const pollEvery = 300 * time.Millisecond
 
-// A Reloader passes the new versions of a configuration of type C to a running program. [MainReloading] creates one
-// itself.
-type Reloader[C any] struct {
+// A reloader passes the new versions of a configuration of type C to a running program.
+type reloader[C any] struct {
 	path    string
-	first   snapshot // what Load read
+	first   snapshot // what load read
 	handler atomic.Pointer[func(C) error]
 }
 
@@ -32,8 +31,8 @@ type snapshot struct {
 	failure string
 }
 
-// Load reads a configuration as [config.Load] does. The Reloader notices every change since this read.
-func Load[C any](path string) (C, *Reloader[C], error) {
+// load reads a configuration as [config.Load] does. The reloader notices every change since this read.
+func load[C any](path string) (C, *reloader[C], error) {
 	var c C
 	content, err := config.Read(path)
 	if err != nil {
@@ -42,17 +41,17 @@ func Load[C any](path string) (C, *Reloader[C], error) {
 	if err := config.DecodeAt(path, content, &c); err != nil {
 		return c, nil, fmt.Errorf("configuration %s: %w", path, err)
 	}
-	return c, &Reloader[C]{path: path, first: snapshot{content: string(content)}}, nil
+	return c, &reloader[C]{path: path, first: snapshot{content: string(content)}}, nil
 }
 
-// Handle sets the function that applies a configuration. The function must change nothing if it returns an error. A
+// handle sets the function that applies a configuration. The function must change nothing if it returns an error. A
 // new handler also receives a change that was made before it was set.
-func (r *Reloader[C]) Handle(apply func(C) error) { r.handler.Store(&apply) }
+func (r *reloader[C]) handle(apply func(C) error) { r.handler.Store(&apply) }
 
-// Start calls the handler on every SIGHUP, and within a second after the file's content has changed. If the file is
+// start calls the handler on every SIGHUP, and within a second after the file's content has changed. If the file is
 // invalid or the handler rejects it, the error is logged once. Reloading continues until ctx ends, and SIGHUP is caught
 // until stop is called.
-func (r *Reloader[C]) Start(ctx context.Context, log *slog.Logger) (stop func()) {
+func (r *reloader[C]) start(ctx context.Context, log *slog.Logger) (stop func()) {
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP) // unhandled, it would end the process
 	ctx, cancel := context.WithCancel(ctx)
@@ -63,7 +62,7 @@ func (r *Reloader[C]) Start(ctx context.Context, log *slog.Logger) (stop func())
 	}
 }
 
-func (r *Reloader[C]) watch(ctx context.Context, hangups <-chan os.Signal, log *slog.Logger) {
+func (r *reloader[C]) watch(ctx context.Context, hangups <-chan os.Signal, log *slog.Logger) {
 	polls := time.NewTicker(pollEvery)
 	defer polls.Stop()
 	if info, err := os.Stat(r.path); err == nil && !info.Mode().IsRegular() {
@@ -105,7 +104,7 @@ func (r *Reloader[C]) watch(ctx context.Context, hangups <-chan os.Signal, log *
 	}
 }
 
-func (r *Reloader[C]) read() snapshot {
+func (r *reloader[C]) read() snapshot {
 	content, err := config.Read(r.path)
 	if err != nil {
 		return snapshot{failure: err.Error()}
@@ -114,7 +113,7 @@ func (r *Reloader[C]) read() snapshot {
 }
 
 // apply passes the file to the handler if it is valid, and logs the outcome.
-func (r *Reloader[C]) apply(file snapshot, handler func(C) error, trigger string, log *slog.Logger) {
+func (r *reloader[C]) apply(file snapshot, handler func(C) error, trigger string, log *slog.Logger) {
 	const invalid = ": the new configuration is invalid; the old one stays in force"
 	if file.failure != "" {
 		log.Error(trigger+invalid, "error", file.failure)

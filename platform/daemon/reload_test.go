@@ -21,7 +21,7 @@ type peerList struct {
 type watched struct {
 	t        *testing.T
 	path     string
-	reloader *Reloader[peerList]
+	reloader *reloader[peerList]
 
 	mu      sync.Mutex
 	applied []string
@@ -33,7 +33,7 @@ func loadWatched(t *testing.T) *watched {
 	w := &watched{t: t, path: filepath.Join(t.TempDir(), "config.yaml")}
 	w.write("peers: [a]")
 	var err error
-	_, w.reloader, err = Load[peerList](w.path)
+	_, w.reloader, err = load[peerList](w.path)
 	w.check(err)
 	return w
 }
@@ -81,7 +81,7 @@ func (w *watched) expect(failures int, applied ...string) {
 func TestChangedFileIsReloadedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := loadWatched(t)
-		w.reloader.Handle(w.apply)
+		w.reloader.handle(w.apply)
 		w.start()
 		w.write("peers: [a]")
 		w.expect(0)
@@ -102,7 +102,7 @@ func TestChangedFileIsReloadedOnce(t *testing.T) {
 func TestFileIsNotReloadedWhileItGrows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := loadWatched(t)
-		w.reloader.Handle(w.apply)
+		w.reloader.handle(w.apply)
 		w.start()
 		for lines := range 5 {
 			w.write("peers:\n" + strings.Repeat("- b\n", lines))
@@ -119,9 +119,9 @@ func TestChangeDuringStartUpIsNotMissed(t *testing.T) {
 		w.write("peers: [b]")
 		w.start()
 		w.expect(0)
-		w.reloader.Handle(w.apply)
+		w.reloader.handle(w.apply)
 		w.expect(0, "b")
-		w.reloader.Handle(w.apply) // as a replica does after it has reopened its store
+		w.reloader.handle(w.apply) // as a replica does after it has reopened its store
 		w.expect(0, "b")
 	})
 }
