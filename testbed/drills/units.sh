@@ -79,6 +79,13 @@ shows() { # shows UNIT PROPERTY VALUE
   [ "$value" = "$3" ]
 }
 
+say "4a. each unit notices that its configuration was replaced"
+reloaded() { [[ $(inside journalctl --unit "$1" --output cat) == *"file changed: configuration reloaded"* ]]; }
+for unit in "${units[@]}"; do
+  inside sed -i '1i # changed' "/var/lib/lacre/nodes/${unit#*@}/config.yaml"
+  soon reloaded "$unit"
+done
+
 say "5. units without a node: the feeder of witnesses, the monitor, the daily files and a mirror"
 inside bash -euo pipefail >"$work/said" 2>&1 <<'FOLLOWERS' || { cat "$work/said" >&2; exit 1; }
 cd /var/lib/lacre

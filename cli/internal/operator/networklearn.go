@@ -55,8 +55,7 @@ The addresses are written to network.json and to the configuration of every node
 in the directory ("peers" for a replica, "replicas" and "endorsers" for the
 others). If a configuration lacks another node of this directory, give that
 node's member file. Other settings, comments and each file's owner and mode are
-preserved. Services reload their configuration on SIGHUP (systemctl reload)
-without interruption.`,
+preserved. Running services apply the new addresses within seconds.`,
 		Example: `  lacre network learn --network /var/lib/lacre
   lacre network learn replica-institute-2.member --without replica-institute --network /var/lib/lacre
   lacre network learn --address replica-institute=ledger2.institute.example --network /var/lib/lacre`,
