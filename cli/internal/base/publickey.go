@@ -15,6 +15,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/lacre-metrology/lacre/core/notation"
@@ -112,6 +113,13 @@ func (a *App) ParseBody(text string) (founding.Body, error) {
 // stores the key in hexadecimal.
 func PublicKeyVar(f *pflag.FlagSet, into *string, name, usage string) {
 	f.Var(&evidenceKeyValue{Value: notation.KeyFlag(into)}, name, usage)
+}
+
+// WarnOfTypedEvidenceKey warns if --evidence-key is hexadecimal. It is for a command that introduces the key.
+func (a *App) WarnOfTypedEvidenceKey(c *cobra.Command) {
+	if value, ok := c.Flags().Lookup("evidence-key").Value.(*watchedValue); ok {
+		a.warnIfTyped(value.text, EvidenceKey)
+	}
 }
 
 type evidenceKeyValue struct{ pflag.Value }

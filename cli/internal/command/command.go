@@ -105,10 +105,10 @@ the defaults of --network and --trust. ` + screen.NoColourVariable + ` turns col
 		if err := base.ResolveAliases(c); err != nil {
 			return err
 		}
-		if err := base.ResolveDates(c); err != nil {
+		if err := base.CheckGiven(c); err != nil { // first, because ResolveDates sets flags again
 			return err
 		}
-		if err := base.CheckGiven(c); err != nil {
+		if err := base.ResolveDates(c); err != nil {
 			return err
 		}
 		if err := a.ApplyEnvironment(c); err != nil {

@@ -23,6 +23,7 @@ func applyConventions(c *cobra.Command) {
 	if has("offset") && has("scale") {
 		base.OnlyWith(c, "scale", "offset")
 	}
+	base.WatchLimits(c)
 	for _, child := range c.Commands() {
 		applyConventions(child)
 	}

@@ -68,6 +68,8 @@ func TestKeysAreGivenAsFiles(t *testing.T) {
 		expect(t, base.ExitUsage, want, soloDraft+"--out refused "+flag)
 	}
 	expect(t, base.ExitUsage, "a key for signing", "init other --evidence-key press.pub")
+	expect(t, base.ExitOK, "is taken as the evidence key",
+		"init other --organisation other --endorser 127.0.0.1:7 --evidence-key "+evidenceKey)
 	expect(t, base.ExitOK, "is taken as the SPKI digest", soloDraft+"--out typed --observer press="+press.SPKI)
 
 	expect(t, base.ExitOK, "", "key show press.pem --public-out press.pub")
@@ -107,6 +109,10 @@ func TestJoinTakesTheNetworkFromItsOwnDirectory(t *testing.T) {
 	otherBook := strings.Replace(string(book), id, strings.Repeat("1", len(id)), 1)
 	check(os.WriteFile("solo/network.json", []byte(otherBook), 0o600))
 	expect(t, base.ExitUsage, "is for solo.example/", "ledger join solo/nodes/a/config.yaml")
+
+	twoPins := strings.Replace(string(book), `"spki"`, `"spki": "`+id+`", "spki"`, 1)
+	check(os.WriteFile("solo/network.json", []byte(twoPins), 0o600))
+	expect(t, base.ExitUsage, `"spki" is given twice`, "ledger join solo/nodes/a/config.yaml")
 
 	check(os.WriteFile("solo/network.json", book, 0o600))
 	if got := expect(t, base.ExitOK, "", "ledger join solo/nodes/a/config.yaml"); !strings.Contains(got, id) {

@@ -63,9 +63,9 @@ the importer has checked the station's signature, and the receipt states this.
 Exit code: 0 no record was left out; 3 some were left out, or the import failed.`,
 		Example: `  lacre ocmf import my-station records/
   lacre ocmf import my-station records/ --dry-run
-  lacre ocmf import my-station january.xml february.xml --evidence-key HEX --json
-  lacre ocmf import --all /var/log/backend --follow --evidence-key HEX
-  lacre ocmf import --all --requeue --evidence-key HEX`,
+  lacre ocmf import my-station january.xml february.xml --evidence-key evidence.pub --json
+  lacre ocmf import --all /var/log/backend --follow --evidence-key evidence.pub
+  lacre ocmf import --all --requeue --evidence-key evidence.pub`,
 		Args: func(c *cobra.Command, args []string) error {
 			switch {
 			case !o.all && len(args) < 2:

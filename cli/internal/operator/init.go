@@ -73,7 +73,7 @@ It never overwrites a file and opens no connection.`,
 	f.StringVar(&i.organisation, "organisation", "", "`id` of the organisation: a-z, 0-9, '-' and '.'")
 	i.nodes.flags(f, "[ID=]", " that it runs")
 	base.PublicKeyVar(f, &i.evidenceKey, "evidence-key",
-		"X25519 public key in hexadecimal (\"lacre evidence key\") with which meters encrypt evidence for this organisation")
+		"file of the public key (\"lacre evidence key\") with which meters encrypt evidence for this organisation")
 	f.BoolVar(&i.encrypt, "encrypt", false, "protect the root key and the CA's key with a passphrase")
 	base.PassphraseVar(f, &i.passphraseFile)
 	f.StringVar(&i.program, "signer", "", "`command` line of an external signer for the root key, such as for an HSM "+
@@ -84,6 +84,7 @@ It never overwrites a file and opens no connection.`,
 		"with --network: the expected id of the network, as \"lacre network sign\" printed it")
 	f.StringArrayVar(&i.admin, "admin", nil, "with --network: ID=HOST:PORT of a node's admin port, or ID= to disable "+
 		"it (default: loopback, the gRPC port + 2)")
+	c.PreRun = func(c *cobra.Command, _ []string) { a.WarnOfTypedEvidenceKey(c) }
 	base.Rare(c, "evidence-key", "passphrase-file", "signer", "admin")
 	i.companionFlags.declare(c)
 	return c
