@@ -100,6 +100,9 @@ func ReadBook(dir string) (*Book, error) {
 	if text, err = userfile.Text(text); err == nil { // operators edit addresses by hand
 		err = json.Unmarshal(text, b)
 	}
+	if err == nil { // a later release may add keys, but a repeated key would leave an old pin in force
+		err = userfile.JSON(text, new(any))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}

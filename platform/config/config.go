@@ -81,6 +81,7 @@ func Decode(content []byte, into any) error {
 	}
 	content, misread := withUnits(content, &document, reflect.TypeOf(into))
 	problems = append(problems, misread...)
+	problems = append(problems, emptyEntries(&document)...)
 	decoder := yaml.NewDecoder(bytes.NewReader(content))
 	decoder.KnownFields(true)
 	if err := decoder.Decode(into); err != nil && !errors.Is(err, io.EOF) {
@@ -97,6 +98,18 @@ func Decode(content []byte, into any) error {
 		problems = append(problems, problem{err: errors.New("a second YAML document follows the first, expected one")})
 	}
 	return joinByLine(problems, ruleProblems(&document, violations(reflect.ValueOf(into), "")))
+}
+
+// emptyEntries finds list entries without a value. The YAML library skips them, and an empty list may mean "all".
+func emptyEntries(node *yaml.Node) (found []problem) {
+	for _, child := range node.Content {
+		if node.Kind == yaml.SequenceNode && child.ShortTag() == "!!null" {
+			err := fmt.Errorf("line %d: an entry of the list is empty; give it a value, or remove it", child.Line)
+			found = append(found, problem{child.Line, err})
+		}
+		found = append(found, emptyEntries(child)...)
+	}
+	return found
 }
 
 // Validate calls Validate on the value and on every struct within it, and joins what they return, each with the path

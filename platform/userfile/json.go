@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// JSON decodes one hand-written JSON value. An unknown key is an error, so that a misspelt key is not silently
+// JSON decodes one hand-written JSON value. An unknown or repeated key is an error, so that no value is silently
 // ignored. Errors give the line, and the value's name in the file.
 func JSON(text []byte, into any) error {
 	d := json.NewDecoder(bytes.NewReader(text))
@@ -47,5 +47,37 @@ func JSON(text []byte, into any) error {
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
 		return errors.New("the file has more data after its first JSON value")
 	}
+	d = json.NewDecoder(bytes.NewReader(text))
+	d.UseNumber()
+	if err := checkKeys(d); err != nil {
+		return fmt.Errorf("line %d: %w", at(d.InputOffset()), err)
+	}
 	return nil
+}
+
+// checkKeys reads one value, and returns an error if an object in it repeats a key. Like package json, it ignores case.
+func checkKeys(d *json.Decoder) error {
+	opening, err := d.Token()
+	if _, nested := opening.(json.Delim); !nested {
+		return err
+	}
+	seen := map[string]bool{}
+	for d.More() {
+		if opening == json.Delim('{') {
+			key, err := d.Token()
+			if err != nil {
+				return err
+			}
+			folded := strings.ToLower(strings.ToUpper(fmt.Sprint(key)))
+			if seen[folded] {
+				return fmt.Errorf("%.60q is given twice; remove one", key)
+			}
+			seen[folded] = true
+		}
+		if err := checkKeys(d); err != nil {
+			return err
+		}
+	}
+	_, err = d.Token()
+	return err
 }

@@ -25,6 +25,8 @@ func TestJSONNamesTheLine(t *testing.T) {
 		"{\"values\": [{\"name\": 3}]}":               "line 1: values.name: found number, want a text in quotation marks",
 		"{\"values\": {}}":                            "line 1: values: found object, want a list",
 		"{\"values\": [{\"unti\": \"kg\"}]}":          `unknown field "unti"`,
+		`{"values": [{"scale": 1, "scale": 2}]}`:      `line 1: "scale" is given twice`,
+		"{\"values\": [{}],\n\"Values\": []}":         `line 2: "Values" is given twice`,
 		"{} {}":                                       "more data",
 		"{}}":                                         "more data",
 		"```json\n{}\n```":                            "line 1 is not JSON",
@@ -34,4 +36,13 @@ func TestJSONNamesTheLine(t *testing.T) {
 			t.Errorf("%q gives %v, want %q", text, err, want)
 		}
 	}
+}
+
+func FuzzJSON(f *testing.F) {
+	f.Add(`{"a": [1, {"b": null}], "c": {}}`)
+	f.Fuzz(func(t *testing.T, value string) {
+		if JSON([]byte(value), new(any)) == nil && JSON([]byte(`{"k":`+value+`,"K":0}`), new(any)) == nil {
+			t.Errorf("a key that is repeated after %q is accepted", value)
+		}
+	})
 }

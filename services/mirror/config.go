@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"path"
+	"strings"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/notation"
@@ -76,6 +77,24 @@ func (d Database) Validate() error {
 	}
 	if _, given := u.User.Password(); given || u.Query().Has("password") {
 		return errors.New("postgres: the URL contains a password; put it into a password file, and add ?passfile=FILE")
+	}
+	return checkTLSParameters(u)
+}
+
+// checkTLSParameters refuses a URL in which a TLS parameter could be lost. The driver's default trusts any server.
+func checkTLSParameters(u *url.URL) error {
+	query, err := url.ParseQuery(u.RawQuery)
+	if err != nil || u.Fragment != "" || strings.Contains(u.RawQuery, "?") {
+		return errors.New("postgres: the URL's parameters cannot be read; join them with &, and escape any ; ? # or %")
+	}
+	for name, values := range query {
+		lower := strings.ToLower(name)
+		if lower != "sslmode" && lower != "sslrootcert" {
+			continue
+		}
+		if name != lower || len(values) > 1 || values[0] == "" {
+			return fmt.Errorf("postgres: give %s once, in lower case and with a value", lower)
+		}
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -77,6 +78,9 @@ func Certificates(path string) ([]*x509.Certificate, error) {
 	return read(path, 4<<20, parseCertificates)
 }
 
+// dateLimit matches a line such as "until 2030-01-01", which limits trust in a file of time-stamping authorities.
+var dateLimit = regexp.MustCompile(`(?i)^[^#]*(\buntil|\b\d{4}-\d\d-\d\d$)`)
+
 // parseCertificates returns at least one certificate. It ignores comments, but refuses a PEM block with anything else,
 // such as a key.
 func parseCertificates(content []byte) ([]*x509.Certificate, error) {
@@ -89,6 +93,10 @@ func parseCertificates(content []byte) ([]*x509.Certificate, error) {
 	for _, item := range items {
 		if strings.Contains(item.Text, certfile.BeginPrefix) {
 			return nil, fmt.Errorf("%s: the block at %.30q is not one", want, item.Text)
+		}
+		if dateLimit.MatchString(item.Text) {
+			return nil, fmt.Errorf("line %+.40q resembles a limit, but this file has no limits: remove the "+
+				"certificate if you no longer trust it, or begin the line with #", item.Text)
 		}
 		all = append(all, item.Certificates...)
 	}
