@@ -88,7 +88,7 @@ def _judge(data, trust):
 def main():
     arguments = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     arguments.add_argument("file")
-    arguments.add_argument("--trust", required=True)
+    arguments.add_argument("--trust", required=True, action=verify.Limit)
     given = arguments.parse_args()
     verdict, what, present = judge(verify.read(given.file), tlog.TrustBundle(verify.read(given.trust)))
     print("%s: %d samples%s" % (verdict, present, ", " + str(what) if what else ""))

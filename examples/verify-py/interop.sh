@@ -43,6 +43,10 @@ expect 3 "$made/nowhere" --trust "$receipts/trust.bundle"
 expect 3 "$receipts/measurement.receipt" --trust "$receipts/measurement.receipt"
 expect 64 "$receipts/measurement.receipt" --pin "$pin"
 expect 64 "$receipts/measurement.receipt" --trust "$receipts/trust.bundle" --pin 00
+for limit in --trust --pin --authorities --retirements; do
+  expect 64 "$receipts/measurement.receipt" --trust "$receipts/trust.bundle" "$limit" ""
+  expect 64 "$receipts/measurement.receipt" --trust "$receipts/trust.bundle" "$limit" "${pin//[0-9]/0}" "$limit" "$pin"
+done
 expect 64
 echo "exit codes agree"
 

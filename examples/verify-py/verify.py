@@ -582,6 +582,18 @@ def print_report(path: str, report: dict[str, Any]) -> None:
     show("%s: %s" % (report["verdict"], report["conclusion"]))
 
 
+class Limit(argparse.Action):
+    """Stores an option that limits trust. An empty or a second value would drop the limit, so both are errors."""
+
+    def __call__(self, parser: argparse.ArgumentParser, namespace: argparse.Namespace, values: Any,
+                 option_string: Optional[str] = None) -> None:
+        if not values:
+            parser.error("--%s is empty, perhaps because a shell variable is not set" % self.dest)
+        if getattr(namespace, self.dest) not in (None, values):
+            parser.error("--%s is given more than once: give one" % self.dest)
+        setattr(namespace, self.dest, values)
+
+
 class Arguments(argparse.ArgumentParser):
     def error(self, message):
         self.print_usage(sys.stderr)
@@ -596,10 +608,13 @@ DEVELOPMENT = "development network: one machine holds all its keys, so it proves
 def main(arguments):
     parser = Arguments(prog="verify.py", description="Verifies a Lacre receipt, bundle or case file, offline.")
     parser.add_argument("files", nargs="+", metavar="RECEIPT|BUNDLE|CASE")
-    parser.add_argument("--trust", metavar="TRUST", help="file of the trust bundle; without it the certificate is undecidable")
-    parser.add_argument("--pin", metavar="HEX", help="digest that the trust bundle must have")
-    parser.add_argument("--authorities", metavar="PEM", help="certificates of the time-stamping authorities to trust")
-    parser.add_argument("--retirements", metavar="FILE", help="file that proves when the network replaced its keys")
+    parser.add_argument("--trust", metavar="TRUST", action=Limit,
+                        help="file of the trust bundle; without it the certificate is undecidable")
+    parser.add_argument("--pin", metavar="HEX", action=Limit, help="digest that the trust bundle must have")
+    parser.add_argument("--authorities", metavar="PEM", action=Limit,
+                        help="certificates of the time-stamping authorities to trust")
+    parser.add_argument("--retirements", metavar="FILE", action=Limit,
+                        help="file that proves when the network replaced its keys")
     parser.add_argument("--module", metavar="WASM", help="the approved module, if the file does not contain it")
     parser.add_argument("--max-fuel", metavar="N", type=int, default=recompute.MAX_FUEL,
                         help="abandon a run of the module after this much fuel (default %(default)d)")
