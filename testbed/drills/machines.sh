@@ -74,7 +74,7 @@ run() { # run ORGANISATION HEADING N [EXIT CODE]: runs the lines of a block that
   local text code=0
   text=$(block "$2" "$3" | sed -n "${line:-}p" | sed -E "/# at the /{/# at the ($1|others)\$/!d}")
   [ -n "$text" ] || return 0
-  on "$1" env ORG="$1" ID="${id:-}" PIN="${pin:-}" DIGEST="${digest:-}" BODY="${body:-}" \
+  on "$1" env ORG="$1" ID="${id:-}" DIGEST="${digest:-}" \
     FINGERPRINT="${fingerprint:-}" LACRE_PASSPHRASE_FILE=/run/passphrase \
     bash -euo pipefail -c "$text" <<<"${typed:-}" >"$work/said-$1" 2>&1 || code=$?
   [ "$code" -eq "${4:-0}" ] || { echo "at the $1:" "$text" >&2; cat "$work/said-$1" >&2; return 1; }
@@ -117,7 +117,6 @@ share() { # does the work of a tool that synchronises the shared folder
   for o in "${organisations[@]}"; do tar -C "$work" -cf - shared | on "$o" tar -C /mnt -xf -; done
 }
 run authority 'What you need' 1
-body=$(awk '/^public key/ {print $3}' "$work/said-authority")
 everywhere '1. Each organisation generates its keys' 1
 share
 run authority '2. One organisation drafts' 1 2
@@ -129,7 +128,6 @@ for o in "${organisations[@]}"; do # the authority is the first
   run "$o" '4. The drafter signs, and each organisation sets up its nodes' 1
 done
 id=$(awk '$1 == "id" {print $2; exit}' "$work/said-authority")
-pin=$(awk '$1 == "trust" {print $3}' "$work/said-authority")
 at_once '5. Each organisation starts its nodes' 1
 everywhere '6. Lock the root key away' 1
 mkdir "$work/safes"

@@ -285,14 +285,14 @@ func (n *network) found(h history) {
 	n.machines = []*machine{n.newMachine("authority", replica, approval), n.newMachine("institute", replica, endorser),
 		n.newMachine("operator", replica, endorser, gateway), n.newMachine("university", replica, endorser)}
 	authority, shared := n.machines[0], filepath.Join(n.dir, "shared")
-	body := n.sh(n.dir, "mkdir shared; lacre key new inspection.pem 2>/dev/null | sed -n 's/^public key *//p'")
+	n.sh(n.dir, "mkdir shared; lacre key new inspection.pem --public-out inspection.pub")
 	all, fingerprint := cast{"others": n.machines[1:]}, ""
 	for _, m := range n.machines {
 		all[m.name] = one(m)
 	}
 	follow := func(heading string) {
 		n.open("deploy.md", heading, all, "/mnt/shared", shared, " --encrypt", "", "$FINGERPRINT", fingerprint,
-			"$BODY", strings.TrimSpace(body)+" --ordering "+h.ordering).rest()
+			"inspection.pub", n.dir+"/inspection.pub --ordering "+h.ordering).rest()
 	}
 	follow("1. Each organisation generates its keys")
 	follow("2. One organisation drafts")

@@ -46,12 +46,10 @@ func (r *runbook) newSticks(m *machine) {
 
 func (n *network) replaceRootKey(args []string) {
 	m := n.machine(args[0])
-	r := n.open("keys.md", "Replace a root key",
-		n.signers(cast{"institute": one(m)}, []string{"authority", "operator", "university"}, m))
+	majority := n.others(m)[:len(n.machines)/2+1]
+	r := n.open("keys.md", "Replace a root key", cast{"institute": one(m), "signers": majority})
 	r.block()
 	n.cheapen(m)
-	key := n.sh(m.dir(), "lacre key show keys/%s.pem | sed -n 's/^public key *//p'", m.name)
-	r.words = []string{"$KEY", strings.TrimSpace(key)}
 	r.block()
 	r.newSticks(m)
 }
@@ -142,7 +140,8 @@ func (n *network) removeOrganisation(args []string) {
 }
 
 func (n *network) raiseVersion([]string) {
-	n.open("upgrade.md", "2. Raise the record version", n.signers(cast{}, []string{"authority", "operator", "university"}),
+	majority := n.others()[:len(n.machines)/2+1]
+	n.open("upgrade.md", "2. Raise the record version", cast{"authority": majority[:1], "signers": majority},
 		"--record-version 6", fmt.Sprint("--record-version ", state.RecordVersion)).rest()
 }
 
