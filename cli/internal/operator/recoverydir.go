@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -161,11 +160,6 @@ func (d *organisationDir) replicasExcept(lost []string) ([]*localReplica, error)
 		replicas = append(replicas, local)
 	}
 	return replicas, nil
-}
-
-func isAbsent(path string) bool {
-	_, err := os.Stat(path)
-	return errors.Is(err, fs.ErrNotExist)
 }
 
 func (l *localReplica) readLedger() error {
