@@ -91,9 +91,8 @@ func (s *syncCommand) installRunningNetwork(ctx context.Context, networkID strin
 		book.Nodes = slices.DeleteFunc(slices.Clone(book.Nodes), hasEnded)
 
 		// The plan is written first, because a directory with a network never gets here again.
-		plan := new(nodePlan)
-		plan.add(s.dir.member, nil)
-		if err := s.dir.writePlan(plan); err != nil {
+		s.plan.add(s.dir.member, nil)
+		if err := s.dir.writePlan(s.plan); err != nil {
 			return err
 		}
 		if err := s.dir.admitServices(); err != nil {
