@@ -1,7 +1,6 @@
 package timestamp
 
 import (
-	"bytes"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -15,12 +14,13 @@ const MaxAuthoritiesBytes = 1 << 20
 
 // Authorities is a set of trusted time-stamping authorities. It is safe for concurrent use.
 type Authorities struct {
-	roots *x509.CertPool
-	until map[string]time.Time // the end of the user's trust, by public key
+	roots  *x509.CertPool
+	listed []link               // the certificates in roots
+	until  map[string]time.Time // the end of the user's trust, by link.key
 }
 
 // ParseAuthorities parses certificates in PEM, or in DER. In PEM, a line "until YYYY-MM-DD" ends the trust in the next
-// certificate, and in those that it issued, at that date.
+// certificate, and in those that it issued, at that date. Any other line that resembles such a limit is an error.
 func ParseAuthorities(content []byte) (*Authorities, error) {
 	if len(content) > MaxAuthoritiesBytes {
 		return nil, fmt.Errorf("%d bytes, want at most %d", len(content), MaxAuthoritiesBytes)
@@ -31,29 +31,20 @@ func ParseAuthorities(content []byte) (*Authorities, error) {
 	}
 	a := &Authorities{roots: x509.NewCertPool(), until: make(map[string]time.Time)}
 	for _, certificate := range file.certificates {
+		completeCertificate(certificate)
 		a.roots.AddCert(certificate)
+		a.listed = append(a.listed, newLink(certificate))
 	}
 	for certificate, until := range file.limits {
-		a.limitTrust(certificate, until, file.certificates)
-	}
-	return a, nil
-}
-
-// limitTrust ends the trust in the key of certificate at until, unless it already ends earlier. It does the same for
-// the certificates in listed that this key issued, because a chain can end at one of those and never reach the issuer.
-func (a *Authorities) limitTrust(certificate *x509.Certificate, until time.Time, listed []*x509.Certificate) {
-	key := publicKeyOf(certificate)
-	current, limited := a.until[key]
-	if limited && !until.Before(current) {
-		return // this also ends the recursion at a self-signed certificate
-	}
-	a.until[key] = until
-	for _, other := range listed {
-		namesIssuer := bytes.Equal(other.RawIssuer, certificate.RawSubject)
-		if namesIssuer && other.CheckSignatureFrom(certificate) == nil {
-			a.limitTrust(other, until, listed)
+		key := newLink(certificate).key
+		if current, limited := a.until[key]; !limited || until.Before(current) {
+			a.until[key] = until
 		}
 	}
+	if err := a.checkGaps(); err != nil {
+		return nil, err
+	}
+	return a, nil
 }
 
 // Verify checks that a trusted authority time-stamped data. It returns the authority's name, the date by which the
@@ -69,7 +60,10 @@ func (a *Authorities) Verify(data, response []byte) (authority string, date, end
 	if err != nil {
 		return "", date, end, fmt.Errorf("the signer %.100q is not a trusted authority: %w", authority, err)
 	}
-	end = a.endOfTrust(chains)
+	end, err = a.applyLimits(token, latestExpiry(chains))
+	if err != nil {
+		return "", date, end, err
+	}
 	if token.signedAt.IsZero() { // package x509 has then checked the chains at the present time
 		return "", date, end, errors.New("the token's time is the start of the year 1, which cannot be checked")
 	}
@@ -86,30 +80,40 @@ func (a *Authorities) findChains(token *Token) ([][]*x509.Certificate, error) {
 	for _, certificate := range token.certificates {
 		intermediates.AddCert(certificate)
 	}
-	return token.Signer.Verify(x509.VerifyOptions{
+	chains, err := token.Signer.Verify(x509.VerifyOptions{
 		Roots:         a.roots,
 		Intermediates: intermediates,
 		CurrentTime:   token.signedAt,
 		KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageTimeStamping},
 	})
+	var accepted [][]*x509.Certificate
+	for _, chain := range chains {
+		if err = checkChainAlgorithms(chain); err == nil {
+			accepted = append(accepted, chain)
+		}
+	}
+	if len(accepted) == 0 {
+		return nil, err
+	}
+	return accepted, nil
 }
 
-// endOfTrust returns the time until which the signer of chains is trusted.
-func (a *Authorities) endOfTrust(chains [][]*x509.Certificate) time.Time {
-	// One valid chain is enough, so the latest expiry counts.
+// checkChainAlgorithms applies checkAlgorithm, which is stricter than package x509, to each signature in chain.
+func checkChainAlgorithms(chain []*x509.Certificate) error {
+	for i, issuer := range chain[1:] {
+		if err := checkAlgorithm(issuer, chain[i].SignatureAlgorithm); err != nil {
+			return fmt.Errorf("the signature of %.100q is not accepted: %w", displayName(issuer), err)
+		}
+	}
+	return nil
+}
+
+// latestExpiry returns the time at which the last of chains expires. One valid chain is enough.
+func latestExpiry(chains [][]*x509.Certificate) time.Time {
 	var end time.Time
 	for _, chain := range chains {
 		if expiry := earliestExpiry(chain); expiry.After(end) {
 			end = expiry
-		}
-	}
-	// The user's limit on a key in any chain applies, so that another chain cannot bypass it.
-	for _, chain := range chains {
-		for _, certificate := range chain {
-			until, limited := a.until[publicKeyOf(certificate)]
-			if limited && until.Before(end) {
-				end = until
-			}
 		}
 	}
 	return end
@@ -123,10 +127,6 @@ func earliestExpiry(chain []*x509.Certificate) time.Time {
 		}
 	}
 	return expiry
-}
-
-func publicKeyOf(certificate *x509.Certificate) string {
-	return string(certificate.RawSubjectPublicKeyInfo)
 }
 
 // displayName returns a certificate's common name and organisation as one line of printable text.

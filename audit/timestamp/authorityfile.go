@@ -23,6 +23,9 @@ func parseAuthorityFile(content []byte) (*authorityFile, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := checkLayout(content); err != nil {
+		return nil, err
+	}
 	file := &authorityFile{limits: make(map[*x509.Certificate]time.Time)}
 	for _, item := range items {
 		if item.Certificates != nil {
@@ -45,7 +48,12 @@ func parseAuthorityFile(content []byte) (*authorityFile, error) {
 
 func (f *authorityFile) addBlock(block certfile.Item) error {
 	if block.Label != certfile.Label {
-		return nil // released verifiers ignore such a block, and all verifiers must trust the same authorities
+		return f.skipBlock() // released verifiers ignore such a block, and all must trust the same authorities
+	}
+	for name, value := range block.Headers {
+		if line := name + ": " + value; resemblesLimit(line) {
+			return fmt.Errorf("line %+.60q is inside a certificate; a limit belongs before the BEGIN line", line)
+		}
 	}
 	if len(block.Certificates) > 1 {
 		return fmt.Errorf("certificate %d shares its PEM block with another; give each its own", len(f.certificates)+1)
@@ -59,6 +67,27 @@ func (f *authorityFile) addBlock(block certfile.Item) error {
 	return nil
 }
 
+// skipBlock checks that no limit precedes a block that is ignored.
+func (f *authorityFile) skipBlock() error {
+	if f.pendingLimit != nil {
+		return fmt.Errorf(`the block after "until %s" does not begin with %s; convert it with "openssl x509"`,
+			f.pendingLimit.Format(time.DateOnly), certfile.BeginLine)
+	}
+	return nil
+}
+
+// skipComment checks that ignoring line loses no limit.
+func (f *authorityFile) skipComment(line string) error {
+	if resemblesLimit(line) {
+		return fmt.Errorf(`line %+.60q resembles a limit; write "until YYYY-MM-DD", `+
+			`or a comment that begins with "#" and has no "until"`, line)
+	}
+	if strings.Contains(line, certfile.BeginPrefix) {
+		return f.skipBlock()
+	}
+	return nil
+}
+
 // addText interprets a line outside the certificates.
 func (f *authorityFile) addText(line string) error {
 	if line == certfile.EndLine {
@@ -66,12 +95,12 @@ func (f *authorityFile) addText(line string) error {
 	}
 	date, isLimit := strings.CutPrefix(strings.ToLower(line), "until")
 	if !isLimit {
-		return nil // a comment
+		return f.skipComment(line)
 	}
 	date = strings.TrimSpace(strings.TrimPrefix(date, ":"))
 	limit, err := time.Parse(time.DateOnly, date)
 	if err != nil {
-		return fmt.Errorf(`line %.40q: want "until YYYY-MM-DD"`, line)
+		return fmt.Errorf(`line %+.40q: want "until YYYY-MM-DD"`, line)
 	}
 	if f.pendingLimit != nil {
 		return fmt.Errorf(`line %.40q: the next certificate already has a line "until"`, line)

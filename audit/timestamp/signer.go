@@ -3,7 +3,6 @@ package timestamp
 import (
 	"bytes"
 	"crypto"
-	"crypto/rsa"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
@@ -12,25 +11,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/smallstep/pkcs7"
-
 	"github.com/lacre-metrology/lacre/internal/rfc3161"
 )
 
-const minRSABits = 2048
-
-// oidPSS identifies the signature scheme RSA-PSS.
-var oidPSS = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 1, 10}
-
 // verifySigner returns the certificate that signed a token. It checks the signature, and that the certificate is fit
 // for time stamps, but not who issued it.
-func verifySigner(signed *pkcs7.PKCS7) (*x509.Certificate, error) {
-	if len(signed.Signers) != 1 {
-		return nil, fmt.Errorf("the token has %d signers, want 1", len(signed.Signers))
-	}
-	signer := signed.GetOnlySigner()
-	if signer == nil {
-		return nil, errors.New("the token does not include its signer's certificate")
+func verifySigner(signed *signedData) (*x509.Certificate, error) {
+	signer, err := findSigner(signed)
+	if err != nil {
+		return nil, err
 	}
 	if err := checkCertificateID(signed, signer); err != nil {
 		return nil, fmt.Errorf("the token's signed attributes do not name the signer's certificate: %w", err)
@@ -38,18 +27,38 @@ func verifySigner(signed *pkcs7.PKCS7) (*x509.Certificate, error) {
 	if err := checkKeyUsage(signer); err != nil {
 		return nil, fmt.Errorf("the signer's certificate is not reserved for time stamps: %w", err)
 	}
-	if key, isRSA := signer.PublicKey.(*rsa.PublicKey); isRSA && key.N.BitLen() < minRSABits {
-		return nil, fmt.Errorf("the signer's RSA key has %d bits, want at least %d", key.N.BitLen(), minRSABits)
-	}
 	if err := checkSignature(signed, signer); err != nil {
 		return nil, fmt.Errorf("the token's signature is not accepted: %w", err)
+	}
+	var signedAt time.Time
+	hasTime := signed.readAttribute(rfc3161.OIDSigningTime, &signedAt)
+	if hasTime && (signedAt.Before(signer.NotBefore) || signedAt.After(signer.NotAfter)) {
+		return nil, fmt.Errorf("the signer's certificate is not valid at the token's signing time, %s",
+			signedAt.Format(time.RFC3339))
 	}
 	return signer, nil
 }
 
+// findSigner returns the certificate that a token names as its signer's.
+func findSigner(signed *signedData) (*x509.Certificate, error) {
+	var id rfc3161.IssuerAndSerial
+	if _, err := asn1.Unmarshal(signed.signerInfo.ID.FullBytes, &id); err != nil {
+		return nil, errors.New("the token does not identify its signer by issuer and serial number")
+	}
+	for _, certificate := range signed.certificates {
+		if bytes.Equal(certificate.RawIssuer, id.Issuer.FullBytes) && certificate.SerialNumber.Cmp(id.Serial) == 0 {
+			return certificate, nil
+		}
+	}
+	if signed.certificateErr != nil {
+		return nil, fmt.Errorf("the token includes no readable certificate of its signer: %w", signed.certificateErr)
+	}
+	return nil, errors.New("the token does not include its signer's certificate")
+}
+
 // checkCertificateID checks that the signed attributes have the hash of signer. The signature does not cover a token's
 // certificates, so an attacker could otherwise substitute another certificate for the same key.
-func checkCertificateID(signed *pkcs7.PKCS7, signer *x509.Certificate) error {
+func checkCertificateID(signed *signedData, signer *x509.Certificate) error {
 	ids, hash, err := readCertificateIDs(signed)
 	if err != nil {
 		return err
@@ -74,13 +83,13 @@ func checkCertificateID(signed *pkcs7.PKCS7, signer *x509.Certificate) error {
 
 // readCertificateIDs returns the content of the attribute SigningCertificate, preferably of its version 2, and the
 // default hash function of that version.
-func readCertificateIDs(signed *pkcs7.PKCS7) ([]rfc3161.CertificateID, crypto.Hash, error) {
+func readCertificateIDs(signed *signedData) ([]rfc3161.CertificateID, crypto.Hash, error) {
 	var attribute rfc3161.SigningCertificate
-	if err := signed.UnmarshalSignedAttribute(rfc3161.OIDSigningCertificateV2, &attribute); err == nil {
+	if signed.readAttribute(rfc3161.OIDSigningCertificateV2, &attribute) {
 		return attribute.Certificates, crypto.SHA256, nil
 	}
 	// Many authorities still use version 1. Its SHA-1 only selects a certificate.
-	if err := signed.UnmarshalSignedAttribute(rfc3161.OIDSigningCertificate, &attribute); err == nil {
+	if signed.readAttribute(rfc3161.OIDSigningCertificate, &attribute) {
 		return attribute.Certificates, crypto.SHA1, nil
 	}
 	return nil, 0, errors.New("they have no valid SigningCertificate of either version")
@@ -104,40 +113,27 @@ func checkKeyUsage(signer *x509.Certificate) error {
 	return nil
 }
 
-// checkSignature checks the signature of a token that has exactly one signer.
-func checkSignature(signed *pkcs7.PKCS7, signer *x509.Certificate) error {
-	signerInfo := signed.Signers[0]
-	used, err := algorithmByID(signerInfo.DigestAlgorithm)
+// checkSignature checks the signature of a token. It covers the signed attributes, one of which is the digest of the
+// content (RFC 5652, section 5.4).
+func checkSignature(signed *signedData, signer *x509.Certificate) error {
+	used, err := algorithmByID(signed.signerInfo.Hash)
 	if err != nil {
 		return err
 	}
-	scheme := signerInfo.DigestEncryptionAlgorithm.Algorithm
-	switch {
-	case scheme.Equal(pkcs7.OIDDigestAlgorithmECDSASHA1): // this scheme overrides the hash function above
-		return errors.New("it uses SHA-1")
-	case scheme.Equal(oidPSS):
-		return checkPSSSignature(signed, signer, used)
-	default:
-		// Without roots, this call checks no chain. Authorities.Verify does that.
-		return signed.VerifyWithChainAtTime(nil, time.Time{})
+	signatureAlgorithm, err := used.withScheme(signed.signerInfo.Scheme)
+	if err != nil {
+		return err
 	}
-}
-
-// checkPSSSignature checks an RSA-PSS signature, which package pkcs7 does not support. The signature covers the signed
-// attributes, one of which is the digest of the content (RFC 5652, section 5.4).
-func checkPSSSignature(signed *pkcs7.PKCS7, signer *x509.Certificate, used algorithm) error {
+	if err := checkAlgorithm(signer, signatureAlgorithm); err != nil {
+		return err
+	}
 	var signedDigest []byte
-	if err := signed.UnmarshalSignedAttribute(pkcs7.OIDAttributeMessageDigest, &signedDigest); err != nil {
+	if !signed.readAttribute(rfc3161.OIDMessageDigest, &signedDigest) {
 		return errors.New("the signed attributes have no valid digest of the content")
 	}
-	want := digestOf(used.hash, signed.Content)
+	want := digestOf(used.hash, signed.content)
 	if !bytes.Equal(signedDigest, want) {
 		return fmt.Errorf("it is for content with digest %.8x, want %.8x", signedDigest, want)
 	}
-	signerInfo := signed.Signers[0]
-	attributes, err := asn1.MarshalWithParams(signerInfo.AuthenticatedAttributes, "set")
-	if err != nil {
-		return err
-	}
-	return signer.CheckSignature(used.pss, attributes, signerInfo.EncryptedDigest)
+	return signer.CheckSignature(signatureAlgorithm, signed.signedBytes, signed.signerInfo.Signature)
 }

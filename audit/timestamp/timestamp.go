@@ -20,10 +20,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"strings"
 	"time"
-
-	"github.com/smallstep/pkcs7"
 
 	"github.com/lacre-metrology/lacre/audit/internal/renewal"
 	"github.com/lacre-metrology/lacre/internal/rfc3161"
@@ -52,8 +49,9 @@ func Request(data []byte, hash crypto.Hash, nonce *big.Int) ([]byte, error) {
 // Token is a time stamp whose signature is valid, but whose signer may not be trusted.
 type Token struct {
 	Signer *x509.Certificate
-	Date   time.Time // the token's time plus its accuracy, rounded up to a second
-	Nonce  *big.Int  // nil if the request had none
+	Date   time.Time             // the token's time plus its accuracy, rounded up to a second
+	Nonce  *big.Int              // nil if the request had none
+	Policy asn1.ObjectIdentifier // under which the authority issued the token
 
 	signedAt     time.Time           // the token's time, without its accuracy
 	certificates []*x509.Certificate // all that the token includes; they may lead from Signer to a trusted one
@@ -82,13 +80,14 @@ func Parse(data, response []byte) (*Token, error) {
 		Signer:       signer,
 		Date:         roundUpToSecond(latest).UTC(),
 		Nonce:        info.Nonce,
+		Policy:       info.Policy,
 		signedAt:     info.Time,
-		certificates: signed.Certificates,
+		certificates: signed.certificates,
 	}, nil
 }
 
 // extractToken returns the token in response, without verifying it.
-func extractToken(response []byte) (*pkcs7.PKCS7, error) {
+func extractToken(response []byte) (*signedData, error) {
 	if len(response) > renewal.MaxResponseBytes {
 		return nil, fmt.Errorf("the response has more than %d bytes", renewal.MaxResponseBytes)
 	}
@@ -105,18 +104,13 @@ func extractToken(response []byte) (*pkcs7.PKCS7, error) {
 		return nil, fmt.Errorf("%s: %w", malformed, err)
 	}
 	if !parsed.Status.Granted() {
-		explanation := strings.Join(parsed.Status.Text, "; ")
-		return nil, fmt.Errorf("the authority refused with status %d: %.200q", parsed.Status.Code, explanation)
+		return nil, fmt.Errorf("the authority refused with %s", parsed.Status)
 	}
-	signed, err := pkcs7.Parse(parsed.Token.FullBytes)
-	if err != nil {
-		return nil, fmt.Errorf("the token is malformed: %w", err)
-	}
-	return signed, nil
+	return parseSignedData(parsed.Token.FullBytes)
 }
 
 // checkNesting checks that every value in der ends within its parent, and is at most maxNesting deep. depth is that of
-// the outermost values in der. Package pkcs7 checks neither rule, and takes exponential time on values that overlap.
+// the outermost values in der. Package asn1 does not look inside the values that it skips.
 func checkNesting(der []byte, depth int) error {
 	for len(der) > 0 {
 		if depth > maxNesting {
@@ -138,16 +132,16 @@ func checkNesting(der []byte, depth int) error {
 }
 
 // parseInfo returns the content of a token.
-func parseInfo(signed *pkcs7.PKCS7) (*rfc3161.Info, error) {
+func parseInfo(signed *signedData) (*rfc3161.Info, error) {
 	var contentType asn1.ObjectIdentifier
-	if err := signed.UnmarshalSignedAttribute(pkcs7.OIDAttributeContentType, &contentType); err != nil {
+	if !signed.readAttribute(rfc3161.OIDContentType, &contentType) {
 		return nil, errors.New("the token's signed attributes have no valid content type")
 	}
-	if !contentType.Equal(rfc3161.OIDInfo) {
-		return nil, fmt.Errorf("the token has content type %.100s, want %s (TSTInfo)", contentType, rfc3161.OIDInfo)
+	if err := checkContentType(contentType); err != nil {
+		return nil, err
 	}
 	var info rfc3161.Info
-	if _, err := asn1.Unmarshal(signed.Content, &info); err != nil {
+	if _, err := asn1.Unmarshal(signed.content, &info); err != nil {
 		return nil, errors.New("the token's content is not a TSTInfo in DER")
 	}
 	if info.Version != rfc3161.Version {

@@ -61,7 +61,8 @@ func issue(t testing.TB, issuer *devtsa.Authority, change func(*x509.Certificate
 	if issuer == nil {
 		issuer = &devtsa.Authority{Key: a.Key, Certificate: template}
 	}
-	der := must(x509.CreateCertificate(nil, template, issuer.Certificate, a.Key.Public(), issuer.Key))
+	random := rand.Reader //nolint:forbidigo // only for the salt of RSA-PSS.
+	der := must(x509.CreateCertificate(random, template, issuer.Certificate, a.Key.Public(), issuer.Key))
 	a.Certificate = must(x509.ParseCertificate(der))
 	return a
 }
@@ -90,8 +91,6 @@ func TestTrustEndsWithTheChainOrAtTheUsersDate(t *testing.T) {
 		"a limit that has passed": {[][]byte{until(-1), unit.PEM()}, 0},
 		"a gap in the chain":      {[][]byte{root.PEM()}, 0},
 		"a namesake":              {[][]byte{issue(t, nil, ca("middle", 5)).PEM()}, 0},
-		"a limit skips another label": {[][]byte{until(2),
-			bytes.ReplaceAll(newAuthority(t).PEM(), []byte(" CERT"), []byte(" X509 CERT")), unit.PEM()}, 2},
 		"joined on Windows": {[][]byte{[]byte("subject=x\r\n"), bytes.TrimSpace(root.PEM()), []byte("\ufeff"),
 			bytes.ToUpper(until(2)), bytes.ReplaceAll(middle.PEM(), []byte("\n"), []byte(" \r\n\r\n  "))}, 2},
 	} {

@@ -1,53 +1,53 @@
 """Checks RFC 3161 responses against the authorities that the user trusts (docs/formats.md, "Time stamps").
 
-Only this file needs python3-asn1crypto. Debian's python3-cryptography cannot validate certificate paths, so this file
-has the basic checks of RFC 5280. It refuses chains with name or policy constraints instead of evaluating them.
+Only this file, authorityfile.py and chains.py need python3-asn1crypto.
 """
 import hashlib
 import math
 import re
-from collections.abc import Iterator
 from datetime import datetime
 from fractions import Fraction
 
-from asn1crypto import algos, cms, parser, pem, tsp, x509
-from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
-from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec, ed25519, padding, rsa
+from asn1crypto import algos, cms, core, parser, tsp, x509
 
+import authorityfile
+import chains
+from chains import HASHES, MALFORMED
 from renewal import MAX_RESPONSE, Response
 from wire import Refused, need
 
-MAX_FILE, MAX_DEPTH = 1 << 20, 32
-MAX_ISSUERS = 100  # candidates tried for one response; certificates that issue each other form very many paths
-HASHES = {"sha256": hashes.SHA256(), "sha384": hashes.SHA384(), "sha512": hashes.SHA512()}
-UNDERSTOOD = {"basic_constraints", "key_usage", "extended_key_usage", "subject_alt_name", "certificate_policies"}
-# asn1crypto parses a field when it is first used, and raises any of these on malformed input.
-MALFORMED = (ValueError, TypeError, LookupError, AttributeError, OverflowError, RecursionError, UnsupportedAlgorithm)
+MAX_FILE = 1 << 20
+MAX_DEPTH = 32
+# A signer's scheme and hash function, by signature algorithm. Without the latter, its digest algorithm applies.
+SCHEMES = {
+    "rsassa_pss": ("rsassa_pss", ""),
+    **dict.fromkeys(("rsassa_pkcs1v15", "sha1_rsa", "sha256_rsa", "sha384_rsa", "sha512_rsa"), ("rsassa_pkcs1v15", "")),
+    **dict.fromkeys(("1.2.840.10045.3.1.7", "1.3.132.0.34", "1.3.132.0.35"), ("ecdsa", "")),  # the names of curves
+    **{name + "_ecdsa": ("ecdsa", name) for name in HASHES},
+}
 
 
 class Authorities:
-    """A PEM file of trusted certificates. The constructor raises Refused if the file is malformed."""
+    """A file of trusted certificates. The constructor raises Refused if the file is malformed."""
 
     def __init__(self, data: bytes) -> None:
         need(len(data) <= MAX_FILE, "the file of authorities has more than %d bytes" % MAX_FILE)
-        self._trusted: dict[bytes, x509.Certificate] = {}  # by fingerprint
-        self._until: list[tuple[bytes, int]] = []  # a public key's digest, and the end that the user set for the key
-        ends: list[int] = []
-        items = rb"^[ \t]*(?i:until)[ \t]+(\S.*)|(-----BEGIN CERTIFICATE-----[^-]*(?:-----END CERTIFICATE-----)?)"
+        self._listed: list[x509.Certificate] = []
+        self._until: dict[bytes, int] = {}  # the end of the user's trust, by key
         try:
-            for day, block in re.findall(items, data.removeprefix(b"\xef\xbb\xbf"), re.MULTILINE):
-                if day:
-                    ends.append(_seconds(day.decode().strip(), "%Y-%m-%d"))
-                    continue
-                certificate = x509.Certificate.load(pem.unarmor(block)[2], strict=True)
-                need(certificate.subject.hashable is not None, "a certificate has no subject")
-                self._trusted[certificate.sha256] = certificate
-                self._until += [(certificate.public_key.sha256, end) for end in ends]
-                ends = []
+            for encoded, until in authorityfile.parse(data):
+                certificate = x509.Certificate.load(encoded, strict=True)
+                self._listed.append(certificate)
+                need(chains.readable(certificate), "certificate %d is damaged or unsupported" % len(self._listed))
+                if until is not None:
+                    key = chains.key_id(certificate)
+                    self._until[key] = min(until, self._until.get(key, until))
+            chains.check_gaps(self._listed, self._until)
+        except Refused:
+            raise
         except MALFORMED as err:
             raise Refused("malformed file of authorities: %s" % err) from None
-        need(self._trusted and not ends, "the file of authorities has no certificate, or none after an until line")
+        need(self._listed, "the file of authorities has no certificate")
 
     def accept(self, response: bytes, statement: bytes) -> Response:
         """Returns the date, end and authority of a response to a statement, or raises Refused."""
@@ -56,7 +56,7 @@ class Authorities:
             info, signer, certificates = _open(response)
             generated, date = _times(info, statement)
             end = self._end(signer, certificates, generated)
-            name = str(signer.subject.native.get("common_name") or signer.subject.human_friendly)
+            name = str(dict(chains.attributes(signer.subject)).get("common_name") or signer.subject.human_friendly)
         except Refused:
             raise
         except MALFORMED:
@@ -65,26 +65,11 @@ class Authorities:
         return Response(date, end, "".join(c if c.isprintable() else "?" for c in name))
 
     def _end(self, signer: x509.Certificate, certificates: list[x509.Certificate], at: Fraction) -> int:
-        pool = {c.sha256: c for c in certificates} | self._trusted
-        tried = 0
-
-        def extend(path: list[x509.Certificate]) -> Iterator[list[x509.Certificate]]:
-            nonlocal tried
-            yield path
-            child = path[-1]
-            for issuer in pool.values():
-                if issuer.subject.hashable == child.issuer.hashable and all(issuer.sha256 != c.sha256 for c in path):
-                    tried += 1
-                    need(tried <= MAX_ISSUERS, "too many certificate paths")
-                    if _signed(issuer, child["signature_algorithm"], child.signature, child["tbs_certificate"].dump()):
-                        yield from extend(path + [issuer])
-
-        paths = list(extend([signer]))
-        chains = [path for path in paths if path[-1].sha256 in self._trusted and _valid(path, at)]
-        need(chains, "no valid chain leads to a trusted authority")
-        end = max(min(int(c.not_valid_after.timestamp()) for c in chain) for chain in chains)
-        keys = {path[-1].public_key.sha256 for path in paths}  # a second chain does not lift an until line
-        return min([end] + [until for key, until in self._until if key in keys])
+        end = chains.expiry(signer, self._listed, certificates, at)
+        if not self._until:
+            return end
+        keys = chains.keys_above(signer, self._listed, certificates, self._until)
+        return min([end] + [until for key, until in self._until.items() if key in keys])
 
 
 def _seconds(text: str, layout: str) -> int:
@@ -105,8 +90,10 @@ def _check_der(data: bytes, depth: int = 1) -> None:
 def _open(encoded: bytes) -> tuple[tsp.TSTInfo, x509.Certificate, list[x509.Certificate]]:
     """Checks a response's signature, and returns the content, the signer's certificate and all certificates."""
     _check_der(encoded)
+    status = tsp.PKIStatusInfo.load(core.Sequence.load(encoded).contents)  # TimeStampResp requires a token
+    failures = sorted(map(str, status["fail_info"].native or []))
+    need(int(status["status"]) in (0, 1), "; ".join(["the authority did not grant the request", *failures[:8]]))
     response = tsp.TimeStampResp.load(encoded, strict=True)
-    need(int(response["status"]["status"]) in (0, 1), "the authority did not grant the request")
     need(response["time_stamp_token"]["content_type"].native == "signed_data", "the token is not signed data")
     token = response["time_stamp_token"]["content"]
     need(token["encap_content_info"]["content_type"].native == "tst_info", "the content is not a TSTInfo")
@@ -116,7 +103,7 @@ def _open(encoded: bytes) -> tuple[tsp.TSTInfo, x509.Certificate, list[x509.Cert
     info = token["signer_infos"][0]
     need(info["sid"].name == "issuer_and_serial_number", "the signer is not identified by issuer and serial number")
     wanted = info["sid"].chosen["issuer"].dump(), info["sid"].chosen["serial_number"].native
-    certificates = [c.chosen for c in token["certificates"] if c.name == "certificate"]
+    certificates = _certificates(token["certificates"].contents)
     signer = next((c for c in certificates if (c.issuer.dump(), c.serial_number) == wanted), None)
     if signer is None:
         raise Refused("the token lacks the signer's certificate")
@@ -126,14 +113,33 @@ def _open(encoded: bytes) -> tuple[tsp.TSTInfo, x509.Certificate, list[x509.Cert
     return tsp.TSTInfo.load(content, strict=True), signer, certificates
 
 
+def _certificates(encoded: bytes) -> list[x509.Certificate]:
+    """Returns the readable X.509 certificates in the content of a CertificateSet, without decoding other kinds."""
+    found = []
+    while encoded:
+        length = parser.peek(encoded)
+        if encoded.startswith(b"\x30"):  # a SEQUENCE
+            found.append(x509.Certificate.load(encoded[:length]))
+        encoded = encoded[length:]
+    return [c for c in found if chains.readable(c)]
+
+
 def _check_signer(info: cms.SignerInfo, signer: x509.Certificate, content: bytes) -> None:
     message = b"\x31" + info["signed_attrs"].dump()[1:]  # signed with the tag of a SET (RFC 5652, section 5.4)
-    need(_signed(signer, info["signature_algorithm"], info["signature"].native, message,
-                 info["digest_algorithm"]["algorithm"].native), "the signature does not verify")
+    algorithm = info["signature_algorithm"]["algorithm"].native
+    need(algorithm in SCHEMES, "the signature algorithm %.100s is not accepted" % algorithm)
+    scheme, hash_name = SCHEMES[algorithm]
+    hash_name = hash_name or info["digest_algorithm"]["algorithm"].native
+    verified = chains.verify(signer, scheme, hash_name, info["signature"].native, message)
+    need(verified is not None, "the signature's key, or its hash %.100s, is not accepted" % hash_name)
+    need(verified, "the signature does not verify")
     attributes = {a["type"].native: a["values"] for a in info["signed_attrs"]}
     need(len(attributes) == len(info["signed_attrs"]), "a signed attribute appears twice")
     need(attributes["content_type"].native == ["tst_info"], "the signed content type is not TSTInfo")
     need(attributes["message_digest"].native == [_digest(info["digest_algorithm"], content)], "the content differs")
+    if "signing_time" in attributes:
+        signed_at = attributes["signing_time"][0].native
+        need(signer.not_valid_before <= signed_at <= signer.not_valid_after, "the signer is not valid at signingTime")
     if "signing_certificate_v2" in attributes:
         first = attributes["signing_certificate_v2"][0]["certs"][0]
         want = _digest(first["hash_algorithm"], signer.dump())
@@ -148,26 +154,6 @@ def _digest(algorithm: algos.DigestAlgorithm, data: bytes) -> bytes:
     return hashlib.new(name, data).digest()
 
 
-def _signed(by: x509.Certificate, algorithm: algos.SignedDigestAlgorithm, signature: bytes, message: bytes,
-            token_hash: str = "") -> bool:
-    """Reports whether a signature verifies. token_hash is a token's digest algorithm, and empty for a certificate."""
-    try:
-        key, scheme = serialization.load_der_public_key(by.public_key.dump()), algorithm.signature_algo
-        digest = HASHES[token_hash or algorithm.hash_algo]
-        if isinstance(key, ec.EllipticCurvePublicKey) and scheme == "ecdsa":
-            key.verify(signature, message, ec.ECDSA(digest))
-        elif isinstance(key, rsa.RSAPublicKey) and key.key_size >= 2048:
-            pss = padding.PSS(padding.MGF1(digest), digest.digest_size)
-            key.verify(signature, message, {"rsassa_pkcs1v15": padding.PKCS1v15(), "rsassa_pss": pss}[scheme], digest)
-        elif isinstance(key, ed25519.Ed25519PublicKey) and scheme == "ed25519" and not token_hash:
-            key.verify(signature, message)
-        else:
-            return False
-    except (InvalidSignature, UnsupportedAlgorithm, KeyError, ValueError):
-        return False
-    return True
-
-
 def _times(info: tsp.TSTInfo, statement: bytes) -> tuple[Fraction, int]:
     """Checks a TSTInfo, and returns its genTime and its date."""
     need(int(info["version"]) == 1, "TSTInfo of version %d, want 1" % int(info["version"]))
@@ -179,19 +165,5 @@ def _times(info: tsp.TSTInfo, statement: bytes) -> tuple[Fraction, int]:
     generated = _seconds(text[:14], "%Y%m%d%H%M%S") + Fraction("0" + text[14:-1])
     accuracy = info["accuracy"].native or {}
     seconds, millis, micros = (accuracy.get(unit) or 0 for unit in ("seconds", "millis", "micros"))
-    need(seconds >= 0 and 0 <= millis <= 999 and 0 <= micros <= 999, "the accuracy is out of range")
+    need(all(0 <= part < 2**31 for part in (seconds, millis, micros)), "the accuracy is out of range")
     return generated, math.ceil(generated + seconds + Fraction(1000 * millis + micros, 10**6))
-
-
-def _valid(chain: list[x509.Certificate], at: Fraction) -> bool:
-    """Reports whether a chain, which begins with the signer and whose signatures verify, is valid at a time."""
-    for i, c in enumerate(chain):
-        if not c.not_valid_before.timestamp() <= at <= c.not_valid_after.timestamp():
-            return False
-        if c.critical_extensions - UNDERSTOOD or c.name_constraints_value or c.policy_constraints_value:
-            return False
-        if i > 0 and not (c.ca and (c.key_usage_value is None or "key_cert_sign" in c.key_usage_value.native)):
-            return False
-        if c.max_path_length is not None and sum(not below.self_issued for below in chain[1:i]) > c.max_path_length:
-            return False
-    return True

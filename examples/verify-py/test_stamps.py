@@ -3,6 +3,7 @@
 import base64
 import contextlib
 import io
+import json
 import struct
 import subprocess
 import sys
@@ -13,7 +14,7 @@ import zipfile
 import zlib
 from pathlib import Path
 
-from asn1crypto import tsp
+from asn1crypto import cms, parser, tsp
 
 import casefile
 import tlog
@@ -27,6 +28,7 @@ BUNDLE = (RECEIPTS / "measurement.bundle").read_bytes()
 CERTIFICATE = (RECEIPTS / "measurement.receipt").read_bytes().split(b"\n\n", 1)[1]
 EC, DAY = "ec -pkeyopt ec_paramgen_curve:P-256", 86400
 CA, TSA = "basicConstraints=critical,CA:TRUE", "extendedKeyUsage=critical,timeStamping"
+PASSED_LIMIT = b"until 2001-01-01\n"
 
 
 def line(word: bytes, *fields: bytes) -> bytes:
@@ -128,13 +130,111 @@ class Stamps(unittest.TestCase):
         self.assertAlmostEqual(self.accept(response).end, time.time() + 10 * DAY, delta=DAY)
         self.assertAlmostEqual(self.accept(response, self.root + self.signer).end, time.time() + 30 * DAY, delta=DAY)
         until = time.strftime("until %Y-%m-%d\r\n", time.gmtime(soon)).encode()
-        for trusted in (self.root, self.root + self.signer, self.middle + self.root, self.root + self.root):
+        whole = self.root + self.middle + self.signer
+        for trusted in (self.root, whole, self.middle + self.root, self.root + self.root):
             self.assertEqual(self.accept(response, b"A comment\n" + until + trusted).end, soon)
         self.assertGreater(self.accept(response, until + self.issue("other", "", CA) + self.root).end, soon)
         self.refused("after the authority's end", response, b"until 2001-01-01\n" + self.root)
         for malformed in (b"", b"until 2001-13-01\n" + self.root, self.root + until, self.root[:-40],
                           b"Until March 2001\n" + self.root, self.root * 9999):
             self.assertRaises(Refused, Authorities, malformed)
+
+    def outcome(self, file: bytes, response: bytes) -> str:
+        try:
+            authorities = Authorities(file)
+        except Refused:
+            return "refused"
+        try:
+            authorities.accept(response, statement())
+        except Refused as err:
+            return "limited" if "authority's end" in str(err) else "untrusted"
+        return "trusted"
+
+    def test_files_of_authorities(self) -> None:
+        cases = json.loads((HERE.parent.parent / "audit" / "timestamp" / "testdata" / "files.json").read_text())
+        response = self.reply()
+        own = self.root.decode().strip()
+        other = self.issue("other", "", CA).decode().strip()
+        body = own.split("-----")[2].strip()
+        for want, templates in cases.items():
+            for template in templates:
+                file = template.replace("<own>", own).replace("<other>", other).replace("<body>", body)
+                for saved in (file.encode(), file.replace("\n", "\r\n").encode("utf-8-sig"), file.encode("utf-16")):
+                    self.assertEqual(self.outcome(saved, response), want, ascii(template))
+        der = self.openssl("x509 -outform DER", self.root)
+        for saved in (der, self.openssl("x509 -text -subject -dates -fingerprint", self.root)):
+            self.assertEqual(self.outcome(saved, response), "trusted")
+        wide = (own + "\n").encode("utf-16")
+        for mixed in (wide + PASSED_LIMIT + b"\n", PASSED_LIMIT + wide, der + PASSED_LIMIT, PASSED_LIMIT + der):
+            self.assertEqual(self.outcome(mixed, response), "refused")
+
+    def test_no_slip_lifts_a_limit(self) -> None:
+        response = self.reply()
+        limit = PASSED_LIMIT.decode()
+        for i in range(len(limit)):
+            for slip in ["", *'xL #:=-_/"\t\n\r\x00\x1b\u00a0\u200b\u0456\u2028\ufeff']:
+                for changed in (limit[:i] + slip + limit[i:], limit[:i] + slip + limit[i + 1:]):
+                    self.assertNotEqual(self.outcome(changed.encode() + self.root, response), "trusted", ascii(changed))
+
+    def test_no_other_path_lifts_a_limit(self) -> None:
+        response = self.reply()
+        other = self.issue("other", "", CA)
+        certify = f"req -config req.cnf -x509 -addext {CA} "
+        crossed = certify + "-key middle.key -subj /CN=middle -CA other.pem -CAkey other.key"
+        renamed = self.openssl(certify + "-key root.key -subj /CN=renamed")
+        for file in (self.openssl(crossed) + self.root, other + self.openssl(crossed) + self.root,
+                     other + self.openssl(crossed + " -sha1"), renamed + self.middle):
+            self.assertEqual(self.outcome(PASSED_LIMIT + file, response), "limited")
+        self.assertEqual(self.outcome(PASSED_LIMIT + self.root + self.signer, response), "refused")
+        self.accept(response, PASSED_LIMIT + other + b"until 9999-12-31\n" + self.signer)
+        self.accept(response, PASSED_LIMIT + self.issue("root", "", CA) + self.root)  # a namesake
+
+    def test_keys_reserved_for_pss(self) -> None:
+        root = self.issue("root", "", CA, "rsa-pss")
+        for salt, want in (("digest", "trusted"), ("20", "untrusted")):
+            middle = self.issue("middle", "root", f"{CA} -sigopt rsa_pss_saltlen:{salt}")
+            self.issue("tsa", "middle", TSA)
+            self.assertEqual(self.outcome(root, self.reply()), want)
+            self.assertEqual(self.outcome(PASSED_LIMIT + root + middle, self.reply()), "limited")
+
+    def test_unsigned_additions_are_skipped(self) -> None:
+        response = tsp.TimeStampResp.load(self.reply())
+        token = response["time_stamp_token"]["content"]
+        other_kind = b"\xa1\x06\x06\x02\x2a\x03\x05\x00"
+        unreadable = b"\x30\x03\x02\x01\x01"
+        token["certificates"] = cms.CertificateSet(contents=other_kind + unreadable + token["certificates"].contents)
+        token["crls"] = cms.RevocationInfoChoices(contents=other_kind)
+        self.accept(response.dump())
+
+    def test_attributes_are_verified_as_received(self) -> None:
+        self.issue("tsa", "middle", TSA, "rsa:2048")  # its signatures have a constant length
+        response = self.reply()
+        info = tsp.TimeStampResp.load(response)["time_stamp_token"]["content"]["signer_infos"][0]
+        attributes = [attribute.dump() for attribute in info["signed_attrs"]]
+        unsorted = b"".join(reversed(attributes))
+        response = response.replace(b"".join(attributes), unsorted)
+        self.refused("signature", response)
+        signature = self.openssl("dgst -sha256 -sign tsa.key", parser.emit(0, 1, 17, unsorted))
+        self.accept(response.replace(info["signature"].native, signature))
+
+    def test_refusal_names_the_failure(self) -> None:
+        self.refused("bad_alg", self.reply(digests="sha512"))
+
+    def test_extensions_of_issuers(self) -> None:
+        required = "policyConstraints=critical,requireExplicitPolicy:0"
+        for want, *extensions in (
+                ("trusted", "extendedKeyUsage=timeStamping"),
+                ("untrusted", "extendedKeyUsage=OCSPSigning"),
+                ("trusted", "1.3.6.1.5.5.7.1.3=critical,DER:3000"),
+                ("untrusted", required),
+                ("trusted", required, "certificatePolicies=1.2.3"),
+                ("trusted", required, "certificatePolicies=2.5.29.32.0"),
+                ("untrusted", required, "certificatePolicies=1.2.4"),
+                ("trusted", required, "certificatePolicies=1.2.4", "policyMappings=1.2.4:1.2.3"),
+                ("untrusted", required, "certificatePolicies=1.2.3", "policyMappings=1.2.3:1.2.4")):
+            self.issue("middle", "root", " -addext ".join([CA, *extensions]))
+            self.issue("tsa", "middle", TSA + " -addext certificatePolicies=1.2.3")
+            self.assertEqual(self.outcome(self.root, self.reply()), want, extensions)
 
     def test_invalid_chains(self) -> None:
         self.refused("no valid chain", self.reply(), self.issue("root", "", CA))  # the same name with another key

@@ -40,6 +40,7 @@ const (
 type Item struct {
 	Certificates []*x509.Certificate // usually one; nil for text
 	Label        string              // of the block; some programs write "X509 CERTIFICATE" or "TRUSTED CERTIFICATE"
+	Headers      map[string]string   // the lines "name: value" inside the block
 	Text         string              // the line, without the white space around it
 }
 
@@ -127,7 +128,7 @@ func parseBlock(lines []string) (Item, []string, error) {
 	if len(certificates) == 0 {
 		return Item{}, nil, errors.New("it is empty")
 	}
-	return Item{Certificates: certificates, Label: block.Type}, lines[length:], nil
+	return Item{Certificates: certificates, Label: block.Type, Headers: block.Headers}, lines[length:], nil
 }
 
 // blockLength returns the number of lines in the block that begins at lines[0], including its END line.

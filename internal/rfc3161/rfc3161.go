@@ -1,17 +1,19 @@
 // Package rfc3161 declares the messages of the time-stamp protocol for encoding/asn1.
 //
 // A client sends a [Request] with the hash of its data to a time-stamping authority. The authority's [Response] has a
-// token: a CMS SignedData (RFC 5652) whose content is an [Info], which joins that hash to a time. Each type's comment
+// token: a CMS [SignedData] (RFC 5652) whose content is an [Info], which joins that hash to a time. Each type's comment
 // gives its name in the RFC. The order of the fields is that of the encoding. Some types omit optional fields at the
 // end, which encoding/asn1 skips.
 //
-// Source: RFC 3161, section 2.4; RFC 5816.
+// Source: RFC 3161, section 2.4; RFC 5652, section 5; RFC 5816.
 package rfc3161
 
 import (
 	"crypto/x509/pkix"
 	"encoding/asn1"
+	"fmt"
 	"math/big"
+	"strings"
 	"time"
 )
 
@@ -52,8 +54,35 @@ type Response struct {
 
 // Status is a PKIStatusInfo. It is not signed.
 type Status struct {
-	Code int
-	Text []string `asn1:"optional"` // the authority's explanation
+	Code    int
+	Text    []string       `asn1:"optional"` // the authority's explanation
+	Failure asn1.BitString `asn1:"optional"`
+}
+
+// failures describes the bits of Status.Failure.
+var failures = [...]string{
+	0:  "badAlg: it does not support the hash function",
+	2:  "badRequest: it does not permit or support the request",
+	5:  "badDataFormat: it cannot read the request",
+	14: "timeNotAvailable: its time source is unavailable",
+	15: "unacceptedPolicy: it requires another policy",
+	16: "unacceptedExtension: it does not support an extension",
+	17: "addInfoNotAvailable: it lacks the requested information",
+	25: "systemFailure: it has an internal fault",
+}
+
+// String returns the code, the failures that RFC 3161 defines, and the start of the authority's explanation.
+func (s Status) String() string {
+	text := fmt.Sprintf("status %d", s.Code)
+	for bit, failure := range &failures {
+		if failure != "" && s.Failure.At(bit) == 1 {
+			text += " (" + failure + ")"
+		}
+	}
+	if len(s.Text) > 0 {
+		text += fmt.Sprintf(": %.200q", strings.Join(s.Text, "; "))
+	}
+	return text
 }
 
 // The values of Status.Code with which a response has a token.
