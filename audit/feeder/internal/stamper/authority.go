@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"encoding/asn1"
 	"errors"
 	"fmt"
 	"io"
@@ -54,16 +55,28 @@ func (s *Stamper) askAuthorities(ctx context.Context, statement []byte) (respons
 
 // askAuthority returns the verified response of the authority at address.
 func (s *Stamper) askAuthority(ctx context.Context, address *url.URL, statement []byte) ([]byte, error) {
+	settings, err := readOptions(address) // each time, so that a renewed client certificate needs no restart
+	if err != nil {
+		return nil, err
+	}
+	client, err := settings.client(s.HTTP)
+	if err != nil {
+		return nil, err
+	}
 	nonce := newNonce()
 	query, err := timestamp.Request(statement, s.hash(), nonce)
 	if err != nil {
 		return nil, err
 	}
-	response, err := s.post(ctx, address, query)
+	query, err = settings.addPolicy(query)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.checkResponse(statement, response, nonce); err != nil {
+	response, err := post(ctx, client, address, query)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.checkResponse(statement, response, nonce, settings.policy); err != nil {
 		return nil, err
 	}
 	return response, nil
@@ -76,13 +89,13 @@ func newNonce() *big.Int {
 }
 
 // post sends query over HTTP (RFC 3161, section 3.4), and returns the body of the reply.
-func (s *Stamper) post(ctx context.Context, address *url.URL, query []byte) ([]byte, error) {
+func post(ctx context.Context, client *http.Client, address *url.URL, query []byte) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address.String(), bytes.NewReader(query))
 	if err != nil {
 		return nil, err
 	}
 	request.Header.Set("Content-Type", "application/timestamp-query")
-	reply, err := s.HTTP.Do(request)
+	reply, err := client.Do(request)
 	if err != nil {
 		return nil, withoutURL(err)
 	}
@@ -104,8 +117,8 @@ func withoutURL(err error) error {
 	return err
 }
 
-// checkResponse checks that a trusted authority has just signed response, for statement and nonce.
-func (s *Stamper) checkResponse(statement, response []byte, nonce *big.Int) error {
+// checkResponse checks that a trusted authority has just signed response, for statement, nonce and any policy.
+func (s *Stamper) checkResponse(statement, response []byte, nonce *big.Int, policy asn1.ObjectIdentifier) error {
 	token, err := timestamp.Parse(statement, response)
 	if err != nil {
 		return err
@@ -115,6 +128,9 @@ func (s *Stamper) checkResponse(statement, response []byte, nonce *big.Int) erro
 	}
 	if token.Nonce.Cmp(nonce) != 0 {
 		return fmt.Errorf("the token has the nonce %.40s, but the request had %d", token.Nonce.String(), nonce)
+	}
+	if policy != nil && !token.Policy.Equal(policy) {
+		return fmt.Errorf("the token has the policy %.100s, but the request had %s", token.Policy, policy)
 	}
 	if time.Since(token.Date).Abs() > maxClockSkew {
 		return fmt.Errorf("the token is dated %s, but this machine's time is %s; check both clocks",

@@ -85,6 +85,11 @@ func Open(dir string, config Config) (*Stamper, error) {
 	if config.Authorities == nil {
 		return nil, errors.New("time stamps need the certificates of the trusted authorities")
 	}
+	for i, address := range config.URLs {
+		if _, err := readOptions(address); err != nil {
+			return nil, fmt.Errorf("time-stamping authority %d: %w", i+1, err)
+		}
+	}
 	folder, err := stampfolder.OpenWriter(dir)
 	if err != nil {
 		return nil, err
