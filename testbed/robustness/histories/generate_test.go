@@ -131,6 +131,7 @@ var procedures = map[string]procedure{
 	"back-up":            {1, anywhere, (*network).backUp},
 	"restore":            {2, anywhere, (*network).restore},
 	"lose-address-book":  {1, anywhere, (*network).loseAddressBook},
+	"crash-companions":   {2, func(*model) ([]string, bool) { return nil, true }, (*network).crashCompanions},
 	"recover": {2, func(m *model) ([]string, bool) {
 		first := m.pick()
 		return []string{first, m.pick(first)}, true

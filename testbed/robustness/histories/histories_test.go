@@ -7,8 +7,8 @@
 // Invariants:
 //   - The model knows only which organisations and nodes exist. Every command comes from a page of the manual.
 //   - A command that is killed and run again either finishes its work or reports that the work is done.
-//   - After each procedure, receipts arrive and `lacre status` agrees. At the end, every receipt verifies and the
-//     audit passes.
+//   - After each procedure, receipts arrive and `lacre status` agrees. The web site, the mirror and a new time stamp
+//     have the newest records. At the end, every receipt verifies and the audit passes.
 package histories
 
 import (

@@ -96,9 +96,11 @@ type network struct {
 	bin, dir string
 	id       string
 	machines []*machine
-	running  map[string]*process // by node id, and the meter
+	running  map[string]*process // by node id, and the meter and the companions
 	starter  supervisor.Starter
 	journal  *os.File // every command with its output
+
+	companions companions
 }
 
 func (n *network) must(err error) {
@@ -226,6 +228,11 @@ func (n *network) until(what string, check func() error) {
 	})
 }
 
+var (
+	stoppingVerbs = []string{"stop", "disable", "restart"}
+	startingVerbs = []string{"start", "enable", "restart"}
+)
+
 // systemctl does what systemd would do with the units of a machine.
 func (n *network) systemctl(m *machine, args []string) {
 	if args[0] == "reload" {
@@ -237,11 +244,14 @@ func (n *network) systemctl(m *machine, args []string) {
 		return
 	}
 	for _, unit := range args[1:] {
+		if n.controlCompanion(m, args[0], unit) {
+			continue
+		}
 		_, id, ok := strings.Cut(unit, "@")
-		if ok && slices.Contains([]string{"stop", "disable", "restart"}, args[0]) {
+		if ok && slices.Contains(stoppingVerbs, args[0]) {
 			n.stop(id, syscall.SIGTERM)
 		}
-		if ok && slices.Contains([]string{"start", "enable", "restart"}, args[0]) {
+		if ok && slices.Contains(startingVerbs, args[0]) {
 			n.start(m, id)
 		}
 	}
@@ -290,9 +300,10 @@ func (n *network) found(h history) {
 	for _, m := range n.machines {
 		all[m.name] = one(m)
 	}
+	observer := n.planCompanions(h.seed)
 	follow := func(heading string) {
 		n.open("deploy.md", heading, all, "/mnt/shared", shared, " --encrypt", "", "$FINGERPRINT", fingerprint,
-			"inspection.pub", n.dir+"/inspection.pub --ordering "+h.ordering).rest()
+			"inspection.pub", n.dir+"/inspection.pub --ordering "+h.ordering+observer).rest()
 	}
 	follow("1. Each organisation generates its keys")
 	follow("2. One organisation drafts")
@@ -337,14 +348,19 @@ func (n *network) receipts() []string {
 	return files
 }
 
-// settled checks that all nodes are ready, that new samples get receipts, and that a machine's status agrees.
+// settled checks that all nodes are ready, that new samples get receipts, that a machine's status agrees, and that the
+// companions follow.
 func (n *network) settled() {
 	m := n.others()[0]
 	n.sh(n.dir, "lacre network wait %s --timeout 3m", m.dir())
-	want := len(n.receipts()) + 2
+	n.setUpCompanions()
+	earlier := n.receipts()
+	want := len(earlier) + 2
 	n.until("receipts arrive", func() error { return testwait.Want(len(n.receipts()) >= want, "fewer than %d", want) })
 	yes := fmt.Sprintf("Yes: %d of %[1]d replicas are signing", len(n.machines))
 	n.status(m, yes, func(answer string) bool { return strings.Contains(answer, yes) })
+	fresh := slices.DeleteFunc(n.receipts(), func(path string) bool { return slices.Contains(earlier, path) })
+	n.companionsFollow(fresh[0])
 }
 
 // status waits until the first line of a machine's status is as expected.

@@ -228,6 +228,7 @@ func (n *network) lose(lost ...*machine) {
 		for _, node := range m.nodes {
 			n.stop(node.id, syscall.SIGKILL)
 		}
+		n.loseCompanions(m)
 		n.sh(m.root, "rm -rf lacre backup")
 		m.cold, m.backedUp = "", false
 	}
