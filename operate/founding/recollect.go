@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -66,19 +67,29 @@ func (l *Lesson) place(dir string, registered []Registered) error {
 	return l.Book.learn(found, nil)
 }
 
-// places holds the addresses found in a directory's files, most reliable first.
+// places holds the addresses found in a directory's files, most reliable first. An entry without an Address has the
+// addresses on which a local replica listens.
 type places []Node
 
 // of returns a registered node with its address, and reports whether the address is known.
 func (p places) of(r Registered) (Node, bool) {
 	n := Node{ID: r.ID, Organisation: r.Organisation, Role: r.Role, SPKI: r.SPKI}
+	raftListen := ""
 	for _, known := range p {
 		if known.ID != r.ID && (known.ID != "" || known.SPKI != r.SPKI) {
 			continue
 		}
 		n.Address = cmp.Or(n.Address, known.Address)
 		n.TilesAddress = cmp.Or(n.TilesAddress, known.TilesAddress)
-		if n.RaftAddress == "" && r.Role == recordv1.Role_ROLE_REPLICA {
+		switch {
+		case n.RaftAddress != "" || r.Role != recordv1.Role_ROLE_REPLICA || known.RaftAddress == "":
+		case known.Address == "":
+			raftListen = known.RaftAddress
+		case known.Address != n.Address && raftListen != "": // the replica has moved since that file was written
+			host, _, _ := net.SplitHostPort(n.Address) // both addresses come from valid configurations
+			_, port, _ := net.SplitHostPort(raftListen)
+			n.RaftAddress = net.JoinHostPort(host, port)
+		default:
 			n.RaftAddress = known.RaftAddress
 		}
 	}
@@ -141,7 +152,7 @@ func placesOf(text []byte) (list places) {
 		}
 		switch own := c.(type) {
 		case *replica.Config:
-			list = append(list, Node{ID: own.NodeID, TilesAddress: own.Tiles.Listen})
+			list = append(list, Node{ID: own.NodeID, RaftAddress: own.RaftListen, TilesAddress: own.Tiles.Listen})
 			for _, p := range own.Peers {
 				list = append(list, Node{ID: p.NodeID, Address: p.Address, RaftAddress: p.RaftAddress})
 			}
