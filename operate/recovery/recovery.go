@@ -138,10 +138,14 @@ func (r *Recovery) String() string {
 			discarded++
 		}
 	}
+	after := state.Config{Message: r.Configuration}
 	var b strings.Builder
 	fmt.Fprintf(&b, "continues block %d, header %s\n", r.Continues.Height, r.Continues.Header)
 	for _, s := range r.Survivors {
 		says := "continues"
+		if after.Replica(s.NodeID) == nil {
+			says = "is left out"
+		}
 		if d := s.Discarded; d != nil {
 			says = fmt.Sprintf("cosigned block %d, header %x, which is discarded: the block had at most %d of the %d "+
 				"cosignatures that a certificate needs, so nothing in it was acknowledged",

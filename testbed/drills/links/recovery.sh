@@ -7,7 +7,7 @@ found_network
 start_meter north
 start_meter south
 for o in "${organisations[@]}"; do # the files of "lacre key backup", without its slow encryption
-  mkdir -p "media/$o" "at/$o"
+  mkdir -p "media/$o" "at/$o" shared
   cp -a "$o"/{keys,ca,"$o.member",genesis,trust,network.json} "media/$o"
 done
 measures north south
@@ -26,10 +26,12 @@ systemctl() {
     if [ "$verb" = stop ]; then stop "${unit#*@}"; elif [ "$unit" != --now ]; then start "${unit#*@}"; fi
   done
 }
-chown() { :; } # every process has the same user here
-lacre() {      # a signer types the digest that the drafter printed
+answer=yes # to "network sync", until the drafter has read out the fingerprint
+lacre() { # a signer types the digest that the drafter printed
   if [ "$1 ${2:-}" = "statement sign" ]; then
     on "$ORG" "$bin/lacre" "$@" <<<"$digest"
+  elif [[ $* == *' --lost '* ]]; then
+    on "$ORG" "$bin/lacre" "$@" --rejoin <<<"$answer" || [ $? -eq 2 ] # a survivor may be a block behind
   else
     on "$ORG" "$bin/lacre" "$@"
   fi
@@ -40,19 +42,23 @@ runbook() { # runbook N [HEADING]: runs the Nth block; the last command's output
   while IFS= read -r line; do
     case $line in
     *'# at the survivors') who=("${survivors[@]}") ;;
+    *'# at the drafter') who=("${survivors[0]}") ;;
+    *'# at the other survivors') who=("${survivors[@]:1}") ;;
     *'# at the '*) who=("${line##* }") ;;
     *) who=("${organisations[@]}") ;;
     esac
-    counted[$line]=${#who[@]}
+    counted[$line]=$((${counted[$line]:-0} + ${#who[@]}))
     for ORG in "${who[@]}"; do
       node=$work/$ORG/nodes/replica-$ORG
       text=${line//\/var\/lib\/lacre/$work/$ORG}
+      text=${text//\/mnt\/shared/$work/shared}
       text=$(sed -E "s#/media/a#$work/media/$ORG#g; s#[a-z]+\.$ORG\.example#${ip[$ORG]}#g" <<<"$text")
       cd "$work/at/$ORG"
       eval "$text" </dev/null >"$work/said" 2>&1 || { cat "$work/said" >&2; echo "at the $ORG: $line" >&2; cd "$work"; return 1; }
       cd "$work"
       if [[ $line == *' draft '* ]]; then digest=$(awk '$1 == "digest" {print $2}' said); fi
-      for file in "at/$ORG"/*.{lock,dsse,json} "$ORG"/nodes/*/*.member; do
+      if grep -q '^fingerprint [0-9]' said; then answer=$(sed -n 's/^fingerprint //p' said); fi
+      for file in "at/$ORG"/*.{dsse,json} "$ORG"/nodes/*/*.member; do
         if [ -e "$file" ]; then for o in "${organisations[@]}"; do [ -e "at/$o/${file##*/}" ] || cp "$file" "at/$o/"; done; fi
       done
     done
@@ -82,7 +88,9 @@ cat said
 stop south
 
 say "root keys recover the ledger"
-for n in 1 2 3; do runbook "$n"; done
+runbook 1
+if [ "$answer" != yes ]; then survivors=(operator institute); fi # the drafter is first
+for n in 2 3; do runbook "$n"; done
 mark
 measures north
 seconds=$(elapsed)

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 
@@ -290,33 +289,7 @@ func (n *network) recoverByRootKeys(args []string) {
 	n.status(survivors[0], "not yes", func(answer string) bool { return !strings.Contains(answer, "Yes") })
 	r := n.open("incidents.md", "Recovery by root keys",
 		cast{"authority": one(lost[0]), "university": one(lost[1]), "survivors": survivors})
-	locking, holds := r.next(), make(map[*machine]int)
-	r.lines(locking...)
-	for _, m := range survivors { // the replica with the newest block drafts
-		said := n.sh(r.folder, "lacre recovery lock %s/config.yaml --out %s.again", m.node(), m.name)
-		holds[m], _ = strconv.Atoi(regexp.MustCompile(`holds +block (\d+)`).FindStringSubmatch(said)[1])
-	}
-	slices.SortStableFunc(survivors, func(a, b *machine) int { return holds[b] - holds[a] })
-	signing := r.next()
-	r.cast["institute"] = survivors[:1]
-	r.lines(signing[0])
-	for _, m := range survivors[1:] { // every survivor signs
-		r.cast["operator"] = one(m)
-		n.sh(r.folder, "if [ -e recovery-2.dsse ]; then mv recovery-2.dsse recovery-1.dsse; fi")
-		r.lines(signing[1])
-	}
-	r.lines(signing[2:]...)
-	applying := r.next()
-	for _, m := range survivors {
-		said, err := r.try(m, applying[0])
-		if err != nil && strings.Contains(said, "--rejoin") {
-			said, err = r.try(m, strings.Replace(applying[0], " # ", " --rejoin # ", 1))
-		}
-		if err != nil {
-			n.t.Fatalf("at the %s: %s\n%v\n%s", m.name, applying[0], err, said)
-		}
-	}
-	r.lines(applying[1:]...)
+	r.continueSurvivors()
 	r.adapt = withOwnNodes
 	r.rest()
 	n.replaced(lost...)
