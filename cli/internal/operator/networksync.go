@@ -44,14 +44,21 @@ func newNetworkSync(a *base.App) *cobra.Command {
 		Use:   "sync DIR",
 		Short: "Found or change a network through an untrusted shared folder",
 		Long: `Does whatever is possible now for the organisation in DIR, and reports who is
-awaited. It signs only the draft whose fingerprint you enter. Run it again at
-any time.
+awaited. It signs a draft from the folder only if you enter its fingerprint.
+Run it again at any time.
 
 To found a network, one organisation adds --organisations and the terms of
 "lacre network draft". Once all have signed that draft, the command sets up your
 nodes. On a running network it signs a change from
 "lacre network change draft --folder", submits it once it is complete, and
 updates DIR as "lacre network learn" does.
+
+It also brings in the nodes of a joining organisation or of
+"lacre node new --folder". It registers them, drafts the change that adds a
+replica to the quorum, and revokes the nodes that they replace. It shows each
+statement, and signs after "yes". It waits up to --timeout for a new replica.
+
+With --lost, it recovers a network without a quorum (docs/operate/incidents.md).
 
 Exit code: 0 nothing is awaited; 1 wrong fingerprint or draft; 2 something is
 awaited.`,

@@ -90,6 +90,9 @@ func (s *syncCommand) runRecovery(ctx context.Context) error {
 	if err := r.advance(ctx); err != nil {
 		return err
 	}
+	if err := s.folder.publishAddresses(s.dir); err != nil { // the new machines will need them
+		return err
+	}
 	return s.reportAwaited()
 }
 
@@ -166,7 +169,7 @@ func (r *recoveryRun) exchangeLocks() (err error) {
 	if err != nil {
 		return err
 	}
-	if err := r.folder.publishEnvelope(id+".lock", signed); err != nil {
+	if err := r.folder.publishSigned(id+".lock", signed); err != nil {
 		return err
 	}
 	r.locks, err = r.folder.newestLocks(r.before.Config, r.named.Lost)
@@ -363,7 +366,7 @@ func (r *recoveryRun) sign(ctx context.Context, p *proposal) error {
 	if err := keys.Sign(ctx, r.app, r.before, p.statement); err != nil {
 		return err
 	}
-	return r.folder.publishEnvelope("recovery-"+r.dir.organisation()+".dsse", p.statement)
+	return r.folder.publishSigned("recovery-"+r.dir.organisation()+".dsse", p.statement)
 }
 
 // finishOrAwait makes and applies the final copy if that is this organisation's part, or else notes what is awaited.

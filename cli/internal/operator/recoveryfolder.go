@@ -39,14 +39,6 @@ func isRecoveryFile(e *envelope.Envelope) bool {
 	return e.PayloadType == record.TypeRecoveryLock || e.PayloadType == typeFinalCopy
 }
 
-func (f *sharedFolder) publishEnvelope(name string, e *envelope.Envelope) error {
-	text, err := e.Encode()
-	if err != nil {
-		return err
-	}
-	return f.publish(name, append(text, '\n'))
-}
-
 // A removal lists the replicas that a recovery removes, in ascending order.
 type removal struct {
 	Lost    []string `json:"lost"`

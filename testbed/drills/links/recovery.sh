@@ -14,31 +14,25 @@ measures north south
 
 # The page's commands run in at/ORGANISATION, with its directory for /var/lib/lacre and its backup for /media/a.
 systemctl() {
-  local verb=$1 unit name
+  local verb=$1 unit
   shift
-  if [ "$verb" = reload ]; then
-    for name in "${nodes[@]}"; do
-      if [ -d "$work/$ORG/nodes/$name" ]; then kill -HUP "${process[$name]}"; fi
-    done
-    return
-  fi
   for unit in "$@"; do
     if [ "$verb" = stop ]; then stop "${unit#*@}"; elif [ "$unit" != --now ]; then start "${unit#*@}"; fi
   done
 }
 answer=yes # to "network sync", until the drafter has read out the fingerprint
-lacre() { # a signer types the digest that the drafter printed
-  if [ "$1 ${2:-}" = "statement sign" ]; then
-    on "$ORG" "$bin/lacre" "$@" <<<"$digest"
-  elif [[ $* == *' --lost '* ]]; then
+lacre() {
+  if [[ $* == *' --lost '* ]]; then
     on "$ORG" "$bin/lacre" "$@" --rejoin <<<"$answer" || [ $? -eq 2 ] # a survivor may be a block behind
+  elif [[ $* == *' --folder '* ]]; then
+    on "$ORG" "$bin/lacre" "$@" <<<"$answer" || [ $? -eq 2 ]
   else
     on "$ORG" "$bin/lacre" "$@"
   fi
 }
 commands=0
-runbook() { # runbook N [HEADING]: runs the Nth block; the last command's output is left in the file "said"
-  local line text who file node ORG
+runbook() { # runbook N: runs the Nth block; the last command's output is left in the file "said"
+  local line text who ORG
   while IFS= read -r line; do
     case $line in
     *'# at the survivors') who=("${survivors[@]}") ;;
@@ -49,20 +43,15 @@ runbook() { # runbook N [HEADING]: runs the Nth block; the last command's output
     esac
     counted[$line]=$((${counted[$line]:-0} + ${#who[@]}))
     for ORG in "${who[@]}"; do
-      node=$work/$ORG/nodes/replica-$ORG
       text=${line//\/var\/lib\/lacre/$work/$ORG}
       text=${text//\/mnt\/shared/$work/shared}
       text=$(sed -E "s#/media/a#$work/media/$ORG#g; s#[a-z]+\.$ORG\.example#${ip[$ORG]}#g" <<<"$text")
       cd "$work/at/$ORG"
       eval "$text" </dev/null >"$work/said" 2>&1 || { cat "$work/said" >&2; echo "at the $ORG: $line" >&2; cd "$work"; return 1; }
       cd "$work"
-      if [[ $line == *' draft '* ]]; then digest=$(awk '$1 == "digest" {print $2}' said); fi
       if grep -q '^fingerprint [0-9]' said; then answer=$(sed -n 's/^fingerprint //p' said); fi
-      for file in "at/$ORG"/*.{dsse,json} "$ORG"/nodes/*/*.member; do
-        if [ -e "$file" ]; then for o in "${organisations[@]}"; do [ -e "at/$o/${file##*/}" ] || cp "$file" "at/$o/"; done; fi
-      done
     done
-  done < <(awk -v n="$1" -v heading="${2:-## Recovery by root keys}" '
+  done < <(awk -v n="$1" -v heading='## Recovery by root keys' '
     /^```/ { code = !code; on = code && below && ++seen == n; next }
     /^#/ && !code { below = $0 == heading }
     on { print; any = 1 }
@@ -107,23 +96,21 @@ for o in "${lost[@]}"; do
   mend all "$o"
   mend "$o" all
 done
-for n in 1 2; do runbook "$n" '### No approval service is left'; done
+answer=yes
 runbook 4
 quietly on institute "$bin/lacre" network wait "$work/institute"
-soon prints '2 of 2 replicas are signing' at institute status # its network.json still lists the revoked nodes
+soon prints '2 of 2 replicas are signing' at institute status
 ignores_ended
 say "they fetch the ledger"
-runbook 5
 caught_up() { at operator doctor >"$work/said" || true; [ "$(grep -c 'is joining' "$work/said")" -eq 2 ]; }
 soon caught_up
 grep '2 of 2 replicas answer and follow' said
 ignores_ended
 
 say "both join the quorum"
-runbook 6
+runbook 5
 measures north south
 soon prints 'Yes: 4 of 4' at operator status
-runbook 7
 quietly at operator status
 ignores_ended
 for o in "${organisations[@]}"; do quietly on "$o" "$bin/lacre" network wait "$work/$o"; done
