@@ -41,7 +41,7 @@ doc=$common/usr/share/doc/lacre
 here=$work/here # the programs for this machine
 build "$(go env GOHOSTARCH)" "$here"
 mkdir -p "$common"/usr/{lib/{systemd/system,sysusers.d},share/{man,bash-completion/completions,fish/vendor_completions.d}} "$doc/deploy" "$common/var/lib/lacre"
-cp deploy/systemd/*.service "$common/usr/lib/systemd/system/"
+cp deploy/systemd/*.{service,timer} "$common/usr/lib/systemd/system/"
 cp deploy/systemd/lacre.sysusers "$common/usr/lib/sysusers.d/lacre.conf"
 "$here/lacre" man "$common/usr/share/man"
 gzip -9n "$common"/usr/share/man/man?/*

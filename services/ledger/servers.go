@@ -9,6 +9,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/lastbackup"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/callers"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -88,7 +89,7 @@ func (s *Service) openServers(c *Config, clock func() time.Time, m *meters, metr
 
 // openAdmin binds the operator's port.
 func (s *Service) openAdmin(c *Config, metrics *prometheus.Registry) (err error) {
-	metrics.MustRegister(s.gauges(), admin.Certificate(s.node.NotAfter))
+	metrics.MustRegister(s.gauges(), admin.Certificate(s.node.NotAfter), lastbackup.Gauge(c.TLSKey))
 	backups := backupHandler{ledger: s.ledger, restricted: s.servers.api.Restricted}
 	s.servers.admin, err = admin.New(c.Admin, admin.Options{
 		Service: "ledger", NodeID: c.NodeID, Formats: map[string]int{"proposal": propose.Version},

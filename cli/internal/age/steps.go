@@ -202,6 +202,7 @@ var NotTimed = map[string][]string{
 	},
 	"it works on a whole data directory, like ledger verify": {
 		"bench audit", "ledger restore", "recovery lock", "recovery draft", "recovery apply",
+		"network backup", "network restore",
 	},
 	"it needs a witness, and reads only checkpoints and consistency proofs": {"witness feed", "witness verify"},
 }

@@ -14,6 +14,7 @@ var unixOnly = []string{
 	"lacre bench", "lacre bench age", "lacre bench audit", "lacre bench endorsers", "lacre bench feed",
 	"lacre bench grid", "lacre bench overload",
 	"lacre ledger backup", "lacre ledger join", "lacre ledger restore", "lacre recovery apply", "lacre recovery lock",
+	"lacre network backup", "lacre network restore",
 }
 
 // checkSystem returns an error if c cannot run on the operating system goos.

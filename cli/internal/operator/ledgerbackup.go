@@ -48,7 +48,7 @@ a backup is interrupted, the previous one stays intact; run the command again.
 A backup can be read like a data directory: "lacre audit --ledger DIR" replays
 it, and "lacre ledger verify DIR" re-hashes it. It contains no keys and no
 ordering log, but it does contain every measurement and raw vector, so protect
-it like the replica.
+it like the replica. To save the whole machine, use "lacre network backup".
 
 If the replica has moved raw vectors or records to cold storage, give --cold the
 value of cold.store from its configuration. The backup then gets its own copy of

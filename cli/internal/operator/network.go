@@ -20,5 +20,5 @@ and you need not trust the drafter or the assembler.
 "list", "wait", "change", "expire" and "learn" apply to a running network.`,
 	}, newNetworkSync(a), newNetworkDraft(a), newNetworkShow(a), newNetworkList(a), newNetworkSign(a),
 		newNetworkAssemble(a), newNetworkVerify(a), newNetworkWait(a), newNetworkChange(a), newNetworkExpire(a),
-		newNetworkLearn(a))
+		newNetworkLearn(a), newNetworkBackup(a), newNetworkRestore(a))
 }

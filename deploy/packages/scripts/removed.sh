@@ -8,7 +8,7 @@ case $1 in
     /etc/systemd/system/*.wants/lacre-ingest@* /etc/systemd/system/*.wants/lacre-approval@* \
     /etc/systemd/system/*.wants/lacre-public@* /etc/systemd/system/*.wants/lacre-feeder.service \
     /etc/systemd/system/*.wants/lacre-monitor.service /etc/systemd/system/*.wants/lacre-daily.service \
-    /etc/systemd/system/*.wants/lacre-mirror* ;;
+    /etc/systemd/system/*.wants/lacre-mirror* /etc/systemd/system/*.wants/lacre-backup.timer ;;
 esac
 case $1 in
   remove | purge | 0)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/lacre-metrology/lacre/internal/lastbackup"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -37,8 +38,9 @@ func New(kind, id string, log *slog.Logger) Node {
 	return Node{Log: log.With("node", id), Metrics: admin.NewRegistry(), kind: kind, id: id}
 }
 
-// LoadIdentity loads the TLS keys and their certificates.
+// LoadIdentity loads the TLS keys and their certificates. It exports the backup time that is stored beside them.
 func (n *Node) LoadIdentity(key, certificate string, p256 identity.Pair) (err error) {
+	n.Metrics.MustRegister(lastbackup.Gauge(key))
 	n.Identity, err = identity.LoadBoth(identity.Pair{Key: key, Certificate: certificate}, p256)
 	return err
 }

@@ -1,0 +1,147 @@
+package machinebackup
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/lacre-metrology/lacre/internal/lastbackup"
+	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/platform/bucket"
+	"github.com/lacre-metrology/lacre/platform/mounted"
+)
+
+// The reasons for leaving something out.
+const (
+	whyOffline = `root, CA and other offline keys belong on the media of "lacre key backup"`
+	whyRetired = "retired keys must not outlive their use"
+	whyEnded   = "the replica has ended, and the others have its ledger"
+	whyCold    = "cold storage is copied only with --with-cold"
+	whyCache   = "a cache, which the service regenerates"
+	whyMirror  = "the mirror regenerates its tables; back up your own tables with the database's tools"
+	whyLog     = "the other replicas supply it again"
+	whySpecial = "it is neither a file nor a directory"
+	whySigner  = "an external signer holds it"
+	whySystem  = "no configuration names them; add them with --also"
+	unreported = "" // for what is saved in another way, or is not data
+)
+
+const (
+	recoverySuffix = ".before-recovery"
+	lostAndFound   = "lost+found"
+)
+
+// A plan lists the paths that need special treatment. Everything else in the organisation's directory is saved as it
+// is. The maps are indexed by paths without symbolic links.
+type plan struct {
+	services []*service
+	required []string          // paths that must exist
+	skipped  map[string]string // with the reason
+	keys     map[string]entry
+	stores   map[string]kind // directories whose files are named by their digests
+}
+
+func (p *plan) skip(path, why string) { p.skipped[resolved(path)] = why }
+
+func glob(dir, pattern string) []string {
+	names, _ := fs.Glob(os.DirFS(dir), pattern) // the patterns are valid
+	for i, name := range names {
+		names[i] = filepath.Join(dir, name)
+	}
+	return names
+}
+
+// makePlan reads the configurations.
+func (s *saver) makePlan() {
+	s.plan = plan{skipped: map[string]string{}, keys: map[string]entry{}, stores: map[string]kind{}}
+	s.required = []string{s.Dir, filepath.Join(s.Dir, founding.GenesisFile), filepath.Join(s.Dir, founding.TrustFile)}
+	s.skip(s.Out, unreported)
+	s.keys[resolved(filepath.Join(s.Dir, feederDir, "key.pem"))] = entry{Kind: kindKey}
+	s.omit("root and CA keys", whyOffline)
+	s.omit("systemd drop-ins, Compose files and stores' credentials", whySystem)
+	for _, pattern := range []string{"keys/*.pem*", "keys/*.age*", "ca/*.pem*"} {
+		for _, path := range glob(s.Dir, pattern) {
+			s.skip(path, whyOffline)
+		}
+	}
+	for _, file := range configFiles(s.Dir) {
+		service, err := readService(s.Dir, file)
+		if err != nil {
+			s.fail(file, err)
+			s.skip(filepath.Dir(file), unreported)
+			continue
+		}
+		s.services = append(s.services, service)
+		if id := service.nodeID(); id != "" {
+			s.next.Nodes = append(s.next.Nodes, id)
+			s.skip(lastbackup.Path(service.get("tls_key")), unreported)
+		}
+		for _, one := range service.settings {
+			s.planSetting(service, one.Name, one.Value)
+		}
+	}
+}
+
+func (s *saver) planSetting(service *service, name, value string) {
+	ended := s.Facts.ended(service.nodeID())
+	switch {
+	case name == "database.postgres":
+		s.omit("the mirror's PostgreSQL database", whyMirror)
+	case name == "cold.store":
+		s.skip(value, unreported)
+		if ended || !s.copiesCold(service) {
+			s.omit(bucket.Shown(value), whyCold)
+		}
+	case name == "witnesses.signer":
+		s.omit("the feeder's key", whySigner)
+	case !filepath.IsAbs(value):
+	case name == "database.sqlite":
+		s.skip(value, whyMirror)
+		for _, suffix := range []string{"-wal", "-shm", "-journal"} {
+			s.skip(resolved(value)+suffix, unreported)
+		}
+	case name == "ledger.state":
+		s.skip(value, whyCache)
+	case name == "data_dir":
+		s.skip(value, unreported)
+		s.required = append(s.required, glob(value, "*"+recoverySuffix+"*")...)
+		if ended {
+			s.omit(value, whyEnded)
+		}
+	case name == "evidence.store":
+		s.stores[resolved(value)] = kindEvidence
+		s.addIfPresent(string(mounted.Beside(service.get("signing_key"))))
+		s.addIfPresent(value)
+	case name == "modules":
+		s.stores[resolved(value)] = kindModule
+		s.addIfPresent(value)
+	case strings.HasSuffix(name, "key"):
+		s.planKey(value, entry{Kind: kindKey, Node: service.nodeID(), Setting: name})
+	case ended, name == "daily", name == "witnesses" && service.program == "public": // another service creates these
+		s.addIfPresent(value)
+	default:
+		s.required = append(s.required, value)
+	}
+}
+
+func (s *saver) planKey(path string, key entry) {
+	for _, replaced := range glob(filepath.Dir(path), filepath.Base(path)+recoverySuffix+"*") {
+		s.skip(replaced, whyRetired)
+	}
+	ended := s.Facts.ended(key.Node)
+	if !ended {
+		s.required = append(s.required, path)
+		delete(s.skipped, resolved(path)) // a service needs it, even if it is among the offline keys
+	}
+	// If several services share a key, it belongs to a node that has not ended.
+	if known, shared := s.keys[resolved(path)]; !shared || !ended && (known.Node == "" || s.Facts.ended(known.Node)) {
+		s.keys[resolved(path)] = key
+	}
+}
+
+func (p *plan) addIfPresent(path string) {
+	if exists(path) {
+		p.required = append(p.required, path)
+	}
+}

@@ -1,0 +1,313 @@
+package machinebackup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/plural"
+	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/platform/bucket"
+	"github.com/lacre-metrology/lacre/platform/config"
+	"github.com/lacre-metrology/lacre/platform/durable"
+	"github.com/lacre-metrology/lacre/services/ledger/backup"
+	"github.com/lacre-metrology/lacre/services/ledger/datadir"
+	"github.com/lacre-metrology/lacre/services/ledger/replica"
+)
+
+const replaceAdvice = "use a newer backup, or replace the node: docs/operate/change.md#replace-a-lost-machine"
+
+type restorer struct {
+	from    *generation
+	dir     string
+	facts   Facts
+	report  *Report
+	owners  owners
+	buckets map[string]bucket.Store
+	retired []string // nodes whose saved signing keys are no longer in force
+	erased  int
+	differ  int // existing files that differ from their copies
+}
+
+// Restore puts the missing files of a backup into dir, an absolute path, and back at their paths outside it. Once dir
+// has the network's public files, Restore calls ask for the current facts. The report lists what was not restored.
+func Restore(ctx context.Context, backupDir, dir string, ask func() Facts) (_ *Report, err error) {
+	from, err := openExisting(backupDir)
+	if err != nil {
+		return nil, err
+	}
+	r := &restorer{from: from, dir: dir, report: from.report(), owners: owners{}, buckets: map[string]bucket.Store{}}
+	defer func() {
+		for _, store := range r.buckets {
+			err = errors.Join(err, store.Close())
+		}
+	}()
+	for _, problem := range from.Problems {
+		r.note("an earlier copy is used, if there is one, because %s", problem)
+	}
+	r.report.Problems = nil
+	if err := r.checkTarget(); err != nil {
+		return nil, err
+	}
+	var later []string
+	for _, name := range from.names() {
+		switch e := from.Entries[name]; {
+		case e.isDir():
+			if err := r.restoreDirectory(name, e); err != nil {
+				return nil, err
+			}
+		case e.Kind == kindFile && filepath.Dir(name) == insideArea:
+			r.fail(r.restoreFile(name, e))
+		default:
+			later = append(later, name)
+		}
+	}
+	r.facts = ask()
+	r.facts.Ended = append(r.facts.Ended, from.Ended...)
+	for _, name := range later {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		r.fail(r.restoreEntry(ctx, name))
+	}
+	for _, file := range configFiles(dir) {
+		r.fail(r.prepareService(file))
+	}
+	if home := filepath.Join(dir, feederDir); exists(home) && !exists(filepath.Join(home, "config.yaml")) {
+		r.note("the feeder has no config.yaml; start it with its earlier flags or systemd drop-in")
+	}
+	if r.erased > 0 {
+		r.note("left out %s of evidence whose erasure the ledger orders", plural.Count(r.erased, "piece"))
+	}
+	if r.differ > 0 {
+		r.note("kept %s with other content than in the backup", plural.Count(r.differ, "existing file"))
+	}
+	return r.report, nil
+}
+
+func (r *restorer) note(format string, args ...any) {
+	r.report.Notes = append(r.report.Notes, fmt.Sprintf(format, args...))
+}
+
+func (r *restorer) fail(err error) {
+	if err != nil {
+		r.report.Problems = append(r.report.Problems, err.Error())
+	}
+}
+
+// checkTarget refuses to mix the backup with another network's files, or with another series of time stamps.
+func (r *restorer) checkTarget() error {
+	if within(resolved(filepath.Dir(r.from.dir)), resolved(r.dir)) {
+		return remedy.With(fmt.Errorf("%s is inside the backup", r.dir), "give --out the organisation's directory")
+	}
+	if book, err := founding.ReadBook(r.dir); err == nil && book.NetworkID != r.from.NetworkID {
+		return remedy.With(fmt.Errorf("%s belongs to network %s, and the backup to %s", r.dir, book.NetworkID,
+			r.from.NetworkID), "give another backup, or an empty directory")
+	}
+	for name, e := range r.from.Entries {
+		if e.Kind != kindStamp || filepath.Ext(name) == "" { // the index and the retirements grow
+			continue
+		}
+		path := pathOf(r.dir, name)
+		if sum, err := hashFile(path); err == nil && sum != e.SHA256 {
+			return remedy.With(fmt.Errorf("%s differs from the time stamp in the backup", path),
+				"stop the feeder, move its folder of stamps elsewhere and keep it, and run the command again")
+		}
+	}
+	return nil
+}
+
+func (r *restorer) restoreDirectory(name string, e entry) error {
+	path := pathOf(r.dir, name)
+	if children, _ := os.ReadDir(path); slices.ContainsFunc(children, isContent) {
+		return nil
+	}
+	if err := os.MkdirAll(path, 0o755); err != nil { //nolint:gosec // services must pass through the parents.
+		return err
+	}
+	if err := r.owners.apply(resolved(path), e.Owner, e.Mode); err != nil {
+		return err
+	}
+	return durable.SyncDir(filepath.Dir(path))
+}
+
+func isContent(child os.DirEntry) bool { return child.Name() != lostAndFound }
+
+func (r *restorer) restoreEntry(ctx context.Context, name string) error {
+	switch e := r.from.Entries[name]; {
+	case e.Kind == kindLedger: // see restoreLedger
+		return nil
+	case e.Kind == kindKey:
+		return r.restoreKey(name, e)
+	case e.Kind == kindEvidence && r.facts.erased(r.from.path(name)):
+		r.erased++
+		return nil
+	case e.Bucket != "":
+		return r.restoreObject(ctx, name, e)
+	default:
+		return r.restoreFile(name, e)
+	}
+}
+
+// restoreFile creates a missing file atomically.
+func (r *restorer) restoreFile(name string, e entry) error {
+	path := pathOf(r.dir, name)
+	if exists(path) {
+		sum, err := hashFile(path)
+		if err != nil || sum == e.SHA256 {
+			return err
+		}
+		if e.Kind == kindEvidence || e.Kind == kindModule {
+			return fmt.Errorf("%s is damaged; move it elsewhere, and run the command again", path)
+		}
+		r.differ++
+		return nil
+	}
+	if err := r.from.checkFile(name); err != nil {
+		return err
+	}
+	parent := filepath.Dir(path)
+	if err := os.MkdirAll(parent, 0o755); err != nil { //nolint:gosec // services must pass through the parents.
+		return err
+	}
+	temporary := filepath.Join(parent, ".restoring.0.tmp")
+	if err := os.RemoveAll(temporary); err != nil { // left by an interrupted restore
+		return err
+	}
+	if _, err := copyNew(temporary, fileOpener(r.from.path(name))); err != nil {
+		return err
+	}
+	if err := r.owners.apply(temporary, e.Owner, e.Mode); err != nil {
+		return errors.Join(err, os.Remove(temporary))
+	}
+	if err := os.Rename(temporary, path); err != nil {
+		return err
+	}
+	return durable.SyncDir(parent)
+}
+
+// restoreKey restores a key unless it is retired. An outdated TLS key stays, because a renewal replaces it.
+func (r *restorer) restoreKey(name string, e entry) error {
+	if r.facts.ended(e.Node) {
+		return nil
+	}
+	path := pathOf(r.dir, name)
+	existed := exists(path)
+	if err := r.restoreFile(name, e); err != nil {
+		return err
+	}
+	err := r.facts.checkKey(path, e)
+	if !errors.Is(err, errOtherKey) {
+		return err
+	}
+	if e.Setting == "tls_key" {
+		return fmt.Errorf("%w; use a newer backup, or start the node and renew the key: "+
+			"docs/operate/change.md#give-a-node-a-new-tls-key", err)
+	}
+	r.retired = append(r.retired, e.Node)
+	err = fmt.Errorf("%w; %s", err, replaceAdvice)
+	if existed {
+		return err
+	}
+	return errors.Join(err, os.Remove(path))
+}
+
+func (r *restorer) restoreObject(ctx context.Context, name string, e entry) (err error) {
+	store := r.buckets[e.Bucket]
+	if store == nil {
+		if store, err = bucket.OpenExisting(e.Bucket); err != nil {
+			return err
+		}
+		r.buckets[e.Bucket] = store
+	}
+	piece := filepath.Base(name)
+	if has, err := store.Has(ctx, piece); err != nil || has {
+		return err
+	}
+	if err := r.from.checkFile(name); err != nil {
+		return err
+	}
+	file, err := os.Open(r.from.path(name))
+	if err != nil {
+		return err
+	}
+	info, err := file.Stat()
+	if err == nil {
+		err = store.Put(ctx, piece, file, info.Size())
+	}
+	return errors.Join(err, file.Close())
+}
+
+// prepareService restores a replica's ledger, and lists the unit of a service that can start.
+func (r *restorer) prepareService(file string) error {
+	service, err := readService(r.dir, file)
+	if err != nil {
+		return fmt.Errorf("%s: %w", file, err)
+	}
+	switch id := service.nodeID(); {
+	case slices.Contains(r.from.Ended, id), slices.Contains(r.retired, id):
+		return nil
+	case r.facts.ended(id):
+		r.note("%s has ended, so its keys were not restored; if its successor is lost too, %s", id, replaceAdvice)
+		return nil
+	case service.program == "ledger":
+		if err := r.restoreLedger(service); err != nil {
+			return fmt.Errorf("the ledger of %s was not restored: %w", id, err)
+		}
+	}
+	r.report.Units = append(r.report.Units, service.unit())
+	return nil
+}
+
+// restoreLedger restores a missing ledger with datadir.Restore, which applies rule C7.
+func (r *restorer) restoreLedger(service *service) error {
+	var c replica.Config
+	if err := config.Load(service.file, &c); err != nil {
+		return err
+	}
+	c.DataDir = service.get("data_dir")
+	c.Cold.Store = service.store("cold.store")
+	if exists(c.StoreDir()) && exists(c.RaftDir()) {
+		r.note("kept the existing ledger of %s", c.NodeID)
+		return nil
+	}
+	names := r.from.names()
+	at := slices.IndexFunc(names, func(name string) bool {
+		return r.from.Entries[name].Kind == kindData && r.from.Entries[name].Node == c.NodeID
+	})
+	if at < 0 {
+		return errors.New("the backup has none; fetch it: docs/operate/incidents.md#a-machine-is-lost")
+	}
+	name := names[at]
+	if !exists(c.StoreDir()) { // otherwise an interrupted restore has only the owners left to set
+		if err := r.copyLedger(c, name); err != nil {
+			return err
+		}
+	}
+	saved := r.from.Entries[name].Owner
+	if cold := service.get("cold.store"); exists(cold) && backup.ColdCopy(r.from.path(name)) != "" {
+		if err := r.owners.applyToTree(cold, saved); err != nil {
+			return err
+		}
+	}
+	return r.owners.applyToTree(c.DataDir, saved)
+}
+
+func (r *restorer) copyLedger(c replica.Config, name string) error {
+	for _, file := range r.from.below(name) {
+		if err := r.from.checkFile(file); err != nil {
+			return fmt.Errorf("%w; use another backup, or see docs/operate/incidents.md#a-machine-is-lost", err)
+		}
+	}
+	networkID, err := digest.Parse(r.from.NetworkID)
+	if err != nil {
+		return err
+	}
+	_, err = datadir.Restore(c, r.from.path(name), networkID)
+	return err
+}

@@ -1,0 +1,181 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/machinebackup"
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/plural"
+	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/services/ledger/backup"
+)
+
+func newNetworkBackup(a *base.App) *cobra.Command {
+	var job machinebackup.Job
+	var target base.Target
+	c := a.Reading(&cobra.Command{
+		Use:   "backup DIR",
+		Short: "Back up all of this machine's data that cannot be regenerated",
+		Long: `Saves an organisation's directory, and the files and stores that its
+configurations name: the ledger, node keys, evidence, modules and time stamps.
+Services keep running. The command copies only new data, checks every saved
+file, and lists what it leaves out, such as root keys. The backup is not
+encrypted, so protect it like the machine.
+
+The previous backup stays intact until the new one is complete. If something is
+missing or damaged, the command keeps the earlier copy and saves the rest.
+Erased evidence and the keys of ended nodes are removed from the backup.
+
+Exit code: 0 success; 3 something was not saved.`,
+		Example: `  lacre network backup /var/lib/lacre --out /backup/lacre
+  lacre network backup /var/lib/lacre --out /backup/lacre --also /etc/lacre`,
+		Args: base.Exactly(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if job.Out == "" {
+				return base.Usage("give --out, the directory of the backup")
+			}
+			job.Dir = args[0]
+			return runNetworkBackup(c.Context(), a, &target, job)
+		},
+	})
+	c.Flags().StringVarP(&job.Out, "out", "o", "", "`directory` of the backup")
+	c.Flags().StringArrayVar(&job.Also, "also", nil, "another `file` or directory to save (repeat)")
+	c.Flags().BoolVar(&job.WithCold, "with-cold", false, "copy the replica's cold storage too")
+	target.Patience.Flags(c)
+	return c
+}
+
+func runNetworkBackup(ctx context.Context, a *base.App, target *base.Target, job machinebackup.Job) error {
+	if _, err := target.Limit(); err != nil {
+		return err
+	}
+	paths := []*string{&job.Dir, &job.Out}
+	for i := range job.Also {
+		paths = append(paths, &job.Also[i])
+	}
+	if err := makeAbsolute(paths...); err != nil {
+		return err
+	}
+	book, err := founding.ReadBook(job.Dir)
+	if err != nil {
+		return remedy.With(fmt.Errorf("nothing was saved: %w", err),
+			`give the directory of "lacre init", and check that its disk is mounted`)
+	}
+	job.NetworkID = book.NetworkID
+	job.OpenLedger = func(ctx context.Context, from string, held *backup.Manifest) (io.ReadCloser, error) {
+		return openBackup(ctx, &target.Patience, from, held)
+	}
+	target.Dir = job.Dir
+	var askErr error
+	job.Facts, askErr = backupFacts(ctx, target)
+	report, err := machinebackup.Save(ctx, job)
+	if err != nil {
+		return err
+	}
+	if askErr != nil {
+		report.Notes = append(report.Notes, notComparedNote+askErr.Error())
+	}
+	return concludeBackup(a, report, base.ExitFailed)
+}
+
+const notComparedNote = "keys and erasure orders were not compared with the ledger: "
+
+func makeAbsolute(paths ...*string) (err error) {
+	for _, path := range paths {
+		if *path == "" {
+			return base.Usage("a path is empty; check the shell's variables")
+		}
+		if *path, err = filepath.Abs(*path); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// backupFacts reads the nodes and the erasure orders from the certified ledger.
+func backupFacts(ctx context.Context, target *base.Target) (machinebackup.Facts, error) {
+	var none machinebackup.Facts
+	nodes, err := registeredNodes(ctx, target, new(base.TrustFlags))
+	if err != nil {
+		return none, err
+	}
+	snapshot, err := target.Certified(ctx, "")
+	if err != nil {
+		return none, err
+	}
+	facts := machinebackup.Facts{Keys: map[string]map[string][]byte{}, Erasures: map[string][][]byte{}}
+	for _, n := range nodes {
+		if n.Ended {
+			facts.Ended = append(facts.Ended, n.ID)
+			continue
+		}
+		node, err := state.GetNode(snapshot, n.ID)
+		if err != nil {
+			return none, err
+		}
+		replica := snapshot.Config().Replica(n.ID)
+		facts.Keys[n.ID] = map[string][]byte{
+			"tls_key": node.GetTlsSpki(), "signing_key": node.GetKey(),
+			"cosigner_key": replica.GetCosignerKey(), "log_key": replica.GetLogKey(),
+		}
+	}
+	err = snapshot.Scan(ctx, state.WithPrefix(state.PrefixEvidence), func(key string, _ []byte) error {
+		piece, err := digest.Parse(strings.TrimPrefix(key, state.PrefixEvidence))
+		if err != nil {
+			return err
+		}
+		orders, err := state.GetErasedEvidence(snapshot, piece)
+		facts.Erasures[piece.String()] = orders.GetKeys()
+		return err
+	})
+	return facts, err
+}
+
+// concludeBackup prints a report with the verdict on the backup. failure is the exit code if it is not whole.
+func concludeBackup(a *base.App, r *machinebackup.Report, failure int) error {
+	text := backupText(r)
+	switch {
+	case len(r.Problems) > 0:
+		return a.Conclude(r, text+"The backup is INCOMPLETE: "+plural.Count(len(r.Problems), "problem")+".\n", failure)
+	case r.NeedsCold:
+		return a.Print(r, text+"The backup is intact, but its ledger depends on the cold storage.\n")
+	}
+	return a.Print(r, text+"The backup is whole.\n")
+}
+
+func backupText(r *machinebackup.Report) string {
+	var b strings.Builder
+	row := func(label string, value any) { fmt.Fprintf(&b, "%-12s %v\n", label, value) }
+	row("backup of", r.Began.Format(time.RFC3339))
+	for _, dir := range r.Ledgers {
+		row("ledger", base.ShortPath(dir))
+	}
+	row("keys", r.Keys)
+	row("evidence", r.Evidence)
+	row("modules", r.Modules)
+	row("time stamps", r.Stamps)
+	row("other files", r.Others)
+	for i, omission := range r.LeftOut {
+		row("left out", omission.What)
+		if i+1 == len(r.LeftOut) || r.LeftOut[i+1].Why != omission.Why {
+			row("", "("+omission.Why+")")
+		}
+	}
+	for _, note := range r.Notes {
+		row("note", note)
+	}
+	for _, problem := range r.Problems {
+		row("PROBLEM", problem)
+	}
+	return base.Plain(b.String())
+}

@@ -1,0 +1,92 @@
+package operator
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/machinebackup"
+	"github.com/lacre-metrology/lacre/internal/plural"
+	"github.com/lacre-metrology/lacre/platform/shell"
+)
+
+func newNetworkRestore(a *base.App) *cobra.Command {
+	var learner learnCommand
+	var check bool
+	c := a.Reading(&cobra.Command{
+		Use:   "restore BACKUP",
+		Short: "Restore a machine from its backup, or check the backup",
+		Long: `Puts back the missing files of a "lacre network backup", with their modes and,
+if root runs it, their owners. Files from outside the organisation's directory
+return to their old paths. It keeps existing files, so you can repeat it.
+
+It compares the keys with the ledger, leaves out erased evidence and retired
+keys, and updates the directory as "lacre network learn" does.
+
+Start the nodes only if the old machine is off and all other replicas run. A
+restored replica does not sign at heights that it may have signed before.
+
+Exit code: 0 success; 1 --check found a problem; 2 restored, but no replica
+answered; 3 something was not restored, or a key has changed since the backup.`,
+		Example: `  lacre network restore /backup/lacre --out /var/lib/lacre
+  lacre network restore /backup/lacre --check`,
+		Args: base.Exactly(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if check == (learner.from.Dir != "") {
+				return base.Usage("give either --out, the organisation's directory, or --check")
+			}
+			if !check {
+				return runNetworkRestore(c.Context(), a, &learner, args[0])
+			}
+			report, err := machinebackup.Check(c.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			return concludeBackup(a, report, base.ExitRefuted)
+		},
+	})
+	c.Flags().StringVarP(&learner.from.Dir, "out", "o", "", "the organisation's `directory`")
+	c.Flags().BoolVar(&check, "check", false, "only compare every file of the backup with its digest")
+	learner.from.Patience.Flags(c)
+	return c
+}
+
+func runNetworkRestore(ctx context.Context, a *base.App, learner *learnCommand, from string) error {
+	if _, err := learner.from.Limit(); err != nil {
+		return err
+	}
+	if err := makeAbsolute(&from, &learner.from.Dir); err != nil {
+		return err
+	}
+	var askErr error
+	report, err := machinebackup.Restore(ctx, from, learner.from.Dir, func() (facts machinebackup.Facts) {
+		facts, askErr = backupFacts(ctx, &learner.from)
+		return facts
+	})
+	if err != nil {
+		return err
+	}
+	advice := `get a current network.json from another organisation, run "lacre network learn network.json --network ` +
+		shell.Quoted(learner.from.Dir) + `", and repeat this command`
+	if askErr != nil {
+		report.Notes = append(report.Notes, notComparedNote+askErr.Error(), "if the replicas have moved, "+advice)
+	} else if lesson, err := learner.learn(ctx, a, nil); err != nil {
+		report.Problems = append(report.Problems, "the directory was not updated: "+err.Error())
+	} else {
+		for _, node := range lesson.Unplaced {
+			report.Notes = append(report.Notes, "the address of "+node.ID+" is unknown: "+advice)
+		}
+	}
+	text := backupText(report) + "When all other replicas are running, start the services:\n" +
+		"  systemctl enable --now " + strings.Join(report.Units, " ") + " lacre-backup.timer\n"
+	switch {
+	case len(report.Problems) > 0:
+		text += "The restore is INCOMPLETE: " + plural.Count(len(report.Problems), "problem") + ".\n"
+		return a.Conclude(report, text, base.ExitFailed)
+	case askErr != nil:
+		return a.Conclude(report, text+"The files are restored, but the keys may be outdated.\n", base.ExitUndecidable)
+	}
+	return a.Print(report, text+"The backup is restored.\n")
+}
