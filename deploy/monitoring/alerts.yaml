@@ -251,6 +251,13 @@ groups:
         annotations:
           summary: The TLS certificate of {{ $labels.instance }} expires within a day, or has expired. Nodes continue; third-party TLS clients reject it.
           runbook: deploy.md#certificates
+      - alert: LacreBackupIsOld
+        expr: time() - lacre_backup_time_seconds > 36 * 3600 or lacre_backup_time_seconds == 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has had no successful backup in the last 36 hours."
+          runbook: change.md#back-up-a-machine
       - alert: LacreVersionsDiffer
         expr: count(count by (version) (lacre_build_info)) > 1
         for: 1h

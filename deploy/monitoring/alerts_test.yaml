@@ -580,3 +580,24 @@ tests:
             exp_annotations:
               summary: The feeder cannot update its folder of time stamps.
               runbook: timestamps.md#if-time-stamps-stop
+  - name: one node gets its first backup late, and the backups of another stop
+    interval: 5m
+    input_series:
+      - {series: 'lacre_backup_time_seconds{instance="a"}', values: '0+0x47 14400+0x420'}
+      - {series: 'lacre_backup_time_seconds{instance="b"}', values: '1+0x468'}
+    alert_rule_test:
+      - eval_time: 2h
+        alertname: LacreBackupIsOld
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: a has had no successful backup in the last 36 hours.
+              runbook: change.md#back-up-a-machine
+      - {eval_time: 36h, alertname: LacreBackupIsOld, exp_alerts: []}
+      - eval_time: 38h
+        alertname: LacreBackupIsOld
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: b}
+            exp_annotations:
+              summary: b has had no successful backup in the last 36 hours.
+              runbook: change.md#back-up-a-machine
