@@ -174,6 +174,12 @@ grep -E '^ok +site +ready' doctor.txt
 replica=$(containers institute replica)
 quietly docker run --rm --network "container:$replica" --user "$user" --volume "$work/institute/files:/files" \
   "lacre:$tag" ledger backup --ledger 127.0.0.1:7403 --out /files/backup
+quietly docker run --rm --network "container:$(containers university replica)" --user "$user" \
+  --volume "$work/university/lacre:$dir" --volume "$work/university/files:/files" \
+  "lacre:$tag" network backup $dir --out /files/machine
+if grep 'not compared' said; then fail "the backup did not reach the network"; fi
+quietly at university network restore machine --out restored
+cmp university/{lacre,files/restored}/nodes/replica-university/cosigner.pem
 
 say "6. the university is cut off; the others continue"
 for container in $(containers university); do docker network disconnect "$drill-university_default" "$container"; done

@@ -149,6 +149,8 @@ carry operator university receipt
 everywhere 'Take the first measurement' 6
 grep -v '^ok ' "$work/said-university"
 
+. "$here/restore.bash"
+
 say "5. the institute's machine is lost, with its disk; the others continue"
 # From here on one meter runs, with the founding trust bundle and without a restart.
 on operator cp /var/lib/lacre/trust /run/founding.trust

@@ -130,6 +130,7 @@ var procedures = map[string]procedure{
 	"move-to-cold":       {1, anywhere, (*network).moveToCold},
 	"back-up":            {1, anywhere, (*network).backUp},
 	"restore":            {2, anywhere, (*network).restore},
+	"restore-machine":    {2, planRestoreMachine, (*network).restoreMachine},
 	"lose-address-book":  {1, anywhere, (*network).loseAddressBook},
 	"crash-companions":   {2, func(*model) ([]string, bool) { return nil, true }, (*network).crashCompanions},
 	"recover": {2, func(m *model) ([]string, bool) {

@@ -193,34 +193,6 @@ func (n *network) moveToCold(args []string) {
 	})
 }
 
-func (n *network) backupRunbook(m *machine) *runbook {
-	admin := strings.TrimSpace(n.sh(m.node(), "sed -n '/^admin:/,/listen:/s/^  listen: //p' config.yaml"))
-	if m.cold != "" {
-		admin += " --cold " + m.cold
-	}
-	return n.open("change.md", "Back up and restore a replica", cast{"institute": one(m)}, "127.0.0.1:7403", admin)
-}
-
-func (n *network) backUp(args []string) {
-	m := n.machine(args[0])
-	n.backupRunbook(m).block()
-	m.backedUp = true
-}
-
-// restore uses the replica's last backup, whatever has happened since.
-func (n *network) restore(args []string) {
-	m := n.machine(args[0])
-	if !m.backedUp {
-		n.backUp(args)
-	}
-	n.loseDisk(m)
-	r := n.backupRunbook(m)
-	r.next()
-	r.rest()
-	m.backedUp = false // the next backup goes to a new directory
-	n.must(os.RemoveAll(filepath.Join(m.root, "backup")))
-}
-
 // lose destroys machines. Their organisations keep the sticks.
 func (n *network) lose(lost ...*machine) {
 	for _, m := range lost {
