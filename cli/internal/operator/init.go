@@ -40,8 +40,9 @@ func NewInit(a *base.App) *cobra.Command {
 		Long: `With --organisation, it generates the organisation's root key, its CA,
 keys and certificates for its nodes, and a member file for the other
 organisations. Give each node as [ID=]HOST[:PORT], and each replica as
-[ID=]HOST[:PORT[,RAFTPORT]]; "lacre ports" lists the default ports. The member
-file lists each node's address and is signed by every key in it.
+[ID=]HOST[:PORT[,RAFTPORT]]; "lacre ports" lists the default ports.
+
+The member file lists each node's address and is signed by every key in it.
 
 The root key signs for your organisation. --encrypt protects it and the CA key
 with a passphrase; --signer uses a key that never leaves its token. Node keys
@@ -74,7 +75,7 @@ It never overwrites a file and opens no connection.`,
 	i.nodes.flags(f, "[ID=]", " that it runs")
 	base.PublicKeyVar(f, &i.evidenceKey, "evidence-key",
 		"file of the public key (\"lacre evidence key\") with which meters encrypt evidence for this organisation")
-	f.BoolVar(&i.encrypt, "encrypt", false, "protect the root key and the CA's key with a passphrase")
+	f.BoolVar(&i.encrypt, "encrypt", false, "protect the root and CA keys with a passphrase")
 	base.PassphraseVar(f, &i.passphraseFile)
 	f.StringVar(&i.program, "signer", "", "`command` line of an external signer for the root key, such as for an HSM "+
 		"(docs/adr/0009); no key file is written")
