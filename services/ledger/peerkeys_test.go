@@ -2,8 +2,12 @@ package ledger
 
 import (
 	"os"
+	"slices"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/state/statetest"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
@@ -43,4 +47,24 @@ func TestN1_AReplicaWithOutdatedPinsFindsItsPeers(t *testing.T) {
 			}
 		}
 	})
+}
+
+// C8: under BFT, the genesis asks for two reports of a position, but only one of the listed peers still exists.
+func TestC8_RemovedPeersAreNotAwaited(t *testing.T) {
+	testtier.Integration(t)
+	c := newCluster(t, statetest.Options{Ordering: recordv1.Ordering_ORDERING_BFT, RecordVersion: state.RecordVersion})
+	n := c.nodes[four[1]]
+	listed := slices.Clone(n.config.Peers)
+	c.start(four...)
+	c.approve(c.leader(four...))
+	c.fallBehind(four[1], c.register(c.leader(four...), "meter-1"), four...)
+	c.recoverAndRejoin(four[:2]...)
+	c.halt(four[1])
+	n.config.Peers = listed
+	network, err := datadir.NetworkOf(c.genesis)
+	c.must(err)
+	c.must(os.RemoveAll(n.config.DataDir))
+	c.must(datadir.Join(n.config, network, logger()))
+	c.start(four[1])
+	c.same(four[1])
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/statement"
+	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
@@ -141,7 +142,14 @@ func (r *renewCommand) renewableKey(ctx context.Context, network *netdir.Network
 func (r *renewCommand) register(ctx context.Context, a *base.App, dir string, renewal *founding.Renewal,
 	spki identity.SPKI) error {
 	id := renewal.Node.ID
-	place, err := r.nextPlace(ctx, dir, id, spki)
+	ledger, err := r.Certified(ctx, "")
+	if err != nil {
+		return err
+	}
+	if err := r.checkQuorumWithout(ctx, ledger.Config(), id); err != nil {
+		return err
+	}
+	place, err := nextPlace(ledger, dir, id, spki)
 	if err != nil {
 		return err
 	}
@@ -173,14 +181,52 @@ func (r *renewCommand) register(ctx context.Context, a *base.App, dir string, re
 	return nil
 }
 
+// checkQuorumWithout refuses a replica that the quorum needs. Its peers reject the old key once they have applied the
+// registration, and accept the new key only when that is certified, so they must certify it alone.
+func (r *renewCommand) checkQuorumWithout(ctx context.Context, config *state.Config, id string) error {
+	replicas := config.Message.GetReplicas()
+	if config.Replica(id) == nil || len(replicas) == 1 {
+		return nil
+	}
+	network, err := r.Required()
+	if err != nil {
+		return err
+	}
+	wait, err := r.Limit()
+	if err != nil {
+		return err
+	}
+	network.Nodes, _ = r.Correct(ctx, network)
+	waiting, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	results := make(chan error, len(replicas))
+	for _, other := range replicas {
+		if other.GetNodeId() != id {
+			go func() { results <- network.WaitAble(waiting, other.GetNodeId()) }()
+		}
+	}
+	quorum := int(config.Message.GetQuorum())
+	signing := 0
+	for range len(replicas) - 1 {
+		if err := <-results; err == nil {
+			signing++
+		}
+		if signing == quorum {
+			return nil
+		}
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return remedy.With(fmt.Errorf("a new key for %s could stop the ledger: the quorum is %d, and only %d of the other "+
+		"replicas can be seen to sign", id, quorum, signing),
+		`first start the replicas that "lacre status" reports, or add one; if the key was copied, replace the replica`)
+}
+
 // nextPlace returns the position of the statement that registers a key, without asking an approval service. It refuses
 // the key of an abandoned renewal if the ledger has replaced that key since.
-func (r *renewCommand) nextPlace(ctx context.Context, dir, id string, spki identity.SPKI) (statement.Place, error) {
+func nextPlace(ledger *follower.Snapshot, dir, id string, spki identity.SPKI) (statement.Place, error) {
 	var place statement.Place
-	ledger, err := r.Certified(ctx, "")
-	if err != nil {
-		return place, err
-	}
 	holder, err := state.TLSSubject(ledger, spki[:])
 	if err != nil {
 		return place, err
@@ -250,6 +296,9 @@ func (r *renewCommand) registerGivenKey(ctx context.Context, a *base.App, member
 		return fmt.Errorf("%s: %w", memberFile, err)
 	}
 	spki := own.SPKI()
+	if n.Role == founding.RoleName(recordv1.Role_ROLE_REPLICA) {
+		a.Say("a replica's registration can stop the ledger unless a quorum of the other replicas is signing")
+	}
 	err = nodeRegistration(ctx, a, &r.nodeDraft, memberFile, m, n, &spki)
 	// An approval service loses its access to the ledger as soon as its own new key is recorded.
 	cutOff := reason.Of(err) == reason.KeyEnded || reason.Of(err) == reason.PermissionDenied
