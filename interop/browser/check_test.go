@@ -231,6 +231,19 @@ func TestCheckWorksOffline(t *testing.T) {
 	}
 }
 
+func TestCheckNeverIgnoresATrustBundle(t *testing.T) {
+	page := browser.Open(t, browser.Network(t).URL+"check/?lang=en", browser.Desk)
+	dir, err := filepath.Abs(golden)
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := []string{filepath.Join(dir, "standing.bundle"), filepath.Join(dir, "trust.bundle")}
+	page.Do(chromedp.SetUploadFiles(chromedp.CSS("input[type=file]"), files, chromedp.NodeReady))
+	if title := page.Text(".verdict h2"); title != "Nothing was checked" {
+		t.Errorf("the verdict is %q", title)
+	}
+}
+
 // What was stated after the recording stands beside the verdict, in the reader's language. The file is of another
 // network, so the reader's own trust bundle judges it.
 func TestCheckSaysWhatWasStatedSince(t *testing.T) {

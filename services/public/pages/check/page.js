@@ -183,12 +183,20 @@
     return (header || /\.(standing|register|table|renewal)$/.exec(name))?.[1] || "main";
   };
 
+  /** @param {Given} file */
+  const isTrustBundle = ({ content }) =>
+    new TextDecoder().decode(content.subarray(0, 256)).replace(/\0/g, "").includes("lacre/trust/");
+
   /**
    * Checks a file with those that accompany it. A module, or a register, table, renewal or retirements file, alone is
    * added to the file that was checked last. So is the standing file that is named after it.
    * @param {Given[]} files
    */
   const judgeTogether = (files) => {
+    // Such a bundle may have arrived with the receipt, so it is not used. Ignoring it would mislead the reader too.
+    if (files.length > 1 && files.some(isTrustBundle)) {
+      return show({ busy: "", failure: t("trustAlone") });
+    }
     /** @param {string} wanted */
     const find = (wanted) => files.find((file) => role(file) === wanted);
     const companions = files.filter((file) =>

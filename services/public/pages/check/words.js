@@ -24,6 +24,7 @@ lacre.checkWords = lacre.words({
       "trust bundle here.",
     wrongCode: "No measurement has this code. Compare every letter with the notice: METER/NUMBER/XXXX-XXXX-XXXX-XXXX.",
     charging: "This is a charging record. Check it on the site's page for charging records.",
+    trustAlone: "Nothing was checked. Add your trust bundle alone first, and then the other files.",
     cannotRead: "This browser cannot read the file. Was it moved, or is it on a drive that was removed?",
     tooLarge: "This file is larger than any receipt or bundle. Is it the right one?",
     unknownTitle: "This file cannot be checked",
@@ -249,6 +250,7 @@ lacre.checkWords = lacre.words({
     wrongCode: "Nenhuma medição tem este código. " +
       "Compare cada letra com a notificação: MEDIDOR/NÚMERO/XXXX-XXXX-XXXX-XXXX.",
     charging: "Este é um registro de recarga. Confira-o na página de recargas do site.",
+    trustAlone: "Nada foi verificado. Adicione primeiro só o seu pacote de confiança e, depois, os outros arquivos.",
     cannotRead: "Este navegador não consegue ler o arquivo. Ele foi movido ou está em uma unidade removida?",
     tooLarge: "Este arquivo é maior do que qualquer recibo ou dossiê. É o arquivo certo?",
     unknownTitle: "Não é possível conferir este arquivo",
