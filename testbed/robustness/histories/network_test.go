@@ -46,9 +46,8 @@ var (
 
 // A node has four consecutive ports on loopback. The second is for ordering, and the third is the admin port.
 type node struct {
-	id     string
-	port   int
-	member string // path of the member file that lists the node
+	id   string
+	port int
 }
 
 // flag returns the node's address as "lacre init" takes it.
@@ -81,7 +80,7 @@ func (m *machine) nextID(role string) string {
 func (m *machine) succeed(role string, port int) {
 	id := m.nextID(role)
 	m.replaced[role]++
-	m.nodes[role] = &node{id, port, filepath.Join(m.dir(), "nodes", id, id+".member")}
+	m.nodes[role] = &node{id, port}
 }
 
 type process struct {
@@ -260,7 +259,7 @@ func (n *network) systemctl(m *machine, args []string) {
 func (n *network) newMachine(name string, roles ...string) *machine {
 	m := &machine{name: name, root: filepath.Join(n.dir, name), nodes: map[string]*node{}, replaced: map[string]int{}}
 	for _, role := range roles {
-		m.nodes[role] = &node{role + "-" + name, n.port(), filepath.Join(m.dir(), name+".member")}
+		m.nodes[role] = &node{role + "-" + name, n.port()}
 	}
 	n.must(os.Mkdir(m.root, 0o700))
 	return m
