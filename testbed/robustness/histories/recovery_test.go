@@ -1,22 +1,16 @@
 package histories
 
 import (
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 )
 
-var (
-	announcedFingerprint = regexp.MustCompile(`(?m)^fingerprint ([0-9 ]{47})`)
-	awaitedDrafter       = regexp.MustCompile(`awaited: the draft of (\S+)`)
-)
+var awaitedDrafter = regexp.MustCompile(`awaited: the draft of (\S+)`)
 
 // continueSurvivors runs steps 1 to 3 of "Recovery by root keys", after which the survivors certify blocks again.
 func (r *runbook) continueSurvivors() {
-	r.words = append(r.words, "/mnt/shared", filepath.Join(r.dir, "shared")) // it has the files of earlier procedures
 	survivors := r.cast["survivors"]
-	r.typed = "yes"
 
 	locking := r.next()
 	r.lines(locking[0])
@@ -33,11 +27,9 @@ func (r *runbook) continueSurvivors() {
 
 	signing := r.next()
 	said = r.syncRecovery(drafter, signing[0])
-	fingerprint := announcedFingerprint.FindStringSubmatch(said)
-	if fingerprint == nil {
+	if !readOut.MatchString(said) {
 		r.t.Fatalf("the %s did not draft:\n%s", drafter.name, said)
 	}
-	r.typed = fingerprint[1]
 	r.syncRecovery(r.cast["university"][0], signing[1])
 	for range others { // of several, the one that makes the final copy may not be the last to sign
 		for _, m := range others {
@@ -57,7 +49,6 @@ func (r *runbook) continueSurvivors() {
 	}
 	r.cast["drafter"] = one(drafter)
 	r.lines(applying[1:]...)
-	r.typed = ""
 	r.cast["institute"] = one(drafter) // for the remaining steps
 	r.cast["operator"] = others[:1]
 }
@@ -68,7 +59,7 @@ func (r *runbook) syncRecovery(m *machine, line string) string {
 	if err != nil && strings.Contains(said, "not applied") {
 		said, err = r.try(m, strings.Replace(line, " # ", " --rejoin # ", 1))
 	}
-	if err != nil && !strings.HasPrefix(said, "awaited: ") {
+	if err != nil {
 		r.t.Fatalf("at the %s: %s\n%v\n%s", m.name, line, err, said)
 	}
 	return said
