@@ -215,6 +215,16 @@ func TestRestoreReportsChangedKeys(t *testing.T) {
 	}
 }
 
+func TestRestoreReportsAKeyThatWasNeverSaved(t *testing.T) {
+	m := newMachine(t)
+	m.must(os.Remove(m.path(signingKey)))
+	_, err := Save(t.Context(), m.Job)
+	m.must(err)
+	if report := m.replace(); len(report.Problems) != 1 || len(report.Units) != 1 {
+		t.Errorf("want one problem and only the endorser's unit, got %q and %q", report.Problems, report.Units)
+	}
+}
+
 func TestEvidenceInABucket(t *testing.T) {
 	server := buckettest.New(t)
 	server.Make("evidence", buckettest.Never, 0)

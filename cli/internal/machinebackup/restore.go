@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/internal/plural"
@@ -51,6 +52,9 @@ func Restore(ctx context.Context, backupDir, dir string, ask func() Facts) (_ *R
 		r.note("an earlier copy is used, if there is one, because %s", problem)
 	}
 	r.report.Problems = nil
+	if from.NeedsCold {
+		r.note("the ledger needs its cold storage; if that is lost, see docs/operate/incidents.md#cold-storage")
+	}
 	if err := r.checkTarget(); err != nil {
 		return nil, err
 	}
@@ -260,6 +264,11 @@ func (r *restorer) prepareService(file string) error {
 			return fmt.Errorf("the ledger of %s was not restored: %w", id, err)
 		}
 	}
+	for _, one := range service.settings {
+		if strings.HasSuffix(one.Name, "key") && !exists(one.Value) {
+			return fmt.Errorf("%s cannot start without %s; %s", service.unit(), one.Value, replaceAdvice)
+		}
+	}
 	r.report.Units = append(r.report.Units, service.unit())
 	return nil
 }
@@ -272,8 +281,11 @@ func (r *restorer) restoreLedger(service *service) error {
 	}
 	c.DataDir = service.get("data_dir")
 	c.Cold.Store = service.store("cold.store")
-	if exists(c.StoreDir()) && exists(c.RaftDir()) {
-		r.note("kept the existing ledger of %s", c.NodeID)
+	kept := exists(c.StoreDir())
+	if kept {
+		r.note("kept the existing ledger of %s; to replace it, move %s away first", c.NodeID, c.DataDir)
+	}
+	if kept && exists(c.RaftDir()) {
 		return nil
 	}
 	names := r.from.names()
@@ -284,7 +296,7 @@ func (r *restorer) restoreLedger(service *service) error {
 		return errors.New("the backup has none; fetch it: docs/operate/incidents.md#a-machine-is-lost")
 	}
 	name := names[at]
-	if !exists(c.StoreDir()) { // otherwise an interrupted restore has only the owners left to set
+	if !kept { // otherwise an interrupted restore has only the owners left to set
 		if err := r.copyLedger(c, name); err != nil {
 			return err
 		}

@@ -41,6 +41,9 @@ func (s *saver) saveLedger(ctx context.Context, replica *service) error {
 			return err
 		}
 		copied, err = s.receiveLedger(ctx, replica, dir, nil)
+		if err == nil && held != nil {
+			s.notes = append(s.notes, "the ledger of "+replica.nodeID()+" had to be copied in full")
+		}
 	}
 	if err == nil && held != nil && copied.Height < held.CertifiedHeight {
 		err = fmt.Errorf("it ends with block %d, and the earlier copy with block %d; let the replica catch up",

@@ -68,7 +68,7 @@ func runNetworkRestore(ctx context.Context, a *base.App, learner *learnCommand, 
 	if err != nil {
 		return err
 	}
-	advice := `get a current network.json from another organisation, run "lacre network learn network.json --network ` +
+	advice := `get a current network.json from another member, run "lacre network learn network.json --network ` +
 		shell.Quoted(learner.from.Dir) + `", and repeat this command`
 	if askErr != nil {
 		report.Notes = append(report.Notes, notComparedNote+askErr.Error(), "if the replicas have moved, "+advice)
