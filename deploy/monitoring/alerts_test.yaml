@@ -583,18 +583,18 @@ tests:
   - name: one node gets its first backup late, and the backups of another stop
     interval: 5m
     input_series:
-      - {series: 'lacre_backup_time_seconds{instance="a"}', values: '0+0x47 14400+0x420'}
-      - {series: 'lacre_backup_time_seconds{instance="b"}', values: '1+0x468'}
+      - {series: 'lacre_backup_time_seconds{instance="a"}', values: '0+0x14 4500+0x15'}
+      - {series: 'lacre_backup_time_seconds{instance="b"}', values: '-126000+0x30'} # 35 hours old at the start
     alert_rule_test:
-      - eval_time: 2h
+      - eval_time: 65m
         alertname: LacreBackupIsOld
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: a has had no successful backup in the last 36 hours.
               runbook: change.md#back-up-a-machine
-      - {eval_time: 36h, alertname: LacreBackupIsOld, exp_alerts: []}
-      - eval_time: 38h
+      - {eval_time: 110m, alertname: LacreBackupIsOld, exp_alerts: []}
+      - eval_time: 130m
         alertname: LacreBackupIsOld
         exp_alerts:
           - exp_labels: {severity: warning, instance: b}

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -230,6 +231,8 @@ var asking = map[string]struct {
 	"network change submit": {"NET/approval.dsse", base.ExitFailed},
 	"network expire draft":  {"--rule x --out NET/c", base.ExitFailed},
 	"network expire list":   {"", base.ExitFailed},
+	"network backup":        {"NET/machine --out NET/saved-again", base.ExitOK},
+	"network restore":       {"NET/saved --out NET/restored", base.ExitUndecidable},
 	"network learn":         {"", base.ExitFailed},
 	"network sync":          {"NET/institute --folder NET/institute/shared", base.ExitUndecidable},
 	"network wait":          {"NET", base.ExitFailed},
@@ -272,6 +275,20 @@ var asking = map[string]struct {
 	"witness verify":              {"NET/witnessed --witnesses NET/seen-by --trust ../../../core/testdata/receipts/trust.bundle --today", base.ExitUndecidable},
 }
 
+var withoutNetworkFlag = []string{"ledger backup", "network backup", "network restore", "network sync", "network wait"}
+
+// backUp creates the directory "machine" of a feeder, and its backup "saved".
+func (o *outage) backUp() {
+	if err := os.MkdirAll(o.at("machine/feeder"), 0o700); err != nil {
+		o.t.Fatal(err)
+	}
+	for _, name := range []string{"network.json", "trust", "genesis"} {
+		content, err := os.ReadFile(o.at(name))
+		o.write("machine/"+name, content, err)
+	}
+	must(o.t, "network", "backup", o.at("machine"), "--out", o.at("saved"), "--timeout", "100ms")
+}
+
 // No command waits for ever for a node that does not answer, and none takes silence for
 // a verdict: the error names the address and what helps.
 func TestNoAnswerIsNoVerdict(t *testing.T) {
@@ -288,13 +305,14 @@ func TestNoAnswerIsNoVerdict(t *testing.T) {
 	visit(newRoot(&base.App{}))
 	for name, address := range map[string]string{"silent": silentAddress(t), "closed": closedAddress(t)} {
 		o := newOutage(t, address)
+		o.backUp()
 		_, key, _ := lacre("evidence", "key", o.KeyPath(devnet.EvidenceKey))
 		for path, c := range asking {
 			t.Run(name+"/"+path, func(t *testing.T) {
 				t.Parallel()
 				with := strings.NewReplacer("NET", o.Dir, "HEX", o.NetworkID, "ADDRESS", address, "KEY", strings.TrimSpace(key))
 				args := append(strings.Fields(path), strings.Fields(with.Replace(c.args))...)
-				if path != "ledger backup" && path != "network wait" && path != "network sync" {
+				if !slices.Contains(withoutNetworkFlag, path) {
 					args = append(args, "--network", o.Dir)
 				}
 				code, stdout, stderr := lacre(append(args, "--timeout", "100ms")...)

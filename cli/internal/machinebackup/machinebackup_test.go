@@ -225,6 +225,16 @@ func TestRestoreReportsAKeyThatWasNeverSaved(t *testing.T) {
 	}
 }
 
+func TestALedgerIsNeverSavedAsPlainFiles(t *testing.T) {
+	m := newMachine(t)
+	m.write("lacre/nodes/replica/data/store/store.db", "index")
+	report, err := Save(t.Context(), m.Job)
+	m.must(err)
+	if len(report.Problems) != 1 || strings.Contains(m.listing(m.Out), "store.db") {
+		t.Errorf("want one problem and no copy, got %q", report.Problems)
+	}
+}
+
 func TestEvidenceInABucket(t *testing.T) {
 	server := buckettest.New(t)
 	server.Make("evidence", buckettest.Never, 0)

@@ -1,6 +1,7 @@
 package machinebackup
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -65,6 +66,7 @@ func (s *saver) makePlan() {
 			s.skip(path, whyOffline)
 		}
 	}
+	s.refuseUnconfiguredLedgers()
 	for _, file := range configFiles(s.Dir) {
 		service, err := readService(s.Dir, file)
 		if err != nil {
@@ -79,6 +81,22 @@ func (s *saver) makePlan() {
 		}
 		for _, one := range service.settings {
 			s.planSetting(service, one.Name, one.Value)
+		}
+	}
+}
+
+// refuseUnconfiguredLedgers keeps a ledger from being saved as plain files, whose restore would bypass rule C7.
+func (s *saver) refuseUnconfiguredLedgers() {
+	for _, store := range glob(s.Dir, "nodes/*/data/store") {
+		data := filepath.Dir(store)
+		node := filepath.Dir(data)
+		switch {
+		case exists(filepath.Join(node, "config.yaml")):
+		case s.Facts.ended(filepath.Base(node)):
+			s.skip(node, whyEnded)
+		default:
+			s.skip(data, unreported)
+			s.fail(data, errors.New("the replica's directory has no config.yaml; put it there, or a link to it"))
 		}
 	}
 }

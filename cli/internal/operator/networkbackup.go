@@ -83,12 +83,16 @@ func runNetworkBackup(ctx context.Context, a *base.App, target *base.Target, job
 		return err
 	}
 	if askErr != nil {
-		report.Notes = append(report.Notes, notComparedNote+askErr.Error())
+		warnNotCompared(a, report, askErr, `check the replicas with "lacre status", and repeat this command`)
 	}
 	return concludeBackup(a, report, base.ExitFailed)
 }
 
-const notComparedNote = "keys and erasure orders were not compared with the ledger: "
+// warnNotCompared notes in the report that the ledger could not be read, and prints the cause.
+func warnNotCompared(a *base.App, r *machinebackup.Report, cause error, advice string) {
+	r.Notes = append(r.Notes, "keys and erasure orders were not compared with the ledger")
+	a.Say("cannot read the ledger: %v\nRemedy: %s", cause, advice)
+}
 
 func makeAbsolute(paths ...*string) (err error) {
 	for _, path := range paths {

@@ -71,7 +71,7 @@ func runNetworkRestore(ctx context.Context, a *base.App, learner *learnCommand, 
 	advice := `get a current network.json from another member, run "lacre network learn network.json --network ` +
 		shell.Quoted(learner.from.Dir) + `", and repeat this command`
 	if askErr != nil {
-		report.Notes = append(report.Notes, notComparedNote+askErr.Error(), "if the replicas have moved, "+advice)
+		warnNotCompared(a, report, askErr, "check that the other replicas run; if they have moved, "+advice)
 	} else if lesson, err := learner.learn(ctx, a, nil); err != nil {
 		report.Problems = append(report.Problems, "the directory was not updated: "+err.Error())
 	} else {
