@@ -202,5 +202,8 @@ on institute lacre status --network /var/lib/lacre | grep -A 6 answer
 say "7. and it measures, with the new endorser too"
 measures
 on operator systemctl stop meter-north
-on institute lacre audit --network /var/lib/lacre >"$work/said" 2>&1 || { cat "$work/said" >&2; exit 1; }
+on operator cp -r /var/lib/lacre/nodes/endorser-operator/modules . # restored in step 4c, and withheld from auditors
+carry operator institute modules
+on institute sh -c 'lacre audit --network /var/lib/lacre --module modules/*.wasm' >"$work/said" 2>&1 ||
+  { cat "$work/said" >&2; exit 1; }
 tail -n 1 "$work/said"
