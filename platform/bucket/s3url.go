@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -41,6 +42,10 @@ func parseS3(query url.Values) (*s3Parameters, error) {
 	}
 	for parameter := range query {
 		value := query.Get(parameter)
+		isLimit := slices.Contains([]string{"endpoint", "role", "ssetype", "kmskeyid"}, parameter)
+		if isLimit && (value == "" || len(query[parameter]) > 1) { // the default would trust another party or key
+			return nil, fmt.Errorf("%s: give it once and with a value, or leave it out", parameter)
+		}
 		if text := texts[parameter]; text != nil {
 			if value != "" {
 				*text = value

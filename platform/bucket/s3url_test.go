@@ -118,6 +118,8 @@ func TestURLsThatAreRefused(t *testing.T) {
 		"s3://plates?endpoint=hunter2":              "endpoint: is not a URL",
 		"s3://plates?endpoint=http://a:hunter2@%zz": "write % as %25",
 		"s3://plates?role=hunter2":                  "role: is not the ARN",
+		"s3://plates?endpoint=":                     "endpoint",
+		"s3://plates?ssetype=aws:kms&kmskeyid=":     "kmskeyid",
 		"s3://plates?ssetype=rot13":                 "ssetype",
 		"s3://plates?fips=true":                     "fips: needs a region",
 		"s3://hunter2:hunter2@plates:x?region=r-1":  "cannot be read",
