@@ -25,7 +25,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/supervisor"
 	"github.com/lacre-metrology/lacre/internal/testwait"
-	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/trustfile"
 )
@@ -93,7 +92,6 @@ type network struct {
 	t        *testing.T
 	rng      *rand.Rand
 	bin, dir string
-	id       string
 	machines []*machine
 	running  map[string]*process // by node id, and the meter and the companions
 	starter  supervisor.Starter
@@ -321,9 +319,6 @@ func (n *network) found(h history) {
 	for _, m := range n.machines {
 		n.lockAway(m)
 	}
-	book, err := founding.ReadBook(authority.dir())
-	n.must(err)
-	n.id = book.NetworkID
 	n.sh(n.dir, "cp -r %s/founded network; cp -r network meter; lacre key new maker.pem", authority.dir())
 	n.sh(n.dir, `lacre network wait operator/lacre; echo '{}' >report.json
 		lacre approval draft --network network --notified-body inspection --manufacturer-key maker.pem \

@@ -172,7 +172,7 @@ func (n *network) joinFromSnapshot(args []string) { n.join(n.machine(args[0]), "
 
 func (n *network) join(m *machine, flag string) {
 	n.loseDisk(m)
-	n.open("incidents.md", "A machine is lost", cast{"institute": one(m)}, "$ID", n.id+flag).rest()
+	n.open("incidents.md", "A machine is lost", cast{"institute": one(m)}, "ledger join", "ledger join"+flag).rest()
 	n.until("the replica is a full copy", func() error {
 		said := n.sh(n.dir, "lacre network wait %s %s --timeout 3m", m.dir(), m.nodes[replica].id)
 		return testwait.Want(!strings.Contains(said, "partial"), "%s", said)

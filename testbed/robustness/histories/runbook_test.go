@@ -114,7 +114,7 @@ func (r *runbook) command(m *machine, line string) string {
 	line, _, _ = strings.Cut(line, " # ")
 	line = strings.ReplaceAll(line, "$node", "/var/lib/lacre/nodes/replica-$ORG")
 	pairs := append(slices.Clone(r.words), "/var/lib/lacre", m.dir(), "/media/", m.root+"/media/",
-		"/backup/", m.root+"/backup/", "$ID", r.id, "/mnt/shared", filepath.Join(r.dir, "shared"))
+		"/backup/", m.root+"/backup/", "/mnt/shared", filepath.Join(r.dir, "shared"))
 	players := cast{"$ORG": one(m)}
 	maps.Copy(players, r.cast)
 	for example, by := range players {
