@@ -117,7 +117,8 @@ func (s *syncCommand) otherCandidates(ctx context.Context) []*founding.Member {
 			if represented[organisation] || !s.ledger.confirms(file.member, node) {
 				continue
 			}
-			if s.ledger.isCandidate(node.ID) && !s.ledger.isOvertaken(node.ID) && s.waitUntilFollowing(ctx, node) == nil {
+			canFollow := s.ledger.isCandidate(node.ID) && !s.ledger.isOvertaken(node.ID)
+			if canFollow && s.waitUntilFollowing(ctx, node) == nil {
 				candidates = append(candidates, memberWith(organisation, node))
 				represented[organisation] = true
 			}

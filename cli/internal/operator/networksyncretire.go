@@ -44,7 +44,8 @@ func (s *syncCommand) dueRevocations(ctx context.Context) ([]nodeMessage, error)
 			case s.hasSignedStatement(old.ID):
 				s.await(awaitSubmission)
 			case s.ledger.isRevocable(old.ID):
-				due = append(due, &recordv1.NodeRevocation{Header: s.nextHeader(old.ID), NodeId: old.ID, Reason: "replaced"})
+				header := s.nextHeader(old.ID)
+				due = append(due, &recordv1.NodeRevocation{Header: header, NodeId: old.ID, Reason: "replaced"})
 			}
 		}
 	}

@@ -98,7 +98,7 @@ func (s *syncCommand) pairWithReplaced(nodes []founding.PlannedNode,
 			i = slices.IndexFunc(nodes, func(n founding.PlannedNode) bool { return n.Role == old.Role })
 		}
 		if i < 0 || nodes[i].ID == id {
-			return nil, base.Usage("--replaces: no new node has the role of %s; add one, or run \"lacre node revoke\"", id)
+			return nil, base.Usage(`--replaces: no new node has the role of %s; use "lacre node revoke"`, id)
 		}
 		pairs[nodes[i].ID] = append(pairs[nodes[i].ID], old)
 	}

@@ -120,7 +120,7 @@ func (r *renewCommand) renewableKey(ctx context.Context, network *netdir.Network
 		return "", err
 	}
 	if node.Role == recordv1.Role_ROLE_GATEWAY {
-		return "", remedy.With(fmt.Errorf("%s is a gateway, and a new key would cut off the meters that pin its key", id),
+		return "", remedy.With(fmt.Errorf("%s is a gateway, and a new key would cut off its meters", id),
 			"replace the gateway: docs/operate/changes/replace-a-node.md")
 	}
 	all, err := registeredNodes(ctx, &r.Target, new(base.TrustFlags))
