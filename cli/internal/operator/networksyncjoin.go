@@ -87,6 +87,12 @@ func (s *syncCommand) installRunningNetwork(ctx context.Context, networkID strin
 			s.app.Say("skipped an address file: %v", err) // it may be old or forged
 			continue
 		}
+		for _, node := range s.dir.member.Nodes {
+			if registered, used := ledger.node(node.ID); used && registered.SPKI != node.SPKI {
+				return remedy.With(fmt.Errorf("not signed: the ledger already has another node %s", node.ID),
+					`run "lacre init" in an empty directory, name each node as ID=HOST, and ask for a new draft`)
+			}
+		}
 		hasEnded := func(node founding.Node) bool { return !ledger.isActive(node.ID) }
 		book.Nodes = slices.DeleteFunc(slices.Clone(book.Nodes), hasEnded)
 

@@ -208,9 +208,6 @@ func (s *syncCommand) signWithRootKey(ctx context.Context, drafts []*envelope.En
 
 // publishPlan publishes what the organisation has signed for its plan.
 func (s *syncCommand) publishPlan() error {
-	if len(s.plan.Nodes) == 0 {
-		return nil
-	}
 	for _, signed := range s.plan.Statements {
 		if err := s.folder.publish(s.dir.organisation()+"-node.dsse", signed); err != nil {
 			return err

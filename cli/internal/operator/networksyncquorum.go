@@ -25,7 +25,8 @@ func (s *syncCommand) draftQuorumChange(ctx context.Context, inForce *signers.Ba
 	pending []*envelope.Envelope) (*envelope.Envelope, error) {
 	var order change.Order
 	for _, node := range s.plan.Nodes {
-		if !s.ledger.isCandidate(node.ID) || isBeingAdded(node.ID, inForce, pending) {
+		addsNode := func(e *envelope.Envelope) bool { return s.canAdd(ctx, e, node, inForce) }
+		if !s.ledger.isCandidate(node.ID) || slices.ContainsFunc(pending, addsNode) {
 			continue
 		}
 		if s.ledger.isOvertaken(node.ID) {
@@ -93,14 +94,26 @@ func (s *syncCommand) isOwnChange(e *envelope.Envelope) bool {
 	return err == nil && own.Digest() == e.Digest()
 }
 
-// isBeingAdded reports whether a pending change that a member's root key has signed adds a replica to the quorum.
-func isBeingAdded(nodeID string, inForce *signers.Basis, pending []*envelope.Envelope) bool {
-	return slices.ContainsFunc(pending, func(e *envelope.Envelope) bool {
-		config, _ := drafting.ConfigurationOf(e) // pendingChanges has checked the change
-		hasSigned := func(o *recordv1.Organisation) bool { return !lacksSignature(e, inForce.Keys(e), o.GetRootKey()) }
-		return (&state.Config{Message: config}).Replica(nodeID) != nil &&
-			slices.ContainsFunc(inForce.Config.Message.GetOrganisations(), hasSigned)
-	})
+// canAdd reports whether a pending change makes another draft for node unnecessary. A member must have signed the
+// change, it must swap the replicas as planned, and any other replica that it adds must still run.
+func (s *syncCommand) canAdd(ctx context.Context, e *envelope.Envelope, node plannedNode, inForce *signers.Basis) bool {
+	message, _ := drafting.ConfigurationOf(e) // pendingChanges has checked the change
+	next := &state.Config{Message: message}
+	stays := func(old founding.Node) bool { return next.Replica(old.ID) != nil }
+	if next.Replica(node.ID) == nil || slices.ContainsFunc(node.Replaces, stays) {
+		return false
+	}
+	for _, replica := range message.GetReplicas() {
+		id := replica.GetNodeId()
+		if id == node.ID || inForce.Config.Replica(id) != nil {
+			continue
+		}
+		if other, err := s.learnt.Book.Node(id); err != nil || !s.answers(ctx, other) {
+			return false
+		}
+	}
+	hasSigned := func(o *recordv1.Organisation) bool { return !lacksSignature(e, inForce.Keys(e), o.GetRootKey()) }
+	return slices.ContainsFunc(inForce.Config.Message.GetOrganisations(), hasSigned)
 }
 
 // otherCandidates returns one replica that follows the ledger for each other organisation that has none in the quorum.

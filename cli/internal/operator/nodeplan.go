@@ -10,6 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/operate/signedfile"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
@@ -32,13 +33,47 @@ type plannedNode struct {
 	Replaces []founding.Node `json:"replaces,omitempty"`
 }
 
-// add adds the nodes of member that the plan lacks.
+// add adds the nodes of member. For a node that the plan has already, it corrects the list of replaced nodes.
 func (p *nodePlan) add(member *founding.Member, replaces []founding.Node) {
 	for _, node := range member.Nodes {
-		if !slices.ContainsFunc(p.Nodes, func(planned plannedNode) bool { return planned.MemberNode == node }) {
+		i := slices.IndexFunc(p.Nodes, func(planned plannedNode) bool { return planned.MemberNode == node })
+		if i < 0 {
 			p.Nodes = append(p.Nodes, plannedNode{MemberNode: node, Replaces: replaces})
+			continue
+		}
+		corrected := slices.Clone(replaces)
+		for _, earlier := range p.Nodes[i].Replaces { // the address book may no longer have its address
+			if j := indexOfNode(corrected, earlier.ID); j >= 0 {
+				corrected[j] = earlier
+			}
+		}
+		if !slices.Equal(corrected, p.Nodes[i].Replaces) {
+			p.Nodes[i].Replaces = corrected
+			p.dropUnwanted()
 		}
 	}
+}
+
+// dropUnwanted drops what was signed for nodes that the plan no longer has, so that it is not published again.
+func (p *nodePlan) dropUnwanted() {
+	p.Change = nil
+	p.Statements = slices.DeleteFunc(p.Statements, func(signed []byte) bool { return !p.wants(signed) })
+}
+
+// wants reports whether a signed statement is about a new or a replaced node of the plan.
+func (p *nodePlan) wants(signed []byte) bool {
+	e, err := signedfile.Parse(signed)
+	if err != nil {
+		return false
+	}
+	about, err := parseNodeStatement(e)
+	return err == nil && slices.ContainsFunc(p.Nodes, func(node plannedNode) bool {
+		return node.ID == about.nodeID || indexOfNode(node.Replaces, about.nodeID) >= 0
+	})
+}
+
+func indexOfNode(nodes []founding.Node, id string) int {
+	return slices.IndexFunc(nodes, func(node founding.Node) bool { return node.ID == id })
 }
 
 // readPlan returns the organisation's plan, which may be empty. A node whose keys were deleted is left out.
@@ -55,9 +90,14 @@ func (d *organisationDir) readPlan() (*nodePlan, error) {
 	if err := json.Unmarshal(text, plan); err != nil {
 		return nil, remedy.With(fmt.Errorf("%s is damaged: %w", path, err), `delete it, and repeat "lacre node new"`)
 	}
-	plan.Nodes = slices.DeleteFunc(plan.Nodes, func(node plannedNode) bool {
-		return founding.SigningKeyFile(&node.MemberNode, d.path) == ""
-	})
+	isAbandoned := func(node plannedNode) bool {
+		_, err := os.Stat(d.nodeFile(node.ID, "signing.pem"))
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	if slices.ContainsFunc(plan.Nodes, isAbandoned) {
+		plan.Nodes = slices.DeleteFunc(plan.Nodes, isAbandoned)
+		plan.dropUnwanted()
+	}
 	return plan, nil
 }
 
