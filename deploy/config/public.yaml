@@ -1,6 +1,7 @@
 # Example configuration of lacre-public, written by `lacre config example public`: edit a copy, not this file.
 # Replace each all-zero digest with the real one. Every key is a file of mode 0600 that only its service can read.
 
+# $CONFIG_DIR stands for the directory of this file.
 # the HTTP server
 server:
   # host:port to listen on; port 0 picks a free one
