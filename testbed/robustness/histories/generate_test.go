@@ -203,9 +203,17 @@ func TestEveryProcedureFollowsEveryOther(t *testing.T) {
 
 // A section with commands for operators needs a procedure above, so that a new runbook cannot be missed.
 func TestEveryRunbookHasAProcedure(t *testing.T) {
-	source, err := os.ReadFile("procedures_test.go")
+	files, err := filepath.Glob("*_test.go")
 	if err != nil {
 		t.Fatal(err)
+	}
+	var source []byte
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		source = append(source, text...)
 	}
 	pages, err := filepath.Glob(filepath.Join(manual, "changes", "*.md"))
 	if err != nil || len(pages) == 0 {
