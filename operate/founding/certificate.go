@@ -92,8 +92,8 @@ func (o Offline) authorities(dir string, m *Member) (a authorities, err error) {
 			return secret, err
 		})
 		if err != nil {
-			return nil, false, fmt.Errorf("the organisation's CA (the CA key is kept with the root key; if it is lost, see "+
-				"docs/operate/keys.md#replace-a-ca-key): %w", err)
+			return nil, false, fmt.Errorf("the organisation's CA (the CA key is kept with the root key: "+
+				"give --medium; if it is lost, see docs/operate/keys.md#replace-a-ca-key): %w", err)
 		}
 		_, p256 := key.(*ecdsa.PrivateKey)
 		authority, err := identity.LoadAuthority(der, key)

@@ -165,8 +165,9 @@ func adviseOnCompanions(a *base.App, setups []founding.CompanionSetup) {
 			sayFolded(a, "%s: %s", setup.Name, missing)
 		}
 		if setup.ObserverKey != "" {
-			sayFolded(a, "unless measurements are public, the mirror reads none until its key is an observer's: draft "+
-				"the network or a change with \"--observer NAME=%s\"", shell.Quoted(setup.ObserverKey))
+			sayFolded(a, "unless measurements are public, the mirror must become an observer: run "+
+				"\"lacre key show %s --public-out mirror.pub\", and have the network or a change drafted with "+
+				"\"--observer NAME=mirror.pub\"; never send the private key", shell.Quoted(setup.ObserverKey))
 		}
 		if setup.Unit != "" && len(setup.Missing) == 0 {
 			units = append(units, setup.Unit)

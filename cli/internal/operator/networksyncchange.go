@@ -69,11 +69,15 @@ func (s *syncCommand) advanceChanges(ctx context.Context, foundingDraft *foundin
 	// The directory is updated even if a submission fails, because the ledger may have changed in other ways.
 	submitErr := s.submitSignedChange(ctx, desk, inForce, pending)
 	nodesErr := s.advanceNodes(ctx)
-	updateErr := s.updateDirectory(ctx)
-	if updateErr == nil {
-		updateErr = printLesson(s.app, &s.learnt)
+	if err := s.updateDirectory(ctx); err != nil {
+		return errors.Join(submitErr, nodesErr, err)
 	}
-	return errors.Join(submitErr, nodesErr, updateErr)
+	for _, id := range s.learnt.Gone {
+		if node, _ := s.ledger.node(id); node.Ended && s.dir.hasNode(id) {
+			s.app.Say("%s has ended: systemctl disable --now %s", id, unitOf(node.Role, id))
+		}
+	}
+	return errors.Join(submitErr, nodesErr, printLesson(s.app, &s.learnt))
 }
 
 // shouldSignChange reports whether the signer must choose a change to sign: either an incomplete change needs a

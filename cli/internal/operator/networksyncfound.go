@@ -220,5 +220,8 @@ func (s *syncCommand) installNetwork(draft *founding.Draft, signatures []foundin
 		return err
 	}
 	setup := &initialise{network: networkDir, networkID: draft.NetworkID().String(), admin: s.adminPorts}
-	return setup.join(s.app, s.dir.path)
+	if err := setup.join(s.app, s.dir.path); err != nil {
+		return err
+	}
+	return s.folder.publishAddresses(s.dir) // it shows a later member that the founding is over
 }

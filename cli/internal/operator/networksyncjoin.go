@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
 // This file leads a new machine to a running network: that of an organisation that joins (advanceJoin), or one that
@@ -44,8 +45,7 @@ func (s *syncCommand) advanceJoin(ctx context.Context) error {
 		s.await(`a change that adds you, which a member drafts with "lacre network change draft --add-organisation"`)
 		return nil
 	}
-	show := func(e *envelope.Envelope) error { return showChange(ctx, s.app, e, nil, "") }
-	invitation, err := chooseDraft(s, invitations, (*envelope.Envelope).Digest, show)
+	invitation, err := chooseDraft(s, invitations, (*envelope.Envelope).Digest, s.showInvitation)
 	if err != nil {
 		return err
 	}
@@ -68,6 +68,15 @@ func (s *syncCommand) advanceJoin(ctx context.Context) error {
 	}
 	s.fingerprint = drafting.Fingerprint(invitation.Digest()) // the signer has just entered it
 	return s.advanceChanges(ctx, nil)
+}
+
+// showInvitation prints the whole configuration, because all of it is new to a joining organisation.
+func (s *syncCommand) showInvitation(invitation *envelope.Envelope) error {
+	text, err := statement.Text(invitation)
+	if err != nil {
+		return err
+	}
+	return s.app.Print(nil, "By signing, you join a network with this configuration:\n"+text)
 }
 
 // installRunningNetwork sets up the organisation's nodes from the first authentic address file of a network.

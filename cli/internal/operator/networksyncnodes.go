@@ -39,7 +39,7 @@ func (s *syncCommand) advanceNodes(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	revocations, err := s.dueRevocations(ctx)
+	revocations, obstacles, err := s.dueRevocations(ctx)
 	if err != nil {
 		return err
 	}
@@ -51,6 +51,10 @@ func (s *syncCommand) advanceNodes(ctx context.Context) error {
 	}
 	if len(s.plan.Nodes) == 0 {
 		return nil
+	}
+	isUnregistered := func(node plannedNode) bool { return s.ledger.states[node.ID] == nil }
+	if !slices.ContainsFunc(s.plan.Nodes, isUnregistered) { // no node should be stopped before it has a successor
+		s.await(obstacles...)
 	}
 	s.awaitNodes(ctx)
 	if slices.ContainsFunc(s.plan.Nodes, s.needsStatement) {

@@ -24,21 +24,20 @@ import (
 	"github.com/lacre-metrology/lacre/services/ingest"
 )
 
-// dueRevocations returns the revocations of the replaced nodes that the network no longer needs, and awaits what
+// dueRevocations returns the revocations of the replaced nodes that the network no longer needs, and what
 // holds back the others.
-func (s *syncCommand) dueRevocations(ctx context.Context) ([]nodeMessage, error) {
-	var due []nodeMessage
+func (s *syncCommand) dueRevocations(ctx context.Context) (due []nodeMessage, obstacles []string, _ error) {
 	for _, node := range s.plan.Nodes {
 		if registered, _ := s.ledger.node(node.ID); registered.Ended {
 			continue // it replaces nothing any more
 		}
 		for _, old := range node.Replaces {
 			if obstacle := s.obstacleToRetiring(ctx, old, node); obstacle != "" {
-				s.await(obstacle)
+				obstacles = append(obstacles, obstacle)
 				continue
 			}
 			if err := s.handOverEvidence(ctx, old, node); err != nil {
-				return nil, err
+				return nil, nil, err
 			}
 			switch {
 			case s.hasSignedStatement(old.ID):
@@ -49,7 +48,7 @@ func (s *syncCommand) dueRevocations(ctx context.Context) ([]nodeMessage, error)
 			}
 		}
 	}
-	return due, ctx.Err()
+	return due, obstacles, ctx.Err()
 }
 
 // obstacleToRetiring returns what must happen before old is revoked, or "".

@@ -100,7 +100,7 @@ func (r *renewCommand) renew(ctx context.Context, a *base.App, id string) error 
 		return remedy.With(fmt.Errorf("the new key of %s is registered, but its installation failed: %w", id, err),
 			"correct the cause, and run the same command again")
 	}
-	a.Say("the key is registered and installed; waiting for %s, which loads it within ten seconds", id)
+	a.Say("the key is registered and installed; waiting until %s has loaded it and is ready", id)
 	if err := r.awaitNode(ctx, id); err != nil {
 		return err
 	}
