@@ -3,8 +3,10 @@ package founding
 import (
 	"cmp"
 	"crypto/ecdsa"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -14,6 +16,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/internal/portable"
+	"github.com/lacre-metrology/lacre/internal/safepath"
 	keyfile "github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -25,11 +28,18 @@ var nextTLSFiles = identity.Pair{Key: "tls.next.pem", Certificate: "tls.next.crt
 
 // A Renewal replaces the TLS key of a node in an organisation's directory. The caller runs Prepare, registers the key,
 // runs Install, and runs Finish once the node uses the key. Until then, a repeated renewal continues with the same key.
+//
+// A known hole: the node's user can write the prepared files, and so choose the key with which a renewal continues.
 type Renewal struct {
 	Member *Member
 	Node   *MemberNode
 
 	dir string
+
+	// Prepare validates these, and Install writes them, because the node's user can replace the prepared files.
+	keyPEM         []byte
+	certificatePEM []byte
+	spki           identity.SPKI
 }
 
 // NewRenewal checks that dir has a node's files, and that the node's configuration uses them. It writes nothing.
@@ -95,8 +105,13 @@ func (r *Renewal) checkPath(configured, name string) error {
 // earlier call. It opens the CA's key only if the certificate is missing.
 func (r *Renewal) Prepare(keys Offline, now time.Time) (spki identity.SPKI, resumed bool, err error) {
 	keyPath := r.path(nextTLSFiles.Key)
-	if next, err := identity.LoadCertified(keyPath, r.path(nextTLSFiles.Certificate)); err == nil {
-		return next.SPKI(), true, nil
+	certificatePath := r.path(nextTLSFiles.Certificate)
+	if err := cmp.Or(safepath.Check(keyPath), safepath.Check(certificatePath)); err != nil {
+		return spki, false, err
+	}
+	if _, err := identity.LoadCertified(keyPath, certificatePath); err == nil {
+		err = r.loadPrepared()
+		return r.spki, true, err
 	}
 	issuers, err := keys.authorities(r.dir, r.Member)
 	if err != nil {
@@ -121,11 +136,34 @@ func (r *Renewal) Prepare(keys Offline, now time.Time) (spki identity.SPKI, resu
 	if err := r.certify(issuer, now); err != nil {
 		return spki, false, err
 	}
-	next, err := identity.Load(keyPath)
-	if err != nil {
-		return spki, false, err
+	err = r.loadPrepared()
+	return r.spki, resumed, err
+}
+
+// loadPrepared reads the prepared key and certificate once, and checks that they match.
+func (r *Renewal) loadPrepared() error {
+	keyPEM, keyErr := r.read(nextTLSFiles.Key)
+	certificatePEM, certificateErr := r.read(nextTLSFiles.Certificate)
+	if err := cmp.Or(keyErr, certificateErr); err != nil {
+		return err
 	}
-	return next.SPKI(), resumed, nil
+	pair, err := tls.X509KeyPair(certificatePEM, keyPEM)
+	if err != nil {
+		return fmt.Errorf("%s and its certificate: %w", r.path(nextTLSFiles.Key), err)
+	}
+	r.keyPEM = keyPEM
+	r.certificatePEM = certificatePEM
+	r.spki = digest.Plain(pair.Leaf.RawSubjectPublicKeyInfo)
+	return nil
+}
+
+func (r *Renewal) read(name string) ([]byte, error) {
+	file, err := safepath.Open(r.path(name))
+	if err != nil {
+		return nil, err
+	}
+	content, err := io.ReadAll(io.LimitReader(file, maxFileBytes))
+	return content, errors.Join(err, file.Close())
 }
 
 // certify writes the certificate of the new key, for the node's current addresses.
@@ -145,26 +183,21 @@ func (r *Renewal) certify(issuer *identity.Authority, now time.Time) error {
 // Install replaces the node's key and certificate with the prepared ones, and pins the key throughout the directory.
 // A running node ignores the files while only one of them is new.
 func (r *Renewal) Install() error {
-	if err := r.install(nextTLSFiles.Certificate, tlsFiles.Certificate, 0o644); err != nil {
+	if r.keyPEM == nil {
+		return errors.New("the renewal is not prepared")
+	}
+	if err := r.install(r.certificatePEM, tlsFiles.Certificate, 0o644); err != nil {
 		return err
 	}
-	if err := r.install(nextTLSFiles.Key, tlsFiles.Key, 0o600); err != nil {
+	if err := r.install(r.keyPEM, tlsFiles.Key, 0o600); err != nil {
 		return err
 	}
-	installed, err := identity.LoadCertified(r.path(tlsFiles.Key), r.path(tlsFiles.Certificate))
-	if err != nil {
-		return err
-	}
-	_, err = LearnNews(r.dir, News{Renewed: map[string]digest.Digest{r.Node.ID: installed.SPKI()}})
+	_, err := LearnNews(r.dir, News{Renewed: map[string]digest.Digest{r.Node.ID: r.spki}})
 	return err
 }
 
-// install copies a file within the node's directory. The copy has its mode and owner before the node can see it.
-func (r *Renewal) install(from, to string, mode fs.FileMode) error {
-	content, err := ReadFile(r.path(from))
-	if err != nil {
-		return err
-	}
+// install writes a file in the node's directory. The file has its mode and owner before the node can see it.
+func (r *Renewal) install(content []byte, to string, mode fs.FileMode) error {
 	staged := r.path(to + ".new")
 	if err := durable.WriteFile(staged, content, mode); err != nil {
 		return err

@@ -1,0 +1,54 @@
+//go:build unix
+
+package founding
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"testing"
+
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/safepath/safepathtest"
+)
+
+func preparedRenewal(t *testing.T) *Renewal {
+	t.Helper()
+	o := initialised(t, "county", recordv1.Role_ROLE_ENDORSER)
+	r, err := NewRenewal(o.dir, listOf(t, o)[0].ID)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := r.Prepare(Offline{}, testTime); err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+func TestRenewalInstallsWhatItValidated(t *testing.T) {
+	for from, to := range map[string]string{"tls.next.pem": "tls.pem", "tls.next.crt": "tls.crt"} {
+		r := preparedRenewal(t)
+		prepared, err := os.ReadFile(r.path(from))
+		if err := errors.Join(err, os.Remove(r.path(from)), os.Symlink("signing.pem", r.path(from))); err != nil {
+			t.Fatal(err)
+		}
+		installErr := r.Install() // its last step fails, because the organisation has joined no network
+		if got, err := os.ReadFile(r.path(to)); err != nil || !bytes.Equal(got, prepared) {
+			t.Errorf("%s is not the prepared file: %v", to, errors.Join(err, installErr))
+		}
+	}
+}
+
+func TestRenewalRefusesAServicesLink(t *testing.T) {
+	for _, name := range []string{nextTLSFiles.Key, nextTLSFiles.Certificate} {
+		r := preparedRenewal(t)
+		link := r.path(name)
+		err := errors.Join(os.Rename(link, r.path("other")), os.Symlink("other", link))
+		if err != nil {
+			t.Fatal(err)
+		}
+		safepathtest.SetOwner(t, link, os.Geteuid()+1)
+		_, _, err = r.Prepare(Offline{}, testTime)
+		want(t, name, err, "symbolic link")
+	}
+}
