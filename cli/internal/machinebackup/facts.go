@@ -22,7 +22,8 @@ import (
 
 // Facts is what the certified ledger records about nodes and evidence. The zero value means that nothing is known.
 type Facts struct {
-	Ended []string // ids of nodes
+	Ended  []string // ids of the nodes that were revoked or removed
+	Lapsed []string // ids of the other nodes that are not in force; they can be reinstated
 	// Keys holds the tagged keys in force, by node and by setting, such as "log_key". For "tls_key" it holds the
 	// digest of the SubjectPublicKeyInfo.
 	Keys map[string]map[string][]byte

@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/lacre-metrology/lacre/internal/safepath"
 )
 
 // within reports whether path is dir or is below it. Both must be clean.
@@ -30,6 +32,17 @@ func resolved(path string) string {
 	return path
 }
 
+// planned returns the index of a path in a plan. Unlike resolved, it stops at a link that a service made.
+func planned(path string) string {
+	if target, err := safepath.Resolve(path); err == nil {
+		return target
+	}
+	if parent, err := safepath.Resolve(filepath.Dir(path)); err == nil {
+		return filepath.Join(parent, filepath.Base(path))
+	}
+	return path
+}
+
 // nameOf returns the name in a generation of an absolute path. root is the organisation's directory.
 func nameOf(root, path string) string {
 	if within(root, path) {
@@ -46,8 +59,10 @@ func pathOf(root, name string) string {
 	return strings.TrimPrefix(name, outsideArea)
 }
 
-func hashFile(path string) (string, error) {
-	file, err := os.Open(path)
+func hashFile(path string) (string, error) { return hashOf(fileOpener(path)) }
+
+func hashOf(open opener) (string, error) {
+	file, err := open()
 	if err != nil {
 		return "", err
 	}
@@ -61,6 +76,11 @@ type opener func() (io.ReadCloser, error)
 
 func fileOpener(path string) opener {
 	return func() (io.ReadCloser, error) { return os.Open(path) }
+}
+
+// serviceOpener is like fileOpener, for a file that a service's user can replace.
+func serviceOpener(path string) opener {
+	return func() (io.ReadCloser, error) { return safepath.Open(path) }
 }
 
 // copyNew copies a source to a new, private file, syncs that file, and returns the SHA-256 of what it read.

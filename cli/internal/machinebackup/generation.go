@@ -13,11 +13,18 @@
 //   - A generation never changes. The next one shares its unchanged files through hard links, and replaces it with one
 //     rename after every file has been read back.
 //   - If the source is damaged, the new generation keeps the earlier copy of everything that could not be saved.
-//   - Evidence that the ledger orders erased, and the keys of ended nodes, are neither saved nor restored.
+//   - Evidence that the ledger orders erased, and the keys of revoked or removed nodes, are neither saved nor
+//     restored.
 //   - A restore overwrites nothing.
+//   - A symbolic link in the source or the target is followed only if root or the calling user owns it.
 //
-// Known holes: the digests detect damage, not an attacker who can write to the backup. Evidence that a gateway removed
-// as unreferenced looks like lost evidence, and stays in the backup.
+// Known holes:
+//   - The digests detect damage, not an attacker who can write to the backup.
+//   - Evidence that a gateway removed as unreferenced looks like lost evidence, and stays in the backup.
+//   - Configurations are trusted. A service that can change its own can add any path to the backup, exclude one as its
+//     cache or cold storage, and choose the directories that a restore fills with its ledger and gives to its user.
+//   - Ledgers, cold storage, time stamps and configurations are checked for links, and then opened by their paths. A
+//     running service can add a link in between. Package safepath lists further holes.
 package machinebackup
 
 import (
@@ -161,7 +168,7 @@ func newestGeneration(dir string) (*generation, error) {
 func (g *generation) checkFile(name string) error {
 	got, err := hashFile(g.path(name))
 	if want := g.Entries[name].SHA256; err == nil && got != want {
-		return fmt.Errorf("%s is damaged: its SHA-256 is %.16s.., want %.16s..", g.path(name), got, want)
+		return fmt.Errorf("%s is damaged: its SHA-256 begins with %.16s, want %.16s", g.path(name), got, want)
 	}
 	return err
 }

@@ -201,6 +201,15 @@ func TestOfflineAndRetiredKeysAreLeftOut(t *testing.T) {
 	}
 }
 
+func TestALapsedNodeIsRestoredButNotStarted(t *testing.T) {
+	m := newMachine(t)
+	m.Facts.Lapsed = []string{"gateway-a"}
+	m.save()
+	if report := m.replace(); !exists(m.path(signingKey)) || len(report.Units) != 1 {
+		t.Errorf("want the gateway's key and only the endorser's unit, got %+v", report)
+	}
+}
+
 func TestRestoreReportsChangedKeys(t *testing.T) {
 	for setting, advice := range map[string]string{"tls_key": "renew the key", "signing_key": "replace the node"} {
 		m := newMachine(t)

@@ -6,11 +6,12 @@ import (
 	"io/fs"
 	"os"
 	"os/user"
-	"path/filepath"
 	"strconv"
+	"syscall"
 
 	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/internal/safepath"
 )
 
 // An owner is a file's user and group. The names take precedence, because the services' users have other numbers on
@@ -72,23 +73,37 @@ func (cache owners) local(saved owner) (owner, error) {
 }
 
 // apply gives a file a saved owner and a mode. Only root can give files away, so other users keep them.
-func (cache owners) apply(path string, saved owner, mode fs.FileMode) error {
+func (cache owners) apply(file *os.File, saved owner, mode fs.FileMode) error {
 	if os.Geteuid() == 0 {
 		found, err := cache.local(saved)
 		if err != nil {
-			return remedy.With(fmt.Errorf("the owner of %s is unknown: %w", path, err),
+			return remedy.With(fmt.Errorf("the owner of %s is unknown: %w", file.Name(), err),
 				"install Lacre's package, or create that user and group")
 		}
-		if err := os.Lchown(path, found.UID, found.GID); err != nil {
+		if err := file.Chown(found.UID, found.GID); err != nil {
 			return err
 		}
 	}
-	return os.Chmod(path, mode)
+	return file.Chmod(mode)
+}
+
+// applyIn is like apply, for a name within a directory. It also syncs the file.
+func (cache owners) applyIn(root *os.Root, name string, saved owner, mode fs.FileMode) error {
+	file, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe must not block
+	if err != nil {
+		return err
+	}
+	return errors.Join(cache.apply(file, saved, mode), file.Sync(), file.Close())
 }
 
 // applyToTree makes a directory and its content private to an owner, and syncs them.
 func (cache owners) applyToTree(dir string, saved owner) error {
-	return filepath.WalkDir(resolved(dir), func(path string, d fs.DirEntry, err error) error {
+	root, err := safepath.OpenDir(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close() //nolint:errcheck // each file is synced.
+	return fs.WalkDir(root.FS(), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || !d.IsDir() && !d.Type().IsRegular() {
 			return err
 		}
@@ -99,14 +114,6 @@ func (cache owners) applyToTree(dir string, saved owner) error {
 		if d.IsDir() {
 			mode = 0o700
 		}
-		return errors.Join(cache.apply(path, saved, mode), syncFile(path))
+		return cache.applyIn(root, name, saved, mode)
 	})
-}
-
-func syncFile(path string) error {
-	file, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(file.Sync(), file.Close())
 }

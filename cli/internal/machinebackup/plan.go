@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/internal/lastbackup"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/bucket"
 	"github.com/lacre-metrology/lacre/platform/mounted"
@@ -34,7 +33,7 @@ const (
 )
 
 // A plan lists the paths that need special treatment. Everything else in the organisation's directory is saved as it
-// is. The maps are indexed by paths without symbolic links.
+// is. The maps are indexed by the results of planned.
 type plan struct {
 	services []*service
 	required []string          // paths that must exist
@@ -43,7 +42,7 @@ type plan struct {
 	stores   map[string]kind // directories whose files are named by their digests
 }
 
-func (p *plan) skip(path, why string) { p.skipped[resolved(path)] = why }
+func (p *plan) skip(path, why string) { p.skipped[planned(path)] = why }
 
 func glob(dir, pattern string) []string {
 	names, _ := fs.Glob(os.DirFS(dir), pattern) // the patterns are valid
@@ -57,8 +56,8 @@ func glob(dir, pattern string) []string {
 func (s *saver) makePlan() {
 	s.plan = plan{skipped: map[string]string{}, keys: map[string]entry{}, stores: map[string]kind{}}
 	s.required = []string{s.Dir, filepath.Join(s.Dir, founding.GenesisFile), filepath.Join(s.Dir, founding.TrustFile)}
-	s.skip(s.Out, unreported)
-	s.keys[resolved(filepath.Join(s.Dir, feederDir, "key.pem"))] = entry{Kind: kindKey}
+	s.skip(resolved(s.Out), unreported)
+	s.keys[planned(filepath.Join(s.Dir, feederDir, "key.pem"))] = entry{Kind: kindKey}
 	s.omit("root and CA keys", whyOffline)
 	s.omit("systemd drop-ins, Compose files and stores' credentials", whySystem)
 	for _, pattern := range []string{"keys/*.pem*", "keys/*.age*", "ca/*.pem*"} {
@@ -77,7 +76,6 @@ func (s *saver) makePlan() {
 		s.services = append(s.services, service)
 		if id := service.nodeID(); id != "" {
 			s.next.Nodes = append(s.next.Nodes, id)
-			s.skip(lastbackup.Path(service.get("tls_key")), unreported)
 		}
 		for _, one := range service.settings {
 			s.planSetting(service, one.Name, one.Value)
@@ -117,7 +115,7 @@ func (s *saver) planSetting(service *service, name, value string) {
 	case name == "database.sqlite":
 		s.skip(value, whyMirror)
 		for _, suffix := range []string{"-wal", "-shm", "-journal"} {
-			s.skip(resolved(value)+suffix, unreported)
+			s.skip(planned(value)+suffix, unreported)
 		}
 	case name == "ledger.state":
 		s.skip(value, whyCache)
@@ -128,11 +126,11 @@ func (s *saver) planSetting(service *service, name, value string) {
 			s.omit(value, whyEnded)
 		}
 	case name == "evidence.store":
-		s.stores[resolved(value)] = kindEvidence
+		s.stores[planned(value)] = kindEvidence
 		s.addIfPresent(string(mounted.Beside(service.get("signing_key"))))
 		s.addIfPresent(value)
 	case name == "modules":
-		s.stores[resolved(value)] = kindModule
+		s.stores[planned(value)] = kindModule
 		s.addIfPresent(value)
 	case strings.HasSuffix(name, "key"):
 		s.planKey(value, entry{Kind: kindKey, Node: service.nodeID(), Setting: name})
@@ -150,11 +148,11 @@ func (s *saver) planKey(path string, key entry) {
 	ended := s.Facts.ended(key.Node)
 	if !ended {
 		s.required = append(s.required, path)
-		delete(s.skipped, resolved(path)) // a service needs it, even if it is among the offline keys
+		delete(s.skipped, planned(path)) // a service needs it, even if it is among the offline keys
 	}
 	// If several services share a key, it belongs to a node that has not ended.
-	if known, shared := s.keys[resolved(path)]; !shared || !ended && (known.Node == "" || s.Facts.ended(known.Node)) {
-		s.keys[resolved(path)] = key
+	if known, shared := s.keys[planned(path)]; !shared || !ended && (known.Node == "" || s.Facts.ended(known.Node)) {
+		s.keys[planned(path)] = key
 	}
 }
 

@@ -26,6 +26,9 @@ type Report struct {
 	Notes     []string   `json:"notes,omitempty"`
 	Problems  []string   `json:"problems,omitempty"`
 	Units     []string   `json:"units,omitempty"` // after a restore, the systemd units to start
+
+	// FromIncomplete is set by a restore whose backup had problems, so files may be missing or older.
+	FromIncomplete bool `json:"from_incomplete_backup,omitempty"`
 }
 
 func (g *generation) report() *Report {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/internal/plural"
 	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/internal/safepath"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/bucket"
 	"github.com/lacre-metrology/lacre/platform/config"
@@ -22,6 +24,9 @@ import (
 )
 
 const replaceAdvice = "use a newer backup, or replace the node: docs/operate/change.md#replace-a-lost-machine"
+
+// parentMode lets services pass through the directories that a restore creates above their files.
+const parentMode = 0o755
 
 type restorer struct {
 	from    *generation
@@ -51,6 +56,7 @@ func Restore(ctx context.Context, backupDir, dir string, ask func() Facts) (_ *R
 	for _, problem := range from.Problems {
 		r.note("an earlier copy is used, if there is one, because %s", problem)
 	}
+	r.report.FromIncomplete = len(from.Problems) > 0
 	r.report.Problems = nil
 	if from.NeedsCold {
 		r.note("the ledger needs its cold storage; if that is lost, see docs/operate/incidents.md#cold-storage")
@@ -118,7 +124,7 @@ func (r *restorer) checkTarget() error {
 			continue
 		}
 		path := pathOf(r.dir, name)
-		if sum, err := hashFile(path); err == nil && sum != e.SHA256 {
+		if sum, err := hashOf(serviceOpener(path)); err == nil && sum != e.SHA256 {
 			return remedy.With(fmt.Errorf("%s differs from the time stamp in the backup", path),
 				"stop the feeder, move its folder of stamps elsewhere and keep it, and run the command again")
 		}
@@ -128,13 +134,19 @@ func (r *restorer) checkTarget() error {
 
 func (r *restorer) restoreDirectory(name string, e entry) error {
 	path := pathOf(r.dir, name)
-	if children, _ := os.ReadDir(path); slices.ContainsFunc(children, isContent) {
-		return nil
-	}
-	if err := os.MkdirAll(path, 0o755); err != nil { //nolint:gosec // services must pass through the parents.
+	root, err := safepath.MakeDir(path, parentMode)
+	if err != nil {
 		return err
 	}
-	if err := r.owners.apply(resolved(path), e.Owner, e.Mode); err != nil {
+	defer root.Close() //nolint:errcheck // nothing is buffered.
+	dir, err := root.Open(".")
+	if err != nil {
+		return err
+	}
+	if children, _ := dir.ReadDir(2); slices.ContainsFunc(children, isContent) { // one may be lost+found
+		return dir.Close()
+	}
+	if err := errors.Join(r.owners.apply(dir, e.Owner, e.Mode), dir.Close()); err != nil {
 		return err
 	}
 	return durable.SyncDir(filepath.Dir(path))
@@ -162,7 +174,7 @@ func (r *restorer) restoreEntry(ctx context.Context, name string) error {
 func (r *restorer) restoreFile(name string, e entry) error {
 	path := pathOf(r.dir, name)
 	if exists(path) {
-		sum, err := hashFile(path)
+		sum, err := hashOf(serviceOpener(path))
 		if err != nil || sum == e.SHA256 {
 			return err
 		}
@@ -175,24 +187,46 @@ func (r *restorer) restoreFile(name string, e entry) error {
 	if err := r.from.checkFile(name); err != nil {
 		return err
 	}
-	parent := filepath.Dir(path)
-	if err := os.MkdirAll(parent, 0o755); err != nil { //nolint:gosec // services must pass through the parents.
+	if err := r.createFile(path, name, e); err != nil {
+		return fmt.Errorf("%s was not restored: %w", path, err)
+	}
+	return durable.SyncDir(filepath.Dir(path))
+}
+
+// createFile copies a saved file to path. It holds the directory open, so that a new link cannot redirect a step.
+func (r *restorer) createFile(path, name string, e entry) error {
+	const temporary = ".restoring.0.tmp"
+	source, err := os.Open(r.from.path(name))
+	if err != nil {
 		return err
 	}
-	temporary := filepath.Join(parent, ".restoring.0.tmp")
-	if err := os.RemoveAll(temporary); err != nil { // left by an interrupted restore
+	defer source.Close() //nolint:errcheck // opened for reading.
+	parent, err := safepath.MakeDir(filepath.Dir(path), parentMode)
+	if err != nil {
 		return err
 	}
-	if _, err := copyNew(temporary, fileOpener(r.from.path(name))); err != nil {
+	defer parent.Close() //nolint:errcheck // nothing is buffered.
+
+	if err := parent.RemoveAll(temporary); err != nil { // left by an interrupted restore
 		return err
 	}
-	if err := r.owners.apply(temporary, e.Owner, e.Mode); err != nil {
-		return errors.Join(err, os.Remove(temporary))
-	}
-	if err := os.Rename(temporary, path); err != nil {
+	file, err := parent.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
 		return err
 	}
-	return durable.SyncDir(parent)
+	_, err = io.Copy(file, source)
+	if err := errors.Join(err, r.owners.apply(file, e.Owner, e.Mode), file.Sync(), file.Close()); err != nil {
+		return errors.Join(err, parent.Remove(temporary))
+	}
+	return parent.Rename(temporary, filepath.Base(path))
+}
+
+func removeRestored(path string) error {
+	parent, err := safepath.OpenDir(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	return errors.Join(parent.Remove(filepath.Base(path)), parent.Close())
 }
 
 // restoreKey restores a key unless it is retired. An outdated TLS key stays, because a renewal replaces it.
@@ -218,7 +252,7 @@ func (r *restorer) restoreKey(name string, e entry) error {
 	if existed {
 		return err
 	}
-	return errors.Join(err, os.Remove(path))
+	return errors.Join(err, removeRestored(path))
 }
 
 func (r *restorer) restoreObject(ctx context.Context, name string, e entry) (err error) {
@@ -269,12 +303,19 @@ func (r *restorer) prepareService(file string) error {
 			return fmt.Errorf("%s cannot start without %s; %s", service.unit(), one.Value, replaceAdvice)
 		}
 	}
+	if id := service.nodeID(); slices.Contains(r.facts.Lapsed, id) {
+		r.note("%s is restored, but its registration is not in force; to reinstate it, see docs/operate/keys.md", id)
+		return nil
+	}
 	r.report.Units = append(r.report.Units, service.unit())
 	return nil
 }
 
 // restoreLedger restores a missing ledger with datadir.Restore, which applies rule C7.
 func (r *restorer) restoreLedger(service *service) error {
+	if err := service.checkLedgerLinks(); err != nil {
+		return err
+	}
 	var c replica.Config
 	if err := config.Load(service.file, &c); err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/plural"
 	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/internal/safepath"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/services/ledger/backup"
 )
@@ -44,6 +45,9 @@ type saver struct {
 
 // Save makes a backup. If a part of the source cannot be saved, Save saves the rest and lists that part in the report.
 func Save(ctx context.Context, job Job) (_ *Report, err error) {
+	if err := safepath.Check(job.Dir); err != nil {
+		return nil, err
+	}
 	if err := prepareOut(job.Dir, job.Out); err != nil {
 		return nil, err
 	}

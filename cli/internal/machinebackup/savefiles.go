@@ -17,6 +17,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/lastbackup"
+	"github.com/lacre-metrology/lacre/internal/safepath"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/bucket"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -32,14 +34,15 @@ var (
 	stampName = regexp.MustCompile(`^(index|retirements|\d{6,}\.txt|\d{6,}-\d+\.tsr)$`)
 )
 
-// walk saves a file or a directory, and follows symbolic links. store is the kind of the enclosing store, or kindFile.
-// parents lists the enclosing directories, to detect a loop.
+// walk saves a file or a directory, and follows an operator's symbolic links. store is the kind of the enclosing store,
+// or kindFile. parents lists the enclosing directories, to detect a loop.
 func (s *saver) walk(ctx context.Context, path string, store kind, parents []string) {
 	if s.visited[path] || ctx.Err() != nil {
 		return
 	}
-	target := resolved(path)
+	target := planned(path)
 	info, err := os.Stat(path)
+	err = cmp.Or(safepath.Check(path), err)
 	if err != nil && len(parents) > 0 && !exists(path) {
 		return // a service has removed the file since the directory was listed
 	}
@@ -83,14 +86,16 @@ func (s *saver) walkChildren(ctx context.Context, dir string, store kind, parent
 		if transientName.MatchString(child.Name()) || stamps && stampName.MatchString(child.Name()) {
 			continue
 		}
-		s.walk(ctx, filepath.Join(dir, child.Name()), store, parents)
+		if path := filepath.Join(dir, child.Name()); path != lastbackup.Path(path) || child.IsDir() {
+			s.walk(ctx, path, store, parents)
+		}
 	}
 }
 
 // addParents records the modes and owners of the directories above a path outside the organisation's directory.
 func (s *saver) addParents(path string) {
 	for dir := filepath.Dir(path); !within(dir, s.Dir) && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if info, err := os.Stat(dir); err == nil && !within(s.Dir, dir) {
+		if info, err := os.Stat(dir); err == nil && !within(s.Dir, dir) && safepath.Check(dir) == nil {
 			name := nameOf(s.Dir, dir)
 			s.next.Entries[name] = cmp.Or(s.next.Entries[name], s.describe(entry{Kind: kindDirectory}, info))
 		}
@@ -108,10 +113,10 @@ func (s *saver) describe(e entry, info fs.FileInfo) entry {
 }
 
 func (s *saver) saveFile(path string, e entry) (err error) {
-	if e.SHA256, err = hashFile(path); err != nil {
+	if e.SHA256, err = hashOf(serviceOpener(path)); err != nil {
 		return err
 	}
-	return s.add(nameOf(s.Dir, path), e, fileOpener(path))
+	return s.add(nameOf(s.Dir, path), e, serviceOpener(path))
 }
 
 // add puts a file into the new generation and checks it. It reuses the previous copy if that has the entry's digest.
@@ -174,6 +179,9 @@ func isPEM(path string) bool {
 
 // saveStamps copies a folder of time stamps, which must extend the previous copy.
 func (s *saver) saveStamps(ctx context.Context, dir string) error {
+	if err := safepath.CheckTree(dir); err != nil {
+		return err
+	}
 	source, err := feeder.OpenTimestamps(ctx, dir)
 	if err != nil {
 		return err
@@ -185,7 +193,7 @@ func (s *saver) saveStamps(ctx context.Context, dir string) error {
 	})
 	for _, file := range earlier {
 		if !s.reuse(file) { // the source's copy replaces a damaged one, and CopyTo checks it
-			_, copyErr := copyNew(s.next.path(file), fileOpener(pathOf(s.Dir, file)))
+			_, copyErr := copyNew(s.next.path(file), serviceOpener(pathOf(s.Dir, file)))
 			err = cmp.Or(err, copyErr)
 		}
 	}

@@ -23,6 +23,9 @@ func (s *saver) copiesCold(replica *service) bool {
 // saveLedger copies a replica's ledger. It first tries to continue the previous copy. That fails if the copy is
 // damaged, or if a restore, a recovery or a join has changed the layout of the replica's segments.
 func (s *saver) saveLedger(ctx context.Context, replica *service) error {
+	if err := replica.checkLedgerLinks(); err != nil {
+		return err
+	}
 	info, err := os.Stat(replica.get("data_dir"))
 	if err != nil {
 		return err
@@ -132,7 +135,8 @@ func (s *saver) openLedger(ctx context.Context, replica *service, held *backup.M
 		from = net.JoinHostPort("127.0.0.1", port)
 	}
 	stream.ReadCloser, err = s.OpenLedger(ctx, from, held)
-	return stream, stream.explain(err)
+	err = stream.explain(err)
+	return stream, err
 }
 
 func checkListening(ctx context.Context, address string) error {

@@ -9,6 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/lacre-metrology/lacre/internal/safepath"
 	"github.com/lacre-metrology/lacre/operate/serviceconfig"
 	"github.com/lacre-metrology/lacre/platform/bucket"
 	"github.com/lacre-metrology/lacre/platform/config"
@@ -52,6 +53,16 @@ func (s *service) unit() string {
 	return "lacre-" + s.program + "@" + filepath.Base(filepath.Dir(s.file))
 }
 
+// checkLedgerLinks refuses a service's links in a replica's directories, which other packages open by their paths.
+func (s *service) checkLedgerLinks() error {
+	if cold := s.get("cold.store"); filepath.IsAbs(cold) {
+		if err := safepath.CheckTree(cold); err != nil {
+			return err
+		}
+	}
+	return safepath.CheckTree(s.get("data_dir"))
+}
+
 // configFiles lists the configuration files in an organisation's directory.
 func configFiles(root string) []string {
 	return append(glob(root, "nodes/*/config.yaml"), glob(root, feederDir+"/config.yaml")...)
@@ -59,6 +70,9 @@ func configFiles(root string) []string {
 
 // readService reads a configuration file, and makes its paths absolute.
 func readService(root, file string) (*service, error) {
+	if err := safepath.Check(file); err != nil {
+		return nil, err
+	}
 	text, err := config.Read(file)
 	if err != nil {
 		return nil, err
@@ -80,7 +94,10 @@ func readService(root, file string) (*service, error) {
 		return nil, errors.New("it has no settings")
 	}
 	s.collect("", tree)
-	return s, s.placePaths()
+	if err := s.placePaths(); err != nil {
+		return nil, err
+	}
+	return s, nil
 }
 
 // validProgram validates a configuration, and returns the service that it is for.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,9 +14,11 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/machinebackup"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/plural"
 	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/services/ledger/backup"
 )
@@ -34,7 +37,7 @@ encrypted, so protect it like the machine.
 
 The previous backup stays intact until the new one is complete. If something is
 missing or damaged, the command keeps the earlier copy and saves the rest.
-Erased evidence and the keys of ended nodes are removed from the backup.
+It drops erased evidence, and the keys and ledgers of revoked or removed nodes.
 
 Exit code: 0 success; 3 something was not saved.`,
 		Example: `  lacre network backup /var/lib/lacre --out /backup/lacre
@@ -109,7 +112,11 @@ func makeAbsolute(paths ...*string) (err error) {
 // backupFacts reads the nodes and the erasure orders from the certified ledger.
 func backupFacts(ctx context.Context, target *base.Target) (machinebackup.Facts, error) {
 	var none machinebackup.Facts
-	nodes, err := registeredNodes(ctx, target, new(base.TrustFlags))
+	list, err := ledgerNodes(ctx, target, new(base.TrustFlags), "")
+	if err != nil {
+		return none, err
+	}
+	_, history, err := target.VerifiedHistory(ctx, new(base.TrustFlags), "")
 	if err != nil {
 		return none, err
 	}
@@ -118,14 +125,18 @@ func backupFacts(ctx context.Context, target *base.Target) (machinebackup.Facts,
 		return none, err
 	}
 	facts := machinebackup.Facts{Keys: map[string]map[string][]byte{}, Erasures: map[string][][]byte{}}
-	for _, n := range nodes {
-		if n.Ended {
-			facts.Ended = append(facts.Ended, n.ID)
-			continue
-		}
+	for _, n := range list.Nodes {
 		node, err := state.GetNode(snapshot, n.ID)
 		if err != nil {
 			return none, err
+		}
+		configurations := beforeLapse(history.Configurations, snapshot.Config().Lapsed(node))
+		if node.GetRevoked() || change.Removed(configurations, n.ID, n.Record) {
+			facts.Ended = append(facts.Ended, n.ID)
+			continue
+		}
+		if !n.InForce {
+			facts.Lapsed = append(facts.Lapsed, n.ID)
 		}
 		replica := snapshot.Config().Replica(n.ID)
 		facts.Keys[n.ID] = map[string][]byte{
@@ -143,6 +154,14 @@ func backupFacts(ctx context.Context, target *base.Target) (machinebackup.Facts,
 		return err
 	})
 	return facts, err
+}
+
+// beforeLapse returns the configurations that precede a node's lapse, if it has one. A replica that is not kept under a
+// new root key leaves the quorum with that change, but it can be reinstated, so it must not count as removed.
+func beforeLapse(configurations []governance.Configuration, lapse *state.NodeEnd) []governance.Configuration {
+	return slices.DeleteFunc(slices.Clone(configurations), func(c governance.Configuration) bool {
+		return lapse != nil && c.Index >= lapse.Index
+	})
 }
 
 // concludeBackup prints a report with the verdict on the backup. failure is the exit code if it is not whole.

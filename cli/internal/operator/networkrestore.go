@@ -29,7 +29,8 @@ Start the nodes only if the old machine is off and all other replicas run. A
 restored replica does not sign at heights that it may have signed before.
 
 Exit code: 0 success; 1 --check found a problem; 2 restored, but no replica
-answered; 3 something was not restored, or a key has changed since the backup.`,
+answered or the backup was incomplete; 3 something was not restored, or a key
+has changed since the backup.`,
 		Example: `  lacre network restore /backup/lacre --out /var/lib/lacre
   lacre network restore /backup/lacre --check`,
 		Args: base.Exactly(1),
@@ -85,6 +86,9 @@ func runNetworkRestore(ctx context.Context, a *base.App, learner *learnCommand, 
 	case len(report.Problems) > 0:
 		text += "The restore is INCOMPLETE: " + plural.Count(len(report.Problems), "problem") + ".\n"
 		return a.Conclude(report, text, base.ExitFailed)
+	case report.FromIncomplete:
+		text += "The saved files are restored, but the backup was INCOMPLETE: see the notes.\n"
+		return a.Conclude(report, text, base.ExitUndecidable)
 	case askErr != nil:
 		return a.Conclude(report, text+"The files are restored, but the keys may be outdated.\n", base.ExitUndecidable)
 	}
