@@ -1,5 +1,6 @@
 # A part of machines.sh: the operator's machine is backed up by the packaged unit, destroyed, and restored with the
 # commands of docs/operate/change.md. Its time stamps, evidence and withheld module are then used.
+# shellcheck disable=SC2154,SC2016 # machines.sh sets the variables, and the machines expand the quoted scripts
 
 script_at() { # script_at ORGANISATION: runs the script on the standard input
   on "$1" env LACRE_NETWORK=/var/lib/lacre LACRE_PASSPHRASE_FILE=/run/passphrase bash -euxo pipefail -c "$(cat)" \
