@@ -14,7 +14,7 @@ const nearUntil = `(\w?u\w?n\w?t\w?i\w?l\w?|\w?ntil|u\w?til|un\w?il|unt\w?l|unti
 
 // These expressions apply to a line in lower case, without the characters that notPlain matches.
 var (
-	notPlain          = regexp.MustCompile(`[^\t -~]`)
+	notPlain          = regexp.MustCompile(`[^\t[:print:]]`)
 	beginsWithUntil   = regexp.MustCompile(`^[^\w#]*` + nearUntil + `($|[\s:=])`)
 	untilBeforeNumber = regexp.MustCompile(`((^|[^\w+/])` + nearUntil + `|until)\W*( [a-z]+ +)?\d[\d\W]`)
 	numericDate       = regexp.MustCompile(`(^|[^\d.])(20\d\d[-/.]\d\d?[-/.]\d\d?|\d\d?[-/.]\d\d?[-/.]20\d\d)`)

@@ -67,7 +67,7 @@ func (w *watched) apply(c peerList) error {
 // expect lets ten polls pass, and checks what was applied and how many errors were logged since the last call.
 func (w *watched) expect(failures int, applied ...string) {
 	w.t.Helper()
-	time.Sleep(10 * pollEvery)
+	time.Sleep(10 * pollEvery) //nolint:forbidigo // the clock is that of synctest.
 	synctest.Wait()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -106,7 +106,7 @@ func TestFileIsNotReloadedWhileItGrows(t *testing.T) {
 		w.start()
 		for lines := range 5 {
 			w.write("peers:\n" + strings.Repeat("- b\n", lines))
-			time.Sleep(pollEvery)
+			time.Sleep(pollEvery) //nolint:forbidigo // the clock is that of synctest.
 			synctest.Wait()
 		}
 		w.expect(0, "bbbb")

@@ -224,7 +224,7 @@ func (s *Server) sendHalf(w http.ResponseWriter, reply *httptest.ResponseRecorde
 		w.Header().Del("Content-Length")
 		w.Header().Set("Transfer-Encoding", "identity")
 	} else if len(body) > 0 {
-		w.Header().Set("Content-Length", strconv.Itoa(len(body)))
+		w.Header().Set("Content-Length", strconv.Itoa(len(body))) //nolint:gosec // only one branch runs.
 	}
 	w.WriteHeader(reply.Code)
 	_, _ = w.Write(body[:len(body)/2]) // an error means that the client has disconnected
