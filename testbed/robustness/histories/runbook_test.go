@@ -112,7 +112,6 @@ var hosts = map[string]string{replica: "ledger", endorser: "compute", gateway: "
 // command returns a line as it is typed on a machine.
 func (r *runbook) command(m *machine, line string) string {
 	line, _, _ = strings.Cut(line, " # ")
-	line = strings.ReplaceAll(line, "$node", "/var/lib/lacre/nodes/replica-$ORG")
 	pairs := append(slices.Clone(r.words), "/var/lib/lacre", m.dir(), "/media/", m.root+"/media/",
 		"/backup/", m.root+"/backup/", "/mnt/shared", filepath.Join(r.dir, "shared"))
 	players := cast{"$ORG": one(m)}
