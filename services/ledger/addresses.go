@@ -81,6 +81,9 @@ func (b *addressBook) check(id string) identity.Check {
 			return errors.Join(err, failed)
 		}
 		peer, _ := b.peer(id)
+		if node == nil && peer.SPKI == "" { // no earlier key is known that this one could renew
+			return err
+		}
 		pinned := b.pinned(peer, spki)
 		uncertified := node == nil || node.GetRegistrationIndex() >= b.ledger.collector.Newest().Block.Size
 		if pinned && uncertified {
