@@ -68,8 +68,12 @@ func (e *Error) Unwrap() error {
 	}
 }
 
-// As makes errors.As find the Cause too.
-func (e *Error) As(target any) bool { return e.Cause != nil && errors.As(e.Cause, target) }
+// As makes errors.As find the Cause too, except for a reason. The reason for which the caller refused a server's key
+// would otherwise pass for that server's answer.
+func (e *Error) As(target any) bool {
+	_, wantsReason := target.(**reason.Error)
+	return e.Cause != nil && !wantsReason && errors.As(e.Cause, target)
+}
 
 // GRPCStatus returns the status that carries this error; status.FromError and status.Code use it.
 func (e *Error) GRPCStatus() *status.Status {

@@ -222,3 +222,11 @@ func declaredReasons(t *testing.T) []string {
 	}
 	return values
 }
+
+// A caller that refuses a server's key has got no answer, and must try the next server.
+func TestFailedConnectionIsNoRefusal(t *testing.T) {
+	err := &rpcerror.Error{Code: codes.Unavailable, Cause: reason.New(reason.KeyEnded, "the server has a newer key")}
+	if got := reason.Of(err); got != "" {
+		t.Errorf("the reason is %s, want none", got)
+	}
+}

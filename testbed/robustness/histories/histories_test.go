@@ -34,6 +34,7 @@ var cases = []string{
 	"3 raft recover:authority,university join-by-replay:institute recover:authority,university",
 	"4 raft renew-tls:authority,approval replace-root-key:institute replace-machine:institute",
 	"5 bft recover:university,institute",
+	"6 raft restore-machine:operator,replica",
 	"9 bft renew-tls:authority,replica renew-tls:institute,replica renew-tls:operator,replica " +
 		"renew-tls:university,replica join-by-replay:university",
 }
