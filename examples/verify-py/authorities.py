@@ -21,7 +21,8 @@ MAX_DEPTH = 32
 # A signer's scheme and hash function, by signature algorithm. Without the latter, its digest algorithm applies.
 SCHEMES = {
     "rsassa_pss": ("rsassa_pss", ""),
-    **dict.fromkeys(("rsassa_pkcs1v15", "sha1_rsa", "sha256_rsa", "sha384_rsa", "sha512_rsa"), ("rsassa_pkcs1v15", "")),
+    **dict.fromkeys(("rsassa_pkcs1v15", "sha1_rsa", "sha256_rsa", "sha384_rsa", "sha512_rsa"),
+                    ("rsassa_pkcs1v15", "")),
     **dict.fromkeys(("1.2.840.10045.3.1.7", "1.3.132.0.34", "1.3.132.0.35"), ("ecdsa", "")),  # the names of curves
     **{name + "_ecdsa": ("ecdsa", name) for name in HASHES},
 }

@@ -27,7 +27,8 @@ MALFORMED = (ValueError, TypeError, LookupError, AttributeError, OverflowError, 
 def readable(c: x509.Certificate) -> bool:
     """Reports whether a certificate is well formed, and any elliptic curve in it is supported."""
     try:
-        if _key_label(c) == "ec" and (c.public_key.curve[1] not in CURVES or c.public_key["public_key"].native[0] != 4):
+        key_info = c.public_key
+        if _key_label(c) == "ec" and (key_info.curve[1] not in CURVES or key_info["public_key"].native[0] != 4):
             return False
         if _key_label(c) == "rsa" and not c.public_key["algorithm"].dump().endswith(b"\x05\x00"):  # NULL (RFC 3279)
             return False
@@ -110,7 +111,7 @@ def _issued(issuer: x509.Certificate, child: x509.Certificate) -> bool | None:
 
 
 def check_gaps(listed: list[x509.Certificate], limited: Container[bytes]) -> None:
-    """Refuses a file in which a certificate without a limit could descend from a limited CA through an unlisted one."""
+    """Refuses a file if a certificate without a limit could descend from a limited CA through an unlisted one."""
     if not any(key_id(c) in limited and (c.ca or _is_version_1(c)) for c in listed):
         return
     for number, child in enumerate(listed, 1):

@@ -174,7 +174,8 @@ class Stamps(unittest.TestCase):
         for i in range(len(limit)):
             for slip in ["", *'xL #:=-_/"\t\n\r\x00\x1b\u00a0\u200b\u0456\u2028\ufeff']:
                 for changed in (limit[:i] + slip + limit[i:], limit[:i] + slip + limit[i + 1:]):
-                    self.assertNotEqual(self.outcome(changed.encode() + self.root, response), "trusted", ascii(changed))
+                    outcome = self.outcome(changed.encode() + self.root, response)
+                    self.assertNotEqual(outcome, "trusted", ascii(changed))
 
     def test_no_other_path_lifts_a_limit(self) -> None:
         response = self.reply()
