@@ -245,9 +245,25 @@ func nextPlace(ledger *follower.Snapshot, dir, id string, spki identity.SPKI) (s
 	return place, nil
 }
 
+// awaitRegistration waits until a replica proves that the key is registered. It asks each replica, because the one that
+// is being renewed may be cut off before it has the certificate.
 func (r *renewCommand) awaitRegistration(ctx context.Context, id string, spki identity.SPKI) error {
-	_, err := election.Retry(ctx, func() (bool, error) {
-		if onLedger(ctx, &r.Target, id, digest.Digest(spki).String()) {
+	network, err := r.Network()
+	if err != nil {
+		return err
+	}
+	sources := []*base.Target{&r.Target}
+	if network != nil {
+		network.Nodes, _ = r.Correct(ctx, network)
+		for _, replica := range network.ByRole(recordv1.Role_ROLE_REPLICA) {
+			if replica.ID != id {
+				sources = append(sources, r.Through(replica.Address, replica.SPKI))
+			}
+		}
+	}
+	hasKey := func(source *base.Target) bool { return onLedger(ctx, source, id, digest.Digest(spki).String()) }
+	_, err = election.Retry(ctx, func() (bool, error) {
+		if slices.ContainsFunc(sources, hasKey) {
 			return true, nil
 		}
 		return false, reason.New(reason.NotCertified, "the new key is not certified")

@@ -35,6 +35,7 @@ var cases = []string{
 	"4 raft renew-tls:authority,approval replace-root-key:institute replace-machine:institute",
 	"5 bft recover:university,institute",
 	"6 raft restore-machine:operator,replica",
+	"7 bft renew-tls:institute,replica move-to-cold:institute renew-tls:authority,replica",
 	"9 bft renew-tls:authority,replica renew-tls:institute,replica renew-tls:operator,replica " +
 		"renew-tls:university,replica join-by-replay:university",
 }
