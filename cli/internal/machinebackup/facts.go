@@ -20,7 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
-// Facts is what the certified ledger records about nodes and evidence. The zero value means that nothing is known.
+// Facts describes the nodes and evidence on the certified ledger. The zero value means that nothing is known.
 type Facts struct {
 	Ended  []string // ids of the nodes that were revoked or removed
 	Lapsed []string // ids of the other nodes that are not in force; they can be reinstated

@@ -24,7 +24,7 @@ import (
 	"github.com/lacre-metrology/lacre/operate/signers"
 )
 
-// A ledgerView is what the certified ledger has about the network's members. The files of a shared folder are checked
+// A ledgerView describes the network's members on the certified ledger. The files of a shared folder are checked
 // against it.
 type ledgerView struct {
 	*signers.Basis
@@ -224,7 +224,7 @@ func (s *syncCommand) rereadUntil(ctx context.Context, recorded func() bool) err
 	}
 }
 
-// submitNodeStatements submits the folder's pending registrations and revocations, whoever signed them. A new machine
+// submitNodeStatements submits the folder's pending registrations and revocations of any organisation. A new machine
 // cannot submit its own if the network has lost its approval service, but any replica can.
 func (s *syncCommand) submitNodeStatements(ctx context.Context) error {
 	var submitted []*nodeStatement
