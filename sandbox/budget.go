@@ -11,6 +11,10 @@ import (
 //
 // Refusals have priority: they get four fifths of the accrued time. Valid results get the rest, plus any time that
 // refusals leave unused. A flood of one kind of result therefore cannot prevent the other kind from being checked.
+//
+// A check that outlasts Config.CrossCheckWait may cost many seconds. Its duration becomes a debt, which is repaid with
+// half of the accrued time and with any time that is left unused. A slow module therefore cannot prevent the other
+// modules from being checked.
 type budget struct {
 	share float64          // CPU seconds per second
 	now   func() time.Time // the clock
@@ -19,6 +23,7 @@ type budget struct {
 	last     time.Time     // when the balances were last updated; guarded by mu
 	refusals time.Duration // balance for refusals, which may be negative; guarded by mu
 	valid    time.Duration // balance for valid results, which may be negative; guarded by mu
+	debt     time.Duration // unpaid duration of slow checks; guarded by mu
 }
 
 // burst caps each balance at the amount that accrues in this much real time.
@@ -41,11 +46,29 @@ func (b *budget) admit(refused bool) bool {
 // start starts timing a check. The returned function stops the timer and charges the budget.
 func (b *budget) start(refused bool) func() {
 	from := b.now()
-	return func() {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		*b.balance(refused) -= b.now().Sub(from)
-	}
+	return func() { b.charge(refused, b.now().Sub(from)) }
+}
+
+// charge subtracts the duration of a check from its balance.
+func (b *budget) charge(refused bool, took time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	*b.balance(refused) -= took
+}
+
+// borrow adds the duration of a slow check to the debt.
+func (b *budget) borrow(took time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.accrue() // time from before the check must not repay it
+	b.debt += took
+}
+
+// indebted reports whether a slow check was still unpaid at the last call of admit.
+func (b *budget) indebted() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.debt > 0
 }
 
 func (b *budget) balance(refused bool) *time.Duration {
@@ -62,6 +85,9 @@ func (b *budget) accrue() {
 	b.last = now
 	earned := time.Duration(float64(elapsed) * b.share)
 	limit := time.Duration(float64(burst) * b.share)
+	repaid := min(b.debt, earned/2)
+	b.debt -= repaid
+	earned -= repaid
 	forRefusals := earned / 5 * 4
 	b.refusals += forRefusals
 	b.valid += earned - forRefusals
@@ -69,5 +95,8 @@ func (b *budget) accrue() {
 		b.refusals -= surplus
 		b.valid += surplus
 	}
-	b.valid = min(b.valid, limit)
+	if surplus := b.valid - limit; surplus > 0 {
+		b.valid -= surplus
+		b.debt -= min(b.debt, surplus)
+	}
 }

@@ -31,9 +31,13 @@ type Config struct {
 	// CrossCheckShare bounds budgeted cross-checks to this share of the CPU
 	// (of GOMAXPROCS cores). Default CrossCheckShare.
 	CrossCheckShare float64
+	// CrossCheckWait is how long Run waits for a budgeted cross-check. After that, Run returns the compiler's result
+	// and the check continues in the background. With 0, Run waits for every check.
+	CrossCheckWait time.Duration
 	// OnDivergence, if set, is called when the engines disagree, so that a SecurityEvent can be recorded. It runs
-	// on the goroutine that called Run. It may be called concurrently, and more than once for a module if calls
-	// overlap. It must not close the program or the engine, because Close waits for calls in flight.
+	// on the goroutine that called Run, unless CrossCheckWait is set. It may be called concurrently, and more than
+	// once for a module if calls overlap. It must not close the program or the engine, because Close waits for calls
+	// and checks in flight.
 	OnDivergence func(Divergence)
 }
 
@@ -66,10 +70,10 @@ func ParseCrossCheck(name string) (CrossCheck, error) {
 // Divergence is a call on which compiler and interpreter disagreed.
 type Divergence struct {
 	Module      [32]byte // SHA-256 of the module
-	Input       []byte   // the exact slice that was passed to Run; do not modify or retain it
+	Input       []byte   // the input of Run; do not modify or retain it
 	FuelLimit   uint64
-	Compiled    Result // the compiled code's result, which is discarded
-	Interpreted Result // the interpreter's result, which Run returns
+	Compiled    Result // the compiled code's result
+	Interpreted Result // the interpreter's result, which Run returns if it waited for the check
 }
 
 // Engine holds the two WebAssembly engines. It is safe for concurrent use.

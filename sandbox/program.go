@@ -30,6 +30,11 @@ type Program struct {
 	closed  bool         // guarded by the running lock
 
 	calls, checks, divergences atomic.Uint64
+
+	// These fields are used only with Config.CrossCheckWait.
+	background sync.WaitGroup // the goroutines of cross-checks
+	quick      atomic.Bool    // whether Run got the result of the last cross-check
+	alone      atomic.Bool    // whether a check that is expected to be slow is running
 }
 
 // Stats counts the calls of a Program since Load.
@@ -78,50 +83,13 @@ func (p *Program) run(input []byte, fuelLimit uint64) (Result, error) {
 		return p.authority.execute(input, fuelLimit)
 	}
 	result, err := p.compiled.execute(input, fuelLimit)
-	if err != nil || !p.shouldCheck(result) {
+	if err != nil {
 		return result, err
 	}
 	return p.crossCheck(input, fuelLimit, result)
 }
 
-// shouldCheck reports whether to repeat a call. The decision depends on load and time, but never determines the
-// call's result.
-func (p *Program) shouldCheck(result Result) bool {
-	switch p.engine.config.CrossCheck {
-	case CrossCheckAlways:
-		return true
-	case CrossCheckNever:
-		return false
-	default:
-		return p.engine.budget.admit(result.Refused())
-	}
-}
-
-// crossCheck repeats a compiled call on the interpreter, whose result is authoritative. Calls already in flight on
-// the compiler when the first difference appears still return the compiler's result, because only some calls are
-// checked.
-func (p *Program) crossCheck(input []byte, fuelLimit uint64, compiled Result) (Result, error) {
-	done := p.engine.budget.start(compiled.Refused())
-	interpreted, err := p.authority.execute(input, fuelLimit)
-	done()
-	if err != nil {
-		return Result{}, err
-	}
-	p.checks.Add(1)
-	if interpreted.Equal(compiled) {
-		return compiled, nil
-	}
-	p.divergences.Add(1)
-	p.distrusted.Store(true)
-	if report := p.engine.config.OnDivergence; report != nil {
-		report(Divergence{Module: p.module.Digest, Input: input, FuelLimit: fuelLimit, Compiled: compiled,
-			Interpreted: interpreted})
-	}
-	return interpreted, nil
-}
-
-// Close waits for calls in flight and releases the program. A second Close does
-// nothing.
+// Close waits for calls and cross-checks in flight, and releases the program. A second Close does nothing.
 func (p *Program) Close(ctx context.Context) error {
 	p.running.Lock()
 	defer p.running.Unlock()
@@ -129,6 +97,7 @@ func (p *Program) Close(ctx context.Context) error {
 		return nil
 	}
 	p.closed = true
+	p.background.Wait()
 	p.engine.mu.Lock()
 	delete(p.engine.programs, p)
 	p.engine.mu.Unlock()

@@ -10,8 +10,8 @@
 //
 //   - A Result depends only on the module's bytes, the input and the fuel limit. It never depends on the clock,
 //     load, pool size or earlier calls.
-//   - The interpreter is authoritative. If it disagrees with the compiler, its result is returned and the program
-//     stays on the interpreter.
+//   - The interpreter is authoritative. If it disagrees with the compiler, the program stays on the interpreter. The
+//     interpreter's result is returned, unless the check outlasts Config.CrossCheckWait.
 //   - Every call gets a pristine instance, whose memory and mutable globals are as after instantiation. An instance
 //     that trapped is never reused.
 //   - An infrastructure failure is an error, never a result: an endorser that cannot compute abstains.
