@@ -17,6 +17,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -89,6 +90,9 @@ const (
 	// maxStreams limits the concurrent batches of one gateway. Together with maxMessageBytes, it limits the memory
 	// that a gateway can occupy.
 	maxStreams = 32
+	// crossCheckWait is how long a batch waits for the interpreter to repeat one result. The interpreter is about sixty
+	// times slower than compiled code, so it may need seconds for a heavy module.
+	crossCheckWait = 100 * time.Millisecond
 )
 
 // New loads the modules and opens the ports. Call Run to serve.
@@ -114,8 +118,10 @@ func New(ctx context.Context, c Config, log *slog.Logger) (_ *Service, err error
 		return nil, err
 	}
 	s.events = follower.NewReporter(n.Follower, signing, n.Log)
-	s.engine, err = sandbox.NewEngine(ctx,
-		sandbox.Config{InterpreterOnly: c.InterpreterOnly, CrossCheckShare: c.RepeatShare, OnDivergence: s.diverged})
+	s.engine, err = sandbox.NewEngine(ctx, sandbox.Config{
+		InterpreterOnly: c.InterpreterOnly, CrossCheckShare: c.RepeatShare, CrossCheckWait: crossCheckWait,
+		OnDivergence: s.diverged,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -192,7 +198,7 @@ func describeDivergence(d sandbox.Divergence) string {
 // diverged records that the compiler and the interpreter disagreed. The module then runs only on the interpreter,
 // so this happens once per module unless calls overlap.
 func (s *Service) diverged(d sandbox.Divergence) {
-	s.node.Log.Warn("compiler and interpreter differ; using the interpreter's result",
+	s.node.Log.Warn("compiler and interpreter differ; the module now runs only on the interpreter",
 		"algorithm", digest.Digest(d.Module), "compiler", fmt.Sprintf("%.200s", d.Compiled),
 		"interpreter", fmt.Sprintf("%.200s", d.Interpreted))
 	if err := s.modules.Distrust(d.Module); err != nil {

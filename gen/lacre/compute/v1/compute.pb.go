@@ -217,8 +217,14 @@ type EndorseResponse struct {
 	Signature []byte `protobuf:"bytes,3,opt,name=signature,proto3" json:"signature,omitempty"`
 	// certified_height is the ledger height on which the response is based.
 	CertifiedHeight uint64 `protobuf:"varint,4,opt,name=certified_height,json=certifiedHeight,proto3" json:"certified_height,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// computing_nano is the elapsed time from the first run of the module to the last. A gateway sizes its next batches
+	// by it. It is not signed, and is 0 in releases up to 0.4.0.
+	ComputingNano uint64 `protobuf:"varint,5,opt,name=computing_nano,json=computingNano,proto3" json:"computing_nano,omitempty"`
+	// workers is the number of samples that the endorser computes at the same time. It is not signed, and is 0 in
+	// releases up to 0.4.0.
+	Workers       uint32 `protobuf:"varint,6,opt,name=workers,proto3" json:"workers,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *EndorseResponse) Reset() {
@@ -275,6 +281,20 @@ func (x *EndorseResponse) GetSignature() []byte {
 func (x *EndorseResponse) GetCertifiedHeight() uint64 {
 	if x != nil {
 		return x.CertifiedHeight
+	}
+	return 0
+}
+
+func (x *EndorseResponse) GetComputingNano() uint64 {
+	if x != nil {
+		return x.ComputingNano
+	}
+	return 0
+}
+
+func (x *EndorseResponse) GetWorkers() uint32 {
+	if x != nil {
+		return x.Workers
 	}
 	return 0
 }
@@ -645,12 +665,14 @@ const file_lacre_compute_v1_compute_proto_rawDesc = "" +
 	"\rSampleOutcome\x12\x14\n" +
 	"\x05claim\x18\x01 \x01(\fR\x05claim\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x16\n" +
-	"\x06detail\x18\x03 \x01(\tR\x06detail\"\xb0\x01\n" +
+	"\x06detail\x18\x03 \x01(\tR\x06detail\"\xf1\x01\n" +
 	"\x0fEndorseResponse\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12;\n" +
 	"\boutcomes\x18\x02 \x03(\v2\x1f.lacre.compute.v1.SampleOutcomeR\boutcomes\x12\x1c\n" +
 	"\tsignature\x18\x03 \x01(\fR\tsignature\x12)\n" +
-	"\x10certified_height\x18\x04 \x01(\x04R\x0fcertifiedHeight\"1\n" +
+	"\x10certified_height\x18\x04 \x01(\x04R\x0fcertifiedHeight\x12%\n" +
+	"\x0ecomputing_nano\x18\x05 \x01(\x04R\rcomputingNano\x12\x18\n" +
+	"\aworkers\x18\x06 \x01(\rR\aworkers\"1\n" +
 	"\x17InstallAlgorithmRequest\x12\x16\n" +
 	"\x06module\x18\x01 \x01(\fR\x06module\"8\n" +
 	"\x18InstallAlgorithmResponse\x12\x1c\n" +

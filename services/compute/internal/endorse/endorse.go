@@ -20,6 +20,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"go.opentelemetry.io/otel/attribute"
 
@@ -54,6 +55,7 @@ type Endorser struct {
 
 	undefined moduleCounter // counts results that their approval does not define
 	batches   atomic.Int32  // batches in progress
+	shares    coreShares
 }
 
 // Run is one run of a module that gave a result within its schema.
@@ -99,12 +101,17 @@ func (e *Endorser) Endorse(ctx context.Context, view state.View, algorithm diges
 		return nil, err
 	}
 	_, span = e.Traces.Below(ctx, "endorse.sandbox", count)
-	each(ctx, jobs, func(j *job) { j.err = e.compute(ctx, program, terms, j) })
+	began := time.Now()
+	slots := e.shares.slots(algorithm, runtime.GOMAXPROCS(0), began)
+	each(ctx, jobs, slots, func(j *job) { j.err = e.compute(ctx, program, terms, j) })
 	span.End(ctx.Err())
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	response := &computev1.EndorseResponse{NodeId: e.NodeID, Outcomes: make([]*computev1.SampleOutcome, len(jobs))}
+	response := &computev1.EndorseResponse{
+		NodeId: e.NodeID, Outcomes: make([]*computev1.SampleOutcome, len(jobs)),
+		ComputingNano: uint64(time.Since(began)), Workers: uint32(cap(slots)),
+	}
 	var hashes []digest.Digest
 	for i := range jobs {
 		j := &jobs[i]
@@ -287,10 +294,15 @@ func (e *Endorser) compute(ctx context.Context, program *sandbox.Program, terms 
 	return err
 }
 
-// each calls the given function for each job, in parallel on all cores, until ctx ends. Each job is handled by one
-// goroutine.
-func each(ctx context.Context, jobs []job, work func(*job)) {
-	parallel.Each(len(jobs), runtime.GOMAXPROCS(0), func(i int) {
+// each calls the given function for each job, in parallel, until ctx ends. Each call holds one of the slots, so
+// concurrent batches take turns.
+func each(ctx context.Context, jobs []job, slots chan struct{}, work func(*job)) {
+	parallel.Each(len(jobs), cap(slots), func(i int) {
+		if ctx.Err() != nil {
+			return
+		}
+		slots <- struct{}{}
+		defer func() { <-slots }()
 		if ctx.Err() == nil {
 			work(&jobs[i])
 		}

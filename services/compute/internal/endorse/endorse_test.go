@@ -9,7 +9,7 @@ import (
 func TestEachRunsEveryJobOnce(t *testing.T) {
 	jobs := make([]job, 1000)
 	var runs atomic.Int64
-	each(t.Context(), jobs, func(j *job) {
+	each(t.Context(), jobs, make(chan struct{}, 4), func(j *job) {
 		runs.Add(1)
 		j.raw = append(j.raw, 1)
 	})
@@ -28,7 +28,7 @@ func TestEachStopsWithItsCaller(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	jobs := make([]job, 1000)
 	var runs atomic.Int64
-	each(ctx, jobs, func(*job) {
+	each(ctx, jobs, make(chan struct{}, 4), func(*job) {
 		runs.Add(1)
 		cancel()
 	})
