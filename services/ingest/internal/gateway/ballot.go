@@ -147,26 +147,17 @@ func (b *ballot) verdictWith(i int, more members) (opinion, bool) {
 	return opinion{parsedClaim: noClaim}, false
 }
 
-func (b *ballot) decided() bool {
-	for i := range b.batch {
-		if _, ok := b.verdict(i); !ok {
-			return false
-		}
-	}
-	return true
-}
-
-// decidable reports whether the outstanding members could still decide every sample.
-func (b *ballot) decidable(outstanding members) bool {
-	if b.panel.satisfied(outstanding) {
-		return true
+// decidable returns the number of samples that would be decided if the given members gave the most helpful answers.
+func (b *ballot) decidable(more members) (samples int) {
+	if b.panel.satisfied(more) {
+		return len(b.batch)
 	}
 	for i := range b.batch {
-		if _, ok := b.verdictWith(i, outstanding); !ok {
-			return false
+		if _, ok := b.verdictWith(i, more); ok {
+			samples++
 		}
 	}
-	return true
+	return samples
 }
 
 // refusal returns why the members refused a sample. It prefers a transient reason to a permanent one.

@@ -92,7 +92,7 @@ func newHall(t *testing.T, samples int) *hall {
 	}
 	p, err := newPanel(n.Store, n.ID, n.Algorithm,
 		policy.OutOf(2, policy.Organisation("org-00"), policy.Organisation("org-01"), policy.Organisation("org-02")),
-		contacts, 0)
+		contacts, newWorkload())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -287,8 +287,9 @@ func TestPanelOrder(t *testing.T) {
 		statetest.Node{ID: "replica-00"}) {
 		contacts = append(contacts, &contact{Endorser: &signer{node: node}})
 	}
-	order := func(rotation int) (ids []string) {
-		p, err := newPanel(n.Store, n.ID, n.Algorithm, policy.Organisation("org-00"), contacts, rotation)
+	work := newWorkload()
+	order := func() (ids []string) {
+		p, err := newPanel(n.Store, n.ID, n.Algorithm, policy.Organisation("org-00"), contacts, work)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -297,11 +298,17 @@ func TestPanelOrder(t *testing.T) {
 		}
 		return ids
 	}
-	if got := order(1); !slices.Equal(got, []string{"endorser-01", "endorser-02", "endorser-00"}) {
-		t.Errorf("turn 1: %v", got)
+	work.begin(contacts[0])
+	work.end(contacts[0])
+	if got := order(); !slices.Equal(got, []string{"endorser-01", "endorser-02", "endorser-00"}) {
+		t.Errorf("after a call to endorser-00: %v", got)
 	}
 	contacts[1].demote()
-	if got := order(1); !slices.Equal(got, []string{"endorser-02", "endorser-00", "endorser-01"}) {
+	if got := order(); !slices.Equal(got, []string{"endorser-02", "endorser-00", "endorser-01"}) {
 		t.Errorf("with endorser-01 in trouble: %v", got)
+	}
+	newWorkload().begin(contacts[2])
+	if got := order(); !slices.Equal(got, []string{"endorser-00", "endorser-02", "endorser-01"}) {
+		t.Errorf("with endorser-02 busy with another algorithm: %v", got)
 	}
 }

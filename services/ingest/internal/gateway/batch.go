@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,49 +14,72 @@ const (
 	overhead        = 2 << 10                // memory cost of a sample besides its bytes
 	maxBatch        = record.MaxClaims       // maximum number of samples, which is the limit of an endorsement set
 	maxBatchBytes   = 2 << 20                // a single larger sample is still sent
-	pipeline        = 2                      // batches in flight per algorithm
 	minOverlapBatch = 128                    // minimum size of a batch endorsed while another is at the ledger
 	retryDelay      = 250 * time.Millisecond // minimum retry delay for a transient refusal
+	// maxOverlapWait is how long a smaller batch waits for the batches in flight. It decides the rate of batches when
+	// a round takes long, because the organisations are far apart.
+	maxOverlapWait = 200 * time.Millisecond
 	// maxWait is how long the oldest sample may have waited for a batch before new samples are refused. It is
-	// longer than an election. Together with a batch's duration, it is well below the time after which a meter gets
-	// PENDING and resubmits a sample that is still queued here. Beyond that time, all work would go into
-	// duplicates.
+	// longer than an election. A sample that has waited for twice as long is refused too. Together with a batch's
+	// duration, that is well below the time after which a meter gets PENDING and resubmits a sample that is still
+	// queued here. Beyond that time, all work would go into duplicates.
 	maxWait = 5 * time.Second
-	// slowRound is the duration of a round after which batches shrink, down to minBatchBytes. It is half the timeout
-	// of a round's calls. Without shrinking, a batch that a slow link cannot carry in time would fail, and be sent
+
+	// minPipeline is the number of batches that an algorithm may have in flight whatever their size. Further batches
+	// must fit into the window. maxPipeline is the most. A batch that is overtaken can leave a gap in a meter's
+	// counters, and the ledger allows 64 gaps by default.
+	minPipeline, maxPipeline = 2, 64
+	// maxWindow is the size of the samples that an algorithm may have in flight, about 5,000 of a speed meter.
+	maxWindow = 16 << 20
+	// slowRound is the duration of a round after which the window shrinks, down to minWindow. It is half the timeout
+	// of a round's calls. Without shrinking, batches that a slow link cannot carry in time would fail, and be sent
 	// again, for ever.
-	slowRound     = 5 * time.Second
-	minBatchBytes = 64 << 10
+	slowRound = 5 * time.Second
+	minWindow = 128 << 10
 )
 
 // batcher groups the samples of one algorithm. A quiet batcher sends at once. A busy one groups what arrives while its
-// batches are in flight, or while its pacer delays the next batch.
+// batches are in flight, while the endorsers are busy, or while its pacer delays the next batch.
 type batcher struct {
 	algorithm digest.Digest
-	// send returns when the batch is finished. It may call the callback earlier, once the batch is endorsed.
-	send func(b *batcher, batch []*Sample, endorsed func())
+	work      *workload
+	// send runs in a separate goroutine for each batch, and returns when the batch is finished. It must call the
+	// flight's cut method exactly once. No other batch starts before that call.
+	send func(*flight)
 
 	mu              sync.Mutex
 	waiting         []*Sample
-	bytes           int // total size of the waiting samples
-	batchesInFlight int // batches in flight
-	endorsing       int // batches in flight that are waiting for the endorsers
-	inFlight        int // samples in the batches in flight
-	held            int // recent peak of samples waiting or in flight
-	shrunkBy        int // maxBatchBytes minus the current batch limit
+	bytes           int         // total size of the waiting samples
+	starting        bool        // whether a batch has started and is not yet cut
+	batchesInFlight int         // batches in flight
+	endorsing       int         // batches in flight that are waiting for the endorsers
+	inFlight        int         // samples in the batches in flight
+	bytesInFlight   int         // total size of those samples
+	held            int         // recent peak of samples waiting or in flight
+	window          int         // limit of bytesInFlight
+	sampleLimit     int         // limit of the newest batch
+	timer           *time.Timer // calls launch when the waiting samples are due
+	timerDue        time.Time   // when the timer fires; zero if it is not set
 	pacer           pacer
 }
 
-// limit returns the current size limit of a batch. The caller holds mu.
-func (b *batcher) limit() int { return maxBatchBytes - b.shrunkBy }
+// newBatcher returns a batcher that paces its batches at the given interval, or not at all if the interval is 0.
+func newBatcher(algorithm digest.Digest, interval time.Duration, send func(*flight)) *batcher {
+	b := &batcher{algorithm: algorithm, work: newWorkload(), send: send, window: maxWindow, sampleLimit: maxBatch}
+	b.pacer.bucket.Interval = interval
+	return b
+}
 
-// resize adjusts the limit after a round with a batch of the given size. The caller holds mu.
+// byteLimit returns the current size limit of a batch. The caller holds mu.
+func (b *batcher) byteLimit() int { return min(maxBatchBytes, b.window/minPipeline) }
+
+// resize adjusts the window after a round during which the given size was in flight. The caller holds mu.
 func (b *batcher) resize(size int, took time.Duration) {
-	switch limit := b.limit(); {
-	case took >= slowRound && size > minBatchBytes:
-		b.shrunkBy = maxBatchBytes - min(limit, max(size/2, minBatchBytes))
-	case took < slowRound && size > limit/2:
-		b.shrunkBy = max(0, b.shrunkBy-limit/4)
+	switch {
+	case took >= slowRound && size > minWindow:
+		b.window = min(b.window, max(size/2, minWindow))
+	case took < slowRound && size > b.window/4:
+		b.window = min(b.window+b.window/4, maxWindow)
 	}
 }
 
@@ -80,12 +104,17 @@ func (b *batcher) answering(meter string) {
 	b.pacer.noteAnswer(meter, time.Now())
 }
 
-// full describes the backlog if the oldest sample has waited longer than maxWait, and returns "" otherwise.
-func (b *batcher) full(now time.Time) string {
+// full describes the backlog if it is too large for another sample, and returns "" otherwise. freeBytes is the unused
+// part of the gateway's memory budget.
+func (b *batcher) full(now time.Time, freeBytes int) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if len(b.waiting) == 0 {
 		return ""
+	}
+	if b.bytes > queueShare*freeBytes {
+		return fmt.Sprintf("%d bytes of one algorithm's samples are waiting for a batch, and only %d are left for the "+
+			"other algorithms", b.bytes, freeBytes)
 	}
 	waited := now.Sub(b.waiting[0].queued)
 	if waited <= maxWait {
@@ -95,69 +124,130 @@ func (b *batcher) full(now time.Time) string {
 		waited.Round(time.Millisecond), maxWait)
 }
 
-// shouldSend reports whether the waiting samples should be sent now. If the pacer delays them, it arranges for launch
-// to run when they are due. The caller holds mu.
-func (b *batcher) shouldSend(now time.Time) bool {
-	if len(b.waiting) >= maxBatch || b.bytes >= b.limit() {
+// hasRoom reports whether the pipeline can take a batch of the waiting samples. The caller holds mu.
+func (b *batcher) hasRoom() bool {
+	if b.batchesInFlight < minPipeline {
 		return true
 	}
-	p := &b.pacer
-	if !p.bucket.Empty(now) || !holdable(b.waiting) {
-		// Each batch has a fixed cost equal to that of a hundred samples. So a second batch is sent only when the
-		// first is waiting for the ledger and the second would contain half of all pending samples. Endorsers then
-		// compute while replicas wait for their disks. In all other cases, the next batch is sent when the first is
-		// finished.
-		return b.batchesInFlight == 0 || b.endorsing == 0 && len(b.waiting) >= max(b.held/2, minOverlapBatch)
-	}
-	if !now.Before(p.due) {
-		return b.endorsing == 0 // waiting for the ledger's answer would put this gateway out of step with the others
-	}
-	if !p.armed {
-		p.armed = true
-		time.AfterFunc(p.due.Sub(now), func() {
-			b.mu.Lock()
-			defer b.mu.Unlock()
-			p.armed = false
-			b.launch()
-		})
-	}
-	return false
+	size := max(min(b.bytes, b.byteLimit()), b.waiting[0].size)
+	return b.batchesInFlight < maxPipeline && b.bytesInFlight+size <= b.window
 }
 
-// launch sends a batch if there is one and room for it. The caller holds mu.
+// due returns when the waiting samples should be sent. The caller holds mu.
+func (b *batcher) due(now time.Time) time.Time {
+	if len(b.waiting) >= b.sampleLimit || b.bytes >= b.byteLimit() {
+		return now
+	}
+	if b.pacer.bucket.Empty(now) && holdable(b.waiting) {
+		return b.pacer.due // waiting for the batches in flight would put this gateway out of step with the others
+	}
+	// Each batch has a fixed cost equal to that of a hundred samples. So a further batch is sent early only when the
+	// others are waiting for the ledger and it would contain half of all pending samples. Endorsers then compute
+	// while replicas wait for their disks.
+	if b.batchesInFlight == 0 || b.endorsing == 0 && len(b.waiting) >= max(b.held/2, minOverlapBatch) {
+		return now
+	}
+	return b.waiting[0].queued.Add(maxOverlapWait)
+}
+
+// launch starts a batch if one is due and there is room for it. The caller holds mu.
 func (b *batcher) launch() {
 	b.held = max(b.held, b.inFlight+len(b.waiting))
-	now := time.Now()
-	if len(b.waiting) == 0 || b.batchesInFlight == pipeline || !b.shouldSend(now) {
+	if len(b.waiting) == 0 || b.starting || !b.hasRoom() {
 		return
 	}
-	n, size := 0, 0
-	for n < len(b.waiting) && n < maxBatch && (n == 0 || size+b.waiting[n].size <= b.limit()) {
-		size += b.waiting[n].size
-		n++
+	now := time.Now()
+	if due := b.due(now); due.After(now) {
+		b.launchAt(due)
+		return
 	}
-	batch := b.waiting[:n:n]
-	b.waiting = append([]*Sample(nil), b.waiting[n:]...)
-	b.bytes -= size
-	b.pacer.noteSent(batch, now)
-	b.batchesInFlight++
-	b.endorsing++
-	b.inFlight += n
-	b.held -= b.held / 64 // decay the peak, so that it drops when meters leave
-	endorsed := sync.OnceFunc(func() {
+	b.starting = true
+	f := &flight{batcher: b}
+	go func() {
+		b.send(f)
+		f.endorsed()
+		f.land()
+	}()
+}
+
+// launchAt arranges for launch to run at the given time. The caller holds mu.
+func (b *batcher) launchAt(due time.Time) {
+	if due.Equal(b.timerDue) {
+		return
+	}
+	if b.timer != nil {
+		b.timer.Stop()
+	}
+	b.timerDue = due
+	b.timer = time.AfterFunc(time.Until(due), func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		b.endorsing--
+		b.timerDue = time.Time{}
 		b.launch()
 	})
-	go func() {
-		b.send(b, batch, endorsed)
-		endorsed()
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		b.batchesInFlight--
-		b.inFlight -= n
-		b.resize(size, time.Since(now))
+}
+
+// flight is one batch of a batcher. The batcher's mutex guards it.
+type flight struct {
+	batcher *batcher
+
+	departed   time.Time // when it was cut
+	samples    int
+	bytes      int
+	totalBytes int // the batcher's bytesInFlight when it was cut
+	endorsing  bool
+}
+
+// cut removes the batch from the waiting samples. It has at least one sample, and at most sampleLimit.
+func (f *flight) cut(sampleLimit int) []*Sample {
+	b := f.batcher
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, s := range b.waiting[:min(len(b.waiting), sampleLimit)] {
+		if f.samples > 0 && f.bytes+s.size > b.byteLimit() {
+			break
+		}
+		f.samples++
+		f.bytes += s.size
+	}
+	batch := slices.Clone(b.waiting[:f.samples])
+	b.waiting = slices.Delete(b.waiting, 0, f.samples)
+	b.bytes -= f.bytes
+	b.sampleLimit = sampleLimit
+	b.starting = false
+	b.batchesInFlight++
+	b.endorsing++
+	b.inFlight += f.samples
+	b.bytesInFlight += f.bytes
+	b.held -= b.held / 64 // decay the peak, so that it drops when meters leave
+	f.departed = time.Now()
+	f.totalBytes = b.bytesInFlight
+	f.endorsing = true
+	b.pacer.noteSent(batch, f.departed)
+	b.launch()
+	return batch
+}
+
+// endorsed records that the batch is no longer waiting for the endorsers. Further calls do nothing.
+func (f *flight) endorsed() {
+	b := f.batcher
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if f.endorsing {
+		f.endorsing = false
+		b.endorsing--
 		b.launch()
-	}()
+	}
+}
+
+// land records that the batch is finished.
+func (f *flight) land() {
+	b := f.batcher
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.resize(max(f.totalBytes, b.bytesInFlight), time.Since(f.departed))
+	b.batchesInFlight--
+	b.inFlight -= f.samples
+	b.bytesInFlight -= f.bytes
+	b.launch()
 }

@@ -12,20 +12,28 @@ import (
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
 )
 
-// flight is one batch that a test lets return.
-type flight struct {
+// heldBatch is one batch that a test lets return.
+type heldBatch struct {
 	batch    []*Sample
 	endorsed func()
 	land     chan struct{}
 }
 
-func newBatcher() (*batcher, <-chan flight) {
-	flights := make(chan flight)
-	return &batcher{send: func(_ *batcher, batch []*Sample, endorsed func()) {
-		f := flight{batch, endorsed, make(chan struct{})}
-		flights <- f
-		<-f.land
-	}}, flights
+func newHeldBatcher() (*batcher, <-chan heldBatch) {
+	flights := make(chan heldBatch)
+	return newBatcher(digest.Zero, 0, func(f *flight) {
+		held := heldBatch{f.cut(maxBatch), f.endorsed, make(chan struct{})}
+		flights <- held
+		<-held.land
+	}), flights
+}
+
+// flying returns the number of batches in flight once the batcher is idle. It needs a synctest bubble.
+func flying(b *batcher) int {
+	synctest.Wait()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.batchesInFlight
 }
 
 func samples(n, size int) []*Sample {
@@ -37,7 +45,11 @@ func samples(n, size int) []*Sample {
 }
 
 func TestBatchesAdapt(t *testing.T) {
-	b, flights := newBatcher()
+	synctest.Test(t, testBatchesAdapt)
+}
+
+func testBatchesAdapt(t *testing.T) {
+	b, flights := newHeldBatcher()
 	b.add(samples(1, 10)...)
 	first := <-flights
 	if len(first.batch) != 1 {
@@ -46,7 +58,7 @@ func TestBatchesAdapt(t *testing.T) {
 	for range maxBatch - 1 {
 		b.add(samples(1, 10)...) // not worth a second batch yet
 	}
-	if b.batchesInFlight != 1 {
+	if flying(b) != 1 {
 		t.Errorf("%d batches on their way, want the first only", b.batchesInFlight)
 	}
 	close(first.land)
@@ -66,12 +78,16 @@ func TestBatchesAdapt(t *testing.T) {
 // While replicas wait for their disks endorsers compute, but not for batches that
 // get smaller and smaller.
 func TestABatchIsEndorsedBesideTheOtherHalfInTheLedger(t *testing.T) {
-	b, flights := newBatcher()
+	synctest.Test(t, testABatchIsEndorsedBesideTheOtherHalfInTheLedger)
+}
+
+func testABatchIsEndorsedBesideTheOtherHalfInTheLedger(t *testing.T) {
+	b, flights := newHeldBatcher()
 	b.add(samples(400, 10)...)
 	first := <-flights
 	b.add(samples(200, 10)...)
 	first.endorsed()
-	if b.batchesInFlight != 1 {
+	if flying(b) != 1 {
 		t.Error("a third of all samples left while the rest is on its way")
 	}
 	close(first.land)
@@ -81,7 +97,7 @@ func TestABatchIsEndorsedBesideTheOtherHalfInTheLedger(t *testing.T) {
 	}
 	second.endorsed()
 	b.add(samples(250, 10)...)
-	if b.batchesInFlight != 1 {
+	if flying(b) != 1 {
 		t.Error("less than half of the samples that meters have on their way left beside others")
 	}
 	b.add(samples(50, 10)...)
@@ -91,6 +107,7 @@ func TestABatchIsEndorsedBesideTheOtherHalfInTheLedger(t *testing.T) {
 	}
 	close(second.land)
 	b.add(samples(600, 10)...)
+	synctest.Wait()
 	b.mu.Lock()
 	if len(b.waiting) != 600 {
 		t.Error("a batch left while another is with the endorsers")
@@ -106,7 +123,7 @@ func TestABatchIsEndorsedBesideTheOtherHalfInTheLedger(t *testing.T) {
 }
 
 func TestBatchesAreBounded(t *testing.T) {
-	b, flights := newBatcher()
+	b, flights := newHeldBatcher()
 	b.add(samples(3*maxBatch, 10)...)
 	first := <-flights
 	if len(first.batch) != maxBatch {
@@ -119,7 +136,7 @@ func TestBatchesAreBounded(t *testing.T) {
 		close(f.land)
 	}
 
-	b, flights = newBatcher()
+	b, flights = newHeldBatcher()
 	b.add(samples(2, maxBatchBytes)...) // the first goes alone although nothing larger fits
 	for range 2 {
 		f := <-flights
@@ -131,43 +148,43 @@ func TestBatchesAreBounded(t *testing.T) {
 }
 
 func TestPipelineIsBounded(t *testing.T) {
-	b, flights := newBatcher()
-	var batchesInFlight []flight
-	for range pipeline {
-		b.add(samples(maxBatch, 10)...)
-		batchesInFlight = append(batchesInFlight, <-flights)
+	for _, c := range []struct{ sampleBytes, batches int }{
+		{10, maxPipeline},
+		{maxBatchBytes / maxBatch, maxWindow / maxBatchBytes},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b, flights := newHeldBatcher()
+			b.add(samples((c.batches+1)*maxBatch, c.sampleBytes)...)
+			<-time.After(time.Second)
+			if n := flying(b); n != c.batches || len(b.waiting) != maxBatch {
+				t.Errorf("%+v: %d batches are in flight and %d samples are waiting", c, n, len(b.waiting))
+			}
+			for range c.batches + 1 {
+				close((<-flights).land)
+			}
+		})
 	}
-	b.add(samples(maxBatch, 10)...)
-	b.mu.Lock()
-	if b.batchesInFlight != pipeline || len(b.waiting) != maxBatch {
-		t.Errorf("%d batches on their way and %d samples waiting, at most %d", b.batchesInFlight, len(b.waiting), pipeline)
-	}
-	b.mu.Unlock()
-	for _, f := range batchesInFlight {
-		close(f.land)
-	}
-	close((<-flights).land)
 }
 
 // What cannot be done soon is refused: a queue that only grows would hold every
 // sample until its meter gives up waiting.
 func TestQueueIsBoundedInTime(t *testing.T) {
-	b, flights := newBatcher()
-	var batchesInFlight []flight
-	for range pipeline {
+	b, flights := newHeldBatcher()
+	var batchesInFlight []heldBatch
+	for range maxPipeline {
 		b.add(samples(maxBatch, 10)...)
 		batchesInFlight = append(batchesInFlight, <-flights)
 	}
 	now := time.Now()
-	if queue := b.full(now.Add(time.Hour)); queue != "" {
+	if queue := b.full(now.Add(time.Hour), maxHeldBytes); queue != "" {
 		t.Errorf("nothing waits: %s", queue)
 	}
 	b.add(samples(1, 10)...)
 	began := b.waiting[0].queued
-	if queue := b.full(began.Add(maxWait)); queue != "" {
+	if queue := b.full(began.Add(maxWait), maxHeldBytes); queue != "" {
 		t.Errorf("the oldest has waited for as long as it may: %s", queue)
 	}
-	if b.full(began.Add(maxWait+time.Second)) == "" {
+	if b.full(began.Add(maxWait+time.Second), maxHeldBytes) == "" {
 		t.Error("the oldest has waited too long, and another is let in")
 	}
 	g := New(digest.Zero, "gateway", nil, nil, nil, slog.New(slog.DiscardHandler))
@@ -188,7 +205,7 @@ func TestQueueIsBoundedInTime(t *testing.T) {
 		close(f.land)
 	}
 	last := <-flights // what waited
-	if queue := b.full(now.Add(time.Hour)); queue != "" {
+	if queue := b.full(now.Add(time.Hour), maxHeldBytes); queue != "" {
 		t.Errorf("nothing waits any more: %s", queue)
 	}
 	close(last.land)
@@ -225,15 +242,21 @@ func TestBatchesShrinkOnASlowLink(t *testing.T) {
 		const sampleBytes, timeout = 4 << 10, 10 * time.Second
 		var perSecond atomic.Int64 // bytes
 		delivered := make(chan int, 1<<12)
-		b := &batcher{send: func(b *batcher, batch []*Sample, _ func()) {
-			took := time.Duration(len(batch)*sampleBytes) * time.Second / time.Duration(perSecond.Load())
+		var onLink atomic.Int64 // bytes of the batches that share the link
+		b := newBatcher(digest.Zero, 0, func(f *flight) {
+			batch := f.cut(maxBatch)
+			size := int64(len(batch) * sampleBytes)
+			onLink.Add(size)
+			defer onLink.Add(-size)
+			<-time.After(time.Microsecond) // lets the other batches start
+			took := time.Duration(onLink.Load()) * time.Second / time.Duration(perSecond.Load())
 			<-time.After(min(took, timeout))
 			if took > timeout {
-				b.add(batch...)
+				f.batcher.add(batch...)
 				return
 			}
 			delivered <- len(batch)
-		}}
+		})
 		deliver := func(rate int64, n int) (largest int) {
 			perSecond.Store(rate)
 			b.add(samples(n, sampleBytes)...)

@@ -44,7 +44,7 @@ func BenchmarkBallot(b *testing.B) {
 		contacts = append(contacts, &contact{Endorser: recorded{s, response}})
 	}
 	p, err := newPanel(n.Store, n.ID, n.Algorithm,
-		policy.OutOf(2, policy.Organisation("org-00"), policy.Organisation("org-01")), contacts, 0)
+		policy.OutOf(2, policy.Organisation("org-00"), policy.Organisation("org-01")), contacts, newWorkload())
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -58,7 +58,6 @@ type Gateway struct {
 	ledger     Ledger
 	events     Events
 	contacts   atomic.Pointer[[]*contact] // replaced as a whole, never modified
-	rotation   atomic.Uint32              // selects the endorser that is asked first
 	hedgeDelay time.Duration              // tests override it
 	log        *slog.Logger
 	budget     memoryBudget

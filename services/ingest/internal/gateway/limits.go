@@ -63,6 +63,9 @@ func (l *limits) take(source Source, meterID string) error {
 const (
 	maxHeldBytes = 64 << 20    // memory limit for samples that are waiting or in flight
 	maxDelay     = time.Minute // maximum retry delay for a sample that does not fit
+	// queueShare limits one algorithm's waiting samples to this multiple of the unused memory. A burst for a slow
+	// algorithm therefore leaves room for the others.
+	queueShare = 7
 )
 
 // memoryBudget bounds the memory that samples use. Refusing also costs work, and a sample that is resent too early is
@@ -106,6 +109,15 @@ func (m *memoryBudget) refuse(queue string, size int, now time.Time) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.used -= size
+	return m.overloaded(queue, size, now)
+}
+
+// shed returns the refusal for an accepted sample that has waited too long. Answering the sample frees its memory.
+func (m *memoryBudget) shed(waited time.Duration, size int, now time.Time) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	queue := fmt.Sprintf("the sample has waited for a batch for %s; the limit is %s", waited.Round(time.Millisecond),
+		2*maxWait)
 	return m.overloaded(queue, size, now)
 }
 

@@ -13,7 +13,6 @@ import (
 type pacer struct {
 	bucket pace.Bucket // a token for each sample that is not a follow-up
 	due    time.Time   // earliest time at which the next small batch may be sent
-	armed  bool        // whether a timer is set to call launch
 
 	answered map[string]time.Time // time of each meter's newest answer; removed when the meter sends again
 	pruned   time.Time            // when old answers were last removed

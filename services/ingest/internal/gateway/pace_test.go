@@ -7,13 +7,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/internal/pace"
 )
 
 // pacedBatcher is a batcher whose batches return after a fixed time, on the fake clock of synctest.
 type pacedBatcher struct {
-	batcher
+	*batcher
 
 	counting   sync.Mutex
 	from       time.Time // earlier batches are not counted
@@ -23,21 +24,21 @@ type pacedBatcher struct {
 
 func newPacedBatcher(interval, roundTrip time.Duration) *pacedBatcher {
 	b := new(pacedBatcher)
-	b.pacer.bucket.Interval = interval
-	b.send = func(_ *batcher, batch []*Sample, endorsed func()) {
+	b.batcher = newBatcher(digest.Zero, interval, func(f *flight) {
+		batch := f.cut(maxBatch)
 		b.counting.Lock()
 		if now := time.Now(); !now.Before(b.from) {
 			b.departures, b.longest = append(b.departures, now), max(b.longest, now.Sub(batch[0].queued))
 		}
 		b.counting.Unlock()
 		<-time.After(roundTrip / 4)
-		endorsed()
+		f.endorsed()
 		<-time.After(roundTrip - roundTrip/4)
 		for _, s := range batch {
 			b.answering(s.Parsed.MeterID)
 			s.onAnswer(Answer{})
 		}
-	}
+	})
 	return b
 }
 

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync/atomic"
@@ -32,6 +33,7 @@ const demotion = 5 * time.Second
 type contact struct {
 	Endorser
 	demotedUntil atomic.Int64 // Unix nanoseconds until which it is asked last
+	calls        atomic.Int32 // calls in flight, for all algorithms
 }
 
 func (c *contact) demote() { c.demotedUntil.Store(time.Now().Add(demotion).UnixNano()) }
@@ -39,34 +41,52 @@ func (c *contact) demote() { c.demotedUntil.Store(time.Now().Add(demotion).UnixN
 // members is a set of a panel's members, with one bit per member.
 type members uint64
 
-func (m members) has(i int) bool     { return m&(1<<i) != 0 }
-func (m members) with(i int) members { return m | 1<<i }
+func (m members) has(i int) bool        { return m&(1<<i) != 0 }
+func (m members) with(i int) members    { return m | 1<<i }
+func (m members) without(i int) members { return m &^ (1 << i) }
 
-// member is an endorser as the certified ledger registered it.
+// member is an endorser as the certified ledger registered it, with its state when the panel was built.
 type member struct {
 	contact      *contact
 	organisation string
 	key          signature.Key
+
+	demoted  bool
+	load     load  // for the panel's algorithm
+	allCalls int32 // for all algorithms
 }
 
-// panel holds the endorsers eligible for one batch, in the order in which they are asked, and the approval's
-// policy.
+func (m member) hasRoom() bool { return m.load.calls < callsPerEndorser }
+
+// compareMembers orders members by preference: healthy before demoted, then the least busy, then the one that was asked
+// longest ago.
+func compareMembers(a, b member) int {
+	switch {
+	case a.demoted == b.demoted:
+		return cmp.Or(cmp.Compare(a.load.calls, b.load.calls), cmp.Compare(a.allCalls, b.allCalls),
+			cmp.Compare(a.load.turn, b.load.turn))
+	case a.demoted:
+		return 1
+	}
+	return -1
+}
+
+// panel holds the endorsers eligible for one batch, in the order of preference, and the approval's policy.
 type panel struct {
 	network, algorithm digest.Digest
 	members            []member
 	policy             policy.Policy
+	work               *workload
 	known              map[members]bool // caches the results of satisfied
+	booked             members          // members whose calls are counted in work, and which the next poll asks first
 }
 
-// newPanel builds a panel from the contacts that are registered as endorsers in view. The order rotates with each
-// batch to spread the load, and demoted endorsers come last.
+// newPanel builds a panel from the contacts that are registered as endorsers in view.
 func newPanel(view state.View, network, algorithm digest.Digest, terms policy.Policy, contacts []*contact,
-	rotation int) (*panel, error) {
-	p := &panel{network: network, algorithm: algorithm, policy: terms, known: make(map[members]bool)}
+	work *workload) (*panel, error) {
+	p := &panel{network: network, algorithm: algorithm, policy: terms, work: work, known: make(map[members]bool)}
 	now := time.Now().UnixNano()
-	var last []member
-	for i := range contacts {
-		c := contacts[(rotation+i)%len(contacts)]
+	for _, c := range contacts {
 		node, err := state.ActiveNode(view, c.NodeID())
 		if reason.Of(err) == reason.NotAuthorised ||
 			err == nil && recordv1.Role(node.GetRole()) != recordv1.Role_ROLE_ENDORSER {
@@ -79,15 +99,73 @@ func newPanel(view state.View, network, algorithm digest.Digest, terms policy.Po
 		if err != nil {
 			return nil, err
 		}
-		m := member{contact: c, organisation: node.GetOrganisation(), key: key}
-		if c.demotedUntil.Load() > now {
-			last = append(last, m)
-		} else {
-			p.members = append(p.members, m)
+		p.members = append(p.members, member{
+			contact: c, organisation: node.GetOrganisation(), key: key,
+			demoted: c.demotedUntil.Load() > now, load: work.of(c), allCalls: c.calls.Load(),
+		})
+	}
+	slices.SortStableFunc(p.members, compareMembers)
+	return p, nil
+}
+
+// where returns the members that meet a condition.
+func (p *panel) where(condition func(member) bool) (set members) {
+	for i, m := range p.members {
+		if condition(m) {
+			set = set.with(i)
 		}
 	}
-	p.members = append(p.members, last...)
-	return p, nil
+	return set
+}
+
+// all returns the set of all members.
+func (p *panel) all() members { return 1<<len(p.members) - 1 }
+
+// fewest returns a subset of candidates that is enough and has no needless member. It drops the least preferred members
+// first. The candidates together must be enough.
+func (p *panel) fewest(candidates members, enough func(members) bool) members {
+	for i := range slices.Backward(p.members) {
+		if candidates.has(i) && enough(candidates.without(i)) {
+			candidates = candidates.without(i)
+		}
+	}
+	return candidates
+}
+
+// book reserves a call at each of the fewest members that satisfy the policy, and returns the number of samples that
+// all of them can compute in time. It returns false if the members that the policy needs are busy. After a successful
+// call, the caller must call poll or unbook.
+func (p *panel) book() (batchLimit int, ok bool) {
+	candidates := p.where(func(m member) bool { return !m.demoted })
+	if !p.satisfied(candidates) {
+		candidates = p.all()
+	}
+	if !p.satisfied(candidates) {
+		return maxBatch, true // waiting would not help, and poll reports the shortfall
+	}
+	candidates &= p.where(member.hasRoom)
+	if !p.satisfied(candidates) {
+		return 0, false
+	}
+	p.booked = p.fewest(candidates, p.satisfied)
+	batchLimit = maxBatch
+	for i, m := range p.members {
+		if p.booked.has(i) {
+			p.work.begin(m.contact)
+			batchLimit = min(batchLimit, m.load.batchLimit)
+		}
+	}
+	return batchLimit, true
+}
+
+// unbook releases the reserved calls that poll has not made.
+func (p *panel) unbook() {
+	for i, m := range p.members {
+		if p.booked.has(i) {
+			p.work.end(m.contact)
+		}
+	}
+	p.booked = 0
 }
 
 // satisfied reports whether the organisations of these members satisfy the policy.
@@ -108,75 +186,14 @@ func (p *panel) satisfied(set members) bool {
 
 // only returns a panel restricted to the members in set.
 func (p *panel) only(set members) *panel {
-	q := &panel{network: p.network, algorithm: p.algorithm, policy: p.policy, known: make(map[members]bool)}
+	q := &panel{network: p.network, algorithm: p.algorithm, policy: p.policy, work: p.work,
+		known: make(map[members]bool)}
 	for i, m := range p.members {
 		if set.has(i) {
 			q.members = append(q.members, m)
 		}
 	}
 	return q
-}
-
-// poll asks as many members as the policy needs, and further ones in place of those that fail, are slow or
-// disagree. It returns as soon as every sample is decided, or when no member is left to ask.
-func (p *panel) poll(ctx context.Context, batch []*Sample, hedgeDelay time.Duration) *ballot {
-	ctx, cancel := context.WithTimeout(ctx, endorseTimeout)
-	defer cancel()
-	request := &computev1.EndorseRequest{Algorithm: p.algorithm[:]}
-	for _, s := range batch {
-		request.Samples = append(request.Samples,
-			&computev1.SignedSample{Header: s.Parsed.Bytes, Signature: s.Signature, RawVector: s.Raw})
-	}
-	type answer struct {
-		member   int
-		response *computev1.EndorseResponse
-		err      error
-	}
-	answers := make(chan answer, len(p.members)) // buffered, so that no sender blocks after poll returns
-	var asked int
-	var outstanding members
-	ask := func() {
-		i := asked
-		asked++
-		outstanding = outstanding.with(i)
-		go func() {
-			response, err := p.members[i].contact.Endorse(ctx, request)
-			answers <- answer{i, response, err}
-		}()
-	}
-	slow := time.NewTicker(hedgeDelay)
-	defer slow.Stop()
-	b := &ballot{panel: p, batch: batch}
-	for {
-		for asked < len(p.members) && !b.decidable(outstanding) {
-			ask()
-		}
-		if outstanding == 0 || b.decided() {
-			return b
-		}
-		select {
-		case a := <-answers:
-			outstanding &^= members(0).with(a.member)
-			if a.err == nil {
-				a.err = b.take(a.member, a.response)
-			}
-			if a.err != nil {
-				if ctx.Err() == nil {
-					p.members[a.member].contact.demote()
-				}
-				b.failures = append(b.failures, a.err)
-			}
-		case <-slow.C:
-			for i := range asked {
-				if outstanding.has(i) {
-					p.members[i].contact.demote()
-				}
-			}
-			if asked < len(p.members) {
-				ask()
-			}
-		}
-	}
 }
 
 // nodes returns the sorted node IDs of the members in set.

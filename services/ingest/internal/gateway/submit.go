@@ -4,7 +4,8 @@ package gateway
 //
 //	Submit   makes the cheap checks and queues the sample with its algorithm's batcher (batch.go)
 //	process  is called by the batcher for each batch; it runs one round and queues the retries
-//	endorse  polls the endorsers (panel.go) and groups the samples by the claims that they agree on (ballot.go)
+//	convene  waits until enough endorsers have room (panel.go); their speed decides the size of the batch
+//	endorse  polls the endorsers (poll.go) and groups the samples by the claims that they agree on (ballot.go)
 //	submit   sends each group to the ledger and answers its samples
 //
 // Nothing here writes to disk. After a crash, each meter sends its unanswered samples again from its outbox.
@@ -190,11 +191,10 @@ func (g *Gateway) begin(s *Sample, algorithm digest.Digest) (*batcher, error) {
 	taken := time.Now()
 	b := g.batchers[algorithm]
 	if b == nil {
-		b = &batcher{algorithm: algorithm, send: g.process}
-		b.pacer.bucket.Interval = g.Interval
+		b = newBatcher(algorithm, g.Interval, g.process)
 		g.batchers[algorithm] = b // the ledger's registrations bound the number of algorithms
 	}
-	if queue := b.full(taken); queue != "" {
+	if queue := b.full(taken, maxHeldBytes-int(g.budget.held())); queue != "" {
 		return nil, g.budget.refuse(queue, s.size, taken)
 	}
 	if !g.drain.take() {
@@ -216,17 +216,31 @@ func (g *Gateway) begin(s *Sample, algorithm digest.Digest) (*batcher, error) {
 
 // process runs one round for a batch. Samples that may still succeed join a later batch, and all others are
 // answered.
-func (g *Gateway) process(b *batcher, batch []*Sample, endorsed func()) {
+func (g *Gateway) process(f *flight) {
+	b := f.batcher
+	snapshot, p, limit, why := g.convene(b)
+	if why == nil {
+		defer p.unbook()
+	}
+	batch := g.shedStale(f.cut(limit))
+	if len(batch) == 0 {
+		return
+	}
 	ctx, cancel := context.WithTimeout(g.drain.working, roundTimeout)
 	defer cancel()
 	g.counts.batches.Add(1)
 	ctx, span := g.traceBatch(ctx, batch)
-	again, why := g.round(ctx, b.algorithm, batch, endorsed)
+	again := batch
+	if why == nil {
+		again, why = g.round(ctx, snapshot, p, batch, f.endorsed)
+	}
 	span.End(why)
 	var retry []*Sample
 	for _, s := range again {
 		s.tries++
 		switch {
+		case reason.Of(why) == reason.AlgorithmNotInForce && p == nil: // the certified ledger shows the withdrawal
+			s.answer(Answer{Err: why})
 		case g.drain.working.Err() != nil:
 			s.answer(Answer{Err: stopping()})
 		case s.tries == maxTries:
@@ -247,6 +261,44 @@ func (g *Gateway) process(b *batcher, batch []*Sample, endorsed func()) {
 	}
 }
 
+// convene waits until endorsers that satisfy the algorithm's policy have room for a batch, and books them. It returns
+// their panel, the snapshot on which the panel is based, and the number of samples that the batch may have. After an
+// error, the panel is nil and the number is maxBatch.
+func (g *Gateway) convene(b *batcher) (_ *follower.Snapshot, _ *panel, batchLimit int, _ error) {
+	for {
+		snapshot, err := g.ledger.Snapshot()
+		if err != nil {
+			return nil, nil, maxBatch, err
+		}
+		terms, err := state.GetTerms(snapshot, b.algorithm)
+		if err != nil {
+			return nil, nil, maxBatch, err
+		}
+		p, err := newPanel(snapshot, g.networkID, b.algorithm, terms.Policy, *g.contacts.Load(), b.work)
+		if err != nil {
+			return nil, nil, maxBatch, err
+		}
+		if limit, ok := p.book(); ok {
+			return snapshot, p, limit, nil
+		}
+		<-b.work.freed // a call is in flight, and ends within endorseTimeout
+	}
+}
+
+// shedStale refuses the samples that have waited for too long, and returns the others.
+func (g *Gateway) shedStale(batch []*Sample) []*Sample {
+	now := time.Now()
+	fresh := batch[:0]
+	for _, s := range batch {
+		if waited := now.Sub(s.queued); waited > 2*maxWait {
+			s.answer(Answer{Err: g.budget.shed(waited, s.size, now)})
+		} else {
+			fresh = append(fresh, s)
+		}
+	}
+	return fresh
+}
+
 // transient turns the failure of a whole batch into a transient error. Only a reason given for a specific sample
 // may be permanent.
 func transient(err error) error {
@@ -261,22 +313,12 @@ func transient(err error) error {
 
 // round endorses a batch, calls the callback, and submits the result. It answers the samples that are settled. It
 // returns those that may succeed in another round, and the reason why they failed in this round.
-func (g *Gateway) round(ctx context.Context, algorithm digest.Digest, batch []*Sample,
+func (g *Gateway) round(ctx context.Context, snapshot *follower.Snapshot, p *panel, batch []*Sample,
 	endorsed func()) (again []*Sample, why error) {
-	snapshot, err := g.ledger.Snapshot()
-	if err != nil {
-		return batch, err
-	}
-	sets, again, why := g.endorse(ctx, snapshot, algorithm, batch)
+	sets, again, why := g.endorse(ctx, p, batch)
 	endorsed()
-	if reason.Of(why) == reason.AlgorithmNotInForce { // the certified ledger shows that the algorithm is withdrawn
-		for _, s := range again {
-			s.answer(Answer{Err: why})
-		}
-		return nil, nil
-	}
 	for _, set := range sets {
-		failed, err := g.submit(ctx, snapshot, algorithm, set)
+		failed, err := g.submit(ctx, snapshot, p.algorithm, set)
 		if len(failed) > 0 {
 			again, why = append(again, failed...), err
 		}
@@ -292,18 +334,10 @@ type endorsed struct {
 
 // endorse collects endorsements for a batch, and answers the samples that the endorsers refuse. The second result
 // lists the samples that may succeed in another round. The error is the reason for their failure in this round.
-func (g *Gateway) endorse(ctx context.Context, snapshot *follower.Snapshot, algorithm digest.Digest,
+func (g *Gateway) endorse(ctx context.Context, p *panel,
 	batch []*Sample) (sets []endorsed, again []*Sample, why error) {
-	terms, err := state.GetTerms(snapshot, algorithm)
-	if err != nil {
-		return nil, batch, err
-	}
-	p, err := newPanel(snapshot, g.networkID, algorithm, terms.Policy, *g.contacts.Load(), int(g.rotation.Add(1)))
-	if err != nil {
-		return nil, batch, err
-	}
-	polling, span := g.Traces.Below(ctx, "gateway.endorse")
-	b := p.poll(polling, batch, g.hedgeDelay)
+	asking, span := g.Traces.Below(ctx, "gateway.endorse")
+	b := p.poll(asking, batch, g.hedgeDelay)
 	span.End(nil)
 	for i, s := range batch {
 		g.reportDisagreement(b, i)

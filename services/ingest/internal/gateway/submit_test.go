@@ -42,7 +42,7 @@ func TestASampleOutlastsAnElection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ledger := new(leaderless)
 		g := New(digest.Zero, "gateway", ledger, nil, nil, slog.New(slog.DiscardHandler))
-		b := &batcher{send: g.process}
+		b := newBatcher(digest.Zero, 0, g.process)
 		told := make(chan Answer, 1)
 		s := &Sample{Parsed: new(sample.Sample), onAnswer: func(a Answer) { told <- a }, settle: func() {}}
 		b.add(s)

@@ -1,0 +1,338 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/lacre-metrology/lacre/core/claim"
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/signature"
+	"github.com/lacre-metrology/lacre/core/state/statetest"
+	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
+	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/pace"
+	"github.com/lacre-metrology/lacre/platform/follower"
+	"github.com/lacre-metrology/lacre/platform/ledgertest"
+	"github.com/lacre-metrology/lacre/platform/rpcerror"
+)
+
+// The tests in this file run a whole gateway on a simulated clock, with endorsers and a ledger that only take time.
+
+// timedEndorser needs a fixed time for each sample, and computes one sample at a time.
+type timedEndorser struct {
+	node      statetest.Node
+	network   *simulation
+	perSample time.Duration
+	core      chan struct{}
+
+	reports  func(computing time.Duration) uint64 // nil: the truth
+	down     atomic.Bool
+	hanging  atomic.Bool
+	computed atomic.Int64
+}
+
+func (e *timedEndorser) NodeID() string { return e.node.ID }
+
+func (e *timedEndorser) Endorse(ctx context.Context,
+	request *computev1.EndorseRequest) (*computev1.EndorseResponse, error) {
+	n := e.network
+	if e.hanging.Load() {
+		<-ctx.Done()
+	}
+	<-time.After(n.roundTrip)
+	began := time.Now()
+	response := &computev1.EndorseResponse{Workers: 1}
+	var hashes []digest.Digest
+	for range request.GetSamples() {
+		if e.down.Load() || ctx.Err() != nil {
+			return nil, errors.New("the call is broken")
+		}
+		e.core <- struct{}{}
+		<-time.After(e.perSample)
+		<-e.core
+		e.computed.Add(1)
+		response.Outcomes = append(response.Outcomes, &computev1.SampleOutcome{Claim: n.claim})
+		hashes = append(hashes, claim.Hash(n.claim))
+	}
+	response.ComputingNano = uint64(time.Since(began))
+	if e.reports != nil {
+		response.ComputingNano = e.reports(time.Since(began))
+	}
+	var err error
+	response.Signature, err = signature.Sign(e.node.Key, signature.Ed25519ZIP215,
+		claim.EndorsementMessage(n.id, n.algorithm, hashes))
+	return response, err
+}
+
+// simulation is a network whose policy requires two of its organisations. Its ledger accepts everything after three
+// round trips.
+type simulation struct {
+	Ledger
+	id, algorithm digest.Digest
+	snapshot      *follower.Snapshot
+	request       *ingestv1.SubmitRequest
+	claim         []byte
+	roundTrip     time.Duration
+	endorsers     []*timedEndorser
+	gateway       *Gateway
+
+	mu        sync.Mutex
+	latencies []time.Duration
+	refusals  map[reason.Reason]int
+}
+
+// simulate starts a gateway with the given number of endorsers in each organisation, and calls f in a bubble.
+func simulate(t *testing.T, organisations, each int, perSample time.Duration, f func(*testing.T, *simulation)) {
+	t.Helper()
+	s := &simulation{roundTrip: time.Millisecond, refusals: make(map[reason.Reason]int)}
+	l := ledgertest.New(t, statetest.Options{})
+	l.Do(func(n *statetest.Network) {
+		n.Approve()
+		for i := range organisations * each {
+			id := fmt.Sprintf("timed-%02d", i)
+			node := statetest.Node{ID: id, Organisation: statetest.OrganisationID(i / each),
+				Role: recordv1.Role_ROLE_ENDORSER, Key: statetest.Key(id)}
+			n.Accept(n.Sign(n.Registration(node, 1, digest.Zero), statetest.Root(node.Organisation), node.Key))
+			s.endorsers = append(s.endorsers, &timedEndorser{node: node, network: s, perSample: perSample})
+		}
+		c := n.Register("meter-01").Capture()
+		s.id = n.ID
+		s.algorithm = n.Algorithm
+		s.request = &ingestv1.SubmitRequest{Header: c.Sample.Bytes, Signature: c.Signature, RawVector: c.Raw}
+		var err error
+		s.claim, err = (&claim.Claim{NetworkID: n.ID, Sample: c.Sample.Digest, Algorithm: n.Algorithm,
+			ProfileVersion: claim.ProfileVersion, FuelLimit: 1, Result: statetest.Result(0, 80)}).Encode()
+		if err != nil {
+			t.Fatal(err)
+		}
+	})
+	chain := follower.NewChain(s.id)
+	for height := range l.Height() + 1 {
+		block := l.Block(height)
+		leaves, err := follower.Leaves(block)
+		if err := errors.Join(err, chain.Add(height, leaves, block.GetCertificate())); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.snapshot = chain.Certified()
+	synctest.Test(t, func(t *testing.T) {
+		var endorsers []Endorser
+		for _, e := range s.endorsers {
+			e.core = make(chan struct{}, 1)
+			endorsers = append(endorsers, e)
+		}
+		s.gateway = New(s.id, "gateway", s, nil, endorsers, slog.New(slog.DiscardHandler))
+		s.gateway.Interval = pace.Default
+		f(t, s)
+		<-time.After(time.Minute) // abandoned calls end
+		for _, c := range *s.gateway.contacts.Load() {
+			if calls := c.calls.Load(); calls != 0 {
+				t.Errorf("%s still has %d calls", c.NodeID(), calls)
+			}
+		}
+		if stats := s.gateway.Stats(); stats.Flying != 0 || stats.Queued != 0 || stats.HeldBytes != 0 {
+			t.Errorf("the idle gateway has %+v", stats)
+		}
+	})
+}
+
+func (s *simulation) Snapshot() (*follower.Snapshot, error) { return s.snapshot, nil }
+
+func (s *simulation) SubmitChecked(_ context.Context, request *ledgerv1.SubmitRequest,
+	_ follower.Check) (*ledgerv1.SubmitResponse, error) {
+	<-time.After(3 * s.roundTrip)
+	response := new(ledgerv1.SubmitResponse)
+	for range request.GetRecords() {
+		response.Outcomes = append(response.Outcomes, &ledgerv1.RecordOutcome{Accepted: true, Receipt: []byte{1}})
+	}
+	return response, nil
+}
+
+// deliver submits a sample until it has a receipt, as a meter does.
+func (s *simulation) deliver(t *testing.T, meter int) {
+	first := time.Now()
+	for time.Since(first) < time.Hour {
+		began := time.Now()
+		answers := make(chan Answer, 1)
+		_, err := s.gateway.Submit(Source{ID: strconv.Itoa(meter)}, s.request, func(a Answer) { answers <- a })
+		if err == nil {
+			err = (<-answers).Err
+		}
+		if took := time.Since(began); took > 20*time.Second {
+			t.Errorf("an answer took %s, so its meter got PENDING", took)
+		}
+		s.mu.Lock()
+		if err == nil {
+			s.latencies = append(s.latencies, time.Since(first))
+			s.mu.Unlock()
+			return
+		}
+		s.refusals[reason.Of(err)]++
+		s.mu.Unlock()
+		<-time.After(max(rpcerror.Delay(err), retryDelay))
+	}
+	t.Error("a sample has no receipt after an hour")
+}
+
+// offer delivers samples at the given spacing, and returns the number of receipts per second.
+func (s *simulation) offer(t *testing.T, samples int, spacing time.Duration) float64 {
+	began := time.Now()
+	var meters sync.WaitGroup
+	for i := range samples {
+		meters.Go(func() { s.deliver(t, i) })
+		<-time.After(spacing)
+	}
+	meters.Wait()
+	return float64(samples) / time.Since(began).Seconds()
+}
+
+// computed returns the number of samples that each endorser has computed, and their sum.
+func (s *simulation) computed() (each []int64, sum int64) {
+	for _, e := range s.endorsers {
+		each = append(each, e.computed.Load())
+		sum += e.computed.Load()
+	}
+	return each, sum
+}
+
+func TestEveryEndorserAddsItsCapacity(t *testing.T) {
+	const perSample = 20 * time.Millisecond
+	for _, c := range []struct{ organisations, each int }{{2, 1}, {3, 1}, {2, 4}, {3, 3}, {2, 16}} {
+		simulate(t, c.organisations, c.each, perSample, func(t *testing.T, s *simulation) {
+			s.roundTrip = 80 * time.Millisecond
+			capacity := float64(len(s.endorsers)) / 2 / perSample.Seconds()
+			samples := int(8 * capacity)
+			if rate := s.offer(t, samples, 0); rate < 0.85*capacity {
+				t.Errorf("%+v: %.0f receipts a second, and the endorsers can compute %.0f", c, rate, capacity)
+			}
+			if each, sum := s.computed(); sum != int64(2*samples) {
+				t.Errorf("%+v: the endorsers computed %d results for %d samples: %v", c, sum, samples, each)
+			}
+		})
+	}
+}
+
+func TestAQuietGatewayAsksEveryEndorserInTurn(t *testing.T) {
+	simulate(t, 2, 3, time.Millisecond, func(t *testing.T, s *simulation) {
+		s.offer(t, 30, time.Second)
+		if each, _ := s.computed(); slices.Min(each) != 10 || slices.Max(each) != 10 {
+			t.Errorf("the endorsers computed %v samples, want 10 each", each)
+		}
+	})
+}
+
+func TestOneEndorserCannotStopTheOthers(t *testing.T) {
+	const samples, perSample = 1200, 20 * time.Millisecond
+	for name, trouble := range map[string]func(*timedEndorser){
+		"it is lost":    func(e *timedEndorser) { time.AfterFunc(3*time.Second, func() { e.down.Store(true) }) },
+		"it hangs":      func(e *timedEndorser) { time.AfterFunc(3*time.Second, func() { e.hanging.Store(true) }) },
+		"it interprets": func(e *timedEndorser) { e.perSample *= 60 },
+		"it reports no time": func(e *timedEndorser) {
+			e.reports = func(time.Duration) uint64 { return 0 }
+		},
+		"it reports years": func(e *timedEndorser) {
+			e.reports = func(time.Duration) uint64 { return 1<<64 - 1 }
+		},
+	} {
+		simulate(t, 2, 4, perSample, func(t *testing.T, s *simulation) {
+			trouble(s.endorsers[0])
+			capacity := 3 / perSample.Seconds()
+			if rate := s.offer(t, samples, 0); rate < 0.7*capacity || len(s.refusals) > 0 {
+				t.Errorf("%s: %.0f receipts a second, and the others can compute %.0f; refusals: %v", name, rate,
+					capacity, s.refusals)
+			}
+		})
+	}
+}
+
+func TestABurstForAHeavyModuleIsComputedOnce(t *testing.T) {
+	const samples, perSample = 1000, 50 * time.Millisecond
+	simulate(t, 2, 1, perSample, func(t *testing.T, s *simulation) {
+		rate := s.offer(t, samples, 0)
+		if _, sum := s.computed(); sum != 2*samples || rate < 0.5/perSample.Seconds() {
+			t.Errorf("%d results for %d samples, and %.1f receipts a second", sum, samples, rate)
+		}
+		if len(s.refusals) != 1 || s.refusals[reason.Overloaded] == 0 {
+			t.Errorf("refusals %v, want only OVERLOADED", s.refusals)
+		}
+	})
+}
+
+// The first batches are too large for these endorsers.
+func TestBatchesShrinkForEndorsersThatNeedSecondsForASample(t *testing.T) {
+	simulate(t, 2, 1, 3*time.Second, func(t *testing.T, s *simulation) {
+		const samples = 40
+		var wanted atomic.Int64
+		var answers sync.WaitGroup
+		for round := 0; wanted.Load() < samples; round++ {
+			if round == samples {
+				t.Fatalf("%d receipts after %d rounds", wanted.Load(), round)
+			}
+			for meter := range samples {
+				answers.Add(1)
+				_, err := s.gateway.Submit(Source{ID: strconv.Itoa(meter)}, s.request, func(a Answer) {
+					if a.Err == nil {
+						wanted.Add(1)
+					}
+					answers.Done()
+				})
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			answers.Wait()
+		}
+	})
+}
+
+func TestDistanceCostsNoThroughput(t *testing.T) {
+	const perSecond = 4000
+	simulate(t, 3, 1, 0, func(t *testing.T, s *simulation) {
+		s.roundTrip = 200 * time.Millisecond
+		s.offer(t, 4*perSecond, time.Second/perSecond)
+		if longest, bound := slices.Max(s.latencies), 4*s.roundTrip+3*maxOverlapWait; longest > bound {
+			t.Errorf("a receipt took %s, want at most %s", longest, bound)
+		}
+		if batches := s.gateway.Stats().Batches; batches > 4*10 {
+			t.Errorf("%d batches in four seconds", batches)
+		}
+	})
+}
+
+func TestABurstLeavesMemoryForOtherAlgorithms(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 512 << 10
+		g := New(digest.Zero, "gateway", nil, nil, nil, slog.New(slog.DiscardHandler))
+		enter := func(algorithm digest.Digest) error {
+			err := g.budget.take(size, time.Now())
+			if err == nil {
+				_, err = g.begin(&Sample{size: size}, algorithm)
+			}
+			return err
+		}
+		heavy := newBatcher(digest.Zero, 0, func(*flight) {})
+		heavy.starting = true // its endorsers are busy
+		g.batchers[digest.Zero] = heavy
+		for enter(digest.Zero) == nil {
+			heavy.add(&Sample{size: size})
+		}
+		if heavy.bytes < maxHeldBytes/4*3 {
+			t.Errorf("one algorithm gets only %d bytes", heavy.bytes)
+		}
+		if err := enter(digest.Plain(nil)); err != nil {
+			t.Errorf("a sample of another algorithm: %v", err)
+		}
+	})
+}
