@@ -28,16 +28,26 @@ func Create(dir string, shape Shape, now time.Time) (*Network, error) {
 
 // CreateWithGateways is like Create, with several gateways. The first is Gateway.
 func CreateWithGateways(dir string, shape Shape, gateways int, now time.Time) (*Network, error) {
-	return create(dir, shape, gateways, now, func(*founding.Terms) {})
+	return CreateScaled(dir, shape, gateways, 1, now)
+}
+
+// CreateScaled is like CreateWithGateways, with endorsersEach endorsers in each endorsing organisation. The first
+// endorser of an organisation is "endorser-ORGANISATION", and the others have the suffixes "-2", "-3" and so on.
+func CreateScaled(dir string, shape Shape, gateways, endorsersEach int, now time.Time) (*Network, error) {
+	if endorsersEach < 1 {
+		return nil, fmt.Errorf("%d endorsers in each organisation, want 1 or more", endorsersEach)
+	}
+	return create(dir, shape, gateways, endorsersEach, now, func(*founding.Terms) {})
 }
 
 // CreateAmended is like Create but lets the callback change the terms, including the record version, before they are
 // signed.
 func CreateAmended(dir string, shape Shape, now time.Time, amend func(*founding.Terms)) (*Network, error) {
-	return create(dir, shape, 1, now, amend)
+	return create(dir, shape, 1, 1, now, amend)
 }
 
-func create(dir string, shape Shape, gateways int, now time.Time, amend func(*founding.Terms)) (*Network, error) {
+func create(dir string, shape Shape, gateways, endorsersEach int, now time.Time,
+	amend func(*founding.Terms)) (*Network, error) {
 	if err := shape.Check(); err != nil {
 		return nil, err
 	}
@@ -52,7 +62,7 @@ func create(dir string, shape Shape, gateways int, now time.Time, amend func(*fo
 				founding.BookFile, founding.Unjoined(dir))
 	}
 	n := &Network{Dir: dir}
-	plans, admin, tiles, err := plans(shape, gateways)
+	plans, admin, tiles, err := plans(shape, gateways, endorsersEach)
 	if err != nil {
 		return nil, err
 	}
@@ -139,9 +149,10 @@ const portsEach = 8
 
 // plans returns the nodes that each organisation runs, on free loopback ports, and the replicas' tile addresses. The
 // ports are stored in the configuration, so that they stay the same after a restart.
-func plans(shape Shape, gateways int) (plans []founding.Plan, admin founding.Admin, tiles map[string]string,
-	err error) {
-	ports, err := loopback.Addresses(len(organisations)*portsEach + 2*max(gateways-1, 0))
+func plans(shape Shape, gateways, endorsersEach int) (plans []founding.Plan, admin founding.Admin,
+	tiles map[string]string, err error) {
+	further := max(gateways-1, 0) + shape.Endorsers*(endorsersEach-1)
+	ports, err := loopback.Addresses(len(organisations)*portsEach + 2*further)
 	if err != nil {
 		return nil, nil, nil, err
 	}
@@ -163,19 +174,22 @@ func plans(shape Shape, gateways int) (plans []founding.Plan, admin founding.Adm
 			admin[id] = next()
 			p.Nodes = append(p.Nodes, n)
 		}
+		several := func(count int, first string, role recordv1.Role) {
+			node(first, role)
+			for n := 2; n <= count; n++ {
+				node(fmt.Sprintf("%s-%d", first, n), role)
+			}
+		}
 		if i < shape.Replicas {
 			node("replica-"+organisation, recordv1.Role_ROLE_REPLICA)
 		}
 		if slices.Contains(EndorsingOrganisations(), organisation) && endorsers < shape.Endorsers {
 			endorsers++
-			node("endorser-"+organisation, recordv1.Role_ROLE_ENDORSER)
+			several(endorsersEach, "endorser-"+organisation, recordv1.Role_ROLE_ENDORSER)
 		}
 		switch organisation {
 		case operator:
-			node(Gateway, recordv1.Role_ROLE_GATEWAY)
-			for n := 2; n <= gateways; n++ {
-				node(fmt.Sprintf("%s-%d", Gateway, n), recordv1.Role_ROLE_GATEWAY)
-			}
+			several(gateways, Gateway, recordv1.Role_ROLE_GATEWAY)
 		case Authority:
 			node(Approval, recordv1.Role_ROLE_APPROVAL)
 		}

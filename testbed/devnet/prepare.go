@@ -54,8 +54,8 @@ func (n *Network) Terms(ctx context.Context, client approvalv1.ApprovalServiceCl
 		return nil, err
 	}
 	var endorsing []policy.Policy
-	for _, node := range n.ByRole(recordv1.Role_ROLE_ENDORSER) {
-		endorsing = append(endorsing, policy.Organisation(node.Organisation))
+	for _, organisation := range n.endorsing() {
+		endorsing = append(endorsing, policy.Organisation(organisation))
 	}
 	return statement.Approval(place, time.Now(), module, NotifiedBody, Manufacturer, key,
 		policy.OutOf(required, endorsing...), report), nil

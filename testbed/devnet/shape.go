@@ -3,6 +3,7 @@ package devnet
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/lacre-metrology/lacre/core/notation"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -29,9 +30,21 @@ type Shape struct {
 // DefaultShape is four replicas, of which one may be faulty, and three endorsers.
 func DefaultShape() Shape { return Shape{Replicas: 4, Endorsers: len(EndorsingOrganisations())} }
 
-// Shape returns the network's numbers of replicas and endorsers, and its ordering engine.
+// Shape returns the network's numbers of replicas and endorsing organisations, and its ordering engine.
 func (n *Network) Shape() Shape {
-	return Shape{Replicas: len(n.ByRole(recordv1.Role_ROLE_REPLICA)), Endorsers: len(n.Endorsers()), Ordering: n.Ordering}
+	replicas := n.ByRole(recordv1.Role_ROLE_REPLICA)
+	return Shape{Replicas: len(replicas), Endorsers: len(n.endorsing()), Ordering: n.Ordering}
+}
+
+// endorsing returns the organisations that run at least one endorser.
+func (n *Network) endorsing() []string {
+	var names []string
+	for _, node := range n.ByRole(recordv1.Role_ROLE_ENDORSER) {
+		if !slices.Contains(names, node.Organisation) {
+			names = append(names, node.Organisation)
+		}
+	}
+	return names
 }
 
 // Check requires at least one replica and one endorser, no more of either than there are organisations, and enough

@@ -3,6 +3,7 @@ package devnet
 import (
 	"fmt"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -52,5 +53,23 @@ func TestShapes(t *testing.T) {
 	}
 	if err := DefaultShape().Check(); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestSeveralEndorsersInEachOrganisation(t *testing.T) {
+	shape := Shape{Replicas: 1, Endorsers: 2}
+	n, err := CreateScaled(t.TempDir(), shape, 1, 2, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []string{"endorser-institute", "endorser-institute-2", "endorser-operator", "endorser-operator-2"}
+	if got := n.Endorsers(); !slices.Equal(got, want) {
+		t.Errorf("the endorsers are %v, want %v", got, want)
+	}
+	if got := n.Shape(); got != shape {
+		t.Errorf("the shape is %+v, want %+v", got, shape)
+	}
+	if _, err := CreateScaled(t.TempDir(), shape, 1, 0, time.Now()); err == nil {
+		t.Error("a network without endorsers was founded")
 	}
 }
