@@ -148,7 +148,7 @@ func (e *endorserLoad) measure(ctx context.Context) (*EndorsersReport, error) {
 
 // batch requests the endorsement of one batch. Its samples come from the meters in turn.
 func (e *endorserLoad) batch(ctx context.Context, one *endorser) {
-	module := digest.Digest(e.run.of().Current().Digest)
+	module := digest.Digest(e.run.module.Digest)
 	request := &computev1.EndorseRequest{Algorithm: module[:]}
 	for len(request.Samples) < e.options.Batch {
 		s := e.run.senders[(e.next.Add(1)-1)%uint64(len(e.run.senders))]

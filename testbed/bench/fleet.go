@@ -30,10 +30,12 @@ type process struct {
 
 // fleet is the processes of a network, in the order of starting.
 type fleet struct {
-	network   *devnet.Network
-	processes []*process
-	starter   supervisor.Starter
-	fail      func(error) // called when a process exits unexpectedly
+	network     *devnet.Network
+	processes   []*process
+	starter     supervisor.Starter
+	fail        func(error) // called when a process exits unexpectedly
+	endorserCPU float64     // quota of each endorser, in cores; 0 means none
+	cgroups     []cgroup
 }
 
 // findProgram looks beside this executable, then on the PATH.
@@ -53,8 +55,8 @@ func findProgram(name string) (string, error) {
 }
 
 // startFleet starts every node of the network. The caller stops the fleet, even after an error.
-func startFleet(network *devnet.Network, fail func(error)) (*fleet, error) {
-	f := &fleet{network: network, fail: fail}
+func startFleet(network *devnet.Network, endorserCPU float64, fail func(error)) (*fleet, error) {
+	f := &fleet{network: network, fail: fail, endorserCPU: endorserCPU}
 	for _, role := range devnet.Roles() {
 		for _, node := range network.ByRole(role) {
 			if _, err := f.start(node); err != nil {
@@ -80,6 +82,14 @@ func (f *fleet) spawn(program string, node devnet.Node) (_ *process, err error) 
 	config := founding.ConfigPath(f.network.Dir, node.ID)
 	// Do not use CommandContext, because the stop method stops the processes in order.
 	command := exec.Command(program, "-config", config) //nolint:gosec // our own program.
+	if f.endorserCPU > 0 && node.Role == recordv1.Role_ROLE_ENDORSER {
+		group, err := newCgroup(cgroupRoot, f.endorserCPU)
+		if err != nil {
+			return nil, err
+		}
+		f.cgroups = append(f.cgroups, group)
+		command = group.command(command.Args)
+	}
 	p.Process, err = f.starter.Spawn(command, log, func(state *os.ProcessState) {
 		if !p.asked.Load() {
 			f.fail(fmt.Errorf("node %s (%s) ended unexpectedly (%v); its log ends with\n%s", node.ID, p.program, state,
@@ -124,6 +134,9 @@ func (f *fleet) stop() error {
 		failures = append(failures, f.end(role))
 	}
 	f.starter.Close()
+	for _, group := range f.cgroups {
+		failures = append(failures, group.remove())
+	}
 	return errors.Join(failures...)
 }
 

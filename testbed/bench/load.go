@@ -1,12 +1,15 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"github.com/lacre-metrology/lacre/testbed/devnet"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
 // window is the measured span of time.
@@ -57,10 +60,7 @@ func (l *load) closed(ctx, drain context.Context, clients int) {
 func (l *load) openLoop(drain context.Context, clients int, rate float64, from time.Time) {
 	life, end := context.WithCancel(drain)
 	defer end()
-	measure := make([]measuring, clients)
-	for i := range measure {
-		measure[i] = l.measuring(life, i)
-	}
+	measure := l.start(life, clients)
 	for n := 0; ; n++ {
 		due := from.Add(time.Duration(float64(n) / rate * float64(time.Second)))
 		if !due.Before(l.window.until) {
@@ -69,18 +69,32 @@ func (l *load) openLoop(drain context.Context, clients int, rate float64, from t
 		if wait := time.Until(due); wait > 0 {
 			_ = devnet.Pause(drain, wait) // the next line sees that drain ended
 		}
-		if drain.Err() != nil || l.run.tally.inFlight.Load() >= maxOpen {
-			l.run.tally.unsent.Add(1)
-			continue
-		}
-		l.working.Add(1)
-		l.run.tally.inFlight.Add(1)
-		measure[n%clients](func(err error) {
-			l.settled(due, err)
-			l.working.Done()
-		})
+		l.send(drain, measure[n%clients], due)
 	}
 	l.working.Wait()
+}
+
+// start starts the clients of an open loop, which work until life ends.
+func (l *load) start(life context.Context, clients int) []measuring {
+	measure := make([]measuring, clients)
+	for i := range measure {
+		measure[i] = l.measuring(life, i)
+	}
+	return measure
+}
+
+// send starts one measurement of an open loop, or counts it as unsent.
+func (l *load) send(drain context.Context, measure measuring, due time.Time) {
+	if drain.Err() != nil || l.run.tally.inFlight.Load() >= maxOpen {
+		l.run.tally.unsent.Add(1)
+		return
+	}
+	l.working.Add(1)
+	l.run.tally.inFlight.Add(1)
+	measure(func(err error) {
+		l.settled(due, err)
+		l.working.Done()
+	})
 }
 
 // settled counts a measurement that was due at the given time.
@@ -146,12 +160,17 @@ func (l *load) drive(ctx context.Context, o Options, begin, end func() error) er
 		stagger := o.Outage * time.Duration(i) / time.Duration(o.offline())
 		cutOff.Go(func() { l.outages(sending, draining, online+i, stagger, l.pace(o, start, online)) })
 	}
+	var beside sync.WaitGroup
+	if o.NeighbourCost > 0 {
+		beside.Go(func() { l.run.neighbours.drive(draining, l, start) })
+	}
 	if o.Rate > 0 {
 		l.openLoop(draining, online, share, start)
 	} else {
 		l.closed(sending, draining, online)
 	}
 	cutOff.Wait()
+	beside.Wait()
 	quiet()
 	reporter.Wait()
 	err := <-edges
@@ -181,19 +200,36 @@ func (l *load) edges(sending, draining context.Context, begin, end func() error)
 	if err := begin(); err != nil {
 		return err
 	}
-	if l.run.KillLeaderAfter > 0 {
-		if err := devnet.Pause(sending, time.Until(l.window.from.Add(l.run.KillLeaderAfter))); err != nil {
-			return err
-		}
-		if err := l.run.killLeader(draining); err != nil {
-			return err
-		}
+	if err := l.kill(sending, draining); err != nil {
+		return err
 	}
 	<-sending.Done()
 	if !errors.Is(context.Cause(sending), context.DeadlineExceeded) {
 		return context.Cause(sending)
 	}
 	return end()
+}
+
+// kill kills the nodes that the options select, each at its time.
+func (l *load) kill(sending, draining context.Context) error {
+	type fault struct {
+		after  time.Duration
+		inject func(context.Context) error
+	}
+	planned := []fault{{l.run.KillLeaderAfter, l.run.killLeader}, {l.run.KillEndorserAfter, l.run.killEndorser}}
+	slices.SortFunc(planned, func(a, b fault) int { return cmp.Compare(a.after, b.after) })
+	for _, f := range planned {
+		if f.after == 0 {
+			continue
+		}
+		if err := devnet.Pause(sending, time.Until(l.window.from.Add(f.after))); err != nil {
+			return err
+		}
+		if err := f.inject(draining); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // results returns the window's rate and latencies. The last result is the histogram of a closed loop, corrected for

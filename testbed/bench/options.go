@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"strings"
 	"time"
 
@@ -61,6 +62,20 @@ type Options struct {
 	KillLeaderAfter time.Duration `json:"kill_leader_after_ns,omitempty"`
 	Delay           time.Duration `json:"delay_ns,omitempty"` // one-way delay between organisations
 
+	// EndorsersEach is the number of endorsers in each endorsing organisation. 0 means 1.
+	EndorsersEach int `json:"endorsers_each,omitempty"`
+	// EndorserCPU is the CPU quota of each endorser, in cores. 0 means no quota.
+	EndorserCPU float64 `json:"endorser_cpu,omitempty"`
+	// KillEndorserAfter is the time into the window at which one endorser is killed. 0 means never.
+	KillEndorserAfter time.Duration `json:"kill_endorser_after_ns,omitempty"`
+	// ModuleCost, unless it is 0, replaces the built-in module with a generated one whose calls take this long.
+	ModuleCost time.Duration `json:"module_cost_ns,omitempty"`
+
+	// NeighbourCost, unless it is 0, adds a group of meters with a generated module whose calls take this long.
+	NeighbourCost  time.Duration `json:"neighbour_cost_ns,omitempty"`
+	NeighbourRate  float64       `json:"neighbour_rate_per_second,omitempty"` // the group's steady load
+	NeighbourBurst int           `json:"neighbour_burst,omitempty"`           // samples that the group sends at once
+
 	mostVectors  int   // number of raw vectors needed; 0: as many as the load uses
 	noVehicles   bool  // recordings of speed meters show an empty road
 	noClients    bool  // the caller makes its own meters and raw vectors
@@ -85,11 +100,13 @@ func Defaults() Options {
 }
 
 const (
-	maxClients  = 20_000
-	maxGateways = 16
-	minSamples  = 64
-	minOutage   = 100 * time.Millisecond
-	maxDelay    = 200 * time.Millisecond // light takes 100 ms through a cable to the other side of the world
+	maxClients   = 20_000
+	maxGateways  = 16
+	maxEndorsers = 64
+	maxCost      = time.Second
+	minSamples   = 64
+	minOutage    = 100 * time.Millisecond
+	maxDelay     = 200 * time.Millisecond // light takes 100 ms through a cable to the other side of the world
 )
 
 // faults collects the invalid settings that a Check method finds.
@@ -134,10 +151,43 @@ func (o Options) Check() error {
 	f.add(o.KillLeaderAfter < 0 || o.KillLeaderAfter >= o.Duration,
 		"the leader is killed after %s, want less than the duration of %s", o.KillLeaderAfter, o.Duration)
 	f.add(o.Gateways < 0 || o.Gateways > maxGateways, "%d gateways, want 1 to %d", o.Gateways, maxGateways)
+	o.checkEndorsers(&f)
+	o.checkModules(&f)
 	err := pace.Check(o.BlockInterval)
 	f.add(err != nil, "the block interval %w", err)
 	_, err = o.encoding()
 	return f.join(err, o.Network.Check())
+}
+
+func (o Options) checkEndorsers(f *faults) {
+	most := maxEndorsers / max(o.Network.Endorsers, 1)
+	f.add(o.EndorsersEach < 0 || o.EndorsersEach > most,
+		"%d endorsers in each of %d organisations, want 1 to %d", o.EndorsersEach, o.Network.Endorsers, most)
+	validQuota := o.EndorserCPU >= minQuota && o.EndorserCPU <= maxQuota
+	f.add(o.EndorserCPU != 0 && !validQuota, "a CPU quota of %g cores, want %g to %d", o.EndorserCPU, minQuota,
+		maxQuota)
+	f.add(o.EndorserCPU != 0 && runtime.GOOS != "linux",
+		"a CPU quota needs the cgroups of Linux, and this is %s: run without a quota", runtime.GOOS)
+	f.add(o.KillEndorserAfter < 0 || o.KillEndorserAfter > 0 && o.KillEndorserAfter >= o.Duration,
+		"an endorser is killed after %s, want less than the duration of %s", o.KillEndorserAfter, o.Duration)
+	f.add(o.KillEndorserAfter > 0 && o.EndorsersEach < 2 && o.Endorsements == o.Network.Endorsers,
+		"no endorser can be killed, because all %d must endorse: add endorsers or require fewer endorsements",
+		o.Endorsements)
+}
+
+func (o Options) checkModules(f *faults) {
+	f.add(o.ModuleCost < 0 || o.ModuleCost > maxCost, "a module cost of %s, want 0 to %s", o.ModuleCost, maxCost)
+	f.add(o.NeighbourCost < 0 || o.NeighbourCost > maxCost, "a neighbour cost of %s, want 0 to %s", o.NeighbourCost,
+		maxCost)
+	f.add((o.ModuleCost > 0 || o.NeighbourCost > 0) && !o.vehicles(),
+		"a generated module cannot be used with instrument %q, want %s", o.Instrument, instrument.Default().Name)
+	validRate := o.NeighbourRate >= 0 && o.NeighbourRate <= maxOpen
+	f.add(!validRate, "neighbours send %g/s, want 0 to %d", o.NeighbourRate, maxOpen)
+	f.add(o.NeighbourBurst < 0 || o.NeighbourBurst > maxOpen, "a burst of %d samples, want 0 to %d", o.NeighbourBurst,
+		maxOpen)
+	sending := o.NeighbourRate > 0 || o.NeighbourBurst > 0
+	f.add(o.NeighbourCost > 0 && !sending, "the neighbours send nothing: give them a rate or a burst")
+	f.add(o.NeighbourCost == 0 && sending, "the neighbours have no module: give them a cost")
 }
 
 func (o Options) encoding() (recordv1.Encoding, error) {

@@ -50,6 +50,14 @@ type Report struct {
 // Failed reports whether anything was lost, refused or invalid, or nothing was measured.
 func (r *Report) Failed() bool { return r.Losses.Any() || r.Verified == 0 }
 
+// DetailedReport is a Report with the results of the options ModuleCost and NeighbourCost. The report's losses and
+// totals include the neighbours, and its rate and latencies do not.
+type DetailedReport struct {
+	Report
+	Module     *ModuleCost `json:"module,omitempty"` // nil if the clients use a built-in module
+	Neighbours *Neighbours `json:"neighbours,omitempty"`
+}
+
 // Process is one process within the window.
 type Process struct {
 	Name         string            `json:"name"`
@@ -133,7 +141,10 @@ func (r *Report) byRole(program string) (n int, micros float64, stages map[Stage
 }
 
 // Text returns the human-readable report.
-func (r *Report) Text() string {
+func (r *Report) Text() string { return (&DetailedReport{Report: *r}).Text() }
+
+// Text returns the human-readable report.
+func (r *DetailedReport) Text() string {
 	var b strings.Builder
 	c := r.Configuration
 	loop := fmt.Sprintf("closed loop, %d clients", c.Clients)
@@ -143,12 +154,21 @@ func (r *Report) Text() string {
 	if c.Gateways > 1 {
 		loop += fmt.Sprintf(", %d gateways", c.Gateways)
 	}
+	if c.EndorsersEach > 1 {
+		loop += fmt.Sprintf(", %d x %d endorsers", c.Network.Endorsers, c.EndorsersEach)
+	}
+	if c.EndorserCPU > 0 {
+		loop += fmt.Sprintf(", %g cores for each endorser", c.EndorserCPU)
+	}
 	if c.Delay > 0 {
 		loop += fmt.Sprintf(", %s between organisations", c.Delay)
 	}
 	fmt.Fprintf(&b, "%s, %s, %d x %d samples (%s), %d endorsements, %s, ordered by %s\n", loop, c.measuring(),
 		c.Channels, c.Samples, c.Encoding, c.Endorsements, c.Duration, c.Network.Ordering.Title())
 	fmt.Fprintf(&b, "%s\n\n", r.Machine.text())
+	if r.Module != nil {
+		fmt.Fprintf(&b, "module      %s\n", r.Module.text())
+	}
 	fmt.Fprintf(&b, "rate        %.1f/s: %d measurements with a verified receipt in the window\n", r.RatePerSecond,
 		r.Measurements)
 	fmt.Fprintf(&b, "blocks      %.1f/s in the window\n", r.BlocksPerSecond)
@@ -167,6 +187,14 @@ func (r *Report) Text() string {
 			c.Outages, r.Configuration.Outage, c.Measurements)
 		latency("catching up", c.CatchUp)
 	}
+	if n := r.Neighbours; n != nil {
+		fmt.Fprintf(&b, "neighbours  %s\n", n.Module.text())
+		fmt.Fprintf(&b, "            receipts for %d samples at %g/s and %d of a burst of %d; %d lost, %d refused\n",
+			n.Steady.Count, c.NeighbourRate, n.Burst.Count, c.NeighbourBurst, n.Losses.Unanswered+n.Losses.NotOnLedger,
+			n.Losses.Refused)
+		latency("  steady  ", n.Steady)
+		latency("  burst   ", n.Burst)
+	}
 	fmt.Fprintf(&b,
 		"bytes       %.0f of raw vector (%d unencoded), sample %.0f, receipt %.0f, loopback %.0f, written to disk %.0f\n",
 		r.Bytes.RawVector, r.Bytes.RawUnencoded, r.Bytes.Sample, r.Bytes.Receipt, r.Bytes.Loopback, r.Bytes.Written)
@@ -183,11 +211,12 @@ func (r *Report) Text() string {
 }
 
 func (r *Report) processTable(b *strings.Builder) {
-	fmt.Fprintf(b, "%-22s %12s %10s %10s %14s %12s\n", "process", "CPU us each", "user", "system", "written B each",
-		"peak MiB")
+	fmt.Fprintf(b, "%-22s %12s %10s %10s %14s %12s %8s\n", "process", "CPU us each", "user", "system",
+		"written B each", "peak MiB", "cores")
 	for _, p := range r.Processes {
-		fmt.Fprintf(b, "%-22s %12.1f %10.1f %10.1f %14.0f %12.1f\n", p.Name, p.CPUMicros, p.UserMicros, p.SystemMicros,
-			p.WrittenBytes, float64(p.PeakBytes)/(1<<20))
+		cores := p.CPUMicros * r.RatePerSecond / 1e6
+		fmt.Fprintf(b, "%-22s %12.1f %10.1f %10.1f %14.0f %12.1f %8.3f\n", p.Name, p.CPUMicros, p.UserMicros,
+			p.SystemMicros, p.WrittenBytes, float64(p.PeakBytes)/(1<<20), cores)
 	}
 	fmt.Fprintf(b, "%-22s %12.1f %10s %10s %14.0f\n\n", "all", r.CPUMicros, "", "", r.Bytes.Written)
 }

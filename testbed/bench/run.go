@@ -7,7 +7,7 @@ import (
 	"io"
 	"os"
 	"runtime/debug"
-	"sync/atomic"
+	"strings"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -33,7 +33,10 @@ type run struct {
 	senders   []*sender
 	tally     *tally // of the current load
 	backlog   backlog
-	killed    atomic.Pointer[string]
+	killed    []string // written only by load.edges
+
+	module     *module // of the clients' meters
+	neighbours neighbours
 
 	machine      Machine
 	setupSeconds float64
@@ -54,12 +57,25 @@ const (
 
 // Run founds a network, loads it and returns a report. An error means that there is no report. A failed run is not an
 // error; see the report's Failed method.
-func Run(ctx context.Context, o Options) (report *Report, err error) {
+func Run(ctx context.Context, o Options) (*Report, error) {
+	report, err := RunDetailed(ctx, o)
+	if report == nil {
+		return nil, err
+	}
+	return &report.Report, err
+}
+
+// RunDetailed is like Run, but its report also describes the generated modules and the neighbours. If the run
+// was measured but the network did not stop cleanly, it returns both the report and an error.
+func RunDetailed(ctx context.Context, o Options) (report *DetailedReport, err error) {
 	err = within(ctx, o, func(ctx context.Context, r *run) error {
 		if err := r.connect(ctx); err != nil {
 			return err
 		}
-		report, err = r.measure(ctx)
+		measured, err := r.measure(ctx)
+		if err == nil {
+			report = &DetailedReport{Report: *measured, Module: r.module.cost, Neighbours: r.neighbours.report()}
+		}
 		return err
 	})
 	return report, err
@@ -92,7 +108,11 @@ func within(ctx context.Context, o Options, f func(context.Context, *run) error)
 	if r.machine, err = describeMachine(r.Dir); err != nil {
 		return fmt.Errorf("describe this machine: %w", err)
 	}
-	if r.network, err = devnet.CreateWithGateways(r.Dir, o.Network, o.Gateways, started); err != nil {
+	if err := r.chooseModules(ctx); err != nil { // before the nodes compete for the CPU
+		return err
+	}
+	r.network, err = devnet.CreateScaled(r.Dir, o.Network, o.Gateways, max(o.EndorsersEach, 1), started)
+	if err != nil {
 		return err
 	}
 	if err := configure(r.network, o); err != nil {
@@ -104,7 +124,7 @@ func within(ctx context.Context, o Options, f func(context.Context, *run) error)
 		return err
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
-	r.fleet, err = startFleet(r.network, cancel)
+	r.fleet, err = startFleet(r.network, o.EndorserCPU, cancel)
 	defer func() { err = errors.Join(err, r.fleet.stop()) }()
 	defer cancel(nil) // the clients stop before the nodes
 	if err != nil {
@@ -196,8 +216,13 @@ func (r *run) prepare(ctx context.Context, started time.Time) (err error) {
 	}
 	defer connection.Close() //nolint:errcheck // everything was answered.
 	client := approvalv1.NewApprovalServiceClient(connection)
-	if err := r.approve(ctx, client); err != nil {
+	if err := r.approve(ctx, client, r.module); err != nil {
 		return err
+	}
+	if heavy := r.neighbours.module; heavy != nil {
+		if err := r.approve(ctx, client, heavy); err != nil {
+			return err
+		}
 	}
 	if !r.noClients {
 		if err := r.register(ctx, client); err != nil {
@@ -279,10 +304,17 @@ func (r *run) conclude(ctx context.Context, report *Report, g *gauge) error {
 		return err
 	}
 	report.Blocks = height
-	losses, leaves, err := compare(ctx, replica, r.senders, r.tally)
+	losses, leaves, err := compare(ctx, replica, r.senders[:r.Clients], r.tally)
 	if err != nil {
 		return err
 	}
+	neighbourLosses, neighbourLeaves, err := compare(ctx, replica, r.senders[r.Clients:], r.tally)
+	if err != nil {
+		return err
+	}
+	r.neighbours.losses = neighbourLosses
+	losses.add(neighbourLosses)
+	leaves += neighbourLeaves
 	report.Losses = losses
 	report.OnLedger = leaves - r.earlier.onLedger
 	report.EndorsementSets = sets - r.earlier.sets
@@ -304,9 +336,7 @@ func (r *run) conclude(ctx context.Context, report *Report, g *gauge) error {
 	report.WithMeasuredValue = t.valid.Load()
 	report.Reconnects, report.Vectors = t.reconnects.Load(), len(r.vectors.vectors)
 	report.Backlog = r.backlog.report(r.Options)
-	if killed := r.killed.Load(); killed != nil {
-		report.Killed = *killed
-	}
+	report.Killed = strings.Join(r.killed, " and ")
 	report.Machine.LoadAfter, err = loadAverage()
 	report.Warnings = append(report.Warnings, report.Machine.warnings()...)
 	return err
@@ -349,10 +379,19 @@ func (r *run) killLeader(ctx context.Context) error {
 			continue
 		}
 		leader := status.GetLeader()
-		r.killed.Store(&leader)
+		r.killed = append(r.killed, leader)
 		r.say("killing the leader, %s", leader)
 		_, err = r.fleet.signal(leader, os.Kill)
 		return err
 	}
 	return errors.New("no replica knows the leader")
+}
+
+// killEndorser ends the first endorser's process with SIGKILL.
+func (r *run) killEndorser(context.Context) error {
+	id := r.network.Endorsers()[0]
+	r.killed = append(r.killed, id)
+	r.say("killing %s", id)
+	_, err := r.fleet.signal(id, os.Kill)
+	return err
 }

@@ -41,6 +41,7 @@ type sender struct {
 	transport  transport                   // over connection
 	dial       func(context.Context) error // connects again, as connect did
 	forgets    bool                        // keeps only the end of the chain, and no fates
+	neighbour  bool                        // see neighbours
 
 	mu         sync.Mutex      // guards the rest
 	samples    []digest.Digest // indexed by counter minus one
@@ -187,15 +188,23 @@ func (s *sender) judge(shot *shot, response *ingestv1.SubmitResponse, broken err
 				fmt.Sprintf("meter %s counter %d: %s", shot.meter, shot.counter, answer.Refusal.GetDetail()))
 			return 0, errRefused
 		}
-		tally.shed(answer.Refusal.GetReason())
+		s.shed(answer.Refusal.GetReason())
 		return max(time.Duration(answer.Refusal.GetRetryAfterMillis())*time.Millisecond, time.Millisecond), nil
 	case *ingestv1.SubmitResponse_Pending:
-		tally.shed("PENDING")
+		s.shed("PENDING")
 		return pendingDelay, nil
 	default:
 		tally.broke(broken)
 		return reconnectDelay, nil
 	}
+}
+
+// shed counts a transient refusal. Those of neighbours are counted separately.
+func (s *sender) shed(reason string) {
+	if s.neighbour {
+		reason += " (neighbours)"
+	}
+	s.run.tally.shed(reason)
 }
 
 // take verifies a receipt and queues its endorsement set for verification.

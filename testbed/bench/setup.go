@@ -73,10 +73,10 @@ func editConfig[C any](network *devnet.Network, node string, edit func(*C)) erro
 	return os.WriteFile(path, text, 0o600)
 }
 
-// approve records an approval of the built-in module under a policy that requires the given number of organisations,
+// approve records an approval of a module under a policy that requires the given number of organisations,
 // and installs it at every endorser.
-func (r *run) approve(ctx context.Context, client approvalv1.ApprovalServiceClient) error {
-	terms, err := r.network.Terms(ctx, client, r.of().Current(), r.Endorsements,
+func (r *run) approve(ctx context.Context, client approvalv1.ApprovalServiceClient, m *module) error {
+	terms, err := r.network.Terms(ctx, client, m.Module, r.Endorsements,
 		digest.Plain([]byte("no type test: a benchmark")))
 	if err != nil {
 		return err
@@ -84,15 +84,19 @@ func (r *run) approve(ctx context.Context, client approvalv1.ApprovalServiceClie
 	if _, _, err := r.network.Approve(ctx, client, terms); err != nil {
 		return err
 	}
-	return r.network.Install(ctx, r.network.Endorsers(), r.of().Current().Bytes())
+	return r.network.Install(ctx, r.network.Endorsers(), m.Bytes())
 }
 
-// register creates a meter with in-memory keys for each client, registers them all, and waits until every node knows
-// them.
+// register creates a meter with in-memory keys for each client and each neighbour, registers them all, and waits until
+// every node knows them.
 func (r *run) register(ctx context.Context, client approvalv1.ApprovalServiceClient) error {
-	r.senders = make([]*sender, r.Clients)
-	heights := make([]uint64, r.Clients)
-	err := parallel(ctx, submitting, r.Clients, func(i int) error {
+	meters := r.Clients
+	if r.NeighbourCost > 0 {
+		meters += 2 * neighbourMeters
+	}
+	r.senders = make([]*sender, meters)
+	heights := make([]uint64, meters)
+	err := parallel(ctx, submitting, meters, func(i int) error {
 		c, err := r.newSender(i)
 		if err != nil {
 			return err
@@ -101,6 +105,11 @@ func (r *run) register(ctx context.Context, client approvalv1.ApprovalServiceCli
 		m := devnet.Simulated(c.id, c.key.Public(), c.tls)
 		if !r.vehicles() {
 			m = devnet.SimulatedAs(r.of(), c.id, c.key.Public(), c.tls)
+		}
+		m.Module = r.module.Digest
+		if i >= r.Clients {
+			c.neighbour = true
+			m.Module = r.neighbours.module.Digest
 		}
 		m.SampleRateMillihertz = r.sampleRateMillihertz()
 		heights[i], err = r.network.Register(ctx, client, m,
@@ -128,7 +137,7 @@ func (r *run) awaitFollowers(ctx context.Context, height uint64) error {
 			return fmt.Errorf("%s did not reach block %d: %w", gateway.ID, height, err)
 		}
 	}
-	return r.network.AwaitEndorsersOf(ctx, r.of().Current().Digest, r.network.Endorsers(), height)
+	return r.network.AwaitEndorsersOf(ctx, r.module.Digest, r.network.Endorsers(), height)
 }
 
 // newSender makes the keys of a client's meter.

@@ -3,6 +3,7 @@ package try
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -32,6 +33,10 @@ soon as the previous one is answered. --per-second sets a fixed total rate
 instead. With --backlog, some clients repeatedly lose their connection and then
 send everything they captured while offline.
 
+--module-cost gives the meters a generated module, calibrated on this machine.
+--neighbour-cost adds a separate group of meters with such a module, whose
+latencies are reported separately.
+
 A measurement counts only after its receipt and endorsements have been verified.
 At the end, the ledger is compared with the responses that the clients received.
 See docs/performance.md for what is and is not measured.
@@ -44,12 +49,21 @@ Exit code: 0 on success; 1 if a measurement was lost, refused or wrong.`,
   lacre bench --clients 600 --kind mixed --backlog 0.1
   lacre bench --clients 600 --delay 10ms
   lacre bench --clients 600 --replicas 7 --endorsers 1 --endorsements 1
-  lacre bench --clients 600 --ordering bft`,
+  lacre bench --clients 600 --ordering bft
+  lacre bench --module-cost 2ms --endorsers-each 4 --endorser-cpu 0.1
+  lacre bench --per-second 170 --neighbour-cost 50ms --neighbour-burst 200`,
 		Args: base.Exactly(0),
 		RunE: func(c *cobra.Command, _ []string) error {
 			warnOfSignalFlags(a, c, o.Instrument)
 			o.Progress = a.Err
-			return runBench(c.Context(), a, o, stick.Run, func(r *stick.Report) error {
+			run := func(ctx context.Context, o stick.Options) (*stick.DetailedReport, error) {
+				report, err := stick.RunDetailed(ctx, o)
+				if err != nil && report != nil { // the report may explain why a node did not stop
+					err = errors.Join(err, a.Print(report, report.Text()))
+				}
+				return report, err
+			}
+			return runBench(c.Context(), a, o, run, func(r *stick.DetailedReport) error {
 				return failed(r.Failed(), "%d verified, %+v", r.Verified, r.Losses)
 			})
 		},
@@ -70,6 +84,7 @@ Exit code: 0 on success; 1 if a measurement was lost, refused or wrong.`,
 		"one-way network delay between organisations, such as 10ms")
 	base.Rare(c, "backlog", "outage", "kill-leader-after", "delay")
 	base.OnlyWith(c, "backlog", "outage")
+	endorserFlags(c, &o)
 	c.AddCommand(newBenchPlan(a), newBenchTable(a))
 	for _, special := range []*cobra.Command{
 		newBenchEndorsers(a), newBenchOverload(a), newBenchFeed(a), newBenchAudit(a), newBenchAge(a), newBenchGrid(a),
@@ -138,6 +153,24 @@ func networkFlags(c *cobra.Command, o *stick.Options) {
 	f.StringVar(&o.ProfileDir, "profile", "", "`directory` for the CPU profiles of the nodes")
 	base.Rare(c, "replicas", "endorsers", "warmup", "drain", "kind", "instrument", "channels", "samples",
 		"encoding", "vehicles", "seed", "stages", "network", "keep", "profile")
+}
+
+// endorserFlags declares the flags that vary the capacity of the endorsers and the load on them.
+func endorserFlags(c *cobra.Command, o *stick.Options) {
+	f := c.Flags()
+	f.IntVar(&o.EndorsersEach, "endorsers-each", 1, "number of endorsers in each endorsing organisation, 64 in all")
+	f.Float64Var(&o.EndorserCPU, "endorser-cpu", 0,
+		"limit each endorser to this many `cores` with a cgroup, such as 0.1 (needs root)")
+	base.DurationVar(f, &o.KillEndorserAfter, "kill-endorser-after", 0,
+		"kill one endorser (kill -9) this long into the measured window; 0: never")
+	base.DurationVar(f, &o.ModuleCost, "module-cost", 0, "use a module whose calls take this long, such as 2ms")
+	base.DurationVar(f, &o.NeighbourCost, "neighbour-cost", 0,
+		"add meters with a module whose calls take this long, such as 50ms")
+	f.Float64Var(&o.NeighbourRate, "neighbour-per-second", 0, "with --neighbour-cost: samples per second")
+	f.IntVar(&o.NeighbourBurst, "neighbour-burst", 0,
+		"with --neighbour-cost: number of samples sent at once, a tenth into the measured window")
+	base.Rare(c, "endorsers-each", "endorser-cpu", "kill-endorser-after", "module-cost", "neighbour-cost",
+		"neighbour-per-second", "neighbour-burst")
 }
 
 // instrumentVar declares --instrument, which selects the kind of meter to simulate. Empty means the default.
