@@ -14,9 +14,12 @@ var founders = []string{
 	devnet.Authority, "institute", "operator", "university", "association", "laboratory", "ministry",
 }
 
+const maxEndorsersEach = 4
+
 // layout is the size of a network and the distance between its organisations.
 type layout struct {
-	replicas int
+	replicas      int
+	endorsersEach int // endorsers in each endorsing organisation
 	distance
 }
 
@@ -24,6 +27,8 @@ func (l layout) check() error {
 	switch {
 	case l.replicas != 4 && l.replicas != 7:
 		return fmt.Errorf("-replicas is %d, want 4 or 7", l.replicas)
+	case l.endorsersEach < 1 || l.endorsersEach > maxEndorsersEach:
+		return fmt.Errorf("-endorsers-each is %d, want 1 to %d", l.endorsersEach, maxEndorsersEach)
 	case l.roundTrip < 0:
 		return fmt.Errorf("-round-trip is %v, want 0 or more", l.roundTrip)
 	case !(l.loss >= 0 && l.loss < 1):
@@ -39,6 +44,13 @@ func (l layout) nodes() nodes {
 		of.replicas = append(of.replicas, "replica-"+organisation)
 	}
 	slices.Sort(of.replicas)
+	for _, first := range []string{"endorser-institute", "endorser-operator"} {
+		group := []string{first}
+		for i := 2; i <= l.endorsersEach; i++ {
+			group = append(group, fmt.Sprintf("%s-%d", first, i))
+		}
+		of.endorsers = append(of.endorsers, group)
+	}
 	return of
 }
 

@@ -55,6 +55,7 @@ func main() {
 	flag.StringVar(&o.lineup, "lineup", "", "run only the seeds with this line-up: "+strings.Join(lineupNames, ", "))
 	flag.IntVar(&o.layout.replicas, "replicas", devnet.DefaultShape().Replicas,
 		"replicas at the founding, 4 or 7; over bft, two of seven lie")
+	flag.IntVar(&o.layout.endorsersEach, "endorsers-each", 2, "endorsers in each endorsing organisation")
 	flag.DurationVar(&o.layout.roundTrip, "round-trip", 0, "round-trip time between organisations, handshakes included")
 	flag.Float64Var(&o.layout.loss, "loss", 0, "share of the writes between organisations that need a retransmission")
 	flag.StringVar(&o.report, "report", "", "append a line of JSON for each seed to this file")
@@ -137,7 +138,7 @@ func (o options) run(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		faults := schedule(seed, o.each, n.nodes(), n.ordering)
+		faults := schedule(seed, o.each, n.layout.nodes(), n.ordering)
 		if o.scenario != "" {
 			if faults, err = scenario(o.scenario, o.each); err != nil {
 				return err

@@ -162,7 +162,7 @@ func (o *operator) change(ctx context.Context, f fault, leaves string) error {
 // join adds the spare to the other replicas' peers, registers it, and initialises its directory.
 func (o *operator) join(ctx context.Context, snapshot bool) error {
 	n := o.network
-	for _, id := range n.nodes().replicas {
+	for _, id := range n.layout.nodes().replicas {
 		err := o.peers(ctx, id, func(list []replica.Peer) []replica.Peer { return append(list, n.toSpare[id]) })
 		if err != nil {
 			return err
@@ -244,7 +244,7 @@ var snapshotPoints = []string{
 
 // snapshotKilled kills the spare at each of snapshotPoints, while one replica lies about its snapshot.
 func (o *operator) snapshotKilled(ctx context.Context) error {
-	id := o.network.nodes().replicas[0]
+	id := o.network.layout.nodes().replicas[0]
 	lying := o.network.processes[id]
 	if err := lying.tell("lie bad-snapshot on"); err != nil {
 		return err

@@ -24,9 +24,9 @@ import (
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
-// leftOut is the endorser of the development network that does not run. The other two just satisfy the approval's
-// policy, so the loss of either has an effect.
-const leftOut = "endorser-university"
+// leftOut reports whether a node is an endorser of the organisation whose endorsers do not run. The other two
+// organisations just satisfy the approval's policy, so the loss of either has an effect.
+func leftOut(id string) bool { return strings.HasPrefix(id, "endorser-university") }
 
 // network holds the nodes of a run, as processes of the real programs, and the links between them.
 type network struct {
@@ -61,7 +61,7 @@ func found(ctx context.Context, bin, dir string, ordering notation.Engine, l lay
 	}()
 	shape := devnet.DefaultShape()
 	shape.Ordering, shape.Replicas = ordering, l.replicas
-	if n.Network, err = devnet.Create(n.live(), shape, time.Now()); err != nil {
+	if n.Network, err = devnet.CreateScaled(n.live(), shape, 1, l.endorsersEach, time.Now()); err != nil {
 		return nil, err
 	}
 	if n.networkID, err = digest.Parse(n.NetworkID); err != nil {
@@ -74,7 +74,7 @@ func found(ctx context.Context, bin, dir string, ordering notation.Engine, l lay
 		return nil, err
 	}
 	for _, node := range n.Nodes {
-		if node.ID != leftOut {
+		if !leftOut(node.ID) {
 			n.processes[node.ID] = &process{node: node, network: n, absent: node.ID == spare}
 		}
 	}
@@ -191,17 +191,6 @@ func (n *network) isReplica(id string) bool {
 	return n.processes[id].node.Role == recordv1.Role_ROLE_REPLICA
 }
 
-// nodes returns the nodes that a schedule chooses from: the founding nodes.
-func (n *network) nodes() nodes {
-	of := nodes{replicas: slices.DeleteFunc(n.everyReplica(), func(id string) bool { return id == spare })}
-	for _, id := range n.ids() {
-		if !n.isReplica(id) {
-			of.others = append(of.others, id)
-		}
-	}
-	return of
-}
-
 // startAll starts the stopped nodes and waits until all are ready.
 func (n *network) startAll(ctx context.Context) error {
 	var started []string
@@ -220,7 +209,8 @@ func (n *network) startAll(ctx context.Context) error {
 
 // stopAll stops all processes gracefully, the replicas last.
 func (n *network) stopAll() error {
-	return errors.Join(n.stop(n.nodes().others), n.stop(n.replicas()))
+	others := slices.DeleteFunc(n.ids(), n.isReplica)
+	return errors.Join(n.stop(others), n.stop(n.replicas()))
 }
 
 func (n *network) stop(ids []string) error {

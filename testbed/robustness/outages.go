@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/supervisor"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
@@ -108,17 +107,21 @@ func (p *process) awaitReach(started *supervisor.Process) {
 	}
 }
 
-// sufficient returns the minimal sets of nodes that a write needs: the gateway, the endorsers, and a quorum of the
-// replicas, which is also a majority.
-func (n *network) sufficient() [][]string {
-	always := []string{devnet.Gateway}
-	for _, e := range n.ByRole(recordv1.Role_ROLE_ENDORSER) {
-		if e.ID != leftOut { // the others just satisfy the approval's policy
-			always = append(always, e.ID)
+// sufficient returns the minimal sets of nodes that a write needs.
+func (n *network) sufficient() [][]string { return sufficient(n.current(), n.layout.nodes().endorsers) }
+
+// sufficient returns every set of the gateway, one endorser of each organisation, and a quorum of the replicas, which
+// is also a majority.
+func sufficient(replicas []string, endorsers [][]string) [][]string {
+	sets := choose(replicas, int(founding.DefaultQuorum(len(replicas))), []string{devnet.Gateway})
+	for _, group := range endorsers {
+		var extended [][]string
+		for _, set := range sets {
+			extended = append(extended, choose(group, 1, set)...)
 		}
+		sets = extended
 	}
-	replicas := n.current()
-	return choose(replicas, int(founding.DefaultQuorum(len(replicas))), always)
+	return sets
 }
 
 // choose returns every subset of k ids, each appended to the given list (others).

@@ -58,6 +58,18 @@ func TestFromWhenOnEnoughNodesWereThere(t *testing.T) {
 	}
 }
 
+func TestOneEndorserOfEachOrganisationSuffices(t *testing.T) {
+	sets := sufficient([]string{"a", "b", "c", "d"}, [][]string{{"x", "x-2"}, {"y", "y-2"}})
+	for second, want := range map[string]time.Time{"y-2": at(10), "x-2": at(20)} {
+		o := outages{list: []outage{{nodes: []string{"x"}, from: at(1)},
+			{nodes: []string{second}, from: at(1), until: at(20)}}}
+		if got := o.whole(sets, at(10), at(30)); !got.Equal(want) {
+			t.Errorf("without x and %s, enough nodes were available from second %d on, want %d", second, got.Second(),
+				want.Second())
+		}
+	}
+}
+
 // Repeated calls with the same cause begin and end a single outage.
 func TestAnOutageIsOfOneCause(t *testing.T) {
 	var o outages

@@ -87,7 +87,7 @@ func (n *network) approve(ctx context.Context, client approvalv1.ApprovalService
 
 // endorsers returns the endorsers that run.
 func (n *network) endorsers() []string {
-	return slices.DeleteFunc(n.Endorsers(), func(id string) bool { return id == leftOut })
+	return slices.DeleteFunc(n.Endorsers(), leftOut)
 }
 
 // signer holds a meter's keys.

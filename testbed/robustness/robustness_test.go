@@ -55,6 +55,25 @@ func TestTheScheduleIsAFunctionOfItsSeed(t *testing.T) {
 	}
 }
 
+func TestEveryEndorserSuffersEveryFault(t *testing.T) {
+	of := layout{replicas: 4, endorsersEach: 2}.nodes()
+	seen := make(map[fault]bool)
+	for seed := range uint64(200) {
+		for _, f := range schedule(seed, 12*time.Second, of, engineOf(seed)) {
+			seen[fault{Kind: f.Kind, Shape: f.Shape, Target: f.Target}] = true
+		}
+	}
+	for _, id := range []string{"endorser-institute", "endorser-institute-2", "endorser-operator-2"} {
+		for _, want := range []fault{{Kind: kill}, {Kind: pause}, {Kind: partition, Shape: unreachable},
+			{Kind: partition, Shape: stale}} {
+			want.Target = id
+			if !seen[want] {
+				t.Errorf("no schedule has %s", want)
+			}
+		}
+	}
+}
+
 // A seed has at most one replica that fails other than by stopping: a liar, or one whose stored data is altered.
 func TestASeedHasOneByzantineReplica(t *testing.T) {
 	of := nodes{replicas: []string{"a", "b", "c", "d"}, others: []string{"gateway"}}

@@ -43,6 +43,10 @@ const (
 	through    shape = "through"    // the other replicas reach only the target
 	noClients  shape = "no-clients" // the gateway and the endorsers cannot reach the target
 	gatewayCut shape = "gateway"    // the gateway reaches no replica
+
+	// These shapes target an endorser.
+	unreachable shape = "unreachable" // the gateway cannot reach the target
+	stale       shape = "stale"       // the target reaches no replica
 )
 
 var shapes = []shape{isolated, isolated, halves, deaf, mute, through, noClients, gatewayCut}
@@ -109,7 +113,9 @@ func (f fault) String() string {
 
 // nodes lists the nodes that a schedule chooses from.
 type nodes struct {
-	replicas, others []string
+	replicas  []string
+	others    []string   // the approval service, the gateway and the first endorser of each organisation
+	endorsers [][]string // all endorsers that run, by organisation
 }
 
 // lineup determines which kinds of faults a seed has.
@@ -229,7 +235,37 @@ func schedule(seed uint64, duration time.Duration, n nodes, engine notation.Engi
 		}
 		faults = append(faults, f)
 	}
+	if lineupOf(seed) != liars && len(n.endorsers) > 0 {
+		faults = append(faults, endorserFaults(seed, duration, n.endorsers)...)
+	}
 	slices.SortStableFunc(faults, func(a, b fault) int { return cmp.Compare(a.At, b.At) })
+	return faults
+}
+
+// endorserFaults returns kills, pauses and partitions of endorsers. One in five strikes all endorsers of an
+// organisation. They have a separate random stream, so that they do not displace the other faults of the seed.
+func endorserFaults(seed uint64, duration time.Duration, endorsers [][]string) []fault {
+	random := rand.New(rand.NewPCG(seed, 4)) //nolint:gosec // reproducible, not secret.
+	between := func(lowMillis, highMillis int) time.Duration {
+		return time.Duration(lowMillis+random.IntN(highMillis-lowMillis)) * time.Millisecond
+	}
+	var faults []fault
+	for at := between(300, 3000); at < duration-time.Second; at += between(1000, 5000) {
+		f := fault{At: at, Length: min(between(100, 3000), duration-at)}
+		f.Kind = []kind{kill, pause, partition}[random.IntN(3)]
+		if f.Kind == partition {
+			f.Shape = []shape{unreachable, stale}[random.IntN(2)]
+			f.Reset = random.IntN(2) == 0
+		}
+		targets := endorsers[random.IntN(len(endorsers))]
+		if random.IntN(5) > 0 {
+			targets = []string{targets[random.IntN(len(targets))]}
+		}
+		for _, id := range targets {
+			f.Target = id
+			faults = append(faults, f)
+		}
+	}
 	return faults
 }
 

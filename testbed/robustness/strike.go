@@ -332,6 +332,12 @@ func (n *network) cut(number int, f fault, target string) {
 		case gatewayCut:
 			there = l.from == "gateway"
 			back = there
+		case unreachable:
+			there = l.to == target
+			back = there
+		case stale:
+			there = l.from == target
+			back = there
 		}
 		if there || back {
 			l.set(number, proxy.Faults{There: there, Back: back, Reset: f.Reset})
