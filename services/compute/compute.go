@@ -93,6 +93,8 @@ const (
 	// crossCheckWait is how long a batch waits for the interpreter to repeat one result. The interpreter is about sixty
 	// times slower than compiled code, so it may need seconds for a heavy module.
 	crossCheckWait = 100 * time.Millisecond
+	// closeWait is how long a stopping endorser waits for the sandbox.
+	closeWait = 5 * time.Second
 )
 
 // New loads the modules and opens the ports. Call Run to serve.
@@ -176,12 +178,26 @@ func (s *Service) Close() error {
 
 // Run serves until ctx ends. Before it returns, it finishes the batches in flight and records pending events.
 func (s *Service) Run(ctx context.Context) (err error) {
-	defer func() { err = errors.Join(err, s.engine.Close(context.WithoutCancel(ctx)), s.node.Follower.Close()) }()
+	defer func() { err = errors.Join(err, s.closeEngine(ctx), s.node.Follower.Close()) }()
 	run := s.node.Runner()
 	run.AddFunc("events", s.events.Run)
 	run.AddFunc("readiness", s.node.Ready)
 	run.AddFunc("grpc", s.node.Server.Run)
 	return run.Run(ctx)
+}
+
+// closeEngine closes the sandbox, but waits only for closeWait. A cross-check in the background cannot be interrupted,
+// and may take minutes.
+func (s *Service) closeEngine(ctx context.Context) error {
+	closed := make(chan error, 1)
+	go func() { closed <- s.engine.Close(context.WithoutCancel(ctx)) }()
+	select {
+	case err := <-closed:
+		return err
+	case <-time.After(closeWait):
+		s.node.Log.InfoContext(ctx, "stopping while the sandbox still runs a module", "waited", closeWait)
+		return nil
+	}
 }
 
 // describeDivergence describes how the engines differ. It omits the results, because events are public and
