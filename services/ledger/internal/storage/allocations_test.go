@@ -3,6 +3,7 @@ package storage
 import (
 	"bytes"
 	"fmt"
+	"os"
 	"testing"
 
 	"go.etcd.io/bbolt"
@@ -42,4 +43,38 @@ func TestOldAllocationsAreForgotten(t *testing.T) {
 		}
 	}
 	must(t, checkPages(s.db.Path()))
+}
+
+// An entry that named a transaction for a page that was in use before it would let bbolt overwrite a reader's page.
+func TestAllocationsNameATransactionOnlyForItsOwnPages(t *testing.T) {
+	s := mustOpen(t, t.TempDir(), Options{})
+	s.db.NoSync = true
+	file, err := os.Open(s.db.Path())
+	must(t, err)
+	defer file.Close()
+	for key := range 100 {
+		before, err := readMetaFrom(file)
+		must(t, err)
+		free := &pageWalk{file: file, meta: before, used: make([]uint64, before.highWater/64+1)}
+		must(t, free.free())
+		putValue(t, s, key, make([]byte, 1+100*key))
+		after, err := readMetaFrom(file)
+		must(t, err)
+		var added uint64
+		must(t, view(s.db, func(tx *bbolt.Tx) error {
+			for page, by := range allocations(tx).Seq2() {
+				switch id := page.Uint(); {
+				case by.Uint() < after.txid:
+				case id >= before.highWater:
+					added++
+				case id == before.freelist || free.used[id/64]>>(id%64)&1 == 0:
+					t.Errorf("page %d was in use before transaction %d, which its entry names", id, by.Uint())
+				}
+			}
+			return nil
+		}))
+		if want := after.highWater - before.highWater; added != want {
+			t.Fatalf("transaction %d added %d pages to the file, and has entries for %d", after.txid, want, added)
+		}
+	}
 }

@@ -14,8 +14,8 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// The reader of a backup may be slow, or stall. While a read transaction is open, bbolt reuses no page, and a
-// commit that outgrows the memory map must wait for the transaction to end before it can remap. If the commit
+// The reader of a backup may be slow, or stall. While a read transaction is open, bbolt reuses no page of its state,
+// and a commit that outgrows the memory map must wait for the transaction to end before it can remap. If the commit
 // misses its deadline, the replica stops (rule R3). So store.db is first copied to a temporary file in the same
 // directory, at disk speed, and the backup reads that file. If a commit still has to wait for the copy, the copy is
 // aborted and retried, by which time the map is larger.

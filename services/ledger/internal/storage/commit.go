@@ -101,13 +101,14 @@ func (s *writer) update(f func(tx *bbolt.Tx) error) error {
 		}
 		defer tx.Rollback() //nolint:errcheck // a no-op after a commit, and a failure cannot be handled.
 		forgetAllocations(tx)
+		sizeBefore := tx.Size()
 		if err := f(tx); err != nil {
 			return err
 		}
 		if err := s.options.disk.CommitTx(tx); err != nil {
 			return fmt.Errorf("commit %s: %w", dbName, err)
 		}
-		return nil
+		return recordAllocations(s.db, sizeBefore)
 	})
 }
 

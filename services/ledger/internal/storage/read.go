@@ -38,7 +38,7 @@ func (s *reader) Get(key []byte) ([]byte, error) {
 
 // Scan visits the state under a prefix in key order, until the callback returns false. It starts at the first key at
 // or above the given start key, and reads a single snapshot. Key and value are valid only during the visit. A long
-// scan prevents bbolt from reusing pages, so read large sets in several scans.
+// scan prevents bbolt from reusing that snapshot's pages and from remapping, so read large sets in several scans.
 func (s *reader) Scan(prefix, from []byte, visit func(key, value []byte) bool) error {
 	start := prefix
 	if bytes.Compare(from, prefix) > 0 {
