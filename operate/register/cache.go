@@ -1,9 +1,7 @@
 package register
 
 import (
-	"cmp"
 	"context"
-	"encoding/hex"
 	"maps"
 	"slices"
 	"strings"
@@ -27,8 +25,8 @@ const maxCatchUp = 10_000
 // as an expiry, is shown in the returned rows at once, but selects them only after the next Reload.
 type Cache struct {
 	mu     sync.Mutex
-	meters []*ledgerv1.ListedMeter // sorted by id; the slice is replaced, never modified
-	next   uint64                  // first block that the list might not reflect; 0 before the first Reload
+	meters []*summary // sorted by id; the slice is replaced, never modified
+	next   uint64     // first block that the list might not reflect; 0 before the first Reload
 }
 
 // Reload lists all meters again. Queries continue meanwhile, except that they wait for the first list.
@@ -51,12 +49,12 @@ func (c *Cache) Reload(ctx context.Context, client ledgerv1.LedgerServiceClient,
 }
 
 func listAll(ctx context.Context, client ledgerv1.LedgerServiceClient,
-	at time.Time) (meters []*ledgerv1.ListedMeter, next uint64, err error) {
+	at time.Time) (meters []*summary, next uint64, err error) {
 	before, err := client.GetCheckpoint(ctx, &ledgerv1.GetCheckpointRequest{}) // the first page is at least this new
 	if err != nil {
 		return nil, 0, err
 	}
-	meters, _, err = Listed(ctx, client, at)
+	_, err = scan(ctx, client, allMeters(at), func(m *ledgerv1.ListedMeter) { meters = append(meters, summarise(m)) })
 	return meters, before.GetHeight() + 1, err
 }
 
@@ -68,14 +66,14 @@ func (c *Cache) Page(ctx context.Context, client ledgerv1.LedgerServiceClient, f
 	if err != nil {
 		return nil, 0, err
 	}
-	taken := slices.DeleteFunc(slices.Clone(all), func(m *ledgerv1.ListedMeter) bool { return !f.takes(m, at) })
+	taken := slices.DeleteFunc(slices.Clone(all), func(m *summary) bool { return !f.takes(m, at) })
 	if f.Expiring != 0 && size > 0 {
-		slices.SortFunc(taken, byExpiry)
+		slices.SortFunc(taken, compareExpiries)
 	}
 	var ids []string
 	rest := taken[min(skip, len(taken)):]
 	for _, m := range rest[:min(size, len(rest))] {
-		ids = append(ids, m.GetMeterId())
+		ids = append(ids, m.id)
 	}
 	fresh, err := Find(ctx, client, at, ids, nil)
 	if err != nil {
@@ -90,19 +88,9 @@ func (c *Cache) Page(ctx context.Context, client ledgerv1.LedgerServiceClient, f
 	return page, len(taken), nil
 }
 
-func byID(a, b *ledgerv1.ListedMeter) int { return strings.Compare(a.GetMeterId(), b.GetMeterId()) }
-
-func byExpiry(a, b *ledgerv1.ListedMeter) int {
-	first, second := a.GetVerification().GetValidUntilUnixNano(), b.GetVerification().GetValidUntilUnixNano()
-	if first != second {
-		return cmp.Compare(first, second)
-	}
-	return byID(a, b)
-}
-
 // current brings the cache up to the replica's newest block, and returns the meters and that block's height.
 func (c *Cache) current(ctx context.Context, client ledgerv1.LedgerServiceClient,
-	at time.Time) ([]*ledgerv1.ListedMeter, uint64, error) {
+	at time.Time) ([]*summary, uint64, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	newest, err := client.GetCheckpoint(ctx, &ledgerv1.GetCheckpointRequest{})
@@ -126,8 +114,8 @@ func (c *Cache) current(ctx context.Context, client ledgerv1.LedgerServiceClient
 
 // updated returns the list of meters after refetching each meter that a statement in the block range [from, end) is
 // about, directly or through its module.
-func updated(ctx context.Context, client ledgerv1.LedgerServiceClient, meters []*ledgerv1.ListedMeter,
-	from, end uint64, at time.Time) ([]*ledgerv1.ListedMeter, error) {
+func updated(ctx context.Context, client ledgerv1.LedgerServiceClient, meters []*summary,
+	from, end uint64, at time.Time) ([]*summary, error) {
 	changed := make(map[string]bool)
 	for block, err := range blocks.Stream(ctx, client, &ledgerv1.StreamBlocksRequest{FromHeight: from, Limit: end - from,
 		View: ledgerv1.StreamView_STREAM_VIEW_ADMINISTRATIVE, StopAtHead: true, Subtrees: true}) {
@@ -148,8 +136,8 @@ func updated(ctx context.Context, client ledgerv1.LedgerServiceClient, meters []
 			}
 			if module, ok := strings.CutPrefix(subject, "algorithm/"); ok {
 				for _, m := range meters {
-					if hex.EncodeToString(m.GetAlgorithm()) == module {
-						changed[m.GetMeterId()] = true
+					if m.traits.Value().algorithm == module {
+						changed[m.id] = true
 					}
 				}
 			}
@@ -160,20 +148,29 @@ func updated(ctx context.Context, client ledgerv1.LedgerServiceClient, meters []
 			}
 		}
 	}
-	fresh, err := Find(ctx, client, at, slices.Collect(maps.Keys(changed)), nil)
-	if err != nil || len(fresh) == 0 {
-		return meters, err
+	if len(changed) == 0 {
+		return meters, nil
 	}
 	all := slices.Clone(meters)
-	for _, m := range fresh {
-		if i, found := slices.BinarySearchFunc(meters, m, byID); found {
-			all[i] = m
-		} else {
-			all = append(all, m)
+	for ids := range slices.Chunk(slices.Collect(maps.Keys(changed)), pageSize) { // a module may have every meter
+		fresh, err := Find(ctx, client, at, ids, nil)
+		if err != nil {
+			return nil, err
+		}
+		for _, id := range ids {
+			if fresh[id] == nil {
+				continue
+			}
+			m := summarise(fresh[id])
+			if i, found := slices.BinarySearchFunc(meters, m, compareIDs); found {
+				all[i] = m
+			} else {
+				all = append(all, m)
+			}
 		}
 	}
 	if len(all) > len(meters) {
-		slices.SortFunc(all, byID)
+		slices.SortFunc(all, compareIDs)
 	}
 	return all, nil
 }

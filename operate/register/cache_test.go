@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -38,6 +39,8 @@ func newGrowing(meters int) *growing {
 	}
 	return g
 }
+
+func byID(a, b *ledgerv1.ListedMeter) int { return strings.Compare(a.GetMeterId(), b.GetMeterId()) }
 
 func (g *growing) suspend(t testing.TB, id string) {
 	t.Helper()

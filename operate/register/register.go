@@ -77,16 +77,17 @@ const pageSize = 1000
 
 // List fetches the meters that match f from a replica, with their standing for a capture at the given time.
 func List(ctx context.Context, client ledgerv1.LedgerServiceClient, f Filter, at time.Time) (*Register, error) {
-	all, height, err := Listed(ctx, client, at)
+	r := &Register{AsOf: notation.Second(at.UnixNano()), Meters: []Meter{}}
+	height, err := scan(ctx, client, allMeters(at), func(m *ledgerv1.ListedMeter) {
+		r.Registered++
+		if f.takes(summarise(m), at) {
+			r.Meters = append(r.Meters, row(m))
+		}
+	})
 	if err != nil {
 		return nil, err
 	}
-	r := &Register{AsOf: notation.Second(at.UnixNano()), CertifiedHeight: height, Registered: len(all), Meters: []Meter{}}
-	for _, m := range all {
-		if f.takes(m, at) {
-			r.Meters = append(r.Meters, row(m))
-		}
-	}
+	r.CertifiedHeight = height
 	return r, nil
 }
 
@@ -94,7 +95,15 @@ func List(ctx context.Context, client ledgerv1.LedgerServiceClient, f Filter, at
 // returns the certified height of the last response.
 func Listed(ctx context.Context, client ledgerv1.LedgerServiceClient, at time.Time) (all []*ledgerv1.ListedMeter,
 	height uint64, err error) {
-	return list(ctx, client, &ledgerv1.ListMetersRequest{PageSize: pageSize, AtUnixNano: at.UnixNano()})
+	height, err = scan(ctx, client, allMeters(at), func(m *ledgerv1.ListedMeter) { all = append(all, m) })
+	if err != nil {
+		return nil, 0, err
+	}
+	return all, height, nil
+}
+
+func allMeters(at time.Time) *ledgerv1.ListMetersRequest {
+	return &ledgerv1.ListMetersRequest{PageSize: pageSize, AtUnixNano: at.UnixNano()}
 }
 
 // Find is like Listed for the meters that have one of the ids or one of the verification certificates. It returns them
@@ -111,55 +120,35 @@ func Find(ctx context.Context, client ledgerv1.LedgerServiceClient, at time.Time
 	meters := make(map[string]*ledgerv1.ListedMeter)
 	for _, request := range requests {
 		request.PageSize, request.AtUnixNano = pageSize, at.UnixNano()
-		found, _, err := list(ctx, client, request)
+		_, err := scan(ctx, client, request, func(m *ledgerv1.ListedMeter) { meters[m.GetMeterId()] = m })
 		if err != nil {
 			return nil, err
-		}
-		for _, m := range found {
-			meters[m.GetMeterId()] = m
 		}
 	}
 	return meters, nil
 }
 
-// list returns the meters of all pages, and the certified height of the last.
-func list(ctx context.Context, client ledgerv1.LedgerServiceClient,
-	request *ledgerv1.ListMetersRequest) (all []*ledgerv1.ListedMeter, height uint64, err error) {
+// scan calls visit for each meter of each page, and returns the certified height of the last page.
+func scan(ctx context.Context, client ledgerv1.LedgerServiceClient, request *ledgerv1.ListMetersRequest,
+	visit func(*ledgerv1.ListedMeter)) (height uint64, err error) {
 	for {
 		page, err := client.ListMeters(ctx, request)
 		if err != nil {
-			return nil, 0, err
+			return 0, err
 		}
 		for _, m := range page.GetMeters() {
 			if m.GetStanding() == "" {
-				return nil, 0, fmt.Errorf("the replica runs an earlier release and does not report the standing of meters: ask " +
-					"another replica with --server")
+				return 0, fmt.Errorf("the replica runs an earlier release and does not report the standing of " +
+					"meters: ask another replica with --server")
 			}
+			visit(m)
 		}
-		all = append(all, page.GetMeters()...)
 		if page.GetNextPageToken() == "" {
-			return all, page.GetCertifiedHeight(), nil
+			return page.GetCertifiedHeight(), nil
 		}
 		request = proto.CloneOf(request)
 		request.PageToken = page.GetNextPageToken()
 	}
-}
-
-func (f *Filter) takes(m *ledgerv1.ListedMeter, at time.Time) bool {
-	within := func(text, part string) bool { return strings.Contains(strings.ToLower(text), strings.ToLower(part)) }
-	module := strings.ToLower(strings.Join(strings.Fields(f.Module), " "))
-	name := ""
-	if module != "" {
-		name = strings.ToLower(m.GetModule())
-	}
-	return (f.Expiring == 0 || m.GetInService() &&
-		m.GetVerification().GetValidUntilUnixNano() <= at.Add(f.Expiring).UnixNano()) &&
-		(f.Standing == "" || strings.EqualFold(f.Standing, standing(m.GetStanding(), m.GetModuleStanding()))) &&
-		(module == "" || name == module || strings.HasPrefix(name, module+" ") ||
-			len(module) >= 8 && strings.HasPrefix(hex.EncodeToString(m.GetAlgorithm()), module)) &&
-		(f.Site == "" || within(m.GetSite().GetName(), f.Site)) &&
-		(f.Search == "" || slices.ContainsFunc([]string{m.GetMeterId(), m.GetSite().GetName(), m.GetSeal(),
-			m.GetVerification().GetCertificate(), m.GetModel()}, func(text string) bool { return within(text, f.Search) }))
 }
 
 func row(m *ledgerv1.ListedMeter) Meter {
