@@ -66,26 +66,68 @@ func (c *Cache) Page(ctx context.Context, client ledgerv1.LedgerServiceClient, f
 	if err != nil {
 		return nil, 0, err
 	}
-	taken := slices.DeleteFunc(slices.Clone(all), func(m *summary) bool { return !f.takes(m, at) })
+	taken := filtered(all, f, at)
 	if f.Expiring != 0 && size > 0 {
 		slices.SortFunc(taken, compareExpiries)
 	}
-	var ids []string
 	rest := taken[min(skip, len(taken)):]
-	for _, m := range rest[:min(size, len(rest))] {
-		ids = append(ids, m.id)
-	}
-	fresh, err := Find(ctx, client, at, ids, nil)
+	page = &Register{AsOf: notation.Second(at.UnixNano()), CertifiedHeight: height, Registered: len(all)}
+	err = fetchRows(ctx, client, rest[:min(size, len(rest))], at, func(m Meter) error {
+		page.Meters = append(page.Meters, m)
+		return nil
+	})
 	if err != nil {
 		return nil, 0, err
 	}
-	page = &Register{AsOf: notation.Second(at.UnixNano()), CertifiedHeight: height, Registered: len(all)}
-	for _, id := range ids {
-		if m := fresh[id]; m != nil {
-			page.Meters = append(page.Meters, row(m))
+	return page, len(taken), nil
+}
+
+// Export calls write with the cells of each line of [Register.CSV]: first the heading, then every meter that matches
+// f, in the order of Page. It holds at most one response of the replica at a time. If Export returns an error, the
+// lines that it has written are incomplete.
+func (c *Cache) Export(ctx context.Context, client ledgerv1.LedgerServiceClient, f Filter, at time.Time,
+	write func(cells []string) error) error {
+	all, _, err := c.current(ctx, client, at)
+	if err != nil {
+		return err
+	}
+	taken := filtered(all, f, at)
+	if f.Expiring != 0 {
+		slices.SortFunc(taken, compareExpiries)
+	}
+	if err := write(heading()); err != nil {
+		return err
+	}
+	return fetchRows(ctx, client, taken, at, func(m Meter) error { return write(m.cells()) })
+}
+
+// filtered returns a new slice of the meters that match f.
+func filtered(all []*summary, f Filter, at time.Time) []*summary {
+	return slices.DeleteFunc(slices.Clone(all), func(m *summary) bool { return !f.takes(m, at) })
+}
+
+// fetchRows calls visit with the current row of each meter, in the given order.
+func fetchRows(ctx context.Context, client ledgerv1.LedgerServiceClient, meters []*summary, at time.Time,
+	visit func(Meter) error) error {
+	for some := range slices.Chunk(meters, pageSize) {
+		var ids []string
+		for _, m := range some {
+			ids = append(ids, m.id)
+		}
+		fresh, err := Find(ctx, client, at, ids, nil)
+		if err != nil {
+			return err
+		}
+		for _, id := range ids {
+			if fresh[id] == nil {
+				continue
+			}
+			if err := visit(row(fresh[id])); err != nil {
+				return err
+			}
 		}
 	}
-	return page, len(taken), nil
+	return nil
 }
 
 // current brings the cache up to the replica's newest block, and returns the meters and that block's height.

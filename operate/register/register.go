@@ -11,6 +11,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -206,14 +207,30 @@ func (r *Register) Text() string {
 
 // CSV formats the register for a spreadsheet. The columns are named like the JSON fields.
 func (r *Register) CSV() string {
-	heading := []string{"meter", "standing", "certificate", "verified_from", "verified_until", "seal", "site", "lane",
+	var b strings.Builder
+	out := table.NewCSV(&b, heading()...)
+	for _, m := range r.Meters {
+		_ = out.Row(table.Cells(m.cells())...) // writing to memory cannot fail
+	}
+	_ = out.Flush()
+	return b.String()
+}
+
+// heading returns the names of a spreadsheet's columns.
+func heading() []string {
+	return []string{"meter", "standing", "certificate", "verified_from", "verified_until", "seal", "site", "lane",
 		"model", "type_approval", "module", "algorithm", "module_standing", "last_measurement", "newest_counter",
 		"parameters", "doubted"}
-	var rows [][]any
-	for _, m := range r.Meters {
-		rows = append(rows, []any{m.Meter, m.Standing, m.Certificate, m.VerifiedFrom, m.VerifiedUntil, m.Seal, m.Site,
-			m.Lane, m.Model, m.TypeApproval, m.Module, m.Algorithm, m.ModuleStanding, m.LastMeasurement,
-			m.NewestCounter, strings.Join(m.Parameters, "; "), m.Doubted})
+}
+
+// cells returns the meter's row of a spreadsheet. No cell begins like a formula.
+func (m *Meter) cells() []string {
+	cells := []string{m.Meter, m.Standing, m.Certificate, m.VerifiedFrom, m.VerifiedUntil, m.Seal, m.Site,
+		strconv.FormatUint(uint64(m.Lane), 10), m.Model, m.TypeApproval, m.Module, m.Algorithm, m.ModuleStanding,
+		m.LastMeasurement, strconv.FormatUint(m.NewestCounter, 10), strings.Join(m.Parameters, "; "),
+		strconv.FormatBool(m.Doubted)}
+	for i, cell := range cells {
+		cells[i] = table.Guard(cell)
 	}
-	return table.Format(heading, rows)
+	return cells
 }

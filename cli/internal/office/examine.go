@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"mime"
 	"net/url"
 	"slices"
@@ -131,8 +132,17 @@ func (o *Office) sendDocument(r *request) error {
 }
 
 func (r *request) download(name string, content []byte) error {
-	r.w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
-	return r.send("application/octet-stream", content)
+	return r.downloadFrom(name, bytes.NewReader(content), int64(len(content)))
+}
+
+// downloadFrom sends a file. It declares the length, so that the browser notices if the transfer ends early.
+func (r *request) downloadFrom(name string, content io.ReaderAt, sizeBytes int64) error {
+	header := r.w.Header()
+	header.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
+	header.Set("Content-Type", "application/octet-stream")
+	header.Set("Content-Length", strconv.FormatInt(sizeBytes, 10))
+	io.Copy(r.w, io.NewSectionReader(content, 0, sizeBytes)) //nolint:errcheck // the browser notices a short file.
+	return nil
 }
 
 // meterID returns the form's meter, which may be written in capitals as in a spreadsheet.

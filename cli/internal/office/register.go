@@ -1,15 +1,7 @@
 package office
 
 import (
-	"archive/zip"
-	"bytes"
-	"compress/flate"
 	"context"
-	"encoding/csv"
-	"encoding/xml"
-	"fmt"
-	"io"
-	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -101,105 +93,6 @@ func moduleName(ledger state.View, text string) string {
 		return text
 	}
 	return terms.ModuleName + " " + terms.ModuleVersion + ", " + text
-}
-
-// export sends the meters that the filter selects, in the form that the spreadsheet form reads.
-func (o *Office) export(r *request) error {
-	name := r.PathValue("name")
-	if name != "register.csv" && name != "register.xlsx" {
-		return errGone
-	}
-	var list *register.Register
-	err := r.desk.Network.Replica(r.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
-		list, _, err = o.register.Page(ctx, client, r.filter(), time.Now(), 0, math.MaxInt)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	if name == "register.csv" {
-		return r.download(name, []byte("\ufeff"+list.CSV())) // without the mark, Excel does not assume UTF-8
-	}
-	rows, err := csv.NewReader(strings.NewReader(list.CSV())).ReadAll()
-	if err != nil {
-		return err
-	}
-	file, err := workbook(rows)
-	if err != nil {
-		return err
-	}
-	return r.download(name, file)
-}
-
-// columnLetters returns a spreadsheet's name for the column with index i.
-func columnLetters(i int) string {
-	if i >= 26 {
-		return columnLetters(i/26-1) + columnLetters(i%26)
-	}
-	return string(rune('A' + i))
-}
-
-// workbook returns an .xlsx file in which every cell is formatted as text. A spreadsheet program therefore evaluates
-// no formula, and keeps leading zeros and dates as they are written.
-func workbook(rows [][]string) ([]byte, error) {
-	const (
-		schemas   = "http://schemas.openxmlformats.org/"
-		main      = `xmlns="` + schemas + `spreadsheetml/2006/main"`
-		relations = `<Relationships xmlns="` + schemas + `package/2006/relationships">`
-		related   = schemas + "officeDocument/2006/relationships"
-		types     = "application/vnd.openxmlformats-"
-	)
-	var sheet bytes.Buffer
-	fmt.Fprintf(&sheet, `<worksheet %s><cols><col min="1" max="64" width="22" customWidth="1" style="1"/></cols>`+
-		`<sheetData>`, main)
-	for i, row := range rows {
-		line := strconv.Itoa(i + 1)
-		sheet.WriteString(`<row r="` + line + `">`)
-		for c, text := range row {
-			for _, part := range [...]string{`<c r="`, columnLetters(c), line, `" s="1" t="inlineStr"><is><t>`} {
-				sheet.WriteString(part)
-			}
-			if err := xml.EscapeText(&sheet, []byte(strings.ReplaceAll(text, "_x", "_x005F_x"))); err != nil {
-				return nil, err
-			}
-			sheet.WriteString(`</t></is></c>`)
-		}
-		sheet.WriteString(`</row>`)
-	}
-	var file bytes.Buffer
-	archive := zip.NewWriter(&file)
-	archive.RegisterCompressor(zip.Deflate, func(w io.Writer) (io.WriteCloser, error) {
-		return flate.NewWriter(w, flate.BestSpeed)
-	})
-	for _, part := range [][2]string{
-		{"[Content_Types].xml", `<Types xmlns="` + schemas + `package/2006/content-types">` +
-			`<Default Extension="rels" ContentType="` + types + `package.relationships+xml"/>` +
-			`<Override PartName="/xl/workbook.xml" ContentType="` + types + `officedocument.spreadsheetml.sheet.main+xml"/>` +
-			`<Override PartName="/xl/sheet.xml" ContentType="` + types + `officedocument.spreadsheetml.worksheet+xml"/>` +
-			`<Override PartName="/xl/styles.xml" ContentType="` + types + `officedocument.spreadsheetml.styles+xml"/>` +
-			`</Types>`},
-		{"_rels/.rels", relations + `<Relationship Id="book" Type="` + related + `/officeDocument" ` +
-			`Target="xl/workbook.xml"/></Relationships>`},
-		{"xl/workbook.xml", `<workbook ` + main + ` xmlns:r="` + related + `"><sheets>` +
-			`<sheet name="meters" sheetId="1" r:id="sheet"/></sheets></workbook>`},
-		{"xl/_rels/workbook.xml.rels", relations + `<Relationship Id="sheet" Type="` + related + `/worksheet" ` +
-			`Target="sheet.xml"/><Relationship Id="styles" Type="` + related + `/styles" Target="styles.xml"/>` +
-			`</Relationships>`},
-		{"xl/styles.xml", `<styleSheet ` + main + `><fonts><font/></fonts><fills><fill><patternFill/></fill></fills>` +
-			`<borders><border/></borders><cellStyleXfs><xf/></cellStyleXfs>` +
-			`<cellXfs><xf/><xf numFmtId="49" applyNumberFormat="1"/></cellXfs></styleSheet>`},
-		{"xl/sheet.xml", sheet.String() + `</sheetData></worksheet>`},
-	} {
-		w, err := archive.Create(part[0])
-		if err != nil {
-			return nil, err
-		}
-		if _, err := io.WriteString(w, xml.Header+part[1]); err != nil {
-			return nil, err
-		}
-	}
-	err := archive.Close()
-	return file.Bytes(), err
 }
 
 // meterTasks are the forms that a meter's page links to.
