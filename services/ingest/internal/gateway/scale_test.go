@@ -270,6 +270,20 @@ func TestABurstForAHeavyModuleIsComputedOnce(t *testing.T) {
 	})
 }
 
+// Single samples are computed in time, but they show that a larger batch would not be.
+func TestABurstAfterAQuietTimeIsComputedOnce(t *testing.T) {
+	const quiet, burst = 5, 30
+	simulate(t, 2, 1, computingTarget*3/4, func(t *testing.T, s *simulation) {
+		s.offer(t, quiet, time.Second)
+		before := s.gateway.Stats().Batches
+		s.offer(t, burst, 0)
+		if _, sum := s.computed(); sum != 2*(quiet+burst) || s.gateway.Stats().Batches-before != burst {
+			t.Errorf("%d results for %d samples, and %d batches in the burst", sum, quiet+burst,
+				s.gateway.Stats().Batches-before)
+		}
+	})
+}
+
 // The first batches are too large for these endorsers.
 func TestBatchesShrinkForEndorsersThatNeedSecondsForASample(t *testing.T) {
 	simulate(t, 2, 1, 3*time.Second, func(t *testing.T, s *simulation) {

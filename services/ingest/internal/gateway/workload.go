@@ -13,9 +13,9 @@ const (
 	// the fixed cost of a batch.
 	computingTarget = 400 * time.Millisecond
 	// firstBatchLimit is the number of samples in a batch for an endorser whose speed is not yet known.
-	firstBatchLimit = 16
-	// batchGrowth bounds a new batch limit to this multiple of a batch that was computed in time. A few cheap samples
-	// do not show that a thousand will be cheap.
+	firstBatchLimit = 4
+	// batchGrowth bounds a raised batch limit to this multiple of the last batch. A few cheap samples do not show that
+	// a thousand will be cheap.
 	batchGrowth = 4
 )
 
@@ -88,11 +88,7 @@ func (w *workload) end(c *contact) {
 func (w *workload) learn(c *contact, samples int, computing time.Duration, workers int) {
 	inTarget := int(min(time.Duration(samples)*computingTarget/max(computing, 1), maxBatch))
 	w.update(c, func(l *load) {
-		if computing > computingTarget {
-			l.batchLimit = min(l.batchLimit, inTarget)
-		} else {
-			l.batchLimit = max(l.batchLimit, min(inTarget, batchGrowth*samples))
-		}
-		l.batchLimit = max(l.batchLimit, workers, 1)
+		proven := max(l.batchLimit, batchGrowth*samples)
+		l.batchLimit = max(min(inTarget, proven), workers, 1)
 	})
 }
