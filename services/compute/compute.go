@@ -17,6 +17,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"runtime"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -120,9 +121,11 @@ func New(ctx context.Context, c Config, log *slog.Logger) (_ *Service, err error
 		return nil, err
 	}
 	s.events = follower.NewReporter(n.Follower, signing, n.Log)
+	// The sandbox takes its share of GOMAXPROCS, which may include spare threads.
+	repeatCores := cmp.Or(c.RepeatShare, sandbox.CrossCheckShare) * float64(endorse.Cores())
 	s.engine, err = sandbox.NewEngine(ctx, sandbox.Config{
-		InterpreterOnly: c.InterpreterOnly, CrossCheckShare: c.RepeatShare, CrossCheckWait: crossCheckWait,
-		OnDivergence: s.diverged,
+		MaxInstances: endorse.Cores(), InterpreterOnly: c.InterpreterOnly, OnDivergence: s.diverged,
+		CrossCheckShare: repeatCores / float64(runtime.GOMAXPROCS(0)), CrossCheckWait: crossCheckWait,
 	})
 	if err != nil {
 		return nil, err

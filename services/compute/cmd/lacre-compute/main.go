@@ -8,9 +8,11 @@ import (
 
 	"github.com/lacre-metrology/lacre/platform/daemon"
 	"github.com/lacre-metrology/lacre/services/compute"
+	"github.com/lacre-metrology/lacre/services/compute/internal/endorse"
 )
 
 func main() {
+	endorse.AddSpareThreads()
 	os.Exit(daemon.MainReloading("compute", os.Args[1:], os.Stderr,
 		func(ctx context.Context, c compute.Config, reload func(func(compute.Config) error), log *slog.Logger) error {
 			service, err := compute.New(ctx, c, log)

@@ -1,18 +1,36 @@
 package endorse
 
 import (
+	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 )
 
+// spareThreads is the number by which AddSpareThreads raises GOMAXPROCS: one for a cross-check in the background, and
+// one that is idle.
+const spareThreads = 2
+
+var addedThreads atomic.Int32
+
+// AddSpareThreads raises GOMAXPROCS above the number of cores. Go cannot preempt compiled WebAssembly, so a goroutine
+// that is queued behind a run waits for the whole run, unless an idle thread takes it. Call AddSpareThreads once, at
+// the start of a process that runs only an endorser.
+func AddSpareThreads() {
+	runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + spareThreads)
+	addedThreads.Add(spareThreads)
+}
+
+// Cores returns the number of cores on which modules may run.
+func Cores() int { return runtime.GOMAXPROCS(0) - int(addedThreads.Load()) }
+
 // inUseFor is how long a module counts as in use after a batch of it has arrived.
 const inUseFor = 10 * time.Second
 
-// coreShares keeps one module from occupying every core while another module is in use. Go cannot preempt compiled
-// WebAssembly. Without a free core, even reading another module's request would wait for a run to end. The zero value
-// is ready for use.
+// coreShares keeps one module from occupying every core while another module is in use. The zero value is
+// ready for use.
 type coreShares struct {
 	mu sync.Mutex
 	of map[digest.Digest]*coreShare // has only installed modules; guarded by mu

@@ -1,6 +1,7 @@
 package endorse
 
 import (
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -27,6 +28,18 @@ func TestAModuleLeavesACoreWhileAnotherIsInUse(t *testing.T) {
 		if got := cap(shares.slots(heavy, cores, now.Add(inUseFor))); got != cores {
 			t.Errorf("after the other module has left, it gets %d of %d cores", got, cores)
 		}
+	}
+}
+
+func TestSpareThreadsAreNotCores(t *testing.T) {
+	before := runtime.GOMAXPROCS(0)
+	t.Cleanup(func() {
+		runtime.GOMAXPROCS(before)
+		addedThreads.Store(0)
+	})
+	AddSpareThreads()
+	if Cores() != before || runtime.GOMAXPROCS(0) <= before {
+		t.Errorf("%d cores and %d threads, after %d of each", Cores(), runtime.GOMAXPROCS(0), before)
 	}
 }
 

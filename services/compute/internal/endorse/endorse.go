@@ -17,7 +17,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -91,7 +90,7 @@ func (e *Endorser) Endorse(ctx context.Context, view state.View, algorithm diges
 	if runs := digest.Digest(program.Module().Digest); runs != algorithm {
 		return nil, reason.New(reason.DataLoss, "the program stored as %s is %s", algorithm.Short(), runs.Short())
 	}
-	cores := runtime.GOMAXPROCS(0) / int(e.batches.Add(1)) // share the cores with the other batches
+	cores := Cores() / int(e.batches.Add(1)) // share the cores with the other batches
 	defer e.batches.Add(-1)
 	count := attribute.Int("lacre.samples", len(samples))
 	_, span := e.Traces.Below(ctx, "endorse.admit", count)
@@ -102,7 +101,7 @@ func (e *Endorser) Endorse(ctx context.Context, view state.View, algorithm diges
 	}
 	_, span = e.Traces.Below(ctx, "endorse.sandbox", count)
 	began := time.Now()
-	slots := e.shares.slots(algorithm, runtime.GOMAXPROCS(0), began)
+	slots := e.shares.slots(algorithm, Cores(), began)
 	each(ctx, jobs, slots, func(j *job) { j.err = e.compute(ctx, program, terms, j) })
 	span.End(ctx.Err())
 	if err := ctx.Err(); err != nil {

@@ -16,7 +16,7 @@ const (
 	firstBatchLimit = 4
 	// batchGrowth bounds a raised batch limit to this multiple of the last batch. A few cheap samples do not show that
 	// a thousand will be cheap.
-	batchGrowth = 4
+	batchGrowth = 8
 )
 
 // workload records how busy and how fast each endorser is with one algorithm (ADR 64). It is safe for concurrent use.
