@@ -19,6 +19,9 @@ const (
 	// maxOverlapWait is how long a smaller batch waits for the batches in flight. It decides the rate of batches when
 	// a round takes long, because the organisations are far apart.
 	maxOverlapWait = 200 * time.Millisecond
+	// regroupWait is how long a batch waits for a crowd of meters that have just been answered and are sending again.
+	// Otherwise the first few of them would take a whole batch and a whole block.
+	regroupWait = 40 * time.Millisecond
 	// maxWait is how long the oldest sample may have waited for a batch before new samples are refused. It is
 	// longer than an election. A sample that has waited for twice as long is refused too. Together with a batch's
 	// duration, that is well below the time after which a meter gets PENDING and resubmits a sample that is still
@@ -144,10 +147,16 @@ func (b *batcher) due(now time.Time) time.Time {
 	// Each batch has a fixed cost equal to that of a hundred samples. So a further batch is sent early only when the
 	// others are waiting for the ledger and it would contain half of all pending samples. Endorsers then compute
 	// while replicas wait for their disks.
-	if b.batchesInFlight == 0 || b.endorsing == 0 && len(b.waiting) >= max(b.held/2, minOverlapBatch) {
+	oldest := b.waiting[0]
+	switch {
+	case b.endorsing == 0 && len(b.waiting) >= max(b.held/2, minOverlapBatch):
 		return now
+	case b.batchesInFlight > 0:
+		return oldest.queued.Add(maxOverlapWait)
+	case oldest.followUp && len(b.waiting)+len(b.pacer.answered) >= 2*minOverlapBatch:
+		return oldest.queued.Add(regroupWait)
 	}
-	return b.waiting[0].queued.Add(maxOverlapWait)
+	return now
 }
 
 // launch starts a batch if one is due and there is room for it. The caller holds mu.

@@ -149,3 +149,24 @@ func TestThePacerForgetsOldAnswers(t *testing.T) {
 		}
 	})
 }
+
+// Meters that are answered together send again within moments, but not at the same instant.
+func TestACrowdOfWaitingMetersKeepsItsBatchesLarge(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const meters, rounds = 600, 20
+		b := newPacedBatcher(pace.Default, 4*time.Millisecond)
+		var crowd sync.WaitGroup
+		for meter := range meters {
+			crowd.Go(func() {
+				for range rounds {
+					b.measure(meter, 0)
+					<-time.After(time.Duration(meter) * 20 * time.Microsecond)
+				}
+			})
+		}
+		crowd.Wait()
+		if n, most := len(b.departures), 3*rounds; n > most {
+			t.Errorf("%d batches, want at most %d", n, most)
+		}
+	})
+}
