@@ -1,77 +1,77 @@
 #!/usr/bin/env bash
 # Repeats the short runs of docs/performance.md. Usage: tools/measure.sh LACRE DIRECTORY. It runs `lacre bench` with
-# each setting in turn, and saves each report as JSON beside table.md and latency.svg. The plot needs jq and gnuplot.
-# It takes about twenty minutes. FEED=10000000 feeds more than the default of a million measurements. The figures are
-# meaningful only on an otherwise idle machine.
+# each setting in turn, and saves each report as JSON beside table.md and the two plots. It needs jq and gnuplot, and
+# root for the endorsers' CPU quotas. It takes about a quarter of an hour. FEED=10000000 feeds more than the default of
+# a million measurements. The figures are meaningful only on an otherwise idle machine.
 set -euo pipefail
 lacre=${1:?usage: tools/measure.sh LACRE DIRECTORY}
 dir=${2:?usage: tools/measure.sh LACRE DIRECTORY}
-duration=${DURATION:-15s}
+duration=${DURATION:-10s}
 mkdir -p "$dir"
 
-reports=()
-measure() { # measure NAME FLAGS...
-  local name=$1
-  shift
-  printf '\n=== %s: lacre bench %s\n' "$name" "$*" >&2
-  "$lacre" bench --duration "$duration" --warmup 3s --profile "$dir/profiles/$name" --json "$@" >"$dir/$name.json"
-  reports+=("$dir/$name.json")
-}
-
-measure city --per-second 170 --clients 200
-measure city-bft --per-second 170 --clients 200 --ordering bft
-measure city-gateways4 --per-second 170 --clients 200 --gateways 4
-measure city-bft-gateways4 --per-second 170 --clients 200 --gateways 4 --ordering bft
-measure city-unpaced --per-second 170 --clients 200 --block-interval -1s
-measure quiet --per-second 2
-measure ed25519-1 --clients 1
-measure ed25519-50 --clients 50
-measure ed25519-200 --clients 200
-measure ed25519-600 --clients 600
-measure ed25519-1200 --clients 1200
-measure p256-50 --clients 50 --kind p256
-measure p256-600 --clients 600 --kind p256
-measure endorsements1-600 --clients 600 --endorsements 1
-measure open-800 --per-second 800 --clients 200
-
-measure backlog-600 --clients 600 --kind mixed --backlog 0.1
-measure replicas1-600 --clients 600 --replicas 1
-measure replicas7-600 --clients 600 --replicas 7
-measure bft-600 --clients 600 --ordering bft
-measure ocmf-600 --clients 600 --instrument ocmf
-measure delay10-600 --clients 600 --delay 10ms
-measure delay40-600 --clients 600 --delay 40ms
-measure delay40-1 --clients 1 --delay 40ms
-
-curve=("$dir"/{quiet,city,open-800}.json)
-for rate in 10 50 1600 2400 3200 4000 4800 5600 6400; do
-  measure "open-$rate" --per-second "$rate" --clients 200
-  curve+=("$dir/open-$rate.json")
-done
-if command -v jq >/dev/null && command -v gnuplot >/dev/null; then
-  jq -r '[.configuration.rate_per_second, .latency.p50_ms, .latency.p99_ms] | @tsv' "${curve[@]}" |
-    sort -n >"$dir/latency.tsv"
-  build=$(jq -r .machine.commit "$dir/city.json")
-  (cd "$dir" && gnuplot -e "build='$build'" /dev/stdin) <"$(dirname "$0")/latency.gnuplot"
-else
-  echo "latency.svg is not drawn: install jq and gnuplot" >&2
-fi
-
-alone() { # alone NAME SUBCOMMAND FLAGS...: a report that fits no table
+alone() { # alone NAME ARGUMENTS...: a report that fits no table
   local name=$1
   shift
   printf '\n=== %s: lacre bench %s\n' "$name" "$*" >&2
   "$lacre" bench "$@" --json >"$dir/$name.json"
 }
 
-alone endorsers-ed25519 endorsers --clients 600 --duration "$duration"
-alone endorsers-p256 endorsers --clients 600 --kind p256 --duration "$duration"
+reports=()
+measure() { # measure NAME FLAGS...
+  local name=$1
+  shift
+  alone "$name" --duration "$duration" --warmup 3s --stages=false "$@"
+  reports+=("$dir/$name.json")
+}
+
+for ordering in raft bft; do
+  for clients in 1 50 200 600 1200; do
+    measure "clients-$ordering-$clients" --clients "$clients" --ordering "$ordering"
+  done
+done
+measure replicas-1 --clients 600 --replicas 1
+measure replicas-7 --clients 600 --replicas 7
+measure p256 --clients 600 --kind p256
+measure ocmf --clients 600 --instrument ocmf
+
+measure city --clients 200 --per-second 170
+measure city-bft --clients 200 --per-second 170 --ordering bft
+measure city-gateways --clients 200 --per-second 170 --gateways 4
+measure city-800 --clients 200 --per-second 800
+measure neighbour --clients 200 --per-second 170 --neighbour-cost 50ms --neighbour-per-second 3 --neighbour-burst 200
+
+most=$(jq '.rate_per_second * 0.8 | ceil' "$dir/clients-raft-600.json")
+measure near --clients 600 --per-second "$most"
+measure far --clients 600 --per-second "$most" --delay 40ms
+measure far-1 --clients 1 --delay 40ms
+
+if [ "$(id -u)" -eq 0 ]; then
+  limited=(--module-cost 2ms --endorser-cpu 0.1 --endorsers 2 --clients 200 --warmup 5s)
+  for each in 1 2 3 4; do
+    measure "endorsers-$each" "${limited[@]}" --endorsers-each "$each"
+  done
+  measure endorser-lost "${limited[@]}" --endorsers-each 4 --kill-endorser-after 3s
+  jq -r '[.configuration.endorsers_each * 2, .rate_per_second] | @tsv' "$dir"/endorsers-[1-4].json >"$dir/endorsers.tsv"
+else
+  echo "the runs with more endorsers are skipped: CPU quotas need root" >&2
+fi
+
+for ordering in raft bft; do
+  jq -r '[.configuration.clients, .rate_per_second, .latency.p50_ms] | @tsv' "$dir/clients-$ordering"-*.json |
+    sort -n >"$dir/$ordering.tsv"
+done
+build=$(jq -r .machine.commit "$dir/city.json")
+for plot in clients endorsers; do
+  [ "$plot" = clients ] || [ -f "$dir/endorsers.tsv" ] || continue
+  (cd "$dir" && gnuplot -e "build='$build'" /dev/stdin) <"$(dirname "$0")/$plot.gnuplot"
+done
+
+alone stages --clients 600 --duration "$duration" --warmup 3s --profile "$dir/profiles"
+alone one-endorser endorsers --clients 600 --duration "$duration"
 rm -rf "$dir/fed" # of an earlier run
 alone feed feed --measurements "${FEED:-1000000}" --network "$dir/fed" --keep
-alone audit audit "$dir/fed" --cross-check budgeted --profile "$dir/audit.pprof"
+alone audit audit "$dir/fed" --cross-check budgeted
 rm -rf "$dir/fed"
-alone plan-check plan --check --duration "$duration"
-alone plan plan --report "$dir/ed25519-600.json"
 
 "$lacre" bench table "${reports[@]}" | tee "$dir/table.md"
 alone overload overload --stages=false # last, because it exits with 1 if anything was lost or left unanswered

@@ -293,7 +293,8 @@ benchstat: bin/benchstat ## compare the benchmarks that match BENCH in PACKAGES 
 	tools/benchstat.sh bin/benchstat '$(OLD)' '$(BENCH)' '$(COUNT)' $(PACKAGES)
 
 .PHONY: measure
-measure: build ## measure throughput, latency and cost, and write them to MEASURE (default: /tmp/lacre-measure); takes about 20 minutes
+needs.measure := jq gnuplot-nox
+measure: build ## measure throughput, latency and cost, and write them to MEASURE (default: /tmp/lacre-measure); takes about 15 minutes
 	tools/measure.sh bin/lacre '$(MEASURE)'
 
 .PHONY: age

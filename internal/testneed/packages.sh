@@ -44,7 +44,9 @@ dpkg-dev                all   test -n "${BEARSSL:-}" || command -v dpkg-source
 e2fsprogs               all   command -v mkfs.ext4 || test -x /usr/sbin/mkfs.ext4
 firefox-esr             all   command -v firefox-esr
 gcc-arm-none-eabi       all   command -v arm-none-eabi-gcc
+gnuplot-nox             all   command -v gnuplot
 iproute2                all   command -v ss
+jq                      all   command -v jq
 libstd-rust-dev-wasm32  all   test -n "${RUSTC:-}" || test -d /usr/lib/rustlib/wasm32-unknown-unknown
 lintian                 all   command -v lintian
 mmdebstrap              all   command -v mmdebstrap
