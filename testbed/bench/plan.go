@@ -42,7 +42,7 @@ type Constants struct {
 	Old      OldBytes      `json:"old_bytes"`
 }
 
-// DefaultConstants were measured on an AMD EPYC with two cores (docs/performance.md, "The capacity model"). They are
+// DefaultConstants were measured on an AMD EPYC with two cores (docs/operate/capacity.md). They are
 // fitted to runs at 2, 170 and 800 measurements a second and at the peak. SerialMicros is the time of BenchmarkApply
 // minus its signature checks, rounded up.
 func DefaultConstants() Constants {

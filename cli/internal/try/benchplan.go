@@ -31,7 +31,7 @@ or "lacre bench grid --json" from your own machine.
 Without --meters, the command shows three examples: a city, a country, and a
 smart grid of interval meters with its records in cold storage. A ledger gets no
 more interval meters than the run that their costs come from. See
-docs/performance.md for the model and its limits.
+docs/operate/capacity.md for the model and its limits.
 
 With --check, the command runs one ledger on this machine at the load of the
 busiest hour, and compares the predicted blocks, CPU time and disk writes with
