@@ -51,7 +51,8 @@ if [ "$(id -u)" -eq 0 ]; then
     measure "endorsers-$each" "${limited[@]}" --endorsers-each "$each"
   done
   measure endorser-lost "${limited[@]}" --endorsers-each 4 --kill-endorser-after 3s
-  jq -r '[.configuration.endorsers_each * 2, .rate_per_second] | @tsv' "$dir"/endorsers-[1-4].json >"$dir/endorsers.tsv"
+  jq -r '[.configuration.endorsers_each * 2, .rate_per_second] | @tsv' "$dir"/endorsers-[1-4].json \
+    >"$dir/endorsers.tsv"
 else
   echo "the runs with more endorsers are skipped: CPU quotas need root" >&2
 fi

@@ -58,8 +58,8 @@ type member struct {
 
 func (m member) hasRoom() bool { return m.load.calls < callsPerEndorser }
 
-// compareMembers orders members by preference: healthy before demoted, then the least busy, then the one that was asked
-// longest ago.
+// compareMembers orders members by preference: healthy before demoted, then the least busy, then the one that was
+// asked longest ago.
 func compareMembers(a, b member) int {
 	switch {
 	case a.demoted == b.demoted:
@@ -121,8 +121,8 @@ func (p *panel) where(condition func(member) bool) (set members) {
 // all returns the set of all members.
 func (p *panel) all() members { return 1<<len(p.members) - 1 }
 
-// fewest returns a subset of candidates that is enough and has no needless member. It drops the least preferred members
-// first. The candidates together must be enough.
+// fewest returns a subset of candidates that is enough and has no needless member. It drops the least preferred
+// members first. The candidates together must be enough.
 func (p *panel) fewest(candidates members, enough func(members) bool) members {
 	for i := range slices.Backward(p.members) {
 		if candidates.has(i) && enough(candidates.without(i)) {

@@ -49,7 +49,8 @@ func commitWithin(t *testing.T, s *Store, n int, commit func(i int)) {
 		_, unused, err = pageBytes(s.db.Path())
 		must(t, err)
 		if unused > before+workingBytes {
-			t.Fatalf("%d KiB are unused after %d commits, and the reader needs at most %d KiB", unused>>10, i+1, before>>10)
+			t.Fatalf("%d KiB are unused after %d commits, and the reader needs at most %d KiB", unused>>10, i+1,
+				before>>10)
 		}
 	}
 	t.Logf("%d KiB are unused after %d commits, and the reader needs at most %d KiB", unused>>10, n, before>>10)
