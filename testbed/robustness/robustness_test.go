@@ -335,7 +335,8 @@ func TestPercentile(t *testing.T) {
 
 func TestMissingSpinIsNamedBeforeAnythingStarts(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
-	o := options{bin: t.TempDir(), dir: filepath.Join(t.TempDir(), "runs"), layout: layout{replicas: 4}}
+	o := options{bin: t.TempDir(), dir: filepath.Join(t.TempDir(), "runs"),
+		layout: layout{replicas: 4, endorsersEach: 2}}
 	if err := o.run(t.Context()); err == nil || !strings.Contains(err.Error(), "package spin") {
 		t.Errorf("got %v, want an error that names the package spin", err)
 	}
