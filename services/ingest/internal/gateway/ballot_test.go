@@ -298,10 +298,15 @@ func TestPanelOrder(t *testing.T) {
 		}
 		return ids
 	}
-	work.begin(contacts[0])
+	work.book(contacts[0])
 	work.end(contacts[0])
 	if got := order(); !slices.Equal(got, []string{"endorser-01", "endorser-02", "endorser-00"}) {
 		t.Errorf("after a call to endorser-00: %v", got)
+	}
+	work.begin(contacts[1])
+	work.end(contacts[1])
+	if got := order(); !slices.Equal(got, []string{"endorser-01", "endorser-02", "endorser-00"}) {
+		t.Errorf("after endorser-01 has replaced another: %v", got)
 	}
 	contacts[1].demote()
 	if got := order(); !slices.Equal(got, []string{"endorser-02", "endorser-00", "endorser-01"}) {

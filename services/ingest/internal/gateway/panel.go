@@ -59,7 +59,7 @@ type member struct {
 func (m member) hasRoom() bool { return m.load.calls < callsPerEndorser }
 
 // compareMembers orders members by preference: healthy before demoted, then the least busy, then the one that was
-// asked longest ago.
+// booked longest ago.
 func compareMembers(a, b member) int {
 	switch {
 	case a.demoted == b.demoted:
@@ -151,7 +151,7 @@ func (p *panel) book() (batchLimit int, ok bool) {
 	batchLimit = maxBatch
 	for i, m := range p.members {
 		if p.booked.has(i) {
-			p.work.begin(m.contact)
+			p.work.book(m.contact)
 			batchLimit = min(batchLimit, m.load.batchLimit)
 		}
 	}

@@ -25,14 +25,14 @@ type workload struct {
 
 	mu    sync.Mutex
 	loads map[string]load // by node id; guarded by mu
-	turns uint64          // calls so far; guarded by mu
+	turns uint64          // bookings so far; guarded by mu
 }
 
 // load is one endorser's part of a workload.
 type load struct {
 	calls      int    // calls in flight
 	batchLimit int    // samples that the endorser computes within computingTarget
-	turn       uint64 // number of the newest call among all of the workload's calls
+	turn       uint64 // number of its newest booking among all of the workload's bookings
 }
 
 func newWorkload() *workload {
@@ -63,14 +63,20 @@ func (w *workload) update(c *contact, change func(*load)) {
 	w.loads[c.NodeID()] = l
 }
 
-// begin counts a call to an endorser. The caller must call end for it.
-func (w *workload) begin(c *contact) {
-	c.calls.Add(1)
+// book is like begin for an endorser that is a batch's first choice. Only such a call uses up the endorser's turn.
+// Otherwise an endorser that replaces a liar would come last again, and the liar would be in every batch.
+func (w *workload) book(c *contact) {
+	w.begin(c)
 	w.update(c, func(l *load) {
 		w.turns++
 		l.turn = w.turns
-		l.calls++
 	})
+}
+
+// begin counts a call to an endorser. The caller must call end for it.
+func (w *workload) begin(c *contact) {
+	c.calls.Add(1)
+	w.update(c, func(l *load) { l.calls++ })
 }
 
 // end counts the end of a call, and wakes the batch that waits for an endorser.
