@@ -98,8 +98,8 @@ func (q *polling) call(ctx context.Context, c *contact) (*computev1.EndorseRespo
 	samples := len(q.request.GetSamples())
 	workers := int(min(response.GetWorkers(), maxBatch))
 	switch {
-	case took >= q.hedgeDelay:
-		work.learn(c, samples, took, workers) // also if the call failed, because the batch may have been too large
+	case workers == 0 && took >= q.hedgeDelay:
+		work.learn(c, samples, took, workers) // the endorser has reported nothing, so the batch may have been too large
 	case err == nil:
 		// The elapsed time bounds the reported one. Otherwise a quick liar could get every batch, and keep it tiny.
 		computing := min(response.GetComputingNano(), uint64(took))

@@ -325,6 +325,18 @@ func TestDistanceCostsNoThroughput(t *testing.T) {
 	})
 }
 
+// Smaller batches would not make these calls quicker, and each would carry less.
+func TestCallsThatAreSlowWithoutComputingKeepTheirBatchesLarge(t *testing.T) {
+	const samples = 300
+	simulate(t, 2, 1, 0, func(t *testing.T, s *simulation) {
+		s.roundTrip = hedgeDelay + hedgeDelay/10
+		s.offer(t, samples, 0)
+		if batches := s.gateway.Stats().Batches; batches > samples/10 {
+			t.Errorf("%d batches for %d samples", batches, samples)
+		}
+	})
+}
+
 func TestABurstLeavesMemoryForOtherAlgorithms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 512 << 10
