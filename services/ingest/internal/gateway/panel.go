@@ -58,6 +58,9 @@ type member struct {
 
 func (m member) hasRoom() bool { return m.load.calls < callsPerEndorser }
 
+// needsWork reports whether the member is idle, or will be after its current call.
+func (m member) needsWork() bool { return m.load.calls <= 1 }
+
 // compareMembers orders members by preference: healthy before demoted, then the least busy, then the one that was
 // booked longest ago.
 func compareMembers(a, b member) int {
@@ -143,11 +146,11 @@ func (p *panel) book() (batchLimit int, ok bool) {
 	if !p.satisfied(candidates) {
 		return maxBatch, true // waiting would not help, and poll reports the shortfall
 	}
-	candidates &= p.where(member.hasRoom)
-	if !p.satisfied(candidates) {
+	chosen, ok := p.choose(candidates)
+	if !ok {
 		return 0, false
 	}
-	p.booked = p.fewest(candidates, p.satisfied)
+	p.booked = chosen
 	batchLimit = maxBatch
 	for i, m := range p.members {
 		if p.booked.has(i) {
@@ -156,6 +159,26 @@ func (p *panel) book() (batchLimit int, ok bool) {
 		}
 	}
 	return batchLimit, true
+}
+
+// choose returns the fewest candidates that satisfy the policy and can take a batch now. It returns false if the batch
+// must wait.
+func (p *panel) choose(candidates members) (members, bool) {
+	available := candidates & p.where(member.hasRoom)
+	if p.satisfied(available) {
+		return p.fewest(available, p.satisfied), true
+	}
+	// A member can run out of work while all its partners are full. A partner then takes one further call, unless
+	// every batch needs its organisation: that organisation limits the rate, and the call would only wait there.
+	available |= p.where(func(m member) bool {
+		others := candidates & p.where(func(other member) bool { return other.organisation != m.organisation })
+		return !m.demoted && m.load.calls == callsPerEndorser && p.satisfied(others)
+	})
+	if !p.satisfied(available) {
+		return 0, false
+	}
+	chosen := p.fewest(available, p.satisfied)
+	return chosen, chosen&p.where(member.needsWork) != 0
 }
 
 // unbook releases the reserved calls that poll has not made.

@@ -224,6 +224,43 @@ func TestEveryEndorserAddsItsCapacity(t *testing.T) {
 	}
 }
 
+// With two of three organisations, an endorser can finish its calls while both of its possible partners are busy.
+func TestNoEndorserIdlesForLackOfAPartner(t *testing.T) {
+	const meters, perSample, duration = 200, 20 * time.Millisecond, time.Minute
+	simulate(t, 3, 1, perSample, func(t *testing.T, s *simulation) {
+		s.roundTrip = 80 * time.Millisecond
+		began := time.Now()
+		var sending sync.WaitGroup
+		for meter := range meters {
+			sending.Go(func() {
+				for time.Since(began) < duration {
+					s.deliver(t, meter)
+				}
+			})
+		}
+		<-time.After(duration)
+		capacity := int64(duration / perSample)
+		if each, _ := s.computed(); slices.Min(each) < capacity*95/100 {
+			t.Errorf("the endorsers computed %v samples, and each can compute %d", each, capacity)
+		}
+		sending.Wait()
+	})
+}
+
+// A further call would only wait at the slow endorser, and bring all of its calls closer to their timeout.
+func TestAnEndorserThatEveryBatchNeedsGetsNoFurtherCall(t *testing.T) {
+	simulate(t, 2, 1, 0, func(t *testing.T, s *simulation) {
+		s.endorsers[0].perSample = 100 * time.Millisecond
+		slow := (*s.gateway.contacts.Load())[0]
+		time.AfterFunc(500*time.Millisecond, func() {
+			if calls := slow.calls.Load(); calls != callsPerEndorser {
+				t.Errorf("the slow endorser has %d calls, want %d", calls, callsPerEndorser)
+			}
+		})
+		s.offer(t, 50, 0)
+	})
+}
+
 func TestAQuietGatewayAsksEveryEndorserInTurn(t *testing.T) {
 	simulate(t, 2, 3, time.Millisecond, func(t *testing.T, s *simulation) {
 		s.offer(t, 30, time.Second)

@@ -7,7 +7,7 @@ import (
 
 const (
 	// callsPerEndorser is the number of batches of one algorithm that an endorser is given at a time. It then has work
-	// while one batch is on the network and another waits for room at a second endorser.
+	// while one batch is on the network and another waits for room at a second endorser. panel.choose may add one.
 	callsPerEndorser = 3
 	// computingTarget is how long an endorser should compute on one batch. It is far below hedgeDelay, and far above
 	// the fixed cost of a batch.
