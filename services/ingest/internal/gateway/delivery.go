@@ -73,6 +73,9 @@ func (d *deliveries) attempt(meter string, now time.Time) *meterProgress {
 func (d *deliveries) answered(meter string, counter uint64, receipt bool, now time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if m, _, ok := d.meters.Peek(meter); ok && receipt && counter < m.counter && m.since.IsZero() {
+		return // a later sample overtook this one, and the meter has not tried since
+	}
 	m := d.attempt(meter, now)
 	m.refused = !receipt
 	if receipt && counter > m.counter {

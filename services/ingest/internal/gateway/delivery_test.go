@@ -27,6 +27,22 @@ func TestStuckMeters(t *testing.T) {
 			d.answered("m", 100-step, true, now)
 			d.reported("m", 100-step, now)
 		}, 0},
+		"pauses after receipts that were out of order": {func(d *deliveries, step uint64, now time.Time) {
+			switch step {
+			case 0:
+				d.answered("m", 2, true, now)
+				d.answered("m", 1, true, now)
+			case 7:
+				d.submitted("m", now)
+			}
+		}, 0},
+		"repeats an overtaken sample": {func(d *deliveries, step uint64, now time.Time) {
+			d.submitted("m", now)
+			if step == 0 {
+				d.answered("m", 2, true, now)
+			}
+			d.answered("m", 1, true, now)
+		}, 1},
 		"emptied its outbox elsewhere": {func(d *deliveries, step uint64, now time.Time) {
 			d.reported("m", 1-step/7, now)
 		}, 0},
