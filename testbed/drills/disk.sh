@@ -65,6 +65,8 @@ for config in net/nodes/*/config.yaml; do
   endorser-*) program=lacre-compute ;;
   gateway*) program=lacre-ingest ;;
   approval*) program=lacre-approval ;;
+  site) program=lacre-public ;;
+  *) echo "this script does not know the program of $node" >&2 && exit 1 ;;
   esac
   "$bin/$program" -config "$config" >>"$node.log" 2>&1 &
   process[$node]=$!
