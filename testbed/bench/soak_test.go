@@ -6,11 +6,9 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -45,19 +43,6 @@ const (
 	// followerTurn is how long a node follows one replica of an idle ledger before it connects to the next.
 	followerTurn = 10 * time.Second
 )
-
-// resource is a gauge that must not grow, and the growth that counts as noise.
-type resource struct {
-	name, metric string
-	unit, noise  float64
-	heap         bool // it grows until the caches are full
-}
-
-var resources = []resource{
-	{"live heap, MiB", "go_memstats_heap_alloc_bytes", 1 << 20, 4, true},
-	{"goroutines", "go_goroutines", 1, 8, false},
-	{"open files", "process_open_fds", 1, 12, false}, // the ordering log and the packing hold up to ten
-}
 
 // coldCache is left out of a replica's heap and compared with its limit instead. It fills whenever a visitor or a
 // mirror that has fallen behind reads old records, and not by warmAfter.
@@ -113,24 +98,9 @@ func TestSoak(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, of := range resources {
-		for _, name := range slices.Sorted(maps.Keys(s.readings)) {
-			if !strings.HasSuffix(name, of.name) {
-				continue
-			}
-			middle, end := levels(s.readings[name])
-			t.Logf("%-36s %6.1f %6.1f  %.0f", name, middle, end, s.readings[name])
-			if end > middle+of.noise && (!of.heap || judgeHeaps) {
-				t.Errorf("%s grew from %.1f to %.1f in the second half", name, middle, end)
-			}
-		}
+	for _, problem := range findGrowth(s.readings, judgeHeaps, t.Logf) {
+		t.Error(problem)
 	}
-}
-
-// levels returns the lowest of the four readings that end each half. Background work only adds to a reading.
-func levels(readings []float64) (middle, end float64) {
-	n := len(readings)
-	return slices.Min(readings[n/2-4 : n/2]), slices.Min(readings[n-4:])
 }
 
 // startReaders starts the mirror and the web site.
