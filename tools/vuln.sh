@@ -5,8 +5,8 @@
 # VULNDB_VERSION replaces the live database with that version of its source, the module golang.org/x/vulndb.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-# govulncheck asks for Go's version with modules off, which ignores GOTOOLCHAIN. An older Go on the PATH would then make
-# it reject the pinned standard library.
+# govulncheck asks for Go's version with modules off, which ignores GOTOOLCHAIN. An older Go on the PATH would then
+# make it reject the pinned standard library.
 PATH=$(go env GOROOT)/bin:$PATH
 
 not_checked() {
@@ -19,7 +19,9 @@ if [ -n "${VULNDB_VERSION:-}" ]; then
   module=golang.org/x/vulndb@$VULNDB_VERSION
   # Outside the workspace, the download leaves go.work.sum unchanged.
   go -C / mod download "$module" || not_checked "cannot download $module. Try VULNDB_VERSION=latest."
-  read -r date directory < <(go -C / list -m -f '{{.Time.Format "2006-01-02"}} {{.Dir}}' "$module")
+  listing=$(go -C / list -m -f '{{.Time.Format "2006-01-02"}} {{.Dir}}' "$module") ||
+    not_checked "cannot find the downloaded $module. Check GOPROXY and try again."
+  read -r date directory <<<"$listing"
   # govulncheck would accept an empty directory and find nothing.
   reports=("$directory"/data/osv/GO-*.json)
   [ -f "${reports[0]}" ] || not_checked "$module has no reports in data/osv. Choose another version."
