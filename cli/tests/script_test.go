@@ -287,7 +287,7 @@ func halt(ts *testscript.TestScript, neg bool, args []string) {
 	// The reservations of package loopback ended with the process. Take them over, so that no other test is given these
 	// ports before the next start.
 	for _, port := range p.ports {
-		if l, err := net.ListenUnix("unix", &net.UnixAddr{Name: "@lacre-loopback-" + port, Net: "unix"}); err == nil {
+		if l, err := net.ListenPacket("udp4", "127.0.0.1:"+port); err == nil {
 			ts.Defer(func() { l.Close() })
 		}
 	}

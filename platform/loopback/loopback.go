@@ -3,7 +3,7 @@
 //
 // For port 0 the system picks an ephemeral port, from the range that it also uses for outgoing connections. While
 // the node is down, any process can be given that port, and the node then cannot restart. This package chooses
-// ports below that range.
+// ports below that range. If too few are free there, it takes those inside the range that connections get last.
 package loopback
 
 import (
@@ -12,7 +12,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
-	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -22,59 +22,76 @@ import (
 // (`lacre ports`).
 const first = 10240
 
+// last is the highest port.
+const last = 65535
+
 // held holds the port reservations, which last until this process exits. They prevent other processes that use this
 // package from choosing the same ports. It is guarded by mu.
 var (
 	mu   sync.Mutex
-	held = map[int]io.Closer{}
+	held []io.Closer
 )
 
-// Addresses returns n unused addresses on 127.0.0.1. Until the process exits, they are given neither to an outgoing
-// connection nor to another call of this function. It fails if fewer than n are free.
-func Addresses(n int) ([]string, error) {
+// Addresses returns n unused addresses on 127.0.0.1. Until the process exits, no other call of this function returns
+// them, in this or another process. It fails if fewer than n are free.
+func Addresses(n int) ([]string, error) { return choose(n, ephemeral()) }
+
+// choose implements Addresses for a system whose ephemeral ports begin at firstEphemeral.
+func choose(n, firstEphemeral int) ([]string, error) {
 	mu.Lock()
 	defer mu.Unlock()
-	count := ephemeral() - first
-	if count <= 0 {
-		return nil, fmt.Errorf("no port between %d and the first of outgoing connections, %d", first, first+count)
-	}
 	list := make([]string, 0, n)
-	start := rand.IntN(count) //nolint:gosec // not a secret; it only makes collisions between processes rare.
-	for i := 0; i < count && len(list) < n; i++ {
-		port := first + (start+i)%count
-		if _, ours := held[port]; ours {
-			continue
+	for _, port := range candidates(firstEphemeral) {
+		if len(list) == n {
+			break
 		}
-		reservation, ok := claim(port)
-		if !ok {
-			continue
+		if reservation, ok := claim(port); ok {
+			held = append(held, reservation)
+			list = append(list, net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
 		}
-		held[port] = reservation
-		list = append(list, net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
 	}
 	if len(list) < n {
-		return nil, fmt.Errorf("%d free ports of 127.0.0.1 found from %d on, want %d", len(list), first, n)
+		return nil, fmt.Errorf("%d free ports of 127.0.0.1 found from %d on, want %d; check that the loopback "+
+			"interface is up, and that this process may open more files (ulimit -n)", len(list), first, n)
 	}
 	return list, nil
 }
 
-// claim reserves an unused port. The reservation is an abstract Unix socket, which has no file and disappears when the
-// process ends for any reason. Only Linux has such sockets; elsewhere two processes can choose the same port.
-func claim(port int) (io.Closer, bool) {
-	var reserved io.Closer = io.NopCloser(nil)
-	if runtime.GOOS == "linux" {
-		l, err := net.ListenUnix("unix", &net.UnixAddr{Name: fmt.Sprintf("@lacre-loopback-%d", port), Net: "unix"})
-		if err != nil {
-			return nil, false
+// candidates returns the ports to try, beginning with those below the ephemeral range.
+//
+// The others are at an odd distance from the start of the range, because Linux gives those to outgoing connections
+// only when the rest are in use. A known hole: a listener on port 0 can still get one while its node is down.
+func candidates(firstEphemeral int) []int {
+	var below, inside []int
+	for port := first; port <= last; port++ {
+		if port < firstEphemeral {
+			below = append(below, port)
+		} else if (port-firstEphemeral)%2 == 1 {
+			inside = append(inside, port)
 		}
-		reserved = l
+	}
+	return append(rotate(below), rotate(inside)...)
+}
+
+// rotate returns ports from a random position on, so that a stopped network's ports are rarely given to another.
+func rotate(ports []int) []int {
+	start := rand.IntN(len(ports) + 1) //nolint:gosec // not a secret.
+	return slices.Concat(ports[start:], ports[:start])
+}
+
+// claim reserves an unused TCP port. The reservation is the UDP port with the same number, which every system releases
+// when the process ends for any reason.
+func claim(port int) (io.Closer, bool) {
+	reserved, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: port})
+	if err != nil {
+		return nil, false
 	}
 	probe, err := net.ListenTCP("tcp4", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: port})
 	if err == nil {
 		err = probe.Close()
 	}
 	if err != nil {
-		_ = reserved.Close() // a socket without a file: nothing is left behind
+		_ = reserved.Close() // it has carried no data
 		return nil, false
 	}
 	return reserved, true
@@ -90,5 +107,5 @@ func ephemeral() int {
 			}
 		}
 	}
-	return 32768 // Linux's own default
+	return 32768 // Linux's default; macOS and Windows begin higher
 }

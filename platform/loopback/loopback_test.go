@@ -2,6 +2,7 @@ package loopback
 
 import (
 	"net"
+	"net/netip"
 	"strconv"
 	"testing"
 )
@@ -9,9 +10,10 @@ import (
 // A node that was down finds its port free again, whatever connections were made
 // meanwhile, and no two calls give the same address.
 func TestAddressesAreNotThoseOfOutgoingConnections(t *testing.T) {
+	const firstEphemeral = 32768
 	seen := map[string]bool{}
 	for range 10 {
-		list, err := Addresses(5)
+		list, err := choose(5, firstEphemeral)
 		if err != nil || len(list) != 5 {
 			t.Fatalf("%v, %v", list, err)
 		}
@@ -22,8 +24,8 @@ func TestAddressesAreNotThoseOfOutgoingConnections(t *testing.T) {
 			seen[address] = true
 			host, text, err := net.SplitHostPort(address)
 			port, bad := strconv.Atoi(text)
-			if err != nil || bad != nil || host != "127.0.0.1" || port < first || port >= ephemeral() {
-				t.Errorf("%s is not of 127.0.0.1 between %d and %d", address, first, ephemeral())
+			if err != nil || bad != nil || host != "127.0.0.1" || port < first || port >= firstEphemeral {
+				t.Errorf("%s is not of 127.0.0.1 between %d and %d", address, first, firstEphemeral)
 			}
 			l, err := net.Listen("tcp", address) //nolint:noctx // binding a local address does not block.
 			if err != nil {
@@ -63,5 +65,21 @@ func TestAClaimedPortIsNotGivenToAnother(t *testing.T) {
 	if used, ok := claim(l.Addr().(*net.TCPAddr).Port); ok {
 		t.Error("a port in use was claimed")
 		used.Close()
+	}
+}
+
+func TestAWideEphemeralRangeStillLeavesPorts(t *testing.T) {
+	for _, firstEphemeral := range []int{1024, 1025, first, first + 3} {
+		list, err := choose(40, firstEphemeral)
+		if err != nil || len(list) != 40 {
+			t.Fatalf("ephemeral ports from %d: %v, %v", firstEphemeral, list, err)
+		}
+		for _, address := range list {
+			port := int(netip.MustParseAddrPort(address).Port())
+			preferredByConnections := port >= firstEphemeral && port%2 == firstEphemeral%2
+			if port < first || preferredByConnections {
+				t.Errorf("ephemeral ports from %d: chose %d", firstEphemeral, port)
+			}
+		}
 	}
 }
