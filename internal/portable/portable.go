@@ -11,7 +11,11 @@
 // A known hole: CheckPrivate does not read the extended access control lists of macOS.
 package portable
 
-import "errors"
+import (
+	"errors"
+	"os"
+	"slices"
+)
 
 // ErrLocked means that another open file, in this or another process, holds a conflicting lock.
 var ErrLocked = errors.New("the file is locked")
@@ -26,4 +30,13 @@ type Status struct {
 	SizeBytes        int64
 	ModifiedUnixNano int64 // the last change of the content; a program can set this time
 	ChangedUnixNano  int64 // the last change of the content or the metadata
+}
+
+// LostAndFound is the directory that ext4 and some other file systems create on a new disk. Only root can read it.
+const LostAndFound = "lost+found"
+
+// ReadDir is like os.ReadDir but omits LostAndFound, so that a new disk is empty.
+func ReadDir(dir string) ([]os.DirEntry, error) {
+	entries, err := os.ReadDir(dir)
+	return slices.DeleteFunc(entries, func(e os.DirEntry) bool { return e.IsDir() && e.Name() == LostAndFound }), err
 }

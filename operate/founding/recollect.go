@@ -13,6 +13,7 @@ import (
 	"time"
 
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/services/ingest"
 	"github.com/lacre-metrology/lacre/services/ledger/replica"
@@ -100,7 +101,7 @@ func (p places) of(r Registered) (Node, bool) {
 // in use are updated with every change. The member files follow, with each node's original address.
 func placesIn(dir string) (places, error) {
 	var list places
-	nodes, err := os.ReadDir(filepath.Join(dir, "nodes"))
+	nodes, err := portable.ReadDir(filepath.Join(dir, "nodes"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}

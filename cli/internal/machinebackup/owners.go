@@ -107,7 +107,7 @@ func (cache owners) applyToTree(dir string, saved owner) error {
 		if err != nil || !d.IsDir() && !d.Type().IsRegular() {
 			return err
 		}
-		if d.Name() == lostAndFound {
+		if d.Name() == portable.LostAndFound {
 			return fs.SkipDir
 		}
 		mode := fs.FileMode(0o600)

@@ -27,10 +27,7 @@ const (
 	unreported = "" // for what is saved in another way, or is not data
 )
 
-const (
-	recoverySuffix = ".before-recovery"
-	lostAndFound   = "lost+found"
-)
+const recoverySuffix = ".before-recovery"
 
 // A plan lists the paths that need special treatment. Everything else in the organisation's directory is saved as it
 // is. The maps are indexed by the results of planned.

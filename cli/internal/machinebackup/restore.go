@@ -12,6 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/internal/plural"
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/internal/safepath"
 	"github.com/lacre-metrology/lacre/operate/founding"
@@ -152,7 +153,7 @@ func (r *restorer) restoreDirectory(name string, e entry) error {
 	return durable.SyncDir(filepath.Dir(path))
 }
 
-func isContent(child os.DirEntry) bool { return child.Name() != lostAndFound }
+func isContent(child os.DirEntry) bool { return child.Name() != portable.LostAndFound }
 
 func (r *restorer) restoreEntry(ctx context.Context, name string) error {
 	switch e := r.from.Entries[name]; {

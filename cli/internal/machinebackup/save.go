@@ -97,7 +97,7 @@ func prepareOut(dir, out string) error {
 	if err := os.MkdirAll(out, 0o700); err != nil {
 		return err
 	}
-	children, err := os.ReadDir(out)
+	children, err := portable.ReadDir(out)
 	if err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ func prepareOut(dir, out string) error {
 	for _, child := range children {
 		name := child.Name()
 		numbered, _ := filepath.Match(numberPattern, name) // the pattern is valid
-		if !numbered && name != durable.LockName && name != lostAndFound && (name != unfinishedName || !used) {
+		if !numbered && name != durable.LockName && (name != unfinishedName || !used) {
 			return remedy.With(fmt.Errorf("%s contains %s, which is not part of a machine's backup", out, name),
 				"give --out a new or empty directory")
 		}

@@ -24,6 +24,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/register"
@@ -111,7 +112,7 @@ func (n *stationNetwork) Stations(ctx context.Context) ([]*importer.Station, err
 
 // allStations returns the ledger's charging stations that have a directory here, in the order of their ids.
 func (n *stationNetwork) allStations(ctx context.Context) (stations []*importer.Station, err error) {
-	entries, err := os.ReadDir(n.directory.MeterDir(""))
+	entries, err := portable.ReadDir(n.directory.MeterDir(""))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/portable"
 )
 
 // newNodeFilesCommand completes a command that prints the nodes' files whose names match pattern. If the command has
@@ -40,7 +41,7 @@ type nodeFile struct {
 // filepath.Glob, it reports a directory that it cannot read.
 func findNodeFiles(dir, pattern string, nodes []string) ([]nodeFile, error) {
 	if len(nodes) == 0 {
-		entries, err := os.ReadDir(dir)
+		entries, err := portable.ReadDir(dir)
 		if err != nil {
 			return nil, err
 		}
