@@ -22,8 +22,9 @@ func CheckPrivate(path string, info fs.FileInfo) error {
 	if info.Mode()&groupAndOthers == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s has mode %04o, so other users have access to it; run chmod 600 on it", path,
-		info.Mode().Perm())
+	return fmt.Errorf("%s has mode %04o, so other users have access to it; run chmod 600 on it. That has no effect "+
+		"on a file system without modes, such as FAT or a Windows drive in WSL (/mnt/c): use a folder in your home "+
+		"directory (~) instead", path, info.Mode().Perm())
 }
 
 // Perm returns the mode for a file that replaces the given one.
