@@ -42,6 +42,19 @@ func Rename(from, to string) error { return os.Rename(from, to) }
 // Remove is os.Remove for a file that another process or goroutine may be reading.
 func Remove(path string) error { return os.Remove(path) }
 
+// CreateScratch creates a file for reading and writing, which must not exist. The file disappears when it is closed or
+// the process ends, even if the process is killed.
+func CreateScratch(path string) (*os.File, error) {
+	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	if err := os.Remove(path); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return file, nil
+}
+
 // ReadFile is os.ReadFile for a file that another process or goroutine may be renaming.
 func ReadFile(path string) ([]byte, error) { return os.ReadFile(path) }
 

@@ -87,6 +87,12 @@ func Remove(path string) error {
 	return retry(func() error { return os.Remove(path) })
 }
 
+// CreateScratch creates a file that keeps its name until it is closed, and inherits its folder's permissions.
+func CreateScratch(path string) (*os.File, error) {
+	const access = windows.GENERIC_READ | windows.GENERIC_WRITE
+	return createFile(path, access, nil, windows.CREATE_NEW, windows.FILE_FLAG_DELETE_ON_CLOSE)
+}
+
 // ReadFile is like os.ReadFile but waits briefly while the file is being renamed or removed.
 func ReadFile(path string) (content []byte, err error) {
 	err = retry(func() error {

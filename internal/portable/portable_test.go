@@ -116,3 +116,31 @@ func TestShellCommandKeepsQuotes(t *testing.T) {
 		t.Errorf("got %q, want the quoted text", output)
 	}
 }
+
+func TestAScratchFileDisappears(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "scratch")
+	file, err := CreateScratch(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := file.WriteString("record"); err != nil {
+		t.Error(err)
+	}
+	content := make([]byte, len("record"))
+	if _, err := file.ReadAt(content, 0); err != nil || string(content) != "record" {
+		t.Errorf("read %q, %v", content, err)
+	}
+	if err := file.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the closed file remains: %v", err)
+	}
+
+	if err := os.WriteFile(path, content, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := CreateScratch(path); !errors.Is(err, fs.ErrExist) {
+		t.Errorf("over an existing file: got %v, want ErrExist", err)
+	}
+}

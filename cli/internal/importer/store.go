@@ -62,8 +62,9 @@ type database struct {
 	calls atomic.Uint64
 }
 
-func openDatabase(path string, buckets ...[]byte) (*database, error) {
-	db, err := bolt.Open(path, 0o600, &bolt.Options{FreelistType: bolt.FreelistMapType})
+func openDatabase(path string, options bolt.Options, buckets ...[]byte) (*database, error) {
+	options.FreelistType = bolt.FreelistMapType
+	db, err := bolt.Open(path, 0o600, &options)
 	if err == nil {
 		err = db.Update(func(tx *bolt.Tx) error {
 			for _, name := range buckets {
@@ -153,25 +154,22 @@ type queued struct {
 	Place  string `json:"place"`
 }
 
-// openInbox opens the inbox in dir. A scratch inbox starts empty and its file is unlinked, so it disappears even if
-// the process is killed.
+// openInbox opens the inbox in dir. A scratch inbox starts empty, and disappears even if the process is killed.
 func openInbox(dir string, scratch bool) (*inbox, error) {
 	path, temporary := filepath.Join(dir, inboxName), filepath.Join(dir, inboxName+".tmp")
 	if err := os.Remove(temporary); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
+	options := bolt.Options{NoSync: scratch}
 	if scratch {
 		path = temporary
+		options.OpenFile = func(name string, _ int, _ fs.FileMode) (*os.File, error) {
+			return portable.CreateScratch(name)
+		}
 	}
-	db, err := openDatabase(path, queueBucket, pendingBucket, listBucket, cursorBucket, metaBucket)
+	db, err := openDatabase(path, options, queueBucket, pendingBucket, listBucket, cursorBucket, metaBucket)
 	if err != nil {
 		return nil, err
-	}
-	db.NoSync = scratch
-	if scratch {
-		if err := os.Remove(path); err != nil {
-			return nil, errors.Join(err, db.Close())
-		}
 	}
 	return &inbox{database: db, scratch: scratch}, nil
 }
@@ -292,7 +290,7 @@ func (in *inbox) pruneCursors() error {
 type history struct{ *database }
 
 func openHistory(dir string) (*history, error) {
-	db, err := openDatabase(filepath.Join(dir, historyName), resultBucket, doneBucket)
+	db, err := openDatabase(filepath.Join(dir, historyName), bolt.Options{}, resultBucket, doneBucket)
 	return &history{db}, err
 }
 
