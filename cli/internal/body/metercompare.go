@@ -101,8 +101,8 @@ command that drafts its suspension is printed.
 Exit code: 0 every reference value passed; 1 one failed; 2 none failed, but one was
 inconclusive or could not be judged.`,
 		Example: `  lacre meter compare my-meter --reference radar.csv --uncertainty "0.5 km/h" --zone America/Sao_Paulo --out report.html
-  lacre meter compare --module energy windows/*.csv --rate 4000 --reference bench.xlsx --value power --permissible 1%
-  lacre meter compare --module scale.wasm --schema scale.json trucks/*.csv --rate 100 --scale 1 --reference weights.csv --permissible "20 kg" --json`,
+  lacre meter compare --module energy recordings --rate 4000 --reference bench.xlsx --value power --permissible 1%
+  lacre meter compare --module scale.wasm --schema scale.json trucks --rate 100 --scale 1 --reference weights.csv --permissible "20 kg" --json`,
 		RunE: func(c *cobra.Command, args []string) error {
 			m.options.OffsetGiven = c.Flags().Changed("clock-offset")
 			m.options.DateOrder = walltime.Order(c.Flag("date-order").Value.String()) // shared with recordings

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/screen"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/operate/doctor"
@@ -109,9 +110,6 @@ func exitOfStatus(r *doctor.Report, failOn string) int {
 	return base.ExitOK
 }
 
-// clearScreen is ECMA-48: cursor home, erase the display.
-const clearScreen = "\x1b[H\x1b[2J"
-
 // showStatus prints one screen of status. The first result is the exit code for that status.
 func showStatus(c *cobra.Command, a *base.App, e *examine, watch bool, failOn string) (verdict, err error) {
 	o, err := e.options(c)
@@ -124,7 +122,7 @@ func showStatus(c *cobra.Command, a *base.App, e *examine, watch bool, failOn st
 		return nil, base.Usage("%w", err)
 	}
 	if watch && !a.JSON {
-		if _, err := a.Out.Write([]byte(clearScreen)); err != nil {
+		if _, err := a.Out.Write([]byte(screen.Of(a.Out).Clear())); err != nil {
 			return nil, err
 		}
 	}

@@ -28,6 +28,7 @@ const (
 type Screen struct {
 	Terminal bool
 	Columns  int
+	Escapes  bool // the terminal understands the escape sequences of ECMA-48
 	Colour   bool
 }
 
@@ -44,8 +45,17 @@ func Of(w io.Writer) Screen {
 	}
 	// A Windows console sets no TERM, and may print escape sequences as text. Windows Terminal sets WT_SESSION.
 	capable := os.Getenv("TERM") != "" || os.Getenv("WT_SESSION") != ""
-	s.Colour = capable && os.Getenv("TERM") != "dumb" && os.Getenv(NoColourVariable) == ""
+	s.Escapes = capable && os.Getenv("TERM") != "dumb"
+	s.Colour = s.Escapes && os.Getenv(NoColourVariable) == ""
 	return s
+}
+
+// Clear returns the text that erases the screen. If the screen cannot be erased, it returns an empty line.
+func (s Screen) Clear() string {
+	if !s.Escapes {
+		return "\n"
+	}
+	return "\x1b[H\x1b[2J"
 }
 
 // A Tone is the kind of a verdict. It selects the colour, which never says more than the words do.
