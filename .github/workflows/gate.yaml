@@ -28,3 +28,34 @@ jobs:
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Run the gate
         run: env -u GOTOOLCHAIN .ci/run # the image's setting would override the pinned Go
+
+  # These two jobs run only when they are started by hand. They have not run yet; see docs/testing.md#other-systems.
+  macos:
+    if: github.event_name == 'workflow_dispatch'
+    runs-on: macos-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: '1.26'
+      - name: Run the quick tests
+        run: env -u GOTOOLCHAIN make test # setup-go's setting would override the pinned Go
+
+  windows:
+    if: github.event_name == 'workflow_dispatch'
+    runs-on: windows-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: '1.26'
+      - name: Build lacre and the meter SDK
+        run: go build ./cli/cmd/lacre ./meter/... ./examples/meter-go
+      - name: Test the operations that differ on Windows
+        run: go test ./internal/portable

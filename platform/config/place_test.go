@@ -49,7 +49,10 @@ func load(t *testing.T, path string) string {
 // What is written beside the file is found beside it, wherever it lies; every other
 // value means what it meant.
 func TestPathsBesideTheFile(t *testing.T) {
-	root := t.TempDir()
+	root, err := filepath.EvalSymlinks(t.TempDir()) // on macOS, /var is a link
+	if err != nil {
+		t.Fatal(err)
+	}
 	path := filepath.Join(root, "nodes", "a", "config.yaml")
 	write(t,
 		map[string]string{path: "tls_key: $CONFIG_DIR/tls.pem\ndata: data\nledger: {state: $CONFIG_DIR/../../state}\n" +

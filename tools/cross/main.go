@@ -1,6 +1,6 @@
 // Command cross type-checks packages and all their dependencies for other systems.
 //
-//	cross -for "GOOS/GOARCH..." PACKAGE...
+//	cross [-test] -for "GOOS/GOARCH..." PACKAGE...
 //
 // It finds what usually breaks a port: names and packages that a system lacks, fields whose type differs, and
 // constants that overflow a 32-bit int. It generates no code, so it is much faster than a build with a cold cache,
@@ -23,12 +23,14 @@ import (
 
 func main() {
 	systems := flag.String("for", "", "the systems, as GOOS/GOARCH, separated by spaces")
+	withTests := flag.Bool("test", false, "check the packages' tests too")
 	flag.Parse()
 	if *systems == "" || flag.NArg() == 0 {
-		fmt.Fprintln(os.Stderr, `usage: cross -for "GOOS/GOARCH..." PACKAGE...`)
+		fmt.Fprintln(os.Stderr, `usage: cross [-test] -for "GOOS/GOARCH..." PACKAGE...`)
 		os.Exit(2)
 	}
 	c := newChecker()
+	c.withTests = *withTests
 	code := 0
 	for system := range strings.FieldsSeq(*systems) {
 		if err := c.check(system, flag.Args()); err != nil {
@@ -45,6 +47,7 @@ func main() {
 type checker struct {
 	positions *token.FileSet
 	files     map[string]*ast.File // by path
+	withTests bool
 }
 
 func newChecker() *checker {
@@ -59,8 +62,9 @@ func (c *checker) check(system string, patterns []string) error {
 		return fmt.Errorf("unknown architecture %q", goarch)
 	}
 	roots, err := packages.Load(&packages.Config{
-		Mode: packages.NeedName | packages.NeedFiles | packages.NeedImports | packages.NeedDeps | packages.NeedModule,
-		Env:  append(os.Environ(), "GOOS="+goos, "GOARCH="+goarch, "CGO_ENABLED=0"),
+		Mode:  packages.NeedName | packages.NeedFiles | packages.NeedImports | packages.NeedDeps | packages.NeedModule,
+		Env:   append(os.Environ(), "GOOS="+goos, "GOARCH="+goarch, "CGO_ENABLED=0"),
+		Tests: c.withTests,
 	}, patterns...)
 	if err != nil {
 		return err
