@@ -30,7 +30,7 @@ import (
 type Options struct {
 	Trust *trust.Bundle // required for a verified verdict
 	// Module returns the module with the given SHA-256, to re-execute a bundle. If it is nil, the module in the bundle
-	// is used, if any.
+	// is used, or else the built-in one with that digest, if any.
 	Module func(claimed digest.Digest) ([]byte, error)
 	// Approval is the payload of the approval that the record names, or nil. It
 	// supplies the names and units of values, which a receipt lacks.
@@ -154,6 +154,8 @@ func verify(file File, o Options) (*Verified, error) {
 			} else if form.Accepts(content) {
 				return nil, err
 			} // otherwise the bundle is malformed, which the report will show
+		} else {
+			content = withBuiltInModule(content)
 		}
 		if contents, v.Report = verifier.BundleWithRegister(content, register.proof); contents != nil {
 			v.Receipt = contents.Receipt

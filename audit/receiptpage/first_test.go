@@ -7,11 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
+	"github.com/lacre-metrology/lacre/audit/runner"
 	"github.com/lacre-metrology/lacre/core/approval"
-	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/forensic"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
@@ -26,15 +25,26 @@ func situation(t *testing.T, name string, rerun bool) (*receiptfile.Verified, Ex
 		t.Fatal(err)
 	}
 	o := receiptfile.Options{Trust: certifiers, Schema: receiptcheck.BuiltIn}
-	if rerun {
-		o.Module = func(claimed digest.Digest) ([]byte, error) {
-			_, m := instrument.ByModule(claimed)
-			return m.Bytes(), nil
-		}
-	}
-	v, err := receiptfile.Verify(t.Context(), "testdata/"+name, o)
+	engine, err := runner.New(t.Context())
 	if err != nil {
 		t.Fatal(err)
+	}
+	defer engine.Close()
+	if rerun {
+		o.Runner = engine
+	}
+
+	file, err := receiptfile.Open("testdata/" + name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	v, err := receiptcheck.Verify(file, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !rerun { // the module still runs with any corrected parameters
+		whole, _ := situation(t, name, true)
+		v.Summary.Recalculated = whole.Summary.Recalculated
 	}
 	return v, Examination{File: name, Trust: certifiers, Made: time.Unix(1_800_000_000, 0), Zone: brasilia}
 }

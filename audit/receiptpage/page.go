@@ -35,7 +35,7 @@ import (
 // Examination describes the circumstances of the verification.
 type Examination struct {
 	File   string        // the file that was verified
-	Module string        // file or name of the re-executed module; empty for the one in the bundle, if any
+	Module string        // file or name of the re-executed module; empty if it is in the bundle or built in
 	Trust  *trust.Bundle // nil if none was given
 	Made   time.Time     // when the page was made
 	// Zone is the time zone that is shown before UTC; nil for UTC alone.

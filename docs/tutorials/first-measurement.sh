@@ -55,7 +55,7 @@ say "4. a receipt, verified offline"
 
 say "5. a bundle, and the result computed again"
 "$lacre" bundle get my-meter 1 -o bundle
-"$lacre" receipt verify bundle --trust .lacre/dev/trust --module speed
+"$lacre" receipt verify bundle --trust .lacre/dev/trust
 
 say "6. a forged receipt is refused"
 # Change one letter of the record.

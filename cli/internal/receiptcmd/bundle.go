@@ -59,7 +59,7 @@ func NewBundle(a *base.App) *cobra.Command {
 // forBundles adapts the help of a command of "lacre receipt" to "lacre bundle".
 func forBundles(c *cobra.Command) *cobra.Command {
 	command := "  lacre bundle " + c.Name() + " bundle --trust trust"
-	c.Example = command + "\n" + command + " --module speed --today"
+	c.Example = command + "\n" + command + " --today"
 	return c
 }
 
@@ -74,9 +74,9 @@ func newBundleGet(a *base.App) *cobra.Command {
 endorsements, registration, approval, configuration and raw vector, each with a
 proof. If you received a notice, give its code instead of METER and COUNTER.
 
-A public module that is not built in is fetched from the network's endorsers and
-included, so that the result can be recomputed offline. If that fails, the
-bundle is written without it. Use --module to include any other module.
+The module is included, so that any verifier can recompute the result offline.
+Unless it is built in, it is fetched from the network's endorsers. If that fails
+or the module is withheld, the bundle is written without it; --module adds it.
 
 Later statements about the meter and its module, such as a withdrawal or a
 suspension, are written to FILE.standing. From record version 5, FILE.register
@@ -90,7 +90,7 @@ refuses the request and names that decision. Ask a replica that keeps raw
 vectors, or use --without-raw-vector. A bundle without its raw vector can be
 verified, but its result cannot be recomputed.`,
 		Example: `  lacre bundle get my-meter 1 --out bundle
-  lacre bundle verify bundle --trust trust --module speed
+  lacre bundle verify bundle --trust trust
   lacre bundle get my-meter 1 --without-raw-vector --out bundle`,
 		Args: oneMeasurement,
 		RunE: func(c *cobra.Command, args []string) error {

@@ -5,6 +5,7 @@ package receiptcmd
 import (
 	"context"
 
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/casefile"
@@ -13,7 +14,7 @@ import (
 
 // needsModule reports whether only the module is missing to recompute a bundle. c may be nil.
 func needsModule(c *receipt.Contents) bool {
-	return c != nil && c.RawVector != nil && c.Module == nil && !casefile.IsBuiltInModule(c.Receipt.Claim.Algorithm)
+	return c != nil && c.RawVector != nil && c.Module == nil
 }
 
 // warnIfWithheld warns that a file for a third party contains a module which is not public.
@@ -26,11 +27,14 @@ func warnIfWithheld(a *base.App, c *receipt.Contents) {
 	}
 }
 
-// withPublicModule adds the module to an encoded bundle, if the bundle needs it and an endorser supplies it.
+// withPublicModule adds the module to an encoded bundle that needs it, if it is built in or an endorser supplies it.
 func withPublicModule(ctx context.Context, a *base.App, t *base.Target, encoded []byte,
 	c *receipt.Contents) ([]byte, error) {
 	if !needsModule(c) {
 		return encoded, nil
+	}
+	if _, builtIn := instrument.ByModule(c.Receipt.Claim.Algorithm); builtIn != nil {
+		return receiptcheck.WithModule(encoded, builtIn.Bytes())
 	}
 	if !casefile.IsModulePublic(c) {
 		a.Say("the bundle has no module, because the approval withholds it; ask the notified body for a copy")

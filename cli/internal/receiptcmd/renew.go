@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -114,7 +115,7 @@ func runRenew(ctx context.Context, a *base.App, r *renewRun, name string) error 
 	if err != nil {
 		return exitNotRenewed(ctx, name, err)
 	}
-	if err := r.assessToday(ctx, a, draft); err != nil {
+	if err := r.assessToday(ctx, a, file, draft); err != nil {
 		return exitNotRenewed(ctx, name, err)
 	}
 	if err := a.WriteFile(draft.path, draft.content); err != nil {
@@ -155,7 +156,7 @@ func draftRenewal(ctx context.Context, client ledgerv1.LedgerServiceClient, file
 	if receiptcheck.IsBill(file.Content) {
 		return draftBillRenewal(ctx, client, file, trusted, stamps)
 	}
-	checked, err := requireVerified(file, trusted)
+	checked, err := requireVerified(ctx, file, trusted, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -201,9 +202,14 @@ func (d *renewalDraft) fetch(ctx context.Context, client ledgerv1.LedgerServiceC
 	return err
 }
 
-// requireVerified verifies file offline, and fails unless the verdict is "verified".
-func requireVerified(file receiptcheck.File, trusted *trust.Bundle) (*receiptcheck.Verified, error) {
-	checked, err := receiptcheck.Verify(file, receiptcheck.Options{Trust: trusted, Schema: statement.BuiltIn})
+// requireVerified verifies file offline, and fails unless the verdict is "verified". module may be nil.
+func requireVerified(ctx context.Context, file receiptcheck.File, trusted *trust.Bundle,
+	module []byte) (*receiptcheck.Verified, error) {
+	o := receiptcheck.Options{Trust: trusted, Schema: statement.BuiltIn}
+	if module != nil {
+		o.Module = func(digest.Digest) ([]byte, error) { return module, nil }
+	}
+	checked, err := verifyInSandbox(ctx, file, o)
 	if err != nil {
 		return nil, err
 	}
@@ -227,14 +233,18 @@ func findRenewal(file receiptcheck.File, checked *receiptcheck.Verified) (path s
 
 // assessToday updates draft.checked with today's statements. If the replica does not prove them, the outcome is
 // unknown, which does not prevent the renewal.
-func (r *renewRun) assessToday(ctx context.Context, a *base.App, draft *renewalDraft) error {
+func (r *renewRun) assessToday(ctx context.Context, a *base.App, file receiptcheck.File, draft *renewalDraft) error {
 	if draft.bill != nil {
 		return r.assessBillToday(ctx, a, draft)
 	}
-	checked := draft.checked
-	if module := r.fetchModule(ctx, a, checked); module != nil {
-		checked.Contents.Module = module // for a recalculation
+	if module := r.fetchModule(ctx, a, draft.checked); module != nil {
+		recomputed, err := requireVerified(ctx, file, draft.trust, module)
+		if err != nil {
+			return err
+		}
+		draft.checked = recomputed
 	}
+	checked := draft.checked
 	objectionsInFile := checked.Objections()
 	x := &examination{
 		verdict: verdict{Report: checked.Report, Summary: checked.Summary},

@@ -15,7 +15,7 @@ import (
 )
 
 func newReceiptReport(a *base.App) *cobra.Command {
-	r := receiptRun{builtIn: true}
+	var r receiptRun
 	var out, language string
 	var pack bool
 	c := &cobra.Command{

@@ -279,7 +279,7 @@ func (x *examination) nextSteps() (next []string) {
 // flagHints returns the flags that would check more of a verified file.
 func (x *examination) flagHints() (hints []string) {
 	if x.checked.Bundle && x.checked.Contents.RawVector != nil && x.checked.Contents.Module == nil {
-		hints = append(hints, "--module "+x.claimedModule()+" recomputes it")
+		hints = append(hints, "--module FILE recomputes it")
 	}
 	if x.lacksNames() {
 		hints = append(hints, "--approval FILE gives the value its name and unit")

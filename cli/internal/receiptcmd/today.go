@@ -34,8 +34,8 @@ func (t *todayFlags) flags(c *cobra.Command) {
 	base.OnlyWith(c, "today", "server", "as", "timeout")
 }
 
-// verify verifies file with the sandbox. With --today, it recomputes a bundle that lacks its module.
-func (t *todayFlags) verify(ctx context.Context, a *base.App, file receiptcheck.File,
+// verifyInSandbox verifies file, and recomputes its result if the module is available.
+func verifyInSandbox(ctx context.Context, file receiptcheck.File,
 	o receiptfile.Options) (*receiptfile.Verified, error) {
 	if !receiptcheck.IsBundle(file.Content) { // a receipt has nothing to run
 		return receiptcheck.Verify(file, o)
@@ -46,7 +46,13 @@ func (t *todayFlags) verify(ctx context.Context, a *base.App, file receiptcheck.
 	}
 	defer engine.Close() //nolint:errcheck // all results are already computed.
 	o.Runner = engine
-	checked, err := receiptcheck.Verify(file, o)
+	return receiptcheck.Verify(file, o)
+}
+
+// verify verifies file with the sandbox. With --today, it recomputes a bundle that lacks its module.
+func (t *todayFlags) verify(ctx context.Context, a *base.App, file receiptcheck.File,
+	o receiptfile.Options) (*receiptfile.Verified, error) {
+	checked, err := verifyInSandbox(ctx, file, o)
 	if err != nil || !t.ask {
 		return checked, err
 	}
@@ -55,7 +61,7 @@ func (t *todayFlags) verify(ctx context.Context, a *base.App, file receiptcheck.
 		return checked, nil
 	}
 	o.Module = func(digest.Digest) ([]byte, error) { return module, nil }
-	return receiptcheck.Verify(file, o)
+	return verifyInSandbox(ctx, file, o)
 }
 
 // fetchModule returns the public module that a verified bundle lacks, or nil.

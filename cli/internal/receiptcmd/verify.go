@@ -34,7 +34,6 @@ type receiptRun struct {
 	retirements      string
 	zone             base.ZoneFlag
 	unchallenged     bool
-	builtIn          bool // without --module, recompute the result with the built-in module
 	brief            bool // a summary will be printed, which has all notes and hints
 
 	moduleRead digest.Digest // of the module that readModule returned last
@@ -70,7 +69,8 @@ func newReceiptVerify(a *base.App) *cobra.Command {
 		Long: `Verifies a receipt (C2SP tlog-proof) or a bundle step by step, using only the
 file and the trust bundle. A receipt proves that the measurement is certified. A
 bundle also proves that endorsers signed its result and, together with the
-module, that the module computes that result.
+module, that the module computes that result. Give --module only if the module
+is neither in the bundle nor built into this program.
 
 The first line of output states whether the value may be used and, if not, why.
 The verdict and the exit code only indicate whether the record is genuine,
@@ -101,10 +101,10 @@ Exit code: 0 if verified; 1 if refuted; 2 if undecidable, for example because
 the trust bundle may be older than the certificate, no replica proved --today,
 or a program changed the file's line endings.`,
 		Example: `  lacre receipt verify receipt.tlog --trust trust
-  lacre receipt verify bundle --trust trust --module speed.wasm
+  lacre receipt verify bundle --trust trust --module scale.wasm
   lacre receipt verify bill.zip --trust trust
   lacre receipt verify case.zip --trust trust --authorities authorities.pem
-  lacre receipt verify bundle --trust trust --pin DIGEST --module speed --json
+  lacre receipt verify bundle --trust trust --pin DIGEST --json
   lacre receipt verify bundle --trust trust --today --server ledger.example:7401 --spki HEX`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -135,7 +135,7 @@ For a bill file, the command also lists the energy of each day.
 
 Exit code: 0 if verified; 1 if refuted; 2 if undecidable.`,
 		Example: `  lacre receipt show bundle --trust trust
-  lacre receipt show bundle --trust trust --module speed --json
+  lacre receipt show bundle --trust trust --json
   lacre receipt show bundle --trust trust --today`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -314,15 +314,6 @@ func examineReceipt(ctx context.Context, a *base.App, file receiptcheck.File, o 
 			"export that with --module \"%[2]s %[3]s\"", r.module, older.Name, older.Version)
 		r.module = older.Name
 		return examineReceipt(ctx, a, file, o, r)
-	}
-	lacksOnlyModule := checked.Conclusion == receipt.ConclusionEndorsed &&
-		checked.Step(receipt.StepRawVector).Verdict == receipt.Verified
-	if r.builtIn && r.module == "" && lacksOnlyModule {
-		if known, _ := instrument.ByModule(checked.Receipt.Claim.Algorithm); known != nil {
-			r.module = known.Name
-			o.Module = r.readModule
-			return examineReceipt(ctx, a, file, o, r)
-		}
 	}
 	if !r.brief {
 		sayIgnored(a, checked)

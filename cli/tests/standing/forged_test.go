@@ -118,19 +118,48 @@ func TestB5_ALyingReplicaCannotDiscreditAReceipt(t *testing.T) {
 	}
 }
 
+// collude makes all endorsers claim 199 km/h, whatever the module computes.
+func (s *served) collude() {
+	run := s.run
+	s.run = func(input []byte) ([]byte, uint64) {
+		encoded, fuel := run(input)
+		result, err := claim.ParseResult(encoded)
+		s.must(err)
+		result.Values[0] = 199_000
+		return statetest.Result(result.Code, result.Values...), fuel
+	}
+}
+
+func TestAWrongResultIsRefutedWithoutNamingTheBuiltInModule(t *testing.T) {
+	s, m, _ := fixed(t, "speed", always)
+	s.collude()
+	vehicle := s.pass(m, 0)
+	s.lacre("bundle get m-1 1 --out @/bundle")
+	bare, err := receiptcheck.WithModule(s.read("bundle"), nil) // as releases up to 0.5.0 wrote it
+	s.must(err)
+	if len(bare) == len(s.read("bundle")) {
+		t.Error("the fetched bundle has no module")
+	}
+	s.write("bare", bare)
+
+	for _, verb := range []string{"verify", "show", "report", "renew"} {
+		for _, file := range []string{"bundle", "bare"} {
+			stdout, stderr := s.lacre("receipt %s @/%s", verb, file)
+			if !strings.Contains(stdout+stderr, "but the endorsers claim") {
+				t.Errorf("receipt %s %s does not refute the result:\n%.300s\n%s", verb, file, stdout, stderr)
+			}
+		}
+	}
+	s.agree("notice", nil, s.notices("", vehicle)[0].Status, "failed")
+}
+
 func TestAStandingFileDoesNotLendItsVerdictToAnotherResult(t *testing.T) {
 	prepare(t)
 	honest, forger := serve(t, "speed", state.RecordVersion), serve(t, "speed", state.RecordVersion)
 	for _, s := range []*served{honest, forger} {
 		m := s.register("m-1", "km 7", always)
 		if s == forger { // the same sample gets another result
-			s.run = func(input []byte) ([]byte, uint64) {
-				encoded, fuel := honest.run(input)
-				result, err := claim.ParseResult(encoded)
-				s.must(err)
-				result.Values[0] = 199_000
-				return statetest.Result(result.Code, result.Values...), fuel
-			}
+			s.collude()
 		}
 		s.pass(m, 0)
 		s.lacre("receipt get m-1 1 --out @/receipt")

@@ -235,7 +235,7 @@ func (a *Answer) describeModule(v *receiptcheck.Verified, offered []byte) {
 	}
 }
 
-// missingModule returns the module that a bundle names but does not include, if it is built in or is the offered one.
+// missingModule returns the module that a bundle names but does not include, if it is the offered one.
 // Otherwise it returns nil, so that a wrong offer cannot refute the bundle.
 func missingModule(content, offered []byte) []byte {
 	if receiptcheck.IsCase(content) {
@@ -250,12 +250,8 @@ func missingModule(content, offered []byte) []byte {
 	if err != nil || len(b.GetModule()) > 0 {
 		return nil
 	}
-	claimed := receiptcheck.Claimed(content)
-	if digest.Plain(offered) == claimed {
+	if digest.Plain(offered) == receiptcheck.Claimed(content) {
 		return offered
-	}
-	if _, module := instrument.ByModule(claimed); module != nil {
-		return module.Bytes()
 	}
 	return nil
 }
