@@ -1,8 +1,8 @@
-// Package testtier marks the tests that `make test` leaves to `make test-integration`.
+// Package testtier marks the tests and repetitions that `make test` leaves to `make test-integration`.
 //
 // Source: docs/testing.md, "Tiers".
 //
-// Invariant: a plain `go test` runs the tests of both tiers.
+// Invariant: a plain `go test` runs the tests of both tiers, with all repetitions.
 package testtier
 
 import (
@@ -15,6 +15,8 @@ const (
 	QuickVariable = "LACRE_QUICK"
 	// SkipMessage is what a marked test logs in the quick tier.
 	SkipMessage = "this test runs in `make test-integration`"
+	// SampleMessage is what Sample logs in the quick tier.
+	SampleMessage = "`make test-integration` runs all repetitions of this test"
 )
 
 // Integration moves a test to the integration tier. The call must be the first statement of a top-level test, because
@@ -24,4 +26,16 @@ func Integration(t *testing.T) {
 	if os.Getenv(QuickVariable) != "" {
 		t.Skip(SkipMessage) //nolint:forbidigo // the gate runs both tiers.
 	}
+}
+
+// Sample returns quick in the quick tier, and otherwise full. The values are usually numbers of repetitions. The
+// calling test runs in both tiers. The call must be in the test's own function, where the runner finds it. A call in a
+// helper fails `make test`.
+func Sample[T any](t *testing.T, quick, full T) T {
+	t.Helper()
+	if os.Getenv(QuickVariable) == "" {
+		return full
+	}
+	t.Log(SampleMessage)
+	return quick
 }

@@ -133,16 +133,21 @@ func (r *report) endTest(run *packageRun, e event) {
 	output := run.output[e.Test]
 	delete(run.output, e.Test)
 	name := e.Package + " " + e.Test
+	text := strings.Join(output, "")
+	isMarked := slices.Contains(r.integration[e.Package], e.Test)
 	switch {
+	case e.Action == "pass" && !isMarked && strings.Contains(text, testtier.SampleMessage):
+		r.printf("%s never runs in full: testtier.Sample must be called by a top-level test itself\n", e.Test)
+		r.failures = append(r.failures, name)
 	case e.Action == "pass":
 		r.passed++
 	case e.Action == "fail":
 		r.printOutput(output)
 		r.failures = append(r.failures, name)
 		run.hasFailure = true
-	case !strings.Contains(strings.Join(output, ""), testtier.SkipMessage):
+	case !strings.Contains(text, testtier.SkipMessage):
 		r.skipped++
-	case slices.Contains(r.integration[e.Package], e.Test):
+	case isMarked:
 		r.deferred++
 	default:
 		r.printf("%s is in no tier: testtier.Integration must be the first statement of a top-level test\n", e.Test)

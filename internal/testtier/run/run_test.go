@@ -25,6 +25,8 @@ func TestRun(t *testing.T) {
 		{"quick faulty -run Fails", true, `got 1, want 2.*FAILED \S+ TestFails\n0 passed, 1 failed, 0 skipped`, "==="},
 		{"quick faulty -run Misplaced", true, `part is in no tier.*\n1 passed, 1 failed, 0 skipped`, "more"},
 		{"quick faulty -run Crashes", true, `outside the test's goroutine.*\n0 passed, 1 failed, 0 skipped`, " ok "},
+		{"quick sampled -v", true, `3 repetitions.*Hidden never runs in full.*\n1 passed, 1 failed, 0 skipped`, "more"},
+		{"integration sampled -v", false, `100 repetitions.*\n1 passed, 0 failed, 0 skipped`, "Hidden"},
 		{"quick broken", true, `undefined: missingName.*\n0 passed, 1 failed, 0 skipped`, " ok "},
 	} {
 		t.Run(test.args, func(t *testing.T) {
