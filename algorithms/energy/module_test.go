@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/energy/sim"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // module runs the module on wazero's compiler, the shortest way: the sandbox has its own, with fuel and a validator.
@@ -58,7 +59,8 @@ func encode(t testing.TB, rateHz float64, parameters []int64, samples [][]int16)
 // parameters anywhere between their bounds and a little beyond, noise up to full scale, and damaged headers.
 func TestTwinGivesTheSameBytes(t *testing.T) {
 	testshort.Slow(t)
-	const seed, inputs = 11, 10_000
+	const seed = 11
+	inputs := testtier.Sample(t, 1500, 10_000)
 	t.Logf("seed %d", seed)
 	run, codes := module(t), map[uint32]int{}
 	for i := range inputs {

@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/sim"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // verdict summarises how a module copes with an installation.
@@ -109,6 +110,7 @@ func (s installation) expect(t *testing.T, name string, want verdict) {
 
 // TestBudget checks each condition of docs/accuracy.md at its limit and beyond. With -v, it prints the figures.
 func TestBudget(t *testing.T) {
+	testtier.Integration(t)
 	testshort.Slow(t)
 	const (
 		delay  = speed.ParameterChannelDelay
@@ -156,6 +158,7 @@ func TestBudget(t *testing.T) {
 
 // The signs are chosen so that the errors of the delay and of the filters add up.
 func TestBudgetWithAllFlawsAtTheirLimits(t *testing.T) {
+	testtier.Integration(t)
 	testshort.Slow(t)
 	for _, channels := range []int{2, 3} {
 		for _, sign := range []float64{1, -1} {

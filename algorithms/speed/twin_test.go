@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/sim"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 const twinSeed = 77_001
@@ -18,14 +19,15 @@ const twinSeed = 77_001
 // passes, good and faulty, and over adversarial inputs of several kinds.
 func TestTwinIsBitIdentical(t *testing.T) {
 	testshort.Slow(t)
-	compareWithTwin(t, newRunner(t), speed.Measure, anInput)
+	compareWithTwin(t, newRunner(t), speed.Measure, anInput, testtier.Sample(t, 2000, 12_000))
 }
 
-func compareWithTwin(t *testing.T, r *runner, twin func([]byte) []byte, draw func(*rand.Rand, uint64) []byte) {
+func compareWithTwin(t *testing.T, r *runner, twin func([]byte) []byte, draw func(*rand.Rand, uint64) []byte,
+	inputs int) {
 	t.Helper()
 	t.Logf("seed %d", twinSeed)
 	codes := map[uint32]int{}
-	for i := range uint64(12_000) {
+	for i := range uint64(inputs) {
 		input := draw(sim.NewRand(twinSeed, i), i)
 		want := twin(input)
 		got := r.run(t, input)

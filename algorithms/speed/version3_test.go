@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/sim"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // scan is a pass over loops that are 2 m apart and are read in turn. It does not use the simulator.
@@ -141,7 +142,7 @@ func anInput300(rng *rand.Rand, i uint64) []byte {
 
 func TestTwin300IsBitIdentical(t *testing.T) {
 	testshort.Slow(t)
-	compareWithTwin(t, load(t, speed.Module300()), speed.Measure300, anInput300)
+	compareWithTwin(t, load(t, speed.Module300()), speed.Measure300, anInput300, testtier.Sample(t, 2000, 12_000))
 }
 
 func FuzzTwin300(f *testing.F) {

@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"maps"
-	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/internal/billing"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/testseed"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 var histories = flag.Int("histories", 0, "number of histories to generate from a fresh seed")
@@ -33,10 +33,10 @@ var tariffs = must(bills.ParseTariffs([]byte("name,days,from,until\nnight,all,21
 
 func TestFilesAgreeWithTheTruth(t *testing.T) {
 	var firstSeed uint64
-	count := fixedHistories
-	if *histories > 0 || os.Getenv(testseed.Variable) != "" {
+	count := testtier.Sample(t, 4, fixedHistories)
+	if *histories > 0 {
 		firstSeed = testseed.New(t)
-		count = max(1, *histories)
+		count = *histories
 	}
 	counts := tally{}
 	for i := range uint64(count) {
@@ -62,7 +62,7 @@ func checkHistory(t *testing.T, seed uint64, counts tally) {
 	h := new(history)
 	defer func() {
 		if t.Failed() {
-			t.Logf("repeat with %s=%d\n%s", testseed.Variable, seed, strings.Join(h.log, "\n"))
+			t.Logf("repeat with %s=%d and -histories 1\n%s", testseed.Variable, seed, strings.Join(h.log, "\n"))
 		}
 	}()
 	h = generate(t, seed, counts)

@@ -50,6 +50,7 @@ func TestCopyOfAStick(t *testing.T) {
 
 // A directory without its stick gets no copy when the originals are to go: it is on the machine's own disk.
 func TestRemoveWantsMedia(t *testing.T) {
+	testtier.Integration(t)
 	testshort.Slow(t)
 	dir, medium := organisation(t), t.TempDir()
 	for _, medium := range []string{medium, filepath.Join(medium, "gone")} {

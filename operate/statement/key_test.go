@@ -14,6 +14,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 const passphrase = "correct horse battery"
@@ -21,6 +22,7 @@ const passphrase = "correct horse battery"
 // A key file is encrypted at rest: nothing of the key is in it, it opens under
 // its passphrase alone, and no bit of it can be changed.
 func TestEncryptedKeyOpensUnderItsPassphraseAlone(t *testing.T) {
+	testtier.Integration(t)
 	testshort.Slow(t)
 	path := filepath.Join(t.TempDir(), "key")
 	key, err := GenerateEncryptedKey(path, P256, passphrase)

@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // A bundle that release 0.1.0 asks for and would refute has its registration moved, and no other bundle has.
@@ -70,6 +71,7 @@ func testABundleWithALaterSigner(t *testing.T) {
 
 // Old verifiers see a gap in a module's chain exactly if a status was replaced. The current one sees the whole chain.
 func TestS14_ABundleListsAReplacementAmongOthers(t *testing.T) {
+	testtier.Integration(t)
 	const (
 		suspend = recordv1.AlgorithmAction_ALGORITHM_ACTION_SUSPEND
 		resume  = recordv1.AlgorithmAction_ALGORITHM_ACTION_RESUME

@@ -42,6 +42,7 @@ func (c *cluster) resumes(m *statetest.Meter) {
 
 // Of two peers, one may lie and the other may lag. Only the third then knows how far the ledger is.
 func TestC7_APromiseNeedsAQuorumOfOthersThatSign(t *testing.T) {
+	testtier.Integration(t)
 	for _, third := range []string{"down", "quiet"} {
 		t.Run(third, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {

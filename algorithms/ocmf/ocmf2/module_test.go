@@ -21,6 +21,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // compiled runs the module on wazero's compiler, without the sandbox's fuel.
@@ -150,7 +151,8 @@ func oddPayloads(rng *rand.Rand) []string {
 // The inputs are sessions on every curve, signed and as extracts, with faults, odd members and damage anywhere.
 func TestTwinReturnsTheSameBytes(t *testing.T) {
 	testshort.Slow(t)
-	const seed, inputs = 38, 3000
+	const seed = 38
+	inputs := testtier.Sample(t, 800, 3000)
 	t.Logf("seed %d", seed)
 	var keys []*curve.Simulated
 	for _, c := range curve.All {

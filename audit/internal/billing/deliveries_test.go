@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/heartbeat"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // The model counts in µL and in mg. unitPowers has the size of each unit in those, as a power of ten.
@@ -234,7 +235,7 @@ func checkPump(t *testing.T, rng *rand.Rand, o Options, history []pumpEvent) (b 
 
 func TestBillsOfGeneratedModulesMatchTheModel(t *testing.T) {
 	seen := map[string]int{}
-	const seeds = 600
+	seeds := testtier.Sample(t, 100, 600)
 	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			rng := instrument.NewRand(seed, 1)

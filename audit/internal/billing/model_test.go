@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/testseed"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // This file is the model of bills. It knows the energy that was delivered, and nothing about pages, registers or
@@ -346,7 +347,9 @@ var midnights = []struct{ zone, date string }{{"UTC", "2026-11-01"}, {"Europe/Be
 
 // Each device gets a third of the deliveries. Without -deliveries, the seeds are fixed.
 func TestBillsAgreeWithTheTruth(t *testing.T) {
-	seed, checks := uint64(1), 400
+	const coveringChecks = 400 // enough to generate every quirk
+	seed := uint64(1)
+	checks := testtier.Sample(t, 60, coveringChecks)
 	if *deliveries > 0 || os.Getenv(testseed.Variable) != "" {
 		seed, checks = testseed.New(t), max(checks, (*deliveries+2)/3)
 	}
@@ -402,12 +405,14 @@ func TestBillsAgreeWithTheTruth(t *testing.T) {
 			if seed != 1 && device.name == "station" {
 				device.quirks -= 2 // another seed may miss the rarest ones
 			}
-			if len(quirks) < device.quirks || sound < checks/10 || complete < bills/10 {
+			lacksQuirks := len(quirks) < device.quirks
+			if checks >= coveringChecks && (lacksQuirks || sound < checks/10 || complete < bills/10) {
 				t.Errorf("the deliveries cover too little: want %d quirks", device.quirks)
 			}
 		})
 	}
-	limitsApply := seed == 1 && generated == 3*checks // other seeds, or only some devices, give other shares
+	// Other seeds, fewer checks or only some devices give other shares.
+	limitsApply := seed == 1 && checks >= coveringChecks && generated == 3*checks
 	for _, check := range slices.Sorted(maps.Keys(maxExcusedPercent)) {
 		percent := 100 * float64(excused[check]) / float64(generated)
 		t.Logf("%4.1f %% of the deliveries have a bill that is excused from: %s", percent, check)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // tariffDates are days on which the clocks change, or which are unusual in another way.
@@ -127,7 +128,7 @@ func checkTariffSums(t *testing.T, periods []TariffSum, total Sum, want tariffAm
 }
 
 func TestTariffPeriodsAgreeWithTheirModel(t *testing.T) {
-	const cases = 650
+	cases := testtier.Sample(t, 100, 650)
 	refused := 0
 	for seed := range cases {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

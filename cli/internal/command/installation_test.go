@@ -8,6 +8,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/sim"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // writeSurvey simulates 50 vehicles at 50 to 148 km/h over loops that are registered as 2 m apart. It returns the
@@ -36,6 +37,7 @@ func writeSurvey(t *testing.T, flaws sim.Flaws, spacingErrorM float64) []string 
 
 // Each installation stays within the permissible error, so only --consistency can tell the flawed ones.
 func TestComparisonFindsFlawsOfAnInstallation(t *testing.T) {
+	testtier.Integration(t)
 	scanning := sim.Flaws{ChannelDelaySec: 500e-6}
 	filters := sim.Flaws{FilterSec: 2e-3, FilterMismatchSec: 700e-6}
 	findings := map[int]string{
@@ -82,6 +84,7 @@ func TestComparisonFindsFlawsOfAnInstallation(t *testing.T) {
 
 // The module notices these flaws itself, and its refusals keep the comparison from passing.
 func TestComparisonListsRefusalsOfAnInstallation(t *testing.T) {
+	testtier.Integration(t)
 	for name, flaws := range map[string]sim.Flaws{
 		"held readings": {GateSec: 4.3e-3},
 		"counter steps": {GateSec: 1e-4, CounterStepCounts: 128},

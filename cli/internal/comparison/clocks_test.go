@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 // A road describes generated traffic and the two instruments that watch it.
@@ -82,7 +84,7 @@ func (d road) verdict() Verdict {
 }
 
 func TestNoVerdictOnAWrongPairing(t *testing.T) {
-	const roads = 4000
+	roads := testtier.Sample(t, 1000, 4000)
 	var judged, undetectable int
 	for seed := range uint64(roads) {
 		random := rand.New(rand.NewPCG(seed, 1))
@@ -117,7 +119,7 @@ func TestNoVerdictOnAWrongPairing(t *testing.T) {
 }
 
 func TestCleanPairingGetsAVerdict(t *testing.T) {
-	for seed := range uint64(1000) {
+	for seed := range uint64(testtier.Sample(t, 200, 1000)) {
 		random := rand.New(rand.NewPCG(seed, 2))
 		d := randomRoad(random)
 		d.offset = time.Duration(random.Int64N(8e8) - 4e8)
@@ -131,7 +133,7 @@ func TestCleanPairingGetsAVerdict(t *testing.T) {
 }
 
 func TestProposedOffsetGivesTheVerdict(t *testing.T) {
-	for seed := range uint64(500) {
+	for seed := range uint64(testtier.Sample(t, 100, 500)) {
 		random := rand.New(rand.NewPCG(seed, 3))
 		d := randomRoad(random)
 		d.vehicles, d.regular, d.referenceMisses = d.vehicles+15, false, 0.2

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/testseed"
 	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 var wantedFiles = flag.Int("files", 0, "number of utilities' files to generate from a fresh seed")
@@ -27,7 +28,7 @@ const (
 func TestBillsAgreeWithTheFiles(t *testing.T) {
 	testshort.Slow(t)
 	seed := uint64(1)
-	files := defaultFiles
+	files := testtier.Sample(t, 300, defaultFiles)
 	if *wantedFiles > 0 {
 		seed = testseed.New(t)
 		files = *wantedFiles

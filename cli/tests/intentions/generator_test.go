@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/testseed"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
 var histories = flag.Int("histories", 0, "number of histories with a fresh seed; 0 runs fixed ones")
@@ -172,23 +173,27 @@ var situations = []string{
 	"doubt, continued false", "doubt, continued true", "reseal",
 }
 
-// seedRapid sets the seed and the number of histories, and returns the seed.
-func seedRapid(t *testing.T) uint64 {
+// coveringHistories is the number of histories with which seed 1 reaches every situation.
+const coveringHistories = 100
+
+// seedRapid sets rapid's seed, and makes it generate at least count histories. It reports whether they must reach every
+// situation.
+func seedRapid(t *testing.T, count int) bool {
 	t.Helper()
 	seed := uint64(1)
 	if *histories > 0 || os.Getenv(testseed.Variable) != "" {
 		seed = testseed.New(t)
 	}
-	for name, value := range map[string]any{"seed": seed, "checks": max(*histories, 100), "nofailfile": true} {
+	for name, value := range map[string]any{"seed": seed, "checks": max(*histories, count), "nofailfile": true} {
 		if err := flag.Set("rapid."+name, fmt.Sprint(value)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	return seed
+	return seed == 1 && count >= coveringHistories
 }
 
 func TestLedgerStatesWhatTheExaminerMeant(t *testing.T) {
-	seed := seedRapid(t)
+	covering := seedRapid(t, testtier.Sample(t, 10, coveringHistories))
 	seen := make(map[string]int)
 	rapid.Check(t, func(rt *rapid.T) {
 		world := rapid.Uint64().Draw(rt, "world")
@@ -203,7 +208,7 @@ func TestLedgerStatesWhatTheExaminerMeant(t *testing.T) {
 	})
 	t.Log(seen)
 	for _, situation := range situations {
-		if seed == 1 && seen[situation] == 0 {
+		if covering && seen[situation] == 0 {
 			t.Errorf("no history has %q", situation)
 		}
 	}

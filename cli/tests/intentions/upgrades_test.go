@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/parameters"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -216,7 +217,7 @@ func (u *upgrader) checkNamedOffline(draft *drafting.Draft) {
 }
 
 func TestAnUpgradeKeepsTheQuantities(t *testing.T) {
-	seed := seedRapid(t)
+	covering := seedRapid(t, testtier.Sample(t, 10, coveringHistories))
 	seen := make(map[string]int)
 	rapid.Check(t, func(rt *rapid.T) {
 		world := rapid.Uint64().Draw(rt, "world")
@@ -233,7 +234,7 @@ func TestAnUpgradeKeepsTheQuantities(t *testing.T) {
 	t.Log(seen)
 	for _, way := range upgradeWays {
 		for _, result := range []string{"accepted", "new", "dropped", "another dimension", "inexact", "too large"} {
-			if seed == 1 && seen[way+": "+result] == 0 {
+			if covering && seen[way+": "+result] == 0 {
 				t.Errorf("no upgrade by %s has the result %q", way, result)
 			}
 		}

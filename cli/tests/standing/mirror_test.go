@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 
 var buildMirror = sync.OnceValue(func() error {
 	//nolint:noctx // it runs once for all tests.
-	build := exec.Command("go", "build", "-o", programs, "../../../services/mirror/cmd/lacre-mirror")
+	build := exec.Command("go", "build", "-ldflags=-s", "-o", programs, "../../../services/mirror/cmd/lacre-mirror")
 	if out, err := build.CombinedOutput(); err != nil {
 		return fmt.Errorf("%w: %s", err, out)
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/testseed"
 	"github.com/lacre-metrology/lacre/internal/testneed"
 	"github.com/lacre-metrology/lacre/internal/testrand"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/meter/conformance"
 )
 
@@ -266,6 +267,7 @@ func blankMemory(t *testing.T, m *model) {
 }
 
 func TestNoCounterIsSignedTwice(t *testing.T) {
+	testtier.Integration(t)
 	testneed.Packages(t, "libssl-dev")
 	program := build(t, "../meter.c", "../host.c", "-lcrypto")
 	for _, c := range []struct {

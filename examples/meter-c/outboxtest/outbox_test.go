@@ -43,8 +43,9 @@ func TestOutboxAgreesWithModel(t *testing.T) {
 	dir := prepare(t)
 	build(t, dir, sources...)
 	first := testseed.New(t)
+	geometries := testtier.Sample(t, []string{smallest}, []string{smallest, nRF51, serialNOR, manySlots})
 	for _, scenario := range scenarios {
-		for _, geometry := range []string{smallest, nRF51, serialNOR, manySlots} {
+		for _, geometry := range geometries {
 			for i := range *seeds {
 				out, err := run(t, dir, scenario, geometry, first+i)
 				if err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	"github.com/lacre-metrology/lacre/core/testseed"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/services/mirror/internal/dbtest"
 )
 
@@ -214,7 +215,7 @@ func judge(w *world, n *statetest.Network, size uint64, seen map[string]bool) (j
 func TestViewsAgreeWithCore(t *testing.T) {
 	t.Parallel()
 	seed := testseed.New(t)
-	for i := range uint64(3) {
+	for i := range uint64(testtier.Sample(t, 1, 3)) {
 		t.Run(fmt.Sprint(i), func(t *testing.T) { viewsAgree(t, seed, i) })
 	}
 }
