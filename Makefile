@@ -17,8 +17,10 @@ endif
 endif
 
 # All targets share these settings, so that nothing is compiled twice. Only the race detector needs cgo.
+# DWARF takes an eighth of the time to compile and link, and stack traces and profiles do not need it. To keep it for a
+# debugger, set GOFLAGS=-gcflags=all=-dwarf in the environment.
 export CGO_ENABLED := 0
-export GOFLAGS := $(strip $(GOFLAGS) -trimpath)
+export GOFLAGS := $(strip -gcflags=all=-dwarf=false $(GOFLAGS) -trimpath)
 
 # Tests and drills use only the networks that they create.
 unexport LACRE_NETWORK LACRE_TRUST
@@ -31,6 +33,7 @@ PACKAGES ?= ./...
 ARCHS ?= # package architectures (amd64, arm64); empty means this machine's
 # Each tier starts these packages first, so that no core is idle at the end.
 SLOWEST := ./cli/tests ./cli/tests/bench ./testbed/demo ./services/ledger ./services/ledger/internal/...
+SLOWEST += ./testbed/attack ./testbed/devnet
 
 # Many tests wait, so twice as many packages and tests run at once as there are cores. go vet runs in `make lint`.
 AT_ONCE := $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
@@ -38,14 +41,13 @@ COMMON_TESTFLAGS := -vet=off -p $(AT_ONCE) -parallel $(AT_ONCE)
 GO_TEST := go test $(COMMON_TESTFLAGS)
 RUN_TIER := go run ./internal/testtier/run
 TIER_FLAGS = $(COMMON_TESTFLAGS) -timeout 30m $(TESTFLAGS)
+# Most quick tests have small heaps, which the default setting collects almost continuously.
+QUICK_FLAGS = -exec 'env GOGC=400' $(TIER_FLAGS)
 
 # Unless TMPDIR is set, tests keep their files in /dev/shm, if it has 8 GiB free and allows programs. Flushing a disk
 # takes much of their time otherwise.
 IN_MEMORY := $(if $(TMPDIR),,$(shell findmnt -nbo AVAIL,OPTIONS /dev/shm 2>/dev/null | \
 	awk '$$1 >= 2 ^ 33 && $$2 !~ /noexec/ {print "TMPDIR=/dev/shm"; exit}'))
-
-# The race detector's reports need no DWARF, which takes a tenth of the compiler's time.
-RACE := -race -gcflags=all=-dwarf=false
 
 # NAME_MISSING precedes a command that runs tests. It finds the optional programs that are missing, and names them when
 # the shell exits, even after a failure.
@@ -106,11 +108,11 @@ packages: bin/nfpm ## build .deb, .rpm and .tar.gz packages into dist/, for this
 .PHONY: test
 test: ## run the quick tier: the package tests, samples of the long searches, and one pass through the programs
 	@echo "Running the quick tests. This takes a few minutes, and longer the first time."
-	@$(NAME_MISSING) $(IN_MEMORY) $(RUN_TIER) quick '$(SLOWEST) ./...' $(TIER_FLAGS)
+	@$(NAME_MISSING) $(IN_MEMORY) $(RUN_TIER) quick '$(SLOWEST) ./...' $(QUICK_FLAGS)
 
 .PHONY: test-short
 test-short: ## run the quick tier of PACKAGES (default: all), except tests that start processes or compute for seconds
-	@$(IN_MEMORY) $(RUN_TIER) quick '$(PACKAGES)' -short $(TIER_FLAGS)
+	@$(IN_MEMORY) $(RUN_TIER) quick '$(PACKAGES)' -short $(QUICK_FLAGS)
 
 .PHONY: test-integration
 test-integration: ## run the Go tests that `test` leaves out, and then all the ledger's tests with the BFT engine
@@ -122,13 +124,13 @@ test-integration: ## run the Go tests that `test` leaves out, and then all the l
 .PHONY: race
 needs.race := gcc libc6-dev
 race: ## run the tests of PACKAGES (default: all) with the race detector
-	@$(NAME_MISSING) CGO_ENABLED=1 $(IN_MEMORY) go test -vet=off $(RACE) -timeout 45m $(TESTFLAGS) $(PACKAGES)
+	@$(NAME_MISSING) CGO_ENABLED=1 $(IN_MEMORY) go test -vet=off -race -timeout 45m $(TESTFLAGS) $(PACKAGES)
 
 .PHONY: warm-cache
 warm-cache: # compiles what `test`, `verify`, `lint` and `race` of PACKAGES need, but writes only Go's cache
 	go list -export -deps -test ./... >/dev/null
 	for module in tools/buf tools/lint; do GOWORK=off go list -C $$module -export -deps tool >/dev/null; done
-	CGO_ENABLED=1 go list $(RACE) -export -deps -test $(PACKAGES) >/dev/null
+	CGO_ENABLED=1 go list -race -export -deps -test $(PACKAGES) >/dev/null
 
 .PHONY: lint
 lint: bin/golangci-lint ## lint all Go modules, including the tools
