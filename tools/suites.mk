@@ -90,8 +90,9 @@ outside: ## install this commit and import its SDK from a plain git URL, outside
 ##@ Suites: other systems
 
 .PHONY: cross
-cross: bin/cross ## type-check lacre and the meter SDK for Windows, macOS and ARM
+cross: bin/cross ## type-check lacre and the meter SDK for Windows, macOS and ARM, and all tests for macOS
 	bin/cross -for '$(PORTS)' $(PORTED)
+	bin/cross -test -for darwin/arm64 ./...
 
 .PHONY: cross-build
 cross-build: ## build lacre and the example meter for Windows, macOS and ARM into bin/ports/
