@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Reads the table of releases, platform/version/releases.txt. It uses no git tags.
 #
+#   tools/release.sh all            prints the version of every release, oldest first
 #   tools/release.sh newest         prints the version of the newest release
 #   tools/release.sh commit NAME    prints the commit of release NAME, or NAME itself if it is not a version
 #   tools/release.sh version        prints the version of the working tree, as package version describes it
@@ -8,8 +9,12 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 table=platform/version/releases.txt
 
+all() {
+  awk '/^[0-9]/ {print $1}' "$table"
+}
+
 newest() {
-  awk '/^[0-9]/ {version = $1} END {print version}' "$table"
+  all | tail -n 1
 }
 
 commit() {
@@ -39,9 +44,9 @@ version() {
 }
 
 case ${1:-} in
-newest | commit | version) "$@" ;;
+all | newest | commit | version) "$@" ;;
 *)
-  echo 'tools/release.sh: want the arguments "newest", "commit NAME" or "version"' >&2
+  echo 'tools/release.sh: want the arguments "all", "newest", "commit NAME" or "version"' >&2
   exit 2
   ;;
 esac

@@ -119,7 +119,7 @@ upgrade: build ## compare the blocks of RELEASED, and upgrade its network to the
 
 .PHONY: releases
 needs.releases := python3-cryptography
-releases: DRILLED = $(PREVIOUS) $(RELEASED) 0.3.0 $(NEWEST)
+releases: DRILLED = $(shell tools/release.sh all)
 releases: build ## upgrade a network of 0.3.0 with two notified bodies, and test each release's meter and verifier on it
 	for release in $(DRILLED); do testbed/drills/previous.sh $$release bin/releases/$$release; done
 	testbed/drills/reports.sh bin $(addprefix bin/releases/,$(DRILLED))

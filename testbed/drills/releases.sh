@@ -4,13 +4,20 @@
 # (verdicts.py). The first release founds the network, because a meter must know the founding version.
 # See docs/operate/upgrade.md.
 #
-#   testbed/drills/releases.sh NEW FIRST SECOND THIRD NEWEST    # directories of binaries; THIRD has record version 5
+#   testbed/drills/releases.sh NEW FIRST SECOND THIRD [LATER...]    # directories of binaries, oldest release first
+#
+# THIRD has record version 5. Any number of later releases may follow, and all of them know version 6.
 set -euo pipefail
 
 here=$(dirname "$(realpath "$0")")
 new=$(realpath "$1") first=$(realpath "$2") old=$(realpath "$4")
 declare -A build=([new]=$new [first]=$first [second]=$(realpath "$3") [third]=$old) # each meter has its build's name
-build[newest]=$(realpath "$5")
+later=()
+for programs in "${@:5}"; do
+  name=release-$(basename "$programs" | tr . -)
+  build[$name]=$(realpath "$programs")
+  later+=("$name")
+done
 for programs in "${build[@]}"; do
   if [ ! -x "$programs/lacre" ]; then
     echo "$programs has no lacre: nothing to upgrade from"
@@ -57,7 +64,7 @@ learn() { # each build updates its verifier's trust bundle
 }
 judge() { # judge METER COUNTERS OUTCOME FLAGS...
   local counter
-  for counter in $2; do /usr/bin/python3 "$here/verdicts.py" "$1" "$counter" "${@:3}"; done
+  for counter in $2; do /usr/bin/python3 "$here/verdicts.py" "$1" "$counter" "${@:3}" --current "${later[@]}"; done
 }
 
 say "1. measurements under the founding configuration"
@@ -91,7 +98,7 @@ say "2. record version 5 with two notified bodies; a meter of each build measure
 decide "$roots" network change draft --record-version 5
 decide "$roots rival" network change draft --notified-body "rival=$(key rival)"
 pass "${cases[@]}"
-drive 400ms second third newest new
+drive 400ms second third "${later[@]}" new
 ( # The first release has no --every. A sample without a receipt stays in the outbox for the next run.
   trap 'exit 0' TERM
   while sleep 0.4; do
@@ -104,8 +111,12 @@ measures "all nodes old"
 say "3. the nodes are upgraded one at a time, and the record version is raised"
 switch "$new" replica-authority replica-institute endorser-institute
 measures "two replicas of each build: every certificate needs both"
-switch "$new" replica-operator replica-university endorser-operator endorser-university gateway-operator \
-  approval-authority
+rest=(replica-operator replica-university endorser-operator endorser-university gateway-operator approval-authority)
+for name in "${later[@]}"; do
+  switch "${build[$name]}" "${rest[@]}"
+  measures "two replicas of $name, and two of the new build"
+done
+switch "$new" "${rest[@]}"
 lacre=$new/lacre
 change version --record-version 6
 measures "record version 6"

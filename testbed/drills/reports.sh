@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Gives the report of a type test on recordings to releases that do not know its format. Each must call it undecidable,
-# without running a simulated test in its place. See docs/reference/type-test.md.
+# Gives the report of a type test on recordings to each release. Those up to 0.4.0 do not know its format, and must call
+# it undecidable without running a simulated test in its place. Later ones must repeat the test.
+# See docs/reference/type-test.md.
 #
-#   testbed/drills/reports.sh NEW RELEASE...    # directories of binaries
+#   testbed/drills/reports.sh NEW RELEASE...    # directories of binaries; each RELEASE is named after its version
 set -euo pipefail
 
 root=$(dirname "$(realpath "$0")")/../..
@@ -44,9 +45,11 @@ expect() { # expect PATTERN PROGRAM FLAGS...: nothing is refuted, and the last s
 
 expect '^verified +type test again' "$lacre" --recording .
 for release in "${releases[@]}"; do
-  if [ -x "$release/lacre" ]; then
+  if [ ! -x "$release/lacre" ]; then
+    echo "$release has no lacre: not tested"
+  elif [[ $(basename "$release") == 0.[1-4].* ]]; then
     expect '^undecidable +type test  ' "$release/lacre"
   else
-    echo "$release has no lacre: not tested"
+    expect '^verified +type test again' "$release/lacre" --recording .
   fi
 done

@@ -40,6 +40,7 @@ def main() -> None:
     parser.add_argument("--replaced", action="store_true", help="releases cannot follow the module's history")
     parser.add_argument("--later-signer", action="store_true", help="the first release does not accept a signer")
     parser.add_argument("--foreign-doubt", action="store_true", help="another meter's statement was doubted since")
+    parser.add_argument("--current", nargs="*", default=[], help="the releases that know record version 6")
     given = parser.parse_args()
     folder = tempfile.mkdtemp(prefix=f"{given.meter}-{given.counter}-", dir="fetched")
     informed = {given.outcome} if given.outcome == "unchallenged" else {given.outcome, "objection"}
@@ -59,7 +60,7 @@ def main() -> None:
         if outcome not in allowed:
             sys.exit(f"{' '.join(command)}: {outcome}, want one of {sorted(allowed)}: {report['conclusion']}")
         shown = report.get("summary", {}).get("considered") or {}
-        if given.deducted and ("considered" in shown or build in ("new", "newest") and outcome == "unchallenged"):
+        if given.deducted and ("considered" in shown or build in ("new", *given.current) and outcome == "unchallenged"):
             if float(shown["considered"]) != int(float(shown["measured"])) - given.deducted:
                 sys.exit(f"{' '.join(command)}: {shown}, want {given.deducted} km/h deducted")
         return outcome
@@ -85,8 +86,11 @@ def main() -> None:
         said.append(f"{build} {verify(build, own, allowed)}")
         if build != "first":  # its --today never returns above record version 1
             verify(build, own, allowed | {"unknown", "uncheckable"}, "--today", "--network", "authority")
-    for file in (newest, fetch("newest", "bundle")):  # the newest release knows record version 6
-        verify("newest", file, {given.outcome})
+    for build in given.current:
+        own = fetch(build, "bundle")
+        verify("new", own, {given.outcome})
+        verify(build, newest, {given.outcome})
+        said.append(f"{build} {verify(build, own, {given.outcome})}")
     print(f"{given.meter} {given.counter} is {given.outcome}: {', '.join(said)}")
 
 
