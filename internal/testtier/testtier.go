@@ -15,7 +15,7 @@ const (
 	QuickVariable = "LACRE_QUICK"
 	// SkipMessage is what a marked test logs in the quick tier.
 	SkipMessage = "this test runs in `make test-integration`"
-	// SampleMessage is what Sample logs in the quick tier.
+	// SampleMessage is the text that Sample logs in the quick tier.
 	SampleMessage = "`make test-integration` runs all repetitions of this test"
 )
 
