@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"runtime/debug"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ import (
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/platform/daemon"
@@ -102,7 +104,7 @@ func within(ctx context.Context, o Options, f func(context.Context, *run) error)
 			r.say("kept %s", r.Dir)
 			return
 		}
-		err = errors.Join(err, os.RemoveAll(r.Dir))
+		err = errors.Join(err, removeDirectory(r.Dir))
 	}()
 	started := time.Now()
 	if r.machine, err = describeMachine(r.Dir); err != nil {
@@ -159,7 +161,7 @@ func (o *Options) directories() (err error) {
 		if o.Dir, err = os.MkdirTemp("", "lacre-bench-"); err != nil {
 			return err
 		}
-	} else if entries, err := os.ReadDir(o.Dir); err == nil && len(entries) > 0 {
+	} else if entries, err := portable.ReadDir(o.Dir); err == nil && len(entries) > 0 {
 		return fmt.Errorf("%s is not empty: a run needs an empty directory for its network", o.Dir)
 	}
 	if o.ProfileDir != "" {
@@ -168,6 +170,18 @@ func (o *Options) directories() (err error) {
 		}
 	}
 	return os.MkdirAll(o.Dir, 0o700)
+}
+
+// removeDirectory removes a run's directory. If dir is the root of a disk, it removes only what the run created.
+func removeDirectory(dir string) error {
+	if _, err := os.Lstat(filepath.Join(dir, portable.LostAndFound)); err != nil {
+		return os.RemoveAll(dir)
+	}
+	entries, err := portable.ReadDir(dir)
+	for _, entry := range entries {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, entry.Name())))
+	}
+	return err
 }
 
 // because returns the cause of ctx if there is one, and err otherwise. A node's exit is more informative than a call

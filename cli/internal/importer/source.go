@@ -35,6 +35,7 @@ func split(paths []string) (files, streams []string) {
 }
 
 // walk calls f with root if it is a file, and otherwise with each regular file and each unreadable folder below it.
+// It omits an unreadable lost+found, which every ext4 disk has.
 func walk(root string, skip []string, f func(path string, err error) error) error {
 	if info, err := os.Stat(root); err != nil || !info.IsDir() {
 		return f(root, err)
@@ -42,6 +43,8 @@ func walk(root string, skip []string, f func(path string, err error) error) erro
 	start := filepath.Clean(root) + string(filepath.Separator) // follows a symbolic link
 	return filepath.WalkDir(start, func(path string, entry fs.DirEntry, err error) error {
 		switch {
+		case errors.Is(err, fs.ErrPermission) && path != start && entry.Name() == portable.LostAndFound:
+			return nil
 		case err != nil || entry.Type().IsRegular():
 			return f(path, err)
 		case entry.IsDir() && path != start && slices.ContainsFunc(skip, func(dir string) bool { return same(dir, path) }):
