@@ -285,7 +285,7 @@ func TestC1_C2_R4_EachWriteBrokenTwice(t *testing.T) {
 	}
 }
 
-// Each write has seven cases, so a stride of 13 reaches all seven at different writes.
+// Each write has seven cases, so a stride of 41 reaches all seven at different writes.
 func TestC1_C2_R4_ASampleOfBrokenWrites(t *testing.T) {
 	broken := breakWrites(t, 41)
 	for _, what := range []string{"append", "sync", "bbolt"} {
