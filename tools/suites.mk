@@ -152,8 +152,8 @@ bin/debian.tar: # about 150 MB, built once; delete it to get a newer one
 	mkdir -p bin && mmdebstrap --quiet --variant=minbase --include=systemd,dbus trixie $@
 
 .PHONY: machines
-needs.machines := systemd dbus iproute2 procps
-machines: packages ## follow docs/operate/deploy.md on four empty machines, then lose one of them (needs root)
+needs.machines := systemd dbus e2fsprogs iproute2 procps
+machines: packages ## follow docs/operate/deploy.md on four empty machines, then lose one of them (needs root and loop devices)
 	testbed/drills/machines.sh dist
 
 .PHONY: monitoring
@@ -166,8 +166,8 @@ monitoring: ## check and test the alert rules, and parse the dashboard's queries
 	go test -count=1 -run TestDashboard ./operate/serviceconfig -rules "$$rules" && promtool check rules "$$rules"
 
 .PHONY: changes
-needs.changes := iproute2 openssl
-changes: build ## apply every change in docs/operate/changes to a running network, and rehearse the loss or theft of each key
+needs.changes := e2fsprogs iproute2 openssl
+changes: build ## apply every change in docs/operate/changes to a running network, and rehearse the loss or theft of each key (needs root and loop devices)
 	testbed/drills/changes.sh bin
 	testbed/drills/keys.sh bin
 

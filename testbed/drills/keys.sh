@@ -1,19 +1,21 @@
 #!/usr/bin/env bash
 # Loses or compromises each kind of key once on a development network, and replaces it with the commands in
-# docs/operate/keys.md. First it runs an organisation's key ceremony with two in-memory media. Needs root or user
-# namespaces, iproute2 and openssl. Everything listens on a private loopback interface and is removed at the end.
+# docs/operate/keys.md. First it runs an organisation's key ceremony with two file-system images as media. Needs root,
+# loop devices, e2fsprogs, iproute2 and openssl. Everything listens on a private loopback interface and is removed at
+# the end.
 #
 #   testbed/drills/keys.sh DIR    # directory of the programs
 set -euo pipefail
 
 if [ -z "${LACRE_DRILL:-}" ]; then # private mounts and ports
-  [ "$(id -u)" -eq 0 ] || user=(--user --map-root-user)
-  LACRE_DRILL=1 exec unshare "${user[@]}" --mount --net "$0" "$@"
+  [ "$(id -u)" -eq 0 ] || { echo "mounting the media needs root" >&2; exit 1; }
+  LACRE_DRILL=1 exec unshare --mount --net "$0" "$@"
 fi
 ip link set lo up
 bin=$(realpath "$1")
 here=$(realpath "$(dirname "$0")")
 . "$here/soon.bash"
+. "$here/media.bash"
 PATH=$bin:$PATH
 work=$(mktemp -d)
 cd "$work"
@@ -62,7 +64,7 @@ export LACRE_PASSPHRASE_FILE=$work/passphrase
 
 say "the ceremony"
 mkdir media media/{a,b,c}
-for medium in a b c; do mount -t tmpfs none "media/$medium"; done
+for medium in a b c; do blank_medium "media/$medium"; done
 quietly "$here/../../deploy/ceremony.sh" county county media/a media/b --endorser 127.0.0.1:17411
 [ ! -e county/keys/county.pem ] && [ ! -e county/ca/county.pem ] && [ -e county/nodes/endorser-county/signing.pem ]
 if grep -rl 'BEGIN PRIVATE KEY' media; then echo "a medium contains an unencrypted key" >&2; exit 1; fi

@@ -2,8 +2,8 @@
 # Turns four empty machines into a network, measures, and survives the loss of one machine with its disk. The script
 # takes its commands from docs/operate/deploy.md and change.md, and only adds the copying of files between machines. A
 # machine is a set of namespaces with a separate systemd (machine.bash), connected to the others by a
-# bridge in another namespace. Needs root, systemd, util-linux, iproute2 and dpkg. It does not change the host, and
-# removes everything at the end.
+# bridge in another namespace. Needs root, loop devices, systemd, util-linux, e2fsprogs, iproute2 and dpkg. It does
+# not change the host, and removes everything at the end.
 #
 #   testbed/drills/machines.sh DIR    # DIR holds the .deb (make packages)
 set -euo pipefail
@@ -36,6 +36,7 @@ trap 'echo "line $LINENO: $BASH_COMMAND" >&2' ERR
 trap finish EXIT
 trap 'exit 130' INT TERM
 . "$here/machine.bash"
+. "$here/media.bash"
 
 # The switch: a bridge in a separate network namespace.
 unshare --net sleep infinity &
@@ -59,8 +60,7 @@ new_machine() { # new_machine ORGANISATION: boots a machine, connects it, and gi
   for o in "${organisations[@]}"; do
     echo "$(address "$o") ledger.$o.example compute.$o.example ingest.$o.example approval.$o.example"
   done | on "$1" tee /etc/hosts >/dev/null
-  on "$1" sh -c 'umask 077; echo "what an officer types" >/run/passphrase; mkdir -p /media/a /media/b /mnt/shared
-    mount -t tmpfs none /media/a && mount -t tmpfs none /media/b'
+  on "$1" sh -c 'umask 077; echo "what an officer types" >/run/passphrase; mkdir -p /media/a /media/b /mnt/shared'
 }
 
 block() { # block HEADING N: the Nth sh block of the pages directly below a heading
@@ -129,7 +129,11 @@ for o in "${organisations[@]}"; do # the authority is the first
 done
 id=$(awk '$1 == "id" {print $2; exit}' "$work/said-authority")
 at_once '5. Each organisation starts its nodes' 1
-everywhere '6. Lock the root key away' 1
+for o in "${organisations[@]}"; do
+  blank_medium /media/a on "$o"
+  blank_medium /media/b on "$o"
+  run "$o" '6. Lock the root key away' 1
+done
 mkdir "$work/safes"
 for o in "${organisations[@]}"; do # one stick of each goes to a safe, the other one is mounted when it is needed
   on "$o" tar -C /media/a -cf - . >"$work/safes/$o.tar"
@@ -178,7 +182,7 @@ new_machine institute
 carry . institute lacre_built.deb
 run institute 'Install the programs' 2
 from_safe() { # from_safe ORGANISATION: its stick is mounted again
-  on "$1" mount -t tmpfs none /media/a
+  blank_medium /media/a on "$1"
   on "$1" tar -C /media/a -xf - <"$work/safes/$1.tar"
 }
 from_safe institute
