@@ -109,6 +109,25 @@ func TestADayListsContestedAndCorrectedMeasurements(t *testing.T) {
 	}
 }
 
+func TestWhatMacOSAddsToADayIsNoDifference(t *testing.T) {
+	c := &client{n: ledger(t)}
+	dir := t.TempDir()
+	if err := write(t, dir, c, Options{}); err != nil {
+		t.Fatal(err)
+	}
+	folder := daily.Folder("2026-01-01", false)
+	for _, name := range []string{"._summary.json", ".DS_Store", ".other"} {
+		if err := os.WriteFile(filepath.Join(dir, folder, name), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	want := []string{folder + "/.other"}
+	if different, _ := differences(t, dir, c); !reflect.DeepEqual(different, want) {
+		t.Errorf("different: %v, want %v", different, want)
+	}
+}
+
 // The files in testdata/released were written by release 0.2.0 from the same ledger.
 func TestDaysOfTheReleaseStillPassAndGainAssessments(t *testing.T) {
 	c, dir := &client{n: ledger(t)}, t.TempDir()

@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/daily"
 	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/internal/userdir"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
@@ -270,7 +271,7 @@ func (d *Directory) different(day string, files map[string][]byte) (names []stri
 		if errors.Is(err, fs.ErrNotExist) { // the folder is missing; its files are already listed
 			return nil
 		}
-		if err == nil && !entry.IsDir() && files[name] == nil {
+		if err == nil && !entry.IsDir() && files[name] == nil && !userdir.IsMetadata(entry.Name()) {
 			names = append(names, path.Join(folder, name))
 		}
 		return err

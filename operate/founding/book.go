@@ -33,7 +33,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/notation"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/portable"
+	"github.com/lacre-metrology/lacre/internal/userdir"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -168,7 +168,7 @@ func create(files ...file) error {
 
 // listDir returns the names of a directory's entries. A missing directory counts as empty.
 func listDir(dir string) ([]string, error) {
-	entries, err := portable.ReadDir(dir)
+	entries, err := userdir.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

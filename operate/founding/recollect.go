@@ -13,7 +13,7 @@ import (
 	"time"
 
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/portable"
+	"github.com/lacre-metrology/lacre/internal/userdir"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/services/ingest"
 	"github.com/lacre-metrology/lacre/services/ledger/replica"
@@ -101,13 +101,13 @@ func (p places) of(r Registered) (Node, bool) {
 // in use are updated with every change. The member files follow, with each node's original address.
 func placesIn(dir string) (places, error) {
 	var list places
-	nodes, err := portable.ReadDir(filepath.Join(dir, "nodes"))
+	nodes, err := userdir.ReadDir(filepath.Join(dir, "nodes"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	members, err := filepath.Glob(filepath.Join(dir, "*"+memberSuffix))
-	if err != nil {
-		return nil, err
+	var members []string
+	for _, name := range userdir.Glob(dir, "*"+memberSuffix) {
+		members = append(members, filepath.Join(dir, name))
 	}
 	written := make(map[string]time.Time) // by path of a configuration
 	for _, entry := range nodes {

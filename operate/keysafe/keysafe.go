@@ -4,7 +4,8 @@
 // Invariants:
 //   - Every copy of a private key is encrypted, even if the original is not. A copy counts only after it
 //     has been read back, decrypted and compared.
-//   - A key is removed only if two media hold a valid copy, and neither is on the key's own file system.
+//   - A key is removed only if two media hold a valid copy, and neither is on the key's own file system or, on
+//     Linux, in memory.
 //   - Nothing on a medium is overwritten except public files, which change over time.
 //
 // A medium has the same layout as the organisation's directory. Its keys can sign in place, and a new
@@ -23,6 +24,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/internal/userdir"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -55,25 +57,27 @@ var ErrUnsafe = errors.New("no key was removed")
 // Copy copies the offline keys in dir to each medium, and verifies any existing copies. If the caller asks for removal
 // and it is safe to do so, Copy then removes the originals.
 func Copy(dir string, media []string, ask Passphrases, remove bool) ([]Copied, error) {
-	names, err := find(dir, offline)
-	if err != nil {
-		return nil, err
-	}
+	names := find(dir, offline)
 	if len(names) == 0 {
 		return nil, fmt.Errorf("%s has no keys to copy: neither %s/keys nor %s/ca contains a private key", dir, dir, dir)
 	}
 	k := keeper{ask: ask, remove: remove}
 	list := make([]Copied, len(names))
 	for i, name := range names {
-		if list[i], err = k.copy(dir, name, media); err != nil {
+		copied, err := k.copy(dir, name, media)
+		if err != nil {
 			return nil, err
 		}
+		list[i] = copied
 	}
 	if err := copyPublic(dir, media); err != nil {
 		return nil, err
 	}
 	if !remove {
 		return list, nil
+	}
+	if err := checkLasting(list); err != nil {
+		return list, err
 	}
 	if err := apart(append([]string{dir}, media...)); err != nil {
 		return list, err
@@ -91,6 +95,24 @@ func Copy(dir string, media []string, ask Passphrases, remove bool) ([]Copied, e
 	return list, nil
 }
 
+// checkLasting refuses a copy that a reboot would lose. Each tmpfs has its own device number, so apart would take it
+// for a medium.
+func checkLasting(list []Copied) error {
+	for _, key := range list {
+		for _, path := range key.Copies {
+			volatile, err := inMemory(path)
+			if err != nil {
+				return fmt.Errorf("file system of %s: %w", path, err)
+			}
+			if volatile {
+				return fmt.Errorf("%w: %s is in memory (tmpfs or ramfs), and a reboot would lose it; mount the medium, "+
+					"and copy again", ErrUnsafe, path)
+			}
+		}
+	}
+	return nil
+}
+
 // flushCopies makes the names of the copies durable. Unlike durable.SyncDir, it never settles for a warning.
 func flushCopies(list []Copied) error {
 	for _, key := range list {
@@ -104,15 +126,11 @@ func flushCopies(list []Copied) error {
 	return nil
 }
 
-func find(dir string, patterns []string) (names []string, err error) {
+func find(dir string, patterns []string) (names []string) {
 	for _, pattern := range patterns {
-		found, err := fs.Glob(os.DirFS(dir), pattern)
-		if err != nil {
-			return nil, err
-		}
-		names = append(names, found...)
+		names = append(names, userdir.Glob(dir, pattern)...)
 	}
-	return names, nil
+	return names
 }
 
 // keeper opens keys and caches the passphrases that were entered.
@@ -239,11 +257,7 @@ func (k *keeper) encrypt(text []byte) ([]byte, error) {
 }
 
 func copyPublic(dir string, media []string) error {
-	names, err := find(dir, public)
-	if err != nil {
-		return err
-	}
-	for _, name := range names {
+	for _, name := range find(dir, public) {
 		text, err := founding.ReadFile(filepath.Join(dir, name))
 		if err != nil {
 			return err
@@ -299,10 +313,7 @@ func device(path string) (uint64, error) {
 // RestorePublic copies the public files that Copy wrote to a medium into dir, except those that dir already has. No
 // private key leaves the medium.
 func RestorePublic(medium, dir string) error {
-	names, err := find(medium, public)
-	if err != nil {
-		return err
-	}
+	names := find(medium, public)
 	if len(names) == 0 {
 		return fmt.Errorf("%s has none of the files that \"lacre key backup\" writes: is the medium mounted?", medium)
 	}

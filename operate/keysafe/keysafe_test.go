@@ -65,3 +65,9 @@ func TestRemoveWantsMedia(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestOneFileSystemIsNotTwoMedia(t *testing.T) {
+	if err := apart([]string{t.TempDir(), t.TempDir(), t.TempDir()}); !errors.Is(err, ErrUnsafe) {
+		t.Errorf("got %v, want ErrUnsafe", err)
+	}
+}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/signature"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/portable"
+	"github.com/lacre-metrology/lacre/internal/userdir"
 	"github.com/lacre-metrology/lacre/operate/evidencekey"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -56,7 +56,7 @@ func create(dir string, shape Shape, gateways, endorsersEach int, now time.Time,
 	if err != nil {
 		return nil, err
 	}
-	if entries, err := portable.ReadDir(dir); err == nil && len(entries) > 0 {
+	if entries, err := userdir.ReadDir(dir); err == nil && len(entries) > 0 {
 		return nil,
 			fmt.Errorf(
 				"%s is not empty and has no %s; nothing in it was changed. Choose another directory. This one: %s", dir,

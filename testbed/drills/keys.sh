@@ -77,6 +77,14 @@ quietly lacre key backup media/b --out media/c
 [ "$(public media/c/keys/county.pem)" = "$(public media/b/keys/county.pem)" ]
 refused 'only copy' lacre key backup media/b --out media/c --remove
 
+say "a file system in memory is no medium"
+for kind in tmpfs ramfs; do
+  mount -t "$kind" none media/a
+  refused 'is in memory' lacre key backup media/b --out media/a --out media/c --remove
+  umount media/a
+done
+[ -e media/b/keys/county.pem ]
+
 say "a network, for all other drills"
 lacre dev --network net --ready --every 0 >dev.log 2>&1 &
 network=$!

@@ -20,6 +20,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/charging"
 	"github.com/lacre-metrology/lacre/internal/portable"
+	"github.com/lacre-metrology/lacre/internal/userdir"
 )
 
 // split divides paths into two groups: files and folders, and streams (standard input and named pipes).
@@ -35,14 +36,19 @@ func split(paths []string) (files, streams []string) {
 }
 
 // walk calls f with root if it is a file, and otherwise with each regular file and each unreadable folder below it.
-// It omits an unreadable lost+found, which every ext4 disk has.
+// It omits an unreadable lost+found, which every ext4 disk has, and the files that macOS adds.
 func walk(root string, skip []string, f func(path string, err error) error) error {
 	if info, err := os.Stat(root); err != nil || !info.IsDir() {
 		return f(root, err)
 	}
 	start := filepath.Clean(root) + string(filepath.Separator) // follows a symbolic link
 	return filepath.WalkDir(start, func(path string, entry fs.DirEntry, err error) error {
+		isMetadata := path != start && userdir.IsMetadata(entry.Name())
 		switch {
+		case isMetadata && entry.IsDir():
+			return fs.SkipDir
+		case isMetadata:
+			return nil
 		case errors.Is(err, fs.ErrPermission) && path != start && entry.Name() == portable.LostAndFound:
 			return nil
 		case err != nil || entry.Type().IsRegular():

@@ -201,6 +201,13 @@ func TestOfflineAndRetiredKeysAreLeftOut(t *testing.T) {
 	}
 }
 
+func TestWhatMacOSAddsIsIgnored(t *testing.T) {
+	m := newMachine(t)
+	m.write(filepath.Join(filepath.Dir(m.module), "._"+filepath.Base(m.module)), "attributes")
+	m.must(os.WriteFile(filepath.Join(m.Out, ".DS_Store"), nil, 0o600))
+	m.save()
+}
+
 func TestALapsedNodeIsRestoredButNotStarted(t *testing.T) {
 	m := newMachine(t)
 	m.Facts.Lapsed = []string{"gateway-a"}

@@ -2,11 +2,10 @@ package machinebackup
 
 import (
 	"errors"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/internal/userdir"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/bucket"
 	"github.com/lacre-metrology/lacre/platform/mounted"
@@ -42,7 +41,7 @@ type plan struct {
 func (p *plan) skip(path, why string) { p.skipped[planned(path)] = why }
 
 func glob(dir, pattern string) []string {
-	names, _ := fs.Glob(os.DirFS(dir), pattern) // the patterns are valid
+	names := userdir.Glob(dir, pattern)
 	for i, name := range names {
 		names[i] = filepath.Join(dir, name)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/internal/safepath"
+	"github.com/lacre-metrology/lacre/internal/userdir"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/services/ledger/backup"
 )
@@ -97,7 +98,7 @@ func prepareOut(dir, out string) error {
 	if err := os.MkdirAll(out, 0o700); err != nil {
 		return err
 	}
-	children, err := portable.ReadDir(out)
+	children, err := userdir.ReadDir(out)
 	if err != nil {
 		return err
 	}

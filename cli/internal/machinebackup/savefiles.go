@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/internal/lastbackup"
 	"github.com/lacre-metrology/lacre/internal/safepath"
+	"github.com/lacre-metrology/lacre/internal/userdir"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/bucket"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -75,7 +76,7 @@ func (s *saver) walk(ctx context.Context, path string, store kind, parents []str
 }
 
 func (s *saver) walkChildren(ctx context.Context, dir string, store kind, parents []string) {
-	children, err := os.ReadDir(dir)
+	children, err := userdir.ReadDir(dir)
 	s.fail(dir, err)
 	stamps := filepath.Base(dir) == feeder.TimestampsDir &&
 		slices.ContainsFunc(children, func(d fs.DirEntry) bool { return stampName.MatchString(d.Name()) })

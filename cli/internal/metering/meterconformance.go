@@ -6,12 +6,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/userdir"
 	"github.com/lacre-metrology/lacre/meter/conformance"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -148,12 +148,9 @@ func submissions(args []string) (files []string, err error) {
 			files = append(files, arg)
 			continue
 		}
-		inside, err := filepath.Glob(filepath.Join(arg, "*.json"))
-		if err != nil {
-			return nil, err
+		for _, name := range userdir.Glob(arg, "*.json") {
+			files = append(files, filepath.Join(arg, name))
 		}
-		slices.Sort(inside)
-		files = append(files, inside...)
 	}
 	if len(files) == 0 {
 		return nil, errors.New("there is no *.json file in " + strings.Join(args, ", "))

@@ -3,7 +3,6 @@ package operator
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/userdir"
 	"github.com/lacre-metrology/lacre/operate/keysafe"
 )
 
@@ -29,7 +29,8 @@ compared. A second run checks the existing copies; unplug the sticks in between
 so that it reads from the media rather than a cache.
 
 --remove deletes the keys from DIR once two copies exist on separate file
-systems. You can sign with a copy directly: --key /media/a/keys/institute.pem.`,
+systems, none of them in memory (tmpfs or ramfs). You can sign with a copy
+directly: --key /media/a/keys/institute.pem.`,
 		Example: `  lacre key backup /var/lib/lacre --out /media/a --out /media/b
   lacre key backup /var/lib/lacre --out /media/a --out /media/b --remove`,
 		Args: base.Exactly(1),
@@ -73,8 +74,7 @@ systems. You can sign with a copy directly: --key /media/a/keys/institute.pem.`,
 // warnOfMissingKeys warns of each medium that is not enough to set up a new machine.
 func warnOfMissingKeys(a *base.App, media []string) {
 	for _, medium := range media {
-		members, _ := fs.Glob(os.DirFS(medium), "*.member")
-		for _, member := range members {
+		for _, member := range userdir.Glob(medium, "*.member") {
 			for _, key := range []struct{ dir, lacks string }{
 				{"keys", "root key, so it cannot sign; unless that key is in a token,"},
 				{"ca", "CA key, which \"lacre node new\" needs; replace the CA with \"lacre certificate new-ca\", or"},

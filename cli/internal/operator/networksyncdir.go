@@ -11,6 +11,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/userdir"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
@@ -117,7 +118,7 @@ func (d *organisationDir) pathOf(name string) string { return filepath.Join(d.pa
 
 // glob returns the paths of the files in the directory that match pattern.
 func (d *organisationDir) glob(pattern string) []string {
-	names, _ := fs.Glob(os.DirFS(d.path), pattern) // the patterns are well formed
+	names := userdir.Glob(d.path, pattern)
 	paths := make([]string, len(names))
 	for i, name := range names {
 		paths[i] = d.pathOf(name)

@@ -2,13 +2,12 @@ package operator
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/internal/portable"
+	"github.com/lacre-metrology/lacre/internal/userdir"
 )
 
 // newNodeFilesCommand completes a command that prints the nodes' files whose names match pattern. If the command has
@@ -41,7 +40,7 @@ type nodeFile struct {
 // filepath.Glob, it reports a directory that it cannot read.
 func findNodeFiles(dir, pattern string, nodes []string) ([]nodeFile, error) {
 	if len(nodes) == 0 {
-		entries, err := portable.ReadDir(dir)
+		entries, err := userdir.ReadDir(dir)
 		if err != nil {
 			return nil, err
 		}
@@ -53,7 +52,7 @@ func findNodeFiles(dir, pattern string, nodes []string) ([]nodeFile, error) {
 	}
 	var files []nodeFile
 	for _, node := range nodes {
-		entries, err := os.ReadDir(filepath.Join(dir, node))
+		entries, err := userdir.ReadDir(filepath.Join(dir, node))
 		if err != nil {
 			return nil, fmt.Errorf("node %s: %w", node, err)
 		}

@@ -30,6 +30,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/internal/userdir"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 	"github.com/lacre-metrology/lacre/sandbox"
@@ -58,7 +59,7 @@ func Open(ctx context.Context, dir string, engine *sandbox.Engine, log *slog.Log
 		return nil, fmt.Errorf("modules: %w", err)
 	}
 	m := &Modules{dir: dir, engine: engine, programs: make(map[digest.Digest]*sandbox.Program)}
-	entries, err := os.ReadDir(dir)
+	entries, err := userdir.ReadDir(dir)
 	if err != nil {
 		return nil, fmt.Errorf("modules: %w", err)
 	}
