@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/internal/redact"
 	"github.com/lacre-metrology/lacre/platform/cause"
+	"github.com/lacre-metrology/lacre/platform/lifecycle"
 	"github.com/lacre-metrology/lacre/platform/version"
 )
 
@@ -34,6 +35,7 @@ func (e *retiredError) Error() string { return e.why }
 
 // Main reads the configuration of type C from the file that -config names, runs the service until SIGINT or SIGTERM,
 // and returns the exit code. The callback should return nil after a requested stop. Logs go to stderr as JSON.
+// If the callback returns [lifecycle.ErrRestart], it is called again.
 func Main[C any](name string, args []string, stderr io.Writer,
 	run func(ctx context.Context, c C, log *slog.Logger) error) int {
 	return MainReloading(name, args, stderr,
@@ -85,6 +87,13 @@ func MainReloading[C any](name string, args []string, stderr io.Writer,
 	stopReloading := reloader.start(ctx, log)
 	defer stopReloading()
 	err = run(ctx, c, reloader.handle, log)
+	for errors.Is(err, lifecycle.ErrRestart) {
+		if ctx.Err() != nil {
+			return ExitOK
+		}
+		log.Info("restarting", "reason", err)
+		err = run(ctx, c, reloader.handle, log)
+	}
 	switch {
 	case err == nil:
 		return ExitOK

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/platform/daemon"
+	"github.com/lacre-metrology/lacre/platform/lifecycle"
 )
 
 type config struct {
@@ -42,6 +43,12 @@ func TestExitCodes(t *testing.T) {
 		<-ctx.Done()
 		return nil
 	}
+	results := []error{lifecycle.ErrRestart, lifecycle.ErrRestart, errors.New("third run")}
+	restartTwice := func(context.Context) error {
+		next := results[0]
+		results = results[1:]
+		return next
+	}
 	for _, c := range []struct {
 		name string
 		args []string
@@ -63,6 +70,7 @@ func TestExitCodes(t *testing.T) {
 		{"removed from the network", []string{"-config", good},
 			func(context.Context) error { return errors.Join(daemon.Retired("replaced"), errors.New("x")) },
 			daemon.ExitRetired, "replaced"},
+		{"restarted", []string{"-config", good}, restartTwice, daemon.ExitFailed, "third run"},
 		{"help", []string{"-h"}, nil, daemon.ExitOK, ""},
 		{"version", []string{"--version"}, nil, daemon.ExitOK, ""},
 		{"no configuration", nil, nil, daemon.ExitUsage, "--config FILE is missing"},

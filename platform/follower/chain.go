@@ -27,6 +27,7 @@ type chain struct {
 	// pin is the head of a state that this follower verified earlier but no longer uses. The followed ledger must
 	// contain this block.
 	pin    *state.BlockRef
+	pinned *Snapshot // the state whose head is pin
 	memory *state.Memory
 	// remote is passed to every snapshot, starting at the first block that commits to the register. If it is nil,
 	// every snapshot holds the whole register.

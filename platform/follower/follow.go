@@ -14,6 +14,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/internal/sleep"
+	"github.com/lacre-metrology/lacre/platform/lifecycle"
 )
 
 // watch ends a stream whose replica is unreachable. It probes the replica whenever the stream has been idle for a
@@ -39,8 +40,32 @@ func (f *Follower) watch(ctx context.Context, from *contact, heard *atomic.Bool,
 
 func (f *Follower) publish(s *Snapshot) {
 	f.snapshot.Store(s)
+	f.problem.Store(nil)
+	f.wakeWaiters()
+}
+
+func (f *Follower) wakeWaiters() {
 	next := make(chan struct{})
 	close(*f.changed.Swap(&next))
+}
+
+// setProblem withholds the published state for the given reason, or serves it again if problem is nil.
+func (f *Follower) setProblem(problem error) {
+	if problem == nil {
+		f.problem.Store(nil)
+	} else {
+		f.problem.Store(&problem)
+	}
+	f.wakeWaiters()
+}
+
+// markCompared closes f.compared. Only Run's goroutine calls it.
+func (f *Follower) markCompared() {
+	select {
+	case <-f.compared:
+	default:
+		close(f.compared)
+	}
 }
 
 // refusedError reports that the chain rejected what a replica served.
@@ -51,6 +76,10 @@ func (e *refusedError) Unwrap() error { return e.error }
 // Run follows the ledger until ctx ends, switching to another replica whenever one fails or sends nothing. It
 // returns an error with reason.UnsupportedVersion if the certified configuration or the genesis configuration names
 // a record version that this build does not know.
+//
+// If a recovery has dropped blocks that the follower had verified, Run saves the state of the recovered ledger and
+// returns an error that matches [lifecycle.ErrRestart]. The caller must then discard everything that it derived from
+// the snapshots, and create a new Follower.
 func (f *Follower) Run(ctx context.Context) error {
 	chain := f.newChain()
 	f.keeper.load(ctx, chain)
@@ -92,6 +121,10 @@ func (f *Follower) Run(ctx context.Context) error {
 				return "", nil
 			}
 			err = f.resume(ctx, replicas.list[i], chain, errors.Is(err, errQuiet))
+			if errors.Is(err, lifecycle.ErrRestart) {
+				final = err
+				return "", nil
+			}
 			if final = cmp.Or(ctx.Err(), f.unsupported(err)); final != nil {
 				return "", nil //nolint:nilerr // no other replica can help, and the caller returns final.
 			}
@@ -101,6 +134,9 @@ func (f *Follower) Run(ctx context.Context) error {
 			}
 			return "", err
 		})
+		if final == nil {
+			f.haltIfOutvoted(ctx, chain)
+		}
 	}
 	return cmp.Or(final, ctx.Err())
 }
@@ -126,17 +162,23 @@ func (f *Follower) discard(ctx context.Context, c *chain) *chain {
 	head := c.certified.head
 	f.log.ErrorContext(ctx, "the replicas' ledger does not extend the saved state; discarding the saved state",
 		"height", head.Height, "root", head.Root.String())
+	f.setProblem(fmt.Errorf("the replicas have not shown that their ledger has block %d with root %s, which this "+
+		"service has verified", head.Height, head.Root.Short()))
 	f.snapshot.Store(nil)
 	f.keeper.started.Store(0)
 	f.keeper.height.Store(head.Height) // a state from this height on replaces the saved one
 	again := f.newChain()
 	again.pin = &head
+	again.pinned = c.certified
 	return again
 }
 
 // resume follows one replica. It first skips to that replica's newest block, unless the last replica had no more blocks
 // or an observer needs every block.
 func (f *Follower) resume(ctx context.Context, from *contact, chain *chain, idle bool) error {
+	if err := f.compare(ctx, from, chain); err != nil {
+		return err
+	}
 	until := uint64(math.MaxUint64)
 	if !idle && f.see == nil {
 		behind, err := f.skip(ctx, from, chain)
@@ -182,8 +224,11 @@ func (f *Follower) follow(ctx context.Context, from *contact, chain *chain, unti
 			f.observed(chain.top().head, b.GetLeaves())
 		}
 		snapshot := chain.certified // a run ends with a certificate
-		f.publish(snapshot)
-		f.keeper.offer(ctx, chain)
+		if chain.reachedPin() {     // an earlier state could bring back replaced keys
+			f.publish(snapshot)
+			f.markCompared()
+			f.keeper.offer(ctx, chain)
+		}
 		if err := state.CheckVersion(snapshot); err != nil {
 			return err
 		}

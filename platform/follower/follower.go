@@ -15,6 +15,8 @@
 //     header.
 //   - The verified state is saved in a file, and the ledger that is followed after a restart must extend it. A file
 //     that is damaged, or belongs to another network or version, is not used.
+//   - Verified blocks are given up only for a verified recovery that follows the newest known configuration, or for
+//     one that the operator confirms with a trust bundle (docs/adr/0039).
 //   - A server with an unknown TLS key gets only anonymous requests for public data, until it proves that the
 //     certified ledger registers that key for a replica (docs/adr/0062 has the limits).
 //   - What a Snapshot returns for a key never changes.
@@ -132,7 +134,10 @@ type Follower struct {
 	hasSaved   bool          // New found a file with a saved state
 	loaded     chan struct{} // closed once Run has published the saved state, or found none
 	loadedOnce sync.Once
-	refusals   chan struct{} // wakes examineRefused
+	compared   chan struct{}         // closed once a replica's ledger agrees with the saved state, or there is none
+	problem    atomic.Pointer[error] // why the snapshot is withheld; nil if it is not
+	opinions   opinions              // owned by Run's goroutine
+	refusals   chan struct{}         // wakes examineRefused
 	keeper     *keeper
 	verifier   signature.Verifier
 	behind     uint64                       // maxBehind; tests override it
@@ -173,6 +178,8 @@ func New(c Config, node *identity.Node, log *slog.Logger, options ...Option) (*F
 	_, statErr := os.Stat(c.State)
 	f.hasSaved = statErr == nil
 	f.loaded = make(chan struct{})
+	f.compared = make(chan struct{})
+	f.opinions = make(opinions)
 	f.refusals = make(chan struct{}, 1)
 	changed := make(chan struct{})
 	f.changed.Store(&changed)
@@ -195,13 +202,25 @@ func (f *Follower) Close() error {
 // NetworkID returns the identity of the followed ledger.
 func (f *Follower) NetworkID() digest.Digest { return f.networkID }
 
-// Snapshot returns the newest certified state, or NOT_READY if there is none yet.
+// Snapshot returns the newest certified state, or NOT_READY if there is none yet or Problems reports one.
 func (f *Follower) Snapshot() (*Snapshot, error) {
+	if f.problem.Load() != nil {
+		return nil, rpcerror.With(reason.New(reason.NotReady, "the replicas' ledger lacks blocks that this service has "+
+			"verified; its operator finds the remedy in its log"), rpcerror.RetryAfter(retryAfter))
+	}
 	if s := f.snapshot.Load(); s != nil {
 		return s, nil
 	}
 	return nil, rpcerror.With(reason.New(reason.NotReady, "the certified ledger has not been read yet"),
 		rpcerror.RetryAfter(retryAfter))
+}
+
+// Problems returns why the follower withholds its state, with the remedy. The text is for the operator.
+func (f *Follower) Problems() []string {
+	if problem := f.problem.Load(); problem != nil {
+		return []string{(*problem).Error()}
+	}
+	return nil
 }
 
 // Registry returns a registry that maps TLS keys to their holders, using the newest certified state (rule N1).
@@ -227,7 +246,7 @@ func (f *Follower) certifiedLocally() (view state.View, size uint64, admin diges
 func (f *Follower) Wait(ctx context.Context, height uint64) (*Snapshot, error) {
 	for {
 		changed := *f.changed.Load()
-		if s := f.snapshot.Load(); s != nil && s.head.Height >= height {
+		if s := f.snapshot.Load(); s != nil && s.head.Height >= height && f.problem.Load() == nil {
 			return s, nil
 		}
 		select {
@@ -247,7 +266,7 @@ func (f *Follower) CatchUp(ctx context.Context) error {
 		status, err := now.list[now.preferred.Load()].status(ctx, statusTimeout)
 		if err == nil {
 			wait, cancel := context.WithTimeout(ctx, f.quiet)
-			_, err = f.Wait(wait, status.GetCertifiedHeight())
+			err = f.waitCompared(wait, status.GetCertifiedHeight())
 			cancel()
 			if err == nil {
 				f.warnOfFew(ctx, len(now.list))
@@ -258,6 +277,36 @@ func (f *Follower) CatchUp(ctx context.Context) error {
 		_ = sleep.For(ctx, retryAfter) // the loop ends with ctx
 	}
 	return ctx.Err()
+}
+
+// waitCompared is like Wait, but does not accept a saved state before it has been compared with a replica's ledger.
+func (f *Follower) waitCompared(ctx context.Context, height uint64) error {
+	select {
+	case <-f.compared:
+	case <-ctx.Done():
+		return reason.New(reason.NotReady, "no replica has confirmed the saved state yet: %v", ctx.Err())
+	}
+	_, err := f.Wait(ctx, height)
+	return err
+}
+
+// ReportReadiness calls setReady with true once the follower has caught up, and with false whenever it withholds its
+// state. It returns when ctx ends.
+func (f *Follower) ReportReadiness(ctx context.Context, setReady func(bool)) error {
+	for {
+		if err := f.CatchUp(ctx); err != nil {
+			return err
+		}
+		setReady(true)
+		for changed := *f.changed.Load(); f.problem.Load() == nil; changed = *f.changed.Load() {
+			select {
+			case <-changed:
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		}
+		setReady(false)
+	}
 }
 
 // warnOfFew warns if too few replicas are configured.

@@ -48,6 +48,7 @@ type keeper struct {
 	// The following fields are owned by Run's goroutine.
 	last         time.Time // when a save was last requested
 	nodesChanged uint64    // the chain's nodesChanged at that time
+	replaced     bool      // the file has the state of a recovered ledger, which the chain must not overwrite
 }
 
 // unsaved is a certified state and its tree.
@@ -140,7 +141,7 @@ func (k *keeper) due(c *chain) bool {
 // finish waits for a pending save and then saves the final state.
 func (k *keeper) finish(ctx context.Context, c *chain) {
 	k.saving.Wait()
-	if k.path != "" && c.certified != nil && c.certified.head.Height+1 > k.height.Load() {
+	if k.path != "" && !k.replaced && c.certified != nil && c.certified.head.Height+1 > k.height.Load() {
 		k.save(context.WithoutCancel(ctx), c.certified, c.tree)
 	}
 }

@@ -42,6 +42,7 @@ func (f *Follower) replicaAt(c *contact) identity.Check {
 		}
 		if err := known(spki); err != nil && !f.isProven(c, spki) {
 			c.refused.Store(&spki)
+			c.stranger.Store(&spki)
 			select {
 			case f.refusals <- struct{}{}:
 			default:
@@ -49,6 +50,7 @@ func (f *Follower) replicaAt(c *contact) identity.Check {
 			return err
 		}
 		c.refused.Store(nil)
+		c.stranger.Store(nil)
 		c.accepted.Store(&spki)
 		return nil
 	}
@@ -184,6 +186,16 @@ func (f *Follower) readNewer(ctx context.Context, client ledgerv1.LedgerServiceC
 // replayTo replays a ledger from the genesis block to the first certified block at or above height.
 func (f *Follower) replayTo(ctx context.Context, client ledgerv1.LedgerServiceClient,
 	height uint64) (*Snapshot, error) {
+	c, err := f.replayUntil(ctx, client, func(s *Snapshot) bool { return s.head.Height >= height })
+	if err != nil {
+		return nil, err
+	}
+	return c.certified, nil
+}
+
+// replayUntil replays a ledger from the genesis block to the first certified state that satisfies done.
+func (f *Follower) replayUntil(ctx context.Context, client ledgerv1.LedgerServiceClient,
+	done func(*Snapshot) bool) (*chain, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	quiet := time.AfterFunc(quietAfter, cancel)
@@ -199,10 +211,10 @@ func (f *Follower) replayTo(ctx context.Context, client ledgerv1.LedgerServiceCl
 				return nil, err
 			}
 		}
-		if c.certified.head.Height >= height { // a run ends with a certificate
-			return c.certified, nil
+		if done(c.certified) { // a run ends with a certificate
+			return c, nil
 		}
 		quiet.Reset(quietAfter)
 	}
-	return nil, fmt.Errorf("the stream ended before block %d", height)
+	return nil, fmt.Errorf("the stream ended before block %d", c.next())
 }

@@ -38,6 +38,7 @@ type contact struct {
 
 	accepted  atomic.Pointer[identity.SPKI] // see key
 	refused   atomic.Pointer[identity.SPKI] // key of a refused handshake, until it is examined
+	stranger  atomic.Pointer[identity.SPKI] // key of the last handshake, if it was refused
 	proven    atomic.Pointer[provenKey]     // result of the last successful examination
 	examining atomic.Bool
 

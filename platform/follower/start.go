@@ -86,6 +86,7 @@ func (f *Follower) skip(ctx context.Context, from *contact, c *chain) (behind bo
 	f.log.InfoContext(ctx, "following the ledger from a proof of the register", "height", s.head.Height,
 		"root", s.head.Root.String())
 	f.publish(s)
+	f.markCompared()
 	f.keeper.offer(ctx, c)
 	return false, nil
 }
@@ -108,10 +109,23 @@ func (f *Follower) startKeys() []state.KeyRange {
 
 // known returns the newest block that the chain verified earlier, or nil.
 func (c *chain) known() *state.BlockRef {
-	if c.certified != nil && (c.pin == nil || c.certified.head.Height >= c.pin.Height) {
+	if c.reachedPin() {
 		return &c.certified.head
 	}
 	return c.pin
+}
+
+// newestVerified returns the state at the block that known returns, or nil.
+func (c *chain) newestVerified() *Snapshot {
+	if c.reachedPin() {
+		return c.certified
+	}
+	return c.pinned
+}
+
+// reachedPin reports whether the chain has a certified block that is not below its pin.
+func (c *chain) reachedPin() bool {
+	return c.certified != nil && (c.pin == nil || c.certified.head.Height >= c.pin.Height)
 }
 
 // continues verifies that the ledger of s contains a block that was verified earlier.

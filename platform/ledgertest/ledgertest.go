@@ -13,6 +13,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"testing"
 
@@ -65,6 +66,23 @@ func (l *Ledger) certify(others ...statetest.Replica) {
 	}
 	close(l.changed)
 	l.changed = make(chan struct{})
+}
+
+// Backup returns an independent ledger with the blocks so far.
+func (l *Ledger) Backup(t testing.TB) *Ledger {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return &Ledger{network: l.network.Clone(t), certificates: slices.Clone(l.certificates), changed: make(chan struct{})}
+}
+
+// Become replaces the ledger with a copy of another one, as a restore from a backup does. Its replicas keep running.
+func (l *Ledger) Become(t testing.TB, other *Ledger) {
+	restored := other.Backup(t)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.network = restored.network
+	l.certificates = restored.certificates
+	l.certify()
 }
 
 // Height returns the height of the newest block.
@@ -243,14 +261,18 @@ func (l *Ledger) Serve(t testing.TB, name string, configure ...func(*Replica)) *
 	return r
 }
 
-// GetStatus returns only the newest height and a leader.
+// GetStatus returns only the newest height, its configuration and a leader.
 func (r *Replica) GetStatus(ctx context.Context, _ *ledgerv1.GetStatusRequest) (*ledgerv1.GetStatusResponse, error) {
 	if r.OnStatus != nil {
 		if err := r.OnStatus(ctx); err != nil {
 			return nil, err
 		}
 	}
-	return &ledgerv1.GetStatusResponse{CertifiedHeight: r.ledger.Height() + r.Exaggerate, Leader: "replica-00"}, nil
+	r.ledger.mu.Lock()
+	defer r.ledger.mu.Unlock()
+	head := r.ledger.network.Store.Head()
+	return &ledgerv1.GetStatusResponse{CertifiedHeight: head.Height + r.Exaggerate, Config: head.Config.Bytes(),
+		Leader: "replica-00"}, nil
 }
 
 // Submit decides a submission as a leader does. It makes no block if no record is accepted.

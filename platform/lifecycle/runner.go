@@ -21,6 +21,10 @@ import (
 // DefaultGrace bounds the whole shutdown when Runner.Grace is zero.
 const DefaultGrace = 30 * time.Second
 
+// ErrRestart is matched by the error of a service that must be created and run again, because its state in memory is
+// no longer valid. It is not a failure.
+var ErrRestart = errors.New("the service must restart")
+
 // Part is a component that runs until it fails, finishes, or its context is cancelled. After cancellation it cleans
 // up and returns nil or the context's error. Any other error counts as a failure to stop cleanly.
 type Part interface {
@@ -88,7 +92,7 @@ func (r *Runner) Run(ctx context.Context) error {
 		}()
 	}
 	first := awaitFailureOrEnd(ctx, ended, len(r.parts))
-	if first != nil {
+	if first != nil && !errors.Is(first, ErrRestart) {
 		r.logger().ErrorContext(ctx, "part failed, stopping", "error", first)
 	}
 	return r.stop(ctx, first)

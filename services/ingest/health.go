@@ -93,6 +93,7 @@ func (a *endorserHealth) run(ctx context.Context) error {
 func (a *endorserHealth) pollOnce(ctx context.Context) error {
 	snapshot, err := a.ledger()
 	if err != nil {
+		a.serve(a.enough, false)
 		return err
 	}
 	a.followCertification(ctx)

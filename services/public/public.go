@@ -162,7 +162,7 @@ func New(c Config, log *slog.Logger) (_ *Service, err error) {
 		return nil, fmt.Errorf("listen: %w", err)
 	}
 	s.admin, err = admin.New(c.Admin, admin.Options{Service: "public", Registry: metrics, Logger: log,
-		Ready: func() map[string]bool { return map[string]bool{"ledger": s.ready.Load()} }})
+		Ready: func() map[string]bool { return map[string]bool{"ledger": s.ready.Load()} }, Why: s.follower.Problems})
 	if err != nil {
 		return nil, err
 	}
@@ -231,11 +231,7 @@ func (s *Service) Run(ctx context.Context) (err error) {
 	run.Add("admin", s.admin) // the first to start is the last to stop
 	run.AddFunc("follower", s.follower.Run)
 	run.AddFunc("readiness", func(ctx context.Context) error {
-		if err := s.follower.CatchUp(ctx); err != nil {
-			return err
-		}
-		s.ready.Store(true)
-		return nil
+		return s.follower.ReportReadiness(ctx, s.ready.Store)
 	})
 	run.AddFunc("pages", s.serve)
 	return run.Run(ctx)

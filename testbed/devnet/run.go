@@ -70,10 +70,28 @@ func (n *Network) Run(ctx context.Context, log *slog.Logger) (err error) {
 				return err
 			}
 			opened = append(opened, service)
-			run.Add(node.ID, service)
+			run.AddFunc(node.ID, func(ctx context.Context) error {
+				return runRestarting(ctx, service, func() (lifecycle.Part, error) { return n.open(ctx, node, log) })
+			})
 		}
 	}
 	return run.Run(ctx)
+}
+
+// runRestarting runs a service, and replaces it with the result of reopen whenever it asks for a restart.
+func runRestarting(ctx context.Context, running lifecycle.Part, reopen func() (lifecycle.Part, error)) error {
+	for {
+		err := running.Run(ctx)
+		if !errors.Is(err, lifecycle.ErrRestart) {
+			return err
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if running, err = reopen(); err != nil {
+			return err
+		}
+	}
 }
 
 // Start runs the network in the background and returns when every node is ready. The returned function stops the

@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/follower"
+	"github.com/lacre-metrology/lacre/platform/lifecycle"
 	"github.com/lacre-metrology/lacre/platform/loopback"
 	"github.com/lacre-metrology/lacre/services/public"
 )
@@ -36,7 +37,8 @@ func (n *Network) WithSite(ctx context.Context, log *slog.Logger,
 	running, stop := context.WithCancel(ctx)
 	defer stop()
 	ended := make(chan error, 1)
-	go func() { ended <- site.Run(running) }()
+	reopen := func() (lifecycle.Part, error) { return n.openSite(log) }
+	go func() { ended <- runRestarting(running, site, reopen) }()
 	var daily sync.WaitGroup
 	daily.Go(func() { n.keepDaily(running, log) })
 	err = n.withStamps(ctx, log, func() error { return use(ctx, "http://"+site.Addr().String()+"/") })

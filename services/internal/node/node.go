@@ -60,7 +60,7 @@ func (n *Node) Follow(ledger follower.Config, traces tracing.Config) (err error)
 }
 
 // Listen opens the gRPC port, and completes the options with the node's own parts. The named service is reported as
-// not serving until Ready returns.
+// not serving until Ready finds it ready.
 func (n *Node) Listen(service string, c rpcserver.Config, o rpcserver.Options) (err error) {
 	o.Node = n.Identity
 	o.Registry = n.Follower.Registry()
@@ -77,8 +77,14 @@ func (n *Node) Listen(service string, c rpcserver.Config, o rpcserver.Options) (
 
 // OpenAdmin opens the admin port. The callback explains why the service is not ready, and may be nil.
 func (n *Node) OpenAdmin(c admin.Config, why func() []string) (err error) {
+	reasons := func() []string {
+		if problems := n.Follower.Problems(); len(problems) > 0 || why == nil {
+			return problems
+		}
+		return why()
+	}
 	n.Admin, err = admin.New(c, admin.Options{Service: n.kind, NodeID: n.id, Registry: n.Metrics, Ready: n.Server.Ready,
-		Why: why, Logger: n.Log})
+		Why: reasons, Logger: n.Log})
 	return err
 }
 
@@ -93,13 +99,10 @@ func (n *Node) Runner() *lifecycle.Runner {
 	return run
 }
 
-// Ready marks the service as serving once it has caught up with the certified height.
+// Ready marks the service as serving once it has caught up with the certified height, and as not serving while the
+// follower withholds its state. It returns when ctx ends.
 func (n *Node) Ready(ctx context.Context) error {
-	if err := n.Follower.CatchUp(ctx); err != nil {
-		return err
-	}
-	n.Server.SetServing(n.service, true)
-	return nil
+	return n.Follower.ReportReadiness(ctx, func(ready bool) { n.Server.SetServing(n.service, ready) })
 }
 
 // Close releases whatever was opened. Use it only for a node that is never run.

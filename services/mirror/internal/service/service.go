@@ -127,6 +127,7 @@ const readyBehind = time.Minute
 
 // why returns the reasons why the mirror is not ready.
 func (s *Service) why() (reasons []string) {
+	reasons = s.follower.Problems()
 	if p := s.database.problem.Load(); p != nil {
 		reasons = append(reasons, "database: "+*p)
 	}
