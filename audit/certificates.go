@@ -114,12 +114,12 @@ func (a *auditor) outgrown(height uint64, c *tlog.Certificate) string {
 	if err != nil || config == nil {
 		return ""
 	}
-	inForce, known := config.Message.GetHeader().GetSequence(), uint64(len(a.Trust.Epochs()))
-	if quorum, err := state.QuorumAt(v, height); err != nil || inForce <= known || quorum.Check(a.signatures, c) != nil {
+	quorum, err := state.QuorumAt(v, height)
+	if err != nil || !governance.Predates(a.Trust, config) || quorum.Check(a.signatures, c) != nil {
 		return ""
 	}
-	return fmt.Sprintf("configuration %d is in force, but the trust bundle ends with configuration %d: "+
-		"update it (\"lacre trust update\") and audit again", inForce, known)
+	return fmt.Sprintf("configuration %d is in force, but the trust bundle is older: "+
+		"update it (\"lacre trust update\") and audit again", config.Message.GetHeader().GetSequence())
 }
 
 func cosigners(c *tlog.Certificate) []string {

@@ -90,6 +90,7 @@ type Feeder struct {
 	signed    *signedCheckpoint // nil until a checkpoint is signed
 	witnesses []*witnessState
 	stamps    *stamper.Stamper // nil without Stamping
+	sequence  uint64           // of the newest configuration that a replica has proved
 
 	mu        sync.Mutex
 	published []byte   // guarded by mu

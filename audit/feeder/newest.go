@@ -27,6 +27,7 @@ func (e *ForkError) Error() string {
 type checkpointReply struct {
 	certificate *tlog.Certificate
 	trust       *trust.Bundle // the bundle that accepts the certificate
+	sequence    uint64        // of that bundle's newest configuration; 0 if the replica proved none
 	err         error
 }
 
@@ -44,8 +45,9 @@ func (f *Feeder) newest(ctx context.Context) (*tlog.Certificate, error) {
 	}
 	wait.Wait()
 	for _, a := range answers {
-		if a.err == nil && len(a.trust.Epochs()) > len(f.Trust.Epochs()) {
+		if a.err == nil && a.sequence > f.sequence {
 			f.Trust = a.trust
+			f.sequence = a.sequence
 		}
 	}
 	var best *tlog.Certificate
@@ -104,7 +106,7 @@ func (f *Feeder) ask(ctx context.Context, r Replica) checkpointReply {
 	if err != nil || verified.Trust.Check(f.verifier, c) != nil {
 		return known
 	}
-	return checkpointReply{certificate: c, trust: verified.Trust}
+	return checkpointReply{certificate: c, trust: verified.Trust, sequence: uint64(len(verified.Configurations))}
 }
 
 // epochEnded reports whether a replica claims a newer configuration, which makes a stamp due. The old trust bundle
@@ -113,7 +115,7 @@ func (f *Feeder) epochEnded(ctx context.Context, r Replica) bool {
 	if f.stamps == nil {
 		return false
 	}
-	next := uint64(len(f.Trust.Epochs())) + 1
+	next := max(f.sequence, uint64(len(f.Trust.Epochs()))) + 1 // a bundle omits empty epochs
 	_, err := r.Client.ListConfigurations(ctx, &ledgerv1.ListConfigurationsRequest{FromSequence: next})
 	return err == nil
 }

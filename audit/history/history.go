@@ -175,11 +175,13 @@ func outgrown(bundle *trust.Bundle, view state.View, v signature.Verifier, heigh
 	if err != nil || config == nil {
 		return err
 	}
-	inForce, known := config.Message.GetHeader().GetSequence(), uint64(len(bundle.Epochs()))
+	if !governance.Predates(bundle, config) {
+		return nil
+	}
 	quorum, err := state.QuorumAt(view, height)
-	if err != nil || inForce <= known || bundle.Check(v, certificate) == nil || quorum.Check(v, certificate) != nil {
+	if err != nil || bundle.Check(v, certificate) == nil || quorum.Check(v, certificate) != nil {
 		return err
 	}
-	return fmt.Errorf("configuration %d is in force, but the trust bundle ends with configuration %d: "+
-		"update it (\"lacre trust update\")", inForce, known)
+	return fmt.Errorf("configuration %d is in force, but the trust bundle is older: "+
+		"update it (\"lacre trust update\")", config.Message.GetHeader().GetSequence())
 }

@@ -7,14 +7,16 @@
 // Invariants:
 //   - Only the pinned bundle is trusted. A configuration is accepted if it is in a tree certified by the quorum of
 //     its own block. That takes both a quorum of the old replicas and a quorum of the new ones. A recovery needs only
-//     the latter.
+//     the latter. A recovery may directly follow a change that was never certified. The recovery's certificate then
+//     proves both, but only to a verifier whose bundle does not have the epoch of that change.
 //   - A configuration names its predecessor. It is signed by a majority of the predecessor's root keys and by every
 //     key that it introduces.
 //   - A configuration is alone in its block, so the last tree of the old replicas ends with the configuration and
 //     its block header: its size is the configuration's index plus two. For a recovery, that tree ends just before
 //     the configuration.
-//   - The pinned bundle must be a prefix of the bundle that the history yields. Otherwise the history is refused
-//     with an error that shows both.
+//   - If a recovery directly follows a configuration, the epoch of that configuration is empty, and the bundle omits it.
+//   - The pinned bundle must be a prefix of the bundle that the history yields, except that its open epoch may be an
+//     empty one. Otherwise the history is refused with an error that shows both.
 package governance
 
 import (
@@ -55,6 +57,8 @@ type Configuration struct {
 	Envelope *envelope.Envelope
 	Digest   digest.Digest
 	Index    uint64 // log index of the configuration's leaf
+
+	uncertified bool // only the certificate of the recovery in the next block proves it
 }
 
 // History is a verified configuration history. Create one with Verify, and do not modify it.
@@ -82,7 +86,8 @@ func Verify(h *recordv1.ConfigurationHistory, pinned *trust.Bundle) (*History, e
 	v := &History{}
 	var epochs []trust.Epoch
 	for i, c := range list {
-		if err := v.take(c, pinned); err != nil {
+		uncertified := i > 0 && i+1 < len(list) && bytes.Equal(c.GetCertificate(), list[i+1].GetCertificate())
+		if err := v.take(c, pinned, uncertified); err != nil {
 			return nil, refused(i, err)
 		}
 		policy, err := state.PolicyOf(v.Configurations[i].Message, v.NetworkID)
@@ -94,11 +99,11 @@ func Verify(h *recordv1.ConfigurationHistory, pinned *trust.Bundle) (*History, e
 		}
 		epochs = append(epochs, trust.Epoch{Policy: policy})
 	}
-	if err := compare(pinned.Epochs(), epochs); err != nil {
+	if err := v.compare(pinned.Epochs(), epochs); err != nil {
 		return nil, err
 	}
 	var err error
-	v.Trust, err = trust.New(epochs...)
+	v.Trust, err = trust.New(trust.OmitEmpty(epochs)...)
 	return v, err
 }
 
@@ -129,8 +134,9 @@ func (c *Configuration) lastSizeBefore() uint64 {
 	return c.Index + 2 // the block has only the configuration and the header
 }
 
-// take verifies the next configuration and appends it to the history.
-func (h *History) take(item *recordv1.CertifiedConfiguration, pinned *trust.Bundle) error {
+// take verifies the next configuration and appends it to the history. An uncertified configuration has the same
+// certificate as the next one, and the next call checks its signatures.
+func (h *History) take(item *recordv1.CertifiedConfiguration, pinned *trust.Bundle, uncertified bool) error {
 	leaf := item.GetConfiguration()
 	c, err := open(leaf)
 	if err != nil {
@@ -159,14 +165,17 @@ func (h *History) take(item *recordv1.CertifiedConfiguration, pinned *trust.Bund
 	if quorum.Origin() != pinned.Origin() {
 		return fmt.Errorf("it is for %s, but the trust bundle is for %s", quorum.Origin(), pinned.Origin())
 	}
-	if before == nil {
-		// Use the pinned policy, not the one from the history.
-		if err := pinned.Check(signature.Direct{}, certificate); err != nil {
-			return err
-		}
-	} else if size := certificate.Checkpoint.Size; size != c.Index+2 {
-		return fmt.Errorf("its certificate is for a tree of size %d, but its block ends at %d", size, c.Index+2)
-	} else if err := quorum.Check(signature.Direct{}, certificate); err != nil {
+	switch size := certificate.Checkpoint.Size; {
+	case before == nil:
+		err = pinned.Check(signature.Direct{}, certificate) // the pinned policy, not the one from the history
+	case uncertified && c.Message.GetRecovery() == nil:
+		c.uncertified = true
+	case size != c.Index+2:
+		err = fmt.Errorf("its certificate is for a tree of size %d, but its block ends at %d", size, c.Index+2)
+	default:
+		err = quorum.Check(signature.Direct{}, certificate)
+	}
+	if err != nil {
 		return err
 	}
 	h.Configurations = append(h.Configurations, *c)
@@ -214,6 +223,9 @@ func (h *History) follows(c *Configuration) error {
 	if c.Index <= before.Index {
 		return fmt.Errorf("it is record %d, but the previous one is record %d", c.Index, before.Index)
 	}
+	if before.uncertified && (c.Message.GetRecovery() == nil || c.Index != before.Index+2) {
+		return errors.New("the previous one has the same certificate, but this one is not a recovery in the next block")
+	}
 	parties, err := state.Parties(&state.Config{NetworkID: h.NetworkID, Digest: before.Digest, Message: before.Message},
 		c.Envelope)
 	if err != nil {
@@ -239,24 +251,4 @@ func included(p *recordv1.ProvenRecord, checkpoint tlog.Checkpoint) error {
 		}
 	}
 	return tlog.VerifyInclusion(tlog.LeafHash(p.GetRecord()), p.GetIndex(), checkpoint.Size, path, checkpoint.Root)
-}
-
-// compare checks that the pinned epochs are a prefix of the proven ones.
-func compare(pinned, proven []trust.Epoch) error {
-	if len(pinned) > len(proven) {
-		return fmt.Errorf("%w: it has %d epochs, but the history gives %d: ask another replica", ErrGap, len(pinned),
-			len(proven))
-	}
-	for i, p := range pinned {
-		if !bytes.Equal(p.Policy.Text(), proven[i].Policy.Text()) {
-			return fmt.Errorf("%w: epoch %d is certified by\n%sin the history, by\n%sin the bundle", ErrFork, i,
-				proven[i].Policy.Text(), p.Policy.Text())
-		}
-		// The bundle's last epoch may still be open (LastSize is 0), in which case the history may end it at any size.
-		if last := i == len(pinned)-1 && p.LastSize == 0; !last && p.LastSize != proven[i].LastSize {
-			return fmt.Errorf("%w: epoch %d ends at size %d in the history, at %d in the bundle", ErrFork, i,
-				proven[i].LastSize, p.LastSize)
-		}
-	}
-	return nil
 }

@@ -148,7 +148,7 @@ func TestNewRefuses(t *testing.T) {
 		}
 	}
 	open := example(t)
-	for _, last := range []uint64{0, 150, 200} {
+	for _, last := range []uint64{0, 150, 199} {
 		if bundle, err := open.Extend(last, a); !errors.Is(err, trust.ErrMalformed) || bundle != nil {
 			t.Errorf("extended at %d: %v", last, err)
 		}

@@ -3,6 +3,7 @@ package trust
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/tlog"
@@ -40,7 +41,8 @@ func (b *Bundle) RetiredAt(c *tlog.Certificate) uint64 {
 }
 
 // Extend closes the open epoch at lastSize and opens one with the next policy. The caller must have verified the
-// configuration record that orders the change. The receiver does not change.
+// configuration record that orders the change. If the open epoch is then empty, the next one replaces it. The receiver
+// does not change.
 func (b *Bundle) Extend(lastSize uint64, next *tlog.Policy) (*Bundle, error) {
 	if newest := b.Newest(); newest.LastSize != 0 {
 		return nil, fmt.Errorf("%w: the newest epoch already ended, at size %d", ErrMalformed, newest.LastSize)
@@ -50,5 +52,13 @@ func (b *Bundle) Extend(lastSize uint64, next *tlog.Policy) (*Bundle, error) {
 	if lastSize == 0 {
 		return nil, fmt.Errorf("%w: an epoch cannot be closed at size 0", ErrMalformed)
 	}
-	return New(append(epochs, Epoch{Policy: next})...)
+	return New(OmitEmpty(append(epochs, Epoch{Policy: next}))...)
+}
+
+// OmitEmpty returns the epochs without those that end where the previous one ends. A configuration has such an epoch
+// if a recovery directly follows its block (rule C8), and a bundle cannot list it.
+func OmitEmpty(epochs []Epoch) []Epoch {
+	return slices.CompactFunc(slices.Clone(epochs), func(a, b Epoch) bool {
+		return a.LastSize != 0 && a.LastSize == b.LastSize
+	})
 }

@@ -154,6 +154,16 @@ class Vectors(unittest.TestCase):
             with self.assertRaises(Refused):
                 tlog.check_inclusion(tlog.leaf_hash(leaf["record"] + b"x"), leaf["index"], certificate.size, leaf["proof"], certificate.root)
 
+    def test_empty_epoch(self):
+        v = load("recovered.json")
+        pinned, extended = tlog.TrustBundle(v["pinned"].encode()), tlog.TrustBundle(v["extended"].encode())
+        _, change, recovery = wire.decode("ConfigurationHistory", base64.b64decode(v["configurations"]))["configurations"]
+        self.assertEqual([last for last, _ in extended.epochs], [recovery["configuration"]["index"], 0])
+        self.assertEqual(extended.epochs[0], pinned.epochs[0])
+        for item in (change, recovery):
+            certificate = tlog.parse_certificate(item["certificate"])
+            tlog.check_certificate(extended.policy(certificate.size), certificate)
+
     def test_expiry(self):
         v = load("expiry.json")
         proof = wire.decode("ProvenExpiry", base64.b64decode(v["proof"]))

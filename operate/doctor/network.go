@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
@@ -269,7 +270,7 @@ func (x *examination) checkpoint(c *contact, bundle *trust.Bundle, snapshot *fol
 // outgrown reports whether a trust bundle rejects a certificate only because the bundle is outdated, that
 // is, whether a newer configuration in force accepts the certificate.
 func (x *examination) outgrown(bundle *trust.Bundle, snapshot *follower.Snapshot, certificate *tlog.Certificate) bool {
-	if snapshot == nil || snapshot.Config().Message.GetHeader().GetSequence() <= uint64(len(bundle.Epochs())) {
+	if snapshot == nil || !governance.Predates(bundle, snapshot.Config()) {
 		return false
 	}
 	policy, err := state.PolicyOf(snapshot.Config().Message, snapshot.Config().NetworkID)

@@ -1,6 +1,7 @@
 package auditor
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 
@@ -78,11 +79,19 @@ func printTrustUpdate(a *base.App, path string, before, after *trust.Bundle) err
 		Digest string `json:"digest"`
 		Epochs int    `json:"epochs"`
 		Added  int    `json:"epochs_added"`
-	}{path, before.Digest().String(), after.Digest().String(), len(after.Epochs()),
-		len(after.Epochs()) - len(before.Epochs())}
+	}{path, before.Digest().String(), after.Digest().String(), len(after.Epochs()), epochsAdded(before, after)}
 	if v.Before == v.Digest {
 		return a.Print(v, fmt.Sprintf("nothing new: %s\ndigest   %s\n", plural.Count(v.Epochs, "epoch"), v.Digest))
 	}
 	return a.Print(v, fmt.Sprintf("%s added, %d in all\nbefore   %s\ndigest   %s\n",
 		plural.Count(v.Added, "epoch"), v.Epochs, v.Before, v.Digest))
+}
+
+// epochsAdded counts the new epochs of an extended bundle. A recovery's epoch replaces an open one that stayed empty.
+func epochsAdded(before, after *trust.Bundle) int {
+	kept := len(before.Epochs())
+	if !bytes.Equal(after.Epochs()[kept-1].Policy.Text(), before.Newest().Policy.Text()) {
+		kept--
+	}
+	return len(after.Epochs()) - kept
 }

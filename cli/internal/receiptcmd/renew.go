@@ -126,7 +126,7 @@ func runRenew(ctx context.Context, a *base.App, r *renewRun, name string) error 
 	}
 	a.SayTrust(&r.trust)
 
-	if len(draft.trust.Epochs()) > len(pinned.Epochs()) {
+	if draft.trust.Digest() != pinned.Digest() {
 		a.Say("the trust bundle is older than the network's configuration; " +
 			"run \"lacre trust update\" before you verify")
 	}

@@ -3,6 +3,7 @@ package statetest
 import (
 	"crypto"
 	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -42,13 +43,17 @@ func (n *Network) ReplaceRootKeys() {
 }
 
 // Recover continues the ledger after its newest block with a recovery that gives every replica new keys (rule C8).
-// Recovering a clone drops the blocks that the original has made since.
-func (n *Network) Recover() {
+// Recovering a clone drops the blocks that the original has made since. The given root keys sign it, or else all
+// the original ones.
+func (n *Network) Recover(roots ...crypto.Signer) {
 	n.TB.Helper()
 	head := n.Store.Head()
 	at := &recordv1.RecoveryPoint{Height: head.Height, Header: head.Header.Bytes(), Size: head.Size,
 		Root: head.Root.Bytes()}
 	next, signers := n.nextConfig()
+	if len(roots) > 0 {
+		signers = slices.Clone(roots)
+	}
 	next.Recovery = &recordv1.Recovery{Height: at.Height, Header: at.Header, Size: at.Size, Root: at.Root,
 		OrderingIndex: 1}
 	next.Replicas = nil
@@ -56,8 +61,8 @@ func (n *Network) Recover() {
 	var renewed []Replica
 	for _, old := range n.Replicas {
 		r := old
-		r.Cosigner = Key(fmt.Sprintf("cosigner/%s/%d", r.ID, head.Height))
-		r.Log = Key(fmt.Sprintf("log/%s/%d", r.ID, head.Height))
+		r.Cosigner = Key(fmt.Sprintf("cosigner/%s/%s", r.ID, head.Header))
+		r.Log = Key(fmt.Sprintf("log/%s/%s", r.ID, head.Header))
 		entry := r.Message()
 		lock, err := record.SignStatement(record.TypeRecoveryLock, wire.MustEncode(&recordv1.RecoveryLock{
 			NetworkId: n.ID.Bytes(), Config: head.Config.Bytes(), NodeId: r.ID, Locked: at, Head: at,

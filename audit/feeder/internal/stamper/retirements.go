@@ -12,13 +12,13 @@ import (
 	"github.com/lacre-metrology/lacre/internal/failover"
 )
 
-// publishRetirements rewrites the retirements file if another epoch has ended. That file shows verifiers when each
+// publishRetirements rewrites the retirements file if the trust bundle changed. That file shows verifiers when each
 // epoch's keys were retired. An epoch's last record is a block header, which has the time; the file proves each of
 // these headers against certificate.
 func (s *Stamper) publishRetirements(ctx context.Context, certificate *tlog.Certificate) error {
 	epochs := s.Trust.Epochs()
 	ended := epochs[:len(epochs)-1]
-	if len(ended) == s.publishedRetirements {
+	if len(ended) == 0 || s.Trust.Digest() == s.retirementsTrust {
 		return nil
 	}
 	checkpoint := certificate.Checkpoint
@@ -40,7 +40,7 @@ func (s *Stamper) publishRetirements(ctx context.Context, certificate *tlog.Cert
 	if err := s.folder.WriteRetirements(retirements.Bytes()); err != nil {
 		return err
 	}
-	s.publishedRetirements = len(ended)
+	s.retirementsTrust = s.Trust.Digest()
 	return nil
 }
 

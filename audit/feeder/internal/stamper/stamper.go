@@ -30,6 +30,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/feeder/internal/stampfolder"
 	"github.com/lacre-metrology/lacre/audit/internal/renewal"
 	"github.com/lacre-metrology/lacre/audit/timestamp"
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
 )
@@ -66,9 +67,9 @@ type Status struct {
 type Stamper struct {
 	Config // may change between calls to Stamp, except for the number of URLs
 
-	folder               *stampfolder.Writer
-	metrics              *metrics
-	publishedRetirements int // number of epochs in the retirements file that this process last wrote
+	folder           *stampfolder.Writer
+	metrics          *metrics
+	retirementsTrust digest.Digest // of the trust bundle for which this process last wrote the retirements file
 
 	storedAt          time.Time // when this process last stored a stamp
 	retryAt           time.Time // earliest time of the next attempt

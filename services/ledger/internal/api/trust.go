@@ -40,7 +40,7 @@ func trustBundle(store *storage.Store, networkID digest.Digest, certified uint64
 		}
 	}
 	slices.Reverse(epochs)
-	return trust.New(epochs...)
+	return trust.New(trust.OmitEmpty(epochs)...)
 }
 
 // forVerifiers parses a certificate and adapts it for a verifier with a trust bundle. The certificate of a
