@@ -27,10 +27,10 @@ import (
 
 // Node is a registered node.
 type Node struct {
-	ID      string
-	Key     identity.SPKI // its current TLS key
-	Removed bool          // a configuration took this replica out of the quorum
-	Ended   bool          // it is removed, or its registration has ended
+	ID     string
+	Key    identity.SPKI // its current TLS key
+	Member bool          // the configuration in force names this replica
+	Ended  bool          // a configuration took it out of the quorum, or its registration has ended
 }
 
 // Position identifies how new a ledger is.
@@ -97,8 +97,8 @@ func newRoster(ctx context.Context, ledger *follower.Snapshot, history *governan
 		if err != nil {
 			return nil, err
 		}
-		node := Node{ID: id, Removed: Removed(history.Configurations, id, entry.GetRegistrationIndex())}
-		node.Ended = node.Removed || ledger.Config().Ended(entry) != nil
+		node := Node{ID: id, Member: ledger.Config().Replica(id) != nil}
+		node.Ended = Removed(history.Configurations, id, entry.GetRegistrationIndex()) || ledger.Config().Ended(entry) != nil
 		copy(node.Key[:], entry.GetTlsSpki())
 		r.nodes[id] = node
 	}

@@ -24,6 +24,7 @@ type addressBook struct {
 	ledger *localLedger
 	list   atomic.Pointer[[]Peer] // replaced as a whole
 	peers  *peers.Peers           // connections to the other replicas
+	dial   func([]peers.Peer) (*peers.Peers, error)
 	log    *slog.Logger
 	newer  sync.Map // node id to the key that check accepted in place of the node's registered one
 
@@ -36,9 +37,19 @@ func newAddressBook(
 ) (*addressBook, error) {
 	b := &addressBook{ledger: l, log: log, rosterWanted: make(chan struct{}, 1)}
 	b.list.Store(&list)
+	b.dial = func(to []peers.Peer) (*peers.Peers, error) { return peers.New(to, node, maxMessageBytes, traces, log) }
 	var err error
-	b.peers, err = peers.New(b.connections(list), node, maxMessageBytes, traces, log)
+	b.peers, err = b.dial(b.connections(list))
 	return b, err
+}
+
+// dialAnyKey returns separate connections to the peers' addresses, which accept any key. The caller must close them.
+func (b *addressBook) dialAnyKey() (*peers.Peers, error) {
+	var list []peers.Peer
+	for _, p := range *b.list.Load() {
+		list = append(list, peers.Peer{NodeID: p.NodeID, Address: p.Address, Check: func(identity.SPKI) error { return nil }})
+	}
+	return b.dial(list)
 }
 
 // set replaces the list. If it fails, nothing changes.

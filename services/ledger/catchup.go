@@ -3,11 +3,14 @@ package ledger
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
+	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 )
 
 const (
@@ -29,9 +32,7 @@ type syncPoint struct{ height, index uint64 }
 func (s *startup) fetchTarget(
 	config *state.Config, others positions, answers map[string]*replicav1.PositionResponse, asked int, awaits bool,
 ) (syncPoint, bool) {
-	// After a recovery, fewer replicas may exist than the known configuration requires reports from. If fewer peers
-	// than that remain, all of them must agree.
-	to, ok := mostReported(answers, min(reportsNeeded(config), s.addresses.remaining()))
+	to, ok := s.reportedPoint(config, answers)
 	head := s.ledger.machine.Head().Block.Height
 	if !ok || to.height <= head {
 		return syncPoint{}, false
@@ -41,6 +42,30 @@ func (s *startup) fetchTarget(
 	newKeys := len(s.confirmed(answers)) < len(answers)
 	outdated := awaits || head == 0 || s.leftBehind || !member || s.ledger.machine.Restoring() || unanswered || newKeys
 	return to, outdated || to.height-head > fetchAbove
+}
+
+// reportedPoint returns the sync point that enough peers report. config is the newest one that this replica knows.
+func (s *startup) reportedPoint(config *state.Config, answers map[string]*replicav1.PositionResponse) (syncPoint, bool) {
+	recovery := config.Message.GetRecovery()
+	if recovery != nil && s.ledger.machine.Head().Block.Height == recovery.GetHeight() {
+		// This replica rejoins. A lost replica that returns may have blocks that the recovery drops.
+		answers = answersOf(ordering.NodeIDs(ordering.Replicas(config)), answers)
+	}
+	// After a recovery, fewer replicas may exist than the known configuration requires reports from. If fewer peers
+	// than that are current members, all of them must agree.
+	current := s.addresses.current()
+	needed := reportsNeeded(config)
+	if len(current) >= needed {
+		return mostReported(answers, needed)
+	}
+	return mostReported(answersOf(current, answers), len(current))
+}
+
+// answersOf returns the answers of the given replicas.
+func answersOf(ids []string, answers map[string]*replicav1.PositionResponse) map[string]*replicav1.PositionResponse {
+	answers = maps.Clone(answers)
+	maps.DeleteFunc(answers, func(id string, _ *replicav1.PositionResponse) bool { return !slices.Contains(ids, id) })
+	return answers
 }
 
 // reportsNeeded returns how many replicas must report a sync point before this replica trusts it. With a wrong index

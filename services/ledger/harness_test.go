@@ -69,6 +69,7 @@ type node struct {
 	cluster *cluster
 	config  Config
 	skew    time.Duration // of its clock
+	renewed bool          // whether it has its second TLS key
 	tune    func(*raft.Config)
 	prepare func(*Service) // called before each start, if set
 	// leaderlessBound replaces the constant, unless it is 0.
@@ -389,8 +390,12 @@ func (c *cluster) follower(ids ...string) string {
 // client calls a replica as the registered gateway, or as the public.
 func (c *cluster) client(id string, as *identity.Node) ledgerv1.LedgerServiceClient {
 	c.t.Helper()
+	key := id
+	if c.nodes[id].renewed {
+		key += " anew"
+	}
 	connection, err := rpcclient.Dial(c.nodes[id].config.Server.Listen, rpcclient.Options{
-		Node: as, Server: identity.Pin(c.identity(id).SPKI()), MaxMessageBytes: maxMessageBytes, Logger: logger(),
+		Node: as, Server: identity.Pin(c.identity(key).SPKI()), MaxMessageBytes: maxMessageBytes, Logger: logger(),
 	})
 	c.must(err)
 	c.t.Cleanup(func() {

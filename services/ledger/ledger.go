@@ -114,7 +114,7 @@ func open(c Config, clock func() time.Time, log *slog.Logger) (_ *Service, err e
 	if s.orderer, err = newOrderer(&c, s.ledger, s.addresses, s.node, s.log); err != nil {
 		return nil, err
 	}
-	s.orderer.startup.snapshot = s.joiner.takeSnapshot
+	s.orderer.snapshot = s.joiner.takeSnapshot
 	s.opened = append(s.opened, s.orderer.config.Links.Listener.Close)
 	if err := s.openServers(&c, clock, meters, metrics); err != nil {
 		return nil, err

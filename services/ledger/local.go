@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -50,6 +51,8 @@ type localLedger struct {
 	registry  identity.Registry  // identities and roles, from certified state
 	machine   *fsm.Machine       // applies what was ordered; set by startMachine
 	snapshots *snapshot.Source   // serves new replicas; set by startMachine
+
+	continued atomic.Pointer[state.BlockRef] // see noteContinued; may be nil
 }
 
 // openLedger opens the ledger in the store, which must belong to this replica.
@@ -129,12 +132,15 @@ func (l *localLedger) openCertification(
 	l.registry = registry.Of(func() (state.View, uint64, digest.Digest) {
 		head, _ := l.store.Head()
 		certified, admin := l.collector.Newest().Block, head.Admin
+		if continued := l.continued.Load(); continued != nil && continued.Height > certified.Height {
+			certified = *continued
+		}
 		if certified.Config != head.Config {
 			admin = certified.Admin // a configuration changes no role until it is certified
 		}
 		return l.store, certified.Size, admin
 	}, l.log)
-	return nil
+	return l.noteContinued()
 }
 
 // startMachine creates the state machine, which applies entries after the newest block. The machine publishes each

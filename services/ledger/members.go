@@ -2,20 +2,14 @@ package ledger
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io/fs"
 	"log/slog"
-	"os"
 	"slices"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/platform/daemon"
-	"github.com/lacre-metrology/lacre/services/ledger/internal/joining"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 )
 
@@ -153,26 +147,14 @@ func (m *membership) joining() ([]string, error) {
 // newestConfig returns the newest applied configuration. For a survivor that rejoins, it returns the recovery's until
 // the replica has that block, because most replicas of the earlier configurations may be gone (rule C8).
 func (l *localLedger) newestConfig() (*state.Config, error) {
-	local, err := state.GetConfig(l.store)
+	awaited, err := l.awaitedRecovery()
 	if err != nil {
 		return nil, err
 	}
-	path := joining.RecoveryFile(l.dataDir)
-	payload, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return local, nil
+	if awaited != nil {
+		return awaited.config, nil
 	}
-	recovery := new(recordv1.NetworkConfig)
-	if err == nil {
-		err = record.Decode(payload, record.MaxBytes, recovery)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	if recovery.GetHeader().GetSequence() <= local.Message.GetHeader().GetSequence() {
-		return local, nil
-	}
-	return &state.Config{Message: recovery, NetworkID: local.NetworkID}, nil
+	return state.GetConfig(l.store)
 }
 
 // roster returns the participants according to the newest configuration.

@@ -24,19 +24,22 @@ import (
 // orderer cuts submissions into blocks and orders them with the other replicas. The cutter runs from the start, but
 // proposes nothing until the engine runs.
 type orderer struct {
-	config  ordering.Config // configuration of the engine; its listener is already bound
-	open    func(context.Context, ordering.Config) (ordering.Orderer, error)
-	startup startup
-	members membership
-	engine  lateEngine
-	cutter  *propose.Cutter
-	probes  probes
+	config   ordering.Config // configuration of the engine; its listener is already bound
+	open     func(context.Context, ordering.Config) (ordering.Orderer, error)
+	snapshot func(context.Context) error // see joiner.takeSnapshot
+	rejoin   rejoiner
+	startup  startup
+	members  membership
+	engine   lateEngine
+	cutter   *propose.Cutter
+	probes   probes
 }
 
 func newOrderer(
 	c *Config, l *localLedger, addresses *addressBook, node *identity.Node, log *slog.Logger,
 ) (*orderer, error) {
 	o := &orderer{
+		rejoin:  rejoiner{ledger: l, addresses: addresses, orderingDir: c.RaftDir(), log: log},
 		startup: startup{ledger: l, peers: addresses.peers, addresses: addresses, log: log},
 		members: membership{ledger: l, addresses: addresses, leaderless: leaderless{bound: leaderlessBound}, log: log},
 	}
@@ -119,7 +122,16 @@ func (o *orderer) run(ctx context.Context) error {
 
 // prepare makes sure that this replica may take part in the ordering.
 func (o *orderer) prepare(ctx context.Context) error {
+	if err := o.snapshot(ctx); err != nil {
+		return err
+	}
+	if err := o.rejoin.fetchContinued(ctx); err != nil {
+		return err
+	}
 	if err := o.startup.run(ctx); err != nil {
+		return err
+	}
+	if err := o.rejoin.applyRecovery(ctx); err != nil {
 		return err
 	}
 	// If a crash interrupted the fetching of blocks, fetch the rest first. A file in the data directory records the

@@ -96,13 +96,15 @@ func (b *addressBook) pinned(peer Peer, key identity.SPKI) bool {
 	return !known || node.Key == key
 }
 
-// remaining returns the number of peers, without those that the peers' ledger has removed from the quorum.
-func (b *addressBook) remaining() int {
-	count := 0
+// current returns the ids of the peers that the configuration in the peers' ledger names, or of all peers while that
+// ledger has not been read.
+func (b *addressBook) current() []string {
+	registered := b.roster.Load()
+	var ids []string
 	for _, peer := range *b.list.Load() {
-		if node, _ := b.roster.Load().Node(peer.NodeID); !node.Removed {
-			count++
+		if node, _ := registered.Node(peer.NodeID); registered == nil || node.Member {
+			ids = append(ids, peer.NodeID)
 		}
 	}
-	return count
+	return ids
 }

@@ -72,11 +72,16 @@ func testReadsVerify(t *testing.T) {
 // rekey registers an endorser again with another TLS key.
 func (c *cluster) rekey(via string, node statetest.Node) {
 	c.t.Helper()
+	c.accept(via, [][]byte{c.renewal(node)}, nil)
+}
+
+// renewal returns the record that gives a node its second TLS key.
+func (c *cluster) renewal(node statetest.Node) []byte {
 	m := c.mirror.Registration(node, 1, digest.Zero)
 	m.Header = c.mirror.Header(record.SubjectNode(node.ID))
 	spki := c.identity(node.ID + " anew").SPKI()
 	m.TlsSpki = spki[:]
-	c.accept(via, [][]byte{c.mirror.Sign(m, statetest.Root(node.Organisation), node.Key)}, nil)
+	return c.mirror.Sign(m, statetest.Root(node.Organisation), node.Key)
 }
 
 // rollOver gives a meter a new key from its next counter.

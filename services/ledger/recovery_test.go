@@ -24,8 +24,15 @@ import (
 // own words, as continued by the first of them.
 func (c *cluster) recovery(survivors ...string) *envelope.Envelope {
 	c.t.Helper()
+	return c.recoveryFrom(survivors[0], survivors...)
+}
+
+// recoveryFrom is like recovery, but continues from the drafter's newest block.
+func (c *cluster) recoveryFrom(drafter string, survivors ...string) *envelope.Envelope {
+	c.t.Helper()
 	var locks []*envelope.Envelope
 	m := c.nextConfig()
+	inForce := state.Config{Message: c.nextConfig()}
 	m.Recovery, m.Replicas = &recordv1.Recovery{}, nil
 	signers := []crypto.Signer{statetest.Root("org-00"), statetest.Root("org-01"), statetest.Root("org-02")}
 	for _, id := range survivors {
@@ -37,15 +44,15 @@ func (c *cluster) recovery(survivors ...string) *envelope.Envelope {
 		c.must(err)
 		m.Recovery.Locks = append(m.Recovery.Locks, &recordv1.Envelope{PayloadType: lock.PayloadType, Payload: lock.Payload,
 			Signatures: []*recordv1.EnvelopeSignature{{KeyId: lock.Signatures[0].KeyID, Signature: lock.Signatures[0].Sig}}})
-		m.Replicas = append(m.Replicas, &recordv1.Replica{NodeId: id, Organisation: "org-" + strings.TrimPrefix(id,
-			"replica-"), CosignerKey: said.CosignerKey, LogKey: said.LogKey})
+		m.Replicas = append(m.Replicas, &recordv1.Replica{NodeId: id, Organisation: inForce.Replica(id).GetOrganisation(),
+			CosignerKey: said.CosignerKey, LogKey: said.LogKey})
 		for _, path := range []string{nextKey(n.config.CosignerKey), nextKey(n.config.LogKey)} {
 			key, err := identity.ReadKey(path)
 			c.must(err)
 			signers = append(signers, key)
 		}
 	}
-	archive, err := datadir.OpenArchive(c.nodes[survivors[0]].config.DataDir)
+	archive, err := datadir.OpenArchive(c.nodes[drafter].config.DataDir)
 	c.must(err)
 	_, plan, err := archive.PlanRecovery(locks)
 	c.must(err)

@@ -32,9 +32,8 @@ type startup struct {
 	ledger     *localLedger
 	peers      *peers.Peers
 	addresses  *addressBook
-	leftBehind bool                        // the others continued without this replica, so it fetches every missing block
-	snapshot   func(context.Context) error // runs first; see joiner.takeSnapshot
-	reported   positions                   // the reports at this start
+	leftBehind bool      // the others continued without this replica, so it fetches every missing block
+	reported   positions // the reports at this start
 	log        *slog.Logger
 }
 
@@ -46,9 +45,6 @@ type startup struct {
 //
 // Known hole: answers are trusted without proof, so one lying replica can keep a starting replica from signing.
 func (s *startup) run(ctx context.Context) error {
-	if err := s.snapshot(ctx); err != nil {
-		return err
-	}
 	for asked := 1; ; asked++ {
 		config, err := s.ledger.newestConfig()
 		if err != nil {

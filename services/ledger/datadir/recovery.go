@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/envelope"
-	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -81,9 +80,13 @@ func LockOf(c replica.Config) (*envelope.Envelope, error) {
 		return nil, fmt.Errorf("cosigner_key %s is not that of replica %s in configuration %s",
 			c.CosignerKey, c.NodeID, config.Digest.Short())
 	}
+	applied, err := fsm.HeldIndex(c.DataDir, store)
+	if err != nil {
+		return nil, err
+	}
 	lock := &recordv1.RecoveryLock{
 		NetworkId: config.NetworkID.Bytes(), Config: config.Digest.Bytes(), NodeId: c.NodeID,
-		Head: recoveryPoint(head), AppliedIndex: store.AppliedIndex(),
+		Head: recoveryPoint(head), AppliedIndex: applied,
 	}
 	if l := store.Lock(); !l.IsZero() {
 		block, _, err := store.Block(l.Height)
@@ -250,18 +253,7 @@ func recoveryBlock(
 			"evidence, and lets the replica rejoin with its new keys",
 			recovery.GetHeight(), recovery.GetHeader(), head.Height, head.Header, c.DataDir)
 	}
-	block, err := state.BeginRecovery(store, head, state.Options{})
-	if err != nil {
-		return nil, err
-	}
-	outcomes, err := block.Submit(state.ParseSubmission([][]byte{leaf}, nil))
-	if err != nil {
-		return nil, err
-	}
-	if o := outcomes[0]; !o.Accepted {
-		return nil, &reason.Error{Reason: o.Reason, Detail: o.Detail}
-	}
-	sealed, err := block.Seal()
+	sealed, err := fsm.SealRecovery(store, head, leaf)
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -31,6 +32,10 @@ import (
 // replica should use Recover instead.
 func Rejoin(c replica.Config, signed *envelope.Envelope, log *slog.Logger) error {
 	message, err := recoveryOf(signed)
+	if err != nil {
+		return err
+	}
+	leaf, err := record.FromEnvelope(signed)
 	if err != nil {
 		return err
 	}
@@ -56,6 +61,9 @@ func Rejoin(c replica.Config, signed *envelope.Envelope, log *slog.Logger) error
 		if err := durable.SyncDir(filepath.Clean(c.DataDir)); err != nil {
 			return err
 		}
+	}
+	if err := durable.WriteFile(joining.RecoveryRecordFile(c.DataDir), leaf, 0o600); err != nil {
+		return err
 	}
 	if err := certify.ForgetSeen(c.DataDir); err != nil {
 		return err

@@ -15,6 +15,7 @@
 package certify
 
 import (
+	"bytes"
 	"crypto"
 	"fmt"
 	"math"
@@ -69,6 +70,12 @@ func (s *Signer) First() uint64 { return s.first.Load() }
 
 // Name returns the replica's name on its cosignature lines.
 func (s *Signer) Name() string { return s.name }
+
+// Holds reports whether the replica cosigns with a key, which is encoded as in a configuration.
+func (s *Signer) Holds(encodedKey []byte) bool {
+	key, err := signature.KeyOf(signature.Ed25519, s.cosigner.Public())
+	return err == nil && bytes.Equal(key.Bytes(), encodedKey)
+}
 
 // Sign cosigns the block, or returns nil while rule C7 forbids the replica to sign. A violation of C1 returns
 // DATA_LOSS, because the disk contradicts what this replica signed before. After Sign, the caller must commit the

@@ -109,6 +109,9 @@ func New(c Config) (*Machine, error) {
 	if m.restored, err = openRestoreMarker(c.Dir); err != nil {
 		return nil, err
 	}
+	if err := m.dropReplacedRestoration(); err != nil {
+		return nil, err
+	}
 	if !m.Restoring() {
 		m.entries.add(head.Height, m.AppliedIndex())
 	}

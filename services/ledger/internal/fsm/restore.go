@@ -88,7 +88,7 @@ func (m *Machine) Restore(ctx context.Context, encoded []byte) error {
 		if err := m.restored.begin(p); err != nil {
 			return err
 		}
-		if err := m.fetchUpTo(ctx, p); err != nil {
+		if err := m.fetchUpTo(ctx, m.fetch, p); err != nil {
 			return err
 		}
 	}
@@ -126,7 +126,7 @@ func (m *Machine) CatchUp(ctx context.Context, height, index uint64) error {
 	if err := m.restored.begin(p); err != nil {
 		return err
 	}
-	return m.fetchUpTo(ctx, p)
+	return m.fetchUpTo(ctx, m.fetch, p)
 }
 
 // Resume finishes a restoration that an earlier process left incomplete. Call it before the ordering engine starts.
@@ -135,7 +135,7 @@ func (m *Machine) Resume(ctx context.Context) error {
 		return err
 	}
 	if p := m.restored.pointer; p.height > m.Head().Block.Height {
-		return m.fetchUpTo(ctx, p)
+		return m.fetchUpTo(ctx, m.fetch, p)
 	}
 	return nil
 }
@@ -163,7 +163,7 @@ func (m *Machine) contradicts(p pointer) error {
 }
 
 // fetchUpTo fetches the blocks up to the one that a pointer names.
-func (m *Machine) fetchUpTo(ctx context.Context, p pointer) error {
+func (m *Machine) fetchUpTo(ctx context.Context, fetch Fetch, p pointer) error {
 	m.goal.Store(p.height)
 	defer m.goal.Store(0)
 	progress := newProgress(m, p.height)
@@ -194,10 +194,10 @@ func (m *Machine) fetchUpTo(ctx context.Context, p pointer) error {
 	}
 	// Raw vectors that one replica dropped may survive on another, so first ask each replica for complete blocks.
 	m.wantWhole = true
-	err := m.fetch(ctx, from, p.height, take)
+	err := fetch(ctx, from, p.height, take)
 	m.wantWhole = false
 	if errors.Is(err, errExpired) && failed == nil && ctx.Err() == nil {
-		err = m.fetch(ctx, from, p.height, take)
+		err = fetch(ctx, from, p.height, take)
 	}
 	return errors.Join(failed, err)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/platform/durable"
+	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
 )
 
 // RestoringFile returns the path of the file in a data directory that records a fetch in progress.
@@ -58,6 +59,10 @@ func (r *restoreMarker) end(applied uint64) error {
 	if r.applied == 0 || applied < r.applied {
 		return nil
 	}
+	return r.remove()
+}
+
+func (r *restoreMarker) remove() error {
 	if err := os.Remove(r.path); err != nil {
 		return err
 	}
@@ -76,6 +81,16 @@ func (p pointer) encode() []byte {
 func NoteRestored(dir string, head state.BlockRef, applied uint64) error {
 	p := pointer{height: head.Height, header: head.Header, applied: applied}
 	return durable.WriteFile(RestoringFile(dir), p.encode(), 0o600)
+}
+
+// HeldIndex returns the highest ordering index whose effects a data directory's store is known to hold. That index is
+// above the applied one after a restoration.
+func HeldIndex(dir string, store *storage.Store) (uint64, error) {
+	r, err := openRestoreMarker(dir)
+	if head, _ := store.Head(); err != nil || r.height > head.Height {
+		return store.AppliedIndex(), err
+	}
+	return max(r.applied, store.AppliedIndex()), nil
 }
 
 // Unfinished reports whether a data directory holds blocks whose entries its store does not count as applied.

@@ -44,6 +44,10 @@ func (d Dir) fetched() string         { return filepath.Join(d.History().DataDir
 // replica needs it until it has fetched the recovery's block.
 func RecoveryFile(dataDir string) string { return filepath.Join(dataDir, "recovery") }
 
+// RecoveryRecordFile returns the file in which that survivor keeps the recovery's record, which includes the
+// signatures. Release 0.5.0 does not write this file.
+func RecoveryRecordFile(dataDir string) string { return filepath.Join(dataDir, "recovery.record") }
+
 // Building returns the directory in which a partial store is built.
 func (d Dir) Building() string { return d.path("snapshot.new") }
 

@@ -6,7 +6,8 @@
 // Invariants:
 //   - A peer is identified by the TLS key that the ledger registers for its node id or, until the ledger knows the
 //     key, by the one that the configuration pins or a newer certified ledger registers. Its address is local
-//     configuration and carries no trust.
+//     configuration and carries no trust. A survivor that rejoins fetches the blocks that the recovery continues
+//     without identifying the peer.
 //   - A peer whose key differs from the registered one gets no submission.
 //   - One goroutine per peer pushes cosignatures from a bounded queue. A full queue drops its oldest entry, which a
 //     newer cosignature covers.
@@ -287,8 +288,29 @@ const fetchStall = 2 * time.Minute
 // and an error from it ends the stream from that peer.
 func (p *Peers) Fetch(ctx context.Context, from func() uint64, to uint64,
 	take func(*replicav1.FetchBlocksResponse) error) error {
+	return fetchAmong(ctx, p.all(), from, to, take)
+}
+
+// FetchFromHolders is like Fetch, but tries only the peers that report within a timeout that they have the last block.
+// It is for a caller many of whose peers are gone, each of which would delay Fetch.
+func (p *Peers) FetchFromHolders(ctx context.Context, timeout time.Duration, from func() uint64, to uint64,
+	take func(*replicav1.FetchBlocksResponse) error) error {
+	asking, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	answers, failures := p.Positions(asking, nil, 0)
+
+	holders := maps.Clone(p.all())
+	maps.DeleteFunc(holders, func(id string, _ *peer) bool { return answers[id].GetAppliedHeight() < to })
+	if len(holders) == 0 {
+		return errors.Join(fmt.Errorf("none of %d peers reports that it has block %d", len(p.all()), to), failures)
+	}
+	return fetchAmong(ctx, holders, from, to, take)
+}
+
+func fetchAmong(ctx context.Context, sources map[string]*peer, from func() uint64, to uint64,
+	take func(*replicav1.FetchBlocksResponse) error) error {
 	var failures []error
-	for id, each := range p.all() {
+	for id, each := range sources {
 		next := from()
 		err := fetch(ctx, each, &next, to, take)
 		if err == nil && next > to {

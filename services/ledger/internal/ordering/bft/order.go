@@ -43,13 +43,13 @@ func (o *order) open() (err error) {
 		}
 		o.members.Store(present)
 	}
-	if err := o.replay(); err != nil {
-		return err
+	m := o.members.Load()
+	if len(m.ids) > 0 && len(o.log.landmarks()) == 0 && placeOf(o.config.Applier.AppliedIndex()) <= m.since {
+		if err := o.name(m.since); err != nil { // nothing that these members decided is applied yet
+			return err
+		}
 	}
-	if m := o.members.Load(); len(m.ids) > 0 && len(o.log.landmarks()) == 0 && o.decided.Load() == m.since {
-		return o.name(m.since) // nothing is ordered yet
-	}
-	return nil
+	return o.replay()
 }
 
 // close waits for a decision that is being applied.
