@@ -13,9 +13,11 @@ import (
 	"github.com/lacre-metrology/lacre/internal/safepath"
 )
 
+const separator = string(filepath.Separator)
+
 // within reports whether path is dir or is below it. Both must be clean.
 func within(dir, path string) bool {
-	return path == dir || strings.HasPrefix(path, dir+string(filepath.Separator))
+	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, separator)+separator)
 }
 
 // exists reports whether path exists. If that is unknown, it returns true, so that reading the path shows the error.
@@ -37,8 +39,8 @@ func planned(path string) string {
 	if target, err := safepath.Resolve(path); err == nil {
 		return target
 	}
-	if parent, err := safepath.Resolve(filepath.Dir(path)); err == nil {
-		return filepath.Join(parent, filepath.Base(path))
+	if parent := filepath.Dir(path); parent != path {
+		return filepath.Join(planned(parent), filepath.Base(path))
 	}
 	return path
 }

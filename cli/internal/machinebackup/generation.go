@@ -15,14 +15,16 @@
 //   - If the source is damaged, the new generation keeps the earlier copy of everything that could not be saved.
 //   - Evidence that the ledger orders erased, and the keys of revoked or removed nodes, are neither saved nor
 //     restored.
-//   - A restore overwrites nothing.
+//   - A configured path that overlaps another service's or the network's files is a problem. It neither adds anything to
+//     the backup nor excludes anything.
+//   - A restore overwrites nothing, and gives a service only what its user owned at the backup or owns already.
 //   - A symbolic link in the source or the target is followed only if root or the calling user owns it.
 //
 // Known holes:
 //   - The digests detect damage, not an attacker who can write to the backup.
 //   - Evidence that a gateway removed as unreferenced looks like lost evidence, and stays in the backup.
-//   - Configurations are trusted. A service that can change its own can add any path to the backup, exclude one as its
-//     cache or cold storage, and choose the directories that a restore fills with its ledger and gives to its user.
+//   - A service that can change its configuration can add a path that nothing else claims to the backup, or exclude
+//     one. It can also make the backup incomplete, by claiming what another service keeps outside its directory.
 //   - Ledgers, cold storage, time stamps and configurations are checked for links, and then opened by their paths. A
 //     running service can add a link in between. Package safepath lists further holes.
 package machinebackup
@@ -80,6 +82,7 @@ type entry struct {
 	Node    string      `json:"node,omitempty"`    // for a key or a ledger
 	Setting string      `json:"setting,omitempty"` // for a key, the setting that names it
 	Bucket  string      `json:"bucket,omitempty"`  // for an object, the URL of its store
+	Cold    string      `json:"cold,omitempty"`    // for a data directory, the name of cold storage with the same owner
 }
 
 func (e entry) isDir() bool { return e.Kind == kindDirectory || e.Kind == kindData }

@@ -23,6 +23,11 @@ type owner struct {
 	Group string `json:"group,omitempty"`
 }
 
+// isUser reports whether two saved owners have the same user.
+func (o owner) isUser(other owner) bool {
+	return o.User == other.User && (o.User != "" || o.UID == other.UID)
+}
+
 // owners caches look-ups in the user database.
 type owners map[owner]owner
 

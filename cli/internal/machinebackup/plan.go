@@ -3,6 +3,7 @@ package machinebackup
 import (
 	"errors"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/internal/userdir"
@@ -32,6 +33,9 @@ const recoverySuffix = ".before-recovery"
 // is. The maps are indexed by the results of planned.
 type plan struct {
 	services []*service
+	layout   *layout
+	refused  []claim           // settings that overlap others
+	excluded map[string]claim  // the settings that keep a path out of the backup
 	required []string          // paths that must exist
 	skipped  map[string]string // with the reason
 	keys     map[string]entry
@@ -50,7 +54,8 @@ func glob(dir, pattern string) []string {
 
 // makePlan reads the configurations.
 func (s *saver) makePlan() {
-	s.plan = plan{skipped: map[string]string{}, keys: map[string]entry{}, stores: map[string]kind{}}
+	s.plan = plan{skipped: map[string]string{}, keys: map[string]entry{}, stores: map[string]kind{},
+		excluded: map[string]claim{}}
 	s.required = []string{s.Dir, filepath.Join(s.Dir, founding.GenesisFile), filepath.Join(s.Dir, founding.TrustFile)}
 	s.skip(resolved(s.Out), unreported)
 	s.keys[planned(filepath.Join(s.Dir, feederDir, "key.pem"))] = entry{Kind: kindKey}
@@ -73,10 +78,47 @@ func (s *saver) makePlan() {
 		if id := service.nodeID(); id != "" {
 			s.next.Nodes = append(s.next.Nodes, id)
 		}
+	}
+
+	s.layout = newLayout(s.Dir, s.Out, s.services, s.Facts)
+	s.checkClaims()
+	for _, service := range s.services {
 		for _, one := range service.settings {
-			s.planSetting(service, one.Name, one.Value)
+			if !s.isRefused(service, one.Name) {
+				s.planSetting(service, one.Name, one.Value)
+			}
 		}
 	}
+}
+
+// checkClaims refuses the settings whose paths overlap others.
+func (s *saver) checkClaims() {
+	for _, c := range s.layout.claims {
+		if c.setting == "" {
+			continue
+		}
+		err := s.layout.check(c)
+		if c.excludes() && slices.ContainsFunc(s.Also, func(path string) bool { return planned(path) == c.target }) {
+			err = overlapError(c, claim{path: "a path of --also"})
+		}
+		if err == nil {
+			if c.excludes() || strings.HasSuffix(c.setting, "key") && s.Facts.ended(c.service.nodeID()) {
+				s.excluded[c.target] = c
+			}
+			continue
+		}
+
+		s.next.Problems = append(s.next.Problems, err.Error())
+		s.refused = append(s.refused, c)
+		if c.setting == "data_dir" && exists(filepath.Join(c.path, "store", "store.db")) {
+			s.skip(c.path, unreported) // a ledger is never saved as plain files
+		}
+	}
+	s.layout.claims = slices.DeleteFunc(s.layout.claims, func(c claim) bool { return slices.Contains(s.refused, c) })
+}
+
+func (p *plan) isRefused(service *service, setting string) bool {
+	return slices.ContainsFunc(p.refused, func(c claim) bool { return c.service == service && c.setting == setting })
 }
 
 // refuseUnconfiguredLedgers keeps a ledger from being saved as plain files, whose restore would bypass rule C7.
@@ -144,9 +186,8 @@ func (s *saver) planKey(path string, key entry) {
 	ended := s.Facts.ended(key.Node)
 	if !ended {
 		s.required = append(s.required, path)
-		delete(s.skipped, planned(path)) // a service needs it, even if it is among the offline keys
 	}
-	// If several services share a key, it belongs to a node that has not ended.
+	// If a node has taken over the key of one that has ended, the key belongs to the successor.
 	if known, shared := s.keys[planned(path)]; !shared || !ended && (known.Node == "" || s.Facts.ended(known.Node)) {
 		s.keys[planned(path)] = key
 	}

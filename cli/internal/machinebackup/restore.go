@@ -19,7 +19,6 @@ import (
 	"github.com/lacre-metrology/lacre/platform/bucket"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/durable"
-	"github.com/lacre-metrology/lacre/services/ledger/backup"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
@@ -33,6 +32,7 @@ type restorer struct {
 	from    *generation
 	dir     string
 	facts   Facts
+	layout  *layout
 	report  *Report
 	owners  owners
 	buckets map[string]bucket.Store
@@ -86,8 +86,8 @@ func Restore(ctx context.Context, backupDir, dir string, ask func() Facts) (_ *R
 		}
 		r.fail(r.restoreEntry(ctx, name))
 	}
-	for _, file := range configFiles(dir) {
-		r.fail(r.prepareService(file))
+	for _, service := range r.readServices() {
+		r.fail(r.prepareService(service))
 	}
 	if home := filepath.Join(dir, feederDir); exists(home) && !exists(filepath.Join(home, "config.yaml")) {
 		r.note("the feeder has no config.yaml; start it with its earlier flags or systemd drop-in")
@@ -282,12 +282,23 @@ func (r *restorer) restoreObject(ctx context.Context, name string, e entry) (err
 	return errors.Join(err, file.Close())
 }
 
-// prepareService restores a replica's ledger, and lists the unit of a service that can start.
-func (r *restorer) prepareService(file string) error {
-	service, err := readService(r.dir, file)
-	if err != nil {
-		return fmt.Errorf("%s: %w", file, err)
+// readServices reads the restored configurations, and collects their claims.
+func (r *restorer) readServices() []*service {
+	var services []*service
+	for _, file := range configFiles(r.dir) {
+		service, err := readService(r.dir, file)
+		if err != nil {
+			r.fail(fmt.Errorf("%s: %w", file, err))
+			continue
+		}
+		services = append(services, service)
 	}
+	r.layout = newLayout(r.dir, filepath.Dir(r.from.dir), services, r.facts)
+	return services
+}
+
+// prepareService restores a replica's ledger, and lists the unit of a service that can start.
+func (r *restorer) prepareService(service *service) error {
 	switch id := service.nodeID(); {
 	case slices.Contains(r.from.Ended, id), slices.Contains(r.retired, id):
 		return nil
@@ -338,18 +349,25 @@ func (r *restorer) restoreLedger(service *service) error {
 		return errors.New("the backup has none; fetch it: docs/operate/incidents.md#a-machine-is-lost")
 	}
 	name := names[at]
+	given, err := r.checkHandover(service, name)
+	if err != nil {
+		return err
+	}
+
 	if !kept { // otherwise an interrupted restore has only the owners left to set
 		if err := r.copyLedger(c, name); err != nil {
 			return err
 		}
 	}
-	saved := r.from.Entries[name].Owner
-	if cold := service.get("cold.store"); exists(cold) && backup.ColdCopy(r.from.path(name)) != "" {
-		if err := r.owners.applyToTree(cold, saved); err != nil {
+	for _, dir := range given.dirs {
+		if !exists(dir) { // cold storage without objects
+			continue
+		}
+		if err := r.owners.applyToTree(dir, given.user); err != nil {
 			return err
 		}
 	}
-	return r.owners.applyToTree(c.DataDir, saved)
+	return nil
 }
 
 func (r *restorer) copyLedger(c replica.Config, name string) error {

@@ -68,7 +68,8 @@ func Save(ctx context.Context, job Job) (_ *Report, err error) {
 	}
 	// Ledgers come first, so that the backup has the evidence and the modules that their records name.
 	for _, service := range s.services {
-		if service.program == "ledger" && !s.Facts.ended(service.nodeID()) {
+		refused := s.isRefused(service, "data_dir")
+		if service.program == "ledger" && !s.Facts.ended(service.nodeID()) && !refused {
 			s.fail("the ledger of "+service.nodeID(), s.saveLedger(ctx, service))
 		}
 	}

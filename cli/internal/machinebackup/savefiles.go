@@ -48,6 +48,9 @@ func (s *saver) walk(ctx context.Context, path string, store kind, parents []str
 		return // a service has removed the file since the directory was listed
 	}
 	s.visited[path] = true
+	if c, excluded := s.excluded[target]; excluded {
+		s.fail(path, s.layout.checkReached(c, path))
+	}
 	why, skipped := s.skipped[target]
 	switch {
 	case skipped:

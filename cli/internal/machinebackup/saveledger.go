@@ -58,7 +58,13 @@ func (s *saver) saveLedger(ctx context.Context, replica *service) error {
 	if err := s.addTree(name, entry{Kind: kindLedger, Node: replica.nodeID()}); err != nil {
 		return err
 	}
-	s.next.Entries[name] = s.describe(entry{Kind: kindData, Node: replica.nodeID()}, info)
+	data := s.describe(entry{Kind: kindData, Node: replica.nodeID()}, info)
+	if cold := replica.get("cold.store"); filepath.IsAbs(cold) && !s.isRefused(replica, "cold.store") {
+		if info, err := os.Stat(cold); err == nil && s.owners.of(info).isUser(data.Owner) {
+			data.Cold = nameOf(s.Dir, cold)
+		}
+	}
+	s.next.Entries[name] = data
 	s.addParents(replica.get("data_dir"))
 	s.omit("the ordering log of "+replica.nodeID(), whyLog)
 	if !s.copiesCold(replica) && (copied.Cold > copied.Dropped || copied.ColdRecords > 0) {

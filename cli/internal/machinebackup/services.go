@@ -1,6 +1,7 @@
 package machinebackup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/internal/safepath"
 	"github.com/lacre-metrology/lacre/operate/serviceconfig"
 	"github.com/lacre-metrology/lacre/platform/bucket"
@@ -46,11 +48,19 @@ func (s *service) get(name string) string {
 
 func (s *service) nodeID() string { return s.get("node_id") }
 
+// home returns the directory that the layout gives to the service.
+func (s *service) home() string { return filepath.Dir(s.file) }
+
+// publicDir returns the directory in which a feeder publishes its time stamps.
+func (s *service) publicDir() string {
+	return filepath.Join(cmp.Or(s.get("dir"), s.home()), feeder.PublicDir)
+}
+
 func (s *service) unit() string {
 	if s.program == feederDir || s.program == "mirror" {
 		return "lacre-" + s.program
 	}
-	return "lacre-" + s.program + "@" + filepath.Base(filepath.Dir(s.file))
+	return "lacre-" + s.program + "@" + filepath.Base(s.home())
 }
 
 // checkLedgerLinks refuses a service's links in a replica's directories, which other packages open by their paths.
