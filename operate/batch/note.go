@@ -40,6 +40,10 @@ type Note struct {
 	// Remarks name the responsible bodies, the decisions that are replaced and the periods that are corrected. Only the
 	// first statement carries them.
 	Remarks []string `json:"remarks,omitempty"`
+	// Header is the header record of the block from which a recovery continues.
+	Header []byte `json:"header,omitempty"`
+	// TLSKey accompanies a replica's lock. It is the SHA-256 of the SubjectPublicKeyInfo of the replica's TLS key.
+	TLSKey []byte `json:"tls_key,omitempty"`
 }
 
 // MaxConfigurationBytes limits the configurations in a note, so that the file can still be mailed.

@@ -10,6 +10,7 @@
 package recovery
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -36,6 +37,8 @@ type Order struct {
 // Survivor is a replica with a lock.
 type Survivor struct {
 	NodeID string
+	// IsNewest reports whether the recovery continues from the replica's newest block.
+	IsNewest bool
 	// Discarded is the newest block that the replica cosigned, if the recovery drops that block. It is nil if the
 	// block stays on the ledger.
 	Discarded *recordv1.RecoveryPoint
@@ -84,7 +87,7 @@ func Draft(archive *datadir.Archive, locks []*envelope.Envelope, o Order, issued
 			Payload: locks[i].Payload,
 			Signatures: []*recordv1.EnvelopeSignature{{KeyId: locks[i].Signatures[0].KeyID,
 				Signature: locks[i].Signatures[0].Sig}}})
-		survivor := Survivor{NodeID: s.NodeID}
+		survivor := Survivor{NodeID: s.NodeID, IsNewest: bytes.Equal(s.Lock.GetHead().GetHeader(), p.Header[:])}
 		if !s.Kept {
 			survivor.Discarded = s.Lock.GetLocked()
 			if survivor.Conviction, err = convicting(archive, inForce, s); err != nil {
@@ -142,7 +145,10 @@ func (r *Recovery) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "continues block %d, header %s\n", r.Continues.Height, r.Continues.Header)
 	for _, s := range r.Survivors {
-		says := "continues"
+		says := "continues, and must fetch the ledger again"
+		if s.IsNewest {
+			says = "continues, and has the newest block"
+		}
 		if after.Replica(s.NodeID) == nil {
 			says = "is left out"
 		}

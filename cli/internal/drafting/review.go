@@ -65,7 +65,14 @@ func (d *Desk) SummaryOf(ctx context.Context, f File) *Summary {
 	if err != nil || basis != nil && basis.Certified != nil && loadFor(ctx, basis.Certified, f.Batch.Messages()) != nil {
 		basis = nil // the summary then states what is unknown
 	}
-	return d.Summarise(ctx, f.Batch, basis)
+	return d.summariseFile(ctx, f, basis)
+}
+
+// summariseFile is like Summarise, and adds what the file's notes prove.
+func (d *Desk) summariseFile(ctx context.Context, f File, basis *signers.Basis) *Summary {
+	summary := d.Summarise(ctx, f.Batch, basis)
+	summary.Remarks = append(summary.Remarks, recoveryLoss(f.Batch[0], f.Notes)...)
+	return summary
 }
 
 // compare is like Compare with a given ledger, which may be nil.
@@ -155,7 +162,7 @@ func (d *Desk) Review(ctx context.Context, f File, o ReviewOptions) (*Review, er
 				"names the keys; --online reads newer ones from the ledger")
 		}
 	}
-	r.Summary = d.Summarise(ctx, f.Batch, r.basis)
+	r.Summary = d.summariseFile(ctx, f, r.basis)
 	d.User.Show(r.Summary.Before(strings.TrimRight(text, "\n")))
 	for _, e := range f.Batch {
 		if err := d.examine(ctx, r.basis, e, f.Name, o); err != nil {

@@ -38,8 +38,8 @@ var (
 	maxWork = 20_000
 )
 
-// A Summary states what signing a file does. It derives from the signed bytes and from proven state, never from the
-// file's notes. Only the number of measurements is unproven, and a remark says so.
+// A Summary states what signing a file does. It derives from the signed bytes and from proven state, never from an
+// unproven note. Only the number of measurements is unproven, and a remark says so.
 type Summary struct {
 	Effects []Phrase // one for each kind of statement in the file
 	Periods []Phrase // what the file's corrections change in each period of a meter's life
@@ -63,10 +63,10 @@ func (s *Summary) Before(text string) string {
 }
 
 // Brief returns the summary in English of a statement, without a connection. Of the basis, which may be nil, it uses
-// only the configuration.
-func Brief(ctx context.Context, e *envelope.Envelope, basis *signers.Basis) string {
+// only the configuration. The notes are those of the statement's file.
+func Brief(ctx context.Context, e *envelope.Envelope, basis *signers.Basis, notes ...*batch.Note) string {
 	basis = &signers.Basis{Config: cmp.Or(basis, &signers.Basis{}).Config}
-	return new(Desk).Summarise(ctx, batch.Batch{e}, basis).String()
+	return new(Desk).summariseFile(ctx, File{Batch: batch.Batch{e}, Notes: notes}, basis).String()
 }
 
 // Founding returns the summary of a network's founding.

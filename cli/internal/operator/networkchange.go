@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signers"
@@ -239,12 +240,14 @@ type shownParty struct {
 }
 
 // printChange shows what a statement changes, its digest, and who has signed.
-func printChange(ctx context.Context, a *base.App, e *envelope.Envelope, known *signers.Basis) error {
-	return showChange(ctx, a, e, known, "digest   "+e.Digest().String()+"\n")
+func printChange(ctx context.Context, a *base.App, e *envelope.Envelope, known *signers.Basis,
+	notes ...*batch.Note) error {
+	return showChange(ctx, a, e, known, "digest   "+e.Digest().String()+"\n", notes...)
 }
 
 // showChange is like printChange, but its text ends with the given footer instead of the digest.
-func showChange(ctx context.Context, a *base.App, e *envelope.Envelope, known *signers.Basis, footer string) error {
+func showChange(ctx context.Context, a *base.App, e *envelope.Envelope, known *signers.Basis, footer string,
+	notes ...*batch.Note) error {
 	text, err := statement.Text(e)
 	if err != nil {
 		return err
@@ -258,7 +261,7 @@ func showChange(ctx context.Context, a *base.App, e *envelope.Envelope, known *s
 		Text       string       `json:"text"`
 		Summary    string       `json:"summary"`
 	}{Digest: e.Digest().String(), Type: e.PayloadType, Difference: []string{}, Nodes: []string{},
-		Parties: []shownParty{}, Text: text, Summary: drafting.Brief(ctx, e, known)}
+		Parties: []shownParty{}, Text: text, Summary: drafting.Brief(ctx, e, known, notes...)}
 	var b strings.Builder
 	if m, err := drafting.ConfigurationOf(e); err != nil {
 		return err
@@ -310,12 +313,16 @@ the command also reports whether the network can measure after the change.`,
 			if err != nil {
 				return err
 			}
+			_, notes, err := batch.ReadNoted(args[0])
+			if err != nil {
+				return err
+			}
 			known, err := j.Judge(c.Context(), e)
 			if err != nil {
 				return fmt.Errorf("%s: %w", args[0], err)
 			}
 			warnOfLossIn(c.Context(), a, &j.Target, e, known)
-			return printChange(c.Context(), a, e, known)
+			return printChange(c.Context(), a, e, known, notes...)
 		},
 	})
 	j.Flags(c)

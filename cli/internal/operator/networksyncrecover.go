@@ -73,9 +73,10 @@ type recoveryRun struct {
 	*syncCommand
 	named removal // what this organisation agrees to
 
-	before *signers.Basis          // the configuration that the recovery replaces
-	own    *localReplica           // nil unless the directory has a surviving replica
-	locks  map[string]verifiedLock // the newest lock of each survivor
+	before  *signers.Basis          // the configuration that the recovery replaces
+	own     *localReplica           // nil unless the directory has a surviving replica
+	ownLock *envelope.Envelope      // nil if own is nil
+	locks   map[string]verifiedLock // the newest lock of each survivor
 }
 
 func (s *syncCommand) runRecovery(ctx context.Context) error {
@@ -108,7 +109,14 @@ func (r *recoveryRun) advance(ctx context.Context) error {
 	if err := r.findBasis(replicas); err != nil {
 		return err
 	}
-	if err := r.exchangeLocks(); err != nil {
+	if err := r.publishLock(ctx); err != nil {
+		return err
+	}
+	if later := r.folder.findLaterLock(r.before.Config, r.named.Lost); later != nil {
+		r.awaitLater(later, replicas)
+		return nil
+	}
+	if err := r.readLocks(); err != nil {
 		return err
 	}
 
@@ -150,33 +158,51 @@ func (r *recoveryRun) findBasis(replicas []*localReplica) error {
 	if err != nil {
 		return err
 	}
+	if r.own != nil {
+		switch later := r.folder.findLaterLock(r.own.inForce, r.named.Lost); {
+		case later == nil:
+			if err := r.named.checkAgainst(r.own.inForce); err != nil {
+				return err
+			}
+		case later.inForce.Replica(r.own.config.NodeID) == nil: // it has left the quorum since
+			r.own = nil
+		}
+	}
 	if r.own == nil {
 		r.before = r.folder.newestProven(saved)
 		return nil
 	}
 	r.before = &signers.Basis{Config: r.own.inForce}
-	return r.named.checkAgainst(r.own.inForce)
+	return nil
 }
 
-// exchangeLocks publishes the lock of the organisation's survivor, if any, and sets r.locks.
-func (r *recoveryRun) exchangeLocks() (err error) {
+// publishLock publishes the lock of the organisation's survivor, if any, and sets r.ownLock.
+func (r *recoveryRun) publishLock(ctx context.Context) (err error) {
 	if r.own == nil {
-		r.locks, err = r.folder.newestLocks(r.before.Config, r.named.Lost)
-		return err
+		return nil
 	}
-	id := r.own.config.NodeID
-	signed, err := lockReplica(r.app, r.own.config, "name it in --lost")
+	r.ownLock, err = lockReplica(r.app, r.own.config, "name it in --lost")
 	if err != nil {
 		return err
 	}
-	if err := r.folder.publishSigned(id+".lock", signed); err != nil {
+	note, err := r.noteOfLock(ctx)
+	if err != nil {
 		return err
 	}
+	file, err := batch.Batch{r.ownLock}.EncodeWith([]*batch.Note{note})
+	if err != nil {
+		return err
+	}
+	return r.folder.publish(r.own.config.NodeID+".lock", file)
+}
+
+// readLocks sets r.locks, and checks that the organisation's survivor, if any, has the disk of its newest lock.
+func (r *recoveryRun) readLocks() (err error) {
 	r.locks, err = r.folder.newestLocks(r.before.Config, r.named.Lost)
-	if err != nil {
+	if err != nil || r.own == nil {
 		return err
 	}
-	if r.locks[id].signed.Digest() != signed.Digest() {
+	if id := r.own.config.NodeID; r.locks[id].signed.Digest() != r.ownLock.Digest() {
 		return remedy.With(fmt.Errorf("the folder has a lock of %s that is newer than its disk", id),
 			"use its newest disk; otherwise it has forgotten signatures, and all must name it in --lost")
 	}
@@ -268,6 +294,9 @@ func (r *recoveryRun) draft(ctx context.Context) (*recovery.Recovery, []byte, er
 		return nil, nil, err
 	}
 	defer archive.Close() //nolint:errcheck // only read from.
+	if err := r.checkRegistered(archive); err != nil {
+		return nil, nil, err
+	}
 	var locks []*envelope.Envelope
 	for _, id := range slices.Sorted(maps.Keys(r.locks)) {
 		locks = append(locks, r.locks[id].signed)
@@ -280,7 +309,11 @@ func (r *recoveryRun) draft(ctx context.Context) (*recovery.Recovery, []byte, er
 	if file != nil || err != nil {
 		return drafted, file, err
 	}
-	file, _, err = batch.DraftWith([]proto.Message{drafted.Configuration}, proofOfSigners(ctx, r.app, archive))
+	notes, err := notesOfDraft(ctx, r.app, archive, drafted)
+	if err != nil {
+		return nil, nil, err
+	}
+	file, _, err = batch.DraftWith([]proto.Message{drafted.Configuration}, notes)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -334,7 +367,7 @@ func (r *recoveryRun) show(ctx context.Context, p *proposal) error {
 		r.app.Say("warning: %s is left out; ask its owner whether it is stopped, and its newest block is %d",
 			id, p.locks[id].GetHead().GetHeight())
 	}
-	return showChange(ctx, r.app, p.statement, r.before, "")
+	return showChange(ctx, r.app, p.statement, r.before, "", r.folder.notesOf(p)...)
 }
 
 // isDue reports whether p lacks a signature that this run can add.
@@ -409,9 +442,12 @@ func (r *recoveryRun) awaitDraft() {
 		r.await("the lock of " + id)
 	}
 	if len(missing) > 0 {
+		r.adviseOnEarlierLocks(missing)
 		return
 	}
 	drafter := r.drafter()
+	r.app.Say("the recovery will continue from block %d, the newest, which %s has",
+		drafter.GetHead().GetHeight(), drafter.GetNodeId())
 	if r.continues() && !proto.Equal(drafter.GetHead(), r.locks[r.own.config.NodeID].GetHead()) {
 		r.app.Say("your newest block differs from that of %s, so you will need --rejoin", drafter.GetNodeId())
 	}

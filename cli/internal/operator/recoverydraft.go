@@ -93,12 +93,17 @@ func runRecoveryDraft(ctx context.Context, a *base.App, d *recoveryDraft, files 
 	if err != nil {
 		return err
 	}
-	e, err := writeRecovery(ctx, a, d, r, proofOfSigners(ctx, a, archive))
+	notes, err := notesOfDraft(ctx, a, archive, r)
+	if err != nil {
+		return err
+	}
+	e, err := writeRecovery(ctx, a, d, r, notes)
 	if err != nil {
 		return err
 	}
 	a.Say("fingerprint to read out to the signers: %s", drafting.Fingerprint(e.Digest()))
 	m := r.Configuration
+	summary := drafting.Brief(ctx, e, &signers.Basis{Config: r.Before}, notes...)
 	return a.Print(struct {
 		Digest    string     `json:"digest"`
 		Continues shownPoint `json:"continues"`
@@ -107,27 +112,38 @@ func runRecoveryDraft(ctx context.Context, a *base.App, d *recoveryDraft, files 
 		Quorum    uint32     `json:"quorum"`
 	}{e.Digest().String(), shownPoint{r.Continues.Height, r.Continues.Header.String()}, append([]string{}, r.Lost...),
 		len(m.Replicas), m.Quorum},
-		fmt.Sprintf("%s\n%sdigest  %s\n", drafting.Brief(ctx, e, &signers.Basis{Config: r.Before}), r, e.Digest()))
+		fmt.Sprintf("%s\n%sdigest  %s\n", summary, r, e.Digest()))
 }
 
-// proofOfSigners returns a note with the network's configurations. No replica runs during a recovery, and a signer's
-// medium may be years old. Signers verify the note against the network's id.
-func proofOfSigners(ctx context.Context, a *base.App, archive *datadir.Archive) []*batch.Note {
-	note := &batch.Note{AsOf: notation.Time(time.Now())}
+// notesOfDraft returns the notes that prove who may sign a recovery, and from which time it loses records.
+func notesOfDraft(ctx context.Context, a *base.App, archive *datadir.Archive,
+	r *recovery.Recovery) ([]*batch.Note, error) {
+	header, err := archive.Record(r.Continues.Size - 1)
+	if err != nil {
+		return nil, err
+	}
+	note := &batch.Note{AsOf: notation.Time(time.Now()), Configurations: proofOfSigners(ctx, a, archive), Header: header}
+	return []*batch.Note{note}, nil
+}
+
+// proofOfSigners returns the network's configurations for a note, or nil. No replica runs during a recovery, and a
+// signer's medium may be years old. Signers verify the configurations against the network's id.
+func proofOfSigners(ctx context.Context, a *base.App, archive *datadir.Archive) []byte {
 	client, err := archive.Client()
 	var history *recordv1.ConfigurationHistory
 	if err == nil {
 		history, err = change.Fetch(ctx, client)
 	}
+	var encoded []byte
 	if err == nil {
-		note.Configurations, err = governance.Encode(history)
+		encoded, err = governance.Encode(history)
 	}
-	if err != nil || len(note.Configurations) > batch.MaxConfigurationBytes {
-		a.Say("warning: the draft lacks the network's configurations (%v); signers may need --configurations",
+	if err != nil || len(encoded) > batch.MaxConfigurationBytes {
+		a.Say("warning: the file lacks the network's configurations (%v); signers may need --configurations",
 			cmp.Or(err, errors.New("they are too large")))
 		return nil
 	}
-	return []*batch.Note{note}
+	return encoded
 }
 
 // writeRecovery writes the draft, signed if the command line gives keys.

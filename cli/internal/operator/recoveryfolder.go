@@ -58,6 +58,14 @@ func (r removal) String() string {
 	return text
 }
 
+// withLost returns r with further lost replicas.
+func (r removal) withLost(ids ...string) removal {
+	return removal{
+		Lost:    slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.Lost, ids)))),
+		LeftOut: slices.DeleteFunc(slices.Clone(r.LeftOut), func(id string) bool { return slices.Contains(ids, id) }),
+	}
+}
+
 // checkAgainst checks that r names only replicas of config, and not all of them.
 func (r removal) checkAgainst(config *state.Config) error {
 	all := replicaIDs(config.Message)
@@ -195,11 +203,7 @@ func (f *sharedFolder) newestProven(known *signers.Basis) *signers.Basis {
 			continue
 		}
 		newestDraft = max(newestDraft, config.GetHeader().GetSequence())
-		_, notes, err := batch.ParseNoted(file.content)
-		if err != nil || len(notes) == 0 || notes[0] == nil {
-			continue
-		}
-		proven, err := signers.FromHistory(notes[0].Configurations, known.Config.NetworkID)
+		proven, err := signers.FromHistory(file.note().Configurations, known.Config.NetworkID)
 		if err == nil && !known.Supersedes(proven) {
 			known = proven
 		}
@@ -285,6 +289,17 @@ func (f *sharedFolder) proposals(before *signers.Basis) []*proposal {
 		}
 	}
 	return list
+}
+
+// notesOf returns the notes of all copies of a draft.
+func (f *sharedFolder) notesOf(p *proposal) []*batch.Note {
+	var notes []*batch.Note
+	for _, file := range f.configurations {
+		if file.statement.Digest() == p.digest() {
+			notes = append(notes, file.note())
+		}
+	}
+	return notes
 }
 
 // A finalCopy is a fully signed recovery with a fixed set of signatures. The signatures are part of the recovery's

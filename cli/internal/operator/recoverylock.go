@@ -67,8 +67,8 @@ func lockReplica(a *base.App, c replica.Config, ifOutdated string) (*envelope.En
 		return nil, err
 	}
 	if quiet {
-		a.Say("warning: %s has an outdated disk, so a recovery with this lock may drop a certified block; "+
-			"%s if other replicas survive", c.NodeID, ifOutdated)
+		a.Say("warning: %s has an outdated disk, as after a restore, so a recovery with this lock may drop certified "+
+			"blocks; %s if another replica survives with its own disk", c.NodeID, ifOutdated)
 	}
 	return lock, nil
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/state"
+	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/services/ledger/backup"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/cold"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
@@ -134,6 +136,12 @@ func (a *Archive) salvage(b *ArchivedBlock) error {
 func (a *Archive) Record(index uint64) ([]byte, error) {
 	leaf, err := a.store.Record(index)
 	return leaf, storage.AsReason(err)
+}
+
+// Node returns a node's registration after the directory's newest block, or nil if it has none.
+func (a *Archive) Node(id string) (*statev1.Node, error) {
+	node, err := state.GetNode(a.store, id)
+	return node, storage.AsReason(err)
 }
 
 // ArchiveReport is what Verify found.
