@@ -14,6 +14,9 @@ func (v *Verified) Lead() string {
 	var out strings.Builder
 	fmt.Fprintf(&out, "%s.\n", strings.TrimSuffix(v.headline(), "."))
 	if v.Bill == nil {
+		if v.BeyondEpoch {
+			fmt.Fprintf(&out, "Cause: %s.\n", v.Problem)
+		}
 		return out.String()
 	}
 	fmt.Fprintf(&out, "Checked: counters %d to %d, statements as of %s. Later counters are not examined.\n",
@@ -33,6 +36,9 @@ func (v *Verified) Lead() string {
 }
 
 func (v *Verified) headline() string {
+	if v.BeyondEpoch {
+		return receipt.HeadlineBeyondEpoch
+	}
 	switch v.Outcome {
 	case Forged:
 		return "This bill file is not genuine: " + v.Problem

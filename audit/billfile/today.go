@@ -16,6 +16,7 @@ func (v *Verified) Confirm(trusted *trust.Bundle, current receiptcheck.Current, 
 		return nil
 	}
 	err := v.Newest.Confirm(trusted, current, unavailable)
+	v.BeyondEpoch = v.Newest.BeyondEpoch()
 	if v.Newest.Verdict == receipt.Refuted {
 		v.fail(Forged, v.Newest.Conclusion)
 		return nil

@@ -13,8 +13,10 @@ import (
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/core/completeness"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
+	"github.com/lacre-metrology/lacre/core/trust"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 )
@@ -39,7 +41,11 @@ type Step = billing.Step
 type Verified struct {
 	Outcome Outcome `json:"outcome"`
 	Problem string  `json:"problem,omitempty"` // why the file is forged, uncheckable or unconfirmed
-	Claims  Claims  `json:"claims"`
+	// BeyondEpoch reports that the only problem found is that a retired quorum signed the file beyond its epoch (see
+	// receipt.Report.BeyondEpoch). No text may then call the file forged.
+	BeyondEpoch bool `json:"beyondEpoch,omitempty"`
+
+	Claims Claims `json:"claims"`
 	Findings
 	// Unchecked lists the entries that were not read, such as the instructions.
 	Unchecked []string `json:"unchecked,omitempty"`
@@ -131,6 +137,9 @@ func (v *Verified) readRecords(files [][]byte, judge completeness.Judge) (newest
 			return nil, fmt.Errorf("counter %d follows counter %d", file.GetFirstCounter(), results[i-1].Last)
 		}
 		certificate = file.GetCertificate()
+		if i == 0 && isBeyondEpoch(certificate, judge.Trust) {
+			judge.Trust = nil // checkCertificate rejects it, unless the records fail first
+		}
 		results = append(results, judge.Verify(encoded))
 		items = append(items, file.GetMeasurements()...)
 	}
@@ -155,6 +164,11 @@ func (v *Verified) readRecords(files [][]byte, judge completeness.Judge) (newest
 	v.LastCounter = joined.Last
 	v.MissingCounters = joined.Missing
 	return receiptOfNewest(items, certificate)
+}
+
+func isBeyondEpoch(certificate []byte, trusted *trust.Bundle) bool {
+	parsed, err := tlog.ParseCertificate(certificate)
+	return err == nil && trusted != nil && trusted.BeyondEpoch(signature.Direct{}, parsed) != ""
 }
 
 func receiptOfNewest(items []*recordv1.ProvenRecord, certificate []byte) ([]byte, error) {
@@ -182,9 +196,13 @@ func (v *Verified) checkCertificate(newest []byte, o receiptcheck.Options) bool 
 		Content: newest,
 		Renewal: func() (string, []byte, error) { return renewalEntry, v.Renewal(), nil },
 	}, o)
-	switch {
-	case err != nil:
+	if err != nil {
 		v.fail(Uncheckable, err.Error())
+		return false
+	}
+
+	v.BeyondEpoch = checked.BeyondEpoch()
+	switch {
 	case checked.Verdict == receipt.Refuted:
 		v.fail(Forged, checked.Conclusion)
 	case checked.Verdict != receipt.Verified:

@@ -41,7 +41,8 @@ func (v *Verified) Sizes() (sizes []uint64) {
 //
 // The file is refuted only if a quorum of the trust bundle's newest epoch has certified a tree that begins
 // differently. Any other failure makes the outcome unknown, so that a lying replica cannot discredit a file. Confirm
-// returns that failure.
+// returns that failure. In both cases, the step reports if trusted, which may be newer than the bundle that verified
+// the file, shows that the file was signed beyond its signers' epoch.
 func (v *Verified) Confirm(trusted *trust.Bundle, current Current, unavailable error) error {
 	if v.Verdict != receipt.Verified {
 		return nil
@@ -50,8 +51,16 @@ func (v *Verified) Confirm(trusted *trust.Bundle, current Current, unavailable e
 	if err == nil {
 		step.Detail, err = current.contains(trusted, v.Trees())
 	}
+	refuted := errors.Is(err, errOtherTree)
+	if err != nil && trusted != nil {
+		if why := trusted.BeyondEpoch(signature.Direct{}, v.Receipt.Proof.Certificate); why != "" {
+			step.BeyondEpoch = true
+			err = errors.New(why)
+		}
+	}
+
 	switch {
-	case errors.Is(err, errOtherTree):
+	case refuted:
 		step.Verdict = receipt.Refuted
 		step.Detail = err.Error()
 		err = nil
@@ -65,6 +74,7 @@ func (v *Verified) Confirm(trusted *trust.Bundle, current Current, unavailable e
 	}
 	// trusted may be newer than the bundle that verified the file.
 	switch signers := v.Step(receipt.StepSigners); {
+	case step.BeyondEpoch: // no later proof can settle it
 	case signers.Verdict == receipt.Verified || trusted == nil || !slices.ContainsFunc(v.certificates, trusted.Replaced):
 	case step.Verdict == receipt.Verified:
 		v.setStep(settledBy(byNewestKeys))

@@ -206,7 +206,7 @@ func quoted(name string) string {
 // Line returns the headline of an outcome. In English, it is the same as on the command line.
 func (v *view) Line(o receipt.Outcome) string {
 	line := strings.TrimSuffix(v.Assessment.Line(o, v.zone), ".")
-	if own := v.word("line."+string(o), ""); own != "" {
+	if own := v.word("line."+string(o), ""); own != "" && line != receipt.HeadlineBeyondEpoch {
 		asOf, _ := time.Parse(time.RFC3339Nano, v.Assessment.AsOf) // only an outcome that has this time shows it
 		line = v.fill(own, v.format(asOf.In(v.zone), "day"))
 	} else if v.column != 0 {

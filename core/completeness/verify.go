@@ -139,11 +139,10 @@ func (j Judge) certified(c *tlog.Certificate) (unknown string, err error) {
 	if c.Checkpoint.Origin != j.Trust.Origin() {
 		return "", fmt.Errorf("it is for %s, but the trust bundle is for %s", c.Checkpoint.Origin, j.Trust.Origin())
 	}
-	policy, err := j.Trust.Policy(c.Checkpoint.Size)
-	if err != nil {
+	if _, err := j.Trust.Policy(c.Checkpoint.Size); err != nil {
 		return err.Error(), nil //nolint:nilerr // a newer trust bundle may cover it, so it is undecidable.
 	}
-	if err = policy.Check(signature.Direct{}, c); err != nil && j.TrustMayBeOld {
+	if err = j.Trust.Check(signature.Direct{}, c); err != nil && j.TrustMayBeOld {
 		if why := j.Trust.MayBeOld(signature.Direct{}, c); why != "" {
 			return why, nil
 		}

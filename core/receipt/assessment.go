@@ -51,6 +51,7 @@ const (
 	CaveatLedgerUnconfirmed     Caveat = "ledgerUnconfirmed"
 	CaveatSignersReplaced       Caveat = "signersReplaced"
 	CaveatToleranceUnknown      Caveat = "toleranceUnknown"
+	CaveatBeyondEpoch           Caveat = "signedBeyondEpoch"
 )
 
 var caveatTexts = map[Caveat]string{
@@ -62,6 +63,8 @@ var caveatTexts = map[Caveat]string{
 	CaveatLedgerUnconfirmed:     "It could not be confirmed that today's ledger contains this record.",
 	CaveatSignersReplaced: "Anyone who obtained the retired keys could have forged this record. To settle this, run " +
 		"\"lacre receipt renew\" on the file, verify it with --today, or fetch it again.",
+	CaveatBeyondEpoch: "The signatures are valid, but the ledger retired those keys before this block. Keep this file as " +
+		"evidence, and request the measurement again: the ledger may still have it.",
 	CaveatToleranceUnknown: "A national table applies or may apply, but its tolerance could not be deducted, so there " +
 		"is no value to use.",
 	CaveatPeriodUnknown: "The times in the record are unusable, so objections were checked only for the time of " +
@@ -75,10 +78,11 @@ func (c Caveat) Text() string { return caveatTexts[c] }
 
 // Facts are the inputs of Assess. FactsOf collects them from a receipt or a bundle.
 type Facts struct {
-	// Verdict is the result of verifying the record. Unless it is Verified, Problem holds the cause and the other
-	// facts are ignored.
-	Verdict Verdict
-	Problem string
+	// Verdict is the result of verifying the record. Unless it is Verified, Problem holds the cause and the facts
+	// after BeyondEpoch are ignored.
+	Verdict     Verdict
+	Problem     string
+	BeyondEpoch bool // see Report.BeyondEpoch
 
 	Refusal string // name of the module's refusal code; empty if the module gave a value
 	Late    bool
@@ -126,6 +130,10 @@ type Assessment struct {
 // Assess decides the outcome of a measurement.
 func Assess(f Facts) Assessment {
 	a := Assessment{Outcome: OutcomeUncheckable, Use: NoValue, Show: NoValue, Problem: f.Problem}
+	if f.BeyondEpoch {
+		a.Caveats = []Caveat{CaveatBeyondEpoch}
+		f.Caveats = slices.Concat(a.Caveats, f.Caveats)
+	}
 	switch f.Verdict {
 	case Verified:
 		a = assessGenuine(f)
@@ -210,8 +218,17 @@ func (a *Assessment) TableUnproven() bool { return a.tolerance == toleranceUnpro
 // Applies reports whether an outcome is the assessment's Outcome or among the others that apply.
 func (a *Assessment) Applies(o Outcome) bool { return a.Outcome == o || slices.Contains(a.Also, o) }
 
-// Unsettled reports whether retired keys may have forged the record (rule B6). OutcomeUnknown then applies.
-func (a *Assessment) Unsettled() bool { return slices.Contains(a.Caveats, CaveatSignersReplaced) }
+// Unsettled reports whether retired keys may have forged the record (rule B6). OutcomeUnknown then applies,
+// unless the record is forged or uncheckable.
+func (a *Assessment) Unsettled() bool {
+	return slices.Contains(a.Caveats, CaveatSignersReplaced) || a.BeyondEpoch()
+}
+
+// BeyondEpoch reports whether a retired quorum signed the record beyond its epoch (see Report.BeyondEpoch).
+func (a *Assessment) BeyondEpoch() bool { return slices.Contains(a.Caveats, CaveatBeyondEpoch) }
+
+// HeadlineBeyondEpoch is the headline for a file that a retired quorum signed beyond its epoch.
+const HeadlineBeyondEpoch = "Not usable: either a recovery dropped this file's block, or retired keys were misused"
 
 // HeadlineIn returns the outcome and its reason as one English line without a final period. Dates are in the given
 // time zone.
@@ -219,6 +236,9 @@ func (a *Assessment) HeadlineIn(zone *time.Location) string { return a.Line(a.Ou
 
 // Line is like HeadlineIn for any outcome that applies.
 func (a *Assessment) Line(o Outcome, zone *time.Location) string {
+	if a.BeyondEpoch() && (o == OutcomeForged || o == OutcomeUncheckable || o == OutcomeUnknown) {
+		return HeadlineBeyondEpoch
+	}
 	switch o {
 	case OutcomeForged:
 		return "This record is not genuine"
@@ -287,9 +307,9 @@ func (id ObjectionID) reason() string {
 // FactsOf returns the facts of a verification. The summary may be nil unless the report's verdict is Verified.
 func FactsOf(report *Report, s *Summary) Facts {
 	if report.Verdict != Verified {
-		return Facts{Verdict: report.Verdict, Problem: report.Conclusion}
+		return Facts{Verdict: report.Verdict, Problem: report.Conclusion, BeyondEpoch: report.BeyondEpoch()}
 	}
-	f := Facts{Verdict: Verified, Late: strings.HasPrefix(s.Disposition, "LATE")}
+	f := Facts{Verdict: Verified, BeyondEpoch: report.BeyondEpoch(), Late: strings.HasPrefix(s.Disposition, "LATE")}
 	if s.Refused {
 		f.Refusal = s.CodeName
 	}

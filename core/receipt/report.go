@@ -3,6 +3,7 @@ package receipt
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -74,6 +75,9 @@ type Step struct {
 	// Optional marks a step that, if undecidable, limits the conclusion but does not change the overall verdict.
 	// For example, a receipt alone cannot show the meter's key, and a bundle may lack the module.
 	Optional bool `json:"optional,omitempty"`
+	// BeyondEpoch marks a step that is not verified because a retired quorum validly signed the certificate beyond its
+	// epoch (see trust.Bundle.BeyondEpoch).
+	BeyondEpoch bool `json:"beyondEpoch,omitempty"`
 }
 
 // Report is the outcome of one verification.
@@ -100,6 +104,13 @@ func (r *Report) Step(name string) Step {
 	return Step{}
 }
 
+// BeyondEpoch reports whether a retired quorum validly signed the file beyond its epoch, and no other check refutes the
+// file. Its value must not be used, but no text may call it forged.
+func (r *Report) BeyondEpoch() bool {
+	marked := slices.ContainsFunc(r.Steps, func(s Step) bool { return s.BeyondEpoch })
+	return marked && !slices.ContainsFunc(r.Steps, func(s Step) bool { return s.Verdict == Refuted && !s.BeyondEpoch })
+}
+
 // String returns the report as human-readable, newline-terminated lines.
 func (r *Report) String() string { return r.Text(nil) }
 
@@ -122,6 +133,7 @@ func (r *Report) conclude() {
 	r.Verdict, r.Conclusion = Verified, ConclusionCertified
 	for _, s := range r.Steps {
 		switch {
+		case s.BeyondEpoch && !r.BeyondEpoch(): // a step that shows an alteration is the better conclusion
 		case s.Verdict == Refuted:
 			r.Verdict, r.Conclusion = Refuted, s.Name+": "+s.Detail
 			return

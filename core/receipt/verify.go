@@ -90,6 +90,7 @@ func (v Verifier) receipt(text []byte, report *Report) *Receipt {
 		return fmt.Sprintf("record %d of %d leads to root %s of the checkpoint", proof.Index, c.Size, c.Root.Short())
 	})
 	add(StepCertificate, v.certificate(proof.Certificate), func() string { return certifiedBy(proof.Certificate) })
+	v.explainCertificate(&report.Steps[len(report.Steps)-1], proof.Certificate)
 	m, err := ParseMeasurement(proof.Extra)
 	if err == nil {
 		err = tlog.CheckOrigin(c.Origin, m.Sample.NetworkID)
@@ -126,6 +127,18 @@ func (v Verifier) certificate(c *tlog.Certificate) error {
 		}
 	}
 	return err
+}
+
+// explainCertificate marks the step of a rejected certificate that a retired quorum signed beyond its epoch. The
+// step's verdict does not change.
+func (v Verifier) explainCertificate(step *Step, c *tlog.Certificate) {
+	if step.Verdict == Verified || v.Trust == nil {
+		return
+	}
+	if why := v.Trust.BeyondEpoch(v.signatures(), c); why != "" {
+		step.Detail = why
+		step.BeyondEpoch = true
+	}
 }
 
 // certifiedBy describes the signers of a certificate that a policy accepted.

@@ -16,6 +16,12 @@ func (b *Bundle) replacedIn(later *tlog.Policy, c *tlog.Certificate) bool {
 	if err != nil || own == later {
 		return false
 	}
+	remain := remaining(own, later, c)
+	return remain < len(c.Cosignatures) && remain <= (len(later.Witnesses)-1)/3
+}
+
+// remaining counts the signers of a certificate whose keys a later policy still has. The policy own names their keys.
+func remaining(own, later *tlog.Policy, c *tlog.Certificate) int {
 	remain := 0
 	for _, s := range c.Cosignatures {
 		signer, _ := own.Witness(s.Name)
@@ -23,5 +29,5 @@ func (b *Bundle) replacedIn(later *tlog.Policy, c *tlog.Certificate) bool {
 			remain++
 		}
 	}
-	return remain < len(c.Cosignatures) && remain <= (len(later.Witnesses)-1)/3
+	return remain
 }

@@ -121,13 +121,20 @@ func (b *Bundle) Check(v signature.Verifier, c *tlog.Certificate) error {
 	if err != nil {
 		return err
 	}
-	return policy.Check(v, c)
+	if err = policy.Check(v, c); err == nil {
+		return nil
+	}
+	if why := b.BeyondEpoch(v, c); why != "" {
+		return &tlog.PolicyError{Origin: c.Checkpoint.Origin, Size: c.Checkpoint.Size, Reason: why}
+	}
+	return err
 }
 
 // MayBeOld explains why a certificate that the bundle rejects may still be valid: a newer configuration may have
 // added signers or changed the number required. It returns "" if an outdated bundle cannot be the cause. An outdated
 // bundle is ruled out if the certificate belongs to a closed epoch or another log, a known signature does not verify,
-// a known key signed under another name, or one known replica signed alone.
+// a known key signed under another name, or one known replica signed alone. If BeyondEpoch has an explanation, that
+// explanation takes precedence.
 func (b *Bundle) MayBeOld(v signature.Verifier, c *tlog.Certificate) string {
 	policy, err := b.Policy(c.Checkpoint.Size)
 	if err != nil || c.Checkpoint.Origin != b.Origin() || policy != b.Newest().Policy || b.Newest().LastSize != 0 {
@@ -144,6 +151,9 @@ func (b *Bundle) MayBeOld(v signature.Verifier, c *tlog.Certificate) string {
 			len(c.Cosignatures))
 	default:
 		return ""
+	}
+	if why := b.BeyondEpoch(v, c); why != "" {
+		return why
 	}
 	return what + ": it may be older than the configuration in force; update it (\"lacre trust update\") and verify again; " +
 		"if that changes nothing, the certificate is forged"

@@ -66,8 +66,9 @@ class Choice(NamedTuple):
     unfit: bool = False  # the table in force gives no considered value
 
 
-def unverified(outcome: str) -> dict[str, Any]:
-    return {"assessment": {"outcome": outcome, "also": [], "use": "none", "caveats": [], "objections": []},
+def unverified(outcome: str, beyond_epoch: bool) -> dict[str, Any]:
+    caveats = _applying(signedBeyondEpoch=beyond_epoch)
+    return {"assessment": {"outcome": outcome, "also": [], "use": "none", "caveats": caveats, "objections": []},
             "value": None}
 
 

@@ -445,6 +445,20 @@ class Vectors(unittest.TestCase):
                 self.assertEqual(report["kind"], case["kind"])
                 self.assertEqual((report["verdict"], [s["verdict"] for s in report["steps"]]), (case["verdict"], case["steps"]), report)
 
+    def test_beyond_epoch(self) -> None:
+        v = load("receipts/dropped.json")
+        for case in v["cases"]:
+            with self.subTest(case["name"]):
+                trust = tlog.TrustBundle(v["trust"][case["trust"]].encode())
+                files = casefile.Files(base64.b64decode(case["bytes"]), b"", b"", b"")
+                report = verify.check(files, trust, None, None, 0)
+                self.assertEqual(report["verdict"], case["verdict"])
+                self.assertEqual("signedBeyondEpoch" in report["assessment"]["caveats"], "conclusion" in case)
+                if "conclusion" in case:
+                    self.assertEqual((report["conclusion"], report["value"]), (case["conclusion"], None))
+                else:
+                    self.assertNotIn("recovery", report["conclusion"])
+
     def test_renewal(self) -> None:
         for case in load("renewal/cases.json"):
             with self.subTest(case.pop("name")):

@@ -263,6 +263,22 @@ class TrustBundle:
         """The policy for a tree size; None beyond the end of a closed bundle."""
         return next((p for last, p in self.epochs if last == 0 or last >= size), None)
 
+    def ended_before(self, c: Certificate) -> Optional[int]:
+        """Returns the last size of an epoch whose retired quorum validly signed a larger tree, or None
+        (docs/formats.md, "Signed beyond the epoch"). The policy for the tree's size must have refused the certificate."""
+        for (last, policy), (_, following) in reversed(list(zip(self.epochs, self.epochs[1:]))):
+            if last >= c.size:
+                continue
+            try:
+                check_certificate(policy, c)
+            except Refused:
+                continue
+            keys = dict(policy.witnesses.values())
+            signers = {keys[s.name] for s in c.cosignatures}
+            if signers.isdisjoint(key for _, key in following.witnesses.values()):
+                return last
+        return None
+
 
 # Receipts
 

@@ -47,6 +47,15 @@ REPORTED = RECEIPT_STEPS + [s for s in STEPS if s not in RECEIPT_STEPS]
 OPTIONAL = {"raw vector", "module", "re-execution", "national table", SINCE}
 
 
+class BeyondEpoch(Refused):
+    """A retired quorum validly signed the certificate beyond its epoch."""
+
+
+def beyond_epoch(steps: list[dict[str, Any]]) -> bool:
+    """Reports whether the only refuted step is a certificate that a retired quorum signed beyond its epoch."""
+    return [s.get("beyondEpoch") for s in steps if s["verdict"] == REFUTED] == [True]
+
+
 def restore_registration(b: dict[str, Any]) -> None:
     if b["registration"] is None and b["history"] and payload_type(b["history"][0]) == STATEMENT % "meter-registration":
         b["registration"] = b["history"].pop(0)
@@ -100,19 +109,23 @@ class Verifier(standing.Since):
         todo = list(self.steps)
         while todo:
             name = todo.pop(0)
+            marked = {}
             try:
                 verdict, detail = VERIFIED, getattr(self, name.replace(" ", "_").replace("-", "_"))()
             except Refused as err:
                 verdict, detail = REFUTED, str(err)
+                if isinstance(err, BeyondEpoch):
+                    marked = {"beyondEpoch": True}
             except Missing as err:
                 verdict, detail = UNDECIDABLE, str(err)
-            done[name] = {"name": name, "verdict": verdict, "detail": detail}
+            done[name] = {"name": name, "verdict": verdict, "detail": detail, **marked}
             if name == STEPS[0] and self.has_standing:
                 todo.append(SINCE)
             if name in OPTIONAL or (self.kind == "receipt" and name == "meter signature"):
                 done[name]["optional"] = True
         steps = [done[name] for name in REPORTED + [SINCE] if name in done]
         refuted = [s for s in steps if s["verdict"] == REFUTED]
+        refuted.sort(key=lambda s: "beyondEpoch" in s)  # a step that shows an alteration is the better conclusion
         open_steps = [s for s in steps if s["verdict"] == UNDECIDABLE and "optional" not in s]
         verdict = REFUTED if refuted else UNDECIDABLE if open_steps else VERIFIED
         blamed = (refuted + open_steps)[:1]
@@ -176,7 +189,15 @@ class Verifier(standing.Since):
         policy = self.trust.policy(c.size)
         if policy is None:
             raise Missing("the trust bundle ends before size %d" % c.size)
-        tlog.check_certificate(policy, c)
+        try:
+            tlog.check_certificate(policy, c)
+        except Refused:
+            last = self.trust.ended_before(c)
+            if last is None:
+                raise
+            raise BeyondEpoch("retired keys validly signed this tree of %d records, but their epoch ends at %d: either a "
+                              "recovery dropped the block, or those keys were misused; keep this file as evidence"
+                              % (c.size, last)) from None
         return "cosigned by " + ", ".join(s.name for s in c.cosignatures)
 
     def record_form(self):
@@ -525,7 +546,8 @@ def tables_of(verifier: Verifier, newest: Verifier, whole: bool) -> tolerance.Ta
 def assess(verifier: Verifier, newest: Verifier, table_file: bytes, report: dict[str, Any]) -> dict[str, Any]:
     """Returns the assessment of the file that verifier checked, given the later statements in newest."""
     if report["verdict"] != VERIFIED:
-        return assessment.unverified("forged" if report["verdict"] == REFUTED else "uncheckable")
+        return assessment.unverified("forged" if report["verdict"] == REFUTED else "uncheckable",
+                                     beyond_epoch(report["steps"]))
     tables = tables_of(verifier, newest, report["whole"])
     last = standing.block_of(newest.blocks, newest.receipt.certificate.size - 1)
     if table_file and tables.needed():
@@ -548,7 +570,10 @@ def show(line: str) -> None:
 
 def print_assessment(report: dict[str, Any]) -> None:
     a = report["assessment"]
-    print("Outcome: " + ", also ".join([a["outcome"]] + a["also"]))
+    if beyond_epoch(report["steps"]):
+        print("Not usable: either a recovery dropped this file's block, or retired keys were misused.")
+    else:
+        print("Outcome: " + ", also ".join([a["outcome"]] + a["also"]))
     if "asOf" in a:
         print("As of: %s; the files show nothing later" % a["asOf"])
     elif "known_until" in report:

@@ -148,7 +148,7 @@ func draftBillRenewal(ctx context.Context, client ledgerv1.LedgerServiceClient, 
 	case err != nil:
 		return nil, err
 	case bill.Outcome == billfile.Forged:
-		return nil, fmt.Errorf("%w: %s", errNotGenuine, bill.Problem)
+		return nil, refutation(bill.Problem, bill.BeyondEpoch)
 	case bill.Outcome == billfile.Uncheckable:
 		return nil, errors.New(bill.Problem)
 	}
@@ -167,7 +167,7 @@ func (r *renewRun) assessBillToday(ctx context.Context, a *base.App, draft *rene
 	err := r.consultBill(ctx, bill, draft.trust)
 	switch {
 	case bill.Outcome == billfile.Forged:
-		return fmt.Errorf("%w: %s", errNotGenuine, bill.Problem)
+		return refutation(bill.Problem, bill.BeyondEpoch)
 	case err != nil:
 		a.Say("warning: the bill's status today is unknown: %v", err)
 	case !reflect.DeepEqual(inFile.Sum, bill.Bill.Sum) || !reflect.DeepEqual(inFile.Against, bill.Bill.Against):

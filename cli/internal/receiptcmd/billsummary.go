@@ -25,6 +25,10 @@ func summariseBill(v *billfile.Verified) base.Summary {
 			s.Tone = screen.Bad
 			s.Next = []string{forgedHint}
 		}
+		if v.BeyondEpoch {
+			s.Verdict = receipt.HeadlineBeyondEpoch
+			s.Next = []string{beyondEpochHint}
+		}
 		if isOtherNetwork(v.Problem) {
 			s.Verdict = otherNetworkHeadline
 			s.Next = []string{otherNetworkHint}
@@ -48,6 +52,9 @@ func summariseBill(v *billfile.Verified) base.Summary {
 	}
 	s.Warnings = append(s.Warnings, v.Bill.Notes...)
 	s.Next = []string{billHint(v.Outcome)}
+	if v.BeyondEpoch {
+		s.Next = []string{beyondEpochHint}
+	}
 	return s
 }
 

@@ -91,6 +91,17 @@ type renewalDraft struct {
 // errNotGenuine marks the failures that refute a file. Other failures to fetch a renewal leave the file undecided.
 var errNotGenuine = errors.New("the file is not genuine")
 
+// errBeyondEpoch replaces errNotGenuine if a retired quorum validly signed the file beyond its epoch.
+var errBeyondEpoch = errors.New("the file cannot be renewed")
+
+// refutation returns the error for a refuted file.
+func refutation(problem string, beyondEpoch bool) error {
+	if beyondEpoch {
+		return fmt.Errorf("%w: %s", errBeyondEpoch, problem)
+	}
+	return fmt.Errorf("%w: %s", errNotGenuine, problem)
+}
+
 // runRenew renews the receipt, bundle, case file or bill file with the given name.
 //
 // A renewal is useful even without new time stamps, because the newest keys confirm the file. A failure that concerns
@@ -144,7 +155,7 @@ func runRenew(ctx context.Context, a *base.App, r *renewRun, name string) error 
 
 // exitNotRenewed attaches the exit code to err, which prevented the renewal of the file with the given name.
 func exitNotRenewed(ctx context.Context, name string, err error) error {
-	if errors.Is(err, errNotGenuine) {
+	if errors.Is(err, errNotGenuine) || errors.Is(err, errBeyondEpoch) {
 		return &base.ExitError{Code: base.ExitRefuted, Err: err}
 	}
 	return base.Undecided(ctx, fmt.Errorf("%s was not renewed: %w", name, err))
@@ -217,7 +228,7 @@ func requireVerified(ctx context.Context, file receiptcheck.File, trusted *trust
 	case receipt.Verified:
 		return checked, nil
 	case receipt.Refuted:
-		return nil, fmt.Errorf("%w: %s", errNotGenuine, checked.Conclusion)
+		return nil, refutation(checked.Conclusion, checked.BeyondEpoch())
 	default:
 		return nil, errors.New(checked.Conclusion)
 	}
@@ -256,7 +267,7 @@ func (r *renewRun) assessToday(ctx context.Context, a *base.App, file receiptche
 	}
 	switch {
 	case checked.Verdict == receipt.Refuted:
-		return fmt.Errorf("%w: %s", errNotGenuine, checked.Conclusion)
+		return refutation(checked.Conclusion, checked.BeyondEpoch())
 	case x.todayErr != nil:
 		a.Say("warning: the record's status today is unknown: %v", x.todayErr)
 	case !slices.EqualFunc(objectionsInFile, checked.Objections(), isSameObjection):

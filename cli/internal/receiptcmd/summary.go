@@ -27,6 +27,7 @@ const (
 const (
 	todayHint        = "--today checks for newer objections"
 	forgedHint       = "Ask the sender for a new copy. If that fails too, tell the authority."
+	beyondEpochHint  = "Keep this file, and show it to the authority."
 	contestedHint    = "Show this result and the file to the authority."
 	otherNetworkHint = "If you chose the wrong trust file, give the right one with --trust. Get it from the " +
 		"authority, never from the sender. If the trust file is right, do not rely on this file."
@@ -252,6 +253,8 @@ func (x *examination) nextSteps() (next []string) {
 	switch {
 	case x.trust == nil:
 		return []string{trustHint}
+	case x.Assessment.BeyondEpoch():
+		return []string{beyondEpochHint}
 	case x.Verdict == receipt.Refuted:
 		return []string{forgedHint}
 	case x.Verdict != receipt.Verified:

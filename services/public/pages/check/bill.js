@@ -52,7 +52,7 @@ lacre.bill = (() => {
   const outcome = (a) => a.billOutcome || "unreadable";
 
   /** @param {Answer} a */
-  const headline = (a) => t(outcome(a));
+  const headline = (a) => a.beyondEpoch ? lacre.assessmentWords("beyondEpoch") : t(outcome(a));
 
   /**
    * Formats a time in the bill's zone, with seconds if it has any.
@@ -105,6 +105,9 @@ lacre.bill = (() => {
 
   /** @param {Answer} a */
   const explanation = (a) => {
+    if (a.beyondEpoch) {
+      return `${checkWords("beyondEpochWhy")} ${lacre.assessmentWords("signedBeyondEpoch")}.`;
+    }
     if (a.billOutcome === "uncheckable" && !a.trust) {
       return checkWords("noTrust");
     }

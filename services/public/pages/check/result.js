@@ -6,7 +6,7 @@ var lacre = lacre || {};
 /** @typedef {"file" | "compared" | "code"} Source a file, that file with today's ledger, or a notice code */
 
 lacre.result = (() => {
-  const { el, checkWords: t } = lacre, { unsettled, incomplete, lacksTolerance } = lacre.assessment;
+  const { el, checkWords: t } = lacre, { unsettled, beyondEpoch, incomplete, lacksTolerance } = lacre.assessment;
   /** @typedef {Parameters<typeof t>[0]} Word */
   /** @typedef {Record<string, string | number>} Facts */
 
@@ -72,6 +72,9 @@ lacre.result = (() => {
    */
   const explanation = (a, found) => {
     const step = decisive(a), name = step ? t(key(step.name)) : "";
+    if (beyondEpoch(found)) {
+      return t("beyondEpochWhy");
+    }
     if (unsettled(found)) {
       return t("unsettledWhy");
     }

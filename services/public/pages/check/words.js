@@ -167,6 +167,8 @@ lacre.checkWords = lacre.words({
     besideCase: "The separate files, such as .standing, were not used, because a case file has its own.",
     badCase: "This ZIP archive is damaged, too large or neither a case file nor a bill file. " +
       "Ask for the original file.",
+    beyondEpochWhy: "After a failure, a network may have to continue without its newest blocks. This check cannot " +
+      "distinguish that from a misuse of the old keys. Do not use the value.",
     unsettledWhy: "This is common for an old file, but do not rely on the value yet.",
     settle: "To settle this, click “Compare with today's ledger”, or run “lacre receipt renew” on the file.",
     settleOffline: "To settle this, compare the file with today's ledger on the network's web site, fetch it " +
@@ -395,6 +397,8 @@ lacre.checkWords = lacre.words({
     besideCase: "Os arquivos avulsos, como o .standing, não foram usados: só valem os que estão no ZIP.",
     badCase: "Este arquivo ZIP está danificado, é grande demais ou não é um dossiê nem um arquivo de fatura. " +
       "Peça o arquivo original.",
+    beyondEpochWhy: "Depois de uma falha, a rede pode ter de continuar sem os blocos mais recentes. Esta conferência " +
+      "não distingue esse caso de um uso indevido das chaves antigas. Não use o valor.",
     unsettledWhy: "Isso é comum em arquivos antigos, mas não use o valor ainda.",
     settle: "Para resolver a dúvida, clique em “Comparar com o livro de registros de hoje” ou execute “lacre " +
       "receipt renew” com o arquivo.",

@@ -25,6 +25,7 @@ lacre.assessmentWords = lacre.words({
   en: {
     forged: "This record is not genuine",
     uncheckable: "This record cannot be checked",
+    beyondEpoch: "Not usable: either a recovery dropped this file's block, or retired keys were misused",
     refused: "No value: {reason}",
     late: "No legal effect: the measurement arrived after the deadline",
     canary: "Test signal: this is not a real measurement",
@@ -69,12 +70,16 @@ lacre.assessmentWords = lacre.words({
     periodUnknown: "The times in the record are unusable, so objections were checked only for the time of signing",
     ledgerUnconfirmed: "It could not be confirmed that today's ledger contains this record",
     signersReplaced: "Anyone who obtained the retired keys could have forged this record",
+    signedBeyondEpoch: "The signatures are valid, but the ledger retired those keys before this block. Keep this " +
+      "file as evidence, and request the measurement again: the ledger may still have it",
     toleranceUnknown: "There is no value to use: a legal tolerance applies or may apply, and could not be deducted",
     why: "Stated reason: ",
   },
   "pt-BR": {
     forged: "Este registro não é autêntico",
     uncheckable: "Não é possível conferir este registro",
+    beyondEpoch: "Não utilizável: ou uma recuperação da rede descartou o bloco deste arquivo, ou houve uso indevido " +
+      "de chaves desativadas",
     refused: "Sem valor medido: {reason}",
     late: "Sem efeito legal: a medição chegou fora do prazo",
     canary: "Sinal de teste: não é uma medição real",
@@ -120,6 +125,8 @@ lacre.assessmentWords = lacre.words({
       "momento da assinatura",
     ledgerUnconfirmed: "Não foi possível confirmar que o livro de registros de hoje contém este registro",
     signersReplaced: "Quem tiver obtido as chaves desativadas pode ter forjado este registro",
+    signedBeyondEpoch: "As assinaturas são válidas, mas o livro de registros desativou essas chaves antes deste " +
+      "bloco. Guarde este arquivo como prova e peça a medição de novo: o livro talvez ainda a tenha",
     toleranceUnknown: "Não há valor a usar: pode haver uma tolerância legal, e não foi possível descontá-la",
     why: "Motivo declarado: ",
   },
@@ -160,6 +167,12 @@ lacre.assessment = (() => {
   const unsettled = (a) => Boolean(a?.caveats?.includes("signersReplaced"));
 
   /**
+   * Reports whether retired keys validly signed the record beyond their epoch. No text may then call it forged.
+   * @param {Assessment} [a]
+   */
+  const beyondEpoch = (a) => Boolean(a?.caveats?.includes("signedBeyondEpoch"));
+
+  /**
    * Reports whether the outcome "unknown" applies, alone or after another one.
    * @param {Assessment} [a]
    */
@@ -172,6 +185,9 @@ lacre.assessment = (() => {
    * @param {Outcome} [outcome]
    */
   const line = (a, instrument, outcome = a.outcome) => {
+    if (beyondEpoch(a) && ["forged", "uncheckable", "unknown"].includes(outcome)) {
+      return t("beyondEpoch");
+    }
     switch (outcome) {
       case "refused":
         return t(outcome,
@@ -224,5 +240,6 @@ lacre.assessment = (() => {
   /** @param {Assessment} a */
   const colour = (a) => lacksTolerance(a) ? "doubt" : colours[a.outcome];
 
-  return { colour, device, line, reasons, caveats, periodLine, hours, unsettled, incomplete, lacksTolerance };
+  return { colour, device, line, reasons, caveats, periodLine, hours, unsettled, beyondEpoch, incomplete,
+    lacksTolerance };
 })();

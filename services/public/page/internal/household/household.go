@@ -31,11 +31,12 @@ type Question struct {
 type Answer struct {
 	Outcome billfile.Outcome `json:"billOutcome,omitempty"` // empty if the file cannot be read
 	// Why explains in English why the file is unreadable, forged, uncheckable or unconfirmed.
-	Why     string                `json:"why,omitempty"`
-	Ignored []string              `json:"ignored,omitempty"` // why time stamps or the renewal were not used
-	Existed *receiptcheck.Existed `json:"existed,omitempty"`
-	Sizes   []uint64              `json:"sizes,omitempty"` // of the trees to compare with today's ledger
-	Bill    *Bill                 `json:"bill,omitempty"`
+	Why         string                `json:"why,omitempty"`
+	BeyondEpoch bool                  `json:"beyondEpoch,omitempty"` // see billfile.Verified
+	Ignored     []string              `json:"ignored,omitempty"`     // why time stamps or the renewal were not used
+	Existed     *receiptcheck.Existed `json:"existed,omitempty"`
+	Sizes       []uint64              `json:"sizes,omitempty"` // of the trees to compare with today's ledger
+	Bill        *Bill                 `json:"bill,omitempty"`
 }
 
 // Check verifies a bill file and recomputes its bill.
@@ -44,7 +45,7 @@ func Check(q Question) Answer {
 	if err != nil {
 		return Answer{Why: err.Error()}
 	}
-	a := Answer{Outcome: v.Outcome, Why: v.Problem}
+	a := Answer{Outcome: v.Outcome, Why: v.Problem, BeyondEpoch: v.BeyondEpoch}
 	if v.Bill == nil {
 		return a
 	}
