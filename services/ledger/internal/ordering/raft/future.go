@@ -15,7 +15,9 @@ func (e *Engine) result(future hraft.Future) error {
 	if v := reflect.ValueOf(future); v.Kind() == reflect.Pointer { // other futures are already answered
 		v.Elem().FieldByName("ShutdownCh").Set(reflect.ValueOf(e.stopped))
 	}
-	return future.Error()
+	err := future.Error()
+	e.watchTransfer(err)
+	return err
 }
 
 // await makes a blocking library call, which takes no context, and waits for its result or until ctx ends. An

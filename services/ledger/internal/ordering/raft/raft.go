@@ -52,7 +52,8 @@ type Engine struct {
 	log       sealedLog
 	news      notifier // wakes the senders: see pipeline.go
 
-	transferring atomic.Bool // a leadership transfer is in progress
+	transferring atomic.Bool               // a leadership transfer is in progress
+	refusedSince atomic.Pointer[time.Time] // since when a transfer has blocked all calls; nil if none does
 
 	members   sync.Mutex // held by SetMembers
 	reloading sync.Mutex // held by reload
