@@ -35,6 +35,7 @@ func (l *lateEngine) Submit(ctx context.Context, entry []byte) ordering.Proposal
 type notRunning struct{ ordering.Orderer }
 
 func (notRunning) Accepts() bool                            { return false }
+func (notRunning) CheckFiles() error                        { return nil }
 func (notRunning) IsLeader() bool                           { return false }
 func (notRunning) Leader() (string, bool)                   { return "", false }
 func (notRunning) LeaderChanges() (<-chan struct{}, func()) { return nil, func() {} }

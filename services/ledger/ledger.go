@@ -150,6 +150,8 @@ func (s *Service) Run(ctx context.Context) (err error) {
 	run.Add("traces", s.traces) // still exports the spans of parts that stop before it
 	run.AddFunc("tls files", func(ctx context.Context) error { return s.node.Run(ctx, s.log) })
 	run.AddFunc("integrity", s.damage.run)
+	run.AddFunc("open files", s.watchOpenFiles)
+	run.AddFunc("full segments", s.watchFullSegments)
 	// A crash while a segment is being packed, moved or dropped leaves the segment complete in either the old or the
 	// new form. Opening the store removes the remains of the other form.
 	s.joiner.addTo(&run, s.background)

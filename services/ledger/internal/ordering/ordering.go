@@ -68,6 +68,9 @@ type Orderer interface {
 	// registrations.
 	Recheck()
 
+	// CheckFiles returns reason.DataLoss if the engine's log was deleted or replaced since the engine opened it.
+	CheckFiles() error
+
 	// Run supervises the engine until ctx ends or the engine fails. It then stops and closes the engine, so that
 	// the other replicas can continue immediately. It returns nil if ctx ended, and otherwise the cause of the
 	// failure. After reason.DataLoss, the process must not be restarted blindly.

@@ -13,7 +13,8 @@ import (
 // Commit makes a batch durable: once it returns nil, the whole batch survives a power cut. Calls are serialised.
 // Any error poisons the store, because the contents of the disk are then unknown: every further write fails with
 // *PoisonedError until the store is reopened. After reopening, the batch is either complete or absent. The error is
-// a *BatchError if the batch does not extend what is committed.
+// a *BatchError if the batch does not extend what is committed, and has reason.DataLoss if store.db or the newest
+// segment was deleted or replaced.
 //
 // Every block has its own flush and its own transaction. Sharing the flush and the transaction among sixteen blocks
 // raises a network's throughput by 4 to 15 %, but a replica would then sign blocks that exist only in its ordering
@@ -27,6 +28,11 @@ func (s *writer) Commit(b Batch) error {
 func (s *writer) write(f func() error) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
+	return s.writeLocked(f)
+}
+
+// writeLocked is like write for a caller that holds s.writing.
+func (s *writer) writeLocked(f func() error) error {
 	switch {
 	case s.closed:
 		return ErrClosed
@@ -35,7 +41,11 @@ func (s *writer) write(f func() error) error {
 	case s.failed != nil:
 		return &PoisonedError{Cause: s.failed}
 	}
-	s.failed = f()
+	for _, step := range []func() error{s.checkInPlace, s.checkNotOverwritten, f} {
+		if s.failed = step(); s.failed != nil {
+			break
+		}
+	}
 	return s.failed
 }
 
@@ -102,11 +112,16 @@ func (s *writer) update(f func(tx *bbolt.Tx) error) error {
 		defer tx.Rollback() //nolint:errcheck // a no-op after a commit, and a failure cannot be handled.
 		forgetAllocations(tx)
 		sizeBefore := tx.Size()
+		id := tx.ID()
 		if err := f(tx); err != nil {
 			return err
 		}
 		if err := s.options.disk.CommitTx(tx); err != nil {
 			return fmt.Errorf("commit %s: %w", dbName, err)
+		}
+		s.transaction = id
+		if err := s.checkInPlace(); err != nil { // a commit to a deleted file succeeds, but is not durable
+			return err
 		}
 		return recordAllocations(s.db, sizeBefore)
 	})

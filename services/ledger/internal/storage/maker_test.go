@@ -257,5 +257,6 @@ func mustVerify(t testing.TB, s *Store) *Report {
 	r, err := s.Verify(t.Context(), nil)
 	must(t, err)
 	must(t, r.Err())
+	must(t, s.CheckFullSegments()) // whatever was packed, moved or dropped is not missed
 	return r
 }

@@ -231,8 +231,14 @@ func (s *Store) openDB(readOnly bool) error {
 	if errors.Is(err, berrors.ErrTimeout) {
 		return fmt.Errorf("open store: another process has %s open: %w", path, err)
 	}
+	if err == nil {
+		s.dbOpened, err = os.Stat(path)
+	}
 	if err != nil {
 		return fmt.Errorf("open store: %w", err)
 	}
-	return nil
+	return view(s.db, func(tx *bbolt.Tx) error {
+		s.transaction = tx.ID()
+		return nil
+	})
 }

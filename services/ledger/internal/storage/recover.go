@@ -51,7 +51,9 @@ func (s *Store) recover() error {
 	if err != nil {
 		return err
 	}
-	s.tail.file = file
+	if err := s.tail.use(file, s.tip.end.segment); err != nil {
+		return err
+	}
 	if err := file.Truncate(s.tip.end.offset); err != nil {
 		return fmt.Errorf("truncate %s at byte %d: %w", segmentName(s.tip.end.segment), s.tip.end.offset, err)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -112,6 +113,7 @@ type tail struct {
 	disk    disk
 	limit   int64       // a segment is full when the next frame would exceed this size
 	file    segmentFile // nil before the first segment
+	opened  fs.FileInfo // identifies that file
 	end     position    // where the next frame goes, buffered bytes included
 	buffer  []byte      // bytes not yet written
 	written int64       // length of the file as written
@@ -151,13 +153,24 @@ func (t *tail) roll() error {
 	if err != nil {
 		return err
 	}
-	t.file = file
+	if err := t.use(file, number); err != nil {
+		return err
+	}
 	// The new name must be durable before a transaction refers to it.
 	if err := t.disk.SyncDir(filepath.Join(t.dir, segmentsDir)); err != nil {
 		return err
 	}
 	t.buffer = append(t.buffer, segmentHeader(number)...)
 	t.end, t.written = position{segment: number, offset: segmentHeaderBytes}, 0
+	return nil
+}
+
+// use makes a segment that was just opened the one to append to.
+func (t *tail) use(file segmentFile, number uint32) (err error) {
+	t.file = file
+	if t.opened, err = os.Stat(segmentPath(t.dir, number)); err != nil {
+		return fmt.Errorf("open segment: %w", err)
+	}
 	return nil
 }
 

@@ -30,6 +30,7 @@
 //     state, block references, upper tree nodes and configurations stay, so a commit never reads cold storage.
 //   - An absent raw vector is recorded as absent, and an expiry decision in the state covers its block (expire.go).
 //     Any other absence is damage.
+//   - A write fails if store.db or the newest segment was deleted or replaced (files.go).
 //   - Damage is reported (DataLossError), and never served. Only objects of records are repaired (coldrepair.go).
 //
 // Known holes:
@@ -42,6 +43,7 @@
 package storage
 
 import (
+	"io/fs"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -142,6 +144,9 @@ type writer struct {
 	tip     tip        // what the newest transaction committed
 	failed  error      // error of the first failed write
 	closed  bool
+
+	dbOpened    fs.FileInfo // identifies store.db
+	transaction int         // id of the newest transaction of store.db
 
 	sweepFrom []byte // the state key at which the next sweep begins (deferred.go)
 }

@@ -142,6 +142,9 @@ func (e *Engine) Run(ctx context.Context) error {
 	return err
 }
 
+// CheckFiles implements ordering.Orderer.
+func (e *Engine) CheckFiles() error { return e.order.log.checkFile() }
+
 // Close implements ordering.Orderer. It waits for a decision that is being applied.
 func (e *Engine) Close() error { return e.close() }
 

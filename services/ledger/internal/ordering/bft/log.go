@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fault"
+	"github.com/lacre-metrology/lacre/services/ledger/internal/inplace"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 )
 
@@ -331,6 +332,20 @@ func (l *voteLog) entry(d digest.Digest) ([]byte, error) {
 		return nil, nil
 	}
 	return l.frames.entry(d)
+}
+
+// checkFile returns DATA_LOSS if the log's path no longer names the file that is open.
+func (l *voteLog) checkFile() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.frames == nil {
+		return nil
+	}
+	opened, err := l.frames.file.Stat()
+	if err != nil {
+		return fmt.Errorf("check the ordering log: %w", err)
+	}
+	return inplace.Same(l.path(), opened)
 }
 
 func (l *voteLog) close() error {

@@ -25,7 +25,8 @@ import (
 //   - Everything on disk was checked before the log was opened (checkLog).
 type sealedLog struct {
 	*wal.WAL
-	dir string // directory of the segments
+	dir   string // directory of the segments
+	files *watchedFiles
 }
 
 const entrySealBytes = 4

@@ -83,13 +83,14 @@ func openLog(dir string, logger *slog.Logger, segmentBytes int) (sealedLog, erro
 	if err != nil {
 		return sealedLog{}, fmt.Errorf("open the log: %w", err)
 	}
+	files := newWatchedFiles(logFiles())
 	log, err := wal.Open(dir, wal.WithLogger(newLogger(logger)), wal.WithMetaStore(meta),
 		wal.WithSegmentSize(segmentBytes),
-		wal.WithSegmentFiler(lightFiler{segment.NewFiler(dir, logFiles())}))
+		wal.WithSegmentFiler(lightFiler{segment.NewFiler(dir, files)}))
 	if err != nil {
 		return sealedLog{}, fmt.Errorf("open the log: %w", err)
 	}
-	return sealedLog{log, dir}, nil
+	return sealedLog{log, dir, files}, nil
 }
 
 // recoverState reconciles the log, the snapshots and the Applier before the library sees them. An inconsistency
