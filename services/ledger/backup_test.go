@@ -152,7 +152,6 @@ func testC7_ReplicaFromABackupKeepsQuiet(t *testing.T) {
 		t.Errorf("%d blocks are restored, want %d", blocks, held.Height+1)
 	}
 	c.start(old)
-	via = c.leader(others...)
 	lock := n.service.ledger.store.Lock().Height
 	if lock != held.LockedHeight {
 		t.Errorf("the restored lock is on block %d, want %d", lock, held.LockedHeight)
@@ -165,10 +164,7 @@ func testC7_ReplicaFromABackupKeepsQuiet(t *testing.T) {
 	c.until("it is not ready, and says why", func() bool {
 		return strings.Contains(c.readyz(old), fmt.Sprintf("signs nothing below block %d", quiet+1))
 	})
-	for n.service.ledger.store.Lock().Height == lock {
-		c.measure(via, m, 1)
-		c.same(four...)
-	}
+	c.until("it signs again", func() bool { return n.service.ledger.store.Lock().Height > lock })
 	if again := n.service.ledger.store.Lock().Height; again <= quiet {
 		t.Errorf("it signs block %d, quiet was due up to %d", again, quiet)
 	}

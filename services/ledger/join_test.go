@@ -72,7 +72,11 @@ func (c *cluster) has(id string, want []raft.Member) bool {
 
 // raftMembers are those that a replica's engine has; none before it runs.
 func (c *cluster) raftMembers(id string) []raft.Member {
-	if e, ok := c.nodes[id].service.orderer.engine.get().(*raft.Engine); ok {
+	engine := c.nodes[id].service.orderer.engine.get()
+	if wrapped, ok := engine.(withoutEmptyBlocks); ok {
+		engine = wrapped.Orderer
+	}
+	if e, ok := engine.(*raft.Engine); ok {
 		return e.Members()
 	}
 	return nil

@@ -1,12 +1,15 @@
 package ledger
 
 import (
+	"context"
 	"slices"
 	"sync"
 	"testing"
 
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
+	"github.com/lacre-metrology/lacre/core/wire"
+	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
 	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fsm"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
@@ -23,6 +26,27 @@ func (p pausable) ApplyBatch(entries []ordering.Entry) ([]any, error) {
 	p.paused <- struct{}{}
 	defer func() { <-p.paused }()
 	return p.Machine.ApplyBatch(entries)
+}
+
+// withoutEmptyBlocks is an engine that refuses proposals without submissions. A configuration then stays the newest
+// block, as under a leader of release 0.5.0.
+type withoutEmptyBlocks struct{ ordering.Orderer }
+
+func (w withoutEmptyBlocks) Submit(ctx context.Context, entry []byte) ordering.Proposal {
+	var proposal replicav1.Proposal
+	if err := wire.Decode(entry, &proposal); err != nil || len(proposal.GetSubmissions()) == 0 {
+		return notOrdered{}
+	}
+	return w.Orderer.Submit(ctx, entry)
+}
+
+// refuseEmptyBlocks makes a replica that is about to start use withoutEmptyBlocks.
+func refuseEmptyBlocks(s *Service) {
+	openEngine := s.orderer.open
+	s.orderer.open = func(ctx context.Context, config ordering.Config) (ordering.Orderer, error) {
+		engine, err := openEngine(ctx, config)
+		return withoutEmptyBlocks{engine}, err
+	}
 }
 
 // misroute makes replicas lose their calls to another, cosignatures included. Ordering is not affected.
@@ -49,6 +73,9 @@ func TestC6_ReplicaThatAppliesAChangeLateFetchesItsCertificate(t *testing.T) {
 func testLateChange(t *testing.T, partial bool) {
 	added := statetest.NewReplica("replica-04", "org-03")
 	c := newCluster(t, statetest.Options{RecordVersion: state.RegisterSince}, added)
+	for _, id := range four {
+		c.nodes[id].prepare = refuseEmptyBlocks // the next block would carry the certificate
+	}
 	c.start(four...)
 	via := c.leader(four...)
 	c.approve(via)

@@ -33,6 +33,7 @@ type orderer struct {
 	engine   lateEngine
 	cutter   *propose.Cutter
 	probes   probes
+	promises promises
 }
 
 func newOrderer(
@@ -46,7 +47,7 @@ func newOrderer(
 	o.cutter = propose.NewCutter(&o.engine, l.collector, func() propose.Head {
 		head := l.machine.Head()
 		return propose.Head{Height: head.Block.Height, MaxUncertified: head.MaxUncertified, Config: head.Config,
-			Raised: head.Raised, Retired: head.Retired, Unsupported: head.Unsupported}
+			Awaited: o.promises.awaitsAfter(head.Block), Unsupported: head.Unsupported}
 	}, log)
 	o.cutter.Pace(pace.Interval(c.BlockInterval), func(ctx context.Context) string { return rpcserver.PeerFrom(ctx).ID })
 	listener, err := sockets.Listen(net.ListenConfig{}, c.RaftListen)
@@ -106,6 +107,7 @@ func (o *orderer) run(ctx context.Context) error {
 	var unpromised error
 	following.Go(func() { unpromised = o.startup.keepAsking(running); end(unpromised) })
 	following.Go(func() { o.probes.run(running, o.members.ledger, o.members.addresses.peers, o.config.Links) })
+	following.Go(func() { o.promises.run(running, o.members.ledger, o.members.addresses.peers) })
 	err = engine.Run(running)
 	end(nil)
 	following.Wait()

@@ -29,12 +29,11 @@ func (c *cluster) promised(id string) (first uint64) {
 	return first
 }
 
-// resumes advances the ledger to the height that the first replica has promised, and then needs its cosignature.
+// resumes waits until the idle ledger has reached the first replica's promise, and then needs its cosignature.
 func (c *cluster) resumes(m *statetest.Meter) {
 	c.t.Helper()
-	for first := c.promised(four[0]); c.mirror.Store.Head().Height < first; {
-		c.measure(c.leader(four...), m, 1)
-	}
+	c.until("the promise ends", func() bool { return c.store(four[0]).Quiet() == 0 })
+	c.sync(four[0])
 	c.same(four...)
 	c.halt(four[3])
 	c.measure(c.leader(four[:3]...), m, 1)

@@ -190,9 +190,6 @@ func testC5_ALaterRecordVersionEndsTheReplicas(t *testing.T) {
 	slowest := four[slices.IndexFunc(four, func(id string) bool { return id != via })]
 	c.halt(slowest)
 	index := c.accept(via, [][]byte{c.signConfig(next)}, nil).GetOutcomes()[0].GetIndex()
-	if c.nodes[via].service.ledger.machine.Head().Raised {
-		t.Error("the leader is about to propose a block that this build cannot apply")
-	}
 	batch := c.mirror.Batch(m.Capture())
 	c.until("a further submission is turned away", func() bool { // other errors come from a change of leader
 		_, err := c.client(via, c.gateway).Submit(c.context(), &ledgerv1.SubmitRequest{Records: batch.Records(),

@@ -298,13 +298,12 @@ func testC7_ReplicaThatLostItsDiskKeepsQuietAfterASnapshot(t *testing.T) {
 	if promised <= signed+4 {
 		t.Errorf("it signs from block %d, and may have signed up to block %d", promised, signed+4)
 	}
-	for store.Lock().Height == 0 {
-		c.measure(c.leader(others...), m, 1)
-		c.same(four...)
-		if lock := store.Lock().Height; lock > 0 && lock < promised {
-			t.Fatalf("it has signed block %d, and promised not to sign below block %d", lock, promised)
-		}
+	c.until("it signs again", func() bool { return store.Lock().Height > 0 })
+	if lock := store.Lock().Height; lock < promised {
+		t.Fatalf("it has signed block %d, and promised not to sign below block %d", lock, promised)
 	}
+	c.measure(c.leader(others...), m, 1)
+	c.same(four...)
 	if !n.service.ledger.partial() {
 		t.Error("it has the history")
 	}

@@ -189,8 +189,8 @@ func (s *startup) promise(ctx context.Context, first uint64) error {
 	case first > 0:
 		s.log.WarnContext(ctx, "this replica's disk is older than what it has signed: signing is suspended",
 			"lock", s.ledger.store.Lock().Height, "seen", s.reported.seen, "signs_from", first,
-			"remedy", "do not restart another replica until that block is certified; submitting records advances the ledger "+
-				"towards it")
+			"remedy", "do not restart another replica until that block is certified; an idle network makes empty "+
+				"blocks up to it")
 	}
 	return s.ledger.machine.Promise(first)
 }

@@ -74,10 +74,7 @@ func testC7_ThePromiseOutlivesEverybodysRestart(t *testing.T) {
 		}
 	}
 	c.start(four...)
-	for n.service.ledger.store.Lock().Height == lock {
-		c.measure(c.leader(four...), m, 1)
-		c.same(four...)
-	}
+	c.until("it signs again", func() bool { return n.service.ledger.store.Lock().Height > lock })
 	if again := n.service.ledger.store.Lock().Height; again != promised {
 		t.Errorf("it signs block %d, its promise was up to %d", again, promised)
 	}

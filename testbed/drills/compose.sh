@@ -227,10 +227,7 @@ mv $data institute/files/damaged
 quietly at institute ledger join $dir/nodes/replica-institute/config.yaml --network-id "$id"
 quietly compose institute up --detach replica
 soon healthy "$replica"
-signs() { # the replica is quiet for some blocks (rule C7)
-  measure 25 --every 400ms && at operator network wait $dir --timeout 5s >said 2>&1
-}
-soon signs
+soon at operator network wait $dir --timeout 5s # the replica is quiet for some blocks (rule C7)
 
 say "11. the authority's replica is lost; the quorum now needs the rebuilt one"
 lost=$(containers authority replica)

@@ -78,13 +78,12 @@ restored_stamps=$(stamps)
 script_at operator <<<"$start_line"
 
 say "4d. its module measures, its evidence opens, and its stamps date a receipt and continue"
+run operator 'Restore a machine' 2
 on institute systemctl stop lacre-compute@endorser-institute # the policy now needs the restored endorser
 script_at operator <<'SCRIPT'
-lacre network wait /var/lib/lacre gateway-operator endorser-operator
-lacre meter simulate north --passes 40 --every 300ms --seed 2
+lacre meter simulate north --passes 5 --seed 2
 SCRIPT
 on institute systemctl start lacre-compute@endorser-institute
-run operator 'Restore a machine' 2
 script_at authority <<'SCRIPT'
 lacre evidence get "$(cat kept.id)" --meter north --key evidence.pem --purpose drill --out opened
 cmp opened kept

@@ -15,7 +15,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -68,8 +67,6 @@ type Head struct {
 	Block          state.BlockRef
 	MaxUncertified uint32 // the limit of the configuration in force
 	Config         bool   // whether the block contains the configuration in force (rule C6)
-	Raised         bool   // whether the next block is the first that commits to the register (rule S8)
-	Retired        bool   // whether the block removed a replica, so that the new keys must certify another (B6)
 	Unsupported    bool   // whether this build cannot apply the next block (rule C5)
 }
 
@@ -141,18 +138,10 @@ func (m *Machine) setHead(block state.BlockRef) error {
 	if err != nil {
 		return err
 	}
-	// Raised and Retired make the leader propose a block. If this build does not support the version, that block
-	// would stop the replicas at once, before the slowest has the configuration (docs/adr/0008).
-	version := config.Message.GetRecordVersion()
-	supported := state.CheckRecordVersion(uint64(version)) == nil
-	// Only a recovery changes a replica's key, and the new keys certify its block (rule C8).
-	retired := config.Height == block.Height && config.Message.GetRecovery() == nil && slices.ContainsFunc(
-		config.Previous.GetReplicas(), func(r *recordv1.Replica) bool { return config.Replica(r.GetNodeId()) == nil })
+	supported := state.CheckRecordVersion(uint64(config.Message.GetRecordVersion())) == nil
 	m.head.Store(&Head{
 		Block: block, MaxUncertified: config.Message.GetLimits().GetMaxUncertifiedBlocks(),
 		Config:      block.Height > 0 && config.Height == block.Height,
-		Raised:      supported && version >= state.RegisterSince && !config.CommitsToRegister(block.Height),
-		Retired:     supported && retired,
 		Unsupported: !supported,
 	})
 	return nil

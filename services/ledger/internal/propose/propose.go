@@ -10,7 +10,8 @@
 //   - No proposal is made that would leave more blocks uncertified than the network's limit (C7). Applying an entry
 //     enforces the same bound against a leader that ignores it.
 //   - A quiet cutter proposes a submission at once. A busy one holds it for at most 1.25 block intervals (pace.go).
-//     The certificate is chosen after that wait (C4). Statements, nudges and retries never wait.
+//     The certificate is chosen after that wait (C4). Statements, empty blocks and retries never wait.
+//   - An idle cutter proposes an empty block only for the reasons in empty.go, and one at a time.
 package propose
 
 import (
@@ -38,15 +39,13 @@ import (
 const Version = 1
 
 const (
-	maxQueued          = 4096     // maximum number of waiting submissions
-	maxQueuedBytes     = 64 << 20 // maximum total size of the waiting submissions
-	maxProposalBytes   = 4 << 20  // a larger submission is still proposed, but alone
-	maxSubmissions     = 2048     // per proposal, because applying statements delays the measurements behind them
-	pipeline           = 4        // proposals in flight; proposal k is ordered while k-1 is applied and certified
-	retryDelay         = 250 * time.Millisecond
-	nudgeInterval      = 2 * time.Second
-	followerNudgeTicks = 3 // intervals after which a replica that is not the leader also nudges
-	maxTries           = 8 // maximum attempts for a proposal that makes no block
+	maxQueued        = 4096     // maximum number of waiting submissions
+	maxQueuedBytes   = 64 << 20 // maximum total size of the waiting submissions
+	maxProposalBytes = 4 << 20  // a larger submission is still proposed, but alone
+	maxSubmissions   = 2048     // per proposal, because applying statements delays the measurements behind them
+	pipeline         = 4        // proposals in flight; proposal k is ordered while k-1 is applied and certified
+	retryDelay       = 250 * time.Millisecond
+	maxTries         = 8 // maximum attempts for a proposal that makes no block
 )
 
 // Result is the outcome of one submission.
@@ -87,8 +86,7 @@ type Head struct {
 	Height         uint64
 	MaxUncertified uint32 // maximum number of blocks that may be applied but not yet certified
 	Config         bool   // the block has a configuration, so no block follows until it is certified (C6)
-	Raised         bool   // the block raised the record version; only the next block commits to the register (S8)
-	Retired        bool   // the block retired keys; verifiers see the new keys only on the next block (B6)
+	Awaited        bool   // a replica needs further blocks before it may sign again (C7)
 	Unsupported    bool   // the block raised the record version to one that this build does not support (C5)
 }
 
@@ -202,6 +200,8 @@ func overloaded(format string, args ...any) error {
 func (c *Cutter) Run(ctx context.Context) error {
 	nudge := time.NewTicker(nudgeInterval)
 	defer nudge.Stop()
+	advance := time.NewTicker(advanceInterval)
+	defer advance.Stop()
 	var carried *item // did not fit into the last proposal
 	for {
 		first := carried
@@ -211,6 +211,14 @@ func (c *Cutter) Run(ctx context.Context) error {
 			case first = <-c.queue:
 			case <-nudge.C:
 				c.nudge(ctx)
+				continue
+			case <-advance.C:
+				c.advance(ctx)
+				continue
+			case <-c.certificates.Changed():
+				if c.head().Config { // does not wait for the tick, because the epoch is empty until then
+					c.advance(ctx)
+				}
 				continue
 			case <-ctx.Done():
 				return c.drain(ctx)
@@ -401,32 +409,6 @@ func (c *Cutter) settle(batch []*item, applied ordering.Applied, err error) {
 func (c *Cutter) finish(it *item, a answer) {
 	c.queued.Add(-int64(it.bytes))
 	it.done <- a
-}
-
-// nudge proposes an empty block when the ledger is idle and its newest block stays uncertified. That block may
-// permanently lack cosignatures because a replica was not allowed to sign (C7). Certifying a block on top of it also
-// certifies those below. The leader nudges first. The other replicas wait a little longer, in case the leader does not
-// nudge. nudge also proposes after a block that raised the record version, so that an idle network commits to its
-// register too, and after a block that retired keys, so that it serves a certificate by the new ones.
-func (c *Cutter) nudge(ctx context.Context) {
-	head := c.head()
-	certified := c.certificates.Fresh().Block.Height
-	c.mu.Lock()
-	idle := c.inFlight == 0
-	if c.stuckAt == head.Height && (head.Height > certified || head.Raised || head.Retired) {
-		c.stuck++
-	} else {
-		c.stuckAt, c.stuck = head.Height, 0
-	}
-	stuck := c.stuck
-	c.mu.Unlock()
-	threshold := followerNudgeTicks
-	if c.order.IsLeader() {
-		threshold = 1
-	}
-	if idle && stuck >= threshold && c.order.Accepts() && head.Height < head.last(certified) {
-		c.propose(ctx, nil)
-	}
 }
 
 // drain closes the queue and fails the submissions in it.

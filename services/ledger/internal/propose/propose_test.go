@@ -276,9 +276,9 @@ func TestIdleUncertifiedBlockGetsAnotherOnTop(t *testing.T) {
 	})
 }
 
-func TestS8_AnIdleNetworkAddsABlockAfterRaisingItsVersion(t *testing.T) {
+func TestC6_AnEmptyBlockFollowsACertifiedConfiguration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, e, stop := start(t, Head{Height: 3, MaxUncertified: 100, Config: true, Raised: true})
+		_, e, stop := start(t, Head{Height: 3, MaxUncertified: 100, Config: true})
 		defer stop()
 		e.certify(2)
 		<-time.After(10 * nudgeInterval) // of the bubble
@@ -289,6 +289,44 @@ func TestS8_AnIdleNetworkAddsABlockAfterRaisingItsVersion(t *testing.T) {
 		<-time.After(3 * nudgeInterval)
 		if e.count() != 1 || len(e.proposals[0].content.GetSubmissions()) != 0 {
 			t.Fatalf("%d proposals, want an empty one", e.count())
+		}
+	})
+}
+
+func TestC5_NoEmptyBlockFollowsAnUnsupportedVersion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, e, stop := start(t, Head{Height: 3, MaxUncertified: 100, Config: true, Awaited: true, Unsupported: true})
+		defer stop()
+		e.certify(3)
+		<-time.After(10 * nudgeInterval) // of the bubble
+		if e.count() != 0 {
+			t.Fatalf("%d proposals that this build cannot apply", e.count())
+		}
+	})
+}
+
+func TestC7_EmptyBlocksComeOneAtATimeAndAtABoundedRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, e, stop := start(t, Head{Height: 3, MaxUncertified: 100, Awaited: true})
+		defer stop()
+		expect := func(when string, want int) {
+			t.Helper()
+			synctest.Wait()
+			if e.count() != want {
+				t.Fatalf("%s: %d proposals, want %d", when, e.count(), want)
+			}
+		}
+		e.certify(3)
+		for i := range 10 {
+			expect("before the next interval", i)
+			<-time.After(advanceInterval) // of the bubble
+			expect("after an interval", i+1)
+			<-time.After(advanceInterval)
+			expect("while the proposal is in flight", i+1)
+			e.apply(i)
+			<-time.After(advanceInterval)
+			expect("while its block is uncertified", i+1)
+			e.certify(uint64(4 + i))
 		}
 	})
 }
