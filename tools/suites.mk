@@ -118,12 +118,13 @@ upgrade: build ## compare the blocks of RELEASED, and upgrade its network to the
 	testbed/drills/upgrade.sh bin bin/released
 
 .PHONY: releases
-needs.releases := python3-cryptography
+needs.releases := python3-cryptography curl
 releases: DRILLED = $(shell tools/release.sh all)
 releases: build ## upgrade a network of 0.3.0 with two notified bodies, and test each release's meter and verifier on it
 	for release in $(DRILLED); do testbed/drills/previous.sh $$release bin/releases/$$release; done
 	testbed/drills/reports.sh bin $(addprefix bin/releases/,$(DRILLED))
 	testbed/drills/releases.sh bin $(addprefix bin/releases/,$(DRILLED))
+	testbed/drills/epochs.sh bin bin/releases/0.5.0
 
 .PHONY: rolling
 needs.rolling := openssl
