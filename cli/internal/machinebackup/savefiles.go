@@ -90,7 +90,7 @@ func (s *saver) walkChildren(ctx context.Context, dir string, store kind, parent
 		if transientName.MatchString(child.Name()) || stamps && stampName.MatchString(child.Name()) {
 			continue
 		}
-		if path := filepath.Join(dir, child.Name()); path != lastbackup.Path(path) || child.IsDir() {
+		if path := filepath.Join(dir, child.Name()); !lastbackup.IsRecord(path) || child.IsDir() {
 			s.walk(ctx, path, store, parents)
 		}
 	}

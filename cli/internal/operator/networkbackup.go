@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,8 +18,10 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/lastbackup"
 	"github.com/lacre-metrology/lacre/internal/plural"
 	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/internal/safepath"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/services/ledger/backup"
@@ -38,6 +42,7 @@ encrypted, so protect it like the machine.
 The previous backup stays intact until the new one is complete. If something is
 missing or damaged, the command keeps the earlier copy and saves the rest.
 It drops erased evidence, and the keys and ledgers of revoked or removed nodes.
+"lacre status" reports a failed backup until the next one succeeds.
 
 Exit code: 0 success; 3 something was not saved.`,
 		Example: `  lacre network backup /var/lib/lacre --out /backup/lacre
@@ -71,8 +76,10 @@ func runNetworkBackup(ctx context.Context, a *base.App, target *base.Target, job
 	}
 	book, err := founding.ReadBook(job.Dir)
 	if err != nil {
-		return remedy.With(fmt.Errorf("nothing was saved: %w", err),
+		err = remedy.With(fmt.Errorf("nothing was saved: %w", err),
 			`give the directory of "lacre init", and check that its disk is mounted`)
+		recordOutcome(a, job.Dir, failureOf(nil, err))
+		return err
 	}
 	job.NetworkID = book.NetworkID
 	job.OpenLedger = func(ctx context.Context, from string, held *backup.Manifest) (io.ReadCloser, error) {
@@ -82,6 +89,7 @@ func runNetworkBackup(ctx context.Context, a *base.App, target *base.Target, job
 	var askErr error
 	job.Facts, askErr = backupFacts(ctx, target)
 	report, err := machinebackup.Save(ctx, job)
+	recordOutcome(a, job.Dir, failureOf(report, err))
 	if err != nil {
 		return err
 	}
@@ -89,6 +97,44 @@ func runNetworkBackup(ctx context.Context, a *base.App, target *base.Target, job
 		warnNotCompared(a, report, askErr, `check the replicas with "lacre status", and repeat this command`)
 	}
 	return concludeBackup(a, report, base.ExitFailed)
+}
+
+// failureOf returns why a backup failed or is incomplete, or nil if it is whole. report is used only if saveErr is nil.
+func failureOf(report *machinebackup.Report, saveErr error) *lastbackup.Failure {
+	failure := &lastbackup.Failure{At: time.Now().UTC()}
+	switch {
+	case saveErr != nil:
+		cause, remedies := remedy.Split(saveErr)
+		failure.Cause = cause
+		failure.Remedy = strings.Join(remedies, "; ")
+	case len(report.Problems) == 0:
+		return nil
+	case len(report.Problems) == 1:
+		failure.Cause = report.Problems[0]
+	default:
+		failure.Cause = report.Problems[0] + " (and " + plural.Count(len(report.Problems)-1, "other problem") + ")"
+	}
+	return failure
+}
+
+// recordOutcome stores a backup's failure in the directory of each node, for "lacre status" and "lacre doctor". If
+// failure is nil, it clears the record.
+func recordOutcome(a *base.App, dir string, failure *lastbackup.Failure) {
+	configs, _ := fs.Glob(os.DirFS(dir), "nodes/*/config.yaml") // the pattern is valid
+	for _, config := range configs {
+		nodeDir := filepath.Join(dir, filepath.Dir(config))
+		err := safepath.Check(nodeDir)
+		switch {
+		case err != nil:
+		case failure == nil:
+			err = lastbackup.ClearFailure(nodeDir)
+		default:
+			err = lastbackup.RecordFailure(nodeDir, *failure)
+		}
+		if err != nil {
+			a.Say(`warning: "lacre status" will not show the outcome of this backup: %v`, err)
+		}
+	}
 }
 
 // warnNotCompared notes in the report that the ledger could not be read, and prints the cause.
