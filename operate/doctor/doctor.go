@@ -20,6 +20,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/internal/plural"
@@ -100,8 +101,10 @@ type examination struct {
 	nodes     []*node
 	book      book
 	ordering  *notation.Engine
-	answered  int              // replicas that answered
-	ledger    endorsing.Ledger // the certified state; nil if it could not be read
+	answered  int                        // replicas that answered
+	ledger    endorsing.Ledger           // the certified state; nil if it could not be read
+	history   []governance.Configuration // as returned by configurations; nil without the ledger
+	obstacles map[string]*obstacle       // by node id
 }
 
 // Run runs all checks. It returns an error only for invalid options, such as when there is nothing to

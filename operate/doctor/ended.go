@@ -24,7 +24,8 @@ func (x *examination) withoutEnded(ctx context.Context, contacts []*contact, sna
 	if snapshot == nil {
 		return contacts
 	}
-	config, configurations := snapshot.Config(), x.configurations(ctx, contacts, snapshot)
+	config := snapshot.Config()
+	x.history = x.configurations(ctx, contacts, snapshot)
 	contacts = slices.Clone(contacts)
 	for _, id := range snapshot.IDs(state.PrefixNode) {
 		entry, err := state.GetNode(snapshot, id)
@@ -35,7 +36,7 @@ func (x *examination) withoutEnded(ctx context.Context, contacts []*contact, sna
 		if end := config.Ended(entry); end != nil {
 			why = end.Why
 		} else if entry.GetRole() != int32(recordv1.Role_ROLE_REPLICA) ||
-			!change.Removed(configurations, id, entry.GetRegistrationIndex()) {
+			!change.Removed(x.history, id, entry.GetRegistrationIndex()) {
 			continue
 		}
 		spki := hex.EncodeToString(entry.GetTlsSpki())

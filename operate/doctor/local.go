@@ -55,6 +55,7 @@ func (x *examination) local(n *node) {
 	x.localEvidence(n)
 	x.localSite(n)
 	x.localCold(n)
+	x.localBackup(n)
 }
 
 // sameNetwork compares the network id in a node's files with the address book's. Without a book, the first
@@ -90,24 +91,32 @@ func (f keyFile) remedy(n *node, err error) string {
 // noLedgerRemedy returns the remedy for a replica without a ledger. Usually the ledger was lost: founding
 // replicas were set up by "lacre init", which refuses to run twice.
 func noLedgerRemedy(n *node) string {
-	return fmt.Sprintf("if the disk is not mounted, mount it. If the ledger is lost: `lacre ledger restore BACKUP "+
-		"--config %s --network-id %s`, or without a backup `lacre ledger join %s --network-id %s`; then start the "+
-		"service (docs/operate/incidents.md#a-machine-is-lost)",
+	return fmt.Sprintf("stop it if it runs. If the disk is not mounted, mount it. If the ledger is lost: `lacre ledger "+
+		"restore BACKUP --config %s --network-id %s`, or without a backup `lacre ledger join %s --network-id %s`; "+
+		"then start the service (docs/operate/incidents.md#a-machine-is-lost)",
 		n.Path, n.networkID, n.Path, n.networkID)
 }
 
 // localData checks a replica's data directory.
 func (x *examination) localData(n *node) {
-	store := filepath.Join(n.dataDir, "store")
+	store := filepath.Join(n.dataDir, storeDir)
 	if _, err := os.Stat(store); err != nil {
 		x.add(n.ID, "data_dir", Fail, noLedgerRemedy(n), "there is no ledger here: %v", err)
+		if errors.Is(err, fs.ErrNotExist) {
+			n.obstacle = certainObstacle("has no ledger", noLedgerRemedy(n))
+		}
+		return
+	}
+	loss, lossErr := lossOf(store)
+	if loss != "" {
+		x.reportLoss(n, loss)
 		return
 	}
 	if err := portable.CheckWritable(store); err != nil {
 		x.add(n.ID, "data_dir", Fail, dataDirRemedy, "%s is not writable: %v", store, err)
 		return
 	}
-	x.add(n.ID, "data_dir", OK, "", "%s exists and can be written", n.dataDir)
+	x.judge(n.ID, "data_dir", lossErr, dataDirRemedy, "%s exists and can be written", n.dataDir)
 	x.localDisk(n, "disk", n.dataDir,
 		"give the ledger more space: a replica with a full disk neither answers nor cosigns")
 	x.localLock(n, store)
@@ -139,6 +148,7 @@ func (x *examination) localLock(n *node, store string) {
 	defer file.Close() //nolint:errcheck // opened for reading; closing drops the lock.
 	switch err := portable.TryLockShared(file); {
 	case errors.Is(err, portable.ErrLocked):
+		n.holdsLock = true
 		holder, _ := os.ReadFile(path) // the holder's name is optional
 		x.add(n.ID, "lock", OK, "", "%s is in use by %s", store, strings.TrimSpace(string(holder)))
 	case err != nil:
@@ -189,8 +199,7 @@ func (x *examination) localCertificate(n *node) {
 	if n.keys[tlsKey] == nil {
 		return // already reported
 	}
-	own := identity.Pair{Certificate: n.certificate}
-	own.Key = n.keyFiles[slices.IndexFunc(n.keyFiles, func(f keyFile) bool { return f.use == tlsKey })].path
+	own := identity.Pair{Key: n.tlsKeyPath(), Certificate: n.certificate}
 	certified, err := identity.LoadBoth(own, n.p256)
 	if err != nil {
 		x.add(n.ID, "certificate", Fail,

@@ -10,7 +10,6 @@ import (
 	"net"
 	"sync"
 
-	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/platform/cause"
@@ -41,6 +40,7 @@ func (x *examination) look(ctx context.Context, contacts []*contact) {
 				if err == nil {
 					c.status, c.answeredAt = status, x.Now()
 				}
+				c.callErr = err
 				errors.As(err, &c.blocked)
 			})
 		}
@@ -68,39 +68,61 @@ func probePort(ctx context.Context, address string) (d probeResult) {
 	return d
 }
 
-// keyChanged returns the remedy for a node that presents a different key from the one in the local files.
-// The remedy depends on whether the ledger registers that key.
+// keyChanged returns the remedy for a node that presents an unexpected key. The remedy depends on whether the ledger
+// registers that key.
 func (x *examination) keyChanged(c *contact, snapshot *follower.Snapshot) string {
-	if snapshot != nil {
-		if entry, err := state.GetNode(snapshot, c.ID); err == nil &&
-			hex.EncodeToString(entry.GetTlsSpki()) == c.probed.spki {
-			return fmt.Sprintf("the ledger registers that key: lacre network learn --spki %s=%s --network "+
-				"%s", c.ID, c.probed.spki,
-				shell.Quoted(cmp.Or(x.book.dir, "DIR")))
-		}
+	const otherProgram = "; if another program answers at that address, correct the address"
+	switch registeredKey(snapshot, c.ID) {
+	case c.probed.spki:
+		return fmt.Sprintf("the ledger registers that key: lacre network learn --spki %s=%s --network %s", c.ID,
+			c.probed.spki, shell.Quoted(cmp.Or(x.book.dir, "DIR")))
+	case "":
+		return "compare the key with the one that `lacre node list` prints" + otherProgram
 	}
-	return "the ledger does not register that key for this node: give the node the tls_key that is registered, or " +
-		"correct the address if another program answers at that address"
+	return lostKeyRemedy(c.ID, c.Role) + otherProgram
+}
+
+// lostKeyRemedy returns the remedy for a node whose TLS key is not the registered one.
+func lostKeyRemedy(id string, role recordv1.Role) string {
+	const restore = "give it the tls_key that the ledger registers or, if that key is lost, "
+	if role == recordv1.Role_ROLE_GATEWAY {
+		return restore + "replace the gateway (docs/operate/changes/replace-a-node.md)"
+	}
+	return restore + "run `lacre node renew-tls " + id + " --medium MEDIUM --network DIR` on its machine"
+}
+
+// hasPinnedKey reports whether the node's port presents the key that this machine expects.
+func (c *contact) hasPinnedKey() bool { return c.probed.spki == c.SPKI }
+
+// failure returns why there is no connection to the node, or nil if no cause is known.
+func (c *contact) failure() *cause.Connection {
+	switch d := c.probed; {
+	case d.dial != nil:
+		return &cause.Connection{Address: c.Address, Step: cause.Dialling, Err: d.dial}
+	case d.handshake != nil:
+		return &cause.Connection{Address: c.Address, Step: cause.Shaking, Err: d.handshake}
+	}
+	return c.blocked // unlike the probe, calls may go through a proxy
 }
 
 // port checks that a node's port is open and presents the pinned key.
 func (x *examination) port(c *contact, snapshot *follower.Snapshot) {
 	d := c.probed
-	blocked := c.blocked // unlike the probe, calls may go through a proxy
-	switch {
-	case d.dial != nil:
-		blocked = &cause.Connection{Address: c.Address, Step: cause.Dialling, Err: d.dial}
-	case d.handshake != nil:
-		blocked = &cause.Connection{Address: c.Address, Step: cause.Shaking, Err: d.handshake}
-	case d.spki != c.SPKI:
-		x.add(c.ID, "port", Fail, x.keyChanged(c, snapshot),
-			"%s has TLS key %s, expected %s", c.Address, d.spki, c.SPKI)
+	if d.dial == nil && d.handshake == nil && !c.hasPinnedKey() {
+		x.add(c.ID, "port", Fail, x.keyChanged(c, snapshot), "%s has TLS key %s, expected %s", c.Address, d.spki, c.SPKI)
 		return
-	case blocked == nil:
+	}
+	failure := c.failure()
+	if failure == nil {
 		x.add(c.ID, "port", OK, "", "%s answers with the expected TLS key", c.Address)
 		return
 	}
-	why, level := blocked.Cause(), Fail
+
+	why := failure.Cause()
+	if c.obstacle != nil {
+		why.Remedy = c.obstacle.Remedy
+	}
+	level := Fail
 	if x.answered == 0 && (d.handshake == nil || errors.Is(d.handshake, context.DeadlineExceeded)) {
 		level = Skipped // nothing is reachable, perhaps only from this machine
 	}

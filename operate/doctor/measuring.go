@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
+	"errors"
 	"slices"
 	"sync"
 
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 
+	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -20,8 +22,16 @@ import (
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
 )
 
+// followingServices has the gRPC service that a node of each role serves once it follows the ledger.
+var followingServices = map[recordv1.Role]string{
+	recordv1.Role_ROLE_ENDORSER: computev1.ComputeService_ServiceDesc.ServiceName,
+	recordv1.Role_ROLE_GATEWAY:  ingestv1.IngestService_ServiceDesc.ServiceName,
+	recordv1.Role_ROLE_APPROVAL: approvalv1.ApprovalService_ServiceDesc.ServiceName,
+}
+
 // queryServices queries all nodes concurrently. It asks replicas for their newest checkpoint and endorsers for their
-// modules. It asks gateways whether they reach enough endorsers and replicas, and how many meters are stuck.
+// modules. It asks gateways whether they reach enough endorsers and replicas, and how many meters are stuck. It asks
+// all nodes but the replicas whether they are ready.
 func (x *examination) queryServices(ctx context.Context, contacts []*contact) {
 	ctx, cancel := context.WithTimeout(ctx, x.Timeout)
 	defer cancel()
@@ -36,6 +46,9 @@ func (x *examination) queryServices(ctx context.Context, contacts []*contact) {
 		if c.connection == nil || c.probed.dial != nil { // the port check reports the cause
 			continue
 		}
+		if service, ok := followingServices[c.Role]; ok {
+			asking.Go(func() { c.notReady = c.reportsNotServing(ctx, service) })
+		}
 		switch c.Role {
 		case recordv1.Role_ROLE_ENDORSER:
 			asking.Go(func() {
@@ -44,24 +57,30 @@ func (x *examination) queryServices(ctx context.Context, contacts []*contact) {
 				if err == nil {
 					c.modules = append(make([]*computev1.LoadedAlgorithm, 0, 1), response.GetAlgorithms()...)
 				}
+				c.callErr = err
+				errors.As(err, &c.blocked)
 			})
 		case recordv1.Role_ROLE_GATEWAY:
-			checks := map[string]*bool{rpcserver.Endorsers: &c.short, rpcserver.Certification: &c.cutOff}
-			for service, lacks := range checks {
-				asking.Go(func() {
-					response, _ := healthv1.NewHealthClient(c.connection).Check(ctx,
-						&healthv1.HealthCheckRequest{Service: service}) // the port's check reports a silent gateway
-					*lacks = response.GetStatus() == healthv1.HealthCheckResponse_NOT_SERVING
-				})
-			}
+			asking.Go(func() { c.short = c.reportsNotServing(ctx, rpcserver.Endorsers) })
+			asking.Go(func() { c.cutOff = c.reportsNotServing(ctx, rpcserver.Certification) })
 			asking.Go(func() {
-				response, _ := ingestv1.NewIngestServiceClient(c.connection).GetHead(ctx,
+				response, err := ingestv1.NewIngestServiceClient(c.connection).GetHead(ctx,
 					&ingestv1.GetHeadRequest{WithDelivery: true})
 				c.delivery = response.GetDelivery()
+				c.head = parseHead(response.GetProof())
+				c.callErr = err
+				errors.As(err, &c.blocked)
 			})
 		}
 	}
 	asking.Wait()
+}
+
+// reportsNotServing reports whether the node answers that a service is not available. Other checks report a node that
+// does not answer.
+func (c *contact) reportsNotServing(ctx context.Context, service string) bool {
+	response, _ := healthv1.NewHealthClient(c.connection).Check(ctx, &healthv1.HealthCheckRequest{Service: service})
+	return response.GetStatus() == healthv1.HealthCheckResponse_NOT_SERVING
 }
 
 // holds reports whether an endorser that answered has a module.
@@ -74,7 +93,10 @@ func (c *contact) holds(algorithm string) bool {
 // reports.
 func (x *examination) measuring(ctx context.Context, contacts, replicas []*contact, snapshot *follower.Snapshot) {
 	n := health.Network{Quorum: x.reports.quorum, Leaderless: x.answered > 0, Electing: x.reports.electing(),
-		Diverged: x.reports.standsStill()}
+		Diverged: x.reports.standsStill(), Obstacles: make(map[string]health.Obstacle)}
+	for id, o := range x.obstacles {
+		n.Obstacles[id] = o.Obstacle
+	}
 	for _, id := range x.reports.replicas {
 		n.Replicas = append(n.Replicas, x.reports.judge(id))
 	}
@@ -85,7 +107,8 @@ func (x *examination) measuring(ctx context.Context, contacts, replicas []*conta
 		if c.Role != recordv1.Role_ROLE_GATEWAY {
 			continue
 		}
-		g := health.Gateway{ID: c.ID, Answers: c.probed.dial == nil && c.probed.handshake == nil, Short: c.short,
+		answers := c.hasPinnedKey() && c.probed.handshake == nil && (c.obstacle == nil || c.obstacle.certain)
+		g := health.Gateway{ID: c.ID, Answers: answers, Short: c.short,
 			CutOff: c.cutOff, Active: c.delivery.GetActive(), Stuck: c.delivery.GetStuck()}
 		// A gateway on this machine is queried at two addresses.
 		at := slices.IndexFunc(n.Gateways, func(other health.Gateway) bool { return other.ID == g.ID })
@@ -154,6 +177,8 @@ func setEndorserStandings(a *endorsing.Approval, contacts []*contact) {
 		case at < 0:
 		case contacts[at].modules == nil:
 			e.Standing = endorsing.Silent
+		case contacts[at].obstacle != nil:
+			e.Standing = endorsing.Unusable
 		case !contacts[at].holds(a.Algorithm):
 			e.Standing = endorsing.Lacks
 		default:

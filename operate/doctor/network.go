@@ -47,6 +47,10 @@ type contact struct {
 	short       bool                         // the node is a gateway that reaches too few endorsers
 	cutOff      bool                         // the node is a gateway that sees no blocks being certified
 	delivery    *ingestv1.Delivery           // a gateway's delivery status; nil if it reports none
+	head        gatewayHead                  // zero for other nodes
+	notReady    bool                         // a node other than a replica reports that it is not ready
+	callErr     error                        // why the request for its status, modules or newest block failed
+	obstacle    *obstacle                    // may be nil
 }
 
 // network checks every node whose address is known.
@@ -77,6 +81,16 @@ func (x *examination) network(ctx context.Context) {
 		contacts, replicas = append(contacts, c), append(replicas, c)
 	}
 	x.queryServices(ctx, contacts)
+	x.operators(ctx)
+	for _, n := range x.nodes {
+		if snapshot != nil && n.companion == "" {
+			x.registration(n, snapshot)
+			x.enoughReplicas(n, snapshot)
+			x.orderingLog(n, replicas, snapshot.Config())
+			x.missingPeers(n, snapshot.Config())
+		}
+	}
+	x.findObstacles(contacts, snapshot)
 	for _, c := range contacts {
 		x.port(c, snapshot)
 	}
@@ -91,17 +105,10 @@ func (x *examination) network(ctx context.Context) {
 	x.standing(replicas, snapshot)
 	x.clocks(ctx, replicas)
 	if snapshot != nil {
-		for _, n := range x.nodes {
-			if n.companion == "" {
-				x.registration(n, snapshot)
-				x.enoughReplicas(n, snapshot)
-			}
-		}
 		x.algorithms(contacts, snapshot)
 		x.evidence(ctx, contacts, replicas, snapshot.Head())
 	}
 	x.measuring(ctx, contacts, replicas, snapshot)
-	x.operators(ctx)
 	x.companions(ctx, replicas, snapshot)
 }
 

@@ -49,6 +49,9 @@ type node struct {
 	companion         string                // site, mirror or feeder; "" for a registered node
 	runs              bool                  // it answers at its admin port
 	adminErr          error                 // why that port does not answer
+	why               []string              // its reasons for not being ready, from that port
+	holdsLock         bool                  // a process has the replica's store open
+	obstacle          *obstacle             // found in its files or at its admin port; may be nil
 	keys              map[string]crypto.Signer
 	networkID         string // according to its files; "" if unknown
 }
@@ -175,6 +178,16 @@ func (n *node) decode(text []byte) error {
 		n.keyFiles, n.ledger = []keyFile{{tlsKey, c.TLSKey}}, c.Ledger
 		return err
 	}
+}
+
+// tlsKeyPath returns the file of the node's TLS key, or "" if the configuration names none.
+func (n *node) tlsKeyPath() string {
+	for _, f := range n.keyFiles {
+		if f.use == tlsKey {
+			return f.path
+		}
+	}
+	return ""
 }
 
 // spki returns the digest of the node's TLS key as it appears in a registration, or "" if the key cannot be

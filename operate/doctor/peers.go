@@ -5,13 +5,16 @@ import (
 	"encoding/hex"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/follower"
+	"github.com/lacre-metrology/lacre/platform/shell"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
+	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
 
 // networkDirOf returns the network directory that contains a node's configuration in the layout of "lacre init",
@@ -93,4 +96,35 @@ func (x *examination) peers(known []*contact, snapshot *follower.Snapshot) (kept
 		}
 	}
 	return known, toQuery
+}
+
+// missingPeers fails if a replica's configuration lacks the address of another replica in the quorum, as it does after
+// a restore from a backup that predates a join.
+func (x *examination) missingPeers(n *node, config *state.Config) {
+	if n.Role != recordv1.Role_ROLE_REPLICA || n.dataDir == "" {
+		return
+	}
+	var missing []string
+	for _, member := range config.Message.GetReplicas() {
+		id := member.GetNodeId()
+		if id != n.ID && !slices.ContainsFunc(n.peers, func(p replica.Peer) bool { return p.NodeID == id }) {
+			missing = append(missing, id)
+		}
+	}
+	if len(missing) == 0 {
+		return
+	}
+
+	// A sync adds only the nodes that the address book lacks.
+	remedy := "add the missing addresses under peers in " + n.Path
+	inBook := func(known founding.Node) bool { return slices.Contains(missing, known.ID) }
+	if x.book.dir != "" && !slices.ContainsFunc(x.book.nodes, inBook) {
+		remedy = "run `lacre network sync " + shell.Quoted(x.book.dir) + " --folder FOLDER` with the folder that the " +
+			"organisations share"
+	}
+	found := "has no address for " + strings.Join(missing, ", ")
+	x.add(n.ID, "peers", Fail, remedy, "it %s", found)
+	if n.obstacle == nil {
+		n.obstacle = newObstacle(found, remedy)
+	}
 }

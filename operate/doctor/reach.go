@@ -19,12 +19,16 @@ import (
 )
 
 // weigh corrects an answer that is not yes. A node that this machine cannot reach may work for everybody else, so it
-// counts as lost only if its port refuses connections and no measurement is being certified.
+// counts as lost only if its obstacle is certain, or if its port refuses connections and no measurement is being
+// certified.
 func (x *examination) weigh(ctx context.Context, n health.Network, contacts []*contact, s *follower.Snapshot) {
 	measured := x.answer.Verdict != health.Partly && len(n.Approvals) > 0 && x.measures(ctx, contacts, s)
 	down, unseen := map[string]bool{}, []string{}
 	for _, c := range contacts {
 		down[c.ID] = down[c.ID] || !measured && errors.Is(c.probed.dial, portable.ErrConnectionRefused)
+	}
+	for id, o := range x.obstacles {
+		down[id] = down[id] || o.certain
 	}
 	// A quorum may be certifying out of sight, unless it would need a replica that is down or stands still.
 	able := slices.DeleteFunc(slices.Clone(n.Replicas), func(r health.Replica) bool {
@@ -54,6 +58,9 @@ func (x *examination) weigh(ctx context.Context, n health.Network, contacts []*c
 			unseen, n.Gateways = append(unseen, id), append(n.Gateways, health.Gateway{ID: id, Answers: true})
 		}
 	}
+	for _, id := range unseen {
+		delete(n.Obstacles, id) // the node's items still report it
+	}
 	a := health.Judge(n)
 	if measured {
 		a.Verdict, a.Rests = health.Partly, []string{"measurements were certified while this command ran"}
@@ -67,8 +74,9 @@ func (x *examination) weigh(ctx context.Context, n health.Network, contacts []*c
 	slices.Sort(unseen)
 	if len(unseen) > 0 {
 		a.Causes = append(a.Causes, health.Cause{Part: "reach", Needed: []string{},
-			Found:  "this machine cannot reach " + strings.Join(slices.Compact(unseen), ", ") + ", which may be working",
-			Remedy: "run this command on another machine too; `lacre network learn` lists nodes whose address is unknown"})
+			Found: "this machine cannot reach " + strings.Join(slices.Compact(unseen), ", ") + ", which may be working",
+			Remedy: "run this command on another machine too; `lacre network learn` lists nodes whose address is unknown, " +
+				"and `lacre network sync` adds them"})
 	}
 	count := slices.IndexFunc(x.items, func(i Item) bool { return i.Check == "cosigners" && i.Level == Fail })
 	x.answer = a

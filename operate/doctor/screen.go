@@ -126,11 +126,17 @@ func (x *examination) replicas(contacts []*contact) []Replica {
 			if ever {
 				said = fmt.Sprintf("its newest cosignature is %s old", ago.Round(time.Second))
 			}
-			x.add(id, "cosigner", Warn, "start it, or check the network between the replicas; a replica might not sign for "+
-				"a while after a restart: docs/operate/incidents.md#a-replica-signs-nothing", "%s", said)
+			first := "start it, or"
+			if r.Answers {
+				first = "read its log, and"
+			}
+			remedy := first + " check the network between the replicas; a replica might not sign for a while after a " +
+				"restart: docs/operate/incidents.md#a-replica-signs-nothing"
+			x.add(id, "cosigner", Warn, x.remedyFor(id, remedy), "%s", said)
 		case r.Why != "":
-			x.add(id, "cosigner", Warn, "check its log, and the network and firewalls between the replicas: "+
-				"docs/operate/incidents.md#a-replica-cannot-vote", "it is not counted: %s", r.Why)
+			const remedy = "check its log, and the network and firewalls between the replicas: " +
+				"docs/operate/incidents.md#a-replica-cannot-vote"
+			x.add(id, "cosigner", Warn, x.remedyFor(id, remedy), "it is not counted: %s", r.Why)
 		}
 		list = append(list, *r)
 	}
@@ -161,7 +167,7 @@ func (r *Report) Watched() Verdict {
 }
 
 // own lists the checks of the operator's nodes that Details shows even when they pass.
-var own = []string{"disk", "certificate", "ready", "stamps"}
+var own = []string{"disk", "certificate", "ready", "stamps", "backup"}
 
 // Details formats the endorsers of each approval and the passed checks of the operator's own nodes.
 func (r *Report) Details() string {

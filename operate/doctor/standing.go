@@ -139,7 +139,11 @@ func (x *examination) registration(n *node, snapshot *follower.Snapshot) {
 	compare := func(use, have, want string) {
 		if have != "" && have != want {
 			wrong = true
-			x.add(n.ID, "registration", Fail, remedy, "%s is %s, but the ledger registers %s", use, have, want)
+			advice := remedy
+			if use == tlsKey {
+				advice = lostKeyRemedy(n.ID, n.Role)
+			}
+			x.add(n.ID, "registration", Fail, advice, "%s is %s, but the ledger registers %s", use, have, want)
 		}
 	}
 	compare(tlsKey, n.spki(), hex.EncodeToString(entry.GetTlsSpki()))
@@ -285,6 +289,13 @@ func (x *examination) operators(ctx context.Context) {
 			continue
 		}
 		x.readiness(n.ID, ready.Ready, ready.Services, ready.Why)
+		n.why = ready.Why
+		if writable, reported := ready.Services["disk"]; reported && !writable && n.obstacle == nil {
+			n.obstacle = certainObstacle("waits until its disk can be written", diskRemedy)
+		}
+		// A replica that waits for its disk runs without the lock.
+		saysStopped := func(i Item) bool { return i.Node == n.ID && i.Check == "lock" && i.Level == Warn }
+		x.items = slices.DeleteFunc(x.items, saysStopped)
 	}
 	switch {
 	case len(versions) == 1:
@@ -303,6 +314,9 @@ var lacks = []string{rpcserver.Cosigning, rpcserver.Certification, rpcserver.Ord
 // seeAnswer is the remedy for a running node whose missing dependencies Report.Answer explains.
 const seeAnswer = "run `lacre status`: its first lines show whether the network can measure, and what to do"
 
+const diskRemedy = "free up space on the disk, or mount it writable; the node then continues by itself: " +
+	"docs/reference/ports.md"
+
 // readiness adds an item that shows what a node is waiting for. A replica with an unwritable disk serves
 // nothing except this status.
 func (x *examination) readiness(id string, ready bool, services map[string]bool, why []string) {
@@ -317,9 +331,7 @@ func (x *examination) readiness(id string, ready bool, services map[string]bool,
 	case ready:
 		x.add(id, "ready", OK, "", "it is serving requests")
 	case slices.Contains(waits, "disk"):
-		x.add(id, "ready", Fail,
-			"free up space on the disk, or mount it writable; the node then continues by itself: docs/reference/ports.md",
-			"its disk cannot be written, so the node waits and answers nothing")
+		x.add(id, "ready", Fail, diskRemedy, "its disk cannot be written, so the node waits and answers nothing")
 	case slices.Equal(waits, []string{rpcserver.History}):
 		x.add(id, "ready", Warn, awaitHistory, "not ready: %s", strings.Join(why, "; "))
 	case len(why) > 0:

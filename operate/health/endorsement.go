@@ -17,7 +17,7 @@ type Ledger = endorsing.Ledger
 // endorsementOf returns the cause that stops measuring with a module, or that would stop it after the loss of one more
 // node. It returns nil if there is no such cause. The second result is false if the answer depends on endorsers that
 // were not queried.
-func endorsementOf(a *Approval) (_ *Cause, known bool) {
+func endorsementOf(a *Approval, o obstacles) (_ *Cause, known bool) {
 	c := &Cause{Stops: true, Part: "approval", Needed: []string{}}
 	if a.Standing != state.InForce {
 		c.Found = fmt.Sprintf("the approval of %s is %s%s", a.Module, a.Standing, needs(a))
@@ -28,8 +28,8 @@ func endorsementOf(a *Approval) (_ *Cause, known bool) {
 		return nil, known || a.Losses > 0
 	}
 	c.Part = "endorsement"
-	c.Found = strings.Join(append([]string{count(a)}, a.Missing()...), "; ")
-	c.Remedy = bringBack(a)
+	c.Found = strings.Join(append([]string{count(a)}, missingEndorsers(a, o)...), "; ")
+	c.Remedy = bringBack(a, o)
 	if a.Losses == 0 {
 		c.Found += needs(a)
 		return c, true
@@ -76,9 +76,25 @@ func count(a *Approval) string {
 	return fmt.Sprintf("%s %s results of %s, which need %s", and(here), verb, a.Module, a.Policy)
 }
 
-// bringBack returns the remedy for restoring or replacing a missing endorser.
-func bringBack(a *Approval) string {
+// missingEndorsers describes each endorser that cannot endorse now.
+func missingEndorsers(a *Approval, o obstacles) []string {
+	var missing []string
 	for _, e := range a.Endorsers {
+		if obstacle, ok := o[e.ID]; ok {
+			missing = append(missing, e.ID+" "+obstacle.Found)
+		} else if e.Standing != endorsing.Endorses {
+			missing = append(missing, e.ID+" "+string(e.Standing))
+		}
+	}
+	return missing
+}
+
+// bringBack returns the remedy for restoring or replacing a missing endorser.
+func bringBack(a *Approval, o obstacles) string {
+	for _, e := range a.Endorsers {
+		if _, ok := o[e.ID]; ok {
+			return o.advise([]string{e.ID}, "")
+		}
 		switch e.Standing {
 		case endorsing.Silent:
 			return "start " + e.ID + " (systemctl start lacre-compute@" + e.ID + "), or repair its network connection"

@@ -39,6 +39,8 @@ type Network struct {
 	Diverged  bool
 	Approvals []Approval // as returned by endorsing.Approvals
 	Gateways  []Gateway
+	// Obstacles explains, by node id, why nodes do not work. A silent node without an entry may have been stopped.
+	Obstacles map[string]Obstacle
 }
 
 // Replica is a replica of the configuration.
@@ -92,8 +94,8 @@ func Judge(n Network) Answer {
 		return a
 	}
 	stopped, unsure := a.certification(&n)
-	working, unknown := a.endorsement(n.Approvals)
-	stopped = a.gateways(n.Gateways, stopped || unsure) || stopped || working == 0 && !unknown
+	working, unknown := a.endorsement(n.Approvals, n.Obstacles)
+	stopped = a.gateways(n.Gateways, n.Obstacles, stopped || unsure) || stopped || working == 0 && !unknown
 	a.delivery(n.Gateways)
 	slices.SortStableFunc(a.Causes, func(x, y Cause) int {
 		switch {
@@ -126,6 +128,7 @@ func (a *Answer) certification(n *Network) (stopped, unknown bool) {
 	var signing, unconfirmed, silent, quiet, other []string
 	missing := make([]string, 0, len(n.Replicas))
 	last := uint64(0) // block from which all paused replicas sign again
+	known := obstacles(n.Obstacles)
 	for _, r := range n.Replicas {
 		switch {
 		case r.Signs && r.Unconfirmed:
@@ -140,8 +143,13 @@ func (a *Answer) certification(n *Network) (stopped, unknown bool) {
 		default:
 			other = append(other, r.ID)
 		}
-		missing = append(missing, r.String())
+		if _, obstructed := known[r.ID]; r.Answers || !obstructed {
+			missing = append(missing, r.String())
+		}
+		missing = append(missing, known.describe([]string{r.ID})...)
 	}
+	uncounted := slices.Concat(silent, other, quiet, unconfirmed)
+	repair := known.advise(uncounted, start(known.unexplained(silent), known.unexplained(other)))
 	count := fmt.Sprintf("%d of %d replicas are signing; the quorum is %d", len(signing), len(n.Replicas), n.Quorum)
 	a.Rests = append(a.Rests, count)
 	found := strings.Join(append([]string{count}, missing...), "; ")
@@ -152,7 +160,7 @@ func (a *Answer) certification(n *Network) (stopped, unknown bool) {
 	possible := len(signing) + len(unconfirmed)
 	switch {
 	case possible < n.Quorum && possible+len(silent)+len(other) >= n.Quorum:
-		say(true, found, start(silent, other)+"; if too many are permanently lost, see "+recovery)
+		say(true, found, repair+"; if too many are permanently lost, see "+recovery)
 		return true, false
 	case possible < n.Quorum:
 		say(true, found, "nothing is certified any more, so the paused replicas will never sign again: a majority of the "+
@@ -170,22 +178,22 @@ func (a *Answer) certification(n *Network) (stopped, unknown bool) {
 			"their logs ("+recovery+")")
 		return true, false
 	case len(signing) < n.Quorum:
-		say(false, found, askElsewhere)
+		say(false, found, known.advise(uncounted, askElsewhere))
 		return false, true
 	case len(signing) > n.Quorum:
 		return false, false
 	}
-	remedy := cmp.Or(start(silent, other), askElsewhere)
+	remedy := cmp.Or(repair, askElsewhere)
 	switch {
 	case len(quiet) > 0:
-		remedy = fmt.Sprintf("do not restart any other replica before block %d is certified: submitting records makes "+
-			"the ledger reach that block sooner (docs/operate/incidents.md#a-replica-signs-nothing)", last)
+		remedy = fmt.Sprintf("do not restart any other replica before block %d is certified: an idle network reaches "+
+			"it with empty blocks (docs/operate/incidents.md#a-replica-signs-nothing)", last)
 		if last == ^uint64(0) { // the block is not known yet
 			remedy = "do not restart any other replica until all replicas sign, and check that " + and(quiet) +
 				" can reach the others (docs/operate/incidents.md#a-replica-signs-nothing)"
 		}
-		if len(silent)+len(other) > 0 {
-			remedy = start(silent, other) + "; " + remedy
+		if repair != "" {
+			remedy = repair + "; " + remedy
 		}
 	case len(missing) == 0:
 		remedy = "add a replica (docs/operate/change.md#add-a-replica)"
@@ -224,7 +232,7 @@ func (r Replica) String() string {
 }
 
 // endorsement assesses every approval. The first result is the number of approvals that can be used for measuring.
-func (a *Answer) endorsement(approvals []Approval) (working int, unknown bool) {
+func (a *Answer) endorsement(approvals []Approval, o obstacles) (working int, unknown bool) {
 	if len(approvals) == 0 {
 		a.Causes = append(a.Causes, Cause{Stops: true, Part: "approval", Needed: []string{}, Found: NothingApproved,
 			Remedy: "lacre approval draft, then lacre statement sign and submit (docs/tutorials/notified-body.md)"})
@@ -232,7 +240,7 @@ func (a *Answer) endorsement(approvals []Approval) (working int, unknown bool) {
 	}
 	for i := range approvals {
 		p := &approvals[i]
-		cause, known := endorsementOf(p)
+		cause, known := endorsementOf(p, o)
 		unknown = unknown || !known
 		if known && (cause == nil || !cause.Stops) {
 			working++
@@ -248,17 +256,24 @@ func (a *Answer) endorsement(approvals []Approval) (working int, unknown bool) {
 // gateways assesses whether meters can send. Losing one gateway stops nothing, because meters keep their samples and
 // any gateway accepts them. uncertified is true if the state of the replicas already explains why a gateway sees no
 // blocks being certified.
-func (a *Answer) gateways(all []Gateway, uncertified bool) (stopped bool) {
-	var silent, short, cutOff []string
+func (a *Answer) gateways(all []Gateway, known obstacles, uncertified bool) (stopped bool) {
+	var silent, unusable, short, cutOff []string
 	for _, g := range all {
-		switch {
+		switch _, obstructed := known[g.ID]; {
 		case !g.Answers:
 			silent = append(silent, g.ID)
+		case obstructed:
+			unusable = append(unusable, g.ID)
 		case g.Short:
 			short = append(short, g.ID)
 		case g.CutOff && !uncertified:
 			cutOff = append(cutOff, g.ID)
 		}
+	}
+	if len(unusable) > 0 {
+		a.Causes = append(a.Causes, Cause{Stops: true, Part: "gateways", Needed: []string{},
+			Found:  strings.Join(known.describe(unusable), "; ") + "; meters keep their samples",
+			Remedy: known.advise(unusable, "")})
 	}
 	told := slices.ContainsFunc(a.Causes, func(c Cause) bool { return c.Stops && c.Part == "endorsement" })
 	if len(short) > 0 && !told {
@@ -274,11 +289,22 @@ func (a *Answer) gateways(all []Gateway, uncertified bool) (stopped bool) {
 				"(docs/operate/incidents.md#a-gateway-is-cut-off)"})
 	}
 	if len(silent) > 0 && len(silent) == len(all) {
-		a.Causes = append(a.Causes, Cause{Stops: true, Part: "gateways", Needed: []string{},
-			Found:  "no gateway answers; meters keep their samples",
-			Remedy: "start " + and(silent) + " (systemctl start lacre-ingest@" + silent[0] + ")"})
+		a.Causes = append(a.Causes, noGateway(silent, known))
 	}
-	return len(all) > 0 && len(silent)+len(short)+len(cutOff) == len(all)
+	return len(all) > 0 && len(silent)+len(unusable)+len(short)+len(cutOff) == len(all)
+}
+
+// noGateway returns the cause for a network whose gateways are all silent.
+func noGateway(silent []string, known obstacles) Cause {
+	facts := known.describe(silent)
+	startOthers := ""
+	if stopped := known.unexplained(silent); len(stopped) > 0 {
+		facts = slices.Insert(facts, 0, "no gateway answers")
+		startOthers = "start " + and(stopped) + " (systemctl start lacre-ingest@" + stopped[0] + ")"
+	}
+	return Cause{Stops: true, Part: "gateways", Needed: []string{},
+		Found:  strings.Join(facts, "; ") + "; meters keep their samples",
+		Remedy: known.advise(silent, startOthers)}
 }
 
 // delivery adds a cause for each gateway at which at least half of the active meters are stuck, unless

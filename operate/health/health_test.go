@@ -133,8 +133,43 @@ func TestRemedyMatchesTheStanding(t *testing.T) {
 		state.Withdrawn:   "body to give the meters",
 		state.Superseded:  "body to give the meters",
 	} {
-		if cause, _ := endorsementOf(&Approval{Standing: standing}); !strings.Contains(cause.Remedy, want) {
+		if cause, _ := endorsementOf(&Approval{Standing: standing}, nil); !strings.Contains(cause.Remedy, want) {
 			t.Errorf("%s: the remedy %q lacks %q", standing, cause.Remedy, want)
+		}
+	}
+}
+
+func TestANodeWithAnObstacleIsNotToBeStarted(t *testing.T) {
+	speed := approved(t)
+	all := []Approval{speed(endorsing.Endorses, endorsing.Endorses, endorsing.Endorses)}
+	for name, c := range map[string]struct {
+		id      string
+		network Network
+		verdict Verdict
+	}{
+		"silent replica": {"r", Network{Replicas: replicas(Replica{ID: "r"}), Approvals: all}, Fragile},
+		"quiet replica": {"r", Network{Approvals: all,
+			Replicas: replicas(Replica{ID: "r", Answers: true, SignsFrom: ^uint64(0)})}, Fragile},
+		"unknown quorum": {"r", Network{Approvals: all, Replicas: replicas(Replica{ID: "r", Answers: true, SignsFrom: 9},
+			Replica{ID: "u", Signs: true, Unconfirmed: true})}, Unknown},
+		"two replicas": {"r", Network{Replicas: replicas(Replica{ID: "r"}, Replica{ID: "s"}), Approvals: all}, No},
+		"silent endorser": {"endorser-01", Network{Replicas: replicas(),
+			Approvals: []Approval{speed(endorsing.Endorses, endorsing.Silent, endorsing.Endorses)}}, Fragile},
+		"unusable endorser": {"endorser-01", Network{Replicas: replicas(),
+			Approvals: []Approval{speed(endorsing.Endorses, endorsing.Unusable)}}, No},
+		"silent gateway": {"g", Network{Replicas: replicas(), Approvals: all, Gateways: []Gateway{{ID: "g"}}}, No},
+		"one gateway of two": {"g", Network{Replicas: replicas(), Approvals: all,
+			Gateways: []Gateway{{ID: "g", Answers: true}, {ID: "h", Answers: true}}}, Partly},
+		"the only gateway": {"g", Network{Replicas: replicas(), Approvals: all,
+			Gateways: []Gateway{{ID: "g", Answers: true}}}, No},
+	} {
+		c.network.Quorum = 3
+		c.network.Obstacles = map[string]Obstacle{c.id: {Found: "is ill", Remedy: "cure it"}}
+		a := Judge(c.network)
+		text := a.String()
+		fits := strings.Contains(text, c.id+" is ill") && strings.Contains(text, "Do: for "+c.id+", cure it")
+		if a.Verdict != c.verdict || !fits || strings.Contains(text, "start "+c.id) {
+			t.Errorf("%s: verdict %q, want %q and the obstacle's remedy:\n%s", name, a.Verdict, c.verdict, text)
 		}
 	}
 }

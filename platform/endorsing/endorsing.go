@@ -39,6 +39,7 @@ type Standing string
 const (
 	Endorses Standing = "endorses"
 	Silent   Standing = "does not answer"
+	Unusable Standing = "cannot endorse" // it answers, but is not ready or lacks its registered key
 	Lacks    Standing = "lacks the module"
 	Unasked  Standing = "was not asked" // its address is not known here
 )

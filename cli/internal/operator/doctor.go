@@ -33,7 +33,8 @@ It checks:
   - configurations, the genesis and the network id
   - key files, their modes and their registration on the ledger
   - data directories, disks, locks and cold storage
-  - ports and the TLS keys behind them
+  - that the last backup did not fail, and is at most 36 hours old
+  - ports and the TLS keys behind them, and the addresses of a replica's peers
   - each replica's certified height and checkpoint, against the trust bundle
   - that all replicas have the same tree
   - clocks, certificate expiry and versions

@@ -41,9 +41,9 @@ last cosignature and its version. A QUIET replica resumes signing at the block
 shown. An OUT replica responds but takes no part in ordering and certification.
 A replica counts only if the others confirm that it takes part; if too few
 respond, the answer is unknown. A PARTIAL replica joined from a snapshot, and is
-not a full copy until it has fetched the history. Other problems, such as
-connected meters that send nothing, or a local web site, mirror or feeder that
-does not follow the ledger, are listed below the table with remedies.
+not a full copy until it has fetched the history. Other problems, such as a
+failed backup, connected meters that send nothing, or a local web site, mirror
+or feeder that does not follow the ledger, are listed with remedies.
 
 --details also shows who can endorse, and the disk, certificate and readiness of
 the nodes configured on this machine. --json always includes everything. The

@@ -1,0 +1,107 @@
+package doctor
+
+// This file checks that a replica's files are still there. A replica keeps deleted files open, and one of release 0.5.0
+// or earlier continues with them until it stops.
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/platform/shell"
+)
+
+// The names in a replica's data directory.
+const (
+	storeDir    = "store"
+	orderingDir = "raft"
+	indexFile   = "store.db"
+	segmentsDir = "segments"
+	baseFile    = "base" // the snapshot from which the replica joined
+	stopFile    = "STOPPED"
+)
+
+// lossOf describes the data that a store has lost, or returns "". It does not open the store, so it notices only a
+// recorded stop, a missing index, the absence of all segments and a gap between segments.
+func lossOf(store string) (string, error) {
+	switch text, err := os.ReadFile(filepath.Join(store, stopFile)); {
+	case err == nil:
+		return "DATA_LOSS is recorded: " + cmp.Or(strings.TrimSpace(string(text)), "time and cause unknown"), nil
+	case !errors.Is(err, fs.ErrNotExist):
+		return "", err
+	}
+	if index := filepath.Join(store, indexFile); isMissing(index) {
+		return index + " is missing", nil
+	}
+
+	segments := filepath.Join(store, segmentsDir)
+	numbers, err := plainSegments(segments)
+	if err != nil {
+		return "", err
+	}
+	if len(numbers) == 0 && isMissing(filepath.Join(store, baseFile)) {
+		return "the newest segment is missing from " + segments, nil
+	}
+	for i := 1; i < len(numbers); i++ {
+		if next := numbers[i-1] + 1; numbers[i] != next && !hasSegment(segments, next) {
+			return fmt.Sprintf("segment %d is missing from %s", next, segments), nil
+		}
+	}
+	return "", nil
+}
+
+// plainSegments returns the numbers of the segments that are not packed, in ascending order.
+func plainSegments(dir string) ([]uint64, error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	var numbers []uint64
+	for _, entry := range entries {
+		digits, isPlain := strings.CutSuffix(entry.Name(), ".seg")
+		if number, err := strconv.ParseUint(digits, 10, 32); isPlain && err == nil {
+			numbers = append(numbers, number)
+		}
+	}
+	return numbers, nil
+}
+
+// hasSegment reports whether a segment has any file. The replica may just have packed it.
+func hasSegment(dir string, number uint64) bool {
+	files, _ := fs.Glob(os.DirFS(dir), fmt.Sprintf("%010d.*", number)) // the pattern is valid
+	return len(files) > 0
+}
+
+func isMissing(path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// orderingLog checks that a local replica that takes part in ordering still has its ordering log. Any other replica
+// may not have created one yet.
+func (x *examination) orderingLog(n *node, replicas []*contact, config *state.Config) {
+	orders := func(c *contact) bool { return c.ID == n.ID && c.status.GetLeader() != "" }
+	if n.dataDir == "" || n.obstacle != nil || config.Replica(n.ID) == nil || !slices.ContainsFunc(replicas, orders) {
+		return
+	}
+	dir := filepath.Join(n.dataDir, orderingDir)
+	if entries, err := os.ReadDir(dir); isMissing(dir) || err == nil && len(entries) == 0 {
+		x.reportLoss(n, "the ordering log is missing from "+dir)
+	}
+}
+
+// reportLoss reports that a replica has lost data.
+func (x *examination) reportLoss(n *node, found string) {
+	remedy := fmt.Sprintf("stop it if it runs, and move %s elsewhere; then restore it with `lacre network restore`, or "+
+		"fetch the ledger with `lacre ledger join %s`. First read docs/operate/incidents.md#data-loss",
+		shell.Quoted(n.dataDir), shell.Quoted(n.Path))
+	n.obstacle = certainObstacle("has lost data", remedy)
+	x.add(n.ID, "data_dir", Fail, remedy, "%s", found)
+}
