@@ -25,8 +25,10 @@ return to their old paths. It keeps existing files, so you can repeat it.
 It compares the keys with the ledger, leaves out erased evidence and retired
 keys, and updates the directory as "lacre network learn" does.
 
-Start the nodes only if the old machine is off and all other replicas run. A
-restored replica does not sign at heights that it may have signed before.
+Start the nodes only if the old machine is off and all other replicas run with
+their own data. A restored replica does not sign at heights that it may have
+signed before. If every replica was lost, keep the nodes stopped, and recover
+the network with "lacre network sync --lost".
 
 Exit code: 0 success; 1 --check found a problem; 2 restored, but no replica
 answered or the backup was incomplete; 3 something was not restored, or a key
@@ -54,6 +56,18 @@ has changed since the backup.`,
 	return c
 }
 
+// allLostAdvice is for a restored replica that cannot tell whether any other replica has survived.
+const allLostAdvice = "start the replica only while the other replicas run with their own data. If every replica was " +
+	"lost, keep all services stopped, because restored replicas would sign a second history with their old keys. " +
+	`Follow "All machines are lost" (docs/operate/incidents.md#recovery-by-root-keys), which uses ` +
+	`"lacre network sync --lost"`
+
+// syncAdvice returns the remedy for a directory that lacks the address of a node.
+func syncAdvice(dir string) string {
+	return `run "lacre network sync ` + shell.Quoted(dir) +
+		` --folder FOLDER" with the folder that the organisations share`
+}
+
 func runNetworkRestore(ctx context.Context, a *base.App, learner *learnCommand, from string) error {
 	if _, err := learner.from.Limit(); err != nil {
 		return err
@@ -69,18 +83,24 @@ func runNetworkRestore(ctx context.Context, a *base.App, learner *learnCommand, 
 	if err != nil {
 		return err
 	}
-	advice := `get a current network.json from another member, run "lacre network learn network.json --network ` +
-		shell.Quoted(learner.from.Dir) + `", and repeat this command`
 	if askErr != nil {
-		warnNotCompared(a, report, askErr, "check that the other replicas run; if they have moved, "+advice)
+		warnNotCompared(a, report, askErr, "check that the other replicas run; if they have moved, get a current "+
+			`network.json from another member, run "lacre network learn network.json --network `+
+			shell.Quoted(learner.from.Dir)+`", and repeat this command`)
 	} else if lesson, err := learner.learn(ctx, a, nil); err != nil {
 		report.Problems = append(report.Problems, "the directory was not updated: "+err.Error())
 	} else {
 		for _, node := range lesson.Unplaced {
-			report.Notes = append(report.Notes, "the address of "+node.ID+" is unknown: "+advice)
+			report.Notes = append(report.Notes, "the address of "+node.ID+" is unknown: "+syncAdvice(learner.from.Dir))
 		}
 	}
-	text := backupText(report) + "When all other replicas are running, start the services:\n" +
+
+	when := "When all other replicas are running, start the services:\n"
+	if askErr != nil && len(report.Ledgers) > 0 {
+		report.Notes = append(report.Notes, allLostAdvice)
+		when = "Only while the other replicas run with their own data, start the services:\n"
+	}
+	text := backupText(report) + when +
 		"  systemctl enable --now " + strings.Join(report.Units, " ") + " lacre-backup.timer\n"
 	switch {
 	case len(report.Problems) > 0:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,6 +17,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/internal/sleep"
+	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
 )
@@ -46,16 +48,10 @@ ledger.`,
 			ctx, cancel := context.WithTimeout(c.Context(), timeout)
 			defer cancel()
 			began := time.Now()
-			err = waitAble(ctx, a, n, args[1:])
-			if lacks := (*netdir.LacksError)(nil); errors.As(err, &lacks) {
-				return remedy.With(fmt.Errorf("waited %s: %w", timeout, lacks),
-					`stop no other node; run "lacre status" for the next step, or raise --timeout`)
-			}
-			if errors.Is(err, context.DeadlineExceeded) {
-				return remedy.With(fmt.Errorf("waited %s: %w", timeout, err),
-					"look at that node's log and check that it listens at this address, or raise --timeout")
-			} else if err != nil {
-				return err
+			addresses := &addressWatch{app: a, dir: n.Dir}
+			err = waitAble(ctx, a, n, args[1:], addresses)
+			if err != nil {
+				return explainWait(err, timeout, addresses)
 			}
 			v := struct {
 				Ready   bool     `json:"ready"`
@@ -72,6 +68,22 @@ ledger.`,
 	})
 	base.DurationVar(c.Flags(), &timeout, "timeout", 5*time.Minute, "how long to wait")
 	return c
+}
+
+// explainWait adds the remedy to the error of a wait that timed out.
+func explainWait(err error, timeout time.Duration, addresses *addressWatch) error {
+	advice := "look at that node's log and check that it listens at this address, or raise --timeout"
+	if lacks, ok := errors.AsType[*netdir.LacksError](err); ok {
+		err = lacks
+		advice = `stop no other node; run "lacre status" for the next step, or raise --timeout`
+	} else if !errors.Is(err, context.DeadlineExceeded) {
+		return err
+	}
+	if len(addresses.missing) > 0 {
+		err = fmt.Errorf("%s; %w", addresses.describe(), err)
+		advice = "stop no other node; " + syncAdvice(addresses.dir)
+	}
+	return remedy.With(fmt.Errorf("waited %s: %w", timeout, err), advice)
 }
 
 // partialReplicas returns the replicas that lack the history, among the named nodes or among all nodes. It only warns
@@ -114,12 +126,12 @@ const askLedgerEvery = 2 * time.Second
 
 // waitAble waits for the named nodes, or for all nodes that have not ended. The replicas may still be starting, so it
 // queries the ledger while it waits. Whenever the ledger corrects the nodes of n, it updates n and restarts the wait.
-func waitAble(ctx context.Context, a *base.App, n *netdir.Network, ids []string) error {
+func waitAble(ctx context.Context, a *base.App, n *netdir.Network, ids []string, addresses *addressWatch) error {
 	for {
 		round, cancel := context.WithCancel(ctx)
 		found := make(chan []netdir.Node, 1)
 		go func() {
-			found <- awaitCorrection(round, n, ids)
+			found <- awaitCorrection(round, n, ids, addresses)
 			cancel()
 		}()
 		err := n.WaitAble(round, ids...)
@@ -140,7 +152,7 @@ func waitAble(ctx context.Context, a *base.App, n *netdir.Network, ids []string)
 
 // awaitCorrection polls the ledger until it contradicts the nodes of n, and returns the corrected nodes. It keeps
 // ended nodes if the wait is for named ones. It returns nil when ctx is done.
-func awaitCorrection(ctx context.Context, n *netdir.Network, ids []string) []netdir.Node {
+func awaitCorrection(ctx context.Context, n *netdir.Network, ids []string, addresses *addressWatch) []netdir.Node {
 	from := base.Target{Dir: n.Dir}
 	for {
 		nodes, ended := from.Correct(ctx, n)
@@ -150,8 +162,50 @@ func awaitCorrection(ctx context.Context, n *netdir.Network, ids []string) []net
 		if len(nodes) > 0 && !slices.Equal(nodes, n.Nodes) {
 			return nodes
 		}
+		addresses.update(ctx)
 		if sleep.For(ctx, askLedgerEvery) != nil {
 			return nil
 		}
+		addresses.warnOnce()
 	}
+}
+
+// addressWatch tracks the replicas of the quorum whose addresses a directory lacks, as it does after a restore from a
+// backup that predates a join. The directory's own replica may be unable to sign without them.
+type addressWatch struct {
+	app     *base.App
+	dir     string
+	missing []string
+	warned  bool
+}
+
+// update compares the address book with the configuration in force. It changes nothing if either is unavailable.
+func (w *addressWatch) update(ctx context.Context) {
+	from := base.Target{Dir: w.dir}
+	_, history, err := from.VerifiedHistory(ctx, new(base.TrustFlags), "")
+	if err != nil {
+		return
+	}
+	book, err := founding.ReadBook(w.dir) // a sync may have changed it during the wait
+	if err != nil {
+		return
+	}
+	w.missing = nil
+	for _, replica := range history.InForce().Message.GetReplicas() {
+		if _, err := book.Node(replica.GetNodeId()); err != nil {
+			w.missing = append(w.missing, replica.GetNodeId())
+		}
+	}
+}
+
+// warnOnce prints the remedy during the wait, whose timeout may be long.
+func (w *addressWatch) warnOnce() {
+	if len(w.missing) > 0 && !w.warned {
+		w.app.Say("warning: %s; %s", w.describe(), syncAdvice(w.dir))
+		w.warned = true
+	}
+}
+
+func (w *addressWatch) describe() string {
+	return "this directory has no address for " + strings.Join(w.missing, ", ")
 }
