@@ -17,8 +17,8 @@ import (
 	"github.com/lacre-metrology/lacre/platform/lifecycle"
 )
 
-// watch ends a stream whose replica is unreachable. It probes the replica whenever the stream has been idle for a
-// while.
+// watch ends a stream whose replica is unreachable or has left the follower's configuration. It probes the replica
+// whenever the stream has been idle for a while.
 func (f *Follower) watch(ctx context.Context, from *contact, heard *atomic.Bool, end context.CancelCauseFunc) {
 	ticker := time.NewTicker(f.probe)
 	defer ticker.Stop()
@@ -31,8 +31,14 @@ func (f *Follower) watch(ctx context.Context, from *contact, heard *atomic.Bool,
 		if heard.Swap(false) {
 			continue
 		}
-		if _, err := from.status(ctx, statusTimeout); err != nil && !heard.Load() {
+		s := f.snapshot.Load()
+		status, err := from.status(ctx, statusTimeout)
+		if err != nil && !heard.Load() {
 			end(fmt.Errorf("%w: %w", errSilent, err))
+			return
+		}
+		if s != nil && status.GetCertifiedHeight() <= s.head.Height && namesOtherConfiguration(status, s) {
+			end(errQuiet) // it is behind or was recovered, so the next block may be far off
 			return
 		}
 	}
@@ -61,10 +67,17 @@ func (f *Follower) setProblem(problem error) {
 
 // markCompared closes f.compared. Only Run's goroutine calls it.
 func (f *Follower) markCompared() {
+	if !f.hasCompared() {
+		close(f.compared)
+	}
+}
+
+func (f *Follower) hasCompared() bool {
 	select {
 	case <-f.compared:
+		return true
 	default:
-		close(f.compared)
+		return false
 	}
 }
 

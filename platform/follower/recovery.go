@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/recoveries"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -60,10 +61,14 @@ func (f *Follower) compare(ctx context.Context, from *contact, c *chain) error {
 	if err != nil {
 		return errors.Join(err, f.compareStranger(ctx, from, known))
 	}
-	if config := status.GetConfig(); len(config) > 0 && !bytes.Equal(config, known.config.Digest[:]) {
+	if namesOtherConfiguration(status, known) {
 		if err := f.compareHistory(ctx, from, from.client, known); err != nil {
 			return err
 		}
+	}
+
+	if height := status.GetCertifiedHeight(); height < known.head.Height && !f.hasCompared() {
+		return fmt.Errorf("it has certified only block %d, but the saved state has block %d", height, known.head.Height)
 	}
 
 	f.opinions[from] = true
@@ -73,6 +78,10 @@ func (f *Follower) compare(ctx context.Context, from *contact, c *chain) error {
 		f.keeper.removeSuppliedTrust(ctx) // unused, it could later permit a return to that bundle's ledger
 	}
 	return nil
+}
+
+func namesOtherConfiguration(status *ledgerv1.GetStatusResponse, s *Snapshot) bool {
+	return len(status.GetConfig()) > 0 && !bytes.Equal(status.GetConfig(), s.config.Digest[:])
 }
 
 // compareStranger asks a server whose TLS key was refused, because the dropped blocks may have replaced that key. The
@@ -140,8 +149,10 @@ func checkSuppliedTrust(path string, history *governance.History, listed *record
 	if _, err := governance.Verify(listed, bundle); err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
-	if slices.ContainsFunc(history.Configurations[len(bundle.Epochs()):], isRecovery) {
-		return fmt.Errorf("%s is older than the recovery", path)
+	for _, c := range history.Configurations {
+		if isRecovery(c) && !recoveries.InBundle(bundle, history, c) {
+			return fmt.Errorf("%s is older than the recovery", path)
+		}
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"crypto"
 	"fmt"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -22,6 +23,7 @@ func (n *Network) nextConfig() (next *recordv1.NetworkConfig, roots []crypto.Sig
 	next = proto.CloneOf(config.Message)
 	next.Header = n.Header(record.SubjectNetwork)
 	next.Recovery = nil
+	next.KeptNodes = nil
 	for _, o := range next.GetOrganisations() {
 		roots = append(roots, Root(o.GetId()))
 	}
@@ -38,8 +40,25 @@ func (n *Network) ReplaceRootKeys() {
 		o.RootKey = Tagged(signature.Ed25519, key)
 		signers = append(signers, key)
 	}
+	if next.GetRecordVersion() >= 2 {
+		next.KeptNodes = n.allNodes()
+	}
 	n.Accept(n.Sign(next, signers...))
 	n.Config = next
+}
+
+// allNodes lists the registrations of all nodes.
+func (n *Network) allNodes() (kept []*recordv1.KeptNode) {
+	n.TB.Helper()
+	for _, w := range n.Store.Writes() {
+		if id, ok := strings.CutPrefix(string(w.Key), state.PrefixNode); ok {
+			node, err := state.GetNode(n.Store, id)
+			n.must(err)
+			kept = append(kept, &recordv1.KeptNode{NodeId: id, Registration: node.GetLast().GetDigest()})
+		}
+	}
+	slices.SortFunc(kept, func(a, b *recordv1.KeptNode) int { return strings.Compare(a.GetNodeId(), b.GetNodeId()) })
+	return kept
 }
 
 // Recover continues the ledger after its newest block with a recovery that gives every replica new keys (rule C8).
