@@ -161,10 +161,14 @@ func (m *Meter) Close() error {
 }
 
 // UpdateTrust replaces the trust bundle with a newer one for the same log. The caller must have verified it (`lacre
-// trust update`). A meter that can reach a gateway extends its bundle automatically.
+// trust update`). A meter that can reach a gateway extends its bundle automatically. UpdateTrust refuses a bundle
+// that contradicts a configuration which the meter has verified.
 func (m *Meter) UpdateTrust(bundle *trust.Bundle) error {
 	if old := m.verifier.trust.Load(); bundle.Origin() != old.Origin() {
 		return fmt.Errorf("new trust bundle is for %s, but the old one is for %s", bundle.Origin(), old.Origin())
+	}
+	if history := m.network.history.Load(); history != nil && diverge(history.Trust, bundle) {
+		return errFork
 	}
 	m.verifier.trust.Store(bundle)
 	return nil

@@ -46,11 +46,15 @@ type network struct {
 	addresses atomic.Pointer[[]string]           // the known addresses of those gateways
 	history   atomic.Pointer[governance.History] // the newest configuration history that was verified
 	failed    atomic.Pointer[error]              // see the failure method
+	dropped   []governance.Configuration         // those in droppedName; set only by load
 
 	mu    sync.Mutex // serialises queries; guards the rest
 	known networkFile
 	asked time.Time     // time of the last query
 	admin digest.Digest // the ledger's running digest of administrative records at that time
+
+	searched time.Time // when findFork last got an answer
+	fork     error     // its result at that time
 }
 
 // networkFile is the state that is saved for the next start. It is verified again when it is loaded. Gateways are
@@ -83,8 +87,11 @@ func newNetwork(files outbox.Files, v *verifier) *network {
 
 // load restores what an earlier run learnt. An invalid file is ignored, because its content will be learnt again.
 func (n *network) load() {
+	rest := n.loadDropped()
 	if b, err := n.files.Read(networkName); err == nil {
 		n.restore(b)
+	} else {
+		_ = n.take(rest, nil) // keeps the gateways that were registered before the dropped blocks
 	}
 }
 
@@ -92,6 +99,7 @@ func (n *network) load() {
 func (n *network) restore(b []byte) {
 	var kept networkFile
 	if json.Unmarshal(b, &kept) == nil {
+		n.preferSaved(kept.Configurations)
 		_ = n.take(kept, nil)
 	}
 }
@@ -273,8 +281,15 @@ func (n *network) ask(ctx context.Context, client ingestv1.IngestServiceClient, 
 	case broken != nil && len(told.Configurations) == 0:
 		return nil // a failing gateway is asked again later
 	}
+	if err := n.checkRecoveries(told.Configurations); err != nil {
+		return err
+	}
 	before := n.known
+	bundle := n.verifier.trust.Load()
 	err = n.take(told, gateway)
+	if trustIsOld && len(bundle.Epochs()) > 1 && n.verifier.trust.Load().Digest() == bundle.Digest() {
+		err = cmp.Or(n.findFork(ctx, client), err)
+	}
 	if !n.known.equal(before) {
 		err = errors.Join(err, n.keep())
 	}

@@ -223,7 +223,7 @@ func TestAnUpdateOfTheTrustBundleIsNotUndone(t *testing.T) {
 	_, histories, bundles := changedNetwork(t, 2)
 	for range 50 {
 		learnt := newNetwork(nil, newVerifier(bundles[0]))
-		m := &Meter{verifier: learnt.verifier}
+		m := &Meter{verifier: learnt.verifier, network: learnt}
 		var taking sync.WaitGroup
 		began := make(chan struct{})
 		taking.Go(func() {

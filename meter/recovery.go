@@ -1,7 +1,6 @@
 package meter
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -23,8 +22,9 @@ import (
 // and cause one capture to be recorded twice. See docs/adr/0039-a-meter-and-abandoned-blocks.md.
 
 // abandoned returns the known blocks that a recovery in the history discarded. It also returns the block from which
-// the recovery continues.
-func (k *known) abandoned(h *governance.History) (blocks []KnownBlock, continued KnownBlock) {
+// the recovery continues. droppedBy returns the configurations that the discarded blocks of a recovery can name.
+func (k *known) abandoned(h *governance.History,
+	droppedBy func(governance.Configuration) []digest.Digest) (blocks []KnownBlock, continued KnownBlock) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, c := range h.Configurations {
@@ -33,8 +33,9 @@ func (k *known) abandoned(h *governance.History) (blocks []KnownBlock, continued
 			continue
 		}
 		// The recovery's block and all later ones name the recovery or a later configuration.
+		dropped := droppedBy(c)
 		for _, b := range slices.Concat(k.blocks, k.displaced) {
-			if b.Height > r.GetHeight() && bytes.Equal(b.Config[:], c.Message.GetHeader().GetPredecessor()) {
+			if b.Height > r.GetHeight() && slices.Contains(dropped, b.Config) {
 				blocks = append(blocks, b.KnownBlock)
 			}
 		}
@@ -74,7 +75,7 @@ func (m *Meter) followRecovery() {
 	}
 	m.recording.Lock()
 	defer m.unlockAndAlarm()
-	blocks, continued := m.known.abandoned(history)
+	blocks, continued := m.known.abandoned(history, m.network.droppedBy)
 	if m.closed || len(blocks) == 0 {
 		return
 	}

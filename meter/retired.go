@@ -107,6 +107,14 @@ func (a *anchors) add(bundle *trust.Bundle, head provenHead) (digest.Digest, err
 	return a.digest, nil
 }
 
+// list returns the anchors that a bundle accepts.
+func (a *anchors) list(bundle *trust.Bundle) []provenHead {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.use(bundle)
+	return slices.Clone(a.heads)
+}
+
 // coveredBy reports whether an anchor makes h redundant. The configuration matters besides the epoch, because an
 // outdated bundle may accept heads of a later epoch.
 func (h provenHead) coveredBy(anchor provenHead) bool {

@@ -117,7 +117,7 @@ func TestB6_ARecoveryRetiresAllSigners(t *testing.T) {
 	wantRefused(t, err, true, "the block that re-signed captures name")
 	_, err = m.verifier.receipt(s.naming(r.continued.Height+1, first))
 	wantRefused(t, err, true, "the recovery's block")
-	if blocks, _ := m.known.abandoned(m.network.history.Load()); len(blocks) != 1 {
+	if blocks, _ := m.known.abandoned(m.network.history.Load(), m.network.droppedBy); len(blocks) != 1 {
 		t.Errorf("%d blocks are known to be abandoned, want 1", len(blocks))
 	}
 }
