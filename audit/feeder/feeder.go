@@ -10,7 +10,8 @@
 //
 // Invariants:
 //   - The feeder signs a checkpoint only if the trust bundle accepts it and it provably extends the previously signed
-//     one. A dishonest replica therefore cannot get a checkpoint signed or witnessed.
+//     one. A dishonest replica therefore cannot get a checkpoint signed or witnessed. The only exception is a
+//     verified recovery that dropped the previous checkpoint, which the feeder then keeps as evidence.
 //   - A signed checkpoint is on disk before the signature leaves the process.
 //   - The feeder is trusted only for liveness: verifiers check certificates against the trust bundle and cosignatures
 //     against the witnesses' keys. A second feeder with the same key, or one started from an old copy of its

@@ -106,6 +106,9 @@ func (f *Feeder) ask(ctx context.Context, r Replica) checkpointReply {
 	if err != nil || verified.Trust.Check(f.verifier, c) != nil {
 		return known
 	}
+	if hasState, hasConfiguration := f.followed(verified); hasState && !hasConfiguration {
+		return known // replaced root keys could have signed this history
+	}
 	return checkpointReply{certificate: c, trust: verified.Trust, sequence: uint64(len(verified.Configurations))}
 }
 

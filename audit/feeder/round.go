@@ -72,8 +72,14 @@ func (r *Round) String() string {
 // fresh time stamps show that it is still the newest. Feed then asks the authorities for a time stamp, if one is due.
 // It can return both a Round and an error, for example if no new checkpoint could be signed.
 func (f *Feeder) Feed(ctx context.Context) (*Round, error) {
+	if err := f.checkFollower(); err != nil {
+		return nil, err
+	}
 	f.updateReplicas()
 	certificate, err := f.newest(ctx)
+	if err == nil {
+		err = f.leaveDropped(ctx, certificate.Checkpoint)
+	}
 	if err == nil && f.needsSignature(certificate.Checkpoint) {
 		err = f.sign(ctx, certificate)
 	}
@@ -162,6 +168,9 @@ func (f *Feeder) publish() (*Round, error) {
 	if !r.Reached {
 		return r, nil
 	}
+	if err := f.keepDroppedPublication(); err != nil {
+		return r, err
+	}
 	if err := durable.WriteFile(filepath.Join(f.Dir, PublicDir, CheckpointFile), r.witnessed, 0o644); err != nil {
 		return r, err
 	}
@@ -202,6 +211,11 @@ func (f *Feeder) noteProblems(r *Round, err error) {
 	}
 	if r != nil && f.Policy != nil && !r.Reached {
 		problems = append(problems, "too few witnesses cosigned")
+		for _, w := range r.Witnesses {
+			if w.Problem != "" {
+				problems = append(problems, "witness "+w.Name+": "+w.Problem)
+			}
+		}
 	}
 	if r != nil && r.Stamped != nil {
 		problems = append(problems, r.Stamped.Problems...)

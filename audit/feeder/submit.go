@@ -52,7 +52,7 @@ func (f *Feeder) submit(ctx context.Context, w *witnessState) {
 	if time.Now().Before(w.next) {
 		return
 	}
-	w.problem = f.attempt(ctx, w)
+	w.problem = f.explainRefusal(ctx, w, f.attempt(ctx, w))
 	if w.problem == nil || ctx.Err() != nil {
 		w.failures = 0
 		return

@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/tsaconfig"
+	"github.com/lacre-metrology/lacre/platform/lifecycle"
 )
 
 // witnessFeed is the command line of `witness feed`.
@@ -121,7 +122,20 @@ func (r *witnessFeed) run(ctx context.Context, a *base.App) error {
 }
 
 // feed runs one round, or rounds until ctx ends. signer is nil if there are no witnesses.
-func (r *witnessFeed) feed(ctx context.Context, a *base.App, signer crypto.Signer) (err error) {
+func (r *witnessFeed) feed(ctx context.Context, a *base.App, signer crypto.Signer) error {
+	for {
+		running, restart := context.WithCancelCause(ctx)
+		err := r.openAndFeed(running, a, signer, restart)
+		restart(nil)
+		if ctx.Err() != nil || !errors.Is(context.Cause(running), lifecycle.ErrRestart) {
+			return err
+		}
+	}
+}
+
+// openAndFeed is like feed, for one instance of the feeder. See connect for restart.
+func (r *witnessFeed) openAndFeed(ctx context.Context, a *base.App, signer crypto.Signer,
+	restart context.CancelCauseFunc) (err error) {
 	config, err := r.feederConfig(a, signer)
 	if err != nil {
 		return err
@@ -134,13 +148,16 @@ func (r *witnessFeed) feed(ctx context.Context, a *base.App, signer crypto.Signe
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	disconnect, err := r.connect(ctx, f)
+	disconnect, err := r.connect(ctx, f, restart)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, disconnect()) }()
 	if r.once {
 		awaitFollower(ctx, f)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
 		return feedOnce(ctx, a, f)
 	}
 	return r.serve(ctx, a, f)

@@ -26,8 +26,9 @@ const (
 )
 
 // connect connects an open feeder to the replicas. Call disconnect before closing the feeder, whose lock also protects
-// the follower's saved state.
-func (r *witnessFeed) connect(ctx context.Context, f *feeder.Feeder) (disconnect func() error, err error) {
+// the follower's saved state. If a recovery has dropped blocks that the follower knew, connect calls restart.
+func (r *witnessFeed) connect(ctx context.Context, f *feeder.Feeder,
+	restart context.CancelCauseFunc) (disconnect func() error, err error) {
 	ledger, err := r.ledger(f.Trust)
 	if err != nil {
 		return nil, err
@@ -43,8 +44,10 @@ func (r *witnessFeed) connect(ctx context.Context, f *feeder.Feeder) (disconnect
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() {
-		// The rounds continue without the follower, because a missed time stamp cannot be obtained later.
-		if err := f.Follower.Run(ctx); ctx.Err() == nil {
+		err := f.Follower.Run(ctx)
+		if errors.Is(err, lifecycle.ErrRestart) {
+			restart(err)
+		} else if ctx.Err() == nil { // the rounds continue, because a missed time stamp cannot be obtained later
 			f.Log.ErrorContext(ctx, "the feeder no longer learns of new keys; install a newer build", "error", err)
 		}
 	})

@@ -128,13 +128,22 @@ func (b *builder) adoptEarlierStamps() error {
 	}
 	proven := earlier.Certificate.Checkpoint
 	replicaIsBehind := b.today.Head.Size < proven.Size
-	if replicaIsBehind && earlier.BeginsWith(proven, b.Trees[receiptTree]) {
+	if replicaIsBehind && !b.isDropped(earlier.Certificate) && earlier.BeginsWith(proven, b.Trees[receiptTree]) {
 		return fmt.Errorf("the replica has %d records, but the renewal file already proves %d; ask another "+
-			"replica, or delete that file if a recovery has abandoned records", b.today.Head.Size, proven.Size)
+			"replica, or move that file away if a recovery has dropped records", b.today.Head.Size, proven.Size)
 	}
 	b.file.Stamps = earlier.Stamps
 	b.file.CoverProofs = earlier.CoverProofs
 	return nil
+}
+
+// isDropped reports whether retired keys made a certificate beyond the end of their epoch, as in a block that a
+// recovery dropped.
+func (b *builder) isDropped(c *tlog.Certificate) bool {
+	signedBeyond := func(e trust.Epoch) bool {
+		return e.LastSize != 0 && e.LastSize < c.Checkpoint.Size && e.Policy.Check(signature.Direct{}, c) == nil
+	}
+	return b.Trust.Check(signature.Direct{}, c) != nil && slices.ContainsFunc(b.Trust.Epochs(), signedBeyond)
 }
 
 // sizesToDate returns the ledger sizes that the file should date: the smallest that includes the record, and the size

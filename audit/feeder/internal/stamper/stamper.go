@@ -31,6 +31,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/internal/renewal"
 	"github.com/lacre-metrology/lacre/audit/timestamp"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
 )
@@ -109,7 +110,8 @@ func Open(dir string, config Config) (*Stamper, error) {
 // The caller has verified certificate, and text is its text with any witnesses' cosignatures. Stamp logs failures and
 // lists them in the result; a later call retries.
 func (s *Stamper) Stamp(ctx context.Context, certificate *tlog.Certificate, text []byte) *Status {
-	due := s.periodLacksStamp() || s.epochEndLacksStamp(certificate.Checkpoint.Size)
+	due := s.periodLacksStamp() || s.epochEndLacksStamp(certificate.Checkpoint.Size) ||
+		s.newestStampIsDropped(certificate)
 	backingOff := time.Now().Before(s.retryAt)
 	if due && !backingOff {
 		s.attempt(ctx, text)
@@ -144,6 +146,16 @@ func (s *Stamper) epochEndLacksStamp(ledgerSize uint64) bool {
 	return slices.ContainsFunc(s.Trust.Epochs(), func(epoch trust.Epoch) bool {
 		return stampedSize <= epoch.LastSize && epoch.LastSize <= ledgerSize
 	})
+}
+
+// newestStampIsDropped reports whether the trust bundle accepts the ledger's certificate but no longer that of the
+// newest stamp. A recovery has then dropped the stamped tree, whose size says nothing about the epoch that ended.
+func (s *Stamper) newestStampIsDropped(ledger *tlog.Certificate) bool {
+	stamped := s.folder.NewestCertificate()
+	if stamped == nil || len(s.Trust.Epochs()) == 1 {
+		return false
+	}
+	return s.Trust.Check(signature.Direct{}, stamped) != nil && s.Trust.Check(signature.Direct{}, ledger) == nil
 }
 
 // newestStamp returns the ledger size and the date of the newest stamp, or zero values if there is none.

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/lacre-metrology/lacre/audit/internal/renewal"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
@@ -18,7 +19,8 @@ import (
 type Writer struct {
 	index          // of all stamps in the folder
 	dir            string
-	publishedCount int // number of stamps that IndexFile lists
+	publishedCount int               // number of stamps that IndexFile lists
+	newest         *tlog.Certificate // of the newest stamp; nil if there is none
 }
 
 // OpenWriter creates dir if necessary, checks every stamp in it, and rewrites the index, which may lack stamps after a
@@ -58,6 +60,7 @@ func (w *Writer) rebuildIndex() error {
 			return fmt.Errorf("time stamp %d: %w", number, err)
 		}
 		w.add(entry)
+		w.newest = stamp.Certificate
 	}
 
 	// No stamp covers the newest one, so only IndexFile can reveal that it was lost.
@@ -98,8 +101,12 @@ func (w *Writer) Append(stamp *renewal.Stamp) error {
 		return err
 	}
 	w.add(entry)
+	w.newest = stamp.Certificate
 	return nil
 }
+
+// NewestCertificate returns the certificate in the newest stamp, or nil if there is no stamp.
+func (w *Writer) NewestCertificate() *tlog.Certificate { return w.newest }
 
 // removeLeftovers removes the files of a failed attempt to store a stamp, which could otherwise be read as part of the
 // new stamp with that number. It removes the statement first, because a statement without responses counts as damage.
