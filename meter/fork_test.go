@@ -93,7 +93,7 @@ func mustRefuseFork(t *testing.T, c Config, forked *branch) {
 
 func TestC8_ReplacedRootKeysDoNotRollAMeterBack(t *testing.T) {
 	genuine := newBranch(t, (*statetest.Network).ReplaceRootKeys)
-	forked := newBranch(t, (*statetest.Network).Recover)
+	forked := newBranch(t, func(s *statetest.Network) { s.Recover() })
 	var served atomic.Pointer[branch]
 	served.Store(genuine)
 	c := serveBranches(t, &served)
@@ -130,7 +130,7 @@ func TestC8_ReplacedRootKeysDoNotRollAMeterBack(t *testing.T) {
 // The gateway showed a block under the new root keys, but withheld their configuration.
 func TestC8_AWithheldConfigurationIsNotRolledBack(t *testing.T) {
 	genuine := newBranch(t, (*statetest.Network).ReplaceRootKeys)
-	forked := newBranch(t, (*statetest.Network).Recover)
+	forked := newBranch(t, func(s *statetest.Network) { s.Recover() })
 	var served atomic.Pointer[branch]
 	served.Store(&branch{head: genuine.head})
 	c := serveBranches(t, &served)

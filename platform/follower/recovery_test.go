@@ -24,7 +24,7 @@ import (
 func recoveredAfter(t *testing.T, l *ledgertest.Ledger, dropped func(*statetest.Network)) *ledgertest.Ledger {
 	t.Helper()
 	recovered := l.Backup(t)
-	recovered.Do((*statetest.Network).Recover)
+	recovered.Do(func(s *statetest.Network) { s.Recover() })
 	l.Do(dropped)
 	return recovered
 }
@@ -140,7 +140,7 @@ func TestC8_ARunningFollowerLeavesDroppedBlocks(t *testing.T) {
 func TestC8_AFollowerBehindARecoveryReadsOn(t *testing.T) {
 	l := populated(t)
 	path := savedState(t, l)
-	l.Do((*statetest.Network).Recover)
+	l.Do(func(s *statetest.Network) { s.Recover() })
 	f, _, _ := restarted(t, l, l.Serve(t, "replica"), path)
 	mustSee(t, f, l)
 }

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/services/mirror/internal/store"
@@ -33,6 +34,9 @@ type batch struct {
 	// reassessAt, if not 0, is the last record of a migrated database. The batch then has reveals instead of blocks.
 	reassessAt uint64
 	reveals    []store.Entry
+
+	// recovery, if not nil, has dropped blocks of the database. The batch then has nothing else.
+	recovery *governance.Configuration
 }
 
 // mirror opens the database and writes to it, and starts over whenever the database fails. Each attempt reads its
@@ -94,6 +98,10 @@ func (s *Service) session(ctx context.Context) error {
 	batches := make(chan batch)
 	r := &reader{Service: s, next: db.Blocks, root: db.Root, batches: batches, patience: s.patience,
 		earliest: db.EarliestUnixNano()}
+	r.opened.blocks = db.Blocks
+	if r.opened.configurations, err = db.Configurations(ctx); err != nil {
+		return err
+	}
 	if db.Reassessing {
 		s.log.InfoContext(ctx, "the database was migrated, and its measurements will be assessed again")
 		r.reassess, r.reveals = true, db.Reveals()
@@ -114,6 +122,9 @@ func (s *Service) write(ctx context.Context, db *store.Store, batches <-chan bat
 		case <-ctx.Done():
 			return ctx.Err()
 		case b := <-batches:
+			if b.recovery != nil {
+				return db.Abandon(ctx, *b.recovery)
+			}
 			if b.reassessAt != 0 {
 				if err := db.Reassess(ctx, b.reveals, b.reassessAt); err != nil {
 					return fmt.Errorf("assess the measurements again: %w", err)

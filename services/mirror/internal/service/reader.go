@@ -42,6 +42,7 @@ var errSlow = errors.New("the replica did not deliver the next blocks in time")
 type reader struct {
 	*Service
 	batches chan<- batch
+	opened  opened
 
 	next     uint64              // height of the next block to send to the writer
 	root     string              // root of the ledger's tree before that block
@@ -95,22 +96,7 @@ func isFinal(err error) bool {
 
 // read waits for the next certified head and reads up to it from one replica. It records a failure of that replica.
 func (r *reader) read(ctx context.Context, replica follower.Contact) error {
-	// The first head must include the database's last block, to show that the ledger continues it.
-	height := r.next
-	if r.at == nil && height > 0 {
-		height--
-	}
-	waiting, cancel := context.WithTimeout(ctx, idleAfter)
-	head, err := r.follower.Wait(waiting, height)
-	cancel()
-	switch {
-	case err != nil:
-		err = r.probe(ctx, replica.Client)
-	case r.replaced(head):
-		err = fmt.Errorf("block %d: %w", head.Head().Height, trust.ErrReplaced)
-	default:
-		err = r.ask(ctx, replica.Client, head.Head())
-	}
+	err := r.readNext(ctx, replica.Client)
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
@@ -130,6 +116,27 @@ func (r *reader) read(ctx context.Context, replica follower.Contact) error {
 	r.log.WarnContext(ctx, "replica does not serve the blocks, trying the next", "replica",
 		replica.Endpoint.Address, "height", r.next, "error", err)
 	return err
+}
+
+// readNext does the work of read.
+func (r *reader) readNext(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
+	height := r.next
+	if r.at == nil && height > 0 {
+		if err := r.checkRecoveries(ctx, client); err != nil {
+			return err
+		}
+		height-- // the first head must include the database's last block, to show that the ledger continues it
+	}
+	waiting, cancel := context.WithTimeout(ctx, idleAfter)
+	head, err := r.follower.Wait(waiting, height)
+	cancel()
+	switch {
+	case err != nil:
+		return r.probe(ctx, client)
+	case r.replaced(head):
+		return fmt.Errorf("block %d: %w", head.Head().Height, trust.ErrReplaced)
+	}
+	return r.ask(ctx, client, head.Head())
 }
 
 // replaced reports whether a head is from an epoch that the trust bundle has closed, and lacks a current certificate

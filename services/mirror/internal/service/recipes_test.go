@@ -57,6 +57,7 @@ func TestRecipes(t *testing.T) {
 			w.register(fmt.Sprintf("km %d", 40+i/2), all[i])
 		}
 		m := w.start().sync()
+		used["recovered"] = true // see TestC8_DroppedMeasurementsAreContested
 		db.Do(page("setup"))
 		db.Do("UPDATE limits SET kmh = 80 WHERE site = 'km 59'")
 

@@ -182,6 +182,9 @@ func (s *Store) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := s.checkNotAbandoned(ctx); err != nil {
+		return err
+	}
 	if err := s.checkText(ctx); err != nil {
 		return err
 	}
