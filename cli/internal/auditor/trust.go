@@ -17,7 +17,7 @@ func NewTrust(a *base.App) *cobra.Command {
 	return base.Group(&cobra.Command{
 		Use:   "trust",
 		Short: "Show and update the trust bundle: the keys that may certify",
-	}, newTrustShow(a), newTrustUpdate(a))
+	}, newTrustShow(a), newTrustUpdate(a), newTrustReplace(a))
 }
 
 // shownTrust is the output of "trust show".

@@ -145,6 +145,10 @@ func (t *Target) VerifiedHistory(ctx context.Context, f *TrustFlags,
 		return nil, nil, err
 	}
 	verified, err := governance.Verify(history, pinned)
+	if errors.Is(err, governance.ErrFork) {
+		err = remedy.With(err, `if the organisations confirm that a recovery dropped a configuration, run "lacre trust `+
+			`replace" with the bundle that they publish`)
+	}
 	if errors.Is(err, governance.ErrHistory) || errors.Is(err, governance.ErrFork) {
 		err = &ExitError{Code: ExitRefuted, Err: err}
 	} else if errors.Is(err, governance.ErrGap) {
