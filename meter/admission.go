@@ -34,6 +34,9 @@ func (e *GatewayError) Error() string {
 
 // Explain returns what happened and a remedy. The remedy is "" if none is known.
 func (e *GatewayError) Explain() (what, remedy string) {
+	if errors.Is(e.Err, errFork) {
+		return fmt.Sprintf("gateway %s serves another ledger: %v", e.Endpoint, errForkCause), forkRemedy
+	}
 	if errors.As(e.Err, new(unverifiedError)) {
 		return fmt.Sprintf("gateway %s answers, but the meter cannot verify the answer: %v", e.Endpoint, e.Err),
 			"run \"lacre trust update\" with the meter's trust bundle: if that succeeds, the gateway is at fault"

@@ -29,11 +29,15 @@ const droppedName = "network.dropped.json"
 // findForkEvery is the minimum interval between two requests for the whole history of configurations.
 const findForkEvery = 10 * time.Minute
 
-// errFork reports a ledger that lacks a configuration which the meter knows.
-var errFork = remedy.With(
-	errors.New("a recovery contradicts the pinned trust bundle: it drops a configuration that this meter has verified"),
-	"ask the network's organisations whether they signed that recovery; only if so, stop the meter, rename "+
-		networkName+" in its outbox to "+droppedName+", and start it with the new trust bundle")
+const forkRemedy = "ask the network's organisations whether they signed that recovery; only if so, stop the meter, " +
+	"rename " + networkName + " in its outbox to " + droppedName + ", and start it with the new trust bundle"
+
+var (
+	errForkCause = errors.New("a recovery contradicts the pinned trust bundle: it drops a configuration that this " +
+		"meter has verified")
+	// errFork reports a ledger that lacks a configuration which the meter knows.
+	errFork = remedy.With(errForkCause, forkRemedy)
+)
 
 // verifyFromFounding verifies a history against only the first epoch of a bundle.
 func verifyFromFounding(text []byte, bundle *trust.Bundle) (*governance.History, error) {

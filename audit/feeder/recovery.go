@@ -129,7 +129,7 @@ func (f *Feeder) keepDroppedPublication() error {
 }
 
 func droppedPath(path string, c tlog.Checkpoint) string {
-	return fmt.Sprintf("%s.dropped-%d-%s", path, c.Size, c.Root.Short())
+	return fmt.Sprintf("%s.dropped-%d-%x", path, c.Size, c.Root[:8])
 }
 
 // keepEvidence creates a file unless it exists.

@@ -226,7 +226,7 @@ func (k *keeper) replace(ctx context.Context, dropped *Snapshot, recovered *chai
 		return "", nil
 	}
 	k.saving.Wait()
-	evidence = fmt.Sprintf("%s.dropped-%d-%s", k.path, dropped.head.Height, dropped.head.Root.Short())
+	evidence = fmt.Sprintf("%s.dropped-%d-%x", k.path, dropped.head.Height, dropped.head.Root[:8])
 	if err := durable.CreateFile(evidence, dropped.certificate, 0o644); err != nil && !errors.Is(err, fs.ErrExist) {
 		return "", err
 	}

@@ -87,7 +87,7 @@ func replaceTrust(dir string, bundle *trust.Bundle) (*replacedTrust, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	homes := []string{dir, filepath.Join(dir, "feeder")}
+	homes := []string{dir, filepath.Join(dir, "feeder"), filepath.Join(dir, "mirror")}
 	for _, node := range nodes {
 		if !node.Type().IsRegular() {
 			homes = append(homes, founding.NodeDir(dir, node.Name()))
@@ -138,7 +138,7 @@ func replaceBundle(path string, bundle *trust.Bundle) (replaced bool, err error)
 		return false, nil
 	}
 
-	suffix := ".dropped-" + old.Digest().Short()
+	suffix := droppedSuffix(old)
 	if err := durable.CreateFile(path+suffix, old.Bytes(), 0o644); err != nil && !errors.Is(err, fs.ErrExist) {
 		return false, err
 	}
@@ -148,6 +148,8 @@ func replaceBundle(path string, bundle *trust.Bundle) (replaced bool, err error)
 	}
 	return true, durable.WriteFile(path, bundle.Bytes(), 0o644)
 }
+
+func droppedSuffix(old *trust.Bundle) string { return fmt.Sprintf(".dropped-%.16s", old.Digest()) }
 
 // extends reports whether later begins with the epochs of earlier.
 func extends(later, earlier *trust.Bundle) bool {

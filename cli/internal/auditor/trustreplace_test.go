@@ -41,7 +41,7 @@ func TestReplaceTrustReachesEveryServiceAndKeepsTheOldBundle(t *testing.T) {
 		}
 	}
 
-	suffix := ".dropped-" + dropped.Digest().Short()
+	suffix := droppedSuffix(dropped)
 	for name, want := range map[string]*trust.Bundle{"trust": recovered, "feeder/trust": recovered,
 		"feeder/ledger.state.trust": recovered, "nodes/gateway/ledger.state.trust": recovered, "trust" + suffix: dropped} {
 		if got, err := os.ReadFile(filepath.Join(dir, name)); err != nil || !slices.Equal(got, want.Bytes()) {
