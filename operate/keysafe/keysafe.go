@@ -105,8 +105,8 @@ func checkLasting(list []Copied) error {
 				return fmt.Errorf("file system of %s: %w", path, err)
 			}
 			if volatile {
-				return fmt.Errorf("%w: %s is in memory (tmpfs or ramfs), and a reboot would lose it; mount the medium, "+
-					"and copy again", ErrUnsafe, path)
+				return fmt.Errorf("%w: %s is in memory (tmpfs or ramfs), and a reboot would lose it; "+
+					"mount the medium, and copy again", ErrUnsafe, path)
 			}
 		}
 	}

@@ -8,6 +8,6 @@ func inMemory(path string) (bool, error) {
 	if err := unix.Statfs(path, &stat); err != nil {
 		return false, err
 	}
-	kind := uint32(stat.Type) //nolint:gosec // the magic numbers have 32 bits, and are signed on 32-bit systems.
+	kind := uint32(stat.Type) // the field is signed on 32-bit systems
 	return kind == unix.TMPFS_MAGIC || kind == unix.RAMFS_MAGIC, nil
 }

@@ -16,7 +16,7 @@ func TestRemoveRefusesCopiesInMemory(t *testing.T) {
 	testtier.Integration(t)
 	testshort.Slow(t)
 	dir := organisation(t)
-	medium, err := os.MkdirTemp("/dev/shm", "lacre-") //nolint:usetesting // it must be on a tmpfs.
+	medium, err := os.MkdirTemp("/dev/shm", "lacre-")
 	if err != nil {
 		t.Fatal(err)
 	}
