@@ -68,9 +68,9 @@ func (n *network) verifying(verify func(*meter.Verifier) error) error {
 		if err == nil || !n.changing.Load() {
 			return err
 		}
-		known := len(n.trusted().Epochs())
+		known := n.trusted().Digest()
 		why := n.learn(ctx)
-		if len(n.trusted().Epochs()) > known {
+		if n.trusted().Digest() != known {
 			continue
 		}
 		if devnet.Pause(ctx, againAfter) != nil {
@@ -105,7 +105,7 @@ func (n *network) learnFrom(ctx context.Context, client ledgerv1.LedgerServiceCl
 	if err != nil {
 		return err
 	}
-	if len(verified.Trust.Epochs()) > len(before.trust.Epochs()) {
+	if verified.Trust.Digest() != before.trust.Digest() {
 		n.believe(verified.Trust)
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"syscall"
 
+	"github.com/lacre-metrology/lacre/core/digest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/founding"
@@ -92,7 +93,7 @@ func writeConfig(path string, c *replica.Config) error {
 
 // admit adds the newcomer organisation to the network.
 func (n *network) admit(ctx context.Context, o *operator) error {
-	if err := o.trusted(ctx, 1); err != nil {
+	if err := o.trusted(ctx, digest.Zero); err != nil {
 		return err
 	}
 	keys := append(o.roots(), filepath.Join(n.newcomerDir(), "keys", newcomer+".pem"))

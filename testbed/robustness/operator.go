@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
@@ -115,10 +116,10 @@ func (o *operator) roots() []string {
 	return keys
 }
 
-// trusted extends the trust bundle in the network's directory until it has the given number of epochs. The clients'
+// trusted extends the trust bundle in the network's directory until its digest is not the outdated one. The clients'
 // bundle does not count, because the next configuration is drafted from the files in that directory.
-func (o *operator) trusted(ctx context.Context, epochs int) error {
-	return o.until(ctx, fmt.Sprintf("the trust bundle has %d epochs", epochs), func(ctx context.Context) error {
+func (o *operator) trusted(ctx context.Context, outdated digest.Digest) error {
+	return o.until(ctx, "the trust bundle is up to date", func(ctx context.Context) error {
 		var failures []error
 		for _, id := range o.network.current() {
 			if o.network.processes[id].running() {
@@ -128,21 +129,21 @@ func (o *operator) trusted(ctx context.Context, epochs int) error {
 			if err != nil {
 				return err
 			}
-			if len(kept.Epochs()) >= epochs {
+			if kept.Digest() != outdated {
 				return nil
 			}
 		}
-		return errors.Join(append(failures, fmt.Errorf("the trust bundle has fewer than %d epochs", epochs))...)
+		return errors.Join(append(failures, errors.New("the trust bundle has not changed"))...)
 	})
 }
 
-// extended adds one epoch to the trust bundle after a configuration was recorded.
+// extended updates the trust bundle after a configuration was recorded.
 func (o *operator) extended(ctx context.Context) error {
 	kept, err := o.network.keptTrust()
 	if err != nil {
 		return err
 	}
-	return o.trusted(ctx, len(kept.Epochs())+1)
+	return o.trusted(ctx, kept.Digest())
 }
 
 // update extends the trust bundle with a replica's configurations.
@@ -156,8 +157,11 @@ func (o *operator) update(ctx context.Context, id string) error {
 		return err
 	}
 	kept, err := o.network.keptTrust()
-	if err != nil || len(kept.Epochs()) <= len(o.network.trusted().Epochs()) {
-		return err // a client may have learnt more meanwhile
+	if err != nil {
+		return err
+	}
+	if known := o.network.trusted(); kept.Digest() == known.Digest() || len(kept.Epochs()) < len(known.Epochs()) {
+		return nil // a client may have learnt more meanwhile
 	}
 	o.network.believe(kept)
 	return nil
