@@ -13,7 +13,9 @@ import (
 // and, if not, why.
 func (v *Verified) Assessment() receipt.Assessment {
 	a := receipt.Assess(receipt.FactsOf(&v.Report, v.Summary))
-	a.Missing = v.missing(&a)
+	if !a.BeyondEpoch() { // no companion file would help
+		a.Missing = v.missing(&a)
+	}
 	return a
 }
 

@@ -14,7 +14,7 @@
 //   - A configuration is alone in its block, so the last tree of the old replicas ends with the configuration and
 //     its block header: its size is the configuration's index plus two. For a recovery, that tree ends just before
 //     the configuration.
-//   - If a recovery directly follows a configuration, the epoch of that configuration is empty, and the bundle omits it.
+//   - If a recovery directly follows a configuration, that configuration's epoch is empty, and the bundle omits it.
 //   - The pinned bundle must be a prefix of the bundle that the history yields, except that its open epoch may be an
 //     empty one. Otherwise the history is refused with an error that shows both.
 package governance

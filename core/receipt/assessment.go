@@ -63,8 +63,8 @@ var caveatTexts = map[Caveat]string{
 	CaveatLedgerUnconfirmed:     "It could not be confirmed that today's ledger contains this record.",
 	CaveatSignersReplaced: "Anyone who obtained the retired keys could have forged this record. To settle this, run " +
 		"\"lacre receipt renew\" on the file, verify it with --today, or fetch it again.",
-	CaveatBeyondEpoch: "The signatures are valid, but the ledger retired those keys before this block. Keep this file as " +
-		"evidence, and request the measurement again: the ledger may still have it.",
+	CaveatBeyondEpoch: "The signatures are valid, but the ledger retired those keys before this block. Keep this file " +
+		"as evidence, and request the measurement again: the ledger may still have it.",
 	CaveatToleranceUnknown: "A national table applies or may apply, but its tolerance could not be deducted, so there " +
 		"is no value to use.",
 	CaveatPeriodUnknown: "The times in the record are unusable, so objections were checked only for the time of " +

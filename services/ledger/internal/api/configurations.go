@@ -86,8 +86,8 @@ func (s *Server) certifiedConfiguration(block state.BlockRef) (*recordv1.Certifi
 
 // ofBlock returns the certificate, by both quorums, of exactly the block that contains a configuration. The
 // certificate is in the archive or, by rule C6, in the header of the next block. For the genesis block, the earliest
-// available certificate is used. A recovery's header has no certificate, and the block before it may never have had one.
-// The recovery's own certificate then proves that block.
+// available certificate is used. A recovery's header has no certificate, and the block before it may never have had
+// one. The recovery's own certificate then proves that block.
 func (s *Server) ofBlock(block state.BlockRef) (note []byte, size uint64, err error) {
 	c, ok, err := s.Certificates.From(block.Height)
 	if err != nil {
