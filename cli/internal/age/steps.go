@@ -183,7 +183,7 @@ var NotTimed = map[string][]string{
 		"statement merge", "table consider", "init", "network draft", "network show", "network sign",
 		"network assemble", "network verify", "node new", "key new", "key show", "key backup", "certificate issue",
 		"config example", "config validate", "ledger join", "witness key", "daily outliers", "completeness verify",
-		"certificate new-ca", "version", "man", "meter enrol", "meter challenge",
+		"certificate new-ca", "version", "man", "meter enrol", "meter challenge", "trust replace",
 	},
 	"it reads a ledger only as network learn and statement sign do": {"network sync"},
 	"it is another name of its group":                               {"account list", "events list"},

@@ -86,6 +86,7 @@ func TestLargeFilesAreRefusedByTheirSize(t *testing.T) {
 		{"receipt", "report", large, "--out", at("out")},
 		{"table", "consider", large, "150"},
 		{"table", "draft", large, "--valid-from", "2030-01-01", "--out", at("out")},
+		{"trust", "replace", dir, large, "--pin", digest},
 		{"trust", "show", "--trust", large},
 		{"witness", "verify", large},
 	} {
