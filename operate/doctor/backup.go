@@ -22,9 +22,9 @@ func (x *examination) localBackup(n *node) {
 	}
 	failure, err := lastbackup.ReadFailure(filepath.Dir(n.Path))
 	began, succeeded := lastbackup.Read(key)
-	lastSuccess := "none has succeeded on this machine"
+	lastSuccess := "no backup has succeeded on this machine"
 	if succeeded {
-		lastSuccess = "the last successful one began at " + began.Format(time.RFC3339)
+		lastSuccess = "the last successful backup began at " + began.Format(time.RFC3339)
 	}
 
 	switch {

@@ -199,6 +199,9 @@ func remedyOfCause(r *doctor.Report, cause health.Cause) string {
 // repeatsCause reports whether a cause of the answer already states what an item found.
 func repeatsCause(r *doctor.Report, item doctor.Item) bool {
 	return slices.ContainsFunc(r.Answer.Causes, func(cause health.Cause) bool {
+		if statesFinding(cause, item) {
+			return true
+		}
 		id, found := moduleOf(r, cause)
 		unendorsed := found && cause.Stops && item.Level == doctor.Warn
 		switch item.Check {
@@ -211,6 +214,13 @@ func repeatsCause(r *doctor.Report, item doctor.Item) bool {
 		}
 		return cause.Found == item.Found
 	})
+}
+
+// statesFinding reports whether a cause that stops measuring has both the finding and the remedy of a node's item.
+func statesFinding(cause health.Cause, item doctor.Item) bool {
+	predicate, aboutNode := strings.CutPrefix(item.Found, "it ")
+	return cause.Stops && aboutNode && strings.Contains(cause.Found, item.Node+" "+predicate) &&
+		strings.Contains(cause.Remedy, item.Remedy)
 }
 
 // refersToStatus reports whether an item's remedy only points to the answer, which every summary already shows.

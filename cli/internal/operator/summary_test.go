@@ -122,3 +122,17 @@ func TestDoctorShowsEachProblemOnce(t *testing.T) {
 		t.Errorf("the warnings are %q, want only the other module", s.Warnings)
 	}
 }
+
+func TestAnObstacleIsShownOnce(t *testing.T) {
+	cause := health.Cause{Stops: true, Found: "g1 is ill; meters wait", Remedy: "for g1, cure it"}
+	r := &doctor.Report{
+		Answer: health.Answer{Verdict: health.No, Causes: []health.Cause{cause}},
+		Items: []doctor.Item{
+			{Node: "g1", Check: "consistency", Level: doctor.Fail, Found: "it is ill", Remedy: "cure it"},
+			{Node: "g2", Check: "consistency", Level: doctor.Fail, Found: "it is ill", Remedy: "cure it"},
+		},
+	}
+	if got := summariseDoctor(r).Problems; len(got) != 2 || !strings.HasPrefix(got[1], "g2: ") {
+		t.Errorf("the problems are %q, want the cause and g2", got)
+	}
+}
