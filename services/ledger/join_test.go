@@ -89,12 +89,19 @@ func voters(ids ...string) (list []raft.Member) {
 	return list
 }
 
-// change records a configuration.
+// change records a configuration. The mirror also gets the empty block after it, if that is sure to reach via.
 func (c *cluster) change(via string, change func(*recordv1.NetworkConfig), newKeys ...crypto.Signer) {
 	c.t.Helper()
 	next := c.nextConfig()
 	change(next)
 	c.accept(via, [][]byte{c.signConfig(next, newKeys...)}, nil)
+
+	service := c.nodes[via].service
+	stays := slices.ContainsFunc(next.Replicas, func(r *recordv1.Replica) bool { return r.GetNodeId() == via })
+	if _, refuses := service.orderer.engine.get().(withoutEmptyBlocks); stays && !refuses {
+		c.until("an empty block follows", func() bool { return !service.ledger.machine.Head().Config })
+		c.sync(via)
+	}
 }
 
 // replace records a configuration in which a new replica, the last by its id,

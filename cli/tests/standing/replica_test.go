@@ -136,6 +136,17 @@ func (s *served) read(name string) []byte {
 	return content
 }
 
+// follow replays the replica's new blocks into the world's store.
+func (s *served) follow() {
+	for b, err := range source.Records(s.client).Blocks(s.ctx, s.Store.Head().Height+1) {
+		s.must(err)
+		sealed, err := state.Replay(s.Store, s.Store.Head(), state.Options{}, b.Leaves,
+			func(int) (state.RawVector, bool) { return state.RawVector{}, false })
+		s.must(err)
+		s.Store.Apply(sealed)
+	}
+}
+
 func (s *served) send(records, raw [][]byte) bool {
 	var response *ledgerv1.SubmitResponse
 	testwait.Until(s.TB, "a leader", func() (err error) {
@@ -145,13 +156,13 @@ func (s *served) send(records, raw [][]byte) bool {
 		}
 		return testwait.Final(err)
 	})
-	for b, err := range source.Records(s.client).Blocks(s.ctx, s.Store.Head().Height+1) {
+	testwait.Until(s.TB, "an empty block has followed any configuration", func() error {
+		s.follow()
+		config, err := state.GetConfig(s.Store)
 		s.must(err)
-		sealed, err := state.Replay(s.Store, s.Store.Head(), state.Options{}, b.Leaves,
-			func(int) (state.RawVector, bool) { return state.RawVector{}, false })
-		s.must(err)
-		s.Store.Apply(sealed)
-	}
+		return testwait.Want(config.Height == 0 || config.Height < s.Store.Head().Height, "block %d is the newest",
+			config.Height)
+	})
 	last := response.GetOutcomes()[len(records)-1]
 	s.refusal = state.Outcome{Reason: reason.Reason(last.GetReason()), Detail: last.GetDetail()}
 	return !slices.ContainsFunc(response.GetOutcomes(), func(o *ledgerv1.RecordOutcome) bool { return !o.GetAccepted() })

@@ -194,7 +194,13 @@ func (w *world) wait(minutes int64) {
 }
 
 // lastRecord returns the index of the newest record that is not a block header.
-func (w *world) lastRecord() uint64 { return w.Store.Head().Size - 2 }
+func (w *world) lastRecord() uint64 {
+	head := w.Store.Head()
+	if head.Size-head.FirstIndex == 1 { // the empty block after a configuration
+		return head.FirstIndex - 2
+	}
+	return head.Size - 2
+}
 
 // enact submits a signed statement. If the ledger accepts it, enact adds s to the history and returns it.
 func (w *world) enact(s *statement, leaf []byte, command string) *statement {
