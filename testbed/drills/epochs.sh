@@ -79,5 +79,5 @@ quietly "$old/lacre" meter simulate north --network operator --trust founding.tr
 cp network/trust verifier.trust
 quietly "$old/lacre" trust update --network operator --trust verifier.trust
 for receipt in operator/meters/north/outbox/receipts/*.receipt; do
-  quietly "$old/lacre" receipt verify "$receipt" --network operator --trust verifier.trust --current
+  quietly "$old/lacre" receipt verify "$receipt" --trust verifier.trust
 done
