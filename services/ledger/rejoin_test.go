@@ -267,3 +267,40 @@ func TestC8_NewReplicasJoinTheOnlySurvivorWithAllPeersListed(t *testing.T) {
 		c.same(first.ID, second.ID)
 	})
 }
+
+// C8: a lost replica returns with certified blocks that the recovery drops, and is the only peer of the survivor that
+// rejoins. That survivor takes only the blocks that the recovery continues.
+func TestC8_ASurvivorThatRejoinsFetchesNoDroppedBlock(t *testing.T) {
+	testtier.Integration(t)
+	simulate(t, func(t *testing.T) {
+		dropped := statetest.NewReplica("replica-04", "org-03")
+		c, m := measuring(t, statetest.Options{})
+		ahead, behind, lost := four[0], four[1], four[2]
+		older := c.backUpNewest(behind)
+		c.measure(ahead, m, 1)
+		newer := c.backUpNewest(ahead)
+		continued := c.mirror.Store.Head().Height
+		c.submit(lost, [][]byte{c.registration(dropped.Node)}, nil)
+		c.until("the lost replica has certified a later block", func() bool {
+			return c.nodes[lost].service.ledger.collector.Newest().Block.Height > continued
+		})
+		c.halt(four...)
+		c.restore(ahead, newer)
+		c.restore(behind, older)
+		c.applyRecovery(c.recovery(ahead, behind), ahead, behind)
+
+		c.start(lost, behind)
+		c.until("the survivor has fetched blocks", func() bool { return c.height(behind) >= continued })
+		answers, _ := c.nodes[behind].service.addresses.peers.Positions(c.context(), nil, 0) // the others are down
+		if answers[lost].GetCertifiedHeight() <= continued {
+			t.Fatalf("the lost replica reports %v, want a block above %d", answers[lost], continued)
+		}
+		config, err := c.nodes[behind].service.ledger.newestConfig()
+		c.must(err)
+		if to, ok := c.nodes[behind].service.orderer.startup.reportedPoint(config, answers); ok {
+			t.Errorf("the survivor would fetch up to %+v from the lost replica", to)
+		}
+		c.halt(lost, behind)
+		c.measuresAgain(m, ahead, behind)
+	})
+}
