@@ -77,8 +77,9 @@ func (s *startup) run(ctx context.Context) error {
 			steps.Record("start", config.Message.GetHeader().GetSequence(), others.seen, slices.Sorted(maps.Keys(answers)))
 			return s.enableSigning(ctx, others)
 		}
-		if asked%maxQueryRounds == 0 && len(answers) > 0 {
-			s.addresses.requestRoster() // the silent peers may have been removed
+		_, offered := mostReported(answers, 1)
+		if asked%maxQueryRounds == 0 && len(answers) > 0 || offered && s.ledger.machine.Head().Block.Height == 0 {
+			s.addresses.requestRoster() // the silent peers may have been removed, or may not have joined yet
 		}
 		if asked%maxQueryRounds == 1 {
 			s.log.InfoContext(ctx, "waiting for other replicas before signing",
