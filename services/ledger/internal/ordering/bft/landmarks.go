@@ -56,6 +56,15 @@ func (o *order) name(seq uint64) error {
 	return nil
 }
 
+// nameFirst logs a landmark at a sequence if the log has none, unless a later decision is applied. The decisions up to
+// that sequence must be applied. A new replica needs a landmark, and an idle network never reaches the next one.
+func (o *order) nameFirst(seq uint64) error {
+	if len(o.members.Load().ids) == 0 || len(o.log.landmarks()) > 0 || placeOf(o.config.Applier.AppliedIndex()) > seq {
+		return nil
+	}
+	return o.name(seq)
+}
+
 // restore makes the Applier fetch the state at a landmark.
 func (o *order) restore(ctx context.Context, to landmark, there *members) error {
 	o.applying.Lock()

@@ -27,4 +27,23 @@ func TestC8_AReplayRecordsTheMissingFirstLandmark(t *testing.T) {
 	a.config.Applier = a.state
 	c.start("a", "new")
 	c.same("skipped", "a", "new")
+	if first, err := parseLandmark(a.engine.order.log.landmarks()[0]); err != nil || first.seq != 0 {
+		t.Errorf("the first landmark is at decision %d (%v), want 0, where other members have theirs", first.seq, err)
+	}
+}
+
+// C8: the only member could record no first landmark, and keeps what it has applied. It names its present state.
+func TestC8_ALogWithoutLandmarksGetsOneAtTheStart(t *testing.T) {
+	testtier.Integration(t)
+	c := newCluster(t, "a")
+	c.add("new")
+	a := c.nodes["a"]
+	a.config.Applier = restoring{a.state}
+	c.start("a")
+	c.submit("a", "applied")
+	c.stop("a")
+
+	a.config.Applier = a.state
+	c.start("a", "new")
+	c.same("applied", "a", "new")
 }

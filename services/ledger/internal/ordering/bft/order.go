@@ -43,13 +43,13 @@ func (o *order) open() (err error) {
 		}
 		o.members.Store(present)
 	}
-	m := o.members.Load()
-	if len(m.ids) > 0 && len(o.log.landmarks()) == 0 && placeOf(o.config.Applier.AppliedIndex()) <= m.since {
-		if err := o.name(m.since); err != nil { // nothing that these members decided is applied yet
-			return err
-		}
+	if err := o.nameFirst(o.members.Load().since); err != nil {
+		return err
 	}
-	return o.replay()
+	if err := o.replay(); err != nil {
+		return err
+	}
+	return o.nameFirst(o.decided.Load())
 }
 
 // close waits for a decision that is being applied.
