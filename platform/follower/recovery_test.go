@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
 	"github.com/lacre-metrology/lacre/platform/lifecycle"
 )
@@ -205,6 +206,7 @@ func awaitSignals(t *testing.T, signals <-chan struct{}, ended <-chan error, cou
 }
 
 func TestC8_ReplacedRootKeysDoNotRollAFollowerBack(t *testing.T) {
+	testtier.Integration(t)
 	l := populated(t)
 	founding := trustOf(t, l)
 	forked := recoveredAfter(t, l, (*statetest.Network).ReplaceRootKeys)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
+	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/lifecycle"
 	"github.com/lacre-metrology/lacre/services/mirror/internal/dbtest"
@@ -44,6 +45,7 @@ func TestC8_DroppedMeasurementsAreContested(t *testing.T) {
 }
 
 func TestC8_ARunningMirrorRestartsForARecovery(t *testing.T) {
+	testtier.Integration(t)
 	t.Parallel()
 	w := newWorld(t, dbtest.New(t, "sqlite"), statetest.Options{})
 	w.register("km 41", "a")
