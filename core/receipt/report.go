@@ -104,8 +104,8 @@ func (r *Report) Step(name string) Step {
 	return Step{}
 }
 
-// BeyondEpoch reports whether a retired quorum validly signed the file beyond its epoch, and no other check refutes the
-// file. Its value must not be used, but no text may call it forged.
+// BeyondEpoch reports whether a retired quorum validly signed the file beyond its epoch, and no other check refutes
+// the file. Its value must not be used, but no text may call it forged.
 func (r *Report) BeyondEpoch() bool {
 	marked := slices.ContainsFunc(r.Steps, func(s Step) bool { return s.BeyondEpoch })
 	return marked && !slices.ContainsFunc(r.Steps, func(s Step) bool { return s.Verdict == Refuted && !s.BeyondEpoch })

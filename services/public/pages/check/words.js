@@ -397,8 +397,8 @@ lacre.checkWords = lacre.words({
     besideCase: "Os arquivos avulsos, como o .standing, não foram usados: só valem os que estão no ZIP.",
     badCase: "Este arquivo ZIP está danificado, é grande demais ou não é um dossiê nem um arquivo de fatura. " +
       "Peça o arquivo original.",
-    beyondEpochWhy: "Depois de uma falha, a rede pode ter de continuar sem os blocos mais recentes. Esta conferência " +
-      "não distingue esse caso de um uso indevido das chaves antigas. Não use o valor.",
+    beyondEpochWhy: "Depois de uma falha, a rede pode ter de continuar sem os blocos mais recentes. Esta " +
+      "conferência não distingue esse caso de um uso indevido das chaves antigas. Não use o valor.",
     unsettledWhy: "Isso é comum em arquivos antigos, mas não use o valor ainda.",
     settle: "Para resolver a dúvida, clique em “Comparar com o livro de registros de hoje” ou execute “lacre " +
       "receipt renew” com o arquivo.",
