@@ -45,7 +45,9 @@ func (s *startup) fetchTarget(
 }
 
 // reportedPoint returns the sync point that enough peers report. config is the newest one that this replica knows.
-func (s *startup) reportedPoint(config *state.Config, answers map[string]*replicav1.PositionResponse) (syncPoint, bool) {
+func (s *startup) reportedPoint(
+	config *state.Config, answers map[string]*replicav1.PositionResponse,
+) (syncPoint, bool) {
 	recovery := config.Message.GetRecovery()
 	if recovery != nil && s.ledger.machine.Head().Block.Height == recovery.GetHeight() {
 		// This replica rejoins. A lost replica that returns may have blocks that the recovery drops.
