@@ -137,6 +137,7 @@ var procedures = map[string]procedure{
 		first := m.pick()
 		return []string{first, m.pick(first)}, true
 	}, (*network).recoverByRootKeys},
+	"lose-everything": {2, anywhere, (*network).loseEverything},
 	"raise-version": {4, func(m *model) ([]string, bool) {
 		possible := m.old
 		m.old = false

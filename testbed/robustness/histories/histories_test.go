@@ -38,7 +38,13 @@ var cases = []string{
 	"7 bft renew-tls:institute,replica move-to-cold:institute renew-tls:authority,replica",
 	"9 bft renew-tls:authority,replica renew-tls:institute,replica renew-tls:operator,replica " +
 		"renew-tls:university,replica join-by-replay:university",
+	"10 bft " + totalLoss,
+	"11 raft " + totalLoss,
 }
+
+// totalLoss destroys every machine of a network with a past. The university's backup predates the county's join.
+const totalLoss = "renew-tls:authority,replica renew-tls:university,replica renew-tls:institute,endorser " +
+	"back-up:university add-organisation:county1 lose-everything:university,earlier"
 
 // TestHistories runs the histories that its flags select, which `make histories` sets. It checks that the fixed cases
 // can be read even if none is selected.

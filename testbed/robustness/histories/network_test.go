@@ -96,6 +96,7 @@ type network struct {
 	running  map[string]*process // by node id, and the meter and the companions
 	starter  supervisor.Starter
 	journal  *os.File // every command with its output
+	dropped  []string // the files of receipts whose blocks a recovery has dropped
 
 	companions companions
 }
@@ -245,10 +246,10 @@ func (n *network) systemctl(m *machine, args []string) {
 			continue
 		}
 		_, id, ok := strings.Cut(unit, "@")
-		if ok && slices.Contains(stoppingVerbs, args[0]) {
+		if ok && n.running[id] != nil && slices.Contains(stoppingVerbs, args[0]) {
 			n.stop(id, syscall.SIGTERM)
 		}
-		if ok && slices.Contains(startingVerbs, args[0]) {
+		if ok && n.running[id] == nil && slices.Contains(startingVerbs, args[0]) {
 			n.start(m, id)
 		}
 	}
@@ -342,6 +343,12 @@ func (n *network) receipts() []string {
 	return files
 }
 
+// awaitReceipts waits until the meter has further receipts.
+func (n *network) awaitReceipts() {
+	want := len(n.receipts()) + 2
+	n.until("receipts arrive", func() error { return testwait.Want(len(n.receipts()) >= want, "fewer than %d", want) })
+}
+
 // settled checks that all nodes are ready, that new samples get receipts, that a machine's status agrees, and that the
 // companions follow.
 func (n *network) settled() {
@@ -349,8 +356,7 @@ func (n *network) settled() {
 	n.sh(n.dir, "lacre network wait %s --timeout 3m", m.dir())
 	n.setUpCompanions()
 	earlier := n.receipts()
-	want := len(earlier) + 2
-	n.until("receipts arrive", func() error { return testwait.Want(len(n.receipts()) >= want, "fewer than %d", want) })
+	n.awaitReceipts()
 	yes := fmt.Sprintf("Yes: %d of %[1]d replicas are signing", len(n.machines))
 	n.status(m, yes, func(answer string) bool { return strings.Contains(answer, yes) })
 	fresh := slices.DeleteFunc(n.receipts(), func(path string) bool { return slices.Contains(earlier, path) })
@@ -378,14 +384,23 @@ func (n *network) verify() {
 	trusted, err := trustfile.Read(filepath.Join(m.dir(), "trust"))
 	n.must(err)
 	for _, path := range n.receipts() {
+		if slices.Contains(n.dropped, path) {
+			continue
+		}
 		text, err := os.ReadFile(path)
 		n.must(err)
 		if _, report := receipt.Verify(text, trusted); report.Verdict != receipt.Verified {
 			n.t.Errorf("%s: %s, %s", path, report.Verdict, report.Conclusion)
 		}
 	}
-	if refused, _ := filepath.Glob(n.dir + "/meter/meters/*/outbox/refused/*"); len(refused) > 0 {
-		n.t.Errorf("samples were refused: %v", refused)
+	reasons, err := filepath.Glob(n.dir + "/meter/meters/*/outbox/refused/*.json")
+	n.must(err)
+	for _, path := range reasons {
+		text, err := os.ReadFile(path)
+		n.must(err)
+		if isSignedAgain := strings.Contains(string(text), "was signed again"); !isSignedAgain || len(n.dropped) == 0 {
+			n.t.Errorf("a sample was refused: %s", text)
+		}
 	}
 }
 

@@ -137,7 +137,7 @@ func (r *runbook) command(m *machine, line string) string {
 
 // done matches the errors with which a repeated command reports that its work is done.
 var done = regexp.MustCompile(`file exists|already exists|registered already|joined already|already initialised|` +
-	`belongs to organisation|already revoked`)
+	`belongs to organisation|already revoked|EVIDENCE_ERASED`)
 
 // try runs a line on a machine. It first kills a quarter of Lacre's commands, as a power cut would.
 func (r *runbook) try(m *machine, line string) (string, error) {

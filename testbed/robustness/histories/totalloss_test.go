@@ -1,0 +1,163 @@
+package histories
+
+// This file has the procedure for the loss of every machine.
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/lacre-metrology/lacre/core/digest"
+)
+
+var (
+	publicKey  = regexp.MustCompile(`[0-9a-f]{64,}`)
+	lostAdvice = regexp.MustCompile(`(\S+) counts as lost, because its ledger predates`)
+)
+
+// loseEverything destroys all machines, and recovers from their backups. The given organisation's backup predates the
+// newest configuration; with a second argument, it is the backup of an earlier step. The others are of different ages,
+// and miss some measurements and decisions.
+func (n *network) loseEverything(args []string) {
+	outdated := n.machine(args[0])
+	survivors := n.others(outdated)
+	if len(args) == 1 {
+		n.backUp(args)
+	}
+	lost := n.prepareDecisions(survivors[0])
+	var kept []string
+	for _, m := range survivors {
+		n.awaitReceipts()
+		kept = n.receipts()
+		n.sh(n.dir, "lacre network wait %s %s --timeout 3m", m.dir(), m.nodes[replica].id)
+		n.backUp([]string{m.name})
+	}
+	parts := cast{"university": one(outdated), "survivors": survivors, "signers": survivors[:len(n.machines)/2+1],
+		"authority": one(n.machine("authority")), "institute": one(survivors[0])}
+	r := n.open("incidents.md", "All machines are lost", parts, lost.words...)
+	restoring, deciding := r.next(), r.next()
+	n.open("incidents.md", "All machines are lost", parts, lost.words...).lines(deciding...)
+	n.awaitReceipts()
+	n.destroyAll()
+	beforeLoss := n.receipts()
+
+	r.restoreAll(restoring, outdated)
+	n.open("incidents.md", "Recovery by root keys", cast{"university": one(outdated), "survivors": survivors},
+		"replica-authority,replica-university", outdated.nodes[replica].id).continueSurvivors()
+	lost.check(n, survivors[0], false)
+	r.lines(deciding...)
+	lost.check(n, survivors[0], true)
+
+	restoreLine := r.next()[0]
+	for _, m := range n.machines {
+		n.startRestored(m, r, restoreLine)
+	}
+	r.rest()
+	n.revoked(outdated, replica)
+	outdated.succeed(replica, outdated.nodes[replica].port)
+	n.checkReceiptsAfterLoss(kept, beforeLoss)
+}
+
+// destroyAll destroys every machine. The organisations keep their sticks and backups, and the meter keeps running.
+func (n *network) destroyAll() {
+	for name := range n.running {
+		if name != "meter" {
+			n.stop(name, syscall.SIGKILL)
+		}
+	}
+	for _, m := range n.machines {
+		n.must(os.RemoveAll(m.dir()))
+		n.must(os.RemoveAll(m.cold))
+	}
+}
+
+// restoreAll restores each machine and publishes its lock. The outdated replica must be called lost, and no other.
+func (r *runbook) restoreAll(block []string, outdated *machine) {
+	for _, m := range r.machines {
+		if said, _ := r.try(m, block[0]); !strings.Contains(said, "The files are restored") {
+			r.t.Fatalf("at the %s: %s\n%s", m.name, block[0], said)
+		}
+	}
+	r.lines(block[1])
+	for _, m := range r.machines {
+		said, err := r.try(m, block[1])
+		if isTold := lostAdvice.MatchString(said); err != nil || isTold != (m == outdated) {
+			r.t.Fatalf("the backup of the %s is too old, and the %s was told: %v\n%s", outdated.name, m.name, err, said)
+		}
+	}
+}
+
+// startRestored repeats a machine's restore, and starts those of the printed units that do not run yet.
+func (n *network) startRestored(m *machine, r *runbook, line string) {
+	said, err := r.try(m, line)
+	start := startLine.FindStringSubmatch(said)
+	if err != nil || start == nil {
+		n.t.Fatalf("at the %s: %s\n%v\n%s", m.name, line, err, said)
+	}
+	n.systemctl(m, strings.Fields(start[1]))
+}
+
+// decisions are the subjects of the revocation, the suspension and the erasure that the backups miss.
+type decisions struct {
+	node, meter string
+	words       []string // for the variables in the runbook
+}
+
+// prepareDecisions registers a spare endorser of m and a spare meter. It also gives the authority a new evidence key,
+// which makes a new configuration.
+func (n *network) prepareDecisions(m *machine) *decisions {
+	name := fmt.Sprint("spare", n.port())
+	d := &decisions{node: "endorser-" + name, meter: name}
+	n.sh(m.root, "lacre node new %s --medium media/a --key media/a/keys/%s.pem --learn lacre/network.json --enlist "+
+		"--endorser %s=127.0.0.1:%d", name, m.name, d.node, n.port())
+	n.sh(n.dir, "lacre meter keygen %s --network %s; lacre meter register %[1]s --network %[2]s --key inspection.pem",
+		d.meter, m.dir())
+
+	keyFile := filepath.Join(n.dir, name+".evidence")
+	key := publicKey.FindString(n.sh(n.dir, "lacre evidence key %s", keyFile))
+	changing := cast{"authority": one(n.machine("authority")), "signers": n.others()[:3]}
+	n.open("change.md", "How every change is made", changing,
+		"--limit lateness=96h", "--evidence-key authority="+key).rest()
+
+	d.words = []string{"$NODE", d.node, "$METER", d.meter, "$TIME", time.Now().UTC().Format(time.RFC3339), "$KEY", key,
+		"$PIECE", digest.Plain([]byte(name)).String(), "inspection.pem", filepath.Join(n.dir, "inspection.pem")}
+	return d
+}
+
+// check checks whether the ledger has the revocation and the suspension.
+func (d *decisions) check(n *network, m *machine, want bool) {
+	node := n.sh(n.dir, "lacre node show %s --network %s --json || true", d.node, m.dir())
+	meter := n.sh(n.dir, "lacre meter history %s --network %s", d.meter, m.dir())
+	if strings.Contains(node, "revoked") != want || strings.Contains(meter, "under examination") != want {
+		n.t.Fatalf("the ledger has the decisions: want %t, got\n%s%s", want, node, meter)
+	}
+}
+
+// checkReceiptsAfterLoss checks that the ledger has the record of each kept receipt. The holder of any other receipt
+// from before the loss must either find it there too, or be told that a recovery may have dropped it.
+func (n *network) checkReceiptsAfterLoss(kept, beforeLoss []string) {
+	m := n.others()[0]
+	n.sh(n.dir, "lacre trust update --network %s", m.dir())
+	droppedEarlier := len(n.dropped)
+	for _, path := range beforeLoss {
+		if slices.Contains(n.dropped, path) {
+			continue
+		}
+		said, err := n.run(n.dir, fmt.Sprintf("lacre receipt verify %s --today --network %s", path, m.dir()), "")
+		switch {
+		case err == nil:
+		case slices.Contains(kept, path) || !strings.Contains(said, "recovery dropped"):
+			n.t.Fatalf("%s: %v\n%s", path, err, said)
+		default:
+			n.dropped = append(n.dropped, path)
+		}
+	}
+	if len(n.dropped) == droppedEarlier {
+		n.t.Fatal("the recovery dropped no receipt")
+	}
+}
