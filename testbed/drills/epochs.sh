@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Loses two of four replicas just after a change of configuration, and recovers the network. A released meter must then
-# get receipts. It refuses an epoch without blocks, so an empty block must have followed the configuration. A replica of
-# the release must apply such blocks without counting a bad proposal.
+# get receipts. It refuses an epoch without blocks, so an empty block must have followed the configuration. A replica
+# of the release must apply such blocks without counting a bad proposal.
 #
 #   testbed/drills/epochs.sh NEW OLD    # directories of binaries; OLD is release 0.5.0
 set -euo pipefail

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"runtime"
 	"syscall"
 
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -27,7 +28,8 @@ func Same(path string, opened fs.FileInfo) error {
 	if err != nil {
 		return err
 	}
-	if !os.SameFile(opened, found) {
+	// On Windows, SameFile opens the path again, and takes any failure for a difference.
+	if runtime.GOOS != "windows" && !os.SameFile(opened, found) {
 		return reason.New(reason.DataLoss, "%s was replaced while the replica was running", path)
 	}
 	return nil

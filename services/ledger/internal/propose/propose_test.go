@@ -27,6 +27,7 @@ import (
 type engine struct {
 	mu        sync.Mutex
 	follower  bool
+	shared    bool // followers accept entries too, as over BFT
 	head      Head
 	certified uint64
 	changed   chan struct{}
@@ -64,7 +65,11 @@ func (e *engine) Submit(_ context.Context, entry []byte) ordering.Proposal {
 
 func (e *engine) Leader() (string, bool) { return "replica-07", true }
 
-func (e *engine) Accepts() bool { return e.IsLeader() }
+func (e *engine) Accepts() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return !e.follower || e.shared
+}
 
 func (e *engine) IsLeader() bool {
 	e.mu.Lock()
@@ -289,6 +294,26 @@ func TestC6_AnEmptyBlockFollowsACertifiedConfiguration(t *testing.T) {
 		<-time.After(3 * nudgeInterval)
 		if e.count() != 1 || len(e.proposals[0].content.GetSubmissions()) != 0 {
 			t.Fatalf("%d proposals, want an empty one", e.count())
+		}
+	})
+}
+
+func TestC6_AFollowerStepsInForALeaderThatMakesNoEmptyBlock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, e, stop := start(t, Head{Height: 3, MaxUncertified: 100, Config: true})
+		defer stop()
+		e.mu.Lock()
+		e.follower = true
+		e.shared = true
+		e.mu.Unlock()
+		e.certify(3)
+		<-time.After(2 * nudgeInterval) // of the bubble
+		if e.count() != 0 {
+			t.Fatalf("%d proposals before the leader has had its turn", e.count())
+		}
+		<-time.After(10 * nudgeInterval)
+		if e.count() != 1 {
+			t.Fatalf("%d proposals, want one", e.count())
 		}
 	})
 }

@@ -243,6 +243,9 @@ func (c *cluster) same(data string, ids ...string) {
 	var reference []ordering.Entry
 	for i, id := range ids {
 		entries := c.until(id, data)
+		if err := c.nodes[id].engine.CheckFiles(); err != nil { // compaction replaces the log, which is no loss
+			c.t.Errorf("%s: %v", id, err)
+		}
 		if i == 0 {
 			reference = entries
 		}

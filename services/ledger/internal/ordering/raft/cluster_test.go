@@ -228,6 +228,9 @@ func (c *cluster) same(index uint64, ids ...string) {
 	c.t.Helper()
 	for _, id := range ids {
 		c.nodes[id].state.wait(c.t, index)
+		if err := c.nodes[id].engine.CheckFiles(); err != nil { // a segment that the log has dropped is not missed
+			c.t.Errorf("%s: %v", id, err)
+		}
 	}
 	reference := c.nodes[ids[0]].state.upTo(index)
 	for _, id := range ids[1:] {
