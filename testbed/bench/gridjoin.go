@@ -7,8 +7,10 @@ import (
 	"syscall"
 	"time"
 
+	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 	"github.com/lacre-metrology/lacre/services/ledger/replica"
@@ -37,25 +39,37 @@ func (g *grid) join(ctx context.Context, node devnet.Node) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	other, before, err := g.run.caughtUp(ctx)
-	if err != nil {
-		return err
-	}
 	began := time.Now()
 	if _, err := g.run.fleet.start(node); err != nil {
 		return err
 	}
-	if err := untilSigned(ctx, other, node.ID, before); err != nil {
-		return err
+	err = g.atApproval(func(client approvalv1.ApprovalServiceClient) error { return g.untilSigned(ctx, client, node.ID) })
+	if err == nil {
+		g.report.JoinSeconds = time.Since(began).Seconds()
 	}
-	g.report.JoinSeconds = time.Since(began).Seconds()
-	return nil
+	return err
 }
 
-// untilSigned waits until a replica signs a block above the given height. A replica that has lost its disk signs only
-// after the network has made empty blocks up to its safe height (rule C7).
-func untilSigned(ctx context.Context, other ledgerv1.LedgerServiceClient, id string, before uint64) error {
-	for devnet.Pause(ctx, time.Second/5) == nil {
+// untilSigned registers further meters, five a second, until a replica signs one of their blocks. A replica that has
+// lost its disk signs only after the ledger has grown (rule C7).
+func (g *grid) untilSigned(ctx context.Context, client approvalv1.ApprovalServiceClient, id string) error {
+	notified, err := statement.ReadKey(g.run.network.KeyPath(devnet.NotifiedBody))
+	if err != nil {
+		return err
+	}
+	other, before, err := g.run.caughtUp(ctx)
+	if err != nil {
+		return err
+	}
+	for next := g.options.Households; devnet.Pause(ctx, time.Second/5) == nil; next++ {
+		g.households.chains = append(g.households.chains, householdChain{})
+		signed, err := g.registrations(ctx, notified, next, next+1)
+		if err == nil {
+			err = g.submit(ctx, client, signed)
+		}
+		if err != nil {
+			return err
+		}
 		status, _ := other.GetStatus(ctx, &ledgerv1.GetStatusRequest{}) // the loop asks again
 		for _, cosigner := range status.GetCosigners() {
 			if cosigner.GetNodeId() == id && cosigner.GetHeight() > before {
