@@ -59,8 +59,7 @@ has changed since the backup.`,
 // allLostAdvice is for a restored replica that cannot tell whether any other replica has survived.
 const allLostAdvice = "start the replica only while the other replicas run with their own data. If every replica was " +
 	"lost, keep all services stopped, because restored replicas would sign a second history with their old keys. " +
-	`Follow "All machines are lost" (docs/operate/incidents.md#recovery-by-root-keys), which uses ` +
-	`"lacre network sync --lost"`
+	`Follow docs/operate/incidents.md#all-machines-are-lost, which uses "lacre network sync --lost"`
 
 // syncAdvice returns the remedy for a directory that lacks the address of a node.
 func syncAdvice(dir string) string {

@@ -286,7 +286,7 @@ func (r *renewCommand) awaitNode(ctx context.Context, id string) error {
 	defer cancel()
 	if err := network.WaitAble(ctx, id); err != nil {
 		return remedy.With(fmt.Errorf("the new key is registered and installed, but after %s: %w", wait, err),
-			"start the node or read its log, and run the same command again before you renew another node")
+			`"lacre status" says why the node is not ready; run the same command again before you renew another node`)
 	}
 	return nil
 }
