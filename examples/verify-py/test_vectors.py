@@ -157,7 +157,8 @@ class Vectors(unittest.TestCase):
     def test_empty_epoch(self):
         v = load("recovered.json")
         pinned, extended = tlog.TrustBundle(v["pinned"].encode()), tlog.TrustBundle(v["extended"].encode())
-        _, change, recovery = wire.decode("ConfigurationHistory", base64.b64decode(v["configurations"]))["configurations"]
+        history = wire.decode("ConfigurationHistory", base64.b64decode(v["configurations"]))
+        _, change, recovery = history["configurations"]
         self.assertEqual([last for last, _ in extended.epochs], [recovery["configuration"]["index"], 0])
         self.assertEqual(extended.epochs[0], pinned.epochs[0])
         for item in (change, recovery):

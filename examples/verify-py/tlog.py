@@ -265,7 +265,8 @@ class TrustBundle:
 
     def ended_before(self, c: Certificate) -> Optional[int]:
         """Returns the last size of an epoch whose retired quorum validly signed a larger tree, or None
-        (docs/formats.md, "Signed beyond the epoch"). The policy for the tree's size must have refused the certificate."""
+        (docs/formats.md, "Signed beyond the epoch"). The policy for the tree's size must have refused the
+        certificate."""
         for (last, policy), (_, following) in reversed(list(zip(self.epochs, self.epochs[1:]))):
             if last >= c.size:
                 continue

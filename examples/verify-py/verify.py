@@ -195,9 +195,9 @@ class Verifier(standing.Since):
             last = self.trust.ended_before(c)
             if last is None:
                 raise
-            raise BeyondEpoch("retired keys validly signed this tree of %d records, but their epoch ends at %d: either a "
-                              "recovery dropped the block, or those keys were misused; keep this file as evidence"
-                              % (c.size, last)) from None
+            raise BeyondEpoch("retired keys validly signed this tree of %d records, but their epoch ends at %d: "
+                              "either a recovery dropped the block, or those keys were misused; keep this file as "
+                              "evidence" % (c.size, last)) from None
         return "cosigned by " + ", ".join(s.name for s in c.cosignatures)
 
     def record_form(self):

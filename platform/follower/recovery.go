@@ -107,11 +107,11 @@ func (f *Follower) compareHistory(ctx context.Context, from *contact, client led
 	defer cancel()
 	listed, err := Configurations(listing, client)
 	if err != nil {
-		return nil //nolint:nilerr // no recovery is proven, and reading the blocks verifies them anyway.
+		return nil // no recovery is proven, and reading the blocks verifies them anyway
 	}
 	history, err := governance.VerifyFrom(listed, f.networkID)
 	if err != nil {
-		return nil //nolint:nilerr // as above.
+		return nil // as above
 	}
 
 	all := history.Configurations

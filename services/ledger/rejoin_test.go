@@ -42,7 +42,8 @@ func measuring(t *testing.T, options statetest.Options, waiting ...statetest.Rep
 	c.start(four...)
 	via := c.leader(four...)
 	c.approve(via)
-	return c, c.register(via, "meter-1")
+	m := c.register(via, "meter-1")
+	return c, m
 }
 
 // height returns the height of a running replica's newest block.

@@ -15,8 +15,8 @@
 //   - If the source is damaged, the new generation keeps the earlier copy of everything that could not be saved.
 //   - Evidence that the ledger orders erased, and the keys of revoked or removed nodes, are neither saved nor
 //     restored.
-//   - A configured path that overlaps another service's or the network's files is a problem. It neither adds anything to
-//     the backup nor excludes anything.
+//   - A configured path that overlaps another service's or the network's files is a problem. It neither adds anything
+//     to the backup nor excludes anything.
 //   - A restore overwrites nothing, and gives a service only what its user owned at the backup or owns already.
 //   - A symbolic link in the source or the target is followed only if root or the calling user owns it.
 //

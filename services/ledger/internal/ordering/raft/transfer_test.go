@@ -32,7 +32,8 @@ func stallingCluster(t *testing.T, stall time.Duration, ids ...string) (*cluster
 	}
 	c.start(ids...)
 	c.propose("first", ids...)
-	return c, c.leader(ids...)
+	leader := c.leader(ids...)
+	return c, leader
 }
 
 // refusesEntry checks that a leader refuses an entry.
