@@ -295,6 +295,12 @@ func testC6_ReplicaThatWasAwayFollowsALeaderThatJoined(t *testing.T) {
 	c.same(away)
 	c.measure(joining.ID, m, 1)
 	c.same(append([]string{away}, now...)...)
+	if *overBFT {
+		// On the real clock, the leader may change meanwhile. Instead, the two must now form a quorum together.
+		c.halt(rest[0])
+		c.measure(c.leader(away), m, 1)
+		return
+	}
 	c.until("it follows the new one", func() bool {
 		leader, led := c.nodes[away].service.orderer.engine.Leader()
 		return led && leader == joining.ID
