@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/sample"
+	"github.com/lacre-metrology/lacre/core/trust"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/meter"
@@ -292,13 +293,17 @@ func (t *traffic) saw(r *receipt.Receipt) {
 
 // head fetches the newest block from the gateway, for use in sample headers.
 func (c *chain) head(ctx context.Context) error {
-	call, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	response, err := c.client.GetHead(call, &ingestv1.GetHeadRequest{})
+	proof, err := c.askHead(ctx)
 	if err != nil {
 		return err
 	}
-	block, err := c.traffic.network.head(response.GetProof())
+	block, err := c.traffic.network.head(proof)
+	if errors.Is(err, trust.ErrReplaced) { // the client may have learnt of new keys just before the gateway did
+		if proof, err = c.askHead(ctx); err != nil {
+			return err
+		}
+		block, err = c.traffic.network.head(proof)
+	}
 	if err != nil {
 		c.traffic.violation("the gateway's head does not verify: %v", err)
 		return err
@@ -308,6 +313,14 @@ func (c *chain) head(ctx context.Context) error {
 		c.traffic.known.Store(&block)
 	}
 	return nil
+}
+
+// askHead returns the gateway's proof of its newest block.
+func (c *chain) askHead(ctx context.Context) ([]byte, error) {
+	call, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	response, err := c.client.GetHead(call, &ingestv1.GetHeadRequest{})
+	return response.GetProof(), err
 }
 
 // follow polls for the newest block until ctx ends.
