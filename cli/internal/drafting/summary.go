@@ -458,4 +458,7 @@ func (s *summariser) configuration(m *recordv1.NetworkConfig, e *effect) {
 		s.Remarks = append(s.Remarks, Phrase{fmt.Sprint("discarded ", discarded), with{
 			"name": fmt.Sprintf("%.80q", lock.GetNodeId()), "block": fmt.Sprint(last.GetHeight())}})
 	}
+	if m.GetRecovery() != nil {
+		s.Remarks = append(s.Remarks, Phrase{key: "stay off"})
+	}
 }

@@ -369,7 +369,7 @@ func (w *world) governance() {
 	recovery.Recovery = &recordv1.Recovery{Height: 7, Header: kept.Header, Size: 9, Root: kept.Root,
 		Locks: []*recordv1.Envelope{lock("replica-00", kept), lock("replica-01", point(7, "forked"))}}
 	says(recovery, "from block 7", "removes replica replica-03", `"replica-00" last signed block 7.`,
-		`"replica-01" last signed a block 7 that is not among the kept blocks`)
+		`"replica-01" last signed a block 7 that is not among the kept blocks`, "must stay off")
 	text := w.desk.Summarise(w.t.Context(), unsigned(w.t, recovery), nil).Before("dump")
 	if strings.Contains(text, "dump") {
 		w.t.Errorf("a recovery's signer sees its fields:\n%s", text)
