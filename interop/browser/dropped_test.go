@@ -31,7 +31,11 @@ func TestCheckNeverCallsADroppedRecordForged(t *testing.T) {
 				t.Errorf("%s: the verdict is %q", c.Name, title)
 			}
 			if c.Conclusion != "" {
-				has(t, page, c.Conclusion[strings.Index(c.Conclusion, "either"):])
+				_, causes, found := strings.Cut(c.Conclusion, "either")
+				if !found {
+					t.Fatalf("the conclusion names no causes: %s", c.Conclusion)
+				}
+				has(t, page, "either"+causes)
 				lacks(t, page, "forged|not genuine|was altered|forjad|não é autêntico|foi alterado")
 			}
 		}
