@@ -10,8 +10,8 @@ import (
 	"github.com/lacre-metrology/lacre/internal/remedy"
 )
 
-// opened is what a database contained when a session opened it. The session's own blocks need no check for a recovery,
-// because the follower verified them too, and restarts the service if they are dropped.
+// opened describes a database at the time when a session opened it. The session's own blocks need no check for a
+// recovery, because the follower verified them too, and restarts the service if they are dropped.
 type opened struct {
 	blocks         uint64
 	configurations []string // digests, oldest first
