@@ -147,7 +147,7 @@ func (x *examination) progress(ctx context.Context, n *node, snapshot *follower.
 	switch {
 	case snapshot != nil && counted && connected == 0:
 		return Fail, "it reaches no replica"
-	case !ready.Ready && (snapshot == nil || isExpectedWait(why)):
+	case !ready.Ready && (snapshot == nil || isExpectedWait(metrics, ready.Why)):
 		return Warn, "not ready: " + why
 	case !ready.Ready:
 		return Fail, "not ready: " + why
@@ -160,11 +160,25 @@ func (x *examination) progress(ctx context.Context, n *node, snapshot *follower.
 	return OK, "it is serving requests, and follows the ledger"
 }
 
-// isExpectedWait reports whether a working mirror can give this reason for not being ready. A mirror lists its
-// faults before its lag.
-func isExpectedWait(why string) bool {
-	return strings.HasPrefix(why, "catching up") || strings.Contains(why, "assessed again") ||
-		strings.Contains(why, "another lacre-mirror writes")
+// isExpectedWait reports whether a companion that is not ready is a working mirror.
+func isExpectedWait(metrics []byte, reasons []string) bool {
+	if waiting, found := gauge(metrics, "lacre_mirror_waiting"); found {
+		return waiting == 1
+	}
+
+	// Mirrors of release 0.5.0 and earlier lack the gauge, and their wording cannot change.
+	expected := false
+	for _, why := range reasons {
+		switch {
+		case strings.HasPrefix(why, "catching up: "),
+			why == "database: the measurements are being assessed again after a migration",
+			strings.HasPrefix(why, "database: ") && strings.Contains(why, "another lacre-mirror writes"):
+			expected = true
+		case why != "the ledger has not been read yet": // a standby reports this too
+			return false
+		}
+	}
+	return expected
 }
 
 // gauge returns the value of a metric without labels, from an answer at /metrics.

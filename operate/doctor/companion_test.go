@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,14 +19,17 @@ import (
 
 // adminPort is a mock of a companion's admin port.
 type adminPort struct {
-	service, why      string
+	service, why      string // "; " separates the reasons
 	blocks, connected int
+	metrics           string // further lines
 }
 
 func (p adminPort) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	text := fmt.Sprintf(`{"service": %q, "ready": %t, "why": [%q]}`, p.service, p.why == "", p.why)
+	text := fmt.Sprintf(`{"service": %q, "ready": %t, "why": ["%s"]}`, p.service, p.why == "",
+		strings.ReplaceAll(p.why, "; ", `", "`))
 	if r.URL.Path == "/metrics" {
 		text = fmt.Sprintf("lacre_follower_blocks %d\nlacre_follower_connected_replicas %d\n", p.blocks, p.connected)
+		text += p.metrics
 	}
 	_, _ = w.Write([]byte(text)) // the report shows a failure
 }
@@ -57,6 +61,11 @@ func TestAStrandedCompanionIsUnsound(t *testing.T) {
 		{"reaches no replica", &adminPort{blocks: many}, doctor.Fail},
 		{"PERMISSION_DENIED", &adminPort{why: "ledger: PERMISSION_DENIED", blocks: many, connected: 1}, doctor.Fail},
 		{"catching up", &adminPort{why: "catching up: 2m behind", blocks: many, connected: 1}, doctor.Warn},
+		{"a bad proof", &adminPort{connected: 1,
+			why: "database: the measurements are being assessed again after a migration; ledger: a bad proof"}, doctor.Fail},
+		{"new words", &adminPort{why: "new words", metrics: "lacre_mirror_waiting 1\n", connected: 1}, doctor.Warn},
+		{"catching up: a fault", &adminPort{why: "catching up: a fault", metrics: "lacre_mirror_waiting 0\n",
+			connected: 1}, doctor.Fail},
 	} {
 		t.Run(c.found, func(t *testing.T) {
 			for service, name := range companion.ByService {

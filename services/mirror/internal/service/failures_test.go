@@ -153,6 +153,12 @@ func TestSecondMirrorTakesOver(t *testing.T) {
 		first := w.start().sync()
 		standby, seen := w.start(), consume(t, db)
 		standby.says("another lacre-mirror")
+		testwait.Until(t, "the standby waits", func() error {
+			return standby.want(standby.waiting(), "it reports %q", standby.why())
+		})
+		if first.waiting() {
+			t.Error("the mirror that writes reports that it waits")
+		}
 		w.pass(1, 80, "a", "a")
 		first.sync().stop()
 		w.pass(1, 80, "a")

@@ -60,12 +60,14 @@ func (s *Service) mirror(ctx context.Context) error {
 	}
 }
 
+var errReassessing = errors.New("the measurements are being assessed again after a migration")
+
 // fatalError reports that the certified ledger contradicts the database or the trust bundle.
 type fatalError struct{ error }
 
 func (h *health) fail(err error) {
 	h.failures.Add(1)
-	h.problem.Store(new(err.Error()))
+	h.problem.Store(&err)
 }
 
 // session mirrors the ledger over one connection to the database. The next batch is read while one is written.
@@ -92,7 +94,7 @@ func (s *Service) session(ctx context.Context) error {
 	s.position.Store(new(db.Position))
 	s.database.problem.Store(nil)
 	if db.Reassessing {
-		s.database.problem.Store(new("the measurements are being assessed again after a migration"))
+		s.database.problem.Store(&errReassessing)
 	}
 
 	batches := make(chan batch)

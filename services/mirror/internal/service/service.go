@@ -64,7 +64,7 @@ type Service struct {
 
 // health is the state of something that the mirror depends on.
 type health struct {
-	problem  atomic.Pointer[string] // nil if the last attempt succeeded
+	problem  atomic.Pointer[error] // nil if the last attempt succeeded
 	failures atomic.Uint64
 }
 
@@ -75,7 +75,7 @@ func New(c mirror.Config, log *slog.Logger) (_ *Service, err error) {
 	}
 	s := &Service{log: log, keep: c.Keep, patience: firstPatience,
 		options: store.Options{Database: c.Database, Meters: c.Meters, Codes: c.Codes}}
-	s.database.problem.Store(new("not opened yet"))
+	s.database.problem.Store(new(errors.New("not opened yet")))
 	if c.From != "" {
 		if s.options.FromUnixNano, err = notation.ParseMoment(c.From); err != nil {
 			return nil, fmt.Errorf("from: %w", err)
@@ -129,10 +129,10 @@ const readyBehind = time.Minute
 func (s *Service) why() (reasons []string) {
 	reasons = s.follower.Problems()
 	if p := s.database.problem.Load(); p != nil {
-		reasons = append(reasons, "database: "+*p)
+		reasons = append(reasons, "database: "+(*p).Error())
 	}
 	if p := s.ledger.problem.Load(); p != nil {
-		reasons = append(reasons, "ledger: "+*p)
+		reasons = append(reasons, "ledger: "+(*p).Error())
 	}
 	if behind, known := s.behind(); !known || !s.following.Load() {
 		reasons = append(reasons, "the ledger has not been read yet")
@@ -140,6 +140,18 @@ func (s *Service) why() (reasons []string) {
 		reasons = append(reasons, "catching up: "+behind.Round(time.Second).String()+" behind the ledger")
 	}
 	return reasons
+}
+
+// waiting reports whether the mirror works, and is not ready only because it catches up, migrates or is a standby.
+func (s *Service) waiting() bool {
+	if len(s.follower.Problems()) > 0 || s.ledger.problem.Load() != nil {
+		return false
+	}
+	if p := s.database.problem.Load(); p != nil {
+		return errors.Is(*p, errReassessing) || errors.Is(*p, store.ErrLocked)
+	}
+	behind, known := s.behind()
+	return known && s.following.Load() && behind > readyBehind
 }
 
 // behind returns the time from the last block in the database to the newest certified one.
@@ -169,6 +181,14 @@ func (s *Service) gauges() *admin.Gauges {
 		})
 	g.Gauge("lacre_mirror_ready", "1 while the database works and has the certified ledger, otherwise 0.", nil,
 		func(emit emitter) { emit(1 - float64(min(1, len(s.why())))) })
+	g.Gauge("lacre_mirror_waiting", "1 while the mirror is not ready although nothing has failed, otherwise 0.", nil,
+		func(emit emitter) {
+			if s.waiting() {
+				emit(1)
+			} else {
+				emit(0)
+			}
+		})
 	g.Counter("lacre_mirror_measurements_total", "Measurements that were stored, or dropped because of their age.",
 		[]string{"action"}, func(emit emitter) {
 			emit(float64(s.stored.Load()), "stored")
