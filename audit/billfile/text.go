@@ -12,7 +12,7 @@ import (
 // Lead returns the lines that open a command's output: the outcome, and what it covers.
 func (v *Verified) Lead() string {
 	var out strings.Builder
-	fmt.Fprintf(&out, "%s.\n", strings.TrimSuffix(v.headline(), "."))
+	fmt.Fprintln(&out, v.Headline())
 	if v.Bill == nil {
 		if v.BeyondEpoch {
 			fmt.Fprintf(&out, "Cause: %s.\n", v.Problem)
@@ -35,7 +35,10 @@ func (v *Verified) Lead() string {
 	return out.String()
 }
 
-func (v *Verified) headline() string {
+// Headline returns the first sentence of Lead, which states the outcome.
+func (v *Verified) Headline() string { return strings.TrimSuffix(v.outcomeText(), ".") + "." }
+
+func (v *Verified) outcomeText() string {
 	if v.BeyondEpoch {
 		return receipt.HeadlineBeyondEpoch
 	}

@@ -44,6 +44,8 @@ type Verified struct {
 	// BeyondEpoch reports that the only problem found is that a retired quorum signed the file beyond its epoch (see
 	// receipt.Report.BeyondEpoch). No text may then call the file forged.
 	BeyondEpoch bool `json:"beyondEpoch,omitempty"`
+	// OtherNetwork reports that the file is Forged because its certificate and the trust bundle differ in origin.
+	OtherNetwork bool `json:"-"`
 
 	Claims Claims `json:"claims"`
 	Findings
@@ -137,6 +139,9 @@ func (v *Verified) readRecords(files [][]byte, judge completeness.Judge) (newest
 			return nil, fmt.Errorf("counter %d follows counter %d", file.GetFirstCounter(), results[i-1].Last)
 		}
 		certificate = file.GetCertificate()
+		if i == 0 {
+			v.OtherNetwork = isOtherNetwork(certificate, judge.Trust)
+		}
 		if i == 0 && isBeyondEpoch(certificate, judge.Trust) {
 			judge.Trust = nil // checkCertificate rejects it, unless the records fail first
 		}
@@ -164,6 +169,11 @@ func (v *Verified) readRecords(files [][]byte, judge completeness.Judge) (newest
 	v.LastCounter = joined.Last
 	v.MissingCounters = joined.Missing
 	return receiptOfNewest(items, certificate)
+}
+
+func isOtherNetwork(certificate []byte, trusted *trust.Bundle) bool {
+	parsed, err := tlog.ParseCertificate(certificate)
+	return err == nil && trusted != nil && parsed.Checkpoint.Origin != trusted.Origin()
 }
 
 func isBeyondEpoch(certificate []byte, trusted *trust.Bundle) bool {

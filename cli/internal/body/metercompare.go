@@ -258,7 +258,7 @@ func (m *meterCompare) present(a *base.App, report *comparison.Report) error {
 	}
 	if report.OfMeter(comparison.Fail) {
 		printed.Suspend = fmt.Sprintf("lacre meter status suspend %s --reason 'failed comparison with a reference, "+
-			"report sha256:%s' --out suspend-%[1]s.json", strings.TrimPrefix(report.Subject, "meter "), sum)
+			"report sha256:%s' --out suspend-%[1]s.json", report.Meter, sum)
 		if m.Dir != "" {
 			printed.Suspend += " --network " + shell.Quoted(m.Dir)
 		}

@@ -16,17 +16,17 @@ import (
 
 // OfMeter reports whether a meter was compared, rather than recordings, and got the given verdict.
 func (r *Report) OfMeter(v Verdict) bool {
-	return r.Verdict == v && strings.HasPrefix(r.Subject, "meter ")
+	return r.Verdict == v && r.Meter != ""
 }
 
 // Certificate summarises a passed comparison on one printable page, which names the report's page by its digest. Its
 // QR code opens the meter's page on the given site.
 func (r *Report) Certificate(page digest.Digest, site *url.URL) ([]byte, error) {
-	meter, link := strings.TrimPrefix(r.Subject, "meter "), site.JoinPath("meters/")
+	link := site.JoinPath("meters/")
 	if last := path.Base(site.Path); last == "meters" || last == "check" { // the address of a page of the site
 		link = site.JoinPath("../meters/")
 	}
-	link.RawQuery = url.Values{"id": {meter}}.Encode()
+	link.RawQuery = url.Values{"id": {r.Meter}}.Encode()
 	_, picture, err := sitelink.QR(link.String())
 	if err != nil || !r.OfMeter(Pass) {
 		return nil, errors.Join(errors.New("no certificate can be made of this comparison"), err)
@@ -37,7 +37,7 @@ func (r *Report) Certificate(page digest.Digest, site *url.URL) ([]byte, error) 
 	}
 	byValue := func(a, b string) int { return decimal(a).Cmp(decimal(b)) }
 	var b bytes.Buffer
-	err = pages.ExecuteTemplate(&b, "certificate.html", map[string]any{"Report": r, "Meter": meter, "SHA256": page,
+	err = pages.ExecuteTemplate(&b, "certificate.html", map[string]any{"Report": r, "Meter": r.Meter, "SHA256": page,
 		"PNG": base64.StdEncoding.EncodeToString(picture), "Nome": portuguese[r.Value], "Link": link.String(),
 		"Development":  slices.Contains(r.Notes, receipt.CaveatDevelopment.Text()),
 		"DefaultLimit": slices.Contains(r.Warnings, defaultLimit),

@@ -176,6 +176,7 @@ type Report struct {
 	Verdict Verdict `json:"verdict"`
 	Summary string  `json:"summary"` // what the verdict covers
 	Subject string  `json:"subject"` // the meter or the module
+	Meter   string  `json:"-"`       // the meter's ID; empty if recordings were compared
 	Value   string  `json:"value"`
 	Unit    string  `json:"unit"`
 

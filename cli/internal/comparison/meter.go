@@ -339,6 +339,7 @@ func (r *ledgerReader) begin(c *receipt.Contents) (err error) {
 		return err
 	}
 	r.report = newReport(r.layout, r.options, r.field)
+	r.report.Meter = r.base.Meter
 	r.report.Subject = "meter " + r.base.Meter
 	if r.options.Permissible == "" && r.options.NationalTable == nil {
 		r.report.Warnings = []string{defaultLimit}

@@ -19,9 +19,10 @@ import (
 func summariseBill(v *billfile.Verified) base.Summary {
 	s := base.Summary{Tone: screen.Caution, Warnings: unusedParts(v)}
 	if v.Bill == nil {
-		s.Verdict, _, _ = strings.Cut(v.Lead(), ": ")
+		s.Verdict = "This bill file cannot be checked"
 		s.Problems = []string{v.Problem}
 		if v.Outcome == billfile.Forged {
+			s.Verdict = "This bill file is not genuine"
 			s.Tone = screen.Bad
 			s.Next = []string{forgedHint}
 		}
@@ -29,14 +30,14 @@ func summariseBill(v *billfile.Verified) base.Summary {
 			s.Verdict = receipt.HeadlineBeyondEpoch
 			s.Next = []string{beyondEpochHint}
 		}
-		if isOtherNetwork(v.Problem) {
+		if v.OtherNetwork {
 			s.Verdict = otherNetworkHeadline
 			s.Next = []string{otherNetworkHint}
 		}
 		return s
 	}
 
-	s.Verdict, _, _ = strings.Cut(v.Lead(), "\nChecked: ")
+	s.Verdict = v.Headline()
 	if v.Outcome == billfile.Complete {
 		s.Tone = casefile.Tone(v.Bill.Assessment)
 		addTariffs(&s, v)

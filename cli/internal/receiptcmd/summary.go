@@ -35,9 +35,10 @@ const (
 
 const otherNetworkHeadline = "Not verified: this file and the trust file name different networks"
 
-// isOtherNetwork reports whether a verifier's problem is that a certificate and the trust bundle differ in origin.
-func isOtherNetwork(problem string) bool {
-	return strings.Contains(problem, ", but the trust bundle is for ")
+// isOtherNetwork reports whether the file's certificate and the trust bundle differ in origin.
+func (x *examination) isOtherNetwork() bool {
+	r := x.checked.Receipt
+	return r != nil && x.trust != nil && r.Proof.Certificate.Checkpoint.Origin != x.trust.Origin()
 }
 
 // summarise returns what "receipt verify" prints at a terminal. It shows a file's contents only if they are verified.
@@ -74,7 +75,7 @@ func (x *examination) nameCause(s *base.Summary) {
 	case step.Name == receipt.StepModule && x.run.module != "":
 		s.Verdict = "Not verified: --module " + x.run.module + " is not the module that this record names"
 		s.Next = []string{"Verify it again without --module, or with --module " + x.claimedModule()}
-	case step.Name == receipt.StepCertificate && isOtherNetwork(step.Detail):
+	case step.Name == receipt.StepCertificate && x.isOtherNetwork():
 		s.Verdict = otherNetworkHeadline
 		s.Next = []string{otherNetworkHint}
 	case step.Name == receipt.StepCanonicalForm:
