@@ -26,10 +26,15 @@ const (
 	segmentsDir = "segments"
 	baseFile    = "base" // the snapshot from which the replica joined
 	stopFile    = "STOPPED"
+
+	plainSuffix   = ".seg"
+	recordsSuffix = ".rec" // of a packed segment
+	rawSuffix     = ".raw" // of a packed segment
 )
 
 // lossOf describes the data that a store has lost, or returns "". It does not open the store, so it notices only a
-// recorded stop, a missing index, the absence of all segments and a gap between segments.
+// recorded stop, a missing index, the absence of all segments and a gap between segments. A replica checks the rest
+// when it starts.
 func lossOf(store string) (string, error) {
 	switch text, err := os.ReadFile(filepath.Join(store, stopFile)); {
 	case err == nil:
@@ -42,41 +47,44 @@ func lossOf(store string) (string, error) {
 	}
 
 	segments := filepath.Join(store, segmentsDir)
-	numbers, err := plainSegments(segments)
-	if err != nil {
+	entries, err := os.ReadDir(segments)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
-	if len(numbers) == 0 && isMissing(filepath.Join(store, baseFile)) {
+	plain := segmentNumbers(entries, plainSuffix)
+	if len(plain) == 0 && isMissing(filepath.Join(store, baseFile)) {
 		return "the newest segment is missing from " + segments, nil
 	}
-	for i := 1; i < len(numbers); i++ {
-		if next := numbers[i-1] + 1; numbers[i] != next && !hasSegment(segments, next) {
-			return fmt.Sprintf("segment %d is missing from %s", next, segments), nil
+	for _, suffix := range []string{plainSuffix, recordsSuffix, rawSuffix} {
+		for _, number := range segmentNumbers(entries, suffix) {
+			if len(plain) > 0 && number < slices.Max(plain) && lacksSuccessor(segments, number, suffix) {
+				return fmt.Sprintf("segment %d is missing from %s, wholly or in part", number+1, segments), nil
+			}
 		}
 	}
 	return "", nil
 }
 
-// plainSegments returns the numbers of the segments that are not packed, in ascending order.
-func plainSegments(dir string) ([]uint64, error) {
-	entries, err := os.ReadDir(dir)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
+// segmentNumbers returns the numbers of the segments' files that have a suffix.
+func segmentNumbers(entries []fs.DirEntry, suffix string) []uint64 {
 	var numbers []uint64
 	for _, entry := range entries {
-		digits, isPlain := strings.CutSuffix(entry.Name(), ".seg")
-		if number, err := strconv.ParseUint(digits, 10, 32); isPlain && err == nil {
+		digits, found := strings.CutSuffix(entry.Name(), suffix)
+		if number, err := strconv.ParseUint(digits, 10, 32); found && err == nil {
 			numbers = append(numbers, number)
 		}
 	}
-	return numbers, nil
+	return numbers
 }
 
-// hasSegment reports whether a segment has any file. The replica may just have packed it.
-func hasSegment(dir string, number uint64) bool {
-	files, _ := fs.Glob(os.DirFS(dir), fmt.Sprintf("%010d.*", number)) // the pattern is valid
-	return len(files) > 0
+// lacksSuccessor reports whether a segment's file exists, but the next segment has neither a plain file nor a file with
+// the same suffix. A running replica packs and removes the oldest files first, so the order of the checks matters.
+func lacksSuccessor(dir string, number uint64, suffix string) bool {
+	path := func(number uint64, suffix string) string {
+		return filepath.Join(dir, fmt.Sprintf("%010d%s", number, suffix))
+	}
+	return isMissing(path(number+1, plainSuffix)) && isMissing(path(number+1, suffix)) &&
+		!isMissing(path(number, suffix))
 }
 
 func isMissing(path string) bool {

@@ -56,7 +56,13 @@ func TestAReplicaWithoutItsFilesIsNotToBeStarted(t *testing.T) {
 		"store.db is missing":       func(t *testing.T) { rename(t, filepath.Join(store, "store.db")) },
 		"newest segment is missing": func(t *testing.T) { rename(t, filepath.Join(store, "segments")) },
 		"segment 2 is missing":      func(t *testing.T) { add(t, "segments/0000000003.seg", "") },
-		"recorded: a bad frame":     func(t *testing.T) { add(t, "STOPPED", "a bad frame\n") },
+		"segment 3 is missing": func(t *testing.T) { // only its raw vectors
+			rename(t, filepath.Join(store, "segments", "0000000001.seg"))
+			for _, name := range []string{"1.rec", "2.rec", "2.raw", "3.rec", "4.seg"} {
+				add(t, "segments/000000000"+name, "")
+			}
+		},
+		"recorded: a bad frame": func(t *testing.T) { add(t, "STOPPED", "a bad frame\n") },
 	} {
 		t.Run(says, func(t *testing.T) {
 			change(t)
