@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/safepath/safepathtest"
 	"github.com/lacre-metrology/lacre/operate/serviceconfig"
 )
 
@@ -107,6 +108,22 @@ func TestAnOverlapHidesNothingFromTheFirstBackup(t *testing.T) {
 	m.wantOverlap("the feeder's folder")
 	if !strings.Contains(m.listing(m.Out), "feeder/public/checkpoint") {
 		t.Error("the feeder's files were not saved")
+	}
+}
+
+func TestAServiceExcludesOnlyItsOwnFiles(t *testing.T) {
+	for _, name := range []string{"lacre/notes/minutes", "also/minutes"} {
+		m := newSharedMachine(t)
+		m.write(name, "of the operator")
+		m.write("also/drop-in", "drop-in")
+		m.Also = []string{m.path("also")}
+		m.set("nodes/site", "state", m.path(name))
+		safepathtest.SetOwner(t, m.path("lacre/nodes/site"), os.Geteuid()+1)
+
+		m.wantOverlap(name)
+		if !strings.Contains(m.listing(m.Out), "minutes") {
+			t.Errorf("%s was not saved", name)
+		}
 	}
 }
 

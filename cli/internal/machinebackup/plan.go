@@ -2,10 +2,13 @@ package machinebackup
 
 import (
 	"errors"
+	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/internal/safepath"
 	"github.com/lacre-metrology/lacre/internal/userdir"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/bucket"
@@ -98,8 +101,8 @@ func (s *saver) checkClaims() {
 			continue
 		}
 		err := s.layout.check(c)
-		if c.excludes() && slices.ContainsFunc(s.Also, func(path string) bool { return planned(path) == c.target }) {
-			err = overlapError(c, claim{path: "a path of --also"})
+		if err == nil && c.excludes() {
+			err = s.checkExclusion(c)
 		}
 		if err == nil {
 			if c.excludes() || strings.HasSuffix(c.setting, "key") && s.Facts.ended(c.service.nodeID()) {
@@ -115,6 +118,29 @@ func (s *saver) checkClaims() {
 		}
 	}
 	s.layout.claims = slices.DeleteFunc(s.layout.claims, func(c claim) bool { return slices.Contains(s.refused, c) })
+}
+
+// checkExclusion returns an error if a setting would keep files out of the backup that no other claim protects.
+func (s *saver) checkExclusion(c claim) error {
+	if slices.ContainsFunc(s.Also, func(path string) bool { return planned(path) == c.target }) {
+		return overlapError(c, claim{path: "a path of --also"})
+	}
+	contains := func(dir string) bool { return within(planned(dir), c.target) }
+	if contains(c.service.home()) || !contains(s.Dir) && !slices.ContainsFunc(s.Also, contains) {
+		return nil
+	}
+
+	home, homeErr := os.Stat(c.service.home())
+	excluded, excludedErr := os.Stat(c.target)
+	if homeErr != nil || excludedErr != nil {
+		return nil //nolint:nilerr // nothing is there to exclude.
+	}
+	serviceUID, _ := safepath.Owner(home)
+	excludedUID, _ := safepath.Owner(excluded)
+	if serviceUID != 0 && serviceUID != excludedUID {
+		return fmt.Errorf("%s overlaps the files of another user; give the setting a path that the service owns", c)
+	}
+	return nil
 }
 
 func (p *plan) isRefused(service *service, setting string) bool {
