@@ -19,13 +19,20 @@ type Failure struct {
 	At     time.Time `json:"at"`
 	Cause  string    `json:"cause"`
 	Remedy string    `json:"remedy,omitempty"`
+	// Unfinished marks a backup that began at At, and is still running or was killed. It has no Cause.
+	Unfinished bool `json:"unfinished,omitempty"`
 }
 
 func failurePath(nodeDir string) string { return filepath.Join(nodeDir, failureName) }
 
 // RecordFailure stores a failure in the directory of a node's configuration. It needs nothing from that configuration,
-// which may be the cause.
+// which may be the cause. An unfinished backup does not replace an earlier failure.
 func RecordFailure(nodeDir string, failure Failure) error {
+	if failure.Unfinished {
+		if earlier, _ := ReadFailure(nodeDir); earlier != nil { // an unreadable record is replaced
+			return nil
+		}
+	}
 	text, err := json.Marshal(failure)
 	if err != nil {
 		return err

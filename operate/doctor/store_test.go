@@ -91,8 +91,13 @@ func TestTheLastBackupIsChecked(t *testing.T) {
 	named(t, after(36*time.Hour), endorser, "backup", doctor.OK, "2030-01-01T02:00:00Z")
 	named(t, after(37*time.Hour), endorser, "backup", doctor.Warn, "for 37 hours")
 
+	unfinished := lastbackup.Failure{At: began.Add(time.Hour), Unfinished: true}
+	must(t, lastbackup.RecordFailure(n.NodeDir(endorser), unfinished))
+	named(t, after(2*time.Hour), endorser, "backup", doctor.Warn, "2030-01-01T03:00:00Z has not finished")
+
 	failure := lastbackup.Failure{At: began.Add(time.Hour), Cause: "the disk is full", Remedy: "free some space"}
 	must(t, lastbackup.RecordFailure(n.NodeDir(endorser), failure))
+	must(t, lastbackup.RecordFailure(n.NodeDir(endorser), unfinished)) // the next attempt hides nothing
 	report := after(2 * time.Hour)
 	named(t, report, endorser, "backup", doctor.Fail, "2030-01-01T03:00:00Z failed: the disk is full")
 	advises(t, report, endorser, "backup", "free some space")

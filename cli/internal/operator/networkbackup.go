@@ -81,6 +81,8 @@ func runNetworkBackup(ctx context.Context, a *base.App, target *base.Target, job
 		recordOutcome(a, job.Dir, failureOf(nil, err))
 		return err
 	}
+	recordOutcome(a, job.Dir, &lastbackup.Failure{At: time.Now().UTC(), Unfinished: true})
+
 	job.NetworkID = book.NetworkID
 	job.OpenLedger = func(ctx context.Context, from string, held *backup.Manifest) (io.ReadCloser, error) {
 		return openBackup(ctx, &target.Patience, from, held)
