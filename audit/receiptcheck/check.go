@@ -318,9 +318,10 @@ func (v *Verified) Against() []string {
 	return v.Summary.Standing.Against
 }
 
-// Objections is like Against but returns structured data, for translation.
+// Objections is like Against but returns structured data, for translation. It includes the corrections that change no
+// value.
 func (v *Verified) Objections() []receipt.Objection {
-	if len(v.Against()) == 0 {
+	if v.Summary == nil || v.Summary.Standing == nil || v.Verdict == receipt.Refuted {
 		return nil
 	}
 	return v.Summary.Standing.Objections

@@ -84,8 +84,8 @@ func TestPageOneInEverySituation(t *testing.T) {
 			"also run with the wrong parameters", "2 m em vez de 2,5 m|recalculado 86,518 km/h", "not re-executed|not run"},
 		{"corrected.bundle", false, "recalculated 79 km/h|run only with the corrected parameters",
 			"apenas com os parâmetros corrigidos", "not re-executed|not run"},
-		{"corrected.receipt", false, "has no corrected value|lacks the meter's raw data", "não traz valor corrigido",
-			"recalculated|→"},
+		{"corrected.receipt", false, "has no corrected value|lacks the meter's raw data|2 m instead of 2.5 m",
+			"não traz valor corrigido|2 m em vez de 2,5 m", "recalculated|→"},
 		{"everything.bundle", true, "was suspended|2026-12-27 00:00 UTC (that is, 2026-12-26 21:00 UTC-03:00)|" +
 			"Also: Corrected|In all, 3 statements|For information only: considered value 79 km/h",
 			"O radar corrected foi suspenso|Ao todo, 3 declarações", "not run"},
@@ -179,6 +179,33 @@ func TestPageOneReportsWhatTheCorrectionGives(t *testing.T) {
 		v.Summary.Recalculated = r
 		if first, _ := textOf(t, v, e, "en"); !strings.Contains(first, want) || strings.Contains(first, "requires the") {
 			t.Errorf("want %q, got %s", want, first)
+		}
+	}
+}
+
+func TestPageOneNamesEveryCorrectedField(t *testing.T) {
+	v, e := situation(t, "plain.bundle", false)
+	v.Summary.Standing.Changes = []receipt.Change{
+		{What: "site", From: "41.5 km", To: "14.5 km"},
+		{What: "lane", To: "2"},
+		{What: "coordinates", From: "-22.8°, -43.1°"},
+		{What: "seal", From: "1.1", To: "1.2"},
+		{What: "table", From: "uy", To: "br"},
+		{What: "rate", From: "999.5 Hz", To: "1000 Hz"},
+		{What: "module", From: "0a1b", To: "2c3d"},
+	}
+	//nolint:misspell // Portuguese.
+	for language, wanted := range map[string]string{
+		"en": "Corrected site: 14.5 km instead of 41.5 km.|lane: 2 instead of (none).|seal: 1.2 instead of 1.1.|" +
+			"(none) instead of -22.8°; -43.1°.|table: br instead of uy.|rate: 1000 Hz instead of 999.5 Hz.|" +
+			"software: 2c3d instead of 0a1b.",
+		"pt-BR": "“local”: 14.5 km em vez de 41.5 km.|“faixa”: 2 em vez de (não consta).|-22,8°; -43,1°.|999,5 Hz",
+	} {
+		first, _ := textOf(t, v, e, language)
+		for text := range strings.SplitSeq(wanted, "|") {
+			if !strings.Contains(first, text) {
+				t.Errorf("page 1 lacks %q:\n%s", text, first)
+			}
 		}
 	}
 }

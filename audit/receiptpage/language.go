@@ -126,6 +126,11 @@ func (l *language) quantity(text string) string {
 	return strings.TrimSpace(strings.Replace(number, ".", l.word("decimal", ""), 1) + " " + l.word("unit."+unit, unit))
 }
 
+// degrees formats a pair of coordinates.
+func (l *language) degrees(text string) string {
+	return strings.NewReplacer(".", l.word("decimal", ""), ",", ";").Replace(text)
+}
+
 // format writes a time with a layout from the words, such as "limit". The offset of UTC itself is omitted.
 func (l *language) format(t time.Time, layout string) string {
 	return strings.TrimSuffix(t.Format(l.word("layout."+layout, "")), "Z")

@@ -111,6 +111,7 @@ func HTML(v *receiptfile.Verified, e Examination) ([]byte, error) {
 	page, err := template.New("page").Funcs(template.FuncMap{
 		"say": shown.say, "word": shown.word, "translate": shown.translate, "name": shown.name, "time": shown.moment,
 		"limit": shown.limit, "quantity": shown.quantity, "sum": shown.sum, "minus": minus, "refusal": shown.refusal,
+		"degrees": shown.degrees,
 		"rules":   func(c receipt.Considered) any { return c.Rules() },
 		"decimal": func(n int64, scale int32) string { return approval.ShortDecimal(n, int(scale)) },
 		"percent": func(ppm uint32) string { return approval.ShortDecimal(int64(ppm), -4) + " %" },

@@ -101,6 +101,13 @@ func standingOf(m *Measurement, index uint64, lives *Lives, terms *approval.Appr
 	if site != nil {
 		s.CorrectedSite, s.CorrectedSiteName = siteOf(site).Place(), site.GetName()
 	}
+	if len(lives.Corrections) > 0 {
+		used, err := correctedVersion(m.Claim.Registration, lives.Meter, lives.Corrections)
+		if err != nil {
+			return nil, err
+		}
+		s.Changes = used.changes(s.Seal, terms)
+	}
 	s.Subjects = []SubjectStanding{
 		{Of: "module", Name: moduleName(m.Claim.Algorithm, lives.Algorithm), AtCapture: algorithm.capture,
 			Now: algorithm.since(string(state.InForce), lives.Whole)},

@@ -163,6 +163,18 @@ func TestACorrectedSiteKeepsTheValue(t *testing.T) {
 		!slices.Contains(a.Caveats, receipt.CaveatRegistrationCorrected) {
 		t.Errorf("site %q, assessment %+v", summary.Standing.CorrectedSite, a)
 	}
+	if against := summary.Standing.Against; len(against) != 0 {
+		t.Errorf("a corrected site is listed against the value: %q", against)
+	}
+	for _, want := range []string{
+		"corrected     site: km 14 instead of km 41\n",
+		"corrected     lane: none instead of 1\n",
+		"corrected     coordinates: none instead of -22.8000000°, -43.1000000°\n",
+	} {
+		if text := summary.String(); !strings.Contains(text, want) {
+			t.Errorf("the summary lacks %q:\n%s", want, text)
+		}
+	}
 }
 
 // A meter whose seal was reported broken by mistake measures again, and its new

@@ -52,10 +52,15 @@ var ObjectionIDs = []ObjectionID{
 	MeterUnverified, CanaryRevealed,
 }
 
-// object adds objections to s.Objections and their texts to s.Against.
+// keepsValue reports whether o is a correction that changes no value, and therefore no objection to it.
+func (o *Objection) keepsValue() bool { return o.ID == RegistrationCorrected || o.SameValue }
+
+// object adds list to s.Objections. It adds to s.Against the texts of those that contest or change the value.
 func (s *Standing) object(list ...Objection) {
 	s.Objections = append(s.Objections, list...)
 	for _, o := range list {
-		s.Against = append(s.Against, o.Text)
+		if !o.keepsValue() {
+			s.Against = append(s.Against, o.Text)
+		}
 	}
 }

@@ -16,9 +16,9 @@ import (
 // Standing is a measurement's status according to the statements on its module and meter. It gives the status at the
 // time of recording and the status after all known statements.
 type Standing struct {
-	// Against lists the objections to the value.
+	// Against lists the objections to the value. A correction that changes no value is not among them.
 	Against    []string    `json:"against,omitempty"`
-	Objections []Objection `json:"-"`                  // the Against field in structured form, for pages
+	Objections []Objection `json:"-"`                  // Against in structured form, and the other corrections
 	Marks      []Mark      `json:"marks,omitempty"`    // the corrections and doubts among the objections
 	Recorded   string      `json:"recorded,omitempty"` // time of the measurement's block, if known
 	// standing of the module, the meter and the certificate
@@ -43,6 +43,8 @@ type Standing struct {
 	// correction.
 	CorrectedSite     string `json:"correctedSite,omitempty"`
 	CorrectedSiteName string `json:"-"` // without the lane and the coordinates
+	// Changes lists what corrections changed in the measurement's parameters. It is empty if they were undone.
+	Changes []Change `json:"changes,omitempty"`
 }
 
 // SubjectStanding is the standing of the module, meter or certificate that a measurement depends on.
@@ -121,6 +123,14 @@ func (s *Standing) lines(line func(name, format string, args ...any)) {
 	}
 	for _, text := range s.Against {
 		line("against", "%s", text)
+	}
+	for _, o := range s.Objections {
+		if o.keepsValue() {
+			line("remark", "%s", o.Text)
+		}
+	}
+	for _, c := range s.Changes {
+		line("corrected", "%s", c.String())
 	}
 	if s.CorrectedSite != "" {
 		line("site", "%s, according to the correction", s.CorrectedSite)

@@ -141,8 +141,7 @@ class Verifier(standing.Since):
         """Objections to the value from later statements. They can exist even if every step is verified."""
         if self.on_meter is None:
             return []
-        history = self.history()
-        return [objection.text for objection in history.objections()] + history.remarks()
+        return [objection.text for objection in self.history().objections()]
 
     def result(self) -> assessment.Result:
         fields = self.approved["schema"]["values"] if self.approved else []

@@ -138,6 +138,13 @@ func (x *examination) addMeasurement(s *base.Summary, zone *time.Location) {
 	} else {
 		s.Add("Time", formatTime(m.CapturedAt, zone, timeLayout)+", by the meter's clock")
 	}
+	if m.Standing != nil {
+		var changes []string
+		for _, c := range m.Standing.Changes {
+			changes = append(changes, c.String())
+		}
+		s.Add("Corrected", strings.Join(changes, "; "))
+	}
 }
 
 // addScope adds how far the verdict reaches.
@@ -189,6 +196,11 @@ func (x *examination) addCaveats(s *base.Summary, zone *time.Location) {
 	}
 	for _, caveat := range x.Assessment.Caveats {
 		s.Warnings = append(s.Warnings, caveat.Text())
+	}
+	for _, o := range x.checked.Objections() {
+		if !slices.Contains(x.Against, o.Text) { // a correction that changes no value
+			s.Warnings = append(s.Warnings, o.Text)
+		}
 	}
 	if len(x.Assessment.Missing) > 0 {
 		for line := range strings.SplitSeq(x.checked.Lead(zone), "\n") {

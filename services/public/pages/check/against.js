@@ -17,6 +17,14 @@ var lacre = lacre || {};
  * @property {boolean} [sameValue] corrected parameters differ only in site or seal
  */
 
+/**
+ * @typedef {object} CorrectedField a Change of core/receipt
+ * @property {"site" | "lane" | "coordinates" | "seal" | "table" | "rate" | "module" | "parameter"} what
+ * @property {string} [name] of a parameter
+ * @property {string} from
+ * @property {string} to
+ */
+
 lacre.againstWords = lacre.words({
   en: {
     meterSuspended: "Meter {of} was suspended.",
@@ -32,7 +40,7 @@ lacre.againstWords = lacre.words({
     moduleValidityChanged: "The approval of the software {of} was given a different validity period.",
     moduleChanged: "The approval of the software {of} was changed.",
     parametersCorrected: "The meter's parameters, from which this value was computed, were corrected.",
-    registrationCorrected: "The description of the meter was corrected.",
+    registrationCorrected: "The meter's registered data were corrected, without changing the value.",
     meterDoubted: "The measurements of meter {of} are in doubt.",
     moduleDoubted: "The measurements that the software {of} computed are in doubt.",
     parametersDoubted: "The measurements with these parameters of the meter are in doubt.",
@@ -44,6 +52,16 @@ lacre.againstWords = lacre.words({
     stated: "It was stated on {time}.",
     statedIn: "It was stated in record {record} of the ledger.",
     why: "Stated reason: ",
+    changes: "What was corrected",
+    insteadOf: "instead of",
+    absent: "(none)",
+    site: "site",
+    lane: "lane",
+    coordinates: "coordinates",
+    seal: "seal",
+    table: "national table",
+    rate: "sample rate",
+    module: "software",
   },
   "pt-BR": {
     meterSuspended: "O medidor {of} foi suspenso.",
@@ -59,7 +77,7 @@ lacre.againstWords = lacre.words({
     moduleValidityChanged: "O prazo de validade da aprovação do software {of} foi alterado.",
     moduleChanged: "A aprovação do software {of} foi alterada.",
     parametersCorrected: "Os parâmetros do medidor, com que este valor foi calculado, foram corrigidos.",
-    registrationCorrected: "A descrição do medidor foi corrigida.",
+    registrationCorrected: "O cadastro do medidor foi corrigido, sem alterar o valor.",
     meterDoubted: "Há dúvida sobre as medições do medidor {of}.",
     moduleDoubted: "Há dúvida sobre as medições calculadas pelo software {of}.",
     parametersDoubted: "Há dúvida sobre as medições feitas com estes parâmetros do medidor.",
@@ -71,6 +89,16 @@ lacre.againstWords = lacre.words({
     stated: "Declarado em {time}.",
     statedIn: "Declarado no registro {record}.",
     why: "Motivo declarado: ",
+    changes: "O que foi corrigido",
+    insteadOf: "em vez de",
+    absent: "(não consta)",
+    site: "local",
+    lane: "faixa",
+    coordinates: "coordenadas",
+    seal: "lacre",
+    table: "tabela nacional",
+    rate: "taxa de amostragem",
+    module: "software",
   },
 });
 
@@ -88,4 +116,23 @@ lacre.objection = (o) => {
     o.from && t(o.until ? "fromUntil" : "from", { time, until }) + " ",
     o.stated ? t("stated", { time: lacre.time(o.stated) }) : t("statedIn", { record: lacre.number(o.record) }),
     o.why && [" ", t("why"), lacre.said(o.why)]);
+};
+
+/**
+ * Renders what corrections changed, as one entry of a list of facts.
+ * @param {CorrectedField[]} changes
+ * @param {string} [instrument]
+ * @returns {HTMLElement[]}
+ */
+lacre.correctedFields = (changes, instrument) => {
+  const { el, againstWords: t } = lacre;
+  /** @param {CorrectedField} c */
+  const item = (c) => {
+    const written = ["parameter", "rate", "coordinates"].includes(c.what) ? lacre.numbers : String;
+    /** @param {string} text */
+    const value = (text) => text ? lacre.said(written(text)) : t("absent");
+    const label = c.what === "parameter" ? lacre.said(lacre.parameter(c.name || "", instrument)) : t(c.what);
+    return el("div", null, label, ": ", el("b", null, value(c.to)), ` ${t("insteadOf")} `, value(c.from));
+  };
+  return [el("dt", null, t("changes")), el("dd", { id: "changes" }, changes.map(item))];
 };

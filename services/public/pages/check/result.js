@@ -254,6 +254,7 @@ lacre.result = (() => {
       s.site?.name && fact(t("where"), lacre.said(s.site.name), s.site.lane && t("lane", { lane: s.site.lane })),
     fact(t(instrument === "speed" ? "speedMeter" : "meter"), t("number", { meter: s.meter, counter: s.counter })),
     s.standing?.certificate && verification(s.standing),
+    s.standing?.changes && lacre.correctedFields(s.standing.changes, instrument),
     correctedTable(s),
     s.approved && fact(t("software"),
       lacre.said(`${s.approved.name} ${s.approved.version}`), ", ", lacre.said(s.approved.manufacturer)));

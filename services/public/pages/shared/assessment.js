@@ -66,7 +66,7 @@ lacre.assessmentWords = lacre.words({
     importerOnly: "Only the importer checked the charging station's signature",
     countsOnly: "Only the conversion of counts to energy can be recomputed. The meter is trusted to have counted " +
       "correctly, and to have dated its intervals",
-    registrationCorrected: "The {device}'s description, such as its site, was corrected later",
+    registrationCorrected: "A later correction of the {device}'s registered data changes no value",
     periodUnknown: "The times in the record are unusable, so objections were checked only for the time of signing",
     ledgerUnconfirmed: "It could not be confirmed that today's ledger contains this record",
     signersReplaced: "Anyone who obtained the retired keys could have forged this record",
@@ -120,7 +120,7 @@ lacre.assessmentWords = lacre.words({
     importerOnly: "Só quem importou os dados conferiu a assinatura da estação de recarga",
     countsOnly: "Só a conversão de pulsos em energia pode ser recalculada. A contagem dos pulsos e os horários dos " +
       "intervalos dependem da confiança no medidor",
-    registrationCorrected: "A descrição do {device}, como o local, foi corrigida depois",
+    registrationCorrected: "Uma correção posterior do cadastro do {device} não altera nenhum valor",
     periodUnknown: "Os horários do registro não são confiáveis, por isso só se conferiu se há contestação para o " +
       "momento da assinatura",
     ledgerUnconfirmed: "Não foi possível confirmar que o livro de registros de hoje contém este registro",
