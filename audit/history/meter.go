@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -26,7 +27,8 @@ type Meter struct {
 	AsOf            string           `json:"as_of"`                 // time of the certified block
 	Module          string           `json:"module,omitempty"`      // module in force at the time At
 	ModuleStanding  string           `json:"module_standing"`       // status of the module's approval at the time At
-	Parameters      []approval.Value `json:"parameters"`            // the module's parameters at the time At
+	Parameters      []approval.Value `json:"parameters"`            // the module's parameters at the time At, as corrected
+	Corrected       bool             `json:"corrected,omitempty"`   // those in force at the time At were wrong
 	Certificate     string           `json:"certificate,omitempty"` // verification that covers the time At
 	VerifiedUntil   string           `json:"verified_until,omitempty"`
 	Statements      []MeterStatement `json:"statements"`
@@ -92,6 +94,9 @@ func OfMeter(ledger *follower.Snapshot, id string, stated []receipt.Stated, unix
 	}
 	parameters, err := state.ParametersAt(meter, unixNano)
 	if err != nil {
+		return nil, err
+	}
+	if parameters, shown.Corrected, err = objections.AsCorrected(parameters, stated); err != nil {
 		return nil, err
 	}
 	algorithm, err := state.GetAlgorithm(ledger, parameters.Algorithm)
@@ -199,6 +204,9 @@ func (s *Meter) String() string {
 	fmt.Fprintf(&b, "meter %s: %s for a capture at %s, as of block %d of %s\n", s.Meter, s.Standing, s.At,
 		s.CertifiedHeight, s.AsOf)
 	fmt.Fprintf(&b, "module %s: %s for that capture\n", s.Module, s.ModuleStanding)
+	if s.Corrected {
+		b.WriteString("the parameters in force for that capture were wrong, and are shown as corrected\n")
+	}
 	for _, v := range s.Parameters {
 		fmt.Fprintf(&b, "  %s: %s\n", v.Name, v.Readable())
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/screen"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/operate/register"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 )
@@ -83,6 +84,9 @@ func describeMeter(life *drafting.MeterLife, atUnixNano int64) (*shownMeter, err
 	if err != nil {
 		return nil, err
 	}
+	if parameters, _, err = objections.AsCorrected(parameters, life.Stated()); err != nil {
+		return nil, err
+	}
 	terms, err := typeapproval.Approved(life.Snapshot, parameters.Algorithm)
 	if err != nil {
 		return nil, err
@@ -126,6 +130,10 @@ func (m *shownMeter) summary() base.Summary {
 	s.Add("Responsible", m.ResponsibleBody)
 	if n := len(m.Statements); n > 1 {
 		s.Add("Last change", m.Statements[n-1].Effect)
+	}
+	if m.Corrected {
+		s.Warnings = append(s.Warnings, "The parameters in force at that time were corrected. The site, the seal and "+
+			"the table are shown as corrected.")
 	}
 	addDoubts(&s, m.Doubts)
 	return s

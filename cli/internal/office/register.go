@@ -15,6 +15,7 @@ import (
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/operate/register"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
@@ -113,6 +114,9 @@ func (*Office) showMeter(r *request) error {
 	}
 	parameters, err := state.ParametersAt(l.Meter, now)
 	if err != nil {
+		return err
+	}
+	if parameters, _, err = objections.AsCorrected(parameters, l.Stated()); err != nil {
 		return err
 	}
 	responsible, err := drafting.Responsible(l.Snapshot, record.SubjectMeter(l.ID))

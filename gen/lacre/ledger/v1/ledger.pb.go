@@ -2226,7 +2226,10 @@ type ListedMeter struct {
 	ParametersStatement []byte `protobuf:"bytes,22,opt,name=parameters_statement,json=parametersStatement,proto3" json:"parameters_statement,omitempty"`
 	// doubted is true if a notified body has declared captures at that time doubtful, because of the meter, its module,
 	// its parameters or its verification.
-	Doubted       bool `protobuf:"varint,23,opt,name=doubted,proto3" json:"doubted,omitempty"`
+	Doubted bool `protobuf:"varint,23,opt,name=doubted,proto3" json:"doubted,omitempty"`
+	// corrected is set if a correction has declared the parameters at that time wrong. It is this row with the right
+	// site, seal, parameters, sample rate and table. The other fields here show what the meter measures with.
+	Corrected     *ListedMeter `protobuf:"bytes,24,opt,name=corrected,proto3" json:"corrected,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2420,6 +2423,13 @@ func (x *ListedMeter) GetDoubted() bool {
 		return x.Doubted
 	}
 	return false
+}
+
+func (x *ListedMeter) GetCorrected() *ListedMeter {
+	if x != nil {
+		return x.Corrected
+	}
+	return nil
 }
 
 // ListStatementsRequest asks for a page of the statements on a subject.
@@ -4124,7 +4134,7 @@ const file_lacre_ledger_v1_ledger_proto_rawDesc = "" +
 	"\amodules\x18\x01 \x03(\v2\x1c.lacre.ledger.v1.ModuleCountR\amodules\"C\n" +
 	"\vModuleCount\x12\x1c\n" +
 	"\talgorithm\x18\x01 \x01(\fR\talgorithm\x12\x16\n" +
-	"\x06meters\x18\x02 \x01(\x04R\x06meters\"\xb8\a\n" +
+	"\x06meters\x18\x02 \x01(\x04R\x06meters\"\xf4\a\n" +
 	"\vListedMeter\x12\x19\n" +
 	"\bmeter_id\x18\x01 \x01(\tR\ameterId\x12\x1d\n" +
 	"\n" +
@@ -4152,7 +4162,8 @@ const file_lacre_ledger_v1_ledger_proto_rawDesc = "" +
 	"\x12parameters_version\x18\x14 \x01(\rR\x11parametersVersion\x129\n" +
 	"\x19parameters_from_unix_nano\x18\x15 \x01(\x03R\x16parametersFromUnixNano\x121\n" +
 	"\x14parameters_statement\x18\x16 \x01(\fR\x13parametersStatement\x12\x18\n" +
-	"\adoubted\x18\x17 \x01(\bR\adoubted\"\x80\x02\n" +
+	"\adoubted\x18\x17 \x01(\bR\adoubted\x12:\n" +
+	"\tcorrected\x18\x18 \x01(\v2\x1c.lacre.ledger.v1.ListedMeterR\tcorrected\"\x80\x02\n" +
 	"\x15ListStatementsRequest\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x1d\n" +
 	"\n" +
@@ -4406,59 +4417,60 @@ var file_lacre_ledger_v1_ledger_proto_depIdxs = []int32{
 	54, // 14: lacre.ledger.v1.ListedMeter.site:type_name -> lacre.record.v1.Site
 	55, // 15: lacre.ledger.v1.ListedMeter.verification:type_name -> lacre.record.v1.Verification
 	46, // 16: lacre.ledger.v1.ListedMeter.parameters:type_name -> lacre.ledger.v1.MeasuredValue
-	35, // 17: lacre.ledger.v1.ListStatementsResponse.statements:type_name -> lacre.ledger.v1.ListedStatement
-	53, // 18: lacre.ledger.v1.ListStatementsResponse.headers:type_name -> lacre.record.v1.ProvenRecord
-	53, // 19: lacre.ledger.v1.ListedStatement.record:type_name -> lacre.record.v1.ProvenRecord
-	38, // 20: lacre.ledger.v1.ListEventsResponse.events:type_name -> lacre.ledger.v1.ListedEvent
-	53, // 21: lacre.ledger.v1.ListEventsResponse.headers:type_name -> lacre.record.v1.ProvenRecord
-	42, // 22: lacre.ledger.v1.ListMeasurementsResponse.measurements:type_name -> lacre.ledger.v1.ListedMeasurement
-	45, // 23: lacre.ledger.v1.ListMeasuredValuesResponse.measurements:type_name -> lacre.ledger.v1.MeasuredValues
-	56, // 24: lacre.ledger.v1.MeasuredValues.disposition:type_name -> lacre.record.v1.Disposition
-	46, // 25: lacre.ledger.v1.MeasuredValues.values:type_name -> lacre.ledger.v1.MeasuredValue
-	47, // 26: lacre.ledger.v1.MeasuredValues.considered:type_name -> lacre.ledger.v1.ConsideredValue
-	46, // 27: lacre.ledger.v1.ConsideredValue.value:type_name -> lacre.ledger.v1.MeasuredValue
-	1,  // 28: lacre.ledger.v1.StreamBlocksRequest.view:type_name -> lacre.ledger.v1.StreamView
-	50, // 29: lacre.ledger.v1.Leaf.subtree:type_name -> lacre.ledger.v1.Subtree
-	49, // 30: lacre.ledger.v1.StreamBlocksResponse.leaves:type_name -> lacre.ledger.v1.Leaf
-	2,  // 31: lacre.ledger.v1.LedgerService.Submit:input_type -> lacre.ledger.v1.SubmitRequest
-	5,  // 32: lacre.ledger.v1.LedgerService.GetStatus:input_type -> lacre.ledger.v1.GetStatusRequest
-	8,  // 33: lacre.ledger.v1.LedgerService.GetCheckpoint:input_type -> lacre.ledger.v1.GetCheckpointRequest
-	10, // 34: lacre.ledger.v1.LedgerService.GetTrust:input_type -> lacre.ledger.v1.GetTrustRequest
-	12, // 35: lacre.ledger.v1.LedgerService.ListConfigurations:input_type -> lacre.ledger.v1.ListConfigurationsRequest
-	14, // 36: lacre.ledger.v1.LedgerService.GetRecord:input_type -> lacre.ledger.v1.GetRecordRequest
-	17, // 37: lacre.ledger.v1.LedgerService.GetReceipt:input_type -> lacre.ledger.v1.GetReceiptRequest
-	19, // 38: lacre.ledger.v1.LedgerService.GetBundle:input_type -> lacre.ledger.v1.GetBundleRequest
-	21, // 39: lacre.ledger.v1.LedgerService.GetConsistencyProof:input_type -> lacre.ledger.v1.GetConsistencyProofRequest
-	24, // 40: lacre.ledger.v1.LedgerService.GetRegisterProof:input_type -> lacre.ledger.v1.GetRegisterProofRequest
-	26, // 41: lacre.ledger.v1.LedgerService.GetMeter:input_type -> lacre.ledger.v1.GetMeterRequest
-	28, // 42: lacre.ledger.v1.LedgerService.ListMeters:input_type -> lacre.ledger.v1.ListMetersRequest
-	33, // 43: lacre.ledger.v1.LedgerService.ListStatements:input_type -> lacre.ledger.v1.ListStatementsRequest
-	40, // 44: lacre.ledger.v1.LedgerService.ListMeasurements:input_type -> lacre.ledger.v1.ListMeasurementsRequest
-	43, // 45: lacre.ledger.v1.LedgerService.ListMeasuredValues:input_type -> lacre.ledger.v1.ListMeasuredValuesRequest
-	36, // 46: lacre.ledger.v1.LedgerService.ListEvents:input_type -> lacre.ledger.v1.ListEventsRequest
-	48, // 47: lacre.ledger.v1.LedgerService.StreamBlocks:input_type -> lacre.ledger.v1.StreamBlocksRequest
-	4,  // 48: lacre.ledger.v1.LedgerService.Submit:output_type -> lacre.ledger.v1.SubmitResponse
-	6,  // 49: lacre.ledger.v1.LedgerService.GetStatus:output_type -> lacre.ledger.v1.GetStatusResponse
-	9,  // 50: lacre.ledger.v1.LedgerService.GetCheckpoint:output_type -> lacre.ledger.v1.GetCheckpointResponse
-	11, // 51: lacre.ledger.v1.LedgerService.GetTrust:output_type -> lacre.ledger.v1.GetTrustResponse
-	13, // 52: lacre.ledger.v1.LedgerService.ListConfigurations:output_type -> lacre.ledger.v1.ListConfigurationsResponse
-	15, // 53: lacre.ledger.v1.LedgerService.GetRecord:output_type -> lacre.ledger.v1.GetRecordResponse
-	18, // 54: lacre.ledger.v1.LedgerService.GetReceipt:output_type -> lacre.ledger.v1.GetReceiptResponse
-	20, // 55: lacre.ledger.v1.LedgerService.GetBundle:output_type -> lacre.ledger.v1.GetBundleResponse
-	22, // 56: lacre.ledger.v1.LedgerService.GetConsistencyProof:output_type -> lacre.ledger.v1.GetConsistencyProofResponse
-	25, // 57: lacre.ledger.v1.LedgerService.GetRegisterProof:output_type -> lacre.ledger.v1.GetRegisterProofResponse
-	27, // 58: lacre.ledger.v1.LedgerService.GetMeter:output_type -> lacre.ledger.v1.GetMeterResponse
-	29, // 59: lacre.ledger.v1.LedgerService.ListMeters:output_type -> lacre.ledger.v1.ListMetersResponse
-	34, // 60: lacre.ledger.v1.LedgerService.ListStatements:output_type -> lacre.ledger.v1.ListStatementsResponse
-	41, // 61: lacre.ledger.v1.LedgerService.ListMeasurements:output_type -> lacre.ledger.v1.ListMeasurementsResponse
-	44, // 62: lacre.ledger.v1.LedgerService.ListMeasuredValues:output_type -> lacre.ledger.v1.ListMeasuredValuesResponse
-	37, // 63: lacre.ledger.v1.LedgerService.ListEvents:output_type -> lacre.ledger.v1.ListEventsResponse
-	51, // 64: lacre.ledger.v1.LedgerService.StreamBlocks:output_type -> lacre.ledger.v1.StreamBlocksResponse
-	48, // [48:65] is the sub-list for method output_type
-	31, // [31:48] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	32, // 17: lacre.ledger.v1.ListedMeter.corrected:type_name -> lacre.ledger.v1.ListedMeter
+	35, // 18: lacre.ledger.v1.ListStatementsResponse.statements:type_name -> lacre.ledger.v1.ListedStatement
+	53, // 19: lacre.ledger.v1.ListStatementsResponse.headers:type_name -> lacre.record.v1.ProvenRecord
+	53, // 20: lacre.ledger.v1.ListedStatement.record:type_name -> lacre.record.v1.ProvenRecord
+	38, // 21: lacre.ledger.v1.ListEventsResponse.events:type_name -> lacre.ledger.v1.ListedEvent
+	53, // 22: lacre.ledger.v1.ListEventsResponse.headers:type_name -> lacre.record.v1.ProvenRecord
+	42, // 23: lacre.ledger.v1.ListMeasurementsResponse.measurements:type_name -> lacre.ledger.v1.ListedMeasurement
+	45, // 24: lacre.ledger.v1.ListMeasuredValuesResponse.measurements:type_name -> lacre.ledger.v1.MeasuredValues
+	56, // 25: lacre.ledger.v1.MeasuredValues.disposition:type_name -> lacre.record.v1.Disposition
+	46, // 26: lacre.ledger.v1.MeasuredValues.values:type_name -> lacre.ledger.v1.MeasuredValue
+	47, // 27: lacre.ledger.v1.MeasuredValues.considered:type_name -> lacre.ledger.v1.ConsideredValue
+	46, // 28: lacre.ledger.v1.ConsideredValue.value:type_name -> lacre.ledger.v1.MeasuredValue
+	1,  // 29: lacre.ledger.v1.StreamBlocksRequest.view:type_name -> lacre.ledger.v1.StreamView
+	50, // 30: lacre.ledger.v1.Leaf.subtree:type_name -> lacre.ledger.v1.Subtree
+	49, // 31: lacre.ledger.v1.StreamBlocksResponse.leaves:type_name -> lacre.ledger.v1.Leaf
+	2,  // 32: lacre.ledger.v1.LedgerService.Submit:input_type -> lacre.ledger.v1.SubmitRequest
+	5,  // 33: lacre.ledger.v1.LedgerService.GetStatus:input_type -> lacre.ledger.v1.GetStatusRequest
+	8,  // 34: lacre.ledger.v1.LedgerService.GetCheckpoint:input_type -> lacre.ledger.v1.GetCheckpointRequest
+	10, // 35: lacre.ledger.v1.LedgerService.GetTrust:input_type -> lacre.ledger.v1.GetTrustRequest
+	12, // 36: lacre.ledger.v1.LedgerService.ListConfigurations:input_type -> lacre.ledger.v1.ListConfigurationsRequest
+	14, // 37: lacre.ledger.v1.LedgerService.GetRecord:input_type -> lacre.ledger.v1.GetRecordRequest
+	17, // 38: lacre.ledger.v1.LedgerService.GetReceipt:input_type -> lacre.ledger.v1.GetReceiptRequest
+	19, // 39: lacre.ledger.v1.LedgerService.GetBundle:input_type -> lacre.ledger.v1.GetBundleRequest
+	21, // 40: lacre.ledger.v1.LedgerService.GetConsistencyProof:input_type -> lacre.ledger.v1.GetConsistencyProofRequest
+	24, // 41: lacre.ledger.v1.LedgerService.GetRegisterProof:input_type -> lacre.ledger.v1.GetRegisterProofRequest
+	26, // 42: lacre.ledger.v1.LedgerService.GetMeter:input_type -> lacre.ledger.v1.GetMeterRequest
+	28, // 43: lacre.ledger.v1.LedgerService.ListMeters:input_type -> lacre.ledger.v1.ListMetersRequest
+	33, // 44: lacre.ledger.v1.LedgerService.ListStatements:input_type -> lacre.ledger.v1.ListStatementsRequest
+	40, // 45: lacre.ledger.v1.LedgerService.ListMeasurements:input_type -> lacre.ledger.v1.ListMeasurementsRequest
+	43, // 46: lacre.ledger.v1.LedgerService.ListMeasuredValues:input_type -> lacre.ledger.v1.ListMeasuredValuesRequest
+	36, // 47: lacre.ledger.v1.LedgerService.ListEvents:input_type -> lacre.ledger.v1.ListEventsRequest
+	48, // 48: lacre.ledger.v1.LedgerService.StreamBlocks:input_type -> lacre.ledger.v1.StreamBlocksRequest
+	4,  // 49: lacre.ledger.v1.LedgerService.Submit:output_type -> lacre.ledger.v1.SubmitResponse
+	6,  // 50: lacre.ledger.v1.LedgerService.GetStatus:output_type -> lacre.ledger.v1.GetStatusResponse
+	9,  // 51: lacre.ledger.v1.LedgerService.GetCheckpoint:output_type -> lacre.ledger.v1.GetCheckpointResponse
+	11, // 52: lacre.ledger.v1.LedgerService.GetTrust:output_type -> lacre.ledger.v1.GetTrustResponse
+	13, // 53: lacre.ledger.v1.LedgerService.ListConfigurations:output_type -> lacre.ledger.v1.ListConfigurationsResponse
+	15, // 54: lacre.ledger.v1.LedgerService.GetRecord:output_type -> lacre.ledger.v1.GetRecordResponse
+	18, // 55: lacre.ledger.v1.LedgerService.GetReceipt:output_type -> lacre.ledger.v1.GetReceiptResponse
+	20, // 56: lacre.ledger.v1.LedgerService.GetBundle:output_type -> lacre.ledger.v1.GetBundleResponse
+	22, // 57: lacre.ledger.v1.LedgerService.GetConsistencyProof:output_type -> lacre.ledger.v1.GetConsistencyProofResponse
+	25, // 58: lacre.ledger.v1.LedgerService.GetRegisterProof:output_type -> lacre.ledger.v1.GetRegisterProofResponse
+	27, // 59: lacre.ledger.v1.LedgerService.GetMeter:output_type -> lacre.ledger.v1.GetMeterResponse
+	29, // 60: lacre.ledger.v1.LedgerService.ListMeters:output_type -> lacre.ledger.v1.ListMetersResponse
+	34, // 61: lacre.ledger.v1.LedgerService.ListStatements:output_type -> lacre.ledger.v1.ListStatementsResponse
+	41, // 62: lacre.ledger.v1.LedgerService.ListMeasurements:output_type -> lacre.ledger.v1.ListMeasurementsResponse
+	44, // 63: lacre.ledger.v1.LedgerService.ListMeasuredValues:output_type -> lacre.ledger.v1.ListMeasuredValuesResponse
+	37, // 64: lacre.ledger.v1.LedgerService.ListEvents:output_type -> lacre.ledger.v1.ListEventsResponse
+	51, // 65: lacre.ledger.v1.LedgerService.StreamBlocks:output_type -> lacre.ledger.v1.StreamBlocksResponse
+	49, // [49:66] is the sub-list for method output_type
+	32, // [32:49] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_lacre_ledger_v1_ledger_proto_init() }

@@ -38,7 +38,7 @@ func (s *Server) GetMeter(ctx context.Context, request *ledgerv1.GetMeterRequest
 	if err != nil {
 		return nil, err
 	}
-	current, err := s.registered(request.GetMeterId(), s.Clock().UnixNano(), approvals{})
+	current, err := s.registered(ctx, request.GetMeterId(), s.Clock().UnixNano(), approvals{})
 	if err != nil {
 		return nil, err
 	}

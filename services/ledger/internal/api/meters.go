@@ -7,7 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -18,6 +21,8 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
+	"github.com/lacre-metrology/lacre/services/ledger/internal/epoch"
 )
 
 // ListMeters pages through the register, returning each meter's standing and its latest activity.
@@ -84,7 +89,7 @@ func (s *Server) listMeters(ctx context.Context, ids []string, atUnixNano int64)
 	response := &ledgerv1.ListMetersResponse{}
 	parsed := approvals{}
 	for _, id := range ids {
-		listed, err := s.registered(id, atUnixNano, parsed)
+		listed, err := s.registered(ctx, id, atUnixNano, parsed)
 		if reason.Of(err) == reason.NotFound {
 			continue
 		}
@@ -121,7 +126,8 @@ func (a approvals) get(view state.View, id digest.Digest) (_ *statev1.Algorithm,
 }
 
 // registered returns a meter's row of the register, as it applies to a capture at the given time.
-func (s *Server) registered(id string, atUnixNano int64, parsed approvals) (*ledgerv1.ListedMeter, error) {
+func (s *Server) registered(ctx context.Context, id string, atUnixNano int64,
+	parsed approvals) (*ledgerv1.ListedMeter, error) {
 	meter, chain, err := s.meter(id)
 	if err != nil {
 		return nil, err
@@ -162,17 +168,65 @@ func (s *Server) registered(id string, atUnixNano int64, parsed approvals) (*led
 		HeartbeatAtUnixNano: pulse.GetAtUnixNano(), HeartbeatCounter: pulse.GetNewestCounter(),
 		Standing: string(state.MeterStandingAt(meter, atUnixNano)),
 		Model:    registration.GetModel(), TypeApproval: registration.GetTypeApproval(),
-		Site: parameters.Site, Seal: parameters.Seal, Verification: verification,
-		Algorithm: parameters.Algorithm.Bytes(), Module: terms.ModuleName + " " + terms.ModuleVersion,
-		ModuleStanding:       string(state.AlgorithmStanding(algorithm, terms, atUnixNano)),
-		SampleRateMillihertz: parameters.SampleRateMillihertz, Channels: parameters.Channels,
-		NationalTable: parameters.NationalTable, ParametersVersion: parameters.Version,
+		Verification: verification,
+		Algorithm:    parameters.Algorithm.Bytes(), Module: terms.ModuleName + " " + terms.ModuleVersion,
+		ModuleStanding: string(state.AlgorithmStanding(algorithm, terms, atUnixNano)),
+		Channels:       parameters.Channels, ParametersVersion: parameters.Version,
 		ParametersFromUnixNano: parameters.FromUnixNano, ParametersStatement: parameters.Statement.Bytes(), Doubted: doubted,
 	}
-	for _, v := range approval.Values(terms.Schema.Parameters, parameters.Values) {
-		listed.Parameters = append(listed.Parameters, valueOf(receipt.Measured{Value: v}))
+	setParameters(listed, parameters, terms)
+
+	right, corrected, err := s.asCorrected(ctx, id, meter, parameters)
+	if err != nil {
+		return nil, err
+	}
+	if corrected {
+		listed.Corrected = proto.CloneOf(listed)
+		setParameters(listed.Corrected, right, terms)
 	}
 	return listed, nil
+}
+
+// setParameters sets the fields of a row that a correction can change.
+func setParameters(listed *ledgerv1.ListedMeter, p *claim.Parameters, terms *approval.Approval) {
+	listed.Site = p.Site
+	listed.Seal = p.Seal
+	listed.SampleRateMillihertz = p.SampleRateMillihertz
+	listed.NationalTable = p.NationalTable
+	listed.Parameters = nil
+	for _, v := range approval.Values(terms.Schema.Parameters, p.Values) {
+		listed.Parameters = append(listed.Parameters, valueOf(receipt.Measured{Value: v}))
+	}
+}
+
+// asCorrected reads a meter's statements up to its newest correction, and calls objections.AsCorrected.
+func (s *Server) asCorrected(ctx context.Context, id string, meter *statev1.Meter,
+	inForce *claim.Parameters) (_ *claim.Parameters, corrected bool, _ error) {
+	if meter.GetLastCorrection() == nil {
+		return inForce, false, nil
+	}
+	height, err := s.Store.HeightOf(meter.GetLastCorrection().GetIndex())
+	if err != nil {
+		return nil, false, err
+	}
+	end, err := epoch.BlockAt(s.Store, height)
+	if err != nil {
+		return nil, false, err
+	}
+	places, err := s.chainsOf(ctx, end, record.SubjectMeter(id), record.SubjectCorrection(id))
+	if err != nil {
+		return nil, false, err
+	}
+
+	var stated []receipt.Stated
+	for _, index := range places {
+		e, err := s.statement(index)
+		if err != nil {
+			return nil, false, err
+		}
+		stated = append(stated, receipt.Stated{Index: index, Envelope: e})
+	}
+	return objections.AsCorrected(inForce, stated)
 }
 
 // doubted reports whether a notified body has stated a doubt that concerns any of the subjects and covers captures at

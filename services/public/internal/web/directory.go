@@ -27,6 +27,7 @@ type listed struct {
 	text          string // id, seal and place, normalised for searching
 	place         *place // nil if the meter has none or is hidden
 	hidden        bool
+	corrected     bool
 	algorithm     unique.Handle[digest.Digest]
 	parameters    digest.Digest // the statement that gave the parameters
 	standing      state.MeterStanding
@@ -39,7 +40,7 @@ type listed struct {
 func (r *register) list(m *registered) *listed {
 	l := &listed{id: strings.Clone(m.id), place: m.place(), hidden: m.hidden, parameters: m.parameters.Statement,
 		algorithm: unique.Make(m.parameters.Algorithm), standing: m.standing, verifiedUntil: r.verifiedUntil(m),
-		correctedFrom: math.MinInt64, due: math.MaxInt64}
+		corrected: m.corrected, correctedFrom: math.MinInt64, due: math.MaxInt64}
 	l.text = m.id + "\n" + m.parameters.Seal
 	if l.place != nil {
 		l.text += "\n" + l.place.Name
@@ -152,10 +153,14 @@ func (d *directory) stale(r *register) (ids []string, ok bool) {
 func (r *register) all(ctx context.Context) (meters []*listed, err error) {
 	err = r.ledger.Walk(ctx, state.WithPrefix(state.PrefixMeter), func(key string, value []byte) error {
 		m, err := r.findIn(oneMeter{r.ledger, value}, strings.TrimPrefix(key, state.PrefixMeter))
-		if err == nil {
-			meters = append(meters, r.list(m))
+		if err != nil {
+			return err
 		}
-		return err
+		if err := r.correct(ctx, m); err != nil {
+			return err
+		}
+		meters = append(meters, r.list(m))
+		return nil
 	})
 	return meters, err
 }
@@ -176,6 +181,9 @@ func (r *register) reread(ctx context.Context, old []*listed, ids []string) ([]*
 	}
 	meters := make([]*listed, 0, len(old)+len(ids))
 	err := r.each(ctx, ids, func(m *registered) error {
+		if err := r.correct(ctx, m); err != nil {
+			return err
+		}
 		at, found := slices.BinarySearchFunc(old, m.id, func(l *listed, id string) int { return strings.Compare(l.id, id) })
 		meters = append(append(meters, old[:at]...), r.list(m))
 		old = old[at:]

@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
 )
 
 // meterPage is everything about one meter, for captures at one time.
@@ -75,6 +76,14 @@ func (s *Server) meter(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	stated, err := s.statementsOn(r.Context(), register.ledger, m)
+	if err != nil {
+		return nil, err
+	}
+	if m.parameters, m.corrected, err = objections.AsCorrected(m.parameters, stated); err != nil {
+		return nil, err
+	}
+
 	summary := []*listed{register.list(m)}
 	judged, err := register.judge(summary[0])
 	if err != nil {
@@ -101,10 +110,6 @@ func (s *Server) meter(r *http.Request) (any, error) {
 		page.Responsible = ""
 	}
 	if err := s.counters(r.Context(), m.id, page); err != nil {
-		return nil, err
-	}
-	stated, err := s.statementsOn(r.Context(), register.ledger, m)
-	if err != nil {
 		return nil, err
 	}
 	if page.Periods, err = s.periods(r.Context(), register.ledger, m, stated, from, until); err != nil {

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"encoding/json"
 	"net/url"
 	"slices"
@@ -75,8 +76,11 @@ func registerOf(ledger *follower.Snapshot) *register {
 }
 
 func TestTheRegisterShowsWhatHoldsToday(t *testing.T) {
-	ledger, _ := lived(t)
+	ledger, stated := lived(t)
 	r := registerOf(ledger)
+	r.statementsOn = func(context.Context, *follower.Snapshot, *registered) ([]receipt.Stated, error) {
+		return stated, nil
+	}
 	all, err := r.all(t.Context())
 	if err != nil || len(all) != 2 {
 		t.Fatalf("%d meters, %v", len(all), err)

@@ -703,6 +703,7 @@ components:
         meter: {type: string}
         light: {$ref: "#/components/schemas/Light"}
         doubted: {type: boolean, description: A notified body doubts the measurements.}
+        corrected: {type: boolean, description: The parameters in force were wrong and are shown as corrected.}
         ends_soon: {type: boolean, description: The verification expires within 30 days.}
         stands_out: {type: string, format: date, description: A recent day on which the statistics flag the meter.}
         standing: {$ref: "#/components/schemas/Standing"}
@@ -729,6 +730,7 @@ components:
         meter: {type: string}
         light: {$ref: "#/components/schemas/Light"}
         doubted: {type: boolean, description: A notified body doubts the measurements.}
+        corrected: {type: boolean, description: The parameters in force were wrong and are shown as corrected.}
         ends_soon: {type: boolean, description: The verification expires within 30 days.}
         stands_out: {type: string, format: date, description: A recent day on which the statistics flag the meter.}
         standing: {$ref: "#/components/schemas/Standing"}
@@ -908,6 +910,7 @@ components:
       properties:
         light: {$ref: "#/components/schemas/Light"}
         doubted: {type: boolean, description: A notified body doubts the measurements.}
+        corrected: {type: boolean, description: The parameters in force were wrong and are shown as corrected.}
         ends_soon: {type: boolean, description: The verification expires within 30 days.}
         stands_out: {type: string, format: date, description: A recent day on which the statistics flag the meter.}
         meter: {type: string}

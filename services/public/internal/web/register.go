@@ -18,11 +18,13 @@ import (
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -34,6 +36,7 @@ type registered struct {
 	module     *module
 	standing   state.MeterStanding
 	hidden     bool // the meter may reveal information about one household, so its place is not shown
+	corrected  bool // the parameters in force were wrong; set by register.correct
 }
 
 // module is the software that computes a meter's results.
@@ -51,11 +54,14 @@ type register struct {
 	atUnixNano int64
 	modules    map[digest.Digest]*module
 	doubts     map[string]*statev1.Doubts // all doubts by subject; nil unless loadDoubts was called
+	// statementsOn is Server.statementsOn.
+	statementsOn func(context.Context, *follower.Snapshot, *registered) ([]receipt.Stated, error)
 }
 
 func (s *Server) register(at time.Time) (*register, error) {
 	snapshot, err := s.ledger.Snapshot()
-	return &register{ledger: snapshot, atUnixNano: at.UnixNano(), modules: map[digest.Digest]*module{}}, err
+	return &register{ledger: snapshot, atUnixNano: at.UnixNano(), modules: map[digest.Digest]*module{},
+		statementsOn: s.statementsOn}, err
 }
 
 func (r *register) find(id string) (*registered, error) { return r.findIn(r.ledger, id) }
@@ -81,6 +87,19 @@ func (r *register) findIn(view state.View, id string) (*registered, error) {
 	}
 	m.hidden = m.module.hidden
 	return m, nil
+}
+
+// correct applies the meter's corrections to its parameters. The state does not have them, so it asks a replica.
+func (r *register) correct(ctx context.Context, m *registered) error {
+	if m.meter.GetLastCorrection() == nil {
+		return nil
+	}
+	stated, err := r.statementsOn(ctx, r.ledger, m)
+	if err != nil {
+		return err
+	}
+	m.parameters, m.corrected, err = objections.AsCorrected(m.parameters, stated)
+	return err
 }
 
 func (r *register) moduleOf(algorithm digest.Digest) (*module, error) {
@@ -223,6 +242,8 @@ type judgement struct {
 	Light    light `json:"light"`
 	Doubted  bool  `json:"doubted,omitempty"`   // a notified body doubts captures of that time
 	EndsSoon bool  `json:"ends_soon,omitempty"` // the covering verification expires soon
+	// Corrected reports that the parameters of that time were wrong, and are shown as corrected.
+	Corrected bool `json:"corrected,omitempty"`
 	// StandsOut is the newest day on which the statistics flag the meter, if that day is recent.
 	StandsOut string `json:"stands_out,omitempty"`
 }
@@ -244,7 +265,7 @@ func (r *register) judge(m *listed) (judgement, error) {
 		return judgement{}, err
 	}
 	doubted, err := r.doubted(m)
-	v := judgement{Light: good, Doubted: doubted}
+	v := judgement{Light: good, Doubted: doubted, Corrected: m.corrected}
 	if m.standing != state.MeterInService || module.standing != state.InForce {
 		v.Light = bad
 		return v, err

@@ -124,7 +124,10 @@ func (s *Server) selected(ctx context.Context, q trendQuery) (meters []*register
 			return nil, 0, err
 		}
 		m, err := r.find(q.meter)
-		return []*registered{m}, 0, err
+		if err != nil {
+			return nil, 0, err
+		}
+		return []*registered{m}, 0, r.correct(ctx, m)
 	}
 	r, all, err := s.listing(ctx)
 	if err != nil {
@@ -141,7 +144,7 @@ func (s *Server) selected(ctx context.Context, q trendQuery) (meters []*register
 	}
 	err = r.each(ctx, ids, func(m *registered) error {
 		meters = append(meters, m)
-		return nil
+		return r.correct(ctx, m)
 	})
 	return meters, len(all) - len(ids), err
 }

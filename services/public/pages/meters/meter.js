@@ -119,7 +119,8 @@ lacre.meterPage = (() => {
   /** @param {MeterFacts} m */
   const standing = (m) => {
     const { site } = m;
-    return el("section", { class: "card" }, el("h2", null, t("where")), facts([
+    return el("section", { class: "card" }, el("h2", null, t("where")),
+      m.corrected && el("p", null, lacre.badge("doubt", t("asCorrected"))), facts([
       [t("place"), lacre.meters.place(site, m.hidden)],
       [t("coordinates"), site && site.latitude !== undefined && site.longitude !== undefined &&
         lacre.number(site.latitude, 5) + "°, " + lacre.number(site.longitude, 5) + "°"],

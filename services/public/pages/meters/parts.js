@@ -10,6 +10,7 @@ var lacre = lacre || {};
  * @property {string} meter
  * @property {Light} light
  * @property {boolean} [doubted]
+ * @property {boolean} [corrected] the site, the seal and the parameters are shown as corrected
  * @property {boolean} [ends_soon]
  * @property {string} [stands_out] a day of the statistics
  * @property {string} standing
@@ -30,8 +31,9 @@ lacre.meters = {
   }),
 
   /**
-   * Returns a badge for a meter's state.
-   * @param {{light: Light, standing: string, doubted?: boolean, ends_soon?: boolean, module_standing?: string}} row
+   * Returns a badge for a meter's state, and another if its data are shown as corrected.
+   * @param {{light: Light, standing: string, doubted?: boolean, corrected?: boolean, ends_soon?: boolean,
+   *   module_standing?: string}} row
    * @returns {HTMLElement}
    */
   state(row) {
@@ -41,7 +43,8 @@ lacre.meters = {
       word = t(row.light === "bad" ? "moduleEnded" : row.doubted ? "doubted" :
         row.ends_soon ? "endsSoon" : "standsOut");
     }
-    return lacre.badge(row.light, word);
+    const badge = lacre.badge(row.light, word);
+    return row.corrected ? lacre.el("span", null, badge, " ", lacre.badge("doubt", t("asCorrected"))) : badge;
   },
 
   /**

@@ -39,6 +39,7 @@ lacre.metersWords = lacre.words({
     decommissioned: "Taken out of use",
     endsSoon: "Verification ends soon",
     doubted: "In doubt",
+    asCorrected: "Data as corrected",
     moduleEnded: "Software not approved",
 
     back: "All meters",
@@ -215,6 +216,7 @@ lacre.metersWords = lacre.words({
     decommissioned: "Retirado de uso",
     endsSoon: "Verificação vence em breve",
     doubted: "Em dúvida",
+    asCorrected: "Dados corrigidos",
     moduleEnded: "Software sem aprovação",
 
     back: "Todos os medidores",
