@@ -27,6 +27,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/ranges"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/parameters"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -61,6 +62,9 @@ type Drafting struct {
 	Base func(id string, meter *statev1.Meter) (*claim.Parameters, error)
 	// Begin, if not nil, returns when a meter's parameters begin if its line has no time. The default is Now.
 	Begin func(id string, meter *statev1.Meter) (unixNano int64)
+	// Defaults, if not nil, fills in the fields that a new meter's line leaves out. given reports whether the line has
+	// a value for a column. A meter that has no sample rate afterwards is a fault.
+	Defaults func(m *statement.Meter, schema *approval.Schema, given func(column string) bool)
 
 	// State of the last call of Draft.
 	stations *stations
@@ -318,23 +322,35 @@ func (d *Drafting) module(l *line, otherwise string) (typeapproval.Module, bool)
 var rate = approval.Field{Name: "rate", Unit: "Hz", Scale: -3}
 
 func (d *Drafting) registration(l *line, id string, place statement.Place) (proto.Message, error) {
+	faults := len(*l.faults)
 	m := statement.Meter{ID: id, Model: l.text("model"), TypeApproval: l.text("type-approval"), Seal: l.seal(),
 		NationalTable: l.text("table"), Site: &recordv1.Site{}, Verification: d.verification(l)}
 	l.site(m.Site)
+	m.SampleRateMillihertz = uint64(max(l.number("rate", rate), 0))
+	m.Channels = l.count("channels")
+
 	module, ok := d.module(l, "")
 	if ok && takesStationKey(module.Schema) && !l.has("rate") {
 		m.SampleRateMillihertz = ocmf.SampleRateMillihertz
-	} else if (ok || !l.has(serial)) && l.needs("rate") != "" {
-		m.SampleRateMillihertz = uint64(max(l.number("rate", rate), 0))
 	}
-	m.Channels = uint32(min(max(l.number("channels", approval.Field{Name: "channels", Unit: "1"}), 0), math.MaxUint32))
 	if ok {
 		m.Module, m.Parameters = module.Digest, d.stations.values(l, &module.Schema, nil)
+	}
+	if ok && d.Defaults != nil {
+		d.Defaults(&m, &module.Schema, l.gives)
+	}
+	if ok && m.SampleRateMillihertz == 0 {
+		l.needs("rate")
 	}
 	if !l.keys(&m, d.Keys) || !ok {
 		return nil, nil
 	}
-	return statement.Registration(place, d.Now, m)
+
+	r, err := statement.Registration(place, d.Now, m)
+	if err == nil && len(*l.faults) == faults {
+		l.refuseExcesses(ranges.Exceeded(ranges.Stated(r, r.GetChannels())))
+	}
+	return r, err
 }
 
 // keys sets the meter's keys from the line, or else from the callback. It reports whether it succeeded.
@@ -380,7 +396,7 @@ func (l *line) site(s *recordv1.Site) {
 		s.LongitudeE7 = l.degrees("longitude", 180)
 	}
 	if l.has("lane") {
-		s.Lane = uint32(min(max(l.number("lane", approval.Field{Name: "lane", Unit: "1"}), 0), math.MaxUint32))
+		s.Lane = l.count("lane")
 	}
 }
 
@@ -398,6 +414,7 @@ func (d *Drafting) parameters(l *line, id string, place statement.Place) (proto.
 			return nil, err
 		}
 	}
+	faults := len(*l.faults)
 	m := parameters.Values(before)
 	l.site(m.Site)
 	if l.has("rate") {
@@ -425,6 +442,10 @@ func (d *Drafting) parameters(l *line, id string, place statement.Place) (proto.
 	l.refuseDropped(&module.Schema)
 	m.Algorithm = module.Digest.Bytes()
 	m.Parameters = d.stations.values(l, &module.Schema, old)
+	if len(*l.faults) == faults {
+		l.refuseExcesses(ranges.Introduced(ranges.Stated(m, before.Channels), ranges.Recorded(before)))
+	}
+
 	l.unedited = l.listing && proto.Equal(m, parameters.Values(before))
 	m.Header = place.Header(record.SubjectMeter(id), d.Now)
 	m.MeterId = id

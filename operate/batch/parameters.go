@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/internal/ranges"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
@@ -93,6 +94,24 @@ func (l *line) values(schema *approval.Schema, before []approval.Value) []int64 
 		l.fault("module", "%v", err)
 	}
 	return values
+}
+
+// gives is like has, but also counts a spacing in the column of its parameter.
+func (l *line) gives(column string) bool {
+	return l.has(column) || column == "spacing" && l.has(statement.Spacing)
+}
+
+// refuseExcesses records a fault for each value that is outside the module's limits.
+func (l *line) refuseExcesses(excesses []ranges.Excess) {
+	for _, e := range excesses {
+		column := e.Field
+		if e.Parameter == statement.Spacing && !l.has(statement.Spacing) {
+			column = "spacing"
+		} else if e.Parameter != "" {
+			column = parameterColumn(e.Parameter)
+		}
+		l.fault(column, "%s", e.Refusal())
+	}
 }
 
 // isSpacing reports whether a module accepts text as its channel spacing.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -571,6 +572,16 @@ func (l *line) number(name string, f approval.Field) int64 {
 		l.fault(name, "%v", err)
 	}
 	return n
+}
+
+// count returns a cell's whole number, or 0 if the cell is empty.
+func (l *line) count(name string) uint32 {
+	n := l.number(name, approval.Field{Name: name, Unit: "1"})
+	if n < 0 || n > math.MaxUint32 {
+		l.fault(name, "%q is out of range", l.text(name))
+		return 0
+	}
+	return uint32(n)
 }
 
 // degrees returns a latitude or longitude in steps of 1e-7 degrees. A separator always marks decimals here.

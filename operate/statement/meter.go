@@ -26,7 +26,7 @@ type Meter struct {
 	TypeApproval         string           // the model's certificate
 	Site                 *recordv1.Site
 	Seal                 string
-	Channels             uint32 // number of channels; 0 means 2
+	Channels             uint32 // number of channels; 0 means those of a built-in instrument, or else 2
 	SampleRateMillihertz uint64
 	Verification         *recordv1.Verification
 	NationalTable        string // the table that applies to its values
@@ -67,6 +67,9 @@ func Registration(p Place, issuedAt time.Time, m Meter) (*recordv1.MeterRegistra
 		return nil, err
 	}
 	m = m.Computed()
+	if of, _ := instrument.ByModule(m.Module); of != nil && m.Channels == 0 {
+		m.Channels = uint32(of.Channels)
+	}
 	r := &recordv1.MeterRegistration{
 		Header:  p.Header(record.SubjectMeter(m.ID), issuedAt),
 		MeterId: m.ID, Key: key.Bytes(), Model: m.Model, TypeApproval: m.TypeApproval,

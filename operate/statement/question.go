@@ -1,6 +1,7 @@
 package statement
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -8,10 +9,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
-	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/ranges"
 )
 
 // Question describes a likely mistake in a statement that the ledger would accept. The drafter or signer is
@@ -68,14 +69,11 @@ func OddTimes(m proto.Message, now time.Time) (questions []Question) {
 	return questions
 }
 
-// OddParameters returns questions about a sample rate or parameters outside the ranges of a built-in
+// OddParameters returns questions about a sample rate, channels or parameters outside the ranges of a built-in
 // instrument. For a module that is not built in, it uses the ranges of a built-in one with the same
-// parameters and measured value. If m does not give the number of channels, it assumes two.
+// parameters and measured value. If m does not give the number of channels, it assumes two for their timing.
 func OddParameters(m proto.Message, schemas Schemas) []Question {
-	given, ok := m.(interface {
-		parametrised
-		GetSampleRateMillihertz() uint64
-	})
+	given, ok := m.(ranges.Statement)
 	if !ok {
 		return nil
 	}
@@ -99,31 +97,23 @@ func OddParameters(m proto.Message, schemas Schemas) []Question {
 			questions = append(questions, Question{Answer: OddNumbers, Text: text})
 		}
 	}
+
+	setting := ranges.Stated(given, 0)
+	setting.Module = module.Digest
+	if r, ok := m.(*recordv1.MeterRegistration); ok {
+		setting.Channels = r.GetChannels()
+	}
 	if module.TimingWarning != nil {
-		channels := 2
-		if r, ok := m.(*recordv1.MeterRegistration); ok {
-			channels = int(r.GetChannels())
-		}
-		if text := module.TimingWarning(parameters, channels, given.GetSampleRateMillihertz()); text != "" {
+		channels := cmp.Or(int(setting.Channels), 2)
+		if text := module.TimingWarning(parameters, channels, setting.SampleRateMillihertz); text != "" {
 			questions = append(questions, Question{Answer: OddNumbers, Text: text})
 		}
 	}
-	if module.Ranges == nil {
-		return questions
-	}
+
 	var doubts []string
-	check := func(f approval.Field, value int64, r instrument.Range) {
-		if value < r.Least || value > r.Most {
-			doubts = append(doubts, fmt.Sprintf("%s is %s, outside %s to %s", f.Name, f.Value(value).Readable(),
-				f.Value(r.Least).Readable(), f.Value(r.Most).Readable()))
-		}
+	for _, e := range ranges.Exceeded(setting) {
+		doubts = append(doubts, e.Text)
 	}
-	for i, r := range module.Ranges(parameters) {
-		f := module.Parameters[i]
-		check(approval.Field{Name: f.Name, Unit: f.Unit, Scale: f.Scale}, parameters[i], r)
-	}
-	check(approval.Field{Name: "the sample rate", Unit: "Hz", Scale: -3}, int64(given.GetSampleRateMillihertz()),
-		module.Rates)
 	if len(doubts) == 0 {
 		return questions
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -257,5 +258,6 @@ func (t *Target) Desk(user drafting.User) *drafting.Desk {
 	network, err := t.Network() // a call that needs the network reports the error
 	return &drafting.Desk{Network: t, User: user, NoCertificate: netdir.SimulatedCertificate,
 		UsualPolicy: "2 of (" + strings.Join(netdir.EndorsingOrganisations(), ", ") + ")",
-		NoReplica:   err != nil || network == nil || t.Server != ""}
+		NoReplica:   err != nil || network == nil || t.Server != "",
+		Simulated:   network != nil && network.Name == tlog.DevelopmentName}
 }

@@ -58,7 +58,8 @@ to sign. Without a terminal, the default stays now, with a warning: give --at.`,
 	f := c.Flags()
 	f.StringVar(&reason, "reason", "", "`reason` to record on the ledger, at most 256 bytes")
 	p.declare(f)
-	base.Rare(c, "values", "latitude", "longitude", "lane", "network-id")
+	d.Answers.DelayFlag(f)
+	base.Rare(c, "values", "latitude", "longitude", "lane", "network-id", string(drafting.OddDelay))
 	return c
 }
 

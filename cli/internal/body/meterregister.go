@@ -42,7 +42,6 @@ type registration struct {
 	from, until         int64 // Unix nanoseconds; 0: not given
 	days                int
 	answers             statements.Answered
-	simulated           bool // the network was created by `lacre dev`
 }
 
 // NewMeterRegister returns the command "lacre meter register".
@@ -117,6 +116,7 @@ later each loop is read than the one before. State it, even if it is 0.`,
 	f.IntVar(&r.days, "valid-days", 365, "how long the verification is valid, instead of --until")
 	r.enrolled.flags(f, "")
 	r.answers.Flags(f)
+	r.answers.DelayFlag(f)
 	base.OnlyWith(c, "key", "passphrase-file")
 	base.OnlyWith(c, "public-key", "passphrase-file")
 	base.IgnoredWith(c, "draft", "json")
@@ -160,7 +160,7 @@ func runRegister(ctx context.Context, a *base.App, r *registration, id string, g
 	if err != nil {
 		return err
 	}
-	m, err := r.meter(a, dir, id, given)
+	m, err := r.meter(a, dir, id)
 	if err != nil {
 		return err
 	}
@@ -172,7 +172,7 @@ func runRegister(ctx context.Context, a *base.App, r *registration, id string, g
 	draft, err := desk.DraftRegistration(ctx, drafting.Registration{
 		Meter: m, Module: r.module, Parameters: parameters, SpacingMillimetres: r.spacing, ValidDays: r.days,
 		Certificate: drafting.Certificate{Number: r.certificate, FromUnixNano: r.from, UntilUnixNano: r.until},
-		Given:       given, Simulated: r.simulated, Immediate: r.draft == "",
+		Given:       given, Immediate: r.draft == "",
 	})
 	if err != nil {
 		return err

@@ -10,10 +10,8 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
-	"github.com/lacre-metrology/lacre/core/tlog"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/meter"
-	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
@@ -87,8 +85,7 @@ func (r *registration) checkTLSKey(a *base.App, dir string, m statement.Meter) e
 }
 
 // meter returns the meter as the command line describes it, without the fields that need the ledger.
-func (r *registration) meter(a *base.App, dir, id string, given func(flag string) bool) (m statement.Meter,
-	err error) {
+func (r *registration) meter(a *base.App, dir, id string) (m statement.Meter, err error) {
 	if m.Public, err = r.meterKey(a, dir, id); err != nil {
 		return m, err
 	}
@@ -97,23 +94,6 @@ func (r *registration) meter(a *base.App, dir, id string, given func(flag string
 	}
 	if err := r.checkTLSKey(a, dir, m); err != nil {
 		return m, err
-	}
-	network, err := r.Network()
-	if err != nil {
-		return m, err
-	}
-	if r.simulated = network != nil && network.Name == tlog.DevelopmentName; r.simulated {
-		for flag, simulated := range map[string]struct {
-			into *string
-			text string
-		}{
-			"type-approval": {&r.typeApproval, netdir.SimulatedNone}, "seal": {&r.seal, netdir.SimulatedNone},
-			"certificate": {&r.certificate, netdir.SimulatedCertificate},
-		} {
-			if !given(flag) {
-				*simulated.into = simulated.text
-			}
-		}
 	}
 	m.ID = id
 	m.Model = r.model

@@ -21,7 +21,6 @@ import (
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
@@ -63,6 +62,8 @@ type Desk struct {
 	Offline *statement.Place
 	// NoCertificate is a certificate number that many meters may share, such as that of simulated meters.
 	NoCertificate string
+	// Simulated is set on a development network, where the texts that a registration omits are marked as simulated.
+	Simulated bool
 	// UsualPolicy is the endorsement policy that the front end fills in by default, if there is one.
 	UsualPolicy string
 	// Submitting is set if the front end submits immediately after signing, so the user needs no advice on that.
@@ -73,19 +74,16 @@ type Desk struct {
 
 func (d *Desk) note(format string, args ...any) { d.User.Note(fmt.Sprintf(format, args...)) }
 
+func (d *Desk) warn(warnings []string) {
+	for _, text := range warnings {
+		d.note("warning: %s", text)
+	}
+}
+
 // attended reports whether a person uses the desk, and not a script.
 func (d *Desk) attended() bool {
 	script, ok := d.User.(interface{ Unattended() bool })
 	return !ok || !script.Unattended()
-}
-
-// ask asks about the likely mistakes in statements, after any questions that only their drafter can know.
-func (d *Desk) ask(b batch.Batch, known *batch.Known, first ...statement.Question) error {
-	questions, err := b.Questions(known, time.Now(), d.NoCertificate)
-	if err != nil {
-		return err
-	}
-	return d.User.Ask(append(first, questions...))
 }
 
 // Place returns the position of the next statement on a subject.

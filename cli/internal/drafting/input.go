@@ -7,6 +7,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/ranges"
 )
 
 // An InputError reports an input that is missing, malformed or inconsistent with another.
@@ -20,6 +21,14 @@ func (e *InputError) Unwrap() error { return e.Err }
 
 func wrong(field, format string, args ...any) error {
 	return &InputError{Field: field, Err: fmt.Errorf(format, args...)}
+}
+
+// refuseExcesses returns an InputError for the first of the values that are outside a module's limits, if there is one.
+func refuseExcesses(excesses []ranges.Excess) error {
+	if len(excesses) == 0 {
+		return nil
+	}
+	return wrong(excesses[0].Field, "%s", excesses[0].Refusal())
 }
 
 // A MismatchError reports that a digest, a module or its results differ from what a statement says.

@@ -4,11 +4,13 @@ import (
 	"context"
 	"crypto"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -225,6 +227,15 @@ func (d *Desk) DraftBatch(ctx context.Context, t Batch) (*Draft, error) {
 		undated[id] = true
 		return earliest(meter, table.Now)
 	}
+	var warnings []string
+	table.Defaults = func(m *statement.Meter, schema *approval.Schema, given func(string) bool) {
+		for _, text := range d.fillDefaults(m, schema, given) {
+			if !slices.Contains(warnings, text) {
+				warnings = append(warnings, text)
+			}
+		}
+	}
+
 	if unused := table.Unused(t.Rows); len(unused) > 0 {
 		d.note("%s is a list of meters; %q does not use its columns %s", t.Name, t.Change, strings.Join(unused, ", "))
 	}
@@ -232,6 +243,8 @@ func (d *Desk) DraftBatch(ctx context.Context, t Batch) (*Draft, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", t.Name, err)
 	}
+	d.warn(warnings)
+
 	known, err := d.scheduled(ctx, ledger, table.Now, undated, messages...)
 	if err != nil {
 		return nil, err
@@ -248,7 +261,7 @@ func (d *Desk) DraftBatch(ctx context.Context, t Batch) (*Draft, error) {
 		return nil, err
 	}
 	d.show(ctx, b, ledger, fmt.Sprintf("%s\ndigest of all %d statements  %s", list, len(b), draft.Digest))
-	if err := d.ask(b, known, table.Unstated()...); err != nil {
+	if err := d.askDrafter(b, known, table.Unstated()); err != nil {
 		return nil, err
 	}
 	return draft, nil

@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/ranges"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/parameters"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -71,7 +72,7 @@ func (d *Desk) DraftParameters(ctx context.Context, p Parameters) (*Draft, error
 	}
 	d.note("meter %s: version %d of the parameters, for measurements from %s on", p.Meter, m.GetVersion(),
 		notation.Second(m.GetEffectiveAtUnixNano()))
-	if err := d.User.Ask(known.OddParameters(m, known.Schemas(statement.BuiltIn))); err != nil {
+	if err := d.askAboutParameters(batch.Batch{envelopeOf(m)}, known); err != nil {
 		return nil, err
 	}
 	return d.Noted(ctx, known, m)
@@ -117,7 +118,10 @@ func (p Parameters) applyTo(ledger *follower.Snapshot,
 	if values := (*parameters.ValuesError)(nil); errors.As(err, &values) {
 		return nil, nil, wrong("parameter", "%w", err)
 	}
-	return m, terms, err
+	if err != nil {
+		return nil, nil, err
+	}
+	return m, terms, refuseExcesses(ranges.Introduced(ranges.Stated(m, old.Channels), ranges.Recorded(old)))
 }
 
 // NameValues returns integer parameters by name, with their units. For a built-in module they may be those of any
@@ -294,10 +298,7 @@ func (d *Desk) scheduled(ctx context.Context, ledger *follower.Snapshot, now tim
 		}
 	}
 	d.noteDeadline(known, messages)
-	if err := checkDrafts(ctx, ledger, known, messages...); err != nil {
-		return nil, err
-	}
-	return known, d.askAboutTables(ledger, messages)
+	return known, checkDrafts(ctx, ledger, known, messages...)
 }
 
 // noteDeadline notes by when new parameters of active meters must be recorded. It names the first such meter.

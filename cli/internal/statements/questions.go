@@ -16,7 +16,7 @@ import (
 )
 
 // Answered holds the flags that answer confirmation questions in advance.
-type Answered struct{ oddDates, sharedCertificate, unseen bool }
+type Answered struct{ oddDates, oddDelay, sharedCertificate, unseen bool }
 
 // Flags declares the flags that answer questions in advance.
 func (q *Answered) Flags(f *pflag.FlagSet) {
@@ -27,9 +27,15 @@ func (q *Answered) Flags(f *pflag.FlagSet) {
 		"continue even if a verified meter's site and seal are unknown, confirming that you inspected them")
 }
 
+// DelayFlag declares the flag with which the drafter of a meter's parameters confirms an unlikely channel delay.
+func (q *Answered) DelayFlag(f *pflag.FlagSet) {
+	f.BoolVar(&q.oddDelay, string(drafting.OddDelay), false,
+		"continue even if the channel delay is too long for the sample rate")
+}
+
 func (q *Answered) given(a statement.Answer) bool {
 	return map[statement.Answer]bool{statement.OddDates: q.oddDates, statement.SharedCertificate: q.sharedCertificate,
-		statement.Unseen: q.unseen}[a]
+		statement.Unseen: q.unseen, drafting.OddDelay: q.oddDelay}[a]
 }
 
 // Limits on the number of questions, and of warnings of each kind, that are shown. The rest are only counted.
