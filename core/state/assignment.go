@@ -182,7 +182,7 @@ func (r *reader) deciders(config *Config, subject string) ([]signers, error) {
 				"the organisations must transfer the responsibility (lacre responsibility transfer)", id, subject)
 	}
 	who := "notified body " + id + " (responsible for " + subject + ")"
-	return []signers{{who: who, sets: []keySet{bodyKeys(body)}}}, nil
+	return []signers{{who: who, sets: []keySet{bodyKeys(body)}, responsible: id}}, nil
 }
 
 // mayDecide refuses a statement that names body as its author, if another body is responsible for subject.

@@ -15,6 +15,9 @@ type Party struct {
 	Keys    []signature.Key // keys that are allowed to sign; includes the keys of all bodies if any one body is enough
 	Signed  int             // number of signatures present; of several bodies, the one closest to its threshold counts
 	Missing int             // signatures still needed before the ledger counts the party as having signed
+
+	Responsible string `json:"-"` // its id, if the party is the body that is responsible for the subject (rule S13)
+	Authority   string `json:"-"` // its id, if the party is a market surveillance authority that may sign instead
 }
 
 // Parties returns who must sign a statement under a configuration, and who has signed. Every signature present must
@@ -101,7 +104,7 @@ func checkSigned(e *envelope.Envelope, groups []signers) error {
 }
 
 func partyOf(group signers, e *envelope.Envelope) Party {
-	p := Party{Who: group.who, Missing: -1}
+	p := Party{Who: group.who, Missing: -1, Responsible: group.responsible, Authority: group.authority}
 	for _, set := range group.sets {
 		have := set.signatures(e)
 		p.Keys = append(p.Keys, set.keys...)

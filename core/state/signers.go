@@ -18,6 +18,8 @@ type signers struct {
 	// missing, if set, is the error message for too few signatures. It is for cases in which the default message,
 	// built from the who field, would not explain the problem.
 	missing string
+	// responsible and authority are the ids that a Party reports.
+	responsible, authority string
 }
 
 // keySet is a set of keys, of which atLeast must sign.

@@ -165,7 +165,7 @@ func (r *reader) authoritySubstitutes(config *Config, subject string, suspends b
 	for _, a := range authorities {
 		who := "market surveillance authority " + a.GetAuthorityId()
 		keys := bodyKeys(&recordv1.NotifiedBody{Keys: a.GetKeys(), Threshold: a.GetThreshold()})
-		s := substitute{signers: signers{who: who, sets: []keySet{keys}}}
+		s := substitute{signers: signers{who: who, sets: []keySet{keys}, authority: a.GetAuthorityId()}}
 
 		scope := a.GetNotifiedBodies()
 		overseesBody := len(scope) == 0 || slices.Contains(scope, body)

@@ -5,10 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/core/approval"
-	"github.com/lacre-metrology/lacre/core/envelope"
-	"github.com/lacre-metrology/lacre/core/record"
-	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/tabular"
 )
@@ -48,7 +44,7 @@ type Described struct {
 	Fields  []Change // without the header
 }
 
-// Change is a field of a statement. Old is empty if the previous value is unknown, or if there is none.
+// Change is a field of a statement. Old is empty if the previous value is unknown, and "none" if it was not set.
 type Change struct{ Name, Old, New string }
 
 // Describe returns the content of Text as data.
@@ -60,59 +56,18 @@ func (b Batch) Describe(schemas statement.Schemas, known *Known) ([]Described, e
 	schemas = remembered(known.Schemas(schemas))
 	all := make([]Described, len(b))
 	for i, e := range b {
-		text, err := statement.TextOf(e, schemas, known.computing(i))
+		tree, _, err := known.compared(i, e, schemas)
 		if err != nil {
 			return nil, fmt.Errorf("statement %d: %w", i+1, err)
 		}
-		kind, rest, _ := strings.Cut(text, "\n")
-		var shown entry
-		if e.PayloadType == record.TypeApproval {
-			err = shown.describeApproval(e, rest, known)
-		} else {
-			_, err = shown.describe(e, rest, schemas, known, i)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("statement %d: %w", i+1, err)
-		}
-		all[i] = Described{Kind: kind, Subject: subjects[i]}
-		for _, f := range shown.fields {
-			all[i].Fields = append(all[i].Fields, Change{f.name, shown.was[f.name], f.value})
+		all[i] = Described{Kind: tree.Label, Subject: subjects[i]}
+		for _, f := range tree.Rows() {
+			change := Change{Name: f.Name, New: f.Text}
+			if f.Old != nil {
+				change.Old = f.Old.Text
+			}
+			all[i].Fields = append(all[i].Fields, change)
 		}
 	}
 	return all, nil
-}
-
-// describeApproval is like describe for an approval. It takes previous values only from the ledger.
-func (s *entry) describeApproval(e *envelope.Envelope, text string, known *Known) error {
-	s.fields = approvalFields(text)
-	terms, err := approval.Parse(e.Payload)
-	if err != nil || known == nil || known.Ledger == nil {
-		return err
-	}
-	before, err := state.GetAlgorithm(known.Ledger, terms.Module)
-	if err != nil || before == nil {
-		return err
-	}
-	was, err := statement.Text(&envelope.Envelope{PayloadType: e.PayloadType, Payload: before.GetApprovalPayload()})
-	_, was, _ = strings.Cut(was, "\n")
-	s.was = make(map[string]string)
-	for _, f := range approvalFields(was) {
-		s.was[f.name] = f.value
-	}
-	return err
-}
-
-// approvalFields parses the rows of an approval's text. A row without a new name continues the previous field.
-func approvalFields(text string) (fields []field) {
-	const column = len("  ") + 19 + len(" ") // as statement.TextBy writes them
-	for line := range strings.Lines(text) {
-		at := min(column, len(line))
-		name, value := strings.TrimSpace(line[:at]), strings.TrimSpace(line[at:])
-		if last := len(fields) - 1; last >= 0 && (name == "" || name == fields[last].name) {
-			fields[last].value += "; " + value
-		} else {
-			fields = append(fields, field{name, value, -1})
-		}
-	}
-	return fields
 }

@@ -1,11 +1,11 @@
 package batch
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -14,10 +14,11 @@ import (
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
-	"github.com/lacre-metrology/lacre/core/wire"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/fieldtree"
 	"github.com/lacre-metrology/lacre/operate/statement"
+	"github.com/lacre-metrology/lacre/operate/typeapproval"
 )
 
 // Known is the available information about the ledger, used to display statements. All fields are optional.
@@ -85,6 +86,35 @@ type Before struct {
 	Source     string
 }
 
+// compared returns the tree of the statement with the given index, with the previous values that are known. The source
+// says where they are from, and is empty if there are none.
+func (k *Known) compared(number int, e *envelope.Envelope,
+	schemas statement.Schemas) (tree *fieldtree.Tree, source string, err error) {
+	builder := fieldtree.Builder{Schemas: schemas, Computing: k.computing(number)}
+	if tree, err = builder.Of(e); err != nil {
+		return nil, "", err
+	}
+
+	if tree.Terms != nil {
+		old, source, err := k.renewed(tree.Terms)
+		if err != nil || old == nil {
+			return tree, "", err
+		}
+		tree.Compare(fieldtree.OfApproval(old))
+		return tree, source, nil
+	}
+
+	before, err := k.before(number, tree.Message)
+	if err != nil || before == nil {
+		return tree, "", err
+	}
+	tree.AddMeter(before.Standing, before.Site, before.Seal)
+	if before.Message != nil {
+		tree.Compare(builder.OfMessage(before.Message))
+	}
+	return tree, before.Source, nil
+}
+
 // before returns the values that m replaces, or nil if there are none or they are unknown.
 func (k *Known) before(number int, m proto.Message) (*Before, error) {
 	if k == nil {
@@ -92,51 +122,48 @@ func (k *Known) before(number int, m proto.Message) (*Before, error) {
 	}
 	var b *Before
 	var err error
-	// Ignores Approval: not a message; it is compared as text.
+	// Ignores Approval: not a message; see k.renewed.
 	// Ignores governance, canaries, retention, oversight, AlgorithmStatus, MeterRegistration, MeterKeyRollover,
 	// Correction, Doubt: their fields are shown without earlier values.
 	switch m := m.(type) {
-	case *recordv1.MeterParameters:
-		b, err = k.parameters(m)
+	case *recordv1.MeterParameters, *recordv1.NationalTable:
+		b, err = k.version(m)
 	case *recordv1.MeterStatus:
 		b, err = k.status(m)
 	case *recordv1.MeterReverification:
 		b, err = k.reverification(m)
-	case *recordv1.NationalTable:
-		b, err = k.table(m)
 	default:
 		return nil, nil
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case b != nil:
+	}
+	if b != nil {
 		b.Source = k.Source
 		return b, nil
-	case k.Previous != nil:
-		return k.fromFile(m)
-	case number < len(k.Notes) && k.Notes[number] != nil:
+	}
+
+	if k.Previous != nil {
+		if b, err := k.fromFile(m); b != nil || err != nil {
+			return b, err
+		}
+	}
+	if number < len(k.Notes) && k.Notes[number] != nil {
 		return k.Notes[number].before(m)
 	}
 	return nil, nil
 }
 
-// parameters returns the meter's current parameters, or nil if the ledger or the meter is unknown.
-func (k *Known) parameters(m *recordv1.MeterParameters) (*Before, error) {
+// version returns the latest version of a meter's parameters or of a table, or nil if it is unknown.
+func (k *Known) version(m proto.Message) (*Before, error) {
 	if k.Ledger == nil {
 		return nil, nil
 	}
-	meter, err := state.GetMeter(k.Ledger, m.GetMeterId())
-	if err != nil || meter == nil {
+	old, err := fieldtree.Replaced(k.Ledger, m)
+	if err != nil || old == nil {
 		return nil, err
 	}
-	p, err := state.ParametersAt(meter, math.MaxInt64)
-	if err != nil {
-		return nil, err
-	}
-	return &Before{Message: &recordv1.MeterParameters{Version: p.Version, Algorithm: p.Algorithm.Bytes(),
-		SampleRateMillihertz: p.SampleRateMillihertz, Parameters: p.Values, Site: p.Site, Seal: p.Seal,
-		NationalTable: p.NationalTable}}, nil
+	return &Before{Message: old}, nil
 }
 
 func (k *Known) status(m *recordv1.MeterStatus) (*Before, error) {
@@ -184,35 +211,31 @@ func siteText(s *recordv1.Site) string {
 	return fmt.Sprintf("%s, lane %d", s.GetName(), s.GetLane())
 }
 
-func (k *Known) table(m *recordv1.NationalTable) (*Before, error) {
-	if k.Ledger == nil {
-		return nil, nil
-	}
-	table, err := state.GetTable(k.Ledger, m.GetTableId())
-	versions := table.GetVersions()
-	if err != nil || len(versions) == 0 {
-		return nil, err
-	}
-	old := new(recordv1.NationalTable)
-	err = wire.Decode(versions[len(versions)-1].GetPayload(), old)
-	return &Before{Message: old}, err
+// mismatch returns the error for a k.Previous that does not precede the statement.
+func mismatch(format string, args ...any) error {
+	return fmt.Errorf("the previous statement does not match: "+format, args...)
 }
 
 // fromFile returns the values that m replaces according to k.Previous. That statement must directly precede
 // m, or the signer could mistake an older value for the current one.
 func (k *Known) fromFile(m proto.Message) (*Before, error) {
-	refuse := func(format string, args ...any) error {
-		return fmt.Errorf("the previous statement does not match: "+format, args...)
-	}
 	old := record.NewMessage(k.Previous.PayloadType)
 	if old == nil {
-		return nil, refuse("it is of type %.80q", k.Previous.PayloadType)
+		return nil, mismatch("it is of type %.80q", k.Previous.PayloadType)
 	}
 	if err := record.Decode(k.Previous.Payload, record.MaxBytes, old); err != nil {
 		return nil, err
 	}
+	type headed interface {
+		GetHeader() *recordv1.StatementHeader
+	}
+	was, _ := old.(headed) // every statement has a header.
+	now, _ := m.(headed)
+	if !bytes.Equal(was.GetHeader().GetNetworkId(), now.GetHeader().GetNetworkId()) {
+		return nil, mismatch("it is not for the network %x", now.GetHeader().GetNetworkId())
+	}
+
 	source := "the previous statement's file, whose signatures are not checked here"
-	// Ignores MeterReverification: a known gap; it is shown without the values that it replaces.
 	// Ignores governance, modules, canaries, retention, oversight, MeterRegistration, MeterKeyRollover, Correction,
 	// Doubt: k.before does not pass them.
 	switch m := m.(type) {
@@ -228,97 +251,100 @@ func (k *Known) fromFile(m proto.Message) (*Before, error) {
 		case *recordv1.MeterParameters:
 			before = old
 		default:
-			return nil, refuse("it has no parameters")
+			return nil, mismatch("it has no parameters")
 		}
 		if before.GetMeterId() != m.GetMeterId() || before.GetVersion()+1 != m.GetVersion() {
-			return nil, refuse("it is version %d of %s, but this statement is version %d of %s",
+			return nil, mismatch("it is version %d of %s, but this statement is version %d of %s",
 				before.GetVersion(), before.GetMeterId(),
 				m.GetVersion(), m.GetMeterId())
 		}
 		before.Reason, before.EffectiveAtUnixNano = "", 0
 		return &Before{Message: before, Source: source}, nil
 	case *recordv1.MeterStatus:
-		verified, ok := old.(interface {
-			GetMeterId() string
-			GetVerification() *recordv1.Verification
-		})
-		if !ok || m.GetVerification() == nil || verified.GetVerification() == nil ||
-			verified.GetMeterId() != m.GetMeterId() {
-			return nil, refuse("want the last verification of meter %s", m.GetMeterId())
+		verification, site, seal := verificationIn(old)
+		if m.GetVerification() == nil || verification == nil || meterOf(old) != m.GetMeterId() {
+			return nil, mismatch("want the last verification of meter %s", m.GetMeterId())
 		}
-		b := &Before{Message: &recordv1.MeterStatus{Verification: verified.GetVerification()}, Source: source}
-		// Default for MeterStatus, MeterReverification, Correction: only their verification is compared.
-		// Refuses governance, modules, canaries, retention, oversight, MeterParameters, MeterKeyRollover, Doubt:
-		// they have no verification.
-		if r, ok := old.(*recordv1.MeterRegistration); ok {
-			b.Site, b.Seal = siteText(r.GetSite()), r.GetSeal()
+		return &Before{Message: &recordv1.MeterStatus{Verification: verification}, Site: site, Seal: seal,
+			Source: source}, nil
+	case *recordv1.MeterReverification:
+		if meterOf(old) != m.GetMeterId() {
+			return nil, mismatch("want the last verification of meter %s", m.GetMeterId())
 		}
-		return b, nil
+		verification, site, seal := verificationIn(old)
+		if verification == nil {
+			return nil, nil // such as the report of the broken seal, which has no values to replace
+		}
+		return &Before{Message: &recordv1.MeterReverification{Verification: verification, Seal: seal}, Site: site,
+			Source: source}, nil
 	case *recordv1.NationalTable:
 		table, ok := old.(*recordv1.NationalTable)
 		if !ok || table.GetTableId() != m.GetTableId() || table.GetVersion()+1 != m.GetVersion() {
-			return nil, refuse("want version %d of table %s", m.GetVersion()-1, m.GetTableId())
+			return nil, mismatch("want version %d of table %s", m.GetVersion()-1, m.GetTableId())
 		}
 		return &Before{Message: table, Source: source}, nil
 	}
 	return nil, nil
 }
 
-// renewal marks the lines of an approval's text that differ from the previous approval.
-func (k *Known) renewal(e *envelope.Envelope, text string) (string, error) {
-	terms, err := approval.Parse(e.Payload)
-	if err != nil || k == nil || terms.Sequence == 1 {
-		return text, err
+// meterOf returns the meter that a statement is about, or "" if it is about none.
+func meterOf(m proto.Message) string {
+	if about, ok := m.(interface{ GetMeterId() string }); ok {
+		return about.GetMeterId()
 	}
-	var before []byte
-	source := k.Source
-	if k.Ledger != nil {
-		known, err := state.GetAlgorithm(k.Ledger, terms.Module)
-		if err != nil {
-			return "", err
-		}
-		before = known.GetApprovalPayload()
-	} else if k.Previous != nil && k.Previous.PayloadType == record.TypeApproval {
-		before, source = k.Previous.Payload, "the previous approval's file, whose signatures are not checked here"
-	}
-	if len(before) == 0 {
-		return text, nil
-	}
-	old, err := approval.ParseAccepted(before)
-	if err != nil {
-		return "", err
-	}
-	if old.Module != terms.Module || terms.Predecessor != digest.Zero && old.Sequence >= terms.Sequence {
-		return "", fmt.Errorf("the previous approval does not match: it is statement %d on module %s", old.Sequence,
-			old.Module.Short())
-	}
-	was, err := statement.Text(&envelope.Envelope{PayloadType: record.TypeApproval, Payload: before})
-	if err != nil {
-		return "", err
-	}
-	return markRows(text, was) + "OLD -> NEW marks what changes, according to " + source + "\n", nil
+	return ""
 }
 
-// markRows marks the rows of text that differ from the given previous text. Each row of an approval has a name column
-// and a value column.
-func markRows(text, was string) string {
-	const column = len("  ") + 19 + len(" ") // as statement.TextBy writes them
-	old := make(map[string]string)
-	for line := range strings.Lines(was) {
-		if len(line) > column {
-			old[line[:column]] = strings.TrimSpace(line[column:])
-		}
+// verificationIn returns a statement's verification, or nil. A registration also has the meter's site and seal.
+func verificationIn(m proto.Message) (verification *recordv1.Verification, site, seal string) {
+	if verified, ok := m.(interface{ GetVerification() *recordv1.Verification }); ok {
+		verification = verified.GetVerification()
 	}
-	var marked strings.Builder
-	for line := range strings.Lines(text) {
-		if len(line) > column && !strings.HasPrefix(line, "  statement ") && !strings.HasPrefix(line, "  predecessor ") &&
-			!strings.HasPrefix(line, "  issued at ") {
-			name, value := line[:column], strings.TrimSpace(line[column:])
-			if before := old[name]; strings.TrimSpace(name) != "" && before != value {
-				line = fmt.Sprintf("%s%s -> %s\n", name, cmp.Or(before, "none"), value)
-			}
-		}
-		marked.WriteString(line)
+	if r, ok := m.(*recordv1.MeterRegistration); ok {
+		return verification, siteText(r.GetSite()), r.GetSeal()
 	}
-	return marked.String()
+	return verification, "", ""
+}
+
+// renewed returns the approval that terms renew and where it is from, or nil if there is none or it is unknown.
+func (k *Known) renewed(terms *approval.Approval) (old *approval.Approval, source string, err error) {
+	switch {
+	case k == nil || terms.Sequence == 1:
+		return nil, "", nil
+	case k.Ledger != nil:
+		old, err = typeapproval.Approved(k.Ledger, terms.Module)
+		return old, k.Source, err
+	case k.Previous == nil:
+		return nil, "", nil
+	case k.Previous.PayloadType != record.TypeApproval:
+		return nil, "", mismatch("want the last approval of module %s", terms.Module.Short())
+	}
+	if old, err = approval.ParseAccepted(k.Previous.Payload); err != nil {
+		return nil, "", err
+	}
+	return old, "the previous approval's file, whose signatures are not checked here", checkPrecedes(old, terms)
+}
+
+// checkRenewal refuses terms, which may be nil, if the ledger has an approval that does not precede them. Tables and
+// Describe accept such terms, because they also show approvals that are already recorded.
+func (k *Known) checkRenewal(terms *approval.Approval) error {
+	if terms == nil {
+		return nil
+	}
+	old, _, err := k.renewed(terms)
+	if err != nil || old == nil {
+		return err
+	}
+	return checkPrecedes(old, terms)
+}
+
+func checkPrecedes(old, terms *approval.Approval) error {
+	if old.NetworkID != terms.NetworkID {
+		return mismatch("it is not for the network %s", terms.NetworkID)
+	}
+	if old.Module != terms.Module || old.Sequence >= terms.Sequence {
+		return fmt.Errorf("the previous approval does not match: it is statement %d on module %s", old.Sequence,
+			old.Module.Short())
+	}
+	return nil
 }

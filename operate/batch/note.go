@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/fieldtree"
 	"github.com/lacre-metrology/lacre/operate/signedfile"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -51,7 +52,7 @@ const MaxConfigurationBytes = 256 << 10
 
 // source returns a text that states where a note came from and that the note is unsigned.
 func (n *Note) source() string {
-	return "what the drafter's machine read on " + n.AsOf + " (not signed)"
+	return "what the drafter's machine read on " + fieldtree.Literal(n.AsOf) + " (not signed)"
 }
 
 func (n *Note) before(m proto.Message) (*Before, error) {

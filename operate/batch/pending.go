@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/fieldtree"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/userfile"
@@ -221,11 +222,11 @@ func (f *Folder) pending(files []Found, judge func(Found) (*Judge, error)) (*Pen
 	if p.About, err = merged.subjects(); err != nil {
 		return nil, err
 	}
-	text, err := statement.Text(merged[0])
+	tree, err := fieldtree.Builder{Schemas: statement.BuiltIn}.Of(merged[0])
 	if err != nil {
 		return nil, err
 	}
-	p.Says, _, _ = strings.Cut(text, "\n")
+	p.Says = tree.Label
 	by, err := judge(Found{files[0].Path, merged, files[0].Notes})
 	if err != nil {
 		return nil, err

@@ -25,6 +25,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/configdiff"
 	"github.com/lacre-metrology/lacre/operate/founding"
 )
 
@@ -231,67 +232,15 @@ func sortConfig(c *recordv1.NetworkConfig) {
 // Difference returns one line for each difference between two configurations.
 func Difference(before, after *recordv1.NetworkConfig) []string {
 	var lines []string
-	say := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
-	old, next := items(before), items(after)
-	for _, i := range old {
-		if at := slices.IndexFunc(next, func(n item) bool { return n.name == i.name }); at < 0 && i.name != "RECOVERY" {
-			say("- %s  %s", i.name, i.value) // a recovery is an event, which a later configuration does not undo
-		} else if at >= 0 && next[at].value != i.value {
-			say("  %s  %s  ->  %s", i.name, i.value, next[at].value)
-		}
-	}
-	for _, i := range next {
-		if !slices.ContainsFunc(old, func(o item) bool { return o.name == i.name }) {
-			say("+ %s  %s", i.name, i.value)
+	for _, c := range configdiff.Changes(before, after) {
+		switch {
+		case c.Removed:
+			lines = append(lines, fmt.Sprintf("- %s  %s", c.Name, c.Old))
+		case c.Added:
+			lines = append(lines, fmt.Sprintf("+ %s  %s", c.Name, c.New))
+		default:
+			lines = append(lines, fmt.Sprintf("  %s  %s  ->  %s", c.Name, c.Old, c.New))
 		}
 	}
 	return lines
-}
-
-// retention formats the minimum retention period of raw vectors.
-func retention(l *recordv1.Limits) string {
-	if l.GetRawVectorRetentionNano() == 0 {
-		return "forever"
-	}
-	return notation.Duration(time.Duration(l.GetRawVectorRetentionNano()))
-}
-
-// item is one setting of a configuration.
-type item struct{ name, value string }
-
-func items(c *recordv1.NetworkConfig) []item {
-	l := c.GetLimits()
-	list := []item{
-		{"name", c.GetName()},
-		{"quorum", fmt.Sprintf("%d of %d replicas", c.GetQuorum(), len(c.GetReplicas()))},
-		{"ordering", notation.Engine(c.GetOrdering()).Title()},
-		{"record version", strconv.FormatUint(uint64(c.GetRecordVersion()), 10)},
-		{"limit lateness", notation.Duration(time.Duration(l.GetLatenessBoundNano()))},
-		{"limit future-bound", notation.Duration(time.Duration(l.GetFutureBoundNano()))},
-		{"limit max-missing-ranges", strconv.FormatUint(uint64(l.GetMaxMissingRanges()), 10)},
-		{"limit max-uncertified-blocks", strconv.FormatUint(uint64(l.GetMaxUncertifiedBlocks()), 10)},
-		{"limit raw-vector-retention", retention(l)},
-	}
-	for _, o := range c.GetOrganisations() {
-		list = append(list, item{"organisation " + o.GetId(), fmt.Sprintf("root key %x, evidence key %x", o.GetRootKey(),
-			o.GetEvidenceKey())})
-	}
-	for _, r := range c.GetReplicas() {
-		list = append(list, item{"replica " + r.GetNodeId(), fmt.Sprintf("of %s, cosigner %x, log %x", r.GetOrganisation(),
-			r.GetCosignerKey(), r.GetLogKey())})
-	}
-	for _, b := range c.GetNotifiedBodies() {
-		list = append(list, item{"notified body " + b.GetId(), fmt.Sprintf("%d of keys %x, organisation %q",
-			b.GetThreshold(), b.GetKeys(), b.GetOrganisation())})
-	}
-	list = append(list, item{"readers of measurements", founding.ReadersText(c.GetVisibility())})
-	for _, o := range c.GetObservers() {
-		list = append(list, item{"observer " + o.GetId(), fmt.Sprintf("reads every measurement, TLS SPKI %x",
-			o.GetTlsSpki())})
-	}
-	if r := c.GetRecovery(); r != nil {
-		list = append(list, item{"RECOVERY", fmt.Sprintf("continues block %d, header %x, with %d locks", r.GetHeight(),
-			r.GetHeader(), len(r.GetLocks()))})
-	}
-	return list
 }

@@ -15,27 +15,27 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/fieldtree"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
 // This file finds the meters and measurements that a statement affects, for its summary.
 
 // meter completes the effect of a statement about a meter. It follows the objections of package receipt.
-func (s *summariser) meter(signed *envelope.Envelope, m interface{ GetMeterId() string }, e *effect) (err error) {
+func (s *summariser) meter(tree *fieldtree.Tree, m interface{ GetMeterId() string }, e *effect) (err error) {
 	life := use{m.GetMeterId(), s.meters[m.GetMeterId()], 0, math.MaxInt64}
 	if life.meter == nil && !e.partial {
 		if life.meter, err = state.GetMeter(s.Certified, life.id); err != nil {
 			return err
 		}
 	}
-	next, err := state.MeterAfter(life.meter, signed, math.MaxInt64)
+	next, err := state.MeterAfter(life.meter, e.signed, math.MaxInt64)
 	s.meters[life.id] = next
 	e.values["end"] = (Phrase{key: "uncompared"})
 	if err != nil && !e.partial {
@@ -52,7 +52,7 @@ func (s *summariser) meter(signed *envelope.Envelope, m interface{ GetMeterId() 
 		e.values["end"] = notation.Second(until)
 	}
 	about := any(m)
-	e.values["key"] = Phrase{key: fmt.Sprint("new key ", e.values["key"] != nil)}
+	e.values["key"] = Phrase{key: fmt.Sprint("new key ", tree.Find("key") != nil)}
 	// Default for MeterRegistration, MeterParameters, MeterKeyRollover, MeterReverification:
 	// they affect recorded captures only through the verifications, which are compared above.
 	// Ignores governance, modules, canaries, retention, oversight, NationalTable, Doubt: s.complete never passes them.
@@ -70,7 +70,7 @@ func (s *summariser) meter(signed *envelope.Envelope, m interface{ GetMeterId() 
 			}
 		}
 		e.add(from, 0, life)
-		if e.values["last seen intact"] != nil {
+		if tree.Find("last_seen_intact_unix_nano") != nil {
 			e.key += " since"
 		}
 	}
@@ -85,21 +85,23 @@ func (s *summariser) correction(c *recordv1.Correction, life use, e *effect) (pr
 	if err != nil {
 		return nil, err
 	}
+	s.setFields(e.values, "wrong ", s.builder().OfMessage(wrong))
+
 	kind := strings.TrimPrefix(string(wrong.ProtoReflect().Descriptor().Name()), "Meter")
-	for _, name := range []string{"effective at", "action", "verification certificate", "verification valid from",
-		"verification valid until"} {
-		e.values["wrong "+name] = e.values["wrong "+kind+" "+name]
+	status, isStatus := wrong.(*recordv1.MeterStatus)
+	if isStatus {
+		kind = statement.Word(status.GetAction())
 	}
-	switch action := e.values["wrong action"]; {
+	switch {
 	case c.GetVerification() != nil:
 		e.key += " verification"
-	case len(c.GetParameters()) > 0 && action == nil:
-		return wrong, s.corrected(digest.Digest(c.GetParameters()), signed.Digest(), wrong, life, e)
+	case len(c.GetParameters()) > 0 && !isStatus:
+		s.corrected(digest.Digest(c.GetParameters()), signed.Digest(), wrong, life, e)
 	case kind == "Registration":
 		e.key += " text"
 		e.add(0, 0, life)
 	default:
-		if e.key += fmt.Sprint(" ", cmp.Or(action, any(kind))); wording()[e.key] == nil {
+		if e.key += " " + kind; wording()[e.key] == nil {
 			e.key = "Correction refused"
 		}
 		last := state.VersionAt(life.meter.GetParameters(), math.MaxInt64)
@@ -111,7 +113,7 @@ func (s *summariser) correction(c *recordv1.Correction, life use, e *effect) (pr
 }
 
 // corrected completes the effect of a correction of parameters. The right ones are in the file or on the ledger.
-func (s *summariser) corrected(rightID, wrongID digest.Digest, wrong proto.Message, life use, e *effect) error {
+func (s *summariser) corrected(rightID, wrongID digest.Digest, wrong proto.Message, life use, e *effect) {
 	e.key, e.values["changes"] = "Correction values", Phrase{key: "uncompared"}
 	e.partial = e.partial || life.meter.GetLastCorrection() != nil // an earlier one may have named the wrong version
 	last := &statev1.Version{Statement: life.meter.GetRegistration()}
@@ -138,15 +140,14 @@ func (s *summariser) corrected(rightID, wrongID digest.Digest, wrong proto.Messa
 	}
 	e.values["outcome"] = recalculation(valuesIn(wrong), after)
 	if before == nil || after == nil {
-		return nil
+		return
 	}
 	if before.NationalTable != after.NationalTable {
 		s.remark("corrected table")
 	}
-	changes, err := s.differences("mistake", before, after)
+	changes := s.differences("mistake", before, after)
 	e.values["changes"] = changes
 	e.group = fmt.Sprint(e.values["who"], changes, e.values["outcome"])
-	return err
 }
 
 // recalculation states whether a measurement with the recorded parameters is recalculated with the right ones. Either

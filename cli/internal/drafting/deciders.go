@@ -76,7 +76,7 @@ func (d *Desk) oversee(ledger *follower.Snapshot, b batch.Batch, notes []*batch.
 				d.note("%d of %s may sign instead of a notified body", p.Missing, p.Who)
 			}
 			for _, a := range authorities {
-				if strings.HasSuffix(p.Who, "authority "+a.GetAuthorityId()) {
+				if p.Authority == a.GetAuthorityId() {
 					//nolint:gosec // there is one note for each statement.
 					notes[i].Authorities = append(notes[i].Authorities,
 						&recordv1.NotifiedBody{Id: a.GetAuthorityId(), Keys: a.GetKeys(), Threshold: a.GetThreshold()})

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -19,8 +18,6 @@ import (
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/parameters"
 	"github.com/lacre-metrology/lacre/operate/signers"
-	"github.com/lacre-metrology/lacre/operate/statement"
-	"github.com/lacre-metrology/lacre/operate/typeapproval"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -73,18 +70,12 @@ func (d *Desk) notePeriods(ctx context.Context, ledger *follower.Snapshot, b bat
 	if ledger == nil || !b.Corrects() {
 		return nil
 	}
-	schemas, err := typeapproval.Schemas("", ledger)
-	if err != nil {
-		return err
-	}
-	s := &summariser{Desk: d, Basis: *signers.InForce(ledger), schemas: schemas,
-		modules: map[digest.Digest]*approval.Approval{}}
+	s := &summariser{Desk: d, Basis: *signers.InForce(ledger), modules: map[digest.Digest]*approval.Approval{}}
 	s.revise(ctx, b)
-	periods, err := s.periods()
-	for _, p := range periods {
+	for _, p := range s.periods() {
 		note.Remarks = append(note.Remarks, p.String())
 	}
-	return err
+	return nil
 }
 
 // hideMeans removes the effects of the statements that are only the means of a correction: versions that the periods
@@ -122,26 +113,22 @@ func (s *summariser) hideMeans(messages []proto.Message) {
 }
 
 // periods returns a phrase for each period in which the file changes the parameters of a meter that it corrects.
-func (s *summariser) periods() (phrases []Phrase, _ error) {
+func (s *summariser) periods() (phrases []Phrase) {
 	complete := true
 	for _, id := range slices.Sorted(maps.Keys(s.revisions)) {
 		if s.revisions[id] == nil {
 			complete = false
 			continue
 		}
-		own, err := s.periodsOf(id, s.revisions[id])
-		if err != nil {
-			return nil, err
-		}
-		phrases = append(phrases, own...)
+		phrases = append(phrases, s.periodsOf(id, s.revisions[id])...)
 	}
 	if complete && len(phrases) > 0 {
 		phrases = append(phrases, Phrase{key: "other periods"})
 	}
-	return phrases, nil
+	return phrases
 }
 
-func (s *summariser) periodsOf(id string, r *revision) (phrases []Phrase, _ error) {
+func (s *summariser) periodsOf(id string, r *revision) (phrases []Phrase) {
 	var current []Phrase // the changes since from
 	var from int64
 	end := func(until int64) {
@@ -151,10 +138,7 @@ func (s *summariser) periodsOf(id string, r *revision) (phrases []Phrase, _ erro
 		}
 	}
 	for _, at := range r.boundaries() {
-		changes, err := s.changesAt(r, at)
-		if err != nil {
-			return nil, err
-		}
+		changes := s.changesAt(r, at)
 		if !reflect.DeepEqual(changes, current) {
 			end(at)
 			current = changes
@@ -162,7 +146,7 @@ func (s *summariser) periodsOf(id string, r *revision) (phrases []Phrase, _ erro
 		}
 	}
 	end(0)
-	return phrases, nil
+	return phrases
 }
 
 // during names a period of a meter's life. Either end may be 0, which leaves it open.
@@ -187,23 +171,18 @@ func (r *revision) boundaries() (times []int64) {
 }
 
 // changesAt lists what a revision changes for a capture time.
-func (s *summariser) changesAt(r *revision, unixNano int64) ([]Phrase, error) {
+func (s *summariser) changesAt(r *revision, unixNano int64) []Phrase {
 	before := r.before.at(unixNano)
 	after := r.after.at(unixNano)
 	if after.void && !before.void {
-		return []Phrase{{key: "void"}}, nil
+		return []Phrase{{key: "void"}}
 	}
 	return s.differences("change", r.before.sealedAt(before, unixNano), r.after.sealedAt(after, unixNano))
 }
 
 // differences lists the fields in which two sets of parameters differ.
-func (s *summariser) differences(key string, before, after *claim.Parameters) ([]Phrase, error) {
-	m := parameters.Values(after)
-	m.Header = statement.Place{Sequence: 1}.Header(record.SubjectMeter(""), time.Now()) // Describe needs some header
-	known := &batch.Known{Notes: []*batch.Note{{Before: envelopeOf(parameters.Values(before)).Payload}}}
-	described, err := batch.Batch{envelopeOf(m)}.Describe(s.schemas, known)
-	if err != nil {
-		return nil, err
-	}
-	return s.changes(key, described[0]), nil
+func (s *summariser) differences(key string, before, after *claim.Parameters) []Phrase {
+	tree := s.builder().OfMessage(parameters.Values(after))
+	tree.Compare(s.builder().OfMessage(parameters.Values(before)))
+	return s.changes(key, tree)
 }

@@ -333,7 +333,10 @@ func (d *Desk) NoteMissing(judge *signers.Basis, b ...*envelope.Envelope) error 
 			if p.Missing > 0 {
 				note = fmt.Sprintf("%d missing (keys that may sign: %d)", p.Missing, len(p.Keys))
 			}
-			who, _, _ := strings.Cut(p.Who, " (responsible for ") // the subject differs throughout a batch
+			who := p.Who
+			if p.Responsible != "" {
+				who = "notified body " + p.Responsible // Who also names the subject, which differs throughout a batch
+			}
 			standing += fmt.Sprintf("  %s: %d signed, %s\n", who, p.Signed, note)
 		}
 		if count[standing]++; count[standing] == 1 {

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"math"
 	"reflect"
-	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -23,20 +23,17 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/configdiff"
+	"github.com/lacre-metrology/lacre/internal/fieldtree"
 	"github.com/lacre-metrology/lacre/operate/batch"
-	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 )
 
-var (
-	// detail matches the ends of fields that a sentence omits: a fraction of a second, a report's digest, a remark.
-	detail = regexp.MustCompile(`\.\d+(Z)$| report sha256:[0-9a-f]{64}(")$| \(captures .*\)$|^SHA-256 `)
-	// maxWork bounds the meters that a summary reads, and also the measurements, of which each request counts as at
-	// least 100. Beyond it, the numbers are lower bounds. Tests override it.
-	maxWork = 20_000
-)
+// maxWork bounds the meters that a summary reads, and also the measurements, of which each request counts as at least
+// 100. Beyond it, the numbers are lower bounds. Tests override it.
+var maxWork = 20_000
 
 // A Summary states what signing a file does. It derives from the signed bytes and from proven state, never from an
 // unproven note. Only the number of measurements is unproven, and a remark says so.
@@ -129,7 +126,6 @@ type summariser struct {
 	*Desk
 	signers.Basis
 	Summary
-	schemas statement.Schemas
 	effects map[digest.Digest]*effect // of the statements so far
 	meters  map[string]*statev1.Meter // as those statements leave them
 	modules map[digest.Digest]*approval.Approval
@@ -148,25 +144,19 @@ func (d *Desk) Summarise(ctx context.Context, b batch.Batch, basis *signers.Basi
 	s := &summariser{Desk: d, Basis: *cmp.Or(basis, &signers.Basis{}), effects: map[digest.Digest]*effect{},
 		meters: map[string]*statev1.Meter{}, modules: map[digest.Digest]*approval.Approval{}, due: map[string]bool{}}
 	s.revise(ctx, b)
-	known := new(batch.Known)
-	if s.Certified != nil {
-		known.Ledger = s.Certified
+	for i, signed := range b {
+		if err := s.describe(ctx, signed); err != nil {
+			if len(b) > 1 {
+				err = fmt.Errorf("statement %d: %w", i+1, err)
+			}
+			return &Summary{Effects: []Phrase{{"unknown", with{"name": err}}}}
+		}
 	}
-	var all []batch.Described
-	var err error
-	if s.schemas, err = typeapproval.Schemas("", known.Ledger); err == nil {
-		all, err = b.Describe(s.schemas, known)
-	}
-	for i := 0; i < len(all) && err == nil; i++ {
-		err = s.describe(ctx, b[i], all[i])
-	}
-	if err == nil && b.Corrects() {
+	if b.Corrects() {
 		s.hideMeans(b.Messages())
-		s.Periods, err = s.periods()
+		s.Periods = s.periods()
 	}
-	if err != nil {
-		return &Summary{Effects: []Phrase{{"unknown", with{"name": err}}}}
-	}
+
 	var kinds []*effect
 	for _, signed := range b {
 		if e := s.effects[signed.Digest()]; e.key != "" { // a correction has not taken it over
@@ -211,8 +201,9 @@ func (s *summariser) say(key string, values with) {
 // named returns what a subject is about. The phrase's key is the kind of that thing.
 func (s *summariser) named(subject string) Phrase {
 	kind, name, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(subject, "doubt/"), "responsibility/"), "/")
-	if kind = strings.Replace(kind, "correction", "meter", 1); len(name) == 2*digest.Size && kind != "meter" {
-		return Phrase{kind, with{"name": s.brief(name)}}
+	kind = strings.Replace(kind, "correction", "meter", 1)
+	if id, err := digest.Parse(name); err == nil && kind != "meter" {
+		return Phrase{kind, with{"name": s.moduleName(id)}}
 	}
 	return Phrase{kind, with{"name": name}}
 }
@@ -229,96 +220,169 @@ func (s *summariser) module(id digest.Digest) *approval.Approval {
 	return cmp.Or(s.modules[id], &approval.Approval{ModuleName: id.Short()})
 }
 
-// brief returns the text of a field as a sentence has it, or nil if the field is empty.
-func (s *summariser) brief(text string) any {
-	if text = detail.ReplaceAllString(text, "$1$2"); text == "" || text == "none" {
-		return nil
-	}
-	if id, err := digest.Parse(text); err == nil {
-		m := s.module(id)
-		return Phrase{"name", with{"name": strings.TrimSpace(m.ModuleName + " " + m.ModuleVersion)}}
-	}
-	return text
+func (s *summariser) moduleName(id digest.Digest) Phrase {
+	m := s.module(id)
+	return Phrase{"name", with{"name": strings.TrimSpace(m.ModuleName + " " + m.ModuleVersion)}}
 }
 
-// changes lists the fields that differ from their old values, except those that differ in every statement.
-func (s *summariser) changes(key string, d batch.Described) (list []Phrase) {
-	for _, c := range d.Fields {
-		if c.Old != c.New && !slices.Contains([]string{"version", "effective at", "reason", "valid from",
-			"last valid day", "statement", "predecessor", "issued at"}, c.Name) {
-			list = append(list, Phrase{key, with{"field": c.Name, "old": s.brief(c.Old), "new": s.brief(c.New)}})
+// builder returns a builder of trees that names parameters by the ledger's approvals, and never by a note.
+func (s *summariser) builder() fieldtree.Builder {
+	return fieldtree.Builder{Schemas: func(id digest.Digest) (*approval.Schema, string) {
+		return &s.module(id).Schema, ""
+	}}
+}
+
+// brief returns a field as a sentence has it, without a fraction of a second or the digest of a report. It returns nil
+// if the field is not set.
+func (s *summariser) brief(f *fieldtree.Field) any {
+	if !f.IsSet() {
+		return nil
+	}
+	switch value := f.Value.(type) {
+	case time.Time:
+		return notation.Second(value.UnixNano())
+	case digest.Digest:
+		return s.moduleName(value)
+	case string:
+		if number, report := record.SplitCertificate(value); !report.IsZero() {
+			return strconv.Quote(number)
+		}
+	}
+	return f.Text
+}
+
+// setFields makes the fields of a statement available to a phrase. It leaves out parameters, whose names a module's
+// maker chooses.
+func (s *summariser) setFields(values with, prefix string, tree *fieldtree.Tree) {
+	for _, f := range tree.Rows() {
+		if !f.IsParameter() {
+			values[prefix+f.Name] = s.brief(f)
+		}
+	}
+}
+
+// routine has the paths of the fields that differ in every version.
+var routine = []string{"version", "effective_at_unix_nano", "reason", "valid_from_unix_nano", "not_before",
+	"last_valid_day"}
+
+// changes lists the fields that differ from their old values, except the routine ones.
+func (s *summariser) changes(key string, tree *fieldtree.Tree) (list []Phrase) {
+	for _, f := range tree.Rows() {
+		if f.Changed() && !slices.Contains(routine, f.Path) {
+			list = append(list, Phrase{key, with{"field": f.Name, "old": s.brief(f.Old), "new": s.brief(f)}})
 		}
 	}
 	return list
 }
 
-// describe finds the effect of a statement. Its key is the kind of statement, followed by its action or variant.
-func (s *summariser) describe(ctx context.Context, signed *envelope.Envelope, d batch.Described) error {
-	// Default for governance, canaries, retention, oversight, AlgorithmStatus, MeterStatus, MeterParameters,
-	// MeterKeyRollover, MeterReverification, NationalTable, Correction, Doubt: s.complete distinguishes them.
-	who := s.named(d.Subject)
-	kind, v := who.key, with{"who": who, "changes": Phrase{key: "uncompared"}}
-	e := &effect{Phrase: Phrase{d.Kind, v}, signed: signed, kind: kind, partial: true}
-	for _, c := range d.Fields {
-		v[strings.Replace(c.Name, "corrected Meter", "wrong ", 1)] = s.brief(c.New)
+// changesOnLedger lists what a statement changes in the version or the approval that it replaces.
+func (s *summariser) changesOnLedger(tree *fieldtree.Tree) ([]Phrase, error) {
+	if tree.Terms != nil {
+		old, err := typeapproval.Approved(s.Certified, tree.Terms.Module)
+		if err != nil || old == nil {
+			return nil, err
+		}
+		tree.Compare(fieldtree.OfApproval(old))
+	} else {
+		old, err := fieldtree.Replaced(s.Certified, tree.Message)
+		if err != nil || old == nil {
+			return nil, err
+		}
+		tree.Compare(s.builder().OfMessage(old))
 	}
-	if action, ok := v["action"].(string); ok {
-		e.key += " " + action
+	return s.changes("change", tree), nil
+}
+
+// placeOf returns a statement's number in its chain, and when it was issued.
+func placeOf(tree *fieldtree.Tree) (sequence uint64, issued time.Time) {
+	if tree.Terms != nil {
+		return tree.Terms.Sequence, time.Unix(tree.Terms.IssuedAtUnix, 0).UTC()
 	}
-	var m proto.Message
-	var err error
-	terms := new(approval.Approval)
-	if signed.PayloadType == record.TypeApproval {
-		terms, err = approval.Parse(signed.Payload)
-		v["who"] = Phrase{kind, with{"name": v["module"]}}
-	} else if m, err = statement.Decode(signed); err == nil {
-		err = state.CheckStatement(m)
+	h := headerOf(tree.Message)
+	return h.GetSequence(), time.Unix(0, h.GetIssuedAtUnixNano()).UTC().Truncate(time.Second)
+}
+
+// keyOf returns the key of a statement's effect: the kind of statement, followed by its action or variant.
+func keyOf(tree *fieldtree.Tree) string {
+	key := "Approval"
+	if tree.Message != nil {
+		key = string(tree.Message.ProtoReflect().Descriptor().Name())
+	}
+	if action := tree.Find("action"); action != nil {
+		key += " " + action.Text
+	}
+	if sequence, _ := placeOf(tree); sequence > 1 && wording()[key+" again"] != nil {
+		key += " again"
+	}
+	return key
+}
+
+// describe finds the effect of a statement.
+func (s *summariser) describe(ctx context.Context, signed *envelope.Envelope) error {
+	subject, err := state.SubjectOf(signed)
+	if err != nil {
+		return err
+	}
+	tree, err := s.builder().Of(signed)
+	if err == nil && tree.Message != nil {
+		err = state.CheckStatement(tree.Message)
 	}
 	if err != nil {
 		return err
 	}
-	if h := headerOf(m); h != nil { // terms also holds the header of any other statement
-		terms.Sequence, terms.IssuedAtUnix = h.GetSequence(), h.GetIssuedAtUnixNano()/1e9
+
+	who := s.named(subject)
+	v := with{"who": who, "changes": Phrase{key: "uncompared"}}
+	e := &effect{Phrase: Phrase{keyOf(tree), v}, signed: signed, kind: who.key, partial: true}
+	s.setFields(v, "", tree)
+	if tree.Terms != nil {
+		v["who"] = Phrase{e.kind, with{"name": tree.Find("module_name").Text}}
 	}
-	if terms.Sequence > 1 && wording()[e.key+" again"] != nil {
-		e.key += " again"
-	}
-	if !slices.Contains([]string{"meter", "algorithm", "statement", "table"}, kind) ||
+
+	sequence, _ := placeOf(tree)
+	if !slices.Contains([]string{"meter", "algorithm", "statement", "table"}, e.kind) ||
 		s.Certified == nil && e.key == "MeterRegistration" { // its summary takes nothing from the ledger
 		e.partial = s.Certified == nil
 	} else if s.Certified == nil {
 		s.remark("offline")
-	} else if next, _, err := state.NextStatement(s.Certified, d.Subject); err != nil ||
-		next != terms.Sequence && !s.due[d.Subject] {
+	} else if next, _, err := state.NextStatement(s.Certified, subject); err != nil ||
+		next != sequence && !s.due[subject] {
 		s.remark("stale")
 	} else {
-		s.due[d.Subject] = true
-		e.partial, v["changes"] = false, s.changes("change", d)
-	}
-	s.effects[signed.Digest()] = e
-	s.defaults(m, terms, d)
-	s.installation(m)
-	if s.Config != nil && assigns(s.Certified) { // a drafter has no Config, and gets these remarks from oversee
-		if _, err := s.deciders(signed, m); err != nil {
+		s.due[subject] = true
+		e.partial = false
+		if v["changes"], err = s.changesOnLedger(tree); err != nil {
 			return err
 		}
 	}
-	return s.complete(ctx, d.Subject, m, e)
+
+	s.effects[signed.Digest()] = e
+	s.defaults(tree)
+	s.installation(tree.Message)
+	if s.Config != nil && assigns(s.Certified) { // a drafter has no Config, and gets these remarks from oversee
+		if _, err := s.deciders(signed, tree.Message); err != nil {
+			return err
+		}
+	}
+	return s.complete(ctx, subject, tree, e)
 }
 
-// complete adds to an effect what depends on the kind of statement. The message is nil for an approval.
-func (s *summariser) complete(ctx context.Context, subject string, m proto.Message, e *effect) (err error) {
+// complete adds to an effect what depends on the kind of statement.
+func (s *summariser) complete(ctx context.Context, subject string, tree *fieldtree.Tree, e *effect) (err error) {
+	v := e.values
 	// Default for Approval: it is the nil case.
 	// Default for meters, Correction: they have GetMeterId.
 	// Default for canaries, retention, oversight, NodeRegistration, NodeRevocation: see s.oversight.
-	switch v := e.values; m := m.(type) {
-	case nil, *recordv1.NationalTable:
+	switch m := tree.Message.(type) {
+	case nil:
 		s.users(ctx, subject, e)
-		v["use"] = Phrase{key: fmt.Sprint("only stated ", v["error only stated"] != nil)}
-		v["band"] = band(v, "bands", 2)
+	case *recordv1.NationalTable:
+		s.users(ctx, subject, e)
+		v["use"] = Phrase{key: fmt.Sprint("only stated ", m.GetErrorOnlyStated())}
+		v["band"] = s.band(tree, 0)
 	case *recordv1.AlgorithmStatus:
 		e.add(m.GetEffectiveAtUnixNano(), 0, s.users(ctx, subject, e)...)
-		if v["action"] == "supersede" && len(m.GetSuccessor()) == 0 {
+		if m.GetAction() == recordv1.AlgorithmAction_ALGORITHM_ACTION_SUPERSEDE && len(m.GetSuccessor()) == 0 {
 			e.key, e.captures = "AlgorithmStatus cancel", nil
 			s.remark("old verifiers")
 		}
@@ -330,7 +394,7 @@ func (s *summariser) complete(ctx context.Context, subject string, m proto.Messa
 	case *recordv1.NetworkConfig:
 		s.configuration(m, e)
 	case interface{ GetMeterId() string }:
-		err = s.meter(e.signed, m, e)
+		err = s.meter(tree, m, e)
 	default:
 		err = s.oversight(m, e)
 	}
@@ -358,43 +422,65 @@ func (s *summariser) installation(m proto.Message) {
 }
 
 // defaults notes the fields that equal what drafting fills in. The signed bytes do not show who chose a value.
-func (s *summariser) defaults(m proto.Message, terms *approval.Approval, d batch.Described) {
-	now := time.Unix(terms.IssuedAtUnix, 0).UTC()
-	times := map[string][]time.Time{"effective at": {now, now.Truncate(time.Hour).Add(2 * time.Hour)},
-		"verification valid from": {now}}
-	usual := map[string]string{"endorsement policy": s.UsualPolicy, "disclosure": "public", "channels": "2"}
-	if _, builtIn := instrument.ByModule(terms.Module); builtIn != nil {
-		usual["fuel limit"] = fmt.Sprint(builtIn.FuelLimit, " for one run")
+func (s *summariser) defaults(tree *fieldtree.Tree) {
+	sequence, now := placeOf(tree)
+	times := map[string][]time.Time{ // by path
+		"effective_at_unix_nano":            {now, now.Truncate(time.Hour).Add(2 * time.Hour)},
+		"verification.valid_from_unix_nano": {now},
+		"not_before":                        {now.Add(-time.Hour)},
+		"not_after":                         {now.AddDate(10, 0, 0)},
 	}
-	if m == nil {
-		times["valid from"], times["valid until"] = []time.Time{now.Add(-time.Hour)}, []time.Time{now.AddDate(10, 0, 0)}
-	} else if r, ok := m.(*recordv1.MeterRegistration); ok {
-		module := digest.Digest(r.GetAlgorithm())
-		times["verification valid until"] = []time.Time{now.AddDate(0, 0, 365)}
-		usual["algorithm"] = digest.Digest(instrument.Default().Current().Digest).String()
-		if of, like := instrument.Like(s.module(module).Schema.Definition()); of != nil {
-			usual["channels"] = fmt.Sprint(of.Channels)
-			usual["sample rate"] = approval.Field{Unit: "Hz", Scale: -3}.Value(int64(of.SampleRateMillihertz)).Readable()
-			for _, v := range approval.Values(s.module(module).Schema.Parameters, like.Typical) {
-				usual[v.Name] = v.Readable()
-			}
+	var usual map[string]bool // by path
+	if r, ok := tree.Message.(*recordv1.MeterRegistration); ok {
+		times["verification.valid_until_unix_nano"] = []time.Time{now.AddDate(0, 0, 365)}
+		usual = s.usualInRegistration(r)
+	} else if terms := tree.Terms; terms != nil && sequence == 1 {
+		_, builtIn := instrument.ByModule(terms.Module)
+		usual = map[string]bool{
+			"policy":     terms.Policy.String() == s.UsualPolicy,
+			"disclosure": terms.Disclosure == approval.Public,
+			"fuel_limit": builtIn != nil && terms.FuelLimit == builtIn.FuelLimit,
 		}
 	}
-	for _, c := range d.Fields {
-		text, _, _ := strings.Cut(detail.ReplaceAllString(c.New, "$1$2"), ";")
-		at, _ := time.Parse(time.RFC3339, text) // any other text is near no time.
-		near := func(t time.Time) bool { return at.Sub(t).Abs() <= 62*time.Second }
-		if terms.Sequence == 1 && text != "" && text == usual[c.Name] || slices.ContainsFunc(times[c.Name], near) {
-			s.usual = tally(s.usual, &effect{Phrase: Phrase{c.Name, with{"field": c.Name, "new": s.brief(text)}}})
+
+	for _, f := range tree.Values() {
+		at, _ := f.Value.(time.Time) // any other value is near no time.
+		near := func(t time.Time) bool { return at.Truncate(time.Second).Sub(t).Abs() <= 62*time.Second }
+		if usual[f.Path] || slices.ContainsFunc(times[f.Path], near) {
+			s.usual = tally(s.usual, &effect{Phrase: Phrase{f.Name, with{"field": f.Name, "new": s.brief(f)}}})
 		}
 	}
 }
 
-// band returns the band of a national table whose fields have a prefix, followed by those from number next on.
-func band(v with, prefix string, next int) Phrase {
-	p := Phrase{"last band", with{"error": cmp.Or(v[prefix+" absolute"], v[prefix+" relative"])}}
-	if p.values["end"] = v[prefix+" up to"]; p.values["end"] != nil {
-		p.key, p.values["rest"] = "band", band(v, fmt.Sprint("bands ", next), next+1)
+// usualInRegistration reports, by path, whether the fields of a registration have their defaults.
+func (s *summariser) usualInRegistration(r *recordv1.MeterRegistration) map[string]bool {
+	module := digest.Digest(r.GetAlgorithm())
+	usual := map[string]bool{
+		"algorithm": module == instrument.Default().Current().Digest,
+		"channels":  r.GetChannels() == 2,
+	}
+	schema := &s.module(module).Schema
+	of, like := instrument.Like(schema.Definition())
+	if of == nil {
+		return usual
+	}
+
+	usual["channels"] = int64(r.GetChannels()) == int64(of.Channels)
+	usual["sample_rate_millihertz"] = r.GetSampleRateMillihertz() == of.SampleRateMillihertz
+	for i, v := range approval.Values(schema.Parameters, r.GetParameters()) {
+		usual[fieldtree.ParameterPath(v.Name)] = i < len(like.Typical) && v.Number == like.Typical[i]
+	}
+	return usual
+}
+
+// band returns the band of a national table with an index, followed by the later ones.
+func (s *summariser) band(table *fieldtree.Tree, index int) Phrase {
+	field := func(name string) any { return s.brief(table.Find(fmt.Sprintf("bands[%d].%s", index, name))) }
+	p := Phrase{"last band", with{"error": cmp.Or(field("absolute"), field("relative_ppm"))}}
+	if end := field("up_to"); end != nil {
+		p.key = "band"
+		p.values["end"] = end
+		p.values["rest"] = s.band(table, index+1)
 	}
 	return p
 }
@@ -432,17 +518,21 @@ func (s *summariser) doubt(m *recordv1.Doubt, uses []use, e *effect) (err error)
 func (s *summariser) configuration(m *recordv1.NetworkConfig, e *effect) {
 	var changes, replicas []Phrase
 	if s.Config != nil && bytes.Equal(m.GetHeader().GetPredecessor(), s.Config.Digest[:]) {
-		for _, line := range change.Difference(s.Config.Message, m) { // a sign, then NAME  VALUE or NAME  OLD  ->  NEW
-			parts := strings.Split(line[2:], "  ")
-			p := Phrase{"setting" + strings.TrimSpace(line[:1]), with{"field": parts[0]}}
-			if len(parts) == 4 && len(line) < 4*digest.Size { // keys would fill the sentence
-				p.key = "change"
-				p.values["old"] = parts[1]
-				p.values["new"] = parts[3]
+		for _, c := range configdiff.Changes(s.Config.Message, m) {
+			key := "change"
+			switch {
+			case c.Name == configdiff.Recovery:
+				continue
+			case c.Added:
+				key = "setting+"
+			case c.Removed:
+				key = "setting-"
+			case c.HasKeys: // they would fill the sentence
+				key = "setting"
 			}
-			changes = append(changes, p)
+			changes = append(changes, Phrase{key, with{"field": c.Name, "old": c.Old, "new": c.New}})
 		}
-		e.values["changes"] = slices.DeleteFunc(changes, func(p Phrase) bool { return p.values["field"] == "RECOVERY" })
+		e.values["changes"] = changes
 	}
 	e.values["name"] = m.GetName()
 	for _, r := range m.GetReplicas() {

@@ -416,6 +416,23 @@ func TestSummaryIgnoresTheNotes(t *testing.T) {
 	}
 }
 
+func TestSummaryIgnoresWhatParametersAreCalled(t *testing.T) {
+	for _, name := range []string{"who", "action", "count", "changes", "issued at", "last valid day"} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, "a")
+			terms := w.Terms()
+			terms.Module, terms.Sequence, terms.Predecessor = digest.Plain([]byte(name)), 1, digest.Zero
+			terms.Schema.Parameters = []approval.Field{{Name: name, Unit: "m"}}
+			w.Accept(w.SignApproval(terms, statetest.Body(), statetest.Maker()))
+
+			m := w.Parameters("a", hour(9))
+			m.Algorithm = terms.Module.Bytes()
+			m.Parameters = []int64{7}
+			w.says(unsigned(t, m), "changes the parameters of meter a", name+" goes from none to 7 m")
+		})
+	}
+}
+
 func TestSummaryClaimsNoMoreThanItKnows(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	withdrawal := unsigned(t, w.moduleStatus("withdraw", 0))

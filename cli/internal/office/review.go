@@ -8,6 +8,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/operate/batch"
 )
@@ -156,8 +157,8 @@ func (v *review) show(s *submission) error {
 	// Default for modules, meters, canaries, retention, oversight, NodeRegistration, NodeRevocation, NationalTable,
 	// Doubt: the page shows their fields unfolded.
 	number, n := s.pageNumber(), len(v.Statements)
-	last := v.Statements[n-1].Kind // a correction of parameters follows the right ones
-	corrects := last == "Correction" && n <= 2 || v.batch.Corrects() && v.batch.IsSequence()
+	last := v.batch[n-1].PayloadType // a correction of parameters follows the right ones
+	corrects := last == record.TypeCorrection && n <= 2 || v.batch.Corrects() && v.batch.IsSequence()
 	var rows []reviewRow
 	for _, described := range v.Statements[min((number-1)*pageSize, n):min(number*pageSize, n)] {
 		row := reviewRow{described, make([][]batch.Change, len(v.Columns))}
@@ -177,7 +178,7 @@ func (v *review) show(s *submission) error {
 	data := map[string]any{"Review": v, "Entry": v.waiting, "Rows": rows, "Pager": newPager(number, n),
 		"Notes": cut(v.Notes), "Questions": cut(v.Questions),
 		"Effects": s.spell(slices.Concat(v.Summary.Effects, v.Summary.Periods)), "Remarks": s.spell(v.Summary.Remarks),
-		"Folded":   corrects || last == "NetworkConfig",
+		"Folded":   corrects || last == record.TypeNetworkConfig,
 		"Compared": slices.ContainsFunc(v.Common, func(c batch.Change) bool { return c.Old != "" }),
 		"Mixed":    slices.ContainsFunc(v.Statements, func(d batch.Described) bool { return d.Kind != v.Kind })}
 	if err := v.offer(s, data); err != nil {
