@@ -359,6 +359,10 @@ func (w *workplace) byForm(t *testing.T, e *entry) outcome {
 	warnings := slices.DeleteFunc(itemsUnder(page, "Notes"), func(note string) bool {
 		return !strings.HasPrefix(strings.ToLower(note), "warning: ")
 	})
+	remarks := append(warnings, itemsUnder(page, "Possible mistakes")...)
+	if len(remarks) > 0 {
+		w.checkPortuguese(t, review, remarks)
+	}
 
 	w.browse(t, review, map[string]string{"action": "save"})
 	files, err := filepath.Glob(filepath.Join(w.inbox, "*.*"))
@@ -367,5 +371,16 @@ func (w *workplace) byForm(t *testing.T, e *entry) outcome {
 	}
 	statements := w.statementsIn(t, files[0])
 	noError(t, os.Remove(files[0]))
-	return outcome{statements: statements, remarks: append(warnings, itemsUnder(page, "Possible mistakes")...)}
+	return outcome{statements: statements, remarks: remarks}
+}
+
+// checkPortuguese checks that a review page translates its questions and warnings.
+func (w *workplace) checkPortuguese(t *testing.T, review string, remarks []string) {
+	_, page := w.browse(t, review+"?lang=pt-BR", nil)
+	w.browse(t, "tasks?lang=en", nil)
+	for _, text := range remarks {
+		if strings.Contains(html.UnescapeString(page), topics.FindString(text)) {
+			t.Errorf("the office does not translate %q", text)
+		}
+	}
 }

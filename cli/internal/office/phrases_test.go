@@ -70,6 +70,8 @@ func TestCommonFaultsAreInPortuguese(t *testing.T) {
 		{";47;", ";#REF!;", "erro da planilha"},
 		{"2000", "2.000", "é ambíguo"},
 		{"2000", "2 kg", "não serve"},
+		{"2000", "2", "exige de 100 mm a 20 m"},
+		{";1000", ";7", "exige de 50 Hz a 100000 Hz"},
 		{";1000", ";muito", "não é um número"},
 		{from, "01/02/2026", "se o dia ou o mês vem primeiro"},
 		{from + ";" + until, "31/01/2026;01/31/2027", "não começa pelo dia"},
