@@ -56,6 +56,8 @@ passphrase. "lacre statement submit" submits all statements.
 Columns are named after the flags of "lacre meter register", "parameters" and
 "status", or after the module's parameters. A unit may follow the name:
   meter, seal, site, lane, certificate, valid from, valid until, spacing (mm), rate (Hz)
+A registration has the defaults of "lacre meter register", except for the spacing,
+the certificate and its dates, and the rate of a module that is not built in.
 In a table of new parameters, an empty cell keeps the value that the ledger has.
 The output of "lacre meter list --csv" is such a table. Use --column or --ignore
 for any other heading. A column that the change cannot set must agree with the ledger.
