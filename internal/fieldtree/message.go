@@ -43,8 +43,6 @@ func Decode(e *envelope.Envelope) (proto.Message, error) {
 
 // Of returns the tree of a statement. It fails if the statement is not in canonical form or has an unknown type.
 func (b Builder) Of(e *envelope.Envelope) (*Tree, error) {
-	// Default for governance, meters, canaries, retention, oversight, AlgorithmStatus, NationalTable, Correction, Doubt:
-	// built from their descriptors.
 	if e.PayloadType == record.TypeApproval {
 		terms, err := approval.Parse(e.Payload)
 		if err != nil {

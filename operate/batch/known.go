@@ -308,6 +308,8 @@ func verificationIn(m proto.Message) (verification *recordv1.Verification, site,
 
 // renewed returns the approval that terms renew and where it is from, or nil if there is none or it is unknown.
 func (k *Known) renewed(terms *approval.Approval) (old *approval.Approval, source string, err error) {
+	// Refuses governance, meters, canaries, retention, oversight, AlgorithmStatus, NationalTable, Correction, Doubt:
+	// as the previous statement, they have no terms to compare.
 	switch {
 	case k == nil || terms.Sequence == 1:
 		return nil, "", nil
