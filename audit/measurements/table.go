@@ -168,6 +168,8 @@ func (r *Row) consideredCell() string {
 	a, c := &r.Assessment, &r.Considered
 	outcome := strings.ToUpper(string(a.Outcome))
 	switch {
+	case slices.Contains(a.Caveats, receipt.CaveatTooUncertain):
+		return "TOO UNCERTAIN"
 	case slices.Contains(a.Caveats, receipt.CaveatToleranceUnknown):
 		return "NO TOLERANCE"
 	case a.Use == receipt.NoValue && (a.Show == receipt.NoValue || c.Considered == ""):

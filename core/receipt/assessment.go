@@ -51,6 +51,7 @@ const (
 	CaveatLedgerUnconfirmed     Caveat = "ledgerUnconfirmed"
 	CaveatSignersReplaced       Caveat = "signersReplaced"
 	CaveatToleranceUnknown      Caveat = "toleranceUnknown"
+	CaveatTooUncertain          Caveat = "tooUncertain" // only together with CaveatToleranceUnknown
 	CaveatBeyondEpoch           Caveat = "signedBeyondEpoch"
 )
 
@@ -67,6 +68,7 @@ var caveatTexts = map[Caveat]string{
 		"as evidence, and request the measurement again: the ledger may still have it.",
 	CaveatToleranceUnknown: "A national table applies or may apply, but its tolerance could not be deducted, so there " +
 		"is no value to use.",
+	CaveatTooUncertain: "The measurement's uncertainty is larger than the tolerance, so no penalty may be based on it.",
 	CaveatPeriodUnknown: "The times in the record are unusable, so objections were checked only for the time of " +
 		"signing.",
 	CaveatCountsOnly: "Only the conversion of counts to energy can be recomputed. The meter is trusted to have " +
@@ -207,6 +209,9 @@ func (a *Assessment) selectValue(f Facts, contested, canary, corrected bool) {
 	case deduction != toleranceSettled:
 		a.tolerance = deduction
 		a.Caveats = append(a.Caveats, CaveatToleranceUnknown)
+		if deduction == toleranceExceeded {
+			a.Caveats = append(a.Caveats, CaveatTooUncertain)
+		}
 	default:
 		a.Use = a.Show
 	}

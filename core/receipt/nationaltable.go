@@ -82,6 +82,7 @@ type Considered struct {
 	value     *Value // the considered value as a number
 	tolerance tolerance
 	rules     *recordv1.NationalTable
+	absent    string // see AbsentTable
 }
 
 // Value returns the considered value as a number, or false if there is none.
@@ -94,6 +95,10 @@ func (out *Considered) Value() (Value, bool) {
 
 // Rules returns the version of the national table that was applied, or nil.
 func (out *Considered) Rules() *recordv1.NationalTable { return out.rules }
+
+// AbsentTable returns the ID of the national table that the parameters name, if it is proven that no version of it was
+// in force at the capture. Otherwise it returns "".
+func (out *Considered) AbsentTable() string { return out.absent }
 
 // Table names a version of a national table, and how well its source was checked.
 type Table struct {
@@ -131,14 +136,16 @@ func considered(r *Measurement, c *Contents) (out Considered) {
 		out.Why = "no national table applies to the meter"
 	case c.Table == nil:
 		id := c.Parameters.NationalTable
-		out.Why = "no version of national table " + id + " was in force at the capture"
-		if _, proven := c.Lives.table(id); !proven {
+		if _, proven := c.Lives.table(id); proven {
+			out.Why = "no version of national table " + id + " was in force at the capture"
+			out.absent = id
+		} else {
 			out.Why = "no version of national table " + id + " that covers the capture is verified here"
 			out.tolerance = toleranceUnproven
 		}
 	default:
 		out.fill(r.Result, &c.Approval.Schema, c.Table)
-		if out.value == nil && !c.Table.GetErrorOnlyStated() {
+		if out.value == nil && out.tolerance == toleranceSettled && !c.Table.GetErrorOnlyStated() {
 			out.tolerance = toleranceUnfit
 		}
 	}
@@ -158,7 +165,8 @@ func replacedFrom(register *state.Register, t *recordv1.NationalTable) string {
 	return ""
 }
 
-// fill computes the considered value. It sets out.Why if the schema lacks the value that the table applies to.
+// fill computes the considered value. It sets out.Why if the schema lacks the value that the table applies to, or if
+// deducting the permissible error would not cover the value's uncertainty.
 func (out *Considered) fill(result abi.Output, schema *approval.Schema, t *recordv1.NationalTable) {
 	scale := int(t.GetScale())
 	value := func(name string) (int64, bool) {
@@ -177,10 +185,12 @@ func (out *Considered) fill(result abi.Output, schema *approval.Schema, t *recor
 		return
 	}
 	out.Measured = approval.Decimal(measured, scale)
-	if u, ok := value(name + approval.UncertaintySuffix); ok {
-		out.Uncertainty = approval.Decimal(u, scale)
+	uncertainty, stated := value(name + approval.UncertaintySuffix)
+	if stated {
+		out.Uncertainty = approval.Decimal(uncertainty, scale)
 	}
 	out.Spread = spread(value, name, scale)
+
 	c, err := forensic.Consider(t, measured)
 	if err != nil {
 		out.Why = err.Error()
@@ -191,6 +201,14 @@ func (out *Considered) fill(result abi.Output, schema *approval.Schema, t *recor
 	}
 	out.ErrorOnlyStated = t.GetErrorOnlyStated()
 	out.PermissibleError = ShortDecimal(c.ErrorMillionths, scale-6)
+
+	// The uncertainty is an integer, so the comparison is exact although the division rounds down.
+	if !out.ErrorOnlyStated && uncertainty > c.ErrorMillionths/1_000_000 {
+		out.Why = fmt.Sprintf("the measurement is too uncertain: its uncertainty of %s exceeds the permissible "+
+			"error of %s", quantity(out.Uncertainty, out.Unit), quantity(out.PermissibleError, out.Unit))
+		out.tolerance = toleranceExceeded
+		return
+	}
 	considered := approval.Field{Name: name, Unit: t.GetUnit(), Scale: scale}.Value(c.Value)
 	out.Considered, out.value = considered.Text, &considered
 }

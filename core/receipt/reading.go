@@ -35,8 +35,10 @@ type Reading struct {
 // AssessMeasured returns the assessment for a caller that never deducts a tolerance, such as a bill.
 func (r *Reading) AssessMeasured() Assessment {
 	a := r.Assessment
-	if i := slices.Index(a.Caveats, CaveatToleranceUnknown); i >= 0 {
-		a.Caveats = slices.Delete(slices.Clone(a.Caveats), i, i+1)
+	if slices.Contains(a.Caveats, CaveatToleranceUnknown) {
+		a.Caveats = slices.DeleteFunc(slices.Clone(a.Caveats), func(c Caveat) bool {
+			return c == CaveatToleranceUnknown || c == CaveatTooUncertain
+		})
 		a.Use = a.Show
 		a.tolerance = toleranceSettled
 	}

@@ -15,6 +15,7 @@ const (
 	toleranceSettled  tolerance = iota // it was applied, or there is none to deduct
 	toleranceUnproven                  // the evidence does not show which table is in force, if any
 	toleranceUnfit                     // the table in force gives no considered value for this result
+	toleranceExceeded                  // the result's uncertainty exceeds the permissible error that the table deducts
 )
 
 // ReadTables adds the national tables that a measurement's certified and corrected parameters name. The view must be

@@ -7,7 +7,7 @@ from objections import CANARY, CORRECTED, History
 from recompute import Material
 from service import EMPTY, Span
 from statements import Missing
-from tolerance import Tables
+from tolerance import Table, Tables
 from wire import Refused
 
 SECOND, YEAR_2010 = 10**9, 1262304000
@@ -64,6 +64,7 @@ class Choice(NamedTuple):
     value: Optional[dict[str, Any]] = None
     unproven: bool = False  # the files do not show which table is in force, if any
     unfit: bool = False  # the table in force gives no considered value
+    too_uncertain: bool = False  # it is unfit because the uncertainty exceeds the permissible error
 
 
 def unverified(outcome: str, beyond_epoch: bool) -> dict[str, Any]:
@@ -90,7 +91,8 @@ def assess(f: Findings, notes: list[str]) -> dict[str, Any]:
     dated = f.whole and not f.signers_replaced
     outcome, *also = outcomes + _applying(unknown=not dated or choice.unproven) or ["unchallenged"]
     found = {"outcome": outcome, "also": also, "use": choice.use,
-             "caveats": _caveats(f) + _applying(toleranceUnknown=choice.unproven or choice.unfit),
+             "caveats": _caveats(f) + _applying(toleranceUnknown=choice.unproven or choice.unfit,
+                                                tooUncertain=choice.too_uncertain),
              "objections": [o._asdict() for o in objections], "missing": _missing(f, corrected, choice)}
     if dated:
         found["asOf"] = f.known_until
@@ -139,25 +141,31 @@ def _choose(use: str, result: Result, tables: Tables, name: Optional[str]) -> Ch
     if name not in tables.in_force:
         return Choice(unproven=True)
     t = tables.in_force[name]
-    value = _value(result, t)
-    if t and value["considered"] is None and not t["error_only_stated"]:
-        return Choice(unfit=True)
-    return Choice(use, value)
+    return apply_table(use, result, t) if t else _measured(use, result)
 
 
-def _value(result: Result, t: Optional[dict[str, Any]]) -> dict[str, Any]:
-    """Returns a result's values, its considered value under the table t, and the value to use as text."""
-    considered, text = None, "%s, in unknown units" % list(result.values)
+def apply_table(use: str, result: Result, t: Table) -> Choice:
+    """Returns a result's considered value under the table t, or why it has none."""
+    name = table.split(t["value"])[1]
+    measured = result.quantity(t["unit"], t["scale"], name)
+    if measured is None or not 0 <= measured <= table.LARGEST:
+        return _measured(use, result) if t["error_only_stated"] else Choice(unfit=True)
+
+    error, considered = table.considered(t["bands"], t["rounding"], t["step"], measured, t["error_only_stated"],
+                                         t["value"])
+    uncertainty = result.quantity(t["unit"], t["scale"], name + "_expanded_uncertainty") or 0
+    if uncertainty * table.MILLION > error and not t["error_only_stated"]:
+        return Choice(unfit=True, too_uncertain=True)
+    text = "%s (%s)" % (_text("considered " + name, considered, t), _text("measured", measured, t))
+    return Choice(use, {"measured": list(result.values), "considered": considered, "text": text})
+
+
+def _measured(use: str, result: Result) -> Choice:
+    """Returns a result from which no tolerance is to be deducted."""
+    text = "%s, in unknown units" % list(result.values)
     if result.fields and result.values:
         text = _text(result.fields[0]["name"], result.values[0], result.fields[0])
-    if t:
-        name = table.split(t["value"])[1]
-        measured = result.quantity(t["unit"], t["scale"], name)
-        if measured is not None and 0 <= measured <= table.LARGEST:
-            _, considered = table.considered(t["bands"], t["rounding"], t["step"], measured, t["error_only_stated"],
-                                             t["value"])
-            text = "%s (%s)" % (_text("considered " + name, considered, t), _text("measured", measured, t))
-    return {"measured": list(result.values), "considered": considered, "text": text}
+    return Choice(use, {"measured": list(result.values), "considered": None, "text": text})
 
 
 def _text(name: str, number: int, field: dict[str, Any]) -> str:

@@ -14,6 +14,7 @@ from datetime import datetime
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ed25519
 
+import assessment
 import casefile
 import completeness
 import crypto
@@ -67,6 +68,18 @@ class Vectors(unittest.TestCase):
             got = table.considered(bands, rounding, v["step"], v["measured"], v.get("error_only_stated", False),
                                    v.get("value", ""))
             self.assertEqual(got, (v["errorMillionths"], v["considered"]), v)
+
+    def test_uncertain(self) -> None:
+        bands = [{"up_to": 100000, "absolute": 3000, "relative_ppm": 0},
+                 {"up_to": 0, "absolute": 0, "relative_ppm": 30000}]
+        speed = {"unit": "km/h", "scale": -3}
+        fields = [{"name": name, **speed} for name in ("speed", "speed_expanded_uncertainty")]
+        for v in load("uncertain.json"):
+            t = {"value": v["value"], "error_only_stated": v["errorOnlyStated"], "bands": bands, "step": 1000,
+                 "rounding": table.DOWN, **speed}
+            got = assessment.apply_table("certified", assessment.Result(0, [v["measured"], v["uncertainty"]], fields), t)
+            self.assertEqual(got.value and got.value["considered"], v["considered"], v)
+            self.assertEqual(got.too_uncertain, v["considered"] is None, v)
 
     def test_completeness(self):
         v = load("completeness.json")

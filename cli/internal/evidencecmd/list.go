@@ -81,7 +81,7 @@ func writeObjections(b *strings.Builder, e evidence.Piece) {
 	if e.Assessment != nil && e.Assessment.Use == receipt.NoValue {
 		fmt.Fprintf(b, "          %s\n", e.Assessment.Headline)
 		for _, caveat := range e.Assessment.Caveats {
-			if caveat == receipt.CaveatToleranceUnknown {
+			if caveat == receipt.CaveatToleranceUnknown || caveat == receipt.CaveatTooUncertain {
 				fmt.Fprintf(b, "          %s\n", caveat.Text())
 			}
 		}

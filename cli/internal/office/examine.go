@@ -389,6 +389,10 @@ func (v *result) addMeasurement(row *measurements.Row) {
 	if c.Measured == "" && len(row.Measured) > 0 {
 		measured = value(row.Measured[0].Text, row.Measured[0].Unit)
 	}
-	v.add(string(a.Outcome), strings.TrimSpace(a.Refusal+"\n"+strings.Join(row.Against, "\n")), row.Meter,
+	why := append([]string{a.Refusal}, row.Against...)
+	if slices.Contains(a.Caveats, receipt.CaveatTooUncertain) {
+		why = append(why, receipt.CaveatTooUncertain.Text())
+	}
+	v.add(string(a.Outcome), strings.Join(why, "\n"), row.Meter,
 		strconv.FormatUint(row.Counter, 10), notation.Second(row.CapturedAtUnixNano), measured, value(c.Considered, c.Unit))
 }

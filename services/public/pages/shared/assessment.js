@@ -73,6 +73,7 @@ lacre.assessmentWords = lacre.words({
     signedBeyondEpoch: "The signatures are valid, but the ledger retired those keys before this block. Keep this " +
       "file as evidence, and request the measurement again: the ledger may still have it",
     toleranceUnknown: "There is no value to use: a legal tolerance applies or may apply, and could not be deducted",
+    tooUncertain: "The measurement's uncertainty is larger than the tolerance, so no penalty may be based on it",
     why: "Stated reason: ",
   },
   "pt-BR": {
@@ -128,6 +129,7 @@ lacre.assessmentWords = lacre.words({
     signedBeyondEpoch: "As assinaturas são válidas, mas o livro de registros desativou essas chaves antes deste " +
       "bloco. Guarde este arquivo como prova e peça a medição de novo: o livro talvez ainda a tenha",
     toleranceUnknown: "Não há valor a usar: pode haver uma tolerância legal, e não foi possível descontá-la",
+    tooUncertain: "A incerteza da medição é maior que a tolerância; por isso, ela não pode fundamentar uma multa",
     why: "Motivo declarado: ",
   },
 });
