@@ -64,17 +64,26 @@ func TestRecipes(t *testing.T) {
 		// The job would skip the measurements of these meters, so the page must show how to find them.
 		db.Want(page("uncovered"))
 		w.register("km 99", "new-site")
-		w.Do(func(n *statetest.Network) { register(n, "no-table", "km 41", "") })
+		w.Do(func(n *statetest.Network) {
+			register(n, "no-table", "km 41", "")
+			w.meters["typo"] = register(n, "typo", "km 43", "bra")
+			later := n.Table("later")
+			later.ValidFromUnixNano += day * second
+			n.Accept(n.Sign(later, statetest.Body()))
+			w.meters["early"] = register(n, "early", "km 43", "later")
+		})
 		m.sync()
-		db.Want(page("uncovered"), "new-site|km 99|no limit", "no-table|km 41|no national table")
+		db.Want(page("uncovered"), "new-site|km 99|no limit", "no-table|km 41|no national table",
+			"typo|km 43|the ledger has no table bra")
 
 		// The table deducts 7 km/h, so 67 km/h is no violation.
 		morning := w.pass(11*hour, 80, all...) // 11:01 UTC
 		w.pass(600, 67, all...)
 		w.Do(func(n *statetest.Network) { submit(n, passage{w.meters["sp-02"].Capture(), 2, []int64{150_000, 0, 1}}) })
+		w.pass(0, 120, "early", "typo")
 		afternoon := w.pass(2*hour, 90, all...) // 13:11
 		m.sync()
-		db.Want(page("behind"), "0|121")
+		db.Want(page("behind"), "0|123")
 		db.Do(page("poll"))
 		db.Do(page("poll")) // adds nothing
 		db.Want(page("behind"), "0|0")
@@ -83,6 +92,8 @@ func TestRecipes(t *testing.T) {
 		db.Want(page("violations"),
 			fmt.Sprint(morning[2], "|sp-02|1|73.000"), fmt.Sprint(morning[3], "|sp-03|1|73.000"),
 			fmt.Sprint(afternoon[2], "|sp-02|1|83.000"), fmt.Sprint(afternoon[3], "|sp-03|1|83.000"))
+		db.Want(page("skipped"), "early|table later was not in force, or does not fit|1",
+			"typo|table bra was not in force, or does not fit|1")
 		db.Want(page("hours"), "8|5|1", "10|2|0")
 
 		// The seal of sp-07 was last seen intact at 12:11. Its last vehicle has no ticket yet, and gets none.

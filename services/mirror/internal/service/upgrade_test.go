@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -73,9 +74,7 @@ func TestUpgradeFromVersion1(t *testing.T) {
 			db := dbtest.New(t, kind)
 			w := newWorld(t, db, statetest.Options{})
 			canary, moved, doubted, undated := w.misjudged()
-			dump, err := os.ReadFile("testdata/version1." + kind + ".sql")
-			w.must(err)
-			db.Do(string(dump))
+			w.restore("version1")
 			db.Want("SELECT count(*) FROM tickets WHERE withdrawn_by IS NULL", "4")
 			db.Want("SELECT DISTINCT outcome FROM measurements", "unchallenged")
 
@@ -91,15 +90,100 @@ func TestUpgradeFromVersion1(t *testing.T) {
 			db.Want("SELECT record, reason FROM tickets WHERE withdrawn_by IS NOT NULL ORDER BY record",
 				fmt.Sprint(canary, "|canaryRevealed"), fmt.Sprint(moved, "|siteCorrected"))
 			db.Want("SELECT cursor FROM consumers", lines(last)...)
-
-			fresh := *w
-			fresh.db = dbtest.New(t, kind)
-			fresh.config.Database = fresh.db.Config
-			fresh.start().sync()
-			for _, table := range []string{"measurements", "measurement_objections", "parameters", "intervals_measurements"} {
-				query := "SELECT * FROM " + table + " ORDER BY 1, 4"
-				db.Want(query, fresh.db.Rows(query)...)
-			}
+			w.wantAsFresh()
 		})
+	}
+}
+
+// uncertain records vehicles at 90 km/h under a module that states an uncertainty. It returns those whose uncertainty
+// exceeds the 7 km/h that the table deducts. The files in testdata hold mirrors of this ledger, so it must not change.
+func (w *world) uncertain() (above []uint64) {
+	w.Do(func(n *statetest.Network) {
+		stated := n.Table("stated")
+		stated.ErrorOnlyStated = true
+		n.Accept(n.Sign(stated, statetest.Body()))
+		n.NowUnix += 60
+
+		e := another(n, "speed", []approval.Field{{Name: "speed", Unit: "km/h", Scale: -3},
+			{Name: "speed" + approval.UncertaintySuffix, Unit: "km/h", Scale: -3}})
+		pass := func(m *statetest.Meter, uncertainty int64, change ...func(*sample.Header)) uint64 {
+			return submit(e, passage{m.Capture(change...), abi.CodeValid, []int64{90_000, uncertainty}})[0]
+		}
+		rough := register(e, "rough", "km 7", "br")
+		pass(rough, 7000)
+		above = append(above, pass(rough, 7001), pass(rough, 22_800, func(h *sample.Header) { h.StatusFlags = 1 }))
+		pass(register(e, "only-stated", "km 7", "stated"), 22_800)
+		pass(register(e, "no-table", "km 7", ""), 22_800)
+	})
+	return above
+}
+
+// The files in testdata are dumps of the databases that commit 6b674d7b wrote, after its ticket job had run.
+func TestUpgradeFromVersion2(t *testing.T) {
+	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
+		w := newWorld(t, db, statetest.Options{})
+		w.misjudged() // the steps of the earlier upgrade must not be repeated
+		above := w.uncertain()
+		w.restore("version2")
+		const (
+			fined  = "SELECT meter, counter FROM tickets WHERE withdrawn_by IS NULL AND meter = 'rough' ORDER BY 2"
+			values = "SELECT considered_text, caveats FROM speed_measurements WHERE meter = 'rough' ORDER BY record"
+		)
+		db.Want(fined, "rough|1", "rough|2", "rough|3")
+
+		// An upgrade that fails at its last step changes no measurement, and the next start repeats it.
+		db.Do("ALTER TABLE changes RENAME TO hidden")
+		failing := w.start()
+		failing.says("assess the measurements again")
+		failing.stop()
+		db.Do("ALTER TABLE hidden RENAME TO changes")
+		db.Want("SELECT schema_version, reassessing FROM mirror", "3|1")
+		db.Want(values, "83.000|NULL", "83.000|NULL", "83.000|statusFlags")
+
+		w.pass(60, 50, "plain")
+		w.start().sync().stop()
+		w.start().sync()
+		db.Want(values, "83.000|NULL", "NULL|tooUncertain", "NULL|statusFlags,tooUncertain")
+		db.Want("SELECT record FROM reassessed ORDER BY record", lines(above...)...)
+		db.Want("SELECT kind FROM changes WHERE cursor > (SELECT cursor FROM consumers) ORDER BY cursor",
+			"statement", "measurement")
+		db.Want(recipes(t)["skipped"], "no-table|no national table|1", "rough|too uncertain|2")
+		w.wantAsFresh()
+
+		// The mirror may delete the measurements, and an older job may read the change feed, before this job runs.
+		db.Do("DELETE FROM measurement_rows")
+		db.Do("UPDATE consumers SET cursor = (SELECT max(cursor) FROM changes)")
+		db.Do(recipes(t)["poll"])
+		db.Want(fined, "rough|1")
+		db.Want(`SELECT record FROM tickets JOIN changes ON cursor = withdrawn_by
+			WHERE reason = 'tooUncertain' ORDER BY record`, lines(above...)...)
+		db.Want(recipes(t)["contested"], "rough|2|tooUncertain|NULL", "rough|3|tooUncertain|NULL")
+	})
+}
+
+// kind returns the kind of the world's database.
+func (w *world) kind() string {
+	if w.db.Config.Postgres != "" {
+		return "postgres"
+	}
+	return "sqlite"
+}
+
+// restore loads a dump from testdata.
+func (w *world) restore(name string) {
+	dump, err := os.ReadFile("testdata/" + name + "." + w.kind() + ".sql")
+	w.must(err)
+	w.db.Do(string(dump))
+}
+
+// wantAsFresh compares the database with a new mirror of the same ledger.
+func (w *world) wantAsFresh() {
+	fresh := *w
+	fresh.db = dbtest.New(w.tb, w.kind())
+	fresh.config.Database = fresh.db.Config
+	fresh.start().sync()
+	for _, table := range []string{"measurements", "measurement_objections", "parameters", "intervals_measurements"} {
+		query := "SELECT * FROM " + table + " ORDER BY 1, 4"
+		w.db.Want(query, fresh.db.Rows(query)...)
 	}
 }

@@ -4,47 +4,53 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
+	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/sample"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
 // timedApprovals selects the approvals whose measurements may have a period.
 const timedApprovals = "SELECT approval FROM fields WHERE unit = '" + schema.UnixTime + "'"
 
-// Reveals returns the stored reveals of canary tests.
-func (s *Store) Reveals() []receipt.Stated { return slices.Clone(s.reveals.Below(^uint64(0))) }
+// uncertainApprovals selects the approvals whose measurements may state an uncertainty.
+const uncertainApprovals = "SELECT approval FROM fields WHERE name LIKE '%" + approval.UncertaintySuffix + "'"
+
+// Reveals returns the stored reveals of canary tests that Reassess needs.
+func (s *Store) Reveals() []receipt.Stated {
+	if s.upgradedFrom > 1 {
+		return nil
+	}
+	return slices.Clone(s.reveals.Below(^uint64(0)))
+}
 
 // Reassess assesses the measurements of a migrated database again, and lists the changed ones in reassessed.
 // The entries are the reveals with their measurements. The change feed gets one row, whose cursor is the last record
-// in the database. That record is a block's header, so no other row has that cursor and no consumer has passed it.
+// in the database. That record is a block's header, so only an earlier upgrade at the same block can have used it.
 func (s *Store) Reassess(ctx context.Context, reveals []Entry, lastRecord uint64) error {
+	cursor := int64(lastRecord)
 	return s.transact(ctx, func() error {
-		if err := s.fillPeriods(ctx); err != nil {
-			return err
-		}
-		for _, column := range []string{"meter", "module"} {
-			if err := s.reassessEach(ctx, column); err != nil {
+		if s.upgradedFrom == 1 {
+			if err := s.reassessVersion1(ctx, reveals); err != nil {
 				return err
 			}
 		}
-		for _, e := range reveals {
-			canaries, err := s.reveal(ctx, e)
-			if err != nil {
-				return err
-			}
-			for _, index := range canaries {
-				if err := s.reassessed(ctx, "VALUES ($1)", index); err != nil {
-					return err
-				}
-			}
+		err := s.eachResult(ctx, "considered IS NOT NULL AND approval IN ("+uncertainApprovals+")",
+			func(r storedResult) error { return s.voidIfTooUncertain(ctx, r, cursor) })
+		if err != nil {
+			return fmt.Errorf("compare uncertainties: %w", err)
 		}
-		err := s.exec(ctx, `INSERT INTO changes SELECT $1, 'statement' FROM mirror
-			WHERE dropped_through > 0 OR EXISTS (SELECT 1 FROM reassessed)`, int64(lastRecord))
+
+		err = s.exec(ctx, `INSERT INTO changes SELECT $1, 'statement' FROM mirror
+			WHERE dropped_through > 0 OR EXISTS (SELECT 1 FROM reassessed) ON CONFLICT DO NOTHING`, cursor)
 		if err != nil {
 			return err
 		}
@@ -53,8 +59,34 @@ func (s *Store) Reassess(ctx context.Context, reveals []Entry, lastRecord uint64
 	})
 }
 
+// reassessVersion1 adds what schema version 1 ignored: periods, canaries and corrections of corrections.
+func (s *Store) reassessVersion1(ctx context.Context, reveals []Entry) error {
+	err := s.eachResult(ctx, "refusal IS NULL AND approval IN ("+timedApprovals+")",
+		func(r storedResult) error { return s.fillPeriod(ctx, r) })
+	if err != nil {
+		return err
+	}
+	for _, column := range []string{"meter", "module"} {
+		if err := s.reassessEach(ctx, column); err != nil {
+			return err
+		}
+	}
+	for _, e := range reveals {
+		canaries, err := s.reveal(ctx, e)
+		if err != nil {
+			return err
+		}
+		for _, index := range canaries {
+			if err := s.reassessed(ctx, "VALUES ($1)", index); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 func (s *Store) reassessed(ctx context.Context, query string, args ...any) error {
-	return s.exec(ctx, "INSERT INTO reassessed "+query+" ON CONFLICT DO NOTHING", args...)
+	return s.exec(ctx, "INSERT INTO reassessed (record) "+query+" ON CONFLICT DO NOTHING", args...)
 }
 
 // reassessEach recomputes the objections for every meter or every module.
@@ -83,20 +115,23 @@ func (s *Store) reassessEach(ctx context.Context, column string) error {
 	return nil
 }
 
-// fillPeriods stores the period of each measurement that has one, or the caveat that its times are unusable.
-func (s *Store) fillPeriods(ctx context.Context) error {
-	type row struct {
-		record, captured  int64
-		approval, numbers string
-	}
-	brackets := strings.NewReplacer("{", "[", "}", "]") // PostgreSQL's arrays
+// A storedResult is what the database keeps of a measurement that the module did not refuse.
+type storedResult struct {
+	record, captured int64
+	approval         digest.Digest
+	table            string // the ID of the national table, or ""
+	output           abi.Output
+}
+
+// eachResult calls visit for every measurement that meets an SQL condition. visit is allowed to use the connection.
+func (s *Store) eachResult(ctx context.Context, condition string, visit func(storedResult) error) error {
+	query := `SELECT record, captured_ns, (SELECT digest FROM statements s WHERE s.record = m.approval),
+		(SELECT national_table FROM parameters p WHERE p.record = m.parameters), CAST(numbers AS TEXT)
+		FROM measurement_rows m WHERE record > $1 AND ` + condition + " ORDER BY record LIMIT 10000"
 	for after := int64(0); ; {
-		var page []row
-		err := s.each(ctx, `SELECT record, captured_ns, (SELECT digest FROM statements s WHERE s.record = approval),
-			CAST(numbers AS TEXT) FROM measurement_rows WHERE record > $1 AND refusal IS NULL
-			AND approval IN (`+timedApprovals+") ORDER BY record LIMIT 10000", []any{after}, func(rows *sql.Rows) error {
-			var r row
-			err := rows.Scan(&r.record, &r.captured, &r.approval, &r.numbers)
+		var page []storedResult
+		err := s.each(ctx, query, []any{after}, func(rows *sql.Rows) error {
+			r, err := scanResult(rows)
 			page = append(page, r)
 			return err
 		})
@@ -104,37 +139,79 @@ func (s *Store) fillPeriods(ctx context.Context) error {
 			return err
 		}
 		for _, r := range page {
-			var result abi.Output
-			if err := json.Unmarshal([]byte(brackets.Replace(r.numbers)), &result.Values); err != nil {
-				return err
-			}
-			if err := s.fillPeriod(ctx, r.record, r.approval, result, r.captured); err != nil {
-				return err
+			if err := visit(r); err != nil {
+				return fmt.Errorf("record %d: %w", r.record, err)
 			}
 			after = r.record
 		}
 	}
 }
 
-func (s *Store) fillPeriod(ctx context.Context, index int64, approval string, result abi.Output,
-	captured int64) error {
-	statement, err := digest.Parse(approval)
+var arrayBrackets = strings.NewReplacer("{", "[", "}", "]") // turns PostgreSQL's arrays into JSON
+
+func scanResult(rows *sql.Rows) (r storedResult, err error) {
+	var statement, numbers string
+	if err := rows.Scan(&r.record, &r.captured, &statement, &r.table, &numbers); err != nil {
+		return r, err
+	}
+	if r.approval, err = digest.Parse(statement); err != nil {
+		return r, err
+	}
+	err = json.Unmarshal([]byte(arrayBrackets.Replace(numbers)), &r.output.Values)
+	return r, err
+}
+
+// fillPeriod stores a measurement's period if it has one, or the caveat that its times are unusable.
+func (s *Store) fillPeriod(ctx context.Context, r storedResult) error {
+	a, err := s.approval(ctx, r.approval)
 	if err != nil {
 		return err
 	}
-	a, err := s.approval(ctx, statement)
-	if err != nil {
-		return err
-	}
-	switch span, has := receipt.PeriodOf(a.Schema.Values, result, captured); {
+	switch span, has := receipt.PeriodOf(a.Schema.Values, r.output, r.captured); {
 	case !has:
 		return nil
 	case !span.Empty():
 		return s.exec(ctx, "UPDATE measurement_rows SET period_from_ns = $1, period_until_ns = $2 WHERE record = $3",
-			span.From, span.Until, index)
+			span.From, span.Until, r.record)
 	}
-	err = s.exec(ctx, "UPDATE measurement_rows SET caveats = COALESCE(caveats || ',', '') || $1 WHERE record = $2",
-		string(receipt.CaveatPeriodUnknown), index)
+	return s.addCaveat(ctx, r.record, receipt.CaveatPeriodUnknown)
+}
+
+// voidIfTooUncertain removes the considered value of a measurement whose uncertainty exceeds the permissible error.
+// cursor is the row of the change feed that announces the upgrade.
+func (s *Store) voidIfTooUncertain(ctx context.Context, r storedResult, cursor int64) error {
+	a, err := s.approval(ctx, r.approval)
+	if err != nil {
+		return err
+	}
+	table, err := s.table(ctx, r.table, r.captured)
+	if err != nil {
+		return err
+	}
+	// The row has a considered value, so the measurement was on time.
+	m := &receipt.Measurement{Result: r.output, Claim: new(claim.Claim), Sample: new(sample.Sample),
+		Message: &recordv1.Measurement{Disposition: recordv1.Disposition_DISPOSITION_ON_TIME}}
+	summary, facts := interpret(m, &claim.Parameters{NationalTable: r.table}, a.Approval, table)
+	if !tooUncertain(&summary, facts) {
+		return nil
+	}
+
+	v := s.valuesOf(&summary)
+	err = s.exec(ctx, `UPDATE measurement_rows SET considered = NULL, considered_text = NULL, unit = $1, scale = $2,
+		measured_text = $3 WHERE record = $4`, v.unit, v.scale, v.measuredText, r.record)
+	if err != nil {
+		return err
+	}
+	if err := s.addCaveat(ctx, r.record, receipt.CaveatTooUncertain); err != nil {
+		return err
+	}
+	return s.exec(ctx, "UPDATE reassessed SET voided_by = $1 WHERE record = $2", cursor, r.record)
+}
+
+// addCaveat appends a caveat to a measurement's row, and lists that row in reassessed.
+func (s *Store) addCaveat(ctx context.Context, index int64, c receipt.Caveat) error {
+	err := s.exec(ctx, "UPDATE measurement_rows SET caveats = COALESCE(caveats || ',', '') || $1 WHERE record = $2",
+		string(c), index)
 	if err != nil {
 		return err
 	}

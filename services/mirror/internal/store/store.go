@@ -79,6 +79,7 @@ type Store struct {
 	lock    *durable.Lock // nil for PostgreSQL
 
 	droppedThrough int64 // newest record that Drop deleted
+	upgradedFrom   int   // the schema version under which the rows were assessed, while Reassessing is set
 	reveals        *objections.Index
 	terms          terms
 	pending        pending
@@ -176,9 +177,9 @@ func (s *Store) migrate(ctx context.Context) error {
 // load reads the position, and refuses options that would leave a gap in the stored measurements.
 func (s *Store) load(ctx context.Context) error {
 	var from int64
-	err := s.conn.QueryRowContext(ctx, `SELECT blocks, root, as_of_ns, from_ns, complete_ns, dropped_through, reassessing
-		FROM mirror`).Scan(&s.Blocks, &s.Root, &s.AsOfUnixNano, &from, &s.CompleteUnixNano, &s.droppedThrough,
-		&s.Reassessing)
+	err := s.conn.QueryRowContext(ctx, `SELECT blocks, root, as_of_ns, from_ns, complete_ns, dropped_through, reassessing,
+		upgraded_from FROM mirror`).Scan(&s.Blocks, &s.Root, &s.AsOfUnixNano, &from, &s.CompleteUnixNano,
+		&s.droppedThrough, &s.Reassessing, &s.upgradedFrom)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/approval"
@@ -162,34 +163,23 @@ func (s *Store) measurement(ctx context.Context, e Entry, recorded any) error {
 	if err != nil {
 		return err
 	}
-	// The block is proven as a whole, so the receipt needs no proof.
-	bare := &receipt.Receipt{Measurement: m, Proof: &tlog.Proof{Certificate: new(tlog.Certificate)}}
-	summary := receipt.Describe(bare, &receipt.Contents{Parameters: &p.Parameters, Approval: a.Approval, Table: table})
-	facts := receipt.FactsOf(&receipt.Report{Verdict: receipt.Verified}, &summary)
+	summary, facts := interpret(m, &p.Parameters, a.Approval, table)
 	var caveats []string
 	for _, c := range facts.Caveats {
 		caveats = append(caveats, string(c))
 	}
-	var unit, scale, considered, measured any
-	if v, ok := summary.Considered.Value(); ok {
-		unit = s.text(v.Unit)
-		scale = int64(v.Scale)
-		considered = v.Number
-		measured = summary.Considered.Measured
-	} else if !summary.Refused && len(summary.Measured) > 0 {
-		v := summary.Measured[0]
-		unit = s.text(v.Unit)
-		scale = int64(v.Scale)
-		measured = v.Text
+	if tooUncertain(&summary, facts) {
+		caveats = append(caveats, string(receipt.CaveatTooUncertain))
 	}
+	v := s.valuesOf(&summary)
 	var from, until any
 	if span, _ := receipt.PeriodOf(a.Schema.Values, m.Result, captured); !span.Empty() {
 		from, until = span.From, span.Until
 	}
 	s.pending.measurements = append(s.pending.measurements, []any{row, p.record, a.record, int64(m.Sample.Counter),
 		s.dialect.time(captured), captured, recorded, facts.Late, s.optional(facts.Refusal),
-		s.optional(strings.Join(caveats, ",")), s.dialect.list(m.Result.Values), unit, scale, considered,
-		s.optional(summary.Considered.Considered), measured, from, until})
+		s.optional(strings.Join(caveats, ",")), s.dialect.list(m.Result.Values), v.unit, v.scale, v.considered,
+		v.consideredText, v.measuredText, from, until})
 	for i, e := range m.Sample.Evidence {
 		s.pending.evidence = append(s.pending.evidence,
 			[]any{row, int64(i + 1), e.Digest.String(), int64(e.Size), s.text(e.MediaType)})
@@ -199,6 +189,41 @@ func (s *Store) measurement(ctx context.Context, e Entry, recorded any) error {
 		s.pending.codes = append(s.pending.codes, []any{row, code.String()})
 	}
 	return nil
+}
+
+// interpret applies a national table, which may be nil, to a measurement.
+func interpret(m *receipt.Measurement, p *claim.Parameters, a *approval.Approval,
+	table *recordv1.NationalTable) (receipt.Summary, receipt.Facts) {
+	// The block is proven as a whole, so the receipt needs no proof.
+	bare := &receipt.Receipt{Measurement: m, Proof: &tlog.Proof{Certificate: new(tlog.Certificate)}}
+	summary := receipt.Describe(bare, &receipt.Contents{Parameters: p, Approval: a, Table: table})
+	return summary, receipt.FactsOf(&receipt.Report{Verdict: receipt.Verified}, &summary)
+}
+
+// tooUncertain reports whether a measurement has no considered value because of its uncertainty.
+func tooUncertain(summary *receipt.Summary, facts receipt.Facts) bool {
+	if c := &summary.Considered; c.Table == nil || c.Considered != "" { // saves the assessment for most rows
+		return false
+	}
+	return slices.Contains(receipt.Assess(facts).Caveats, receipt.CaveatTooUncertain)
+}
+
+// valueColumns holds the columns that show a measurement's value. A nil field is NULL.
+type valueColumns struct {
+	unit, scale, considered, consideredText, measuredText any
+}
+
+// valuesOf returns the value that the national table applies to or, without a considered value, the module's first.
+func (s *Store) valuesOf(summary *receipt.Summary) valueColumns {
+	if v, ok := summary.Considered.Value(); ok {
+		return valueColumns{unit: s.text(v.Unit), scale: int64(v.Scale), considered: v.Number, consideredText: v.Text,
+			measuredText: summary.Considered.Measured}
+	}
+	if summary.Refused || len(summary.Measured) == 0 {
+		return valueColumns{}
+	}
+	v := summary.Measured[0]
+	return valueColumns{unit: s.text(v.Unit), scale: int64(v.Scale), measuredText: v.Text}
 }
 
 // flush inserts the pending rows, and lists them in the change feed.
