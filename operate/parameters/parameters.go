@@ -30,10 +30,9 @@ func (e *ValuesError) Error() string { return e.text }
 // new version has no header or effective time yet. terms is the newest approval of the module. If there is none, terms
 // is nil and the ledger will refuse the draft.
 //
-// named has human-readable values, such as "channel_spacing": "2.5 m". If it is not empty, Next discards any change
-// that edit made to the field Parameters, and carries the other values over from the newest version, as
-// [statement.Parameters] does. It also carries them over if edit changes the module and leaves Parameters equal to
-// the old integers.
+// named has human-readable values, such as "channel_spacing": "2.5 m", which take precedence. The other values are
+// those that edit has assigned to the field Parameters, or changed in it, in the steps of the new module. If edit
+// leaves that field alone, Next carries them over from the newest version, as [statement.Parameters] does.
 func Next(ledger state.View, meter *statev1.Meter, named map[string]string,
 	edit func(*recordv1.MeterParameters)) (m *recordv1.MeterParameters, terms *approval.Approval, err error) {
 	before, err := state.ParametersAt(meter, math.MaxInt64)
@@ -62,18 +61,32 @@ func Values(p *claim.Parameters) *recordv1.MeterParameters {
 func Edit(ledger state.View, before *claim.Parameters, named map[string]string,
 	edit func(*recordv1.MeterParameters)) (m *recordv1.MeterParameters, terms *approval.Approval, err error) {
 	m = Values(before)
+	offered := m.GetParameters()
 	edit(m)
 	module := digest.Digest(m.GetAlgorithm())
 	if terms, err = typeapproval.Approved(ledger, module); err != nil {
 		return nil, nil, err
 	}
-	needsConversion := module != before.Algorithm && slices.Equal(m.GetParameters(), before.Values)
-	if needsConversion || len(named) > 0 {
-		if m.Parameters, err = carry(ledger, before, module, named); err != nil {
+
+	start := *before
+	if isReplaced(offered, m.GetParameters()) || !slices.Equal(m.GetParameters(), before.Values) {
+		if err := fits(terms, m.GetParameters()); err != nil {
+			return m, terms, err
+		}
+		start.Algorithm = module
+		start.Values = m.GetParameters()
+	}
+	if module != start.Algorithm || len(named) > 0 {
+		if m.Parameters, err = carry(ledger, &start, module, named); err != nil {
 			return nil, nil, err
 		}
 	}
 	return m, terms, fits(terms, m.GetParameters())
+}
+
+// isReplaced reports whether after is another slice than before, even if their values are equal.
+func isReplaced(before, after []int64) bool {
+	return len(before) > 0 && len(after) > 0 && &before[0] != &after[0]
 }
 
 // carry returns a module's parameters: the named ones, and otherwise the quantities of the same name in before.

@@ -73,3 +73,46 @@ func TestParametersFitTheirModule(t *testing.T) {
 		}
 	}
 }
+
+func TestNoValueOfTheCallbackIsLost(t *testing.T) {
+	n := statetest.New(t, statetest.Options{})
+	n.Approve()
+	n.Register("m-1") // with the values 2,000,000 um and 250 permille
+	meter, err := state.GetMeter(n.Store, "m-1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.Algorithm[0]++
+	inMillimetres := n.Terms()
+	inMillimetres.Schema.Parameters[0].Unit = "mm"
+	n.Accept(n.SignApproval(inMillimetres, statetest.Body(), statetest.Maker()))
+
+	spacing := map[string]string{"spacing": "3 m"}
+	upgrade := func(values ...int64) func(*recordv1.MeterParameters) {
+		return func(m *recordv1.MeterParameters) {
+			m.Algorithm = n.Algorithm.Bytes()
+			if values != nil {
+				m.Parameters = values
+			}
+		}
+	}
+	for name, c := range map[string]struct {
+		named map[string]string
+		edit  func(*recordv1.MeterParameters)
+		want  []int64 // nil for an error
+	}{
+		"merged":           {spacing, func(m *recordv1.MeterParameters) { m.Parameters[1] = 300 }, []int64{3_000_000, 300}},
+		"too few to merge": {spacing, func(m *recordv1.MeterParameters) { m.Parameters = []int64{1} }, nil},
+		"carried over":     {nil, upgrade(), []int64{2_000, 250}},
+		"the old integers": {nil, upgrade(2_000_000, 250), []int64{2_000_000, 250}},
+		"merged in steps of the new module": {map[string]string{"threshold": "300 permille"}, upgrade(2_500, 1),
+			[]int64{2_500, 300}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m, _, err := parameters.Next(n.Store, meter, c.named, c.edit)
+			if (err != nil) != (c.want == nil) || err == nil && !slices.Equal(m.GetParameters(), c.want) {
+				t.Errorf("got %v and the error %v, want %v", m.GetParameters(), err, c.want)
+			}
+		})
+	}
+}
