@@ -4,6 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/operate/founding"
@@ -43,5 +46,24 @@ func TestTwoTreesOfOneSizeAreNamed(t *testing.T) {
 			x.report().Verdict != want {
 			t.Errorf("%d failed, want %d; verdict %s, want %s", failed, c.failed, x.report().Verdict, want)
 		}
+	}
+}
+
+func TestAFailedRequestForAProofIsNoAttack(t *testing.T) {
+	connection, err := grpc.NewClient("passthrough:///unused", grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := connection.Close(); err != nil { // every request now fails without a connection attempt
+		t.Fatal(err)
+	}
+	replica := func(id string, size uint64) *contact {
+		return &contact{Node: founding.Node{ID: id}, connection: connection,
+			certificate: &tlog.Certificate{Checkpoint: tlog.Checkpoint{Size: size}}}
+	}
+	x := &examination{answered: 2}
+	x.consistency(t.Context(), []*contact{replica("a", 8), replica("b", 9)})
+	if len(x.items) != 1 || x.items[0].Level != Warn || !strings.Contains(x.items[0].Found, "not checked") {
+		t.Errorf("got %+v, want one warning that the trees were not checked", x.items)
 	}
 }

@@ -294,7 +294,13 @@ func (x *examination) consistency(ctx context.Context, replicas []*contact) {
 	})
 	for i := 1; i < len(shown); i++ {
 		a, b := shown[i-1], shown[i]
-		if err := x.consistent(ctx, a, b); err != nil {
+		proof, err := x.consistencyProof(ctx, a, b)
+		if err != nil {
+			x.add(networkNode, "consistency", Warn, "run the command again; if it still fails, read the log of "+b.ID,
+				"replicas %s and %s were not checked: %v", a.ID, b.ID, err)
+			continue
+		}
+		if err := checkConsistent(a.certificate.Checkpoint, b.certificate.Checkpoint, proof); err != nil {
 			x.add(networkNode, "consistency", Fail, remedy, "replicas %s and %s: %v", a.ID, b.ID, err)
 		} else {
 			x.add(networkNode, "consistency", OK, "", "%s and %s have the same tree", a.ID, b.ID)
@@ -302,24 +308,33 @@ func (x *examination) consistency(ctx context.Context, replicas []*contact) {
 	}
 }
 
-func (x *examination) consistent(ctx context.Context, a, b *contact) error {
-	from, to := a.certificate.Checkpoint, b.certificate.Checkpoint
+// consistencyProof asks larger for the proof that its tree extends that of smaller. Trees of one size need no proof.
+func (x *examination) consistencyProof(ctx context.Context, smaller, larger *contact) ([][]byte, error) {
+	from := smaller.certificate.Checkpoint.Size
+	to := larger.certificate.Checkpoint.Size
+	if from == to {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, x.Timeout)
+	defer cancel()
+	response, err := ledgerv1.NewLedgerServiceClient(larger.connection).GetConsistencyProof(ctx,
+		&ledgerv1.GetConsistencyProofRequest{FromSize: from, ToSize: to})
+	if err != nil {
+		return nil, fmt.Errorf("the request for the proof from size %d to %d failed: %w", from, to, err)
+	}
+	return response.GetProof(), nil
+}
+
+// checkConsistent checks that the tree to begins with the tree from.
+func checkConsistent(from, to tlog.Checkpoint, proof [][]byte) (err error) {
 	if from.Size == to.Size {
 		if from.Root != to.Root {
 			return fmt.Errorf("at size %d their roots differ: %s and %s", from.Size, from.Root, to.Root)
 		}
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, x.Timeout)
-	defer cancel()
-	response, err := ledgerv1.NewLedgerServiceClient(b.connection).GetConsistencyProof(ctx,
-		&ledgerv1.GetConsistencyProofRequest{FromSize: from.Size, ToSize: to.Size})
-	if err != nil {
-		return fmt.Errorf("the larger tree does not prove that it extends the smaller one, from size %d to %d: %w",
-			from.Size, to.Size, err)
-	}
-	path := make([]digest.Digest, len(response.GetProof()))
-	for i, node := range response.GetProof() {
+	path := make([]digest.Digest, len(proof))
+	for i, node := range proof {
 		if path[i], err = digest.FromBytes(node); err != nil {
 			return err
 		}
