@@ -205,7 +205,7 @@ func (*OldBasisError) Remedy() string {
 
 // Knows reports whether the basis can determine who must sign a statement. Some signers are recorded only
 // on the ledger: the old key in a meter's key rollover, and the organisation of a node that is being
-// revoked. The error is a *RefusedError.
+// revoked. The error is a *RefusedError, unless the ledger could not be read.
 func (b *Basis) Knows(e *envelope.Envelope) (bool, error) {
 	// Default for modules, meters, canaries, retention, oversight, NetworkConfig, NodeRegistration, NationalTable,
 	// Correction, Doubt: the code of the error shows whether their signers are recorded only on the ledger.
@@ -215,8 +215,15 @@ func (b *Basis) Knows(e *envelope.Envelope) (bool, error) {
 	case err == nil:
 		return true, nil
 	case b.Certified != nil:
-		if others, _ := state.Substitutes(b.Certified, b.Config, e); len(others) > 0 && len(e.Signatures) == 0 {
+		if len(e.Signatures) > 0 {
+			return false, &RefusedError{err}
+		}
+		others, othersErr := state.Substitutes(b.Certified, b.Config, e)
+		if len(others) > 0 { // othersErr then concerns only authorities that oversee particular bodies
 			return true, nil // the responsible body has left, but an authority can still suspend
+		}
+		if othersErr != nil && reason.Of(othersErr) == "" { // a failure, and not a refusal by the ledger's rules
+			return false, fmt.Errorf("%w; cannot check whether another party may sign: %w", err, othersErr)
 		}
 		return false, &RefusedError{err}
 	case why == reason.UnknownMeter, why == reason.InvalidStatement && e.PayloadType == record.TypeNodeRevocation:

@@ -177,11 +177,17 @@ func (d *Desk) Pending(ctx context.Context, folder *batch.Folder) ([]*batch.Pend
 				return nil, nil
 			}
 			parties, err := basis.Parties(e)
-			if err != nil { // such as a signature by a key that may not sign
-				d.note("%s: %v", f.Path, err)
-				if basis.Certified != nil && len(e.Signatures) == 0 { // an authority can suspend after the body has left
-					parties, _ = state.Substitutes(basis.Certified, basis.Config, e) // the note has the error.
-				}
+			if err == nil {
+				return parties, nil
+			}
+			d.note("%s: %v", f.Path, err) // such as a signature by a key that may not sign
+			if basis.Certified == nil || len(e.Signatures) > 0 {
+				return nil, nil
+			}
+			// An authority can suspend after the body has left. Substitutes returns it even with that refusal.
+			parties, err = state.Substitutes(basis.Certified, basis.Config, e)
+			if err != nil && reason.Of(err) == "" {
+				d.note("%s: cannot check whether another party may sign: %v", f.Path, err)
 			}
 			return parties, nil
 		}}, nil
