@@ -51,6 +51,9 @@ func slipsOf(line string) []string {
 		line + "\n" + indent + key + ":" + value,
 		line + "\n---\n" + key + ":" + value,
 	}
+	if slices.Contains([]string{"meters", "from", "keep", "ca"}, key) { // limits on what is stored or trusted
+		slips = append(slips, start+key+":", start+key+": ~", start+key+":\n"+indent+"#  - road")
+	}
 	if value == " []" {
 		slips = append(slips, start+key+":\n"+indent+"  - ", start+key+": [null]")
 	}
@@ -59,18 +62,41 @@ func slipsOf(line string) []string {
 
 func TestPostgresNeverLosesItsTLSMode(t *testing.T) {
 	for query, refused := range map[string]bool{
-		"sslmode=verify-full&passfile=p":      false,
-		"sslmode=verify-full;passfile=p":      true,
-		"sslmode=":                            true,
-		"sslmode=require&sslrootcert=":        true,
-		"sslmode=disable&sslmode=verify-full": true,
-		"SSLMode=verify-full":                 true,
-		"passfile=p?sslmode=verify-full":      true,
-		"passfile=p#&sslmode=verify-full":     true,
+		"sslmode=verify-full&passfile=p":              false,
+		"sslmode=verify-full;passfile=p":              true,
+		"sslmode=":                                    true,
+		"sslmode=require&sslrootcert=":                true,
+		"sslmode=disable&sslmode=verify-full":         true,
+		"SSLMode=verify-full":                         true,
+		"passfile=p?sslmode=verify-full":              true,
+		"passfile=p#&sslmode=verify-full":             true,
+		"ssl_mode=verify-full":                        true,
+		"ssl-mode=verify-full":                        true,
+		"tlsmode=verify-full":                         true,
+		"sslmod=verify-full":                          true,
+		"sslmode+=verify-full":                        true,
+		"sslmode=require&ssl_root_cert=ca":            true,
+		"sslmode=require&channelbinding=require":      true,
+		"sslmode=require&sslcert=c&sslkey=k&sslsni=0": false,
+		"search_path=s&connect_timeout=2&service=s&options=o&target_session_attrs=any": false,
 	} {
 		database := mirror.Database{Postgres: "postgres://mirror@db.example/lacre?" + query}
 		if err := database.Validate(); (err != nil) != refused {
 			t.Errorf("%s: error %v, want one: %t", query, err, refused)
+		}
+	}
+}
+
+func TestPostgresWithoutTLSModeOnlyWarns(t *testing.T) {
+	for address, warns := range map[string]bool{
+		"postgres://mirror@db.example/lacre":                     true,
+		"postgres:///lacre?host=db.example":                      true,
+		"postgres://mirror@db.example/lacre?sslmode=verify-full": false,
+		"postgres:///lacre?host=/run/postgresql":                 false,
+	} {
+		database := mirror.Database{Postgres: address}
+		if err := database.Validate(); err != nil || (database.Warning() != "") != warns {
+			t.Errorf("%s: error %v, warning %q; want only a warning: %t", address, err, database.Warning(), warns)
 		}
 	}
 }

@@ -5,6 +5,7 @@
 //
 // Invariants:
 //   - an unknown or duplicate key is an error, because a misspelt limit must not mean "no limit";
+//   - for the same reason, a key without a value is an error if its field has the tag "unlimited";
 //   - all errors are reported at once, each with its line or its path;
 //   - a field that the file does not mention keeps the value that the caller set (the default).
 package config
@@ -82,6 +83,7 @@ func Decode(content []byte, into any) error {
 	content, misread := withUnits(content, &document, reflect.TypeOf(into))
 	problems = append(problems, misread...)
 	problems = append(problems, emptyEntries(&document)...)
+	problems = append(problems, bareLimits(&document, reflect.TypeOf(into))...)
 	decoder := yaml.NewDecoder(bytes.NewReader(content))
 	decoder.KnownFields(true)
 	if err := decoder.Decode(into); err != nil && !errors.Is(err, io.EOF) {
@@ -109,6 +111,19 @@ func emptyEntries(node *yaml.Node) (found []problem) {
 		}
 		found = append(found, emptyEntries(child)...)
 	}
+	return found
+}
+
+// bareLimits finds limits without a value, as remain when a list's entries are commented out or a template's variable
+// is unset. A field is a limit if it has the tag "unlimited", which shows how to write that there is no limit.
+func bareLimits(document *yaml.Node, into reflect.Type) (found []problem) {
+	eachValue(document, into, "", "", func(value *yaml.Node, _ reflect.Type, key string, tag reflect.StructTag) {
+		unlimited, isLimit := tag.Lookup("unlimited")
+		if isLimit && value.ShortTag() == "!!null" {
+			err := fmt.Errorf("line %d: %s has no value; give one, or write %s", value.Line, key, unlimited)
+			found = append(found, problem{value.Line, err})
+		}
+	})
 	return found
 }
 

@@ -32,7 +32,7 @@ func withUnits(content []byte, document *yaml.Node, into reflect.Type) ([]byte, 
 	var changes []change
 	var problems []problem
 	lines := yamlLine.FindAllIndex(content, -1)
-	eachValue(document, into, "", func(value *yaml.Node, of reflect.Type, key string) {
+	eachValue(document, into, "", "", func(value *yaml.Node, of reflect.Type, key string, _ reflect.StructTag) {
 		text, err := plainNumber(value, of, key)
 		if err != nil {
 			problems = append(problems, problem{value.Line, fmt.Errorf("line %d: %s: %w", value.Line, key, err)})
@@ -93,32 +93,33 @@ func plainNumber(value *yaml.Node, of reflect.Type, key string) (plain string, e
 	return "", nil
 }
 
-// eachValue visits the scalars of a document, with their types and keys.
-func eachValue(node *yaml.Node, of reflect.Type, key string, visit func(*yaml.Node, reflect.Type, string)) {
+// eachValue visits the scalars of a document, with their types, their keys and the tags of their fields.
+func eachValue(node *yaml.Node, of reflect.Type, key string, tag reflect.StructTag,
+	visit func(*yaml.Node, reflect.Type, string, reflect.StructTag)) {
 	for of.Kind() == reflect.Pointer {
 		of = of.Elem()
 	}
 	switch {
 	case node.Kind == yaml.DocumentNode && len(node.Content) == 1:
-		eachValue(node.Content[0], of, key, visit)
+		eachValue(node.Content[0], of, key, tag, visit)
 	case node.Kind == yaml.ScalarNode:
-		visit(node, of, key)
+		visit(node, of, key, tag)
 	case node.Kind == yaml.SequenceNode && (of.Kind() == reflect.Slice || of.Kind() == reflect.Array):
 		for _, element := range node.Content {
-			eachValue(element, of.Elem(), key, visit)
+			eachValue(element, of.Elem(), key, "", visit)
 		}
 	case node.Kind == yaml.MappingNode && of.Kind() == reflect.Map:
 		for i := 1; i < len(node.Content); i += 2 {
-			eachValue(node.Content[i], of.Elem(), node.Content[i-1].Value, visit)
+			eachValue(node.Content[i], of.Elem(), node.Content[i-1].Value, "", visit)
 		}
 	case node.Kind == yaml.MappingNode && of.Kind() == reflect.Struct:
 		for field := range of.Fields() {
 			if keyOf(field) == "" {
-				eachValue(node, field.Type, key, visit)
+				eachValue(node, field.Type, key, "", visit)
 			}
 			for i, key := range keysOf(node) {
 				if key.Value == keyOf(field) {
-					eachValue(node.Content[2*i+1], field.Type, key.Value, visit)
+					eachValue(node.Content[2*i+1], field.Type, key.Value, field.Tag, visit)
 				}
 			}
 		}

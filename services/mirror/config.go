@@ -3,14 +3,18 @@
 package mirror
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/internal/nearest"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
@@ -21,9 +25,9 @@ type Config struct {
 	Trust    string          `yaml:"trust" doc:"file of the network's trust bundle; later configurations are verified from it"`
 	Ledger   follower.Config `yaml:"ledger" doc:"the ledger to mirror"`
 	TLSKey   string          `yaml:"tls_key" doc:"file of an observer's key (PEM); required unless the measurements are public"`
-	From     string          `yaml:"from" doc:"earliest capture time to store, such as 2027-01-01; empty stores everything. It cannot be changed later"`
-	Meters   []string        `yaml:"meters" doc:"ids of the meters to store, where * matches any text; empty stores all meters"`
-	Keep     time.Duration   `yaml:"keep" doc:"how long to keep a measurement after it was recorded, such as 400d; 0 keeps it permanently"`
+	From     string          `yaml:"from" unlimited:"'' to store everything" doc:"earliest capture time to store, such as 2027-01-01; empty stores everything. It cannot be changed later"`
+	Meters   []string        `yaml:"meters" unlimited:"[] to store all meters" doc:"ids of the meters to store, where * matches any text; empty stores all meters"`
+	Keep     time.Duration   `yaml:"keep" unlimited:"0 to keep measurements permanently" doc:"how long to keep a measurement after it was recorded, such as 400d; 0 keeps it permanently"`
 	Codes    bool            `yaml:"notice_codes" doc:"whether to store notice codes; a code gives access to a measurement's raw signals"`
 	Admin    admin.Config    `yaml:"admin" doc:"metrics, profiles, health and version over HTTP, for the operator"`
 }
@@ -81,20 +85,44 @@ func (d Database) Validate() error {
 	return checkTLSParameters(u)
 }
 
+// tlsParameters are the driver's parameters that protect the connection.
+var tlsParameters = []string{"sslmode", "sslrootcert", "sslcert", "sslcertmode", "sslkey", "sslpassword", "sslsni",
+	"sslnegotiation", "channel_binding", "require_auth"}
+
 // checkTLSParameters refuses a URL in which a TLS parameter could be lost. The driver's default trusts any server.
 func checkTLSParameters(u *url.URL) error {
 	query, err := url.ParseQuery(u.RawQuery)
 	if err != nil || u.Fragment != "" || strings.Contains(u.RawQuery, "?") {
 		return errors.New("postgres: the URL's parameters cannot be read; join them with &, and escape any ; ? # or %")
 	}
-	for name, values := range query {
-		lower := strings.ToLower(name)
-		if lower != "sslmode" && lower != "sslrootcert" {
-			continue
+	if strings.Contains(u.Path, "sslmode=") {
+		return errors.New("postgres: sslmode is part of the database's name; begin the URL's parameters with ?")
+	}
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		meant := nearest.Name(strings.Replace(strings.ToLower(name), "tls", "ssl", 1), tlsParameters)
+		if meant != "" && meant != name {
+			return fmt.Errorf("postgres: the URL has an unknown parameter that resembles %s; spell it exactly so", meant)
 		}
-		if name != lower || len(values) > 1 || values[0] == "" {
-			return fmt.Errorf("postgres: give %s once, in lower case and with a value", lower)
+		values := query[name]
+		if (name == "sslmode" || name == "sslrootcert") && (len(values) > 1 || values[0] == "") {
+			return fmt.Errorf("postgres: give %s once, and with a value", name)
 		}
 	}
 	return nil
+}
+
+// Warning returns advice about a valid setting that may be unsafe, or "".
+func (d Database) Warning() string {
+	u, err := url.Parse(d.Postgres)
+	if d.Postgres == "" || err != nil {
+		return ""
+	}
+	query := u.Query()
+	host := cmp.Or(query.Get("host"), u.Host)
+	isSocket := host == "" || strings.HasPrefix(host, "/")
+	if isSocket || query.Has("sslmode") {
+		return ""
+	}
+	return "database.postgres has no sslmode, and the default accepts any server, even without TLS; " +
+		"add sslmode=verify-full to the URL"
 }

@@ -16,9 +16,11 @@ func TestValidate(t *testing.T) {
 		{}:                                       "exactly one",
 		{SQLite: "a", Postgres: "postgres:///b"}: "exactly one",
 		{Postgres: "host=db password=secret"}:    "not a URL",
-		{Postgres: "postgres://me:secret@db:port/b"}:  "not a URL",
-		{Postgres: "postgres://me:secret@db/b"}:       "passfile",
-		{Postgres: "postgres://db/b?password=secret"}: "passfile",
+		{Postgres: "host=db ssl_mode=verify-full"}:        "not a URL",
+		{Postgres: "postgres://db/b&sslmode=verify-full"}: "begin the URL's parameters with ?",
+		{Postgres: "postgres://me:secret@db:port/b"}:      "not a URL",
+		{Postgres: "postgres://me:secret@db/b"}:           "passfile",
+		{Postgres: "postgres://db/b?password=secret"}:     "passfile",
 	} {
 		if err := d.Validate(); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(),
 			"secret") {

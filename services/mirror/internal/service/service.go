@@ -73,6 +73,9 @@ func New(c mirror.Config, log *slog.Logger) (_ *Service, err error) {
 	if err := config.Validate(&c); err != nil {
 		return nil, err
 	}
+	if warning := c.Database.Warning(); warning != "" {
+		log.WarnContext(context.Background(), "the connection to the database may be unprotected", "cause", warning)
+	}
 	s := &Service{log: log, keep: c.Keep, patience: firstPatience,
 		options: store.Options{Database: c.Database, Meters: c.Meters, Codes: c.Codes}}
 	s.database.problem.Store(new(errors.New("not opened yet")))
