@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/operate/founding"
 )
@@ -85,6 +86,18 @@ func TestOpeningOneInstrumentOpensNoOther(t *testing.T) {
 	if !slices.Contains(draft.Terms.Readers, founding.Readers{Audience: founding.Concerned}) {
 		t.Errorf("the other instruments are not restricted: %+v", draft.Terms.Readers)
 	}
+}
+
+func TestAMisspeltInstrumentRestrictsNothingSilently(t *testing.T) {
+	prepareSolo(t)
+	const draft = soloDraft + "--readers everybody --readers "
+	for _, name := range instrument.Names() {
+		for _, typed := range []string{name + name[len(name)-1:], name[1:], strings.ToUpper(name)} {
+			expect(t, base.ExitUsage, `did you mean "`+name, draft+typed+"=concerned --out refused")
+		}
+	}
+	expect(t, base.ExitOK, "", draft+"taximeter=concerned --out unapproved")
+	expect(t, base.ExitOK, "", draft+"speed2=concerned --new-instrument speed2 --out confirmed")
 }
 
 func TestJoinTakesTheNetworkFromItsOwnDirectory(t *testing.T) {

@@ -144,6 +144,9 @@ func runChangeDraft(ctx context.Context, a *base.App, d *changeDraft) error {
 	if err != nil {
 		return err
 	}
+	if err := d.readReaders(ctx, a, history.InForce()); err != nil {
+		return err
+	}
 	config, err := change.Draft(history.InForce(), d.order, time.Now())
 	if err != nil {
 		return err
@@ -196,7 +199,7 @@ func (d *changeDraft) prepareFolder(a *base.App, inForce *signers.Basis) error {
 	return nil
 }
 
-// readKeys completes the order from the flags that name keys and readers.
+// readKeys completes the order from the flags that name keys.
 func (d *changeDraft) readKeys(a *base.App) (err error) {
 	for _, text := range d.bodies {
 		b, err := a.ParseBody(text)
@@ -205,13 +208,22 @@ func (d *changeDraft) readKeys(a *base.App) (err error) {
 		}
 		d.order.Bodies = append(d.order.Bodies, b)
 	}
-	if d.order.Readers, d.order.Observers, err = d.readers.parse(a); err != nil {
-		return err
-	}
 	if d.order.RootKeys, err = a.ResolveNamedKeys("root-key", d.order.RootKeys, base.SigningKey); err != nil {
 		return err
 	}
 	d.order.EvidenceKeys, err = a.ResolveNamedKeys("evidence-key", d.order.EvidenceKeys, base.EvidenceKey)
+	return err
+}
+
+// readReaders completes the order from the flags that name readers. Offline, it knows only built-in instruments.
+func (d *changeDraft) readReaders(ctx context.Context, a *base.App, inForce *state.Config) (err error) {
+	var approved []string
+	if d.history == "" && d.readers.namesInstrument() {
+		if approved, err = approvedInstruments(ctx, &d.from, inForce.NetworkID); err != nil {
+			return err
+		}
+	}
+	d.order.Readers, d.order.Observers, err = d.readers.parse(a, approved)
 	return err
 }
 

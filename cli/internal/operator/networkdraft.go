@@ -109,7 +109,7 @@ func (d *networkDraft) terms(a *base.App) (terms founding.Terms, err error) {
 		}
 		terms.NotifiedBodies = append(terms.NotifiedBodies, body)
 	}
-	terms.Readers, terms.Observers, err = d.readers.parse(a)
+	terms.Readers, terms.Observers, err = d.readers.parse(a, nil)
 	// The flag's first value replaces its default, and the ledger lets everybody read what no entry covers.
 	if !slices.ContainsFunc(terms.Readers, func(r founding.Readers) bool { return r.Instrument == "" }) {
 		terms.Readers = slices.Insert(terms.Readers, 0, founding.Readers{Audience: founding.Concerned})
