@@ -23,20 +23,24 @@ import (
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
-// nextTLSFiles hold a node's new key and certificate until its renewal is complete.
+// renewalsDir is the folder of an organisation's directory that has a subfolder for each unfinished renewal.
+const renewalsDir = "renewals"
+
+// nextTLSFiles hold a node's new key and certificate until its renewal is complete. Earlier releases stored them in
+// the node's directory.
 var nextTLSFiles = identity.Pair{Key: "tls.next.pem", Certificate: "tls.next.crt"}
 
 // A Renewal replaces the TLS key of a node in an organisation's directory. The caller runs Prepare, registers the key,
 // runs Install, and runs Finish once the node uses the key. Until then, a repeated renewal continues with the same key.
 //
-// A known hole: the node's user can write the prepared files, and so choose the key with which a renewal continues.
+// The prepared files are outside the node's directory, so that the node's user can neither choose nor read the key.
 type Renewal struct {
 	Member *Member
 	Node   *MemberNode
 
 	dir string
 
-	// Prepare validates these, and Install writes them, because the node's user can replace the prepared files.
+	// The key and certificate that Install writes.
 	keyPEM         []byte
 	certificatePEM []byte
 	spki           identity.SPKI
@@ -60,6 +64,11 @@ func NewRenewal(dir, id string) (*Renewal, error) {
 }
 
 func (r *Renewal) path(name string) string { return filepath.Join(NodeDir(r.dir, r.Node.ID), name) }
+
+// prepared returns the path of a prepared file.
+func (r *Renewal) prepared(name string) string {
+	return filepath.Join(r.dir, renewalsDir, r.Node.ID, name)
+}
 
 // checkConfiguration refuses a node that would not load the installed files, because the renewal would lock it out.
 func (r *Renewal) checkConfiguration() error {
@@ -101,16 +110,31 @@ func (r *Renewal) checkPath(configured, name string) error {
 		r.Node.ID, configured, r.path(name))
 }
 
+// InstallLeftover installs the key that a renewal by an earlier release left in the node's directory, if it is the
+// registered one, and reports whether it did. The node may be cut off without that key. Because the node's user can
+// have put it there, the caller must then go on to Prepare.
+func (r *Renewal) InstallLeftover(registered identity.SPKI) (bool, error) {
+	leftover := *r
+	loadErr := leftover.load(r.path(nextTLSFiles.Key), r.path(nextTLSFiles.Certificate))
+	if loadErr != nil || leftover.spki != registered {
+		return false, nil //nolint:nilerr // Prepare does not need these files.
+	}
+	return true, leftover.Install()
+}
+
 // Prepare stores a new key of the old key's kind, and its certificate. It reports whether it found the key of an
 // earlier call. It opens the CA's key only if the certificate is missing.
 func (r *Renewal) Prepare(keys Offline, now time.Time) (spki identity.SPKI, resumed bool, err error) {
-	keyPath := r.path(nextTLSFiles.Key)
-	certificatePath := r.path(nextTLSFiles.Certificate)
+	keyPath := r.prepared(nextTLSFiles.Key)
+	certificatePath := r.prepared(nextTLSFiles.Certificate)
 	if err := cmp.Or(safepath.Check(keyPath), safepath.Check(certificatePath)); err != nil {
 		return spki, false, err
 	}
+	if err := r.checkInstallable(); err != nil {
+		return spki, false, err
+	}
 	if _, err := identity.LoadCertified(keyPath, certificatePath); err == nil {
-		err = r.loadPrepared()
+		err = r.load(keyPath, certificatePath)
 		return r.spki, true, err
 	}
 	issuers, err := keys.authorities(r.dir, r.Member)
@@ -124,32 +148,48 @@ func (r *Renewal) Prepare(keys Offline, now time.Time) (spki identity.SPKI, resu
 		kind = keyfile.P256
 		issuer = cmp.Or(issuers.p256, issuer)
 	}
+	if err := r.createPreparedDir(); err != nil {
+		return spki, false, err
+	}
 	_, err = keyfile.GenerateKey(keyPath, kind)
 	resumed = errors.Is(err, fs.ErrExist)
 	if err != nil && !resumed {
 		return spki, false, err
 	}
-	// A user who cannot give the file to the node must fail here, before the key is registered.
-	if err := durable.OwnLike(keyPath, SigningKeyFile(r.Node, r.dir)); err != nil {
-		return spki, false, err
-	}
 	if err := r.certify(issuer, now); err != nil {
 		return spki, false, err
 	}
-	err = r.loadPrepared()
+	err = r.load(keyPath, certificatePath)
 	return r.spki, resumed, err
 }
 
-// loadPrepared reads the prepared key and certificate once, and checks that they match.
-func (r *Renewal) loadPrepared() error {
-	keyPEM, keyErr := r.read(nextTLSFiles.Key)
-	certificatePEM, certificateErr := r.read(nextTLSFiles.Certificate)
+// checkInstallable fails if the caller cannot give a file to the node. That must show before the key is registered.
+func (r *Renewal) checkInstallable() error {
+	probe := r.path(tlsFiles.Key + ".new")
+	if err := durable.WriteFile(probe, nil, 0o600); err != nil {
+		return err
+	}
+	return errors.Join(durable.OwnLike(probe, SigningKeyFile(r.Node, r.dir)), portable.Remove(probe))
+}
+
+// createPreparedDir durably creates the folder of the prepared files, which only the caller can enter.
+func (r *Renewal) createPreparedDir() error {
+	if err := os.MkdirAll(r.prepared(""), 0o700); err != nil {
+		return err
+	}
+	return errors.Join(durable.SyncDir(filepath.Join(r.dir, renewalsDir)), durable.SyncDir(r.dir))
+}
+
+// load reads a key and its certificate once, and checks that they match.
+func (r *Renewal) load(keyPath, certificatePath string) error {
+	keyPEM, keyErr := readUnlinked(keyPath)
+	certificatePEM, certificateErr := readUnlinked(certificatePath)
 	if err := cmp.Or(keyErr, certificateErr); err != nil {
 		return err
 	}
 	pair, err := tls.X509KeyPair(certificatePEM, keyPEM)
 	if err != nil {
-		return fmt.Errorf("%s and its certificate: %w", r.path(nextTLSFiles.Key), err)
+		return fmt.Errorf("%s and its certificate: %w", keyPath, err)
 	}
 	r.keyPEM = keyPEM
 	r.certificatePEM = certificatePEM
@@ -157,8 +197,9 @@ func (r *Renewal) loadPrepared() error {
 	return nil
 }
 
-func (r *Renewal) read(name string) ([]byte, error) {
-	file, err := safepath.Open(r.path(name))
+// readUnlinked reads a small file, unless its path leads through another user's link.
+func readUnlinked(path string) ([]byte, error) {
+	file, err := safepath.Open(path)
 	if err != nil {
 		return nil, err
 	}
@@ -168,7 +209,7 @@ func (r *Renewal) read(name string) ([]byte, error) {
 
 // certify writes the certificate of the new key, for the node's current addresses.
 func (r *Renewal) certify(issuer *identity.Authority, now time.Time) error {
-	key, err := identity.ReadTLSKey(r.path(nextTLSFiles.Key))
+	key, err := identity.ReadTLSKey(r.prepared(nextTLSFiles.Key))
 	if err != nil {
 		return err
 	}
@@ -177,7 +218,7 @@ func (r *Renewal) certify(issuer *identity.Authority, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	return durable.WriteFile(r.path(nextTLSFiles.Certificate), text, 0o644)
+	return durable.WriteFile(r.prepared(nextTLSFiles.Certificate), text, 0o644)
 }
 
 // Install replaces the node's key and certificate with the prepared ones, and pins the key throughout the directory.
@@ -214,9 +255,10 @@ func (r *Renewal) install(content []byte, to string, mode fs.FileMode) error {
 // Finish removes the prepared files, so that the next renewal generates another key.
 func (r *Renewal) Finish() error {
 	for _, name := range []string{nextTLSFiles.Certificate, nextTLSFiles.Key} {
-		if err := portable.Remove(r.path(name)); err != nil {
-			return err
-		}
+		_ = portable.Remove(r.path(name)) // a leftover is harmless, because its key is no longer registered
 	}
-	return durable.SyncDir(r.path(""))
+	if err := os.RemoveAll(r.prepared("")); err != nil {
+		return err
+	}
+	return durable.SyncDir(filepath.Join(r.dir, renewalsDir))
 }

@@ -83,6 +83,9 @@ func (r *renewCommand) renew(ctx context.Context, a *base.App, id string) error 
 	if err != nil {
 		return err
 	}
+	if err := r.installLeftover(ctx, a, renewal, current); err != nil {
+		return err
+	}
 	spki, resumed, err := renewal.Prepare(founding.Offline{Passphrase: r.Passphrases(a), Medium: r.medium}, time.Now())
 	if err != nil {
 		return err
@@ -111,6 +114,22 @@ func (r *renewCommand) renew(ctx context.Context, a *base.App, id string) error 
 		Node string `json:"node"`
 		SPKI string `json:"spki"`
 	}{id, key}, fmt.Sprintf("%s is ready with its new TLS key %s\n", id, identity.Short(spki)))
+}
+
+// installLeftover brings back a node whose renewal by an earlier release was interrupted after the registration.
+func (r *renewCommand) installLeftover(ctx context.Context, a *base.App, renewal *founding.Renewal,
+	registered string) error {
+	spki, err := digest.Parse(registered)
+	if err != nil {
+		return err
+	}
+	installed, err := renewal.InstallLeftover(spki)
+	if err != nil || !installed {
+		return err
+	}
+	a.Say("installed the registered key that an earlier release prepared; the node's user could have chosen it, so "+
+		"%s gets another one once it is ready", renewal.Node.ID)
+	return r.awaitNode(ctx, renewal.Node.ID)
 }
 
 // renewableKey returns the registered TLS key of a node, unless a renewal would do harm.
@@ -237,7 +256,7 @@ func nextPlace(ledger *follower.Snapshot, dir, id string, spki identity.SPKI) (s
 	}
 	if holder != "" && !slices.Equal(node.GetTlsSpki(), spki[:]) {
 		return place, remedy.With(errors.New("the ledger has already replaced the key of the earlier renewal"),
-			"delete "+filepath.Join(founding.NodeDir(dir, id), "tls.next.pem")+", and run the command again")
+			"delete the folder "+filepath.Join(dir, "renewals", id)+", and run the command again")
 	}
 	place.NetworkID = ledger.Config().NetworkID
 	place.Sequence = node.GetLast().GetSequence() + 1
