@@ -7,6 +7,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/lacre-metrology/lacre/audit/history"
+	"github.com/lacre-metrology/lacre/audit/internal/oversight"
+	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -20,16 +23,34 @@ const (
 	NodeRegistered = "NODE_REGISTERED" // also for a new TLS key
 	NodeRevoked    = "NODE_REVOKED"
 	Configuration  = "CONFIGURATION"
+
+	responsibility = "RESPONSIBILITY" // a claim or a transfer
+	surveillance   = "SURVEILLANCE"   // a market surveillance authority's permission
 )
+
+// chronicle returns an empty chronicle for the statements that can be among the requested events.
+func (o *Options) chronicle() *history.Chronicle {
+	subjects := []string{history.AllNodes, record.SubjectNetwork, record.SubjectSurveillance("")}
+	if len(o.Kinds) == 0 || slices.Contains(o.Kinds, responsibility) { // this reads an entry for each meter
+		subjects = append(subjects, record.SubjectResponsibility(""))
+	}
+	return history.NewChronicle(history.NoRecord, subjects...)
+}
 
 // administrative converts a statement to an event with its kind, subject, organisation and detail. ok is false if the
 // statement does not change who may act. If the statement is a configuration, the caller must also pass the preceding
 // one.
 func administrative(payloadType string, payload []byte, view state.View,
 	previous *recordv1.NetworkConfig) (e Event, ok bool, err error) {
-	// Ignores modules, meters, canaries, retention, oversight, NationalTable, Correction, Doubt:
-	// events cover only the configuration and the nodes.
+	// Ignores modules, meters, canaries, retention, NationalTable, Correction, Doubt:
+	// they do not change who may act in the network.
 	switch payloadType {
+	case record.TypeResponsibility:
+		e, err = overseeing(responsibility, &envelope.Envelope{PayloadType: payloadType, Payload: payload})
+		return e, err == nil, err
+	case record.TypeSurveillance:
+		e, err = overseeing(surveillance, &envelope.Envelope{PayloadType: payloadType, Payload: payload})
+		return e, err == nil, err
 	case record.TypeNodeRegistration:
 		n := new(recordv1.NodeRegistration)
 		if err := record.Decode(payload, record.MaxBytes, n); err != nil {
@@ -89,4 +110,14 @@ func administrative(payloadType string, payload []byte, view state.View,
 		return Event{Kind: Configuration, Subject: record.SubjectNetwork, Detail: strings.Join(parts, "; ")}, true, nil
 	}
 	return e, false, nil
+}
+
+// overseeing converts a statement on who may decide about meters, modules or tables to an event of the given kind.
+func overseeing(kind string, statement *envelope.Envelope) (Event, error) {
+	subject, err := state.SubjectOf(statement)
+	if err != nil {
+		return Event{}, err
+	}
+	detail, err := oversight.Say(statement)
+	return Event{Kind: kind, Subject: subject, Detail: detail}, err
 }

@@ -1,6 +1,6 @@
 // Package events lists the security events of a ledger. These are the attacks, disagreements and evidence accesses
-// that nodes reported, and every change in who may act, such as node registrations, revocations and new
-// configurations.
+// that nodes reported, and every change in who may act, such as node registrations, revocations, new configurations,
+// transfers of responsibility and permissions for market surveillance.
 //
 // Source: architecture, "What is on the ledger" (SecurityEvent) and docs/security.md.
 //
@@ -37,15 +37,13 @@ func Kinds() []string {
 	for number := recordv1.EventKind_EVENT_KIND_UNSPECIFIED + 1; ; number++ {
 		name, ok := recordv1.EventKind_name[int32(number)]
 		if !ok {
-			return append(names, NodeRegistered, NodeRevoked, Configuration)
+			return append(names, NodeRegistered, NodeRevoked, Configuration, responsibility, surveillance)
 		}
 		names = append(names, strings.TrimPrefix(name, kindPrefix))
 	}
 }
 
-// Event is a report on the ledger, or a statement of kind NodeRegistered, NodeRevoked or
-// Configuration. A statement has no reporter; it is signed by an organisation's root key or
-// by a majority.
+// Event is a report on the ledger, or a statement that changes who may act. A statement has no reporter.
 type Event struct {
 	Index        uint64 `json:"index"`
 	Height       uint64 `json:"height"`

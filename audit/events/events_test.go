@@ -158,9 +158,10 @@ func TestEventsEndAtTheCertifiedHeight(t *testing.T) {
 }
 
 func TestKindsAreThoseOfTheRecords(t *testing.T) {
-	statements := []string{events.NodeRegistered, events.NodeRevoked, events.Configuration}
+	statements := []string{events.NodeRegistered, events.NodeRevoked, events.Configuration, "RESPONSIBILITY",
+		"SURVEILLANCE"}
 	if got := events.Kinds(); len(got) != len(recordv1.EventKind_name)-1+len(statements) || !slices.Contains(got,
-		"EVIDENCE_READ") || !slices.Equal(got[len(got)-3:], statements) {
+		"EVIDENCE_READ") || !slices.Equal(got[len(got)-len(statements):], statements) {
 		t.Errorf("%v, and the records know %v", got, recordv1.EventKind_name)
 	}
 }

@@ -62,9 +62,8 @@ func Listed(ctx context.Context, client ledgerv1.LedgerServiceClient, o Options)
 // Statement is a statement from the certified ledger (see history.Chronicle).
 type Statement = history.Statement
 
-// Administrative adds node registrations, revocations and configurations to the list.
-// statements must hold all statements on nodes and on the network since genesis, in
-// order. view is the state after them.
+// Administrative adds the statements that change who may act to the list. statements must hold all statements on
+// nodes, the network, responsibility and surveillance since genesis, in order. view is the state after them.
 func (l *List) Administrative(statements []Statement, view state.View, o Options) error {
 	c := Collector{Options: o}
 	var previous *recordv1.NetworkConfig

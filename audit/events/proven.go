@@ -30,7 +30,7 @@ const (
 // The error is follower.ErrNoRegister below record version 5 and from replicas of earlier builds. It wraps
 // history.ErrRefuted if the replica does not serve the certified ledger.
 func Proven(ctx context.Context, client ledgerv1.LedgerServiceClient, o Options) (*List, error) {
-	seen := history.NewChronicle(history.NoRecord, history.AllNodes, record.SubjectNetwork)
+	seen := o.chronicle()
 	ledger, err := history.Replica{Client: client}.Prove(ctx, o.Trust, seen)
 	if err != nil {
 		return nil, err

@@ -2,9 +2,11 @@ package events_test
 
 import (
 	"context"
+	"crypto"
 	"errors"
 	"log/slog"
 	"reflect"
+	"slices"
 	"testing"
 
 	"google.golang.org/grpc"
@@ -193,5 +195,47 @@ func TestAClosedNetworkProvesWhichEventsThereAre(t *testing.T) {
 	client.lie = func(p *ledgerv1.ListEventsResponse) { p.Events = append(p.Events[:1], p.Events[2:]...) }
 	if _, err := events.Proven(t.Context(), client, o); !errors.Is(err, history.ErrRefuted) {
 		t.Errorf("the event with signed samples is withheld: %v", err)
+	}
+}
+
+func TestEveryStatementOnWhoMayActIsAnEvent(t *testing.T) {
+	roots := []crypto.Signer{statetest.Root("org-00"), statetest.Root("org-01"), statetest.Root("org-02")}
+	l, n := reported(t, 6, func(n *statetest.Network) {
+		n.Accept(n.Sign(&recordv1.NodeRevocation{Header: n.Header("node/new"), NodeId: "new"}, roots[1]))
+		config := proto.CloneOf(n.Config)
+		config.Header = n.Header(record.SubjectNetwork)
+		n.Accept(n.Sign(config, roots...))
+		for _, about := range []string{"meter/m-1", "table/br", record.SubjectUnassigned} {
+			n.Accept(n.Sign(&recordv1.Responsibility{Header: n.Header(record.SubjectResponsibility(about)), About: about,
+				NotifiedBody: "nb"}, roots...))
+		}
+		key := statetest.Key("market")
+		n.Accept(n.Sign(&recordv1.Surveillance{Header: n.Header(record.SubjectSurveillance("market")),
+			AuthorityId: "market", Keys: [][]byte{statetest.Tagged(signature.Ed25519, key)}, Threshold: 1},
+			append(roots, key)...))
+		n.Register("m-2")
+	})
+	replayed, _ := of(t, n, audittest.Copy(n.Network, all, nil), events.Options{})
+	proven, err := events.Proven(t.Context(), connect(t, l, false), events.Options{Trust: n.Trust()})
+	if err != nil || !reflect.DeepEqual(proven, replayed) {
+		t.Errorf("proven, with the error %v:\n%v\nreplayed:\n%v", err, proven, replayed)
+	}
+
+	listed := map[string]bool{}
+	for _, e := range replayed.Events {
+		r, err := record.Parse(n.Store.Leaves[e.Index])
+		if err != nil {
+			t.Fatal(err)
+		}
+		listed[r.GetStatement().GetPayloadType()] = true
+	}
+	unrelated := []string{record.TypeAlgorithmStatus, record.TypeMeterRegistration, record.TypeMeterStatus,
+		record.TypeMeterParameters, record.TypeMeterKeyRollover, record.TypeMeterReverification, record.TypeCorrection,
+		record.TypeDoubt, record.TypeNationalTable, record.TypeCanaryCommitment, record.TypeCanaryReveal,
+		record.TypeEvidenceErasure, record.TypeRawVectorExpiry}
+	for _, kind := range record.MessageTypes() {
+		if want := !slices.Contains(unrelated, kind); listed[kind] != want {
+			t.Errorf("%s is listed: %t, want %t", kind, listed[kind], want)
+		}
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
-	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -18,7 +17,7 @@ import (
 func ForObservers(err error) bool { return reason.Of(err) == reason.PermissionDenied }
 
 // Public holds the publicly available events: a replica's unverified list of reports, and the statements
-// on nodes and on the network, which a follower verifies from genesis.
+// on who may act, which a follower verifies from genesis.
 type Public struct {
 	NetworkID digest.Digest
 	Seen      *history.Chronicle // must see every followed block before List is called
@@ -43,7 +42,7 @@ func Told(ctx context.Context, client ledgerv1.LedgerServiceClient, o Options) (
 	if err := tlog.CheckOrigin(o.Trust.Origin(), id); err != nil {
 		return nil, err
 	}
-	seen := history.NewChronicle(history.NoRecord, history.AllNodes, record.SubjectNetwork)
+	seen := o.chronicle()
 	return &Public{NetworkID: id, Seen: seen, reports: reports, options: o}, nil
 }
 

@@ -22,6 +22,7 @@ var kinds = map[string]string{
 	"algorithm/": state.PrefixAlgorithm, "canary/": state.PrefixCanary, "correction/": state.PrefixMeter,
 	"doubt/": state.PrefixDoubt, "evidence/": state.PrefixEvidence, "meter/": state.PrefixMeter,
 	"node/": state.PrefixNode, "table/": state.PrefixTable,
+	"responsibility/": state.PrefixAssignment, "surveillance/": state.PrefixAssignment + "surveillance/",
 }
 
 // proving fills a chronicle with proven statements.
@@ -99,7 +100,9 @@ func (p *proving) expand(ctx context.Context, wanted ...string) (subjects []stri
 		}
 		var named []string
 		for _, id := range p.ledger.IDs(prefix + rest) {
-			named = append(named, s+id)
+			if _, ok := keyOf(s + id); ok { // several kinds share state.PrefixAssignment
+				named = append(named, s+id)
+			}
 		}
 		if named, err = p.stated(named); err != nil { // most meters have no correction
 			return nil, err

@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/internal/objections"
 )
 
@@ -85,23 +86,31 @@ var stated = []struct{ payload, what string }{
 
 // objection records a statement if it may affect measurements.
 func (c *collector) objection(e *envelope.Envelope, index uint64) error {
-	// Ignores Approval, MeterReverification: treated as routine, although they can shorten an earlier validity.
+	var objects, shortens bool
+	var err error
 	// Ignores canaries: the report lists them separately.
 	// Ignores governance, retention, oversight, MeterRegistration, MeterParameters, MeterKeyRollover, NationalTable:
 	// they raise no objection.
 	switch e.PayloadType {
 	case record.TypeAlgorithmStatus, record.TypeCorrection, record.TypeDoubt:
-	case record.TypeMeterStatus:
-		s, err := receipt.DecodeOnMeter(e)
-		if err != nil {
+		objects = true
+	case record.TypeApproval:
+		shortens, err = c.shortensApproval(e, index)
+	case record.TypeMeterStatus, record.TypeMeterReverification:
+		var s receipt.StatementOnMeter
+		if s, err = receipt.DecodeOnMeter(e); err != nil {
 			return err
 		}
-		if m, ok := s.(*recordv1.MeterStatus); ok && m.GetAction() == recordv1.MeterAction_METER_ACTION_VERIFIED {
-			return nil // a routine re-verification
+		if v, ok := s.(verifying); ok && v.GetVerification() != nil {
+			shortens, err = c.shortensVerification(v, index)
+		} else {
+			objects = true
 		}
-	default:
-		return nil
 	}
+	if err != nil || !objects && !shortens {
+		return err
+	}
+
 	subject, err := state.SubjectOf(e)
 	if err != nil {
 		return err
@@ -113,12 +122,56 @@ func (c *collector) objection(e *envelope.Envelope, index uint64) error {
 	if o.What, err = receipt.Say(e); err != nil {
 		return err
 	}
+	if shortens {
+		o.What = "validity shortened: " + o.What
+	}
 	if o.module, o.Of, err = audit.ModuleOf(c.view, o.Subject); err != nil {
 		return err
 	}
 	o.Of = cmp.Or(o.Of, strings.TrimPrefix(o.Subject, record.SubjectMeter("")))
 	c.objections = append(c.objections, o)
 	return nil
+}
+
+// verifying is a statement that can verify a meter.
+type verifying interface {
+	GetMeterId() string
+	GetVerification() *recordv1.Verification
+}
+
+// shortensVerification reports whether the verification in the record at index ends before the one that it replaces.
+func (c *collector) shortensVerification(v verifying, index uint64) (_ bool, err error) {
+	var before *statev1.Meter
+	for _, st := range c.known.OnMeter(v.GetMeterId()) {
+		if st.Index >= index {
+			break
+		}
+		if before, err = state.MeterAfter(before, st.Envelope, st.Index); err != nil {
+			return false, err
+		}
+	}
+	endsLater := func(s *statev1.Span) bool { return s.GetUntilUnixNano() > v.GetVerification().GetValidUntilUnixNano() }
+	return slices.ContainsFunc(before.GetVerifications(), endsLater), nil
+}
+
+// shortensApproval reports whether the approval in the record at index begins later or ends earlier than the one that
+// it renews.
+func (c *collector) shortensApproval(e *envelope.Envelope, index uint64) (bool, error) {
+	renewed, err := approval.ParseAccepted(e.Payload)
+	if err != nil {
+		return false, err
+	}
+	for _, st := range slices.Backward(c.known.Lives("", renewed.Module).Algorithm) {
+		if st.Index >= index || st.Envelope.PayloadType != record.TypeApproval {
+			continue
+		}
+		before, err := approval.ParseAccepted(st.Envelope.Payload)
+		if err != nil {
+			return false, err
+		}
+		return renewed.NotAfterUnix < before.NotAfterUnix || renewed.NotBeforeUnix > before.NotBeforeUnix, nil
+	}
+	return false, nil
 }
 
 // measurements counts the measurements and statements in a block.

@@ -315,3 +315,44 @@ func TestThePageShowsLocalTimeFirst(t *testing.T) {
 		t.Errorf("the original report was changed:\n%s", r)
 	}
 }
+
+func TestAShortenedValidityIsNoRoutine(t *testing.T) {
+	const registeredUntil = statetest.GenesisUnix + 365*86_400 // the approval ends then too
+	verification := func(n *statetest.Network, untilUnix int64) *recordv1.Verification {
+		return &recordv1.Verification{Certificate: "next", ValidFromUnixNano: n.NowUnix * statetest.Second,
+			ValidUntilUnixNano: untilUnix * statetest.Second}
+	}
+	for name, renew := range map[string]func(n *statetest.Network, untilUnix int64) []byte{
+		"approval": func(n *statetest.Network, untilUnix int64) []byte {
+			terms := n.Terms()
+			terms.NotAfterUnix = untilUnix
+			return n.SignApproval(terms, statetest.Body(), statetest.Maker())
+		},
+		"verification": func(n *statetest.Network, untilUnix int64) []byte {
+			return n.Sign(&recordv1.MeterStatus{Header: n.Header("meter/m-1"), MeterId: "m-1",
+				Action: recordv1.MeterAction_METER_ACTION_VERIFIED, Verification: verification(n, untilUnix)},
+				statetest.Body())
+		},
+		"re-verification": func(n *statetest.Network, untilUnix int64) []byte {
+			n.Accept(n.Sign(n.BrokenSeal("m-1", n.NowUnix*statetest.Second), statetest.Body()))
+			n.NowUnix += 60
+			m := n.Reverification("m-1", nil)
+			m.Verification = verification(n, untilUnix)
+			return n.Sign(m, statetest.Body())
+		},
+	} {
+		for _, change := range []int64{-1, 0, 1} {
+			n := statetest.New(t, statetest.Options{RecordVersion: 6})
+			n.Approve()
+			n.Register("m-1")
+			n.NowUnix += 60
+			index := n.Accept(renew(n, registeredUntil+change))
+
+			r, _ := of(t, n, copyOf(n), overview.Options{})
+			isRenewal := func(o overview.Objection) bool { return o.Record == index }
+			if listed := slices.ContainsFunc(r.Objections, isRenewal); listed != (change < 0) {
+				t.Errorf("%s that moves the end by %d s: the objections are %+v", name, change, r.Objections)
+			}
+		}
+	}
+}

@@ -41,8 +41,8 @@ type Report struct {
 	// Odd counts how often each organisation's result differed from the majority's, according to the gateways.
 	Odd        map[string]uint64 `json:"signed_another_result,omitempty"`
 	Statements []Statements      `json:"statements"` // on meters and modules, in the period
-	// Objections lists the period's statements that take an approval or a meter out of use, correct an earlier
-	// statement, or put measurements in doubt. Statements on modules come first.
+	// Objections lists the period's statements that take an approval or a meter out of use, shorten its validity,
+	// correct an earlier statement, or put measurements in doubt. Statements on modules come first.
 	Objections []Objection    `json:"objections"`
 	Events     []events.Event `json:"events"` // events in the period
 	Canaries   *canary.List   `json:"canaries"`

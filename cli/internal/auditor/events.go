@@ -46,8 +46,9 @@ A node reports an event when:
   - the sandbox's compiler and interpreter give different results
   - an authority reads evidence
 
-Node registrations, revocations and new configurations are listed too. Times are
-block times. An event's detail is only its reporter's claim.
+Node registrations and revocations, new configurations, and changes of
+responsibility and of market surveillance are listed too. Times are block times.
+An event's detail is only its reporter's claim.
 
 From record version 5, the command reads only the events. With earlier versions,
 a data directory, --state or --resume, it replays the ledger. --state FILE saves
@@ -55,8 +56,7 @@ the replay state, and --resume then replays only newer blocks. Do not share the
 state file with other commands.
 
 If you may not read measurements, you get the public view: the reports without
-the signed samples that prove them, and the verified changes to nodes and
-configurations.
+the signed samples that prove them, and the verified statements.
 
 ` + screen.Wrap("Kinds: ", strings.Join(events.Kinds(), ", ")+".", screen.Columns) + `
 
