@@ -294,7 +294,8 @@ func (d *Directory) Older() (days []string, err error) {
 	return days, nil
 }
 
-// Compare lists the files of a day that differ from the directory's, without writing anything.
+// Compare lists the files of a day that differ from the directory's, without writing anything. The index and the
+// month's file are listed for each day that they misstate.
 func (d *Directory) Compare(day *Day) ([]string, error) {
 	if day.Summary.Provisional {
 		return nil, nil
@@ -307,8 +308,31 @@ func (d *Directory) Compare(day *Day) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	more, err := d.differentSupplements(day)
-	return append(names, more...), err
+	supplements, err := d.differentSupplements(day)
+	if err != nil {
+		return nil, err
+	}
+	dayMatches := len(names) == 0
+	names = append(names, supplements...)
+	if dayMatches && !d.hasTotal(day.Summary) {
+		names = append(names, daily.MonthPath(day.Summary.Day))
+	}
+	if d.index.Network != day.Summary.Network || d.index.Origin != day.Origin {
+		names = append(names, daily.IndexPath)
+	}
+	return names, nil
+}
+
+// hasTotal reports whether the file of a month has exactly one entry for a day, with the figures of that day's files.
+// It counts the published outliers, because an earlier release may have found others.
+func (d *Directory) hasTotal(s *daily.Summary) bool {
+	month, monthErr := d.read.Month(s.Day)
+	outliers, outliersErr := d.read.Outliers(s.Day)
+	if monthErr != nil || outliersErr != nil || month.Network != s.Network {
+		return false
+	}
+	entries := slices.DeleteFunc(month.Days, func(t daily.DayTotal) bool { return t.Day != s.Day })
+	return slices.Equal(entries, []daily.DayTotal{{Day: s.Day, Totals: s.Totals, Outliers: len(outliers.Outliers)}})
 }
 
 func (d *Directory) replace(name string, content []byte) error {

@@ -6,7 +6,8 @@
 //   - Every counted record is a leaf of a certified tree of the network whose genesis the trust bundle pins. The
 //     quorum is trusted to have validated the records: unlike `lacre audit`, the indexer does not verify the
 //     signatures of meters and endorsers.
-//   - No output is derived from uncertified blocks.
+//   - No output is derived from uncertified blocks, nor, unless Options.Unconfirmed is set, from blocks that the keys in
+//     force do not confirm.
 //   - Memory use is proportional to the number of meters times the number of provisional days, not to the number of
 //     measurements. The exception is a charging session or a sample of intervals, which takes about 100 bytes.
 //   - The files do not depend on the number of cores. The clock is used only to pace provisional days.
@@ -28,6 +29,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/platform/follower"
@@ -46,7 +48,8 @@ type Options struct {
 	Kept     []byte
 	Progress func(Progress) // may be nil
 	// Unconfirmed, if set, is called with a notice before Read returns, unless the trust bundle's newest keys certify
-	// the blocks that were read (rule B6).
+	// the blocks that were read (rule B6). If it is nil, Read fails before it emits a day from such blocks. A caller that
+	// stores days must leave it nil, because a closed day never changes.
 	Unconfirmed func(notice string)
 }
 
@@ -97,7 +100,7 @@ func Read(ctx context.Context, client ledgerv1.LedgerServiceClient, o Options, t
 		var refused *refusedError
 		switch {
 		case err == nil && (o.Every == 0 || done):
-			return r.settle(ctx)
+			return r.conclude(ctx)
 		case o.Every == 0 || errors.As(err, &refused):
 			return err
 		case err != nil && ctx.Err() == nil:
@@ -124,6 +127,8 @@ type run struct {
 	from, until int64 // wanted days
 	newest      uint64
 	chain       *follower.Chain
+	settler     blocks.Settler
+	current     bool // the chain has had a certificate of the trust bundle's newest keys
 
 	approachEnd, followEnd uint64 // heights before which approach and follow probably stop; 0 if unknown
 
@@ -218,18 +223,20 @@ func (r *run) follow(ctx context.Context) (done bool, err error) {
 		if err := r.count(b); err != nil {
 			return false, &refusedError{err}
 		}
+		if err := r.emitClosed(ctx); err != nil {
+			return false, err
+		}
 		if r.closed >= r.until-1 && len(r.waiting) == 0 {
 			return true, nil
 		}
 	}
-	if err := r.provisional(); err != nil {
-		return false, &refusedError{err}
+	if err := r.emitClosed(ctx); err != nil { // an earlier attempt may have failed
+		return false, err
 	}
-	return false, nil
+	return false, r.provisional(ctx)
 }
 
-// count counts a block's measurements, closes the days that have ended, and emits the closed days that are
-// now certified.
+// count counts a block's measurements, and closes the days that have ended.
 func (r *run) count(b *block) error {
 	if next := dayOf(b.blockTime + r.lead()); r.starts[next] == nil {
 		r.starts[next] = r.keep(next)
@@ -262,9 +269,17 @@ func (r *run) count(b *block) error {
 		delete(r.days, r.closed)
 		delete(r.starts, r.closed)
 	}
+	return nil
+}
+
+// emitClosed emits the closed days that are now certified.
+func (r *run) emitClosed(ctx context.Context) error {
 	for len(r.waiting) > 0 && r.chain.Certified() != nil && r.waiting[0].height <= r.chain.Certified().Head().Height {
-		if err := r.take(r.waiting[0].Day); err != nil {
+		if err := r.requireConfirmed(ctx); err != nil {
 			return err
+		}
+		if err := r.take(r.waiting[0].Day); err != nil {
+			return &refusedError{err}
 		}
 		r.waiting = r.waiting[1:]
 	}
@@ -288,10 +303,13 @@ func (r *run) day(number int64) *day {
 }
 
 // provisional emits the provisional days up to that of the newest block.
-func (r *run) provisional() error {
+func (r *run) provisional(ctx context.Context) error {
 	s := r.chain.Newest()
 	if s == nil || s.Head().Height+1 == r.told || r.chain.Certified() != s {
 		return nil // no new block, or the newest block is not certified yet
+	}
+	if err := r.requireConfirmed(ctx); err != nil {
+		return err
 	}
 	r.told = s.Head().Height + 1
 	for number := max(r.closed+1, r.from); number <= dayOf(s.Head().BlockTimeUnixNano) && number < r.until; number++ {
@@ -300,7 +318,7 @@ func (r *run) provisional() error {
 			err = r.take(d)
 		}
 		if err != nil {
-			return err
+			return &refusedError{err}
 		}
 	}
 	return nil

@@ -58,11 +58,39 @@ func networkOf(ctx context.Context, client ledgerv1.LedgerServiceClient, trusted
 // configurations that the replica shows, so retired keys could continue it.
 func (r *run) settle(ctx context.Context) error {
 	read := r.chain.Certified()
-	if r.Unconfirmed == nil || read == nil || len(r.Trust.Epochs()) == 1 || blocks.Current(r.Trust, read.Certificate()) {
+	if read == nil || len(r.Trust.Epochs()) == 1 {
 		return nil
 	}
-	tree := tlog.Checkpoint{Size: read.Head().Size, Root: read.Head().Root}
-	err := new(blocks.Settler).Settle(ctx, r.client, r.Trust, tree)
+	// After a certificate of the newest keys, only they and their successors can continue the chain.
+	r.current = r.current || blocks.Current(r.Trust, read.Certificate())
+	if r.current {
+		return nil
+	}
+	return r.settler.Settle(ctx, r.client, r.Trust, tlog.Checkpoint{Size: read.Head().Size, Root: read.Head().Root})
+}
+
+// requireConfirmed fails unless the blocks that were read are confirmed, or the caller accepts a notice instead.
+func (r *run) requireConfirmed(ctx context.Context) error {
+	if r.Unconfirmed != nil {
+		return nil
+	}
+	err := r.settle(ctx)
+	if err == nil {
+		return nil
+	}
+	err = fmt.Errorf("cannot confirm the ledger with the trust bundle's newest keys: %w", err)
+	if errors.Is(err, blocks.ErrRefuted) { // the chain is not part of today's ledger, so no retry can succeed
+		return &refusedError{err}
+	}
+	return err
+}
+
+// conclude reports unconfirmed blocks at the end of the reading: as a notice if the caller accepts one, or as an error.
+func (r *run) conclude(ctx context.Context) error {
+	if r.Unconfirmed == nil {
+		return r.requireConfirmed(ctx)
+	}
+	err := r.settle(ctx)
 	switch {
 	case errors.Is(err, trust.ErrReplaced):
 		r.Unconfirmed(blocks.Unconfirmed)

@@ -45,14 +45,16 @@ func summariseCompleteness(r *completeness.Result) base.Summary {
 	return s
 }
 
-// summariseDailyCheck returns the summary of "daily check". closed is the number of closed days that the directory has
-// in the period.
-func summariseDailyCheck(r *dailyCheck, closed int) base.Summary {
+// summariseDailyCheck returns the summary of "daily check".
+func summariseDailyCheck(r *dailyCheck) base.Summary {
 	s := base.Summary{Tone: screen.Good, Verdict: "VERIFIED: the compared files match the ledger"}
 	switch {
 	case len(r.Different) > 0:
 		s.Tone = screen.Bad
 		s.Verdict = "REFUTED: " + plural.Phrase(len(r.Different), "file differs", "files differ") + " from the ledger"
+	case len(r.NotCompared) > 0:
+		s.Tone = screen.Caution
+		s.Verdict = "NOT CHECKED: " + plural.Count(len(r.NotCompared), "day") + " could not be compared"
 	case r.Days == 0:
 		s.Tone = screen.Caution
 		s.Verdict = "NOT CHECKED: no day was compared"
@@ -61,9 +63,8 @@ func summariseDailyCheck(r *dailyCheck, closed int) base.Summary {
 	for _, name := range r.Different {
 		s.Problems = append(s.Problems, name+" differs, is missing or should not exist")
 	}
-	if closed > r.Days {
-		s.Warn(plural.Phrase(closed-r.Days, "day is", "days are") +
-			" closed in the directory but not in this ledger, and could not be compared")
+	for _, day := range r.NotCompared {
+		s.Warn(day + " is " + notComparedReason)
 	}
 	s.Warn(r.Unconfirmed)
 	s.Warn(r.olderNote())

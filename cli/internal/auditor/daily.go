@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -18,7 +19,9 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
+	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	ledgerblocks "github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/internal/plural"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 )
@@ -73,7 +76,9 @@ are in UTC. With --zone, --from and --until select every UTC day that overlaps
 the local period.
 
 Every block must be certified. The signatures of meters and endorsers are not
-verified again; use "lacre audit" for that.
+verified again; use "lacre audit" for that. If the keys in force do not confirm
+the blocks, as in an old copy of the ledger, no day is written from them, and
+the exit code is 2.
 
 --ledger is the HOST:PORT of a running replica, or the data directory of a
 stopped replica or a copy of it. If only observers may read measurements, give
@@ -147,7 +152,6 @@ func runDailyWrite(ctx context.Context, a *base.App, r *dailyRun, dir string) (e
 	}
 	bar := blocksBar(a, &o)
 	defer bar.Stop()
-	o.Unconfirmed = func(notice string) { a.Say("%s", notice) }
 	days, provisional := 0, 0
 	err = r.Ask(ctx, r.Ledger, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		return indexer.Read(ctx, client, o, func(day *indexer.Day) error {
@@ -169,6 +173,9 @@ func runDailyWrite(ctx context.Context, a *base.App, r *dailyRun, dir string) (e
 	bar.Stop()
 	if other := (*indexer.OtherFileError)(nil); errors.As(err, &other) {
 		return &base.ExitError{Code: base.ExitRefuted, Err: err}
+	}
+	if errors.Is(err, trust.ErrReplaced) || errors.Is(err, ledgerblocks.ErrUntrusted) {
+		return base.Undecided(ctx, remedy.With(err, `run "lacre trust update", and read a replica that is up to date`))
 	}
 	if err == nil && !a.JSON && !r.follow {
 		a.Say("%s and %d that can still change were written to %s", plural.Count(days, "closed day"), provisional, dir)
@@ -198,10 +205,12 @@ func newDailyCheck(a *base.App) *cobra.Command {
 		Short: "Check daily files by regenerating them from the ledger",
 		Long: `Regenerates the files of each closed day in DIR from the ledger and compares
 them byte for byte. An observer can use this to check statistics that another
-party publishes. Nothing is written.
+party publishes. Provisional days and counter-proofs are not compared. Nothing
+is written.
 
 Exit code: 0 if all files match; 1 if a file differs, is missing or should not
-exist.`,
+exist; 2 if a day that DIR publishes as closed could not be compared, or the
+period has no such day.`,
 		Example: `  lacre daily check statistics
   lacre daily check statistics --from 2026-01-31 --until 2026-02-01 --json`,
 		Args: base.Exactly(1),
@@ -215,6 +224,8 @@ exist.`,
 type dailyCheck struct {
 	Days      int      `json:"days"`
 	Different []string `json:"different"` // names of the files that differ
+	// NotCompared lists the days that are published as closed, but that the ledger has not closed or the index lacks.
+	NotCompared []string `json:"not_compared,omitempty"`
 	// Older lists the days that an earlier release wrote, whose files do not list objections to measurements.
 	Older []string `json:"older,omitempty"`
 	// Unassessed lists the days that have no file of contested and corrected measurements.
@@ -238,58 +249,88 @@ func runDailyCheck(ctx context.Context, a *base.App, r *dailyRun, dir string) er
 	if len(spans) == 0 {
 		return fmt.Errorf("%s has no closed day: there is nothing to compare yet", dir)
 	}
-	first, err := daily.ParseDay(spans[0].First)
+	published, err := publishedDays(os.DirFS(dir), spans, o.From, o.Until)
 	if err != nil {
+		return fmt.Errorf("%s: %w", dir, err)
+	}
+	result := dailyCheck{Different: []string{}, NotCompared: published}
+	if err := r.compare(ctx, a, d, o, &result); err != nil {
 		return err
 	}
-	last, err := daily.ParseDay(spans[len(spans)-1].Last)
-	if err != nil {
-		return err
-	}
-	if o.From.Before(first) {
-		o.From = first
-	}
-	if end := last.AddDate(0, 0, 1); o.Until.IsZero() || o.Until.After(end) {
-		o.Until = end
-	}
-	bar := blocksBar(a, &o)
-	defer bar.Stop()
-	result := dailyCheck{Different: []string{}}
-	o.Unconfirmed = func(notice string) { result.Unconfirmed = notice }
-	err = r.Ask(ctx, r.Ledger, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-		return indexer.Read(ctx, client, o, func(day *indexer.Day) error {
-			if day.Summary.Provisional || !d.Has(day.Summary.Day) {
-				return nil
-			}
-			different, err := d.Compare(day)
-			result.Days, result.Different = result.Days+1, append(result.Different, different...)
+	if result.Days > 0 {
+		if err := result.noteOlderDays(d); err != nil {
 			return err
-		})
-	})
-	bar.Stop()
-	if err != nil {
-		return err
-	}
-	if result.Older, err = d.Older(); err != nil {
-		return err
-	}
-	if result.Unassessed, err = d.Unassessed(); err != nil {
-		return err
-	}
-	if result.Uninspected, err = d.Uninspected(); err != nil {
-		return err
+		}
 	}
 	if !a.Brief() {
 		for _, note := range result.supplementNotes() {
 			a.Say("%s", note)
 		}
 	}
-	summary := summariseDailyCheck(&result, closedDays(d, o))
-	if err := printResult(a, &r.Trust, result, result.text(), summary); err != nil {
+	if err := printResult(a, &r.Trust, result, result.text(), summariseDailyCheck(&result)); err != nil {
 		return err
+	}
+	if len(result.Different) == 0 && (len(result.NotCompared) > 0 || result.Days == 0) {
+		return base.Exit(base.ExitUndecidable)
 	}
 	return base.Exit(base.RefutedIf(len(result.Different) > 0))
 }
+
+// compare regenerates the days in result.NotCompared, and removes each one from that list once it is compared.
+func (r *dailyRun) compare(ctx context.Context, a *base.App, d *indexer.Directory, o indexer.Options,
+	result *dailyCheck) (err error) {
+	days := result.NotCompared
+	if len(days) == 0 {
+		return nil
+	}
+	if o.From, err = daily.ParseDay(days[0]); err != nil {
+		return err
+	}
+	last, err := daily.ParseDay(days[len(days)-1])
+	if err != nil {
+		return err
+	}
+	o.Until = last.AddDate(0, 0, 1)
+	o.Unconfirmed = func(notice string) { result.Unconfirmed = notice }
+	bar := blocksBar(a, &o)
+	defer bar.Stop()
+
+	return r.Ask(ctx, r.Ledger, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
+		return indexer.Read(ctx, client, o, func(day *indexer.Day) error {
+			at := slices.Index(result.NotCompared, day.Summary.Day)
+			if at < 0 || day.Summary.Provisional || !d.Has(day.Summary.Day) {
+				return nil
+			}
+			different, err := d.Compare(day)
+			if err != nil {
+				return err
+			}
+			result.Days++
+			result.NotCompared = slices.Delete(result.NotCompared, at, at+1)
+			for _, name := range different {
+				if !slices.Contains(result.Different, name) {
+					result.Different = append(result.Different, name)
+				}
+			}
+			return nil
+		})
+	})
+}
+
+// noteOlderDays lists the days that lack what later releases have added.
+func (c *dailyCheck) noteOlderDays(d *indexer.Directory) (err error) {
+	if c.Older, err = d.Older(); err != nil {
+		return err
+	}
+	if c.Unassessed, err = d.Unassessed(); err != nil {
+		return err
+	}
+	c.Uninspected, err = d.Uninspected()
+	return err
+}
+
+// notComparedReason says why a day is in dailyCheck.NotCompared.
+const notComparedReason = "published as closed, but this ledger has not closed it or index.json does not list it"
 
 // supplementNotes describes the files that "daily write" can add to the days of an earlier release.
 func (c *dailyCheck) supplementNotes() []string {
@@ -327,6 +368,9 @@ func (c *dailyCheck) text() string {
 	}
 	for _, name := range c.Different {
 		fmt.Fprintf(&b, "different: %s\n", name)
+	}
+	for _, day := range c.NotCompared {
+		fmt.Fprintf(&b, "not compared: %s is %s\n", day, notComparedReason)
 	}
 	fmt.Fprintf(&b, "%s compared, %s\n", plural.Count(c.Days, "day"),
 		plural.Phrase(len(c.Different), "file differs", "files differ"))
@@ -424,13 +468,55 @@ func newDailyList(a *base.App) *cobra.Command {
 	})
 }
 
-// closedDays counts the closed days that a directory has in the period of o.
-func closedDays(d *indexer.Directory, o indexer.Options) int {
-	n := 0
-	for day := o.From; day.Before(o.Until); day = day.AddDate(0, 0, 1) {
-		if d.Has(day.Format(time.DateOnly)) {
-			n++
+// publishedDays returns the days in a period for which a directory publishes anything as closed, in ascending order.
+// The web site serves a day's files even if the index, whose closed days are spans, does not list them.
+func publishedDays(files fs.FS, spans []daily.DaySpan, from, until time.Time) ([]string, error) {
+	var names []string
+	for _, span := range spans {
+		first, firstErr := daily.ParseDay(span.First)
+		last, lastErr := daily.ParseDay(span.Last)
+		if err := cmp.Or(firstErr, lastErr); err != nil {
+			return nil, err
+		}
+		for day := first; !day.After(last); day = day.AddDate(0, 0, 1) {
+			names = append(names, day.Format(time.DateOnly))
 		}
 	}
-	return n
+
+	const anyDay = "????-??-??"
+	for _, pattern := range []string{daily.Folder(anyDay, false), daily.AssessmentsPath(anyDay, false),
+		daily.InspectionsPath(anyDay, false)} {
+		found, err := fs.Glob(files, pattern)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range found {
+			names = append(names, strings.TrimSuffix(path.Base(name), ".json"))
+		}
+	}
+
+	months, err := fs.Glob(files, daily.MonthPath(anyDay))
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range months {
+		firstDay := strings.TrimSuffix(path.Base(name), ".json") + "-01"
+		month, err := daily.Open(files).Month(firstDay)
+		if err != nil {
+			continue // it publishes no figures, and the comparison of its days reports it
+		}
+		for _, total := range month.Days {
+			if _, err := daily.ParseDay(total.Day); err != nil || daily.MonthPath(total.Day) != name {
+				return nil, &base.ExitError{Code: base.ExitRefuted,
+					Err: fmt.Errorf("%s has figures for %.20q, which is not a day of that month", name, total.Day)}
+			}
+			names = append(names, total.Day)
+		}
+	}
+
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
+		day, err := daily.ParseDay(name)
+		return err != nil || day.Before(from) || !until.IsZero() && !day.Before(until)
+	}), nil
 }

@@ -24,6 +24,8 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/plural"
+	"github.com/lacre-metrology/lacre/internal/portable"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/platform/admin"
@@ -74,6 +76,7 @@ Each finding is printed as one line or, with --json, as an object with an id. An
 ongoing condition, such as a silent meter, is reported when it begins and when
 it ends. The state is saved to a file, so a restarted monitor repeats nothing.
 The first run reports only new findings, unless --from gives an earlier time.
+Monitors that run at the same time need separate --state files.
 
 Anyone can run a monitor. If you may not read measurements (see --as), security
 events and counters are only the replicas' claims. For alerts, have Prometheus
@@ -129,6 +132,11 @@ func runMonitor(ctx context.Context, a *base.App, r *monitorRun) error {
 		files := daily.Open(os.DirFS(r.daily))
 		o.Daily = &files
 	}
+	unlock, err := lockState(a, r.state)
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	kept, err := base.ReadKept(r.state)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -179,6 +187,40 @@ func runMonitor(ctx context.Context, a *base.App, r *monitorRun) error {
 	return followReplicas(ctx, a, r, m, metrics)
 }
 
+// lockState reserves a state file until the returned function is called. A finding is reported only once for each
+// state, so two monitors that shared one would take findings from each other.
+func lockState(a *base.App, path string) (unlock func(), err error) {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		return func() {}, nil // a device such as /dev/null stores nothing
+	}
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+
+	// Saving replaces the state file, so a separate file has the lock. In a read-only folder, the state is saved in place.
+	file, err := os.OpenFile(path+".lock", os.O_RDWR|os.O_CREATE, 0o600)
+	if errors.Is(err, fs.ErrPermission) {
+		if _, statErr := os.Stat(path + ".lock"); errors.Is(statErr, fs.ErrNotExist) {
+			file, err = os.OpenFile(path, os.O_RDWR, 0)
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot lock the state in %s: %w", path, err)
+	}
+	unlock = func() { _ = file.Close() } // nothing was written
+
+	err = portable.TryLock(file)
+	if errors.Is(err, portable.ErrLocked) {
+		unlock()
+		return nil, remedy.With(fmt.Errorf("another monitor is using %s, so nothing was checked", path),
+			"read that monitor's output, or give this one a separate file with --state")
+	}
+	if err != nil {
+		a.Say("warning: this file system cannot lock %s (%v); make sure that no other monitor uses it", path, err)
+	}
+	return unlock, nil
+}
+
 // serveMetrics serves the metrics at address until the returned function is called.
 func serveMetrics(ctx context.Context, a *base.App, address string, registry *prometheus.Registry) (stop func(),
 	err error) {
@@ -222,6 +264,9 @@ func followReplicas(ctx context.Context, a *base.App, r *monitorRun, m *monitor.
 		}
 		if err := r.save(m, len(told) > 0 || r.once || ctx.Err() != nil); err != nil {
 			return err
+		}
+		if ctx.Err() != nil && r.once {
+			return ctx.Err() // the check is incomplete
 		}
 		if ctx.Err() != nil {
 			return nil //nolint:nilerr // Ctrl-C is the normal way to stop.

@@ -59,10 +59,11 @@ func TestSummariesHideNoProblem(t *testing.T) {
 	check(summariseCompleteness(&completeness.Result{Verdict: receipt.Verified, Unconfirmed: "old keys"}),
 		screen.Caution, "old keys")
 
-	check(summariseDailyCheck(&dailyCheck{Days: 1}, 1), screen.Good, "1 closed day\n")
-	check(summariseDailyCheck(&dailyCheck{Days: 1}, 2), screen.Caution, "could not be compared")
+	check(summariseDailyCheck(&dailyCheck{Days: 1}), screen.Good, "1 closed day\n")
+	check(summariseDailyCheck(&dailyCheck{Days: 1, NotCompared: []string{"day-4"}}), screen.Caution,
+		"could not be compared", "day-4")
 	check(summariseDailyCheck(&dailyCheck{Days: 1, Different: []string{"a.json"}, Older: []string{"day-1"},
-		Unassessed: []string{"day-2"}, Uninspected: []string{"day-3"}, Unconfirmed: "old keys"}, 1),
+		Unassessed: []string{"day-2"}, Uninspected: []string{"day-3"}, Unconfirmed: "old keys"}),
 		screen.Bad, "1 file differs", "a.json", "day-1", "day-2", "day-3", "old keys")
 
 	check(summariseCounterproof(&counterproof.Report{Compared: 9, Beyond: 1, RefusedHere: 2, RefusedThere: 3,
