@@ -21,6 +21,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -60,6 +61,9 @@ type Drafting struct {
 	// Base, if not nil, returns the values that a meter keeps where a table of parameters names none. The default is
 	// the meter's newest version.
 	Base func(id string, meter *statev1.Meter) (*claim.Parameters, error)
+	// Stated, if not nil, returns the statements on a meter and their corrections. It may return none if no correction
+	// changes the values that a listing shows.
+	Stated func(id string, meter *statev1.Meter) ([]receipt.Stated, error)
 	// Begin, if not nil, returns when a meter's parameters begin if its line has no time. The default is Now.
 	Begin func(id string, meter *statev1.Meter) (unixNano int64)
 	// Defaults, if not nil, fills in the fields that a new meter's line leaves out. given reports whether the line has
@@ -410,7 +414,7 @@ func (d *Drafting) parameters(l *line, id string, place statement.Place) (proto.
 		return nil, err
 	}
 	if !l.form {
-		if err := d.keepUnedited(l, meter, before); err != nil {
+		if err := d.keepUnedited(l, id, meter, before); err != nil {
 			return nil, err
 		}
 	}

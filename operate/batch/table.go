@@ -511,6 +511,7 @@ func (l *line) moment(name string, otherwise int64) int64 {
 // compare records a fault for each cell that the change cannot set and that differs from the meter's row in the
 // register. It skips the columns in listedOnly, which change without a statement.
 func (l *line) compare(m *ledgerv1.ListedMeter, change string) {
+	m = cmp.Or(m.GetCorrected(), m)
 	var values []string
 	for _, p := range m.GetParameters() {
 		values = append(values, p.GetName()+": "+approval.Value{Unit: p.GetUnit(), Scale: int(p.GetScale()),

@@ -11,26 +11,33 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
 )
 
 // This file tells the cells of a listing that the examiner edited from those that were only exported. A listing shows
-// the parameters in force, so copying all its cells would undo every change that is scheduled.
+// the parameters in force, as corrected, so copying all its cells would undo every scheduled change.
 
 // keepUnedited makes the cells that show today's parameters yield the values of base. It reports a fault for a cell
 // that may be either an edit or out of date.
-func (d *Drafting) keepUnedited(l *line, meter *statev1.Meter, base *claim.Parameters) error {
-	today, err := state.ParametersAt(meter, d.Now.UnixNano())
+func (d *Drafting) keepUnedited(l *line, id string, meter *statev1.Meter, base *claim.Parameters) (err error) {
+	var stated []receipt.Stated
+	if d.Stated != nil {
+		if stated, err = d.Stated(id, meter); err != nil {
+			return err
+		}
+	}
+	inForce, shown, err := d.cellsAt(meter, stated, d.Now.UnixNano())
 	if err != nil {
 		return err
 	}
-	shown := d.cellsOf(today)
 	if !l.listing {
-		l.refuseUndoing(shown, d.cellsOf(base))
+		l.refuseUndoing(inForce, shown, d.cellsOf(base))
 		return nil
 	}
-	if err := d.refuseOutdated(l, meter, shown); err != nil {
+	if err := d.refuseOutdated(l, meter, stated, shown); err != nil {
 		return err
 	}
 	unedited := func(name string) bool { return !l.has(name) || l.shows(name, shown[name]) }
@@ -48,9 +55,10 @@ func (d *Drafting) keepUnedited(l *line, meter *statev1.Meter, base *claim.Param
 
 // refuseUndoing reports a fault for each cell that would undo a scheduled change as soon as it begins. The table may be
 // a listing that has lost the columns by which it is recognised.
-func (l *line) refuseUndoing(today, scheduled map[string]string) {
+func (l *line) refuseUndoing(inForce, corrected, scheduled map[string]string) {
 	for _, name := range listed {
-		if !l.has("at") && today[name] != scheduled[name] && l.shows(name, today[name]) {
+		undoes := func(today string) bool { return today != scheduled[name] && l.shows(name, today) }
+		if !l.has("at") && (undoes(inForce[name]) || undoes(corrected[name])) {
 			l.fault(name, "%q would undo the scheduled change to %q: empty the cell or, if that is intended, give a time in "+
 				"the column \"at\"", l.text(name), scheduled[name])
 		}
@@ -59,7 +67,8 @@ func (l *line) refuseUndoing(today, scheduled map[string]string) {
 
 // refuseOutdated reports a fault for each cell that differs from today's, but has a value that an earlier export may
 // have shown. The line's last measurement bounds the age of the export.
-func (d *Drafting) refuseOutdated(l *line, meter *statev1.Meter, today map[string]string) error {
+func (d *Drafting) refuseOutdated(l *line, meter *statev1.Meter, stated []receipt.Stated,
+	today map[string]string) error {
 	since, _ := notation.ParseMoment(l.text("last-measurement")) // without it, the export may have any age.
 	times := []int64{since}
 	for _, v := range meter.GetParameters() {
@@ -73,12 +82,12 @@ func (d *Drafting) refuseOutdated(l *line, meter *statev1.Meter, today map[strin
 		if at < since || at > d.Now.UnixNano() {
 			continue
 		}
-		earlier, err := state.ParametersAt(meter, at)
+		inForce, corrected, err := d.cellsAt(meter, stated, at)
 		if err != nil {
 			return err
 		}
-		for name, text := range d.cellsOf(earlier) {
-			if l.shows(name, text) && !l.shows(name, today[name]) {
+		for name := range inForce {
+			if (l.shows(name, inForce[name]) || l.shows(name, corrected[name])) && !l.shows(name, today[name]) {
 				outdated[name] = true
 			}
 		}
@@ -88,6 +97,20 @@ func (d *Drafting) refuseOutdated(l *line, meter *statev1.Meter, today map[strin
 			"old value, use a table with only the meter and that value", l.text(name), today[name])
 	}
 	return nil
+}
+
+// cellsAt returns the cells for the parameters in force at a time, before and after the corrections in stated.
+func (d *Drafting) cellsAt(meter *statev1.Meter, stated []receipt.Stated,
+	unixNano int64) (inForce, corrected map[string]string, _ error) {
+	p, err := state.ParametersAt(meter, unixNano)
+	if err != nil {
+		return nil, nil, err
+	}
+	right, _, err := objections.AsCorrected(p, stated)
+	if err != nil {
+		return nil, nil, err
+	}
+	return d.cellsOf(p), d.cellsOf(right), nil
 }
 
 // cellsOf returns the cells that a listing has for parameters, by name.

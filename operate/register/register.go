@@ -44,6 +44,9 @@ type Meter struct {
 	// Parameters are the module's parameters, such as "channel_spacing: 2.000 m".
 	Parameters []string `json:"parameters"`
 	Doubted    bool     `json:"doubted"` // a notified body doubts captures of that time
+	// Corrected reports that a correction has declared the parameters of that time wrong. Site, Lane, Seal and
+	// Parameters then have the right values.
+	Corrected bool `json:"corrected"`
 }
 
 // Unapproved replaces "in service" in Text and for a Filter if the approval of a meter's module is not in force.
@@ -159,6 +162,8 @@ func row(m *ledgerv1.ListedMeter) Meter {
 		}
 		return notation.Second(unixNano)
 	}
+	corrected := m.GetCorrected() != nil
+	m = cmp.Or(m.GetCorrected(), m)
 	v, parameters := m.GetVerification(), []string{}
 	for _, p := range m.GetParameters() {
 		value := approval.Value{Name: p.GetName(), Unit: p.GetUnit(), Scale: int(p.GetScale()), Number: p.GetNumber(),
@@ -172,7 +177,7 @@ func row(m *ledgerv1.ListedMeter) Meter {
 		Model: m.GetModel(), TypeApproval: m.GetTypeApproval(),
 		Module: m.GetModule(), Algorithm: hex.EncodeToString(m.GetAlgorithm()), ModuleStanding: m.GetModuleStanding(),
 		LastMeasurement: moment(m.GetNewestCapturedAtUnixNano()), NewestCounter: m.GetNewestCounter(),
-		Parameters: parameters, Doubted: m.GetDoubted(),
+		Parameters: parameters, Doubted: m.GetDoubted(), Corrected: corrected,
 	}
 }
 
@@ -195,6 +200,9 @@ func (r *Register) Text() string {
 		standing, module := standing(m.Standing, m.ModuleStanding), m.Module
 		if m.Doubted {
 			standing += ", in doubt"
+		}
+		if m.Corrected {
+			standing += ", corrected"
 		}
 		if m.ModuleStanding != string(state.InForce) {
 			module += ", " + m.ModuleStanding
@@ -220,7 +228,7 @@ func (r *Register) CSV() string {
 func heading() []string {
 	return []string{"meter", "standing", "certificate", "verified_from", "verified_until", "seal", "site", "lane",
 		"model", "type_approval", "module", "algorithm", "module_standing", "last_measurement", "newest_counter",
-		"parameters", "doubted"}
+		"parameters", "doubted", "corrected"}
 }
 
 // cells returns the meter's row of a spreadsheet. No cell begins like a formula.
@@ -228,7 +236,7 @@ func (m *Meter) cells() []string {
 	cells := []string{m.Meter, m.Standing, m.Certificate, m.VerifiedFrom, m.VerifiedUntil, m.Seal, m.Site,
 		strconv.FormatUint(uint64(m.Lane), 10), m.Model, m.TypeApproval, m.Module, m.Algorithm, m.ModuleStanding,
 		m.LastMeasurement, strconv.FormatUint(m.NewestCounter, 10), strings.Join(m.Parameters, "; "),
-		strconv.FormatBool(m.Doubted)}
+		strconv.FormatBool(m.Doubted), strconv.FormatBool(m.Corrected)}
 	for i, cell := range cells {
 		cells[i] = table.Guard(cell)
 	}

@@ -29,6 +29,7 @@ type traits struct {
 }
 
 func summarise(m *ledgerv1.ListedMeter) *summary {
+	m = cmp.Or(m.GetCorrected(), m)
 	return &summary{
 		id:                 m.GetMeterId(),
 		site:               m.GetSite().GetName(),

@@ -37,7 +37,9 @@ func NewMeterList(a *base.App) *cobra.Command {
 certificate and its expiry, seal, site, module and last measurement. A meter
 must match all filters. A meter whose module's approval is not in force cannot
 measure, and is listed as "no valid approval". In JSON and CSV, "standing" stays
-the meter's own, and "module_standing" has the approval's.
+the meter's own, and "module_standing" has the approval's. A meter is marked
+"corrected", and listed with its right site, seal and parameters, if a
+correction has declared those in force wrong.
 
 The list comes from one replica and is not verified. Use
 "lacre meter history METER" to verify a meter's statements.`,
@@ -96,6 +98,9 @@ func narrowRegister(list *register.Register, columns int) string {
 		standing := effectiveStanding(m.Standing, m.ModuleStanding)
 		if m.Doubted {
 			standing += ", in doubt"
+		}
+		if m.Corrected {
+			standing += ", corrected"
 		}
 		measured := cmp.Or(dateOf(m.LastMeasurement), "never")
 		site := strings.Join(strings.Fields(siteWithLane(m.Site, m.Lane)), " ")

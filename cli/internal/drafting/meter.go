@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -222,6 +223,16 @@ func (d *Desk) DraftBatch(ctx context.Context, t Batch) (*Draft, error) {
 		return nil, err
 	}
 	table.Base = func(id string, meter *statev1.Meter) (*claim.Parameters, error) { return d.finalValues(ctx, id, meter) }
+	table.Stated = func(id string, meter *statev1.Meter) ([]receipt.Stated, error) {
+		if meter.GetLastCorrection() == nil {
+			return nil, nil
+		}
+		life, err := d.on(ledger).MeterLife(ctx, id)
+		if err != nil {
+			return nil, err
+		}
+		return life.Stated(), nil
+	}
 	undated := make(map[string]bool)
 	table.Begin = func(id string, meter *statev1.Meter) int64 {
 		undated[id] = true

@@ -123,6 +123,19 @@ func TestCorrectionOfAParameterIsOneFile(t *testing.T) {
 	}
 }
 
+func TestTheRegisterShowsACorrectionBeforeItsValuesBegin(t *testing.T) {
+	e := start(t, t.TempDir())
+	e.road("misplaced")() // the new values of an active meter are scheduled
+	review := e.do("Review", "form/correct-parameters", "meter=misplaced", "site=Right Road", "reason=mistyped")
+	e.do(recorded, review.path, "action=sign", "key=0")
+
+	for _, path := range []string{"?search=Right+Road", "meter/misplaced"} {
+		e.do(">Right Road<", path)
+		e.do("Data as corrected", path)
+	}
+	e.do(",Right Road,", "export/register.csv")
+}
+
 func TestCorrectionOfAnOldStatementResumesFromTheInbox(t *testing.T) {
 	e := start(t, t.TempDir())
 	e.do(recorded, e.registration("relaid").path, "action=sign", "key=0")
