@@ -13,7 +13,9 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/energy"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/notice"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/testneed"
 	"github.com/lacre-metrology/lacre/internal/testshort"
 	"github.com/lacre-metrology/lacre/platform/admin"
@@ -64,6 +66,11 @@ func TestRecipes(t *testing.T) {
 		// The job would skip the measurements of these meters, so the page must show how to find them.
 		db.Want(page("uncovered"))
 		w.register("km 99", "new-site")
+		w.Do(func(n *statetest.Network) { // its site has no limit until this scheduled change begins
+			p := n.Parameters("new-site", (n.NowUnix+100*day)*second)
+			p.Site = &recordv1.Site{Name: "km 41"}
+			n.Accept(n.Sign(p, statetest.Body()))
+		})
 		w.Do(func(n *statetest.Network) {
 			register(n, "no-table", "km 41", "")
 			w.meters["typo"] = register(n, "typo", "km 43", "bra")
@@ -110,6 +117,24 @@ func TestRecipes(t *testing.T) {
 		if len(codes) != len(tickets)-1 || codes[0] != "sp-00|1|73.000|"+code.String() {
 			t.Errorf("%d codes, the first %q; want %d, and %s", len(codes), codes[0], len(tickets)-1, code)
 		}
+
+		// The spacing of sp-09 was too small, and stays in force for another hour. No ticket covers its slower vehicles.
+		w.Do(func(n *statetest.Network) {
+			p := n.Parameters("sp-09", (n.NowUnix+hour)*second)
+			p.Parameters = []int64{2_400_000, 250}
+			meter, err := state.GetMeter(n.Store, "sp-09")
+			w.must(err)
+			right := envelopeAt(n, n.Accept(n.Sign(p, statetest.Body()))).Digest()
+			c := n.Correction("sp-09", meter.GetRegistrationIndex())
+			c.Parameters = right.Bytes()
+			n.Accept(n.Sign(c, statetest.Body()))
+		})
+		m.sync()
+		db.Do(page("poll"))
+		w.pass(60, 120, "sp-09")
+		m.sync()
+		db.Do(page("poll"))
+		db.Want(page("reissue"), "sp-09|1", "sp-09|2", "sp-09|3", "sp-09|4")
 
 		w.Do(func(n *statetest.Network) {
 			e := another(n, energy.Name, approval.SchemaOf(energy.Schema()).Values)
