@@ -60,7 +60,7 @@ var caveatTexts = map[Caveat]string{
 	CaveatClock:                 "The meter's clock was not synchronised.",
 	CaveatStatusFlags:           "The meter reported error flags.",
 	CaveatImporterOnly:          "Only the importer has checked the charging station's signature.",
-	CaveatRegistrationCorrected: "The meter's description, such as its site, was corrected later.",
+	CaveatRegistrationCorrected: "A later correction of the meter's registered data changes no value.",
 	CaveatLedgerUnconfirmed:     "It could not be confirmed that today's ledger contains this record.",
 	CaveatSignersReplaced: "Anyone who obtained the retired keys could have forged this record. To settle this, run " +
 		"\"lacre receipt renew\" on the file, verify it with --today, or fetch it again.",
@@ -158,9 +158,9 @@ func assessGenuine(f Facts) Assessment {
 		switch {
 		case o.ID == CanaryRevealed:
 			revealing = append(revealing, o)
-		case o.ID == ParametersCorrected && !o.SameValue:
+		case o.ID == ParametersCorrected && !o.keepsValue():
 			correcting = append(correcting, o)
-		case o.ID != RegistrationCorrected && o.ID != ParametersCorrected:
+		case !o.keepsValue():
 			contesting = append(contesting, o)
 		case !slices.Contains(a.Caveats, CaveatRegistrationCorrected): // it changes no value
 			a.Caveats = append(a.Caveats, CaveatRegistrationCorrected)

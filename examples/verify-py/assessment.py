@@ -123,7 +123,7 @@ def _caveats(f: Findings) -> list[str]:
         importerOnly=result.code == 0 and result.get("signatures_checked") == 0,
         countsOnly=result.code == 0 and result.get("counted_intervals") is not None,
         periodUnknown=result.period(f.history.captured) == EMPTY,
-        registrationCorrected=f.history.remarks())
+        registrationCorrected=f.history.has_harmless_correction())
 
 
 def _certified(f: Findings) -> Choice:

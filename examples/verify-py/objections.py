@@ -60,12 +60,12 @@ class History:
                      for s in reversed(self.applied) if not self.kept]
         return sorted([*meter, *self._seals(), *self._keys()]) + module + sorted(self._doubts()) + canaries + corrected
 
-    def remarks(self) -> list[str]:
-        """Describes the corrections that change no value."""
-        harmless = [s for s, wrong in self.corrections if "model" in wrong.body
-                    and not s.statement.body["parameters"] and not s.statement.body["verification"]]
-        harmless += self.applied if self.kept else []
-        return [_mark(s, "", "the meter's registration was corrected").text for s in harmless]
+    def has_harmless_correction(self) -> bool:
+        """Reports whether a correction applies that changes no value."""
+        if self.applied and self.kept:
+            return True
+        return any("model" in wrong.body and not s.statement.body["parameters"] and not s.statement.body["verification"]
+                   for s, wrong in self.corrections)
 
     def _event(self, stated: Stated, name: str, what: str, since: int = 0) -> Objection:
         time = stated.block_time_unix_nano
