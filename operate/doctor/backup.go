@@ -32,8 +32,9 @@ func (x *examination) localBackup(n *node) {
 		x.add(n.ID, "backup", Warn, "repeat the backup, which replaces this file: "+backupGuide,
 			"the outcome of the last backup is unknown: %v", err)
 	case failure != nil && failure.Unfinished:
-		x.add(n.ID, "backup", Warn, "unless it is still running, read journalctl -u lacre-backup and repeat it: "+backupGuide,
-			"the backup that began at %s has not finished; %s", failure.At.Format(time.RFC3339), lastSuccess)
+		remedy := "unless it is still running, read journalctl -u lacre-backup and repeat it: " + backupGuide
+		x.add(n.ID, "backup", Warn, remedy, "the backup that began at %s has not finished; %s",
+			failure.At.Format(time.RFC3339), lastSuccess)
 	case failure != nil:
 		remedy := cmp.Or(failure.Remedy, "remove the cause") + "; then repeat the backup: " + backupGuide
 		x.add(n.ID, "backup", Fail, remedy, "the backup at %s failed: %s; %s", failure.At.Format(time.RFC3339),

@@ -77,8 +77,8 @@ func segmentNumbers(entries []fs.DirEntry, suffix string) []uint64 {
 	return numbers
 }
 
-// lacksSuccessor reports whether a segment's file exists, but the next segment has neither a plain file nor a file with
-// the same suffix. A running replica packs and removes the oldest files first, so the order of the checks matters.
+// lacksSuccessor reports whether a segment's file exists, but the next segment has neither a plain file nor a file
+// with the same suffix. A running replica packs and removes the oldest files first, so the checks' order matters.
 func lacksSuccessor(dir string, number uint64, suffix string) bool {
 	path := func(number uint64, suffix string) string {
 		return filepath.Join(dir, fmt.Sprintf("%010d%s", number, suffix))
