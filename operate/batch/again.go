@@ -28,7 +28,7 @@ import (
 )
 
 // Again redrafts statements against the current ledger. It is needed when another statement or a
-// measurement was recorded between drafting and signing.
+// measurement was recorded between drafting and signing. It keeps the changes of that other statement, or refuses.
 type Again struct {
 	Ledger state.View
 	// Meters provides the time of each meter's last measurement, which a followed ledger does not have.
@@ -176,6 +176,9 @@ func (a *Again) one(e *envelope.Envelope, subject string, place statement.Place)
 		if err != nil {
 			return nil, err
 		}
+		if err := a.checkNoNewerApproval(subject, terms.Sequence); err != nil {
+			return nil, err
+		}
 		terms.Sequence = place.Sequence
 		terms.Predecessor = place.Predecessor
 		terms.IssuedAtUnix = a.Now.Unix()
@@ -203,9 +206,44 @@ func (a *Again) one(e *envelope.Envelope, subject string, place statement.Place)
 	return next, err
 }
 
+// errReplaces refuses a statement that restates its subject in full, if another one has done so meanwhile.
+var errReplaces = errors.New("it would replace a statement that was recorded meanwhile: look at that statement, and " +
+	"draft this one again with the command or the form that made it")
+
+// checkNoNewerApproval refuses an approval if its module was approved or renewed after it was drafted.
+func (a *Again) checkNoNewerApproval(subject string, sequence uint64) error {
+	module, err := digest.Parse(strings.TrimPrefix(subject, "algorithm/"))
+	if err != nil {
+		return err
+	}
+	algorithm, err := state.GetAlgorithm(a.Ledger, module)
+	if err != nil || algorithm == nil {
+		return err
+	}
+	newest, err := approval.Parse(algorithm.GetApprovalPayload())
+	if err == nil && newest.Sequence >= sequence {
+		return errReplaces
+	}
+	return err
+}
+
+// checkNoLaterTable refuses a table that would cancel a version that was recorded after it was drafted.
+func (a *Again) checkNoLaterTable(m *recordv1.NationalTable, overtaken bool) error {
+	table, err := state.GetTable(a.Ledger, m.GetTableId())
+	if err != nil {
+		return err
+	}
+	versions := table.GetVersions()
+	if overtaken && len(versions) > 0 && versions[len(versions)-1].GetFromUnixNano() >= m.GetValidFromUnixNano() {
+		return errReplaces
+	}
+	return nil
+}
+
 // renew updates the contents of a statement.
 func (a *Again) renew(m proto.Message, subject string, place statement.Place, old *recordv1.StatementHeader) error {
-	// Ignores oversight, Approval, Doubt: only their position and time of issue are renewed.
+	overtaken := place.Sequence > old.GetSequence()
+	// Ignores Approval, Responsibility: only their position and time of issue are renewed.
 	// Ignores governance, canaries, retention, MeterKeyRollover, MeterReverification:
 	// Draft has refused them; see errOther.
 	switch m := m.(type) {
@@ -230,6 +268,11 @@ func (a *Again) renew(m proto.Message, subject string, place statement.Place, ol
 		if m.GetValidFromUnixNano() <= a.Now.UnixNano() {
 			return fmt.Errorf("its start time %s has passed: give a later time with "+
 				"--at", notation.Moment(m.GetValidFromUnixNano()))
+		}
+		return a.checkNoLaterTable(m, overtaken)
+	case *recordv1.Doubt, *recordv1.Surveillance: // each lists all periods or keys, including the earlier ones
+		if overtaken {
+			return errReplaces
 		}
 	case *recordv1.MeterParameters:
 		return a.parameters(m, subject, old)
@@ -260,7 +303,8 @@ func (a *Again) parameters(m *recordv1.MeterParameters, subject string, old *rec
 		return err
 	}
 	if base := m.GetVersion() - 1; base != before.Version {
-		return fmt.Errorf("it is based on version %d of the parameters, but the ledger does not have that version", base)
+		return fmt.Errorf("it is based on version %d of the parameters, but the ledger does not have that version: "+
+			"draft the change again with the command or the form that made it", base)
 	}
 	if err := rebase(m, before, newest); err != nil {
 		return err

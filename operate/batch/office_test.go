@@ -3,6 +3,7 @@ package batch
 import (
 	"bytes"
 	"encoding/hex"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -362,5 +364,46 @@ func TestAWorkbookIsATable(t *testing.T) {
 		if _, _, err := ReadTable(filepath.Join("testdata", name), "Plans"); err == nil || !strings.Contains(err.Error(), `"Meters"`) {
 			t.Errorf("%s, a sheet that it does not have: %v", name, err)
 		}
+	}
+}
+
+// A statement that restates its whole subject cannot be merged with one that was recorded meanwhile.
+func TestARedraftNeverReplacesANewerStatement(t *testing.T) {
+	n := statetest.New(t, statetest.Options{RecordVersion: state.RecordVersion})
+	n.Approve()
+	n.Register("a")
+	doubt := func(from int64) *recordv1.Doubt {
+		return &recordv1.Doubt{Header: n.Header("doubt/meter/a"), About: "meter/a",
+			Spans: []*recordv1.CaptureSpan{{FromUnixNano: from, UntilUnixNano: from + 1}}}
+	}
+	table := func(days int64) *recordv1.NationalTable {
+		m := n.Table("xx")
+		m.ValidFromUnixNano = (n.NowUnix + days*86_400) * statetest.Second
+		return m
+	}
+	renewal := func(issued int64) *approval.Approval {
+		terms := n.Terms()
+		terms.IssuedAtUnix -= issued
+		return terms
+	}
+	payload, err := renewal(1).Encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	late := map[string]Batch{"doubt": draft(t, doubt(1)), "table": draft(t, table(1)),
+		"approval": {{PayloadType: record.TypeApproval, Payload: payload}}}
+	laterTable := draft(t, table(3))
+	n.Accept(n.Sign(doubt(5), statetest.Body()))
+	n.Accept(n.Sign(table(2), statetest.Body()))
+	n.Accept(n.SignApproval(renewal(2), statetest.Body(), statetest.Maker()))
+
+	again := &Again{Ledger: n.Store, NetworkID: n.ID, Now: today(n)}
+	for name, b := range late {
+		if _, err := again.Draft(b); !errors.Is(err, errReplaces) {
+			t.Errorf("%s: got %v, want a refusal", name, err)
+		}
+	}
+	if _, err := again.Draft(laterTable); err != nil {
+		t.Errorf("a table that follows the other one: %v", err)
 	}
 }

@@ -256,7 +256,11 @@ func (*Target) Unreached(err error) bool { return Unreached(err) }
 // print nothing.
 func (t *Target) Desk(user drafting.User) *drafting.Desk {
 	network, err := t.Network() // a call that needs the network reports the error
-	return &drafting.Desk{Network: t, User: user, NoCertificate: netdir.SimulatedCertificate,
+	var replicas drafting.Network
+	if network != nil && t.Server != "" {
+		replicas = &Target{Dir: t.Dir, As: t.As, Patience: t.Patience}
+	}
+	return &drafting.Desk{Network: t, Replicas: replicas, User: user, NoCertificate: netdir.SimulatedCertificate,
 		UsualPolicy: "2 of (" + strings.Join(netdir.EndorsingOrganisations(), ", ") + ")",
 		NoReplica:   err != nil || network == nil || t.Server != "",
 		Simulated:   network != nil && network.Name == tlog.DevelopmentName}

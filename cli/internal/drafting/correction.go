@@ -118,7 +118,7 @@ func checkCancellation(t *timeline, order correct.Order) error {
 // correction returns the correction of a meter that follows the recorded ones and the drafted ones.
 func (d *Desk) correction(ctx context.Context, l *MeterLife, o correct.Order,
 	drafted []proto.Message) (m *recordv1.Correction, _ error) {
-	place, err := d.online().Place(ctx, record.SubjectCorrection(o.Meter))
+	place, err := placeOn(l.Snapshot, record.SubjectCorrection(o.Meter))
 	if err != nil {
 		return nil, err
 	}

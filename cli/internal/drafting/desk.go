@@ -57,6 +57,8 @@ type Desk struct {
 	// NoReplica is set if Network leads to a single node of unknown role, or to none. Optional comparisons with the
 	// ledger are then left out.
 	NoReplica bool
+	// Replicas, if not nil, replaces Network for the checks of a submission, which need the replicas' newest state.
+	Replicas Network
 	// Offline, if not nil, is the position of the next statement. Approvals, changes of status and key rollovers are
 	// then drafted without a connection.
 	Offline *statement.Place

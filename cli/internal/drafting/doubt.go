@@ -55,7 +55,7 @@ func (d *Desk) DraftDoubt(ctx context.Context, doubt Doubt) (*Draft, error) {
 	var who []string
 	for _, about := range subjects {
 		subject := record.SubjectDoubt(about)
-		place, err := d.Place(ctx, subject)
+		place, err := placeOn(ledger, subject)
 		if err != nil {
 			return nil, err
 		}

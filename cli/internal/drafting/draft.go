@@ -124,10 +124,15 @@ func (d *Desk) Redraft(ctx context.Context, b batch.Batch, atUnixNano int64) (*D
 	if err != nil {
 		return nil, err
 	}
-	ledger, err := d.Network.Certified(ctx, network.String())
+	past, err := d.pastOf(ctx, network, b)
 	if err != nil {
 		return nil, err
 	}
+	now := time.Now().Truncate(time.Millisecond)
+	if b, err = past.rebase(b); err != nil {
+		return nil, err
+	}
+	ledger := past.ledger
 	known, err := d.onLedger(ctx, ledger, b.Messages()...)
 	if err != nil {
 		return nil, err
@@ -139,12 +144,15 @@ func (d *Desk) Redraft(ctx context.Context, b batch.Batch, atUnixNano int64) (*D
 			}
 		}
 	}
-	again := batch.Again{Ledger: ledger, Meters: known.Meters, NetworkID: network,
-		Now: time.Now().Truncate(time.Millisecond), AtUnixNano: atUnixNano}
+	again := batch.Again{Ledger: ledger, Meters: known.Meters, NetworkID: network, Now: now, AtUnixNano: atUnixNano}
 	drafted, err := again.Draft(b)
 	if err != nil {
 		return nil, err
 	}
+	if err := d.checkConflicts(ctx, drafted); err != nil {
+		return nil, err
+	}
+
 	schemas, err := typeapproval.Schemas("", ledger)
 	if err != nil {
 		return nil, err

@@ -20,6 +20,7 @@ import (
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/register"
+	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -54,6 +55,13 @@ func (d *Desk) MeterLife(ctx context.Context, id string) (*MeterLife, error) {
 // Stated returns all statements about the meter.
 func (l *MeterLife) Stated() []receipt.Stated {
 	return l.Chronicle.About(l.ID, l.Snapshot.Head().Height)
+}
+
+// placeOn returns the position of the next statement on a subject. A draft must take it from the ledger that its
+// contents come from: with a newer position, it would replace a statement that its drafter never saw.
+func placeOn(ledger *follower.Snapshot, subject string) (statement.Place, error) {
+	sequence, predecessor, err := state.NextStatement(ledger, subject)
+	return statement.Place{NetworkID: ledger.Config().NetworkID, Sequence: sequence, Predecessor: predecessor}, err
 }
 
 // listed returns a replica's listing of the statements' meters, and of other meters with the same certificates.

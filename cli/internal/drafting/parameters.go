@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
@@ -63,7 +64,7 @@ func (d *Desk) DraftParameters(ctx context.Context, p Parameters) (*Draft, error
 	m.Version = state.NextVersion(l.Meter)
 	m.EffectiveAtUnixNano = cmp.Or(p.AtUnixNano, earliest(l.Meter, now))
 	m.Reason = p.Reason
-	if m.Header, err = d.meterHeader(ctx, p.Meter); err != nil {
+	if m.Header, err = headerOn(l.Snapshot, record.SubjectMeter(p.Meter)); err != nil {
 		return nil, err
 	}
 	known, err := d.scheduled(ctx, l.Snapshot, now, map[string]bool{p.Meter: p.AtUnixNano == 0}, m)

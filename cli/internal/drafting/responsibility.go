@@ -16,7 +16,6 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/operate/batch"
-	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -371,10 +370,6 @@ func (d *Desk) DraftSurveillance(ctx context.Context, m *recordv1.Surveillance) 
 
 // headerOn returns the header of the next statement on a subject.
 func headerOn(ledger *follower.Snapshot, subject string) (*recordv1.StatementHeader, error) {
-	sequence, predecessor, err := state.NextStatement(ledger, subject)
-	if err != nil {
-		return nil, err
-	}
-	place := statement.Place{NetworkID: ledger.Config().NetworkID, Sequence: sequence, Predecessor: predecessor}
-	return place.Header(subject, time.Now()), nil
+	place, err := placeOn(ledger, subject)
+	return place.Header(subject, time.Now()), err
 }

@@ -40,7 +40,7 @@ func headerAfter(m proto.Message) *recordv1.StatementHeader {
 	return h
 }
 
-// submitSequence is SubmitAll for a sequence. It skips the statements that are recorded, checks all the others, and
+// submitSequence is sendAll for a sequence. It skips the statements that are recorded, checks all the others, and
 // submits each only once the previous one is certified.
 func (d *Desk) submitSequence(ctx context.Context, b batch.Batch, dryRun bool) ([]batch.Placed, error) {
 	placed, pending, err := d.rehearse(ctx, b)
@@ -51,7 +51,7 @@ func (d *Desk) submitSequence(ctx context.Context, b batch.Batch, dryRun bool) (
 		return placed, nil
 	}
 	for _, i := range pending {
-		s, err := d.Submit(ctx, b[i])
+		s, err := d.send(ctx, b[i], false)
 		if err != nil {
 			return placed[:i], unfinished(b, i, err)
 		}

@@ -20,7 +20,6 @@ import (
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/signedfile"
-	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
 // Submitted is the position of a statement on the ledger.
@@ -50,11 +49,34 @@ func (d *Desk) Recognise(b batch.Batch) error {
 	return nil
 }
 
-// Submit submits a signed statement and waits until it is certified. Submitting it again is safe.
-func (d *Desk) Submit(ctx context.Context, e *envelope.Envelope) (s Submitted, err error) {
+// Submit submits a signed statement and waits until it is certified. Submitting it again is safe. It fails if the
+// statement conflicts with the work of another examiner, even if the ledger has recorded it.
+func (d *Desk) Submit(ctx context.Context, e *envelope.Envelope) (Submitted, error) {
+	return d.submitOne(ctx, e, false)
+}
+
+// DryRun checks whether Submit would succeed now, and submits nothing.
+func (d *Desk) DryRun(ctx context.Context, e *envelope.Envelope) (Submitted, error) {
+	return d.submitOne(ctx, e, true)
+}
+
+func (d *Desk) submitOne(ctx context.Context, e *envelope.Envelope, dryRun bool) (s Submitted, err error) {
+	err = d.guarded(ctx, batch.Batch{e}, dryRun, func() (uint64, error) {
+		s, err = d.send(ctx, e, dryRun)
+		return s.CertifiedHeight, err
+	})
+	return s, err
+}
+
+// send passes a statement to an approval service, without checking for conflicts.
+func (d *Desk) send(ctx context.Context, e *envelope.Envelope, dryRun bool) (s Submitted, err error) {
+	file, err := e.Encode()
+	if err != nil {
+		return s, err
+	}
 	err = d.Network.Approver(ctx, func(ctx context.Context, client approvalv1.ApprovalServiceClient) error {
-		response, err := statement.Submit(ctx, client, e)
-		if d.Network.Unreached(err) {
+		response, err := client.SubmitStatement(ctx, &approvalv1.SubmitStatementRequest{Envelope: file, DryRun: dryRun})
+		if !dryRun && d.Network.Unreached(err) {
 			err = fmt.Errorf("no answer, so the ledger may or may not have statement %s; it is safe to submit the same file "+
 				"again: %w", e.Digest().Short(), err)
 		}
@@ -64,22 +86,20 @@ func (d *Desk) Submit(ctx context.Context, e *envelope.Envelope) (s Submitted, e
 	return s, err
 }
 
-// DryRun checks whether the ledger would accept a signed statement now, and submits nothing.
-func (d *Desk) DryRun(ctx context.Context, e *envelope.Envelope) (s Submitted, err error) {
-	file, err := e.Encode()
-	if err != nil {
-		return s, err
-	}
-	err = d.Network.Approver(ctx, func(ctx context.Context, client approvalv1.ApprovalServiceClient) error {
-		response, err := client.SubmitStatement(ctx, &approvalv1.SubmitStatementRequest{Envelope: file, DryRun: true})
-		s = submitted(response)
-		return err
+// SubmitAll checks all statements of a batch and then, unless dryRun is set, submits them. It fails like Submit.
+func (d *Desk) SubmitAll(ctx context.Context, b batch.Batch, dryRun bool) (placed []batch.Placed, err error) {
+	err = d.guarded(ctx, b, dryRun, func() (height uint64, _ error) {
+		placed, err = d.sendAll(ctx, b, dryRun)
+		for _, p := range placed {
+			height = max(height, p.CertifiedHeight)
+		}
+		return height, err
 	})
-	return s, err
+	return placed, err
 }
 
-// SubmitAll checks all statements of a batch and then, unless dryRun is set, submits them.
-func (d *Desk) SubmitAll(ctx context.Context, b batch.Batch, dryRun bool) (placed []batch.Placed, err error) {
+// sendAll is like send for a batch.
+func (d *Desk) sendAll(ctx context.Context, b batch.Batch, dryRun bool) (placed []batch.Placed, err error) {
 	if b.IsSequence() {
 		return d.submitSequence(ctx, b, dryRun)
 	}

@@ -203,6 +203,16 @@ func (t *timeline) newest() *version {
 	return t.versions[last]
 }
 
+// previous returns the last version before v that is not a carrier, or nil.
+func (t *timeline) previous(v *version) (found *version) {
+	for _, earlier := range t.versions {
+		if earlier.number < v.number && !earlier.carrier {
+			found = earlier
+		}
+	}
+	return found
+}
+
 // at returns the version in force at a capture time.
 func (t *timeline) at(unixNano int64) *version {
 	i := len(t.versions) - 1

@@ -231,6 +231,7 @@ func (o *Office) handle(w http.ResponseWriter, hr *http.Request, f func(*request
 	defer cancel()
 	desk := o.Desk
 	r := &request{Request: hr.WithContext(ctx), language: o.language.Load(), w: w, office: o, desk: &desk}
+	desk.Replicas = cmp.Or(desk.Replicas, desk.Network) // the check after a submission needs a new snapshot
 	desk.User, desk.Network = r, &reusing{Network: desk.Network}
 	err := f(r)
 	if err == nil {

@@ -23,10 +23,12 @@ meter measured after its new parameters were due to take effect (OVERLAPPING).
 This command drafts the same change against the current ledger. The new draft
 must be signed again.
 
-Changes made by the other statement are kept. If a measurement has overtaken new
-parameters, they take effect at --at or, by default, at a full hour that leaves
-the signers twice as long as they took, and at least one hour. Statements that
-are already on the ledger are skipped.`,
+Changes made by the other statement are kept: a doubt adds its period to those
+of today. If they cannot be kept, as with the end of a doubt, the command fails.
+
+If a measurement has overtaken new parameters, they take effect at --at or, by
+default, at a full hour that leaves the signers twice as long as they took, and
+at least one hour. Statements that are already on the ledger are skipped.`,
 		Example: `  lacre statement redraft parameters.dsse --at 2026-03-05 --out parameters.json
   lacre statement redraft meters.dsse --out meters.json`,
 		Args: base.Exactly(1),

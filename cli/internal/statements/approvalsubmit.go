@@ -31,6 +31,10 @@ the command lists those that the ledger would refuse. They are then recorded in
 blocks of up to 1,000. To resume an interrupted submission, submit the same file
 again.
 
+Parameters, their corrections and doubts about them are compared with the work
+of other examiners, before and after they are recorded. If one would undo the
+other, the command fails and prints the remedy.
+
 --dry-run only checks whether the ledger would accept the file now.`,
 		Example: `  lacre statement submit approval.dsse --dry-run
   lacre statement submit approval.dsse`,

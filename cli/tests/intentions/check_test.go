@@ -61,6 +61,7 @@ func (e *examiner) boundaries() []int64 {
 	for _, p := range e.truth[1:] {
 		times = append(times, p.from)
 	}
+	times = append(times, e.doubtTimes...)
 	for _, v := range e.meter().GetParameters() {
 		times = append(times, v.GetFromUnixNano())
 	}
@@ -95,7 +96,9 @@ func (e *examiner) visit(f func(at int64, got fields, doubted bool)) {
 				got = got.with(fields{"seal": certified.Seal})
 			}
 			doubted := slices.ContainsFunc(set.To(receipt.Case{Index: e.Store.Head().Size, Captured: at}),
-				func(o receipt.Objection) bool { return o.ID == receipt.ParametersDoubted })
+				func(o receipt.Objection) bool {
+					return o.ID == receipt.ParametersDoubted || o.ID == receipt.MeterDoubted
+				})
 			f(at, got, doubted)
 		}
 	}
@@ -131,20 +134,26 @@ func differing(a, b fields) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(choices)), func(name string) bool { return a[name] == b[name] })
 }
 
-// checkLedger checks that the ledger states the truth. Only while a correction was unfinished may it doubt instead.
-func (e *examiner) checkLedger() {
+// checkLedger checks that the ledger states the truth.
+func (e *examiner) checkLedger() { e.must(e.compare(e.truth)) }
+
+// compare returns how the ledger differs from a timeline. Only while a correction was unfinished may it doubt instead.
+func (e *examiner) compare(t timeline) (first error) {
 	e.visit(func(at int64, got fields, doubted bool) {
-		want := e.truth.at(at)
-		if doubted && slices.ContainsFunc(e.unfinished, func(s receipt.Span) bool { return s.Contains(at) }) {
+		want := t.at(at)
+		unfinished := slices.ContainsFunc(e.unfinished, func(s receipt.Span) bool { return s.Contains(at) })
+		if first != nil || doubted && unfinished {
 			return
 		}
-		for _, name := range differing(got, want.values()) {
-			e.TB.Fatalf("at %s the ledger has %s %q, want %q", notation.Moment(at), name, got[name], want.values()[name])
-		}
-		if doubted != want.doubted {
-			e.TB.Fatalf("at %s the ledger has doubted %t, want %t", notation.Moment(at), doubted, want.doubted)
+		if names := differing(got, want.values()); len(names) > 0 {
+			name := names[0]
+			first = fmt.Errorf("at %s the ledger has %s %q, want %q", notation.Moment(at), name, got[name],
+				want.values()[name])
+		} else if doubted != want.doubted(at) {
+			first = fmt.Errorf("at %s the ledger has doubted %t, want %t", notation.Moment(at), doubted, !doubted)
 		}
 	})
+	return first
 }
 
 // checkInterrupted checks that each capture has the old values or the wanted ones, or else is in doubt.
@@ -153,7 +162,7 @@ func (e *examiner) checkInterrupted(want timeline) {
 		before, after := e.truth.at(at), want.at(at)
 		right := maps.Equal(got, before.values()) || maps.Equal(got, after.values())
 		switch {
-		case !doubted && (!right || before.doubted && after.doubted):
+		case !doubted && (!right || before.doubted(at) && after.doubted(at)):
 			e.TB.Fatalf("after an interruption, at %s the ledger has %v without a doubt, want %v", notation.Moment(at), got,
 				after)
 		case !right:

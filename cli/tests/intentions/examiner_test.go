@@ -36,6 +36,9 @@ const (
 	bystanderID = "b" // a meter that the examiner never names
 )
 
+// longAgo is a time before every capture.
+const longAgo = (statetest.GenesisUnix - 365*86_400) * statetest.Second
+
 // choices has the values of each field. The first is that of the registration.
 var choices = map[string][]string{
 	"module":          {"test 1.0.0", "test 2.0.0"},
@@ -65,10 +68,12 @@ type examiner struct {
 	truth  timeline
 	// unfinished lists the times during which an interrupted correction was left unfinished.
 	unfinished []receipt.Span
+	doubtTimes []int64 // at which a doubt begins or ends
 	// meanwhile, if not nil, is called at each interruption of a correction.
 	meanwhile func()
 
 	script    bool // the examiner has no terminal
+	ended     bool // the model cannot follow the ledger any further
 	withdrawn bool // the first module is withdrawn
 	seen      map[string]int
 	asked     []statement.Question
@@ -342,14 +347,23 @@ func (e *examiner) redraft(draft *drafting.Draft) *drafting.Draft {
 	return again
 }
 
-// cancel cancels a scheduled statement. Lacre may refuse only if a correction has recorded versions beside it.
-func (e *examiner) cancel(number uint64) {
+func (e *examiner) draftCancellation(number uint64) (*drafting.Draft, error) {
 	e.log("cancel statement %d", number)
 	order := correct.Order{Meter: meterID, Number: number, Reason: "not needed"}
-	draft, err := e.desk.DraftCorrection(context.Background(), order, drafting.Certificate{})
-	e.seen[fmt.Sprint("cancellation, refused ", err != nil)]++
+	return e.desk.DraftCorrection(context.Background(), order, drafting.Certificate{})
+}
+
+// mayRefuseCancellation reports whether a correction has recorded versions, and the refusal offers a doubt.
+func (e *examiner) mayRefuseCancellation(err error) bool {
 	corrected := e.meter().GetLastCorrection() != nil || len(e.unfinished) > 0
-	if corrected && strings.Contains(fmt.Sprint(err), "lacre meter doubt") {
+	return corrected && strings.Contains(fmt.Sprint(err), "lacre meter doubt")
+}
+
+// cancel cancels a scheduled statement.
+func (e *examiner) cancel(number uint64) {
+	draft, err := e.draftCancellation(number)
+	e.seen[fmt.Sprint("cancellation, refused ", err != nil)]++
+	if e.mayRefuseCancellation(err) {
 		return
 	}
 	e.must(err)
@@ -357,17 +371,29 @@ func (e *examiner) cancel(number uint64) {
 	e.must(e.submit(draft, e.truth.cancelled(number)))
 }
 
-// doubt raises or lifts a doubt about a statement.
-func (e *examiner) doubt(number uint64, raise bool) {
-	e.log("doubt statement %d: %t", number, raise)
-	doubt := drafting.Doubt{Meter: meterID, Statement: number, Reason: "under examination", None: !raise}
-	if raise {
-		doubt.FromUnixNano = 1
+func (e *examiner) draftDoubt(d doubt) (*drafting.Draft, error) {
+	e.log("doubt %+v", d)
+	for _, at := range []int64{d.from, d.until} {
+		if at > longAgo {
+			e.doubtTimes = append(e.doubtTimes, at)
+		}
 	}
-	draft, err := e.desk.DraftDoubt(context.Background(), doubt)
+	return e.desk.DraftDoubt(context.Background(), drafting.Doubt{Meter: meterID, Statement: d.statement,
+		Reason: "under examination", FromUnixNano: d.from, UntilUnixNano: d.until, None: d.from == 0})
+}
+
+// doubt raises or lifts a doubt about all captures under a statement.
+func (e *examiner) doubt(number uint64, raise bool) {
+	d := doubt{statement: number}
+	want := e.truth.cleared(number)
+	if raise {
+		d.from = longAgo
+		want = e.truth.doubted(d)
+	}
+	draft, err := e.draftDoubt(d)
 	e.must(err)
 	e.seen[fmt.Sprint("doubt, continued ", len(draft.Messages) > 1)]++
-	e.must(e.submit(draft, e.truth.doubted(number, raise)))
+	e.must(e.submit(draft, want))
 }
 
 func (e *examiner) breakSeal() {
@@ -376,12 +402,16 @@ func (e *examiner) breakSeal() {
 		Action: recordv1.MeterAction_METER_ACTION_SEAL_BROKEN}, statetest.Body()))
 }
 
-func (e *examiner) reseal() {
+func (e *examiner) reseal() { e.truth = e.recordSeal()(e.truth) }
+
+// recordSeal records a new seal, and returns what that means.
+func (e *examiner) recordSeal() func(timeline) timeline {
 	e.log("reseal")
 	m := e.Reverification(meterID, nil)
 	e.Accept(e.Sign(m, statetest.Body()))
-	e.truth = e.truth.resealed(now(), m.GetSeal())
 	e.seen["reseal"]++
+	from := now()
+	return func(t timeline) timeline { return t.resealed(from, m.GetSeal()) }
 }
 
 func (e *examiner) withdrawModule() {
@@ -392,14 +422,19 @@ func (e *examiner) withdrawModule() {
 	e.withdrawn = true
 }
 
-// submit signs a draft and submits it, with an interruption after each statement. want then becomes the truth.
-func (e *examiner) submit(draft *drafting.Draft, want timeline) error {
+func (e *examiner) sign(draft *drafting.Draft) batch.Batch {
 	b, err := batch.Parse(draft.File)
 	e.must(err)
 	for i := range b {
 		b[i], err = record.SignStatement(b[i].PayloadType, b[i].Payload, statetest.Body())
 		e.must(err)
 	}
+	return b
+}
+
+// submit signs a draft and submits it, with an interruption after each statement. want then becomes the truth.
+func (e *examiner) submit(draft *drafting.Draft, want timeline) error {
+	b := e.sign(draft)
 	for {
 		e.budget = 1
 		_, err := e.desk.SubmitAll(context.Background(), b, false)

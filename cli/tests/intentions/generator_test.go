@@ -127,7 +127,7 @@ func (g *generator) anyCancellation() {
 
 func (g *generator) anyDoubt() {
 	p := pick(g, g.truth.last(), pick(g, g.truth...))
-	g.doubt(p.statement, !p.doubted)
+	g.doubt(p.statement, len(p.doubtsAbout(p.statement)) == 0)
 }
 
 // repair bars the meter, tries a correction, and reseals the meter.
@@ -138,6 +138,68 @@ func (g *generator) repair() {
 	g.wait(time.Second)
 }
 
+// anyDoubtAbout returns a doubt whose span may begin or end in the past, or after what is scheduled.
+func (g *generator) anyDoubtAbout(statement uint64) doubt {
+	const hour = int64(time.Hour)
+	from := pick(g, longAgo, longAgo, now()-2*hour, now(), now()+4*hour)
+	until := pick(g, 0, 0, max(from, now()-2*hour)+hour, max(from, now())+6*hour)
+	return doubt{statement, from, until}
+}
+
+// intend returns an intention of a kind about a period, after preparing the ledger for it. It returns nil if it cannot.
+func (g *generator) intend(kind string, p period) *intention {
+	way := pick(g, byCommand, byForm)
+	switch kind {
+	case toChange:
+		return g.changing(way, g.named(way, g.truth.last().values()))
+	case toCorrect:
+		return g.correcting(way, p.statement, g.named(way, p.fields))
+	case toCancel:
+		if p.from < now()+int64(10*time.Minute) {
+			return nil
+		}
+		return g.cancelling(p.statement)
+	case toDoubtStatement:
+		return g.doubting(g.anyDoubtAbout(p.statement))
+	case toDoubtMeter:
+		return g.doubting(g.anyDoubtAbout(0))
+	case toLift:
+		statement := pick(g, p.statement, p.statement, 0)
+		if len(p.doubtsAbout(statement)) == 0 {
+			g.doubt(statement, true)
+		}
+		return g.doubting(doubt{statement: statement})
+	default:
+		return g.resealing()
+	}
+}
+
+// anyPair lets two examiners work at once, mostly on the newest parameters.
+func (g *generator) anyPair() {
+	pair := pick(g, slices.Concat(allPairs(), slices.Repeat(delicatePairs, 4))...)
+	g.random.Shuffle(2, func(i, j int) { pair[i], pair[j] = pair[j], pair[i] })
+	if slices.Contains(pair[:], toCancel) && g.scheduled() < now() {
+		g.change(byCommand, g.named(byCommand, g.truth.last().values()), now()+int64(time.Hour))
+	}
+	var both []*intention
+	for _, kind := range pair {
+		p := g.truth.last()
+		if kind != toCancel {
+			p = pick(g, p, p, pick(g, g.truth...))
+		}
+		both = append(both, g.intend(kind, p))
+	}
+	if slices.Contains(both, nil) {
+		return
+	}
+
+	g.seen[pairName(pair)]++
+	longest := pick(g, 2, 6, 20) // short turns keep the two abreast, so that both check before either submits
+	g.together(both[0], both[1], func() (calls, budget int) {
+		return pick(g, 1, 1, 2, longest), pick(g, 1, 100, 100, 100)
+	})
+}
+
 func (g *generator) step(random *rand.Rand) {
 	g.random = random
 	g.script = pick(g, true, false)
@@ -146,7 +208,7 @@ func (g *generator) step(random *rand.Rand) {
 	}
 	pick(g, g.traffic, g.traffic, g.traffic, g.anyChange, g.anyChange, g.anyChange, g.anyCorrection, g.anyCorrection,
 		g.anyCorrection, g.anyCorrection, g.anyExport, g.overtakenChange, g.overtakenCorrection, g.anyCancellation,
-		g.anyCancellation, g.anyDoubt, g.repair, g.abandonedCorrection)()
+		g.anyCancellation, g.anyDoubt, g.repair, g.abandonedCorrection, g.anyPair, g.anyPair, g.anyPair, g.anyPair)()
 }
 
 // attempt is the test of one history. Its failures go to package rapid, which then looks for a shorter history.
@@ -171,10 +233,31 @@ var situations = []string{
 	"redraft, correction false, refused false", "redraft, correction true, refused false",
 	"redraft, correction true, refused true", "cancellation, refused false", "cancellation, refused true",
 	"doubt, continued false", "doubt, continued true", "reseal",
+	"pair: refused, correction", "pair: refused, doubt about a statement",
+	"pair: refused, change", "pair: refused, cancellation", "pair: copy repaired", "pair: conflict",
+	"pair: failed afterwards, correction", "pair: failed afterwards, doubt about a statement",
+	"pair: redraft, doubt about a statement, refused false", "pair: redraft, doubt about the meter, refused false",
+	"pair: redraft, end of a doubt, refused true", "pair: redraft, change, refused false",
 }
 
+// delicatePairs are the kinds of intention that affect each other, although the ledger does not order them.
+var delicatePairs = [][2]string{{toCorrect, toDoubtStatement}, {toCorrect, toLift}, {toCorrect, toDoubtStatement},
+	{toCancel, toChange}, {toCancel, toCorrect}}
+
+// allPairs returns every two kinds of intention.
+func allPairs() (pairs [][2]string) {
+	for i, a := range kinds {
+		for _, b := range kinds[i:] {
+			pairs = append(pairs, [2]string{a, b})
+		}
+	}
+	return pairs
+}
+
+func pairName(p [2]string) string { return "pair: " + min(p[0], p[1]) + " and " + max(p[0], p[1]) }
+
 // coveringHistories is the number of histories with which seed 1 reaches every situation.
-const coveringHistories = 100
+const coveringHistories = 150
 
 // seedRapid sets rapid's seed, and makes it generate at least count histories. It reports whether they must reach every
 // situation.
@@ -203,14 +286,25 @@ func TestLedgerStatesWhatTheExaminerMeant(t *testing.T) {
 			g.seen = seen
 			for _, step := range slices.Concat(rounds...) {
 				g.step(rand.New(rand.NewPCG(world, step)))
+				if g.ended {
+					seen["ended early"]++
+					break
+				}
 			}
 		})
 	})
 	t.Log(seen)
-	for _, situation := range situations {
+	required := slices.Clone(situations)
+	for _, pair := range allPairs() {
+		required = append(required, pairName(pair))
+	}
+	for _, situation := range required {
 		if covering && seen[situation] == 0 {
 			t.Errorf("no history has %q", situation)
 		}
+	}
+	if covering && seen["ended early"] > coveringHistories/10 {
+		t.Errorf("%d histories ended early, want at most a tenth", seen["ended early"])
 	}
 }
 

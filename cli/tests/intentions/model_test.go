@@ -2,7 +2,8 @@
 // such as "the lane was 2 from the start", and carries them out with the code that drafts for the commands, the tables
 // and the office. This file is the model, and uses no code of the product.
 //
-// The rule: whatever the examiner did not name stays as it was, in the past, today and in what is scheduled.
+// The rule: whatever the examiner did not name stays as it was, in the past, today and in what is scheduled. The rule
+// for two examiners who work at once is at [timeline.outcomes].
 package intentions
 
 import (
@@ -20,13 +21,33 @@ func (f fields) with(named fields) fields {
 	return edited
 }
 
+// A doubt is about the captures of a time span.
+type doubt struct {
+	statement   uint64 // only the captures under this statement; 0 means those of the whole meter
+	from, until int64  // until is 0 for a doubt without an end
+}
+
+func (d doubt) covers(unixNano int64) bool {
+	return d.from <= unixNano && (d.until == 0 || unixNano < d.until)
+}
+
 // A period lasts until the next one begins.
 type period struct {
 	from      int64
 	statement uint64 // the number of the statement in which the examiner set its fields
 	fields    fields
 	newSeal   string // from a later re-verification, which overrides the statement's seal
-	doubted   bool
+	doubts    []doubt
+}
+
+// doubted reports whether a capture in the period is in doubt.
+func (p period) doubted(unixNano int64) bool {
+	return slices.ContainsFunc(p.doubts, func(d doubt) bool { return d.covers(unixNano) })
+}
+
+// doubtsAbout returns the doubts that name a statement, or the whole meter.
+func (p period) doubtsAbout(statement uint64) []doubt {
+	return slices.DeleteFunc(slices.Clone(p.doubts), func(d doubt) bool { return d.statement != statement })
 }
 
 // values returns what is true of the meter during the period.
@@ -53,7 +74,8 @@ func (t timeline) last() period { return t[len(t)-1] }
 
 // changed means "from this time on, these fields have new values".
 func (t timeline) changed(statement uint64, from int64, named fields) timeline {
-	return append(slices.Clone(t), period{from: from, statement: statement, fields: t.last().values().with(named)})
+	return append(slices.Clone(t), period{from: from, statement: statement, fields: t.last().values().with(named),
+		doubts: t.last().doubtsAbout(0)})
 }
 
 // corrected means "these fields of that statement were wrong".
@@ -61,15 +83,23 @@ func (t timeline) corrected(statement uint64, named fields) timeline {
 	return t.edited(statement, func(p *period) { p.fields = p.fields.with(named) })
 }
 
-// doubted means "what was or will be measured under that statement is in doubt", or the opposite.
-func (t timeline) doubted(statement uint64, doubted bool) timeline {
-	return t.edited(statement, func(p *period) { p.doubted = doubted })
+// doubted means "these captures are in doubt too".
+func (t timeline) doubted(d doubt) timeline {
+	return t.edited(d.statement, func(p *period) { p.doubts = append(slices.Clone(p.doubts), d) })
 }
 
+// cleared means "the doubts about that statement, or about the whole meter, are over".
+func (t timeline) cleared(statement uint64) timeline {
+	return t.edited(statement, func(p *period) {
+		p.doubts = slices.DeleteFunc(slices.Clone(p.doubts), func(d doubt) bool { return d.statement == statement })
+	})
+}
+
+// edited edits the periods of a statement, or all periods if statement is 0.
 func (t timeline) edited(statement uint64, edit func(*period)) timeline {
 	t = slices.Clone(t)
 	for i := range t {
-		if t[i].statement == statement {
+		if statement == 0 || t[i].statement == statement {
 			edit(&t[i])
 		}
 	}
@@ -91,4 +121,26 @@ func (t timeline) resealed(from int64, seal string) timeline {
 		later[i].newSeal = seal
 	}
 	return append(begun, later...)
+}
+
+// An act is an intention that an examiner has carried out.
+type act struct {
+	effect func(timeline) timeline
+	// informed is set if the other examiner's work was on the ledger when this one decided.
+	informed bool
+}
+
+// outcomes returns the timelines that may result when two examiners work at once and follow every remedy.
+//
+// The rule: an informed act may take effect after the other one. If neither is informed, the order must not matter, so
+// the ledger has to state all the results.
+func (t timeline) outcomes(a, b act) (results []timeline, all bool) {
+	all = !a.informed && !b.informed
+	if all || b.informed {
+		results = append(results, b.effect(a.effect(t)))
+	}
+	if all || a.informed {
+		results = append(results, a.effect(b.effect(t)))
+	}
+	return results, all
 }

@@ -1,16 +1,19 @@
 package intentions
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc"
 
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -20,7 +23,9 @@ import (
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
@@ -29,10 +34,16 @@ import (
 type network struct {
 	*statetest.Network
 	chain   *follower.Chain
+	leaves  [][]follower.Leaf                  // the statements in each block of the chain
 	modules map[string]digest.Digest           // by name and version
 	schemas map[digest.Digest][]approval.Field // the parameters of each module
 	// budget is the number of statements that it records before the connection breaks.
 	budget int
+	// worker is the one of two colleagues whose turn it is, or nil.
+	worker *colleague
+	// fault, if not nil, returns the error of the replicas. stale, if not nil, is the newest state that they have.
+	fault func() error
+	stale *follower.Snapshot
 }
 
 var errInterrupted = errors.New("the connection broke")
@@ -67,9 +78,17 @@ func (n *network) moduleName(module digest.Digest) string {
 	return terms.ModuleName + " " + terms.ModuleVersion
 }
 
+// pause lets the other examiner, if there is one, act before a call.
+func (n *network) pause() {
+	if n.worker != nil {
+		n.worker.pause()
+	}
+}
+
 func (n *network) Unreached(err error) bool { return errors.Is(err, errInterrupted) }
 
 func (n *network) Approver(ctx context.Context, f func(context.Context, approvalv1.ApprovalServiceClient) error) error {
+	n.pause()
 	return f(ctx, approver{network: n})
 }
 
@@ -77,24 +96,44 @@ func (n *network) Replica(ctx context.Context, f func(context.Context, ledgerv1.
 	return f(ctx, replica{network: n})
 }
 
-func (n *network) Certified(_ context.Context, _ string, seen ...*history.Chronicle) (*follower.Snapshot, error) {
-	for _, block := range n.Store.Blocks {
+// follow adds the new blocks to the chain, and returns its certified state.
+func (n *network) follow() *follower.Snapshot {
+	for _, block := range n.Store.Blocks[len(n.leaves):] {
 		var leaves []state.Leaf
 		var numbered []follower.Leaf
 		for i, leaf := range n.Store.BlockLeaves(block.Height) {
 			leaves = append(leaves, state.Leaf{Record: leaf})
-			numbered = append(numbered, follower.Leaf{Index: block.FirstIndex + uint64(i), Record: leaf})
-		}
-		if block.Height == n.chain.Next() {
-			n.must(n.chain.Add(block.Height, leaves, n.Certificate(block.Height)))
-		}
-		for _, c := range seen {
-			if block.Height > uint64(len(n.schemas)) { // no desk asks for the approvals, which are slow to parse
-				c.See(block, numbered)
+			if r, err := record.Parse(leaf); err == nil && wanted(r.GetStatement()) {
+				numbered = append(numbered, follower.Leaf{Index: block.FirstIndex + uint64(i), Record: leaf})
 			}
 		}
+		n.must(n.chain.Add(block.Height, leaves, n.Certificate(block.Height)))
+		n.leaves = append(n.leaves, numbered)
 	}
-	return n.chain.Certified(), nil
+	return n.chain.Certified()
+}
+
+// wanted reports whether a desk may ask for a statement. None asks for the approvals, which are slow to parse.
+func wanted(e *recordv1.Envelope) bool {
+	return e != nil && e.GetPayloadType() != record.TypeApproval
+}
+
+func (n *network) Certified(_ context.Context, _ string, seen ...*history.Chronicle) (*follower.Snapshot, error) {
+	n.pause()
+	if n.fault != nil && n.fault() != nil {
+		return nil, n.fault()
+	}
+	certified := cmp.Or(n.stale, n.follow())
+	for _, c := range seen {
+		n.fill(c)
+	}
+	return certified, nil
+}
+
+func (n *network) fill(c *history.Chronicle) {
+	for i, leaves := range n.leaves {
+		c.See(n.Store.Blocks[i], leaves)
+	}
 }
 
 type approver struct {
@@ -131,7 +170,7 @@ func (a approver) SubmitStatement(ctx context.Context, r *approvalv1.SubmitState
 	if o.GetReason() != "" {
 		return nil, &reason.Error{Reason: reason.Reason(o.GetReason()), Detail: o.GetDetail()}
 	}
-	return &approvalv1.SubmitStatementResponse{Index: o.GetIndex()}, nil
+	return &approvalv1.SubmitStatementResponse{Index: o.GetIndex(), CertifiedHeight: response.GetCertifiedHeight()}, nil
 }
 
 // SubmitStatements records each statement in a separate block. Its dry run refuses nothing.
@@ -151,15 +190,22 @@ func (a approver) SubmitStatements(_ context.Context, r *approvalv1.SubmitStatem
 		a.must(err)
 		leaf, err := record.FromEnvelope(e)
 		a.must(err)
+		if a.worker != nil {
+			a.worker.wait(time.Second) // a draft states only the second in which it was made
+		}
 		o := a.Submit([][]byte{leaf}, nil)[0]
 		answer.Index = o.Index
 		if o.Accepted {
 			a.budget--
+			if a.worker != nil {
+				a.worker.own.recorded = true
+			}
 		} else if o.Reason != reason.Duplicate {
 			answer.Reason = string(o.Reason)
 			answer.Detail = o.Detail
 		}
 	}
+	response.CertifiedHeight = a.Store.Head().Height
 	return response, nil
 }
 
@@ -170,7 +216,7 @@ type replica struct {
 
 func (r replica) GetCheckpoint(context.Context, *ledgerv1.GetCheckpointRequest,
 	...grpc.CallOption) (*ledgerv1.GetCheckpointResponse, error) {
-	certified := r.chain.Certified()
+	certified := r.follow()
 	return &ledgerv1.GetCheckpointResponse{Height: certified.Head().Height, Certificate: certified.Certificate()}, nil
 }
 
@@ -178,7 +224,7 @@ func (r replica) GetRecord(_ context.Context, request *ledgerv1.GetRecordRequest
 	_ ...grpc.CallOption) (*ledgerv1.GetRecordResponse, error) {
 	proven := (&receipttest.Network{Network: r.Network}).Prove(request.GetIndex())
 	return &ledgerv1.GetRecordResponse{Record: proven.GetRecord(), Proof: proven.GetProof(),
-		Certificate: r.chain.Certified().Certificate()}, nil
+		Certificate: r.follow().Certificate()}, nil
 }
 
 func (replica) ListConfigurations(context.Context, *ledgerv1.ListConfigurationsRequest,
@@ -197,19 +243,40 @@ func (r replica) ListMeters(_ context.Context, request *ledgerv1.ListMetersReque
 	for _, id := range []string{meterID, bystanderID} {
 		meter, err := state.GetMeter(r.Store, id)
 		r.must(err)
-		chain, err := state.GetMeterChain(r.Store, id)
-		r.must(err)
 		p, err := state.ParametersAt(meter, request.GetAtUnixNano())
 		r.must(err)
-		var values []*ledgerv1.MeasuredValue
-		for i, f := range r.schemas[p.Algorithm] {
-			values = append(values, &ledgerv1.MeasuredValue{Name: f.Name, Unit: f.Unit, Scale: int32(f.Scale),
-				Number: p.Values[i]})
+		row := r.row(id, p)
+		row.Standing = string(state.MeterStandingAt(meter, request.GetAtUnixNano()))
+		if right, corrected := r.asCorrected(id, meter, p); corrected {
+			row.Corrected = r.row(id, right)
+			row.Corrected.Standing = row.GetStanding()
 		}
-		list.Meters = append(list.Meters, &ledgerv1.ListedMeter{MeterId: id, Site: p.Site, Seal: p.Seal,
-			Standing:      string(state.MeterStandingAt(meter, request.GetAtUnixNano())),
-			NewestCounter: chain.GetNewestCounter(), NewestCapturedAtUnixNano: chain.GetNewestCapturedAtUnixNano(),
-			Algorithm: p.Algorithm.Bytes(), Module: r.moduleName(p.Algorithm), Parameters: values})
+		list.Meters = append(list.Meters, row)
 	}
 	return list, nil
+}
+
+func (r replica) row(id string, p *claim.Parameters) *ledgerv1.ListedMeter {
+	chain, err := state.GetMeterChain(r.Store, id)
+	r.must(err)
+	var values []*ledgerv1.MeasuredValue
+	for i, f := range r.schemas[p.Algorithm] {
+		values = append(values, &ledgerv1.MeasuredValue{Name: f.Name, Unit: f.Unit, Scale: int32(f.Scale),
+			Number: p.Values[i]})
+	}
+	return &ledgerv1.ListedMeter{MeterId: id, Site: p.Site, Seal: p.Seal,
+		NewestCounter: chain.GetNewestCounter(), NewestCapturedAtUnixNano: chain.GetNewestCapturedAtUnixNano(),
+		Algorithm: p.Algorithm.Bytes(), Module: r.moduleName(p.Algorithm), Parameters: values}
+}
+
+func (r replica) asCorrected(id string, meter *statev1.Meter, p *claim.Parameters) (*claim.Parameters, bool) {
+	if meter.GetLastCorrection() == nil {
+		return p, false
+	}
+	c := history.NewChronicle(history.NoRecord, record.SubjectMeter(id), record.SubjectCorrection(id))
+	height := r.follow().Head().Height
+	r.fill(c)
+	right, corrected, err := objections.AsCorrected(p, c.About(id, height))
+	r.must(err)
+	return right, corrected
 }

@@ -1,0 +1,155 @@
+package drafting
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lacre-metrology/lacre/audit/history"
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/record"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/operate/batch"
+	"github.com/lacre-metrology/lacre/operate/correct"
+	"github.com/lacre-metrology/lacre/operate/statement"
+	"github.com/lacre-metrology/lacre/platform/follower"
+)
+
+// This file prepares the redraft of doubts and corrections. Each replaces an earlier statement, so its own change shows
+// only in the history of its subject, which batch.Again does not have.
+
+// A past is the certified ledger with the statements that a file's doubts and corrections depend on.
+type past struct {
+	ledger    *follower.Snapshot
+	chronicle *history.Chronicle
+}
+
+func (d *Desk) pastOf(ctx context.Context, network digest.Digest, b batch.Batch) (past, error) {
+	var subjects []string
+	for _, m := range b.Messages() {
+		// Ignores governance, modules, meters, canaries, retention, oversight, NationalTable: batch.Again merges or
+		// refuses them.
+		switch m := m.(type) {
+		case *recordv1.Doubt:
+			subjects = append(subjects, m.GetHeader().GetSubject())
+		case *recordv1.Correction:
+			subjects = append(subjects, m.GetHeader().GetSubject(), record.SubjectMeter(m.GetMeterId()))
+		}
+	}
+	var p past
+	var seen []*history.Chronicle
+	if len(subjects) > 0 {
+		p.chronicle = history.NewChronicle(history.NoRecord, subjects...)
+		seen = append(seen, p.chronicle)
+	}
+	var err error
+	p.ledger, err = d.Network.Certified(ctx, network.String(), seen...)
+	return p, err
+}
+
+func (p past) on(subject string) []receipt.Stated {
+	return p.chronicle.On(subject, p.ledger.Head().Height)
+}
+
+// rebase returns b with its doubts applied to today's. It refuses a doubt or a correction that would undo a statement
+// that was recorded meanwhile.
+func (p past) rebase(b batch.Batch) (batch.Batch, error) {
+	if b.IsSequence() {
+		return b, nil // batch.Again refuses it
+	}
+	rebased := slices.Clone(b)
+	for i, e := range b {
+		m, _ := statement.Decode(e) // batch.Again reports the error.
+		var err error
+		// Ignores governance, modules, meters, canaries, retention, oversight, NationalTable: see pastOf.
+		switch m := m.(type) {
+		case *recordv1.Doubt:
+			rebased[i], err = p.rebaseDoubt(e, m)
+		case *recordv1.Correction:
+			err = p.checkCorrection(e, m)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return rebased, nil
+}
+
+// rebaseDoubt returns a doubt that adds the periods of m to today's. If m is recorded, it returns the newest doubt on
+// its subject, which batch.Again leaves out.
+func (p past) rebaseDoubt(e *envelope.Envelope, m *recordv1.Doubt) (*envelope.Envelope, error) {
+	subject := m.GetHeader().GetSubject()
+	recorded := p.on(subject)
+	seen := m.GetHeader().GetSequence() - 1 // the number of doubts that the drafter knew
+	if seen >= uint64(len(recorded)) {
+		return e, nil
+	}
+	newest := recorded[len(recorded)-1].Envelope
+	if recorded[seen].Envelope.Digest() == e.Digest() {
+		return newest, nil
+	}
+
+	then, today := new(recordv1.Doubt), new(recordv1.Doubt)
+	if seen > 0 {
+		if err := record.Decode(recorded[seen-1].Envelope.Payload, record.MaxBytes, then); err != nil {
+			return nil, err
+		}
+	}
+	if err := record.Decode(newest.Payload, record.MaxBytes, today); err != nil {
+		return nil, err
+	}
+	// Periods merge, so it is unknown which part of a lifted period the other doubt is about too.
+	lifts := func(d *recordv1.Doubt) bool { return len(spansOutside(then.GetSpans(), d.GetSpans(), 0)) > 0 }
+	if len(m.GetSpans()) == 0 || lifts(m) || lifts(today) {
+		return nil, fmt.Errorf("the doubts about %s have changed since this draft, and only added periods can be merged: "+
+			"look at today's doubts, and draft it again with the command or the form that made it", m.GetAbout())
+	}
+
+	place, err := placeOn(p.ledger, subject)
+	if err != nil {
+		return nil, err
+	}
+	reason := strings.TrimPrefix(m.GetReason(), then.GetReason()+"; ")
+	for _, span := range m.GetSpans() {
+		merged, err := correct.Doubt(m.GetAbout(), []receipt.Stated{{Envelope: newest}}, span, reason, place, time.Now())
+		if err != nil {
+			return nil, err
+		}
+		newest = envelopeOf(merged)
+	}
+	return newest, nil
+}
+
+// checkCorrection refuses a correction if its statement was corrected meanwhile, or if parameters that were recorded
+// meanwhile may have copied those that it corrects.
+func (p past) checkCorrection(e *envelope.Envelope, m *recordv1.Correction) error {
+	errChanged := fmt.Errorf("meter %s has a newer correction or newer parameters, which this correction does not take "+
+		`into account: draft it again with "lacre meter correct"`, m.GetMeterId())
+	recorded := p.on(m.GetHeader().GetSubject())
+	if n := len(recorded); n > 0 && recorded[n-1].Envelope.Digest() == e.Digest() {
+		return nil // batch.Again leaves it out
+	}
+	for _, st := range recorded {
+		other := new(recordv1.Correction)
+		if err := record.Decode(st.Envelope.Payload, record.MaxBytes, other); err != nil {
+			return err
+		}
+		if other.GetHeader().GetSequence() >= m.GetHeader().GetSequence() &&
+			other.GetCorrected().GetIndex() == m.GetCorrected().GetIndex() {
+			return errChanged
+		}
+	}
+	for _, st := range p.on(record.SubjectMeter(m.GetMeterId())) {
+		right := bytes.Equal(st.Envelope.Digest().Bytes(), m.GetParameters())
+		if st.Envelope.PayloadType == record.TypeMeterParameters && !right && correctsParameters(m) &&
+			draftedBefore(m.GetHeader(), st) {
+			return errChanged
+		}
+	}
+	return nil
+}

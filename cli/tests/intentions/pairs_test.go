@@ -1,0 +1,387 @@
+package intentions
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/operate/batch"
+)
+
+// This file lets two examiners work at once. Each may be stopped before any call to the network, so the other one can
+// act within a draft, between a check and its submission, and between two statements of a file.
+
+// The kinds of intention.
+const (
+	toChange         = "change"
+	toCorrect        = "correction"
+	toCancel         = "cancellation"
+	toDoubtStatement = "doubt about a statement"
+	toDoubtMeter     = "doubt about the meter"
+	toLift           = "end of a doubt"
+	toReseal         = "reseal"
+)
+
+var kinds = []string{toChange, toCorrect, toCancel, toDoubtStatement, toDoubtMeter, toLift, toReseal}
+
+// An intention is what one of two examiners wants, and how far the work has come.
+type intention struct {
+	act
+	kind      string
+	statement uint64 // the one that it is about, if any
+	// draft drafts it from the start. New parameters begin at the given time, or by default if that is 0.
+	draft func(at int64) (*drafting.Draft, error)
+
+	last     *drafting.Draft
+	recorded bool // some of its statements are on the ledger
+}
+
+// conflictsWith reports whether another intention may leave nothing to do, or make this one impossible.
+func (i *intention) conflictsWith(other *intention) bool {
+	return i.kind == other.kind && i.statement == other.statement ||
+		i.kind == toLift && (other.kind == toLift || other.kind == toCorrect) || // both may follow the same remedy
+		i.kind == toCorrect && other.kind == toCancel && i.statement == other.statement ||
+		i.kind == toCancel && other.kind == toCorrect
+}
+
+func (e *examiner) changing(way string, named fields) *intention {
+	i := &intention{kind: toChange}
+	i.draft = func(at int64) (*drafting.Draft, error) { return e.draftChange(way, named, at) }
+	i.effect = func(t timeline) timeline {
+		m := versionsIn(i.last)[0]
+		return t.changed(m.GetHeader().GetSequence(), m.GetEffectiveAtUnixNano(), named)
+	}
+	return i
+}
+
+func (e *examiner) correcting(way string, number uint64, named fields) *intention {
+	return &intention{kind: toCorrect, statement: number,
+		draft: func(at int64) (*drafting.Draft, error) { return e.draftCorrection(way, number, named, at) },
+		act:   act{effect: func(t timeline) timeline { return t.corrected(number, named) }}}
+}
+
+func (e *examiner) cancelling(number uint64) *intention {
+	return &intention{kind: toCancel, statement: number,
+		draft: func(int64) (*drafting.Draft, error) { return e.draftCancellation(number) },
+		act:   act{effect: func(t timeline) timeline { return t.cancelled(number) }}}
+}
+
+// doubting raises a doubt or, if it has no beginning, lifts all doubts about its statement.
+func (e *examiner) doubting(d doubt) *intention {
+	i := &intention{kind: toDoubtStatement, statement: d.statement}
+	i.draft = func(int64) (*drafting.Draft, error) { return e.draftDoubt(d) }
+	i.effect = func(t timeline) timeline { return t.doubted(d) }
+	switch {
+	case d.from == 0:
+		i.kind = toLift
+		i.effect = func(t timeline) timeline { return t.cleared(d.statement) }
+	case d.statement == 0:
+		i.kind = toDoubtMeter
+	}
+	return i
+}
+
+// resealing needs no draft: its statements are recorded in one turn.
+func (e *examiner) resealing() *intention {
+	i := &intention{kind: toReseal}
+	i.draft = func(int64) (*drafting.Draft, error) {
+		e.breakSeal()
+		i.effect = e.recordSeal()
+		i.recorded = true
+		e.wait(time.Second)
+		return nil, nil //nolint:nilnil // there is nothing to sign.
+	}
+	return i
+}
+
+// A colleague is one of two examiners who work at once.
+type colleague struct {
+	*examiner
+	name       string
+	own, other *intention
+	yield      func(struct{}) bool
+	// hurried is the number of calls to the network that the colleague makes before the other one may have a turn.
+	hurried int
+	// copied is the number of a statement that, as a failure reported, copied the values of a cancelled one.
+	copied uint64
+}
+
+// errStopped ends a colleague's work after the test has failed.
+var errStopped = errors.New("the history has ended")
+
+func (c *colleague) work(yield func(struct{}) bool) {
+	defer func() {
+		if cause := recover(); cause != nil && cause != any(errStopped) {
+			panic(cause)
+		}
+	}()
+	c.yield = yield
+	c.carryOut(c.own)
+}
+
+func (c *colleague) pause() {
+	if c.hurried > 0 {
+		c.hurried--
+	} else if !c.yield(struct{}{}) {
+		panic(errStopped)
+	}
+}
+
+// decide notes what the colleague knows, which is what the next call to the network returns.
+func (c *colleague) decide(i *intention) {
+	c.pause()
+	c.hurried = 1
+	i.informed = c.other.recorded
+}
+
+// maxFailures bounds how often one colleague may have to follow a remedy.
+const maxFailures = 6
+
+// carryOut drafts, signs and submits an intention, and follows the remedy of each failure.
+func (c *colleague) carryOut(i *intention) {
+	c.draftAnew(i)
+	for failures := 0; i.last != nil; failures++ {
+		b := c.sign(i.last)
+		err := c.send(b)
+		if err == nil {
+			return
+		}
+		c.log("  %s fails: %v", c.name, err)
+		if failures == maxFailures {
+			c.TB.Fatalf("the remedies do not help")
+		}
+
+		if !drafting.Overtaken(err) {
+			c.checkFailsAgain(b)
+		}
+		c.followRemedies(err)
+		switch {
+		case drafting.Overtaken(err) && !b.IsSequence():
+			c.draftAgain(i)
+		case drafting.Overtaken(err) || strings.Contains(err.Error(), "not submitted"):
+			c.seen["pair: refused, "+i.kind]++
+			c.draftAnew(i)
+		default:
+			c.seen["pair: failed afterwards, "+i.kind]++
+			return
+		}
+	}
+}
+
+// send submits a file as the command does, and resumes after each interruption.
+func (c *colleague) send(b batch.Batch) (err error) {
+	for {
+		if len(b) == 1 {
+			_, err = c.desk.Submit(c.TB.Context(), b[0])
+		} else {
+			_, err = c.desk.SubmitAll(c.TB.Context(), b, false)
+		}
+		if !errors.Is(err, errInterrupted) {
+			return err
+		}
+		c.budget = len(b)
+	}
+}
+
+// checkFailsAgain checks that submitting a file again, as the office does, does not hide its failure.
+func (c *colleague) checkFailsAgain(b batch.Batch) {
+	c.hurried = math.MaxInt
+	c.budget = len(b)
+	if _, err := c.desk.SubmitAll(c.TB.Context(), b, false); err == nil {
+		c.TB.Fatalf("the file that failed is accepted when it is submitted again")
+	}
+	c.hurried = 0
+}
+
+// draftAnew drafts an intention from the start. It gives the intention up if it is refused for a good reason.
+func (c *colleague) draftAnew(i *intention) {
+	c.decide(i)
+	draft, err := i.draft(0)
+	if err != nil && c.scheduled() > now() {
+		c.decide(i)
+		draft, err = i.draft(time.Unix(0, c.scheduled()).Truncate(time.Second).Add(time.Minute).UnixNano())
+	}
+	i.last = draft
+	if err == nil {
+		return
+	}
+
+	i.effect = func(t timeline) timeline { return t }
+	if c.other.recorded && i.conflictsWith(c.other) || i.kind == toCancel && c.mayRefuseCancellation(err) {
+		c.log("  %s gives up: %v", c.name, err)
+		c.seen["pair: conflict"]++
+	} else {
+		c.refused(err, now())
+	}
+}
+
+// draftAgain redrafts a file. That is no new decision to lift a doubt or to cancel a statement: it must not remove
+// anything that the examiner had not seen.
+func (c *colleague) draftAgain(i *intention) {
+	informed := i.informed
+	c.decide(i)
+	if i.kind == toLift || i.kind == toCancel {
+		i.informed = informed
+	}
+	i.last = c.redraft(i.last)
+	c.seen[fmt.Sprintf("pair: redraft, %s, refused %t", i.kind, i.last == nil)]++
+	if i.last == nil {
+		c.draftAnew(i)
+	}
+}
+
+var (
+	doubtCommand = regexp.MustCompile(`lacre meter doubt a --statement (\d+) ` +
+		`(?:--none|--from (\S+)(?: --until (\S+))?)`)
+	correctionCommand = regexp.MustCompile(`lacre meter correct a --statement (\d+)`)
+)
+
+// followRemedies runs the commands that a failure suggests for statements that are already recorded.
+func (c *colleague) followRemedies(failure error) {
+	_, remedies := remedy.Split(failure)
+	if len(remedies) == 0 && !drafting.Overtaken(failure) {
+		c.TB.Fatalf("the failure has no remedy: %v", failure)
+	}
+	text := strings.Join(remedies, "\n")
+	if command := correctionCommand.FindStringSubmatch(text); command != nil {
+		c.copied, _ = strconv.ParseUint(command[1], 10, 64)
+	}
+	for _, command := range doubtCommand.FindAllStringSubmatch(text, -1) {
+		var d doubt
+		d.statement, _ = strconv.ParseUint(command[1], 10, 64)
+		d.from, _ = notation.ParseMoment(command[2]) // 0 if the flag is absent
+		d.until, _ = notation.ParseMoment(command[3])
+		c.carryOut(c.doubting(d))
+	}
+}
+
+// A schedule returns how many calls to the network the next colleague makes, and how many statements the network then
+// records before the connection breaks.
+type schedule func() (calls, budget int)
+
+// together lets two examiners take turns until both have finished, and compares the ledger with the model.
+func (e *examiner) together(a, b *intention, next schedule) {
+	first := &colleague{examiner: e, name: "A", own: a, other: b}
+	second := &colleague{examiner: e, name: "B", own: b, other: a}
+	e.takeTurns(next, first, second)
+	e.noteUnfinished()
+
+	if copied := max(first.copied, second.copied); copied != 0 {
+		e.repairCopy(copied, a, b)
+		return
+	}
+	results, all := e.truth.outcomes(a.act, b.act)
+	var mismatches []error
+	for _, result := range results {
+		if err := e.compare(result); err != nil {
+			mismatches = append(mismatches, err)
+		} else {
+			e.truth = result
+		}
+	}
+	if len(mismatches) == len(results) || all && len(mismatches) > 0 {
+		e.TB.Fatalf("%s and %s: %v", a.kind, b.kind, errors.Join(mismatches...))
+	}
+}
+
+func (e *examiner) takeTurns(next schedule, colleagues ...*colleague) {
+	resume := make(map[*colleague]func() (struct{}, bool))
+	for _, c := range colleagues {
+		var stop func()
+		resume[c], stop = iter.Pull(c.work)
+		defer stop()
+	}
+	defer func() { e.worker = nil }()
+
+	for turn := 0; len(resume) > 0; turn++ {
+		c := colleagues[turn%len(colleagues)]
+		if resume[c] == nil {
+			continue
+		}
+		var calls int
+		calls, e.budget = next()
+		e.log("%s makes up to %d calls", c.name, calls)
+		e.worker = c
+		for working := true; working && calls > 0; calls-- {
+			if _, working = resume[c](); !working {
+				delete(resume, c)
+			}
+		}
+	}
+	e.wait(time.Second)
+}
+
+// noteUnfinished notes the times during which the carrier of an overtaken correction stayed in force.
+func (e *examiner) noteUnfinished() {
+	until := int64(math.MaxInt64)
+	for _, v := range slices.Backward(e.meter().GetParameters()) {
+		from := v.GetFromUnixNano()
+		if !strings.Contains(string(v.GetPayload()), "only for the past") {
+			until = from
+		} else if until-from > int64(time.Microsecond) {
+			e.unfinished = append(e.unfinished, receipt.Span{From: from, Until: until})
+		}
+	}
+}
+
+// repairCopy corrects a statement that copied the values of a cancelled one. Both intentions must then hold.
+func (e *examiner) repairCopy(copied uint64, a, b *intention) {
+	e.seen["pair: copy repaired"]++
+	if a.kind != toCancel {
+		a, b = b, a
+	}
+	want := b.effect(a.effect(e.truth))
+	from := e.beginningOf(copied)
+	right := want.at(from).values()
+	if b.kind == toCorrect {
+		// A continuation has outlived its statement, and keeps that statement's doubts under another number.
+		want = append(want, period{from: from, statement: copied, fields: right, doubts: e.truth.last().doubts})
+		e.ended = true
+	}
+
+	named := fields{}
+	for _, name := range differing(e.statedAt(from), right) {
+		named[name] = right[name]
+	}
+	if len(named) > 0 {
+		at := time.Unix(0, max(now(), e.scheduled())).Truncate(time.Second).Add(time.Minute).UnixNano()
+		draft, err := e.draftCorrection(byCommand, copied, named, at)
+		if e.refused(err, now()) {
+			e.ended = true
+			return
+		}
+		e.budget = math.MaxInt
+		_, err = e.desk.SubmitAll(e.TB.Context(), e.sign(draft), false)
+		e.must(err)
+	}
+	e.truth = want
+	e.checkLedger()
+}
+
+// beginningOf returns the time from which the parameters of a statement apply.
+func (e *examiner) beginningOf(number uint64) int64 {
+	meter := e.meter()
+	sets := func(v *statev1.Version) bool { return v.GetIndex() == meter.GetStatements()[number-1] }
+	return meter.GetParameters()[slices.IndexFunc(meter.GetParameters(), sets)].GetFromUnixNano()
+}
+
+// statedAt returns the fields that the ledger states for the time at which a version begins.
+func (e *examiner) statedAt(from int64) (stated fields) {
+	e.visit(func(at int64, got fields, _ bool) {
+		if stated == nil && at >= from {
+			stated = got
+		}
+	})
+	return stated
+}
