@@ -19,7 +19,6 @@ import (
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/correct"
 	"github.com/lacre-metrology/lacre/operate/parameters"
-	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
 // This file turns "these fields of that statement were wrong" into statements. Every other field and every other
@@ -104,12 +103,10 @@ func (d *Desk) draftRepair(ctx context.Context, life *MeterLife, mistake Mistake
 	if err := r.decide(change); err != nil {
 		return nil, err
 	}
-	var questions []statement.Question
 	for _, m := range r.added() {
 		if err := checkDraft(life.Snapshot, known, r.asNext(m)); err != nil {
 			return nil, r.refusal(err)
 		}
-		questions = append(questions, known.OddParameters(r.asNext(m), known.Schemas(statement.BuiltIn))...)
 	}
 	messages, err := d.statementsOf(ctx, r)
 	if err != nil {
@@ -132,10 +129,7 @@ func (d *Desk) draftRepair(ctx context.Context, life *MeterLife, mistake Mistake
 		d.note("warning: only statement %d is corrected. If another statement has the same mistake, correct it "+
 			"afterwards in the same way", r.named.setting)
 	}
-	if err := d.askAboutTables(life.Snapshot, messages); err != nil {
-		return nil, err
-	}
-	if err := d.User.Ask(slices.Compact(questions)); err != nil {
+	if err := d.askAboutParameters(b, known); err != nil {
 		return nil, err
 	}
 	return draft, nil

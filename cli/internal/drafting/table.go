@@ -10,7 +10,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/forensic"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
-	"github.com/lacre-metrology/lacre/core/state"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/batch"
@@ -45,15 +44,6 @@ func (d *Desk) DraftTable(ctx context.Context, m *recordv1.NationalTable, validF
 	}
 	d.note("table %s version %d, valid from %s", m.GetTableId(), m.GetVersion(), notation.Second(validFromUnixNano))
 	return d.online().Noted(ctx, &batch.Known{}, m)
-}
-
-// askAboutTables is askAboutParameters for statements that are not encoded yet.
-func (d *Desk) askAboutTables(ledger state.View, messages []proto.Message) error {
-	_, b, err := batch.Draft(messages)
-	if err != nil {
-		return err
-	}
-	return d.askAboutParameters(b, &batch.Known{Ledger: ledger})
 }
 
 // warnOfUnmeasured warns the signer of a table if no approved module measures its value.
