@@ -63,9 +63,7 @@ func (d *Desk) noted(ctx context.Context, known *batch.Known, messages []proto.M
 	if err := d.oversee(ledger, b, notes); err != nil {
 		return nil, nil, err
 	}
-	if err := d.notePeriods(ctx, ledger, b, notes[0]); err != nil {
-		return nil, nil, err
-	}
+	d.notePeriods(ctx, ledger, b, notes[0])
 	if file, err = batch.Annotate(file, notes); err != nil {
 		return nil, nil, err
 	}

@@ -66,16 +66,15 @@ func (s *summariser) revise(ctx context.Context, b batch.Batch) {
 }
 
 // notePeriods adds the periods of a file's summary to its note, for signers who have no connection.
-func (d *Desk) notePeriods(ctx context.Context, ledger *follower.Snapshot, b batch.Batch, note *batch.Note) error {
+func (d *Desk) notePeriods(ctx context.Context, ledger *follower.Snapshot, b batch.Batch, note *batch.Note) {
 	if ledger == nil || !b.Corrects() {
-		return nil
+		return
 	}
 	s := &summariser{Desk: d, Basis: *signers.InForce(ledger), modules: map[digest.Digest]*approval.Approval{}}
 	s.revise(ctx, b)
 	for _, p := range s.periods() {
 		note.Remarks = append(note.Remarks, p.String())
 	}
-	return nil
 }
 
 // hideMeans removes the effects of the statements that are only the means of a correction: versions that the periods
