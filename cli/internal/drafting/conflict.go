@@ -50,10 +50,11 @@ func refused(cause error, advice string) conflict {
 // An overlay is a meter's history with the statements of one file.
 type overlay struct {
 	*timeline
-	id      string
-	own     map[digest.Digest]bool
-	pending map[digest.Digest]bool
-	doubts  map[string]*recordv1.Doubt // the newest, by what they are about
+	id       string
+	own      map[digest.Digest]bool     // the file's statements
+	pending  map[digest.Digest]bool     // those that are not recorded yet
+	subjects map[string]bool            // of the file's statements
+	doubts   map[string]*recordv1.Doubt // the newest, by what they are about
 }
 
 // conflictsOn returns the conflicts between a file's statements on a meter and the recorded ones. With pending, it
@@ -74,7 +75,7 @@ var errNotNext = errors.New("another statement was recorded first")
 
 func newOverlay(id string, recorded []receipt.Stated, own []proto.Message, pending bool) (*overlay, error) {
 	o := &overlay{id: id, own: map[digest.Digest]bool{}, pending: map[digest.Digest]bool{},
-		doubts: map[string]*recordv1.Doubt{}}
+		subjects: map[string]bool{}, doubts: map[string]*recordv1.Doubt{}}
 	known := make(map[digest.Digest]bool)
 	sequences := make(map[string]uint64) // of the newest statement on each subject
 	add := func(m proto.Message) {
@@ -96,6 +97,7 @@ func newOverlay(id string, recorded []receipt.Stated, own []proto.Message, pendi
 	for _, m := range own {
 		e := envelopeOf(m)
 		o.own[e.Digest()] = true
+		o.subjects[headerOf(m).GetSubject()] = true
 		if !pending || known[e.Digest()] {
 			continue
 		}
@@ -172,8 +174,8 @@ func (o *overlay) incompleteDoubts() (found []conflict) {
 		doubt := o.doubtAbout(v)
 		for _, number := range o.continuations(v.number) {
 			next := o.numbered(number)
-			if o.ownDoubtAbout(next) {
-				break // that doubt is compared with the later continuations
+			if o.subjects[record.SubjectDoubt(record.SubjectStatement(next.statement))] {
+				break // the ledger orders that doubt, and it is compared with the later continuations
 			}
 			missing := o.uncovered(v, next, next.from)
 			var cause error

@@ -37,6 +37,11 @@ var pairs = map[string]func(e *examiner) (a, b *intention){
 		e.doubt(0, true)
 		return e.doubting(doubt{0, now(), 0}), e.doubting(doubt{})
 	},
+	"a doubt and the end of an earlier one, about a continued statement": func(e *examiner) (a, b *intention) {
+		e.correct(byCommand, 2, fields{"lane": "2"}, 0)
+		e.doubt(2, true)
+		return e.doubting(doubt{2, now(), 0}), e.doubting(doubt{statement: 2})
+	},
 	"a doubt and a correction of its statement": func(e *examiner) (a, b *intention) {
 		return e.doubting(doubt{2, longAgo, 0}), e.correcting(byCommand, 2, fields{"lane": "2"})
 	},
