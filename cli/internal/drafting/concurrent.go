@@ -154,6 +154,9 @@ func (d *Desk) rivalsOf(ctx context.Context, messages []proto.Message) (rivals, 
 		switch {
 		case p != nil:
 			versions[string(envelopeOf(p).Digest().Bytes())] = true
+			if role, _ := roleOf(p.GetReason()); role != "" {
+				continue // the ledger orders the correction that comes with it
+			}
 			subject = record.SubjectCorrection(p.GetMeterId())
 		case c != nil && versions[string(c.GetParameters())]:
 			wrong, err := correctedBy(c)

@@ -173,10 +173,14 @@ var conflicts = map[string]func(e *examiner){
 		e.fault = nil
 		e.must(e.submitAll(file))
 	},
-	"new parameters of a meter without corrections need no replica": func(e *examiner) {
+	"a meter without corrections and doubts needs no replica": func(e *examiner) {
 		change := e.held(e.draftChange(byCommand, fields{"lane": "2"}, 0))
 		e.fault = func() error { return errors.ErrUnsupported }
 		e.must(e.submitAll(change))
+		e.fault = nil
+		correction := e.held(e.draftCorrection(byCommand, 3, fields{"site": "school"}, 0))
+		e.fault = func() error { return errors.ErrUnsupported }
+		e.must(e.submitAll(correction))
 	},
 	"a replica that lacks the submission proves nothing": func(e *examiner) {
 		file := e.held(e.draftDoubt(doubt{2, longAgo, 0}))
