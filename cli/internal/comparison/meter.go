@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/operate/fit"
 )
 
@@ -320,9 +321,16 @@ func (r *ledgerReader) termsOf(ctx context.Context, row *measurements.Row) (*ter
 	}
 	r.terms[key] = t
 	r.report.Permissible = appendNew(r.report.Permissible, t.limits.text(r.field.Unit))
+
+	shown := c.Parameters
+	if lives := row.Lives; lives != nil {
+		if shown, _, err = objections.AsCorrected(shown, slices.Concat(lives.Meter, lives.Corrections)); err != nil {
+			return nil, err
+		}
+	}
 	for _, fact := range []Fact{
-		{"Site", cmp.Or(c.Parameters.Site.GetName(), "not named")},
-		{"Seal", c.Parameters.Seal},
+		{"Site", cmp.Or(shown.Site.GetName(), "not named")},
+		{"Seal", shown.Seal},
 		{"Module", c.Approval.ModuleName + " " + c.Approval.ModuleVersion},
 		{"Module SHA-256", c.Approval.Module.String()},
 		{fmt.Sprintf("Parameters, version %d", c.Parameters.Version),
