@@ -83,3 +83,48 @@ func TestTheDirectoryRereadsOnlyWhatChanged(t *testing.T) {
 		}
 	}
 }
+
+func TestTheDirectoryShowsACorrectionBeforeItsValuesBegin(t *testing.T) {
+	l := ledgertest.New(t, statetest.Options{RecordVersion: state.RegisterSince})
+	l.Do(func(n *statetest.Network) {
+		n.Approve()
+		n.Register("road-1")
+	})
+	b := siteOf(t, l, nil)
+	begins := time.Unix(statetest.GenesisUnix, 0).Add(2 * time.Hour)
+	check := func(d *directory, at time.Time, site string, corrected bool) {
+		t.Helper()
+		if _, err := b.Server.ledger.Wait(t.Context(), l.Height()); err != nil {
+			t.Fatal(err)
+		}
+		r, err := b.register(at)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := d.update(t.Context(), r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if m := got[0]; m.place.Name != site || m.corrected != corrected {
+			t.Errorf("at %v: site %q, corrected %t; want %q, %t", at, m.place.Name, m.corrected, site, corrected)
+		}
+	}
+	var d directory
+	check(&d, begins.Add(-time.Hour), "km 41", false)
+
+	l.Do(func(n *statetest.Network) {
+		p := n.Parameters("road-1", begins.UnixNano())
+		p.Site = &recordv1.Site{Name: "km 14"}
+		n.Accept(n.Sign(p, statetest.Body()))
+		meter, err := state.GetMeter(n.Store, "road-1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		c := n.Correction("road-1", meter.GetRegistrationIndex())
+		c.Parameters = meter.GetLast().GetDigest()
+		n.Accept(n.Sign(c, statetest.Body()))
+	})
+	check(&d, begins.Add(-time.Hour), "km 14", true)
+	check(new(directory), begins.Add(-time.Hour), "km 14", true)
+	check(&d, begins, "km 14", false)
+}

@@ -121,17 +121,17 @@ lacre.objection = (o) => {
 /**
  * Renders what corrections changed, as one entry of a list of facts.
  * @param {CorrectedField[]} changes
- * @param {string} [instrument]
+ * @param {boolean} builtIn whether the module is built in
  * @returns {HTMLElement[]}
  */
-lacre.correctedFields = (changes, instrument) => {
+lacre.correctedFields = (changes, builtIn) => {
   const { el, againstWords: t } = lacre;
   /** @param {CorrectedField} c */
   const item = (c) => {
     const written = ["parameter", "rate", "coordinates"].includes(c.what) ? lacre.numbers : String;
     /** @param {string} text */
     const value = (text) => text ? lacre.said(written(text)) : t("absent");
-    const label = c.what === "parameter" ? lacre.said(lacre.parameter(c.name || "", instrument)) : t(c.what);
+    const label = c.what === "parameter" ? lacre.said(lacre.parameterName(c.name || "", builtIn)) : t(c.what);
     return el("div", null, label, ": ", el("b", null, value(c.to)), ` ${t("insteadOf")} `, value(c.from));
   };
   return [el("dt", null, t("changes")), el("dd", { id: "changes" }, changes.map(item))];

@@ -241,6 +241,22 @@ lacre.result = (() => {
     return table && table.id !== s.considered?.table?.id && fact(t("tableCorrected"), t("tableVersion", table));
   };
 
+  /**
+   * Renders the site and the lane, as corrected.
+   * @param {any} s the summary
+   */
+  const where = (s) => {
+    /** @type {CorrectedField[]} */
+    const changes = s.standing?.changes || [];
+    if (!s.site) { // a receipt does not have the fields that stayed the same
+      return s.standing?.correctedSite && fact(t("whereCorrected"), lacre.said(s.standing.correctedSite));
+    }
+    const name = changes.find((c) => c.what === "site")?.to ?? s.site.name;
+    const lane = changes.find((c) => c.what === "lane")?.to ?? s.site.lane;
+    const label = t(s.standing?.correctedSite ? "whereCorrected" : "where");
+    return name && fact(label, lacre.said(name), lane && t("lane", { lane }));
+  };
+
   /** @param {Answer} a */
   const circumstances = ({ summary: s, session, intervals, instrument }) => el("dl", { class: "facts" },
     intervals && [fact(t("intervalsFrom"), lacre.time(intervals.from)),
@@ -250,11 +266,10 @@ lacre.result = (() => {
       fact(t(instrument === "ocmf" ? "imported" : intervals ? "signed" : "when"), lacre.time(s.capturedAt),
         instrument !== "ocmf" && ", " + t("clock", { device: lacre.assessment.device(instrument) })),
     session?.register && fact(t("sessionRegister"), session.register),
-    s.standing?.correctedSite ? fact(t("whereCorrected"), lacre.said(s.standing.correctedSite)) :
-      s.site?.name && fact(t("where"), lacre.said(s.site.name), s.site.lane && t("lane", { lane: s.site.lane })),
+    where(s),
     fact(t(instrument === "speed" ? "speedMeter" : "meter"), t("number", { meter: s.meter, counter: s.counter })),
     s.standing?.certificate && verification(s.standing),
-    s.standing?.changes && lacre.correctedFields(s.standing.changes, instrument),
+    s.standing?.changes && lacre.correctedFields(s.standing.changes, Boolean(instrument)),
     correctedTable(s),
     s.approved && fact(t("software"),
       lacre.said(`${s.approved.name} ${s.approved.version}`), ", ", lacre.said(s.approved.manufacturer)));

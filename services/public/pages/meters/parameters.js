@@ -64,12 +64,21 @@ lacre.parameterWords = lacre.words({
  * @param {string | undefined} module the name of its module
  * @returns {string}
  */
-lacre.parameter = (name, module) => {
+lacre.parameter = (name, module) => lacre.parameterName(name, Boolean(lacre.builtIn(module)));
+
+/**
+ * Like lacre.parameter, for a caller that knows whether the module is built in.
+ * @param {string} name
+ * @param {boolean} builtIn
+ * @returns {string}
+ */
+lacre.parameterName = (name, builtIn) => {
   const known = /** @type {const} */ (["channel_spacing", "channel_spacing_expanded_uncertainty",
     "effective_loop_length", "threshold_rise", "threshold_fall", "min_signal_to_noise", "min_speed", "max_speed",
+    "channel_delay", "channel_delay_expanded_uncertainty", "sample_rate_expanded_uncertainty",
     "voltage_full_scale", "current_full_scale", "power_expanded_uncertainty", "current_delay",
     "current_delay_expanded_uncertainty", "nominal_voltage", "nominal_frequency", "starting_current",
     "meter_constant", "correction", "calibration_expanded_uncertainty", "interval_length", "maximum_power",
   ]).find((one) => one === name);
-  return known && lacre.builtIn(module) ? lacre.parameterWords(known) : name.replaceAll("_", " ");
+  return known && builtIn ? lacre.parameterWords(known) : name.replaceAll("_", " ");
 };
