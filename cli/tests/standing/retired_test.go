@@ -31,7 +31,7 @@ func TestB6_EverySurfaceNoticesAReplicaWithRetiredKeys(t *testing.T) {
 	s.pass(s.register("m-1", "km 7", always), 0)
 	s.write("retired", s.RetiredTrust().Bytes())
 	for line, keepsCode := range map[string]bool{
-		"audit": true, "audit report": true, "affected --meter m-1": true, "daily write @/days": true,
+		"audit": true, "audit report": true, "affected --meter m-1": true, "daily write @/days": false,
 		"meter silence": true, "meter measurements m-1": true, "events": false,
 		"completeness prove m-1 --from 1 --until 2 --out @/complete":      true,
 		"meter bill m-1 --from 2026-01-01 --until 2026-01-02":             false,
