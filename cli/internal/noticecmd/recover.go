@@ -1,12 +1,17 @@
 package noticecmd
 
 // This file recovers from a measurement's earlier notices what a replica cannot supply. Anyone may have changed those
-// files, so everything is verified again, and a damaged copy counts as a missing one.
+// files, so everything is verified again, and a damaged copy is not used.
 
 import (
 	"iter"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
 
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
+	"github.com/lacre-metrology/lacre/cli/internal/casefile"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/sample"
@@ -72,12 +77,47 @@ func (f noticeFolders) keptModule(want digest.Digest) []byte {
 	return nil
 }
 
-// keptRenewal returns the longest renewal file, or nil. A file grows with each time stamp that a renewal adds.
-func (f noticeFolders) keptRenewal() (longest []byte) {
-	for content := range f.kept(renewalFile) {
-		if len(content) > len(longest) {
-			longest = content
+// readOwnCase returns nil unless the file is a readable case file of the measurement with the given notice code.
+func readOwnCase(path, code string) *receiptcheck.Case {
+	c := readCase(path)
+	if c == nil {
+		return nil
+	}
+	b, err := receipt.ParseBundle(c.Entries[bundleFile])
+	if err != nil {
+		return nil
+	}
+	r, err := receipt.Parse(b.GetReceipt())
+	if err != nil || casefile.NoticeCode(r) != code {
+		return nil
+	}
+	return c
+}
+
+// asidePrefix begins the name of a case file that was set aside. A number follows it.
+const asidePrefix = caseFile + ".unusable-"
+
+// setCaseAside renames the case file in dir, if there is one. An unusable file may have the only copy of a time stamp
+// or of an added document, so it is never overwritten.
+func setCaseAside(dir string) error {
+	path := filepath.Join(dir, caseFile)
+	if !exists(path) {
+		return nil
+	}
+	for number := 1; ; number++ {
+		if aside := filepath.Join(dir, asidePrefix+strconv.Itoa(number)); !exists(aside) {
+			return move(path, aside)
 		}
 	}
-	return longest
+}
+
+// findCaseAside returns the name of a case file that was set aside in dir, or "".
+func findCaseAside(dir string) string {
+	entries, _ := os.ReadDir(dir) // the folder was just written, and the result is only advice
+	for _, entry := range entries {
+		if strings.HasPrefix(entry.Name(), asidePrefix) {
+			return entry.Name()
+		}
+	}
+	return ""
 }

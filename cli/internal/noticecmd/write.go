@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/feeder"
@@ -138,8 +140,14 @@ func (w *noticeWriter) issue(ctx context.Context, n *noticeDraft, folder noticeF
 	if folder.isIssued() {
 		dir = string(folder)
 	}
-	if err := w.addCase(ctx, n, readCase(filepath.Join(dir, caseFile))); err != nil {
+	earlier := readOwnCase(filepath.Join(dir, caseFile), code)
+	if err := w.addCase(ctx, n, earlier); err != nil {
 		return err
+	}
+	if earlier == nil {
+		if err := setCaseAside(dir); err != nil {
+			return fmt.Errorf("cannot move the unusable case file away: %w", err)
+		}
 	}
 	decrypted, err := w.write(ctx, dir, code, n)
 	if errors.Is(err, errMarked) {
@@ -165,6 +173,10 @@ func (w *noticeWriter) issue(ctx context.Context, n *noticeDraft, folder noticeF
 	row.Folder = filepath.Base(string(folder))
 	row.Evidence = decrypted
 	row.setValue(n.checked.Summary)
+	if name := findCaseAside(string(folder)); name != "" {
+		note := name + " is a damaged or foreign case file: save what you added to it, and move it out of the folder"
+		row.Reason = strings.TrimPrefix(row.Reason+"; "+note, "; ")
+	}
 	return nil
 }
 
@@ -185,11 +197,11 @@ func (w *noticeWriter) withholdMarked(n *noticeDraft, row *indexRow) error {
 func (w *noticeWriter) addCase(ctx context.Context, n *noticeDraft, earlier *receiptcheck.Case) (err error) {
 	checked := n.checked
 	request := feeder.Renewal{Trust: w.trust, Index: checked.Receipt.Proof.Index, Trees: checked.Trees(),
-		Stamps: w.stamps}
-	if w.stamps == nil {
-		request.Earlier = n.folders.keptRenewal()
+		Stamps: w.stamps, Copies: slices.Collect(n.folders.kept(renewalFile))}
+	if earlier != nil {
+		request.Earlier = earlier.Entries[renewalFile]
 	}
-	if request.Stamps != nil || request.Earlier != nil {
+	if request.Stamps != nil || len(request.Copies) > 0 {
 		if n.files[renewalFile], _, err = request.Fetch(ctx, w.replica); err != nil {
 			return fmt.Errorf("cannot add the time stamps: %w", err)
 		}

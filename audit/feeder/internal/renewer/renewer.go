@@ -25,6 +25,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 )
 
 // ErrForged indicates that the keys in force have certified a ledger that begins differently from a file's tree.
@@ -38,6 +39,7 @@ type Request struct {
 	// later stated about the record.
 	Trees   []tlog.Checkpoint
 	Earlier []byte              // the existing renewal file, or nil
+	Copies  [][]byte            // other copies of that file, which may be damaged or belong to another record
 	Stamps  *stampfolder.Reader // if nil, the stamps of Earlier are kept
 }
 
@@ -61,13 +63,19 @@ func Renew(ctx context.Context, client ledgerv1.LedgerServiceClient, request Req
 	if err := b.connectToToday(ctx); err != nil {
 		return nil, 0, err
 	}
-	if err := b.adoptEarlierStamps(); err != nil {
+	earlier, damageErr := b.chooseEarlier()
+	if err := b.adoptStamps(earlier); err != nil {
 		return nil, 0, err
 	}
 	if request.Stamps != nil {
 		if err := b.updateStamps(ctx); err != nil {
 			return nil, 0, err
 		}
+	}
+	if damageErr != nil && len(b.file.Stamps) == 0 {
+		return nil, 0, remedy.With(
+			fmt.Errorf("the renewal file is damaged, and replacing it could lose its time stamps: %w", damageErr),
+			"give a source of time stamps with --timestamps, restore the file, or move it away")
 	}
 	if err := b.connectToStamps(ctx); err != nil {
 		return nil, 0, err
@@ -119,12 +127,11 @@ func (b *builder) connectToToday(ctx context.Context) error {
 	return nil
 }
 
-// adoptEarlierStamps copies the stamps of the existing renewal file. It refuses a replica that is behind that file,
-// because the new file would prove less than the one that it replaces.
-func (b *builder) adoptEarlierStamps() error {
-	earlier, err := renewal.Parse(b.Earlier)
-	if err != nil {
-		return nil //nolint:nilerr // a missing or damaged file proves nothing, so nothing is lost.
+// adoptStamps copies the stamps of the existing renewal file, which may be nil. It refuses a replica that is behind
+// that file, because the new file would prove less than the one that it replaces.
+func (b *builder) adoptStamps(earlier *renewal.File) error {
+	if earlier == nil {
+		return nil
 	}
 	proven := earlier.Certificate.Checkpoint
 	replicaIsBehind := b.today.Head.Size < proven.Size
