@@ -6,8 +6,8 @@
 //   - Every counted record is a leaf of a certified tree of the network whose genesis the trust bundle pins. The
 //     quorum is trusted to have validated the records: unlike `lacre audit`, the indexer does not verify the
 //     signatures of meters and endorsers.
-//   - No output is derived from uncertified blocks, nor, unless Options.Unconfirmed is set, from blocks that the keys in
-//     force do not confirm.
+//   - No output is derived from uncertified blocks, nor, unless Options.Unconfirmed is set, from blocks that the keys
+//     in force do not confirm.
 //   - Memory use is proportional to the number of meters times the number of provisional days, not to the number of
 //     measurements. The exception is a charging session or a sample of intervals, which takes about 100 bytes.
 //   - The files do not depend on the number of cores. The clock is used only to pace provisional days.
@@ -48,8 +48,8 @@ type Options struct {
 	Kept     []byte
 	Progress func(Progress) // may be nil
 	// Unconfirmed, if set, is called with a notice before Read returns, unless the trust bundle's newest keys certify
-	// the blocks that were read (rule B6). If it is nil, Read fails before it emits a day from such blocks. A caller that
-	// stores days must leave it nil, because a closed day never changes.
+	// the blocks that were read (rule B6). If it is nil, Read fails before it emits a day from such blocks. A caller
+	// that stores days must leave it nil, because a closed day never changes.
 	Unconfirmed func(notice string)
 }
 

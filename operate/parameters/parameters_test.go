@@ -101,7 +101,8 @@ func TestNoValueOfTheCallbackIsLost(t *testing.T) {
 		edit  func(*recordv1.MeterParameters)
 		want  []int64 // nil for an error
 	}{
-		"merged":           {spacing, func(m *recordv1.MeterParameters) { m.Parameters[1] = 300 }, []int64{3_000_000, 300}},
+		"merged": {spacing, func(m *recordv1.MeterParameters) { m.Parameters[1] = 300 },
+			[]int64{3_000_000, 300}},
 		"too few to merge": {spacing, func(m *recordv1.MeterParameters) { m.Parameters = []int64{1} }, nil},
 		"carried over":     {nil, upgrade(), []int64{2_000, 250}},
 		"the old integers": {nil, upgrade(2_000_000, 250), []int64{2_000_000, 250}},

@@ -197,7 +197,8 @@ func lockState(a *base.App, path string) (unlock func(), err error) {
 		path = target
 	}
 
-	// Saving replaces the state file, so a separate file has the lock. In a read-only folder, the state is saved in place.
+	// Saving replaces the state file, so a separate file has the lock. In a read-only folder, the state is
+	// saved in place, and is locked itself.
 	file, err := os.OpenFile(path+".lock", os.O_RDWR|os.O_CREATE, 0o600)
 	if errors.Is(err, fs.ErrPermission) {
 		if _, statErr := os.Stat(path + ".lock"); errors.Is(statErr, fs.ErrNotExist) {

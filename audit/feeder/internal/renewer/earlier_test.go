@@ -48,7 +48,8 @@ func TestNoCopyDisplacesAStamp(t *testing.T) {
 			b := &builder{Request: Request{Trust: trusted, Earlier: c.earlier, Copies: c.copies}}
 			chosen, damageErr := b.chooseEarlier()
 			if string(chosen.Bytes()) != string(c.want) || (damageErr != nil) != c.damaged {
-				t.Errorf("chose %d stamps from number %d; damage: %v", len(chosen.Stamps), chosen.Stamps[0].Number, damageErr)
+				t.Errorf("chose %d stamps from number %d; damage: %v", len(chosen.Stamps),
+					chosen.Stamps[0].Number, damageErr)
 			}
 		})
 	}
