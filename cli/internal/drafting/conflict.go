@@ -53,6 +53,7 @@ type overlay struct {
 	id       string
 	own      map[digest.Digest]bool     // the file's statements
 	pending  map[digest.Digest]bool     // those that are not recorded yet
+	indexes  map[digest.Digest]uint64   // of the recorded statements
 	subjects map[string]bool            // of the file's statements
 	doubts   map[string]*recordv1.Doubt // the newest, by what they are about
 }
@@ -75,8 +76,7 @@ var errNotNext = errors.New("another statement was recorded first")
 
 func newOverlay(id string, recorded []receipt.Stated, own []proto.Message, pending bool) (*overlay, error) {
 	o := &overlay{id: id, own: map[digest.Digest]bool{}, pending: map[digest.Digest]bool{},
-		subjects: map[string]bool{}, doubts: map[string]*recordv1.Doubt{}}
-	known := make(map[digest.Digest]bool)
+		indexes: map[digest.Digest]uint64{}, subjects: map[string]bool{}, doubts: map[string]*recordv1.Doubt{}}
 	sequences := make(map[string]uint64) // of the newest statement on each subject
 	add := func(m proto.Message) {
 		sequences[headerOf(m).GetSubject()] = headerOf(m).GetSequence()
@@ -89,7 +89,7 @@ func newOverlay(id string, recorded []receipt.Stated, own []proto.Message, pendi
 		if err != nil {
 			return nil, err
 		}
-		known[st.Envelope.Digest()] = true
+		o.indexes[st.Envelope.Digest()] = st.Index
 		add(m)
 	}
 
@@ -98,7 +98,7 @@ func newOverlay(id string, recorded []receipt.Stated, own []proto.Message, pendi
 		e := envelopeOf(m)
 		o.own[e.Digest()] = true
 		o.subjects[headerOf(m).GetSubject()] = true
-		if !pending || known[e.Digest()] {
+		if _, known := o.indexes[e.Digest()]; known || !pending {
 			continue
 		}
 		if h := headerOf(m); h.GetSequence() != sequences[h.GetSubject()]+1 {
@@ -123,6 +123,13 @@ func (o *overlay) doubtAbout(v *version) *recordv1.Doubt {
 func (o *overlay) ownDoubtAbout(v *version) bool {
 	doubt := o.doubtAbout(v)
 	return doubt != nil && o.own[envelopeOf(doubt).Digest()]
+}
+
+// inheritsDoubt reports whether a recorded version is in doubt only because a correction passed a doubt on to it. Such
+// a doubt is recorded before its version.
+func (o *overlay) inheritsDoubt(v *version) bool {
+	doubt := o.doubtAbout(v)
+	return len(doubt.GetSpans()) > 0 && o.indexes[envelopeOf(doubt).Digest()] < o.indexes[v.statement]
 }
 
 // uncovered returns the spans in doubt about v that are not in doubt about other, for captures from a time on.
@@ -182,7 +189,7 @@ func (o *overlay) incompleteDoubts() (found []conflict) {
 			switch {
 			case len(missing) > 0:
 				cause = o.notDoubted(v, next)
-			case len(doubt.GetSpans()) == 0 && len(o.doubtAbout(next).GetSpans()) > 0:
+			case len(doubt.GetSpans()) == 0 && o.inheritsDoubt(next):
 				cause = o.stillDoubted(v, next)
 			default:
 				continue

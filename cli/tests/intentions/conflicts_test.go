@@ -126,6 +126,13 @@ var conflicts = map[string]func(e *examiner){
 		e.wantFailure(e.submitAll(late), "does not cover statement 4")
 		e.checkLedger()
 	},
+	"the end of a doubt is not asked to cover a newer doubt": func(e *examiner) {
+		e.must(e.submitAll(e.held(e.draftDoubt(doubt{2, longAgo, now()}))))
+		e.must(e.submitAll(e.held(e.draftCorrection(byCommand, 2, fields{"lane": "2"}, 0))))
+		lift := e.held(e.draftDoubt(doubt{statement: 2}))
+		e.must(e.submitAll(e.held(e.draftDoubt(doubt{3, now(), 0}))))
+		e.must(e.submitAll(lift))
+	},
 	"a redraft adds its period and its reason to today's": func(e *examiner) {
 		draft := func(from int64, reason string) batch.Batch {
 			return e.held(e.desk.DraftDoubt(e.TB.Context(), drafting.Doubt{Meter: meterID, Reason: reason,
