@@ -163,6 +163,13 @@ func (j *job) poll() {
 	slices.Sort(want)
 	j.agree("tickets", nil, j.column(`SELECT record || ' ' || CASE WHEN withdrawn_by IS NULL THEN site
 		ELSE 'withdrawn' END FROM tickets`), want)
+
+	reissued := j.column("SELECT meter || ' ' || counter FROM (" + strings.TrimRight(j.recipes["reissue"], ";\n") + ")")
+	for _, m := range j.measurements {
+		if j.want(m).outcome == "corrected" {
+			j.agree("whether the job recalculates", m, slices.Contains(reissued, fmt.Sprint(m.meter, " ", m.counter)), true)
+		}
+	}
 }
 
 // check compares the mirror's views and its change feed.
