@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/history"
@@ -190,6 +191,33 @@ func (n *noticeDraft) checkComplete(ctx context.Context, a *receipt.Assessment) 
 			"the replica did not prove which national table was in force, which needs record version 5"))))
 	}
 	return nil
+}
+
+// tableObstacle returns why the national table leaves no value for a notice, or "" if the table is no obstacle.
+func (n *noticeDraft) tableObstacle(a *receipt.Assessment) string {
+	var c *receipt.Considered
+	var prefix string
+	switch {
+	case a.Outcome == receipt.OutcomeUnchallenged:
+		c = &n.checked.Summary.Considered
+	case a.Outcome == receipt.OutcomeCorrected && a.Show == receipt.RecalculatedValue:
+		c = &n.checked.Summary.Recalculated.Considered
+		prefix = "with the corrected parameters, "
+	default:
+		return ""
+	}
+
+	const reissue = `"lacre meter correct" and then use --reissue`
+	switch {
+	case c.AbsentTable() != "":
+		return prefix + "the tolerance cannot be deducted: " + c.Why + `; if the meter should name another table (see ` +
+			`"lacre table list"), run ` + reissue
+	case slices.Contains(a.Caveats, receipt.CaveatTooUncertain):
+		return prefix + c.Why + "; if the meter's parameters overstate an uncertainty, run " + reissue
+	case a.Use == receipt.NoValue && !a.TableUnproven():
+		return prefix + "the tolerance cannot be deducted: " + c.Why
+	}
+	return ""
 }
 
 // checkValue fails unless there is a value to use, with its raw vector and a proof that is no older than stale.

@@ -69,7 +69,8 @@ row has the assessment, the value to use and one of these statuses:
   reissued   it is corrected, and the notice has the recalculated value, which is
              not endorsed; it replaces any earlier notice
   withheld   it is contested, corrected, late, refused or a test signal, or its
-             tolerance cannot be deducted: no folder is written
+             tolerance cannot be deducted or is smaller than its uncertainty, or
+             its national table was not in force: no folder is written
   withdrawn  like withheld, but an earlier run wrote a notice, whose folder is
              renamed to NAME.withdrawn; it stays withdrawn in all later runs
   failed     it could not be verified, or the notice could not be completed

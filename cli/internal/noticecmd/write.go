@@ -89,7 +89,9 @@ func (w *noticeWriter) decide(ctx context.Context, l listRow, row *indexRow) err
 	}
 
 	var due noticeFolder // the only notice that the assessment allows, if any
+	obstacle := n.tableObstacle(&a)
 	switch {
+	case obstacle != "":
 	case a.Outcome == receipt.OutcomeCorrected:
 		due = folders.reissued(newestCorrection(&a))
 	case a.Outcome == receipt.OutcomeUnchallenged && a.Use == receipt.CertifiedValue:
@@ -101,8 +103,8 @@ func (w *noticeWriter) decide(ctx context.Context, l listRow, row *indexRow) err
 	}
 	headline := a.HeadlineIn(w.zone)
 	switch {
-	case due == "" && a.Outcome == receipt.OutcomeUnchallenged:
-		row.withhold(folders, "the tolerance cannot be deducted: "+n.checked.Summary.Considered.Why)
+	case obstacle != "":
+		row.withhold(folders, obstacle)
 	case due == "":
 		row.withhold(folders, headline)
 	case due.isWithdrawn():

@@ -127,6 +127,36 @@ func TestACorrectedRateAndATableOfAnotherScaleGiveNoConsideredValue(t *testing.T
 	check(true)
 }
 
+func TestAnUncertaintyAboveThePermissibleErrorGivesNoValue(t *testing.T) {
+	testtier.Integration(t)
+	s, precise, check := fixed(t, "speed", always)
+	needPython(t)
+	s.publishScaled("uy", statement{at: s.now() + minute, deduct: 3000, stated: true})
+	passUnder := func(table string, variant int) *measurement {
+		id := fmt.Sprint("m-", len(s.meters)+1)
+		return s.pass(s.enrol(statement{meter: id, site: "km 7", valid: always, table: table,
+			values: s.settings(imprecise)}), variant)
+	}
+	passUnder("br", 2) // within the 7 km/h
+	passUnder("br", 3)
+	passUnder("uy", 3)
+	passUnder(noTable, 3)
+	passUnder("ar", 3) // the ledger has no such table
+	overstated := passUnder("br", 3)
+	understated := s.pass(precise, 3)
+	check(false) // it issues the notices and tickets that the corrections change
+	s.replace(s.meters[len(s.meters)-1], overstated.parameters, 0, "km 7")
+	s.replace(precise, understated.parameters, imprecise, "km 7")
+
+	var got []string
+	for _, m := range s.measurements {
+		got = append(got, s.forNotice(m, s.want(m)).use)
+	}
+	s.agree("the model", nil, got, "[certified none certified certified none recalculated none]")
+	s.checkPython()
+	check(true)
+}
+
 func TestS12_APeriodIsJudgedAsAWhole(t *testing.T) {
 	testtier.Integration(t)
 	for name, c := range map[string]struct {

@@ -86,7 +86,7 @@ func exploreWith(t *testing.T, choose func(seed uint64) string, fixed int, open 
 
 // answerOf converts an assessment. The summary, which has the values and the site, may be nil.
 func answerOf(a *receipt.Assessment, s *receipt.Summary) answer {
-	got := answer{outcome: string(a.Outcome), use: string(a.Use)}
+	got := answer{outcome: string(a.Outcome), use: string(a.Use), uncertain: slices.Contains(a.Caveats, "tooUncertain")}
 	for _, o := range a.Objections {
 		got.objections = append(got.objections, fmt.Sprint(o.ID, "@", o.Record))
 	}

@@ -3,6 +3,7 @@ package standing
 import (
 	"cmp"
 	"maps"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -22,6 +23,8 @@ var (
 	rare = slices.Concat(slices.Sorted(maps.Keys(flaws)), slices.Compact(slices.Sorted(maps.Values(reasons))), []string{
 		"canary", "meterDoubted", "moduleDoubted", "parametersDoubted", "verificationDoubted", "WRONG_ALGORITHM",
 		"only the rate is corrected", "only the table is corrected", "a table of another scale", "another meter's signal",
+		"too uncertain", "too uncertain after a correction", "no longer too uncertain", "an error that is only stated",
+		"an uncertainty at the permissible error", "an uncertainty just above the permissible error",
 		"a claim", "a claim by one of several signers", "a lifted doubt",
 		"an authority's " + suspend, "an authority's " + moduleSuspend,
 		"a replacement by " + moduleSuspend, "a replacement by " + moduleResume, "a replacement by " + supersede,
@@ -66,7 +69,19 @@ func (h history) situations(m *measurement, a answer) map[string]bool {
 	right, _ := h.rightParameters(m)
 	sameValues := right != nil && !right.other && slices.Equal(right.values, used.values)
 	inForce := h.chain("table/" + used.table).newest(func(s *statement) bool { return s.at <= m.captured })
+	var excess int64 = math.MinInt64 // of the certified uncertainty over the permissible error
+	if certified, ok := m.run(used.values); ok && inForce != nil && inForce.scale == 0 {
+		excess = certified.uncertainty - inForce.deduct
+	}
+	unchallenged, deducted := a.outcome == "unchallenged", inForce != nil && !inForce.stated
 	return map[string]bool{
+		"too uncertain":                                   unchallenged && a.uncertain,
+		"too uncertain after a correction":                a.outcome == "corrected" && a.uncertain,
+		"no longer too uncertain":                         a.use == "recalculated" && deducted && excess > 0,
+		"an error that is only stated":                    unchallenged && !deducted && excess > 0,
+		"an uncertainty at the permissible error":         unchallenged && deducted && excess == 0,
+		"an uncertainty just above the permissible error": unchallenged && deducted && excess == 1,
+
 		"only the rate is corrected":  sameValues && right.table == used.table && right.rate != used.rate,
 		"only the table is corrected": sameValues && right.table != used.table && right.rate == used.rate,
 		"a table of another scale":    a.outcome == "unchallenged" && inForce != nil && inForce.scale != 0,

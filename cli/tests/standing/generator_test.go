@@ -165,8 +165,22 @@ func newGenerator(w *world, seed uint64) *generator {
 	if g.IntN(3) == 0 {
 		g.survey(nil)
 	}
-	w.measure(w.meters[0], w.record(w.meters[0], g.IntN(4), w.now()), w.now())
+	vehicle := w.record(w.meters[0], g.IntN(4), w.now())
+	first := w.measure(w.meters[0], vehicle, w.now())
+	if first != nil && w.instrument.Name == "speed" && g.IntN(5) == 0 {
+		g.tighten(first, vehicle)
+	}
 	return g
+}
+
+// tighten lowers a table's permissible error to the uncertainty of the first meter's measurement, or just below it.
+// It then measures the same vehicle again.
+func (g *generator) tighten(first *measurement, vehicle *recording) {
+	result, _ := first.run(first.parameters.values)
+	g.publishScaled(first.parameters.table,
+		statement{at: g.now() + minute, deduct: result.uncertainty - g.Int64N(2), stated: g.IntN(3) == 0})
+	g.wait(1)
+	g.world.measure(g.meters[0], vehicle, g.now())
 }
 
 // step performs the action that a number selects. What it does depends only on that number and on the world, so that
@@ -218,12 +232,13 @@ func (g *generator) site() string { return []string{"km 7", "km 7", "km 70"}[g.I
 
 func (g *generator) tableID() string { return g.pick([]string{"br", "br", "br", "br", "uy"}) }
 
-// revise publishes a version of a table, sometimes for a value of another scale.
+// revise publishes a version of a table. Sometimes it is for a value of another scale, or only states its error.
 func (g *generator) revise(*meter) {
 	s := statement{at: g.plan(), deduct: 3000 + 1000*g.Int64N(5)}
 	if g.IntN(4) == 0 {
 		s.scale = g.Int32N(3) - 1
 	}
+	s.stated = g.IntN(6) == 0
 	g.publishScaled(g.tableID(), s)
 }
 
@@ -254,7 +269,11 @@ func (g *generator) install() {
 	} else if len(g.meters) > 0 {
 		valid = g.period(valid.from)
 	}
-	g.enrol(statement{meter: fmt.Sprint("m-", len(g.meters)+1), site: g.site(), valid: valid, table: g.tableID()})
+	s := statement{meter: fmt.Sprint("m-", len(g.meters)+1), site: g.site(), valid: valid, table: g.tableID()}
+	if g.instrument.Name == "speed" && g.IntN(3) == 0 {
+		s.values = g.settings(imprecise)
+	}
+	g.enrol(s)
 }
 
 // recent returns one of a meter's statements for which the filter is true, or nil. It prefers the newest ones.
@@ -332,6 +351,9 @@ func (g *generator) change(m *meter) {
 	s := statement{at: at, values: g.settings(g.Int64N(3)), site: g.site(), other: g.IntN(16) == 0, table: g.tableID()}
 	if g.instrument.Name == "speed" && g.IntN(4) == 0 { // the other modules accept only one rate
 		s.rate = g.instrument.SampleRateMillihertz / 10 * (9 + 2*g.Uint64N(2))
+	}
+	if g.instrument.Name == "speed" && g.IntN(4) == 0 {
+		s.values = g.settings(imprecise)
 	}
 	g.world.change(m, s)
 }

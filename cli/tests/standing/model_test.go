@@ -66,6 +66,7 @@ type statement struct {
 	spans  []span     // in doubt
 	deduct int64      // a table's permissible error
 	scale  int32      // by how much a table's scale differs from that of the measured value
+	stated bool       // a table states its permissible error, and does not deduct it
 	tests  []signal   // revealed
 	table  string     // that the parameters name
 
@@ -94,9 +95,12 @@ type measurement struct {
 	unusable   bool  // it has a period, but its times cannot be relied on
 	late       bool
 	parameters *statement
-	// run returns the module's value with the given parameters, and false if the module refuses.
-	run func(values []int64) (int64, bool)
+	// run returns the module's result with the given parameters, and false if the module refuses.
+	run func(values []int64) (quantity, bool)
 }
+
+// A quantity is a measured value with its expanded uncertainty, which is 0 if the module states none.
+type quantity struct{ value, uncertainty int64 }
 
 // A history is the statements of a ledger, in order. The first is the founding configuration.
 type history []*statement
@@ -318,10 +322,12 @@ type answer struct {
 	use        string   // none, certified or recalculated
 	value      int64    // the value to use, or 0
 	considered int64    // 0 if there is none
+	uncertain  bool     // the value is not to be used because its uncertainty exceeds the permissible error
 	site       string
 }
 
 func (a answer) withoutValue() answer {
+	a.uncertain = false
 	a.use = "none"
 	a.value = 0
 	a.considered = 0
@@ -368,7 +374,7 @@ func (h history) judge(m *measurement, tabled bool) answer {
 		a.caveats = append(a.caveats, "registrationCorrected")
 	}
 
-	value, measured := m.run(m.parameters.values)
+	result, measured := m.run(m.parameters.values)
 	switch {
 	case !measured:
 		a.outcome = "refused"
@@ -379,12 +385,12 @@ func (h history) judge(m *measurement, tabled bool) answer {
 	case len(contesting) > 0:
 		a.outcome = "contested"
 	case !corrected:
-		a.outcome, a.use, a.value = "unchallenged", "certified", value
+		a.outcome, a.use, a.value = "unchallenged", "certified", result.value
 	default:
 		// The meter signed its sample rate, so a sample cannot be recalculated with another.
 		if a.outcome = "corrected"; right != nil && !right.other && right.rate == m.parameters.rate {
-			if value, measured = m.run(right.values); measured {
-				a.use, a.value = "recalculated", value
+			if result, measured = m.run(right.values); measured {
+				a.use, a.value = "recalculated", result.value
 			}
 		}
 	}
@@ -392,11 +398,24 @@ func (h history) judge(m *measurement, tabled bool) answer {
 		return a
 	}
 	switch inForce := h.tableAt(right.table, m.captured); {
-	case inForce == nil:
+	case inForce == nil, inForce.stated && inForce.scale != 0:
+	case inForce.stated:
+		a.considered = a.value / 1000 * 1000
 	case inForce.scale != 0: // the tolerance cannot be deducted
 		return a.withoutValue()
+	case result.uncertainty > inForce.deduct:
+		a = a.withoutValue()
+		a.uncertain = true
 	default:
 		a.considered = (a.value - inForce.deduct) / 1000 * 1000
+	}
+	return a
+}
+
+// forNotice returns the answer on which a notice is based. A notice also needs the table that the meter names.
+func (h history) forNotice(m *measurement, a answer) answer {
+	if right, _ := h.rightParameters(m); right != nil && right.table != "" && h.tableAt(right.table, m.captured) == nil {
+		return a.withoutValue()
 	}
 	return a
 }

@@ -112,6 +112,7 @@ func (s *served) want(m *measurement) answer { return s.judge(m, s.tabled()) }
 
 // listed returns the answer of a surface that cannot recalculate, and has no values or site.
 func (a answer) listed() answer {
+	a.uncertain = a.uncertain && a.outcome != "corrected"
 	if a.value, a.considered, a.site = 0, 0, ""; a.use == "recalculated" {
 		a.use = "none"
 	}
@@ -234,7 +235,7 @@ func (s *served) notices(flags string, list ...*measurement) []noticeRow {
 func (s *served) checkNotices() {
 	rows := s.notices("", s.measurements...)
 	for i, m := range s.measurements {
-		r, a := rows[i], s.offline(m)
+		r, a := rows[i], s.forNotice(m, s.offline(m))
 		want := []any{"withheld", 0, 0, ""}
 		if a.use == "certified" {
 			want = []any{"ready", a.value, a.considered, a.site}
@@ -272,8 +273,8 @@ func (s *served) checkBills() {
 		energy, worst := map[string]int64{}, ""
 		for _, m := range s.of(meter.ID) {
 			if a := s.want(m); slices.Contains([]string{"unchallenged", "corrected", "contested"}, a.outcome) {
-				value, _ := m.run(m.parameters.values)
-				if energy[a.outcome] += value; worst == "" || a.outcome < worst {
+				result, _ := m.run(m.parameters.values)
+				if energy[a.outcome] += result.value; worst == "" || a.outcome < worst {
 					worst = a.outcome // the alphabet happens to give the order of precedence
 				}
 			}

@@ -284,6 +284,7 @@ func (w *world) publishScaled(id string, s statement) *statement {
 	m := w.Table(id)
 	m.Bands = []*recordv1.ErrorBand{{Absolute: s.deduct}}
 	m.Step = 1000
+	m.ErrorOnlyStated = s.stated
 	if measured := w.instrument.Current().Values[0]; w.tabled() {
 		m.Value = measured.Name
 		m.Unit = measured.Unit
@@ -292,7 +293,8 @@ func (w *world) publishScaled(id string, s statement) *statement {
 	m.Scale += s.scale
 	m.ValidFromUnixNano = s.at
 	s.kind = table
-	return w.state(&s, m, "table draft %s-deduct-%de%d.json --from %s", id, s.deduct, m.Scale, moment(s.at))
+	return w.state(&s, m, "table draft %s-deduct-%de%d.json --from %s  # only stated: %t", id, s.deduct, m.Scale,
+		moment(s.at), s.stated)
 }
 
 // rateOf returns the sample rate of a registration or of parameters.
@@ -314,12 +316,19 @@ func certificate(valid span) *recordv1.Verification {
 		ValidFromUnixNano: valid.from, ValidUntilUnixNano: valid.until}
 }
 
-// settings returns one of a few sets of parameters. Set 0 is that of a registration.
+// imprecise is the set of parameters with which a speed has an uncertainty of about 6 %. That is 3.6 to 8.3 km/h for
+// the vehicles, so it is on either side of the tables' permissible errors.
+const imprecise = 3
+
+// settings returns one of a few sets of parameters. Set 0 is the usual one of a registration.
 func (w *world) settings(set int64) []int64 {
 	values := slices.Clone(w.instrument.Current().Typical)
 	switch w.instrument.Name {
 	case "speed":
-		values[0] = []int64{2_750_000, 2_500_000, 2_300_000}[set]
+		values[0] = []int64{2_750_000, 2_500_000, 2_300_000, 2_750_000}[set]
+		if set == imprecise {
+			values[1] = 165_000
+		}
 	case generated:
 		values[gainIndex(w.instrument.Current().Definition)] = 1013 - 90*set
 	case "interval":
@@ -334,7 +343,7 @@ func (w *world) register(id, site string, valid span) *meter {
 	return w.enrol(statement{meter: id, site: site, valid: valid})
 }
 
-// enrol is like register, and can name another table.
+// enrol is like register, and can name another table and other parameters.
 func (w *world) enrol(s statement) *meter {
 	id, site, valid := s.meter, s.site, s.valid
 	m := &meter{Meter: &statetest.Meter{Network: w.Network, ID: id, Key: statetest.Key("meter/" + id), Counter: 1},
@@ -342,9 +351,13 @@ func (w *world) enrol(s statement) *meter {
 	r := w.MeterRegistration(id, m.Key)
 	r.Channels, r.SampleRateMillihertz = uint32(w.instrument.Channels), w.instrument.SampleRateMillihertz
 	r.Parameters, r.Site, r.Verification = w.settings(0), &recordv1.Site{Name: site, Lane: 1}, certificate(valid)
+	if s.values != nil {
+		r.Parameters = s.values
+	}
 	r.NationalTable = w.tableOf(&s)
 	s.kind, s.values, s.table = registration, r.Parameters, r.NationalTable
-	if w.state(&s, r, "meter register %s --site %q --table %q %v", id, site, s.table, valid) != nil {
+	if w.state(&s, r, "meter register %s --site %q --table %q --parameter %v %v", id, site, s.table, s.values[:2],
+		valid) != nil {
 		w.meters = append(w.meters, m)
 	}
 	return m
@@ -511,14 +524,18 @@ func (w *world) deliver(s *signed) *measurement {
 	m := &measurement{signal: signal{h.MeterID, h.Counter, h.RawDigest}, captured: h.CapturedAtUnixNano,
 		period: s.period, unusable: s.unusable, late: w.now()-h.CapturedAtUnixNano > lateness,
 		parameters: w.parametersAt(h.MeterID, h.CapturedAtUnixNano)}
-	m.run = func(values []int64) (int64, bool) {
+	m.run = func(values []int64) (quantity, bool) {
 		encoded, _ := w.run(w.input(s.recording, h.SampleRateMillihertz, values))
 		result, err := claim.ParseResult(encoded)
 		w.must(err)
 		if result.Code != abi.CodeValid {
-			return 0, false
+			return quantity{}, false
 		}
-		return result.Values[0], true
+		q := quantity{value: result.Values[0]}
+		if w.instrument.Name == "speed" {
+			q.uncertainty = result.Values[1]
+		}
+		return q, true
 	}
 	if _, measured := m.run(m.parameters.values); !measured {
 		m.period, m.unusable = span{}, false // the values of a refusal are only diagnostics
