@@ -51,6 +51,17 @@ type Place struct {
 	CapturedAt string // RFC 3339
 	Record     uint64
 	Usable     bool // the row shows a value without an objection
+
+	// uncertain is set if the row's uncertainty may exceed its permissible error. Earlier releases showed such a
+	// row as usable.
+	uncertain bool
+}
+
+// mayExceed reports whether a decimal uncertainty may exceed a decimal permissible error. Either may be empty.
+func mayExceed(uncertainty, permissible string) bool {
+	u, uncertaintyErr := strconv.ParseFloat(uncertainty, 64)
+	limit, limitErr := strconv.ParseFloat(permissible, 64)
+	return uncertaintyErr == nil && limitErr == nil && u >= limit // different decimals can round to the same number
 }
 
 // Open opens or creates a file of one meter's rows.
@@ -189,9 +200,19 @@ func (c *CSV) again(line []byte) (*Place, error) {
 	if c.assessed != nil {
 		usable = cells[end+slices.Index(assessed, "use")] != string(receipt.NoValue)
 	}
+	var uncertainty string
+	if i := slices.Index(c.header, uncertaintyColumn(cell("considered_of"))); i >= 0 {
+		uncertainty = cells[i]
+	}
 	// Clone the strings so that the line is not retained.
 	return &Place{Meter: strings.Clone(cells[0]), Counter: counter, CapturedAt: strings.Clone(cells[2]), Record: record,
-		Usable: usable}, errors.Join(badCounter, badRecord)
+		Usable: usable, uncertain: mayExceed(uncertainty, cell("permissible_error"))}, errors.Join(badCounter, badRecord)
+}
+
+// uncertaintyColumn returns the heading of the uncertainty that belongs to a value's heading.
+func uncertaintyColumn(heading string) string {
+	name, unit, _ := strings.Cut(heading, " (")
+	return column(name+approval.UncertaintySuffix, strings.TrimSuffix(unit, ")"))
 }
 
 func againJSON(line []byte) (*Place, error) {
@@ -199,6 +220,7 @@ func againJSON(line []byte) (*Place, error) {
 		Place
 		Refused, Late bool
 		Against       []string
+		Considered    struct{ ExpandedUncertainty, PermissibleError string }
 		Assessment    *struct{ Use receipt.ValueKind } // earlier releases wrote none
 	}
 	if err := json.Unmarshal(line, &row); err != nil {
@@ -209,6 +231,7 @@ func againJSON(line []byte) (*Place, error) {
 	if row.Assessment != nil {
 		place.Usable = row.Assessment.Use != receipt.NoValue
 	}
+	place.uncertain = mayExceed(row.Considered.ExpandedUncertainty, row.Considered.PermissibleError)
 	if place.Meter == "" {
 		return nil, errors.New("it names no meter")
 	}

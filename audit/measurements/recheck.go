@@ -11,7 +11,8 @@ import (
 	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
-// Stale names rows that a file shows as usable although later statements object to them.
+// Stale names rows that a file shows as usable although later statements object to them, or although they are
+// too uncertain.
 type Stale struct {
 	Meter    string          `json:"meter"`
 	Outcome  receipt.Outcome `json:"outcome"`
@@ -58,9 +59,13 @@ func (r *Reader) Recheck(ctx context.Context, places []Place) ([]Stale, error) {
 			if !ok {
 				continue
 			}
-			at := slices.IndexFunc(stale, func(s Stale) bool { return s.Headline == a.Headline })
+			headline := a.Headline
+			if slices.Contains(a.Caveats, receipt.CaveatTooUncertain) {
+				headline = receipt.CaveatTooUncertain.Text()
+			}
+			at := slices.IndexFunc(stale, func(s Stale) bool { return s.Headline == headline })
 			if at < 0 {
-				at, stale = len(stale), append(stale, Stale{Meter: p.Meter, Outcome: a.Outcome, Headline: a.Headline})
+				at, stale = len(stale), append(stale, Stale{Meter: p.Meter, Outcome: a.Outcome, Headline: headline})
 			}
 			stale[at].Counters = stale[at].Counters.With(Span{p.Counter, p.Counter})
 		}
@@ -119,13 +124,13 @@ func (r *Reader) reassess(ctx context.Context, like *Row, places []Place,
 		}
 	}
 	_, periods := receipt.PeriodOf(like.Fields, m.Result, like.CapturedAtUnixNano)
-	var again Counters // the file has neither their periods nor their raw digests
+	var again Counters // the file lacks their periods, their raw digests or their tables
 	for _, p := range places {
 		captured, err := time.Parse(time.RFC3339Nano, p.CapturedAt)
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("counter %d in the file: %w", p.Counter, err)
-		case periods || figures.MayBeCanary(p.Counter):
+		case periods || p.uncertain || figures.MayBeCanary(p.Counter):
 			again = again.With(Span{p.Counter, p.Counter})
 		default:
 			note(p.Counter, receipt.Assess(receipt.Facts{Verdict: receipt.Verified,

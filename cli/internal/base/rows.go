@@ -25,8 +25,8 @@ func (a *App) SayStale(path string, stale []measurements.Stale) {
 	if rows == 0 {
 		return
 	}
-	a.Say("warning: %d of the rows already in %s have since been contested or corrected, and the file does not show "+
-		"it; write a new file to update them", rows, path)
+	a.Say("warning: %d of the rows already in %s have since been contested or corrected, or are too uncertain, and "+
+		"the file does not show it; write a new file to update them", rows, path)
 	for _, s := range stale {
 		a.Say("  %s", s)
 	}
