@@ -77,7 +77,8 @@ class Vectors(unittest.TestCase):
         for v in load("uncertain.json"):
             t = {"value": v["value"], "error_only_stated": v["errorOnlyStated"], "bands": bands, "step": 1000,
                  "rounding": table.DOWN, **speed}
-            got = assessment.apply_table("certified", assessment.Result(0, [v["measured"], v["uncertainty"]], fields), t)
+            result = assessment.Result(0, [v["measured"], v["uncertainty"]], fields)
+            got = assessment.apply_table("certified", result, t)
             self.assertEqual(got.value and got.value["considered"], v["considered"], v)
             self.assertEqual(got.too_uncertain, v["considered"] is None, v)
 
