@@ -55,7 +55,7 @@ const (
 type Config struct {
 	Endpoint    string  `yaml:"endpoint" doc:"host:port of an OpenTelemetry collector (OTLP over gRPC); empty sends nothing"`
 	Plaintext   bool    `yaml:"plaintext" doc:"true connects without TLS, such as to a collector on this machine"`
-	CA          string  `yaml:"ca" unlimited:"'' to trust the system roots" doc:"file of the CA certificates (PEM) that verify the collector; empty: the system roots"`
+	CA          string  `yaml:"ca" doc:"file of the CA certificates (PEM) that verify the collector; empty: the system roots"`
 	Certificate string  `yaml:"certificate" doc:"file of a client certificate chain (PEM) to present to the collector; empty presents none"`
 	Key         string  `yaml:"key" doc:"file of that certificate's key (PEM)"`
 	Ratio       float64 `yaml:"ratio" doc:"share of the measurements to trace, up to 1; 0 means 0.01. Nodes with the same ratio trace the same measurements"`

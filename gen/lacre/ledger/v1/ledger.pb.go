@@ -2228,7 +2228,8 @@ type ListedMeter struct {
 	// its parameters or its verification.
 	Doubted bool `protobuf:"varint,23,opt,name=doubted,proto3" json:"doubted,omitempty"`
 	// corrected is set if a correction has declared the parameters at that time wrong. It is this row with the right
-	// site, seal, parameters, sample rate and table. The other fields here show what the meter measures with.
+	// site, seal, parameters, sample rate and table. The other fields here show what the meter measures with. Only
+	// ListMeters sets it.
 	Corrected     *ListedMeter `protobuf:"bytes,24,opt,name=corrected,proto3" json:"corrected,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -38,7 +38,7 @@ func (s *Server) GetMeter(ctx context.Context, request *ledgerv1.GetMeterRequest
 	if err != nil {
 		return nil, err
 	}
-	current, err := s.registered(ctx, request.GetMeterId(), s.Clock().UnixNano(), approvals{})
+	current, err := s.registered(request.GetMeterId(), s.Clock().UnixNano(), approvals{})
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +52,7 @@ func (s *Server) GetMeter(ctx context.Context, request *ledgerv1.GetMeterRequest
 		NewestCounter: chain.GetNewestCounter(), NewestSample: chain.GetNewestSample(),
 		InService:        !meter.GetBarred() && meter.GetDecommissionedAtUnixNano() == 0,
 		CertifiedHeight:  certified.Block.Height,
-		HeartbeatCounter: pulse.GetNewestCounter(), HeartbeatIndex: pulse.GetIndex(), Current: current,
+		HeartbeatCounter: pulse.GetNewestCounter(), HeartbeatIndex: pulse.GetIndex(), Current: current.listed,
 	}
 	for _, m := range chain.GetMissing() {
 		response.Missing = append(response.Missing, &ledgerv1.CounterRange{First: m.GetFirst(), Last: m.GetLast()})

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/base64"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -89,14 +90,17 @@ func (s *Server) listMeters(ctx context.Context, ids []string, atUnixNano int64)
 	response := &ledgerv1.ListMetersResponse{}
 	parsed := approvals{}
 	for _, id := range ids {
-		listed, err := s.registered(ctx, id, atUnixNano, parsed)
+		row, err := s.registered(id, atUnixNano, parsed)
 		if reason.Of(err) == reason.NotFound {
 			continue
 		}
 		if err != nil {
 			return nil, err
 		}
-		response.Meters = append(response.Meters, listed)
+		if err := s.addCorrection(ctx, row); err != nil {
+			return nil, fmt.Errorf("the corrections of meter %s: %w", id, err)
+		}
+		response.Meters = append(response.Meters, row.listed)
 	}
 	certified, err := s.certifiedVisible(ctx)
 	if err != nil {
@@ -125,9 +129,16 @@ func (a approvals) get(view state.View, id digest.Digest) (_ *statev1.Algorithm,
 	return p.state, p.terms, err
 }
 
+// A meterRow is a row of the register with the state from which it was made.
+type meterRow struct {
+	listed     *ledgerv1.ListedMeter
+	meter      *statev1.Meter
+	parameters *claim.Parameters
+	terms      *approval.Approval
+}
+
 // registered returns a meter's row of the register, as it applies to a capture at the given time.
-func (s *Server) registered(ctx context.Context, id string, atUnixNano int64,
-	parsed approvals) (*ledgerv1.ListedMeter, error) {
+func (s *Server) registered(id string, atUnixNano int64, parsed approvals) (*meterRow, error) {
 	meter, chain, err := s.meter(id)
 	if err != nil {
 		return nil, err
@@ -175,16 +186,7 @@ func (s *Server) registered(ctx context.Context, id string, atUnixNano int64,
 		ParametersFromUnixNano: parameters.FromUnixNano, ParametersStatement: parameters.Statement.Bytes(), Doubted: doubted,
 	}
 	setParameters(listed, parameters, terms)
-
-	right, corrected, err := s.asCorrected(ctx, id, meter, parameters)
-	if err != nil {
-		return nil, err
-	}
-	if corrected {
-		listed.Corrected = proto.CloneOf(listed)
-		setParameters(listed.Corrected, right, terms)
-	}
-	return listed, nil
+	return &meterRow{listed: listed, meter: meter, parameters: parameters, terms: terms}, nil
 }
 
 // setParameters sets the fields of a row that a correction can change.
@@ -199,34 +201,39 @@ func setParameters(listed *ledgerv1.ListedMeter, p *claim.Parameters, terms *app
 	}
 }
 
-// asCorrected reads a meter's statements up to its newest correction, and calls objections.AsCorrected.
-func (s *Server) asCorrected(ctx context.Context, id string, meter *statev1.Meter,
-	inForce *claim.Parameters) (_ *claim.Parameters, corrected bool, _ error) {
-	if meter.GetLastCorrection() == nil {
-		return inForce, false, nil
+// addCorrection adds the right values to a row whose parameters a correction has declared wrong. GetMeter omits this
+// step, which may have to build the index of statements, because meters and gateways wait for its answer.
+func (s *Server) addCorrection(ctx context.Context, row *meterRow) error {
+	newest := row.meter.GetLastCorrection()
+	if newest == nil {
+		return nil
 	}
-	height, err := s.Store.HeightOf(meter.GetLastCorrection().GetIndex())
+	end, err := epoch.BlockOf(s.Store, newest.GetIndex())
 	if err != nil {
-		return nil, false, err
+		return err
 	}
-	end, err := epoch.BlockAt(s.Store, height)
-	if err != nil {
-		return nil, false, err
-	}
+	id := row.listed.GetMeterId()
 	places, err := s.chainsOf(ctx, end, record.SubjectMeter(id), record.SubjectCorrection(id))
 	if err != nil {
-		return nil, false, err
+		return err
 	}
 
 	var stated []receipt.Stated
 	for _, index := range places {
 		e, err := s.statement(index)
 		if err != nil {
-			return nil, false, err
+			return err
 		}
 		stated = append(stated, receipt.Stated{Index: index, Envelope: e})
 	}
-	return objections.AsCorrected(inForce, stated)
+
+	right, corrected, err := objections.AsCorrected(row.parameters, stated)
+	if err != nil || !corrected {
+		return err
+	}
+	row.listed.Corrected = proto.CloneOf(row.listed)
+	setParameters(row.listed.Corrected, right, row.terms)
+	return nil
 }
 
 // doubted reports whether a notified body has stated a doubt that concerns any of the subjects and covers captures at
