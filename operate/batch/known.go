@@ -172,7 +172,8 @@ func (k *Known) status(m *recordv1.MeterStatus) (*Before, error) {
 	listed := k.Meters[m.GetMeterId()]
 	if listed != nil {
 		b.Standing, old.Verification = listed.GetStanding(), listed.GetVerification()
-		b.Site, b.Seal = siteText(listed.GetSite()), listed.GetSeal()
+		right := cmp.Or(listed.GetCorrected(), listed)
+		b.Site, b.Seal = siteText(right.GetSite()), right.GetSeal()
 	}
 	if k.Ledger != nil {
 		meter, err := state.GetMeter(k.Ledger, m.GetMeterId())

@@ -294,3 +294,33 @@ func TestCorrections(t *testing.T) {
 			"spacing|km 41|1|unchallenged|NULL")
 	})
 }
+
+func TestAMeterHasItsCorrectedSite(t *testing.T) {
+	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
+		w := newWorld(t, db, statetest.Options{})
+		w.register("km 41", "a")
+		w.Do(func(n *statetest.Network) {
+			move := func(site string, lane uint32) uint64 {
+				p := n.Parameters("a", (n.NowUnix+10+int64(lane))*second)
+				p.Site = &recordv1.Site{Name: site, Lane: lane}
+				return n.Accept(n.Sign(p, statetest.Body()))
+			}
+			right := move("km 41", 1)
+			c := n.Correction("a", move("km 14", 2))
+			c.Parameters = envelopeAt(n, right).Digest().Bytes()
+			n.Accept(n.Sign(c, statetest.Body()))
+		})
+		w.start().sync().stop()
+		const site = "SELECT site, lane FROM meters"
+		db.Want(site, "km 41|1")
+
+		// Version 2 stored the site that the correction rejects.
+		db.Do("UPDATE meters SET site = 'km 14', lane = 2")
+		db.Do("ALTER TABLE mirror DROP COLUMN upgraded_from")
+		db.Do("ALTER TABLE reassessed DROP COLUMN voided_by")
+		db.Do("UPDATE mirror SET schema_version = 2")
+		w.pass(20, 80, "a")
+		w.start().sync()
+		db.Want(site, "km 41|1")
+	})
+}

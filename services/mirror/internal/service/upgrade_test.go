@@ -182,7 +182,8 @@ func (w *world) wantAsFresh() {
 	fresh.db = dbtest.New(w.tb, w.kind())
 	fresh.config.Database = fresh.db.Config
 	fresh.start().sync()
-	for _, table := range []string{"measurements", "measurement_objections", "parameters", "intervals_measurements"} {
+	for _, table := range []string{"measurements", "measurement_objections", "parameters", "meters",
+		"intervals_measurements"} {
 		query := "SELECT * FROM " + table + " ORDER BY 1, 4"
 		w.db.Want(query, fresh.db.Rows(query)...)
 	}

@@ -195,6 +195,11 @@ func (s *Store) describe(ctx context.Context, id string, x *objections.Index) er
 			return err
 		}
 	}
+
+	site, err := x.Site(id, newest)
+	if err != nil {
+		return err
+	}
 	var until any
 	if spans := meter.GetVerifications(); len(spans) > 0 {
 		until = s.dialect.time(spans[len(spans)-1].GetUntilUnixNano())
@@ -202,6 +207,6 @@ func (s *Store) describe(ctx context.Context, id string, x *objections.Index) er
 	return s.exec(ctx, `INSERT INTO meters (meter, model, type_approval, site, lane, barred, verified_until)
 		VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (meter)
 		DO UPDATE SET site = $4, lane = $5, barred = $6, verified_until = $7`, id, s.text(registration.GetModel()),
-		s.text(registration.GetTypeApproval()), s.text(newest.Site.GetName()), int64(newest.Site.GetLane()),
+		s.text(registration.GetTypeApproval()), s.text(site.GetName()), int64(site.GetLane()),
 		meter.GetBarred(), until)
 }
