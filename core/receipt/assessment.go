@@ -2,7 +2,6 @@ package receipt
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
@@ -314,7 +313,7 @@ func FactsOf(report *Report, s *Summary) Facts {
 	if report.Verdict != Verified {
 		return Facts{Verdict: report.Verdict, Problem: report.Conclusion, BeyondEpoch: report.BeyondEpoch()}
 	}
-	f := Facts{Verdict: Verified, BeyondEpoch: report.BeyondEpoch(), Late: strings.HasPrefix(s.Disposition, "LATE")}
+	f := Facts{Verdict: Verified, BeyondEpoch: report.BeyondEpoch(), Late: s.Disposition == dispositionLate}
 	if s.Refused {
 		f.Refusal = s.CodeName
 	}

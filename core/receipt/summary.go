@@ -45,6 +45,9 @@ type Summary struct {
 	everTabled bool // as in Contents
 }
 
+// dispositionLate is the Disposition of a measurement that was recorded late.
+const dispositionLate = "LATE: recorded beyond the lateness bound, no legal result"
+
 // Site is the meter's location, according to the parameters in force at the capture.
 type Site struct {
 	Name         string `json:"name"`
@@ -156,7 +159,7 @@ func Describe(r *Receipt, contents *Contents) Summary {
 		summary.Digests.Evidence = append(summary.Digests.Evidence, Evidence(e))
 	}
 	if r.Message.GetDisposition() == recordv1.Disposition_DISPOSITION_LATE {
-		summary.Disposition = "LATE: recorded beyond the lateness bound, no legal result"
+		summary.Disposition = dispositionLate
 	}
 	for _, c := range r.Proof.Certificate.Cosignatures {
 		summary.Ledger.Cosigners = append(summary.Ledger.Cosigners, shortName(checkpoint.Origin, c.Name))
