@@ -51,7 +51,7 @@ func slipsOf(line string) []string {
 		line + "\n" + indent + key + ":" + value,
 		line + "\n---\n" + key + ":" + value,
 	}
-	if slices.Contains([]string{"meters", "from", "keep", "ca"}, key) { // limits on what is stored or trusted
+	if slices.Contains([]string{"meters", "from", "keep"}, key) { // limits on what a mirror stores
 		slips = append(slips, start+key+":", start+key+": ~", start+key+":\n"+indent+"#  - road")
 	}
 	if value == " []" {
