@@ -190,6 +190,7 @@ func (w *world) assess(m *measurement) answer {
 func (w *world) checkCore() {
 	for _, m := range w.measurements {
 		w.agree("core", m, w.assess(m), w.judge(m, w.tabled()))
+		w.checkChanges(m)
 	}
 }
 

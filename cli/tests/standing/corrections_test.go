@@ -116,8 +116,6 @@ func TestACorrectionShowsWhileItsNewValuesAreScheduled(t *testing.T) {
 	check(false)
 	meanwhile := s.pass(m, 2)
 	s.agree("the model", meanwhile, s.wantChanges(meanwhile), []string{"site: km 9 instead of km 7", "parameter"})
-	s.checkChanges(meanwhile)
-	s.checkMeters()
 	check(true)
 }
 
@@ -127,6 +125,5 @@ func TestAnUndoneCorrectionChangesNothing(t *testing.T) {
 	vehicle := s.pass(m, 2)
 	s.replace(m, s.replace(m, vehicle.parameters, 1, "km 7"), 0, "km 7")
 	s.agree("the model", vehicle, []any{s.want(vehicle).outcome, len(s.wantChanges(vehicle))}, []any{"unchallenged", 0})
-	s.checkChanges(vehicle)
 	check(true)
 }

@@ -61,7 +61,7 @@ func (s *served) watch() func(last bool) {
 		job.check()
 		s.lacre("trust update")
 		for _, check := range []func(){s.checkCore, s.checkFiles, s.checkLists, s.checkNotices, s.checkBills,
-			s.checkReport, s.checkSite, s.checkOffice, s.checkDays} {
+			s.checkReport, s.checkSite, s.checkMeters, s.checkOffice, s.checkDays} {
 			check()
 		}
 	}
