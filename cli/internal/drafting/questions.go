@@ -122,6 +122,8 @@ func (s *meterSetting) question(text string) statement.Question {
 
 // settingsIn returns the settings in statements. It omits new parameters if the ledger is nil or lacks their meter.
 func settingsIn(b batch.Batch, ledger state.View) (settings []meterSetting, _ error) {
+	// Ignores governance, modules, canaries, retention, oversight, MeterStatus, MeterKeyRollover, MeterReverification,
+	// NationalTable, Correction, Doubt: they set no parameters.
 	for _, m := range b.Messages() {
 		if r, ok := m.(*recordv1.MeterRegistration); ok {
 			settings = append(settings, meterSetting{ranges.Stated(r, r.GetChannels()), r.GetMeterId(),
