@@ -7,6 +7,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
 
 // AsCorrected returns the values to show for the parameters in force at some time, and reports whether a correction
@@ -43,4 +44,19 @@ func AsCorrected(inForce *claim.Parameters, stated []receipt.Stated) (_ *claim.P
 		slices.Equal(shown.Values, inForce.Values) &&
 		shown.Seal == inForce.Seal
 	return &shown, !unchanged, nil
+}
+
+// RowAsCorrected returns a row of the register with the right values in place of those that a correction has rejected.
+func RowAsCorrected(row *ledgerv1.ListedMeter) *ledgerv1.ListedMeter {
+	right := row.GetCorrected()
+	if right == nil {
+		return row
+	}
+	shown := proto.CloneOf(row)
+	shown.Site = right.GetSite()
+	shown.Seal = right.GetSeal()
+	shown.Parameters = right.GetParameters()
+	shown.SampleRateMillihertz = right.GetSampleRateMillihertz()
+	shown.NationalTable = right.GetNationalTable()
+	return shown
 }

@@ -17,6 +17,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/fieldtree"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 )
@@ -172,7 +173,7 @@ func (k *Known) status(m *recordv1.MeterStatus) (*Before, error) {
 	listed := k.Meters[m.GetMeterId()]
 	if listed != nil {
 		b.Standing, old.Verification = listed.GetStanding(), listed.GetVerification()
-		right := cmp.Or(listed.GetCorrected(), listed)
+		right := objections.RowAsCorrected(listed)
 		b.Site, b.Seal = siteText(right.GetSite()), right.GetSeal()
 	}
 	if k.Ledger != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/internal/walltime"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/tabular"
@@ -511,7 +512,7 @@ func (l *line) moment(name string, otherwise int64) int64 {
 // compare records a fault for each cell that the change cannot set and that differs from the meter's row in the
 // register. It skips the columns in listedOnly, which change without a statement.
 func (l *line) compare(m *ledgerv1.ListedMeter, change string) {
-	m = cmp.Or(m.GetCorrected(), m)
+	m = objections.RowAsCorrected(m)
 	var values []string
 	for _, p := range m.GetParameters() {
 		values = append(values, p.GetName()+": "+approval.Value{Unit: p.GetUnit(), Scale: int(p.GetScale()),

@@ -21,6 +21,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/internal/table"
 )
 
@@ -162,8 +163,7 @@ func row(m *ledgerv1.ListedMeter) Meter {
 		}
 		return notation.Second(unixNano)
 	}
-	corrected := m.GetCorrected() != nil
-	m = cmp.Or(m.GetCorrected(), m)
+	m = objections.RowAsCorrected(m)
 	v, parameters := m.GetVerification(), []string{}
 	for _, p := range m.GetParameters() {
 		value := approval.Value{Name: p.GetName(), Unit: p.GetUnit(), Scale: int(p.GetScale()), Number: p.GetNumber(),
@@ -177,7 +177,7 @@ func row(m *ledgerv1.ListedMeter) Meter {
 		Model: m.GetModel(), TypeApproval: m.GetTypeApproval(),
 		Module: m.GetModule(), Algorithm: hex.EncodeToString(m.GetAlgorithm()), ModuleStanding: m.GetModuleStanding(),
 		LastMeasurement: moment(m.GetNewestCapturedAtUnixNano()), NewestCounter: m.GetNewestCounter(),
-		Parameters: parameters, Doubted: m.GetDoubted(), Corrected: corrected,
+		Parameters: parameters, Doubted: m.GetDoubted(), Corrected: m.GetCorrected() != nil,
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"unique"
 
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
 )
 
 // A summary is the part of a listed meter that filters and sorting need. A Cache has one for every meter, so a summary
@@ -29,7 +30,7 @@ type traits struct {
 }
 
 func summarise(m *ledgerv1.ListedMeter) *summary {
-	m = cmp.Or(m.GetCorrected(), m)
+	m = objections.RowAsCorrected(m)
 	return &summary{
 		id:                 m.GetMeterId(),
 		site:               m.GetSite().GetName(),

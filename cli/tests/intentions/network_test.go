@@ -248,8 +248,8 @@ func (r replica) ListMeters(_ context.Context, request *ledgerv1.ListMetersReque
 		row := r.row(id, p)
 		row.Standing = string(state.MeterStandingAt(meter, request.GetAtUnixNano()))
 		if right, corrected := r.asCorrected(id, meter, p); corrected {
-			row.Corrected = r.row(id, right)
-			row.Corrected.Standing = row.GetStanding()
+			row.Corrected = &ledgerv1.CorrectedParameters{Site: right.Site, Seal: right.Seal,
+				Parameters: r.row(id, right).GetParameters()}
 		}
 		list.Meters = append(list.Meters, row)
 	}

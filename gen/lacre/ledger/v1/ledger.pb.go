@@ -2227,10 +2227,9 @@ type ListedMeter struct {
 	// doubted is true if a notified body has declared captures at that time doubtful, because of the meter, its module,
 	// its parameters or its verification.
 	Doubted bool `protobuf:"varint,23,opt,name=doubted,proto3" json:"doubted,omitempty"`
-	// corrected is set if a correction has declared the parameters at that time wrong. It is this row with the right
-	// site, seal, parameters, sample rate and table. The other fields here show what the meter measures with. Only
-	// ListMeters sets it.
-	Corrected     *ListedMeter `protobuf:"bytes,24,opt,name=corrected,proto3" json:"corrected,omitempty"`
+	// corrected is set if a correction has declared the parameters at that time wrong. The other fields show what the
+	// meter measures with. Only ListMeters sets it.
+	Corrected     *CorrectedParameters `protobuf:"bytes,24,opt,name=corrected,proto3" json:"corrected,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2426,11 +2425,93 @@ func (x *ListedMeter) GetDoubted() bool {
 	return false
 }
 
-func (x *ListedMeter) GetCorrected() *ListedMeter {
+func (x *ListedMeter) GetCorrected() *CorrectedParameters {
 	if x != nil {
 		return x.Corrected
 	}
 	return nil
+}
+
+// CorrectedParameters has the right values for the fields of a ListedMeter that a correction can change.
+type CorrectedParameters struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// site is where the meter is installed.
+	Site *v1.Site `protobuf:"bytes,1,opt,name=site,proto3" json:"site,omitempty"`
+	// seal identifies the meter's seal.
+	Seal string `protobuf:"bytes,2,opt,name=seal,proto3" json:"seal,omitempty"`
+	// parameters are the module's parameters.
+	Parameters []*MeasuredValue `protobuf:"bytes,3,rep,name=parameters,proto3" json:"parameters,omitempty"`
+	// sample_rate_millihertz is the rate of the meter's recordings.
+	SampleRateMillihertz uint64 `protobuf:"varint,4,opt,name=sample_rate_millihertz,json=sampleRateMillihertz,proto3" json:"sample_rate_millihertz,omitempty"`
+	// national_table is the id of the meter's table; empty if it has none.
+	NationalTable string `protobuf:"bytes,5,opt,name=national_table,json=nationalTable,proto3" json:"national_table,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CorrectedParameters) Reset() {
+	*x = CorrectedParameters{}
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CorrectedParameters) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CorrectedParameters) ProtoMessage() {}
+
+func (x *CorrectedParameters) ProtoReflect() protoreflect.Message {
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CorrectedParameters.ProtoReflect.Descriptor instead.
+func (*CorrectedParameters) Descriptor() ([]byte, []int) {
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *CorrectedParameters) GetSite() *v1.Site {
+	if x != nil {
+		return x.Site
+	}
+	return nil
+}
+
+func (x *CorrectedParameters) GetSeal() string {
+	if x != nil {
+		return x.Seal
+	}
+	return ""
+}
+
+func (x *CorrectedParameters) GetParameters() []*MeasuredValue {
+	if x != nil {
+		return x.Parameters
+	}
+	return nil
+}
+
+func (x *CorrectedParameters) GetSampleRateMillihertz() uint64 {
+	if x != nil {
+		return x.SampleRateMillihertz
+	}
+	return 0
+}
+
+func (x *CorrectedParameters) GetNationalTable() string {
+	if x != nil {
+		return x.NationalTable
+	}
+	return ""
 }
 
 // ListStatementsRequest asks for a page of the statements on a subject.
@@ -2460,7 +2541,7 @@ type ListStatementsRequest struct {
 
 func (x *ListStatementsRequest) Reset() {
 	*x = ListStatementsRequest{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[31]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2472,7 +2553,7 @@ func (x *ListStatementsRequest) String() string {
 func (*ListStatementsRequest) ProtoMessage() {}
 
 func (x *ListStatementsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[31]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2485,7 +2566,7 @@ func (x *ListStatementsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStatementsRequest.ProtoReflect.Descriptor instead.
 func (*ListStatementsRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{31}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListStatementsRequest) GetSubject() string {
@@ -2557,7 +2638,7 @@ type ListStatementsResponse struct {
 
 func (x *ListStatementsResponse) Reset() {
 	*x = ListStatementsResponse{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[32]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2569,7 +2650,7 @@ func (x *ListStatementsResponse) String() string {
 func (*ListStatementsResponse) ProtoMessage() {}
 
 func (x *ListStatementsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[32]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2582,7 +2663,7 @@ func (x *ListStatementsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStatementsResponse.ProtoReflect.Descriptor instead.
 func (*ListStatementsResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{32}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListStatementsResponse) GetStatements() []*ListedStatement {
@@ -2636,7 +2717,7 @@ type ListedStatement struct {
 
 func (x *ListedStatement) Reset() {
 	*x = ListedStatement{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[33]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2648,7 +2729,7 @@ func (x *ListedStatement) String() string {
 func (*ListedStatement) ProtoMessage() {}
 
 func (x *ListedStatement) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[33]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2661,7 +2742,7 @@ func (x *ListedStatement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedStatement.ProtoReflect.Descriptor instead.
 func (*ListedStatement) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{33}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListedStatement) GetRecord() *v1.ProvenRecord {
@@ -2703,7 +2784,7 @@ type ListEventsRequest struct {
 
 func (x *ListEventsRequest) Reset() {
 	*x = ListEventsRequest{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[34]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2715,7 +2796,7 @@ func (x *ListEventsRequest) String() string {
 func (*ListEventsRequest) ProtoMessage() {}
 
 func (x *ListEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[34]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2728,7 +2809,7 @@ func (x *ListEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEventsRequest.ProtoReflect.Descriptor instead.
 func (*ListEventsRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{34}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ListEventsRequest) GetPageSize() uint32 {
@@ -2776,7 +2857,7 @@ type ListEventsResponse struct {
 
 func (x *ListEventsResponse) Reset() {
 	*x = ListEventsResponse{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[35]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2788,7 +2869,7 @@ func (x *ListEventsResponse) String() string {
 func (*ListEventsResponse) ProtoMessage() {}
 
 func (x *ListEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[35]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2801,7 +2882,7 @@ func (x *ListEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEventsResponse.ProtoReflect.Descriptor instead.
 func (*ListEventsResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{35}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ListEventsResponse) GetEvents() []*ListedEvent {
@@ -2855,7 +2936,7 @@ type ListedEvent struct {
 
 func (x *ListedEvent) Reset() {
 	*x = ListedEvent{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[36]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2867,7 +2948,7 @@ func (x *ListedEvent) String() string {
 func (*ListedEvent) ProtoMessage() {}
 
 func (x *ListedEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[36]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2880,7 +2961,7 @@ func (x *ListedEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedEvent.ProtoReflect.Descriptor instead.
 func (*ListedEvent) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{36}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ListedEvent) GetIndex() uint64 {
@@ -2945,7 +3026,7 @@ type CounterRange struct {
 
 func (x *CounterRange) Reset() {
 	*x = CounterRange{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[37]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2957,7 +3038,7 @@ func (x *CounterRange) String() string {
 func (*CounterRange) ProtoMessage() {}
 
 func (x *CounterRange) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[37]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2970,7 +3051,7 @@ func (x *CounterRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CounterRange.ProtoReflect.Descriptor instead.
 func (*CounterRange) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{37}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *CounterRange) GetFirst() uint64 {
@@ -3008,7 +3089,7 @@ type ListMeasurementsRequest struct {
 
 func (x *ListMeasurementsRequest) Reset() {
 	*x = ListMeasurementsRequest{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[38]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3020,7 +3101,7 @@ func (x *ListMeasurementsRequest) String() string {
 func (*ListMeasurementsRequest) ProtoMessage() {}
 
 func (x *ListMeasurementsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[38]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3033,7 +3114,7 @@ func (x *ListMeasurementsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMeasurementsRequest.ProtoReflect.Descriptor instead.
 func (*ListMeasurementsRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{38}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ListMeasurementsRequest) GetMeterId() string {
@@ -3091,7 +3172,7 @@ type ListMeasurementsResponse struct {
 
 func (x *ListMeasurementsResponse) Reset() {
 	*x = ListMeasurementsResponse{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[39]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3103,7 +3184,7 @@ func (x *ListMeasurementsResponse) String() string {
 func (*ListMeasurementsResponse) ProtoMessage() {}
 
 func (x *ListMeasurementsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[39]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3116,7 +3197,7 @@ func (x *ListMeasurementsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMeasurementsResponse.ProtoReflect.Descriptor instead.
 func (*ListMeasurementsResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{39}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ListMeasurementsResponse) GetMeasurements() []*ListedMeasurement {
@@ -3146,7 +3227,7 @@ type ListedMeasurement struct {
 
 func (x *ListedMeasurement) Reset() {
 	*x = ListedMeasurement{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[40]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3158,7 +3239,7 @@ func (x *ListedMeasurement) String() string {
 func (*ListedMeasurement) ProtoMessage() {}
 
 func (x *ListedMeasurement) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[40]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3171,7 +3252,7 @@ func (x *ListedMeasurement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedMeasurement.ProtoReflect.Descriptor instead.
 func (*ListedMeasurement) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{40}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ListedMeasurement) GetIndex() uint64 {
@@ -3213,7 +3294,7 @@ type ListMeasuredValuesRequest struct {
 
 func (x *ListMeasuredValuesRequest) Reset() {
 	*x = ListMeasuredValuesRequest{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[41]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3225,7 +3306,7 @@ func (x *ListMeasuredValuesRequest) String() string {
 func (*ListMeasuredValuesRequest) ProtoMessage() {}
 
 func (x *ListMeasuredValuesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[41]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3238,7 +3319,7 @@ func (x *ListMeasuredValuesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMeasuredValuesRequest.ProtoReflect.Descriptor instead.
 func (*ListMeasuredValuesRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{41}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ListMeasuredValuesRequest) GetMeterId() string {
@@ -3310,7 +3391,7 @@ type ListMeasuredValuesResponse struct {
 
 func (x *ListMeasuredValuesResponse) Reset() {
 	*x = ListMeasuredValuesResponse{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[42]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3322,7 +3403,7 @@ func (x *ListMeasuredValuesResponse) String() string {
 func (*ListMeasuredValuesResponse) ProtoMessage() {}
 
 func (x *ListMeasuredValuesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[42]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3335,7 +3416,7 @@ func (x *ListMeasuredValuesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMeasuredValuesResponse.ProtoReflect.Descriptor instead.
 func (*ListMeasuredValuesResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{42}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ListMeasuredValuesResponse) GetMeasurements() []*MeasuredValues {
@@ -3385,7 +3466,7 @@ type MeasuredValues struct {
 
 func (x *MeasuredValues) Reset() {
 	*x = MeasuredValues{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[43]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3397,7 +3478,7 @@ func (x *MeasuredValues) String() string {
 func (*MeasuredValues) ProtoMessage() {}
 
 func (x *MeasuredValues) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[43]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3410,7 +3491,7 @@ func (x *MeasuredValues) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasuredValues.ProtoReflect.Descriptor instead.
 func (*MeasuredValues) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{43}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *MeasuredValues) GetCounter() uint64 {
@@ -3518,7 +3599,7 @@ type MeasuredValue struct {
 
 func (x *MeasuredValue) Reset() {
 	*x = MeasuredValue{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[44]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3530,7 +3611,7 @@ func (x *MeasuredValue) String() string {
 func (*MeasuredValue) ProtoMessage() {}
 
 func (x *MeasuredValue) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[44]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3543,7 +3624,7 @@ func (x *MeasuredValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasuredValue.ProtoReflect.Descriptor instead.
 func (*MeasuredValue) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{44}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *MeasuredValue) GetName() string {
@@ -3607,7 +3688,7 @@ type ConsideredValue struct {
 
 func (x *ConsideredValue) Reset() {
 	*x = ConsideredValue{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[45]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3619,7 +3700,7 @@ func (x *ConsideredValue) String() string {
 func (*ConsideredValue) ProtoMessage() {}
 
 func (x *ConsideredValue) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[45]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3632,7 +3713,7 @@ func (x *ConsideredValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsideredValue.ProtoReflect.Descriptor instead.
 func (*ConsideredValue) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{45}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ConsideredValue) GetValue() *MeasuredValue {
@@ -3689,7 +3770,7 @@ type StreamBlocksRequest struct {
 
 func (x *StreamBlocksRequest) Reset() {
 	*x = StreamBlocksRequest{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[46]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3701,7 +3782,7 @@ func (x *StreamBlocksRequest) String() string {
 func (*StreamBlocksRequest) ProtoMessage() {}
 
 func (x *StreamBlocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[46]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3714,7 +3795,7 @@ func (x *StreamBlocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamBlocksRequest.ProtoReflect.Descriptor instead.
 func (*StreamBlocksRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{46}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *StreamBlocksRequest) GetFromHeight() uint64 {
@@ -3769,7 +3850,7 @@ type Leaf struct {
 
 func (x *Leaf) Reset() {
 	*x = Leaf{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[47]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3781,7 +3862,7 @@ func (x *Leaf) String() string {
 func (*Leaf) ProtoMessage() {}
 
 func (x *Leaf) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[47]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3794,7 +3875,7 @@ func (x *Leaf) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leaf.ProtoReflect.Descriptor instead.
 func (*Leaf) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{47}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Leaf) GetContent() isLeaf_Content {
@@ -3869,7 +3950,7 @@ type Subtree struct {
 
 func (x *Subtree) Reset() {
 	*x = Subtree{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[48]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3881,7 +3962,7 @@ func (x *Subtree) String() string {
 func (*Subtree) ProtoMessage() {}
 
 func (x *Subtree) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[48]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3894,7 +3975,7 @@ func (x *Subtree) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subtree.ProtoReflect.Descriptor instead.
 func (*Subtree) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{48}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Subtree) GetLevel() uint32 {
@@ -3930,7 +4011,7 @@ type StreamBlocksResponse struct {
 
 func (x *StreamBlocksResponse) Reset() {
 	*x = StreamBlocksResponse{}
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[49]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3942,7 +4023,7 @@ func (x *StreamBlocksResponse) String() string {
 func (*StreamBlocksResponse) ProtoMessage() {}
 
 func (x *StreamBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[49]
+	mi := &file_lacre_ledger_v1_ledger_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3955,7 +4036,7 @@ func (x *StreamBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamBlocksResponse.ProtoReflect.Descriptor instead.
 func (*StreamBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{49}
+	return file_lacre_ledger_v1_ledger_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *StreamBlocksResponse) GetHeight() uint64 {
@@ -4135,7 +4216,7 @@ const file_lacre_ledger_v1_ledger_proto_rawDesc = "" +
 	"\amodules\x18\x01 \x03(\v2\x1c.lacre.ledger.v1.ModuleCountR\amodules\"C\n" +
 	"\vModuleCount\x12\x1c\n" +
 	"\talgorithm\x18\x01 \x01(\fR\talgorithm\x12\x16\n" +
-	"\x06meters\x18\x02 \x01(\x04R\x06meters\"\xf4\a\n" +
+	"\x06meters\x18\x02 \x01(\x04R\x06meters\"\xfc\a\n" +
 	"\vListedMeter\x12\x19\n" +
 	"\bmeter_id\x18\x01 \x01(\tR\ameterId\x12\x1d\n" +
 	"\n" +
@@ -4163,8 +4244,16 @@ const file_lacre_ledger_v1_ledger_proto_rawDesc = "" +
 	"\x12parameters_version\x18\x14 \x01(\rR\x11parametersVersion\x129\n" +
 	"\x19parameters_from_unix_nano\x18\x15 \x01(\x03R\x16parametersFromUnixNano\x121\n" +
 	"\x14parameters_statement\x18\x16 \x01(\fR\x13parametersStatement\x12\x18\n" +
-	"\adoubted\x18\x17 \x01(\bR\adoubted\x12:\n" +
-	"\tcorrected\x18\x18 \x01(\v2\x1c.lacre.ledger.v1.ListedMeterR\tcorrected\"\x80\x02\n" +
+	"\adoubted\x18\x17 \x01(\bR\adoubted\x12B\n" +
+	"\tcorrected\x18\x18 \x01(\v2$.lacre.ledger.v1.CorrectedParametersR\tcorrected\"\xf1\x01\n" +
+	"\x13CorrectedParameters\x12)\n" +
+	"\x04site\x18\x01 \x01(\v2\x15.lacre.record.v1.SiteR\x04site\x12\x12\n" +
+	"\x04seal\x18\x02 \x01(\tR\x04seal\x12>\n" +
+	"\n" +
+	"parameters\x18\x03 \x03(\v2\x1e.lacre.ledger.v1.MeasuredValueR\n" +
+	"parameters\x124\n" +
+	"\x16sample_rate_millihertz\x18\x04 \x01(\x04R\x14sampleRateMillihertz\x12%\n" +
+	"\x0enational_table\x18\x05 \x01(\tR\rnationalTable\"\x80\x02\n" +
 	"\x15ListStatementsRequest\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x1d\n" +
 	"\n" +
@@ -4340,7 +4429,7 @@ func file_lacre_ledger_v1_ledger_proto_rawDescGZIP() []byte {
 }
 
 var file_lacre_ledger_v1_ledger_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_lacre_ledger_v1_ledger_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
+var file_lacre_ledger_v1_ledger_proto_msgTypes = make([]protoimpl.MessageInfo, 51)
 var file_lacre_ledger_v1_ledger_proto_goTypes = []any{
 	(Participation)(0),                  // 0: lacre.ledger.v1.Participation
 	(StreamView)(0),                     // 1: lacre.ledger.v1.StreamView
@@ -4375,103 +4464,106 @@ var file_lacre_ledger_v1_ledger_proto_goTypes = []any{
 	(*MeterCounts)(nil),                 // 30: lacre.ledger.v1.MeterCounts
 	(*ModuleCount)(nil),                 // 31: lacre.ledger.v1.ModuleCount
 	(*ListedMeter)(nil),                 // 32: lacre.ledger.v1.ListedMeter
-	(*ListStatementsRequest)(nil),       // 33: lacre.ledger.v1.ListStatementsRequest
-	(*ListStatementsResponse)(nil),      // 34: lacre.ledger.v1.ListStatementsResponse
-	(*ListedStatement)(nil),             // 35: lacre.ledger.v1.ListedStatement
-	(*ListEventsRequest)(nil),           // 36: lacre.ledger.v1.ListEventsRequest
-	(*ListEventsResponse)(nil),          // 37: lacre.ledger.v1.ListEventsResponse
-	(*ListedEvent)(nil),                 // 38: lacre.ledger.v1.ListedEvent
-	(*CounterRange)(nil),                // 39: lacre.ledger.v1.CounterRange
-	(*ListMeasurementsRequest)(nil),     // 40: lacre.ledger.v1.ListMeasurementsRequest
-	(*ListMeasurementsResponse)(nil),    // 41: lacre.ledger.v1.ListMeasurementsResponse
-	(*ListedMeasurement)(nil),           // 42: lacre.ledger.v1.ListedMeasurement
-	(*ListMeasuredValuesRequest)(nil),   // 43: lacre.ledger.v1.ListMeasuredValuesRequest
-	(*ListMeasuredValuesResponse)(nil),  // 44: lacre.ledger.v1.ListMeasuredValuesResponse
-	(*MeasuredValues)(nil),              // 45: lacre.ledger.v1.MeasuredValues
-	(*MeasuredValue)(nil),               // 46: lacre.ledger.v1.MeasuredValue
-	(*ConsideredValue)(nil),             // 47: lacre.ledger.v1.ConsideredValue
-	(*StreamBlocksRequest)(nil),         // 48: lacre.ledger.v1.StreamBlocksRequest
-	(*Leaf)(nil),                        // 49: lacre.ledger.v1.Leaf
-	(*Subtree)(nil),                     // 50: lacre.ledger.v1.Subtree
-	(*StreamBlocksResponse)(nil),        // 51: lacre.ledger.v1.StreamBlocksResponse
-	(*v1.Visibility)(nil),               // 52: lacre.record.v1.Visibility
-	(*v1.ProvenRecord)(nil),             // 53: lacre.record.v1.ProvenRecord
-	(*v1.Site)(nil),                     // 54: lacre.record.v1.Site
-	(*v1.Verification)(nil),             // 55: lacre.record.v1.Verification
-	(v1.Disposition)(0),                 // 56: lacre.record.v1.Disposition
+	(*CorrectedParameters)(nil),         // 33: lacre.ledger.v1.CorrectedParameters
+	(*ListStatementsRequest)(nil),       // 34: lacre.ledger.v1.ListStatementsRequest
+	(*ListStatementsResponse)(nil),      // 35: lacre.ledger.v1.ListStatementsResponse
+	(*ListedStatement)(nil),             // 36: lacre.ledger.v1.ListedStatement
+	(*ListEventsRequest)(nil),           // 37: lacre.ledger.v1.ListEventsRequest
+	(*ListEventsResponse)(nil),          // 38: lacre.ledger.v1.ListEventsResponse
+	(*ListedEvent)(nil),                 // 39: lacre.ledger.v1.ListedEvent
+	(*CounterRange)(nil),                // 40: lacre.ledger.v1.CounterRange
+	(*ListMeasurementsRequest)(nil),     // 41: lacre.ledger.v1.ListMeasurementsRequest
+	(*ListMeasurementsResponse)(nil),    // 42: lacre.ledger.v1.ListMeasurementsResponse
+	(*ListedMeasurement)(nil),           // 43: lacre.ledger.v1.ListedMeasurement
+	(*ListMeasuredValuesRequest)(nil),   // 44: lacre.ledger.v1.ListMeasuredValuesRequest
+	(*ListMeasuredValuesResponse)(nil),  // 45: lacre.ledger.v1.ListMeasuredValuesResponse
+	(*MeasuredValues)(nil),              // 46: lacre.ledger.v1.MeasuredValues
+	(*MeasuredValue)(nil),               // 47: lacre.ledger.v1.MeasuredValue
+	(*ConsideredValue)(nil),             // 48: lacre.ledger.v1.ConsideredValue
+	(*StreamBlocksRequest)(nil),         // 49: lacre.ledger.v1.StreamBlocksRequest
+	(*Leaf)(nil),                        // 50: lacre.ledger.v1.Leaf
+	(*Subtree)(nil),                     // 51: lacre.ledger.v1.Subtree
+	(*StreamBlocksResponse)(nil),        // 52: lacre.ledger.v1.StreamBlocksResponse
+	(*v1.Visibility)(nil),               // 53: lacre.record.v1.Visibility
+	(*v1.ProvenRecord)(nil),             // 54: lacre.record.v1.ProvenRecord
+	(*v1.Site)(nil),                     // 55: lacre.record.v1.Site
+	(*v1.Verification)(nil),             // 56: lacre.record.v1.Verification
+	(v1.Disposition)(0),                 // 57: lacre.record.v1.Disposition
 }
 var file_lacre_ledger_v1_ledger_proto_depIdxs = []int32{
 	3,  // 0: lacre.ledger.v1.SubmitResponse.outcomes:type_name -> lacre.ledger.v1.RecordOutcome
 	7,  // 1: lacre.ledger.v1.GetStatusResponse.cosigners:type_name -> lacre.ledger.v1.Cosigner
-	52, // 2: lacre.ledger.v1.GetStatusResponse.visibility:type_name -> lacre.record.v1.Visibility
+	53, // 2: lacre.ledger.v1.GetStatusResponse.visibility:type_name -> lacre.record.v1.Visibility
 	0,  // 3: lacre.ledger.v1.Cosigner.participation:type_name -> lacre.ledger.v1.Participation
 	16, // 4: lacre.ledger.v1.GetReceiptRequest.measurement:type_name -> lacre.ledger.v1.MeasurementKey
 	16, // 5: lacre.ledger.v1.GetBundleRequest.measurement:type_name -> lacre.ledger.v1.MeasurementKey
 	23, // 6: lacre.ledger.v1.GetRegisterProofRequest.ranges:type_name -> lacre.ledger.v1.KeyRange
-	53, // 7: lacre.ledger.v1.GetRegisterProofResponse.header:type_name -> lacre.record.v1.ProvenRecord
-	39, // 8: lacre.ledger.v1.GetMeterResponse.missing:type_name -> lacre.ledger.v1.CounterRange
+	54, // 7: lacre.ledger.v1.GetRegisterProofResponse.header:type_name -> lacre.record.v1.ProvenRecord
+	40, // 8: lacre.ledger.v1.GetMeterResponse.missing:type_name -> lacre.ledger.v1.CounterRange
 	32, // 9: lacre.ledger.v1.GetMeterResponse.current:type_name -> lacre.ledger.v1.ListedMeter
-	39, // 10: lacre.ledger.v1.GetMeterResponse.canary_counters:type_name -> lacre.ledger.v1.CounterRange
+	40, // 10: lacre.ledger.v1.GetMeterResponse.canary_counters:type_name -> lacre.ledger.v1.CounterRange
 	32, // 11: lacre.ledger.v1.ListMetersResponse.meters:type_name -> lacre.ledger.v1.ListedMeter
 	30, // 12: lacre.ledger.v1.ListMetersResponse.counts:type_name -> lacre.ledger.v1.MeterCounts
 	31, // 13: lacre.ledger.v1.MeterCounts.modules:type_name -> lacre.ledger.v1.ModuleCount
-	54, // 14: lacre.ledger.v1.ListedMeter.site:type_name -> lacre.record.v1.Site
-	55, // 15: lacre.ledger.v1.ListedMeter.verification:type_name -> lacre.record.v1.Verification
-	46, // 16: lacre.ledger.v1.ListedMeter.parameters:type_name -> lacre.ledger.v1.MeasuredValue
-	32, // 17: lacre.ledger.v1.ListedMeter.corrected:type_name -> lacre.ledger.v1.ListedMeter
-	35, // 18: lacre.ledger.v1.ListStatementsResponse.statements:type_name -> lacre.ledger.v1.ListedStatement
-	53, // 19: lacre.ledger.v1.ListStatementsResponse.headers:type_name -> lacre.record.v1.ProvenRecord
-	53, // 20: lacre.ledger.v1.ListedStatement.record:type_name -> lacre.record.v1.ProvenRecord
-	38, // 21: lacre.ledger.v1.ListEventsResponse.events:type_name -> lacre.ledger.v1.ListedEvent
-	53, // 22: lacre.ledger.v1.ListEventsResponse.headers:type_name -> lacre.record.v1.ProvenRecord
-	42, // 23: lacre.ledger.v1.ListMeasurementsResponse.measurements:type_name -> lacre.ledger.v1.ListedMeasurement
-	45, // 24: lacre.ledger.v1.ListMeasuredValuesResponse.measurements:type_name -> lacre.ledger.v1.MeasuredValues
-	56, // 25: lacre.ledger.v1.MeasuredValues.disposition:type_name -> lacre.record.v1.Disposition
-	46, // 26: lacre.ledger.v1.MeasuredValues.values:type_name -> lacre.ledger.v1.MeasuredValue
-	47, // 27: lacre.ledger.v1.MeasuredValues.considered:type_name -> lacre.ledger.v1.ConsideredValue
-	46, // 28: lacre.ledger.v1.ConsideredValue.value:type_name -> lacre.ledger.v1.MeasuredValue
-	1,  // 29: lacre.ledger.v1.StreamBlocksRequest.view:type_name -> lacre.ledger.v1.StreamView
-	50, // 30: lacre.ledger.v1.Leaf.subtree:type_name -> lacre.ledger.v1.Subtree
-	49, // 31: lacre.ledger.v1.StreamBlocksResponse.leaves:type_name -> lacre.ledger.v1.Leaf
-	2,  // 32: lacre.ledger.v1.LedgerService.Submit:input_type -> lacre.ledger.v1.SubmitRequest
-	5,  // 33: lacre.ledger.v1.LedgerService.GetStatus:input_type -> lacre.ledger.v1.GetStatusRequest
-	8,  // 34: lacre.ledger.v1.LedgerService.GetCheckpoint:input_type -> lacre.ledger.v1.GetCheckpointRequest
-	10, // 35: lacre.ledger.v1.LedgerService.GetTrust:input_type -> lacre.ledger.v1.GetTrustRequest
-	12, // 36: lacre.ledger.v1.LedgerService.ListConfigurations:input_type -> lacre.ledger.v1.ListConfigurationsRequest
-	14, // 37: lacre.ledger.v1.LedgerService.GetRecord:input_type -> lacre.ledger.v1.GetRecordRequest
-	17, // 38: lacre.ledger.v1.LedgerService.GetReceipt:input_type -> lacre.ledger.v1.GetReceiptRequest
-	19, // 39: lacre.ledger.v1.LedgerService.GetBundle:input_type -> lacre.ledger.v1.GetBundleRequest
-	21, // 40: lacre.ledger.v1.LedgerService.GetConsistencyProof:input_type -> lacre.ledger.v1.GetConsistencyProofRequest
-	24, // 41: lacre.ledger.v1.LedgerService.GetRegisterProof:input_type -> lacre.ledger.v1.GetRegisterProofRequest
-	26, // 42: lacre.ledger.v1.LedgerService.GetMeter:input_type -> lacre.ledger.v1.GetMeterRequest
-	28, // 43: lacre.ledger.v1.LedgerService.ListMeters:input_type -> lacre.ledger.v1.ListMetersRequest
-	33, // 44: lacre.ledger.v1.LedgerService.ListStatements:input_type -> lacre.ledger.v1.ListStatementsRequest
-	40, // 45: lacre.ledger.v1.LedgerService.ListMeasurements:input_type -> lacre.ledger.v1.ListMeasurementsRequest
-	43, // 46: lacre.ledger.v1.LedgerService.ListMeasuredValues:input_type -> lacre.ledger.v1.ListMeasuredValuesRequest
-	36, // 47: lacre.ledger.v1.LedgerService.ListEvents:input_type -> lacre.ledger.v1.ListEventsRequest
-	48, // 48: lacre.ledger.v1.LedgerService.StreamBlocks:input_type -> lacre.ledger.v1.StreamBlocksRequest
-	4,  // 49: lacre.ledger.v1.LedgerService.Submit:output_type -> lacre.ledger.v1.SubmitResponse
-	6,  // 50: lacre.ledger.v1.LedgerService.GetStatus:output_type -> lacre.ledger.v1.GetStatusResponse
-	9,  // 51: lacre.ledger.v1.LedgerService.GetCheckpoint:output_type -> lacre.ledger.v1.GetCheckpointResponse
-	11, // 52: lacre.ledger.v1.LedgerService.GetTrust:output_type -> lacre.ledger.v1.GetTrustResponse
-	13, // 53: lacre.ledger.v1.LedgerService.ListConfigurations:output_type -> lacre.ledger.v1.ListConfigurationsResponse
-	15, // 54: lacre.ledger.v1.LedgerService.GetRecord:output_type -> lacre.ledger.v1.GetRecordResponse
-	18, // 55: lacre.ledger.v1.LedgerService.GetReceipt:output_type -> lacre.ledger.v1.GetReceiptResponse
-	20, // 56: lacre.ledger.v1.LedgerService.GetBundle:output_type -> lacre.ledger.v1.GetBundleResponse
-	22, // 57: lacre.ledger.v1.LedgerService.GetConsistencyProof:output_type -> lacre.ledger.v1.GetConsistencyProofResponse
-	25, // 58: lacre.ledger.v1.LedgerService.GetRegisterProof:output_type -> lacre.ledger.v1.GetRegisterProofResponse
-	27, // 59: lacre.ledger.v1.LedgerService.GetMeter:output_type -> lacre.ledger.v1.GetMeterResponse
-	29, // 60: lacre.ledger.v1.LedgerService.ListMeters:output_type -> lacre.ledger.v1.ListMetersResponse
-	34, // 61: lacre.ledger.v1.LedgerService.ListStatements:output_type -> lacre.ledger.v1.ListStatementsResponse
-	41, // 62: lacre.ledger.v1.LedgerService.ListMeasurements:output_type -> lacre.ledger.v1.ListMeasurementsResponse
-	44, // 63: lacre.ledger.v1.LedgerService.ListMeasuredValues:output_type -> lacre.ledger.v1.ListMeasuredValuesResponse
-	37, // 64: lacre.ledger.v1.LedgerService.ListEvents:output_type -> lacre.ledger.v1.ListEventsResponse
-	51, // 65: lacre.ledger.v1.LedgerService.StreamBlocks:output_type -> lacre.ledger.v1.StreamBlocksResponse
-	49, // [49:66] is the sub-list for method output_type
-	32, // [32:49] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	55, // 14: lacre.ledger.v1.ListedMeter.site:type_name -> lacre.record.v1.Site
+	56, // 15: lacre.ledger.v1.ListedMeter.verification:type_name -> lacre.record.v1.Verification
+	47, // 16: lacre.ledger.v1.ListedMeter.parameters:type_name -> lacre.ledger.v1.MeasuredValue
+	33, // 17: lacre.ledger.v1.ListedMeter.corrected:type_name -> lacre.ledger.v1.CorrectedParameters
+	55, // 18: lacre.ledger.v1.CorrectedParameters.site:type_name -> lacre.record.v1.Site
+	47, // 19: lacre.ledger.v1.CorrectedParameters.parameters:type_name -> lacre.ledger.v1.MeasuredValue
+	36, // 20: lacre.ledger.v1.ListStatementsResponse.statements:type_name -> lacre.ledger.v1.ListedStatement
+	54, // 21: lacre.ledger.v1.ListStatementsResponse.headers:type_name -> lacre.record.v1.ProvenRecord
+	54, // 22: lacre.ledger.v1.ListedStatement.record:type_name -> lacre.record.v1.ProvenRecord
+	39, // 23: lacre.ledger.v1.ListEventsResponse.events:type_name -> lacre.ledger.v1.ListedEvent
+	54, // 24: lacre.ledger.v1.ListEventsResponse.headers:type_name -> lacre.record.v1.ProvenRecord
+	43, // 25: lacre.ledger.v1.ListMeasurementsResponse.measurements:type_name -> lacre.ledger.v1.ListedMeasurement
+	46, // 26: lacre.ledger.v1.ListMeasuredValuesResponse.measurements:type_name -> lacre.ledger.v1.MeasuredValues
+	57, // 27: lacre.ledger.v1.MeasuredValues.disposition:type_name -> lacre.record.v1.Disposition
+	47, // 28: lacre.ledger.v1.MeasuredValues.values:type_name -> lacre.ledger.v1.MeasuredValue
+	48, // 29: lacre.ledger.v1.MeasuredValues.considered:type_name -> lacre.ledger.v1.ConsideredValue
+	47, // 30: lacre.ledger.v1.ConsideredValue.value:type_name -> lacre.ledger.v1.MeasuredValue
+	1,  // 31: lacre.ledger.v1.StreamBlocksRequest.view:type_name -> lacre.ledger.v1.StreamView
+	51, // 32: lacre.ledger.v1.Leaf.subtree:type_name -> lacre.ledger.v1.Subtree
+	50, // 33: lacre.ledger.v1.StreamBlocksResponse.leaves:type_name -> lacre.ledger.v1.Leaf
+	2,  // 34: lacre.ledger.v1.LedgerService.Submit:input_type -> lacre.ledger.v1.SubmitRequest
+	5,  // 35: lacre.ledger.v1.LedgerService.GetStatus:input_type -> lacre.ledger.v1.GetStatusRequest
+	8,  // 36: lacre.ledger.v1.LedgerService.GetCheckpoint:input_type -> lacre.ledger.v1.GetCheckpointRequest
+	10, // 37: lacre.ledger.v1.LedgerService.GetTrust:input_type -> lacre.ledger.v1.GetTrustRequest
+	12, // 38: lacre.ledger.v1.LedgerService.ListConfigurations:input_type -> lacre.ledger.v1.ListConfigurationsRequest
+	14, // 39: lacre.ledger.v1.LedgerService.GetRecord:input_type -> lacre.ledger.v1.GetRecordRequest
+	17, // 40: lacre.ledger.v1.LedgerService.GetReceipt:input_type -> lacre.ledger.v1.GetReceiptRequest
+	19, // 41: lacre.ledger.v1.LedgerService.GetBundle:input_type -> lacre.ledger.v1.GetBundleRequest
+	21, // 42: lacre.ledger.v1.LedgerService.GetConsistencyProof:input_type -> lacre.ledger.v1.GetConsistencyProofRequest
+	24, // 43: lacre.ledger.v1.LedgerService.GetRegisterProof:input_type -> lacre.ledger.v1.GetRegisterProofRequest
+	26, // 44: lacre.ledger.v1.LedgerService.GetMeter:input_type -> lacre.ledger.v1.GetMeterRequest
+	28, // 45: lacre.ledger.v1.LedgerService.ListMeters:input_type -> lacre.ledger.v1.ListMetersRequest
+	34, // 46: lacre.ledger.v1.LedgerService.ListStatements:input_type -> lacre.ledger.v1.ListStatementsRequest
+	41, // 47: lacre.ledger.v1.LedgerService.ListMeasurements:input_type -> lacre.ledger.v1.ListMeasurementsRequest
+	44, // 48: lacre.ledger.v1.LedgerService.ListMeasuredValues:input_type -> lacre.ledger.v1.ListMeasuredValuesRequest
+	37, // 49: lacre.ledger.v1.LedgerService.ListEvents:input_type -> lacre.ledger.v1.ListEventsRequest
+	49, // 50: lacre.ledger.v1.LedgerService.StreamBlocks:input_type -> lacre.ledger.v1.StreamBlocksRequest
+	4,  // 51: lacre.ledger.v1.LedgerService.Submit:output_type -> lacre.ledger.v1.SubmitResponse
+	6,  // 52: lacre.ledger.v1.LedgerService.GetStatus:output_type -> lacre.ledger.v1.GetStatusResponse
+	9,  // 53: lacre.ledger.v1.LedgerService.GetCheckpoint:output_type -> lacre.ledger.v1.GetCheckpointResponse
+	11, // 54: lacre.ledger.v1.LedgerService.GetTrust:output_type -> lacre.ledger.v1.GetTrustResponse
+	13, // 55: lacre.ledger.v1.LedgerService.ListConfigurations:output_type -> lacre.ledger.v1.ListConfigurationsResponse
+	15, // 56: lacre.ledger.v1.LedgerService.GetRecord:output_type -> lacre.ledger.v1.GetRecordResponse
+	18, // 57: lacre.ledger.v1.LedgerService.GetReceipt:output_type -> lacre.ledger.v1.GetReceiptResponse
+	20, // 58: lacre.ledger.v1.LedgerService.GetBundle:output_type -> lacre.ledger.v1.GetBundleResponse
+	22, // 59: lacre.ledger.v1.LedgerService.GetConsistencyProof:output_type -> lacre.ledger.v1.GetConsistencyProofResponse
+	25, // 60: lacre.ledger.v1.LedgerService.GetRegisterProof:output_type -> lacre.ledger.v1.GetRegisterProofResponse
+	27, // 61: lacre.ledger.v1.LedgerService.GetMeter:output_type -> lacre.ledger.v1.GetMeterResponse
+	29, // 62: lacre.ledger.v1.LedgerService.ListMeters:output_type -> lacre.ledger.v1.ListMetersResponse
+	35, // 63: lacre.ledger.v1.LedgerService.ListStatements:output_type -> lacre.ledger.v1.ListStatementsResponse
+	42, // 64: lacre.ledger.v1.LedgerService.ListMeasurements:output_type -> lacre.ledger.v1.ListMeasurementsResponse
+	45, // 65: lacre.ledger.v1.LedgerService.ListMeasuredValues:output_type -> lacre.ledger.v1.ListMeasuredValuesResponse
+	38, // 66: lacre.ledger.v1.LedgerService.ListEvents:output_type -> lacre.ledger.v1.ListEventsResponse
+	52, // 67: lacre.ledger.v1.LedgerService.StreamBlocks:output_type -> lacre.ledger.v1.StreamBlocksResponse
+	51, // [51:68] is the sub-list for method output_type
+	34, // [34:51] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_lacre_ledger_v1_ledger_proto_init() }
@@ -4481,9 +4573,9 @@ func file_lacre_ledger_v1_ledger_proto_init() {
 	}
 	file_lacre_ledger_v1_ledger_proto_msgTypes[6].OneofWrappers = []any{}
 	file_lacre_ledger_v1_ledger_proto_msgTypes[22].OneofWrappers = []any{}
-	file_lacre_ledger_v1_ledger_proto_msgTypes[31].OneofWrappers = []any{}
-	file_lacre_ledger_v1_ledger_proto_msgTypes[34].OneofWrappers = []any{}
-	file_lacre_ledger_v1_ledger_proto_msgTypes[47].OneofWrappers = []any{
+	file_lacre_ledger_v1_ledger_proto_msgTypes[32].OneofWrappers = []any{}
+	file_lacre_ledger_v1_ledger_proto_msgTypes[35].OneofWrappers = []any{}
+	file_lacre_ledger_v1_ledger_proto_msgTypes[48].OneofWrappers = []any{
 		(*Leaf_Record)(nil),
 		(*Leaf_Hash)(nil),
 		(*Leaf_Subtree)(nil),
@@ -4494,7 +4586,7 @@ func file_lacre_ledger_v1_ledger_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lacre_ledger_v1_ledger_proto_rawDesc), len(file_lacre_ledger_v1_ledger_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   50,
+			NumMessages:   51,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -179,26 +177,23 @@ func (s *Server) registered(id string, atUnixNano int64, parsed approvals) (*met
 		HeartbeatAtUnixNano: pulse.GetAtUnixNano(), HeartbeatCounter: pulse.GetNewestCounter(),
 		Standing: string(state.MeterStandingAt(meter, atUnixNano)),
 		Model:    registration.GetModel(), TypeApproval: registration.GetTypeApproval(),
-		Verification: verification,
-		Algorithm:    parameters.Algorithm.Bytes(), Module: terms.ModuleName + " " + terms.ModuleVersion,
-		ModuleStanding: string(state.AlgorithmStanding(algorithm, terms, atUnixNano)),
-		Channels:       parameters.Channels, ParametersVersion: parameters.Version,
+		Site: parameters.Site, Seal: parameters.Seal, Verification: verification,
+		Algorithm: parameters.Algorithm.Bytes(), Module: terms.ModuleName + " " + terms.ModuleVersion,
+		ModuleStanding:       string(state.AlgorithmStanding(algorithm, terms, atUnixNano)),
+		SampleRateMillihertz: parameters.SampleRateMillihertz, Channels: parameters.Channels,
+		NationalTable: parameters.NationalTable, ParametersVersion: parameters.Version,
 		ParametersFromUnixNano: parameters.FromUnixNano, ParametersStatement: parameters.Statement.Bytes(), Doubted: doubted,
+		Parameters: namedValues(parameters, terms),
 	}
-	setParameters(listed, parameters, terms)
 	return &meterRow{listed: listed, meter: meter, parameters: parameters, terms: terms}, nil
 }
 
-// setParameters sets the fields of a row that a correction can change.
-func setParameters(listed *ledgerv1.ListedMeter, p *claim.Parameters, terms *approval.Approval) {
-	listed.Site = p.Site
-	listed.Seal = p.Seal
-	listed.SampleRateMillihertz = p.SampleRateMillihertz
-	listed.NationalTable = p.NationalTable
-	listed.Parameters = nil
+// namedValues returns a module's parameters with the names and units that its approval gives them.
+func namedValues(p *claim.Parameters, terms *approval.Approval) (values []*ledgerv1.MeasuredValue) {
 	for _, v := range approval.Values(terms.Schema.Parameters, p.Values) {
-		listed.Parameters = append(listed.Parameters, valueOf(receipt.Measured{Value: v}))
+		values = append(values, valueOf(receipt.Measured{Value: v}))
 	}
+	return values
 }
 
 // addCorrection adds the right values to a row whose parameters a correction has declared wrong. GetMeter omits this
@@ -231,8 +226,13 @@ func (s *Server) addCorrection(ctx context.Context, row *meterRow) error {
 	if err != nil || !corrected {
 		return err
 	}
-	row.listed.Corrected = proto.CloneOf(row.listed)
-	setParameters(row.listed.Corrected, right, row.terms)
+	row.listed.Corrected = &ledgerv1.CorrectedParameters{
+		Site:                 right.Site,
+		Seal:                 right.Seal,
+		Parameters:           namedValues(right, row.terms),
+		SampleRateMillihertz: right.SampleRateMillihertz,
+		NationalTable:        right.NationalTable,
+	}
 	return nil
 }
 
