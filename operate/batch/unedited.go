@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/internal/objections"
@@ -82,13 +83,15 @@ func (d *Drafting) refuseOutdated(l *line, meter *statev1.Meter, stated []receip
 		if at < since || at > d.Now.UnixNano() {
 			continue
 		}
-		inForce, corrected, err := d.cellsAt(meter, stated, at)
-		if err != nil {
-			return err
-		}
-		for name := range inForce {
-			if (l.shows(name, inForce[name]) || l.shows(name, corrected[name])) && !l.shows(name, today[name]) {
-				outdated[name] = true
+		for _, known := range beforeEachCorrection(stated) {
+			_, exported, err := d.cellsAt(meter, known, at)
+			if err != nil {
+				return err
+			}
+			for name, text := range exported {
+				if l.shows(name, text) && !l.shows(name, today[name]) {
+					outdated[name] = true
+				}
 			}
 		}
 	}
@@ -97,6 +100,16 @@ func (d *Drafting) refuseOutdated(l *line, meter *statev1.Meter, stated []receip
 			"old value, use a table with only the meter and that value", l.text(name), today[name])
 	}
 	return nil
+}
+
+// beforeEachCorrection returns the statements that preceded each correction, and finally all of them.
+func beforeEachCorrection(stated []receipt.Stated) (prefixes [][]receipt.Stated) {
+	for i, st := range stated {
+		if st.Envelope.PayloadType == record.TypeCorrection {
+			prefixes = append(prefixes, stated[:i])
+		}
+	}
+	return append(prefixes, stated)
 }
 
 // cellsAt returns the cells for the parameters in force at a time, before and after the corrections in stated.

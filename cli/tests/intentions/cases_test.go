@@ -23,6 +23,12 @@ var cases = map[string]func(e *examiner){
 		e.change(byForm, fields{"site": "motorway"}, now())
 		e.correct(byForm, 1, fields{"site": "school"}, now())
 	},
+	"an export does not restore what a first correction named": func(e *examiner) {
+		e.correct(byCommand, 1, fields{"lane": "3"}, now()+int64(time.Hour))
+		fleet := e.export()
+		e.correct(byCommand, 1, fields{"lane": "2"}, now()+int64(2*time.Hour))
+		e.submitExport(fleet, "seal", now()+int64(3*time.Hour))
+	},
 	"an export keeps a scheduled correction": func(e *examiner) {
 		e.correct(byCommand, 1, fields{"channel_spacing": "2.5 m"}, 0)
 		e.submitExport(e.export(), "seal", now()+int64(3*time.Hour))
