@@ -194,7 +194,6 @@ func TestPageOneNamesEveryCorrectedField(t *testing.T) {
 		{What: "rate", From: "999.5 Hz", To: "1000 Hz"},
 		{What: "module", From: "0a1b", To: "2c3d"},
 	}
-	//nolint:misspell // Portuguese.
 	for language, wanted := range map[string]string{
 		"en": "Corrected site: 14.5 km instead of 41.5 km.|lane: 2 instead of (none).|seal: 1.2 instead of 1.1.|" +
 			"(none) instead of -22.8°; -43.1°.|table: br instead of uy.|rate: 1000 Hz instead of 999.5 Hz.|" +

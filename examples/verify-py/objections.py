@@ -64,7 +64,8 @@ class History:
         """Reports whether a correction applies that changes no value."""
         if self.applied and self.kept:
             return True
-        return any("model" in wrong.body and not s.statement.body["parameters"] and not s.statement.body["verification"]
+        return any("model" in wrong.body and not s.statement.body["parameters"]
+                   and not s.statement.body["verification"]
                    for s, wrong in self.corrections)
 
     def _event(self, stated: Stated, name: str, what: str, since: int = 0) -> Objection:

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -25,8 +26,8 @@ type adminPort struct {
 }
 
 func (p adminPort) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	text := fmt.Sprintf(`{"service": %q, "ready": %t, "why": ["%s"]}`, p.service, p.why == "",
-		strings.ReplaceAll(p.why, "; ", `", "`))
+	reasons := strings.ReplaceAll(strconv.Quote(p.why), "; ", `", "`)
+	text := fmt.Sprintf(`{"service": %q, "ready": %t, "why": [%s]}`, p.service, p.why == "", reasons)
 	if r.URL.Path == "/metrics" {
 		text = fmt.Sprintf("lacre_follower_blocks %d\nlacre_follower_connected_replicas %d\n", p.blocks, p.connected)
 		text += p.metrics

@@ -85,9 +85,3 @@ type Schemas func(module digest.Digest) (schema *approval.Schema, from string)
 
 // BuiltIn implements Schemas for the built-in modules, including older versions.
 func BuiltIn(module digest.Digest) (*approval.Schema, string) { return receiptcheck.BuiltIn(module) }
-
-// parametrised is a statement that gives a meter the parameters of its module.
-type parametrised interface {
-	GetAlgorithm() []byte
-	GetParameters() []int64
-}

@@ -222,7 +222,7 @@ func topicsOf(remarks []string) (list []string) {
 }
 
 // compare drafts an entry in each front end that has its kind.
-func (w *workplace) compare(t *testing.T, e *entry, m mistake) {
+func (w *drafter) compare(t *testing.T, e *entry, m mistake) {
 	want := w.byCommand(t, e)
 	outcomes := map[string]outcome{"command": want, "form": w.byForm(t, e)}
 	if slices.Contains(batch.Changes(), e.kind) {
@@ -244,7 +244,7 @@ func (w *workplace) compare(t *testing.T, e *entry, m mistake) {
 }
 
 // refuseGuesses checks that a table and a form refuse an entry that lacks a demanded field.
-func (w *workplace) refuseGuesses(t *testing.T, e *entry) {
+func (w *drafter) refuseGuesses(t *testing.T, e *entry) {
 	for name, value := range e.demanded() {
 		delete(e.fields, name)
 		if w.byTable(t, e).refusal == "" || w.byForm(t, e).refusal == "" {
@@ -257,7 +257,7 @@ func (w *workplace) refuseGuesses(t *testing.T, e *entry) {
 func TestEveryFrontEndDraftsTheSame(t *testing.T) {
 	testtier.Integration(t)
 	random := rand.New(rand.NewPCG(testseed.New(t), 0))
-	w := newWorkplace(t)
+	w := newDrafter(t)
 	models := w.approveAll(t)
 	w.registerMeters(t, models, random)
 
@@ -299,7 +299,7 @@ func TestEveryFrontEndDraftsTheSame(t *testing.T) {
 // A released build could register a meter that its module refuses, or with a delay that needs a flag now.
 func TestAMeterWithOldMistakesCanBeChanged(t *testing.T) {
 	testtier.Integration(t)
-	w := newWorkplace(t)
+	w := newDrafter(t)
 	w.approveAll(t)
 	w.openOffice(t)
 	of := instrument.Default()

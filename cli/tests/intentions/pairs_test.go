@@ -297,12 +297,16 @@ func (e *examiner) together(a, b *intention, next schedule) {
 
 func (e *examiner) takeTurns(next schedule, colleagues ...*colleague) {
 	resume := make(map[*colleague]func() (struct{}, bool))
-	for _, c := range colleagues {
-		var stop func()
-		resume[c], stop = iter.Pull(c.work)
-		defer stop()
+	stops := make([]func(), len(colleagues))
+	for i, c := range colleagues {
+		resume[c], stops[i] = iter.Pull(c.work)
 	}
-	defer func() { e.worker = nil }()
+	defer func() {
+		e.worker = nil
+		for _, stop := range slices.Backward(stops) {
+			stop()
+		}
+	}()
 
 	for turn := 0; len(resume) > 0; turn++ {
 		c := colleagues[turn%len(colleagues)]

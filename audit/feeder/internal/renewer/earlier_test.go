@@ -1,6 +1,7 @@
 package renewer
 
 import (
+	"bytes"
 	"os"
 	"testing"
 
@@ -47,7 +48,7 @@ func TestNoCopyDisplacesAStamp(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := &builder{Request: Request{Trust: trusted, Earlier: c.earlier, Copies: c.copies}}
 			chosen, damageErr := b.chooseEarlier()
-			if string(chosen.Bytes()) != string(c.want) || (damageErr != nil) != c.damaged {
+			if !bytes.Equal(chosen.Bytes(), c.want) || (damageErr != nil) != c.damaged {
 				t.Errorf("chose %d stamps from number %d; damage: %v", len(chosen.Stamps),
 					chosen.Stamps[0].Number, damageErr)
 			}

@@ -197,7 +197,8 @@ func interpret(m *receipt.Measurement, p *claim.Parameters, a *approval.Approval
 	// The block is proven as a whole, so the receipt needs no proof.
 	bare := &receipt.Receipt{Measurement: m, Proof: &tlog.Proof{Certificate: new(tlog.Certificate)}}
 	summary := receipt.Describe(bare, &receipt.Contents{Parameters: p, Approval: a, Table: table})
-	return summary, receipt.FactsOf(&receipt.Report{Verdict: receipt.Verified}, &summary)
+	facts := receipt.FactsOf(&receipt.Report{Verdict: receipt.Verified}, &summary)
+	return summary, facts
 }
 
 // tooUncertain reports whether a measurement has no considered value because of its uncertainty.

@@ -38,8 +38,8 @@ import (
 	"github.com/lacre-metrology/lacre/testbed/stranger"
 )
 
-// A workplace is a running network, on which an examiner drafts through the program's three front ends.
-type workplace struct {
+// A drafter drafts on a running network through the program's three front ends.
+type drafter struct {
 	*devnet.Network
 	name    string
 	begun   time.Time
@@ -62,18 +62,18 @@ func noError(t *testing.T, err error) {
 	}
 }
 
-func newWorkplace(t *testing.T) *workplace {
+func newDrafter(t *testing.T) *drafter {
 	n, err := devnet.Create(filepath.Join(t.TempDir(), "network"), devnet.DefaultShape(), time.Now())
 	noError(t, err)
 	stop, err := n.Start(context.Background(), slog.New(slog.DiscardHandler))
 	noError(t, err)
 	t.Cleanup(func() { noError(t, stop()) })
 	t.Setenv(base.NetworkVariable, n.Dir)
-	return &workplace{Network: n, name: devnet.NetworkName, begun: time.Now().Truncate(time.Second)}
+	return &drafter{Network: n, name: devnet.NetworkName, begun: time.Now().Truncate(time.Second)}
 }
 
 // rename changes the network's name in its directory.
-func (w *workplace) rename(t *testing.T, name string) {
+func (w *drafter) rename(t *testing.T, name string) {
 	path := filepath.Join(w.Dir, founding.BookFile)
 	book, err := os.ReadFile(path)
 	noError(t, err)
@@ -82,7 +82,7 @@ func (w *workplace) rename(t *testing.T, name string) {
 }
 
 // approveAll approves every built-in module and one other, and returns an empty entry for each.
-func (w *workplace) approveAll(t *testing.T) (models []entry) {
+func (w *drafter) approveAll(t *testing.T) (models []entry) {
 	for _, of := range instrument.All() {
 		for i := range of.Modules {
 			models = append(models, entry{of: of, module: &of.Modules[i]})
@@ -106,13 +106,13 @@ func (w *workplace) approveAll(t *testing.T) (models []entry) {
 	return models
 }
 
-func (w *workplace) atApprover(t *testing.T, f func(context.Context, approvalv1.ApprovalServiceClient) error) {
+func (w *drafter) atApprover(t *testing.T, f func(context.Context, approvalv1.ApprovalServiceClient) error) {
 	target := base.Target{Dir: w.Dir, Patience: base.Patience{Wait: 10 * time.Minute}}
 	noError(t, target.Approver(t.Context(), f))
 }
 
 // registerUnchecked registers a simulated meter without any front end.
-func (w *workplace) registerUnchecked(t *testing.T, id string, of *instrument.Instrument,
+func (w *drafter) registerUnchecked(t *testing.T, id string, of *instrument.Instrument,
 	change func(*recordv1.MeterRegistration)) {
 	tls, err := devnet.NewIdentity()
 	noError(t, err)
@@ -125,7 +125,7 @@ func (w *workplace) registerUnchecked(t *testing.T, id string, of *instrument.In
 }
 
 // enact drafts a statement with a command, signs it and submits it.
-func (w *workplace) enact(t *testing.T, args ...string) {
+func (w *drafter) enact(t *testing.T, args ...string) {
 	draft, signed := filepath.Join(t.TempDir(), "draft"), filepath.Join(t.TempDir(), "signed")
 	must(t, append(args, "--out", draft)...)
 	_, sum, _ := lacre("statement", "show", draft, "--digest")
@@ -148,7 +148,7 @@ func meterFor(e *entry) string {
 }
 
 // registerMeters records the table "br" and the meters of meterFor, and one with the certificate "C/other".
-func (w *workplace) registerMeters(t *testing.T, models []entry, random *rand.Rand) {
+func (w *drafter) registerMeters(t *testing.T, models []entry, random *rand.Rand) {
 	w.enact(t, "table", "draft", "../../../examples/tables/br.json", "--from", day(1))
 	register := func(id string, e entry) {
 		e.kind = batch.Register
@@ -221,14 +221,14 @@ func (e *entry) command() []string {
 	return args
 }
 
-func (w *workplace) byCommand(t *testing.T, e *entry) outcome {
+func (w *drafter) byCommand(t *testing.T, e *entry) outcome {
 	if e.kind == batch.Register {
 		return w.run(t, e.command(), "--draft")
 	}
 	return w.run(t, e.command(), "--out")
 }
 
-func (w *workplace) byTable(t *testing.T, e *entry) outcome {
+func (w *drafter) byTable(t *testing.T, e *entry) outcome {
 	cells := e.cells(t, func(f approval.Field) string { return f.Name })
 	var headings, values []string
 	for _, name := range slices.Sorted(maps.Keys(cells)) {
@@ -241,7 +241,7 @@ func (w *workplace) byTable(t *testing.T, e *entry) outcome {
 }
 
 // run runs a command that writes a draft. It answers all questions in advance, so that they become warnings.
-func (w *workplace) run(t *testing.T, args []string, outFlag string) outcome {
+func (w *drafter) run(t *testing.T, args []string, outFlag string) outcome {
 	c, _, err := newRoot(new(base.App)).Find(args)
 	noError(t, err)
 	for _, answer := range []string{"odd-dates", "odd-delay", "shared-certificate", "unseen"} {
@@ -259,7 +259,7 @@ func (w *workplace) run(t *testing.T, args []string, outFlag string) outcome {
 }
 
 // statementsIn returns the statements of a file as text, without the fields that depend on the clock.
-func (w *workplace) statementsIn(t *testing.T, path string) (texts []string) {
+func (w *drafter) statementsIn(t *testing.T, path string) (texts []string) {
 	file, err := os.ReadFile(path)
 	noError(t, err)
 	b, err := batch.Parse(file)
@@ -273,7 +273,7 @@ func (w *workplace) statementsIn(t *testing.T, path string) (texts []string) {
 
 // stopClock clears the times at which the test ran. In a statement that follows another of its file, it also clears
 // the digests that may cover such a time.
-func (w *workplace) stopClock(m protoreflect.Message, follows bool) {
+func (w *drafter) stopClock(m protoreflect.Message, follows bool) {
 	for f, v := range m.Range {
 		switch name := string(f.Name()); {
 		case f.IsList():
@@ -288,7 +288,7 @@ func (w *workplace) stopClock(m protoreflect.Message, follows bool) {
 }
 
 // openOffice runs "lacre office" until the test ends, and follows its link.
-func (w *workplace) openOffice(t *testing.T) {
+func (w *drafter) openOffice(t *testing.T) {
 	w.inbox = t.TempDir()
 	output, stdout := io.Pipe()
 	root := newRoot(&base.App{In: strings.NewReader(""), Out: stdout, Err: io.Discard})
@@ -313,7 +313,7 @@ func (w *workplace) openOffice(t *testing.T) {
 }
 
 // browse gets a page of the office, or posts values to it. It returns the page that follows, and its address.
-func (w *workplace) browse(t *testing.T, link string, values map[string]string) (address, page string) {
+func (w *drafter) browse(t *testing.T, link string, values map[string]string) (address, page string) {
 	target, err := w.session.Parse(link)
 	noError(t, err)
 	var body bytes.Buffer
@@ -349,7 +349,7 @@ func itemsUnder(page, heading string) (items []string) {
 	return items
 }
 
-func (w *workplace) byForm(t *testing.T, e *entry) outcome {
+func (w *drafter) byForm(t *testing.T, e *entry) outcome {
 	review, page := w.browse(t, "form/"+e.kind, e.cells(t, func(f approval.Field) string {
 		return "parameter-" + digest.Plain([]byte(f.Name+"\x00"+f.Unit)).String()
 	}))
@@ -359,7 +359,7 @@ func (w *workplace) byForm(t *testing.T, e *entry) outcome {
 	warnings := slices.DeleteFunc(itemsUnder(page, "Notes"), func(note string) bool {
 		return !strings.HasPrefix(strings.ToLower(note), "warning: ")
 	})
-	remarks := append(warnings, itemsUnder(page, "Possible mistakes")...)
+	remarks := slices.Concat(warnings, itemsUnder(page, "Possible mistakes"))
 	if len(remarks) > 0 {
 		w.checkPortuguese(t, review, remarks)
 	}
@@ -375,7 +375,7 @@ func (w *workplace) byForm(t *testing.T, e *entry) outcome {
 }
 
 // checkPortuguese checks that a review page translates its questions and warnings.
-func (w *workplace) checkPortuguese(t *testing.T, review string, remarks []string) {
+func (w *drafter) checkPortuguese(t *testing.T, review string, remarks []string) {
 	_, page := w.browse(t, review+"?lang=pt-BR", nil)
 	w.browse(t, "tasks?lang=en", nil)
 	for _, text := range remarks {
