@@ -217,7 +217,10 @@ func (c *colleague) draftAnew(i *intention) {
 		return
 	}
 
-	i.effect = func(t timeline) timeline { return t }
+	// A doubt that is partly lifted must end wholly. The other examiner may have recorded the rest.
+	if i.kind != toLift || !i.recorded {
+		i.effect = func(t timeline) timeline { return t }
+	}
 	if c.other.recorded && i.conflictsWith(c.other) || i.kind == toCancel && c.mayRefuseCancellation(err) {
 		c.log("  %s gives up: %v", c.name, err)
 		c.seen["pair: conflict"]++
