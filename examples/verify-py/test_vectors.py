@@ -10,6 +10,7 @@ import os
 import tempfile
 import unittest
 from datetime import datetime
+from typing import Any
 
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ed25519
@@ -72,7 +73,7 @@ class Vectors(unittest.TestCase):
     def test_uncertain(self) -> None:
         bands = [{"up_to": 100000, "absolute": 3000, "relative_ppm": 0},
                  {"up_to": 0, "absolute": 0, "relative_ppm": 30000}]
-        speed = {"unit": "km/h", "scale": -3}
+        speed: dict[str, Any] = {"unit": "km/h", "scale": -3}
         fields = [{"name": name, **speed} for name in ("speed", "speed_expanded_uncertainty")]
         for v in load("uncertain.json"):
             t = {"value": v["value"], "error_only_stated": v["errorOnlyStated"], "bands": bands, "step": 1000,
