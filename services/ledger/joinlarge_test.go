@@ -212,10 +212,11 @@ func TestJoiningALargeLedger(t *testing.T) {
 		}
 	}
 	c.same(first, joining.ID)
-	receipt, err := tlog.ParseCertificate(mustCertificate(t, n.service.ledger.store))
-	if err != nil || receipt.Checkpoint.Size < goal.Size {
-		t.Errorf("its newest certificate is %v, %v, want one of size %d", receipt, err, goal.Size)
-	}
+	c.until("the joined replica has a certificate of the filled ledger", func() bool { // it follows its block
+		newest, err := tlog.ParseCertificate(mustCertificate(t, n.service.ledger.store))
+		c.must(err)
+		return newest.Checkpoint.Size >= goal.Size
+	})
 	c.halt(joining.ID)
 	c.must(os.RemoveAll(n.config.DataDir))
 	c.joinFromSnapshot(first, quick, goal.Height, took)
