@@ -15,7 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 )
 
-// A Setting is what all recordings of a meter have in common.
+// A Setting holds the properties that all recordings of a meter share.
 type Setting struct {
 	Module               digest.Digest
 	Channels             uint32 // 0 if the number is unknown

@@ -127,7 +127,7 @@ func (d *Desk) guardedWithoutReplica(ctx context.Context, messages []proto.Messa
 	return err
 }
 
-// rivals is what an approval service shows about the statements that may conflict with a file.
+// rivals classifies the statements that may conflict with a file, according to an approval service.
 type rivals int
 
 const (

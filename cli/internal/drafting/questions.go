@@ -109,7 +109,7 @@ func (d *Desk) askAboutParameters(b batch.Batch, known *batch.Known) error {
 	return d.User.Ask(questions)
 }
 
-// A meterSetting is what a registration or new parameters set for a meter.
+// A meterSetting holds the values that a registration or new parameters give a meter.
 type meterSetting struct {
 	ranges.Setting
 	meter, table string

@@ -115,7 +115,7 @@ func (s *Store) reassessEach(ctx context.Context, column string) error {
 	return nil
 }
 
-// A storedResult is what the database keeps of a measurement that the module did not refuse.
+// A storedResult holds the stored fields of a measurement that the module did not refuse.
 type storedResult struct {
 	record, captured int64
 	approval         digest.Digest
