@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -185,29 +186,35 @@ func TestPackedFilesAreReadAgain(t *testing.T) {
 	mustVerify(t, s)
 }
 
-// Work is paced, and a rest that is interrupted ends it.
+// Work is paced, and a rest that is interrupted ends it. The clock is simulated, and only the disk takes time.
 func TestPackingRests(t *testing.T) {
-	s := mustOpen(t, t.TempDir(), Options{SegmentBytes: 1 << 20, disk: newBreakingDisk(0, lost)})
-	m := newMaker(t, 83)
-	for range 14 {
-		must(t, s.Commit(m.batch(m.block(200, 600, 400))))
-	}
-	rests := 0
-	done, err := s.Pack(t.Context(), func(_ context.Context, worked time.Duration) error {
-		if rests++; worked < workSlice {
-			t.Errorf("rested after %v", worked)
+	synctest.Test(t, func(t *testing.T) {
+		disk := newBreakingDisk(0, lost)
+		s := mustOpen(t, t.TempDir(), Options{SegmentBytes: 1 << 20, disk: disk})
+		m := newMaker(t, 83)
+		for range 14 {
+			must(t, s.Commit(m.batch(m.block(200, 600, 400))))
 		}
-		return nil
+		disk.step = func() { <-time.After(workSlice / 3) }
+
+		rests := 0
+		done, err := s.Pack(t.Context(), func(_ context.Context, worked time.Duration) error {
+			if rests++; worked < workSlice {
+				t.Errorf("rested after %v", worked)
+			}
+			return nil
+		})
+		if must(t, err); !done || rests == 0 {
+			t.Fatalf("packed %v with %d rests", done, rests)
+		}
+
+		enough := errors.New("enough")
+		done, err = s.Pack(t.Context(), func(context.Context, time.Duration) error { return enough })
+		if done || !errors.Is(err, enough) {
+			t.Fatalf("interrupted: %v %v", done, err)
+		}
+		mustVerify(t, s)
 	})
-	if must(t, err); !done || rests == 0 {
-		t.Fatalf("packed %v with %d rests", done, rests)
-	}
-	enough := errors.New("enough")
-	if done, err := s.Pack(t.Context(), func(context.Context, time.Duration) error { return enough }); done ||
-		!errors.Is(err, enough) {
-		t.Fatalf("interrupted: %v %v", done, err)
-	}
-	mustVerify(t, s)
 }
 
 // makeEarlier makes a store one of an earlier version.
