@@ -11,7 +11,8 @@
 //	steady CODE lacre ARGS...  like exits, but repeat the command while it reports an election;
 //	                           for `status` and `doctor` on a running network
 //	start DIR [FLAGS...]       run `lacre dev --network DIR` and wait until it is ready;
-//	                           sets $REPLICA and $SPKI to the first replica's
+//	                           sets $REPLICA and $SPKI to the first replica's,
+//	                           and $APPROVAL and $APPROVALSPKI to the approval service's
 //	halt                       interrupt it, and want a clean end
 //	dropper DIR METER          run a gateway that passes heartbeats on and drops samples;
 //	                           sets $DROPPER and $DROPPERSPKI
@@ -261,6 +262,9 @@ func start(ts *testscript.TestScript, neg bool, args []string) {
 	replica := n.ByRole(recordv1.Role_ROLE_REPLICA)[0]
 	ts.Setenv("REPLICA", replica.Address)
 	ts.Setenv("SPKI", replica.SPKI)
+	approval := n.ByRole(recordv1.Role_ROLE_APPROVAL)[0]
+	ts.Setenv("APPROVAL", approval.Address)
+	ts.Setenv("APPROVALSPKI", approval.SPKI)
 	configs, err := filepath.Glob(filepath.Join(dir, "nodes", "*", "*.yaml"))
 	ts.Check(err)
 	p.ports = nil

@@ -118,7 +118,7 @@ func Finish(stderr io.Writer, err error) int {
 	case errors.Is(err, context.Canceled):
 		io.WriteString(stderr, "lacre: interrupted\n") //nolint:errcheck // the exit code says so too.
 		return ExitInterrupted
-	case errors.As(err, new(*userfile.ChangedError)):
+	case errors.As(err, new(*userfile.ChangedError)), errors.As(err, new(*drafting.UncheckedError)):
 		code = ExitUndecidable
 	case reason.Of(err) == reason.DataLoss:
 		code = ExitDataLoss

@@ -15,7 +15,6 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
@@ -32,8 +31,6 @@ const (
 	// maxCatchUp and catchUpDelay bound the wait for a replica that lacks the block of a submission.
 	maxCatchUp   = 50
 	catchUpDelay = 200 * time.Millisecond
-	// maxQuestions bounds the statements of a file about which an approval service is asked one by one.
-	maxQuestions = 100
 )
 
 // guarded calls send, which submits b or only tries it, and returns the certified height. It checks for conflicts
@@ -66,7 +63,7 @@ func (d *Desk) guarded(ctx context.Context, b batch.Batch, dryRun bool, send fun
 	}
 	after, err := d.conflicts(ctx, b, messages, false, height)
 	if err != nil && sendErr == nil {
-		return notCompared(sent, err)
+		return &UncheckedError{notCompared(sent, err)}
 	}
 	return errors.Join(sendErr, joinConflicts(after))
 }
@@ -76,6 +73,12 @@ const (
 	unsent = "nothing was submitted, as the file"
 	sent   = "the file is recorded, but it"
 )
+
+// An UncheckedError reports that the ledger accepts a file, but that it is unknown whether the file conflicts with the
+// work of another examiner.
+type UncheckedError struct{ error }
+
+func (e *UncheckedError) Unwrap() error { return e.error }
 
 // notCompared returns the error for a check that could not be made.
 func notCompared(outcome string, cause error) error {
@@ -91,94 +94,6 @@ func (d *Desk) checkConflicts(ctx context.Context, b batch.Batch) error {
 	}
 	found, err := d.conflicts(ctx, b, messages, true, 0)
 	return errors.Join(err, joinConflicts(found))
-}
-
-// guardedWithoutReplica is guarded with only an approval service, which can show that no other examiner was involved.
-// Without that proof, only a user who chose that service alone can submit, and not a correction of a doubted statement.
-func (d *Desk) guardedWithoutReplica(ctx context.Context, messages []proto.Message, dryRun bool,
-	send func() (uint64, error), cause error) error {
-	check := func(outcome string) (proven bool, _ error) {
-		found, err := d.rivalsOf(ctx, messages)
-		switch {
-		case err != nil:
-			return false, notCompared(outcome, err)
-		case found == rivalDoubt:
-			return false, notCompared(outcome, fmt.Errorf("the corrected statement was put in doubt, and %w", cause))
-		case found == rivalsPossible && !d.NoReplica:
-			return false, notCompared(outcome, cause)
-		}
-		return found == noRivals, nil
-	}
-	if _, err := check(unsent); err != nil {
-		return err
-	}
-	if _, err := send(); err != nil {
-		return err
-	}
-	outcome := sent
-	if dryRun {
-		outcome = unsent
-	}
-	proven, err := check(outcome)
-	if err == nil && !proven {
-		d.note("warning: not compared with the work of other examiners, because %v; to compare it, submit the same file "+
-			"with --network DIR", cause)
-	}
-	return err
-}
-
-// rivals classifies the statements that may conflict with a file, according to an approval service.
-type rivals int
-
-const (
-	noRivals rivals = iota
-	rivalsPossible
-	rivalDoubt // the file continues parameters that have, or had, a doubt
-)
-
-// rivalsOf asks an approval service whether the subjects that may conflict with the messages have any statement.
-func (d *Desk) rivalsOf(ctx context.Context, messages []proto.Message) (rivals, error) {
-	if len(messages) > maxQuestions {
-		return rivalsPossible, nil
-	}
-	versions := make(map[string]bool) // by digest
-	found := noRivals
-	// Default for Doubt: only a replica shows its continuations.
-	// Ignores governance, modules, canaries, retention, oversight, MeterRegistration, MeterStatus, MeterKeyRollover,
-	// MeterReverification, NationalTable: see mayConflict.
-	for _, m := range messages {
-		p, _ := m.(*recordv1.MeterParameters)
-		c, _ := m.(*recordv1.Correction)
-		var subject string
-		ifUsed := rivalsPossible
-		switch {
-		case p != nil:
-			versions[string(envelopeOf(p).Digest().Bytes())] = true
-			if role, _ := roleOf(p.GetReason()); role != "" {
-				continue // the ledger orders the correction that comes with it
-			}
-			subject = record.SubjectCorrection(p.GetMeterId())
-		case c != nil && versions[string(c.GetParameters())]:
-			wrong, err := correctedBy(c)
-			if err != nil {
-				return found, err
-			}
-			subject = record.SubjectDoubt(record.SubjectStatement(wrong.Digest()))
-			ifUsed = rivalDoubt
-		default:
-			found = max(found, rivalsPossible)
-			continue
-		}
-
-		place, err := d.online().Place(ctx, subject)
-		if err != nil {
-			return found, err
-		}
-		if place.Sequence > 1 {
-			found = max(found, ifUsed)
-		}
-	}
-	return found, nil
 }
 
 // atRisk returns the statements of a file that may have a conflict.

@@ -33,7 +33,8 @@ again.
 
 Parameters, their corrections and doubts about them are compared with the work
 of other examiners, before and after they are recorded. If one would undo the
-other, the command fails and prints the remedy.
+other, the command fails and prints the remedy. It exits with 2 if the file is
+recorded but could not be compared, which can happen with --server alone.
 
 --dry-run only checks whether the ledger would accept the file now.`,
 		Example: `  lacre statement submit approval.dsse --dry-run

@@ -99,6 +99,23 @@ func (e *examiner) submitAll(b batch.Batch) error {
 	return err
 }
 
+// submitWithoutReplica submits a file as "--server" does without a network directory.
+func (e *examiner) submitWithoutReplica(b batch.Batch) error {
+	e.desk.NoReplica = true
+	e.fault = func() error { return errors.ErrUnsupported }
+	err := e.submitAll(b)
+	e.desk.NoReplica = false
+	e.fault = nil
+	return err
+}
+
+func (e *examiner) wantUnchecked(err error) {
+	e.TB.Helper()
+	if !errors.As(err, new(*drafting.UncheckedError)) {
+		e.TB.Errorf("got %v, want an UncheckedError", err)
+	}
+}
+
 func (e *examiner) wantFailure(err error, text string) {
 	e.TB.Helper()
 	if !strings.Contains(fmt.Sprint(err), text) {
@@ -167,6 +184,7 @@ var conflicts = map[string]func(e *examiner){
 		e.wantFailure(err, "a newer correction")
 	},
 	"a check that no replica answers has not passed": func(e *examiner) {
+		e.correct(byCommand, 2, fields{"lane": "2"}, 0)
 		file := e.held(e.draftDoubt(doubt{2, longAgo, 0}))
 		e.fault = func() error { return errors.ErrUnsupported }
 		e.wantFailure(e.submitAll(file), "nothing was submitted")
@@ -194,19 +212,40 @@ var conflicts = map[string]func(e *examiner){
 		e.stale = e.follow()
 		e.wantFailure(e.submitAll(file), "recorded, but it could not be compared")
 	},
-	"an approval service alone takes a correction and a doubt": func(e *examiner) {
+	"an approval service alone takes a doubt and a correction": func(e *examiner) {
 		correction := e.held(e.draftCorrection(byCommand, 2, fields{"lane": "2"}, 0))
 		old := e.held(e.draftDoubt(doubt{1, longAgo, 0}))
-		e.desk.NoReplica = true
-		e.fault = func() error { return errors.ErrUnsupported }
-		e.must(e.submitAll(correction))
-		e.must(e.submitAll(old))
+		e.must(e.submitWithoutReplica(old))
+		e.must(e.submitWithoutReplica(correction))
+	},
+	"an approval service alone does not confirm a doubt after a correction": func(e *examiner) {
+		late := e.held(e.draftDoubt(doubt{2, longAgo, 0}))
+		e.correct(byCommand, 1, fields{"lane": "2"}, 0)
+		e.wantUnchecked(e.submitWithoutReplica(late))
+		e.wantFailure(e.submitAll(late), "now also record")
+	},
+	"an approval service alone takes the cancellation of the newest statement": func(e *examiner) {
+		e.change(byCommand, fields{"lane": "2"}, now()+int64(time.Hour))
+		e.must(e.submitWithoutReplica(e.held(e.draftCancellation(3))))
+	},
+	"an approval service alone does not confirm a cancellation after a change": func(e *examiner) {
+		e.change(byCommand, fields{"lane": "2"}, now()+int64(time.Hour))
+		late := e.held(e.draftCancellation(3))
+		e.change(byCommand, fields{"site": "school"}, now()+int64(2*time.Hour))
+		e.wantUnchecked(e.submitWithoutReplica(late))
+		e.wantFailure(e.submitAll(late), "both are recorded")
+	},
+	"an approval service alone does not confirm a change after a cancellation": func(e *examiner) {
+		e.change(byCommand, fields{"lane": "2"}, now()+int64(time.Hour))
+		late := e.held(e.draftChange(byCommand, fields{"site": "school"}, now()+int64(2*time.Hour)))
+		e.must(e.submitAll(e.held(e.draftCancellation(3))))
+		e.wantUnchecked(e.submitWithoutReplica(late))
+		e.wantFailure(e.submitAll(late), "both are recorded")
 	},
 	"an approval service alone does not take a correction of a doubted statement": func(e *examiner) {
 		correction := e.held(e.draftCorrection(byCommand, 2, fields{"lane": "2"}, 0))
 		e.doubt(2, true)
-		e.desk.NoReplica = true
-		e.wantFailure(e.submitAll(correction), "was put in doubt")
+		e.wantFailure(e.submitWithoutReplica(correction), "was put in doubt")
 		e.checkLedger()
 	},
 }

@@ -148,6 +148,11 @@ func (a approver) GetSubject(_ context.Context, r *approvalv1.GetSubjectRequest,
 		Predecessor: h.GetPredecessor()}, nil
 }
 
+func (approver) ListMeters(context.Context, *approvalv1.ListMetersRequest,
+	...grpc.CallOption) (*approvalv1.ListMetersResponse, error) {
+	return &approvalv1.ListMetersResponse{Meters: []*approvalv1.Meter{{MeterId: meterID}}}, nil
+}
+
 func (a approver) ListApprovals(context.Context, *approvalv1.ListApprovalsRequest,
 	...grpc.CallOption) (*approvalv1.ListApprovalsResponse, error) {
 	list := new(approvalv1.ListApprovalsResponse)
