@@ -198,8 +198,12 @@ type Ticket struct {
 func (m *Meter) AwaitBlock(ctx context.Context) error {
 	select {
 	case <-m.known.some:
-		return nil
 	case <-ctx.Done():
+	}
+	select {
+	case <-m.known.some: // even if ctx has ended too
+		return nil
+	default:
 		return fmt.Errorf("%w: %w", ErrNoKnownBlock, m.sender.without(ctx.Err()))
 	}
 }

@@ -654,6 +654,19 @@ func TestNewMeterWithoutGatewayWaitsForABlock(t *testing.T) {
 	}
 }
 
+// A meter that is shutting down still stores its captures.
+func TestRecordStoresACaptureAfterItsContextEnds(t *testing.T) {
+	n := newNotary(t)
+	m := openMeter(t, configOf(t, n, startGateway(t, n)))
+	must(t, m.AwaitBlock(t.Context()))
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for i := 1; i <= 32; i++ { // select chooses at random among ready cases
+		_, err := m.Record(ctx, capture(i))
+		must(t, err)
+	}
+}
+
 func TestOpenNamesAllFaults(t *testing.T) {
 	_, err := Open(t.Context(), Config{MaxBytes: -1, MeterID: "Bad Name"})
 	if err == nil {
