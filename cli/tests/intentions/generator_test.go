@@ -272,7 +272,7 @@ func seedRapid(t *testing.T, count int) bool {
 			t.Fatal(err)
 		}
 	}
-	return seed == 1 && count >= coveringHistories
+	return seed == 1 && count >= coveringHistories && !testing.Short() // with -short, rapid runs only a fifth
 }
 
 func TestLedgerStatesWhatTheExaminerMeant(t *testing.T) {
