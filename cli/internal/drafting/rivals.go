@@ -22,8 +22,8 @@ import (
 const (
 	// metersPerPage is the largest page of ApprovalService.ListMeters.
 	metersPerPage = 1000
-	// probesAtOnce bounds the concurrent calls to an approval service.
-	probesAtOnce = 16
+	// callsAtOnce bounds the concurrent calls to an approval service.
+	callsAtOnce = 16
 )
 
 // guardedWithoutReplica is guarded with only an approval service. If that cannot rule out a conflict, only a user who
@@ -74,38 +74,54 @@ type probe struct {
 
 // rivalsOf asks an approval service whether any statement may conflict with the messages.
 func (d *Desk) rivalsOf(ctx context.Context, messages []proto.Message) (found rivals, _ error) {
-	probes, doubts, err := probesFor(messages)
+	probes, doubted, err := probesFor(messages)
 	if err != nil {
 		return found, err
 	}
-	err = d.Network.Approver(ctx, func(ctx context.Context, client approvalv1.ApprovalServiceClient) (err error) {
-		found, err = runProbes(ctx, client, probes)
-		if err == nil && found == noRivals && doubts {
-			found, err = rivalsOfDoubts(ctx, client)
+	var subjects []string
+	for _, p := range probes {
+		subjects = append(subjects, p.subject)
+	}
+
+	err = d.Network.Approver(ctx, func(ctx context.Context, client approvalv1.ApprovalServiceClient) error {
+		newest, err := newestOn(ctx, client, subjects)
+		if err != nil {
+			return err
+		}
+		for i, p := range probes {
+			if newest[i] != p.newest {
+				found = max(found, p.otherwise)
+			}
+		}
+		if found == noRivals && len(doubted) > 0 {
+			found, err = rivalsOfDoubts(ctx, client, doubted)
 		}
 		return err
 	})
 	return found, err
 }
 
-// probesFor returns the probes for the parameters and corrections among messages, and reports whether there are doubts.
-func probesFor(messages []proto.Message) (probes []probe, doubts bool, _ error) {
+// probesFor returns the probes for parameters and corrections, and the statements that doubts are about.
+func probesFor(messages []proto.Message) (probes []probe, doubted []digest.Digest, _ error) {
 	versions := make(map[string]bool) // by digest
-	// Ignores governance, modules, canaries, retention, oversight, MeterRegistration, MeterStatus, MeterKeyRollover,
-	// MeterReverification, NationalTable: see mayConflict.
 	for _, m := range messages {
+		// Ignores governance, modules, canaries, retention, oversight, MeterRegistration, MeterStatus,
+		// MeterKeyRollover, MeterReverification, NationalTable: see mayConflict.
 		switch m := m.(type) {
 		case *recordv1.Doubt:
-			doubts = true
+			about, _ := doubtedStatement(m)
+			doubted = append(doubted, about)
 		case *recordv1.MeterParameters:
 			versions[string(envelopeOf(m).Digest().Bytes())] = true
-			if role, _ := roleOf(m.GetReason()); role == "" { // otherwise the ledger orders the correction that comes with it
-				probes = append(probes, neverCorrected(m.GetMeterId()))
+			if role, _ := roleOf(m.GetReason()); role != "" {
+				continue // the ledger orders the correction that comes with it
 			}
+			corrections := record.SubjectCorrection(m.GetMeterId())
+			probes = append(probes, probe{subject: corrections, otherwise: rivalsPossible})
 		case *recordv1.Correction:
 			wrong, err := correctedBy(m)
 			if err != nil {
-				return nil, false, err
+				return nil, nil, err
 			}
 			p := probe{subject: record.SubjectMeter(m.GetMeterId()), newest: wrong.Digest(), otherwise: rivalsPossible}
 			if versions[string(m.GetParameters())] {
@@ -114,44 +130,46 @@ func probesFor(messages []proto.Message) (probes []probe, doubts bool, _ error) 
 			probes = append(probes, p)
 		}
 	}
-	return probes, doubts, nil
+	return probes, doubted, nil
 }
 
-func neverCorrected(meter string) probe {
-	return probe{subject: record.SubjectCorrection(meter), otherwise: rivalsPossible}
-}
-
-// rivalsOfDoubts looks for a correction of any meter, because a doubt about a statement does not name its meter. It
-// gives up on a network with more than one page of meters.
-func rivalsOfDoubts(ctx context.Context, client approvalv1.ApprovalServiceClient) (rivals, error) {
+// rivalsOfDoubts returns noRivals if each doubted statement is the newest on a meter, so that nothing continues it. A
+// doubt does not name its meter, and only the first page of meters is searched.
+func rivalsOfDoubts(ctx context.Context, client approvalv1.ApprovalServiceClient,
+	doubted []digest.Digest) (rivals, error) {
 	page, err := client.ListMeters(ctx, &approvalv1.ListMetersRequest{PageSize: metersPerPage})
-	if err != nil || page.GetNextPageToken() != "" {
+	if err != nil {
 		return rivalsPossible, err
 	}
-	var probes []probe
+	var subjects []string
 	for _, meter := range page.GetMeters() {
-		probes = append(probes, neverCorrected(meter.GetMeterId()))
+		subjects = append(subjects, record.SubjectMeter(meter.GetMeterId()))
 	}
-	return runProbes(ctx, client, probes)
+	newest, err := newestOn(ctx, client, subjects)
+	if err != nil {
+		return rivalsPossible, err
+	}
+	for _, about := range doubted {
+		if !slices.Contains(newest, about) {
+			return rivalsPossible, nil
+		}
+	}
+	return noRivals, nil
 }
 
-// runProbes returns the worst result among the probes.
-func runProbes(ctx context.Context, client approvalv1.ApprovalServiceClient, probes []probe) (rivals, error) {
-	if len(probes) == 0 {
-		return noRivals, nil
-	}
-	results := make([]rivals, len(probes))
+// newestOn returns the digest of the newest statement on each subject, or zero if the subject has none.
+func newestOn(ctx context.Context, client approvalv1.ApprovalServiceClient,
+	subjects []string) ([]digest.Digest, error) {
+	newest := make([]digest.Digest, len(subjects))
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(probesAtOnce)
-	for i, p := range probes {
+	group.SetLimit(callsAtOnce)
+	for i, subject := range subjects {
 		group.Go(func() error {
-			place, err := statement.PlaceOf(ctx, client, p.subject)
-			if place.Predecessor != p.newest {
-				results[i] = p.otherwise
-			}
+			place, err := statement.PlaceOf(ctx, client, subject)
+			newest[i] = place.Predecessor
 			return err
 		})
 	}
 	err := group.Wait()
-	return slices.Max(results), err
+	return newest, err
 }

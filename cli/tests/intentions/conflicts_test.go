@@ -212,11 +212,16 @@ var conflicts = map[string]func(e *examiner){
 		e.stale = e.follow()
 		e.wantFailure(e.submitAll(file), "recorded, but it could not be compared")
 	},
-	"an approval service alone takes a doubt and a correction": func(e *examiner) {
+	"an approval service alone takes a correction, and a doubt about the newest statement": func(e *examiner) {
+		e.must(e.submitWithoutReplica(e.held(e.draftCorrection(byCommand, 2, fields{"lane": "2"}, 0))))
+		e.must(e.submitWithoutReplica(e.held(e.draftDoubt(doubt{3, longAgo, 0}))))
+	},
+	"an approval service alone does not confirm a doubt after an abandoned correction": func(e *examiner) {
+		late := e.held(e.draftDoubt(doubt{2, longAgo, 0}))
 		correction := e.held(e.draftCorrection(byCommand, 2, fields{"lane": "2"}, 0))
-		old := e.held(e.draftDoubt(doubt{1, longAgo, 0}))
-		e.must(e.submitWithoutReplica(old))
-		e.must(e.submitWithoutReplica(correction))
+		e.must(e.submitAll(correction[:1]))
+		e.wantUnchecked(e.submitWithoutReplica(late))
+		e.wantFailure(e.submitAll(late), "now also record")
 	},
 	"an approval service alone does not confirm a doubt after a correction": func(e *examiner) {
 		late := e.held(e.draftDoubt(doubt{2, longAgo, 0}))
