@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/core/approval"
@@ -129,7 +128,7 @@ func (r *Reader) Read(ctx context.Context, m *Measurement, index uint64, table u
 	}
 	s := &Summary{Refused: reading.Refused, CodeName: reading.CodeName, Measured: measured, Standing: standing,
 		Period:      describePeriod(m, &c.Approval.Schema),
-		Disposition: strings.TrimPrefix(m.Message.GetDisposition().String(), "DISPOSITION_"),
+		Disposition: dispositionOf(m),
 		ClockSync:   words(m.Sample.ClockSync.String(), "CLOCK_SYNC_"), StatusFlags: m.Sample.StatusFlags}
 	// Below record version 5, a list relies on the replica's word that no version of the table was in force.
 	if reading.StandingUnknown || reading.Considered.tolerance != toleranceUnproven {

@@ -48,6 +48,14 @@ type Summary struct {
 // dispositionLate is the Disposition of a measurement that was recorded late.
 const dispositionLate = "LATE: recorded beyond the lateness bound, no legal result"
 
+// dispositionOf returns the Disposition of a measurement's Summary.
+func dispositionOf(m *Measurement) string {
+	if m.Message.GetDisposition() == recordv1.Disposition_DISPOSITION_LATE {
+		return dispositionLate
+	}
+	return "on time"
+}
+
 // Site is the meter's location, according to the parameters in force at the capture.
 type Site struct {
 	Name         string `json:"name"`
@@ -143,7 +151,7 @@ func Describe(r *Receipt, contents *Contents) Summary {
 			Module: r.Claim.Algorithm, Registration: r.Claim.Registration, Approval: r.Approval,
 			Config: r.Config, EndorsementSet: r.EndorsementSet,
 		},
-		Disposition: "on time", Considered: considered(r.Measurement, contents),
+		Disposition: dispositionOf(r.Measurement), Considered: considered(r.Measurement, contents),
 		Proves: []string{
 			"Once verified: this record is at this position in the ledger, unaltered, and a quorum of the replicas certified " +
 				"it.",
@@ -157,9 +165,6 @@ func Describe(r *Receipt, contents *Contents) Summary {
 	}
 	for _, e := range s.Evidence {
 		summary.Digests.Evidence = append(summary.Digests.Evidence, Evidence(e))
-	}
-	if r.Message.GetDisposition() == recordv1.Disposition_DISPOSITION_LATE {
-		summary.Disposition = dispositionLate
 	}
 	for _, c := range r.Proof.Certificate.Cosignatures {
 		summary.Ledger.Cosigners = append(summary.Ledger.Cosigners, shortName(checkpoint.Origin, c.Name))

@@ -40,6 +40,25 @@ func (s *served) replace(m *meter, wrong *statement, settings int64, site string
 	return right
 }
 
+// The gate generates too few histories for the surfaces to be sure of meeting these outcomes.
+func TestS12_EverySurfaceShowsARefusedALateAndAContestedMeasurement(t *testing.T) {
+	s, m, check := fixed(t, "speed", always)
+	s.pass(m, 4) // the module refuses this variant
+	doubted := s.pass(m, 2)
+	s.doubt(m.ID, nil, span{doubted.captured, doubted.captured + 1})
+	s.wait(1)
+	captured := s.now()
+	s.wait(lateness/minute + 1)
+	s.measure(m, s.record(m, 2, captured), captured)
+
+	var got []string
+	for _, measured := range s.measurements {
+		got = append(got, s.want(measured).outcome)
+	}
+	s.agree("the model", nil, got, []string{"refused", "contested", "late"})
+	check(true)
+}
+
 func TestS12_ACorrectionOfACorrectionCounts(t *testing.T) {
 	s, m, check := fixed(t, "speed", always)
 	vehicle := s.pass(m, 2)
