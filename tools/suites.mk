@@ -265,12 +265,11 @@ robustness: robustness-programs ## inject faults for DURATION (default: 60s) usi
 	go test -tags robustness -count=1 -run WhileTheLeaderLies ./services/ledger/internal/ordering/bft
 	bin/robustness/robustness -bin bin/robustness -duration $(DURATION) $(addprefix -seed ,$(SEED)) $(ROBUSTNESS)
 
-HISTORIES ?= 4
 .PHONY: histories
 needs.histories := openssl strace
-histories: build ## run the runbooks in HISTORIES random orders from SEED, or in the one HISTORY
+histories: build ## run the runbooks in HISTORIES (default: 4) random orders from SEED, or in the one HISTORY
 	$(GO_TEST) -count=1 -timeout 0 -parallel $(or $(JOBS),3) -v ./testbed/robustness/histories -args -bin '$(CURDIR)/bin' \
-		-cases -histories $(HISTORIES) -seed $(or $(SEED),$$RANDOM) -history '$(HISTORY)'
+		-cases -histories $(or $(HISTORIES),4) -seed $(or $(SEED),$$RANDOM) -history '$(HISTORY)'
 
 .PHONY: campaigns
 needs.campaigns := spin gcc openssl strace
