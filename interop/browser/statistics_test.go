@@ -33,12 +33,14 @@ func TestStatistics(t *testing.T) {
 		t.Errorf("%s stands as %q", day, text)
 	}
 	// Every tenth vehicle at the meter "road" is faulty, which is the threshold for an outlier. So that meter stands
-	// out, for its refusals only, if the module also refuses one of its random good vehicles.
-	verdict := page.Text(".verdict")
+	// out, for its refusals only, if the module also refuses one of its random good vehicles. Other tests correct
+	// meters at other sites.
+	road := browser.Open(t, site.URL+"statistics/?lang=en&site=road&day="+day, browser.Desk)
+	verdict := road.Text(".verdict")
 	refusals := strings.Contains(verdict, "simulated road") && strings.Contains(verdict, "The meter refused")
 	if text := page.Text("main"); !strings.Contains(text, "road") ||
 		!strings.Contains(verdict, "Nothing stands out") && !refusals {
-		t.Errorf("the page says %q", text)
+		t.Errorf("the page says %q, and about the road %q", text, verdict)
 	}
 	files := 0
 	for _, address := range page.Requests() {
