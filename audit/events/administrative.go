@@ -24,14 +24,14 @@ const (
 	NodeRevoked    = "NODE_REVOKED"
 	Configuration  = "CONFIGURATION"
 
-	responsibility = "RESPONSIBILITY" // a claim or a transfer
-	surveillance   = "SURVEILLANCE"   // a market surveillance authority's permission
+	Responsibility = "RESPONSIBILITY" // a claim or a transfer
+	Surveillance   = "SURVEILLANCE"   // a market surveillance authority's permission
 )
 
 // chronicle returns an empty chronicle for the statements that can be among the requested events.
 func (o *Options) chronicle() *history.Chronicle {
 	subjects := []string{history.AllNodes, record.SubjectNetwork, record.SubjectSurveillance("")}
-	if len(o.Kinds) == 0 || slices.Contains(o.Kinds, responsibility) { // this reads an entry for each meter
+	if len(o.Kinds) == 0 || slices.Contains(o.Kinds, Responsibility) { // this reads an entry for each meter
 		subjects = append(subjects, record.SubjectResponsibility(""))
 	}
 	return history.NewChronicle(history.NoRecord, subjects...)
@@ -46,10 +46,10 @@ func administrative(payloadType string, payload []byte, view state.View,
 	// they do not change who may act in the network.
 	switch payloadType {
 	case record.TypeResponsibility:
-		e, err = overseeing(responsibility, &envelope.Envelope{PayloadType: payloadType, Payload: payload})
+		e, err = overseeing(Responsibility, &envelope.Envelope{PayloadType: payloadType, Payload: payload})
 		return e, err == nil, err
 	case record.TypeSurveillance:
-		e, err = overseeing(surveillance, &envelope.Envelope{PayloadType: payloadType, Payload: payload})
+		e, err = overseeing(Surveillance, &envelope.Envelope{PayloadType: payloadType, Payload: payload})
 		return e, err == nil, err
 	case record.TypeNodeRegistration:
 		n := new(recordv1.NodeRegistration)

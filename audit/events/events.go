@@ -37,7 +37,7 @@ func Kinds() []string {
 	for number := recordv1.EventKind_EVENT_KIND_UNSPECIFIED + 1; ; number++ {
 		name, ok := recordv1.EventKind_name[int32(number)]
 		if !ok {
-			return append(names, NodeRegistered, NodeRevoked, Configuration, responsibility, surveillance)
+			return append(names, NodeRegistered, NodeRevoked, Configuration, Responsibility, Surveillance)
 		}
 		names = append(names, strings.TrimPrefix(name, kindPrefix))
 	}

@@ -158,8 +158,8 @@ func TestEventsEndAtTheCertifiedHeight(t *testing.T) {
 }
 
 func TestKindsAreThoseOfTheRecords(t *testing.T) {
-	statements := []string{events.NodeRegistered, events.NodeRevoked, events.Configuration, "RESPONSIBILITY",
-		"SURVEILLANCE"}
+	statements := []string{events.NodeRegistered, events.NodeRevoked, events.Configuration, events.Responsibility,
+		events.Surveillance}
 	if got := events.Kinds(); len(got) != len(recordv1.EventKind_name)-1+len(statements) || !slices.Contains(got,
 		"EVIDENCE_READ") || !slices.Equal(got[len(got)-len(statements):], statements) {
 		t.Errorf("%v, and the records know %v", got, recordv1.EventKind_name)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/daily"
+	"github.com/lacre-metrology/lacre/audit/events"
 	"github.com/lacre-metrology/lacre/audit/receiptpage"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/platform/version"
@@ -52,7 +53,7 @@ const maxRows = 200
 // that an auditor can submit by itself.
 func (r *Report) HTML(made time.Time) ([]byte, error) {
 	striking := r.Striking()
-	events := r.Events
+	listed := claimsLast(r.Events)
 	shown := struct {
 		*Report
 		Style                  template.CSS
@@ -63,13 +64,27 @@ func (r *Report) HTML(made time.Time) ([]byte, error) {
 		MoreMeters, MoreEvents int
 	}{r, receiptpage.Style(), r.short(notation.Time(made)), r.short, version.String(),
 		striking[:min(maxRows, len(striking))],
-		max(0, len(striking)-maxRows), max(0, len(events)-maxRows)}
+		max(0, len(striking)-maxRows), max(0, len(listed)-maxRows)}
 	copied := *r
-	copied.Events = events[:min(maxRows, len(events))]
+	copied.Events = listed[:min(maxRows, len(listed))]
 	shown.Report = &copied
 	var out bytes.Buffer
 	if err := page.Execute(&out, &shown); err != nil {
 		return nil, err
 	}
 	return out.Bytes(), nil
+}
+
+// claimsLast moves the events about responsibility to the end. The claim of a fleet has one for each meter, and would
+// otherwise fill the table.
+func claimsLast(all []events.Event) []events.Event {
+	var others, claims []events.Event
+	for _, e := range all {
+		if e.Kind == events.Responsibility {
+			claims = append(claims, e)
+		} else {
+			others = append(others, e)
+		}
+	}
+	return append(others, claims...)
 }

@@ -20,7 +20,7 @@ type Reading struct {
 	Late       bool       `json:"late"`       // recorded after the lateness bound, so not a legal result
 	Measured   []Measured `json:"measured"`   // measured values; only diagnostic values if Refused is set
 	Considered Considered `json:"considered"` // always shown with the measured values
-	// Against lists the objections to the values, and the corrections that change no value.
+	// Against lists the objections to the values.
 	Against []string `json:"against,omitempty"`
 	// StandingUnknown reports that Against may be incomplete.
 	StandingUnknown bool `json:"standingUnknown,omitempty"`
