@@ -193,7 +193,8 @@ func SignersOf(ledger state.View, m *recordv1.Doubt) ([]string, error) {
 // reasons appends a reason to the earlier ones, dropping the oldest if the result is too long.
 func reasons(before, more string) string {
 	const and = "; "
-	list := slices.DeleteFunc(strings.Split(before, and), func(r string) bool { return r == "" || r == more })
+	repeated := func(r string) bool { return r == "" || slices.Contains(strings.Split(more, and), r) }
+	list := slices.DeleteFunc(strings.Split(before, and), repeated)
 	list = append(list, more)
 	for len(list) > 1 && len(strings.Join(list, and)) > state.MaxReason {
 		list = list[1:]

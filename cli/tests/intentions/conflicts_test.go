@@ -156,11 +156,12 @@ var conflicts = map[string]func(e *examiner){
 				FromUnixNano: from, UntilUnixNano: from + 1}))
 		}
 		e.must(e.submitAll(draft(longAgo, "first")))
-		late := draft(longAgo+2, "mine")
+		late := draft(longAgo+2, "mine; see 417")
 		e.must(e.submitAll(draft(longAgo+4, "other")))
 		again, err := e.desk.Redraft(e.TB.Context(), late, 0)
 		e.must(err)
-		if m := again.Messages[0].(*recordv1.Doubt); len(m.GetSpans()) != 3 || m.GetReason() != "first; other; mine" {
+		const want = "first; other; mine; see 417"
+		if m := again.Messages[0].(*recordv1.Doubt); len(m.GetSpans()) != 3 || m.GetReason() != want {
 			e.TB.Errorf("got %v, want all three periods and reasons", m)
 		}
 	},
