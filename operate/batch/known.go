@@ -190,7 +190,10 @@ func (k *Known) status(m *recordv1.MeterStatus) (*Before, error) {
 		if err != nil {
 			return nil, err
 		}
-		b.Site, b.Seal = siteText(p.Site), p.Seal
+		newestIsCorrected := listed.GetCorrected() != nil && listed.GetParametersVersion() == p.Version
+		if !newestIsCorrected {
+			b.Site, b.Seal = siteText(p.Site), p.Seal
+		}
 		at := cmp.Or(m.GetEffectiveAtUnixNano(), m.GetVerification().GetValidFromUnixNano(),
 			m.GetHeader().GetIssuedAtUnixNano())
 		b.Standing = string(state.MeterStandingAt(meter, at-1))
