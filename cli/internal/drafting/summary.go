@@ -25,6 +25,7 @@ import (
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/internal/configdiff"
 	"github.com/lacre-metrology/lacre/internal/fieldtree"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -276,7 +277,7 @@ func (s *summariser) changes(key string, tree *fieldtree.Tree) (list []Phrase) {
 }
 
 // changesOnLedger lists what a statement changes in the version or the approval that it replaces.
-func (s *summariser) changesOnLedger(tree *fieldtree.Tree) ([]Phrase, error) {
+func (s *summariser) changesOnLedger(ctx context.Context, tree *fieldtree.Tree) ([]Phrase, error) {
 	if tree.Terms != nil {
 		old, err := typeapproval.Approved(s.Certified, tree.Terms.Module)
 		if err != nil || old == nil {
@@ -288,9 +289,48 @@ func (s *summariser) changesOnLedger(tree *fieldtree.Tree) ([]Phrase, error) {
 		if err != nil || old == nil {
 			return nil, err
 		}
+		if p, ok := tree.Message.(*recordv1.MeterParameters); ok {
+			before, _ := old.(*recordv1.MeterParameters) // Replaced returns the type that it is given
+			if err := s.applyCorrections(ctx, p.GetMeterId(), before); err != nil {
+				return []Phrase{{key: "uncompared"}}, nil //nolint:nilerr // the rest of the summary still holds.
+			}
+		}
 		tree.Compare(s.builder().OfMessage(old))
 	}
 	return s.changes("change", tree), nil
+}
+
+// applyCorrections replaces the values of a meter's newest parameters that a correction has rejected. It reads the
+// history only of a meter that was corrected after those parameters, and not for a file that corrects the meter itself.
+func (s *summariser) applyCorrections(ctx context.Context, id string, newest *recordv1.MeterParameters) error {
+	meter, err := state.GetMeter(s.Certified, id)
+	if err != nil {
+		return err
+	}
+	versions := meter.GetParameters()
+	_, revised := s.revisions[id]
+	if revised || len(versions) == 0 || meter.GetLastCorrection().GetIndex() < versions[len(versions)-1].GetIndex() {
+		return nil
+	}
+
+	life, err := s.on(s.Certified).MeterLife(ctx, id)
+	if err != nil {
+		return err
+	}
+	inForce, err := state.ParametersAt(meter, math.MaxInt64)
+	if err != nil {
+		return err
+	}
+	right, _, err := objections.AsCorrected(inForce, life.Stated())
+	if err != nil {
+		return err
+	}
+	newest.Site = right.Site
+	newest.Seal = right.Seal
+	newest.NationalTable = right.NationalTable
+	newest.SampleRateMillihertz = right.SampleRateMillihertz
+	newest.Parameters = right.Values
+	return nil
 }
 
 // placeOf returns a statement's number in its chain, and when it was issued.
@@ -351,7 +391,7 @@ func (s *summariser) describe(ctx context.Context, signed *envelope.Envelope) er
 	} else {
 		s.due[subject] = true
 		e.partial = false
-		if v["changes"], err = s.changesOnLedger(tree); err != nil {
+		if v["changes"], err = s.changesOnLedger(ctx, tree); err != nil {
 			return err
 		}
 	}
