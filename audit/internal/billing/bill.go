@@ -26,6 +26,8 @@ type Bill struct {
 	Notes      []string   `json:"notes,omitempty"` // remarks that do not make the bill incomplete
 	// Complete reports that Missing, Open and Against are empty.
 	Complete bool `json:"complete"`
+	// Assumptions lists what the amounts depend on, and the signed data cannot decide.
+	Assumptions Assumptions `json:"assumptions,omitempty"`
 	// Assessment is the most serious assessment of a billed sample, with the caveats of all. It is nil if no sample
 	// is billed.
 	Assessment *receipt.Assessment `json:"assessment,omitempty"`
@@ -84,6 +86,8 @@ type Step struct {
 	Straddling uint64 `json:"straddling,omitempty"` // number of billed intervals that end after Until
 	Missing    int    `json:"missing,omitempty"`    // number of the bill's faults that touch the step
 	Complete   bool   `json:"complete"`             // no fault, unproven end, undated session or objection concerns it
+	// Assumptions has the kinds of the bill's assumptions that concern the step.
+	Assumptions []AssumptionID `json:"assumptions,omitempty"`
 	// Tariffs has the energy of the tariff periods in which the step has intervals.
 	Tariffs []TariffSum `json:"tariffs,omitempty"`
 

@@ -416,7 +416,7 @@ func (b *billBuilder) setTotal() {
 	b.bill.Sum = b.total.toSum(b.fields)
 }
 
-// decideCompleteness puts the faults in order, and gives the verdict (stage 8).
+// decideCompleteness puts the faults and the assumptions in order, and gives the verdict (stage 8).
 func (b *billBuilder) decideCompleteness() {
 	bill := b.bill
 	// A period that lies within one interval has no gap, but its amount of zero is not what the meter counted.
@@ -424,6 +424,7 @@ func (b *billBuilder) decideCompleteness() {
 		b.addMissing(b.from, b.until, noSamples, "no interval begins in this period")
 	}
 	slices.SortStableFunc(bill.Missing, func(x, y Missing) int { return x.From.Compare(y.From) })
+	b.orderAssumptions()
 	bill.Complete = len(bill.Missing) == 0 && len(bill.Open) == 0 && len(bill.Against) == 0
 }
 

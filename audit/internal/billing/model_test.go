@@ -61,10 +61,12 @@ type history struct {
 	damaged []period
 	// disputed holds the times at which the ledger contradicts itself. Their bills must become incomplete.
 	disputed []int64
-	spoilt   bool            // a sample is lost, refused or late
-	excused  map[string]bool // the checks that were skipped for at least one bill
-	log      []string
-	draws    uint64
+	// broken holds the assumptions that are false in this history.
+	broken  []breach
+	spoilt  bool            // a sample is lost, refused or late
+	excused map[string]bool // the checks that were skipped for at least one bill
+	log     []string
+	draws   uint64
 }
 
 func newHistory(t *rapid.T) *history {
@@ -133,11 +135,29 @@ func (h *history) damage(earliest, latest int64) {
 	h.damaged = append(h.damaged, period{earliest, latest + 1})
 }
 
+// A breach is an assumption that is false, and the times at which that can make a bill wrong.
+type breach struct {
+	id AssumptionID
+	period
+}
+
+// breaks records that the history breaks an assumption. That can falsify the bills of the periods that contain a time
+// from earliest to latest, inclusive.
+func (h *history) breaks(id AssumptionID, earliest, latest int64) {
+	h.logf("broken: %s, from %v to %v", id, utc(earliest), utc(latest))
+	h.broken = append(h.broken, breach{id, period{earliest, latest + 1}})
+}
+
+// namesBreach reports whether the history breaks one of the named assumptions in p.
+func (h *history) namesBreach(named []AssumptionID, p period) bool {
+	return slices.ContainsFunc(h.broken, func(b breach) bool { return b.overlaps(p) && slices.Contains(named, b.id) })
+}
+
 // endOfTime is later than every period.
 const endOfTime = math.MaxInt64 - 1
 
 func (h *history) isDamaged(p period) bool {
-	return slices.ContainsFunc(h.damaged, func(d period) bool { return d.from < p.until && p.from < d.until })
+	return slices.ContainsFunc(h.damaged, p.overlaps)
 }
 
 func (h *history) logf(format string, args ...any) {
@@ -173,17 +193,26 @@ func shuffle[T any](h *history, list []T) {
 type verdict struct {
 	amounts  pair
 	complete bool
+	assumed  []AssumptionID
 	steps    []Step
 	text     fmt.Stringer
 }
 
 func verdictOf(b *Bill) verdict {
-	return verdict{pair{b.Registers[0].Amount, b.Registers[1].Amount}, b.Complete, b.Steps, b}
+	return verdict{
+		amounts:  pair{b.Registers[0].Amount, b.Registers[1].Amount},
+		complete: b.Complete,
+		assumed:  b.Assumptions.IDs(),
+		steps:    b.Steps,
+		text:     b,
+	}
 }
 
 type period struct{ from, until int64 }
 
 func (p period) has(at int64) bool { return at >= p.from && at < p.until }
+
+func (p period) overlaps(other period) bool { return p.from < other.until && other.from < p.until }
 
 func (h *history) require(holds bool, property string, p period, arrived int, v verdict) {
 	if !holds {
@@ -233,9 +262,40 @@ func (h *history) lacksEnergy(p period) bool {
 	})
 }
 
-// check bills each period and their union at several points of the delivery. It returns the number of bills, and of
-// complete ones.
-func (h *history) check() (bills, complete int) {
+// A census counts the bills of one kind of device.
+type census struct {
+	bills, complete int
+	// The other counts are of the sound periods, after all data has arrived.
+	sound, soundComplete, soundAssuming int
+	// falsified counts the complete bills that differ from the truth, by the kinds of assumption that they name.
+	falsified map[AssumptionID]int
+}
+
+func (c *census) add(h *history, p period, arrived int, v verdict) {
+	c.bills++
+	if v.complete {
+		c.complete++
+	}
+	if v.complete && v.amounts != h.truthOf(p) {
+		for _, id := range v.assumed {
+			c.falsified[id]++
+		}
+	}
+	isBroken := slices.ContainsFunc(h.broken, func(b breach) bool { return b.overlaps(p) })
+	if arrived < len(h.ledger) || h.isDamaged(p) || isBroken {
+		return
+	}
+	c.sound++
+	if v.complete {
+		c.soundComplete++
+	}
+	if len(v.assumed) > 0 {
+		c.soundAssuming++
+	}
+}
+
+// check bills each period and their union at several points of the delivery, and adds the bills to counts.
+func (h *history) check(counts *census) {
 	union := period{h.cuts[0], h.cuts[len(h.cuts)-1]}
 	settled := map[period]pair{}
 	for _, arrived := range h.checkpoints() {
@@ -248,10 +308,9 @@ func (h *history) check() (bills, complete int) {
 			if arrived == len(h.ledger) {
 				h.checkCompleteness(p, v)
 			}
-			bills++
-			if v.complete {
+			counts.add(h, p, arrived, v)
+			if v.complete && !h.namesBreach(v.assumed, p) {
 				settled[p] = v.amounts
-				complete++
 			}
 			return v
 		}
@@ -269,7 +328,6 @@ func (h *history) check() (bills, complete int) {
 			union, arrived, v)
 		h.checkEndOfData(arrived)
 	}
-	return bills, complete
 }
 
 // checkpoints returns the numbers of measurements after which to bill. A station's bills are slow, so it gets few.
@@ -289,14 +347,16 @@ func plus(a, b pair) pair { return pair{a[0] + b[0], a[1] + b[1]} }
 // checkAmounts checks what applies to any bill, however little data has arrived.
 func (h *history) checkAmounts(p period, arrived int, v verdict) {
 	require := func(holds bool, property string) { h.require(holds, property, p, arrived, v) }
-	require(!v.complete || v.amounts == h.truthOf(p), "1: a complete bill differs from the truth")
+	require(!v.complete || v.amounts == h.truthOf(p) || h.namesBreach(v.assumed, p),
+		"1: a complete bill differs from the truth, and names no assumption that the history broke")
 	require(h.once(v.amounts[0]), "5: the bill counts energy twice, or a canary")
 	var sum pair
 	for _, s := range v.steps {
 		amounts := pair{s.Registers[0].Amount, s.Registers[1].Amount}
 		sum = plus(sum, amounts)
-		require(!s.Complete || amounts == h.truthOf(period{s.From.UnixNano(), s.Until.UnixNano()}),
-			"1: a complete step differs from the truth")
+		step := period{s.From.UnixNano(), s.Until.UnixNano()}
+		require(!s.Complete || amounts == h.truthOf(step) || h.namesBreach(s.Assumptions, step),
+			"1: a complete step differs from the truth, and names no assumption that the history broke")
 	}
 	require(v.steps == nil || sum == v.amounts, "4: the steps do not add up to the bill")
 }
@@ -310,7 +370,7 @@ func (h *history) checkCompleteness(p period, v verdict) {
 	case !h.isDamaged(p):
 		require(v.complete, "3: all data of a sound period arrived, but the bill is incomplete")
 	case h.lacksEnergy(p):
-		require(!v.complete, "1: energy is not on the ledger, but the bill is complete")
+		require(!v.complete || h.namesBreach(v.assumed, p), "1: energy is not on the ledger, but the bill is complete")
 	default:
 		h.excuse(completeness) // the energy is there, but the damage may keep the bill from proving that
 	}
@@ -375,7 +435,8 @@ func TestBillsAgreeWithTheTruth(t *testing.T) {
 		quirks   int
 	}{{"station", generateStation, 24}, {"intervals", generateIntervals, 23}, {"waveform", generateWaveform, 15}} {
 		t.Run(device.name, func(t *testing.T) {
-			var bills, complete, sound int
+			var sound int
+			counts := census{falsified: map[AssumptionID]int{}}
 			quirks := map[string]int{}
 			rapid.Check(t, func(t *rapid.T) {
 				h := newHistory(t)
@@ -383,11 +444,9 @@ func TestBillsAgreeWithTheTruth(t *testing.T) {
 				date, _ := time.Parse(time.DateOnly, m.date)
 				h.zone = zones[m.zone]
 				device.generate(h, utc(midnight(date.Year(), date.Month(), date.Day(), h.zone)))
-				n, whole := h.check()
+				h.check(&counts)
 				h.checkVariants()
 				generated++
-				bills += n
-				complete += whole
 				if len(h.damaged) == 0 {
 					sound++
 				}
@@ -398,7 +457,11 @@ func TestBillsAgreeWithTheTruth(t *testing.T) {
 					quirks[name]++
 				}
 			})
-			t.Logf("%d deliveries, %d of them sound; %d bills, %d of them complete", checks, sound, bills, complete)
+			t.Logf("%d deliveries, %d of them sound; %d bills, %d of them complete",
+				checks, sound, counts.bills, counts.complete)
+			t.Logf("%d bills of sound periods, of which %d are complete and %d name an assumption",
+				counts.sound, counts.soundComplete, counts.soundAssuming)
+			t.Logf("complete bills that differ from the truth, by their assumptions: %v", counts.falsified)
 			for _, name := range slices.Sorted(maps.Keys(quirks)) {
 				t.Logf("%7d  %s", quirks[name], name)
 			}
@@ -406,7 +469,7 @@ func TestBillsAgreeWithTheTruth(t *testing.T) {
 				device.quirks -= 2 // another seed may miss the rarest ones
 			}
 			lacksQuirks := len(quirks) < device.quirks
-			if checks >= coveringChecks && (lacksQuirks || sound < checks/10 || complete < bills/10) {
+			if checks >= coveringChecks && (lacksQuirks || sound < checks/10 || counts.complete < counts.bills/10) {
 				t.Errorf("the deliveries cover too little: want %d quirks", device.quirks)
 			}
 		})

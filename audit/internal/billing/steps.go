@@ -104,7 +104,7 @@ func (b *billBuilder) divideIntoSteps() error {
 	if err := b.addTariffsToSteps(); err != nil {
 		return err
 	}
-	b.addFaultsToSteps()
+	b.addFindingsToSteps()
 	for i := range b.bill.Steps {
 		step := &b.bill.Steps[i]
 		settled := b.bill.Station == nil || b.bill.Station.isSettled(step)
@@ -157,16 +157,30 @@ func (b *billBuilder) addSpansToSteps() error {
 	return nil
 }
 
-// addFaultsToSteps counts each fault in the step in which it begins, and in every later step that it reaches.
-func (b *billBuilder) addFaultsToSteps() {
-	steps := b.bill.Steps
+// addFindingsToSteps marks the steps that each fault and each assumption concerns.
+func (b *billBuilder) addFindingsToSteps() {
 	for _, fault := range b.bill.Missing {
-		first := b.bill.stepIndex(fault.From)
-		steps[first].Missing++
-		for i := first + 1; i < len(steps) && steps[i].From.Before(fault.Until); i++ {
+		steps := b.bill.stepsBetween(fault.From, fault.Until)
+		for i := range steps {
 			steps[i].Missing++
 		}
 	}
+	for _, assumption := range b.bill.Assumptions {
+		steps := b.bill.stepsBetween(assumption.From, assumption.Until)
+		for i := range steps {
+			steps[i].Assumptions = appendDistinct(steps[i].Assumptions, assumption.ID)
+		}
+	}
+}
+
+// stepsBetween returns the step that contains from, and every later step that begins before until.
+func (b *Bill) stepsBetween(from, until time.Time) []Step {
+	first := b.stepIndex(from)
+	end := first + 1
+	for end < len(b.Steps) && b.Steps[end].From.Before(until) {
+		end++
+	}
+	return b.Steps[first:end]
 }
 
 // stepIndex returns the index of the step that contains t, or of the nearest step if t is outside the period.
