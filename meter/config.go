@@ -66,8 +66,8 @@ type Config struct {
 	// ledger's minimum interval, or negative to disable heartbeats. By default the first is sent after 60 s, and
 	// further ones every 3 minutes.
 	//
-	// A heartbeat closes a bill of separate deliveries. A meter that is billed in that way must therefore disable
-	// these heartbeats, and call Meter.Heartbeat only between deliveries.
+	// A heartbeat closes a bill of separate deliveries. A meter that is billed in that way must therefore call
+	// Meter.HoldHeartbeats for each delivery.
 	Heartbeat time.Duration
 
 	// ClockSync returns the current state of the meter's clock; HostClock is one implementation. It is called for

@@ -2,7 +2,9 @@ package meter
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/heartbeat"
@@ -10,6 +12,19 @@ import (
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
+
+// HoldHeartbeats stops the meter from signing heartbeats until release is called. A heartbeat states that every
+// earlier capture has a counter, so one that is signed during a capture closes a bill that lacks that capture.
+//
+// Call HoldHeartbeats before reading the clock for Capture.CapturedAt, and call release after Record has succeeded.
+// A heartbeat that is already being signed or sent is harmless, because it is dated before the hold.
+//
+// Holds may overlap, and heartbeats resume when the last one is released. Calling release again has no effect.
+// Neither function blocks. While heartbeats are held, Heartbeat returns ErrHeartbeatsHeld.
+func (m *Meter) HoldHeartbeats() (release func()) {
+	m.holds.Add(1)
+	return sync.OnceFunc(func() { m.holds.Add(-1) })
+}
 
 // beat signs and sends a heartbeat whenever the meter has recorded nothing for an interval, so that the ledger can
 // distinguish an idle meter from a disconnected one. A failed heartbeat is not stored, because the next one
@@ -40,6 +55,9 @@ func (s *sender) beat(ctx context.Context, client ingestv1.IngestServiceClient, 
 // beatOnce signs and sends one heartbeat. It returns nil if the gateway reports it as certified.
 func (s *sender) beatOnce(ctx context.Context, client ingestv1.IngestServiceClient) error {
 	leaf, ok, err := s.meter.heartbeat(time.Now())
+	if errors.Is(err, ErrHeartbeatsHeld) {
+		return err // this is no fault, so it raises no alarm
+	}
 	if err != nil {
 		kind := AlarmHeartbeat
 		if reason.Of(err) != "" {
@@ -66,8 +84,8 @@ func (s *sender) beatOnce(ctx context.Context, client ingestv1.IngestServiceClie
 // if a gateway reports the heartbeat as certified; that claim is not verified. The ledger refuses a heartbeat
 // within 10 s of the previous one (TOO_SOON).
 //
-// The error is ctx.Err() (possibly joined with ErrNoKnownBlock), ErrClosed, an error from the signer, BACK_DATED or
-// FUTURE_DATED if the clock is certainly wrong (see Record), or the gateway's refusal.
+// The error is ctx.Err() (possibly joined with ErrNoKnownBlock), ErrClosed, ErrHeartbeatsHeld, an error from the
+// signer, BACK_DATED or FUTURE_DATED if the clock is certainly wrong (see Record), or the gateway's refusal.
 func (m *Meter) Heartbeat(ctx context.Context) error {
 	if err := m.AwaitBlock(ctx); err != nil {
 		return err
@@ -96,6 +114,11 @@ func (m *Meter) heartbeat(now time.Time) (leaf []byte, ok bool, err error) {
 	}
 	m.recording.Lock() // the signer's calls are serialised
 	defer m.recording.Unlock()
+	// The holds are read after the clock and before the counter. A capture that is not held at this point therefore
+	// either has its counter already, or begins after now.
+	if m.holds.Load() > 0 {
+		return nil, false, ErrHeartbeatsHeld
+	}
 	block, ok := m.known.at(now)
 	if m.closed || !ok {
 		return nil, false, nil

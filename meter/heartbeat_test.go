@@ -3,6 +3,7 @@ package meter
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/core/signature"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
 // pulses is a gateway that only counts heartbeats.
@@ -102,6 +104,65 @@ func TestHeartbeatOnDemand(t *testing.T) {
 	must(t, m.Close())
 	if err := m.Heartbeat(t.Context()); !errors.Is(err, ErrClosed) {
 		t.Errorf("a closed meter's heartbeat: %v", err)
+	}
+}
+
+func TestNoHeartbeatIsSignedUntilEveryHoldIsReleased(t *testing.T) {
+	n := newNotary(t)
+	c := configOf(t, n, startGateway(t, n))
+	c.Heartbeat = -1 // the test gives the intervals
+	c.OnAlarm = func(alarm Alarm) {
+		if errors.Is(alarm.Err, ErrHeartbeatsHeld) {
+			t.Errorf("a hold raised the alarm %s", alarm.Kind)
+		}
+	}
+	m := openMeter(t, c)
+	must(t, m.AwaitBlock(t.Context()))
+	releaseFirst := m.HoldHeartbeats()
+	releaseSecond := m.HoldHeartbeats()
+	releaseFirst()
+	releaseFirst() // this must not release the second hold
+	if err := m.Heartbeat(t.Context()); !errors.Is(err, ErrHeartbeatsHeld) {
+		t.Errorf("a heartbeat on demand: got %v, want ErrHeartbeatsHeld", err)
+	}
+
+	ctx, cancel := context.WithCancel(t.Context())
+	gateway := &pulses{got: make(chan []byte, 2)}
+	intervals := make(chan time.Time)
+	var beating sync.WaitGroup
+	beating.Go(func() { m.sender.beat(ctx, gateway, intervals) })
+	intervals <- time.Time{}
+	intervals <- time.Time{} // received only after the first interval was handled
+	cancel()
+	beating.Wait()
+	if len(gateway.got) > 0 {
+		t.Fatal("an idle interval produced a heartbeat during a hold")
+	}
+
+	ticket := recordAll(t, m, 1)[0]
+	releaseSecond()
+	must(t, m.sender.beatOnce(t.Context(), gateway))
+	if b := heartbeatOf(t, m, <-gateway.got); b.NewestCounter != ticket.Counter {
+		t.Errorf("after the hold: got counter %d, want %d", b.NewestCounter, ticket.Counter)
+	}
+}
+
+// The SDK asks for the clock's state after it has read a heartbeat's time, so a capture can begin at that point.
+func TestAHoldStopsAHeartbeatThatIsBeingPrepared(t *testing.T) {
+	n := newNotary(t)
+	c := configOf(t, n, startGateway(t, n))
+	c.Heartbeat = -1
+	var opened atomic.Pointer[Meter]
+	c.ClockSync = func() recordv1.ClockSync {
+		if m := opened.Load(); m != nil {
+			m.HoldHeartbeats()
+		}
+		return recordv1.ClockSync_CLOCK_SYNC_SYNCHRONISED
+	}
+	m := openMeter(t, c)
+	opened.Store(m)
+	if err := m.Heartbeat(t.Context()); !errors.Is(err, ErrHeartbeatsHeld) {
+		t.Errorf("got %v, want ErrHeartbeatsHeld", err)
 	}
 }
 

@@ -47,6 +47,8 @@ var (
 	ErrLocked = outbox.ErrLocked
 	// ErrClosed means that the meter was closed.
 	ErrClosed = errors.New("meter is closed")
+	// ErrHeartbeatsHeld means that no heartbeat was signed, because Meter.HoldHeartbeats is in effect.
+	ErrHeartbeatsHeld = errors.New("heartbeats are held during a capture; send one after the capture is recorded")
 	// ErrNoKnownBlock means that a new meter has never reached a gateway, so it has no block to name as a lower
 	// bound on a sample's time.
 	ErrNoKnownBlock = errors.New("no certified block is known yet")
@@ -69,6 +71,7 @@ type Meter struct {
 	obstacle obstacle
 	pieces   *pieces
 	time     *ledgerTime
+	holds    atomic.Int64       // the number of calls of HoldHeartbeats that are not released yet
 	renewed  sync.Map           // maps a sample's digest to the Ticket of its re-signed capture
 	starting context.Context    // done once the first capture no longer needs to wait for a gateway
 	started  context.CancelFunc // cancels the starting context

@@ -153,6 +153,12 @@ func (m *MeterFlags) record(ctx context.Context, opened *meter.Meter, s *meter.R
 	if err != nil {
 		return nil, err
 	}
+	var release func() // nil unless heartbeats are held
+	defer func() {
+		if release != nil {
+			release()
+		}
+	}()
 	for i := range n {
 		one, channels, err := next(s, i)
 		if err != nil {
@@ -166,6 +172,9 @@ func (m *MeterFlags) record(ctx context.Context, opened *meter.Meter, s *meter.R
 			if err := opened.AwaitBlock(ctx); err != nil {
 				return nil, m.unanswered(opened, timeout, err)
 			}
+		}
+		if release == nil {
+			release = opened.HoldHeartbeats()
 		}
 		at, length := pace.Next(len(channels[0]))
 		if deadline, _ := ctx.Deadline(); length > 0 && deadline.Before(at.Add(length*time.Duration(n-i))) {
@@ -182,6 +191,10 @@ func (m *MeterFlags) record(ctx context.Context, opened *meter.Meter, s *meter.R
 		}
 		if err != nil {
 			return nil, m.unanswered(opened, timeout, err)
+		}
+		if length == 0 { // otherwise the next recording has already begun
+			release()
+			release = nil
 		}
 		if err := signed.recorded(channels, ticket.Counter, at); err != nil {
 			return nil, err
