@@ -199,18 +199,11 @@ func receiptOfNewest(items []*recordv1.ProvenRecord, certificate []byte) ([]byte
 // checkCertificate verifies the receipt of the newest record together with the renewal file. It sets v.Newest and
 // returns true, or sets the outcome.
 func (v *Verified) checkCertificate(newest []byte, o receiptcheck.Options) bool {
-	o.Module = nil
-	o.Approval = nil
-	checked, err := receiptcheck.Verify(receiptcheck.File{
+	checked := receiptcheck.VerifyBare(receiptcheck.File{
 		Name:    "the newest record",
 		Content: newest,
 		Renewal: func() (string, []byte, error) { return renewalEntry, v.Renewal(), nil },
 	}, o)
-	if err != nil {
-		v.fail(Uncheckable, err.Error())
-		return false
-	}
-
 	v.BeyondEpoch = checked.BeyondEpoch()
 	switch {
 	case checked.Verdict == receipt.Refuted:

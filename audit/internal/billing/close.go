@@ -23,7 +23,9 @@ func closeBill(o *Options, fields []approval.Field, meters []*billedMeter) (*Bil
 	b := &billBuilder{bill: newBill(o, meters), options: o, fields: fields, meters: meters}
 
 	// 1. Find the sessions of charging stations.
-	b.findSessions()
+	if billsStations {
+		b.findSessions()
+	}
 
 	// 2. Set aside what cannot be billed.
 	for _, m := range meters {

@@ -173,6 +173,9 @@ func (r *meterReader) addRow(row Row, layout *Layout) error {
 		r.assessment = new(row.Assessment)
 	}
 	if layout.sessions {
+		if !billsStations {
+			return errors.New("this build does not bill charging stations")
+		}
 		r.meter.addStationRow(layout, row, r.assessment)
 		return nil
 	}
