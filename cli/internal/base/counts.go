@@ -50,6 +50,8 @@ func (r *RecordingFlags) TableFlags(f *pflag.FlagSet) {
 	f.StringVar(&t.DateOrder, "date-order", "", `"day-first" or "month-first" (default: from the file)`)
 	f.BoolVar(&t.SkipEstimates, "skip-estimates", false, "leave a gap for each row that is marked as estimated")
 	f.StringVar(&t.MeterNumber, "meter-number", "", "read only the rows of the meter with this `NUMBER` in the table")
+	f.BoolVar(&r.renumbered, "renumbered", false,
+		"the table is of the same meter as the earlier ones, although it has another meter number")
 	f.StringArrayVar(&t.IgnoredColumns, "ignore-column", nil,
 		"a `COLUMN` that says nothing about the chosen energies, although it seems to (repeat)")
 	f.IntSliceVar(&t.IgnoredLines, "ignore-line", nil,
@@ -102,11 +104,6 @@ func (r *RecordingFlags) ReadCounts(a *App) ([]*intervalfile.Table, error) {
 		if tables[i], err = r.ParseCounts(a, file, content); err != nil {
 			return nil, err
 		}
-		for j, earlier := range tables[:i] {
-			if err := tables[i].CheckSameMeter(earlier); err != nil {
-				return nil, Usage("%s and %s: %w", r.Files[j], file, err)
-			}
-		}
 	}
 	return tables, nil
 }
@@ -123,6 +120,9 @@ func (r *RecordingFlags) ParseCounts(a *App, file string, content []byte) (*inte
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	if r.MeterNumbers, err = r.MeterNumbers.Admit(file, table, r.renumbered); err != nil {
+		return nil, Usage("%w", err)
 	}
 	for _, remark := range table.Remarks {
 		a.Say("%s: %s", file, remark)

@@ -44,6 +44,10 @@ type RecordingFlags struct {
 	unknown bool
 	table   intervalfile.Options // Minutes is 0 unless the recordings are tables of intervals
 	Valued  bool                 // the values matter, so never guess the scale for an unknown module
+
+	// MeterNumbers identify the meter. Each table that is read must agree with them, and adds its own.
+	MeterNumbers intervalfile.MeterNumbers
+	renumbered   bool
 }
 
 // Flags declares the flags for recordings. files and rate are the help texts of --recording and --rate.

@@ -59,7 +59,7 @@ type Table struct {
 	Explanations []Explanation
 	Remarks      []string
 
-	meters map[string]*meterClaim // by the folded heading or label
+	meters MeterNumbers
 }
 
 // A QuestionError reports that a table is ambiguous, or that it contradicts the options.

@@ -1,18 +1,24 @@
 package intervalfile
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/internal/plural"
 )
 
 var (
 	serialNumber = regexp.MustCompile(`^[\pL\d -]*\d{5}[\pL\d -]*$`)
 	fraction     = regexp.MustCompile(`^\d+[.,]\d*[1-9]0*$`)
+
+	// Spreadsheets and their users add these to a number, as in '007, ="007" and 7.0.
+	spreadsheetMarks = regexp.MustCompile(`['="\s\p{Zs}]|[.,]0$`)
+	// A spreadsheet saves a long number as 5.41449E+17, which many meters have in common.
+	roundedNumber = regexp.MustCompile(`^\d(?:[.,]\d+)?[Ee]\+\d+$`)
 )
 
 // hasMeterNumbers reports whether a column identifies the meter. A heading such as "Meter" may also be above readings,
@@ -27,12 +33,25 @@ func (col *column) hasMeterNumbers(rows int) bool {
 		return repeats && len(col.texts) > 1 && len(col.texts) <= fewMeters
 	}
 	hasFewValues := len(col.texts) <= fewMeters || repeats && len(col.texts) < maxDistinct
-	return hasFewValues && meterHeading.MatchString(col.words)
+	return hasFewValues && col.kindOfNumbers() != otherKind
 }
+
+// kindOfNumbers returns the kind of the meter numbers in a column.
+func (col *column) kindOfNumbers() string {
+	for _, text := range col.texts {
+		if kind := kindOfNumber(col.words, text); kind != "" {
+			return kind
+		}
+	}
+	return otherKind
+}
+
+// bareNumber returns a meter number without the marks that spreadsheets add.
+func bareNumber(text string) string { return spreadsheetMarks.ReplaceAllString(text, "") }
 
 // sameMeter reports whether two meter numbers are equal, apart from what a spreadsheet changes.
 func sameMeter(a, b string) bool {
-	return strings.EqualFold(strings.TrimLeft(a, "'0"), strings.TrimLeft(b, "'0"))
+	return a == b || strings.EqualFold(strings.TrimLeft(bareNumber(a), "0"), strings.TrimLeft(bareNumber(b), "0"))
 }
 
 // selectMeter applies --meter-number. A row without a number belongs to the meter above it, as in merged cells.
@@ -68,8 +87,9 @@ func (r *reader) selectMeter() error {
 	if numbers != nil {
 		return ask("--meter-number is %.40q, but the table has %s: give one of these", r.MeterNumber, quoted(numbers))
 	}
-	for _, n := range r.notes {
-		if slices.ContainsFunc(strings.Fields(n.text), wanted) {
+	for i, n := range r.notes {
+		isLabelled := slices.ContainsFunc(r.meterFields(i), func(f field) bool { return wanted(f.value) })
+		if isLabelled || slices.ContainsFunc(strings.Fields(n.text), wanted) {
 			n.use = roleMeter
 			return nil
 		}
@@ -132,53 +152,81 @@ func (r *reader) checkOneMeter(rows []row) error {
 	return nil
 }
 
-// A meterClaim is the meter numbers that a table has under one heading or label.
-type meterClaim struct {
-	numbers []string
-	flag    string // dismisses the claim
-}
-
 // recordMeters records the meter numbers of the chosen rows and of the notes.
 func (r *reader) recordMeters() {
-	r.meters = make(map[string]*meterClaim)
-	record := func(label, number, flag string) {
-		if r.meters[label] == nil {
-			r.meters[label] = &meterClaim{flag: flag}
-		}
-		if claim := r.meters[label]; len(claim.numbers) < maxListed && !slices.Contains(claim.numbers, number) {
-			claim.numbers = append(claim.numbers, number)
-		}
-	}
 	for _, c := range r.meterColumns {
-		flag := fmt.Sprintf("--ignore-column %d", c+1)
-		for _, t := range r.body {
-			if !isEmpty(t.cell(c)) && slices.ContainsFunc(r.sources, func(s source) bool { return s.selects(t) }) {
-				record(r.columns[c].words, t.cell(c), flag)
-			}
-		}
+		r.recordColumn(c)
 	}
+	var inNotes MeterNumbers
 	for i, n := range r.notes {
-		for _, f := range r.fieldsOf(i) {
-			if meterHeading.MatchString(f.label) && hasDigit(f.value) {
-				record(f.label, f.value, fmt.Sprintf("--ignore-line %d", n.Line))
+		for _, f := range r.meterFields(i) {
+			number := r.newNumber(f, kindOfNumber(f.label, f.value), fmt.Sprintf("--ignore-line %d", n.Line))
+			inNotes = append(inNotes, number)
+			n.use = cmp.Or(n.use, roleMeter)
+		}
+	}
+
+	// The titles of a table with several meters may name those that --meter-number leaves out.
+	var chosen meterNumber
+	if r.MeterNumber != "" {
+		all := slices.Concat(r.meters, inNotes)
+		chosen = r.newNumber(field{"", r.MeterNumber}, otherKind, "no --meter-number")
+		if i := all.index(chosen); i >= 0 {
+			chosen = all[i]
+		}
+		r.meters = r.meters.with(chosen)
+	}
+	for _, number := range inNotes[:min(len(inNotes), maxDistinct)] {
+		if number.Kind != chosen.Kind {
+			r.meters = r.meters.with(number)
+		}
+	}
+}
+
+// recordColumn records the meter numbers that a column has in the chosen rows.
+func (r *reader) recordColumn(c int) {
+	col := &r.columns[c]
+	kind := col.kindOfNumbers()
+	for _, s := range r.sources {
+		seen := make(map[string]bool)
+		for _, t := range r.body {
+			text := t.cell(c)
+			if seen[text] || isEmpty(text) || !s.selects(t) {
+				continue
 			}
+			seen[text] = true
+			number := r.newNumber(field{col.words, text}, kind, fmt.Sprintf("--ignore-column %d", c+1))
+			if kind == pointKind && !r.Net {
+				number.Import = s.direction == interval.Import
+				number.Export = s.direction == interval.Export
+			}
+			r.meters = r.meters.with(number)
 		}
 	}
 }
 
-// CheckSameMeter fails if two tables have meter numbers under the same heading or label, but none in common.
-func (t *Table) CheckSameMeter(earlier *Table) error {
-	for _, label := range slices.Sorted(maps.Keys(t.meters)) {
-		claim := t.meters[label]
-		if before := earlier.meters[label]; before != nil && !slices.ContainsFunc(claim.numbers, before.has) {
-			return ask("the meter changes from %s to %s: send each file to a separately registered meter; if that "+
-				"number does not identify the meter, give %s",
-				quoted(before.numbers), quoted(claim.numbers), claim.flag)
-		}
+// meterFields returns the meter numbers in note i.
+func (r *reader) meterFields(i int) []field {
+	fields := slices.DeleteFunc(r.fieldsOf(i), func(f field) bool {
+		return !hasDigit(f.value) || kindOfNumber(f.label, f.value) == ""
+	})
+	if len(fields) == 0 {
+		return fieldsInSentence(r.notes[i].text)
 	}
-	return nil
+	return fields
 }
 
-func (c *meterClaim) has(number string) bool {
-	return slices.ContainsFunc(c.numbers, func(own string) bool { return sameMeter(own, number) })
+// newNumber returns a meter number that applies to the whole table.
+func (r *reader) newNumber(f field, kind, flag string) meterNumber {
+	bothDirections := kind != pointKind || r.Net
+	return meterNumber{
+		Number: bareNumber(f.value),
+		Kind:   kind,
+		Labels: []string{f.label},
+		Import: bothDirections || r.hasDirection(interval.Import),
+		Export: bothDirections || r.hasDirection(interval.Export),
+		From:   r.From,
+		Until:  r.Until,
+		flag:   flag,
+	}
 }

@@ -42,12 +42,8 @@ var (
 		`prijs|pris|hinta|eur|co2|carbon|gas|water|temperature|weather|annual|battery|signal|relay`)
 )
 
-// Meters, registers and units.
+// Registers and units.
 var (
-	meterHeading = wholeText(`(?:(?:` + numberWords + `|d[eiou]l?|electricity|smart) )*` +
-		`(?:meter|device|serial|serien?|medidor|contador|compteur|contatore|misuratore|matricola|matricule` +
-		`|zae?hler|gerate?|maa?ler|matare?|mittarin?|metering point|meter point|zae?hlpunkt|malepunkt|mittauspisteen` +
-		`|msn|mpan|mprn|nmi|ean|cups|cpe|pod|prm|pdl)(?: ?(?:` + numberWords + `))*`)
 	saysTotal = anyWord(`total\w*|totaal|sum|summ[ae]|som|somm?[ae]|suma|gesamt\w*|yhteensa|all|t0|tariff ?0`,
 		`[12] 8 0`)
 	saysPhase     = anyWord(`l[123]|phase|fase`)
@@ -59,8 +55,6 @@ var (
 	unitLabel = wholeText(`units?(?: of measure\w*)?|uom|unidade?(?: de medida)?|unite(?: de mesure)?`,
 		`unita(?: di misura)?|(?:mass)?einheit|eenheid|(?:male)?enhe[dt]|yksikko\w*`)
 )
-
-const numberWords = `n|no|nr|num|number|numero|nummer|id|sn|serial|serie|code|codigo|codice|identifi\w+|tunnus`
 
 // Times.
 var (

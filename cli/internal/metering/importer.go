@@ -7,21 +7,25 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/intervalfile"
 )
 
 // An Importer runs the flags, the reader and the planner of "lacre meter send" for one interval meter, without a
 // network or a disk. Tests of generated files use it.
-type Importer struct{ signed *journal }
+type Importer struct {
+	signed  *journal
+	numbers intervalfile.MeterNumbers
+}
 
 // NewImporter returns the Importer of a meter that has signed nothing.
-func NewImporter(parameters []int64) *Importer { return &Importer{newJournal(parameters)} }
+func NewImporter(parameters []int64) *Importer { return &Importer{signed: newJournal(parameters)} }
 
 // Import returns the raw vectors that the command would sign for a file with the flags in args, and remembers them as
 // signed. It writes the command's remarks to messages.
 func (im *Importer) Import(args []string, file []byte, now time.Time, messages io.Writer) ([][][]int16, error) {
 	const name = "table.csv"
 	app := &base.App{Err: messages}
-	var recording base.RecordingFlags
+	recording := base.RecordingFlags{MeterNumbers: im.numbers}
 	flags := pflag.NewFlagSet("send", pflag.ContinueOnError)
 	flags.SetOutput(messages)
 	declareRecordingFlags(app, &recording, flags)
@@ -37,6 +41,7 @@ func (im *Importer) Import(args []string, file []byte, now time.Time, messages i
 	if err != nil {
 		return nil, err
 	}
+	im.numbers = recording.MeterNumbers
 	var vectors [][][]int16
 	for _, sample := range samples {
 		vectors = append(vectors, sample.Channels())

@@ -29,6 +29,7 @@ type MeterFlags struct {
 
 	consecutive bool                // each recording begins where the previous one ends
 	current     *meter.Registration // cached by the method registration
+	numbers     *numberStore        // to be saved before a table of intervals is signed
 
 	errorsAtTerminal bool // stderr is a terminal
 	summarises       bool // the command has --details, so SendBeside may print a summary

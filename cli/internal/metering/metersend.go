@@ -43,7 +43,9 @@ not need that flag.
 
 A table of intervals is split into samples of at most 24 intervals. Intervals
 that are already signed are skipped, so a longer export adds only what is new.
-Rows that the module will refuse go into separate samples.
+Rows that the module will refuse go into separate samples. The meter's directory
+remembers the tables' meter numbers, and a table with another number is refused.
+If only the number has changed, give --renumbered once.
 
 A signed interval cannot be replaced. --dry-run shows how a table is understood,
 with its period, total and gaps. It uses the registration in the meter's
@@ -112,7 +114,7 @@ sends the sample again.`,
 	base.Rare(c, "consecutive", "yes", "timeout", "evidence", "evidence-key", "offset", "wide", "separator",
 		"time-column", "decimal-comma", "zone", "import-column", "export-column", "energy-unit", "energy",
 		"decimal-point", "thousands", "net", "add-columns", "times", "midnight", "date-order", "skip-estimates",
-		"meter-number", "ignore-column", "ignore-line")
+		"meter-number", "renumbered", "ignore-column", "ignore-line")
 	return c
 }
 
@@ -195,10 +197,20 @@ func (m *MeterFlags) readTables(a *base.App, r *base.RecordingFlags, to *meter.R
 	if m.consecutive {
 		return nil, base.Usage("a table of intervals has its own times: leave out --consecutive")
 	}
+	dir, err := m.At(to.MeterID)
+	if err != nil {
+		return nil, err
+	}
+	if m.numbers, err = readNumbers(dir); err != nil {
+		return nil, err
+	}
+	r.MeterNumbers = m.numbers.numbers
 	tables, err := r.ReadCounts(a)
 	if err != nil {
 		return nil, err
 	}
+	m.numbers.numbers = r.MeterNumbers
+
 	signed, err := m.journalOf(to)
 	if err != nil {
 		return nil, err

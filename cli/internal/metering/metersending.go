@@ -159,6 +159,9 @@ func (m *MeterFlags) record(ctx context.Context, opened *meter.Meter, s *meter.R
 			release()
 		}
 	}()
+	if err := m.numbers.save(); err != nil {
+		return nil, err
+	}
 	for i := range n {
 		one, channels, err := next(s, i)
 		if err != nil {

@@ -1,0 +1,84 @@
+package intervalfile
+
+import (
+	"regexp"
+	"strings"
+)
+
+// The kinds of meter number. A metering point keeps its number if the device is replaced, and may have one number for
+// import and another for export.
+const (
+	deviceKind = "device"
+	pointKind  = "metering point"
+	otherKind  = "other" // under a heading such as "Id"
+)
+
+// These patterns match the results of fold.
+const (
+	numberWords = `n|no|nr|num|number|numero|numer|nummer|id|sn|serial|serie|code|codigo|codice|kod|identifi\w+` +
+		`|tunnus|bezeichnung`
+	linkingWords = `d[aeiou]l?|electricity|smart`
+
+	deviceNames = `meter|device|serial|serien?|medidor|contador|compteur|contatore|misuratore|matricola|matricule` +
+		`|zae?hler|gerate?|maa?ler|matare?|mittarin?|licznika|msn`
+
+	pointNames = `meter(?:ing)? point(?: administration| reference)?|mpan(?: core)?|mprn|ean|gsrn` + // Europe
+		`|zae?hlpunkts?|marktlokations?|messlokations?|malo|melo` + // Austria, Germany and Switzerland
+		`|maa?lepunkts?|matpunkts?|anlaggnings|mittauspiste(?:en)?|kayttopaik(?:ka|an)` + // the Nordic countries
+		`|prm|pdl|point de livraison|pod|punto di prelievo` + // France and Italy
+		`|cups|(?:universal del )?punto de suministro|cpe|ponto de entrega|punkt poboru energii` + // Iberia and Poland
+		`|esi ?id|service (?:point|agreement)|unidade consumidora|registro permanente de usuario` + // the Americas
+		`|nmi|national metering identifier|installation control point` // Australia and New Zealand
+
+	// vaguePointNames have other meanings too. For example, Uc is also the voltage of phase C.
+	vaguePointNames = `eic|ppe|said|uc|instalacao|nis|suministro|rpu|icp|supply number`
+)
+
+var (
+	deviceHeading     = headingOf(deviceNames)
+	pointHeading      = headingOf(`(?:import |export )?(?:` + pointNames + `)`)
+	vaguePointHeading = headingOf(pointNames + `|` + vaguePointNames)
+
+	fiveDigits = regexp.MustCompile(`^(?:\D*\d){5}`)
+)
+
+// headingOf returns a pattern for headings that consist of names and of words such as "number".
+func headingOf(names string) *regexp.Regexp {
+	name := `(?:` + names + `)(?: ?(?:` + numberWords + `))*`
+	return wholeText(`(?:(?:` + numberWords + `|` + linkingWords + `) )*` + name + `(?: ` + name + `)*`)
+}
+
+// kindOfNumber returns the kind of meter number that a value is under a folded heading or label, or "" if it is none.
+func kindOfNumber(label, value string) string {
+	switch {
+	case deviceHeading.MatchString(label):
+		return deviceKind
+	case pointHeading.MatchString(label), vaguePointHeading.MatchString(label) && isLongNumber(value):
+		return pointKind
+	}
+	return ""
+}
+
+// isLongNumber reports whether a text has at least five digits, and is neither a fraction nor a date.
+func isLongNumber(text string) bool {
+	return fiveDigits.MatchString(text) && !fraction.MatchString(text) && stampsIn(text) == nil
+}
+
+// fieldsInSentence returns the meter numbers in a text such as "Load profile of meter no. 31774820".
+func fieldsInSentence(text string) (fields []field) {
+	const longestLabel = 6 // words
+	words := strings.Fields(text)
+	for i, word := range words {
+		value := strings.Trim(word, "#(),.;")
+		if !isLongNumber(value) {
+			continue
+		}
+		for first := max(0, i-longestLabel); first < i; first++ {
+			if label := fold(strings.Join(words[first:i], " ")); kindOfNumber(label, value) != "" {
+				fields = append(fields, field{label, value})
+				break
+			}
+		}
+	}
+	return fields
+}
