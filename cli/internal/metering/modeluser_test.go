@@ -92,6 +92,10 @@ func (t *trial) sendAndCheck(rows []row) {
 			t.fault = &fault{"there is a panic", fmt.Sprintf("%v\n%s", cause, debug.Stack())}
 		}
 	}()
+	t.beforeLaterFile(rows)
+	if t.fault != nil {
+		return
+	}
 	text := t.join(t.table(rows))
 	file, encoding := t.encode(text)
 	t.files++
