@@ -23,7 +23,9 @@ without a unit such as kWh, their numbers are the metering chip's counts. If a
 table is ambiguous, or has estimates, two meters or a total beside its parts,
 the command names the flag that settles it. --import-column and --export-column
 take a heading or a number, add up all that they match (* stands for any text),
-and may select rows: "Volume where Register=Offtake*".`
+and may select rows or files: "Volume where Register=Offtake*", "2 where
+file=in*.csv". Files that have only import are joined with those that have only
+export, if one command gives both.`
 
 // ZoneOfTables completes the help text of --zone for a command that reads tables of intervals.
 const ZoneOfTables = "of an interval meter's times that have no offset"
@@ -43,6 +45,7 @@ func (r *RecordingFlags) TableFlags(f *pflag.FlagSet) {
 	f.BoolVar(&t.Thousands, "thousands", false,
 		"in those columns, 1.234 means 1234 with --decimal-comma, and 1,234 does with --decimal-point")
 	f.BoolVar(&t.Net, "net", false, "a negative number in those columns is energy in the opposite direction")
+	f.StringVar(&t.EmptyCells, "empty-cells", "", `an empty cell in those columns means "zero", or leaves a "gap"`)
 	f.BoolVar(&t.AddColumns, "add-columns", false, "add up those columns even if one looks like the total of others")
 	f.StringVar(&t.Times, "times", "",
 		`the times mark each interval's "start" or "end", or a day's intervals are "numbered" (default: from the file)`)
@@ -67,15 +70,20 @@ func (r *RecordingFlags) tableOptions(a *App) (intervalfile.Options, error) {
 	if rate := r.Options.RateHz; rate != 0 && Millihertz(rate) != interval.RateMillihertz {
 		return o, Usage("--rate is %g Hz, but an interval meter has no sample rate: leave out --rate", rate)
 	}
+	if o.Energy == "readings" && o.EmptyCells == "zero" {
+		return o, Usage("an empty reading is unknown, and never zero: leave out --empty-cells zero")
+	}
 	err := errors.Join(r.timeColumns(),
 		oneOf("energy-unit", o.Unit, "kWh", "Wh", "MWh", "mWh", "counts", "kW", "W", "MW"),
 		oneOf("energy", o.Energy, "amounts", "readings", "power"),
+		oneOf("empty-cells", o.EmptyCells, "zero", "gap"),
 		oneOf("times", o.Times, "start", "end", "numbered"),
 		oneOf("midnight", o.Midnight, "opens", "closes"),
 		oneOf("date-order", o.DateOrder, "day-first", "month-first"))
 	o.TimeColumns = r.Options.TimeColumns
 	o.DecimalComma = r.Options.DecimalComma
 	o.Zone = a.Zone.Given
+	o.SeveralFiles = len(r.Files) > 1
 	return o, err
 }
 
@@ -87,7 +95,7 @@ func (r *RecordingFlags) ForIntervals(parameters []int64) {
 	r.Options.RateHz = cmp.Or(r.Options.RateHz, interval.RateMillihertz/1000)
 }
 
-// ReadCounts reads the recordings of an interval meter, and prints what it skipped.
+// ReadCounts reads and joins the recordings of an interval meter, and prints what it skipped.
 func (r *RecordingFlags) ReadCounts(a *App) ([]*intervalfile.Table, error) {
 	if _, err := r.tableOptions(a); err != nil { // a wrong flag is reported before a missing file
 		return nil, err
@@ -105,21 +113,19 @@ func (r *RecordingFlags) ReadCounts(a *App) ([]*intervalfile.Table, error) {
 			return nil, err
 		}
 	}
-	return tables, nil
+	return r.JoinCounts(a, tables)
 }
 
-// ParseCounts is like ReadCounts for the content of one file.
+// ParseCounts reads the content of one file. JoinCounts must follow.
 func (r *RecordingFlags) ParseCounts(a *App, file string, content []byte) (*intervalfile.Table, error) {
 	options, err := r.tableOptions(a)
 	if err != nil {
 		return nil, err
 	}
+	options.File = file
 	table, err := intervalfile.Read(content, options)
-	if errors.As(err, new(intervalfile.QuestionError)) {
-		return nil, Usage("%s: %w", file, err)
-	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", file, err)
+		return nil, usageIfQuestion(fmt.Errorf("%s: %w", file, err))
 	}
 	if r.MeterNumbers, err = r.MeterNumbers.Admit(file, table, r.renumbered); err != nil {
 		return nil, Usage("%w", err)
@@ -130,6 +136,31 @@ func (r *RecordingFlags) ParseCounts(a *App, file string, content []byte) (*inte
 	return table, nil
 }
 
+// JoinCounts joins the tables that have only import with those that have only export, and prints what it left out.
+func (r *RecordingFlags) JoinCounts(a *App, tables []*intervalfile.Table) ([]*intervalfile.Table, error) {
+	tables, err := intervalfile.Join(tables, r.table)
+	if err != nil {
+		return nil, usageIfQuestion(err)
+	}
+	for _, table := range tables {
+		if table.Parts == nil {
+			continue
+		}
+		for _, remark := range table.Remarks {
+			a.Say("%s: %s", table.Name, remark)
+		}
+	}
+	return tables, nil
+}
+
+// usageIfQuestion returns err, as a usage error if a flag settles it.
+func usageIfQuestion(err error) error {
+	if errors.As(err, new(intervalfile.QuestionError)) {
+		return Usage("%w", err)
+	}
+	return err
+}
+
 // oneOf checks that a flag is empty or has one of the given values.
 func oneOf(flag, value string, values ...string) error {
 	if value != "" && !slices.Contains(values, value) {
@@ -138,23 +169,25 @@ func oneOf(flag, value string, values ...string) error {
 	return nil
 }
 
-// samplesOfCounts is Read for an interval meter. Each file must fit into one sample.
+// samplesOfCounts is Read for an interval meter. Each table must fit into one sample.
 func (r *RecordingFlags) samplesOfCounts(a *App) ([][][]int16, error) {
 	tables, err := r.ReadCounts(a)
 	if err != nil {
 		return nil, err
 	}
 	list := make([][][]int16, len(tables))
+	r.names = make([]string, len(tables))
 	for i, table := range tables {
+		r.names[i] = table.Name
 		if len(table.Rows) > interval.MaxIntervals {
-			return nil, fmt.Errorf("%s has %d intervals, but one sample holds at most %d: split the file", r.Files[i],
+			return nil, fmt.Errorf("%s has %d intervals, but one sample holds at most %d: split the file", table.Name,
 				len(table.Rows), interval.MaxIntervals)
 		}
 		s := table.Rows[0]
 		for _, row := range table.Rows[1:] {
 			if next := s.Next(r.table.Minutes); row.StartMinute != next.StartMinute {
 				return nil, fmt.Errorf("%s has a gap at %s, but one sample holds consecutive intervals: split the file",
-					r.Files[i], notation.Time(next.Start()))
+					table.Name, notation.Time(next.Start()))
 			}
 			s.Intervals = append(s.Intervals, row.Intervals...)
 		}

@@ -132,7 +132,7 @@ func (t *Fitting) Vectors(a *App, schema *approval.Schema, settings [][]int64) (
 		return nil, err
 	}
 	var list []fit.Vector
-	for i, file := range t.Recording.Files {
+	for i, file := range t.Recording.names {
 		for _, values := range settings {
 			name := file
 			if len(settings) > 1 {

@@ -35,6 +35,7 @@ ambiguous or not a number, the command reports the line and signs nothing.
 // RecordingFlags selects recordings and describes their format.
 type RecordingFlags struct {
 	Files     []string
+	names     []string // of the recordings that Read returned; files of import and of export make one recording
 	separator string
 	times     string
 	Options   meter.ImportOptions
@@ -72,10 +73,11 @@ func (r *RecordingFlags) Read(a *App) ([][][]int16, error) {
 	if r.table.Minutes != 0 {
 		return r.samplesOfCounts(a)
 	}
+	r.names = r.Files
 	if !reflect.ValueOf(r.table).IsZero() {
 		return nil, Usage("only an interval meter takes --import-column, --export-column, --energy-unit, --energy, " +
 			"--net, --add-columns, --times, --midnight, --date-order, --skip-estimates, --meter-number, " +
-			"--decimal-point, --thousands, --ignore-column and --ignore-line: leave them out")
+			"--empty-cells, --decimal-point, --thousands, --ignore-column and --ignore-line: leave them out")
 	}
 	switch runes := []rune(r.separator); {
 	case r.separator == "tab":

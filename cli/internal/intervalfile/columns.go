@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/lacre-metrology/lacre/algorithms/interval"
 )
 
 var directions = [2]string{"import", "export"}
@@ -88,7 +86,9 @@ func (r *reader) hasDirection(direction int) bool {
 
 // chooseColumns finds the meaning of each column, from the options or else from the headings.
 func (r *reader) chooseColumns() error {
-	stages := []func() error{r.surveyColumns, r.chooseTimeColumns, r.applyColumnOptions, r.findUsualColumns}
+	stages := []func() error{
+		r.narrowColumnOptions, r.surveyColumns, r.chooseTimeColumns, r.applyColumnOptions, r.findUsualColumns,
+	}
 	for _, stage := range stages {
 		if err := stage(); err != nil {
 			return err
@@ -98,7 +98,7 @@ func (r *reader) chooseColumns() error {
 		r.columns[s.column].role = roleEnergy
 		r.columns[s.column].silent = true
 	}
-	unclear := !r.hasDirection(interval.Import)
+	unclear := len(r.sources) == 0
 	for c := range r.columns {
 		r.classify(c)
 		unclear = unclear || r.mayHaveEnergy(c)
@@ -114,12 +114,16 @@ func (r *reader) chooseColumns() error {
 			return fmt.Errorf("the column %q is missing: add it, or remove its register", directions[d])
 		}
 	}
-	return nil
+	return r.checkChosenDirections()
 }
 
 func (r *reader) unclearColumns() error {
+	advice := ""
+	if r.SeveralFiles {
+		advice = "; " + ChooseByFile
+	}
 	return ask("it is unclear which columns have the energy: choose them with --import-column and --export-column, "+
-		"from %s", r.names(r.matching("*")))
+		"from %s%s", r.names(r.matching("*")), advice)
 }
 
 // surveyColumns collects the heading and the texts of each column.
@@ -273,29 +277,41 @@ func (r *reader) mayHaveEnergy(c int) bool {
 	return unit == "" || unit == counts || wattHours[unit] != nil || r.Energy == power && microwatts[unit] != nil
 }
 
-// addSources adds the columns that one option names, as in "3", "Tariff *" or "Volume where Register=Offtake*".
-func (r *reader) addSources(direction int, text string) error {
-	s := source{direction: direction, where: -1}
+// parseChoice returns the columns that one option names, as in "3", "Tariff *" or "Volume where Register=Offtake*",
+// and a source that selects their rows.
+func (r *reader) parseChoice(text string) (columns []int, rows source, err error) {
+	rows.where = -1
 	name, condition, filtered := strings.Cut(text, " where ")
-	columns, err := r.named(name)
+	columns, err = r.named(name)
+	if err != nil || !filtered {
+		return columns, rows, err
+	}
+	name, value, ok := strings.Cut(condition, "=")
+	where, err := r.named(name)
+	if err != nil {
+		return nil, rows, err
+	}
+	if !ok || len(where) > 1 {
+		return nil, rows, ask(`want one column and a value after "where", as in "Volume where Register=Offtake*"`)
+	}
+	rows.where = where[0]
+	rows.pattern = wildcard(value)
+	if !slices.ContainsFunc(r.body, rows.selects) {
+		return nil, rows, ask("no row has that value in %s; the first has %.40q", r.name(rows.where),
+			r.body[0].cell(rows.where))
+	}
+	return columns, rows, nil
+}
+
+// addSources adds the columns that one option names.
+func (r *reader) addSources(direction int, text string) error {
+	columns, s, err := r.parseChoice(text)
 	if err != nil {
 		return err
 	}
-	if filtered {
-		name, value, ok := strings.Cut(condition, "=")
-		where, err := r.named(name)
-		if err != nil {
-			return err
-		}
-		if !ok || len(where) > 1 {
-			return ask(`want one column and a value after "where", as in "Volume where Register=Offtake*"`)
-		}
-		s.where = where[0]
-		s.pattern = wildcard(value)
+	s.direction = direction
+	if s.where >= 0 {
 		r.columns[s.where].use("the choice of rows")
-		if !slices.ContainsFunc(r.body, func(t row) bool { return s.pattern.MatchString(t.cell(s.where)) }) {
-			return ask("no row has that value in %s; the first has %.40q", r.name(s.where), r.body[0].cell(s.where))
-		}
 	}
 	columns = slices.DeleteFunc(columns, func(c int) bool { return r.columns[c].ignored || c == r.numberColumn })
 	if len(columns) == 0 {

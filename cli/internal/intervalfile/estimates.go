@@ -135,6 +135,7 @@ func (r *reader) dropEstimates(all []*series) {
 			delete(s.values, t)
 		}
 	}
+	r.estimatedTimes = estimated
 	r.Estimates = len(estimated)
 	if r.Estimates > 0 {
 		r.remark("warning: the estimates for %d of its times are left out; send the measured values to fill the gaps",

@@ -8,6 +8,7 @@
 //   - A unit, zone, interval length or end time that the table states is used or checked.
 //   - An estimate is never returned as an interval, and no series joins the rows of two meters.
 //   - The conversion to counts is exact, apart from floating-point noise and 0.5 mWh for a power, or Read fails.
+//   - A table reports the direction that it lacks, and Join never takes a missing direction for zero.
 //   - Every column, title and row is used, or is reported in a remark.
 package intervalfile
 
@@ -31,6 +32,9 @@ const (
 type Options struct {
 	Minutes, Constant int64          // interval_length and meter_constant
 	Columns           [2][]string    // --import-column and --export-column
+	File              string         // the name, for "where file=NAME"
+	SeveralFiles      bool           // Join follows, so another file may have one of the directions
+	EmptyCells        string         // --empty-cells: "zero" or "gap"
 	Unit              string         // --energy-unit
 	Energy            string         // --energy: "amounts", "readings" or "power"
 	Net               bool           // --net
@@ -49,8 +53,11 @@ type Options struct {
 	Zone              *time.Location // --zone
 }
 
-// A Table holds the intervals of one file.
+// A Table holds the intervals of one file, or of the files that Join has joined.
 type Table struct {
+	Name         string            // of the file or files
+	Parts        []*Table          // the tables that were joined, if any
+	Lack         *Lack             // nil if the table has both directions
 	Rows         []interval.Sample // one interval each, in ascending order; there may be gaps
 	HasRegisters bool              // otherwise the rows' registers are 0
 	HasEnergies  bool              // some counts were converted from energies
@@ -58,6 +65,12 @@ type Table struct {
 	Estimates    int               // times that are left out as estimated
 	Explanations []Explanation
 	Remarks      []string
+
+	// What Join needs.
+	applied        [2][]string    // the values of Options.Columns that are meant for this file
+	unjoinedErr    error          // why the table cannot stand alone, or nil
+	emptyLines     map[uint32]int // lines of empty cells whose meaning is not settled, by their interval's start
+	estimatedTimes map[int64]bool
 
 	meters MeterNumbers
 }
@@ -135,6 +148,7 @@ func (r *reader) remark(format string, args ...any) {
 // Read reads a table.
 func Read(file []byte, o Options) (*Table, error) {
 	r := &reader{Options: o, earliest: math.MaxInt64, numberColumn: -1, status: -1, registers: [2]int{-1, -1}}
+	r.Name = o.File
 	if err := r.findBody(file); err != nil {
 		return nil, err
 	}
@@ -154,12 +168,15 @@ func Read(file []byte, o Options) (*Table, error) {
 	// Estimates still show how long the rows are, and whether the series take turns.
 	times := timesOf(all)
 	if err := r.checkSteps(times); err != nil {
-		return nil, r.withUnplaced(err)
+		return nil, r.withUnplaced(r.withEmptyCells(all, err))
 	}
 	needed := r.neededValues(all, times)
 	r.dropEstimates(all)
 
 	if err := r.settle(all, times); err != nil {
+		return nil, err
+	}
+	if err := r.checkEmptyCells(all, needed); err != nil {
 		return nil, err
 	}
 	if err := r.checkTotals(all, timesOf(all)); err != nil {
@@ -172,6 +189,7 @@ func Read(file []byte, o Options) (*Table, error) {
 		return nil, r.withUnplaced(err)
 	}
 	r.setPeriod()
+	r.recordLack(all)
 	r.recordMeters()
 	r.account(all)
 	return &r.Table, nil

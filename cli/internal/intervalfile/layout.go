@@ -21,6 +21,9 @@ func (r *reader) findBody(file []byte) error {
 	first := slices.IndexFunc(rows, func(t tabular.Row) bool {
 		return isTimedRow(t) || r.Times == numbered && isNumberedRow(t)
 	})
+	if first < 0 && r.EmptyCells == zero { // as in a month without export
+		first = slices.IndexFunc(rows, hasTime)
+	}
 	if first < 0 {
 		return noIntervals(rows)
 	}
@@ -175,6 +178,9 @@ func noIntervals(rows []tabular.Row) error {
 	case i >= 0:
 		return ask("line %d has a date but no time of day: give --times numbered if a column numbers each day's "+
 			"intervals from 1; totals for days or months cannot be sent", rows[i].Line)
+	case slices.ContainsFunc(rows, hasTime):
+		return errors.New("it has no interval with a number: export the period again, or give --empty-cells zero if " +
+			"an empty cell means no energy")
 	}
 	return errors.New(`it has no interval: want a header such as "start,import (kWh)" and rows such as ` +
 		`"2026-01-31 00:15,0.25"; totals for days or months have no time of day and ` +
@@ -186,9 +192,9 @@ func mayEndHead(t tabular.Row) bool {
 	return countNumbers(t) == 0 && (len(t.Cells) > 1 || onlyUnits(t.Cells))
 }
 
-func isTimedRow(t tabular.Row) bool {
-	return countNumbers(t) > 0 && hasStamp(t, walltime.Stamp.HasDate) && hasStamp(t, hasClock)
-}
+func isTimedRow(t tabular.Row) bool { return countNumbers(t) > 0 && hasTime(t) }
+
+func hasTime(t tabular.Row) bool { return hasStamp(t, walltime.Stamp.HasDate) && hasStamp(t, hasClock) }
 
 func isNumberedRow(t tabular.Row) bool {
 	return countNumbers(t) > 1 && hasStamp(t, walltime.Stamp.HasDate)

@@ -73,6 +73,9 @@ type amount struct {
 
 // amountAt converts a cell.
 func (r *reader) amountAt(t row, column int) (amount, error) {
+	if r.isZeroCell(t, column) {
+		return amount{}, nil
+	}
 	number, suffix := splitNumber(t.cell(column))
 	if number == "" {
 		return amount{}, faultAt(t.Line, column, "%.40q is not a number such as 1234.5: correct it, or "+

@@ -24,6 +24,7 @@ type series struct {
 	onlyEstimates bool     // the heading calls the values estimated
 	units         []string // in which the values are written
 	values        map[int64]value
+	emptyLines    map[int64]int // the lines of its empty cells
 }
 
 // A value is what a series has for one time. Power is in microwatts until integrate converts it.
@@ -49,7 +50,7 @@ func (s *series) looksLikeReadings(times []int64) bool {
 	var rises, falls int
 	var previous uint64
 	for _, t := range times {
-		if v, ok := s.values[t]; ok {
+		if v, ok := s.values[t]; ok && s.emptyLines[t] == 0 {
 			size := v.counts + v.opposite
 			if size > previous {
 				rises++
@@ -78,6 +79,7 @@ func (r *reader) newSeries(from source, key string) *series {
 		label:         strings.TrimSpace(heading + " " + foldWithoutUnit(key)),
 		onlyEstimates: saysEstimate.MatchString(heading),
 		values:        make(map[int64]value),
+		emptyLines:    make(map[int64]int),
 	}
 }
 
@@ -150,6 +152,9 @@ func (r *reader) fill(s *series, rows []row) error {
 		if err != nil {
 			return err
 		}
+		if t.cell(s.column) == "" {
+			s.emptyLines[minute] = t.Line
+		}
 		if v.rows == 0 && !v.estimate {
 			continue
 		}
@@ -174,7 +179,7 @@ func (r *reader) fill(s *series, rows []row) error {
 // valueOf reads a row's energy, register and status.
 func (r *reader) valueOf(s *series, t row) (v value, err error) {
 	v.line = t.Line
-	if !isEmpty(t.cell(s.column)) {
+	if !isEmpty(t.cell(s.column)) || r.isZeroCell(t, s.column) {
 		v.rows = 1
 	}
 	v.estimate, err = r.isEstimate(s, t)
@@ -188,7 +193,7 @@ func (r *reader) valueOf(s *series, t row) (v value, err error) {
 	if err != nil {
 		return v, err
 	}
-	if !slices.Contains(s.units, energy.unit) {
+	if energy.unit != "" && !slices.Contains(s.units, energy.unit) {
 		s.units = append(s.units, energy.unit)
 	}
 	if energy.negative {

@@ -23,28 +23,54 @@ func NewImporter(parameters []int64) *Importer { return &Importer{signed: newJou
 // Import returns the raw vectors that the command would sign for a file with the flags in args, and remembers them as
 // signed. It writes the command's remarks to messages.
 func (im *Importer) Import(args []string, file []byte, now time.Time, messages io.Writer) ([][][]int16, error) {
-	const name = "table.csv"
+	return im.ImportFiles(args, []File{{"table.csv", file}}, now, messages)
+}
+
+// A File is one --recording.
+type File struct {
+	Name    string
+	Content []byte
+}
+
+// ImportFiles is like Import for several files in one command.
+func (im *Importer) ImportFiles(args []string, files []File, now time.Time, messages io.Writer) ([][][]int16, error) {
 	app := &base.App{Err: messages}
 	recording := base.RecordingFlags{MeterNumbers: im.numbers}
 	flags := pflag.NewFlagSet("send", pflag.ContinueOnError)
 	flags.SetOutput(messages)
 	declareRecordingFlags(app, &recording, flags)
+	declareOneDirection(flags, &im.signed.oneDirection)
 	if err := flags.Parse(args); err != nil {
 		return nil, err
 	}
 	recording.ForIntervals(im.signed.parameters)
-	table, err := recording.ParseCounts(app, name, file)
+	for _, file := range files {
+		recording.Files = append(recording.Files, file.Name)
+	}
+
+	var tables []*intervalfile.Table
+	for _, file := range files {
+		table, err := recording.ParseCounts(app, file.Name, file.Content)
+		if err != nil {
+			return nil, err
+		}
+		tables = append(tables, table)
+	}
+	tables, err := recording.JoinCounts(app, tables)
 	if err != nil {
 		return nil, err
 	}
-	samples, err := im.signed.plan(app, name, table, now)
-	if err != nil {
-		return nil, err
+
+	var vectors [][][]int16
+	for _, table := range tables {
+		samples, err := im.signed.plan(app, table.Name, table, now)
+		if err != nil {
+			return nil, err
+		}
+		for _, sample := range samples {
+			vectors = append(vectors, sample.Channels())
+		}
 	}
 	im.numbers = recording.MeterNumbers
-	var vectors [][][]int16
-	for _, sample := range samples {
-		vectors = append(vectors, sample.Channels())
-	}
 	return vectors, nil
 }

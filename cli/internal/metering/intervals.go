@@ -54,6 +54,8 @@ type journal struct {
 	parameters []int64
 	minutes    uint32
 
+	oneDirection bool // --one-direction
+
 	versions map[uint32][]version // by the interval's start
 	closing  map[uint32][2]uint64 // registers at the end of each valid sample, by that time
 	last     [2]uint64            // closing registers of the valid sample that was signed last
@@ -200,6 +202,9 @@ func (j *journal) plan(a *base.App, file string, table *intervalfile.Table, now 
 		a.Say("%s: nothing is new; its intervals are already signed", file)
 		return nil, nil
 	}
+	if err := j.checkLack(a, file, table.Lack); err != nil {
+		return nil, err
+	}
 	if j.end != 0 && rows[0].StartMinute > j.end {
 		a.Say("warning: %s continues at %s, but the previous interval ended at %s; a bill lists the gap", file,
 			notation.Time(rows[0].Start()), minuteText(j.end))
@@ -260,7 +265,7 @@ func (j *journal) newRows(a *base.App, file string, table *intervalfile.Table, n
 			return nil, fmt.Errorf("%s has an interval that starts at %s, but it is only %s: check the times and their "+
 				"zone", file, notation.Time(row.Start()), notation.Second(now.UnixNano()))
 		case slices.ContainsFunc(versions, func(v version) bool {
-			return v.minutes == j.minutes && (v.billed && v.Energy == counts.Energy || !final && v.Counts == counts)
+			return v.minutes == j.minutes && (v.billed && v.agrees(counts, table.Lack) || !final && v.Counts == counts)
 		}):
 		case slices.ContainsFunc(versions, func(v version) bool { return v.billed }):
 			conflicts = append(conflicts, row)
@@ -273,6 +278,9 @@ func (j *journal) newRows(a *base.App, file string, table *intervalfile.Table, n
 		}
 	}
 	if len(conflicts) > 0 {
+		if err := j.explainSignedZero(file, conflicts, table.Lack); err != nil {
+			return nil, err
+		}
 		first := conflicts[0]
 		versions := j.versions[first.StartMinute]
 		v := versions[slices.IndexFunc(versions, func(v version) bool { return v.billed })]
@@ -281,9 +289,13 @@ func (j *journal) newRows(a *base.App, file string, table *intervalfile.Table, n
 			file, len(conflicts), notation.Time(first.Start()),
 			minuteText(conflicts[len(conflicts)-1].StartMinute+j.minutes),
 			first.Intervals[0].Energy, j.minutes, v.Energy, v.minutes)
-		return nil, remedy.With(err, "check the meter, the columns, the unit, --times and --zone; if they are right, "+
-			"delete those rows, because a signed interval cannot be replaced; if the signed ones are wrong, ask the "+
-			`notified body for "lacre meter doubt" and a new meter id`)
+		advice := "check the meter, the columns, the unit, --times and --zone; if they are right, delete those rows, " +
+			"because a signed interval cannot be replaced; if the signed ones are wrong, ask the notified body for " +
+			`"lacre meter doubt" and a new meter id`
+		if table.Lack != nil {
+			advice += "; " + intervalfile.ChooseByFile
+		}
+		return nil, remedy.With(err, advice)
 	}
 	if unknown > 0 {
 		outcome := "are left out; to fill a gap, send them with the columns import_register and export_register"

@@ -27,9 +27,10 @@ type MeterFlags struct {
 	Trust base.TrustFlags
 	dir   string
 
-	consecutive bool                // each recording begins where the previous one ends
-	current     *meter.Registration // cached by the method registration
-	numbers     *numberStore        // to be saved before a table of intervals is signed
+	oneDirection bool                // --one-direction
+	consecutive  bool                // each recording begins where the previous one ends
+	current      *meter.Registration // cached by the method registration
+	numbers      *numberStore        // to be saved before a table of intervals is signed
 
 	errorsAtTerminal bool // stderr is a terminal
 	summarises       bool // the command has --details, so SendBeside may print a summary

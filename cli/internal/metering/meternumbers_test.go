@@ -49,7 +49,7 @@ func sendAll(t *testing.T, sendings ...sending) *Importer {
 	importer := NewImporter(parameters)
 	now := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 	for i, s := range sendings {
-		args := strings.Fields(s.flags + " --energy amounts")
+		args := strings.Fields(s.flags + " --energy amounts --one-direction")
 		want := fmt.Sprintf("1 from %02d 00h: 7/0", s.day)
 		if strings.Contains(s.flags, asExport) {
 			want = fmt.Sprintf("1 from %02d 00h: 0/7", s.day)

@@ -47,6 +47,9 @@ Rows that the module will refuse go into separate samples. The meter's directory
 remembers the tables' meter numbers, and a table with another number is refused.
 If only the number has changed, give --renumbered once.
 
+If import and export are in separate files, give both in one command. A
+direction that is missing is signed as zero, and cannot be added later.
+
 A signed interval cannot be replaced. --dry-run shows how a table is understood,
 with its period, total and gaps. It uses the registration in the meter's
 directory, and needs no network. At a terminal, the command shows the same and
@@ -59,6 +62,7 @@ sends the sample again.`,
   lacre meter send my-meter --recording a.csv --recording b.csv --rate 1000 --scale 5000 --json
   lacre meter send my-meter --recording c.txt --rate 2000 --separator tab
   lacre meter send my-home --recording counts.csv
+  lacre meter send my-home --recording import.csv --recording export.csv
   lacre meter send my-home --recording load.csv --energy power --skip-estimates --dry-run
   lacre meter send my-home --recording p1.csv --energy readings --zone Europe/Amsterdam
   lacre meter send my-home --recording utility.csv --import-column 'Volume where Type=Offtake*'`,
@@ -76,7 +80,7 @@ sends the sample again.`,
 				return err
 			}
 			if !hasIntervals(registered) {
-				a.NoEffect(c, "unless the meter is an interval meter", "yes", "zone")
+				a.NoEffect(c, "unless the meter is an interval meter", "yes", "zone", "one-direction")
 			} else if dryRun {
 				a.NoEffect(c, "with --dry-run", "yes")
 			}
@@ -103,6 +107,7 @@ sends the sample again.`,
 	m.Trust.Flags(c)
 	beside.Flags(c)
 	declareRecordingFlags(a, &r, c.Flags())
+	declareOneDirection(c.Flags(), &m.oneDirection)
 	c.Flags().BoolVar(&m.consecutive, "consecutive", false,
 		"begin each recording where the previous one ends, and send them in real time")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show how the files are understood, and sign nothing")
@@ -114,7 +119,7 @@ sends the sample again.`,
 	base.Rare(c, "consecutive", "yes", "timeout", "evidence", "evidence-key", "offset", "wide", "separator",
 		"time-column", "decimal-comma", "zone", "import-column", "export-column", "energy-unit", "energy",
 		"decimal-point", "thousands", "net", "add-columns", "times", "midnight", "date-order", "skip-estimates",
-		"meter-number", "renumbered", "ignore-column", "ignore-line")
+		"meter-number", "renumbered", "ignore-column", "ignore-line", "empty-cells", "one-direction")
 	return c
 }
 
@@ -151,7 +156,7 @@ func (m *MeterFlags) storedRegistration(_ context.Context, id string) (*meter.Re
 type sendPlan struct {
 	vectors       [][][]int16
 	sources       []string  // one for each vector
-	previews      []preview // one for each file
+	previews      []preview // one for each file, or for all that are joined
 	journalLength int64     // when the plan was made
 }
 
@@ -216,8 +221,9 @@ func (m *MeterFlags) readTables(a *base.App, r *base.RecordingFlags, to *meter.R
 		return nil, err
 	}
 	planned := &sendPlan{journalLength: signed.length}
-	for i, table := range tables {
-		file := r.Files[i]
+	signed.oneDirection = m.oneDirection
+	for _, table := range tables {
+		file := table.Name
 		samples, err := signed.plan(a, file, table, time.Now())
 		if err != nil {
 			return nil, err

@@ -79,6 +79,7 @@ func (h *household) chooseFormat() {
 	for _, add := range groups {
 		add()
 	}
+	h.answer("--empty-cells", "gap")
 	if h.quirk("rows without a value", 8) {
 		h.mishaps = append(h.mishaps, blank)
 		h.noValue = pick(h, "", "", "-", "NaN", "#N/A")

@@ -12,7 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/plural"
 )
 
-// A preview shows how "lacre meter send" understands one file.
+// A preview shows how "lacre meter send" understands one file, or the files that it joins.
 type preview struct {
 	File     string           `json:"file"`
 	Samples  int              `json:"samples"` // to be signed
@@ -38,6 +38,9 @@ type tablePreview struct {
 	Estimates    int      `json:"estimates"` // times that are left out
 	Gaps         []gap    `json:"gaps"`
 	Remarks      []string `json:"remarks"`
+
+	JoinedFiles      []string `json:"joined_files,omitempty"`
+	MissingDirection string   `json:"missing_direction,omitempty"` // is signed as zero
 }
 
 // A gap is a time for which a table has nothing that a bill would count.
@@ -61,6 +64,15 @@ func previewTable(table *intervalfile.Table, samples []interval.Sample, paramete
 		Estimates:  table.Estimates,
 		Gaps:       []gap{},
 		Remarks:    append([]string{}, table.Remarks...),
+	}
+	for _, part := range table.Parts {
+		p.JoinedFiles = append(p.JoinedFiles, part.Name)
+		for _, remark := range part.Remarks {
+			p.Remarks = append(p.Remarks, part.Name+": "+remark)
+		}
+	}
+	if table.Lack != nil {
+		p.MissingDirection = intervalfile.DirectionName(table.Lack.Direction)
 	}
 	for _, s := range samples {
 		p.NewIntervals += len(s.Intervals)
@@ -117,6 +129,9 @@ func previewText(previews []preview) string {
 		}
 		line("period", "%s until %s", notation.Time(t.From), notation.Time(t.Until))
 		line("total", "import %s Wh, export %s Wh", t.ImportWh, t.ExportWh)
+		if t.MissingDirection != "" {
+			line(t.MissingDirection, "missing; it is signed as zero, and cannot be added later")
+		}
 		for _, g := range t.Gaps[:min(len(t.Gaps), maxGapsShown)] {
 			line("gap", "%s until %s: %s", notation.Time(g.From), notation.Time(g.Until), g.Reason)
 		}

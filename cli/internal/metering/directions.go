@@ -1,0 +1,83 @@
+package metering
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/spf13/pflag"
+
+	"github.com/lacre-metrology/lacre/algorithms/interval"
+	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/intervalfile"
+	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/internal/remedy"
+)
+
+func declareOneDirection(flags *pflag.FlagSet, confirmed *bool) {
+	flags.BoolVar(confirmed, "one-direction", false,
+		"sign zero for the direction that a table lacks, although the meter seems to have energy in it")
+}
+
+// checkLack reports that new intervals of a table are signed with a zero for the direction that the table lacks. It
+// fails if the meter seems to have energy in that direction, unless the user has confirmed the zero.
+func (j *journal) checkLack(a *base.App, file string, lack *intervalfile.Lack) error {
+	if lack == nil {
+		return nil
+	}
+	name := intervalfile.DirectionName(lack.Direction)
+	join := fmt.Sprintf("choose it with --%s-column, or give its file with another --recording in the same command",
+		name)
+	evidence := lack.Evidence
+	if evidence == "" && j.hasEnergy(lack.Direction) {
+		evidence = "this meter has signed " + name + " before"
+	}
+	if evidence != "" && !j.oneDirection {
+		return base.Usage("%s gives no %s, but %s, and a signed zero cannot be replaced: %s; if the %[2]s was zero "+
+			"throughout, give --one-direction", file, name, evidence, join)
+	}
+	a.Say("warning: %s gives no %s, so the %[2]s is signed as zero and cannot be added later; if the meter has "+
+		"%[2]s, %[3]s", file, name, join)
+	return nil
+}
+
+// hasEnergy reports whether a valid sample has energy or a register above zero in a direction.
+func (j *journal) hasEnergy(direction int) bool {
+	for _, registers := range j.closing {
+		if registers[direction] > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// agrees reports whether a version has the energy of a table's row, in the directions that the table has.
+func (v version) agrees(row interval.Counts, lack *intervalfile.Lack) bool {
+	if lack != nil {
+		row.Energy[lack.Direction] = v.Energy[lack.Direction]
+	}
+	return v.Energy == row.Energy
+}
+
+// explainSignedZero returns an error if rows differ from what is signed only by energy in a direction that was signed
+// as zero. Otherwise it returns nil.
+func (j *journal) explainSignedZero(file string, conflicts []interval.Sample, lack *intervalfile.Lack) error {
+	for _, direction := range []int{interval.Import, interval.Export} {
+		differsOtherwise := func(row interval.Sample) bool {
+			without := row.Intervals[0]
+			without.Energy[direction] = 0
+			return !slices.ContainsFunc(j.versions[row.StartMinute], func(v version) bool {
+				return v.billed && v.minutes == j.minutes && v.agrees(without, lack)
+			})
+		}
+		if slices.ContainsFunc(conflicts, differsOtherwise) {
+			continue
+		}
+		err := fmt.Errorf("%s has %s in %d intervals between %s and %s that are already signed with an %[2]s of zero, "+
+			"as happens when a file of %[6]s is sent alone; a signed interval cannot be replaced", file,
+			intervalfile.DirectionName(direction), len(conflicts), notation.Time(conflicts[0].Start()),
+			minuteText(conflicts[len(conflicts)-1].StartMinute+j.minutes), intervalfile.DirectionName(1-direction))
+		return remedy.With(err, `ask the notified body for "lacre meter doubt" on that period and for a new meter id; `+
+			"then send import and export to the new id in one command, with a --recording for each file")
+	}
+	return nil
+}
