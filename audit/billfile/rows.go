@@ -39,8 +39,12 @@ func (p *provenStatements) basisOf(m *receipt.Measurement) (*basis, error) {
 	return &basis{approval: terms, lives: lives, objections: objections}, err
 }
 
-// assessRows gives each row the reading that the billing engine needs.
+// assessRows gives each row the reading and the risk that the billing engine needs.
 func (v *Verified) assessRows() error {
+	oldestUnrevealed, err := v.statements.oldestUnrevealed()
+	if err != nil {
+		return err
+	}
 	byApproval := map[digest.Digest]*basis{}
 	for i, row := range v.rows {
 		m := row.Measurement
@@ -52,6 +56,7 @@ func (v *Verified) assessRows() error {
 			byApproval[m.Approval] = b
 		}
 		v.rows[i].Reading = v.assess(row, byApproval[m.Approval])
+		v.rows[i].CanaryRisk = billing.CanaryRiskOf(row.Record, oldestUnrevealed)
 	}
 	return nil
 }

@@ -186,6 +186,18 @@ func (p *provenStatements) reveals() ([]receipt.Stated, error) {
 	return reveals, err
 }
 
+// oldestUnrevealed returns the index of the oldest commitment to a canary test that has no reveal, or 0.
+func (p *provenStatements) oldestUnrevealed() (oldest uint64, err error) {
+	err = p.register.Each(state.WithPrefix(state.PrefixCanary), func(key string, _ []byte) error {
+		last, err := state.LastStatement(p.register, record.SubjectCanary(strings.TrimPrefix(key, state.PrefixCanary)))
+		if last.GetSequence() == 1 && (oldest == 0 || last.GetIndex() < oldest) {
+			oldest = last.GetIndex()
+		}
+		return err
+	})
+	return oldest, err
+}
+
 // lives returns everything that can object to the measurements of meter with module.
 func (p *provenStatements) lives(meter string, module digest.Digest) (lives *receipt.Lives, err error) {
 	meterSubject := record.SubjectMeter(meter)

@@ -11,8 +11,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
-	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/internal/billing"
+	"github.com/lacre-metrology/lacre/audit/internal/canaries"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
@@ -113,11 +113,9 @@ type passMeter struct {
 	flagged        bool         // a billed sample has status flags
 }
 
-// newPass proves the newest register, and reads the reveals of canary tests up to it.
+// newPass proves the newest register, and reads the canary tests up to it.
 func newPass(ctx context.Context, l Ledger, o *billing.Options) (*pass, error) {
-	allCanaries := record.SubjectCanary("")
-	canaries := history.NewChronicle(history.NoRecord, allCanaries)
-	register, err := history.Replica{Client: l.Client}.Prove(ctx, l.Trust, canaries)
+	tests, register, err := canaries.Prove(ctx, l.Client, l.Trust)
 	if errors.Is(err, follower.ErrNoRegister) {
 		return nil, fmt.Errorf("billing all meters needs record version 5; "+
 			"until then, bill each meter by its name: %w", err)
@@ -125,8 +123,7 @@ func newPass(ctx context.Context, l Ledger, o *billing.Options) (*pass, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.Reveals, err = objections.Of(canaries.On(allCanaries, register.Head().Height))
-	if err != nil {
+	if err := l.useTests(tests); err != nil {
 		return nil, err
 	}
 	p := &pass{
@@ -172,8 +169,13 @@ func (p *pass) readBlocks(ctx context.Context) error {
 			if record.Kind(leaf.Record) != record.KindMeasurement {
 				continue
 			}
-			if err := p.addMeasurement(leaf.Record); err != nil {
-				return fmt.Errorf("record %d: %w", b.FirstIndex+uint64(i), err)
+			index := b.FirstIndex + uint64(i)
+			risk, err := p.ledger.tests.Risk(ctx, index)
+			if err != nil {
+				return err
+			}
+			if err := p.addMeasurement(leaf.Record, risk); err != nil {
+				return fmt.Errorf("record %d: %w", index, err)
 			}
 		}
 		p.summary.Blocks++
@@ -185,7 +187,7 @@ func (p *pass) readBlocks(ctx context.Context) error {
 }
 
 // addMeasurement adds the measurement in leaf to its meter, or finds that the meter must be billed from its receipts.
-func (p *pass) addMeasurement(leaf []byte) error {
+func (p *pass) addMeasurement(leaf []byte, risk billing.CanaryRisk) error {
 	found, err := receipt.ParseMeasurement(leaf)
 	if err != nil {
 		return err
@@ -222,6 +224,7 @@ func (p *pass) addMeasurement(leaf []byte) error {
 	if !billed.Empty() {
 		m.cover(billed.From, found.Sample.CapturedAtUnixNano+1)
 		m.recordCaveats(found)
+		m.CanaryRisk = max(m.CanaryRisk, risk)
 		billedCanary = p.ledger.Reveals.Tested(id, found.Sample.Counter)
 	}
 	if billedCanary || m.Size() > maxMeterSize {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/billfile"
 	auditcompleteness "github.com/lacre-metrology/lacre/audit/completeness"
-	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/internal/period"
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/source"
@@ -19,7 +18,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/internal/blocks"
-	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 )
 
@@ -42,6 +40,9 @@ func (l Ledger) File(ctx context.Context, meter string, o Options) (*Bill, *File
 	if len(o.Values) > 0 || o.Deliveries {
 		return nil, nil, errors.New("a bill file has import and export, so select neither values nor deliveries")
 	}
+	if err := l.readTests(ctx); err != nil {
+		return nil, nil, err
+	}
 	if err := l.checkIntervalMeter(ctx, meter, o.FromUnixNano); err != nil {
 		return nil, nil, err
 	}
@@ -52,11 +53,6 @@ func (l Ledger) File(ctx context.Context, meter string, o Options) (*Bill, *File
 	}
 	if err != nil {
 		return nil, nil, err
-	}
-	if l.Reveals == nil {
-		if l.Reveals, err = l.fetchReveals(ctx); err != nil {
-			return nil, nil, err
-		}
 	}
 	bill, err := l.Read(ctx, []string{meter}, o)
 	if err != nil {
@@ -77,15 +73,6 @@ func (l Ledger) File(ctx context.Context, meter string, o Options) (*Bill, *File
 		return nil, nil, err
 	}
 	return bill, file, nil
-}
-
-// fetchReveals fetches the reveals of all canary tests.
-func (l Ledger) fetchReveals(ctx context.Context) (*objections.Index, error) {
-	reveals, err := history.Replica{Client: l.Client}.Reveals(ctx, l.Trust)
-	if err != nil {
-		return nil, err
-	}
-	return objections.Of(reveals)
 }
 
 // makeShortestFile makes the file of a complete bill. Every further counter reveals other hours and may be missing, so

@@ -15,6 +15,7 @@ import (
 	"iter"
 
 	"github.com/lacre-metrology/lacre/audit/internal/billing"
+	"github.com/lacre-metrology/lacre/audit/internal/canaries"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -61,10 +62,33 @@ func NewTariffCSV(w io.Writer, steps bool) *CSV { return billing.NewTariffCSV(w,
 type Ledger struct {
 	Client ledgerv1.LedgerServiceClient
 	Trust  *trust.Bundle
-	// Reveals holds the reveals of canary tests. All reads them itself. It may be nil.
+	// Reveals holds reveals of canary tests, for a replica that cannot prove them. It may be nil.
 	Reveals *objections.Index
 	// Progress, if set, is called with the number of counters or blocks that were read, and their total.
 	Progress func(done, total uint64)
+
+	tests *canaries.List // nil until useTests is called
+}
+
+// useTests makes the canary tests of list apply to all measurements that l reads.
+func (l *Ledger) useTests(list *canaries.List) (err error) {
+	l.tests = list
+	if l.Reveals == nil || len(list.Reveals) > 0 {
+		l.Reveals, err = objections.Of(list.Reveals)
+	}
+	return err
+}
+
+// readTests reads the ledger's canary tests, unless l has them.
+func (l *Ledger) readTests(ctx context.Context) error {
+	if l.tests != nil {
+		return nil
+	}
+	list, err := canaries.Read(ctx, l.Client, l.Trust)
+	if err != nil {
+		return err
+	}
+	return l.useTests(list)
 }
 
 // Read returns one bill for meters that replaced one another, in any order. It verifies the receipt of every
@@ -72,6 +96,9 @@ type Ledger struct {
 func (l Ledger) Read(ctx context.Context, meters []string, o billing.Options) (*billing.Bill, error) {
 	if len(meters) == 0 {
 		return nil, errors.New("a bill needs a meter")
+	}
+	if err := l.readTests(ctx); err != nil {
+		return nil, err
 	}
 	sources := make([]billing.Source, len(meters))
 	anyMeasurement := false
@@ -114,6 +141,7 @@ func (l Ledger) openSource(ctx context.Context, meter string) (billing.Source, e
 }
 
 // rows yields the verified measurements that meter captured at or after fromUnixNano, in the order of their counters.
+// l must have the canary tests.
 func (l Ledger) rows(ctx context.Context, meter string, fromUnixNano int64) iter.Seq2[billing.Row, error] {
 	o := measurements.Options{
 		Trust:          l.Trust,
@@ -121,9 +149,7 @@ func (l Ledger) rows(ctx context.Context, meter string, fromUnixNano int64) iter
 		FromUnixNano:   fromUnixNano,
 		Progress:       l.Progress,
 		RequireSettled: true,
-	}
-	if l.Reveals != nil {
-		o.Reveals = l.Reveals.Reveals(meter)
+		Reveals:        l.Reveals.Reveals(meter),
 	}
 	return func(yield func(billing.Row, error) bool) {
 		reader := measurements.New(l.Client, o)
@@ -133,7 +159,9 @@ func (l Ledger) rows(ctx context.Context, meter string, fromUnixNano int64) iter
 				return
 			}
 			row.Assessment = row.AssessMeasured()
-			if !yield(billing.Row{Measurement: row.Measurement, Record: row.Record, Reading: &row.Reading}, nil) {
+			billed := billing.Row{Measurement: row.Measurement, Record: row.Record, Reading: &row.Reading}
+			billed.CanaryRisk, err = l.tests.Risk(ctx, row.Record)
+			if !yield(billed, err) || err != nil {
 				return
 			}
 		}

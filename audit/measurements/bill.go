@@ -9,6 +9,7 @@ import (
 
 	_ "github.com/lacre-metrology/lacre/algorithms/all" // importers rely on the whole registry of instruments
 	"github.com/lacre-metrology/lacre/audit/internal/billing"
+	"github.com/lacre-metrology/lacre/audit/internal/canaries"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -115,6 +116,15 @@ func ReadBill(ctx context.Context, client ledgerv1.LedgerServiceClient, o Option
 	case o.UntilUnixNano != 0 && first.CapturedAtUnixNano >= o.UntilUnixNano:
 		return nil, reader.none(ctx)
 	}
+	tests, err := canaries.Read(ctx, client, o.Trust)
+	if err != nil {
+		return nil, err
+	}
+	r.tests = tests
+	if len(tests.Reveals) > 0 {
+		r.options.Reveals = tests.Reveals
+	}
+
 	b, err := r.bill(ctx, period)
 	if none, ok := errors.AsType[*billing.NoRegisterError](err); ok {
 		return nil, (*NoRegisterError)(none)
@@ -146,6 +156,7 @@ type billReader struct {
 	client  ledgerv1.LedgerServiceClient
 	options Options
 	first   *Row
+	tests   *canaries.List
 
 	reader *Reader
 	totals *Totals // of the rows that were captured in the period
@@ -166,7 +177,11 @@ func (r *billReader) rows(ctx context.Context, from int64) iter.Seq2[billing.Row
 				err = r.totals.Add(row)
 			}
 			row.Assessment = row.AssessMeasured()
-			if !yield(billing.Row{Measurement: row.Measurement, Record: row.Record, Reading: &row.Reading}, err) {
+			billed := billing.Row{Measurement: row.Measurement, Record: row.Record, Reading: &row.Reading}
+			if err == nil {
+				billed.CanaryRisk, err = r.tests.Risk(ctx, row.Record)
+			}
+			if !yield(billed, err) {
 				return
 			}
 		}

@@ -63,6 +63,7 @@ func closeBill(o *Options, fields []approval.Field, meters []*billedMeter) (*Bil
 		if err := b.addMeterShare(m); err != nil {
 			return nil, err
 		}
+		b.assumeNoHiddenTest(m)
 	}
 	b.setTotal()
 	if err := b.divideIntoTariffs(); err != nil {
@@ -106,6 +107,8 @@ type billedMeter struct {
 	station    *stationLog     // nil unless the meter is a charging station
 	deliveries *deliveryLog    // nil without Options.Deliveries
 	statements meterStatements // empty unless Read has read an interval meter
+
+	possibleSignals possibleSignals // the samples that a reveal may still show to be test signals
 
 	// These fields are set while the bill is closed.
 	billed          []meterSpan // the spans that count, in order; a lead-in among them adds nothing

@@ -10,6 +10,8 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/core/heartbeat"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	header "github.com/lacre-metrology/lacre/core/sample"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
 // ErrNotDeliveries indicates that Options.Deliveries contradicts a meter's module.
@@ -19,6 +21,17 @@ const (
 	unclosed       = "no later sample or heartbeat closes the period"
 	deliveriesHint = "if each measurement is a separate delivery, and nothing flows between them, give --deliveries"
 )
+
+// The assumptions of a bill of deliveries.
+const (
+	// IdleAtHeartbeat is the assumption that no delivery was in progress when the meter signed its newest heartbeat.
+	IdleAtHeartbeat AssumptionID = "idle-at-heartbeat"
+	// NoHiddenConflict is the assumption that the replica listed all of the meter's conflicting samples.
+	NoHiddenConflict AssumptionID = "no-hidden-conflict"
+)
+
+// signingTime is how long a meter may take to sign a delivery that has ended.
+const signingTime = time.Minute
 
 // Conflict is an equivocation on the ledger: the meter signed two different samples with one counter (rule S3).
 type Conflict struct {
@@ -51,7 +64,7 @@ type deliveryLog struct {
 
 	firstAt, lastAt int64  // the capture times of the first and the last sample that were read
 	lastCounter     uint64 // 0 if no sample was read
-	longestNano     int64  // the duration of the longest sample
+	lastRow         Row    // the last sample that was read
 }
 
 // A deliveryFault stands for deliveries that cannot be billed.
@@ -77,9 +90,10 @@ func newDeliveryLog(source Source) *deliveryLog {
 	return d
 }
 
-// addDelivery adds the sample s. Samples must be added in the order of their counters.
-func (m *billedMeter) addDelivery(o *Options, s *sample) {
+// addDelivery adds row, which was read into s. Rows must be added in the order of their counters.
+func (m *billedMeter) addDelivery(o *Options, row Row, s *sample) {
 	d := m.deliveries
+	d.lastRow = row
 	d.advance(s)
 	if !o.contains(s.from) {
 		return
@@ -131,7 +145,6 @@ func (d *deliveryLog) advance(s *sample) {
 	d.firstAt = min(d.firstAt, s.from)
 	d.lastAt = s.from
 	d.lastCounter = s.counter
-	d.longestNano = max(d.longestNano, s.intervalNano)
 }
 
 // idleUntil returns the time until which the meter provably captured nothing after the last sample that was read.
@@ -140,6 +153,40 @@ func (d *deliveryLog) idleUntil() int64 {
 		return max(d.lastAt, d.heartbeat.AtUnixNano)
 	}
 	return d.lastAt
+}
+
+// earliestUnsigned returns the earliest capture time of a delivery that the meter may not have signed yet at a time.
+// A delivery is one sample, which has a limited number of values at the registered rate.
+func (d *deliveryLog) earliestUnsigned(at int64) int64 {
+	rate := d.slowestNextRate()
+	if rate == 0 {
+		return d.lastAt
+	}
+	longestNano := durationNano(header.MaxSamplesPerChannel, rate)
+	return max(d.lastAt, at-longestNano-int64(signingTime))
+}
+
+// slowestNextRate returns the lowest rate, in mHz, that a sample after the last one can have. It is 0 if that is
+// unknown.
+func (d *deliveryLog) slowestNextRate() uint64 {
+	if d.lastCounter == 0 {
+		return 0
+	}
+	rate := d.lastRow.Measurement.Sample.SampleRateMillihertz
+	if d.lastRow.Lives == nil {
+		return rate
+	}
+	for _, stated := range d.lastRow.Lives.Meter {
+		statement, err := receipt.DecodeOnMeter(stated.Envelope)
+		if err != nil { // not expected: the row was assessed with the same statements
+			return 0
+		}
+		change, ok := statement.(*recordv1.MeterParameters)
+		if ok && (stated.Index > d.lastRow.Record || change.GetEffectiveAtUnixNano() > d.lastAt) {
+			rate = min(rate, change.GetSampleRateMillihertz())
+		}
+	}
+	return rate
 }
 
 // end returns the end of a period that has no given end. That period includes the last sample.
@@ -167,7 +214,8 @@ func (b *billBuilder) checkDeliveries(m *billedMeter) {
 		b.addNote("meter %s, counter %d: a test signal, which is not billed", m.id, counter)
 	}
 	if d.conflictsUnproven {
-		b.addNote("the replica's list of conflicting samples of meter %s could not be verified", m.id)
+		b.assume(NoHiddenConflict, m, b.from, b.until,
+			"meter %s signed no conflicting samples that the replica hides; its list could not be verified", m.id)
 	}
 	b.checkEndOfDeliveries(m)
 }
@@ -185,9 +233,14 @@ func (b *billBuilder) checkEndOfDeliveries(m *billedMeter) {
 		b.addMissing(idleUntil, b.until, m.samples(lost), notOnLedger)
 	case idleUntil < b.until:
 		b.addMissing(idleUntil, b.until, sampleRef{meterID: m.id}, unclosed)
-	case idleUntil-b.until < max(d.longestNano, int64(time.Hour)):
-		// A delivery is signed when it ends, so a heartbeat this early may precede one that began in the period.
-		b.addNote("the heartbeat of meter %s at %s closes the period, provided that no delivery was in progress then",
+	}
+
+	// A delivery is signed when it ends, so the heartbeat may precede one that began earlier. That also concerns the
+	// complete steps of a period that the heartbeat does not close.
+	from := max(b.from, d.earliestUnsigned(idleUntil))
+	until := min(b.until, idleUntil)
+	if from < until {
+		b.assume(IdleAtHeartbeat, m, from, until, "meter %s was not delivering when it signed its heartbeat at %s",
 			m.id, b.bill.local(utc(idleUntil).Truncate(time.Second)))
 	}
 }

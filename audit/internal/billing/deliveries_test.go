@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"math"
 	"math/big"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -16,8 +18,12 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/heartbeat"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/testseed"
+	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/testtier"
 )
@@ -35,9 +41,27 @@ type pumpEvent struct {
 	kind    string           // "sale", "heartbeat", or one of oddKinds
 	truth   map[string]int64 // the delivered quantities and their uncertainties, by name
 	row     Row
+	// tested reports that a canary test was committed before the sample, and is never revealed.
+	tested bool
+	// conflictsUnproven is the same for all events of a history.
+	conflictsUnproven bool
+	breaks            AssumptionID // the assumption that the event makes false, if any
 }
 
 var oddKinds = []string{"canary", "refused canary", "refused", "late", "contested", "conflict"}
+
+// hiddenKinds are the samples that signed data cannot tell from a sale.
+var hiddenKinds = map[string]AssumptionID{
+	"long sale":       IdleAtHeartbeat, // the meter signs a heartbeat before it ends
+	"hidden canary":   NoHiddenTest,
+	"hidden conflict": NoHiddenConflict, // a second sale has the same counter, and never reaches the ledger
+}
+
+// At pumpRate, a sample lasts at most 262 s.
+const (
+	pumpRate           = 500 // Hz
+	longestSaleMinutes = 4
+)
 
 func minute(n int) int64 { return at(time.Duration(n) * time.Minute) }
 
@@ -57,6 +81,8 @@ func drawVersion(rng *rand.Rand, names []string) []approval.Field {
 // ownRow returns a measurement of one minute by a module that is not built in.
 func ownRow(counter uint64, start int, fields []approval.Field, values ...int64) Row {
 	m := window("pump", counter, minute(start), time.Minute)
+	m.Sample.SampleRateMillihertz = 1000 * pumpRate
+	m.Sample.SamplesPerChannel = 60 * pumpRate
 	m.Approval = digest.Plain(fmt.Append(nil, fields))
 	m.Claim.Algorithm = m.Approval
 	m.Result.Values = values
@@ -75,6 +101,9 @@ func (e *pumpEvent) measure(rng *rand.Rand, fields []approval.Field) {
 		e.truth[f.Name] = steps * int64(math.Pow10(f.Scale+unitPowers[f.Unit]))
 	}
 	e.row = ownRow(e.counter, e.minute, fields, values...)
+	if e.tested {
+		e.row.CanaryRisk = CanaryUnrevealed
+	}
 	facts := receipt.Facts{Verdict: receipt.Verified, AsOf: "2026-02-01T00:00:00Z"}
 	if strings.HasPrefix(e.kind, "refused") {
 		e.row.Measurement.Result.Code = 1
@@ -98,29 +127,62 @@ const pumpMinutes = 10
 // drawPump returns all that a meter signed, until after pumpMinutes. Without deliveries, it measures every minute.
 func drawPump(rng *rand.Rand, o Options) (history []pumpEvent) {
 	fields := drawVersion(rng, o.Values)
+	conflictsUnproven := o.Deliveries && rng.IntN(8) == 0
+	committedAt := rng.IntN(5 * pumpMinutes) // most histories end earlier
 	var counter uint64
 	for now := 0; ; now++ {
-		e := pumpEvent{minute: now, counter: counter, kind: "heartbeat"}
+		e := pumpEvent{minute: now, counter: counter, kind: "heartbeat", conflictsUnproven: conflictsUnproven}
 		if rng.IntN(4) == 0 {
 			fields = drawVersion(rng, o.Values)
 		}
 		if !o.Deliveries || counter == 0 || rng.IntN(3) > 0 {
+			early := e // a heartbeat that does not know of the sample yet
 			counter++
 			e.counter = counter
-			e.kind = "sale"
-			if o.Deliveries && rng.IntN(5) == 0 {
-				e.kind = oddKinds[rng.IntN(len(oddKinds))]
-			}
+			e.tested = now >= committedAt
+			e.drawKind(rng, o)
 			e.measure(rng, fields)
+			if e.kind == "long sale" {
+				minutes := 1 + rng.IntN(longestSaleMinutes)
+				e.row.Measurement.Sample.SamplesPerChannel *= uint32(minutes)
+				now += minutes
+				early.minute = now
+				history = append(history, early)
+			}
 		}
 		history = append(history, e)
-		if now >= pumpMinutes {
-			return history
+		if e.minute >= pumpMinutes {
+			return drawIdleEnd(rng, o, history, now)
 		}
 		if o.Deliveries {
 			now += rng.IntN(3) - 1 // a pause, or another event at the same time
 		}
 	}
+}
+
+func (e *pumpEvent) drawKind(rng *rand.Rand, o Options) {
+	switch {
+	case e.tested && rng.IntN(3) == 0:
+		e.kind = "hidden canary"
+	case e.conflictsUnproven && rng.IntN(4) == 0:
+		e.kind = "hidden conflict"
+	case o.Deliveries && rng.IntN(5) == 0:
+		e.kind = oddKinds[rng.IntN(len(oddKinds))]
+	case o.Deliveries && rng.IntN(8) == 0:
+		e.kind = "long sale"
+	default:
+		e.kind = "sale"
+	}
+	e.breaks = hiddenKinds[e.kind]
+}
+
+// drawIdleEnd may append a heartbeat of up to twice pumpMinutes after now.
+func drawIdleEnd(rng *rand.Rand, o Options, history []pumpEvent, now int) []pumpEvent {
+	if !o.Deliveries || rng.IntN(2) == 0 {
+		return history
+	}
+	last := history[len(history)-1]
+	return append(history, pumpEvent{minute: now + rng.IntN(2*pumpMinutes), counter: last.counter, kind: "heartbeat"})
 }
 
 func sourceOf(rows ...Row) Source {
@@ -141,12 +203,14 @@ func pumpBill(t *testing.T, o Options, arrived []pumpEvent) *Bill {
 	var rows []Row
 	var newest *heartbeat.Heartbeat
 	var conflicts []Conflict
+	var conflictsUnproven bool
 	for _, e := range arrived {
 		if e.kind == "heartbeat" {
 			newest = &heartbeat.Heartbeat{AtUnixNano: minute(e.minute), NewestCounter: e.counter}
 			continue
 		}
 		rows = append(rows, e.row)
+		conflictsUnproven = e.conflictsUnproven
 		if e.kind == "conflict" {
 			conflicts = append(conflicts, Conflict{e.counter, minute(e.minute)})
 		}
@@ -157,6 +221,7 @@ func pumpBill(t *testing.T, o Options, arrived []pumpEvent) *Bill {
 	source := sourceOf(rows...)
 	source.Heartbeat = newest
 	source.Conflicts = conflicts
+	source.ConflictsUnproven = conflictsUnproven
 	b, err := Read(o, source)
 	if errors.Is(err, ErrNothing) && (o.FromUnixNano == 0 || o.UntilUnixNano == 0) {
 		return nil
@@ -167,19 +232,42 @@ func pumpBill(t *testing.T, o Options, arrived []pumpEvent) *Bill {
 	return b
 }
 
-// pumpTruth returns the sum of a period's measured quantities, and whether all of its deliveries are undisputed.
-func pumpTruth(events []pumpEvent, name string, from, until time.Time) (sum int64, sound bool) {
-	sound = true
+// A pumpSum describes the samples of a period.
+type pumpSum struct {
+	measured   int64 // what they show
+	delivered  int64 // what flowed
+	undisputed bool
+	tested     bool // a measured sample follows an unrevealed commitment
+	broken     []AssumptionID
+}
+
+// pumpTruth adds up one quantity of a period.
+func pumpTruth(events []pumpEvent, name string, from, until time.Time) pumpSum {
+	sum := pumpSum{undisputed: true}
 	for _, e := range events {
 		if when := utc(minute(e.minute)); when.Before(from) || !when.Before(until) || e.truth == nil {
 			continue
 		}
-		sound = sound && e.kind == "sale"
-		if e.kind != "refused" && e.kind != "late" {
-			sum += e.truth[name]
+		if slices.Contains(oddKinds, e.kind) {
+			sum.undisputed = false
+		}
+		if e.kind == "refused" || e.kind == "late" {
+			continue
+		}
+		sum.measured += e.truth[name]
+		sum.tested = sum.tested || e.tested
+		switch e.kind {
+		case "hidden canary":
+		case "hidden conflict":
+			sum.delivered += 2 * e.truth[name]
+		default:
+			sum.delivered += e.truth[name]
+		}
+		if e.breaks != "" {
+			sum.broken = append(sum.broken, e.breaks)
 		}
 	}
-	return sum, sound
+	return sum
 }
 
 // inModelUnits converts a decimal of a bill. It returns -1 unless the result is a whole number.
@@ -192,22 +280,31 @@ func inModelUnits(decimal, unit string) int64 {
 }
 
 // checkPumpBill checks a bill and its steps. Each must equal the sum of the deliveries that have arrived, which gives
-// properties 4 and 5. If it is complete, it must also equal the truth, which gives properties 1 and 2.
-func checkPumpBill(t *testing.T, b *Bill, history, arrived []pumpEvent) {
+// properties 4 and 5. If it is complete, it must also equal the truth or name an assumption that the history broke,
+// which gives properties 1 and 2.
+func checkPumpBill(t *testing.T, b *Bill, history, arrived []pumpEvent, seen map[string]int) {
 	t.Helper()
-	whole := Step{From: b.From, Until: b.Until, Sum: b.Sum, Complete: b.Complete}
+	whole := Step{From: b.From, Until: b.Until, Sum: b.Sum, Complete: b.Complete, Assumptions: b.Assumptions.IDs()}
 	for _, s := range append([]Step{whole}, b.Steps...) {
 		for _, r := range s.Registers {
 			got := inModelUnits(r.Difference, r.Unit)
-			known, _ := pumpTruth(arrived, r.Name, s.From, s.Until)
-			truth, sound := pumpTruth(history, r.Name, s.From, s.Until)
-			if got != known || s.Complete && (got != truth || !sound) {
-				t.Fatalf("%s from %v is %d; %d of %d arrived, sound: %v\n%s", r.Name, s.From, got, known, truth, sound, b)
+			known := pumpTruth(arrived, r.Name, s.From, s.Until)
+			truth := pumpTruth(history, r.Name, s.From, s.Until)
+			named := slices.IndexFunc(truth.broken, func(id AssumptionID) bool { return slices.Contains(s.Assumptions, id) })
+			wrong := got != truth.delivered || !truth.undisputed
+			if got != known.measured || s.Complete && wrong && named < 0 {
+				t.Fatalf("%s from %v is %d; arrived: %+v; truth: %+v\n%s", r.Name, s.From, got, known, truth, b)
+			}
+			if s.Complete && wrong {
+				seen["falsified by "+string(truth.broken[named])]++
 			}
 		}
 	}
+	if tested := pumpTruth(arrived, "", b.From, b.Until).tested; slices.Contains(whole.Assumptions, NoHiddenTest) != tested {
+		t.Fatalf("a billed sample follows an unrevealed commitment: %v, but the bill assumes %v", tested, b.Assumptions)
+	}
 	for _, r := range b.Registers {
-		want, _ := pumpTruth(arrived, r.Name+approval.UncertaintySuffix, b.From, b.Until)
+		want := pumpTruth(arrived, r.Name+approval.UncertaintySuffix, b.From, b.Until).measured
 		if got := inModelUnits(r.U, r.Unit); got != want {
 			t.Fatalf("the uncertainty of %s is %d, want %d\n%s", r.Name, got, want, b)
 		}
@@ -216,7 +313,7 @@ func checkPumpBill(t *testing.T, b *Bill, history, arrived []pumpEvent) {
 
 // checkPump lets a history arrive in a random order, and bills a period after each arrival. Every bill but the last
 // therefore has losses. It returns the last bill.
-func checkPump(t *testing.T, rng *rand.Rand, o Options, history []pumpEvent) (b *Bill) {
+func checkPump(t *testing.T, rng *rand.Rand, o Options, history []pumpEvent, seen map[string]int) (b *Bill) {
 	t.Helper()
 	turns := rng.Perm(len(history))
 	for now := range history {
@@ -227,47 +324,84 @@ func checkPump(t *testing.T, rng *rand.Rand, o Options, history []pumpEvent) (b 
 			}
 		}
 		if b = pumpBill(t, o, arrived); b != nil {
-			checkPumpBill(t, b, history, arrived)
+			checkPumpBill(t, b, history, arrived, seen)
 		}
 	}
 	return b
 }
 
-func TestBillsOfGeneratedModulesMatchTheModel(t *testing.T) {
+// Without -deliveries, the seeds are fixed.
+func TestBillsAgreeWithTheTruthOfGeneratedModules(t *testing.T) {
 	seen := map[string]int{}
 	seeds := testtier.Sample(t, 100, 600)
-	for seed := range uint64(seeds) {
+	var firstSeed uint64
+	if *deliveries > 0 || os.Getenv(testseed.Variable) != "" {
+		firstSeed = testseed.New(t)
+		seeds = max(seeds, *deliveries/10) // each history has about 50 bills
+	}
+	for i := range uint64(seeds) {
+		seed := firstSeed + i
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			rng := instrument.NewRand(seed, 1)
 			o := Options{Deliveries: seed%4 != 0, Every: Every(2 * time.Minute),
 				Zone:   time.FixedZone("", 60*rng.IntN(600)),
 				Values: []string{fmt.Sprint("v", rng.IntN(99)), fmt.Sprint("m", rng.IntN(99))}}
 			history := drawPump(rng, o)
+			var log []string
 			for _, e := range history {
-				t.Logf("minute %d, counter %d: %s %v", e.minute, e.counter, e.kind, e.truth)
+				log = append(log, fmt.Sprintf("minute %d, counter %d: %s %v", e.minute, e.counter, e.kind, e.truth))
 				seen[e.kind]++
 			}
+			defer func() {
+				if t.Failed() {
+					t.Log(strings.Join(log, "\n"))
+				}
+			}()
 			conflict := slices.ContainsFunc(history, func(e pumpEvent) bool { return e.kind == "conflict" })
 			cut := 1 + rng.IntN(pumpMinutes-1)
 			for _, period := range [][2]int64{{0, minute(cut)}, {minute(cut), minute(pumpMinutes)},
 				{minute(0), minute(pumpMinutes)}, {minute(cut), 0}} {
 				o.FromUnixNano = period[0]
 				o.UntilUnixNano = period[1]
-				b := checkPump(t, rng, o, history)
-				if _, sound := pumpTruth(history, "", b.From, b.Until); !sound || conflict || o.UntilUnixNano == 0 {
+				b := checkPump(t, rng, o, history, seen)
+				if conflict || o.UntilUnixNano == 0 {
 					continue
 				}
-				seen["sound period"]++
-				if !b.Complete { // property 3
+				truth := pumpTruth(history, "", b.From, b.Until)
+				if truth.undisputed && !b.Complete { // property 3
 					t.Fatalf("all data has arrived, but the bill is incomplete:\n%s", b)
+				}
+				if truth.undisputed && len(truth.broken) == 0 {
+					countSoundBill(b, seen)
 				}
 			}
 		})
 	}
-	for _, kind := range append([]string{"heartbeat", "sound period"}, oddKinds...) {
-		if seen[kind] < seeds/10 {
+
+	wanted := slices.Concat([]string{"heartbeat", "sound period"}, oddKinds)
+	for kind, id := range hiddenKinds {
+		wanted = append(wanted, kind, "falsified by "+string(id))
+	}
+	for _, kind := range wanted {
+		if seen[kind] < seeds/20 {
 			t.Errorf("only %d cases of %q were generated", seen[kind], kind)
 		}
+	}
+	if 2*seen["sound period with an assumption"] > seen["sound period"] {
+		t.Error("most bills of sound periods name an assumption")
+	}
+	for _, kind := range slices.Sorted(maps.Keys(seen)) {
+		t.Logf("%7d  %s", seen[kind], kind)
+	}
+}
+
+func countSoundBill(b *Bill, seen map[string]int) {
+	seen["sound period"]++
+	if len(b.Assumptions) > 0 {
+		seen["sound period with an assumption"]++
+	}
+	for _, id := range b.Assumptions.IDs() {
+		seen["sound period with "+string(id)]++
 	}
 }
 
@@ -311,6 +445,40 @@ func TestAHeartbeatDuringADeliveryDoesNotCloseItsPeriod(t *testing.T) {
 	b, err := Read(Options{UntilUnixNano: minute(5), Values: []string{"volume"}, Deliveries: true}, source)
 	if err != nil || b.Complete {
 		t.Errorf("%v, %v", b, err)
+	}
+}
+
+func TestAHeartbeatIsAssumedIdleUntilTheLongestDeliveryHasPassed(t *testing.T) {
+	const longest = 131_072*time.Second/pumpRate + signingTime
+	slower, err := wire.Encode(&recordv1.MeterParameters{SampleRateMillihertz: 1000, EffectiveAtUnixNano: minute(2)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	change := receipt.Stated{Envelope: &envelope.Envelope{PayloadType: record.TypeMeterParameters, Payload: slower}}
+	for _, c := range []struct {
+		name       string
+		idleFor    time.Duration // after the period
+		statements []receipt.Stated
+		later      bool // a sample follows the period
+		assumed    bool
+	}{
+		{name: "just within the longest delivery", idleFor: longest - 1, assumed: true},
+		{name: "after the longest delivery", idleFor: longest},
+		{name: "after a change to 1 Hz", idleFor: 36 * time.Hour, statements: []receipt.Stated{change}, assumed: true},
+		{name: "long after a change to 1 Hz", idleFor: 37 * time.Hour, statements: []receipt.Stated{change}},
+		{name: "with a later sample", idleFor: time.Minute, later: true},
+	} {
+		rows := []Row{ownRow(1, 0, litres, 5)}
+		rows[0].Lives = &receipt.Lives{Meter: c.statements}
+		if c.later {
+			rows = append(rows, ownRow(2, 5, litres, 7))
+		}
+		source := sourceOf(rows...)
+		source.Heartbeat = &heartbeat.Heartbeat{AtUnixNano: minute(5) + int64(c.idleFor), NewestCounter: uint64(len(rows))}
+		b, err := Read(Options{UntilUnixNano: minute(5), Values: []string{"volume"}, Deliveries: true}, source)
+		if err != nil || !b.Complete || slices.Contains(b.Assumptions.IDs(), IdleAtHeartbeat) != c.assumed {
+			t.Errorf("%s: got %v, %v; want the assumption: %v", c.name, b, err, c.assumed)
+		}
 	}
 }
 

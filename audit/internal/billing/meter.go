@@ -19,6 +19,9 @@ type Meter struct {
 	following    sampleStart   // of the first sample that begins after the period; zero if there is none
 	hasRegisters bool          // the spans have the meter's own readings
 	noMerge      bool          // each valid interval remains a separate span
+
+	// CanaryRisk is the highest risk of the billed measurements. The caller of Add sets it for Close.
+	CanaryRisk CanaryRisk
 }
 
 // A sampleStart is the counter of a sample, and the time at which its first interval begins.
@@ -50,7 +53,7 @@ func (m *Meter) Add(o *Options, l *Layout, found *receipt.Measurement, codeName 
 // Close returns the bill of the meter, which is called id. The arguments o and l must be those that Add received. The
 // bill has no assessment. The error can be ErrNeedsFullRead.
 func (m *Meter) Close(o *Options, l *Layout, id string) (*Bill, error) {
-	return closeBill(o, l.fields, []*billedMeter{{Meter: m, id: id}})
+	return closeBill(o, l.fields, []*billedMeter{{Meter: m, id: id, possibleSignals: everySample(m.CanaryRisk)}})
 }
 
 // Empty reports whether no sample of the meter touches the period.

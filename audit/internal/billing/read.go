@@ -23,6 +23,7 @@ const LookBack = int64(10 * time.Minute)
 type Row struct {
 	Measurement *receipt.Measurement
 	Record      uint64 // index in the log
+	CanaryRisk  CanaryRisk
 	*receipt.Reading
 }
 
@@ -154,6 +155,7 @@ func (r *meterReader) read(source Source) error {
 		if err != nil {
 			return err
 		}
+		r.meter.possibleSignals.add(row)
 		if err := r.addRow(row, layout); err != nil {
 			return err
 		}
@@ -185,7 +187,7 @@ func (r *meterReader) addRow(row Row, layout *Layout) error {
 		return err
 	}
 	if r.options.Deliveries {
-		r.meter.addDelivery(r.options, s)
+		r.meter.addDelivery(r.options, row, s)
 		return nil
 	}
 	if layout.intervals {

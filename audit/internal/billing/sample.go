@@ -97,11 +97,16 @@ func (s *sample) reject(why string) {
 
 // setWindowTimes sets the times of a window or a delivery, which begins at its capture time.
 func (s *sample) setWindowTimes(m *receipt.Measurement) {
-	const nanosAtOneMillihertz = uint64(1000 * time.Second)
-	s.intervalNano = int64(uint64(m.Sample.SamplesPerChannel) * nanosAtOneMillihertz / m.Sample.SampleRateMillihertz)
+	s.intervalNano = durationNano(m.Sample.SamplesPerChannel, m.Sample.SampleRateMillihertz)
 	s.from = m.Sample.CapturedAtUnixNano
 	s.until = s.from + s.intervalNano
 	s.slackNano = s.intervalNano / slackDivisor
+}
+
+// durationNano returns how long a recording lasts.
+func durationNano(samplesPerChannel uint32, rateMillihertz uint64) int64 {
+	const nanosAtOneMillihertz = uint64(1000 * time.Second)
+	return int64(uint64(samplesPerChannel) * nanosAtOneMillihertz / rateMillihertz)
 }
 
 // setTableTimes sets the times of an interval meter's sample from its result. It also compares them with the time of

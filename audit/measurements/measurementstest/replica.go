@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/audit/history"
@@ -186,6 +188,21 @@ func (r *Replica) GetRecord(_ context.Context, request *ledgerv1.GetRecordReques
 	p := r.N.Prove(request.GetIndex())
 	return &ledgerv1.GetRecordResponse{Record: p.GetRecord(), Proof: p.GetProof(),
 		Certificate: r.N.Newest().Text()}, nil
+}
+
+// errEarlierBuild is the answer of a replica that predates proofs of the register.
+var errEarlierBuild = status.Error(codes.Unimplemented, "unknown method")
+
+// GetRegisterProof implements ledgerv1.LedgerServiceClient. It always fails.
+func (r *Replica) GetRegisterProof(context.Context, *ledgerv1.GetRegisterProofRequest,
+	...grpc.CallOption) (*ledgerv1.GetRegisterProofResponse, error) {
+	return nil, errEarlierBuild
+}
+
+// ListConfigurations implements ledgerv1.LedgerServiceClient. It always fails.
+func (r *Replica) ListConfigurations(context.Context, *ledgerv1.ListConfigurationsRequest,
+	...grpc.CallOption) (*ledgerv1.ListConfigurationsResponse, error) {
+	return nil, errEarlierBuild
 }
 
 // Scales returns a replica with two scales under the table "br". m-1 has four measurements a minute apart, one of

@@ -19,7 +19,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
-	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/internal/plural"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -267,21 +266,10 @@ func (p *billPrinter) showProgress(done, total uint64) { p.bar.Set(int(done), in
 // without --every, --tariffs or --deliveries, unless that is an interval meter. All other bills have the general
 // form, [bills.Bill].
 func (p *billPrinter) printOne(ctx context.Context, ledger bills.Ledger, meters []string) (complete bool, err error) {
-	// A reveal is the statement that identifies the signals of a canary test, which must not be billed.
-	reveals, err := base.Present(ledger.Client).Reveals(ctx, ledger.Trust)
-	if err != nil {
-		return false, err
-	}
-	ledger.Reveals, err = objections.Of(reveals)
-	if err != nil {
-		return false, err
-	}
-
 	mayBeSimple := len(meters) == 1 && p.options.Every == 0 && p.options.Tariffs == nil && !p.options.Deliveries
 	if mayBeSimple {
 		query := p.flags.readerOptions(p.app, meters[0], ledger.Trust)
 		query.Progress = p.showProgress
-		query.Reveals = reveals
 		bill, err := measurements.ReadBill(ctx, ledger.Client, query, p.options.Values)
 		switch {
 		case errors.Is(err, measurements.ErrIntervals):
