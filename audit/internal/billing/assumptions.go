@@ -11,6 +11,16 @@ import (
 // "Assumptions".
 type AssumptionID string
 
+// The assumptions about continuous meters.
+const (
+	// NothingAfterLastSample assumes that a removed meter counted no more in its last interval than is billed.
+	NothingAfterLastSample AssumptionID = "nothingAfterLastSample"
+	// NothingBeforeReset assumes that registers which restart at zero had counted nothing since the last interval.
+	NothingBeforeReset AssumptionID = "nothingBeforeReset"
+	// NextWindowOnTime assumes that a window which is not on the ledger does not begin before the previous one ends.
+	NextWindowOnTime AssumptionID = "nextWindowOnTime"
+)
+
 // An Assumption is something that the amounts of a bill depend on, and that the signed data can neither prove nor
 // refute. It leaves the bill complete, so every output must show it beside that verdict.
 type Assumption struct {

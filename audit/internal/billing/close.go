@@ -102,11 +102,12 @@ type billedMeter struct {
 	id string
 
 	// These fields are set while the measurements are read.
-	fullyRead  bool            // this is Read's second pass: it starts at the first sample, and merges no valid spans
-	earlierSum *pair           // the sum before the period, or nil; the opening reading if there is no running total
-	station    *stationLog     // nil unless the meter is a charging station
-	deliveries *deliveryLog    // nil without Options.Deliveries
-	statements meterStatements // empty unless Read has read an interval meter
+	fullyRead   bool            // this is Read's second pass: it starts at the first sample, and merges no valid spans
+	earlierSum  *pair           // the sum before the period, or nil; the opening reading if there is no running total
+	station     *stationLog     // nil unless the meter is a charging station
+	deliveries  *deliveryLog    // nil without Options.Deliveries
+	statements  meterStatements // empty unless Read has read an interval meter
+	ownReadings bool            // a table starts with readings that cannot have been carried over from an earlier one
 
 	possibleSignals possibleSignals // the samples that a reveal may still show to be test signals
 
@@ -219,14 +220,19 @@ func (b *billBuilder) endBeforeUnfinishedInterval() error {
 }
 
 // mayGrow reports whether s ends with an unfinished interval of the period that may get more energy. That energy can
-// come from its meter, unless the meter is decommissioned, or from a successor whose samples have not arrived.
+// come from its meter, unless that was the meter's last interval before it was decommissioned, or from a successor
+// whose samples have not arrived.
 func (b *billBuilder) mayGrow(s meterSpan) bool {
 	if !s.unfinished || s.isLeadIn() {
 		return false
 	}
 	beginsEarlier := func(other span) bool { return other.isBillable() && other.from < s.from }
 	mayBeSuccessor := func(m *billedMeter) bool { return m != s.meter && !slices.ContainsFunc(m.spans, beginsEarlier) }
-	return slices.ContainsFunc(b.meters, mayBeSuccessor) || !s.meter.statements.isDecommissioned(s.meter.id)
+	if slices.ContainsFunc(b.meters, mayBeSuccessor) {
+		return true
+	}
+	measuredLater := s.meter.following != sampleStart{}
+	return measuredLater || !s.meter.statements.isDecommissioned(s.meter.id)
 }
 
 // extentOfData returns the times at which the meters' data begins and ends. Without data, from is after until.
@@ -289,24 +295,23 @@ func (b *billBuilder) checkReadings(m *billedMeter) error {
 func (b *billBuilder) explainJump(m *billedMeter, previous, current []*span) error {
 	before := previous[0]
 	after := current[0]
-	// A jump at the very start of the period precedes the opening readings, so the readings can still be shown.
-	withinPeriod := after.from > b.from
 	signedOutOfOrder := before.last > after.first // the earlier interval has the higher counter
 
 	switch {
 	case anyPair(previous, current, readingsContinue):
 		// A copy bridges the jump, so no energy is missing.
-		if withinPeriod {
-			m.mixedSeries = true
-		}
+		b.beginSeries(m, after)
 	case anyPair(previous, current, m.statements.explainReadings):
-		b.addNote("the parameters of meter %s changed at %s, so its readings before and after cannot be compared",
-			m.id, b.localTime(after.from))
+		b.addNote("meter %s has another calibration in the interval from %s, so its readings before and after "+
+			"cannot be compared", m.id, b.localTime(after.from))
+	case anyPair(previous, current, m.statements.explainReset):
+		b.assumeHarmlessReset(m, after)
+	case signedOutOfOrder && after.readingsAssumed && after.startsAtZero() && m.ownReadings:
+		// Either the registers were reset, or the later interval came from a table without registers.
+		b.assumeHarmlessReset(m, after)
 	case signedOutOfOrder && after.readingsAssumed:
 		// The later interval was signed first, with made-up readings, and the gap before it was filled afterwards.
-		if withinPeriod {
-			m.mixedSeries = true
-		}
+		b.beginSeries(m, after)
 		b.addNote("meter %s filled a gap that ends at %s, so its readings before and after cannot be compared",
 			m.id, b.localTime(after.from))
 	case !m.noMerge:
@@ -318,6 +323,21 @@ func (b *billBuilder) explainJump(m *billedMeter, previous, current []*span) err
 			"the registers do not continue from the previous interval")
 	}
 	return nil
+}
+
+// beginSeries records that the readings of m count from another origin, starting with the interval s. At the very
+// start of the period, that precedes the opening readings, so the readings can still be shown.
+func (b *billBuilder) beginSeries(m *billedMeter, s *span) {
+	if s.from > b.from {
+		m.mixedSeries = true
+	}
+}
+
+// assumeHarmlessReset records that the readings of m restart at zero with the interval s.
+func (b *billBuilder) assumeHarmlessReset(m *billedMeter, s *span) {
+	b.beginSeries(m, s)
+	b.assume(NothingBeforeReset, m, s.from, s.from, "no energy was lost when the readings of meter %s restarted at "+
+		"zero, before the interval from %s", m.id, b.localTime(s.from))
 }
 
 func readingsContinue(before, after *span) bool { return before.endReadings() == after.startReadings }

@@ -173,7 +173,11 @@ func (h *history) bill(ledger []*receipt.Measurement, p period) verdict {
 			}
 		}
 		summary := func(b *Bill) string {
-			return fmt.Sprint(b.Windows, b.Complete, b.Registers[0].Amount, b.Registers[0].U, b.Registers[1].Amount)
+			text := fmt.Sprint(b.Windows, b.Complete, b.Registers[0].Amount, b.Registers[0].U, b.Registers[1].Amount)
+			if b.Complete { // otherwise a step may have an assumption, and a pass has no steps
+				text += fmt.Sprint(b.Assumptions)
+			}
+			return text
 		}
 		if passed, err := passOf(o, ledger); !errors.Is(err, ErrNeedsFullRead) {
 			h.require(err == nil && summary(passed) == summary(b), fmt.Sprint("a pass gives ", err, "\n", passed), p,
@@ -397,7 +401,8 @@ func TestBillsNameWhatIsWrong(t *testing.T) {
 			12, "01:00, counter 2: the registers do not continue from the previous interval|" +
 				"02:00, counter 3: the registers do not continue from the previous interval"},
 		"a new calibration": {recalibrated, 12,
-			"note: the parameters of meter a changed at 02:00, so its readings before and after cannot be compared"},
+			"note: meter a has another calibration in the interval from 02:00, so its readings before and after " +
+				"cannot be compared"},
 		"signed unfinished": {changed(func(m *receipt.Measurement) { m.Sample.CapturedAtUnixNano = at(112 * time.Minute) }),
 			12, "01:52 until 02:00: not measured"},
 		"signed in advance": {changed(func(m *receipt.Measurement) { m.Sample.CapturedAtUnixNano = at(7 * quarter) }), 8,
@@ -440,7 +445,7 @@ func TestStraddlingIntervalsAreBilledOnceAndNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	const last = "a,2026-01-31T00:40:00Z,2026-01-31T00:50:00Z,energy_export,Wh,,,0.000,,1,0,true,,," +
-		"2026-01-31T00:40:00Z,1\n"
+		"2026-01-31T00:40:00Z,1,\n"
 	if strings.Count(table.String(), "\n") != 7 || !strings.HasSuffix(table.String(), last) {
 		t.Errorf("want 7 lines that end with %s%s", last, &table)
 	}

@@ -11,15 +11,17 @@ import (
 // CSV writes bills as a table. Its first columns are those of measurements.Bill.WriteCSV.
 type CSV struct {
 	*table.CSV
-	tariffs bool // the last column names a tariff period
+	tariffs bool // a column names the tariff period
 }
 
 // NewCSV writes the header. Either all bills must have steps, or none.
-func NewCSV(w io.Writer, steps bool) *CSV { return &CSV{CSV: table.NewCSV(w, csvHeader(steps)...)} }
+func NewCSV(w io.Writer, steps bool) *CSV {
+	return &CSV{CSV: table.NewCSV(w, append(csvHeader(steps), "assumptions")...)}
+}
 
-// NewTariffCSV is like NewCSV, but the table has separate lines for each tariff period, which its last column names.
+// NewTariffCSV is like NewCSV, but the table has separate lines for each tariff period, which a column names.
 func NewTariffCSV(w io.Writer, steps bool) *CSV {
-	return &CSV{CSV: table.NewCSV(w, append(csvHeader(steps), "tariff")...), tariffs: true}
+	return &CSV{CSV: table.NewCSV(w, append(csvHeader(steps), "tariff", "assumptions")...), tariffs: true}
 }
 
 func csvHeader(steps bool) []string {
@@ -61,6 +63,7 @@ func (c *CSV) writeWhole(b *Bill) error {
 	}
 	whole := &Step{From: b.From, Until: b.Until, Sum: b.Sum, Missing: len(b.Missing), Complete: b.Complete}
 	whole.Tariffs = b.Tariffs
+	whole.Assumptions = b.Assumptions.IDs()
 	return c.writeStep(b, whole, firstProblem)
 }
 
@@ -82,8 +85,8 @@ func (c *CSV) writeStep(b *Bill, step *Step, moreCells ...any) error {
 	return nil
 }
 
-// writeRegisters writes a line for each register of step. Each line ends with lastCells.
-func (c *CSV) writeRegisters(b *Bill, step *Step, lastCells []any) error {
+// writeRegisters writes a line for each register of step. Each line ends with moreCells and the assumptions.
+func (c *CSV) writeRegisters(b *Bill, step *Step, moreCells []any) error {
 	var assessment receipt.Assessment
 	if b.Assessment != nil {
 		assessment = *b.Assessment
@@ -96,7 +99,9 @@ func (c *CSV) writeRegisters(b *Bill, step *Step, lastCells []any) error {
 			step.Windows, step.Missing, step.Complete,
 			assessment.Outcome, assessment.Use,
 		}
-		if err := c.Row(append(cells, lastCells...)...); err != nil {
+		cells = append(cells, moreCells...)
+		cells = append(cells, JoinIDs(step.Assumptions))
+		if err := c.Row(cells...); err != nil {
 			return err
 		}
 	}

@@ -7,7 +7,8 @@
 //
 // The section "Exceptions" of that document lists the cases in which these invariants do not apply.
 //
-//   - A complete bill equals the energy that the meter counted, and more data never changes its amount.
+//   - A complete bill equals the energy that the meter counted, and more data never changes its amount, unless one of
+//     the assumptions that it names is false.
 //   - If all data of a sound meter arrives, in any order and any number of times, its bill is complete.
 //   - A span belongs to one period and one step. Nothing is split or estimated, so steps and adjacent bills add up.
 //   - No bill counts any energy twice.
@@ -33,6 +34,8 @@
 //   - A fault is a time that is not accounted for exactly once (Bill.Missing). It makes the bill incomplete.
 //   - An unproven end (Bill.Open) means that the period may have sessions before a station's first page on the
 //     ledger, or after its last. It also makes the bill incomplete.
+//   - An assumption is something that the amount depends on, and that the signed data cannot decide. It leaves the
+//     bill complete, and stands beside that verdict.
 //   - A note is a remark that leaves the bill complete.
 //   - An objection is a statement on the ledger that contests or corrects a measurement. An assessment summarises the
 //     objections and caveats that apply to a measurement.
@@ -63,6 +66,7 @@
 //	sweep.go       stage 4 for continuous meters
 //	deliveries.go  stage 4 for deliveries
 //	challenged.go  stage 7
+//	assumptions.go the assumptions, which any stage can add
 //	steps.go       stage 9, and the calendar
 //	tariffs.go     the tariff periods of stages 6 and 9; package tariff reads their file
 //

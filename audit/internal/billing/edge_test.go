@@ -52,18 +52,24 @@ func TestRegistersMustContinueFromThePreviousPeriod(t *testing.T) {
 
 func TestNewParametersExplainOnlyTheirOwnEffectOnTheReadings(t *testing.T) {
 	const counts = 32_000_004 // at the change
+	const (
+		noted   = "note: meter a has another calibration in the interval from 2026-01-31T00:15:00Z"
+		assumed = "assumption (nothingBeforeReset): no energy was lost when the readings of meter a restarted"
+		fault   = "the registers do not continue"
+	)
 	for name, c := range map[string]struct {
-		version  int
-		opening  uint64
-		complete bool
+		version int
+		opening uint64
+		want    string
 	}{
-		"a correction":                   {coarseAndCorrected, counts, true},
-		"a correction and a count more":  {coarseAndCorrected, counts + 1, false},
-		"a correction and a count less":  {coarseAndCorrected, counts - 1, false},
-		"a constant and the same counts": {doubleConstant, counts, true},
-		"a constant and the same energy": {doubleConstant, counts*625 + 600, true},
-		"a constant and more energy":     {doubleConstant, (counts + 2) * 625, false},
-		"a reset":                        {coarseAndCorrected, 0, true},
+		"a correction":                   {coarseAndCorrected, counts, noted},
+		"a correction and a count more":  {coarseAndCorrected, counts + 1, fault},
+		"a correction and a count less":  {coarseAndCorrected, counts - 1, fault},
+		"a constant and the same counts": {doubleConstant, counts, noted},
+		"a constant and the same energy": {doubleConstant, counts*625 + 600, noted},
+		"a constant and more energy":     {doubleConstant, (counts + 2) * 625, fault},
+		"a reset":                        {coarseAndCorrected, 0, assumed},
+		"a reset and no new calibration": {coarseAndRestated, 0, fault},
 	} {
 		first := interval.Sample{StartMinute: uint32(day.Unix() / 60), Registers: [2]uint64{counts - 9},
 			Intervals: []interval.Counts{{Energy: [2]uint32{9}}}}
@@ -78,9 +84,8 @@ func TestNewParametersExplainOnlyTheirOwnEffectOnTheReadings(t *testing.T) {
 			mustBill(t, Options{FromUnixNano: at(quarter)}, list[:2]),
 			mustBill(t, Options{Values: []string{"energy_import"}}, list[:2]),
 		} {
-			noted := strings.Contains(b.String(), "note: the parameters of meter a changed at 2026-01-31T00:15:00Z")
-			if b.Complete != c.complete || noted != c.complete {
-				t.Errorf("%s: want complete and noted: %t\n%s", name, c.complete, b)
+			if b.Complete != (c.want != fault) || !strings.Contains(b.String(), c.want) {
+				t.Errorf("%s: want %q\n%s", name, c.want, b)
 			}
 		}
 	}

@@ -70,7 +70,7 @@ func (e *examples) brief(title string, o Options, list ...*receipt.Measurement) 
 	r := b.Registers[0]
 	fmt.Fprintf(e, "# %s: %s until %s, %d billed, %s (%s to %s)\n", title, b.local(b.From), b.local(b.Until), b.Windows,
 		r.Difference, r.Opening, r.Closing)
-	for _, line := range slices.Concat(b.Problems(), b.Notes) {
+	for _, line := range slices.Concat(b.Problems(), b.Notes, b.Assumptions.Lines()) {
 		fmt.Fprintln(e, line)
 	}
 	for _, s := range b.Steps {

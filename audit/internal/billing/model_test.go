@@ -81,7 +81,6 @@ func newHistory(t *rapid.T) *history {
 
 // The checks from which a bill can be excused. All others apply to every bill of every delivery.
 const (
-	truthAtEndOfData = "1 and 2, for a period that ends with the data"
 	completeness     = "3"
 	openCompleteness = "3, for a period with an open end"
 	readingsAddUp    = "the readings differ by the amount"
@@ -94,7 +93,6 @@ var maxExcusedPercent = map[string]int{
 	completeness:     21,
 	"4":              0,
 	"5":              0,
-	truthAtEndOfData: 4,
 	openCompleteness: 15,
 	readingsAddUp:    4,
 	anyCheck:         29,
@@ -146,6 +144,10 @@ type breach struct {
 func (h *history) breaks(id AssumptionID, earliest, latest int64) {
 	h.logf("broken: %s, from %v to %v", id, utc(earliest), utc(latest))
 	h.broken = append(h.broken, breach{id, period{earliest, latest + 1}})
+}
+
+func (h *history) isBroken(p period) bool {
+	return slices.ContainsFunc(h.broken, func(b breach) bool { return b.overlaps(p) })
 }
 
 // namesBreach reports whether the history breaks one of the named assumptions in p.
@@ -281,8 +283,7 @@ func (c *census) add(h *history, p period, arrived int, v verdict) {
 			c.falsified[id]++
 		}
 	}
-	isBroken := slices.ContainsFunc(h.broken, func(b breach) bool { return b.overlaps(p) })
-	if arrived < len(h.ledger) || h.isDamaged(p) || isBroken {
+	if arrived < len(h.ledger) || h.isDamaged(p) || h.isBroken(p) {
 		return
 	}
 	c.sound++
@@ -366,11 +367,12 @@ func (h *history) checkCompleteness(p period, v verdict) {
 	require := func(holds bool, property string) { h.require(holds, property, p, len(h.ledger), v) }
 	switch {
 	case slices.ContainsFunc(h.disputed, p.has):
-		require(!v.complete, "1: the ledger contradicts itself, but the bill is complete")
+		require(!v.complete || h.namesBreach(v.assumed, p), "1: the ledger contradicts itself, but the bill is complete")
 	case !h.isDamaged(p):
 		require(v.complete, "3: all data of a sound period arrived, but the bill is incomplete")
 	case h.lacksEnergy(p):
-		require(!v.complete || h.namesBreach(v.assumed, p), "1: energy is not on the ledger, but the bill is complete")
+		withLeadIn := period{p.from - int64(h.length), p.until} // checkAmounts has judged the period's own assumptions
+		require(!v.complete || h.isBroken(withLeadIn), "1: energy is not on the ledger, but the bill is complete")
 	default:
 		h.excuse(completeness) // the energy is there, but the damage may keep the bill from proving that
 	}
@@ -391,12 +393,12 @@ func (h *history) checkEndOfData(arrived int) {
 			h.Fatal(err)
 		}
 		p := period{o.FromUnixNano, b.Until.UnixNano()}
-		// An exception in the docs: a window ends exactly with the period, and the next begins slightly early.
+		brokenForAll := h.broken
 		if h.truthOf(period{p.until - h.tolerance, p.until}) != (pair{}) {
-			h.excuse(truthAtEndOfData)
-			continue
+			h.breaks(NextWindowOnTime, p.until-h.tolerance, p.until-1) // but only for a period with this end
 		}
 		h.checkAmounts(p, arrived, verdictOf(b))
+		h.broken = brokenForAll
 	}
 }
 
@@ -433,7 +435,7 @@ func TestBillsAgreeWithTheTruth(t *testing.T) {
 		name     string
 		generate func(h *history, midnight time.Time)
 		quirks   int
-	}{{"station", generateStation, 24}, {"intervals", generateIntervals, 23}, {"waveform", generateWaveform, 15}} {
+	}{{"station", generateStation, 24}, {"intervals", generateIntervals, 26}, {"waveform", generateWaveform, 15}} {
 		t.Run(device.name, func(t *testing.T) {
 			var sound int
 			counts := census{falsified: map[AssumptionID]int{}}

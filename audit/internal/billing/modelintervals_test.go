@@ -26,6 +26,7 @@ type chip struct {
 	visit        int       // the index of the next interval; 0 without a visit
 	laterVersion int       // of the parameters after the visit
 	jump         [2]uint64 // what the registers count during the visit, outside any interval
+	resets       bool      // the jump takes the registers to zero
 }
 
 // generateIntervals simulates up to 20 quarter hours around a midnight, of one meter or of two in succession.
@@ -38,6 +39,9 @@ func generateIntervals(h *history, midnight time.Time) {
 	h.every = []Every{0, Every(quarter), Every(20 * time.Minute), Every(time.Hour), Day}[h.intN(5)]
 	h.cut(start, n)
 	meters := h.countIntervals(start, n)
+	if len(meters) == 1 && h.quirk("the meter is decommissioned within an interval", 8) {
+		meters[0].decommission()
+	}
 	for _, c := range meters {
 		c.invents = h.quirk("the table has no registers", 3)
 		if !c.invents {
@@ -45,8 +49,8 @@ func generateIntervals(h *history, midnight time.Time) {
 			c.planVisit(faulty)
 		}
 		c.live(faulty)
-		// An exception in the docs: nothing shows that the last, unfinished interval of a replaced meter is lost.
-		h.transmit(c.signed, faulty && c.end.Sub(start)%quarter == 0)
+		h.transmit(c.signed, faulty)
+		c.findBreaches()
 		if c.invents && h.spoilt {
 			h.damage(c.start.UnixNano(), endOfTime) // any sample may have carried its readings over from a spoilt one
 		}
@@ -89,6 +93,34 @@ func (h *history) countIntervals(start time.Time, n int) []*chip {
 	return meters
 }
 
+// decommission ends the meter's service within its last interval, so that only a period which ends by then is sound.
+func (c *chip) decommission() {
+	lastStart := c.startOf(len(c.intervals) - 1)
+	c.id = decommissionedMeter
+	c.end = lastStart.Add(quarter / 2)
+	c.damage(lastStart.UnixNano(), endOfTime)
+}
+
+// findBreaches records the assumptions that the meter's samples break. They must have been transmitted.
+func (c *chip) findBreaches() {
+	lastStart := c.startOf(len(c.intervals) - 1).UnixNano()
+	visit := c.startOf(c.visit).UnixNano()
+	hasSignedLaterTime := false // of a time after the visit
+	for _, m := range c.signed {
+		covered := c.extent(m)
+		isLastPart := covered.until == c.end.UnixNano() && c.end.Sub(c.start)%quarter != 0
+		if isLastPart && !slices.Contains(c.ledger, m) {
+			c.breaks(NothingAfterLastSample, lastStart, lastStart)
+		}
+		// A reset is in doubt if the calibration changes with it, or if it looks like a table without registers.
+		signedBackwards := hasSignedLaterTime && covered.until == visit
+		if c.resets && (c.laterVersion == doubleConstant || signedBackwards) {
+			c.breaks(NothingBeforeReset, visit, visit)
+		}
+		hasSignedLaterTime = hasSignedLaterTime || covered.from >= visit
+	}
+}
+
 func (c *chip) countInterval(at time.Time, status interval.Status) {
 	amounts := c.deliver(at.UnixNano(), int64(c.intN(1000)))
 	energy := [2]uint32{uint32(amounts[0]), uint32(amounts[1])}
@@ -113,13 +145,20 @@ func (c *chip) planVisit(faulty bool) {
 	case c.quirk("another parameter changes", 6):
 		c.laterVersion = otherUncertainty
 	}
-	if faulty && c.quirk("the registers jump", 2) {
+	switch {
+	case faulty && c.quirk("the registers restart at zero", 3):
+		registers := c.sample(c.visit, c.visit).Registers
+		c.jump = [2]uint64{-registers[0], -registers[1]}
+		c.resets = true
+	case faulty && c.quirk("the registers jump", 2):
 		c.jump[c.intN(2)] = 10 + uint64(c.intN(1000))
+	case c.laterVersion == firstVersion:
+		c.visit = 0
+	}
+	if c.jump != [2]uint64{} {
 		at := c.startOf(c.visit).UnixNano()
 		c.damage(at, at)
 		c.disputed = append(c.disputed, at)
-	} else if c.laterVersion == firstVersion {
-		c.visit = 0
 	}
 }
 
@@ -222,9 +261,10 @@ func (c *chip) signPart(from, until int) (refused bool) {
 		refused = true
 	case !c.invents && at.Before(c.end) && !c.now.After(lastStart) &&
 		c.quirk("an unfinished interval is sent again in full", 6):
-		partial := c.sample(from, until)
-		partial.Intervals[until-from-1].Energy = [2]uint32{}
-		c.sign(partial, lastStart.Add(quarter*2/3))
+		c.signUnfinished(from, until, quarter*2/3)
+	case !c.invents && c.end.Before(c.startOf(until)) && !c.now.After(lastStart) &&
+		c.quirk("a removed meter signs its last interval twice", 2):
+		c.signUnfinished(from, until, quarter/4)
 	case c.quirk("a sample is late, and sent again in time", 20):
 		c.signUnbillable(s, at).Message.Disposition = recordv1.Disposition_DISPOSITION_LATE
 	case c.quirk("a canary is sent", 12):
@@ -240,4 +280,15 @@ func (c *chip) signPart(from, until int) (refused bool) {
 		c.sign(s, at)
 	}
 	return refused
+}
+
+// signUnfinished signs a range of the intervals when the last has lasted only a while, and has no energy yet.
+func (c *chip) signUnfinished(from, until int, elapsed time.Duration) {
+	lastStart := c.startOf(until - 1)
+	partial := c.sample(from, until)
+	partial.Intervals[until-from-1].Energy = [2]uint32{}
+	c.sign(partial, lastStart.Add(elapsed))
+	if c.id == decommissionedMeter || c.end.Before(c.startOf(until)) {
+		c.breaks(NothingAfterLastSample, lastStart.UnixNano(), lastStart.UnixNano()) // until the next copy arrives
+	}
 }

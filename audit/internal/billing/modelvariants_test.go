@@ -101,7 +101,8 @@ func (v *variants) checkGaps() {
 		reach = int64(v.length) // a gap may begin after its interval does
 	}
 	for _, d := range v.truth {
-		if v.has(d.at) && !d.in(b.Registers[0].Amount) {
+		isAssumedAbsent := v.namesBreach(b.Assumptions.IDs(), period{d.at, d.at + 1})
+		if v.has(d.at) && !d.in(b.Registers[0].Amount) && !isAssumedAbsent {
 			v.want(b, fmt.Sprint("a gap at ", utc(d.at)), gapsIn(period{d.at, d.at + reach}) > 0, true)
 		}
 	}
@@ -159,7 +160,7 @@ func (v *variants) checkCounts() {
 	if v.isWaveform() {
 		v.want(b, "the uncertainty", steps(b.Registers[0].U), 7*b.Windows)
 	}
-	if !b.Complete {
+	if !b.Complete || b.Registers[0].Amount != v.truthOf(v.period)[0] {
 		return
 	}
 	for _, s := range v.sums() {

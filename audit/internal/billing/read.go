@@ -111,6 +111,7 @@ type meterReader struct {
 	validUntil  int64               // the end of the last valid table, or the latest end of a valid window
 	endReadings pair                // the readings at the end of the last valid table
 	lastStart   tableStart          // of the last valid table
+	earlierEnds map[pair]bool       // the end readings of the valid tables, until the meter shows its own readings
 }
 
 // A tableStart is the time and the readings with which a table begins.
@@ -217,7 +218,8 @@ func (r *meterReader) trackRegisters(s *sample) error {
 	startsAtZero := s.startReadings == pair{}
 	carriedOverGap := s.startReadings == r.endReadings && s.from != r.validUntil
 	s.readingsAssumed = startsAtZero || carriedOverGap
-	if s.from == r.lastStart.at && s.startReadings == r.lastStart.readings {
+	isRepetition := s.from == r.lastStart.at && s.startReadings == r.lastStart.readings
+	if isRepetition {
 		// s repeats the previous table. If that had no energy, its readings only seem to be carried over.
 		s.readingsAssumed = r.lastStart.assumed
 	}
@@ -230,7 +232,26 @@ func (r *meterReader) trackRegisters(s *sample) error {
 			return err
 		}
 	}
+	if !isRepetition {
+		r.trackOrigin(s.startReadings, r.endReadings)
+	}
 	return nil
+}
+
+// trackOrigin finds out whether the meter has its own readings, given those of each valid table in turn. Without
+// registers, a sender begins its first table at zero, and any other where an earlier one ended.
+func (r *meterReader) trackOrigin(start, end pair) {
+	mayBeMadeUp := r.earlierEnds[start] || len(r.earlierEnds) == 0 && start == pair{}
+	if !mayBeMadeUp {
+		r.meter.ownReadings = true
+	}
+	if r.meter.ownReadings {
+		return
+	}
+	if r.earlierEnds == nil {
+		r.earlierEnds = map[pair]bool{}
+	}
+	r.earlierEnds[end] = true
 }
 
 // trackEarlierSum adds the window s to the opening readings, if it begins before the period and repeats no other.

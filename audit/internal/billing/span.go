@@ -64,6 +64,8 @@ func (s *span) endReadings() pair {
 	return pair{s.startReadings[0] + s.amounts[0], s.startReadings[1] + s.amounts[1]}
 }
 
+func (s *span) startsAtZero() bool { return s.startReadings == pair{} }
+
 // billedAt returns the time that determines the span's period and step: the start of an interval, or the end of a
 // session. The span of a delivery has no length.
 func (s *span) billedAt() int64 {

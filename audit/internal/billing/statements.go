@@ -45,17 +45,11 @@ func (m *meterStatements) isDecommissioned(meterID string) bool {
 	return slices.ContainsFunc(objections.Ranges, isDecommissioning)
 }
 
-// explainReadings reports whether a change of parameters explains why the readings of two adjacent spans differ.
+// explainReadings reports whether a change of parameters explains why the readings of two adjacent spans differ,
+// although the registers stood still between them.
 func (m *meterStatements) explainReadings(before, after *span) bool {
-	if before.lastParametersID == after.firstParametersID {
-		return false
-	}
-	if after.startReadings == (pair{}) {
-		return true // the registers were reset, and no signed data shows what they had counted by then
-	}
-	earlier := m.calibration(before.lastParametersID)
-	later := m.calibration(after.firstParametersID)
-	if earlier == nil || later == nil {
+	earlier, later, changed := m.calibrationChange(before, after)
+	if !changed {
 		return false
 	}
 	for column, end := range before.endReadings() {
@@ -65,6 +59,22 @@ func (m *meterStatements) explainReadings(before, after *span) bool {
 		}
 	}
 	return true
+}
+
+// explainReset reports whether the registers restart at zero between two adjacent spans, as the calibration changes.
+func (m *meterStatements) explainReset(before, after *span) bool {
+	_, _, changed := m.calibrationChange(before, after)
+	return changed && after.startsAtZero()
+}
+
+// calibrationChange returns the calibrations of two spans, and reports whether both are known and differ.
+func (m *meterStatements) calibrationChange(before, after *span) (earlier, later *calibration, changed bool) {
+	if before.lastParametersID == after.firstParametersID {
+		return nil, nil, false
+	}
+	earlier = m.calibration(before.lastParametersID)
+	later = m.calibration(after.firstParametersID)
+	return earlier, later, earlier != nil && later != nil && *earlier != *later
 }
 
 // calibration returns the calibration that the module used with some parameters, or nil if it is unknown.

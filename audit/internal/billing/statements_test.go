@@ -26,6 +26,7 @@ const (
 	doubleConstant
 	coarseConstant
 	coarseAndCorrected
+	coarseAndRestated
 )
 
 var parameterVersions = [][]int64{
@@ -34,6 +35,7 @@ var parameterVersions = [][]int64{
 	doubleConstant:     {2_000_000, 0, 5000, 15, 1_000_000_000},
 	coarseConstant:     {3200, 0, 5000, 15, 1_000_000_000},
 	coarseAndCorrected: {3200, 1234, 5000, 15, 1_000_000_000},
+	coarseAndRestated:  {3200, 0, 5000, 15, 1_000_000_000}, // as when a site is renamed
 }
 
 // inService returns one statement for each of parameterVersions. Bills do not read their times or their meter's id.
@@ -80,10 +82,18 @@ func addStatement(lives *receipt.Lives, payloadType string, m proto.Message) {
 		Envelope: &envelope.Envelope{PayloadType: payloadType, Payload: payload}})
 }
 
+// decommissionedMeter is the id of a meter whose service has ended.
+const decommissionedMeter = "gone"
+
+var afterService = sync.OnceValue(func() *receipt.Lives { return decommissioned(0) })
+
 // livesOf returns the statements that a replica sends with m. Only interval meters have any in these tests.
 func livesOf(m *receipt.Measurement) *receipt.Lives {
 	if len(m.Result.Values) != interval.ValueCount {
 		return nil
+	}
+	if m.Sample.MeterID == decommissionedMeter {
+		return afterService()
 	}
 	return inService()
 }

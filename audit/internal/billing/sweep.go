@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 )
 
@@ -44,6 +45,7 @@ func (b *billBuilder) sweepPeriod() error {
 	}
 	w.checkEnd(furthest)
 	w.checkPredecessor(first)
+	w.checkReplacements()
 	w.reportRemainingUnbillable()
 	return nil
 }
@@ -109,6 +111,7 @@ func (w *sweep) resolveOverlap(earlier, s meterSpan) {
 		earlier.needsPredecessor = false
 		w.addNote("meter %s replaced meter %s at %s; that interval is billed for both",
 			earlier.meter.id, m.id, w.localTime(s.until))
+		w.checkLastSample(m, s.from, s.until)
 		s.markBilled()
 	case !s.measuresSameAs(earlier.span):
 		w.reportOverlap(earlier, s)
@@ -185,19 +188,49 @@ func (w *sweep) checkEnd(last meterSpan) {
 	case w.mayGrow(last):
 		w.checkStepBeforeGap(last)
 		w.addMissing(w.until, w.until, last.samples(), signedUnfinished)
-	case last.nextMayBeginBefore(w.until) && !w.isFollowedAfterPeriod(last):
-		w.addMissing(w.until, w.until, last.samples(), nextWindowUnknown)
+	case last.isWindowEndingAt(w.until) && !w.isFollowedAfterPeriod(last):
+		w.checkNextWindow(last, w.until, w.until)
 	case last.until > w.until && !last.isLeadIn():
 		w.addNote("the last interval ends at %s, after this period; it is billed in full", w.localTime(last.until))
 	}
+	if last.unfinished && !last.isLeadIn() && !w.mayGrow(last) {
+		w.checkLastSample(last.meter, last.from, last.until)
+	}
 }
 
-// nextMayBeginBefore reports whether s ends so close to a boundary that the next window may begin on either side.
-//
-// Known hole: if s ends exactly at the boundary, the next window is assumed not to begin early. Otherwise no bill
-// could include a meter's last window.
-func (s *span) nextMayBeginBefore(boundary int64) bool {
-	return s.until != boundary && s.endsAt(boundary)
+// checkLastSample handles the interval that begins at from, in which m may have been removed. The bill has what m
+// counted until billedUntil. An unbillable sample that goes further is a fault. Without one, the meter is assumed to
+// have counted no more.
+func (w *sweep) checkLastSample(m *billedMeter, from, billedUntil int64) {
+	for i, s := range w.unbillable {
+		if s.meter == m && !s.timeUnknown && s.from <= from && s.until > billedUntil {
+			w.addMissing(from, from, s.samples(), s.whyUnbillable)
+			w.explainsGap[i] = true
+			return
+		}
+	}
+	w.assume(NothingAfterLastSample, m, from, from,
+		"the removed meter %s counted no more in the interval from %s than its samples on the ledger show",
+		m.id, w.localTime(from))
+}
+
+// isWindowEndingAt reports whether s ends so close to a boundary that the next window may begin on either side.
+func (s *span) isWindowEndingAt(boundary int64) bool { return s.slack() > 0 && s.endsAt(boundary) }
+
+// checkNextWindow handles a window s that ends at the end of a period or step, and that no valid window follows. The
+// next may begin before that boundary, which is a fault at the time faultAt. If s ends exactly at the boundary, the
+// next is assumed not to begin early. Otherwise no bill could include a meter's last window.
+func (w *sweep) checkNextWindow(s meterSpan, boundary, faultAt int64) {
+	earliest := s.until - s.slack()
+	next := sort.Search(len(w.unbillable), func(i int) bool { return w.unbillable[i].from >= earliest })
+	beganEarly := next < len(w.unbillable) && w.unbillable[next].from < boundary
+	if s.until != boundary || beganEarly {
+		w.addMissing(faultAt, faultAt, s.samples(), nextWindowUnknown)
+		return
+	}
+	w.assume(NextWindowOnTime, s.meter, earliest, boundary,
+		"the window after counter %d of meter %s, if there is one, does not begin before %s",
+		s.last, s.meter.id, w.localTime(boundary))
 }
 
 // isFollowedAfterPeriod reports whether the window after last is on the ledger, and belongs to a later period.
@@ -224,8 +257,8 @@ func (w *sweep) checkStepBeforeGap(s meterSpan) {
 		// The step is not in the period, or it has the fault for the gap.
 	case s.unfinished && !s.isLeadIn():
 		w.addMissing(earliest, earliest, s.samples(), signedUnfinished)
-	case s.nextMayBeginBefore(stepEnd):
-		w.addMissing(earliest, earliest, s.samples(), nextWindowUnknown)
+	case s.isWindowEndingAt(stepEnd):
+		w.checkNextWindow(s, stepEnd, earliest)
 	}
 }
 
@@ -239,6 +272,35 @@ func (w *sweep) checkPredecessor(first meterSpan) {
 	if slices.ContainsFunc(w.meters, isSilent) {
 		w.addMissing(first.from, first.from, first.samples(),
 			"this meter had no power for part of its first interval, and no other meter has signed that part")
+	}
+}
+
+// checkReplacements finds the meters that lacked power in their first interval, and follow another meter. The other
+// meter may have measured the beginning of that interval, in a sample that has not arrived.
+func (w *sweep) checkReplacements() {
+	for _, successor := range w.meters {
+		if len(successor.billed) == 0 || successor.billed[0].powerCuts == 0 {
+			continue
+		}
+		first := successor.billed[0]
+		for _, m := range w.meters {
+			end := m.endOfIntervals()
+			if end == first.from || end < first.from && first.needsPredecessor {
+				w.checkLastSample(m, first.from, first.from)
+			}
+		}
+	}
+}
+
+// endOfIntervals returns the end of the meter's last interval that the bill uses, or 0 if there is none.
+func (m *billedMeter) endOfIntervals() int64 {
+	switch {
+	case len(m.billed) > 0:
+		return m.billed[len(m.billed)-1].until
+	case len(m.previousEnds) > 0:
+		return m.previousEnds[0].until
+	default:
+		return 0
 	}
 }
 

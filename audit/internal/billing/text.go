@@ -40,7 +40,11 @@ func (b *Bill) Figures() string {
 		fmt.Fprintf(&out, "hint: %s\n", b.Hint)
 	}
 	if b.Complete {
-		fmt.Fprintf(&out, "complete: every %s of the period is accounted for exactly once\n", b.noun())
+		fmt.Fprintf(&out, "complete: every %s of the period is accounted for exactly once%s\n",
+			b.noun(), b.Assumptions.Proviso())
+	}
+	for _, line := range b.Assumptions.Lines() {
+		fmt.Fprintln(&out, line)
 	}
 	return out.String()
 }
@@ -184,6 +188,9 @@ func (b *Bill) writeSteps(out *strings.Builder) {
 			remark = "  contested or corrected"
 		} else if !s.Complete {
 			remark = "  incomplete"
+		}
+		if len(s.Assumptions) > 0 {
+			remark += "  assumes " + JoinIDs(s.Assumptions)
 		}
 		if s.Straddling > 0 {
 			remark += "  the last interval ends later"
