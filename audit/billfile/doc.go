@@ -6,9 +6,11 @@
 // Invariants:
 //   - A file contains no amount. The one billing engine computes every amount from verified records.
 //   - Removing, repeating or exchanging records or statements never gives another complete amount.
+//   - Two verifiers never confirm different amounts for a file that has the supplier's offsets.
 //   - All proofs of a file lead to one certified tree.
 //   - The package opens no connection, and no file except the system's time zones.
 //
 // Known hole: a file cannot show that the meter has no later counter. A later sample never changes a complete amount,
-// but it can contradict an interval and so make the bill incomplete.
+// but it can contradict an interval and so make the bill incomplete. ExamineLater reads such samples from a replica,
+// whose word on the newest counter it must take.
 package billfile

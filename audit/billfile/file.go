@@ -17,6 +17,7 @@ import (
 const (
 	claimsEntry     = archive.BillMain
 	tariffsEntry    = "bill.tariffs"
+	offsetsEntry    = "bill.offsets"
 	statementsEntry = "bill.statements"
 	registerEntry   = "bill.proof"
 	renewalEntry    = "bill.renewal"
@@ -31,6 +32,7 @@ const (
 	maxRecordsBytes    = 8 << 20 // of each entry
 	maxStatementsBytes = 32 << 20
 	maxClaimsBytes     = 4 << 10
+	maxOffsetsBytes    = 4 << 10 // over 140 lines; a zone has at most 4 changes in a year
 )
 
 //go:embed instructions.txt
@@ -43,6 +45,7 @@ func archiveKind() archive.Kind {
 	limits := map[string]int{
 		claimsEntry:     maxClaimsBytes,
 		tariffsEntry:    billing.MaxTariffsBytes,
+		offsetsEntry:    maxOffsetsBytes,
 		statementsEntry: maxStatementsBytes,
 		registerEntry:   receipt.MaxRegisterProofBytes,
 		renewalEntry:    receiptcheck.MaxRenewalBytes,
@@ -60,14 +63,19 @@ type Contents struct {
 	Standing Standing // in the tree of that certificate
 }
 
-// Pack returns the bill file.
+// Pack returns the bill file. It adds this computer's offsets of the claimed zone.
 func (c *Contents) Pack(modified time.Time) ([]byte, error) {
 	claims, err := c.Claims.encode()
 	if err != nil {
 		return nil, err
 	}
+	zone, err := loadZone(c.Claims.Zone)
+	if err != nil {
+		return nil, err
+	}
 	entries := map[string][]byte{
 		claimsEntry:     claims,
+		offsetsEntry:    offsetsOf(zone, c.Claims.From, c.Claims.Until).encode(),
 		statementsEntry: c.Standing.Statements,
 		registerEntry:   c.Standing.Register,
 		"README.txt":    instructions,

@@ -48,7 +48,7 @@ func TestAFileHasNoAmountWithoutItsTrustBundle(t *testing.T) {
 func TestTheEntriesOfAFile(t *testing.T) {
 	_, file := threeHours(t).file(slots(0, 12))
 	got := slices.Sorted(maps.Keys(unzip(file.Content)))
-	want := []string{"README.txt", "bill.json", "bill.proof", "bill.records.1", "bill.statements"}
+	want := []string{"README.txt", "bill.json", "bill.offsets", "bill.proof", "bill.records.1", "bill.statements"}
 	if !slices.Equal(got, want) {
 		t.Errorf("the entries are %q, want %q", got, want)
 	}

@@ -54,11 +54,12 @@ func (e entries) with(name string, content []byte) entries {
 	return changed
 }
 
+// withClaim also removes the offsets, which are those of the old claims.
 func (e entries) withClaim(name string, value any) entries {
 	claims := map[string]any{}
 	must(0, json.Unmarshal(e["bill.json"], &claims))
 	claims[name] = value
-	return e.with("bill.json", must(json.Marshal(claims)))
+	return e.with("bill.json", must(json.Marshal(claims))).with("bill.offsets", nil)
 }
 
 func (e entries) withRecords(parts ...*recordv1.Completeness) entries {

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lacre-metrology/lacre/audit/internal/billing"
 	"github.com/lacre-metrology/lacre/core/receipt"
 )
 
@@ -19,8 +18,12 @@ func (v *Verified) Lead() string {
 		}
 		return out.String()
 	}
-	fmt.Fprintf(&out, "Checked: counters %d to %d, statements as of %s. Later counters are not examined.\n",
-		v.FirstCounter, v.LastCounter, v.local(v.AsOf))
+	later := v.LaterScope()
+	fmt.Fprintf(&out, "Checked: counters %d to %d, statements as of %s. %s.\n",
+		v.FirstCounter, v.LastCounter, v.local(v.AsOf), strings.ToUpper(later[:1])+later[1:])
+	if problem := v.ZoneProblem(); problem != "" && problem != v.Problem {
+		fmt.Fprintf(&out, "Note: %s.\n", problem)
+	}
 	if v.Bill.Assessment != nil {
 		for _, caveat := range v.Bill.Assessment.Caveats {
 			fmt.Fprintf(&out, "Note: %s\n", caveat.Text())
@@ -52,14 +55,13 @@ func (v *Verified) outcomeText() string {
 	case Contested:
 		return "Contested: a notified body contests or corrects records of this bill, so do not use its amounts"
 	case Incomplete:
+		if v.Later.ChangeBill {
+			return "Incomplete: the records are genuine, but later counters on the ledger contradict them or add to them"
+		}
 		return "Incomplete: the records are genuine, but they do not account for the whole period"
 	case Complete:
 	}
-	var amounts []string
-	for _, r := range v.Bill.Registers {
-		amounts = append(amounts, r.Name+" "+billing.Quantity(r.Difference, r.Unit))
-	}
-	return "Genuine and complete: " + strings.Join(amounts, ", ")
+	return "Genuine and complete: " + formatAmounts(v.Bill)
 }
 
 // String formats the outcome, the claims and the bill for display. Times are in the claimed zone.

@@ -50,7 +50,7 @@ func (t Today) open(trusted *trust.Bundle) (*provenStatements, error) {
 	return statements, nil
 }
 
-// Update is like Confirm, and also replaces the file's statements with today's. It does not examine later counters.
+// Update is like Confirm, and also replaces the file's statements with today's. See also ExamineLater.
 func (v *Verified) Update(trusted *trust.Bundle, today Today) error {
 	if err := v.Confirm(trusted, today.Current, nil); err != nil || v.Bill == nil {
 		return err

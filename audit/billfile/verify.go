@@ -28,7 +28,7 @@ type Outcome string
 const (
 	Forged      Outcome = "forged"      // a signature or a proof is false
 	Uncheckable Outcome = "uncheckable" // the trust bundle or a statement is missing, or the claims give no bill
-	Unconfirmed Outcome = "unconfirmed" // the signers were replaced, or a comparison with today's ledger failed
+	Unconfirmed Outcome = "unconfirmed" // replaced signers, no answer from today's ledger, or other zone data
 	Contested   Outcome = "contested"   // a statement contests or corrects a billed record
 	Incomplete  Outcome = "incomplete"  // the file does not account for the whole period
 	Complete    Outcome = "complete"
@@ -48,6 +48,8 @@ type Verified struct {
 	OtherNetwork bool `json:"-"`
 
 	Claims Claims `json:"claims"`
+	// ZoneDifference is nil unless the file's offsets differ from this computer's. The bill then has no tariff periods.
+	ZoneDifference *ZoneDifference `json:"zoneDifference,omitempty"`
 	Findings
 	// Unchecked lists the entries that were not read, such as the instructions.
 	Unchecked []string `json:"unchecked,omitempty"`
@@ -59,14 +61,17 @@ type Verified struct {
 	options    billing.Options // from Claims
 	rows       []billing.Row   // in the order of their counters
 	statements *provenStatements
+	hasOffsets bool // the file has the supplier's offsets
+	later      laterFindings
 }
 
 // Findings holds the facts that a file proves. It is zero if the file is forged or uncheckable.
 type Findings struct {
-	// FirstCounter and LastCounter are the ends of the examined range. Later counters may exist.
+	// FirstCounter and LastCounter are the ends of the file's range. Later counters may exist.
 	FirstCounter    uint64               `json:"firstCounter,omitempty"`
 	LastCounter     uint64               `json:"lastCounter,omitempty"`
 	MissingCounters []completeness.Range `json:"missingCounters,omitempty"`
+	Later           *Later               `json:"laterCounters,omitempty"`
 	// StartUnproven reports that counters before FirstCounter may have intervals of the period.
 	StartUnproven bool          `json:"startUnproven,omitempty"`
 	AsOf          time.Time     `json:"asOf,omitzero"`  // all statements up to this time were examined
@@ -111,8 +116,27 @@ func (v *Verified) unpack(content []byte) (contents *Contents, err error) {
 	}
 	v.Unchecked = v.archive.Others
 	v.Claims = contents.Claims
-	v.options, err = v.Claims.options()
-	return contents, err
+	if v.options, err = v.Claims.options(); err != nil {
+		return nil, err
+	}
+	return contents, v.checkOffsets()
+}
+
+// checkOffsets compares the supplier's offsets, if the file has them, with this computer's.
+func (v *Verified) checkOffsets() error {
+	text := v.archive.Entries[offsetsEntry]
+	if text == nil {
+		return nil
+	}
+	supplier, err := parseOffsets(text, v.Claims.From)
+	if err != nil {
+		return fmt.Errorf("%s: %w", offsetsEntry, err)
+	}
+	v.hasOffsets = true
+	if v.ZoneDifference = v.Claims.compareOffsets(supplier, v.options.Zone); v.ZoneDifference != nil {
+		v.options.Tariffs = nil
+	}
+	return nil
 }
 
 func (v *Verified) fail(outcome Outcome, problem string) {
@@ -230,6 +254,12 @@ func (v *Verified) conclude() {
 		v.Outcome = Contested
 	case !v.Bill.Complete:
 		v.Outcome = Incomplete
+	case v.ZoneDifference != nil && v.Claims.Tariffs != nil:
+		// The total does not depend on the zone, so a file without tariffs is complete on every computer.
+		v.Outcome = Unconfirmed
+		v.Problem = v.ZoneProblem()
+		v.Bill.Complete = false
+		v.Bill.Open = append(v.Bill.Open, "the supplier's time zone data differ from this computer's")
 	default:
 		v.Outcome = Complete
 	}
@@ -264,17 +294,23 @@ func (v *Verified) examine() (err error) {
 	v.StartUnproven = first.CapturedAtUnixNano >= v.options.FromUnixNano && first.Counter != state.FirstCounter(meter)
 
 	v.AsOf = v.statements.asOf
-	v.Bill, err = v.compute(v.options)
-	return err
+	if v.Bill, err = v.compute(v.options); err != nil {
+		return err
+	}
+	v.applyLater()
+	return nil
 }
 
-// whyUnconfirmed returns the reason why the file's tree may not be part of today's ledger, or "".
+// whyUnconfirmed returns the reason why today's ledger may not confirm the file, or "".
 func (v *Verified) whyUnconfirmed() string {
 	if step := v.Newest.Step(receipt.StepCurrentLedger); step.Name != "" && step.Verdict != receipt.Verified {
 		return "the comparison with today's ledger failed: " + step.Detail
 	}
 	if step := v.Newest.Step(receipt.StepSigners); step.Name != "" && step.Verdict != receipt.Verified {
 		return "the keys that certified the records have been replaced"
+	}
+	if v.later.err != nil {
+		return "the later counters could not be examined: " + v.later.err.Error()
 	}
 	return ""
 }
@@ -286,6 +322,7 @@ func (v *Verified) compute(o billing.Options) (*billing.Bill, error) {
 	if err != nil {
 		return nil, err
 	}
+	v.assumeZoneData(bill)
 	if v.StartUnproven {
 		bill.Open = append(bill.Open, "the file begins neither before the period nor with the meter's first sample")
 	}
@@ -306,7 +343,7 @@ func (v *Verified) compute(o billing.Options) (*billing.Bill, error) {
 }
 
 // Days returns the energy of each day in the claimed zone. A step is complete if the file's records cover it; only
-// the Outcome reports whether they may be used.
+// the Outcome reports whether they may be used. Days fails if there is a ZoneDifference.
 func (v *Verified) Days() ([]Step, error) { return v.steps(billing.Day) }
 
 // Hours is like Days for each hour.
@@ -315,6 +352,9 @@ func (v *Verified) Hours() ([]Step, error) { return v.steps(billing.Every(time.H
 func (v *Verified) steps(every billing.Every) ([]Step, error) {
 	if v.Bill == nil {
 		return nil, errors.New(v.Problem)
+	}
+	if v.ZoneDifference != nil {
+		return nil, errors.New(v.ZoneProblem())
 	}
 	o := v.options
 	o.Every = every

@@ -14,8 +14,11 @@ import (
 	"io"
 	"iter"
 
+	"golang.org/x/text/unicode/norm"
+
 	"github.com/lacre-metrology/lacre/audit/internal/billing"
 	"github.com/lacre-metrology/lacre/audit/internal/canaries"
+	"github.com/lacre-metrology/lacre/audit/internal/tariff"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -46,8 +49,11 @@ type (
 // MaxTariffsBytes limits the size of a file of tariff periods.
 const MaxTariffsBytes = billing.MaxTariffsBytes
 
-// ParseTariffs reads a file of tariff periods, as docs/reference/tariffs.md describes it.
-func ParseTariffs(content []byte) (*Tariffs, error) { return billing.ParseTariffs(content) }
+// ParseTariffs reads a file of tariff periods, as docs/reference/tariffs.md describes it. It converts the names to
+// Unicode's composed form (NFC), so that two spellings which look the same are one period.
+func ParseTariffs(content []byte) (*Tariffs, error) {
+	return tariff.ParseNormalising(content, norm.NFC.String)
+}
 
 // ParseEvery parses "day", "month", "hour", or a number of minutes that divides an hour, such as "15m".
 func ParseEvery(text string) (Every, error) { return billing.ParseEvery(text) }
@@ -143,14 +149,15 @@ func (l Ledger) openSource(ctx context.Context, meter string) (billing.Source, e
 // rows yields the verified measurements that meter captured at or after fromUnixNano, in the order of their counters.
 // l must have the canary tests.
 func (l Ledger) rows(ctx context.Context, meter string, fromUnixNano int64) iter.Seq2[billing.Row, error] {
-	o := measurements.Options{
-		Trust:          l.Trust,
-		Meter:          meter,
-		FromUnixNano:   fromUnixNano,
-		Progress:       l.Progress,
-		RequireSettled: true,
-		Reveals:        l.Reveals.Reveals(meter),
-	}
+	return l.selectedRows(ctx, measurements.Options{Meter: meter, FromUnixNano: fromUnixNano})
+}
+
+// selectedRows is like rows for the measurements that o selects.
+func (l Ledger) selectedRows(ctx context.Context, o measurements.Options) iter.Seq2[billing.Row, error] {
+	o.Trust = l.Trust
+	o.Progress = l.Progress
+	o.RequireSettled = true
+	o.Reveals = l.Reveals.Reveals(o.Meter)
 	return func(yield func(billing.Row, error) bool) {
 		reader := measurements.New(l.Client, o)
 		for row, err := range reader.Rows(ctx) {

@@ -25,8 +25,14 @@ const (
 	maxNameRunes = 40
 )
 
-// Parse reads a file of at most MaxBytes.
+// Parse reads a file of at most MaxBytes. Two names are the same only if their bytes are.
 func Parse(content []byte) (*Schedule, error) {
+	return ParseNormalising(content, func(name string) string { return name })
+}
+
+// ParseNormalising is like Parse, but first replaces each name with its normal form. The caller supplies that function,
+// because the browser's checker for bill files has no room for Unicode's tables.
+func ParseNormalising(content []byte, normalise func(name string) string) (*Schedule, error) {
 	if len(content) > MaxBytes {
 		return nil, fmt.Errorf("it is larger than %s; is it the right file?", userfile.Size(MaxBytes))
 	}
@@ -37,6 +43,7 @@ func Parse(content []byte) (*Schedule, error) {
 	s := &Schedule{titles: titles}
 	var holidays []entry
 	for _, e := range entries {
+		e.name = normalise(e.name)
 		if strings.ContainsAny(e.days, "0123456789") {
 			holidays = append(holidays, e)
 		} else if err := s.addRule(e); err != nil {

@@ -55,9 +55,9 @@ func verifyBill(ctx context.Context, a *base.App, file receiptcheck.File, o rece
 	}
 	var todayErr error
 	if r.today.ask && bill.Bill != nil {
-		todayErr = r.today.consultBill(ctx, bill, o.Trust)
+		todayErr = r.today.consultBill(ctx, bill, o.Trust, true)
 	}
-	if withDays && bill.Bill != nil {
+	if withDays && bill.Bill != nil && bill.ZoneDifference == nil {
 		if bill.Bill.Steps, err = bill.Days(); err != nil {
 			return err
 		}
@@ -72,6 +72,8 @@ func verifyBill(ctx context.Context, a *base.App, file receiptcheck.File, o rece
 	switch {
 	case todayErr != nil:
 		return base.Undecided(ctx, fmt.Errorf("the bill's status today is unknown: %w", todayErr))
+	case bill.Outcome == billfile.Complete && withDays && bill.ZoneDifference != nil:
+		return base.Exit(base.ExitUndecidable) // the output says why it has no days
 	case bill.Outcome == billfile.Complete:
 		return nil
 	case bill.Outcome == billfile.Forged, bill.Outcome == billfile.Contested && r.unchallenged:
@@ -125,19 +127,28 @@ func unusedParts(bill *billfile.Verified) (notes []string) {
 	return notes
 }
 
-// consultBill compares a bill file with today's ledger, and recomputes it with today's statements. After an error, its
-// outcome is at best unconfirmed.
-func (t *todayFlags) consultBill(ctx context.Context, bill *billfile.Verified, trusted *trust.Bundle) error {
-	var today billfile.Today
-	err := t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+// consultBill compares a bill file with today's ledger, and recomputes it with today's statements and, if withLater is
+// set, the later counters. After an error, its outcome is at best unconfirmed.
+func (t *todayFlags) consultBill(ctx context.Context, bill *billfile.Verified, trusted *trust.Bundle,
+	withLater bool) error {
+	answered := false
+	err := t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		trusted = change.Newer(ctx, client, trusted)
-		today, err = bills.Ledger{Client: client, Trust: trusted}.Today(ctx, bill)
-		return err
+		ledger := bills.Ledger{Client: client, Trust: trusted}
+		today, err := ledger.Today(ctx, bill)
+		if err != nil {
+			return err
+		}
+		answered = true
+		if err := bill.Update(trusted, today); err != nil || !withLater {
+			return err
+		}
+		return ledger.ExamineLater(ctx, bill)
 	})
-	if err != nil {
+	if !answered {
 		return bill.Confirm(trusted, receiptcheck.Current{}, err)
 	}
-	return bill.Update(trusted, today)
+	return err
 }
 
 // draftBillRenewal is draftRenewal for a bill file. The renewal of its newest record covers all of its records.
@@ -164,7 +175,7 @@ func draftBillRenewal(ctx context.Context, client ledgerv1.LedgerServiceClient, 
 func (r *renewRun) assessBillToday(ctx context.Context, a *base.App, draft *renewalDraft) error {
 	bill := draft.bill
 	inFile := bill.Bill
-	err := r.consultBill(ctx, bill, draft.trust)
+	err := r.consultBill(ctx, bill, draft.trust, false) // a renewal needs only public data
 	switch {
 	case bill.Outcome == billfile.Forged:
 		return refutation(bill.Problem, bill.BeyondEpoch)

@@ -53,6 +53,18 @@ func summariseBill(v *billfile.Verified) base.Summary {
 	}
 	s.Warnings = append(s.Warnings, v.Bill.Notes...)
 	s.Next = []string{billHint(v.Outcome)}
+	switch problem := v.ZoneProblem(); problem {
+	case "":
+	case v.Problem:
+		s.Verdict = "Not confirmed: the tariff periods depend on time zone data that differ"
+		s.Problems = []string{problem}
+		s.Next = nil // the problem has its remedy, and --today does not help
+	default:
+		s.Warnings = append(s.Warnings, problem)
+	}
+	if v.Outcome == billfile.Incomplete && v.Later.ChangeBill {
+		s.Next = []string{"Ask the supplier about the later counters, and for a new bill."}
+	}
 	if v.BeyondEpoch {
 		s.Next = []string{beyondEpochHint}
 	}
@@ -103,7 +115,7 @@ func addBillScope(s *base.Summary, v *billfile.Verified) {
 	local := func(t time.Time) string { return t.In(zone).Format(timeLayout) }
 	s.Add("Meter", fmt.Sprintf("%s, registered at %q", v.Claims.Meter, v.Site))
 	s.Add("Period", local(v.Claims.From)+" until "+local(v.Claims.Until))
-	s.Add("Checked", fmt.Sprintf("counters %d to %d; later counters are not examined", v.FirstCounter, v.LastCounter))
+	s.Add("Checked", fmt.Sprintf("counters %d to %d; %s", v.FirstCounter, v.LastCounter, v.LaterScope()))
 	s.Add("As of", local(v.AsOf)+"; later objections are not known")
 	addExisted(s, v.Newest.Existed, zone)
 }

@@ -15,6 +15,7 @@ var lacre = lacre || {};
  * @property {string} zone
  * @property {{name: string, days: TariffDay[], from: string, until: string}[]} [rules]
  * @property {string[]} [holidays]
+ * @property {{at: LocalTime, supplier: string, verifier: string}} [zoneDifference] with the time in UTC
  * @property {string} [site]
  * @property {BillCounters} counters
  * @property {BillCounters[]} [missingCounters]
@@ -52,7 +53,8 @@ lacre.bill = (() => {
   const outcome = (a) => a.billOutcome || "unreadable";
 
   /** @param {Answer} a */
-  const headline = (a) => a.beyondEpoch ? lacre.assessmentWords("beyondEpoch") : t(outcome(a));
+  const headline = (a) => a.beyondEpoch ? lacre.assessmentWords("beyondEpoch") :
+    t(a.onlyZone ? "zoneUnconfirmed" : outcome(a));
 
   /**
    * Formats a time in the bill's zone, with seconds if it has any.
@@ -111,11 +113,21 @@ lacre.bill = (() => {
     if (a.billOutcome === "uncheckable" && !a.trust) {
       return checkWords("noTrust");
     }
+    if (a.onlyZone) {
+      return t("zoneUnconfirmedWhy");
+    }
     if (a.billOutcome === "unconfirmed") {
       return t("unconfirmedWhy") + " " + checkWords(lacre.root ? "settle" : "settleOffline");
     }
     return t(`${outcome(a)}Why`);
   };
+
+  /**
+   * Explains why a bill has no amounts by tariff period, day or hour.
+   * @param {Bill} bill
+   */
+  const zoneDifference = ({ zone, zoneDifference: d }) => d && el("p", { id: "zone-difference" },
+    t("zoneDiffers", { zone, time: `${moment(d.at)} UTC`, supplier: d.supplier, verifier: d.verifier }));
 
   /**
    * Renders the first card: the outcome, the total, and what was examined.
@@ -125,6 +137,7 @@ lacre.bill = (() => {
     const { bill } = a;
     const complete = a.billOutcome === "complete";
     const why = el("p", { class: "why" }, explanation(a));
+    const end = bill?.zoneDifference ? withOffset : moment;
     return el("section",
       { class: "card bill verdict " + colours[outcome(a)], id: "verdict", "data-outcome": outcome(a) },
       el("h2", { tabindex: "-1" }, headline(a)),
@@ -133,11 +146,12 @@ lacre.bill = (() => {
         bill?.total && (complete ? large(bill.total) : small(bill.total)),
         bill && el("p", { id: "examined" }, t("examined", { ...bill.counters, time: withOffset(bill.asOf) })),
         complete && why),
-      bill && el("p", null, t("claimed", { meter: bill.meter, from: moment(bill.from), until: moment(bill.until) })),
+      bill && zoneDifference(bill),
+      bill && el("p", null, t("claimed", { meter: bill.meter, from: end(bill.from), until: end(bill.until) })),
       bill?.assessment && lacre.assessment.caveats(bill.assessment),
       a.existed && el("p", { class: "existed" },
         t("existed", { time: lacre.time(a.existed.by), authority: a.existed.authority }),
-        a.billOutcome === "unconfirmed" && " " + checkWords("existedOnly")),
+        a.billOutcome === "unconfirmed" && !a.onlyZone && " " + checkWords("existedOnly")),
       [a.why, ...a.ignored || [], ...bill?.notes || []].map(technical));
   };
 

@@ -19,6 +19,12 @@ lacre.billWords = lacre.words({
       "file.",
     unconfirmedWhy: "The keys that certified it have been replaced. This is common for an old file, but anyone who " +
       "obtained the retired keys could have forged it.",
+    zoneUnconfirmed: "Not confirmed: the tariff periods cannot be checked",
+    zoneUnconfirmedWhy: "The records are genuine and cover the period, but the energy of each tariff period depends " +
+      "on the local time.",
+    zoneDiffers: "At {time}, the time zone {zone} is {supplier} for the supplier but {verifier} for this page, so " +
+      "the energy is not divided by tariff period, day or hour. Try a current copy of this page. If the difference " +
+      "remains, ask your supplier for a new bill.",
     contestedWhy: "The competent authority decides what may be billed: show it this page.",
     incompleteWhy: "The reasons are listed below. Ask your supplier for a complete file, or how it arrived at the " +
       "amount on your bill.",
@@ -108,6 +114,12 @@ lacre.billWords = lacre.words({
       "distribuidora.",
     unconfirmedWhy: "As chaves que o certificaram foram substituídas. Isso é comum em arquivos antigos, mas quem " +
       "tiver obtido as chaves desativadas pode tê-lo forjado.",
+    zoneUnconfirmed: "Não confirmado: não é possível conferir os postos tarifários",
+    zoneUnconfirmedWhy: "Os registros são autênticos e cobrem o período, mas a energia de cada posto tarifário " +
+      "depende da hora local.",
+    zoneDiffers: "Em {time}, o fuso horário {zone} é {supplier} para a distribuidora, mas {verifier} para esta " +
+      "página. Por isso, a energia não é dividida por posto tarifário, dia ou hora. Tente uma cópia atual desta " +
+      "página. Se a diferença continuar, peça uma nova fatura à distribuidora.",
     contestedWhy: "A autoridade competente decide o que pode ser cobrado: mostre a ela esta página.",
     incompleteWhy: "Os motivos estão abaixo. Peça à distribuidora um arquivo completo ou pergunte como ela chegou " +
       "ao consumo da sua fatura.",

@@ -40,6 +40,7 @@ var lacre = lacre || {};
  * @property {{origin: string, digest: string}} [trust]
  * @property {Signals} [signals]
  * @property {BillOutcome} [billOutcome] absent if the bill file cannot be read
+ * @property {boolean} [onlyZone] the bill is unconfirmed only because the time zone data differ
  * @property {boolean} [beyondEpoch] retired keys validly signed the bill file beyond their epoch
  * @property {Bill} [bill] absent if the bill file is forged or uncheckable
  */

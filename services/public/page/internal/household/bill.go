@@ -19,6 +19,10 @@ type Bill struct {
 	Rules    []Rule    `json:"rules,omitempty"`
 	Holidays []string  `json:"holidays,omitempty"`
 
+	// ZoneDifference is nil unless the supplier's zone data differ from the page's. There are then no tariff amounts,
+	// days or hours.
+	ZoneDifference *billfile.ZoneDifference `json:"zoneDifference,omitempty"`
+
 	Site            string     `json:"site,omitempty"`
 	Counters        Counters   `json:"counters"`
 	MissingCounters []Counters `json:"missingCounters,omitempty"`
@@ -95,6 +99,7 @@ func describe(v *billfile.Verified) (*Bill, error) {
 		Against:       v.Bill.Against,
 		Notes:         v.Bill.Notes,
 	}
+	b.ZoneDifference = v.ZoneDifference
 	if tariffs := v.Claims.Tariffs; tariffs != nil {
 		b.Holidays = tariffs.Holidays()
 		for _, rule := range tariffs.Rules() {
@@ -117,6 +122,9 @@ func (b *Bill) setAmounts(v *billfile.Verified) {
 	b.Total = energyOf(billfile.Step{Sum: v.Bill.Sum})
 	for _, tariff := range v.Bill.Tariffs {
 		b.Tariffs = append(b.Tariffs, Tariff{Name: tariff.Name, Energy: energyOf(billfile.Step{Sum: tariff.Sum})})
+	}
+	if v.ZoneDifference != nil {
+		return
 	}
 	// The outcome does not depend on the charts.
 	days, err := v.Days()

@@ -33,6 +33,7 @@ type Answer struct {
 	// Why explains in English why the file is unreadable, forged, uncheckable or unconfirmed.
 	Why         string                `json:"why,omitempty"`
 	BeyondEpoch bool                  `json:"beyondEpoch,omitempty"` // see billfile.Verified
+	OnlyZone    bool                  `json:"onlyZone,omitempty"`    // it is unconfirmed only because of Bill.ZoneDifference
 	Ignored     []string              `json:"ignored,omitempty"`     // why time stamps or the renewal were not used
 	Existed     *receiptcheck.Existed `json:"existed,omitempty"`
 	Sizes       []uint64              `json:"sizes,omitempty"` // of the trees to compare with today's ledger
@@ -54,6 +55,12 @@ func Check(q Question) Answer {
 	}
 	a.Ignored = v.Newest.Ignored
 	a.Existed = v.Newest.Existed
+	if v.ZoneDifference != nil && v.Problem == v.ZoneProblem() {
+		// The page words this problem itself, and today's ledger cannot settle it.
+		a.OnlyZone = true
+		a.Why = ""
+		return a
+	}
 	a.Sizes = v.Newest.Sizes()
 	return a
 }
