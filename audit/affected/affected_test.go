@@ -12,13 +12,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/audit/affected"
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/internal/period/periodtest"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/audit/measurements/measurementstest"
-	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -125,31 +123,6 @@ func TestS6_AffectedNamesWhatIsMissing(t *testing.T) {
 	r.Missing = []*ledgerv1.CounterRange{{First: 5, Last: 6}}
 	if got, total = list(t, r, affected.Question{Parameters: "m-1/2"}, affected.Options{}); total.Complete || got != nil {
 		t.Errorf("%v, %+v", got, total)
-	}
-}
-
-// Intervals from before the end of a period can be captured after it, and under later parameters.
-func TestAnEndWarnsOnlyOfIntervalsAndSessions(t *testing.T) {
-	for _, hasTimes := range []bool{false, true} {
-		algorithm := measurementstest.Mass()
-		if hasTimes {
-			algorithm.Schema.Values[1] = approval.Field{Name: schema.StartsAt, Unit: schema.UnixTime}
-			algorithm.Schema.Values[2] = approval.Field{Name: schema.EndsAt, Unit: schema.UnixTime}
-		}
-		r := &measurementstest.Replica{N: receipttest.FoundUnder(t, algorithm, 3)}
-		r.N.Register("m-1")
-		r.N.NowUnix += 60
-		r.N.LayAnew("m-1", 8)
-
-		const warning = "the period selects capture times"
-		_, total := list(t, r, affected.Question{Meter: "m-1", UntilUnixNano: 1}, affected.Options{})
-		if strings.Contains(total.String(), warning) != hasTimes {
-			t.Errorf("hasTimes is %t, and the total is:\n%s", hasTimes, &total)
-		}
-		_, err := find(t, r, affected.Question{Parameters: "m-1/2", UntilUnixNano: 1})
-		if !errors.Is(err, affected.ErrNothing) || strings.Contains(err.Error(), warning) != hasTimes {
-			t.Errorf("hasTimes is %t, and the error is %v", hasTimes, err)
-		}
 	}
 }
 

@@ -51,7 +51,6 @@ type Total struct {
 	Zone  *time.Location       `json:"-"` // time zone that String uses; nil means UTC
 
 	first, last int64
-	endsEarly   bool // as in Scope
 	// Unconfirmed is a notice that only replaced keys certify the ledger (rule B6).
 	Unconfirmed string `json:"unconfirmed,omitempty"`
 }
@@ -81,7 +80,6 @@ func (s *Scope) Reader(client ledgerv1.LedgerServiceClient, o Options) *Reader {
 	r := &Reader{scope: s, client: client, Options: o, have: make([]measurements.Counters, len(s.Parts)),
 		of: map[string][]int{}, usable: make([][]measurements.Place, len(s.Parts)),
 		Total: Total{CertifiedHeight: s.CertifiedHeight, AsOf: s.AsOf, Missing: []Gap{}, Open: []Gap{}}}
-	r.Total.endsEarly = s.endsEarly
 	for i, part := range s.Parts {
 		r.of[part.Meter] = append(r.of[part.Meter], i)
 	}
@@ -305,9 +303,6 @@ func (t *Total) String() string {
 	if t.Coming > 0 {
 		fmt.Fprintf(&b, "%s may have further measurements that are not on the ledger yet\n",
 			many(uint64(t.Coming), "meter"))
-	}
-	if t.endsEarly {
-		fmt.Fprintf(&b, "warning: %s\n", endsEarlyWarning)
 	}
 	return b.String()
 }

@@ -7,6 +7,8 @@
 // Invariants:
 //   - The meters and their relevant capture times are derived from all certified statements on meters, so a replica
 //     cannot hide a meter.
+//   - A period selects a measurement by its capture or by the time that it covers, like a doubt (rule S12). A meter of
+//     intervals or sessions is therefore read up to its newest counter.
 //   - A list is reported as complete only if no meter's counters have a gap and the measurements just before and
 //     after the period were seen. Gaps are listed.
 //
@@ -20,11 +22,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/core/approval"
@@ -47,7 +47,9 @@ type Question struct {
 	Parameters  string // statement digest or a prefix of it, or METER/VERSION
 	Certificate string // verification certificate, or its statement digest or a prefix
 
-	FromUnixNano, UntilUnixNano int64 // capture times; the end is exclusive, 0 means no bound
+	// The period selects measurements that were captured in it, or that cover a part of it. The end is exclusive, and 0
+	// means no bound.
+	FromUnixNano, UntilUnixNano int64
 }
 
 // Scope lists the meters and periods that match a Question, according to the
@@ -59,17 +61,16 @@ type Scope struct {
 	AsOf            string           // its time, RFC 3339
 
 	modules map[digest.Digest]*approval.Approval // first approval of each module
-	// endsEarly reports that the question's end may exclude intervals or sessions from before that end.
-	endsEarly bool
 }
 
-// Part is one period of one meter.
+// Part is a range of one meter's capture times in which measurements may match.
 type Part struct {
 	Meter                       string
 	FromUnixNano, UntilUnixNano int64 // capture times; the end is exclusive, 0 means no bound
 
 	timeline    *timeline
-	certificate []string // one of these certificates must cover the capture; nil means any
+	asked       receipt.Span // the question's period, within the validity of the certificates
+	certificate []string     // one of these certificates must cover the measurement; nil means any
 }
 
 // timeline is a meter's history, derived from its statements.
@@ -133,16 +134,10 @@ func Find(register *history.Register, q Question) (*Scope, error) {
 		if q.Meter != "" && id != q.Meter {
 			continue
 		}
-		for _, part := range w.parts(timelines[id]) {
+		for _, part := range w.parts(s, timelines[id]) {
 			part.Meter = id
 			s.Parts = append(s.Parts, part)
 		}
-		if w.mayCaptureLater(s, timelines[id]) {
-			s.endsEarly = true
-		}
-	}
-	if len(s.Parts) == 0 && s.endsEarly {
-		return nil, fmt.Errorf("%w; however, %s", ErrNothing, endsEarlyWarning)
 	}
 	if len(s.Parts) == 0 {
 		return nil, ErrNothing
@@ -200,85 +195,14 @@ func timelineOf(id string, stated []receipt.Stated) (*timeline, error) {
 	return l, nil
 }
 
-// span is a half-open time interval.
-type span struct{ from, until int64 }
-
-func (a span) and(b span) span { return span{max(a.from, b.from), min(a.until, b.until)} }
-
-// parts returns the periods of a meter that match the question.
-func (w *wanted) parts(l *timeline) (parts []Part) {
-	asked := span{w.FromUnixNano, cmp.Or(w.UntilUnixNano, math.MaxInt64)}
-	var certificates []string
-	if w.Certificate != "" {
-		covered := span{math.MaxInt64, 0}
-		for _, v := range w.certificates[l] {
-			certificates = append(certificates, v.GetCertificate())
-			covered = span{min(covered.from, v.GetValidFromUnixNano()), max(covered.until, v.GetValidUntilUnixNano())}
-		}
-		asked = asked.and(covered)
-	}
-	for i, p := range l.versions {
-		under := span{p.FromUnixNano, math.MaxInt64}
-		if i+1 < len(l.versions) {
-			under.until = l.versions[i+1].FromUnixNano
-		}
-		if under = under.and(asked); under.from >= under.until || w.module != nil && p.Algorithm != *w.module ||
-			w.parameters != nil && p.Statement != *w.parameters {
-			continue
-		}
-		w.used[p.Algorithm] = true
-		until := under.until
-		if until == math.MaxInt64 {
-			until = 0
-		}
-		if n := len(parts); n > 0 && parts[n-1].UntilUnixNano == under.from {
-			parts[n-1].UntilUnixNano = until
-			continue
-		}
-		parts = append(parts, Part{FromUnixNano: under.from, UntilUnixNano: until, timeline: l, certificate: certificates})
-	}
-	return parts
-}
-
-const endsEarlyWarning = "the period selects capture times, so intervals or sessions that were signed or imported " +
-	"after it are not listed; to list them, leave out the end of the period (--until)"
-
-// mayCaptureLater reports whether a meter can capture intervals or sessions that match the question but for its end.
-func (w *wanted) mayCaptureLater(s *Scope, l *timeline) bool {
-	if w.UntilUnixNano == 0 {
-		return false
-	}
-	later := *w
-	later.FromUnixNano = w.UntilUnixNano
-	later.UntilUnixNano = 0
-	later.used = map[digest.Digest]bool{}
-	later.parts(l) // fills later.used
-	for module := range later.used {
-		if terms := s.modules[module]; terms != nil && statesPeriod(terms.Schema.Values) {
-			return true
-		}
-	}
-	return false
-}
-
-// statesPeriod reports whether results with these fields state the time that they cover.
-func statesPeriod(fields []approval.Field) bool {
-	_, has := receipt.PeriodOf(fields, abi.Output{Values: make([]int64, len(fields))}, 0)
-	return has
-}
-
-// basis returns what a row depends on, or nil if the requested certificate does not cover the
-// row.
+// basis returns what a row depends on, or nil if the row does not match the question.
 func (p *Part) basis(s *Scope, r *measurements.Row, owner string) (*measurements.Basis, error) {
+	if selected, err := p.selects(r); err != nil || !selected {
+		return nil, err
+	}
 	certificate, err := p.timeline.index.Certificate(p.Meter, r.CapturedAtUnixNano, r.Record)
 	if err != nil {
 		return nil, err
-	}
-	if p.certificate != nil && !slices.Contains(p.certificate, certificate) {
-		corrected, err := p.timeline.index.Certificate(p.Meter, r.CapturedAtUnixNano, math.MaxUint64)
-		if err != nil || !slices.Contains(p.certificate, corrected) {
-			return nil, err
-		}
 	}
 	parameters := p.timeline.parameters[r.Measurement.Claim.Registration]
 	if parameters == nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/heartbeat"
@@ -41,15 +42,22 @@ func (r *Reader) Conclude(ctx context.Context, t *Totals) error {
 		return err
 	}
 	t.open(why)
-	t.conclude()
 	hasPeriod := r.options.FromUnixNano != 0 || r.options.UntilUnixNano != 0
-	if m := t.last.Measurement; hasPeriod && m != nil && signsLater(m.Claim.Algorithm) {
+	if hasPeriod && (t.first.statesPeriod() || t.last.statesPeriod()) {
+		t.open("intervals or sessions of this period may have been captured later, and those listed may be of another")
 		t.Note = captureTimesNote
 	}
+	t.conclude()
 	return nil
 }
 
-// captureTimesNote explains what a period selects of a meter for which signsLater is true.
+// statesPeriod reports whether the results of a row's module state the time that they cover.
+func (r *Row) statesPeriod() bool {
+	_, has := receipt.PeriodOf(r.Fields, abi.Output{Values: make([]int64, len(r.Fields))}, 0)
+	return has
+}
+
+// captureTimesNote explains what a period selects of a meter of intervals or sessions.
 const captureTimesNote = "the period selects capture times, and intervals or sessions are captured when they are " +
 	`signed or imported; "lacre meter bill" selects them by their own times`
 

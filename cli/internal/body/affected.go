@@ -34,8 +34,9 @@ func NewAffected(a *base.App) *cobra.Command {
 		Short: "List the measurements that depend on a module, meter, parameters or certificate",
 		Long: `Lists every measurement that is put in doubt by a defect, a broken seal or a
 wrong certificate, with its considered value and assessment. A measurement must
-match all given flags. Times are capture times, in UTC or in --zone. Intervals
-and charging sessions can be captured much later, so leave out --until for them.
+match all given flags. --from and --until, in UTC or in --zone, select what was
+captured in the period or covers a part of it. That includes intervals and
+charging sessions that were signed or imported later.
 
 The set of meters, and the periods in which each used the module, are derived
 from all statements about them, so a replica cannot hide a meter. Each row is
@@ -74,7 +75,7 @@ flight is reported, but does not count as missing.`,
 		"parameter `version`: METER/VERSION, or the statement's digest (or a prefix)")
 	f.StringVar(&r.question.Certificate, "certificate", "",
 		"verification `certificate` that covered the measurements, or the digest of its statement")
-	base.MomentVar(f, &r.question.FromUnixNano, "from", "earliest capture time")
+	base.MomentVar(f, &r.question.FromUnixNano, "from", "start of the period")
 	base.MomentVar(f, &r.question.UntilUnixNano, "until", "end of the period, not included")
 	base.Alias(f, "until", "to")
 	base.Alias(f, "ledger", "data")

@@ -178,11 +178,6 @@ func summariseAffected(t *affected.Total) base.Summary {
 		s.Warnings = append(s.Warnings,
 			plural.Count(t.Coming, "meter")+" may have measurements that are not on the ledger yet")
 	}
-	for line := range strings.Lines(t.String()) { // the warning about --until has no exported field
-		if warning, ok := strings.CutPrefix(line, "warning: "); ok {
-			s.Warnings = append(s.Warnings, warning)
-		}
-	}
 	return s
 }
 
