@@ -35,6 +35,7 @@ const maxMeterSize = 8
 type Summary struct {
 	Bills, Incomplete uint64
 	Noted             uint64 // bills with notes
+	Assuming          uint64 // complete bills with assumptions
 	Others            uint64 // meters that were left out, because they do not measure electrical energy
 	Idle              uint64 // meters that were left out, because they had no data and were not in service
 	Reread            uint64 // meters whose bills needed their receipts
@@ -268,6 +269,9 @@ func (p *pass) billMeters(ctx context.Context, visit func(*billing.Bill) error) 
 		p.summary.Bills++
 		if !b.Complete {
 			p.summary.Incomplete++
+		}
+		if b.Complete && len(b.Assumptions) > 0 {
+			p.summary.Assuming++
 		}
 		if len(b.Notes) > 0 {
 			p.summary.Noted++

@@ -34,6 +34,10 @@ type (
 	Sum = billing.Sum
 	// Register is one amount of a Sum.
 	Register = billing.Register
+	// Assumption is something that a bill's amounts depend on, and that the signed data cannot decide.
+	Assumption = billing.Assumption
+	// AssumptionID names a kind of Assumption, as docs/reference/measurements.md lists them.
+	AssumptionID = billing.AssumptionID
 	// Every is the length of a bill's steps.
 	Every = billing.Every
 	// CSV writes bills as a table.
@@ -61,7 +65,7 @@ func ParseEvery(text string) (Every, error) { return billing.ParseEvery(text) }
 // NewCSV writes the header of a table of bills. Either all bills must have steps, or none.
 func NewCSV(w io.Writer, steps bool) *CSV { return billing.NewCSV(w, steps) }
 
-// NewTariffCSV is like NewCSV, but the table has separate lines for each tariff period, which its last column names.
+// NewTariffCSV is like NewCSV, but the table has separate lines for each tariff period, which a column names.
 func NewTariffCSV(w io.Writer, steps bool) *CSV { return billing.NewTariffCSV(w, steps) }
 
 // Ledger is an untrusted replica, and the trust bundle that its answers are verified against.

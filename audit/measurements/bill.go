@@ -37,6 +37,8 @@ type Bill struct {
 	Against      []string   `json:"against,omitempty"`    // later objections to windows
 	Challenged   Challenged `json:"challenged,omitempty"` // the windows that Against concerns
 	Complete     bool       `json:"complete"`             // Missing, Open and Against are empty
+	// Assumptions lists what the amounts depend on, and the signed data cannot decide.
+	Assumptions Assumptions `json:"assumptions,omitempty"`
 	// Extracts counts the windows whose signature only the importer has checked.
 	Extracts uint64 `json:"extracts,omitempty"`
 	// Assessment is the most serious assessment of a billed window. If none is billed, it is that of the
@@ -53,6 +55,9 @@ type Bill struct {
 
 // Challenged lists the parts of a bill that are contested or corrected. The bill's sums include them.
 type Challenged = billing.Challenged
+
+// Assumptions lists the assumptions of a bill. They leave it complete, so show them beside that verdict.
+type Assumptions = billing.Assumptions
 
 // Register is a sum since the meter's first window. The numbers are exact, in the unit. Opening and Closing are
 // empty if an earlier module of the meter measured other quantities.
@@ -176,16 +181,41 @@ func (r *billReader) rows(ctx context.Context, from int64) iter.Seq2[billing.Row
 			} else {
 				err = r.totals.Add(row)
 			}
-			row.Assessment = row.AssessMeasured()
-			billed := billing.Row{Measurement: row.Measurement, Record: row.Record, Reading: &row.Reading}
-			if err == nil {
-				billed.CanaryRisk, err = r.tests.Risk(ctx, row.Record)
+			if err != nil {
+				yield(billing.Row{}, err)
+				return
 			}
-			if !yield(billed, err) {
+			if !yield(r.convert(ctx, row)) {
 				return
 			}
 		}
+		if r.options.UntilUnixNano != 0 {
+			r.yieldFollowing(ctx, yield)
+		}
 	}
+}
+
+// yieldFollowing yields the first row after the period, if there is one. It proves that no window begins too early.
+func (r *billReader) yieldFollowing(ctx context.Context, yield func(billing.Row, error) bool) {
+	later := r.options
+	later.FromUnixNano = r.options.UntilUnixNano
+	later.UntilUnixNano = 0
+	later.Progress = nil
+	for row, err := range New(r.client, later).Rows(ctx) {
+		if err != nil {
+			yield(billing.Row{}, err)
+		} else {
+			yield(r.convert(ctx, row))
+		}
+		return
+	}
+}
+
+// convert returns row as package billing needs it.
+func (r *billReader) convert(ctx context.Context, row *Row) (billing.Row, error) {
+	row.Assessment = row.AssessMeasured()
+	risk, err := r.tests.Risk(ctx, row.Record)
+	return billing.Row{Measurement: row.Measurement, Record: row.Record, Reading: &row.Reading, CanaryRisk: risk}, err
 }
 
 func (r *billReader) bill(ctx context.Context, o billing.Options) (*Bill, error) {
@@ -203,7 +233,7 @@ func (r *billReader) bill(ctx context.Context, o billing.Options) (*Bill, error)
 	}
 	b := &Bill{Meter: closed.Meter, Windows: closed.Windows, Open: closed.Open, Against: closed.Against,
 		Challenged: closed.Challenged, Assessment: closed.Assessment, Notes: closed.Notes, zone: o.Zone,
-		hint: closed.Hint}
+		Assumptions: closed.Assumptions, hint: closed.Hint}
 	for i, r := range closed.Registers {
 		if !r.Absent || i == 0 || len(o.Values) > 0 {
 			zero := "" // the readings of windows are unknown after an upgrade to other quantities

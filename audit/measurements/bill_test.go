@@ -1,6 +1,7 @@
 package measurements_test
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -181,5 +182,29 @@ func TestBillsOfMoreThanTwoValues(t *testing.T) {
 	}
 	if want := []string{"energy_import 1.000", "energy_export 0.500", "power 0.018"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestABillAssumesNothingAboutAWindowThatIsOnTheLedger(t *testing.T) {
+	r, start := station(t, [2]int{1000}, [2]int{2000}, [2]int{3000})
+	for seconds, want := range map[int64]bool{4: false, 6: true} {
+		b, err := measurements.ReadBill(t.Context(), r, measurements.Options{Trust: r.N.Trust(), Meter: "m-1",
+			FromUnixNano: start, UntilUnixNano: start + seconds*statetest.Second}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var table strings.Builder
+		if err := b.WriteCSV(&table); err != nil {
+			t.Fatal(err)
+		}
+		encoded, err := json.Marshal(b)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, output := range []string{b.String(), string(encoded), table.String()} {
+			if !b.Complete || strings.Contains(output, "nextWindowOnTime") != want {
+				t.Errorf("%d s: want a complete bill; with the assumption: %t\n%s", seconds, want, output)
+			}
+		}
 	}
 }

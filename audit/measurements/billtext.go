@@ -92,7 +92,10 @@ func (b *Bill) String() string {
 		fmt.Fprintf(&out, "hint: %s\n", b.hint)
 	}
 	if b.Complete {
-		fmt.Fprintf(&out, "complete: %s\n", whole)
+		fmt.Fprintf(&out, "complete: %s%s\n", whole, b.Assumptions.Proviso())
+	}
+	for _, line := range b.Assumptions.Lines() {
+		fmt.Fprintln(&out, line)
 	}
 	return out.String()
 }
@@ -119,19 +122,24 @@ func (m Missing) counters() string {
 	return ", " + Span{m.FirstCounter, m.LastCounter}.String()
 }
 
-// WriteCSV writes one line for each register. The bill of a charging station has a last column with its OBIS code.
+// WriteCSV writes one line for each register. The bill of a charging station has a column with its OBIS code.
 func (b *Bill) WriteCSV(w io.Writer) error {
 	heading := []string{"meter", "from", "until", "register", "unit", "opening", "closing", "difference",
 		"expanded_uncertainty", "windows", "missing", "complete", "assessment", "use"}
 	if b.sessions {
 		heading = append(heading, "obis")
 	}
-	out, a := table.NewCSV(w, heading...), cmp.Or(b.Assessment, new(receipt.Assessment))
+	out := table.NewCSV(w, append(heading, "assumptions")...)
+	a := cmp.Or(b.Assessment, new(receipt.Assessment))
 	for _, r := range b.Registers {
 		cells := []any{b.Meter, b.From, b.Until, r.Name, r.Unit, table.Verbatim(r.Opening), table.Verbatim(r.Closing),
 			table.Verbatim(r.Difference), table.Verbatim(r.U), b.Windows, len(b.Missing), b.Complete,
-			a.Outcome, a.Use, r.OBIS}
-		_ = out.Row(cells[:len(heading)]...) // Flush reports the error
+			a.Outcome, a.Use}
+		if b.sessions {
+			cells = append(cells, r.OBIS)
+		}
+		cells = append(cells, billing.JoinIDs(b.Assumptions.IDs()))
+		_ = out.Row(cells...) // Flush reports the error
 	}
 	return out.Flush()
 }

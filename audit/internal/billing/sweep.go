@@ -293,15 +293,14 @@ func (w *sweep) checkReplacements() {
 }
 
 // endOfIntervals returns the end of the meter's last interval that the bill uses, or 0 if there is none.
-func (m *billedMeter) endOfIntervals() int64 {
-	switch {
-	case len(m.billed) > 0:
-		return m.billed[len(m.billed)-1].until
-	case len(m.previousEnds) > 0:
-		return m.previousEnds[0].until
-	default:
-		return 0
+func (m *billedMeter) endOfIntervals() (end int64) {
+	for _, s := range m.previousEnds {
+		end = max(end, s.until)
 	}
+	for _, s := range slices.Concat(m.billed, m.shared) {
+		end = max(end, s.until)
+	}
+	return end
 }
 
 // addGap records faults for a time that no valid interval covers. Each unbillable span in the gap gives the reason

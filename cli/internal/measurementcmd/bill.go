@@ -36,7 +36,9 @@ period in which it begins. The permissible error is not deducted.
 
 Every window is verified first. The bill is complete only if no counter is
 missing and the windows cover the whole period. Anything missing is listed with
-the reason. Energy that was delivered twice is billed once.
+the reason. Energy that was delivered twice is billed once. If the amount depends
+on something that the signed data cannot decide, the bill names that assumption
+beside its verdict.
 
 For an interval meter, each interval is a window, and the readings are the
 meter's own. --every divides the period into steps, which add up to the total.
@@ -293,6 +295,7 @@ func (p *billPrinter) printSimpleForm(bill *measurements.Bill) error {
 	if !p.flags.csv {
 		return printTotal(p.app, bill, bill.Complete, bill.Assessment)
 	}
+	p.sayLines(bill.Assumptions.Lines())
 	return bill.WriteCSV(&base.PlainWriter{Out: p.app.Out})
 }
 
@@ -301,18 +304,23 @@ func (p *billPrinter) printGeneralForm(bill *bills.Bill) error {
 	if !p.flags.csv {
 		return printTotal(p.app, bill, bill.Complete, bill.Assessment)
 	}
-	// Notes and problems go to standard error, so that standard output has only the table.
+	// Notes, problems and assumptions go to standard error, so that standard output has only the table.
 	for _, note := range bill.Notes {
 		p.app.Say("note: %s", note)
 	}
-	for _, problem := range bill.Problems() {
-		p.app.Say("%s", problem)
-	}
+	p.sayLines(bill.Problems())
+	p.sayLines(bill.Assumptions.Lines())
 	withSteps := len(bill.Steps) > 0
 	table := p.newCSV(withSteps)
 	writeErr := table.Write(bill)
 	flushErr := table.Flush()
 	return errors.Join(writeErr, flushErr)
+}
+
+func (p *billPrinter) sayLines(lines []string) {
+	for _, line := range lines {
+		p.app.Say("%s", line)
+	}
 }
 
 func (p *billPrinter) newCSV(withSteps bool) *bills.CSV {
@@ -357,6 +365,9 @@ func (p *billPrinter) printSummary(s bills.Summary) {
 	p.app.Say("bills: %d, of which %d incomplete; from %s in %s, as of %s",
 		s.Bills, s.Incomplete, plural.Count(s.Samples, "sample"), plural.Count(s.Blocks, "certified block"),
 		notation.Second(s.AsOf.UnixNano()))
+	if s.Assuming > 0 {
+		p.app.Say("bills that are complete only if their assumptions hold: %d", s.Assuming)
+	}
 	if s.Noted > 0 && p.flags.csv {
 		p.app.Say("bills with notes, which only --json shows: %d", s.Noted)
 	}
