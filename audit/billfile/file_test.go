@@ -96,6 +96,9 @@ func TestUnreadableFiles(t *testing.T) {
 		`"localtime" is not an IANA`:  file.withClaim("zone", "localtime"),
 		"unknown time zone":           file.withClaim("zone", "America/Atlantis"),
 		"bill.tariffs":                file.with("bill.tariffs", []byte{}),
+		"bill.offsets: line 1":        file.with("bill.offsets", []byte("UTC-3\n")),
+		"it has no offset":            file.with("bill.offsets", []byte{}),
+		"has 4100 bytes":              file.with("bill.offsets", make([]byte, 4100)),
 		"no entry bill.proof":         file.with("bill.proof", nil),
 		"no entry bill.records.1":     file.with("bill.records.1", nil),
 		"no entry bill.statements":    file.with("bill.statements", nil),
@@ -115,6 +118,7 @@ func FuzzVerify(f *testing.F) {
 	content, o := firstFormat()
 	file := unzip(content)
 	f.Add("", content)
+	f.Add("bill.offsets", []byte("2026-01-02T22:00:00Z -10800\n2026-01-02T23:00:00Z -7200\n"))
 	f.Add("bill.renewal", []byte("lacre/renewal/v1\n"))
 	for _, name := range slices.Sorted(maps.Keys(file)) {
 		f.Add(name, file[name])

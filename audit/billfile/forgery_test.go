@@ -147,7 +147,7 @@ type forger struct {
 	newest, earlier tree
 }
 
-func (h *history) checkForgeries(file *bills.File) {
+func (h *history) checkForgeries(bill *bills.Bill, file *bills.File) {
 	f := forger{
 		history: h,
 		honest:  file.Verified,
@@ -161,6 +161,8 @@ func (h *history) checkForgeries(file *bills.File) {
 	f.changeStatements()
 	f.changeRegister()
 	f.changePeriod()
+	f.changeOffsets()
+	f.endEarly(bill)
 }
 
 // try verifies a file. It must agree with the truth and, if outcomes are given, have one of them.

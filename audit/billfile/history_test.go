@@ -40,6 +40,7 @@ type signedTable struct {
 	table         interval.Sample
 	from, until   int  // its slots
 	billable      bool // it is valid, on time, and not known to be a test signal
+	contradicts   bool // it has other amounts than the truth from its first slot onwards, and nothing excuses it
 	lost, undated bool
 }
 
@@ -47,6 +48,14 @@ func (s *signedTable) capturedAt() int64 { return s.Sample.CapturedAtUnixNano }
 
 // A tally counts events and results by name. An event that was possible and never happened has the count 0.
 type tally map[string]int
+
+// note counts a result that may or may not have occurred.
+func (t tally) note(result string, occurred bool) {
+	t[result] += 0
+	if occurred {
+		t[result]++
+	}
+}
 
 // happens decides on an event with a chance of 1 in n.
 func (h *history) happens(event string, n int) bool {
@@ -210,9 +219,12 @@ func (h *history) finish() {
 	case h.unsound:
 	case h.happens("everything is sent again with other amounts", 5):
 		h.send(inflated(h.table(0, all)))
+		h.samples[len(h.samples)-1].contradicts = true
 		h.unsound = true
 	case h.happens("a canary is never revealed", 8):
-		h.deliverCanary(h.sign(inflated(h.table(all/2, all))).Capture)
+		s := h.sign(inflated(h.table(all/2, all)))
+		s.contradicts = true
+		h.deliverCanary(s.Capture)
 		h.unsound = true
 	}
 }

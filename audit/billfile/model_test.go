@@ -23,6 +23,9 @@ var histories = flag.Int("histories", 0, "number of histories to generate from a
 
 const fixedHistories = 60
 
+// coveringHistories is the number of fresh histories that have even the rarest event, except by a negligible chance.
+const coveringHistories = 1000
+
 // The results whose shares are asserted.
 const (
 	completeBills = "complete bills"
@@ -42,7 +45,7 @@ func TestFilesAgreeWithTheTruth(t *testing.T) {
 	for i := range uint64(count) {
 		checkHistory(t, firstSeed+i, counts)
 	}
-	if count < fixedHistories {
+	if count < fixedHistories || *histories > 0 && count < coveringHistories {
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(counts)) {
@@ -81,7 +84,9 @@ func checkHistory(t *testing.T, seed uint64, counts tally) {
 		h.checkHonestFile(bill, file.Verified)
 		h.checkDisclosed(file.Verified)
 		if round == 0 {
-			h.checkForgeries(file)
+			h.checkForgeries(bill, file)
+		} else {
+			h.checkLater("the honest file", file.Verified, bill)
 		}
 	}
 }
