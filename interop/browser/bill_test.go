@@ -280,6 +280,19 @@ func TestBillHasLargeAmountsOnlyIfComplete(t *testing.T) {
 		lacks(t, page, "kWh|statements as of")
 	}
 
+	onWinterTime := func(b []byte) []byte { return bytes.ReplaceAll(b, []byte("+7200"), []byte("+3600")) }
+	choose(t, page, s.editEntry(complete, "offsets.zip", "bill.offsets", onWinterTime))
+	inspectBill(t, page, "unconfirmed")
+	has(t, page, "the tariff periods cannot be checked", " 2025, 22:00 UTC, the time zone "+billZone+
+		" is UTC+01:00 for the supplier but UTC+02:00 for this page")
+	lacks(t, page, "keys that certified")
+	if got := countOf(page, "#tariffs, #consumption"); got != 0 {
+		t.Errorf("with other zone data, %d sections have amounts by local time", got)
+	}
+	speak(page, "pt-BR")
+	has(t, page, "é UTC+01:00 para a distribuidora, mas UTC+02:00 para esta página")
+	speak(page, "en")
+
 	choose(t, page, s.withOtherSigners())
 	choose(t, page, complete)
 	inspectBill(t, page, "unconfirmed")

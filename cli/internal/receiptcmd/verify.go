@@ -95,7 +95,8 @@ the record existed.
 
 For a bill file ("lacre meter bill --out"), the command recomputes the energy of
 the period and of each tariff period. It exits with 0 only if that bill is
-complete and unchallenged.
+complete and unchallenged. With --today, it also examines the meter's later
+counters, if the caller may read them.
 
 Exit code: 0 if verified; 1 if refuted; 2 if undecidable, for example because
 the trust bundle may be older than the certificate, no replica proved --today,
