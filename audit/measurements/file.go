@@ -55,6 +55,9 @@ type Place struct {
 	// uncertain is set if the row's uncertainty may exceed its permissible error. Earlier releases showed such a
 	// row as usable.
 	uncertain bool
+	// unconsidered is set if the row has no considered value. Earlier releases showed such a row as usable even if
+	// its parameters name a national table.
+	unconsidered bool
 }
 
 // mayExceed reports whether a decimal uncertainty may exceed a decimal permissible error. Either may be empty.
@@ -206,7 +209,8 @@ func (c *CSV) again(line []byte) (*Place, error) {
 	}
 	// Clone the strings so that the line is not retained.
 	return &Place{Meter: strings.Clone(cells[0]), Counter: counter, CapturedAt: strings.Clone(cells[2]), Record: record,
-		Usable: usable, uncertain: mayExceed(uncertainty, cell("permissible_error"))}, errors.Join(badCounter, badRecord)
+		Usable: usable, uncertain: mayExceed(uncertainty, cell("permissible_error")),
+		unconsidered: cell("considered") == ""}, errors.Join(badCounter, badRecord)
 }
 
 // uncertaintyColumn returns the heading of the uncertainty that belongs to a value's heading.
@@ -220,7 +224,7 @@ func againJSON(line []byte) (*Place, error) {
 		Place
 		Refused, Late bool
 		Against       []string
-		Considered    struct{ ExpandedUncertainty, PermissibleError string }
+		Considered    struct{ Considered, ExpandedUncertainty, PermissibleError string }
 		Assessment    *struct{ Use receipt.ValueKind } // earlier releases wrote none
 	}
 	if err := json.Unmarshal(line, &row); err != nil {
@@ -232,6 +236,7 @@ func againJSON(line []byte) (*Place, error) {
 		place.Usable = row.Assessment.Use != receipt.NoValue
 	}
 	place.uncertain = mayExceed(row.Considered.ExpandedUncertainty, row.Considered.PermissibleError)
+	place.unconsidered = row.Considered.Considered == ""
 	if place.Meter == "" {
 		return nil, errors.New("it names no meter")
 	}

@@ -60,8 +60,11 @@ func (r *Reader) Recheck(ctx context.Context, places []Place) ([]Stale, error) {
 				continue
 			}
 			headline := a.Headline
-			if slices.Contains(a.Caveats, receipt.CaveatTooUncertain) {
+			switch {
+			case slices.Contains(a.Caveats, receipt.CaveatTooUncertain):
 				headline = receipt.CaveatTooUncertain.Text()
+			case slices.Contains(a.Caveats, receipt.CaveatToleranceUnknown):
+				headline = receipt.CaveatToleranceUnknown.Text()
 			}
 			at := slices.IndexFunc(stale, func(s Stale) bool { return s.Headline == headline })
 			if at < 0 {
@@ -124,13 +127,14 @@ func (r *Reader) reassess(ctx context.Context, like *Row, places []Place,
 		}
 	}
 	_, periods := receipt.PeriodOf(like.Fields, m.Result, like.CapturedAtUnixNano)
+	namesTable := like.Considered.Table != nil || like.Considered.AbsentTable() != ""
 	var again Counters // the file lacks their periods, their raw digests or their tables
 	for _, p := range places {
 		captured, err := time.Parse(time.RFC3339Nano, p.CapturedAt)
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("counter %d in the file: %w", p.Counter, err)
-		case periods || p.uncertain || figures.MayBeCanary(p.Counter):
+		case periods || p.uncertain || p.unconsidered && namesTable || figures.MayBeCanary(p.Counter):
 			again = again.With(Span{p.Counter, p.Counter})
 		default:
 			note(p.Counter, receipt.Assess(receipt.Facts{Verdict: receipt.Verified,

@@ -96,8 +96,8 @@ func (out *Considered) Value() (Value, bool) {
 // Rules returns the version of the national table that was applied, or nil.
 func (out *Considered) Rules() *recordv1.NationalTable { return out.rules }
 
-// AbsentTable returns the ID of the national table that the parameters name, if it is proven that no version of it was
-// in force at the capture. Otherwise it returns "".
+// AbsentTable returns the ID of the national table that the parameters name, if no version of it was in force at the
+// capture. Otherwise it returns "". The absence is proven, unless a Reader without a register proof reports it.
 func (out *Considered) AbsentTable() string { return out.absent }
 
 // Table names a version of a national table, and how well its source was checked.
@@ -139,6 +139,7 @@ func considered(r *Measurement, c *Contents) (out Considered) {
 		if _, proven := c.Lives.table(id); proven {
 			out.Why = "no version of national table " + id + " was in force at the capture"
 			out.absent = id
+			out.tolerance = toleranceUnfit
 		} else {
 			out.Why = "no version of national table " + id + " that covers the capture is verified here"
 			out.tolerance = toleranceUnproven

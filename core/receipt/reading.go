@@ -131,9 +131,11 @@ func (r *Reader) Read(ctx context.Context, m *Measurement, index uint64, table u
 		Disposition: dispositionOf(m),
 		ClockSync:   words(m.Sample.ClockSync.String(), "CLOCK_SYNC_"), StatusFlags: m.Sample.StatusFlags}
 	// Below record version 5, a list relies on the replica's word that no version of the table was in force.
-	if reading.StandingUnknown || reading.Considered.tolerance != toleranceUnproven {
-		s.Considered = reading.Considered
+	if !reading.StandingUnknown && reading.Considered.tolerance == toleranceUnproven {
+		reading.Considered.absent = c.Parameters.NationalTable
+		reading.Considered.tolerance = toleranceUnfit
 	}
+	s.Considered = reading.Considered
 	s.Ledger.Origin = c.Receipt.Proof.Certificate.Checkpoint.Origin
 	report := &Report{Verdict: Verified, Steps: []Step{c.signers}}
 	if r.Verifier.Trust == nil {

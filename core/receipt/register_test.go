@@ -280,6 +280,44 @@ func TestS8_AReaderUsesTheRegister(t *testing.T) {
 	}
 }
 
+func TestATableThatWasNotInForceLeavesNoValueToUse(t *testing.T) {
+	for version := uint32(1); version <= state.RecordVersion; version++ {
+		n := receipttest.FoundUnder(t, algorithm(), version)
+		n.NationalTable = "br"
+		n.Register("m-1")
+		index := n.Measure([]int{0, 1}, receipttest.Capture{Meter: "m-1", Samples: receipttest.Pulse(900, 5)})[0]
+		n.NowUnix += 60
+		n.Accept(n.Sign(sumTable(n.Network, "br"), statetest.Body()))
+
+		b := standingBundle(n, index)
+		var proof []byte
+		if version >= state.RegisterSince {
+			proof = n.RegisterProof(b)
+		}
+		c, report := verifyWith(t, n, b, proof)
+		must(0, c.Lives.ReadTables(c.Receipt.Measurement, n.Store))
+		summary := receipt.Describe(c.Receipt, c)
+		reader := receipt.Reader{Verifier: receipt.Verifier{Trust: n.Trust()},
+			BundleWithRegister: func(context.Context, *receipt.Measurement) ([]byte, []byte, error) {
+				return encodeBundle(t, b), proof, nil
+			}}
+		row := must(reader.Read(t.Context(), c.Receipt.Measurement, index, 0))
+
+		for surface, a := range map[string]receipt.Assessment{
+			"bundle": receipt.Assess(receipt.FactsOf(&report, &summary)),
+			"list":   row.Assessment,
+		} {
+			if a.Outcome != receipt.OutcomeUnchallenged || a.Use != receipt.NoValue ||
+				!slices.Contains(a.Caveats, receipt.CaveatToleranceUnknown) {
+				t.Errorf("record version %d, %s: got %+v, want no value to use", version, surface, a)
+			}
+		}
+		if a := row.AssessMeasured(); a.Use != receipt.CertifiedValue {
+			t.Errorf("record version %d, bill: got %+v, want the certified value", version, a)
+		}
+	}
+}
+
 // standingBytes returns the sizes of a standing file and its register proof, after statements on other meters.
 func standingBytes(t testing.TB, others int) (standing, register int) {
 	n, index := measuredUnder(t, state.RegisterSince, func(*receipttest.Network) {})

@@ -14,7 +14,7 @@ type tolerance uint8
 const (
 	toleranceSettled  tolerance = iota // it was applied, or there is none to deduct
 	toleranceUnproven                  // the evidence does not show which table is in force, if any
-	toleranceUnfit                     // the table in force gives no considered value for this result
+	toleranceUnfit                     // the named table was not in force, or gives no considered value for this result
 	toleranceExceeded                  // the result's uncertainty exceeds the permissible error that the table deducts
 )
 

@@ -63,7 +63,7 @@ class Choice(NamedTuple):
     use: str = "none"
     value: Optional[dict[str, Any]] = None
     unproven: bool = False  # the files do not show which table is in force, if any
-    unfit: bool = False  # the table in force gives no considered value
+    unfit: bool = False  # the named table was not in force, or gives no considered value
     too_uncertain: bool = False  # it is unfit because the uncertainty exceeds the permissible error
 
 
@@ -140,8 +140,10 @@ def _recalculated(f: Findings) -> Choice:
 def _choose(use: str, result: Result, tables: Tables, name: Optional[str]) -> Choice:
     if name not in tables.in_force:
         return Choice(unproven=True)
+    if not name:
+        return _measured(use, result)
     t = tables.in_force[name]
-    return apply_table(use, result, t) if t else _measured(use, result)
+    return apply_table(use, result, t) if t else Choice(unfit=True)
 
 
 def apply_table(use: str, result: Result, t: Table) -> Choice:

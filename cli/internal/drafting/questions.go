@@ -217,7 +217,7 @@ func tableQuestion(ledger *follower.Snapshot, id string, s ranges.Setting) (stri
 
 // missingTable asks about a table that is not among the published ones.
 func missingTable(id string, published []string) string {
-	text := fmt.Sprintf("the ledger has no national table %s yet, so none will apply to the meter's values: ", id)
+	text := fmt.Sprintf("the ledger has no national table %s yet, so measurements will have no value to use: ", id)
 	if near := nearest.Name(id, published); near != "" {
 		return text + fmt.Sprintf("did you mean %s?", near)
 	}

@@ -169,7 +169,7 @@ func TestAnUncertaintyAboveThePermissibleErrorGivesNoValue(t *testing.T) {
 
 	var got []string
 	for _, m := range s.measurements {
-		got = append(got, s.forNotice(m, s.want(m)).use)
+		got = append(got, s.want(m).use)
 	}
 	s.agree("the model", nil, got, "[certified none certified certified none recalculated none]")
 	s.checkPython()

@@ -52,7 +52,7 @@ func (c *clerk) checkRenewals() {
 // decide updates a measurement's ticket, and returns its status. The certified value and each correction get at most
 // one notice, and only the notice with the value to use is not withdrawn.
 func (c *clerk) decide(m *measurement) (status string) {
-	a := c.forNotice(m, c.offline(m))
+	a := c.offline(m)
 	if a.outcome == "unknown" {
 		return "failed"
 	}

@@ -25,6 +25,7 @@ var (
 		"only the rate is corrected", "only the table is corrected", "a table of another scale", "another meter's signal",
 		"too uncertain", "too uncertain after a correction", "no longer too uncertain", "an error that is only stated",
 		"an uncertainty at the permissible error", "an uncertainty just above the permissible error",
+		"a table that is not in force", "a corrected table that is not in force",
 		"a claim", "a claim by one of several signers", "a lifted doubt",
 		"an authority's " + suspend, "an authority's " + moduleSuspend,
 		"a replacement by " + moduleSuspend, "a replacement by " + moduleResume, "a replacement by " + supersede,
@@ -81,6 +82,10 @@ func (h history) situations(m *measurement, a answer) map[string]bool {
 		"an error that is only stated":                    unchallenged && !deducted && excess > 0,
 		"an uncertainty at the permissible error":         unchallenged && deducted && excess == 0,
 		"an uncertainty just above the permissible error": unchallenged && deducted && excess == 1,
+
+		"a table that is not in force": unchallenged && used.table != "" && inForce == nil,
+		"a corrected table that is not in force": a.outcome == "corrected" && sameValues && right.table != "" &&
+			h.tableAt(right.table, m.captured) == nil,
 
 		"only the rate is corrected":  sameValues && right.table == used.table && right.rate != used.rate,
 		"only the table is corrected": sameValues && right.table != used.table && right.rate == used.rate,

@@ -398,7 +398,10 @@ func (h history) judge(m *measurement, tabled bool) answer {
 		return a
 	}
 	switch inForce := h.tableAt(right.table, m.captured); {
-	case inForce == nil, inForce.stated && inForce.scale != 0:
+	case right.table == "":
+	case inForce == nil: // the parameters demand a tolerance, and there is none to deduct
+		return a.withoutValue()
+	case inForce.stated && inForce.scale != 0:
 	case inForce.stated:
 		a.considered = a.value / 1000 * 1000
 	case inForce.scale != 0: // the tolerance cannot be deducted
@@ -408,14 +411,6 @@ func (h history) judge(m *measurement, tabled bool) answer {
 		a.uncertain = true
 	default:
 		a.considered = (a.value - inForce.deduct) / 1000 * 1000
-	}
-	return a
-}
-
-// forNotice returns the answer on which a notice is based. A notice also needs the table that the meter names.
-func (h history) forNotice(m *measurement, a answer) answer {
-	if right, _ := h.rightParameters(m); right != nil && right.table != "" && h.tableAt(right.table, m.captured) == nil {
-		return a.withoutValue()
 	}
 	return a
 }

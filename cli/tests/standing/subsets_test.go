@@ -262,13 +262,14 @@ func changeTables(t *testing.T, check func(*served, []*selection)) {
 	for _, c := range []struct {
 		wrong, right string
 		version      uint32
+		use          string
 		considered   int64
 	}{
-		{noTable, "br", state.RecordVersion, 92_000},
-		{"br", "uy", 5, 96_000},
-		{"br", "ar", state.RecordVersion, 0},
-		{"ar", noTable, state.RecordVersion, 0},
-		{"ar", "uy", 4, 96_000},
+		{noTable, "br", state.RecordVersion, "recalculated", 92_000},
+		{"br", "uy", 5, "recalculated", 96_000},
+		{"br", "ar", state.RecordVersion, "none", 0},
+		{"ar", noTable, state.RecordVersion, "recalculated", 0},
+		{"ar", "uy", 4, "recalculated", 96_000},
 	} {
 		t.Run(c.wrong+" to "+c.right, func(t *testing.T) {
 			s := serve(t, "speed", c.version)
@@ -276,7 +277,7 @@ func changeTables(t *testing.T, check func(*served, []*selection)) {
 			before := s.fetchEdition(vehicle)
 			correctTable(c.right)
 			after := s.fetchEdition(vehicle)
-			s.agree("the model", vehicle, []any{after.then.use, after.then.considered}, []any{"recalculated", c.considered})
+			s.agree("the model", vehicle, []any{after.then.use, after.then.considered}, []any{c.use, c.considered})
 
 			mixed := *after
 			mixed.files = maps.Clone(after.files)

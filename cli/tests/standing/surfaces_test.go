@@ -235,7 +235,7 @@ func (s *served) notices(flags string, list ...*measurement) []noticeRow {
 func (s *served) checkNotices() {
 	rows := s.notices("", s.measurements...)
 	for i, m := range s.measurements {
-		r, a := rows[i], s.forNotice(m, s.offline(m))
+		r, a := rows[i], s.offline(m)
 		want := []any{"withheld", 0, 0, ""}
 		if a.use == "certified" {
 			want = []any{"ready", a.value, a.considered, a.site}
