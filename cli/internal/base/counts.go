@@ -50,8 +50,16 @@ func (r *RecordingFlags) TableFlags(f *pflag.FlagSet) {
 	f.StringVar(&t.Times, "times", "",
 		`the times mark each interval's "start" or "end", or a day's intervals are "numbered" (default: from the file)`)
 	f.StringVar(&t.Midnight, "midnight", "", `00:00 "opens" or "closes" the date beside it (default: from the file)`)
+	f.StringVar(&t.Clock, "clock", "",
+		`when the clocks change, times are "local" times of day, or "counted" from midnight (default: from the file)`)
+	f.Int64Var(&t.NumberedMinutes, "numbered-minutes", 0,
+		"each numbered interval lasts this many `MINUTES` (default: from the file)")
 	f.StringVar(&t.DateOrder, "date-order", "", `"day-first" or "month-first" (default: from the file)`)
 	f.BoolVar(&t.SkipEstimates, "skip-estimates", false, "leave a gap for each row that is marked as estimated")
+	f.StringArrayVar(&t.MeasuredMarks, "measured-mark", nil,
+		"the rows with this `COLUMN=MARK` are measured, as in Quality=G (repeat)")
+	f.StringArrayVar(&t.SkippedMarks, "skip-mark", nil,
+		"the rows with this `COLUMN=MARK` are not measured: leave a gap for each (repeat)")
 	f.StringVar(&t.MeterNumber, "meter-number", "", "read only the rows of the meter with this `NUMBER` in the table")
 	f.BoolVar(&r.renumbered, "renumbered", false,
 		"the table is of the same meter as the earlier ones, although it has another meter number")
@@ -79,6 +87,7 @@ func (r *RecordingFlags) tableOptions(a *App) (intervalfile.Options, error) {
 		oneOf("empty-cells", o.EmptyCells, "zero", "gap"),
 		oneOf("times", o.Times, "start", "end", "numbered"),
 		oneOf("midnight", o.Midnight, "opens", "closes"),
+		oneOf("clock", o.Clock, "local", "counted"),
 		oneOf("date-order", o.DateOrder, "day-first", "month-first"))
 	o.TimeColumns = r.Options.TimeColumns
 	o.DecimalComma = r.Options.DecimalComma

@@ -77,6 +77,7 @@ func (r *RecordingFlags) Read(a *App) ([][][]int16, error) {
 	if !reflect.ValueOf(r.table).IsZero() {
 		return nil, Usage("only an interval meter takes --import-column, --export-column, --energy-unit, --energy, " +
 			"--net, --add-columns, --times, --midnight, --date-order, --skip-estimates, --meter-number, " +
+			"--measured-mark, --skip-mark, --clock, --numbered-minutes, " +
 			"--empty-cells, --decimal-point, --thousands, --ignore-column and --ignore-line: leave them out")
 	}
 	switch runes := []rune(r.separator); {

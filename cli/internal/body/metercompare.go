@@ -133,7 +133,7 @@ inconclusive or could not be judged.`,
 	base.IgnoredWith(c, "module", "network", "as", "timeout", "pin")
 	base.OnlyWith(c, "module", "import-column", "export-column", "energy-unit", "energy", "decimal-point",
 		"thousands", "net", "add-columns", "times", "midnight", "skip-estimates", "meter-number", "ignore-column",
-		"ignore-line", "empty-cells")
+		"ignore-line", "empty-cells", "measured-mark", "skip-mark", "clock", "numbered-minutes")
 	base.RareExcept(c, "reference", "permissible", "uncertainty", "module", "out")
 	return c
 }

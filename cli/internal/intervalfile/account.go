@@ -69,21 +69,12 @@ func (r *reader) describe(s *series) string {
 	return text
 }
 
-// warnOfColumn warns if a column may have marks or meter numbers that the reader does not know.
+// warnOfColumn warns if --ignore-column dismisses marks that may stand for estimates.
 func (r *reader) warnOfColumn(c int) {
 	col := &r.columns[c]
-	if col.role == roleMarks && col.marks == qualityMarks {
-		if unknown := col.unknownMarks(); len(unknown) > 0 {
-			r.remark(`warning: %s has the unknown marks %s, which are taken as measured; to choose rows, give `+
-				`--import-column "COLUMN where %d=MARK"`, r.name(c), quoted(unknown), c+1)
-		}
-	}
 	dismissed := func(cell string) bool { return col.marksEstimate(cell) && !col.clearlyMarksEstimate(cell) }
 	if col.ignored && slices.ContainsFunc(col.texts, dismissed) {
 		r.remark("warning: %s may mark estimates, but is ignored; its rows are taken as measured", r.name(c))
-	}
-	if col.role == "" && !col.silent && !col.ignored && len(col.texts) == 2 && serialNumber.MatchString(col.texts[0]) {
-		r.remark("warning: %s has both %s; check that the meter does not change", r.name(c), quoted(col.texts))
 	}
 }
 

@@ -27,13 +27,21 @@ func (col *column) markStyle() markStyle {
 	case qualityHeading.MatchString(col.words),
 		saysEstimate.MatchString(col.words) && namesMeasured.MatchString(col.words):
 		return qualityMarks
-	case len(col.words) > 3 && saysMeasured.MatchString(strings.TrimPrefix(col.words, "is ")) && len(col.texts) <= 2:
+	case len(col.words) > 3 && saysMeasured.MatchString(strings.TrimPrefix(col.words, "is ")) &&
+		(len(col.texts) <= 2 || !slices.ContainsFunc(col.texts, isNumber)):
 		return measuredFlags
-	case col.has("E") && (col.has("A") || col.has("R")) && len(col.unknownMarks()) == 0,
-		col.has("A") && col.has("S") && len(col.texts) == 2:
+	case col.has("E") && (col.has("A") || col.has("R")) && col.knowsAllMarks(),
+		col.has("A") && col.has("S") && len(col.texts) == 2,
+		col.words != "remarks" && slices.ContainsFunc(col.texts, namesMeasurement):
 		return qualityMarks
 	}
 	return noMarks
+}
+
+// namesMeasurement reports whether a cell is a word such as "measured", which shows that its column has marks.
+func namesMeasurement(cell string) bool {
+	text := fold(cell)
+	return namesMeasured.MatchString(text) && saysMeasured.MatchString(text)
 }
 
 // namesEstimate reports whether a cell marks an estimate under any heading.
@@ -83,18 +91,17 @@ func (col *column) clearlyMarksEstimate(cell string) bool {
 	}
 }
 
-// unknownMarks returns the texts of a column that stand for neither a measurement nor an estimate.
-func (col *column) unknownMarks() []string {
-	return slices.DeleteFunc(slices.Clone(col.texts), func(cell string) bool {
-		text := fold(cell)
-		return isEmpty(cell) || saysMeasured.MatchString(text) || estimateCode.MatchString(text) ||
-			col.marksEstimate(cell) || col.meaningOf(cell).unit != ""
-	})
+func (col *column) knowsAllMarks() bool {
+	return !slices.ContainsFunc(col.texts, func(cell string) bool { return !col.knowsMark(cell) })
 }
 
-// isEstimate reports whether a row's value is marked as not measured. Such a value needs --skip-estimates.
+// isEstimate reports whether a row's value is marked as not measured. Such a value needs --skip-estimates or
+// --skip-mark.
 func (r *reader) isEstimate(s *series, t row) (bool, error) {
 	const remedy = "estimates are never signed, so give --skip-estimates to leave gaps that measured values can fill"
+	if r.isSkipped(t) {
+		return true, nil
+	}
 	number := t.cell(s.column)
 	if s.onlyEstimates && !isEmpty(number) && !isZero(number) {
 		if !r.SkipEstimates {
@@ -103,7 +110,7 @@ func (r *reader) isEstimate(s *series, t row) (bool, error) {
 		return true, nil
 	}
 	for c, cell := range t.Cells {
-		if !r.meaningAt(t, c).estimate {
+		if !r.meaningAt(t, c).estimate || r.isDeclaredMeasured(t, c) {
 			continue
 		}
 		if !r.SkipEstimates && !isEmpty(number) {
@@ -143,25 +150,19 @@ func (r *reader) dropEstimates(all []*series) {
 	}
 }
 
-// checkEstimateNote fails if note i calls the whole table estimated. A longer text, such as a disclaimer or a legend,
-// gets a warning.
-func (r *reader) checkEstimateNote(i int) error {
-	const longestTitle = 4 // words
-	n := r.notes[i]
-	text := fold(n.text)
-	if !saysEstimate.MatchString(text) || otherSubject.MatchString(text) || negation.MatchString(text) ||
-		slices.ContainsFunc(r.columns, func(col column) bool { return col.marks != noMarks && !col.ignored }) {
+// checkEstimateNote fails if a note mentions estimates, and no column shows which rows they are.
+func (r *reader) checkEstimateNote(n *note) error {
+	if !n.mentionsEstimates() || slices.ContainsFunc(r.columns, func(col column) bool {
+		return !col.ignored && (col.marks != noMarks || !col.silent && slices.ContainsFunc(col.texts, namesEstimate))
+	}) {
 		return nil
 	}
-	isTitle := len(n.Cells) == 1 && len(strings.Fields(text)) <= longestTitle && !hasDigit(text) &&
-		!strings.ContainsAny(n.text, ":=")
-	if isTitle || slices.ContainsFunc(r.fieldsOf(i), func(f field) bool {
-		return qualityHeading.MatchString(f.label) && saysEstimate.MatchString(fold(f.value))
-	}) {
-		return ask("line %d says %.60q, and estimates are never signed: export measured values, or give --ignore-line "+
-			"%[1]d if the rows are measured", n.Line, n.text)
-	}
-	r.remark("warning: a title or note mentions estimates, but no column of marks was found; check that all rows are " +
-		"measured")
-	return nil
+	return ask("line %d says %.60q, and estimates are never signed: give --ignore-line %[1]d if all rows are measured, "+
+		"or --skip-mark COLUMN=MARK if a column marks the estimates; otherwise export only measured values", n.Line,
+		n.text)
+}
+
+func (n *note) mentionsEstimates() bool {
+	text := fold(n.text)
+	return saysEstimate.MatchString(text) && !otherSubject.MatchString(text) && !negation.MatchString(text)
 }

@@ -41,9 +41,13 @@ type Options struct {
 	AddColumns        bool           // --add-columns
 	Times             string         // --times: "start", "end" or "numbered"
 	Midnight          string         // --midnight: "opens" or "closes"
+	Clock             string         // --clock: "local" or "counted"
+	NumberedMinutes   int64          // --numbered-minutes
 	DateOrder         string         // --date-order
 	TimeColumns       []int          // --time-column, counted from 1
 	SkipEstimates     bool           // --skip-estimates
+	MeasuredMarks     []string       // --measured-mark
+	SkippedMarks      []string       // --skip-mark
 	MeterNumber       string         // --meter-number
 	IgnoredColumns    []string       // --ignore-column
 	IgnoredLines      []int          // --ignore-line
@@ -109,6 +113,10 @@ type reader struct {
 	cachedMeanings  int  // in all columns
 	hasOtherNumbers bool // the table has quantities besides the chosen ones, or these differ in unit
 
+	// The marks.
+	measuredMarks, skippedMarks []mark        // according to the options
+	acceptedMarks               map[mark]bool // cached by checkMarks
+
 	// What the notes state.
 	declaredUnits, mentionedUnits []unitClaim
 	lengthNote, timesNote         *note
@@ -120,6 +128,7 @@ type reader struct {
 	trend            int    // positive if the rows ascend, negative if they descend, and 0 if they do not show it
 	unplaced         string // why rows of a repeated hour are left out, or ""
 	numbered         bool   // times of day are the time since the day began, whatever the clocks show
+	followsClocks    bool   // some row shows that the times are not counted
 }
 
 // length returns the length of the meter's intervals.
@@ -128,8 +137,9 @@ func (r *reader) length() time.Duration { return time.Duration(r.Minutes) * time
 // A row is a row of the table with its time.
 type row struct {
 	tabular.Row
-	instants []time.Time // two if the clocks repeat the time
-	skipped  bool        // the time is written as the first minute of an hour that the clocks skip
+	instants []time.Time  // two if the clocks repeat the time
+	skipped  bool         // the time is written as the first minute of an hour that the clocks skip
+	counted  *countedTime // only on a day on which the clocks change
 }
 
 func (r row) cell(column int) string {
@@ -149,11 +159,13 @@ func (r *reader) remark(format string, args ...any) {
 func Read(file []byte, o Options) (*Table, error) {
 	r := &reader{Options: o, earliest: math.MaxInt64, numberColumn: -1, status: -1, registers: [2]int{-1, -1}}
 	r.Name = o.File
+	r.acceptedMarks = make(map[mark]bool)
 	if err := r.findBody(file); err != nil {
 		return nil, err
 	}
 	stages := []func() error{
-		r.chooseColumns, r.readNotes, r.readTimes, r.selectMeter, r.checkReplacement, r.settleMarks,
+		r.chooseColumns, r.declareMarks, r.findUnnamedMeters,
+		r.readNotes, r.readTimes, r.selectMeter, r.checkReplacement, r.settleMarks,
 	}
 	for _, stage := range stages {
 		if err := stage(); err != nil {
@@ -177,6 +189,9 @@ func Read(file []byte, o Options) (*Table, error) {
 		return nil, err
 	}
 	if err := r.checkEmptyCells(all, needed); err != nil {
+		return nil, err
+	}
+	if err := r.checkCountedHours(); err != nil {
 		return nil, err
 	}
 	if err := r.checkTotals(all, timesOf(all)); err != nil {

@@ -99,7 +99,8 @@ var exports = map[string]struct {
 		options: Options{Zone: berlin, Minutes: 60}, want: "10-25 23:00 1/0, 10-26 01:00 3/0, 10-26 02:00 4/0"},
 	"the repeated hour only once": {
 		text:    "start,import\n2025-10-26 02:00,2\n2025-10-26 03:00,4\n",
-		options: Options{Zone: berlin, Minutes: 60}, want: "10-26 02:00 4/0", remark: "the clocks go back"},
+		options: Options{Zone: berlin, Minutes: 60, Clock: "local"}, want: "10-26 02:00 4/0",
+		remark: "the clocks go back"},
 	"an end at the skipped hour": {
 		text:    "end,import\n2026-03-29 01:45,1\n2026-03-29 02:00,2\n2026-03-29 03:15,3\n",
 		options: Options{Zone: berlin, Energy: "amounts"}, want: "03-29 00:30 1/0, 03-29 00:45 2/0, 03-29 01:00 3/0"},

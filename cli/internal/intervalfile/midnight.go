@@ -1,6 +1,7 @@
 package intervalfile
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -16,19 +17,22 @@ func isMidnight(s walltime.Stamp) bool { return s.HasClock && s.Clock == 0 }
 
 // A sequence describes the order of the rows under one reading of 00:00.
 type sequence struct {
-	disorder int // steps against the prevailing direction
-	joins    int // steps of at most one interval to or from 00:00
+	disorder int           // steps against the prevailing direction
+	joins    int           // steps of at most one interval to or from 00:00
+	span     time.Duration // from the earliest time to the latest
 }
 
 // sequenceOf returns the order of the rows if shift is added to each 00:00.
 func (r *reader) sequenceOf(stamps []walltime.Stamp, order walltime.Order, shift time.Duration) (found sequence) {
 	var rises, falls int
 	var previous time.Time
+	walls := make([]time.Time, len(stamps))
 	for i, s := range stamps {
 		wall, _ := s.Wall(order) // place reports a wrong date
 		if isMidnight(s) {
 			wall = wall.Add(shift)
 		}
+		walls[i] = wall
 		step := wall.Sub(previous)
 		previous = wall
 		if i == 0 || step == 0 {
@@ -44,6 +48,7 @@ func (r *reader) sequenceOf(stamps []walltime.Stamp, order walltime.Order, shift
 		}
 	}
 	found.disorder = min(rises, falls)
+	found.span = slices.MaxFunc(walls, time.Time.Compare).Sub(slices.MinFunc(walls, time.Time.Compare))
 	return found
 }
 
@@ -51,7 +56,7 @@ func (r *reader) sequenceOf(stamps []walltime.Stamp, order walltime.Order, shift
 func (r *reader) midnightCloses(stamps []walltime.Stamp, order walltime.Order) (bool, error) {
 	closesDay := func(s walltime.Stamp) bool { return s.Clock == day }
 	if i := slices.IndexFunc(stamps, closesDay); i >= 0 && r.Midnight == "" {
-		if r.Times == start && r.statedTimes() == "" {
+		if r.Times == start && r.statedTimes() == "" && r.Clock != countedClock {
 			return false, ask("--times is start, but line %d has 24:00, which normally ends an interval: give --times "+
 				"end, or add --midnight opens if it starts one", r.body[i].Line)
 		}
@@ -66,13 +71,14 @@ func (r *reader) midnightCloses(stamps []walltime.Stamp, order walltime.Order) (
 	shuffled := min(opening.disorder, closing.disorder) > len(stamps)/5+1
 	// A lone 00:00 before a gap fits both readings.
 	lone := opening.joins == 0 && !marksStart && r.Energy != readings && hasLaterDate(stamps, stamps[first], order)
+	// Sorting moves a 00:00 that closes its date to the top of that date. It then fits at least as well at the bottom.
+	marksEnd := cmp.Or(r.Times, r.statedTimes()) == end && r.Energy != readings
+	mayBeSorted := marksEnd && stamps[first].Zone == nil && closing.span > 0 && closing.span <= opening.span
 	switch {
 	case opening.disorder < closing.disorder, opening.disorder == closing.disorder && closing.joins == 0 && !lone:
-		if !marksStart && r.Energy != readings && first == 0 && stamps[len(stamps)-1].Clock == day-r.length() {
-			r.remark("warning: the first row ends at 00:00, so it belongs to the day before its date; if the rows " +
-				"were sorted and 00:00 stands for 24:00, give --midnight closes")
+		if !mayBeSorted {
+			return false, nil
 		}
-		return false, nil
 	case shuffled && stamps[first].Zone != nil, marksStart && (shuffled || closing.joins < 2 || opening.joins > 0):
 		return false, nil
 	case !marksStart && !shuffled && closing.disorder < opening.disorder && closing.joins > opening.joins:

@@ -78,7 +78,7 @@ func (r *reader) readNotes() error {
 		if !hasDigit(n.text) && aboutTimes.MatchString(fold(n.text)) {
 			r.timesNote = n
 		}
-		if err := r.checkEstimateNote(i); err != nil {
+		if err := r.checkEstimateNote(n); err != nil {
 			return err
 		}
 	}

@@ -2,7 +2,6 @@ package intervalfile
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
 	"slices"
 	"time"
@@ -48,35 +47,51 @@ func (r *reader) numberStamp(t row) (walltime.Stamp, error) {
 	return walltime.Stamp{Text: t.cell(r.timeColumns[0]), HasClock: true, Clock: elapsed}, nil
 }
 
-// checkNumberedLength fails if the table numbers intervals that are longer than the meter's.
+// checkNumberedLength fails if the table numbers intervals that are not known to be the meter's.
 func (r *reader) checkNumberedLength(stamps []walltime.Stamp) error {
 	latest := slices.MaxFunc(stamps, func(a, b walltime.Stamp) int { return cmp.Compare(a.Clock, b.Clock) })
 	highest := int64(latest.Clock / r.length())
-	if r.Minutes != 60 && highest <= hoursOfLongestDay && hourHeading.MatchString(r.columns[r.numberColumn].words) {
-		return r.otherLength(r.name(r.numberColumn)+" numbers hours", 60)
-	}
-	if latest.Clock > hoursOfLongestDay*time.Hour/2 {
+	numbersHours := highest <= hoursOfLongestDay && hourHeading.MatchString(r.columns[r.numberColumn].words)
+	if r.NumberedMinutes != 0 {
 		return nil
 	}
-	if slices.ContainsFunc(stamps, func(s walltime.Stamp) bool { return s.Date != latest.Date }) {
-		return r.otherLength(fmt.Sprintf("no day has more than %d intervals", highest), 0)
+	if numbersHours && r.Minutes != 60 {
+		return ask("%v; if the rows cover %d min each, give --numbered-minutes %[2]d",
+			r.otherLength(r.name(r.numberColumn)+" numbers hours", 60), r.Minutes)
 	}
-	r.remark("warning: the numbers cover only part of a day; check that they count intervals of %d min", r.Minutes)
-	return nil
+	if latest.Clock > hoursOfLongestDay*time.Hour/2 || numbersHours || r.statesLength() {
+		return nil
+	}
+	return ask("no day has more than %d intervals, so the numbers may count longer ones than the meter's: give "+
+		"--numbered-minutes %d if each row covers %[2]d min, or else --numbered-minutes with their length", highest,
+		r.Minutes)
 }
 
-// placeNumbered sets the instant of a row whose interval ends at the given time after the start of its local day.
-func (r *reader) placeNumbered(t *row, date time.Time, elapsed time.Duration, zone *time.Location) error {
-	dayStart := walltime.StartOfDay(date, zone)
-	dayLength := walltime.StartOfDay(date.Add(day), zone).Sub(dayStart)
-	if elapsed == 0 {
+// statesLength reports whether a title or a cell states the length of the rows, which checkLength then compares.
+func (r *reader) statesLength() bool {
+	for c := range r.columns {
+		if r.meaningAt(r.body[0], c).minutes != 0 {
+			return true
+		}
+	}
+	return r.lengthNote != nil
+}
+
+// placeCounted sets the instant of a row whose time is the time that has elapsed since the start of its local day.
+func (r *reader) placeCounted(t *row, date time.Time, elapsed time.Duration, zone *time.Location) error {
+	d := localDayOf(date, zone)
+	if elapsed == 0 && r.numbered {
 		return ask("line %d has the number 0, but --times numbered counts from 1: write times of day, and give "+
 			"--times start or --times end", t.Line)
 	}
-	if elapsed > dayLength {
-		return ask("line %d ends %g hours after midnight, but %s has %g hours in %s: check --zone, --times and the "+
-			"meter's interval_length", t.Line, elapsed.Hours(), date.Format(time.DateOnly), dayLength.Hours(), zone)
+	rowEnd := elapsed
+	if !r.numbered && cmp.Or(r.Times, r.statedTimes()) == start {
+		rowEnd = elapsed.Truncate(r.length()) + r.length()
 	}
-	t.instants = []time.Time{dayStart.Add(elapsed).UTC()}
+	if rowEnd > d.length() {
+		return ask("line %d ends %g hours after midnight, but %s has %g hours in %s: check --zone, --times and the "+
+			"meter's interval_length", t.Line, rowEnd.Hours(), date.Format(time.DateOnly), d.length().Hours(), zone)
+	}
+	t.instants = []time.Time{d.start.Add(elapsed).UTC()}
 	return nil
 }

@@ -117,6 +117,7 @@ func (r *reader) readSeries() (all []*series, err error) {
 			if err := r.fill(s, groups[key]); err != nil {
 				return nil, err
 			}
+			r.noteRepeatedTimes(groups[key])
 		}
 	}
 	return all, nil
@@ -186,6 +187,9 @@ func (r *reader) valueOf(s *series, t row) (v value, err error) {
 	if err != nil || v.estimate || v.rows == 0 {
 		return v, err
 	}
+	if err := r.checkMarks(t); err != nil {
+		return v, err
+	}
 	if err := r.checkLength(t, s.column); err != nil {
 		return v, err
 	}
@@ -227,11 +231,11 @@ func (r *reader) statusOf(t row) (interval.Status, error) {
 	if n, ok := wholeNumber(cell); ok && n <= math.MaxUint16 {
 		return interval.Status(n), nil
 	}
-	if saysMeasured.MatchString(fold(cell)) {
+	if saysMeasured.MatchString(fold(cell)) || r.isDeclaredMeasured(t, r.status) {
 		return 0, nil
 	}
 	return 0, faultAt(t.Line, r.status, "%.40q is not a status: want OK or the sum of 1 (power cut), 2 (invalid "+
-		"clock) and 4 (fault); if the column means something else, give --ignore-column %d", cell, r.status+1)
+		"clock) and 4 (fault); %s", cell, markRemedy(r.status, cell))
 }
 
 // checkLength checks the interval length in the first cell after a column that states one, or else in a title.

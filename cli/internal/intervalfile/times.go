@@ -208,8 +208,11 @@ func (r *reader) checkSkippedTimes(zone *time.Location) error {
 		year, month, date := t.instants[0].In(zone).Date()
 		dayEnd := time.Date(year, month, date+1, 0, 0, 0, 0, zone)
 		mayBeCounted := cmp.Or(r.Times, r.statedTimes()) == end && !present[dayEnd.Unix()]
-		if mayBeCounted || r.hasValue(t) {
+		if r.hasValue(t) {
 			return r.skippedTime(t)
+		}
+		if mayBeCounted && r.Clock != localClock {
+			return ask("%v; if that empty row is only a placeholder, give --clock local", r.skippedTime(t))
 		}
 	}
 	return nil
@@ -285,19 +288,25 @@ func (r *reader) settleClocks(stamps [][]walltime.Stamp, order walltime.Order) e
 		firsts[i] = stamps[i][0]
 	}
 	late := slices.IndexFunc(firsts, func(s walltime.Stamp) bool { return s.Clock > day })
-	r.numbered = r.Times == numbered || late >= 0
+	r.numbered = r.Times == numbered || late >= 0 && r.Clock != countedClock
 	switch {
+	case r.numbered && r.Clock == localClock:
+		return ask("--clock is local, but --times numbered or a time after 24:00 says that the hours are counted: " +
+			"leave out --clock")
+	case r.NumberedMinutes != 0 && r.NumberedMinutes != r.Minutes:
+		return r.otherLength(fmt.Sprintf("--numbered-minutes is %d", r.NumberedMinutes), r.NumberedMinutes)
 	case r.numbered && r.hasEnd:
 		return ask("the rows have two times, but numbered intervals have one: choose the date and the end with " +
-			"--time-column, or leave out --times")
-	case r.Times != numbered && late >= 0 && cmp.Or(r.Times, r.statedTimes()) != end:
+			"--time-column, or give --clock counted instead of --times")
+	case r.numbered && r.Times != numbered && cmp.Or(r.Times, r.statedTimes()) != end:
 		return ask("line %d has a time after 24:00: give --times numbered if the times count the hours from midnight "+
-			"to the end of each interval", r.body[late].Line)
-	case r.hasEnd:
-		return nil
+			"to the end of each interval, or --clock counted if they count to its start", r.body[late].Line)
 	}
-	if r.numbered {
+	if r.numbered || r.Clock == countedClock {
 		r.explain("times", "intervals are counted from local midnight, also when the clocks change")
+	}
+	if r.hasEnd {
+		return nil
 	}
 	if r.numberColumn >= 0 {
 		return r.checkNumberedLength(firsts)
@@ -330,12 +339,28 @@ func (r *reader) place(t *row, stamps []walltime.Stamp, order walltime.Order, zo
 	case zone == nil:
 		return ask("%.40q in line %d has no time zone: give --zone, such as --zone Europe/Berlin or --zone UTC",
 			t.cell(column), t.Line)
-	case r.numbered:
-		return r.placeNumbered(t, wall.Add(-stamps[0].Clock), stamps[0].Clock, zone)
+	case r.numbered || r.Clock == countedClock:
+		if err := r.placeCounted(t, wall.Add(-stamps[0].Clock), stamps[0].Clock, zone); err != nil {
+			return err
+		}
+	default:
+		r.noteCountedTime(t, stamps[0], wall, zone)
+		if err := r.placeLocal(t, wall, zone); err != nil {
+			return err
+		}
 	}
+	if len(stamps) == 1 || t.instants == nil {
+		return nil
+	}
+	return r.checkEnd(t, wall, stamps[1], order, zone)
+}
+
+// placeLocal sets the instants at which the clocks show wall.
+func (r *reader) placeLocal(t *row, wall time.Time, zone *time.Location) error {
 	if t.instants = walltime.Instants(wall, zone); t.instants == nil {
 		if !r.hasValue(*t) && cmp.Or(r.Times, r.statedTimes()) == start {
 			r.remark("empty rows for times that the clocks skip are left out")
+			r.followsClocks = true
 			return nil
 		}
 		before := walltime.Instants(wall.Add(-time.Minute), zone)
@@ -344,23 +369,29 @@ func (r *reader) place(t *row, stamps []walltime.Stamp, order walltime.Order, zo
 		}
 		t.instants, t.skipped = []time.Time{before[0].Add(time.Minute)}, true
 	}
-	if len(stamps) == 1 {
-		return nil
-	}
-	until, _ := stamps[1].Wall(order)
+	return nil
+}
+
+// checkEnd checks the length of a row that starts at wall and ends at last.
+func (r *reader) checkEnd(t *row, wall time.Time, last walltime.Stamp, order walltime.Order,
+	zone *time.Location) error {
+	until, _ := last.Wall(order)
 	var lengths []time.Duration
-	if stamps[1].Zone == nil { // the end may be written in the offset of the start
+	if last.Zone == nil { // the end may be written in the offset of the start
 		lengths = append(lengths, until.Sub(wall))
 	}
-	for _, to := range walltime.Instants(until, cmp.Or(stamps[1].Zone, zone)) {
+	for _, to := range walltime.Instants(until, cmp.Or(last.Zone, zone)) {
 		lengths = append(lengths, to.Sub(t.instants[0]), to.Sub(t.instants[len(t.instants)-1]))
 	}
 	want := r.length()
+	if (until.Sub(wall)-want).Abs() > time.Minute && last.Zone == nil {
+		r.followsClocks = true // counted rows never seem longer or shorter than they are
+	}
 	if slices.ContainsFunc(lengths, func(d time.Duration) bool { return d <= want && d >= want-time.Minute && d > 0 }) {
 		return nil // some tables end a quarter hour at 00:14 or 00:14:59
 	}
 	repeated := walltime.Instants(wall.Add(-time.Hour), zone)
-	if len(repeated) == 2 && until.Sub(wall) == want-time.Hour {
+	if len(repeated) == 2 && r.Clock != countedClock && until.Sub(wall) == want-time.Hour {
 		t.instants = repeated // the clocks have gone back, but the start is written in the earlier offset
 		return nil
 	}
@@ -370,7 +401,11 @@ func (r *reader) place(t *row, stamps []walltime.Stamp, order walltime.Order, zo
 }
 
 func (r *reader) skippedTime(t row) error {
+	counted := "--times numbered"
+	if cmp.Or(r.Times, r.statedTimes()) == start {
+		counted = "--clock counted"
+	}
 	return ask("the time in line %d does not exist, because the clocks go forward then: check --zone; if the table "+
 		"keeps standard time all year, give a fixed zone such as Etc/GMT-1, which is UTC+1; if it counts the "+
-		"hours of each day, give --times numbered", t.Line)
+		"hours of each day, give %s", t.Line, counted)
 }

@@ -9,8 +9,7 @@ import (
 
 const (
 	maxCombined = 8 // with more parts than this, only the sum of all is tried
-	// An equality is taken for chance if it has fewer rows, or for numbered columns fewer distinct values, than these.
-	convincingRows   = 3
+	// Phases that add up to another one in fewer distinct values than this do so by chance.
 	convincingValues = 4
 	roundingShare    = 0.05 // rounding explains at most this share of a total
 )
@@ -30,7 +29,10 @@ func (r *reader) checkTotals(all []*series, times []int64) error {
 		if len(chosen) < 2 || r.AddColumns {
 			continue
 		}
-		addends, resolution := r.addendsOf(chosen, times)
+		addends, resolution := addendsOf(chosen, times, r.Energy == readings)
+		if len(addends) == 0 { // readings that never rise would still be added up as registers
+			addends, resolution = addendsOf(chosen, times, false)
+		}
 		for i, total := range addends {
 			others := slices.Delete(slices.Clone(addends), i, i+1)
 			if err := r.checkTotal(total, others, resolution); err != nil {
@@ -41,15 +43,16 @@ func (r *reader) checkTotals(all []*series, times []int64) error {
 	return nil
 }
 
-// addendsOf returns the series that have any energy, and the greatest common divisor of their amounts.
-func (r *reader) addendsOf(chosen []*series, times []int64) (addends []addend, resolution int64) {
+// addendsOf returns the series that have any energy, and the greatest common divisor of their amounts. If rises is
+// true, the amounts are the differences of the values.
+func addendsOf(chosen []*series, times []int64, rises bool) (addends []addend, resolution int64) {
 	for _, s := range chosen {
 		a := addend{s, make(map[int64]int64)}
 		hasEnergy := false
 		for i, t := range times {
 			v, ok := s.values[t]
 			amount := int64(v.counts) - int64(v.opposite)
-			if r.Energy == readings {
+			if rises {
 				previous, known := s.values[times[max(i-1, 0)]]
 				ok = ok && known
 				amount -= int64(previous.counts)
@@ -67,7 +70,7 @@ func (r *reader) addendsOf(chosen []*series, times []int64) (addends []addend, r
 	return addends, resolution
 }
 
-// checkTotal fails if a series is the total of some others, and warns if that may be chance.
+// checkTotal fails if a series may be the total of some others.
 func (r *reader) checkTotal(total addend, others []addend, resolution int64) error {
 	named := slices.DeleteFunc(slices.Clone(others), func(part addend) bool {
 		return !total.isNamedTotalOf(part) || !total.covers(part, resolution)
@@ -76,14 +79,9 @@ func (r *reader) checkTotal(total addend, others []addend, resolution int64) err
 		return r.countedTwice(total, named)
 	}
 	for _, parts := range combinations(others) {
-		if !total.equalsSum(parts, resolution) {
-			continue
-		}
-		if !total.mayBeChance(parts) {
+		if total.equalsSum(parts, resolution) && !total.isPhaseBeside(parts) {
 			return r.countedTwice(total, parts)
 		}
-		r.remark("warning: %s equals %s, perhaps by chance; all are added up", r.seriesName(total.series),
-			r.sumName(parts))
 	}
 	return nil
 }
@@ -163,23 +161,23 @@ func (a addend) equalsSum(parts []addend, resolution int64) bool {
 	return energy > unknown && deviation <= roundingShare*energy
 }
 
-// mayBeChance reports whether separate registers could plausibly have the equality that equalsSum found.
-func (a addend) mayBeChance(parts []addend) bool {
-	rows := 0
+// isPhaseBeside reports whether the labels call a and parts different phases, and the values do not contradict that.
+func (a addend) isPhaseBeside(parts []addend) bool {
+	pattern := ordinal.ReplaceAllString(a.label, "#")
+	if !saysPhase.MatchString(a.label) || slices.ContainsFunc(parts, func(part addend) bool {
+		return part.label == a.label || ordinal.ReplaceAllString(part.label, "#") != pattern
+	}) {
+		return false
+	}
+
 	distinct := make(map[int64]bool)
 	for _, amount := range a.amounts {
 		if amount != 0 {
-			rows++
 			distinct[amount] = true
 		}
 	}
-	for _, part := range parts {
-		if ordinal.ReplaceAllString(part.label, "#") != ordinal.ReplaceAllString(a.label, "#") {
-			return rows < convincingRows && !a.isNamedTotalOf(part)
-		}
-	}
-	balancedPhases := len(parts) == 1 && saysPhase.MatchString(a.label)
-	return balancedPhases || len(distinct) < convincingValues
+	balanced := len(parts) == 1
+	return balanced || len(distinct) < convincingValues
 }
 
 func abs(n int64) int64 { return max(n, -n) }

@@ -119,7 +119,8 @@ sends the sample again.`,
 	base.Rare(c, "consecutive", "yes", "timeout", "evidence", "evidence-key", "offset", "wide", "separator",
 		"time-column", "decimal-comma", "zone", "import-column", "export-column", "energy-unit", "energy",
 		"decimal-point", "thousands", "net", "add-columns", "times", "midnight", "date-order", "skip-estimates",
-		"meter-number", "renumbered", "ignore-column", "ignore-line", "empty-cells", "one-direction")
+		"meter-number", "renumbered", "ignore-column", "ignore-line", "empty-cells", "one-direction",
+		"measured-mark", "skip-mark", "clock", "numbered-minutes")
 	return c
 }
 

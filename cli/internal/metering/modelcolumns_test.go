@@ -27,7 +27,8 @@ type format struct {
 	noValue      string
 	unit         string
 	unitPlace    string
-	unitPattern  string // joins a heading and a unit
+	unitPattern  string           // joins a heading and a unit
+	sortKey      func(row) string // nil unless a spreadsheet has sorted the rows
 }
 
 type column struct {
@@ -209,6 +210,7 @@ func (h *household) addEnergyColumns() {
 		net := func(r row) string { return h.number(r.energy(interval.Import) - r.energy(interval.Export)) }
 		args = []string{"--import-column", h.addValues(pick(h, h.words.net, names[0]), net)}
 		h.answer("--net")
+		h.answer("--one-direction") // is asked only of a file without a negative number
 	case registerRows:
 		args = h.addRegisterColumns(names)
 	default:
@@ -252,6 +254,9 @@ func (h *household) addRegisterColumns(names [2]string) (args []string) {
 func (h *household) addPartColumns(names [2]string) []string {
 	partNames := []string{"L1", "L2", "L3"}
 	totalName := pick(h, " "+h.words.total, " T0")
+	if h.quirk("the heading of a total does not call it one", 3) {
+		totalName = " house"
+	}
 	if h.layout == tariffColumns {
 		partNames = pick(h, []string{"T1", "T2"}, h.words.tariffs[:])
 	}
@@ -304,6 +309,10 @@ func (h *household) addOtherQuantity() {
 // addMarks may add a column that marks estimates, or one with the metering chip's status.
 func (h *household) addMarks() {
 	m := pick(h, h.words.marks...)
+	isUnknown := h.IntN(3) == 0
+	if isUnknown {
+		m = pick(h, unknownMarks...)
+	}
 	switch {
 	case h.quirk("estimates", 4):
 		h.mishaps = append(h.mishaps, estimated)
@@ -322,10 +331,22 @@ func (h *household) addMarks() {
 		return
 	}
 	h.answer("--skip-estimates")
-	h.addColumn(m.heading, func(r row) string {
+	measuredMarks := []string{m.measured}
+	if isUnknown && h.quirk("some measured rows have another mark", 2) {
+		measuredMarks = append(measuredMarks, "K")
+	}
+	number := h.addColumn(m.heading, func(r row) string {
 		if r.state == estimated {
 			return m.estimated
 		}
-		return m.measured
+		return pick(h, measuredMarks...)
 	})
+	if isUnknown && h.quirk("only the user knows the marks", 1) {
+		var args []string
+		for _, mark := range measuredMarks {
+			args = append(args, "--measured-mark", number+"="+mark)
+		}
+		h.answer(args...)
+		h.answer("--skip-mark", number+"="+m.estimated)
+	}
 }

@@ -95,6 +95,9 @@ func (h *household) arrange(rows []row) (body []row) {
 			}
 		}
 	}
+	if h.sortKey != nil {
+		slices.SortStableFunc(body, func(a, b row) int { return cmp.Compare(h.sortKey(a), h.sortKey(b)) })
+	}
 	if h.quirk("descending order", 5) {
 		slices.Reverse(body)
 	}
@@ -139,6 +142,11 @@ func (h *household) join(lines [][]string) string {
 	var text strings.Builder
 	if h.quirk("the first line names the separator", 20) {
 		text.WriteString("sep=" + h.separator + "\n")
+	}
+	delete(h.answers, "--ignore-line")
+	if h.quirk("a comment says that values may be estimated", 30) {
+		text.WriteString("# Some values may have been estimated\n")
+		h.answer("--ignore-line", fmt.Sprint(strings.Count(text.String(), "\n")))
 	}
 	quoteAll := h.quirk("every cell is quoted", 6)
 	for _, line := range lines {

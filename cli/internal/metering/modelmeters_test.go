@@ -39,7 +39,9 @@ func (t *trial) sendStrangersTable(m *signingMeter, rows []row) {
 	confirmation := t.answers["--renumbered"]
 	delete(t.answers, "--renumbered")
 	signed := len(m.signed)
+	truthful := t.attempts
 	t.send(m, []byte(text))
+	t.attempts = truthful
 	if len(m.signed) > signed {
 		t.fault = &fault{"another meter's table is signed", "the meter's number is " + own}
 	}

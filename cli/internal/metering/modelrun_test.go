@@ -18,7 +18,7 @@ var wantedFiles = flag.Int("files", 0, "number of utilities' files to generate f
 // What a run of at least defaultFiles must reach. The shares are percentages of the households with truthful users.
 const (
 	defaultFiles      = 3000
-	quirkCount        = 95
+	quirkCount        = 103
 	leastPerQuirk     = 10
 	leastRead         = 95
 	leastReadPerQuirk = 80
@@ -79,11 +79,31 @@ func (s *share) add(one *trial) {
 
 func (s *share) percent() float64 { return 100 * float64(s.read) / float64(s.households) }
 
+// attempts counts the files that are sent to a meter, and how many of them the command accepts.
+type attempts struct{ files, readAsGiven, readAfterAnswers int }
+
+func (a *attempts) addRead(answered bool) {
+	if answered {
+		a.readAfterAnswers++
+	} else {
+		a.readAsGiven++
+	}
+}
+
+func (a *attempts) add(other attempts) {
+	a.files += other.files
+	a.readAsGiven += other.readAsGiven
+	a.readAfterAnswers += other.readAfterAnswers
+}
+
+func (a *attempts) percent(n int) float64 { return 100 * float64(n) / float64(a.files) }
+
 // A tally sums up trials.
 type tally struct {
 	files, readAtOnce, completeBills int
 	mustBeRead                       int // households that have no excuse
 	truthful, contradicting          share
+	attempts                         attempts         // of the truthful users
 	byQuirk                          map[string]share // of the truthful users
 	faults                           map[string]int   // by kind
 	shortest                         map[string]*trial
@@ -105,6 +125,7 @@ func (s *tally) add(one *trial) {
 		return
 	}
 	s.truthful.add(one)
+	s.attempts.add(one.attempts)
 	if one.mustBeRead {
 		s.mustBeRead++
 	}
@@ -132,6 +153,9 @@ func (s *tally) checkCoverage(t *testing.T) {
 	t.Logf("%d files, %d of them read without flags; %d complete bills", s.files, s.readAtOnce, s.completeBills)
 	t.Logf("%d truthful users, %.1f %% read; %d users contradict the file, %.1f %% read correctly nevertheless",
 		s.truthful.households, s.truthful.percent(), s.contradicting.households, s.contradicting.percent())
+	sent := s.attempts
+	t.Logf("%d files of truthful users: %.1f %% read without an added flag, %.1f %% after following the named flags",
+		sent.files, sent.percent(sent.readAsGiven), sent.percent(sent.readAsGiven+sent.readAfterAnswers))
 	t.Logf("%d of the truthful users have only sound files, which must be read", s.mustBeRead)
 	if s.truthful.percent() < leastRead {
 		t.Errorf("want at least %d %% read for truthful users", leastRead)

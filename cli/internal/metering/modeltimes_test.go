@@ -24,6 +24,7 @@ func (h *household) addTimeColumns() {
 		h.addNumberedColumns()
 		return
 	}
+	h.answer("--clock", "local")
 	f := h.chooseClockFormat()
 	start := func(r row) (string, string) { return f.write(h.at(r.index)) }
 	if h.quantity == readings {
@@ -131,6 +132,7 @@ func (h *household) chooseEnds(f clockFormat) func(row) (date, clock string) {
 		case "00:00 closes its date":
 			closingHour = "00"
 			h.answer("--midnight", "closes")
+			h.chooseSorting(f)
 		case "24:00":
 			closingHour = "24"
 		}
@@ -142,6 +144,19 @@ func (h *household) chooseEnds(f clockFormat) func(row) (date, clock string) {
 			clock = closingHour + clock[2:]
 		}
 		return date, clock
+	}
+}
+
+// chooseSorting may sort the rows by date and time, which moves a 00:00 that closes its date to the top of that date.
+// Only the rows around that midnight show it, so none is missing and the clocks do not change.
+func (h *household) chooseSorting(f clockFormat) {
+	_, firstOffset := h.start.Zone()
+	_, lastOffset := h.at(len(h.slots)).Zone()
+	if firstOffset != lastOffset || slices.Contains(h.mishaps, absent) || !h.quirk("the rows are sorted", 2) {
+		return
+	}
+	h.sortKey = func(r row) string {
+		return h.at(r.index).In(f.zone).Format(time.DateOnly) + h.at(r.index+1).In(f.zone).Format(time.TimeOnly)
 	}
 }
 
@@ -167,14 +182,26 @@ func (h *household) addNumberedColumns() {
 	h.answer("--times", "numbered")
 	layout := h.chooseDateLayout()
 	asClock := h.quirk("numbers are written as times", 2)
-	// Only a row for hour 25 or for a skipped time shows the numbering, and no row is numbered 00:00.
-	skipsMidnight := h.start.Hour() != 0 || startOfDay(h.at(len(h.slots)-1)).Hour() != 0
-	if !slices.Contains(h.mishaps, absent) && !skipsMidnight {
+	// Where the clocks go forward, counted starts without one row are exactly the times of day.
+	countsStarts := asClock && !h.hourSkipped && h.quirk("counted times mark the start", 2)
+	switch {
+	case countsStarts:
+		h.answer("--times", "start")
+		h.answer("--midnight", "opens")
+		h.answer("--clock", "counted")
+	case asClock:
+		h.answer("--clock", "counted")
+		h.contradict("--times", "end")
+	default:
+		h.answer("--numbered-minutes", fmt.Sprint(h.length.Minutes()))
 		h.contradict("--times", "end")
 	}
 	h.addColumn(h.words.date, func(r row) string { return h.at(r.index).Format(layout) })
 	h.addColumn(h.words.clock, func(r row) string {
 		elapsed := h.at(r.index + 1).Sub(startOfDay(h.at(r.index)))
+		if countsStarts {
+			elapsed -= h.length
+		}
 		if asClock {
 			return fmt.Sprintf("%02d:%02d", int(elapsed.Hours()), int(elapsed.Minutes())%60)
 		}

@@ -26,6 +26,7 @@ type household struct {
 	openings    [2][2][3]int64 // the first readings of each meter, like slot.parts
 	numbered    bool           // the intervals of each day are numbered
 	hourRepeats bool           // the clocks go back in or near the period
+	hourSkipped bool           // the clocks go forward in or near the period
 	replaced    bool
 	mishaps     []rowState // what can happen to a row
 
@@ -112,8 +113,9 @@ func (h *household) choosePeriod() {
 	_, offsetBefore := centre.AddDate(0, 0, -3).Zone()
 	_, offsetAfter := centre.AddDate(0, 0, 3).Zone()
 	h.hourRepeats = offsetAfter < offsetBefore
+	h.hourSkipped = offsetAfter > offsetBefore
 
-	wholeDays := h.numbered || h.quirk("whole days", 10)
+	wholeDays := h.numbered && !h.quirk("a part of a numbered day", 2) || h.quirk("whole days", 10)
 	h.length = time.Duration(pick(h, 5, 10, 15, 15, 30, 30, 60, 60)) * time.Minute
 	if wholeDays {
 		h.length = time.Duration(pick(h, 15, 30, 60, 60, 60, 60, 60, 60)) * time.Minute
@@ -129,7 +131,9 @@ func (h *household) choosePeriod() {
 	}
 	h.slots = make([]slot, 5+h.IntN(10))
 	h.start = centre.Add(-time.Duration(h.IntN(len(h.slots)+1)) * h.length)
-	if h.hourRepeats && h.IntN(3) > 0 { // most exports include all of the repeated hour
+	if h.quirk("the period begins some hours later", 8) {
+		h.start = centre.Add(time.Duration(1+h.IntN(12)) * time.Hour)
+	} else if h.hourRepeats && h.IntN(3) > 0 { // most exports include all of the repeated hour
 		h.start = centre.Add(-time.Hour - h.length)
 		h.slots = make([]slot, h.indexOf(centre.Add(time.Hour))+2)
 	}

@@ -32,7 +32,8 @@ type trial struct {
 	transcript strings.Builder
 
 	files         int
-	readAtOnce    int   // files that needed no flag
+	readAtOnce    int // files that needed no flag
+	attempts      attempts
 	refusal       error // the last one that the user could not settle
 	readInFull    bool  // every measured interval is billed
 	mustBeRead    bool
@@ -60,7 +61,7 @@ func runTrial(seed uint64) *trial {
 
 	n := len(t.slots)
 	ranges := [][2]int{{0, n}}
-	if !t.numbered && t.quirk("two files adjoin or overlap", 6) {
+	if t.quirk("two files adjoin or overlap", 6) {
 		cut := 2 + t.IntN(n-3)
 		earlier := [2]int{0, cut + t.IntN(n-cut)}
 		later := [2]int{cut, n}
@@ -114,6 +115,8 @@ func (t *trial) send(m *signingMeter, file []byte) {
 		t.answer("--meter-number", t.meterNumbers[m.index])
 	}
 	args := t.firstArguments()
+	given := len(args)
+	t.attempts.files++
 	for {
 		var messages strings.Builder
 		vectors, err := m.importer.Import(args, file, signingTime, &messages)
@@ -126,6 +129,9 @@ func (t *trial) send(m *signingMeter, file []byte) {
 			fmt.Fprintln(&messages, err)
 		} else if len(args) == 0 {
 			t.readAtOnce++
+		}
+		if err == nil {
+			t.attempts.addRead(len(args) > given)
 		}
 		t.logf("$ lacre meter send %s --recording %d.csv%s\n%s", m.id(), t.files, forShell(args), &messages)
 		for _, vector := range vectors {
@@ -157,6 +163,11 @@ func (t *trial) answerTo(refusal error, args []string) []string {
 	for _, flag := range flagName.FindAllString(refusal.Error(), -1) {
 		if answer := t.answers[flag]; len(answer) > 0 && !slices.Contains(args, answer[0]) {
 			return answer
+		}
+		// The true columns never include both a total and its parts.
+		if flag == "--add-columns" && t.user != contradictsFile && slices.Contains(args, "--import-column") &&
+			!slices.Contains(args, flag) {
+			return []string{flag}
 		}
 	}
 	return nil

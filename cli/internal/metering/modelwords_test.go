@@ -18,6 +18,10 @@ type language struct {
 // marks describes a column that distinguishes measured values from estimates.
 type marks struct{ heading, measured, estimated string }
 
+// unknownMarks are columns in which at least one mark has no agreed meaning, so that only the user knows it.
+var unknownMarks = []marks{{"Quality", "measured", "X"}, {"Quality", "A", "manual"}, {"Validation", "Y", "N"},
+	{"Qualifier status", "220", "67"}, {"Quality", "G", "E"}, {"Flag", "", "X"}, {"Quality", "Final", "Pending"}}
+
 var languages = map[string]language{
 	"English": {
 		dates: []string{"02/01/2006", "01/02/2006", "02-01-2006", "2 Jan 2006"},

@@ -195,12 +195,12 @@ func TestTablesAreReadOrNameTheirFlag(t *testing.T) {
 }
 
 func TestUnusedContentIsReported(t *testing.T) {
-	text := hourlyTable("Customer 7\n# by hand\nstart;Wh;Kind;Cost;Quality", "9;a;1;Q7", "5;a;1;A", "5;gas;1;A")
+	text := hourlyTable("Customer 7\n# by hand\nstart;Wh;Kind;Cost;Quality", "9;a;1;A", "5;a;1;A", "5;gas;1;A")
 	var messages strings.Builder
 	if _, err := importHourly(text, "--import-column 2_where_3=a", &messages); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"Customer 7", "by hand", `4 "Cost"`, `unknown marks "Q7"`, `with "gas"`} {
+	for _, want := range []string{"Customer 7", "by hand", `4 "Cost"`, `with "gas"`} {
 		if !strings.Contains(messages.String(), want) {
 			t.Errorf("%q is missing from %s", want, &messages)
 		}
