@@ -15,7 +15,7 @@ import (
 )
 
 // assumedZoneData applies to tariff amounts if the file does not have the supplier's offsets.
-const assumedZoneData billing.AssumptionID = "zone-data"
+const assumedZoneData billing.AssumptionID = "zoneData"
 
 const secondsPerDay = 24 * 60 * 60
 

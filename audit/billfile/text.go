@@ -18,6 +18,9 @@ func (v *Verified) Lead() string {
 		}
 		return out.String()
 	}
+	for _, line := range v.Bill.Assumptions.Lines() {
+		fmt.Fprintln(&out, line)
+	}
 	later := v.LaterScope()
 	fmt.Fprintf(&out, "Checked: counters %d to %d, statements as of %s. %s.\n",
 		v.FirstCounter, v.LastCounter, v.local(v.AsOf), strings.ToUpper(later[:1])+later[1:])
@@ -61,7 +64,7 @@ func (v *Verified) outcomeText() string {
 		return "Incomplete: the records are genuine, but they do not account for the whole period"
 	case Complete:
 	}
-	return "Genuine and complete: " + formatAmounts(v.Bill)
+	return "Genuine and complete: " + formatAmounts(v.Bill) + v.Bill.Assumptions.Proviso()
 }
 
 // String formats the outcome, the claims and the bill for display. Times are in the claimed zone.

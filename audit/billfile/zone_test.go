@@ -49,7 +49,7 @@ func (f forger) changeOffsets() {
 }
 
 func assumesZoneData(v *billfile.Verified) bool {
-	return slices.Contains(v.Bill.Assumptions.IDs(), "zone-data")
+	return slices.Contains(v.Bill.Assumptions.IDs(), "zoneData")
 }
 
 func TestOtherZoneDataAreNamedAndSurviveARenewal(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 // NoHiddenTest is the assumption that no billed measurement is the signal of a canary test. Until its reveal, such a
 // signal cannot be told from a real measurement of any kind.
-const NoHiddenTest AssumptionID = "no-hidden-test"
+const NoHiddenTest AssumptionID = "noHiddenTest"
 
 // A CanaryRisk states whether a later reveal can show a measurement to be a test signal.
 type CanaryRisk uint8

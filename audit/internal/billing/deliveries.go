@@ -25,9 +25,9 @@ const (
 // The assumptions of a bill of deliveries.
 const (
 	// IdleAtHeartbeat is the assumption that no delivery was in progress when the meter signed its newest heartbeat.
-	IdleAtHeartbeat AssumptionID = "idle-at-heartbeat"
+	IdleAtHeartbeat AssumptionID = "idleAtHeartbeat"
 	// NoHiddenConflict is the assumption that the replica listed all of the meter's conflicting samples.
-	NoHiddenConflict AssumptionID = "no-hidden-conflict"
+	NoHiddenConflict AssumptionID = "noHiddenConflict"
 )
 
 // signingTime is how long a meter may take to sign a delivery that has ended.

@@ -42,6 +42,9 @@ func summariseBill(v *billfile.Verified) base.Summary {
 		s.Tone = casefile.Tone(v.Bill.Assessment)
 		addTariffs(&s, v)
 	}
+	for _, assumption := range v.Bill.Assumptions {
+		s.Warn("assumption: " + assumption.Text)
+	}
 	addBillScope(&s, v)
 	s.Problems = v.Bill.Problems()
 	if v.Bill.Assessment != nil {

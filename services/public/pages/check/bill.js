@@ -7,6 +7,7 @@ var lacre = lacre || {};
 /** @typedef {{first: string, last: string}} BillCounters */
 /** @typedef {"mon" | "tue" | "wed" | "thu" | "fri" | "sat" | "sun" | "holiday"} TariffDay */
 /** @typedef {{from: LocalTime, until: LocalTime, why: string}} BillFault */
+/** @typedef {{id: string, from: LocalTime, text: string}} BillAssumption */
 /**
  * @typedef {object} Bill services/public/page/internal/household, Bill
  * @property {string} meter
@@ -26,6 +27,7 @@ var lacre = lacre || {};
  * @property {BillStep[]} [days]
  * @property {BillStep[]} [hours]
  * @property {BillFault[]} [faults]
+ * @property {BillAssumption[]} [assumptions]
  * @property {Assessment} [assessment]
  * @property {string[]} [against]
  * @property {string[]} [notes]
@@ -49,12 +51,22 @@ lacre.bill = (() => {
     ["the last interval was signed", "unfinished"],
   ]);
 
+  /** The assumptions that a bill file can have. Their ids are their text keys. */
+  const knownAssumptions = /** @type {const} */ (["nothingBeforeReset", "noHiddenTest", "zoneData"]);
+
   /** @param {Answer} a */
   const outcome = (a) => a.billOutcome || "unreadable";
 
   /** @param {Answer} a */
-  const headline = (a) => a.beyondEpoch ? lacre.assessmentWords("beyondEpoch") :
-    t(a.onlyZone ? "zoneUnconfirmed" : outcome(a));
+  const headline = (a) => {
+    if (a.beyondEpoch) {
+      return lacre.assessmentWords("beyondEpoch");
+    }
+    if (a.onlyZone) {
+      return t("zoneUnconfirmed");
+    }
+    return t(a.billOutcome === "complete" && a.bill?.assumptions ? "completeAssuming" : outcome(a));
+  };
 
   /**
    * Formats a time in the bill's zone, with seconds if it has any.
@@ -129,6 +141,19 @@ lacre.bill = (() => {
   const zoneDifference = ({ zone, zoneDifference: d }) => d && el("p", { id: "zone-difference" },
     t("zoneDiffers", { zone, time: `${moment(d.at)} UTC`, supplier: d.supplier, verifier: d.verifier }));
 
+  /** @param {BillAssumption} assumption */
+  const describeAssumption = ({ id, from, text }) => {
+    const known = knownAssumptions.find((key) => key === id);
+    return el("li", null, known ? t(known, { time: withOffset(from) }) : english(text));
+  };
+
+  /**
+   * Renders what the amounts depend on, and the records cannot decide.
+   * @param {Bill} bill
+   */
+  const assumptions = (bill) => bill.assumptions && el("div", { id: "assumptions" },
+    el("p", null, t("assumptions")), el("ul", { class: "caveats" }, bill.assumptions.map(describeAssumption)));
+
   /**
    * Renders the first card: the outcome, the total, and what was examined.
    * @param {Answer} a
@@ -144,6 +169,7 @@ lacre.bill = (() => {
       el("div", { class: "answer" },
         !complete && why,
         bill?.total && (complete ? large(bill.total) : small(bill.total)),
+        bill && assumptions(bill),
         bill && el("p", { id: "examined" }, t("examined", { ...bill.counters, time: withOffset(bill.asOf) })),
         complete && why),
       bill && zoneDifference(bill),

@@ -12,6 +12,7 @@ lacre.billWords = lacre.words({
     contested: "Contested: there are objections to these measurements",
     incomplete: "Incomplete: this file does not prove the total",
     complete: "Complete: genuine records cover the period",
+    completeAssuming: "Complete, if the assumptions below hold",
     unreadableWhy: "It is damaged, too large or newer than this page. Ask your supplier for the original file.",
     forgedWhy: "It was altered, or it belongs to another network. Do not rely on it. Ask your supplier for a new " +
       "copy, and tell the authority if that fails too.",
@@ -40,6 +41,12 @@ lacre.billWords = lacre.words({
     exportedBelow: "Fed into the grid (below zero)",
     importedShort: "Taken",
     exportedShort: "Fed in",
+
+    assumptions: "The records cannot prove the following, and the amounts depend on it:",
+    nothingBeforeReset: "No energy was lost when the meter's readings restarted at zero, before {time}.",
+    noHiddenTest: "No record is a test signal. The authority had begun a test, and had not yet revealed its signals.",
+    zoneData: "This page has the right rules for the time zone, on which the tariff periods depend. The file does " +
+      "not state the supplier's rules.",
 
     faults: "What is missing or inconsistent",
     startUnproven: "The file begins too late: earlier counters may also concern this period.",
@@ -106,6 +113,7 @@ lacre.billWords = lacre.words({
     contested: "Medições contestadas ou corrigidas neste período",
     incomplete: "Incompleto: este arquivo não comprova o total",
     complete: "Completo: registros autênticos cobrem o período",
+    completeAssuming: "Completo, se as premissas abaixo forem verdadeiras",
     unreadableWhy: "Ele está danificado, é grande demais ou é mais novo que esta página. Peça o arquivo original à " +
       "distribuidora.",
     forgedWhy: "Ele foi alterado ou pertence a outra rede. Não confie nele. Peça outra cópia à distribuidora e, se " +
@@ -137,6 +145,14 @@ lacre.billWords = lacre.words({
     exportedBelow: "Energia injetada (abaixo do zero)",
     importedShort: "Consumida",
     exportedShort: "Injetada",
+
+    assumptions: "Os valores dependem destas premissas, que os registros não podem comprovar:",
+    nothingBeforeReset: "Nenhuma energia deixou de ser registrada quando as leituras do medidor voltaram a zero, " +
+      "antes de {time}.",
+    noHiddenTest: "Nenhum registro é sinal de teste. A autoridade havia iniciado um teste e ainda não havia revelado " +
+      "os sinais.",
+    zoneData: "Esta página tem as regras corretas do fuso horário, das quais dependem os postos tarifários. O " +
+      "arquivo não informa as regras usadas pela distribuidora.",
 
     faults: "O que falta ou não confere",
     startUnproven: "O arquivo começa tarde demais: medições anteriores também podem se referir a este período.",

@@ -34,10 +34,11 @@ type Bill struct {
 	Days    []Step   `json:"days,omitempty"`
 	Hours   []Step   `json:"hours,omitempty"`
 
-	Faults     []Fault             `json:"faults,omitempty"`
-	Assessment *receipt.Assessment `json:"assessment,omitempty"` // the most serious one
-	Against    []string            `json:"against,omitempty"`    // all objections, in English
-	Notes      []string            `json:"notes,omitempty"`      // in English
+	Faults      []Fault             `json:"faults,omitempty"`
+	Assumptions []Assumption        `json:"assumptions,omitempty"`
+	Assessment  *receipt.Assessment `json:"assessment,omitempty"` // the most serious one
+	Against     []string            `json:"against,omitempty"`    // all objections, in English
+	Notes       []string            `json:"notes,omitempty"`      // in English
 }
 
 // Rule assigns some hours of some days to a tariff period.
@@ -80,6 +81,13 @@ type Fault struct {
 	Why   string    `json:"why"` // in English
 }
 
+// Assumption is something that the amounts depend on, and that the records cannot decide.
+type Assumption struct {
+	ID   string    `json:"id"`
+	From time.Time `json:"from"`
+	Text string    `json:"text"` // in English
+}
+
 // describe converts the bill of a file that is neither forged nor uncheckable.
 func describe(v *billfile.Verified) (*Bill, error) {
 	zone, err := time.LoadLocation(v.Claims.Zone)
@@ -111,6 +119,9 @@ func describe(v *billfile.Verified) (*Bill, error) {
 	}
 	for _, fault := range v.Bill.Missing {
 		b.Faults = append(b.Faults, Fault{From: fault.From.In(zone), Until: fault.Until.In(zone), Why: fault.Why})
+	}
+	for _, a := range v.Bill.Assumptions {
+		b.Assumptions = append(b.Assumptions, Assumption{ID: string(a.ID), From: a.From.In(zone), Text: a.Text})
 	}
 	if v.Bill.Windows > 0 {
 		b.setAmounts(v)
