@@ -104,7 +104,7 @@ func (s stage) billFile(meter, until, name string) string {
 	return s.file(name)
 }
 
-// editEntry copies a ZIP archive with one entry changed.
+// editEntry copies a ZIP archive with one entry changed. If edit returns nil, the entry is left out.
 func (s stage) editEntry(file, name, entry string, edit func([]byte) []byte) string {
 	s.Helper()
 	archive, err := zip.OpenReader(file)
@@ -119,10 +119,12 @@ func (s stage) editEntry(file, name, entry string, edit func([]byte) []byte) str
 			s.must(w.Copy(f))
 		}
 	}
-	edited, err := w.Create(entry)
-	s.must(err)
-	_, err = edited.Write(edit(content))
-	s.must(err)
+	if content = edit(content); content != nil {
+		edited, err := w.Create(entry)
+		s.must(err)
+		_, err = edited.Write(content)
+		s.must(err)
+	}
 	s.must(w.Close())
 	return s.write(name, packed.String())
 }
@@ -245,6 +247,7 @@ func TestBillHasLargeAmountsOnlyIfComplete(t *testing.T) {
 	before := page.Received()
 	choose(t, page, complete)
 	inspectBill(t, page, "complete")
+	lacks(t, page, "assumption")
 	if size := page.Received() - before; size >= 3_000_000 {
 		t.Errorf("the checker for bills has %d bytes, want less than 3 MB", size)
 	}
@@ -279,6 +282,13 @@ func TestBillHasLargeAmountsOnlyIfComplete(t *testing.T) {
 		has(t, page, c.says)
 		lacks(t, page, "kWh|statements as of")
 	}
+
+	choose(t, page, s.editEntry(complete, "old.zip", "bill.offsets", func([]byte) []byte { return nil }))
+	inspectBill(t, page, "complete")
+	has(t, page, "Complete, if the assumptions below hold", "This page has the right rules for the time zone")
+	speak(page, "pt-BR")
+	has(t, page, "Completo, se as premissas", "Esta página tem as regras corretas")
+	speak(page, "en")
 
 	onWinterTime := func(b []byte) []byte { return bytes.ReplaceAll(b, []byte("+7200"), []byte("+3600")) }
 	choose(t, page, s.editEntry(complete, "offsets.zip", "bill.offsets", onWinterTime))
