@@ -4,7 +4,10 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"time"
 
+	"github.com/lacre-metrology/lacre/algorithms/abi"
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -19,6 +22,41 @@ type Compared struct {
 	Counter uint64 `json:"counter"`
 	Verdict string `json:"verdict"` // match, mismatch or missing
 	Detail  string `json:"detail,omitempty"`
+	// BillAgain is absent unless a bill can have included the signal.
+	BillAgain *BilledTime `json:"billAgain,omitempty"`
+}
+
+// BilledTime is the time for which a meter's bills can include a test signal. The reveal changes those bills.
+type BilledTime struct {
+	Meter string    `json:"meter"`
+	From  time.Time `json:"from"`
+	Until time.Time `json:"until"` // inclusive
+}
+
+// billedTime returns the time of the signal v, whose measurement is r. It returns nil if no bill can include it.
+func billedTime(v *recordv1.CanaryVector, r *receipt.Receipt, schema *approval.Schema) *BilledTime {
+	if r == nil || r.Result.Code != abi.CodeValid || !bytes.Equal(r.Sample.RawDigest[:], v.GetRawDigest()) {
+		return nil
+	}
+	builtIn, _ := instrument.ByModule(r.Claim.Algorithm)
+	if builtIn != nil && !builtIn.Joined && !builtIn.Intervals && builtIn.Session == nil {
+		return nil // its results, such as speeds, do not add up
+	}
+
+	// A window or a delivery is billed at its capture time. A table or a session states its own times.
+	captured := r.Sample.CapturedAtUnixNano
+	billed := receipt.Span{From: captured, Until: captured}
+	if schema != nil {
+		period, hasPeriod := receipt.PeriodOf(schema.Values, r.Result, captured)
+		switch {
+		case hasPeriod && period.Empty():
+			billed.From = 0 // its times are unusable, so a bill may have placed it at any earlier time
+		case hasPeriod:
+			billed = period
+		}
+	}
+	return &BilledTime{Meter: r.Sample.MeterID, From: time.Unix(0, billed.From).UTC(),
+		Until: time.Unix(0, billed.Until).UTC()}
 }
 
 // Receipt fetches and verifies the receipt of a vector's measurement. It
@@ -45,8 +83,8 @@ func Receipt(ctx context.Context, client ledgerv1.LedgerServiceClient, verifier 
 
 // Reveal drafts the statement that reveals a test, without its header. It derives each
 // vector's verdict from the verified receipt at the same index, which is nil if the
-// ledger has no such measurement. schema is used to format differing results and may be
-// nil.
+// ledger has no such measurement. schema is used to format differing results and to find the
+// times of a table or a session. It may be nil.
 func (t *Test) Reveal(receipts []*receipt.Receipt, schema *approval.Schema) (*recordv1.CanaryReveal, []Compared,
 	error) {
 	expectation, vectors, err := t.expected()
@@ -62,7 +100,7 @@ func (t *Test) Reveal(receipts []*receipt.Receipt, schema *approval.Schema) (*re
 		v := vectors[i]
 		verdict := Compare(v, r)
 		m.Verdicts = append(m.Verdicts, verdict)
-		compared[i] = Compared{Counter: v.GetCounter(), Verdict: Name(verdict)}
+		compared[i] = Compared{Counter: v.GetCounter(), Verdict: Name(verdict), BillAgain: billedTime(v, r, schema)}
 		if r != nil && verdict == recordv1.CanaryVerdict_CANARY_VERDICT_MISMATCH {
 			compared[i].Detail = fmt.Sprintf("expected %s, endorsed %s", schema.ResultText(v.GetResult()),
 				schema.ResultText(r.Claim.Result))

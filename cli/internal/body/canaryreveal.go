@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -30,6 +31,9 @@ func newCanaryReveal(a *base.App) *cobra.Command {
 signal and its result with what was expected, and drafts the statement that
 reveals the expected results. Nothing is published until you sign and submit the
 draft. The ledger refuses a reveal whose comparison is wrong.
+
+Bills include the signals until they are revealed, so the command also names the
+meter and the times to bill again.
 
 Exit code: 0 all results match; 1 some do not.`,
 		Example: `  lacre canary reveal --secret secret.json --draft reveal.json --trust trust
@@ -110,6 +114,36 @@ func revealCanary(ctx context.Context, a *base.App, t *base.Target, test *canary
 	fmt.Fprintf(&text, "%d of %d match; wrote the draft of the reveal, to be signed, to %s\n", len(lines)-bad,
 		len(lines), draft)
 	summary := summariseReveal(test.ID, lines, draft)
+	if advice := billAgainAdvice(lines); advice != "" {
+		fmt.Fprintln(&text, advice)
+		summary.Warnings = append(summary.Warnings, advice)
+	}
 	a.NameTrust(&summary, trusted)
 	return conclude(a, lines, text.String(), summary, base.RefutedIf(bad > 0))
+}
+
+// billAgainAdvice names the bills that a reveal changes, or returns "". All signals of a test have the same meter.
+func billAgainAdvice(signals []canary.Compared) string {
+	var all *canary.BilledTime
+	for _, signal := range signals {
+		billed := signal.BillAgain
+		if billed == nil {
+			continue
+		}
+		if all == nil {
+			all = new(*billed)
+		}
+		if billed.From.Before(all.From) {
+			all.From = billed.From
+		}
+		if billed.Until.After(all.Until) {
+			all.Until = billed.Until
+		}
+	}
+	if all == nil {
+		return ""
+	}
+	return fmt.Sprintf("once the reveal is recorded, bill meter %s again for every period that has a time from %s "+
+		"to %s, because its earlier bills include the test signals", all.Meter, notation.Time(all.From),
+		notation.Time(all.Until))
 }
