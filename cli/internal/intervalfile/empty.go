@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/lacre-metrology/lacre/internal/plural"
 )
 
 // zero is the value of Options.EmptyCells that reads an empty cell as no energy.
@@ -66,7 +68,7 @@ func (r *reader) reportZeroCells(all []*series) {
 		}
 	}
 	if cells > 0 {
-		r.remark("%d of its cells are empty, and are read as zero", cells)
+		r.remark("%s read as zero", plural.Phrase(cells, "empty cell is", "empty cells are"))
 	}
 }
 

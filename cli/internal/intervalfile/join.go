@@ -111,9 +111,9 @@ func joinParts(parts []*Table, minutes int64) (*Table, error) {
 			return nil, err
 		}
 		if len(lone) > 0 {
-			joined.Remarks = append(joined.Remarks, fmt.Sprintf("warning: %d of the intervals with %s have no %s, and "+
-				"are left out, between %s and %s; send them again with both", len(lone), directions[d], directions[1-d],
-				timeOf(int64(lone[0])), timeOf(int64(lone[len(lone)-1])+minutes)))
+			joined.Remarks = append(joined.Remarks, fmt.Sprintf("warning: the %s is missing for %d of the intervals "+
+				"with %s, between %s and %s; they are left out until one command has both", directions[1-d], len(lone),
+				directions[d], timeOf(int64(lone[0])), timeOf(int64(lone[len(lone)-1])+minutes)))
 		}
 	}
 

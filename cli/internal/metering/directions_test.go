@@ -212,7 +212,7 @@ func TestAMissingDirectionIsReportedBeforeItIsSigned(t *testing.T) {
 			{filesOf(later), "--one-direction", "signed as zero", 1},
 		},
 		"the rest follows": {
-			{filesOf(importFile, hourlyTable(exportHead, "3", "2")), "", "1 of the intervals with import", 1},
+			{filesOf(importFile, hourlyTable(exportHead, "3", "2")), "", "missing for 1 of the intervals with import", 1},
 			{filesOf(importFile, exportFile), "", "1 of its 3 intervals are new", 1},
 		},
 	} {

@@ -35,6 +35,8 @@ type column struct {
 	heading string
 	unit    string // for a row of units
 	cell    func(row) string
+
+	inExportFile *column // takes this column's place, if each direction has a file
 }
 
 // The values of format.unitPlace.
@@ -67,6 +69,7 @@ func (h *household) addColumn(heading string, cell func(row) string) string {
 func (h *household) chooseFormat() {
 	h.chooseUnit()
 	h.chooseNumberFormat()
+	h.chooseEmptyCells()
 	if h.quirk("missing rows", 8) {
 		h.mishaps = append(h.mishaps, absent)
 	}
@@ -80,10 +83,12 @@ func (h *household) chooseFormat() {
 	for _, add := range groups {
 		add()
 	}
-	h.answer("--empty-cells", "gap")
 	if h.quirk("rows without a value", 8) {
 		h.mishaps = append(h.mishaps, blank)
 		h.noValue = pick(h, "", "", "-", "NaN", "#N/A")
+		if h.emptyIsZero {
+			h.noValue = pick(h, "-", "NaN", "#N/A")
+		}
 	}
 }
 
@@ -149,6 +154,9 @@ func (h *household) unitExponent() int { return 3 * strings.IndexByte("WkM", h.u
 
 // number writes an energy in the utility's unit.
 func (h *household) number(milliwattHours int64) string {
+	if h.emptyIsZero && milliwattHours == 0 {
+		return ""
+	}
 	thousandths := milliwattHours
 	if h.quantity == power {
 		thousandths *= int64(time.Hour / h.length)
@@ -201,6 +209,7 @@ func (h *household) addEnergyColumns() {
 		names = [2]string{"Usage", "Feed-in"} // without a unit, "import" is documented to have counts
 	}
 	var args []string
+	first := len(h.columns)
 	switch h.layout {
 	case directionColumns:
 		for direction := range h.directions {
@@ -216,6 +225,7 @@ func (h *household) addEnergyColumns() {
 	default:
 		args = h.addPartColumns(names)
 	}
+	args = h.splitColumns(first, args)
 	h.answer(args...)
 	h.answers["--export-column"] = args
 	if h.unitPlace == unitInColumn {

@@ -15,7 +15,7 @@ import (
 // table returns the cells of a file.
 func (h *household) table(rows []row) [][]string {
 	var headings, units []string
-	for _, c := range h.columns {
+	for _, c := range h.columnsOf(h.fileDirection) {
 		headings = append(headings, c.heading)
 		units = append(units, c.unit)
 	}
@@ -25,7 +25,7 @@ func (h *household) table(rows []row) [][]string {
 	}
 	for _, r := range h.arrange(rows) {
 		var cells []string
-		for _, c := range h.columns {
+		for _, c := range h.columnsOf(h.fileDirection) {
 			cells = append(cells, c.cell(r))
 		}
 		lines = append(lines, cells)
@@ -88,6 +88,9 @@ func (h *household) arrange(rows []row) (body []row) {
 			continue
 		}
 		for r.direction = range h.directions {
+			if h.split && r.direction != h.fileDirection {
+				continue
+			}
 			for r.part = range h.parts {
 				if h.quantity == readings || !h.isOtherTariff(r.slot, r.part) {
 					body = append(body, r)
@@ -121,7 +124,7 @@ func (h *household) footer(rows []row) []string {
 	}
 	cells := make([]string, len(h.columns))
 	cells[0] = h.words.total
-	for i, c := range h.columns {
+	for i, c := range h.columnsOf(h.fileDirection) {
 		if c.unit != "" {
 			cells[i] = c.cell(sum)
 		}

@@ -32,15 +32,14 @@ func (t *trial) beforeLaterFile(rows []row) {
 func (t *trial) sendStrangersTable(m *signingMeter, rows []row) {
 	own := t.meterNumbers[0]
 	t.meterNumbers[0] = t.meterNumbers[1]
-	text := t.join(t.table(rows))
+	files := t.write(rows, "of another meter, ")
 	t.meterNumbers[0] = own
-	t.logf("-- another meter's %d.csv --\n%s", t.files, text)
 
 	confirmation := t.answers["--renumbered"]
 	delete(t.answers, "--renumbered")
 	signed := len(m.signed)
 	truthful := t.attempts
-	t.send(m, []byte(text))
+	t.send(m, files)
 	t.attempts = truthful
 	if len(m.signed) > signed {
 		t.fault = &fault{"another meter's table is signed", "the meter's number is " + own}

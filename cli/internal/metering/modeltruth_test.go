@@ -30,6 +30,11 @@ type household struct {
 	replaced    bool
 	mishaps     []rowState // what can happen to a row
 
+	emptyIsZero   bool // a cell without energy is empty
+	split         bool // each direction has separate files
+	trimsFiles    bool // the missing rows are the first or the last
+	fileDirection int  // of the file that is being written, if split
+
 	format
 	answers        map[string][]string // the true arguments, by the flag that a refusal names
 	contradictions [][]string          // arguments that contradict what the file states
@@ -246,6 +251,9 @@ func (h *household) download(from, until int, mishaps []rowState) []row {
 			continue // a single row cannot show whether 00:00 closes its date
 		}
 		first := h.IntN(len(rows))
+		if state == absent && h.trimsFiles {
+			first = pick(h, 0, len(rows)-1)
+		}
 		for i := range min(1+h.IntN(2), len(rows)-first) {
 			rows[first+i].state = state
 		}

@@ -74,7 +74,7 @@ func runTrial(seed uint64) *trial {
 		t.sendAndCheck(t.download(0, n, nil))
 	}
 	// Gaps can hide the length of the intervals, and a part of the repeated hour can be ambiguous.
-	t.mustBeRead = t.user != contradictsFile && len(t.mishaps) == 0 && !t.hourRepeats
+	t.mustBeRead = t.user != contradictsFile && len(t.mishaps) == 0 && !t.hourRepeats && !t.mayLeaveGaps()
 	if t.mustBeRead && !t.readInFull && t.fault == nil {
 		t.fault = &fault{"a sound file is not read", fmt.Sprint("the last refusal: ", t.refusal)}
 	}
@@ -97,20 +97,18 @@ func (t *trial) sendAndCheck(rows []row) {
 	if t.fault != nil {
 		return
 	}
-	text := t.join(t.table(rows))
-	file, encoding := t.encode(text)
 	t.files++
-	t.logf("-- %d.csv (%s) --\n%s", t.files, encoding, text)
+	files := t.write(rows, "")
 	for _, m := range t.meters {
 		if slices.ContainsFunc(rows, func(r row) bool { return r.meter == m.index && r.state < blank }) {
-			t.send(m, file)
+			t.send(m, files)
 		}
 	}
 	t.fault = t.checkBills()
 }
 
 // send runs the command until it succeeds, or until the user has no answer to its refusal.
-func (t *trial) send(m *signingMeter, file []byte) {
+func (t *trial) send(m *signingMeter, files []metering.File) {
 	if t.replaced {
 		t.answer("--meter-number", t.meterNumbers[m.index])
 	}
@@ -119,7 +117,7 @@ func (t *trial) send(m *signingMeter, file []byte) {
 	t.attempts.files++
 	for {
 		var messages strings.Builder
-		vectors, err := m.importer.Import(args, file, signingTime, &messages)
+		vectors, err := m.importer.ImportFiles(args, files, signingTime, &messages)
 		if err != nil {
 			if answer := t.answerTo(err, args); answer != nil {
 				args = slices.Concat(args, answer)
@@ -133,7 +131,7 @@ func (t *trial) send(m *signingMeter, file []byte) {
 		if err == nil {
 			t.attempts.addRead(len(args) > given)
 		}
-		t.logf("$ lacre meter send %s --recording %d.csv%s\n%s", m.id(), t.files, forShell(args), &messages)
+		t.logf("$ lacre meter send %s%s%s\n%s", m.id(), recordingFlags(files), forShell(args), &messages)
 		for _, vector := range vectors {
 			m.measure(vector)
 		}
