@@ -38,8 +38,11 @@ var (
 	deviceHeading     = headingOf(deviceNames)
 	pointHeading      = headingOf(`(?:import |export )?(?:` + pointNames + `)`)
 	vaguePointHeading = headingOf(pointNames + `|` + vaguePointNames)
+	// vagueDeviceHeading matches the headings that may also be above readings.
+	vagueDeviceHeading = wholeText(`id`, `(?:(?:`+linkingWords+`) )*(?:`+deviceNames+`)`)
 
-	fiveDigits = regexp.MustCompile(`^(?:\D*\d){5}`)
+	decimalNumber = regexp.MustCompile(`^-?\d+[.,]\d+$`)
+	fiveDigits    = regexp.MustCompile(`^(?:\D*\d){5}`)
 )
 
 // headingOf returns a pattern for headings that consist of names and of words such as "number".
@@ -59,9 +62,9 @@ func kindOfNumber(label, value string) string {
 	return ""
 }
 
-// isLongNumber reports whether a text has at least five digits, and is neither a fraction nor a date.
+// isLongNumber reports whether a text has at least five digits, and is neither a decimal number nor a date.
 func isLongNumber(text string) bool {
-	return fiveDigits.MatchString(text) && !fraction.MatchString(text) && stampsIn(text) == nil
+	return fiveDigits.MatchString(text) && !decimalNumber.MatchString(text) && stampsIn(text) == nil
 }
 
 // fieldsInSentence returns the meter numbers in a text such as "Load profile of meter no. 31774820".

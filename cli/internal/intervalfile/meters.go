@@ -17,6 +17,7 @@ var (
 
 	// Spreadsheets and their users add these to a number, as in '007, ="007" and 7.0.
 	spreadsheetMarks = regexp.MustCompile(`['="\s\p{Zs}]|[.,]0$`)
+	groupedNumber    = regexp.MustCompile(`^\d{1,3}(?:[.,]\d{3})+$`)
 	// A spreadsheet saves a long number as 5.41449E+17, which many meters have in common.
 	roundedNumber = regexp.MustCompile(`^\d(?:[.,]\d+)?[Ee]\+\d+$`)
 )
@@ -26,7 +27,10 @@ var (
 func (col *column) hasMeterNumbers(rows int) bool {
 	const fewMeters = 3
 	repeats := 2*len(col.texts) <= rows
-	if col.unit != "" || len(col.texts) == 0 || slices.ContainsFunc(col.texts, fraction.MatchString) {
+	if col.unit != "" || len(col.texts) == 0 {
+		return false
+	}
+	if vagueDeviceHeading.MatchString(col.words) && slices.ContainsFunc(col.texts, fraction.MatchString) {
 		return false
 	}
 	if col.words == "id" {
@@ -47,7 +51,13 @@ func (col *column) kindOfNumbers() string {
 }
 
 // bareNumber returns a meter number without the marks that spreadsheets add.
-func bareNumber(text string) string { return spreadsheetMarks.ReplaceAllString(text, "") }
+func bareNumber(text string) string {
+	text = spreadsheetMarks.ReplaceAllString(text, "")
+	if groupedNumber.MatchString(text) {
+		return notWord.ReplaceAllString(text, "")
+	}
+	return text
+}
 
 // sameMeter reports whether two meter numbers are equal, apart from what a spreadsheet changes.
 func sameMeter(a, b string) bool {

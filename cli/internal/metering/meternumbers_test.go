@@ -102,6 +102,9 @@ func TestASecondTableIsComparedWithTheFirst(t *testing.T) {
 		{"Meter=000123", "Meter=123", ""},
 		{"Meter='000123", "Meter=123.0", ""},
 		{"Meter=1sag 11", "Meter=1SAG11", ""},
+		{"Meter number=111111", "Meter number=222,222", changes},
+		{"Meter number=111111", "Zählernummer=111.111", ""},
+		{"Meter=1111111", "Meter=1,111,111", ""},
 		{"Meter=120", "Meter=12", changes},
 		{`EAN=="` + ean + `"`, "EAN=" + ean, ""},
 		{`EAN="=""` + ean + `"""`, "EAN='" + ean, ""},
@@ -194,11 +197,12 @@ func TestOfficialNamesOfMeteringPointsAreKnown(t *testing.T) {
 
 func TestOrdinaryColumnsAreNotMeterNumbers(t *testing.T) {
 	for _, column := range []string{
-		"Uc=23", "Uc=230,12", "Uc (V)=23012", "ICP=2", "title Instalação: 2026-01-1", "Instalação=Casa ", "Said=yes ",
+		"Uc=230", "Uc=230,12", "Uc=230.00", "Uc (V)=23012", "ICP=25", "title Instalação: 2026-01-11", "Instalação=Casa 1",
+		"Said=yes",
 		"Mean=10000", "Tripod=10000", "Product=10000", "Tennis=10000", "Meter type=10000", "Meter reading=10000",
 		"Customer number=10000", "Service=10000", "Supply=10000", "Id=10000",
 	} {
-		if importer := sendAll(t, sending{1, column + "1", "", ""}); len(importer.numbers) > 0 {
+		if importer := sendAll(t, sending{1, column, "", ""}); len(importer.numbers) > 0 {
 			t.Errorf("%s gives the meter numbers %+v", column, importer.numbers)
 		}
 	}
