@@ -69,6 +69,7 @@ func (h history) situations(m *measurement, a answer) map[string]bool {
 	used := m.parameters
 	right, _ := h.rightParameters(m)
 	sameValues := right != nil && !right.other && slices.Equal(right.values, used.values)
+	recalculable := right != nil && !right.other && right.rate == used.rate
 	inForce := h.chain("table/" + used.table).newest(func(s *statement) bool { return s.at <= m.captured })
 	var excess int64 = math.MinInt64 // of the certified uncertainty over the permissible error
 	if certified, ok := m.run(used.values); ok && inForce != nil && inForce.scale == 0 {
@@ -84,7 +85,7 @@ func (h history) situations(m *measurement, a answer) map[string]bool {
 		"an uncertainty just above the permissible error": unchallenged && deducted && excess == 1,
 
 		"a table that is not in force": unchallenged && used.table != "" && inForce == nil,
-		"a corrected table that is not in force": a.outcome == "corrected" && sameValues && right.table != "" &&
+		"a corrected table that is not in force": a.outcome == "corrected" && recalculable && right.table != "" &&
 			h.tableAt(right.table, m.captured) == nil,
 
 		"only the rate is corrected":  sameValues && right.table == used.table && right.rate != used.rate,
