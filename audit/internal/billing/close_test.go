@@ -90,7 +90,7 @@ func window(meter string, counter uint64, from int64, length time.Duration) *rec
 
 var schemas = sync.OnceValue(func() map[digest.Digest]*approval.Schema {
 	all := map[digest.Digest]*approval.Schema{}
-	for _, name := range []string{"energy", "interval", "ocmf"} {
+	for _, name := range []string{"energy", "interval", "ocmf", "ocmf 1.0.0"} {
 		module := instrument.ModuleNamed(name)
 		all[module.Digest] = new(approval.SchemaOf(module.Definition))
 	}

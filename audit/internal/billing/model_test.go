@@ -90,12 +90,12 @@ const (
 var maxExcusedPercent = map[string]int{
 	"1":              0,
 	"2":              0,
-	completeness:     21,
+	completeness:     18,
 	"4":              0,
 	"5":              0,
-	openCompleteness: 15,
+	openCompleteness: 9,
 	readingsAddUp:    4,
-	anyCheck:         29,
+	anyCheck:         23,
 }
 
 const anyCheck = "any check"
@@ -373,7 +373,7 @@ func (h *history) checkCompleteness(p period, v verdict) {
 	case h.lacksEnergy(p):
 		withLeadIn := period{p.from - int64(h.length), p.until} // checkAmounts has judged the period's own assumptions
 		require(!v.complete || h.isBroken(withLeadIn), "1: energy is not on the ledger, but the bill is complete")
-	default:
+	case !v.complete:
 		h.excuse(completeness) // the energy is there, but the damage may keep the bill from proving that
 	}
 }
@@ -435,7 +435,7 @@ func TestBillsAgreeWithTheTruth(t *testing.T) {
 		name     string
 		generate func(h *history, midnight time.Time)
 		quirks   int
-	}{{"station", generateStation, 24}, {"intervals", generateIntervals, 26}, {"waveform", generateWaveform, 15}} {
+	}{{"station", generateStation, 31}, {"intervals", generateIntervals, 26}, {"waveform", generateWaveform, 15}} {
 		t.Run(device.name, func(t *testing.T) {
 			var sound int
 			counts := census{falsified: map[AssumptionID]int{}}

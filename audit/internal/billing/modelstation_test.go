@@ -36,13 +36,20 @@ type charger struct {
 
 	registers       int
 	orderly         bool // its records arrive in order, and none is lost
+	reckless        bool // any quirks may coincide
+	stalled         bool // its meter did not count the latest session
+	entangled       bool // see entangle
 	exports         bool
-	state           string // of its clock, normally
+	exportFirst     bool          // it lists the export register first, and exports nothing
+	version1        bool          // it is registered with version 1.0.0 of the module
+	state           string        // of its clock, normally
+	offset          time.Duration // of its clock, normally
 	page, fiscal    int64
 	now             time.Time
 	total, exported int64       // Wh
 	begins          []time.Time // of the sessions, as they happened and as wrong clocks showed them
 	records         []*charging.Record
+	restarts        []int // indices of the records that follow a restart of the page counter
 	undated         []int // indices of the sessions with a wrong clock
 	broken          []int // indices of the sessions that have a fault or lack a record
 	pauses          []int // indices of the sessions that are followed by a disputed pause
@@ -65,7 +72,7 @@ func (c *charger) breakSession() { c.broken = append(c.broken, len(c.truth)-1) }
 func (c *charger) disputePause() {
 	latest := len(c.truth) - 1
 	c.pauses = append(c.pauses, latest)
-	pause := period{c.truth[latest].at + int64(time.Hour), c.now.UnixNano()}
+	pause := period{c.truth[latest].at + int64(time.Hour+c.offset), c.now.Add(c.offset).UnixNano()}
 	for _, at := range append([]int64{pause.from}, c.cuts...) {
 		if pause.has(at) {
 			c.disputed = append(c.disputed, at)
@@ -76,12 +83,12 @@ func (c *charger) disputePause() {
 
 // instant is what the station reads at one time.
 type instant struct {
-	clock, reason            string
+	clock, reason, status    string
 	session, total, exported int64
 }
 
 func (c *charger) read(clock func(time.Time) string, reason string, session int64) instant {
-	return instant{clock(c.now), reason, session, c.total, c.exported}
+	return instant{clock(c.now), reason, "G", session, c.total, c.exported}
 }
 
 func stamp(at time.Time, state string) string {
@@ -99,7 +106,11 @@ func (c *charger) sign(instants ...instant) {
 	var readings, extra []string
 	for _, i := range instants {
 		reading := func(code string, wh int64, more string) string {
-			return fmt.Sprintf(`{"TM":%q,"TX":%q,"RV":%d,"RI":%q,"RU":"Wh","ST":"G"%s}`, i.clock, i.reason, wh, code, more)
+			return fmt.Sprintf(`{"TM":%q,"TX":%q,"RV":%d,"RI":%q,"RU":"Wh","ST":%q%s}`,
+				i.clock, i.reason, wh, code, i.status, more)
+		}
+		if c.exportFirst {
+			readings = append(readings, reading("1-0:2.8.0", 1000, ""))
 		}
 		vendor := ""
 		switch c.registers {
@@ -132,7 +143,9 @@ func (c *charger) sign(instants ...instant) {
 }
 
 // generateStation simulates up to 14 sessions. The first is before the periods and the last is after them.
-func generateStation(h *history, first time.Time) {
+func generateStation(h *history, first time.Time) { simulateStation(h, first) }
+
+func simulateStation(h *history, first time.Time) *charger {
 	const day = 24 * time.Hour
 	h.unit, h.every = 1000, []Every{0, Day}[h.intN(2)]
 	for i := range 4 {
@@ -144,19 +157,31 @@ func generateStation(h *history, first time.Time) {
 	running, shape := c.registers != sessionOnly, h.intN(4)
 	if h.quirk("the clock is never checked", 4) {
 		c.state = "I"
+		if h.quirk("the clock is always wrong", 3) {
+			c.offset = time.Duration(h.intN(80)-40) * time.Hour
+			h.breaks(UncheckedClockRight, 0, endOfTime)
+		}
+		c.chooseModule()
 	}
-	// The exceptions in the docs: some quirks cannot be recognised if pages are lost or arrive out of order.
 	c.orderly = h.oneIn(3)
 	faulty := h.oneIn(2)
-	shared := running && h.quirk("another meter shares the page counter", 6)
-	restarts := c.orderly && !shared && (running || h.oneIn(2))
-	usual := func(at time.Time) string { return stamp(at, c.state) }
+	c.reckless = faulty && h.oneIn(3)
+	// Version 1.0.0 reports too little to resolve faults, restarts, readings between sessions, or disorder.
+	plain := c.version1 && !c.reckless
+	c.orderly = c.orderly || plain
+	if c.version1 && c.reckless {
+		c.entangle()
+	}
+	faulty = faulty && !plain
+	shared := (running && !plain || c.reckless) && h.quirk("another meter shares the page counter", 6)
+	restarts := c.reckless || c.orderly && !shared && !plain && (running || h.oneIn(2))
+	usual := c.usualClock
 	n, wrongBefore := 2+h.intN(13), false
 	for i := range n {
 		inner, clock := i > 0 && i < n-1, usual
 		switch {
 		case i == n-1:
-			c.now = time.Unix(0, max(c.now.UnixNano(), h.cuts[3])).Add(time.Hour)
+			c.now = time.Unix(0, max(c.now.UnixNano(), h.cuts[3])).Add(time.Hour + c.offset.Abs())
 		case inner && h.quirk("a session ends at the end of a period", 12):
 			soonest := c.now.Add(2 * time.Hour).UnixNano()
 			if at := slices.IndexFunc(h.cuts, func(cut int64) bool { return cut > soonest }); at >= 0 {
@@ -166,54 +191,71 @@ func generateStation(h *history, first time.Time) {
 		if i > 0 && shared {
 			c.page += int64(h.intN(4))
 		}
-		if i > 0 && restarts && h.quirk("the page counter restarts", 8) {
-			c.page = 1
-			if !running {
-				c.disputePause()
-			}
+		if i > 0 && restarts && h.quirk(quirkRestart, 8) {
+			c.restartCounter()
 		}
-		if i > 0 && running && faulty && h.quirk("energy flows between sessions", 16) {
-			c.total += 1 + int64(h.intN(500))
+		if i > 0 && running && faulty && (!c.reckless || c.exports) && h.quirk("energy flows between sessions", 16) {
+			if c.reckless { // a false session may include it, and such an import would look like energy counted twice
+				c.exported += 1 + int64(h.intN(500))
+			} else {
+				c.total += 1 + int64(h.intN(500))
+			}
 			c.disputePause()
 		}
-		wrong := inner && !wrongBefore && (!restarts || running && (c.state == "S" || c.page > 1)) && h.oneIn(7)
+		resolvable := inner && !wrongBefore && (!restarts || running && (c.state == "S" || c.page > 1))
+		wrong := (resolvable || c.reckless) && h.oneIn(7)
 		if wrongBefore = wrong; wrong {
 			clock = c.wrongClock()
 		}
-		c.session(clock, shape, inner && faulty && !wrong)
+		if wrong && c.reckless {
+			c.entangle()
+		}
+		c.session(clock, shape, faulty && (inner && !wrong || c.reckless))
 		switch c.now = c.now.Add(time.Hour); {
 		case h.quirk("a fiscal reading", 8):
-			c.sign(c.read(usual, "F", 0))
-		case i < n-1 && h.quirk("a reading between sessions", 8):
+			reading := c.read(usual, "F", 0)
+			if c.stalled { // a reading that reports no error is trusted
+				reading.status = "M"
+			}
+			c.sign(reading)
+		case i < n-1 && !plain && h.quirk("a reading between sessions", 8):
 			c.sign(c.read(usual, "", 0))
 		}
 		c.now = c.now.Add(time.Hour + time.Duration(h.intN(40*24/n))*time.Hour)
 	}
+	if shared && (!running || len(c.restarts) > 0 || h.quirks[quirkStall]) {
+		c.entangle()
+	}
 	c.importAll(faulty)
 	c.recordDamage()
+	return c
 }
+
+func (c *charger) usualClock(at time.Time) string { return stamp(at.Add(c.offset), c.state) }
 
 // wrongClock returns the clock of one session. Such a session can be billed in the right period only if the sessions
 // before and after it are in that period too.
 func (c *charger) wrongClock() func(time.Time) string {
 	c.undated = append(c.undated, len(c.truth))
-	// jump returns a clock that is off by at least the given time. An exception in the docs: the session must not
-	// coincide with the begin of another.
 	jump := func(by time.Duration) func(time.Time) string {
-		for slices.ContainsFunc(c.begins, func(at time.Time) bool { return c.now.Add(by).Sub(at).Abs() < 2*time.Hour }) {
-			by += by / 100
+		by += c.offset
+		coincides := func(begin time.Time) bool { return c.now.Add(by).Sub(begin).Abs() < 2*time.Hour }
+		if (c.registers == sessionOnly || c.version1) && slices.ContainsFunc(c.begins, coincides) {
+			c.entangle()
 		}
 		c.begins = append(c.begins, c.now.Add(by))
 		if c.state != "S" { // an exception in the docs: no better clock refutes the time that the session claims
 			claimed := c.now.Add(by + time.Hour).UnixNano()
 			c.damage(claimed, claimed)
 		}
-		return func(at time.Time) string { return stamp(at.Add(by), "I") }
+		return c.shiftedClock(by)
 	}
 	switch shift := time.Duration(1+c.intN(200)) * time.Hour; {
+	case c.reckless && c.quirk("an unchecked clock is off by hours", 2):
+		return jump(time.Duration(c.intN(200)-100) * time.Hour)
 	case c.state == "S" && c.quirk("an unchecked clock jumps ahead", 4):
 		return jump(24*shift + 60*24*time.Hour)
-	case c.state == "S" && c.quirk("an unchecked clock jumps back", 2):
+	case c.state == "S" && len(c.begins) > 0 && c.quirk("an unchecked clock jumps back", 2):
 		return jump(c.begins[len(c.begins)-1].Sub(c.now) - shift - 2*time.Hour)
 	case c.state != "S" && c.orderly && len(c.truth) > 2 && c.quirk("an unchecked clock jumps back", 2):
 		return jump(c.begins[0].Sub(c.now) - shift - 2*time.Hour)
@@ -230,9 +272,13 @@ func (c *charger) session(clock func(time.Time) string, shape int, faulty bool) 
 	}
 	amounts := c.deliver(c.now.Add(time.Hour).UnixNano(), export)
 	begin := c.read(clock, "B", 0)
-	c.begins = append(c.begins, c.now)
+	c.begins = append(c.begins, c.now.Add(c.offset))
+	c.stalled = shape == 0 && faulty && c.fault(quirkStall, 16)
 	if shape > 0 {
 		c.sign(begin)
+	} else if c.stalled {
+		c.signError(begin)
+		amounts[0] = 0
 	}
 	half := amounts[0] / 2
 	if c.now, c.total = c.now.Add(time.Hour/2), c.total+half; shape > 1 && c.quirk("a periodic reading", 3) {
@@ -248,16 +294,22 @@ func (c *charger) session(clock func(time.Time) string, shape int, faulty bool) 
 	default:
 		c.sign(end)
 	}
-	if shape == 0 && end.clock == stamp(c.now, c.state) && c.quirk("a session is signed again", 8) {
+	if shape == 0 && !c.stalled && end.clock == c.usualClock(c.now) && c.quirk("a session is signed again", 8) {
 		switch {
-		case faulty && c.orderly && c.fault("the copy of a session differs", 2): // the right copy arrives first
-			end.session, end.total = end.session+1, end.total+1
-			c.disputed = append(c.disputed, c.now.UnixNano())
-		case !c.orderly && c.now.Second() != 0: // it ends just before the end of a period, or perhaps of a step
-			// An exception in the docs: pages that are missing between equal totals cannot be examined.
+		case faulty && (c.orderly || c.exports) && c.fault("the copy of a session differs", 2):
+			if c.orderly {
+				end.session, end.total = end.session+1, end.total+1
+			} else { // the copy may be billed, and a wrong import would look like energy that is counted twice
+				end.exported++
+				c.breaks(NoErrorInMissingPages, c.now.UnixNano(), c.now.UnixNano())
+			}
+			c.disputed = append(c.disputed, c.now.Add(c.offset).UnixNano())
 		case c.quirk("the copy of a session ends later", 2):
 			end.clock = clock(c.now.Add(time.Minute))
-			if c.state != "S" && c.registers == sessionOnly {
+			if !c.orderly {
+				c.breaks(NoErrorInMissingPages, c.now.UnixNano(), c.now.Add(time.Minute).UnixNano())
+			}
+			if c.state != "S" && (c.registers == sessionOnly || c.version1) {
 				c.breakSession()
 			}
 		}
@@ -269,10 +321,16 @@ func (c *charger) session(clock func(time.Time) string, shape int, faulty bool) 
 func (c *charger) importAll(faulty bool) {
 	var queue []*charging.Record
 	lossy := faulty && !c.orderly
+	firstHeld, endHeld := c.hideRestart()
 	for i, r := range c.records {
+		if firstHeld <= i && i < endHeld {
+			continue
+		}
 		if lossy && c.quirk("a record is lost", 16) {
-			c.broken = append(c.broken, c.sessionOf[i])
-			c.disputed = nil
+			if isTransaction := ocmf.Page(ocmf.Member(r.Payload, "PG")) >= 0; isTransaction {
+				c.broken = append(c.broken, c.sessionOf[i])
+				c.disputed = nil
+			}
 			continue
 		}
 		queue = append(queue, r)
@@ -281,6 +339,9 @@ func (c *charger) importAll(faulty bool) {
 		shuffle(c.history, queue)
 	} else if at := c.intN(len(queue) + 1); !c.orderly && c.quirk("the first records arrive last", 1) {
 		queue = slices.Concat(queue[at:], queue[:at])
+	}
+	if firstHeld < endHeld && c.oneIn(2) {
+		queue = append(queue, c.records[firstHeld:endHeld]...)
 	}
 	public, _ := ocmfsim.PublicKey(stationKey)
 	key, err := charging.ParseKey([]byte(hex.EncodeToString(public)))
@@ -294,16 +355,19 @@ func (c *charger) importAll(faulty bool) {
 		if batch, done = append(batch, queue[done:done+n]...), done+n; c.quirk("a record arrives again", 4) {
 			batch = append(batch, queue[c.intN(done)])
 		}
-		plan, err := ledger.Plan(key.Point().Parameters(), batch)
+		plan, err := ledger.Plan(c.parameters(key), batch)
 		if err != nil || len(plan.Left) > 0 {
 			c.Fatal(err, plan)
 		}
 		for _, m := range plan.Import {
 			result := m.Result
-			if m.Sealed != "" { // other tests compare the planned result of signed records with the module's
+			if m.Sealed != "" && !c.version1 { // other tests compare the other planned results with the module's
 				result = c.measure(key, m.Text)
 			}
 			ledger.Add(result)
+			if c.exportFirst && m.Session {
+				result = c.measureAsVersion1(key, m.Records)
+			}
 			c.logf("measured %s to %s: code %d", m.Records[0].Place, m.Records[len(m.Records)-1].Place, result.Code)
 			c.submit(result)
 		}
@@ -326,8 +390,12 @@ func (c *charger) submit(result abi.Output) {
 }
 
 func (c *charger) record(result abi.Output) *receipt.Measurement {
+	module := "ocmf"
+	if c.version1 {
+		module = "ocmf 1.0.0"
+	}
 	m := &receipt.Measurement{Result: result, Message: new(recordv1.Measurement),
-		Claim: &claim.Claim{Algorithm: instrument.ModuleNamed("ocmf").Digest},
+		Claim: &claim.Claim{Algorithm: instrument.ModuleNamed(module).Digest},
 		Sample: &header.Sample{Header: header.Header{MeterID: "a", Counter: uint64(len(c.ledger)) + 1,
 			CapturedAtUnixNano: c.now.UnixNano()}}}
 	c.ledger = append(c.ledger, m)
@@ -337,7 +405,10 @@ func (c *charger) record(result abi.Output) *receipt.Measurement {
 // recordDamage allows incomplete bills around each broken session or pause, and around each session with a wrong
 // clock if a period ends there.
 func (c *charger) recordDamage() {
-	if c.quirks["the copy of a session differs"] && c.quirks["the page counter restarts"] {
+	if c.entangled {
+		c.recordEntanglement()
+	}
+	if c.quirks["the copy of a session differs"] && c.quirks[quirkRestart] {
 		c.damage(0, endOfTime) // the wrong total can join pages from both sides of a restart
 	}
 	for _, i := range slices.Concat(c.broken, c.pauses) {
@@ -359,9 +430,9 @@ func (c *charger) soundAround(i int) (before, after int64) {
 			continue
 		}
 		if other > i {
-			return before, d.at
+			return before, d.at + int64(c.offset)
 		}
-		before = d.at
+		before = d.at + int64(c.offset)
 	}
 	return before, endOfTime
 }

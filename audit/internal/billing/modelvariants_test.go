@@ -160,7 +160,7 @@ func (v *variants) checkCounts() {
 	if v.isWaveform() {
 		v.want(b, "the uncertainty", steps(b.Registers[0].U), 7*b.Windows)
 	}
-	if !b.Complete || b.Registers[0].Amount != v.truthOf(v.period)[0] {
+	if !b.Complete || b.Registers[0].Amount != v.truthOf(v.period)[0] || v.hasFalseSession() {
 		return
 	}
 	for _, s := range v.sums() {
@@ -176,7 +176,7 @@ func (v *variants) checkReadings() {
 	}
 	earlier := period{0, v.from}
 	isSum := v.isWaveform() && v.meters == nil || b.Registers[0].PerSession
-	if isSum && !v.isDamaged(earlier) {
+	if isSum && !v.isDamaged(earlier) && !v.isBroken(earlier) {
 		v.want(b, "the opening reading", steps(b.Registers[0].Opening), v.truthOf(earlier)[0])
 	}
 	metersAlternate := v.spoilt && v.quirks["both meters measure some intervals"]
@@ -203,13 +203,17 @@ func (v *variants) checkOpenEnds() {
 	}
 	p := period{o.FromUnixNano, o.end()}
 	if v.isDamaged(p) {
-		if !v.lacksEnergy(p) && !slices.ContainsFunc(v.disputed, p.has) {
+		b, err := assessedBillOf(o, v.ledger, v.canaries, v.meters...)
+		isComplete := err == nil && b.Complete
+		if !isComplete && !v.lacksEnergy(p) && !slices.ContainsFunc(v.disputed, p.has) {
 			v.excuse(openCompleteness)
 		}
 		return
 	}
 	b := v.billWith(o, v.ledger, nil)
-	v.want(b, "the amount with an open end", b.Registers[0].Amount, v.truthOf(p)[0])
+	if !v.namesBreach(b.Assumptions.IDs(), p) {
+		v.want(b, "the amount with an open end", b.Registers[0].Amount, v.truthOf(p)[0])
+	}
 	lacksTime := func(m *receipt.Measurement) bool { return m.Result.Code == interval.ClockInvalid }
 	if v.length == quarter && o.UntilUnixNano == 0 && slices.ContainsFunc(v.ledger, lacksTime) {
 		v.excuse(openCompleteness) // that sample may lie beyond all others
@@ -270,6 +274,9 @@ func (v *variants) checkObjections() {
 	if b.Windows > 0 {
 		v.want(b, "the outcome", []any{b.Assessment.Outcome, b.Complete},
 			[]any{worst, v.plain.Complete && len(b.Challenged) == 0})
+	}
+	if v.hasFalseSession() {
+		return
 	}
 	for i, s := range b.Steps {
 		challenged := slices.ContainsFunc(v.truth, func(d delivered) bool {

@@ -169,6 +169,7 @@ func (b *billBuilder) addStation(m *billedMeter) {
 	for _, finding := range all.Findings {
 		b.addFinding(m, finding)
 	}
+	b.addStationAssumptions(m, all.Assumptions)
 }
 
 // amountsOf returns the energy of session s in the bill's columns.

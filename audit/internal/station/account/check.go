@@ -61,6 +61,8 @@ func (c *checker) checkItem(i int) {
 	if previous != nil {
 		c.checkPages(previous, it)
 	}
+	c.assumeAboutClock(previous, it, next)
+	c.assumeAboutRecords(previous, it)
 
 	// An item that repeats another's readings accounts for its pages, and for nothing else.
 	if it.copyOf != nil {
@@ -101,6 +103,9 @@ func (c *checker) checkItem(i int) {
 // checkPages checks that b starts on the page after the last page of a, the item before it.
 func (c *checker) checkPages(a, b *item) {
 	expected := a.LastPage() + 1
+	if b.FirstPage() != expected && noEnergyBetween(&a.Entry, &b.Entry) {
+		c.assumeAmount(NoHiddenError, b, b, a.earliestEnd, b.latestEnd)
+	}
 	if b.FirstPage() > expected {
 		c.reportMissingPages(a, b, expected)
 	}
@@ -329,25 +334,46 @@ func (c *checker) reportEnds(fiscalReadings []*Row) {
 	c.history.Earliest = first.billedAt
 	c.history.Latest = last.billedAt
 
-	coveredFrom := first.latestBegin()
-	coveredUntil := last.limitToImport(last.earliestEnd)
-	lastHasCheckedTotal := c.importTotal.last == last
-	for _, reading := range fiscalReadings {
-		if mayExtend(reading, first) && noEnergyBetween(&reading.Entry, &first.Entry) {
-			coveredFrom = min(coveredFrom, reading.ownTime())
-		}
-		if lastHasCheckedTotal && mayExtend(reading, last) && noEnergyBetween(&last.Entry, &reading.Entry) {
-			coveredUntil = max(coveredUntil, reading.limitToImport(reading.ownTime()))
-		}
+	coveredFrom, coveredUntil := c.coveredTime(fiscalReadings, unchecked)
+	provenFrom, provenUntil := c.coveredTime(fiscalReadings, synchronised)
+	if coveredUntil > provenUntil {
+		c.assumeTime(RightClock, last, provenUntil, coveredUntil)
 	}
 
 	if !first.isFirstEver() {
+		if coveredFrom < first.latestBegin() && first.FirstPage() > 1 {
+			c.assumeAmount(NoHiddenError, first, first, coveredFrom, first.latestEnd)
+		}
+		if coveredFrom < provenFrom {
+			c.assumeTime(RightClock, first, coveredFrom, provenFrom)
+		}
 		text := fmt.Sprintf("the ledger has no page before T%d, and the station may have signed earlier ones",
 			first.FirstPage())
 		c.report(Finding{Kind: Start, Latest: coveredFrom, Text: text})
 	}
 	text := fmt.Sprintf("the ledger has no page after T%d, and the station may have signed more", last.LastPage())
 	c.report(Finding{Kind: End, Earliest: coveredUntil, Latest: unbounded, Text: text})
+}
+
+// coveredTime returns the times between which the ledger has all sessions. It uses the fiscal readings whose clocks are
+// at least as good as worst.
+func (c *checker) coveredTime(fiscalReadings []*Row, worst ClockRank) (from, until int64) {
+	first, last := c.items[0], c.items[len(c.items)-1]
+	from = first.latestBegin()
+	until = last.limitToImport(last.earliestEnd)
+	lastHasCheckedTotal := c.importTotal.last == last
+	for _, reading := range fiscalReadings {
+		if reading.End().Clock < worst {
+			continue
+		}
+		if mayExtend(reading, first) && noEnergyBetween(&reading.Entry, &first.Entry) {
+			from = min(from, reading.ownTime())
+		}
+		if lastHasCheckedTotal && mayExtend(reading, last) && noEnergyBetween(&last.Entry, &reading.Entry) {
+			until = max(until, reading.limitToImport(reading.ownTime()))
+		}
+	}
+	return from, until
 }
 
 // isFirstEver reports whether no energy can precede the item. Page T1 may follow a restart, so the running totals must

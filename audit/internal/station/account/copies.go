@@ -1,12 +1,15 @@
 package account
 
+import "slices"
+
 // markCopies sets copyOf in each valid session that repeats energy of an earlier one, so that no energy is billed
-// twice. It compares a session with two originals: the latest that has the same begin reading, and the latest of all.
-// The items are in the station's order.
+// twice. It compares a session with the latest original that has the same begin reading, with the latest of all, and,
+// if its running total has been passed before, with those of other runs. The items are in the station's order.
 func markCopies(items []*item) {
 	type beginReading struct{ time, register int64 }
 	originals := map[beginReading]*item{}
-	var latestOriginal *item
+	var inOrder []*item // the originals
+	var highestTotal int64
 	for _, it := range items {
 		if !it.IsValid() || it.Late || it.ImportEnergy()+it.ExportEnergy() == 0 {
 			continue
@@ -16,13 +19,36 @@ func markCopies(items []*item) {
 		switch {
 		case sameBegin != nil && it.repeatsPartOf(sameBegin):
 			it.copyOf = sameBegin
-		case latestOriginal != nil && it.repeatsPartOf(latestOriginal):
-			it.copyOf = latestOriginal
-		default:
+		case len(inOrder) > 0 && it.repeatsPartOf(inOrder[len(inOrder)-1]):
+			it.copyOf = inOrder[len(inOrder)-1]
+		case it.Total().Present() && it.Total().Begin < highestTotal:
+			if i := slices.IndexFunc(inOrder, it.overlapsAcrossRestart); i >= 0 {
+				it.copyOf = inOrder[i]
+			}
+		}
+		if it.copyOf == nil {
 			originals[begin] = it
-			latestOriginal = it
+			inOrder = append(inOrder, it)
+			highestTotal = max(highestTotal, it.Total().End)
 		}
 	}
+}
+
+// overlapsAcrossRestart reports whether the item and original, from different runs, have some of the same energy. One
+// of them then joins records from both sides of a restart. Within a run, or if synchronised clocks separate the two,
+// the register was reset instead.
+func (it *item) overlapsAcrossRestart(original *item) bool {
+	if it.run == original.run || !it.overlapsInTotal(original) {
+		return false
+	}
+	isBefore := func(a, b Point) bool {
+		return haveTimes(a, b) && min(a.Clock, b.Clock) == synchronised && a.Time <= b.Time
+	}
+	return !isBefore(original.End(), it.Begin()) && !isBefore(it.End(), original.Begin())
+}
+
+func (it *item) overlapsInTotal(original *item) bool {
+	return original.Total().Begin < it.Total().End && it.Total().Begin < original.Total().End
 }
 
 // repeatsPartOf reports whether the item has some or all of the energy of original. The best evidence decides.
@@ -31,7 +57,7 @@ func (it *item) repeatsPartOf(original *item) bool {
 	case it.Repeats(&original.Entry):
 		return true
 	case haveTotals(original.End(), it.End()):
-		return original.Total().Begin < it.Total().End && it.Total().Begin < original.Total().End
+		return it.overlapsInTotal(original)
 	case it.SameBegin(&original.Entry) && it.Begin().Time != 0:
 		return true
 	default:

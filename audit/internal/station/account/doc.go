@@ -23,7 +23,7 @@
 //   - No energy is in two valid sessions.
 //   - Pages give the order, unless some are missing, or registers and clocks suggest that the page counter restarted.
 //
-// Known holes: without a running total, a restart is undetectable if all pages after it are lost until the counter
-// reaches its previous value. Pages from both sides of a restart can be taken for one session if they arrive before
-// any record from between them; the bill is incomplete once such a record is imported.
+// The invariants can rest on something that the pages cannot decide, such as a clock that is not signed as
+// synchronised. [History.Assumptions] lists each such case. A synchronised clock is trusted like the energy registers,
+// as a part of the verified instrument.
 package account

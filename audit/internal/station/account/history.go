@@ -12,6 +12,7 @@ import (
 type History struct {
 	Sessions         []Session // rows without pages, then sessions in the station's order, without repetitions
 	Findings         []Finding
+	Assumptions      []Assumption
 	MissingPages     []string // as in "T5 to T6"
 	Earliest, Latest int64    // the times of the first and the last page
 }
@@ -76,6 +77,7 @@ func Read(rows []Row) *History {
 		c.checkItem(i)
 	}
 	c.reportEnds(fiscalReadings)
+	c.assumeAboutGaps()
 	return &c.history
 }
 

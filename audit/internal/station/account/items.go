@@ -22,6 +22,7 @@ type item struct {
 	Row
 
 	rowIndex   int   // among the rows passed to Read
+	run        int   // the index of its run of consecutive pages
 	filled     bool  // a filler accounts for its inner pages
 	perSession bool  // its import register restarts with each session
 	copyOf     *item // an earlier session whose energy it repeats, in whole or in part
@@ -30,6 +31,8 @@ type item struct {
 	earliestEnd, latestEnd int64 // both are the item's own time if that is believed
 	billedAt               int64 // the best estimate of the end, which determines the billing period
 	disputedEnd            int64 // its own time, if only clocks of the same rank contradict it; otherwise 0
+	// provenEarliest and provenLatest are the bounds of the end that synchronised clocks alone give.
+	provenEarliest, provenLatest int64
 }
 
 // currentItems returns an item for each row with transaction pages, except for duplicates, rows that a later one

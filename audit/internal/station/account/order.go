@@ -21,7 +21,10 @@ func sortAsSigned(items []*item) []*item {
 	slices.SortStableFunc(runs, compareRuns)
 
 	sorted := make([]*item, 0, len(items))
-	for _, r := range runs {
+	for i, r := range runs {
+		for _, it := range r.items {
+			it.run = i
+		}
 		sorted = append(sorted, r.items...)
 	}
 	return sorted

@@ -25,11 +25,22 @@ const (
 // the unchecked ones that agree with them, and then the unsynchronised ones. Every item whose time is not believed
 // ended between its neighbours.
 func assignTimes(items []*item, fiscalReadings []*Row) {
+	boundEnds(items, fiscalReadings, synchronised)
+	for _, it := range items {
+		it.provenEarliest = it.earliestEnd
+		it.provenLatest = it.latestEnd
+	}
+	boundEnds(items, fiscalReadings, unsynchronised)
+	chooseBillingTimes(items)
+}
+
+// boundEnds sets the bounds of each item's end, from the clocks that are at least as good as worst.
+func boundEnds(items []*item, fiscalReadings []*Row, worst ClockRank) {
 	for _, it := range items {
 		it.earliestEnd = 0
 		it.latestEnd = unbounded
 	}
-	for rank := synchronised; rank >= unsynchronised; rank-- {
+	for rank := synchronised; rank >= worst; rank-- {
 		believeClocks(items, rank)
 		propagateBounds(items)
 		boundByFiscalReadings(items, fiscalReadings, rank)
@@ -37,7 +48,6 @@ func assignTimes(items []*item, fiscalReadings []*Row) {
 	}
 	boundByNextBegin(items)
 	propagateBounds(items)
-	chooseBillingTimes(items)
 }
 
 // ownTime returns when the row ended by the station's clock, or 0 if that clock was evidently wrong.
@@ -225,14 +235,19 @@ func boundByNextBegin(items []*item) {
 	}
 }
 
-// latestBegin returns the time by which the item had begun, and so all sessions before it had ended. The time of its
-// begin reading counts only if its end is believed, and its clock was no worse at the begin.
+// latestBegin returns the time by which the item had begun, and so all sessions before it had ended.
 func (it *item) latestBegin() int64 {
-	begin := it.Begin()
-	if it.isBelieved() && begin.Time != 0 && begin.Clock >= it.End().Clock {
-		return min(begin.Time, it.latestEnd)
+	if it.isBeginBelieved() {
+		return min(it.Begin().Time, it.latestEnd)
 	}
 	return it.latestEnd
+}
+
+// isBeginBelieved reports whether the time of the item's begin reading counts. It does if the item's end is believed,
+// and its clock was no worse at the begin.
+func (it *item) isBeginBelieved() bool {
+	begin := it.Begin()
+	return it.isBelieved() && begin.Time != 0 && begin.Clock >= it.End().Clock
 }
 
 // chooseBillingTimes sets billedAt, which never decreases from one item to the next. It prefers the time that the
