@@ -219,6 +219,7 @@ func (s *served) checkLists() {
 		s.agree("affected", m, answerOf(rows[i].Assessment, nil), s.want(m).listed())
 		s.agree("the site in affected", m, rows[i].Site, s.want(m).site)
 	}
+	s.checkAffectedPeriods()
 }
 
 type noticeRow struct{ Status, Measured, Considered, Site string }
