@@ -105,6 +105,12 @@ func billOf(o Options, list []*receipt.Measurement, meters ...string) (*Bill, er
 // assessedBillOf is like billOf, and gives some measurements an assessment.
 func assessedBillOf(o Options, list []*receipt.Measurement, assessments map[*receipt.Measurement]receipt.Assessment,
 	meters ...string) (*Bill, error) {
+	return Read(o, sourcesOf(list, assessments, meters...)...)
+}
+
+// sourcesOf returns a source for each of meters, and for each other meter in list.
+func sourcesOf(list []*receipt.Measurement, assessments map[*receipt.Measurement]receipt.Assessment,
+	meters ...string) []Source {
 	rows := map[string][]Row{}
 	for _, id := range meters {
 		rows[id] = nil
@@ -135,7 +141,7 @@ func assessedBillOf(o Options, list []*receipt.Measurement, assessments map[*rec
 			}
 		}})
 	}
-	return Read(o, sources...)
+	return sources
 }
 
 // passOf bills the measurements of one meter in the given order, as a pass over the blocks does.

@@ -435,7 +435,7 @@ func TestBillsAgreeWithTheTruth(t *testing.T) {
 		name     string
 		generate func(h *history, midnight time.Time)
 		quirks   int
-	}{{"station", generateStation, 31}, {"intervals", generateIntervals, 26}, {"waveform", generateWaveform, 15}} {
+	}{{"station", generateStation, 32}, {"intervals", generateIntervals, 27}, {"waveform", generateWaveform, 16}} {
 		t.Run(device.name, func(t *testing.T) {
 			var sound int
 			counts := census{falsified: map[AssumptionID]int{}}

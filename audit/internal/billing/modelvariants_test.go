@@ -38,6 +38,7 @@ func (h *history) checkVariants() {
 	v.checkReadings()
 	v.checkOpenEnds()
 	v.checkPeriodWithinInterval()
+	v.checkHiddenTest()
 }
 
 // billWith returns a bill with the given assessments. The history's canaries keep theirs.

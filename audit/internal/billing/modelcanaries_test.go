@@ -1,0 +1,58 @@
+package billing
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/lacre-metrology/lacre/core/receipt"
+)
+
+// checkHiddenTest commits to a test at some point of the delivery, so that every later measurement may be a signal.
+// The bill must name that if revealing one of them changes its amount, and must not if they all belong to other
+// periods.
+func (v *variants) checkHiddenTest() {
+	later := v.ledger[v.intN(len(v.ledger)):]
+	sources := sourcesOf(v.ledger, v.canaries, v.meters...)
+	for i, source := range sources {
+		sources[i].Rows = func(from int64) iter.Seq2[Row, error] {
+			return func(yield func(Row, error) bool) {
+				for row, err := range source.Rows(from) {
+					if slices.Contains(later, row.Measurement) {
+						row.CanaryRisk = CanaryUnrevealed
+					}
+					if !yield(row, err) {
+						return
+					}
+				}
+			}
+		}
+	}
+	b, err := Read(v.options, sources...)
+	if err != nil {
+		v.Fatal(err)
+	}
+	v.want(b, "the verdict during a test", b.Complete, v.plain.Complete)
+	named := slices.Contains(b.Assumptions.IDs(), NoHiddenTest)
+
+	signal := later[v.intN(len(later))]
+	revealed := v.billWith(v.options, v.ledger, map[*receipt.Measurement]receipt.Assessment{
+		signal: assessed(receipt.Objection{ID: receipt.CanaryRevealed})})
+	if b.Complete && revealed.Registers[0].Amount < b.Registers[0].Amount {
+		v.quirks["a complete bill includes a hidden test"] = true
+		v.want(b, fmt.Sprint("the assumption if counter ", signal.Sample.Counter, " is a signal"), named, true)
+	}
+
+	if !slices.ContainsFunc(later, v.mayBeBilled) {
+		v.want(b, "the assumption if the test began after the period's measurements", named, false)
+	}
+}
+
+// mayBeBilled reports whether m is one of the period's sessions, or covers a part of the period.
+func (v *variants) mayBeBilled(m *receipt.Measurement) bool {
+	if v.length > 0 {
+		return v.extent(m).overlaps(v.period)
+	}
+	isOwn := func(s Session) bool { return s.Counter == m.Sample.Counter }
+	return v.plain.Station != nil && slices.ContainsFunc(v.plain.Station.Sessions, isOwn)
+}
