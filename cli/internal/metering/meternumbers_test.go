@@ -197,7 +197,8 @@ func TestOfficialNamesOfMeteringPointsAreKnown(t *testing.T) {
 
 func TestOrdinaryColumnsAreNotMeterNumbers(t *testing.T) {
 	for _, column := range []string{
-		"Uc=230", "Uc=230,12", "Uc=230.00", "Uc (V)=23012", "ICP=25", "title Instalação: 2026-01-11", "Instalação=Casa 1",
+		"Uc=230", "Uc=230,12", "Uc=230.00", "Uc (V)=23012", "ICP=25",
+		"title Instalação: 2026-01-11", "Instalação=Casa 1",
 		"Said=yes",
 		"Mean=10000", "Tripod=10000", "Product=10000", "Tennis=10000", "Meter type=10000", "Meter reading=10000",
 		"Customer number=10000", "Service=10000", "Supply=10000", "Id=10000",
