@@ -38,6 +38,10 @@ type countedTime struct {
 
 // noteCountedTime records the other reading of a row's first stamp if the clocks change on its day.
 func (r *reader) noteCountedTime(t *row, s walltime.Stamp, wall time.Time, zone *time.Location) {
+	if s.Zone != nil {
+		r.followsClocks = true // only a time of day has an offset
+		return
+	}
 	date := wall.Add(-s.Clock)
 	d := localDayOf(date, zone)
 	if d.length() == day {

@@ -135,6 +135,7 @@ func TestTablesWithOneReadingNeedNoAnswer(t *testing.T) {
 		{hoursOf(shortDay, "Start", 0, 1) + "\n" + shortDay + ";03:00;3", inMadrid, "3 from 30 23h: 4/0"},
 		{"end;import Wh\n" + longDay + " 6:00 PM;9\n" + longDay + " 7:00 PM;5", inMadrid, "2 from 27 16h: 14/0"},
 		{"end;import Wh\n" + longDay + "T18:00+01:00;9\n" + longDay + "T19:00+01:00;5", inMadrid, "2 from 27 16h: 14/0"},
+		{"end;import Wh\n" + longDay + " 18:00+01;9\n" + longDay + " 19:00;5", inMadrid, "2 from 27 16h: 14/0"},
 		{periods + shortDay + " 01:00;03:00;9\n" + shortDay + " 04:00;05:00;5", inMadrid, "2 from 31 00h: 14/0"},
 		{periods + longDay + " 02:00;02:00;9\n" + longDay + " 02:00;03:00;4\n" + longDay + " 03:00;04:00;5", inMadrid,
 			"3 from 27 00h: 18/0"},
