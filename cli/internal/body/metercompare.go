@@ -142,7 +142,10 @@ inconclusive or could not be judged.`,
 func (m *meterCompare) check(given func(flag string) bool, args []string) (err error) {
 	forRecordings := []string{"recording", "rate", "scale", "offset", "separator", "time-column", "decimal-comma",
 		"wide", "parameter", "values", "schema", "fuel-limit"}
-	forMeter := []string{"tolerance", "clock-offset", "zone", "server", "trust", "certificate-out", "url"}
+	forMeter := []string{"tolerance", "clock-offset", "server", "trust", "certificate-out", "url"}
+	if m.module != "interval" { // only its recordings have times of day
+		forMeter = append(forMeter, "zone")
+	}
 	switch {
 	case m.reference == "":
 		return base.Usage("give --reference FILE, the table of reference values")
