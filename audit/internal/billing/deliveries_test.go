@@ -290,7 +290,8 @@ func checkPumpBill(t *testing.T, b *Bill, history, arrived []pumpEvent, seen map
 			got := inModelUnits(r.Difference, r.Unit)
 			known := pumpTruth(arrived, r.Name, s.From, s.Until)
 			truth := pumpTruth(history, r.Name, s.From, s.Until)
-			named := slices.IndexFunc(truth.broken, func(id AssumptionID) bool { return slices.Contains(s.Assumptions, id) })
+			isNamed := func(id AssumptionID) bool { return slices.Contains(s.Assumptions, id) }
+			named := slices.IndexFunc(truth.broken, isNamed)
 			wrong := got != truth.delivered || !truth.undisputed
 			if got != known.measured || s.Complete && wrong && named < 0 {
 				t.Fatalf("%s from %v is %d; arrived: %+v; truth: %+v\n%s", r.Name, s.From, got, known, truth, b)
@@ -300,7 +301,8 @@ func checkPumpBill(t *testing.T, b *Bill, history, arrived []pumpEvent, seen map
 			}
 		}
 	}
-	if tested := pumpTruth(arrived, "", b.From, b.Until).tested; slices.Contains(whole.Assumptions, NoHiddenTest) != tested {
+	tested := pumpTruth(arrived, "", b.From, b.Until).tested
+	if slices.Contains(whole.Assumptions, NoHiddenTest) != tested {
 		t.Fatalf("a billed sample follows an unrevealed commitment: %v, but the bill assumes %v", tested, b.Assumptions)
 	}
 	for _, r := range b.Registers {
@@ -474,7 +476,8 @@ func TestAHeartbeatIsAssumedIdleUntilTheLongestDeliveryHasPassed(t *testing.T) {
 			rows = append(rows, ownRow(2, 5, litres, 7))
 		}
 		source := sourceOf(rows...)
-		source.Heartbeat = &heartbeat.Heartbeat{AtUnixNano: minute(5) + int64(c.idleFor), NewestCounter: uint64(len(rows))}
+		source.Heartbeat = &heartbeat.Heartbeat{AtUnixNano: minute(5) + int64(c.idleFor)}
+		source.Heartbeat.NewestCounter = uint64(len(rows))
 		b, err := Read(Options{UntilUnixNano: minute(5), Values: []string{"volume"}, Deliveries: true}, source)
 		if err != nil || !b.Complete || slices.Contains(b.Assumptions.IDs(), IdleAtHeartbeat) != c.assumed {
 			t.Errorf("%s: got %v, %v; want the assumption: %v", c.name, b, err, c.assumed)
