@@ -245,8 +245,8 @@ func (t *Table) checkRegisters(minutes int64) error {
 		row := t.Rows[i]
 		next := t.Rows[i-1].Next(minutes)
 		if row.StartMinute == next.StartMinute && row.Registers != next.Registers && !isFlagged(t.Rows[i-1]) {
-			return fmt.Errorf("%s: the registers (import, export) are %d at %s, but the previous interval leads to %d: "+
-				"check that the files are of one meter, or send each period with a separate command", t.Name,
+			return fmt.Errorf("%s: the registers (import, export) are %d at %s, but the previous interval leads to "+
+				"%d: check that the files are of one meter, or send each period with a separate command", t.Name,
 				row.Registers, timeOf(int64(row.StartMinute)), next.Registers)
 		}
 	}

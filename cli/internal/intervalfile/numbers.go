@@ -79,7 +79,7 @@ func (r *reader) amountAt(t row, column int) (amount, error) {
 	number, suffix := splitNumber(t.cell(column))
 	if number == "" {
 		return amount{}, faultAt(t.Line, column, "%.40q is not a number such as 1234.5: correct it, or "+
-			"empty the cell of an energy to leave a gap", t.cell(column))
+			"write NaN for an energy to leave a gap", t.cell(column))
 	}
 	if r.thousands != "" {
 		number = strings.ReplaceAll(number, r.thousands, "")

@@ -73,8 +73,8 @@ func (j *journal) explainSignedZero(file string, conflicts []interval.Sample, la
 			continue
 		}
 		err := fmt.Errorf("%s has %s in %d of its intervals, between %s and %s, but that time is already signed with "+
-			"an %[2]s of zero, as happens when a file of %[6]s is sent alone; a signed interval cannot be replaced", file,
-			intervalfile.DirectionName(direction), len(conflicts), notation.Time(conflicts[0].Start()),
+			"an %[2]s of zero, as happens when a file of %[6]s is sent alone; a signed interval cannot be replaced",
+			file, intervalfile.DirectionName(direction), len(conflicts), notation.Time(conflicts[0].Start()),
 			minuteText(conflicts[len(conflicts)-1].StartMinute+j.minutes), intervalfile.DirectionName(1-direction))
 		return remedy.With(err, `ask the notified body for "lacre meter doubt" on that period and for a new meter id; `+
 			"then send import and export to the new id in one command, with a --recording for each file")

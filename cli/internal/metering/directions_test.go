@@ -97,7 +97,8 @@ var directionCases = []struct {
 
 	{"empty is zero", filesOf(hourlyTable(bothHead, "9;", "4;2", "5;1")), "", "--empty-cells zero",
 		"3 from 20 00h: 18/3"},
-	{"empty is a gap", filesOf(hourlyTable(bothHead, "9;", "4;2", "5;1")), "", "--empty-cells gap", "2 from 20 01h: 9/3"},
+	{"empty is a gap", filesOf(hourlyTable(bothHead, "9;", "4;2", "5;1")), "", "--empty-cells gap",
+		"2 from 20 01h: 9/3"},
 	{"empty import", filesOf(hourlyTable(bothHead, "9;3", ";2", "5;1")), "", "--empty-cells zero",
 		"3 from 20 00h: 14/6"},
 	{"empty in another file", filesOf(importFile, hourlyTable(exportHead, "3", "1", "")), "", "--empty-cells zero",
@@ -212,7 +213,7 @@ func TestAMissingDirectionIsReportedBeforeItIsSigned(t *testing.T) {
 			{filesOf(later), "--one-direction", "signed as zero", 1},
 		},
 		"the rest follows": {
-			{filesOf(importFile, hourlyTable(exportHead, "3", "2")), "", "missing for 1 of the intervals with import", 1},
+			{filesOf(importFile, hourlyTable(exportHead, "3", "2")), "", "the export is missing for 1 of", 1},
 			{filesOf(importFile, exportFile), "", "1 of its 3 intervals are new", 1},
 		},
 	} {
