@@ -62,7 +62,7 @@
 // From spans to a bill:
 //
 //	close.go       the main path, and stages 2, 3, 5, 6 and 8
-//	station.go     stage 1, and the readings of a charging station
+//	station.go     stage 1, and the readings of a charging station; stationassumptions.go has its assumptions
 //	sweep.go       stage 4 for continuous meters
 //	deliveries.go  stage 4 for deliveries
 //	challenged.go  stage 7
