@@ -35,6 +35,10 @@ func (l *Ledger) Add(result abi.Output) {
 	}
 }
 
+// SetMeter makes Plan accept the records of the meter whose serial number has the given digest, as in
+// ocmf2.ValueMeter. By default, it accepts those of the meter in the first valid session.
+func (l *Ledger) SetMeter(digest int64) { l.meter = digest }
+
 // MissingPages lists the transaction pages that are neither on the ledger nor among the given records, as in "T5 to
 // T6". Unlike Plan, it reads the whole summary.
 func (l *Ledger) MissingPages(waiting []*Record) []string {

@@ -66,6 +66,10 @@ type Config struct {
 	DryRun bool // measure nothing, and leave the queue and the cursors alone
 	Seal   bool // the meters have an evidence key
 
+	// These two need Single.
+	MeterNumber string // the serial number of the station's meter; may be empty
+	Renumbered  bool   // the meter's serial number may differ from the one that is known
+
 	Timeout time.Duration // limit on each wait of a station for an answer
 
 	Warn     func(format string, args ...any) // called concurrently
@@ -193,7 +197,7 @@ func (im *importer) loadStations(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	f := newFleet(stations, ledgerMeters(ctx, im.Network))
+	f := newFleet(stations, knownMeters(ctx, im.Network))
 	im.router.use(f)
 	if routed, err := im.inbox.routedUnder(); err != nil || routed == f.digest {
 		return err

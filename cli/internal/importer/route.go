@@ -21,6 +21,7 @@ import (
 // Station is a registered charging station.
 type Station struct {
 	ID           string
+	Dir          string // the meter's directory
 	Key          *charging.Key
 	Registration *meter.Registration
 	Halted       string // why the ledger refuses its samples now, such as "suspended"; empty if they are accepted
@@ -36,11 +37,11 @@ type fleet struct {
 	curves   []string
 	digest   digest.Digest // digest of all ids and keys
 
-	ledgerMeter func(*Station) int64 // see ledgerMeters
+	knownMeter func(*Station) int64 // see knownMeters
 }
 
-func newFleet(stations []*Station, ledgerMeter func(*Station) int64) *fleet {
-	f := &fleet{stations: stations, byID: map[string]*Station{}, byKey: map[keyID][]*Station{}, ledgerMeter: ledgerMeter}
+func newFleet(stations []*Station, knownMeter func(*Station) int64) *fleet {
+	f := &fleet{stations: stations, byID: map[string]*Station{}, byKey: map[keyID][]*Station{}, knownMeter: knownMeter}
 	curves, sum := map[string]bool{}, sha256.New()
 	for _, s := range stations {
 		key := s.Key.Point().Digest()

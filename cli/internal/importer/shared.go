@@ -15,9 +15,10 @@ import (
 )
 
 // Several physical meters can share a key. Each is registered as a separate station, but a registration has no serial
-// number. The serial number in a station's sessions, or else its id, shows which records are the station's.
+// number. The serial number in a station's directory or sessions, or else its id, shows which records are the
+// station's. See chooseMeter.
 //
-// Known hole: a station without sessions takes another meter's records if none of its own have arrived.
+// Known hole: if nothing shows that the key is shared, a station's first import takes the only meter in its input.
 
 // meterName returns the id that Survey proposes for a serial number. The prefix keeps spreadsheets from reading it as
 // a number.
@@ -63,12 +64,15 @@ func meterIn(result abi.Output) int64 {
 	return result.Values[ocmf2.ValueMeter]
 }
 
-// ledgerMeters returns a function that fetches the meter of a station's sessions, once for each station. The function
-// returns 0 if the meter is unknown or the replica does not respond.
-func ledgerMeters(ctx context.Context, n Network) func(*Station) int64 {
+// knownMeters returns a function that finds the meter in a station's directory or else in its sessions, once for each
+// station. The function returns 0 if the meter is unknown or the replica does not respond.
+func knownMeters(ctx context.Context, n Network) func(*Station) int64 {
 	var fetches sync.Map
 	return func(s *Station) int64 {
 		fetch, _ := fetches.LoadOrStore(s, sync.OnceValue(func() int64 {
+			if serial, _ := s.storedSerial(); serial != "" { // a visit reports the error
+				return meterWith(serial)
+			}
 			for row, err := range n.Measured(ctx, s, nil) {
 				if err != nil {
 					break
@@ -91,13 +95,14 @@ func (f *fleet) narrow(stations []*Station, r *charging.Record) []*Station {
 	}
 	serial, meter := serialOf(r), ocmf2.Read(r.Payload).Values[ocmf2.ValueMeter]
 	for _, keep := range []func(*Station) bool{
+		func(s *Station) bool { return s.Halted == "" && meter != 0 && f.knownMeter(s) == meter },
 		func(s *Station) bool { return s.naming(serial) == 3 },
 		func(s *Station) bool { return s.naming(serial) == 2 },
 		func(s *Station) bool { return s.naming(serial) == 1 },
 		func(s *Station) bool { return s.Halted == "" },
-		func(s *Station) bool { return meter != 0 && f.ledgerMeter(s) == meter },
+		func(s *Station) bool { return meter != 0 && f.knownMeter(s) == meter },
 		func(s *Station) bool { // nothing ties the station to another meter
-			return meterOf(r) != 0 && !strings.HasPrefix(s.ID, namePrefix) && f.ledgerMeter(s) == 0
+			return meterOf(r) != 0 && !strings.HasPrefix(s.ID, namePrefix) && f.knownMeter(s) == 0
 		},
 	} {
 		some := slices.DeleteFunc(slices.Clone(stations), func(s *Station) bool { return !keep(s) })
@@ -110,40 +115,32 @@ func (f *fleet) narrow(stations []*Station, r *charging.Record) []*Station {
 	return stations
 }
 
-// named returns the meter of the claim whose serial number best matches the station's id, or 0.
-func (s *Station) named(claims []*Claim) (meter int64) {
+// bestNamed returns the index of the serial number that matches the station's id better than all others, or -1.
+func (s *Station) bestNamed(serials []string) int {
+	index := -1
 	best := 0
-	for _, c := range claims {
-		if n := s.naming(c.Serial); n > best {
-			best, meter = n, c.meter
+	for i, serial := range serials {
+		switch rating := s.naming(serial); {
+		case rating > best:
+			index = i
+			best = rating
+		case rating == best:
+			index = -1
 		}
 	}
-	return meter
+	return index
 }
 
-// chooseMeter lists the meters that have genuine records in the queue, and decides which of them is the station's.
-func (v *visit) chooseMeter() error {
-	var claims []*Claim
-	v.meters = map[int64]bool{}
-	err := each(v.inbox.database, queueBucket, stationPrefix(v.station.ID), func(_ [][]byte, stored []*queued) error {
-		for _, q := range stored {
-			r := new(charging.Record)
-			if err := r.UnmarshalBinary(q.Record); err != nil {
-				return err
-			}
-			if meter := meterOf(r); meter != 0 && !v.meters[meter] && r.SignedBy(v.station.Key) {
-				v.meters[meter], claims = true, append(claims, &Claim{Serial: serialOf(r), meter: meter})
-			}
-		}
-		return nil
-	})
-	if v.own = cmp.Or(v.own, v.station.named(claims)); v.own == 0 && len(claims) > 1 {
-		v.own = claims[0].meter
-		v.Warn("warning: meter %s: its key signed records with %d serial numbers, and it takes the first, %q. To choose "+
-			"another, register a meter that is named after it, such as %s, or first import a file with only its records",
-			v.station.ID, len(claims), claims[0].Serial, meterName(claims[1].Serial))
+// named returns the meter of the claim whose serial number best matches the station's id, or 0.
+func (s *Station) named(claims []*Claim) int64 {
+	var serials []string
+	for _, c := range claims {
+		serials = append(serials, c.Serial)
 	}
-	return err
+	if i := s.bestNamed(serials); i >= 0 {
+		return claims[i].meter
+	}
+	return 0
 }
 
 // foreign reports whether a record is from another meter with the station's key. The page that ends a session with an
@@ -151,8 +148,8 @@ func (v *visit) chooseMeter() error {
 func (v *visit) foreign(r *charging.Record) bool {
 	result := ocmf2.Read(r.Payload)
 	meter := result.Values[ocmf2.ValueMeter]
-	return v.own != 0 && meter != v.own && v.meters[meter] && (result.Code != ocmf2.MeterError || result.Begins) &&
-		r.SignedBy(v.station.Key)
+	namesOther := v.own != 0 && meter != 0 && meter != v.own
+	return namesOther && (result.Code != ocmf2.MeterError || result.Begins) && r.SignedBy(v.station.Key)
 }
 
 // unregistered returns the claims under one registered key that belong to none of its stations.
@@ -164,10 +161,10 @@ func (f *fleet) unregistered(stations []*Station, claims []*Claim) []*Claim {
 	}
 	rest, undecided := slices.Clone(claims), 0
 	for _, s := range stations {
-		own := cmp.Or(f.ledgerMeter(s), s.named(claims))
+		own := cmp.Or(f.knownMeter(s), s.named(claims))
 		rest = slices.DeleteFunc(rest, func(c *Claim) bool { return c.meter == own })
 		if own == 0 {
-			undecided++ // it will take one of the rest
+			undecided++ // one of the rest is its meter
 		}
 	}
 	return rest[min(undecided, len(rest)):]

@@ -57,7 +57,7 @@ func TestMetersThatShareAKey(t *testing.T) {
 			ids[i], network.stations = claim.Meter, append(network.stations, station(t, claim.Meter, key))
 		}
 		ro := newRouter()
-		ro.use(newFleet(network.stations, ledgerMeters(t.Context(), network)))
+		ro.use(newFleet(network.stations, knownMeters(t.Context(), network)))
 		for i, r := range records {
 			if s, e := ro.route(r); s == nil || s.ID != ids[i/2] {
 				t.Errorf("%s: record %d goes to %+v, %+v; want %q", name, i, s, e, ids[i/2])

@@ -26,7 +26,8 @@ type Claim struct {
 
 	ImporterKey, ImporterTLSKey string // set by the caller
 
-	meter int64 // see meterOf; set only if the key is registered
+	meter       int64  // see meterOf; set only if the key is registered
+	meterSerial string // empty if Serial is not that of a meter
 }
 
 // Survey finds the stations that are not registered.
@@ -52,7 +53,7 @@ func (s *Survey) Read(ctx context.Context, paths []string) ([]*Claim, error) {
 	s.latest = map[string]*Claim{}
 	s.byKey = map[string]*Claim{}
 	s.shared = map[*Station][]*Claim{}
-	f := newFleet(s.Registered, ledgerMeters(ctx, s.Network))
+	f := newFleet(s.Registered, knownMeters(ctx, s.Network))
 	s.router.use(f)
 	read := func(path string, err error) error {
 		if err != nil {
@@ -160,7 +161,7 @@ func (s *Survey) addShared(r *charging.Record, station *Station) {
 
 func newClaim(r *charging.Record, keys ...*charging.Key) *Claim {
 	model := strings.TrimSpace(ocmf.Member(r.Payload, "MV") + " " + ocmf.Member(r.Payload, "MM"))
-	return &Claim{Serial: serialOf(r), Model: clip(model, 64), Keys: keys}
+	return &Claim{Serial: serialOf(r), Model: clip(model, 64), Keys: keys, meterSerial: meterSerial(r)}
 }
 
 // name proposes a meter's id for each claim.

@@ -45,7 +45,6 @@ type visit struct {
 	waiting []*charging.Record
 	keys    map[*charging.Record][]byte // queue keys of the records in memory
 	own     int64                       // the station's physical meter, or 0; see meterOf
-	meters  map[int64]bool              // the physical meters that have genuine records in the queue
 }
 
 func (im *importer) visit(ctx context.Context, s *Station) (err error) {
@@ -162,7 +161,7 @@ func (v *visit) loadLedger(ctx context.Context) error {
 	slices.SortFunc(all, func(a, b measured) int { return cmp.Compare(a.counter, b.counter) })
 	for _, m := range all {
 		v.ledger.Add(m.result)
-		v.own = cmp.Or(v.own, meterIn(m.result))
+		v.own = cmp.Or(meterIn(m.result), v.own) // the latest counts, because the meter may have been renumbered
 	}
 	return nil
 }
@@ -197,7 +196,8 @@ func (v *visit) deliver(ctx context.Context, keys [][]byte, stored []*queued) er
 	for _, r := range records {
 		if v.foreign(r) {
 			o.entries[r] = &Entry{Status: leftOut, Unrouted: true, Cause: fmt.Sprintf("from another station: the key is the "+
-				"same, but the record is from %s; import it into a separate meter", r.Station())}
+				"same, but the record is from %s; import it into a separate meter, or give --renumbered if only the "+
+				"number has changed", r.Station())}
 		} else {
 			own = append(own, r)
 		}

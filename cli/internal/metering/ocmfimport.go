@@ -27,7 +27,8 @@ type ocmfImport struct {
 	timeout                 time.Duration
 	state                   string
 	all, follow, dry, retry bool
-	forget                  bool
+	forget, renumbered      bool
+	meterNumber             string
 }
 
 // NewOCMFImport returns the command "lacre ocmf import".
@@ -42,10 +43,10 @@ the command with the same records or after it was killed. "-" reads standard
 input.
 
 With METER, all records must come from that station. The output lists the
-records that were left out and the missing pages. If several meters share the
-key, METER takes the records with the serial number of its earlier sessions, or
-else the serial number that its id names (dual-a or cs-dual-a for DUAL-A), or
-else the first one.
+records that were left out and the missing pages. The meter's directory
+remembers the serial number of the first import, and records with another
+number are left out. If several meters share the key, the first import needs
+--meter-number, unless the id names the number (dual-a or cs-dual-a for DUAL-A).
 
 With --all, each record is assigned to the station whose key signed it, among
 the stations whose meter keys are in the network directory. The command
@@ -91,7 +92,10 @@ Exit code: 0 no record was left out; 3 some were left out, or the import failed.
 	f.BoolVar(&o.forget, "forget", false, "first discard the records in not-imported.csv")
 	f.StringVar(&o.state, "state", "", "`folder` for the importer's private state (default: "+importDir+
 		" in the directory of the network, or of METER)")
-	base.Rare(c, "requeue", "forget", "state", "timeout")
+	f.StringVar(&o.meterNumber, "meter-number", "", "import only the records of the meter with this serial `NUMBER`")
+	f.BoolVar(&o.renumbered, "renumbered", false,
+		"the records are of the same meter as the earlier ones, although they have another serial number")
+	base.Rare(c, "requeue", "forget", "state", "timeout", "meter-number", "renumbered")
 	return a.Summarising(c)
 }
 
@@ -99,6 +103,10 @@ func (o *ocmfImport) check() error {
 	switch {
 	case o.all && (o.dir != "" || o.Server != ""):
 		return base.Usage("--all finds meters and nodes in the network's directory: leave out --dir and --server")
+	case o.all && (o.meterNumber != "" || o.renumbered):
+		return base.Usage("--meter-number and --renumbered concern one station: name its METER instead of --all")
+	case o.follow && o.renumbered:
+		return base.Usage("--renumbered confirms one change of the number: give it once, without --follow")
 	case o.dry && (o.follow || o.retry || o.forget):
 		return base.Usage("--dry-run changes nothing: leave out --follow, --requeue and --forget")
 	case o.retry && o.forget:
@@ -121,7 +129,8 @@ func (o *ocmfImport) configure(ctx context.Context, a *base.App,
 		return c, nil, base.Usage("--evidence-key: %w", err)
 	}
 	c = importer.Config{Network: network, Dir: o.state, Paths: args, Stdin: a.In, Single: !o.all, Follow: o.follow,
-		Retry: o.retry, Forget: o.forget, DryRun: o.dry, Seal: o.evidenceKey != "", Timeout: o.timeout, Warn: network.warn}
+		Retry: o.retry, Forget: o.forget, DryRun: o.dry, Seal: o.evidenceKey != "", Timeout: o.timeout, Warn: network.warn,
+		MeterNumber: o.meterNumber, Renumbered: o.renumbered}
 	var home string
 	if o.all {
 		home, err = network.useAll()

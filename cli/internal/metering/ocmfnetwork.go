@@ -78,13 +78,6 @@ func (n *stationNetwork) useOne(ctx context.Context, id string) (dir string, err
 	return dir, nil
 }
 
-func (n *stationNetwork) dirOf(s *importer.Station) string {
-	if n.single != "" {
-		return n.dir
-	}
-	return n.directory.MeterDir(s.ID)
-}
-
 // ofRecords reports whether a module measures charging records.
 func ofRecords(d schema.Definition) bool {
 	i, _ := instrument.Like(d)
@@ -107,7 +100,7 @@ func (n *stationNetwork) Stations(ctx context.Context) ([]*importer.Station, err
 				n.single)
 	}
 	key, err := charging.KeyOf(r.Parameters)
-	return []*importer.Station{{ID: n.single, Key: key, Registration: r}}, err
+	return []*importer.Station{{ID: n.single, Dir: n.dir, Key: key, Registration: r}}, err
 }
 
 // allStations returns the ledger's charging stations that have a directory here, in the order of their ids.
@@ -156,7 +149,7 @@ func (n *stationNetwork) station(m *ledgerv1.ListedMeter,
 	for _, p := range m.GetParameters() {
 		r.Parameters = append(r.Parameters, p.GetNumber())
 	}
-	s := &importer.Station{ID: r.MeterID, Registration: r}
+	s := &importer.Station{ID: r.MeterID, Dir: n.directory.MeterDir(r.MeterID), Registration: r}
 	if s.Key, err = charging.KeyOf(r.Parameters); err != nil {
 		return nil // no record can be verified with this key
 	}
@@ -170,7 +163,7 @@ func (n *stationNetwork) station(m *ledgerv1.ListedMeter,
 
 // Open implements importer.Network.
 func (n *stationNetwork) Open(ctx context.Context, s *importer.Station) (*meter.Meter, error) {
-	dir := n.dirOf(s)
+	dir := s.Dir
 	// The other commands need the file, and the registration may have been drafted on another machine.
 	if _, err := os.Stat(filepath.Join(dir, meter.RegistrationFile)); errors.Is(err, fs.ErrNotExist) {
 		if err := s.Registration.Write(dir); err != nil {
@@ -217,7 +210,7 @@ func (n *stationNetwork) Measured(ctx context.Context, s *importer.Station,
 		replica := n.Target
 		replica.Wait = min(n.timeout, base.DefaultPatience)
 		if replica.As == "" {
-			replica.As = filepath.Join(n.dirOf(s), meter.TLSKeyFile) // a meter may read its own measurements
+			replica.As = filepath.Join(s.Dir, meter.TLSKeyFile) // a meter may read its own measurements
 		}
 		stopped := false
 		bundle, err := n.trusted(ctx, &replica)

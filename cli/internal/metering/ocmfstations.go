@@ -81,7 +81,11 @@ func runOCMFStations(ctx context.Context, a *base.App, t *base.Target, paths []s
 	g.SetLimit(16) // each key waits for the disk
 	for _, c := range claims {
 		g.Go(func() error {
-			public, tls, err := MeterKeys(n.directory.MeterDir(c.Meter), c.Meter, true)
+			dir := n.directory.MeterDir(c.Meter)
+			public, tls, err := MeterKeys(dir, c.Meter, true)
+			if err == nil && !taken[c.Meter] {
+				err = c.Remember(dir)
+			}
 			if err != nil {
 				return fmt.Errorf("meter %s: %w", c.Meter, err)
 			}
