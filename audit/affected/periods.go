@@ -6,9 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/audit/measurements"
-	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/sample"
@@ -59,17 +57,11 @@ func (w *wanted) parts(s *Scope, l *timeline) (parts []Part) {
 // capturesFor returns the capture times of the measurements with parameters p that can cover a part of a period.
 // Intervals and sessions are captured at any time after they begin. A raw vector begins with its capture.
 func (s *Scope) capturesFor(period receipt.Span, p *claim.Parameters) receipt.Span {
-	if terms := s.modules[p.Algorithm]; terms != nil && statesPeriod(terms.Schema.Values) {
+	if terms := s.modules[p.Algorithm]; terms != nil && receipt.StatesPeriod(terms.Schema.Values) {
 		return receipt.Span{From: period.From, Until: math.MaxInt64}
 	}
 	longest := sample.MaxSamplesPerChannel * 1000 * int64(time.Second) / int64(max(p.SampleRateMillihertz, 1))
 	return receipt.Span{From: period.From - longest, Until: period.Until}
-}
-
-// statesPeriod reports whether results with these fields state the time that they cover.
-func statesPeriod(fields []approval.Field) bool {
-	_, has := receipt.PeriodOf(fields, abi.Output{Values: make([]int64, len(fields))}, 0)
-	return has
 }
 
 // selects reports whether a row's capture, or a time that it covers, is in the period and under the certificate.
@@ -90,7 +82,7 @@ func (p *Part) selects(r *measurements.Row) (bool, error) {
 // coveredBy returns the time that a row covers. If its times are unusable, that may be any time before its capture. A
 // refused sample of intervals or sessions covers no time.
 func coveredBy(r *measurements.Row) receipt.Span {
-	if !statesPeriod(r.Fields) {
+	if !receipt.StatesPeriod(r.Fields) {
 		return receipt.Span{From: r.CapturedAtUnixNano, Until: r.EndsAtUnixNano}
 	}
 	period, has := receipt.PeriodOf(r.Fields, r.Measurement.Result, r.CapturedAtUnixNano)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/heartbeat"
@@ -43,18 +42,12 @@ func (r *Reader) Conclude(ctx context.Context, t *Totals) error {
 	}
 	t.open(why)
 	hasPeriod := r.options.FromUnixNano != 0 || r.options.UntilUnixNano != 0
-	if hasPeriod && (t.first.statesPeriod() || t.last.statesPeriod()) {
+	if hasPeriod && (receipt.StatesPeriod(t.first.Fields) || receipt.StatesPeriod(t.last.Fields)) {
 		t.open("intervals or sessions of this period may have been captured later, and those listed may be of another")
 		t.Note = captureTimesNote
 	}
 	t.conclude()
 	return nil
-}
-
-// statesPeriod reports whether the results of a row's module state the time that they cover.
-func (r *Row) statesPeriod() bool {
-	_, has := receipt.PeriodOf(r.Fields, abi.Output{Values: make([]int64, len(r.Fields))}, 0)
-	return has
 }
 
 // captureTimesNote explains what a period selects of a meter of intervals or sessions.

@@ -113,6 +113,12 @@ func PeriodOf(fields []approval.Field, result abi.Output, capturedAtUnixNano int
 	return Span{from * second, max(from*second+1, min(min(until, captured+1)*second, capturedAtUnixNano))}, true
 }
 
+// StatesPeriod reports whether valid results with these fields state the time that they cover.
+func StatesPeriod(fields []approval.Field) bool {
+	_, has := PeriodOf(fields, abi.Output{Values: make([]int64, len(fields))}, 0)
+	return has
+}
+
 // describePeriod returns a measurement's period, or nil if it has none. The schema may be nil.
 func describePeriod(m *Measurement, names *approval.Schema) *Period {
 	if names == nil {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/core/heartbeat"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	header "github.com/lacre-metrology/lacre/core/sample"
@@ -44,8 +43,7 @@ func checkMayBeDelivery(row Row) error {
 	if builtIn := row.builtInInstrument(); builtIn != nil {
 		return fmt.Errorf("%w, because it uses the built-in module %s", ErrNotDeliveries, builtIn.Name)
 	}
-	blank := abi.Output{Values: make([]int64, len(row.Fields))} // only the fields matter, not their values
-	if _, hasPeriod := receipt.PeriodOf(row.Fields, blank, 0); hasPeriod {
+	if receipt.StatesPeriod(row.Fields) {
 		return fmt.Errorf("%w, because each result states the period that it covers", ErrNotDeliveries)
 	}
 	return nil
