@@ -157,9 +157,9 @@ func (r *reader) checkEstimateNote(n *note) error {
 	}) {
 		return nil
 	}
-	return ask("line %d says %.60q, and estimates are never signed: give --ignore-line %[1]d if all rows are measured, "+
-		"or --skip-mark COLUMN=MARK if a column marks the estimates; otherwise export only measured values", n.Line,
-		n.text)
+	return ask("line %d says %.60q, and estimates are never signed: give --ignore-line %[1]d if all rows are "+
+		"measured, or --skip-mark COLUMN=MARK if a column marks the estimates; otherwise export only measured values",
+		n.Line, n.text)
 }
 
 func (n *note) mentionsEstimates() bool {

@@ -134,7 +134,8 @@ func TestTablesWithOneReadingNeedNoAnswer(t *testing.T) {
 		{hoursOf(shortDay, "End", 22, 23) + "\n2024-04-01;00:00;1", inMadrid, "3 from 31 19h: 46/0"},
 		{hoursOf(shortDay, "Start", 0, 1) + "\n" + shortDay + ";03:00;3", inMadrid, "3 from 30 23h: 4/0"},
 		{"end;import Wh\n" + longDay + " 6:00 PM;9\n" + longDay + " 7:00 PM;5", inMadrid, "2 from 27 16h: 14/0"},
-		{"end;import Wh\n" + longDay + "T18:00+01:00;9\n" + longDay + "T19:00+01:00;5", inMadrid, "2 from 27 16h: 14/0"},
+		{"end;import Wh\n" + longDay + "T18:00+01:00;9\n" + longDay + "T19:00+01:00;5", inMadrid,
+			"2 from 27 16h: 14/0"},
 		{"end;import Wh\n" + longDay + " 18:00+01;9\n" + longDay + " 19:00;5", inMadrid, "2 from 27 16h: 14/0"},
 		{periods + shortDay + " 01:00;03:00;9\n" + shortDay + " 04:00;05:00;5", inMadrid, "2 from 31 00h: 14/0"},
 		{periods + longDay + " 02:00;02:00;9\n" + longDay + " 02:00;03:00;4\n" + longDay + " 03:00;04:00;5", inMadrid,
@@ -163,7 +164,8 @@ func TestAnswersCannotContradictTheTable(t *testing.T) {
 		{hoursOf(longDay, "End", 1, 25), inMadrid + " --clock local", "leave out --clock"},
 		{hoursOf(shortDay, "End", 1, 23), inMadrid + " --clock local", "does not exist"},
 		{hoursOf(shortDay, "Start", 22, 23), inMadrid + " --clock counted", "has 23 hours"},
-		{numberedDay("2026-01-20;%d", 2), "--zone UTC --times numbered --numbered-minutes 15", "interval_length=15 min"},
+		{numberedDay("2026-01-20;%d", 2), "--zone UTC --times numbered --numbered-minutes 15",
+			"interval_length=15 min"},
 	} {
 		if _, err := importHourly(c.text, c.flags, io.Discard); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%q with %s: got %v, want %q", c.text, c.flags, err, c.want)
