@@ -49,13 +49,13 @@ func askAboutEmptyCell(line, direction int) error {
 		directions[direction], line, directions[1-direction])
 }
 
-// withEmptyCells explains an error about the steps between the rows that may be due to empty cells.
+// withEmptyCells explains an error that may be due to empty cells.
 func (r *reader) withEmptyCells(all []*series, err error) error {
 	hasEmpty := slices.ContainsFunc(all, func(s *series) bool { return len(s.emptyLines) > 0 })
 	if !hasEmpty || r.EmptyCells != "" || r.Energy == readings {
 		return err
 	}
-	return fmt.Errorf("%w; if the empty cells between those rows mean no energy, give --empty-cells zero", err)
+	return fmt.Errorf("%w; if the empty cells mean no energy, give --empty-cells zero", err)
 }
 
 func (r *reader) reportZeroCells(all []*series) {

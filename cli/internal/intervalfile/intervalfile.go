@@ -201,7 +201,7 @@ func Read(file []byte, o Options) (*Table, error) {
 		r.coarsen(all, times, step)
 	}
 	if err := r.combine(all, needed); err != nil {
-		return nil, r.withUnplaced(err)
+		return nil, r.withUnplaced(r.withEmptyCells(all, err))
 	}
 	r.setPeriod()
 	r.recordLack(all)
