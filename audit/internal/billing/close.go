@@ -280,10 +280,16 @@ func (b *billBuilder) checkReadings(m *billedMeter) error {
 		current := append([]*span{s.span}, s.copies...)
 		// Only adjacent intervals can be compared. Stage 4 has reported the gaps.
 		adjacent := len(previous) > 0 && previous[0].until == s.from
-		if adjacent && previous[0].endReadings() != s.startReadings {
+		mayFollowReset := !adjacent && s.startsAtZero() && s.first > 1 && b.options.contains(s.from)
+		switch {
+		case adjacent && previous[0].endReadings() != s.startReadings:
 			if err := b.explainJump(m, previous, current); err != nil {
 				return err
 			}
+		case mayFollowReset && !m.noMerge:
+			return ErrNeedsFullRead // the span may include the interval before the period
+		case mayFollowReset:
+			b.assumeHarmlessReset(m, s.span)
 		}
 		previous = current
 	}

@@ -241,7 +241,10 @@ func (r *meterReader) trackRegisters(s *sample) error {
 // trackOrigin finds out whether the meter has its own readings, given those of each valid table in turn. Without
 // registers, a sender begins its first table at zero, and any other where an earlier one ended.
 func (r *meterReader) trackOrigin(start, end pair) {
-	mayBeMadeUp := r.earlierEnds[start] || len(r.earlierEnds) == 0 && start == pair{}
+	mayBeMadeUp := r.earlierEnds[start]
+	if start == (pair{}) {
+		mayBeMadeUp = len(r.earlierEnds) == 0 // a later zero may be a reset, even after a table without energy
+	}
 	if !mayBeMadeUp {
 		r.meter.ownReadings = true
 	}

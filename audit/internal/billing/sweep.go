@@ -279,17 +279,30 @@ func (w *sweep) checkPredecessor(first meterSpan) {
 // meter may have measured the beginning of that interval, in a sample that has not arrived.
 func (w *sweep) checkReplacements() {
 	for _, successor := range w.meters {
-		if len(successor.billed) == 0 || successor.billed[0].powerCuts == 0 {
+		if len(successor.billed) == 0 || len(successor.previousEnds) > 0 || successor.billed[0].powerCuts == 0 {
 			continue
 		}
-		first := successor.billed[0]
-		for _, m := range w.meters {
-			end := m.endOfIntervals()
-			if end == first.from || end < first.from && first.needsPredecessor {
-				w.checkLastSample(m, first.from, first.from)
-			}
+		from := successor.billed[0].from
+		if m := w.predecessorOf(successor, from); m != nil && m.endOfIntervals() <= from {
+			w.checkLastSample(m, from, from)
 		}
 	}
+}
+
+// predecessorOf returns the meter that measured last before a successor began at from. It returns nil if all other
+// meters measure after that time.
+func (w *sweep) predecessorOf(successor *billedMeter, from int64) (found *billedMeter) {
+	for _, m := range w.meters {
+		beginsLater := len(m.billed) > 0 && m.billed[0].from > from
+		measuresOnlyLater := m.endOfIntervals() == 0 && m.following != sampleStart{}
+		if m == successor || beginsLater || measuresOnlyLater {
+			continue
+		}
+		if found == nil || m.endOfIntervals() > found.endOfIntervals() {
+			found = m
+		}
+	}
+	return found
 }
 
 // endOfIntervals returns the end of the meter's last interval that the bill uses, or 0 if there is none.
