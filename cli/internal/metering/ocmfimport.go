@@ -129,8 +129,8 @@ func (o *ocmfImport) configure(ctx context.Context, a *base.App,
 		return c, nil, base.Usage("--evidence-key: %w", err)
 	}
 	c = importer.Config{Network: network, Dir: o.state, Paths: args, Stdin: a.In, Single: !o.all, Follow: o.follow,
-		Retry: o.retry, Forget: o.forget, DryRun: o.dry, Seal: o.evidenceKey != "", Timeout: o.timeout, Warn: network.warn,
-		MeterNumber: o.meterNumber, Renumbered: o.renumbered}
+		Retry: o.retry, Forget: o.forget, DryRun: o.dry, Seal: o.evidenceKey != "", Timeout: o.timeout,
+		Warn: network.warn, MeterNumber: o.meterNumber, Renumbered: o.renumbered}
 	var home string
 	if o.all {
 		home, err = network.useAll()

@@ -62,10 +62,17 @@ func (c *checker) assumeAboutClock(previous, it, next *item) {
 	if it.earliestEnd == it.provenEarliest && it.latestEnd == it.provenLatest {
 		return
 	}
-	if previous != nil && next != nil && noEnergyBetween(&previous.Entry, &next.Entry) {
+	if previous != nil && next != nil && it.isIdleBetween(previous, next) {
 		return // no amount depends on its time
 	}
 	c.assumeTime(RightClock, it, min(it.provenEarliest, it.earliestEnd), max(it.provenLatest, it.latestEnd))
+}
+
+// isIdleBetween reports whether the item has no energy and no error, and no page or energy is missing around it.
+func (it *item) isIdleBetween(previous, next *item) bool {
+	noError := it.IsValid() || it.Code == ocmf2.NoSession
+	consecutive := previous.LastPage()+1 == it.FirstPage() && it.LastPage()+1 == next.FirstPage()
+	return noError && consecutive && noEnergyBetween(&previous.Entry, &next.Entry)
 }
 
 // assumeAboutRecords records what the item's own records leave open. previous is nil for the first item.
