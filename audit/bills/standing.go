@@ -48,15 +48,18 @@ func (l Ledger) Today(ctx context.Context, file *billfile.Verified) (today billf
 // ExamineLater passes the counters after those of a file to [billfile.Verified.ExamineLater]. Call it after Update. It
 // verifies the receipt of each later measurement, because an interval can be signed at any time.
 func (l Ledger) ExamineLater(ctx context.Context, file *billfile.Verified) error {
-	if err := l.readTests(ctx); err != nil {
+	meter, err := l.Client.GetMeter(ctx, &ledgerv1.GetMeterRequest{MeterId: file.Claims.Meter})
+	if err == nil {
+		err = l.readTests(ctx)
+	}
+	if err != nil {
 		return file.ExamineLater(billfile.LaterRecords{}, err)
 	}
-	meter, err := l.Client.GetMeter(ctx, &ledgerv1.GetMeterRequest{MeterId: file.Claims.Meter})
 	inFile := measurements.Counters{{First: 1, Last: file.LastCounter}}
 	return file.ExamineLater(billfile.LaterRecords{
 		Newest: meter.GetNewestCounter(),
 		Rows:   l.selectedRows(ctx, measurements.Options{Meter: file.Claims.Meter, Have: inFile}),
-	}, err)
+	}, nil)
 }
 
 // certificateOfNewestKeys returns the certificate of the newest block. If that block changes the replicas, its

@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/billfile"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/completeness"
+	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -93,6 +94,11 @@ func (h household) GetCheckpoint(context.Context,
 func (h household) GetRegisterProof(context.Context,
 	*ledgerv1.GetRegisterProofRequest) (*ledgerv1.GetRegisterProofResponse, error) {
 	return &ledgerv1.GetRegisterProofResponse{Proof: h.proveRegister()}, nil
+}
+
+// GetMeter refuses, because the household may read only public data.
+func (h household) GetMeter(context.Context, *ledgerv1.GetMeterRequest) (*ledgerv1.GetMeterResponse, error) {
+	return nil, reason.New(reason.PermissionDenied, "the caller may not read measurements")
 }
 
 func (h household) ListStatements(_ context.Context,
