@@ -72,9 +72,13 @@ func (r *reader) midnightCloses(stamps []walltime.Stamp, order walltime.Order) (
 	// A lone 00:00 before a gap fits both readings.
 	lone := opening.joins == 0 && !marksStart && r.Energy != readings && hasLaterDate(stamps, stamps[first], order)
 	// Sorting moves a 00:00 that closes its date to the top of that date. It then fits at least as well at the bottom.
-	marksEnd := cmp.Or(r.Times, r.statedTimes()) == end && r.Energy != readings
-	mayBeSorted := marksEnd && stamps[first].Zone == nil && closing.span > 0 && closing.span <= opening.span
+	times := cmp.Or(r.Times, r.statedTimes())
+	mayMarkEnd := (times == end || times == "") && r.Energy != readings
+	mayBeSorted := mayMarkEnd && stamps[first].Zone == nil && closing.span > 0 && closing.span <= opening.span
 	switch {
+	case mayBeSorted && times == "":
+		return false, ask("it does not say whether %s marks the start or the end of each interval: give --times start "+
+			"or --times end, or --energy readings for a register's readings", r.name(r.timeColumns[0]))
 	case opening.disorder < closing.disorder, opening.disorder == closing.disorder && closing.joins == 0 && !lone:
 		if !mayBeSorted {
 			return false, nil

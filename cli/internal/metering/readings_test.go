@@ -153,7 +153,7 @@ func TestTablesWithOneReadingNeedNoAnswer(t *testing.T) {
 	}
 }
 
-func TestAnswersCannotContradictTheTable(t *testing.T) {
+func TestWrongOrMissingAnswersAreRefused(t *testing.T) {
 	quality := marked("Quality", "A", "E")
 	for _, c := range []struct{ text, flags, want string }{
 		{quality, secondColumn + " --measured-mark 3=E", "estimates are never signed"},
@@ -164,6 +164,7 @@ func TestAnswersCannotContradictTheTable(t *testing.T) {
 		{hoursOf(longDay, "End", 1, 25), inMadrid + " --clock local", "leave out --clock"},
 		{hoursOf(shortDay, "End", 1, 23), inMadrid + " --clock local", "does not exist"},
 		{hoursOf(shortDay, "Start", 22, 23), inMadrid + " --clock counted", "has 23 hours"},
+		{"time;import Wh\n2026-01-20 00:00;5\n2026-01-20 23:00;9", "--zone UTC", "--times end"},
 		{numberedDay("2026-01-20;%d", 2), "--zone UTC --times numbered --numbered-minutes 15",
 			"interval_length=15 min"},
 	} {
