@@ -12,7 +12,6 @@ import (
 	"github.com/lacre-metrology/lacre/audit/billfile"
 	"github.com/lacre-metrology/lacre/audit/bills"
 	"github.com/lacre-metrology/lacre/core/reason"
-	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
 
@@ -129,18 +128,5 @@ func TestLaterCountersAreExaminedOnlyIfTheReplicaSuppliesThem(t *testing.T) {
 			(err != nil) != (c.want == billfile.Unconfirmed) {
 			t.Errorf("want %s with %q, but the error is %v:\n%s", c.want, c.says, err, v)
 		}
-	}
-}
-
-// BenchmarkExamineLater examines a year in which the meter signed every six hours.
-func BenchmarkExamineLater(b *testing.B) {
-	l := newLedger(b, state.RecordVersion)
-	l.sendAll(steady(0, 24))
-	_, file := l.file(slots(0, 24))
-	for from := 24; from < 364*96; from += 24 {
-		l.sendAll(steady(from, from+24))
-	}
-	for b.Loop() {
-		l.consult(must(l.verify(file.Content)))
 	}
 }
