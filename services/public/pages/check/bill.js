@@ -171,7 +171,8 @@ lacre.bill = (() => {
         bill?.total && (complete ? large(bill.total) : small(bill.total)),
         bill && assumptions(bill),
         bill && el("p", { id: "examined" }, t("examined", { ...bill.counters, time: withOffset(bill.asOf) })),
-        complete && why),
+        complete && !bill?.assumptions && why),
+      complete && bill?.assumptions && why, // the assumptions take its place on a phone's first screen
       bill && zoneDifference(bill),
       bill && el("p", null, t("claimed", { meter: bill.meter, from: end(bill.from), until: end(bill.until) })),
       bill?.assessment && lacre.assessment.caveats(bill.assessment),

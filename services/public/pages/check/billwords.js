@@ -113,7 +113,7 @@ lacre.billWords = lacre.words({
     contested: "Medições contestadas ou corrigidas neste período",
     incomplete: "Incompleto: este arquivo não comprova o total",
     complete: "Completo: registros autênticos cobrem o período",
-    completeAssuming: "Completo, se as premissas abaixo forem verdadeiras",
+    completeAssuming: "Completo, se as premissas forem válidas",
     unreadableWhy: "Ele está danificado, é grande demais ou é mais novo que esta página. Peça o arquivo original à " +
       "distribuidora.",
     forgedWhy: "Ele foi alterado ou pertence a outra rede. Não confie nele. Peça outra cópia à distribuidora e, se " +
@@ -146,7 +146,7 @@ lacre.billWords = lacre.words({
     importedShort: "Consumida",
     exportedShort: "Injetada",
 
-    assumptions: "Os valores dependem destas premissas, que os registros não podem comprovar:",
+    assumptions: "Os valores dependem destas premissas não comprovadas:",
     nothingBeforeReset: "Nenhuma energia deixou de ser registrada quando as leituras do medidor voltaram a zero, " +
       "antes de {time}.",
     noHiddenTest: "Nenhum registro é sinal de teste. A autoridade havia iniciado um teste e ainda não havia revelado " +

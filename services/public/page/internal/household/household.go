@@ -33,7 +33,7 @@ type Answer struct {
 	// Why explains in English why the file is unreadable, forged, uncheckable or unconfirmed.
 	Why         string                `json:"why,omitempty"`
 	BeyondEpoch bool                  `json:"beyondEpoch,omitempty"` // see billfile.Verified
-	OnlyZone    bool                  `json:"onlyZone,omitempty"`    // it is unconfirmed only because of Bill.ZoneDifference
+	OnlyZone    bool                  `json:"onlyZone,omitempty"`    // Bill.ZoneDifference is the only problem
 	Ignored     []string              `json:"ignored,omitempty"`     // why time stamps or the renewal were not used
 	Existed     *receiptcheck.Existed `json:"existed,omitempty"`
 	Sizes       []uint64              `json:"sizes,omitempty"` // of the trees to compare with today's ledger
