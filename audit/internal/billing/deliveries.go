@@ -29,8 +29,8 @@ const (
 	NoHiddenConflict AssumptionID = "noHiddenConflict"
 )
 
-// signingTime is how long a meter may take to sign a delivery that has ended.
-const signingTime = time.Minute
+// signingTime is how long a meter may take to sign a delivery that has ended, including its retries.
+const signingTime = time.Hour
 
 // Conflict is an equivocation on the ledger: the meter signed two different samples with one counter (rule S3).
 type Conflict struct {
