@@ -466,8 +466,8 @@ func TestAHeartbeatIsAssumedIdleUntilTheLongestDeliveryHasPassed(t *testing.T) {
 	}{
 		{name: "just within the longest delivery", idleFor: longest - 1, assumed: true},
 		{name: "after the longest delivery", idleFor: longest},
-		{name: "after a change to 1 Hz", idleFor: 36 * time.Hour, statements: []receipt.Stated{change}, assumed: true},
-		{name: "long after a change to 1 Hz", idleFor: 37 * time.Hour, statements: []receipt.Stated{change}},
+		{name: "after a change to 1 Hz", idleFor: 37 * time.Hour, statements: []receipt.Stated{change}, assumed: true},
+		{name: "long after a change to 1 Hz", idleFor: 38 * time.Hour, statements: []receipt.Stated{change}},
 		{name: "with a later sample", idleFor: time.Minute, later: true},
 	} {
 		rows := []Row{ownRow(1, 0, litres, 5)}
