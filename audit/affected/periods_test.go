@@ -1,15 +1,19 @@
 package affected_test
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/audit/affected"
 	"github.com/lacre-metrology/lacre/audit/history"
+	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/audit/measurements/measurementstest"
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -117,6 +121,31 @@ func TestAWindowThatBeginsBeforeThePeriodIsListed(t *testing.T) {
 		got, total := list(t, r, affected.Question{Meter: "m-2", FromUnixNano: from}, affected.Options{})
 		if !slices.Equal(got, want) || !total.Complete {
 			t.Errorf("from %d ns before the end: got %v, want %v; %s", end-from, got, want, &total)
+		}
+	}
+}
+
+func TestAnOutputFileOfAnotherPeriodIsRefused(t *testing.T) {
+	r, at := signedLater(t)
+	scope, err := find(t, r, affected.Question{Meter: "m-1", FromUnixNano: at(3), UntilUnixNano: at(5)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for inFile, want := range map[uint64]string{1: "[4] <nil>", 3: "[1] the output file has counter 3"} {
+		reader := scope.Reader(r, affected.Options{Trust: r.N.Trust()})
+		place := measurements.Place{Meter: "m-1", Counter: inFile, CapturedAt: notation.Moment(at(20))}
+		if err := reader.Have(place); err != nil {
+			t.Fatal(err)
+		}
+		var appended []uint64
+		var readErr error
+		for row, err := range reader.Rows(t.Context()) {
+			if readErr = err; err == nil {
+				appended = append(appended, row.Counter)
+			}
+		}
+		if got := fmt.Sprint(appended, " ", readErr); !strings.HasPrefix(got, want) {
+			t.Errorf("with counter %d in the file: got %s, want %s", inFile, got, want)
 		}
 	}
 }

@@ -68,9 +68,12 @@ type Reader struct {
 	scope  *Scope
 	client ledgerv1.LedgerServiceClient
 	Options
-	have   []measurements.Counters // per part: the counters that the output file already has
-	usable [][]measurements.Place  // per part: the rows in have that show a usable value
-	of     map[string][]int        // indices of each meter's parts
+	have []measurements.Counters // per part: the counters that the output file already has
+	// toMatch has, per part, the counters in the output file that were captured outside the period. Only their
+	// values show whether they cover it, so they are read again.
+	toMatch []measurements.Counters
+	usable  [][]measurements.Place // per part: the rows in have that show a usable value
+	of      map[string][]int       // indices of each meter's parts
 
 	meter string // meter of the part being yielded
 }
@@ -80,14 +83,15 @@ func (s *Scope) Reader(client ledgerv1.LedgerServiceClient, o Options) *Reader {
 	r := &Reader{scope: s, client: client, Options: o, have: make([]measurements.Counters, len(s.Parts)),
 		of: map[string][]int{}, usable: make([][]measurements.Place, len(s.Parts)),
 		Total: Total{CertifiedHeight: s.CertifiedHeight, AsOf: s.AsOf, Missing: []Gap{}, Open: []Gap{}}}
+	r.toMatch = make([]measurements.Counters, len(s.Parts))
 	for i, part := range s.Parts {
 		r.of[part.Meter] = append(r.of[part.Meter], i)
 	}
 	return r
 }
 
-// Have records that the output file already contains a row. It returns an error if the
-// row is outside the scope.
+// Have records that the output file already contains a row. It returns an error if the row was captured
+// outside the scope. If the row only covers another period, Rows reports that.
 func (r *Reader) Have(p measurements.Place) error {
 	captured, err := time.Parse(time.RFC3339Nano, p.CapturedAt)
 	if err != nil {
@@ -96,7 +100,12 @@ func (r *Reader) Have(p measurements.Place) error {
 	at := captured.UnixNano()
 	for _, i := range r.of[p.Meter] {
 		if part := &r.scope.Parts[i]; at >= part.FromUnixNano && (part.UntilUnixNano == 0 || at < part.UntilUnixNano) {
-			r.have[i] = r.have[i].With(measurements.Span{First: p.Counter, Last: p.Counter})
+			counter := measurements.Span{First: p.Counter, Last: p.Counter}
+			if part.asked.Contains(at) {
+				r.have[i] = r.have[i].With(counter)
+			} else {
+				r.toMatch[i] = r.toMatch[i].With(counter)
+			}
 			if p.Usable {
 				r.usable[i] = append(r.usable[i], p)
 			}
@@ -137,7 +146,7 @@ func (r *Reader) Rows(ctx context.Context) iter.Seq2[*measurements.Row, error] {
 			begin(i)
 		}
 		for i := range r.scope.Parts {
-			if !r.part(&r.scope.Parts[i], streams[i], yield) {
+			if !r.part(i, streams[i], yield) {
 				return
 			}
 			if r.Progress != nil && len(r.scope.Parts) > 1 {
@@ -183,8 +192,9 @@ func (r *Reader) read(ctx context.Context, i int, out chan<- found) {
 	send(found{whole: whole, stale: stale, unconfirmed: unconfirmed, err: err})
 }
 
-// part yields the rows of one part. It returns false if iteration must stop.
-func (r *Reader) part(part *Part, rows <-chan found, yield func(*measurements.Row, error) bool) bool {
+// part yields the rows of part i. It returns false if iteration must stop.
+func (r *Reader) part(i int, rows <-chan found, yield func(*measurements.Row, error) bool) bool {
+	part := &r.scope.Parts[i]
 	if part.Meter != r.meter {
 		r.meter = part.Meter
 		r.Total.Meters++
@@ -203,7 +213,11 @@ func (r *Reader) part(part *Part, rows <-chan found, yield func(*measurements.Ro
 			r.Total.Unconfirmed = cmp.Or(r.Total.Unconfirmed, f.unconfirmed)
 			r.Total.Stale = append(r.Total.Stale, f.stale...)
 			return true
-		case f.row.Basis == nil:
+		case f.row.Basis == nil && r.toMatch[i].Has(f.row.Counter):
+			yield(nil, fmt.Errorf("the output file has counter %d of meter %s, which is outside the request: "+
+				"write a new file", f.row.Counter, part.Meter))
+			return false
+		case f.row.Basis == nil, r.toMatch[i].Has(f.row.Counter):
 			continue
 		}
 		r.Total.add(f.row)

@@ -70,8 +70,8 @@ func (v *Verified) readLater(later LaterRecords) (found laterFindings, err error
 	rows := func(fromUnixNano int64) iter.Seq2[billing.Row, error] {
 		return func(yield func(billing.Row, error) bool) {
 			received = counterRun{last: v.LastCounter}
-			for row := range v.rowsFrom(fromUnixNano) {
-				if !yield(row, nil) {
+			for row, err := range v.rowsFrom(fromUnixNano) {
+				if !yield(row, err) {
 					return
 				}
 			}
@@ -154,6 +154,19 @@ func (v *Verified) applyLater() {
 		v.Later.ChangeBill = true
 		bill.Complete = false
 	}
+}
+
+// laterMayChange reports whether later counters may contradict a step, or add to it.
+func (v *Verified) laterMayChange(step *Step) bool {
+	if !v.Later.ChangeBill {
+		return false
+	}
+	today := v.later.bill
+	isUndated := len(today.Missing) == 0 || len(today.Open)+len(today.Against) > 0
+	return isUndated || slices.ContainsFunc(today.Missing, func(fault billing.Missing) bool {
+		endsBefore := fault.From.Before(step.From) && !fault.Until.After(step.From)
+		return fault.From.Before(step.Until) && !endsBefore
+	})
 }
 
 func formatAmounts(bill *billing.Bill) string {

@@ -97,6 +97,23 @@ func (r faultyReplica) ListMeasuredValues(ctx context.Context, request *ledgerv1
 	return page, r.listErr
 }
 
+func TestLaterCountersMarkTheHourThatTheyContradict(t *testing.T) {
+	l := threeHours(t)
+	_, file := l.file(slots(0, 12))
+	l.sendAll(inflated(steady(4, 8)))
+	v := must(l.verify(file.Content))
+	if err := l.reader().ExamineLater(t.Context(), v); err != nil {
+		t.Fatal(err)
+	}
+	var complete []bool
+	for _, hour := range must(v.Hours()) {
+		complete = append(complete, hour.Complete)
+	}
+	if want := []bool{true, false, true}; !slices.Equal(complete, want) {
+		t.Errorf("the hours are complete: %v, want %v", complete, want)
+	}
+}
+
 func TestLaterCountersAreExaminedOnlyIfTheReplicaSuppliesThem(t *testing.T) {
 	l := threeHours(t)
 	_, file := l.file(slots(0, 12))

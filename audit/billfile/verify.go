@@ -362,5 +362,10 @@ func (v *Verified) steps(every billing.Every) ([]Step, error) {
 	if err != nil {
 		return nil, err
 	}
+	for i := range bill.Steps {
+		if v.laterMayChange(&bill.Steps[i]) {
+			bill.Steps[i].Complete = false
+		}
+	}
 	return bill.Steps, nil
 }

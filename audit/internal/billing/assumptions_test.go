@@ -30,8 +30,8 @@ func resigned(m *receipt.Measurement, counter uint64) *receipt.Measurement {
 func hour(meter string, n int) *receipt.Measurement { return hours(meter, 0, n+1)[n] }
 
 // installed returns the first sample of a meter that got power within the first interval of an hour.
-func installed(meter string, n time.Duration) *receipt.Measurement {
-	m := hours(meter, n*time.Hour, 1)[0]
+func installed(meter string, n int) *receipt.Measurement {
+	m := hours(meter, time.Duration(n)*time.Hour, 1)[0]
 	m.Result.Values[interval.ValuePowerCuts] = 1
 	return m
 }
@@ -52,7 +52,7 @@ func TestABillNamesOnlyTheAssumptionsThatApply(t *testing.T) {
 
 	type ledger = []*receipt.Measurement
 	for name, c := range map[string]struct {
-		from, until time.Duration // in hours
+		from, until int // in hours
 		ledger      ledger
 		want        string
 	}{
@@ -70,7 +70,7 @@ func TestABillNamesOnlyTheAssumptionsThatApply(t *testing.T) {
 		"a removed meter's part that arrived late": {0, 2, ledger{hour("a", 0), latePart, installed("b", 1)},
 			"incomplete"},
 	} {
-		b := mustBill(t, between(c.from*time.Hour, c.until*time.Hour), c.ledger)
+		b := mustBill(t, between(time.Duration(c.from)*time.Hour, time.Duration(c.until)*time.Hour), c.ledger)
 		got := "incomplete"
 		if b.Complete {
 			got = "complete"

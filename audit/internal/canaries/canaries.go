@@ -48,6 +48,9 @@ func Prove(ctx context.Context, client ledgerv1.LedgerServiceClient, bundle *tru
 	revealed := map[string]bool{}
 	for _, stated := range slices.Backward(statements) { // a reveal follows its commitment
 		subject, err := state.SubjectOf(stated.Envelope)
+		// Ignores governance, modules, meters, retention, oversight, Correction, Doubt, NationalTable: fetch returns
+		// only statements on tests.
+		// Default for CanaryCommitment: it is the only other statement on a test.
 		switch {
 		case err != nil:
 			return nil, nil, err
