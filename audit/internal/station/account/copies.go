@@ -1,54 +1,91 @@
 package account
 
-import "slices"
+import (
+	"slices"
+	"sort"
+)
 
 // markCopies sets copyOf in each valid session that repeats energy of an earlier one, so that no energy is billed
-// twice. It compares a session with the latest original that has the same begin reading, with the latest of all, and,
-// if its running total has been passed before, with those of other runs. The items are in the station's order.
+// twice. It compares a session with three originals: the latest that has the same begin reading, the latest of all,
+// and one that may join records from both sides of a restart. The items are in the station's order.
 func markCopies(items []*item) {
+	sessions := slices.DeleteFunc(slices.Clone(items), func(it *item) bool {
+		return !it.IsValid() || it.Late || it.ImportEnergy()+it.ExportEnergy() == 0
+	})
+
 	type beginReading struct{ time, register int64 }
 	originals := map[beginReading]*item{}
-	var inOrder []*item // the originals
-	var highestTotal int64
-	for _, it := range items {
-		if !it.IsValid() || it.Late || it.ImportEnergy()+it.ExportEnergy() == 0 {
-			continue
+	var counted countedSessions
+	var latestOriginal, joined *item
+	for i, it := range sessions {
+		if i > 0 && it.run != sessions[i-1].run {
+			joined = counted.joinedAroundRun(sessions[i:])
 		}
 		begin := beginReading{time: it.BegunAt(), register: it.Import().Begin}
 		sameBegin := originals[begin]
 		switch {
 		case sameBegin != nil && it.repeatsPartOf(sameBegin):
 			it.copyOf = sameBegin
-		case len(inOrder) > 0 && it.repeatsPartOf(inOrder[len(inOrder)-1]):
-			it.copyOf = inOrder[len(inOrder)-1]
-		case it.Total().Present() && it.Total().Begin < highestTotal:
-			if i := slices.IndexFunc(inOrder, it.overlapsAcrossRestart); i >= 0 {
-				it.copyOf = inOrder[i]
-			}
-		}
-		if it.copyOf == nil {
+		case latestOriginal != nil && it.repeatsPartOf(latestOriginal):
+			it.copyOf = latestOriginal
+		case joined != nil && it.isInside(joined):
+			it.copyOf = joined
+		default:
 			originals[begin] = it
-			inOrder = append(inOrder, it)
-			highestTotal = max(highestTotal, it.Total().End)
+			latestOriginal = it
+			counted.add(it)
 		}
 	}
 }
 
-// overlapsAcrossRestart reports whether the item and original, from different runs, have some of the same energy. One
-// of them then joins records from both sides of a restart. Within a run, or if synchronised clocks separate the two,
-// the register was reset instead.
-func (it *item) overlapsAcrossRestart(original *item) bool {
-	if it.run == original.run || !it.overlapsInTotal(original) {
+// countedSessions are sessions whose running totals rise and do not overlap.
+type countedSessions []*item
+
+// add appends a session. If its running total has been passed before, the register was reset, and the session replaces
+// those above its begin.
+func (c *countedSessions) add(it *item) {
+	if it.Total().Present() {
+		*c = append((*c)[:c.firstAbove(it.Total().Begin)], it)
+	}
+}
+
+// firstAbove returns the index of the first session that ends above total, or the number of sessions.
+func (c countedSessions) firstAbove(total int64) int {
+	return sort.Search(len(c), func(i int) bool { return c[i].Total().End > total })
+}
+
+// joinedAroundRun returns the session that may join records from both sides of a restart, because sessions of the
+// first run in sessions begin within its running total. It returns nil if there is none, or if there are several: a run
+// that keeps overlapping other sessions follows a reset of the register.
+func (c countedSessions) joinedAroundRun(sessions []*item) *item {
+	var joined *item
+	for _, it := range sessions {
+		if it.run != sessions[0].run {
+			break
+		}
+		i := c.firstAbove(it.Total().Begin)
+		if !it.Total().Present() || i == len(c) || c[i].Total().Begin > it.Total().Begin {
+			continue
+		}
+		if joined != nil && joined != c[i] {
+			return nil
+		}
+		joined = c[i]
+	}
+	return joined
+}
+
+// isInside reports whether joined has several records, and a running total that contains the item's. If synchronised
+// clocks separate the two, the register was reset instead.
+func (it *item) isInside(joined *item) bool {
+	inner, outer := it.Total(), joined.Total()
+	if !joined.isMultiPage() || !inner.Present() || inner.Begin < outer.Begin || inner.End > outer.End {
 		return false
 	}
 	isBefore := func(a, b Point) bool {
 		return haveTimes(a, b) && min(a.Clock, b.Clock) == synchronised && a.Time <= b.Time
 	}
-	return !isBefore(original.End(), it.Begin()) && !isBefore(it.End(), original.Begin())
-}
-
-func (it *item) overlapsInTotal(original *item) bool {
-	return original.Total().Begin < it.Total().End && it.Total().Begin < original.Total().End
+	return !isBefore(joined.End(), it.Begin()) && !isBefore(it.End(), joined.Begin())
 }
 
 // repeatsPartOf reports whether the item has some or all of the energy of original. The best evidence decides.
@@ -57,7 +94,7 @@ func (it *item) repeatsPartOf(original *item) bool {
 	case it.Repeats(&original.Entry):
 		return true
 	case haveTotals(original.End(), it.End()):
-		return it.overlapsInTotal(original)
+		return original.Total().Begin < it.Total().End && it.Total().Begin < original.Total().End
 	case it.SameBegin(&original.Entry) && it.Begin().Time != 0:
 		return true
 	default:

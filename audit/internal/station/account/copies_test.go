@@ -1,6 +1,7 @@
 package account
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
@@ -25,15 +26,79 @@ func twoRecords(page, begin, end int64) Row {
 	return row
 }
 
-// T4 is from before a restart and T5 from after it, so their session includes the energy of T1 to T2.
-func TestASessionAcrossARestartIsNotBilledWithThoseInsideIt(t *testing.T) {
-	var billed int64
-	for _, s := range Read([]Row{twoRecords(4, 100, 140), twoRecords(6, 140, 150), twoRecords(1, 110, 120)}).Sessions {
+func billedEnergy(history *History) (energy int64) {
+	for _, s := range history.Sessions {
 		if s.Valid {
-			billed += s.Readings[0].Energy
+			energy += s.Readings[0].Energy
 		}
 	}
-	if billed != 50 {
+	return energy
+}
+
+// T4 is from before a restart and T5 from after it, so their session includes the energy of T1 to T2.
+func TestASessionAcrossARestartIsNotBilledWithThoseInsideIt(t *testing.T) {
+	history := Read([]Row{twoRecords(4, 100, 140), twoRecords(6, 140, 150), twoRecords(1, 110, 120)})
+	if billed := billedEnergy(history); billed != 50 {
 		t.Errorf("%d mWh are billed, and the register counted 50", billed)
+	}
+}
+
+// aroundAReset returns 2n sessions, one an hour by an unchecked clock. After n of them, the register is reset and the
+// page number changes by pageStep. The sessions differ in size, so that the totals of some contain those of others.
+func aroundAReset(n, pageStep int64) (rows []Row, energy int64) {
+	page, total := int64(1), int64(1)
+	for i := range 2 * n {
+		if i == n {
+			page += pageStep
+			total = 3
+		}
+		amount := 2 + i*i%23
+		row := twoRecords(page, total, total+amount)
+		row.Values[ocmf2.ValueBegunAt] = start + 3600*i
+		row.Values[ocmf2.ValueEndedAt] = start + 3600*i + 1800
+		row.Values[ocmf2.ValueBegunClock] = stateI
+		row.Values[ocmf2.ValueEndedClock] = stateI
+		rows = append(rows, row)
+		page += 2
+		total += amount
+		energy += amount
+	}
+	return rows, energy
+}
+
+func TestAResetOfTheRegisterSpoilsOnlyItsOwnTime(t *testing.T) {
+	const n = 50
+	for name, pageStep := range map[string]int64{"no gap": 0, "lost pages": 2, "a restart": -2 * n} {
+		t.Run(name, func(t *testing.T) {
+			rows, energy := aroundAReset(n, pageStep)
+			history := Read(rows)
+			if billed := billedEnergy(history); billed != energy {
+				t.Errorf("%d mWh are billed, want %d", billed, energy)
+			}
+			for _, f := range history.Findings {
+				if f.Kind == Fault && (f.Earliest < start+3600*(n-1) || f.Latest > start+3600*(n+1)) {
+					t.Fatalf("a fault concerns other times: %s", f.Text)
+				}
+			}
+		})
+	}
+}
+
+// The lone session is within the totals of a session from before the reset.
+func TestASessionBetweenGapsAfterAResetIsBilled(t *testing.T) {
+	for lone := 60; lone < 90; lone++ {
+		rows, energy := aroundAReset(50, 2)
+		energy -= rows[lone-1].ImportEnergy() + rows[lone+1].ImportEnergy()
+		rows = slices.Concat(rows[:lone-1], rows[lone:lone+1], rows[lone+2:])
+		if billed := billedEnergy(Read(rows)); billed != energy {
+			t.Errorf("session %d is alone: %d mWh are billed, want %d", lone, billed, energy)
+		}
+	}
+}
+
+func BenchmarkReadAroundAReset(b *testing.B) {
+	rows, _ := aroundAReset(8000, 0)
+	for b.Loop() {
+		Read(rows)
 	}
 }
