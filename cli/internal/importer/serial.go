@@ -83,8 +83,9 @@ func (v *visit) chooseMeter() error {
 
 	known := cmp.Or(meterWith(stored), v.own)
 	given := meterWith(v.MeterNumber)
+	hasSigned := v.own != 0 || v.meter.Stats().NextCounter > 1
 	switch {
-	case given != 0 && known != 0 && given != known && !v.Renumbered:
+	case given != 0 && known != 0 && given != known && hasSigned && !v.Renumbered:
 		return fmt.Errorf("nothing was signed, because the station's meter has another number than %q: if only the "+
 			"number has changed, give --renumbered once; register a replacement as a new meter", v.MeterNumber)
 	case given != 0:
@@ -92,20 +93,22 @@ func (v *visit) chooseMeter() error {
 	case known != 0 && (!v.Renumbered || len(serials) == 0):
 		v.own = known
 	case len(serials) > 0:
-		serial, err := v.evidentSerial(serials)
+		evident, err := v.evidentSerial(serials)
 		if err != nil {
 			return err
 		}
-		v.own = meterWith(serial)
+		v.own = meterWith(evident)
 	}
 	v.ledger.SetMeter(v.own)
 
-	// A number that no record has may be mistyped, so it is not stored.
-	i := slices.IndexFunc(serials, func(serial string) bool { return meterWith(serial) == v.own })
-	if i < 0 || serials[i] == stored || v.DryRun {
+	serial := v.MeterNumber
+	if i := slices.IndexFunc(serials, func(s string) bool { return meterWith(s) == v.own }); i >= 0 {
+		serial = serials[i]
+	}
+	if serial == "" || serial == stored || v.DryRun {
 		return nil
 	}
-	return storeSerial(v.station.Dir, serials[i])
+	return storeSerial(v.station.Dir, serial)
 }
 
 // queuedSerials returns the serial numbers of the meters that have genuine records in the queue.
