@@ -141,6 +141,10 @@ func (v *visit) evidentSerial(serials []string) (string, error) {
 		return "", fmt.Errorf("nothing was signed, because the station's key signed records of %d meters, such as "+
 			"%.64q and %.64q: %s", len(serials), serials[0], serials[1], remedy)
 	}
+	if v.station.hasProposedID() && !v.Renumbered {
+		return "", fmt.Errorf("nothing was signed, because the station's id names another meter than %.64q: %s",
+			serials[0], remedy)
+	}
 	if other := v.otherStationWithKey(); other != "" {
 		return "", fmt.Errorf("nothing was signed, because meter %s has the same key, and the records of %.64q may "+
 			"belong to it: %s", other, serials[0], remedy)

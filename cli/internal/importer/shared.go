@@ -18,13 +18,17 @@ import (
 // number. The serial number in a station's directory or sessions, or else its id, shows which records are the
 // station's. See chooseMeter.
 //
-// Known hole: if nothing shows that the key is shared, a station's first import takes the only meter in its input.
+// Known hole: if its id names no meter, and nothing shows that the key is shared, a station's first import takes the
+// only meter in its input.
 
 // meterName returns the id that Survey proposes for a serial number. The prefix keeps spreadsheets from reading it as
 // a number.
 func meterName(serial string) string { return record.NearID(namePrefix + serial) }
 
 const namePrefix = "cs-"
+
+// hasProposedID reports whether the station's id has the form that Survey proposes, and so names a meter.
+func (s *Station) hasProposedID() bool { return strings.HasPrefix(s.ID, namePrefix) }
 
 // secondName returns the id that Survey proposes if the result of meterName is taken or unusable.
 func secondName(serial string, key *charging.Key) string {
@@ -102,7 +106,7 @@ func (f *fleet) narrow(stations []*Station, r *charging.Record) []*Station {
 		func(s *Station) bool { return s.Halted == "" },
 		func(s *Station) bool { return meter != 0 && f.knownMeter(s) == meter },
 		func(s *Station) bool { // nothing ties the station to another meter
-			return meterOf(r) != 0 && !strings.HasPrefix(s.ID, namePrefix) && f.knownMeter(s) == 0
+			return meterOf(r) != 0 && !s.hasProposedID() && f.knownMeter(s) == 0
 		},
 	} {
 		some := slices.DeleteFunc(slices.Clone(stations), func(s *Station) bool { return !keep(s) })
