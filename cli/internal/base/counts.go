@@ -65,7 +65,7 @@ func (r *RecordingFlags) TableFlags(f *pflag.FlagSet) {
 		"the table is of the same meter as the earlier ones, although it has another meter number")
 	f.StringArrayVar(&t.IgnoredColumns, "ignore-column", nil,
 		"a `COLUMN` that says nothing about the chosen energies, although it seems to (repeat)")
-	f.IntSliceVar(&t.IgnoredLines, "ignore-line", nil,
+	f.StringArrayVar(&t.IgnoredLines, "ignore-line", nil,
 		"the `NUMBER` of a title line that says nothing about the chosen energies, although it seems to (repeat)")
 }
 
@@ -136,18 +136,25 @@ func (r *RecordingFlags) ParseCounts(a *App, file string, content []byte) (*inte
 	if err != nil {
 		return nil, usageIfQuestion(fmt.Errorf("%s: %w", file, err))
 	}
-	if r.MeterNumbers, err = r.MeterNumbers.Admit(file, table, r.renumbered); err != nil {
-		return nil, Usage("%w", err)
-	}
 	for _, remark := range table.Remarks {
 		a.Say("%s: %s", file, remark)
 	}
 	return table, nil
 }
 
-// JoinCounts joins the tables that have only import with those that have only export, and prints what it left out.
+// JoinCounts checks that the tables are of this meter, joins those that have only import with those that have only
+// export, and prints what it left out.
 func (r *RecordingFlags) JoinCounts(a *App, tables []*intervalfile.Table) ([]*intervalfile.Table, error) {
-	tables, err := intervalfile.Join(tables, r.table)
+	numbers, accepted, err := r.MeterNumbers.Admit(tables, r.renumbered)
+	if err != nil {
+		return nil, Usage("%w", err)
+	}
+	r.MeterNumbers = numbers
+	if accepted != "" {
+		a.Say("%s", accepted)
+	}
+
+	tables, err = intervalfile.Join(tables, r.table)
 	if err != nil {
 		return nil, usageIfQuestion(err)
 	}

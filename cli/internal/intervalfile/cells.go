@@ -93,7 +93,7 @@ func (r *reader) checkDirections(s *series, rows []row) error {
 			examples[c] = pair
 			if pair[0] != "" && pair[1] != "" && pair[0] != pair[1] {
 				return ask(`%s has both %.40q and %.40q: choose the rows of each direction, as in --import-column `+
-					`"%d where %d=VALUE", or give --ignore-column %[5]d`, r.name(c), pair[0], pair[1], s.column+1, c+1)
+					`"%d where %d=VALUE", or give %s`, r.name(c), pair[0], pair[1], s.column+1, c+1, r.ignoreColumn(c))
 			}
 		}
 	}

@@ -54,6 +54,7 @@ type column struct {
 	ignored  bool     // by --ignore-column
 	silent   bool     // its cells say nothing about other columns
 	marks    markStyle
+	declared bool               // it has marks only according to --measured-mark or --skip-mark
 	meanings map[string]meaning // cached by meaningAt
 }
 
@@ -156,7 +157,7 @@ func (r *reader) surveyColumns() error {
 
 // applyColumnOptions applies --ignore-column, --import-column and --export-column.
 func (r *reader) applyColumnOptions() error {
-	for _, name := range r.IgnoredColumns {
+	for _, name := range r.ownAnswers("--ignore-column", r.IgnoredColumns, r.lacksColumn) {
 		ignored, err := r.named(name)
 		if err != nil {
 			return ask("--ignore-column %q: %v", name, err)

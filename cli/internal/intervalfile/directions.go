@@ -2,7 +2,6 @@ package intervalfile
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -60,12 +59,11 @@ func (r *reader) narrowColumnOptions() error {
 // inThisFile returns a choice of columns without its condition "where file=NAME", and reports whether the file meets
 // that condition. A column with the heading "file" takes precedence.
 func (r *reader) inThisFile(text string) (choice string, ok bool) {
-	choice, name, found := strings.Cut(text, " where file=")
+	choice, name, found := strings.Cut(text, whereFile)
 	if !found || r.matching("file") != nil {
 		return text, true
 	}
-	pattern := wildcard(filepath.ToSlash(name))
-	return choice, pattern.MatchString(filepath.ToSlash(r.File)) || pattern.MatchString(filepath.Base(r.File))
+	return choice, r.hasName(name)
 }
 
 // findsCells reports whether the table has the column and the rows that a choice names.

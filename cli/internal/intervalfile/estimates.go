@@ -1,7 +1,6 @@
 package intervalfile
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 )
@@ -114,7 +113,7 @@ func (r *reader) isEstimate(s *series, t row) (bool, error) {
 			continue
 		}
 		if !r.SkipEstimates && !isEmpty(number) {
-			otherwise := fmt.Sprintf("if the mark means something else, give --ignore-column %d", c+1)
+			otherwise := "if the mark means something else, give " + r.ignoreColumn(c)
 			if r.columns[c].clearlyMarksEstimate(cell) {
 				otherwise = "this mark cannot be ignored"
 			}
@@ -152,14 +151,18 @@ func (r *reader) dropEstimates(all []*series) {
 
 // checkEstimateNote fails if a note mentions estimates, and no column shows which rows they are.
 func (r *reader) checkEstimateNote(n *note) error {
-	if !n.mentionsEstimates() || slices.ContainsFunc(r.columns, func(col column) bool {
-		return !col.ignored && (col.marks != noMarks || !col.silent && slices.ContainsFunc(col.texts, namesEstimate))
-	}) {
+	if !n.mentionsEstimates() {
 		return nil
 	}
-	return ask("line %d says %.60q, and estimates are never signed: give --ignore-line %[1]d if all rows are "+
-		"measured, or --skip-mark COLUMN=MARK if a column marks the estimates; otherwise export only measured values",
-		n.Line, n.text)
+	for c, col := range r.columns {
+		hasMarks := col.marks != noMarks && (!col.declared || r.hasDeclaredMark(c))
+		if !col.ignored && (hasMarks || !col.silent && slices.ContainsFunc(col.texts, namesEstimate)) {
+			return nil
+		}
+	}
+	return ask("line %d says %.60q, and estimates are never signed: give %s if all rows are measured, or %s if a "+
+		"column marks the estimates; otherwise export only measured values",
+		n.Line, n.text, r.ignoreLine(n.Line), r.advise("--skip-mark", "COLUMN=MARK"))
 }
 
 func (n *note) mentionsEstimates() bool {

@@ -50,7 +50,7 @@ type Options struct {
 	SkippedMarks      []string       // --skip-mark
 	MeterNumber       string         // --meter-number
 	IgnoredColumns    []string       // --ignore-column
-	IgnoredLines      []int          // --ignore-line
+	IgnoredLines      []string       // --ignore-line
 	DecimalComma      bool           // --decimal-comma
 	DecimalPoint      bool           // --decimal-point
 	Thousands         bool           // --thousands
@@ -72,6 +72,7 @@ type Table struct {
 
 	// What Join needs.
 	applied        [2][]string    // the values of Options.Columns that are meant for this file
+	appliedAnswers []answer       // the values of the flags in Options.answers that are meant for this file
 	unjoinedErr    error          // why the table cannot stand alone, or nil
 	emptyLines     map[uint32]int // lines of empty cells whose meaning is not settled, by their interval's start
 	estimatedTimes map[int64]bool
@@ -96,11 +97,12 @@ type reader struct {
 	Table
 
 	// The layout.
-	notes     []*note
-	headings  []string
-	body      []row
-	commas    bool   // commas separate the columns
-	thousands string // the mark that separates thousands, if it is known
+	notes        noteList
+	ignoredNotes noteList
+	headings     []string
+	body         []row
+	commas       bool   // commas separate the columns
+	thousands    string // the mark that separates thousands, if it is known
 
 	// The columns. A missing one is -1.
 	columns         []column
@@ -114,8 +116,8 @@ type reader struct {
 	hasOtherNumbers bool // the table has quantities besides the chosen ones, or these differ in unit
 
 	// The marks.
-	measuredMarks, skippedMarks []mark        // according to the options
-	acceptedMarks               map[mark]bool // cached by checkMarks
+	measuredMarks, skippedMarks []mark           // according to the options
+	acceptedMarks               map[markUse]bool // cached by checkMarks
 
 	// What the notes state.
 	declaredUnits, mentionedUnits []unitClaim
@@ -159,7 +161,7 @@ func (r *reader) remark(format string, args ...any) {
 func Read(file []byte, o Options) (*Table, error) {
 	r := &reader{Options: o, earliest: math.MaxInt64, numberColumn: -1, status: -1, registers: [2]int{-1, -1}}
 	r.Name = o.File
-	r.acceptedMarks = make(map[mark]bool)
+	r.acceptedMarks = make(map[markUse]bool)
 	if err := r.findBody(file); err != nil {
 		return nil, err
 	}

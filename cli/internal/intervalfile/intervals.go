@@ -128,8 +128,8 @@ func (r *reader) settle(all []*series, times []int64) error {
 	case r.Times == "":
 		r.Times = stated
 	case stated != "" && stated != r.Times && endNamedIn(r.timeHeadings()) == "" && !r.hasEnd:
-		return ask("--times is %s, but line %d says that the times mark the %s: leave out --times, or give "+
-			"--ignore-line %[2]d", r.Times, r.timesNote.Line, stated)
+		return ask("--times is %s, but line %d says that the times mark the %s: leave out --times, or give %s",
+			r.Times, r.timesNote.Line, stated, r.ignoreLine(r.timesNote.Line))
 	case stated != "" && stated != r.Times:
 		return ask("--times is %s, but %s marks the %s: leave out --times", r.Times, r.name(r.timeColumns[0]), stated)
 	}

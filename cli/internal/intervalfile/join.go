@@ -27,6 +27,9 @@ func Join(tables []*Table, o Options) ([]*Table, error) {
 	if err := checkOptionsApply(tables, whole, o); err != nil {
 		return nil, err
 	}
+	if err := checkAnswersApply(tables, o); err != nil {
+		return nil, err
+	}
 	if err := checkLabels(tables); err != nil {
 		return nil, err
 	}

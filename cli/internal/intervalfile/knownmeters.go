@@ -3,8 +3,11 @@ package intervalfile
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
+
+	"github.com/lacre-metrology/lacre/algorithms/interval"
 )
 
 // MeterNumbers lists the numbers by which tables identify one meter. Its JSON is stored in the meter's directory.
@@ -23,8 +26,6 @@ type meterNumber struct {
 	Until  time.Time `json:"until"`
 	// A former number identifies the meter only in tables that end by Until. It may since have passed to another meter.
 	Former bool `json:"former,omitempty"`
-
-	flag string // dismisses the number in its table
 }
 
 // ParseMeterNumbers parses the JSON of a list that is not empty.
@@ -40,10 +41,52 @@ func ParseMeterNumbers(text []byte) (MeterNumbers, error) {
 	return list, nil
 }
 
-// Admit returns the known numbers together with those of a table. Unless renumbered is set, it fails if the table may
-// be of another meter: if one of its numbers differs from a known one of the same kind, or if it has only unknown
-// numbers. A table without numbers is always admitted.
-func (known MeterNumbers) Admit(file string, t *Table, renumbered bool) (MeterNumbers, error) {
+// Admit returns the known numbers together with those of one command's tables. It fails if a table may be of another
+// meter. If renumbered is set, it accepts one such objection, and returns a remark on what it has accepted.
+func (known MeterNumbers) Admit(tables []*Table, renumbered bool) (admitted MeterNumbers, remark string, err error) {
+	var confirmed MeterNumbers
+	settle := func(objection error, file string, numbers MeterNumbers) error {
+		switch {
+		case objection == nil || confirmed.hasAll(numbers):
+			return nil
+		case !renumbered:
+			return objection
+		case confirmed != nil:
+			return ask("%v; --renumbered confirms only one change, here that to %s, so leave out this file, or delete "+
+				"the number from it if it is certainly of this meter", objection, confirmed.quoted())
+		}
+		confirmed = numbers
+		remark = fmt.Sprintf("%s: --renumbered accepts %s for the meter that had %s", file, numbers.quoted(),
+			admitted.quoted())
+		return nil
+	}
+
+	admitted = known
+	var used MeterNumbers
+	for _, t := range tables {
+		next, objection := admitted.admit(t)
+		if err := settle(objection, t.Name, t.meters); err != nil {
+			return nil, "", err
+		}
+		admitted = next
+		for _, n := range t.meters {
+			n.File = t.Name
+			used = used.with(n)
+		}
+	}
+
+	if reversed := known.reversedIn(used); len(reversed) > 0 {
+		if err := settle(reversedError(reversed[0]), reversed[0].File, reversed); err != nil {
+			return nil, "", err
+		}
+	}
+	return admitted, remark, nil
+}
+
+// admit returns the known numbers together with those of a table. It also returns an objection if the table may be of
+// another meter: if one of its numbers differs from a known one of the same kind, or if it has only unknown numbers.
+// There is no objection to a table without numbers.
+func (known MeterNumbers) admit(t *Table) (admitted MeterNumbers, objection error) {
 	var recognised MeterNumbers
 	for _, n := range t.meters {
 		if known.recognises(n) {
@@ -51,26 +94,26 @@ func (known MeterNumbers) Admit(file string, t *Table, renumbered bool) (MeterNu
 		}
 	}
 
-	admitted := slices.Clone(known)
+	admitted = slices.Clone(known)
 	for _, n := range t.meters {
-		n.File = file
+		n.File = t.Name
 		admitted = admitted.with(n)
 		if recognised.index(n) >= 0 {
 			continue
 		}
 		rivals := known.rivalsOf(n, recognised)
-		if len(rivals) > 0 && !renumbered {
-			return nil, ask("%s and %s: the meter changes from %s to %.40q: send each meter's files to a separately "+
-				"registered meter; if only the meter's number has changed, give --renumbered; if that number does "+
-				"not identify the meter, give %s", rivals[0].File, file, rivals.quoted(), n.Number, n.flag)
+		if len(rivals) > 0 && objection == nil {
+			objection = ask("%s and %s: the meter changes from %s to %.40q: send each meter's files to a separately "+
+				"registered meter; if only the meter's number has changed, or if that number does not identify the "+
+				"meter, give --renumbered", rivals[0].File, t.Name, rivals.quoted(), n.Number)
 		}
 		admitted.renumber(n, rivals, t.meters)
 	}
 
-	if len(known) > 0 && len(t.meters) > 0 && len(recognised) == 0 && !renumbered {
-		return nil, known.unrelatedError(file, t.meters)
+	if objection == nil && len(known) > 0 && len(t.meters) > 0 && len(recognised) == 0 {
+		objection = known.unrelatedError(t.Name, t.meters)
 	}
-	return admitted, nil
+	return admitted, objection
 }
 
 // unrelatedError explains why the numbers of a table neither match nor contradict the known ones.
@@ -80,8 +123,32 @@ func (known MeterNumbers) unrelatedError(file string, numbers MeterNumbers) erro
 		cause = "and a number that a spreadsheet has rounded cannot be compared"
 	}
 	return ask("%s and %s may be of different meters: they have %s and %s, %s; if both are of this meter, give "+
-		"--renumbered; if the second number does not identify a meter, give %s",
-		known[0].File, file, known.quoted(), numbers.quoted(), cause, numbers[0].flag)
+		"--renumbered", known[0].File, file, known.quoted(), numbers.quoted(), cause)
+}
+
+// reversedIn returns the metering points that a command uses only in the opposite of their known direction.
+func (known MeterNumbers) reversedIn(used MeterNumbers) (reversed MeterNumbers) {
+	for _, n := range used {
+		if i := known.index(n); i >= 0 && !n.isRounded() && !n.sharesDirection(known[i]) {
+			reversed = append(reversed, n)
+		}
+	}
+	return reversed
+}
+
+func reversedError(n meterNumber) error {
+	direction := interval.Import
+	if n.Export {
+		direction = interval.Export
+	}
+	return ask("%s: the metering point %.40q had only %s so far, but is now read only as %s: check --import-column "+
+		"and --export-column; if the point has both directions, give --renumbered", n.File, n.Number,
+		directions[1-direction], directions[direction])
+}
+
+// hasAll reports whether the list has each of the numbers.
+func (known MeterNumbers) hasAll(numbers MeterNumbers) bool {
+	return !slices.ContainsFunc(numbers, func(n meterNumber) bool { return known.index(n) < 0 })
 }
 
 // recognises reports whether n shows that its table is of the known meter.
@@ -166,6 +233,9 @@ func (n meterNumber) isRounded() bool { return roundedNumber.MatchString(n.Numbe
 
 // isComparable reports whether n and other would normally be equal if they were of one meter.
 func (n meterNumber) isComparable(other meterNumber) bool {
-	sameDirection := n.Import && other.Import || n.Export && other.Export
-	return n.Kind == other.Kind && sameDirection && !n.isRounded() && !other.isRounded()
+	return n.Kind == other.Kind && n.sharesDirection(other) && !n.isRounded() && !other.isRounded()
+}
+
+func (n meterNumber) sharesDirection(other meterNumber) bool {
+	return n.Import && other.Import || n.Export && other.Export
 }

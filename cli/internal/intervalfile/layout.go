@@ -36,9 +36,7 @@ func (r *reader) findBody(file []byte) error {
 		first--
 	}
 	if first == 0 || !mayEndHead(rows[first-1]) {
-		return faultAt(rows[first].Line, -1, `this is the first row with a time and a number, but there is no header `+
-			`directly above it: correct the previous line, or add one such as "start,import,export"; if this line is `+
-			`a title, give --ignore-line %d`, rows[first].Line)
+		return r.noHeader(rows[first].Line)
 	}
 	header, err := r.readHead(rows[:first])
 	if err != nil {
@@ -54,6 +52,17 @@ func (r *reader) findBody(file []byte) error {
 		r.addNote(t, footerNote)
 	}
 	return r.setBody(body, header)
+}
+
+// noHeader explains why no header is above the first row of the body.
+func (r *reader) noHeader(line int) error {
+	if slices.ContainsFunc(r.ignoredNotes, func(n *note) bool { return n.Line == line-1 && mayEndHead(n.Row) }) {
+		return ask(`line %d is ignored, but seems to be the header: leave out --ignore-line, or name the file that it `+
+			`is meant for, as in --ignore-line "%[1]d where file=NAME"`, line-1)
+	}
+	return faultAt(line, -1, `this is the first row with a time and a number, but there is no header directly above `+
+		`it: correct the previous line, or add one such as "start,import,export"; if this line is a title, give %s`,
+		r.ignoreLine(line))
 }
 
 // setBody keeps the rows that do not repeat the header, as joined files do. A header below new titles begins another
@@ -90,6 +99,11 @@ func (r *reader) splitRows(file []byte) ([]tabular.Row, error) {
 	if err != nil {
 		return nil, err
 	}
+	ignored, err := r.ignoredLines()
+	if err != nil {
+		return nil, err
+	}
+
 	r.commas = !strings.ContainsAny(string(text), ";\t|")
 	rows := all[:0]
 	for _, t := range all {
@@ -97,7 +111,8 @@ func (r *reader) splitRows(file []byte) ([]tabular.Row, error) {
 			return nil, err
 		}
 		switch {
-		case slices.Contains(r.IgnoredLines, t.Line):
+		case slices.Contains(ignored, t.Line):
+			r.addNote(t, ignoredNote)
 			r.remark("line %d is ignored: %.60q", t.Line, strings.Join(t.Cells, " "))
 		case len(t.Cells) == 1 && strings.HasPrefix(t.Cells[0], "#"):
 			r.addNote(t, commentNote)

@@ -12,6 +12,12 @@ type mark struct {
 	text   string
 }
 
+// A markUse is a mark beside a number, or beside an empty cell that would be read as zero.
+type markUse struct {
+	mark
+	besideEmpty bool
+}
+
 // declareMarks applies --measured-mark and --skip-mark.
 func (r *reader) declareMarks() (err error) {
 	if r.measuredMarks, err = r.parseMarks("--measured-mark", r.MeasuredMarks); err != nil {
@@ -35,7 +41,7 @@ func (r *reader) declareMarks() (err error) {
 
 // parseMarks returns the marks that the values of a flag name. Their columns become columns of marks.
 func (r *reader) parseMarks(flag string, values []string) (marks []mark, err error) {
-	for _, value := range values {
+	for _, value := range r.ownAnswers(flag, values, r.lacksColumnOfMark) {
 		name, text, ok := strings.Cut(asUTF8(value), "=")
 		if !ok {
 			return nil, ask(`%s %q: want a column and a mark, as in "Quality=G" or "3=G"`, flag, value)
@@ -53,6 +59,7 @@ func (r *reader) parseMarks(flag string, values []string) (marks []mark, err err
 			}
 			if col.marks == noMarks {
 				col.marks = qualityMarks
+				col.declared = true
 			}
 			col.use(roleMarks)
 			marks = append(marks, mark{c, strings.TrimSpace(text)})
@@ -71,27 +78,41 @@ func (r *reader) isDeclaredMeasured(t row, c int) bool {
 	return slices.Contains(r.measuredMarks, mark{c, t.cell(c)})
 }
 
-// checkMarks fails if a row that would be signed has a mark whose meaning is unknown.
-func (r *reader) checkMarks(t row) error {
+// hasDeclaredMark reports whether some row has a mark in column c that --measured-mark or --skip-mark names.
+func (r *reader) hasDeclaredMark(c int) bool {
+	return slices.ContainsFunc(r.body, func(t row) bool {
+		return r.isDeclaredMeasured(t, c) || slices.Contains(r.skippedMarks, mark{c, t.cell(c)})
+	})
+}
+
+// checkMarks fails if a value that would be signed has a mark whose meaning is unknown. Beside an empty cell, any such
+// mark may say that the value is missing, even "N/A" or one that every row has.
+func (r *reader) checkMarks(t row, besideEmpty bool) error {
 	for c, cell := range t.Cells {
-		if c >= len(r.columns) || r.columns[c].role != roleMarks || r.acceptedMarks[mark{c, cell}] {
+		use := markUse{mark{c, cell}, besideEmpty}
+		if c >= len(r.columns) || r.columns[c].role != roleMarks || r.acceptedMarks[use] {
 			continue
 		}
+		saysNoValue := besideEmpty && cell != "" && isEmpty(cell)
 		switch {
-		case r.isDeclaredMeasured(t, c) || r.columns[c].knowsMark(cell):
-		case r.isUniformAndHarmless(c):
+		case r.isDeclaredMeasured(t, c):
+		case !saysNoValue && r.columns[c].knowsMark(cell):
+		case !besideEmpty && r.isUniformAndHarmless(c):
 			r.remark("every row has %.40q in %s, which is taken as measured", cell, r.name(c))
 		default:
-			return ask("line %d has the unknown mark %.40q in %s: %s", t.Line, cell, r.name(c), markRemedy(c, cell))
+			return ask("line %d has the unknown mark %.40q in %s: %s", t.Line, cell, r.name(c),
+				r.markRemedy(c, cell))
 		}
-		r.acceptedMarks[mark{c, cell}] = true
+		r.acceptedMarks[use] = true
 	}
 	return nil
 }
 
-func markRemedy(c int, cell string) string {
-	return fmt.Sprintf("give --measured-mark %q if such rows are measured, or --skip-mark %[1]q to leave gaps if they "+
-		"are not; if the column means something else, give --ignore-column %d", fmt.Sprintf("%d=%s", c+1, cell), c+1)
+func (r *reader) markRemedy(c int, cell string) string {
+	value := fmt.Sprintf("%d=%s", c+1, cell)
+	return fmt.Sprintf("give %s if such rows are measured, or %s to leave gaps if they are not; if the column means "+
+		"something else, give %s", r.advise("--measured-mark", value), r.advise("--skip-mark", value),
+		r.ignoreColumn(c))
 }
 
 // isUniformAndHarmless reports whether all rows with a value have the same mark in column c, and nothing in the table

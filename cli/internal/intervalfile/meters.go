@@ -2,7 +2,6 @@ package intervalfile
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -98,7 +97,7 @@ func (r *reader) selectMeter() error {
 		return ask("--meter-number is %.40q, but the table has %s: give one of these", r.MeterNumber, quoted(numbers))
 	}
 	for i, n := range r.notes {
-		isLabelled := slices.ContainsFunc(r.meterFields(i), func(f field) bool { return wanted(f.value) })
+		isLabelled := slices.ContainsFunc(r.notes.meterFields(i), func(f field) bool { return wanted(f.value) })
 		if isLabelled || slices.ContainsFunc(strings.Fields(n.text), wanted) {
 			n.use = roleMeter
 			return nil
@@ -155,23 +154,28 @@ func (r *reader) checkOneMeter(rows []row) error {
 			case !sameMeter(first, number):
 				return ask("the meter changes from %.40q to %.40q in line %d: send each meter's rows to a separately "+
 					"registered meter, as with --meter-number %.40[1]q; if %[4]s does not identify the meter, give "+
-					"--ignore-column %[5]d", first, number, t.Line, r.name(c), c+1)
+					"%[5]s", first, number, t.Line, r.name(c), r.ignoreColumn(c))
 			}
 		}
 	}
 	return nil
 }
 
-// recordMeters records the meter numbers of the chosen rows and of the notes.
+// recordMeters records the meter numbers of the chosen rows and of the notes. Ignored lines and columns count too,
+// because the user may have ignored them for another reason.
 func (r *reader) recordMeters() {
-	for _, c := range r.meterColumns {
-		r.recordColumn(c)
+	for c := range r.columns {
+		if slices.Contains(r.meterColumns, c) || r.isIgnoredMeterColumn(c) {
+			r.recordColumn(c)
+		}
 	}
+
+	notes := slices.Concat(r.notes, r.ignoredNotes)
+	slices.SortFunc(notes, func(a, b *note) int { return a.Line - b.Line })
 	var inNotes MeterNumbers
-	for i, n := range r.notes {
-		for _, f := range r.meterFields(i) {
-			number := r.newNumber(f, kindOfNumber(f.label, f.value), fmt.Sprintf("--ignore-line %d", n.Line))
-			inNotes = append(inNotes, number)
+	for i, n := range notes {
+		for _, f := range notes.meterFields(i) {
+			inNotes = append(inNotes, r.newNumber(f, kindOfNumber(f.label, f.value)))
 			n.use = cmp.Or(n.use, roleMeter)
 		}
 	}
@@ -180,7 +184,7 @@ func (r *reader) recordMeters() {
 	var chosen meterNumber
 	if r.MeterNumber != "" {
 		all := slices.Concat(r.meters, inNotes)
-		chosen = r.newNumber(field{"", r.MeterNumber}, otherKind, "no --meter-number")
+		chosen = r.newNumber(field{"", r.MeterNumber}, otherKind)
 		if i := all.index(chosen); i >= 0 {
 			chosen = all[i]
 		}
@@ -191,6 +195,27 @@ func (r *reader) recordMeters() {
 			r.meters = r.meters.with(number)
 		}
 	}
+}
+
+// isIgnoredMeterColumn reports whether --ignore-column names a column that has one meter number for each source. If the
+// number changes, the flag says that the column does not identify the meter.
+func (r *reader) isIgnoredMeterColumn(c int) bool {
+	col := &r.columns[c]
+	if !col.ignored || col.silent || !col.hasMeterNumbers(len(r.body)) || col.kindOfNumbers() == otherKind {
+		return false
+	}
+	for _, s := range r.sources {
+		first := ""
+		for _, t := range r.body {
+			if number := t.cell(c); s.selects(t) && !isEmpty(number) {
+				first = cmp.Or(first, number)
+				if !sameMeter(first, number) {
+					return false
+				}
+			}
+		}
+	}
+	return true
 }
 
 // recordColumn records the meter numbers that a column has in the chosen rows.
@@ -205,7 +230,7 @@ func (r *reader) recordColumn(c int) {
 				continue
 			}
 			seen[text] = true
-			number := r.newNumber(field{col.words, text}, kind, fmt.Sprintf("--ignore-column %d", c+1))
+			number := r.newNumber(field{col.words, text}, kind)
 			if kind == pointKind && !r.Net {
 				number.Import = s.direction == interval.Import
 				number.Export = s.direction == interval.Export
@@ -216,18 +241,22 @@ func (r *reader) recordColumn(c int) {
 }
 
 // meterFields returns the meter numbers in note i.
-func (r *reader) meterFields(i int) []field {
-	fields := slices.DeleteFunc(r.fieldsOf(i), func(f field) bool {
-		return !hasDigit(f.value) || kindOfNumber(f.label, f.value) == ""
-	})
+func (notes noteList) meterFields(i int) (fields []field) {
+	for _, f := range notes.fieldsOf(i) {
+		number, rest := cutNumber(f.value)
+		if hasDigit(number) && kindOfNumber(f.label, number) != "" {
+			fields = append(fields, field{f.label, number})
+			fields = append(fields, fieldsInSentence(rest)...)
+		}
+	}
 	if len(fields) == 0 {
-		return fieldsInSentence(r.notes[i].text)
+		return fieldsInSentence(notes[i].text)
 	}
 	return fields
 }
 
 // newNumber returns a meter number that applies to the whole table.
-func (r *reader) newNumber(f field, kind, flag string) meterNumber {
+func (r *reader) newNumber(f field, kind string) meterNumber {
 	bothDirections := kind != pointKind || r.Net
 	return meterNumber{
 		Number: bareNumber(f.value),
@@ -237,6 +266,5 @@ func (r *reader) newNumber(f field, kind, flag string) meterNumber {
 		Export: bothDirections || r.hasDirection(interval.Export),
 		From:   r.From,
 		Until:  r.Until,
-		flag:   flag,
 	}
 }

@@ -19,12 +19,15 @@ type note struct {
 	use  string // what the reader took from it, or ""
 }
 
+type noteList []*note
+
 type noteKind int
 
 const (
 	titleNote noteKind = iota
 	commentNote
 	footerNote
+	ignoredNote // by --ignore-line; only its meter numbers count
 )
 
 // A field is a labelled value in a note. The label is folded.
@@ -40,28 +43,33 @@ var (
 )
 
 func (r *reader) addNote(t tabular.Row, kind noteKind) {
-	r.notes = append(r.notes, &note{row: row{Row: t}, kind: kind, text: strings.Join(t.Cells, " ")})
+	n := &note{row: row{Row: t}, kind: kind, text: strings.Join(t.Cells, " ")}
+	if kind == ignoredNote {
+		r.ignoredNotes = append(r.ignoredNotes, n)
+	} else {
+		r.notes = append(r.notes, n)
+	}
 }
 
 // adjacent returns the note that is offset lines from note i if both have several cells, and else an empty row. Some
 // exports begin with a line of labels above a line of values.
-func (r *reader) adjacent(i, offset int) row {
+func (notes noteList) adjacent(i, offset int) row {
 	j := i + offset
-	if j < 0 || j >= len(r.notes) || r.notes[j].Line != r.notes[i].Line+offset ||
-		min(len(r.notes[i].Cells), len(r.notes[j].Cells)) < 2 {
+	if j < 0 || j >= len(notes) || notes[j].Line != notes[i].Line+offset ||
+		min(len(notes[i].Cells), len(notes[j].Cells)) < 2 {
 		return row{}
 	}
-	return r.notes[j].row
+	return notes[j].row
 }
 
 // fieldsOf returns the cells of note i with each label that they may have: in the cell, to its left or above it.
-func (r *reader) fieldsOf(i int) (fields []field) {
-	n := r.notes[i]
+func (notes noteList) fieldsOf(i int) (fields []field) {
+	n := notes[i]
 	for c, cell := range n.Cells {
 		if m := labelled.FindStringSubmatch(cell); m != nil {
 			fields = append(fields, field{fold(m[1] + m[3]), m[2] + m[4]})
 		}
-		fields = append(fields, field{fold(n.cell(c - 1)), cell}, field{fold(r.adjacent(i, -1).cell(c)), cell})
+		fields = append(fields, field{fold(n.cell(c - 1)), cell}, field{fold(notes.adjacent(i, -1).cell(c)), cell})
 	}
 	return fields
 }
@@ -93,7 +101,7 @@ func (r *reader) readNoteUnits(i int) {
 			*list = append(*list, unitClaim{unit: unit, note: n})
 		}
 	}
-	for _, f := range r.fieldsOf(i) {
+	for _, f := range r.notes.fieldsOf(i) {
 		if unitLabel.MatchString(f.label) && unitCell.MatchString(f.value) {
 			record(&r.declaredUnits, unitOf(f.value))
 		}
@@ -105,7 +113,7 @@ func (r *reader) readNoteUnits(i int) {
 		}
 	}
 	for c, cell := range n.Cells {
-		describesNumber := isNumber(n.cell(c+1)) || isNumber(r.adjacent(i, 1).cell(c)) ||
+		describesNumber := isNumber(n.cell(c+1)) || isNumber(r.notes.adjacent(i, 1).cell(c)) ||
 			unitCell.MatchString(cell) && isNumber(n.cell(c-1))
 		if !describesNumber {
 			for _, unit := range mentionedUnits(cell) {

@@ -187,7 +187,7 @@ func (r *reader) valueOf(s *series, t row) (v value, err error) {
 	if err != nil || v.estimate || v.rows == 0 {
 		return v, err
 	}
-	if err := r.checkMarks(t); err != nil {
+	if err := r.checkMarks(t, r.isZeroCell(t, s.column)); err != nil {
 		return v, err
 	}
 	if err := r.checkLength(t, s.column); err != nil {
@@ -235,7 +235,7 @@ func (r *reader) statusOf(t row) (interval.Status, error) {
 		return 0, nil
 	}
 	return 0, faultAt(t.Line, r.status, "%.40q is not a status: want OK or the sum of 1 (power cut), 2 (invalid "+
-		"clock) and 4 (fault); %s", cell, markRemedy(r.status, cell))
+		"clock) and 4 (fault); %s", cell, r.markRemedy(r.status, cell))
 }
 
 // checkLength checks the interval length in the first cell after a column that states one, or else in a title.
@@ -248,14 +248,13 @@ func (r *reader) checkLength(t row, column int) error {
 			r.columns[c].use(roleLength)
 			return nil
 		default:
-			return r.otherLength(fmt.Sprintf(
-				"the table says that line %d covers %d min (if not, give --ignore-column %d)",
-				t.Line, minutes, c+1), minutes)
+			return r.otherLength(fmt.Sprintf("the table says that line %d covers %d min (if not, give %s)",
+				t.Line, minutes, r.ignoreColumn(c)), minutes)
 		}
 	}
 	if r.lengthNote != nil && r.statedMinutes != r.Minutes {
-		return r.otherLength(fmt.Sprintf("the table says that line %d covers %d min (if not, give --ignore-line %d)",
-			t.Line, r.statedMinutes, r.lengthNote.Line), r.statedMinutes)
+		return r.otherLength(fmt.Sprintf("the table says that line %d covers %d min (if not, give %s)",
+			t.Line, r.statedMinutes, r.ignoreLine(r.lengthNote.Line)), r.statedMinutes)
 	}
 	return nil
 }

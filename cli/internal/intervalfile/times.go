@@ -246,13 +246,13 @@ func (r *reader) zoneOf(stamps []walltime.Stamp) (*time.Location, error) {
 	}
 	for i, n := range r.notes {
 		text := n.text
-		for _, f := range r.fieldsOf(i) {
+		for _, f := range r.notes.fieldsOf(i) {
 			if zoneHeading.MatchString(f.label) {
 				text += " zone " + f.value
 			}
 		}
 		if zone, err = walltime.ZoneOf(stamps, r.timeHeadings(), []string{text}, r.Zone); err != nil {
-			return nil, fmt.Errorf("%w, or --ignore-line %d if that line is about other times", err, n.Line)
+			return nil, fmt.Errorf("%w, or %s if that line is about other times", err, r.ignoreLine(n.Line))
 		}
 		if statedZone(r.timeHeadings(), text) != nil {
 			n.use = roleZone
@@ -267,7 +267,7 @@ func (r *reader) zoneOf(stamps []walltime.Stamp) (*time.Location, error) {
 			continue
 		}
 		if zone, err = walltime.ZoneOf(stamps, "zone "+col.texts[0], nil, r.Zone); err != nil {
-			return nil, fmt.Errorf("%w, or --ignore-column %d if that column is about other times", err, c+1)
+			return nil, fmt.Errorf("%w, or %s if that column is about other times", err, r.ignoreColumn(c))
 		}
 		r.columns[c].use(roleZone)
 		return cmp.Or(r.Zone, zone), nil

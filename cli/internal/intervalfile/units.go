@@ -104,14 +104,14 @@ type unitClaim struct {
 }
 
 // remedy returns the part of a message that says how to dismiss the claim.
-func (c unitClaim) remedy() string {
+func (c unitClaim) remedy(r *reader) string {
 	switch {
 	case c.note != nil:
-		return fmt.Sprintf("; if the %s in line %d is about something else, give --ignore-line %[2]d",
-			c.unit, c.note.Line)
+		return fmt.Sprintf("; if the %s in line %d is about something else, give %s",
+			c.unit, c.note.Line, r.ignoreLine(c.note.Line))
 	case c.column > 0:
-		return fmt.Sprintf("; if the %s in column %d is about something else, give --ignore-column %[2]d",
-			c.unit, c.column)
+		return fmt.Sprintf("; if the %s in column %d is about something else, give %s",
+			c.unit, c.column, r.ignoreColumn(c.column-1))
 	}
 	return ""
 }
@@ -132,7 +132,7 @@ func (r *reader) unitAt(t row, column int, suffix string) (string, error) {
 		if symbolOf(claim.unit) != unit {
 			return "", ask("for line %d, the file gives %s in %s, not in %s: check the column, "+
 				"and correct or leave out --energy-unit%s",
-				t.Line, r.name(column), first.unit, claim.unit, advice+first.remedy()+claim.remedy())
+				t.Line, r.name(column), first.unit, claim.unit, advice+first.remedy(r)+claim.remedy(r))
 		}
 		if claim.note != nil {
 			claim.note.use = roleUnit
@@ -143,12 +143,12 @@ func (r *reader) unitAt(t row, column int, suffix string) (string, error) {
 	}
 	switch {
 	case advice != "":
-		return "", ask("in %s, the unit is %s, which is power%s", r.name(column), unit, advice+first.remedy())
+		return "", ask("in %s, the unit is %s, which is power%s", r.name(column), unit, advice+first.remedy(r))
 	case unit != counts && wattHours[unit] == nil && microwatts[unit] == nil:
 		return "", faultAt(t.Line, column, "the unit is %s, but the module takes electrical energy: choose a "+
-			"column or rows in mWh, Wh, kWh or MWh with --import-column%s", unit, first.remedy())
+			"column or rows in mWh, Wh, kWh or MWh with --import-column%s", unit, first.remedy(r))
 	case r.Energy == power && microwatts[unit] == nil:
-		return "", ask("--energy is power, but %s is in %s: correct --energy%s", r.name(column), unit, first.remedy())
+		return "", ask("--energy is power, but %s is in %s: correct --energy%s", r.name(column), unit, first.remedy(r))
 	}
 	return unit, nil
 }

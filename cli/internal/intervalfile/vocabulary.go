@@ -18,6 +18,7 @@ var (
 	saysUnmeasured = anyWord(`calcul\w+|calcolat\w|(?:be|er)rechnet|rechnerisch|berekend|beregnet|berakna\w+`,
 		`provis\w+|provvis\w+|vorlae?ufig\w*|voorlopig\w*|prelimin\w+|temporary|midlertidig|forecast|prognos\w+`,
 		`derived|profiled|missing|no data|invalid\w*|fault\w*|error|failed|bad|fehl\w+|gestort\w*|ungultig`,
+		`reject\w*|discarded|gaps?|absent|lost|unavailable|not available|corrupt\w*`,
 		`manquant\w*|mangler|saknas|puuttuva|epavarma|geen gegevens`,
 		`questionable|doubtful|suspect|uncertain|unreliable|fraglich|nicht gultig`)
 	estimateCode = wholeText(`[esf](?:\d\d)?|est|sub|subst|ew|l[23]|a0[235]`)

@@ -77,6 +77,7 @@ func TestASecondTableIsComparedWithTheFirst(t *testing.T) {
 		{"Meter=111111", "Meter=222222", changes},
 		{"Meter=111111", "Zählernummer=222222", changes},
 		{"Meter=111111", "Zählernummer=111111", ""},
+		{"Meter=111111", "Electric meter=222222", changes},
 		{"Meter=111111", "Tariff=a", ""},
 		{"Tariff=a", "Meter=111111", ""},
 
@@ -85,6 +86,17 @@ func TestASecondTableIsComparedWithTheFirst(t *testing.T) {
 		{"title Meter;111111", "title Load profile of meter no. 222222, January", changes},
 		{"title # Meter number 111111", "Serial=111111", ""},
 		{"title Smart meter 2026-01-01", "title Smart meter 2026-01-02", ""},
+		{"title Smart meter 01/2026", "title Smart meter 02/2026", ""},
+		{"title Meter 2026-01", "title Meter 2026-02", ""},
+		{"title Smart meter: January 2026", "title Smart meter: February 2026", ""},
+		{"title Meter: 2026-01-01 to 2026-01-31", "title Meter: 2026-02-01 to 2026-02-28", ""},
+		{"title Meter: 111111 Period: 2026-01-01 to 2026-01-31", "Meter=111111", ""},
+		{"title Meter: 111111 Period: 2026-01-01 to 2026-01-31", "Meter=222222", changes},
+		{"title Meter: A1, 01/2026", "Meter=A1", ""},
+		{"title Meter no.: 111111 (kitchen)", "Meter=111111", ""},
+		{"title Meter: 111111 MPAN: 1200000000001", "MPAN=1200000000002", changes},
+		{"title Meter: 1 ESY 1160 111111", "title Meter: 1 ESY 1160 222222", changes},
+		{"title Meter: 20260101", "title Meter: 20260102", changes},
 		{"title Identifiant PRM;Type\n11111111111111;Courbe", "PDL=22222222222222", changes},
 
 		// Metering points and devices.
@@ -168,8 +180,7 @@ func TestOnlyTheChosenMeterIsRemembered(t *testing.T) {
 		sending{2, "title Connection 18", "--meter-number 18", changes})
 	sendAll(t,
 		sending{1, "Meter=A1", "", ""},
-		sending{2, "Meter=B2", "--ignore-column 3", ""},
-		sending{3, "Meter=B2", "", changes})
+		sending{2, "Meter=B2", "--ignore-column 3", changes})
 }
 
 func TestOfficialNamesOfMeteringPointsAreKnown(t *testing.T) {
@@ -185,6 +196,7 @@ func TestOfficialNamesOfMeteringPointsAreKnown(t *testing.T) {
 		"Unidade Consumidora (UC)", "Número da UC", "Instalação", "Número da instalação",
 		"NIS", "Número de Identificación de Suministro", "RPU", "Registro Permanente de Usuario",
 		"NMI", "National Metering Identifier", "ICP number", "Installation Control Point",
+		"Messpunkt", "Messpunktbezeichnung", "National Meter Identifier", "Usage Point", "EAN-18", "NMI/Meter",
 	} {
 		for _, form := range []string{"%s=%d", "title %s: %d", "title %s;%d"} {
 			sendAll(t,
