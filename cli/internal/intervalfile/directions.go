@@ -84,7 +84,7 @@ func (r *reader) unmatched(direction int, choices []string) error {
 func (r *reader) hasUsualHeading(direction int) bool {
 	return slices.ContainsFunc(r.headings, func(heading string) bool {
 		part := usual.FindStringSubmatch(words(heading))
-		return part != nil && part[1] == directions[direction]
+		return len(part) > 1 && part[1] == directions[direction]
 	})
 }
 

@@ -128,7 +128,10 @@ func joinParts(parts []*Table, minutes int64) (*Table, error) {
 	if len(joined.Rows) == 0 {
 		return nil, fmt.Errorf("%s: no interval has both import and export: give files of the same period", joined.Name)
 	}
-	return joined, joined.checkRegisters(minutes)
+	if err := joined.checkRegisters(minutes); err != nil {
+		return nil, err
+	}
+	return joined, nil
 }
 
 // describeParts returns the joined table without its rows.

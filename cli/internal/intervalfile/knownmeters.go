@@ -154,7 +154,10 @@ func (known MeterNumbers) hasAll(numbers MeterNumbers) bool {
 // recognises reports whether n shows that its table is of the known meter.
 func (known MeterNumbers) recognises(n meterNumber) bool {
 	i := known.index(n)
-	return i >= 0 && !n.isRounded() && !(known[i].Former && n.Until.After(known[i].Until))
+	if i < 0 || n.isRounded() {
+		return false
+	}
+	return !known[i].Former || !n.Until.After(known[i].Until)
 }
 
 // rivalsOf returns the current numbers that n contradicts. A meter may have two numbers of one kind under different

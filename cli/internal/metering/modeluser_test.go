@@ -75,6 +75,9 @@ func runTrial(seed uint64) *trial {
 	}
 	// Gaps can hide the length of the intervals, and a part of the repeated hour can be ambiguous.
 	t.mustBeRead = t.user != contradictsFile && len(t.mishaps) == 0 && !t.hourRepeats && !t.mayLeaveGaps()
+	if asksAboutPoint(t.refusal) && t.answers["--renumbered"] != nil {
+		t.mustBeRead = false // the flag has confirmed the renumbering, so the user would have to edit the file
+	}
 	if t.mustBeRead && !t.readInFull && t.fault == nil {
 		t.fault = &fault{"a sound file is not read", fmt.Sprint("the last refusal: ", t.refusal)}
 	}
@@ -162,6 +165,9 @@ func (t *trial) answerTo(refusal error, args []string) []string {
 		if answer := t.answers[flag]; len(answer) > 0 && !slices.Contains(args, answer[0]) {
 			return answer
 		}
+		if flag == "--renumbered" && asksAboutPoint(refusal) && !slices.Contains(args, flag) {
+			return []string{flag}
+		}
 		// The true columns never include both a total and its parts.
 		if flag == "--add-columns" && t.user != contradictsFile && slices.Contains(args, "--import-column") &&
 			!slices.Contains(args, flag) {
@@ -169,6 +175,12 @@ func (t *trial) answerTo(refusal error, args []string) []string {
 		}
 	}
 	return nil
+}
+
+// asksAboutPoint reports whether a refusal asks if a metering point has both directions, as every point of the model
+// does. The files leave that open if only those of one direction have the title with its number.
+func asksAboutPoint(refusal error) bool {
+	return strings.Contains(fmt.Sprint(refusal), "if the point has both directions")
 }
 
 func forShell(args []string) (text string) {
