@@ -115,3 +115,22 @@ func TestASessionEndedBeforeTheNextBegan(t *testing.T) {
 		})
 	}
 }
+
+// The register is reset after a fiscal reading, and the next session has no time. Its total is below that of the
+// reading, although it ended later.
+func TestAFiscalReadingDoesNotDateASessionAcrossAReset(t *testing.T) {
+	fiscal := withTotal(row(1, start+day, stateS), 100)
+	fiscal.Code = ocmf2.NoSession
+	fiscal.Values[ocmf2.ValueFiscal] = 1
+	fiscal.Values[ocmf2.ValueTotalBegin] = fiscal.Total().End
+	history := Read([]Row{
+		withTotal(row(1, start, stateS), 100),
+		fiscal,
+		withTotal(row(2, 3600, stateU), 1),
+		withTotal(row(3, start+9*day, stateS), 2),
+	})
+	i := slices.IndexFunc(history.Sessions, func(s Session) bool { return s.Pages == "T2" })
+	if latest := history.Sessions[i].Latest; latest < start+8*day {
+		t.Errorf("T2 is said to have ended by %v, but may have ended just before T3", time.Unix(latest, 0).UTC())
+	}
+}

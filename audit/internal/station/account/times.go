@@ -183,13 +183,17 @@ func propagateBounds(items []*item) {
 }
 
 // boundByFiscalReadings bounds sessions by the fiscal readings of one rank. A session ended after each reading that is
-// not above its opening total, and before each that is not below its closing total.
+// not above its opening total, and before each that is not below its closing total. That does not hold if
+// the register was reset.
 func boundByFiscalReadings(items []*item, fiscalReadings []*Row, rank ClockRank) {
 	var points []Point
 	for _, reading := range fiscalReadings {
 		if p := reading.End(); p.Clock == rank && p.Total > 0 {
 			points = append(points, p)
 		}
+	}
+	if len(points) == 0 || totalFalls(items, points) {
+		return
 	}
 	slices.SortFunc(points, func(a, b Point) int {
 		return cmp.Or(cmp.Compare(a.Total, b.Total), cmp.Compare(a.Time, b.Time))
@@ -210,6 +214,22 @@ func boundByFiscalReadings(items []*item, fiscalReadings []*Row, rank ClockRank)
 		}
 		floor = max(floor, it.earliestEnd)
 	}
+}
+
+// totalFalls reports whether the running total ever falls with time, among readings and the sessions whose times are
+// believed or synchronised.
+func totalFalls(items []*item, readings []Point) bool {
+	points := slices.Clone(readings)
+	for _, it := range items {
+		isDated := it.isBelieved() || (it.End().Clock == synchronised && it.ownTime() != 0)
+		if it.IsValid() && it.copyOf == nil && isDated && it.End().Total > 0 {
+			points = append(points, it.End())
+		}
+	}
+	slices.SortFunc(points, func(a, b Point) int {
+		return cmp.Or(cmp.Compare(a.Time, b.Time), cmp.Compare(a.Total, b.Total))
+	})
+	return !slices.IsSortedFunc(points, func(a, b Point) int { return cmp.Compare(a.Total, b.Total) })
 }
 
 // isNarrowedBy reports whether t is strictly between the bounds of the item's end.
