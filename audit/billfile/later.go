@@ -88,7 +88,8 @@ func (v *Verified) readLater(later LaterRecords) (found laterFindings, err error
 	// If all copies of each interval agree, the tariff periods agree too.
 	o := v.options
 	o.Tariffs = nil
-	if found.bill, err = billing.Read(o, billing.Source{ID: v.Claims.Meter, First: &v.rows[0], Rows: rows}); err != nil {
+	found.bill, err = billing.Read(o, billing.Source{ID: v.Claims.Meter, First: &v.rows[0], Rows: rows})
+	if err != nil {
 		return found, err
 	}
 
@@ -183,7 +184,8 @@ func (v *Verified) LaterScope() string {
 	case later.Examined && later.Newest <= v.LastCounter:
 		return "the replica reports no later counter"
 	case later.Examined:
-		return fmt.Sprintf("later counters are examined up to %d, which the replica reports as the newest", later.Newest)
+		return fmt.Sprintf("later counters are examined up to %d, which the replica reports as the newest",
+			later.Newest)
 	case later.Newest > 0:
 		return "later counters are not examined in full, because " + later.Why
 	case later.Why != "":

@@ -39,7 +39,8 @@ func (h *history) checkLater(name string, v *billfile.Verified, bill *bills.Bill
 		later = later[:len(later)-1]
 	}
 	contradicted := slices.ContainsFunc(later, func(s *signedTable) bool {
-		return s.contradicts && slices.ContainsFunc(h.slotsOf(periodOf(v)), func(slot int) bool { return slot >= s.from })
+		isCovered := func(slot int) bool { return slot >= s.from }
+		return s.contradicts && slices.ContainsFunc(h.slotsOf(periodOf(v)), isCovered)
 	})
 	hasGap := slices.ContainsFunc(later, func(s *signedTable) bool { return s.lost })
 	complete := v.Outcome == billfile.Complete

@@ -59,7 +59,8 @@ func (v *Verified) outcomeText() string {
 		return "Contested: a notified body contests or corrects records of this bill, so do not use its amounts"
 	case Incomplete:
 		if v.Later.ChangeBill {
-			return "Incomplete: the records are genuine, but later counters on the ledger contradict them or add to them"
+			return "Incomplete: the records are genuine, but later counters on the ledger contradict them " +
+				"or add to them"
 		}
 		return "Incomplete: the records are genuine, but they do not account for the whole period"
 	case Complete:

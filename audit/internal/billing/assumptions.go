@@ -44,7 +44,8 @@ func (a Assumptions) IDs() []AssumptionID {
 	return ids
 }
 
-// Proviso returns the words that qualify the verdict "complete", with a leading comma. It is empty without assumptions.
+// Proviso returns the words that qualify the verdict "complete", with a leading comma. It is empty without
+// assumptions.
 func (a Assumptions) Proviso() string {
 	switch len(a) {
 	case 0:

@@ -35,7 +35,7 @@
 //   - An unproven end (Bill.Open) means that the period may have sessions before a station's first page on the
 //     ledger, or after its last. It also makes the bill incomplete.
 //   - An assumption is something that the amount depends on, and that the signed data cannot decide. It leaves the
-//     bill complete, and stands beside that verdict.
+//     bill complete, and is shown with that verdict.
 //   - A note is a remark that leaves the bill complete.
 //   - An objection is a statement on the ledger that contests or corrects a measurement. An assessment summarises the
 //     objections and caveats that apply to a measurement.

@@ -367,7 +367,8 @@ func (h *history) checkCompleteness(p period, v verdict) {
 	require := func(holds bool, property string) { h.require(holds, property, p, len(h.ledger), v) }
 	switch {
 	case slices.ContainsFunc(h.disputed, p.has):
-		require(!v.complete || h.namesBreach(v.assumed, p), "1: the ledger contradicts itself, but the bill is complete")
+		require(!v.complete || h.namesBreach(v.assumed, p),
+			"1: the ledger contradicts itself, but the bill is complete")
 	case !h.isDamaged(p):
 		require(v.complete, "3: all data of a sound period arrived, but the bill is incomplete")
 	case h.lacksEnergy(p):

@@ -30,8 +30,8 @@ func Parse(content []byte) (*Schedule, error) {
 	return ParseNormalising(content, func(name string) string { return name })
 }
 
-// ParseNormalising is like Parse, but first replaces each name with its normal form. The caller supplies that function,
-// because the browser's checker for bill files has no room for Unicode's tables.
+// ParseNormalising is like Parse, but first replaces each name with its normal form. The caller supplies that
+// function, because the browser's checker for bill files has no room for Unicode's tables.
 func ParseNormalising(content []byte, normalise func(name string) string) (*Schedule, error) {
 	if len(content) > MaxBytes {
 		return nil, fmt.Errorf("it is larger than %s; is it the right file?", userfile.Size(MaxBytes))

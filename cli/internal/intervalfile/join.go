@@ -212,8 +212,8 @@ func rowsOf(parts []*Table, direction int) (map[uint32]partRow, error) {
 	return rows, nil
 }
 
-// loneIntervals returns the starts of the intervals that only the given direction has. It fails if an empty cell of the
-// other direction is the reason why energy is left out, and the options do not say what that cell means.
+// loneIntervals returns the starts of the intervals that only the given direction has. It fails if an empty cell of
+// the other direction is the reason why energy is left out, and the options do not say what that cell means.
 func loneIntervals(parts []*Table, rows [2]map[uint32]partRow, direction int) ([]uint32, error) {
 	var lone []uint32
 	for _, minute := range slices.Sorted(maps.Keys(rows[direction])) {

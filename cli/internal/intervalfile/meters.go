@@ -197,8 +197,8 @@ func (r *reader) recordMeters() {
 	}
 }
 
-// isIgnoredMeterColumn reports whether --ignore-column names a column that has one meter number for each source. If the
-// number changes, the flag says that the column does not identify the meter.
+// isIgnoredMeterColumn reports whether --ignore-column names a column that has one meter number for each source. If
+// the number changes, the flag says that the column does not identify the meter.
 func (r *reader) isIgnoredMeterColumn(c int) bool {
 	col := &r.columns[c]
 	if !col.ignored || col.silent || !col.hasMeterNumbers(len(r.body)) || col.kindOfNumbers() == otherKind {

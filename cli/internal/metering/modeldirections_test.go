@@ -30,9 +30,9 @@ func (h *household) chooseEmptyCells() {
 	}
 }
 
-// splitColumns may give each direction a file. The columns from first on have the energies, with those of import before
-// those of export. In the file of export, the latter take the place of the former. splitColumns returns args for
-// these files.
+// splitColumns may give each direction a file. The columns from first on have the energies, with those of import
+// before those of export. In the file of export, the latter take the place of the former. splitColumns returns args
+// for these files.
 func (h *household) splitColumns(first int, args []string) []string {
 	h.split = h.directions == 2 && h.layout != netColumn && h.quirk("a file for each direction", 3)
 	if !h.split {

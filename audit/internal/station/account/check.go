@@ -355,8 +355,8 @@ func (c *checker) reportEnds(fiscalReadings []*Row) {
 	c.report(Finding{Kind: End, Earliest: coveredUntil, Latest: unbounded, Text: text})
 }
 
-// coveredTime returns the times between which the ledger has all sessions. It uses the fiscal readings whose clocks are
-// at least as good as worst.
+// coveredTime returns the times between which the ledger has all sessions. It uses the fiscal readings whose clocks
+// are at least as good as worst.
 func (c *checker) coveredTime(fiscalReadings []*Row, worst ClockRank) (from, until int64) {
 	first, last := c.items[0], c.items[len(c.items)-1]
 	from = first.latestBegin()

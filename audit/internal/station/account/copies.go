@@ -55,8 +55,8 @@ func (c countedSessions) firstAbove(total int64) int {
 }
 
 // joinedAroundRun returns the session that may join records from both sides of a restart, because sessions of the
-// first run in sessions begin within its running total. It returns nil if there is none, or if there are several: a run
-// that keeps overlapping other sessions follows a reset of the register.
+// first run in sessions begin within its running total. It returns nil if there is none, or if there are several: a
+// run that keeps overlapping other sessions follows a reset of the register.
 func (c countedSessions) joinedAroundRun(sessions []*item) *item {
 	var joined *item
 	for _, it := range sessions {
