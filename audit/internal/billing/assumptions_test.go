@@ -83,3 +83,15 @@ func TestABillNamesOnlyTheAssumptionsThatApply(t *testing.T) {
 		}
 	}
 }
+
+func TestAStepThatEndsJustBeforeThePeriodLacksAnEarlyWindowToo(t *testing.T) {
+	const jitter = 10 * time.Millisecond
+	early := window("a", 2, at(time.Minute-jitter), time.Minute)
+	early.Message.Disposition = recordv1.Disposition_DISPOSITION_LATE
+	o := between(0, time.Minute+jitter)
+	o.Every = Every(time.Minute)
+	b := mustBill(t, o, []*receipt.Measurement{window("a", 1, at(jitter), time.Minute), early})
+	if b.Complete || b.Steps[0].Complete {
+		t.Errorf("the first step lacks a window:\n%s", b)
+	}
+}

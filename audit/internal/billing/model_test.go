@@ -254,13 +254,18 @@ func (h *history) carries(d delivered, filter func(*receipt.Measurement) bool) b
 }
 
 // lacksEnergy reports whether some energy of p never reaches the ledger in a billable measurement. That includes an
-// interval of the previous period that extends into p.
+// interval of the previous period that extends into p, unless another meter has a part of it.
 func (h *history) lacksEnergy(p period) bool {
+	arrives := func(d delivered) bool { return h.carries(d, func(*receipt.Measurement) bool { return true }) }
+	leadIn := period{p.from, p.from}
 	if h.length > 0 {
-		p.from -= int64(h.length) - h.tolerance - 1
+		leadIn.from -= int64(h.length) - h.tolerance - 1
 	}
 	return slices.ContainsFunc(h.truth, func(d delivered) bool {
-		return p.has(d.at) && !h.carries(d, func(*receipt.Measurement) bool { return true })
+		if leadIn.has(d.at) {
+			return !slices.ContainsFunc(h.truth, func(part delivered) bool { return part.at == d.at && arrives(part) })
+		}
+		return p.has(d.at) && !arrives(d)
 	})
 }
 
@@ -372,8 +377,7 @@ func (h *history) checkCompleteness(p period, v verdict) {
 	case !h.isDamaged(p):
 		require(v.complete, "3: all data of a sound period arrived, but the bill is incomplete")
 	case h.lacksEnergy(p):
-		withLeadIn := period{p.from - int64(h.length), p.until} // checkAmounts has judged the period's own assumptions
-		require(!v.complete || h.isBroken(withLeadIn), "1: energy is not on the ledger, but the bill is complete")
+		require(!v.complete || h.namesBreach(v.assumed, p), "1: energy is not on the ledger, but the bill is complete")
 	case !v.complete:
 		h.excuse(completeness) // the energy is there, but the damage may keep the bill from proving that
 	}

@@ -38,7 +38,9 @@ func (v *variants) checkHiddenTest() {
 	signal := later[v.intN(len(later))]
 	revealed := v.billWith(v.options, v.ledger, map[*receipt.Measurement]receipt.Assessment{
 		signal: assessed(receipt.Objection{ID: receipt.CanaryRevealed})})
-	if b.Complete && revealed.Registers[0].Amount < b.Registers[0].Amount {
+	// Without a page of another period, a station's pages can lose their order. That bill has no reliable amount.
+	isComparable := revealed.Complete || v.mayBeBilled(signal)
+	if b.Complete && isComparable && revealed.Registers[0].Amount < b.Registers[0].Amount {
 		v.quirks["a complete bill includes a hidden test"] = true
 		v.want(b, fmt.Sprint("the assumption if counter ", signal.Sample.Counter, " is a signal"), named, true)
 	}

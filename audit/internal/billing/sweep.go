@@ -189,7 +189,9 @@ func (w *sweep) checkEnd(last meterSpan) {
 		w.checkStepBeforeGap(last)
 		w.addMissing(w.until, w.until, last.samples(), signedUnfinished)
 	case last.isWindowEndingAt(w.until) && !w.isFollowedAfterPeriod(last):
-		w.checkNextWindow(last, w.until, w.until)
+		if isFault := w.checkNextWindow(last, w.until, w.until); isFault {
+			w.checkStepBeforeGap(last) // a step may end just before the period does
+		}
 	case last.until > w.until && !last.isLeadIn():
 		w.addNote("the last interval ends at %s, after this period; it is billed in full", w.localTime(last.until))
 	}
@@ -220,17 +222,18 @@ func (s *span) isWindowEndingAt(boundary int64) bool { return s.slack() > 0 && s
 // checkNextWindow handles a window s that ends at the end of a period or step, and that no valid window follows. The
 // next may begin before that boundary, which is a fault at the time faultAt. If s ends exactly at the boundary, the
 // next is assumed not to begin early. Otherwise no bill could include a meter's last window.
-func (w *sweep) checkNextWindow(s meterSpan, boundary, faultAt int64) {
+func (w *sweep) checkNextWindow(s meterSpan, boundary, faultAt int64) (isFault bool) {
 	earliest := s.until - s.slack()
 	next := sort.Search(len(w.unbillable), func(i int) bool { return w.unbillable[i].from >= earliest })
 	beganEarly := next < len(w.unbillable) && w.unbillable[next].from < boundary
 	if s.until != boundary || beganEarly {
 		w.addMissing(faultAt, faultAt, s.samples(), nextWindowUnknown)
-		return
+		return true
 	}
 	w.assume(NextWindowOnTime, s.meter, earliest, boundary,
 		"the window after counter %d of meter %s, if there is one, does not begin before %s",
 		s.last, s.meter.id, w.localTime(boundary))
+	return false
 }
 
 // isFollowedAfterPeriod reports whether the window after last is on the ledger, and belongs to a later period.
