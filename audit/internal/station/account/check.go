@@ -340,6 +340,10 @@ func (c *checker) reportEnds(fiscalReadings []*Row) {
 		c.assumeTime(RightClock, last, provenUntil, coveredUntil)
 	}
 
+	// Version 1.0.0 does not name its register, so its total of zero may be that of a session after a restart.
+	if first.isFirstEver() && (first.Version1 || !first.hasRunningTotals()) {
+		c.assumeAmount(NoHiddenRestart, first, first, 0, first.earliestBegin(nil))
+	}
 	if !first.isFirstEver() {
 		if coveredFrom < first.latestBegin() && first.FirstPage() > 1 {
 			c.assumeAmount(NoHiddenError, first, first, coveredFrom, first.latestEnd)
