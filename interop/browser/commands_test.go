@@ -75,8 +75,15 @@ func (s stage) listCommands(c situation, want shown) {
 		{"meter", "measurements", c.meter}, {"affected", "--meter", c.meter}, {"meter", "bill", c.meter, "--sum", "speed"},
 	} {
 		out, complaints, _ := s.try(append(command, only...)...)
-		var got struct{ Assessment assessment } // the only row, or the bill
-		if err := json.NewDecoder(strings.NewReader(out)).Decode(&got); err != nil {
+		// The last object is the row or the bill. "affected" also lists earlier recordings that overlap it.
+		var got struct{ Assessment assessment }
+		decoder := json.NewDecoder(strings.NewReader(out))
+		err := decoder.Decode(&got)
+		for err == nil && decoder.More() {
+			got.Assessment = assessment{}
+			err = decoder.Decode(&got)
+		}
+		if err != nil {
 			s.Errorf("%s: %v\n%s", command, err, complaints)
 			continue
 		}
