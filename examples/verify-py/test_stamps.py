@@ -76,6 +76,7 @@ class Stamps(unittest.TestCase):
         return (self.folder / f"{name}.pem").read_bytes()
 
     def reply(self, text: bytes = statement(), imprint: str = "sha256", **settings: str) -> bytes:
+        """Stamps text now. Issue all certificates first, because one from a later second is not yet valid."""
         settings = {"serial": "serial", "default_policy": "1.2.3", "digests": imprint, "signer_digest": "sha256",
                     "ess_cert_id_alg": "sha256", **settings}
         (self.folder / "ts.cnf").write_text("[ts]\n" + "".join(f"{k}={v}\n" for k, v in settings.items()))
@@ -126,6 +127,7 @@ class Stamps(unittest.TestCase):
         self.refused("accuracy", self.reply(accuracy="secs:-60"))
 
     def test_end(self) -> None:
+        other = self.issue("other", "", CA)
         response, soon = self.reply(), (int(time.time()) // DAY + 2) * DAY
         self.assertAlmostEqual(self.accept(response).end, time.time() + 10 * DAY, delta=DAY)
         self.assertAlmostEqual(self.accept(response, self.root + self.signer).end, time.time() + 30 * DAY, delta=DAY)
@@ -133,7 +135,7 @@ class Stamps(unittest.TestCase):
         whole = self.root + self.middle + self.signer
         for trusted in (self.root, whole, self.middle + self.root, self.root + self.root):
             self.assertEqual(self.accept(response, b"A comment\n" + until + trusted).end, soon)
-        self.assertGreater(self.accept(response, until + self.issue("other", "", CA) + self.root).end, soon)
+        self.assertGreater(self.accept(response, until + other + self.root).end, soon)
         self.refused("after the authority's end", response, b"until 2001-01-01\n" + self.root)
         for malformed in (b"", b"until 2001-13-01\n" + self.root, self.root + until, self.root[:-40],
                           b"Until March 2001\n" + self.root, self.root * 9999):
@@ -152,9 +154,9 @@ class Stamps(unittest.TestCase):
 
     def test_files_of_authorities(self) -> None:
         cases = json.loads((HERE.parent.parent / "audit" / "timestamp" / "testdata" / "files.json").read_text())
-        response = self.reply()
         own = self.root.decode().strip()
         other = self.issue("other", "", CA).decode().strip()
+        response = self.reply()
         body = own.split("-----")[2].strip()
         for want, templates in cases.items():
             for template in templates:
@@ -178,17 +180,19 @@ class Stamps(unittest.TestCase):
                     self.assertNotEqual(outcome, "trusted", ascii(changed))
 
     def test_no_other_path_lifts_a_limit(self) -> None:
-        response = self.reply()
         other = self.issue("other", "", CA)
         certify = f"req -config req.cnf -x509 -addext {CA} "
-        crossed = certify + "-key middle.key -subj /CN=middle -CA other.pem -CAkey other.key"
+        cross = certify + "-key middle.key -subj /CN=middle -CA other.pem -CAkey other.key"
+        crossed = self.openssl(cross)
+        crossed_sha1 = self.openssl(cross + " -sha1")
         renamed = self.openssl(certify + "-key root.key -subj /CN=renamed")
-        for file in (self.openssl(crossed) + self.root, other + self.openssl(crossed) + self.root,
-                     other + self.openssl(crossed + " -sha1"), renamed + self.middle):
+        namesake = self.issue("root", "", CA)
+        response = self.reply()
+        for file in (crossed + self.root, other + crossed + self.root, other + crossed_sha1, renamed + self.middle):
             self.assertEqual(self.outcome(PASSED_LIMIT + file, response), "limited")
         self.assertEqual(self.outcome(PASSED_LIMIT + self.root + self.signer, response), "refused")
         self.accept(response, PASSED_LIMIT + other + b"until 9999-12-31\n" + self.signer)
-        self.accept(response, PASSED_LIMIT + self.issue("root", "", CA) + self.root)  # a namesake
+        self.accept(response, PASSED_LIMIT + namesake + self.root)
 
     def test_keys_reserved_for_pss(self) -> None:
         root = self.issue("root", "", CA, "rsa-pss")
@@ -238,7 +242,8 @@ class Stamps(unittest.TestCase):
             self.assertEqual(self.outcome(self.root, self.reply()), want, extensions)
 
     def test_invalid_chains(self) -> None:
-        self.refused("no valid chain", self.reply(), self.issue("root", "", CA))  # the same name with another key
+        namesake = self.issue("root", "", CA)  # the same name with another key
+        self.refused("no valid chain", self.reply(), namesake)
         for root, middle in ((CA + ",pathlen:0", CA), (CA, "basicConstraints=CA:FALSE"),
                              (CA, CA + " -addext keyUsage=cRLSign"), (CA, CA + " -addext 1.2.3=critical,DER:0500"),
                              (CA, CA + " -addext nameConstraints=permitted;DNS:example.org")):
