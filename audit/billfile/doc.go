@@ -12,5 +12,6 @@
 //
 // Known hole: a file cannot show that the meter has no later counter. A later sample never changes a complete amount,
 // but it can contradict an interval and so make the bill incomplete. ExamineLater reads such samples from a replica,
-// whose word on the newest counter it must take.
+// and has the ledger's blocks searched for those that the replica left out. If readers are restricted, it must take the
+// replica's word for a refusal, and a caller who may not read the blocks must also take it for the newest counter.
 package billfile

@@ -1,21 +1,28 @@
 package billfile
 
 import (
+	"errors"
 	"fmt"
 	"iter"
+	"math"
 	"slices"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/audit/internal/billing"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/tlog"
 )
 
 // Later describes the meter's counters after the last one in a file.
 type Later struct {
-	// Examined reports that the bill was computed again with every counter up to Newest.
+	// Examined reports that the bill was computed again with every counter up to Newest, except the absent ones.
 	Examined bool `json:"examined"`
-	// Newest is the meter's newest counter according to a replica, which nothing proves. It is 0 if none was read.
+	// Newest is the meter's newest counter. It is 0 if none was read.
 	Newest uint64 `json:"newestCounter,omitempty"`
+	// NewestProven reports that the ledger's blocks have no counter above Newest. Otherwise Newest is a replica's word.
+	NewestProven bool `json:"newestProven,omitempty"`
+	// Absent is the number of counters below Newest that the blocks prove to be late or not recorded.
+	Absent uint64 `json:"absentCounters,omitempty"`
 	// Why is the reason why a replica's counters were not all examined.
 	Why string `json:"why,omitempty"`
 	// ChangeBill reports that later counters contradict the file's intervals, or add to them.
@@ -27,20 +34,39 @@ type LaterRecords struct {
 	Newest uint64 // the meter's newest counter, according to the replica
 	// Rows yields verified measurements of the meter, in the order of their counters. It can be called several times.
 	Rows iter.Seq2[billing.Row, error]
+	// SearchBlocks returns nil only if the ledger's blocks prove that no counter of the gaps was recorded in time.
+	// The gaps are ascending.
+	SearchBlocks func([]Gap) error
+	// Restricted reports that the certified configuration restricts readers, so that a replica may refuse the caller.
+	Restricted bool
+}
+
+// A Gap is a range of counters that a replica did not supply.
+type Gap struct {
+	First, Last uint64 // inclusive
+	// The ledger accepts these counters only with capture times in this span (rule S2). The end is exclusive, and 0
+	// means no bound.
+	FromUnixNano, UntilUnixNano int64
 }
 
 // laterFindings holds the result of ExamineLater.
 type laterFindings struct {
 	Later
-	bill *billing.Bill // of the file's records and the later ones, without tariffs; nil if none were read
-	err  error         // why the replica's answer is unusable
+	bill   *billing.Bill // of the file's records and the later ones, without tariffs; nil if none were read
+	err    error         // why the replica's answer is unusable
+	gapErr error         // why a usable answer cannot confirm a complete file
 }
+
+// StatementsTree returns the tree in which the statements are proven. The blocks that [LaterRecords] searches must
+// include that tree. The file must be neither forged nor uncheckable.
+func (v *Verified) StatementsTree() tlog.Checkpoint { return v.statements.tree }
 
 // ExamineLater computes the bill again with the counters that follow the file's, and updates the outcome. The amounts
 // remain those of the file, and the outcome never improves. It does nothing if the file is forged or uncheckable.
 //
-// unavailable is the error from fetching later. If the caller may not read the measurements, they remain unexamined.
-// After any other error the file is unconfirmed.
+// unavailable is the error from fetching later. If readers are restricted and the replica refuses the measurements,
+// they remain unexamined. After any other error the file is unconfirmed. A complete file also becomes unconfirmed if
+// the later counters have a gap, and the caller may not search the blocks for it.
 func (v *Verified) ExamineLater(later LaterRecords, unavailable error) error {
 	if v.Bill == nil {
 		return nil
@@ -50,26 +76,39 @@ func (v *Verified) ExamineLater(later LaterRecords, unavailable error) error {
 		v.later, err = v.readLater(later)
 	}
 	switch {
+	case later.mayRefuse(err):
+		const why = "the replica reports that the caller may not read this meter's measurements"
+		v.later = laterFindings{Later: Later{Why: why}}
 	case reason.Of(err) == reason.PermissionDenied:
-		v.later = laterFindings{Later: Later{Why: "the caller may not read this meter's measurements"}}
+		v.later = laterFindings{err: errors.New("the replica refuses the caller, although everybody may read this " +
+			"network's measurements; ask another replica")}
 	case err != nil:
 		v.later = laterFindings{err: err}
 	}
 	v.conclude()
+	if v.Outcome == Unconfirmed && v.later.gapErr != nil {
+		return v.later.gapErr
+	}
 	return v.later.err
+}
+
+// mayRefuse reports whether err is a refusal that an honest replica can give.
+func (l LaterRecords) mayRefuse(err error) bool {
+	return l.Restricted && reason.Of(err) == reason.PermissionDenied
 }
 
 // readLater runs the billing engine on the file's rows, followed by the later ones. It keeps no later row in memory.
 func (v *Verified) readLater(later LaterRecords) (found laterFindings, err error) {
-	if inFile := v.rows[len(v.rows)-1].Measurement.Sample.Counter; later.Newest < inFile {
+	inFile := v.rows[len(v.rows)-1].Measurement.Sample
+	if later.Newest < inFile.Counter {
 		return found, fmt.Errorf("the replica's newest counter is %d, but the file has counter %d; ask another replica",
-			later.Newest, inFile)
+			later.Newest, inFile.Counter)
 	}
 
 	var received counterRun
 	rows := func(fromUnixNano int64) iter.Seq2[billing.Row, error] {
 		return func(yield func(billing.Row, error) bool) {
-			received = counterRun{last: v.LastCounter}
+			received = counterRun{last: v.LastCounter, lastUnixNano: inFile.CapturedAtUnixNano}
 			for row, err := range v.rowsFrom(fromUnixNano) {
 				if !yield(row, err) {
 					return
@@ -77,7 +116,7 @@ func (v *Verified) readLater(later LaterRecords) (found laterFindings, err error
 			}
 			for row, err := range later.Rows {
 				if err == nil {
-					received.add(row.Measurement.Sample.Counter)
+					received.add(row)
 				}
 				if !yield(row, err) {
 					return
@@ -93,32 +132,61 @@ func (v *Verified) readLater(later LaterRecords) (found laterFindings, err error
 		return found, err
 	}
 
-	found.Newest = max(later.Newest, received.last)
-	received.add(found.Newest + 1)
-	found.Examined = received.skipped == 0
-	switch {
-	case received.skipped == 1:
-		found.Why = fmt.Sprintf("the replica did not supply counter %d", received.firstSkipped)
-	case received.skipped > 1:
-		found.Why = fmt.Sprintf("the replica did not supply %d of them, beginning with counter %d",
-			received.skipped, received.firstSkipped)
+	gaps := received.gapsAndTail()
+	switch err := later.SearchBlocks(gaps); {
+	case err == nil:
+		found.Later = Later{Examined: true, Newest: received.last, NewestProven: true, Absent: received.skipped}
+	case later.mayRefuse(err):
+		found.Newest = max(later.Newest, received.last)
+		found.noteUnsupplied(received.skipped+found.Newest-received.last, gaps[0].First)
+	default:
+		return found, err
 	}
 	return found, nil
+}
+
+// noteUnsupplied records that the replica left out count counters from first onwards, and that nothing proves why.
+func (f *laterFindings) noteUnsupplied(count, first uint64) {
+	switch count {
+	case 0:
+		f.Examined = true
+		return
+	case 1:
+		f.Why = fmt.Sprintf("the replica did not supply counter %d", first)
+	default:
+		f.Why = fmt.Sprintf("the replica did not supply %d of them, beginning with counter %d", count, first)
+	}
+	f.gapErr = fmt.Errorf("later counter %d is lost, in flight or withheld, and the caller may not read the blocks "+
+		"that show which; ask another replica, or ask an observer to verify the file", first)
 }
 
 // A counterRun finds the gaps between ascending counters.
 type counterRun struct {
 	last         uint64
+	lastUnixNano int64 // the capture time of last
+	gaps         []Gap
 	skipped      uint64 // the number of counters in all gaps
-	firstSkipped uint64
 }
 
-func (r *counterRun) add(counter uint64) {
-	if r.skipped == 0 {
-		r.firstSkipped = r.last + 1
+func (r *counterRun) add(row billing.Row) {
+	sample := row.Measurement.Sample
+	if sample.Counter > r.last+1 {
+		r.gaps = append(r.gaps, Gap{
+			First:         r.last + 1,
+			Last:          sample.Counter - 1,
+			FromUnixNano:  r.lastUnixNano,
+			UntilUnixNano: sample.CapturedAtUnixNano + 1,
+		})
+		r.skipped += sample.Counter - r.last - 1
 	}
-	r.skipped += counter - r.last - 1
-	r.last = counter
+	r.last = sample.Counter
+	r.lastUnixNano = sample.CapturedAtUnixNano
+}
+
+// gapsAndTail returns the gaps, followed by one that has all counters after the last.
+func (r *counterRun) gapsAndTail() []Gap {
+	tail := Gap{First: r.last + 1, Last: math.MaxUint64, FromUnixNano: r.lastUnixNano}
+	return append(slices.Clone(r.gaps), tail)
 }
 
 // applyLater sets v.Later, and adds to the file's bill what the later counters show.
@@ -181,6 +249,13 @@ func formatAmounts(bill *billing.Bill) string {
 // LaterScope returns a clause that states which later counters were examined.
 func (v *Verified) LaterScope() string {
 	switch later := v.Later; {
+	case later.NewestProven && later.Newest <= v.LastCounter:
+		return "the ledger has no later counter"
+	case later.NewestProven && later.Absent > 0:
+		return fmt.Sprintf("later counters are examined up to %d, the newest on the ledger, except %d (late or not "+
+			"recorded)", later.Newest, later.Absent)
+	case later.NewestProven:
+		return fmt.Sprintf("later counters are examined up to %d, the newest on the ledger", later.Newest)
 	case later.Examined && later.Newest <= v.LastCounter:
 		return "the replica reports no later counter"
 	case later.Examined:

@@ -6,13 +6,19 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/audit/billfile"
 	"github.com/lacre-metrology/lacre/audit/bills"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/state/statetest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
 // consult does what --today does, with an honest replica.
@@ -31,6 +37,7 @@ func (l *ledger) consult(v *billfile.Verified) {
 func (h *history) checkLater(name string, v *billfile.Verified, bill *bills.Bill) {
 	wasComplete := v.Outcome == billfile.Complete
 	inFile := energyOf(v.Bill.Sum)
+	h.checkWithholding(name, v)
 	h.consult(v)
 	h.checkAgainstTruth(name, v)
 
@@ -47,7 +54,7 @@ func (h *history) checkLater(name string, v *billfile.Verified, bill *bills.Bill
 	switch {
 	case complete && (contradicted || !bill.Complete || !wasComplete),
 		!complete && wasComplete && bill.Complete && !h.inventsReadings, // an earlier table may explain a jump
-		v.Later.Examined == hasGap,
+		!v.Later.Examined,
 		!v.Later.ChangeBill && (inFile != energyOf(bill.Sum) || wasComplete && !complete),
 		energyOf(v.Bill.Sum) != inFile:
 		h.TB.Fatalf("%s, with the later counters:\n%s\n%s", name, v, bill)
@@ -56,6 +63,22 @@ func (h *history) checkLater(name string, v *billfile.Verified, bill *bills.Bill
 	h.counts.note("later counters add to a file", inFile != energyOf(bill.Sum))
 	h.counts.note("later counters leave a file complete", complete && len(later) > 0)
 	h.counts.note("a later counter is lost", hasGap)
+}
+
+// checkWithholding examines a file with replicas that hide the first later counter which was recorded in time.
+func (h *history) checkWithholding(name string, v *billfile.Verified) {
+	later := h.samples[v.LastCounter:]
+	i := slices.IndexFunc(later, func(s *signedTable) bool { return !s.lost && !slices.Contains(h.late, s.Capture) })
+	h.counts.note("a replica withholds a later counter", i >= 0)
+	if i < 0 {
+		return
+	}
+	counter := later[i].Sample.Counter
+	for _, replica := range []faultyReplica{{withheld: counter}, {newest: counter - 1}} {
+		if err := h.examineLater(v, replica); err == nil || v.Outcome != billfile.Unconfirmed {
+			h.TB.Fatalf("%s, with the replica %+v:\n%s", name, replica, v)
+		}
+	}
 }
 
 // endEarly examines the later counters of the shortest file and of the shortest complete one.
@@ -76,8 +99,24 @@ func (f forger) endEarly(bill *bills.Bill) {
 // A faultyReplica changes the answers about a meter's measurements.
 type faultyReplica struct {
 	ledgerv1.LedgerServiceClient
-	meterErr, listErr error
-	newest, withheld  uint64 // counters, or 0
+	meterErr, listErr, blocksErr error
+	newest, withheld             uint64 // counters, or 0
+}
+
+// examineLater examines the later counters of a file with the faults of replica.
+func (l *ledger) examineLater(v *billfile.Verified, replica faultyReplica) error {
+	reader := l.reader()
+	replica.LedgerServiceClient = reader.Client
+	reader.Client = replica
+	return reader.ExamineLater(l.TB.Context(), v)
+}
+
+func (r faultyReplica) StreamBlocks(ctx context.Context, request *ledgerv1.StreamBlocksRequest,
+	_ ...grpc.CallOption) (grpc.ServerStreamingClient[ledgerv1.StreamBlocksResponse], error) {
+	if r.blocksErr != nil && request.GetView() == blocks.Records {
+		return nil, r.blocksErr
+	}
+	return r.LedgerServiceClient.StreamBlocks(ctx, request)
 }
 
 func (r faultyReplica) GetMeter(ctx context.Context, request *ledgerv1.GetMeterRequest,
@@ -115,36 +154,103 @@ func TestLaterCountersMarkTheHourThatTheyContradict(t *testing.T) {
 	}
 }
 
+var errRefused = reason.New(reason.PermissionDenied, "only observers")
+
+// A laterCase is the expected result for a file, given a replica.
+type laterCase struct {
+	replica  faultyReplica
+	want     billfile.Outcome
+	examined bool
+	says     string
+}
+
+func (l *ledger) checkLaterCases(file *bills.File, cases []laterCase) {
+	l.TB.Helper()
+	for _, c := range cases {
+		v := must(l.verify(file.Content))
+		err := l.examineLater(v, c.replica)
+		if v.Outcome != c.want || v.Later.Examined != c.examined || !strings.Contains(v.String(), c.says) ||
+			(err != nil) != (c.want == billfile.Unconfirmed) || v.Bill.Complete != (c.want == billfile.Complete) {
+			l.TB.Errorf("want %s with %q, but the error is %v:\n%s", c.want, c.says, err, v)
+		}
+	}
+}
+
+func (l *ledger) restrictReaders() {
+	next := proto.CloneOf(l.Config)
+	next.Header = l.Header(record.SubjectNetwork)
+	next.Visibility = []*recordv1.Visibility{{Audience: recordv1.Audience_AUDIENCE_CONCERNED}}
+	l.Accept(l.Sign(next, statetest.Root("org-00"), statetest.Root("org-01"), statetest.Root("org-02")))
+}
+
 func TestLaterCountersAreExaminedOnlyIfTheReplicaSuppliesThem(t *testing.T) {
 	l := threeHours(t)
 	_, file := l.file(slots(0, 12))
 	l.sendAll(steady(12, 16), inflated(steady(4, 8)), steady(16, 20))
 	broken := errors.New("the disk is broken")
-	for _, c := range []struct {
-		replica  faultyReplica
-		want     billfile.Outcome
-		examined bool
-		says     string
-	}{
+	l.checkLaterCases(file, []laterCase{
 		{faultyReplica{}, billfile.Incomplete, true, "counter 5: measured twice, with different results"},
-		{faultyReplica{withheld: 5}, billfile.Complete, false, "the replica did not supply counter 5."},
-		{faultyReplica{withheld: 6}, billfile.Incomplete, false, "the replica did not supply counter 6."},
-		{faultyReplica{newest: 1<<64 - 1}, billfile.Incomplete, false, "beginning with counter 7."},
-		{faultyReplica{newest: 4}, billfile.Complete, true, "up to 4, which the replica reports as the newest"},
+		{faultyReplica{withheld: 5}, billfile.Unconfirmed, false, "did not supply counter 5, which is on the ledger"},
+		{faultyReplica{withheld: 6}, billfile.Unconfirmed, false, "did not supply counter 6, which is on the ledger"},
+		{faultyReplica{newest: 1<<64 - 1}, billfile.Incomplete, true, "up to 6, the newest on the ledger."},
+		{faultyReplica{newest: 4}, billfile.Unconfirmed, false, "did not supply counter 5, which is on the ledger"},
+		{faultyReplica{newest: 3}, billfile.Unconfirmed, false, "did not supply counter 4, which is on the ledger"},
 		{faultyReplica{newest: 2}, billfile.Unconfirmed, false, "the replica's newest counter is 2"},
 		{faultyReplica{meterErr: broken}, billfile.Unconfirmed, false, "Later counters are not examined."},
 		{faultyReplica{listErr: broken}, billfile.Unconfirmed, false, "the disk is broken"},
-		{faultyReplica{listErr: reason.New(reason.PermissionDenied, "only observers")}, billfile.Complete, false,
-			"Later counters are not examined, because the caller may not read"},
-	} {
-		v := must(l.verify(file.Content))
-		reader := l.reader()
-		c.replica.LedgerServiceClient = reader.Client
-		reader.Client = c.replica
-		err := reader.ExamineLater(t.Context(), v)
-		if v.Outcome != c.want || v.Later.Examined != c.examined || !strings.Contains(v.String(), c.says) ||
-			(err != nil) != (c.want == billfile.Unconfirmed) {
-			t.Errorf("want %s with %q, but the error is %v:\n%s", c.want, c.says, err, v)
-		}
+		{faultyReplica{newest: 4, blocksErr: broken}, billfile.Unconfirmed, false, "the disk is broken"},
+		{faultyReplica{listErr: errRefused}, billfile.Unconfirmed, false, "although everybody may read"},
+		{faultyReplica{newest: 4, blocksErr: errRefused}, billfile.Unconfirmed, false, "although everybody may read"},
+	})
+
+	l.restrictReaders()
+	l.checkLaterCases(file, []laterCase{
+		{faultyReplica{listErr: errRefused}, billfile.Complete, false,
+			"Later counters are not examined, because the replica reports that the caller may not read"},
+		{faultyReplica{withheld: 5}, billfile.Unconfirmed, false, "which is on the ledger"},
+		{faultyReplica{withheld: 5, blocksErr: errRefused}, billfile.Unconfirmed, false,
+			"the replica did not supply counter 5."},
+		{faultyReplica{withheld: 6, blocksErr: errRefused}, billfile.Incomplete, false,
+			"the replica did not supply counter 6."},
+		{faultyReplica{newest: 1<<64 - 1, blocksErr: errRefused}, billfile.Incomplete, false,
+			"beginning with counter 7."},
+		{faultyReplica{newest: 4, blocksErr: errRefused}, billfile.Complete, true,
+			"up to 4, which the replica reports as the newest"},
+	})
+}
+
+func TestALostLaterCounterIsToldFromAWithheldOne(t *testing.T) {
+	l := threeHours(t)
+	_, file := l.file(slots(0, 12))
+	l.sendAll(steady(12, 16))
+	sign(l.home, steady(16, 20)) // counter 5 is lost
+	l.sendAll(steady(20, 24))
+	overtaken := sign(l.home, inflated(steady(4, 8)))
+	l.sendAll(steady(24, 28))
+	l.checkLaterCases(file, []laterCase{
+		{faultyReplica{}, billfile.Complete, true, "up to 8, the newest on the ledger, except 2 (late or not recorded)"},
+	})
+
+	lastMomentInTime := overtaken.Sample.CapturedAtUnixNano + l.Config.GetLimits().GetLatenessBoundNano()
+	l.waitUntil(time.Unix(0, lastMomentInTime))
+	l.deliver(overtaken)
+	l.restrictReaders()
+	l.checkLaterCases(file, []laterCase{
+		{faultyReplica{}, billfile.Incomplete, true, "counter 7: measured twice"},
+		{faultyReplica{withheld: 7}, billfile.Unconfirmed, false, "counter 7, which is on the ledger"},
+		{faultyReplica{withheld: 7, blocksErr: errRefused}, billfile.Unconfirmed, false, "ask an observer"},
+	})
+}
+
+func TestLaterCountersNeedTheLedgerOfTodaysStatements(t *testing.T) {
+	l := threeHours(t)
+	_, file := l.file(slots(0, 12))
+	past := threeHours(t)
+	l.sendAll(inflated(steady(4, 8)))
+	v := must(l.verify(file.Content))
+	l.consult(v)
+	if err := past.reader().ExamineLater(t.Context(), v); err == nil {
+		t.Error("a replica that went back causes no error")
 	}
+	wantOutcome(t, v, billfile.Unconfirmed)
 }

@@ -31,6 +31,7 @@ type Standing struct {
 type provenStatements struct {
 	bySubject map[string][]receipt.Stated // each in order
 	register  *state.Register
+	tree      tlog.Checkpoint
 	asOf      time.Time // no other statement existed at this time
 	blockTime time.Time // of the tree's last block
 	isToday   bool      // the statements are a replica's answer, and not the file's
@@ -66,6 +67,7 @@ func (s Standing) open(certificate *tlog.Certificate) (*provenStatements, error)
 	const latestSecond = 1 << 33 // as for receipts
 	p := &provenStatements{
 		bySubject: map[string][]receipt.Stated{},
+		tree:      tree,
 		asOf:      time.Unix(int64(min(certificate.MedianTime(), latestSecond)), 0).UTC(),
 		blockTime: time.Unix(0, lastHeader.GetBlockTimeUnixNano()).UTC(),
 	}

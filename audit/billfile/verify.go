@@ -28,7 +28,7 @@ type Outcome string
 const (
 	Forged      Outcome = "forged"      // a signature or a proof is false
 	Uncheckable Outcome = "uncheckable" // the trust bundle or a statement is missing, or the claims give no bill
-	Unconfirmed Outcome = "unconfirmed" // replaced signers, no answer from today's ledger, or other zone data
+	Unconfirmed Outcome = "unconfirmed" // replaced signers, no full answer from today's ledger, or other zone data
 	Contested   Outcome = "contested"   // a statement contests or corrects a billed record
 	Incomplete  Outcome = "incomplete"  // the file does not account for the whole period
 	Complete    Outcome = "complete"
@@ -254,6 +254,12 @@ func (v *Verified) conclude() {
 		v.Outcome = Contested
 	case !v.Bill.Complete:
 		v.Outcome = Incomplete
+	case v.later.gapErr != nil:
+		// A gap can be honest, so it hides no objection and no fault that is already proven.
+		v.Outcome = Unconfirmed
+		v.Problem = v.later.gapErr.Error()
+		v.Bill.Complete = false
+		v.Bill.Open = append(v.Bill.Open, "a later counter was not examined")
 	case v.ZoneDifference != nil && v.Claims.Tariffs != nil:
 		// The total does not depend on the zone, so a file without tariffs is complete on every computer.
 		v.Outcome = Unconfirmed

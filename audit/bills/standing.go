@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/audit/billfile"
-	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -43,23 +42,6 @@ func (l Ledger) Today(ctx context.Context, file *billfile.Verified) (today billf
 	today.Current.Prefixes = []receiptcheck.Prefix{prefix}
 	today.Standing, err = l.fetchStanding(ctx, newest.Head, file.Claims.Meter, file.Modules())
 	return today, err
-}
-
-// ExamineLater passes the counters after those of a file to [billfile.Verified.ExamineLater]. Call it after Update. It
-// verifies the receipt of each later measurement, because an interval can be signed at any time.
-func (l Ledger) ExamineLater(ctx context.Context, file *billfile.Verified) error {
-	meter, err := l.Client.GetMeter(ctx, &ledgerv1.GetMeterRequest{MeterId: file.Claims.Meter})
-	if err == nil {
-		err = l.readTests(ctx)
-	}
-	if err != nil {
-		return file.ExamineLater(billfile.LaterRecords{}, err)
-	}
-	inFile := measurements.Counters{{First: 1, Last: file.LastCounter}}
-	return file.ExamineLater(billfile.LaterRecords{
-		Newest: meter.GetNewestCounter(),
-		Rows:   l.selectedRows(ctx, measurements.Options{Meter: file.Claims.Meter, Have: inFile}),
-	}, nil)
 }
 
 // certificateOfNewestKeys returns the certificate of the newest block. If that block changes the replicas, its

@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/interval"
@@ -75,7 +78,7 @@ func (h household) billFile() []byte {
 }
 
 func (h household) proveRegister() []byte {
-	var ranges []state.KeyRange
+	ranges := state.ResidentRanges()
 	for _, prefix := range []string{state.PrefixMeter, state.PrefixAlgorithm, state.PrefixDoubt, state.PrefixCanary} {
 		ranges = append(ranges, state.WithPrefix(prefix))
 	}
@@ -93,7 +96,24 @@ func (h household) GetCheckpoint(context.Context,
 
 func (h household) GetRegisterProof(context.Context,
 	*ledgerv1.GetRegisterProofRequest) (*ledgerv1.GetRegisterProofResponse, error) {
-	return &ledgerv1.GetRegisterProofResponse{Proof: h.proveRegister()}, nil
+	head := h.Store.Head()
+	return &ledgerv1.GetRegisterProofResponse{
+		Height:          head.Height,
+		CertifiedHeight: head.Height,
+		Header:          h.Prove(head.Size - 1),
+		Certificate:     h.Newest().Text(),
+		Proof:           h.proveRegister(),
+	}, nil
+}
+
+// restrictReaders records the configuration under which GetMeter may refuse.
+func (h household) restrictReaders() {
+	next := proto.CloneOf(h.Config)
+	next.Header = h.Header(record.SubjectNetwork)
+	next.Visibility = []*recordv1.Visibility{{Audience: recordv1.Audience_AUDIENCE_CONCERNED}}
+	signed := h.Sign(next, statetest.Root("org-00"), statetest.Root("org-01"), statetest.Root("org-02"))
+	h.noteConfiguration(h.Accept(signed))
+	h.Config = next
 }
 
 // GetMeter refuses, because the household may read only public data.
@@ -128,6 +148,7 @@ func TestB6_ABillFileOutlivesItsSigners(t *testing.T) {
 		w.write("all.pem", w.authorities[0].PEM())
 		w.write("founding.trust", h.trust().Bytes())
 		existed := "The records existed by " + stampedNow().Format(time.RFC3339)
+		h.restrictReaders()
 		w.live(h.ledger, 2027)
 
 		confirm := func() {
@@ -168,5 +189,37 @@ func TestB6_ABillFileOutlivesItsSigners(t *testing.T) {
 		w.expect(2, verify, unconfirmed)
 		w.ask(1, h, verify+" --today", "not part of today's ledger")
 		w.renew(1, h, "@bill.zip", "not part of today's ledger")
+	})
+}
+
+// A secretiveReplica reports a second counter, and supplies neither that counter nor any block.
+type secretiveReplica struct{ household }
+
+func (secretiveReplica) GetMeter(context.Context, *ledgerv1.GetMeterRequest) (*ledgerv1.GetMeterResponse, error) {
+	return &ledgerv1.GetMeterResponse{NewestCounter: 2, Missing: []*ledgerv1.CounterRange{{First: 2, Last: 2}}}, nil
+}
+
+func (secretiveReplica) StreamBlocks(*ledgerv1.StreamBlocksRequest,
+	grpc.ServerStreamingServer[ledgerv1.StreamBlocksResponse]) error {
+	return reason.New(reason.PermissionDenied, "only observers may read all measurements")
+}
+
+func TestABillFileIsNotConfirmedAcrossAnUnexplainedGap(t *testing.T) {
+	socketstest.Simulate(t, func(t *testing.T) {
+		const verify = "verify @bill.zip --trust @newest.trust --today"
+		w := newWorld(t)
+		h := foundHousehold(t, 720)
+		w.write("bill.zip", h.billFile())
+		h.restrictReaders()
+		h.grow()
+		w.write("newest.trust", h.trust().Bytes())
+		replica := secretiveReplica{h}
+		w.ask(2, replica, verify, "Not confirmed: later counter 2 is lost, in flight or withheld", "ask an observer")
+		w.ask(2, replica, verify+" --json", `"outcome": "unconfirmed"`, `"complete": false`, `"examined": false`)
+
+		// The gap does not hide an objection.
+		span := &recordv1.CaptureSpan{FromUnixNano: year(2026).UnixNano(), UntilUnixNano: year(2027).UnixNano()}
+		h.Accept(h.Sign(h.Doubt(record.SubjectMeter("m-1"), span), statetest.Body()))
+		w.ask(1, replica, verify+" --require-unchallenged", "Contested")
 	})
 }
