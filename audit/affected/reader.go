@@ -37,7 +37,7 @@ type Total struct {
 	Late            uint64   `json:"late"`
 	FirstAt         string   `json:"firstAt,omitempty"` // capture times, RFC 3339
 	LastAt          string   `json:"lastAt,omitempty"`
-	Complete        bool     `json:"complete"`          // nothing is missing or open
+	Complete        bool     `json:"complete"`          // nothing is missing, open or unconfirmed
 	Missing         []Gap    `json:"missing"`           // counters not on the ledger, or omitted by the replica
 	Open            []Gap    `json:"open"`              // other reasons why the list may be incomplete
 	Coming          int      `json:"coming"`            // meters that may have newer, unrecorded measurements
@@ -83,6 +83,7 @@ func (s *Scope) Reader(client ledgerv1.LedgerServiceClient, o Options) *Reader {
 	r := &Reader{scope: s, client: client, Options: o, have: make([]measurements.Counters, len(s.Parts)),
 		of: map[string][]int{}, usable: make([][]measurements.Place, len(s.Parts)),
 		Total: Total{CertifiedHeight: s.CertifiedHeight, AsOf: s.AsOf, Missing: []Gap{}, Open: []Gap{}}}
+	r.Total.Unconfirmed = s.unconfirmed
 	r.toMatch = make([]measurements.Counters, len(s.Parts))
 	for i, part := range s.Parts {
 		r.of[part.Meter] = append(r.of[part.Meter], i)
@@ -154,7 +155,7 @@ func (r *Reader) Rows(ctx context.Context) iter.Seq2[*measurements.Row, error] {
 			}
 			begin(i + ahead)
 		}
-		r.Total.Complete = len(r.Total.Missing) == 0 && len(r.Total.Open) == 0
+		r.Total.Complete = len(r.Total.Missing) == 0 && len(r.Total.Open) == 0 && r.Total.Unconfirmed == ""
 	}
 }
 
@@ -294,8 +295,12 @@ func (t *Total) String() string {
 		local := func(at int64) string { return time.Unix(0, at).In(cmp.Or(t.Zone, time.UTC)).Format(time.RFC3339Nano) }
 		fmt.Fprintf(&b, "; captured from %s to %s", local(t.first), local(t.last))
 	}
-	fmt.Fprintf(&b, "\nthe list of meters is complete according to the ledger's statements up to block %d of %s\n",
-		t.CertifiedHeight, t.AsOf)
+	meters := "is complete according to"
+	if t.Unconfirmed != "" {
+		meters = "is taken from"
+	}
+	fmt.Fprintf(&b, "\nthe list of meters %s the ledger's statements up to block %d of %s\n",
+		meters, t.CertifiedHeight, t.AsOf)
 	if t.Measurements > 0 {
 		fmt.Fprintf(&b, "assessment: %s\n", &t.Outcomes)
 	}
@@ -309,6 +314,8 @@ func (t *Total) String() string {
 		fmt.Fprintf(&b, "not known to be complete: meter %s: %s\n", gap.Meter, gap.Why)
 	}
 	switch {
+	case t.Unconfirmed != "":
+		b.WriteString("not known to be complete: the ledger is not confirmed\n")
 	case t.Complete && len(t.Stale) > 0:
 		b.WriteString("complete: no counter of these meters is missing, but earlier rows of the file are out of date\n")
 	case t.Complete:

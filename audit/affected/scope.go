@@ -60,7 +60,8 @@ type Scope struct {
 	CertifiedHeight uint64           // the newest block whose statements count
 	AsOf            string           // its time, RFC 3339
 
-	modules map[digest.Digest]*approval.Approval // first approval of each module
+	modules     map[digest.Digest]*approval.Approval // first approval of each module
+	unconfirmed string                               // as in history.Register
 }
 
 // Part is a range of one meter's capture times in which measurements may match.
@@ -107,10 +108,11 @@ func Read(ctx context.Context, replica history.Replica, bundle *trust.Bundle, q 
 	return replica.Register(ctx, bundle)
 }
 
-// Find returns the meters and periods that match q.
+// Find returns the meters and periods that match q. If none does, the error is ErrNothing, or wraps
+// history.ErrUndecided if the register is unconfirmed.
 func Find(register *history.Register, q Question) (*Scope, error) {
 	s := &Scope{CertifiedHeight: register.CertifiedHeight, modules: map[digest.Digest]*approval.Approval{},
-		AsOf: notation.Moment(register.BlockTimeUnixNano)}
+		AsOf: notation.Moment(register.BlockTimeUnixNano), unconfirmed: register.Unconfirmed}
 	for module, stated := range register.Modules {
 		terms, err := approval.ParseAccepted(stated[0].Envelope.Payload)
 		if err != nil {
@@ -138,6 +140,9 @@ func Find(register *history.Register, q Question) (*Scope, error) {
 			part.Meter = id
 			s.Parts = append(s.Parts, part)
 		}
+	}
+	if len(s.Parts) == 0 && s.unconfirmed != "" {
+		return nil, fmt.Errorf("no meter matches, but %w. %s", history.ErrUndecided, s.unconfirmed)
 	}
 	if len(s.Parts) == 0 {
 		return nil, ErrNothing

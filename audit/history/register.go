@@ -9,6 +9,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
 // Register holds every statement on every meter and module up to a certified block, in
@@ -18,6 +20,8 @@ type Register struct {
 	Modules           map[digest.Digest][]receipt.Stated
 	CertifiedHeight   uint64
 	BlockTimeUnixNano int64 // time of the certified block
+	// Unconfirmed is a notice that only replaced keys certify that block (rule B6).
+	Unconfirmed string
 }
 
 // Counted returns an iterator over blocks that calls the callback with the height of each block.
@@ -42,13 +46,18 @@ func ReadRegister(blocks Blocks, bundle *trust.Bundle) (*Register, error) {
 	if err != nil {
 		return nil, err
 	}
-	return registerOf(c.history(ledger.Head()))
+	return registerOf(c, ledger, bundle)
 }
 
 // registerOf groups statements on meters and modules by subject.
-func registerOf(h *History) (*Register, error) {
+func registerOf(c *Chronicle, ledger *follower.Snapshot, bundle *trust.Bundle) (*Register, error) {
+	h := c.history(ledger.Head())
 	r := &Register{Meters: map[string][]receipt.Stated{}, Modules: map[digest.Digest][]receipt.Stated{},
 		CertifiedHeight: h.CertifiedHeight, BlockTimeUnixNano: h.BlockTimeUnixNano}
+	if !blocks.Current(bundle, ledger.Certificate()) {
+		r.Unconfirmed = blocks.Unconfirmed
+	}
+
 	for _, e := range h.Entries {
 		subject, err := state.SubjectOf(e.Envelope)
 		if err != nil {

@@ -95,7 +95,7 @@ func (r Replica) Register(ctx context.Context, bundle *trust.Bundle, meters ...s
 	if err != nil {
 		return nil, err
 	}
-	return registerOf(c.history(ledger.Head()))
+	return registerOf(c, ledger, bundle)
 }
 
 // Prove is like Current for the network of a trust bundle, which must accept the newest certificate. It never replays:

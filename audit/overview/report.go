@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
 // Report is the audit report for one period.
@@ -112,6 +113,7 @@ func (c *collector) report(replayed *audit.Report) (*Report, error) {
 		Meters:        []Meter{},
 		Organisations: []Computations{}, Statements: []Statements{}, Objections: []Objection{},
 		Events: []events.Event{}, Outcomes: measurements.Outcomes{}}
+	replayed.Verdict, replayed.Conclusion = blocks.Qualify(replayed.Verdict, replayed.Conclusion, replayed.Unconfirmed)
 	if replayed.Findings == nil {
 		replayed.Findings = []audit.Finding{}
 	}
@@ -279,8 +281,10 @@ func (r *Report) conclude() {
 	default:
 		r.Verdict, r.Conclusion = receipt.Verified, "the ledger is complete and valid, and all checks passed"
 	}
-	if r.Ledger.Unconfirmed != "" {
-		r.Conclusion = r.Ledger.Unconfirmed + " If it is genuine: " + r.Conclusion
+	if notice := r.Ledger.Unconfirmed; notice != "" && r.Verdict == receipt.Refuted {
+		r.Conclusion = notice + " If it is genuine: " + r.Conclusion
+	} else if notice != "" {
+		r.Conclusion = notice
 	}
 }
 

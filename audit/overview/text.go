@@ -38,7 +38,7 @@ func (r *Report) String() string {
 
 // Heading returns the verdict in a few words.
 func (r *Report) Heading() string {
-	if r.Ledger != nil && r.Ledger.Unconfirmed != "" && r.Verdict == receipt.Verified {
+	if r.Ledger != nil && r.Ledger.Unconfirmed != "" && r.Verdict != receipt.Refuted {
 		return "The signing keys have been replaced"
 	}
 	switch r.Verdict {

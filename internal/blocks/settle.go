@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
@@ -16,6 +17,16 @@ import (
 // Unconfirmed is the notice for a ledger whose newest certificate has replaced signers (rule B6).
 const Unconfirmed = "Not confirmed: the keys that certified this ledger have been replaced, and anyone who obtained " +
 	"them could have forged it. To settle this, run the command on a replica that is up to date."
+
+// Qualify returns the verdict and the conclusion that a command reports for a check. notice is the check's notice of
+// replaced signers, or "". Retired keys can forge a whole ledger, so a check that passed with such a notice is
+// undecidable (rule B6). Other verdicts stay.
+func Qualify(verdict receipt.Verdict, conclusion, notice string) (receipt.Verdict, string) {
+	if notice == "" || verdict != receipt.Verified {
+		return verdict, conclusion
+	}
+	return receipt.Undecidable, "no check failed, but the newest keys do not confirm the ledger"
+}
 
 // Settler proves that the keys in force have certified old trees (rule B6). The zero value is ready for use with one
 // trust bundle. It is not safe for concurrent use.

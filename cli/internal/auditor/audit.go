@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	ledgerblocks "github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/internal/failover"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/sandbox"
@@ -85,7 +86,7 @@ If an approval withholds its module, pass the copy that you were lent with
 what was not checked.
 
 Exit code: 0 if there are no findings; 1 if there are findings; 2 if something
-could not be checked.`,
+could not be checked, or the ledger ends under replaced keys.`,
 		Example: `  lacre audit
   lacre audit --ledger nodes/replica-authority/data --trust trust --module escrow.wasm
   lacre audit --ledger nodes/replica-authority/data --trust trust --cross-check budgeted
@@ -193,8 +194,11 @@ func concludeAudit(a *base.App, trust *base.TrustFlags, origin, state string, ou
 	if ended != nil && outcome.Report == nil {
 		return ended
 	}
-	if outcome.Report != nil && outcome.Findings == nil {
-		outcome.Findings = []audit.Finding{} // an empty list in JSON
+	if r := outcome.Report; r != nil {
+		r.Verdict, r.Conclusion = ledgerblocks.Qualify(r.Verdict, r.Conclusion, r.Unconfirmed)
+		if r.Findings == nil {
+			r.Findings = []audit.Finding{} // an empty list in JSON
+		}
 	}
 	if ended != nil {
 		outcome.Ended = ended.Error()

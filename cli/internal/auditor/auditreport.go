@@ -69,7 +69,7 @@ ones, which is much faster. An interrupted replay saves its state even without
 The default is the first replica that responds.
 
 Exit code: 0 if there are no objections; 1 if there are objections; 2 if
-something could not be decided.`,
+something could not be decided, or the ledger ends under replaced keys.`,
 		Example: `  lacre audit report --from 2026-01-01 --until 2027-01-01 --html 2026.html --csv 2026.csv
   lacre audit report --from 2026-12-01 --silent 24h --sample 1%
   lacre audit report --ledger nodes/replica-authority/data --trust trust --json`,

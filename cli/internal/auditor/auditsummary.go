@@ -46,6 +46,9 @@ func summariseAudit(o *source.Audited) base.Summary {
 		found += " before the audit stopped"
 		s.Warn("the remaining blocks were not checked: " + o.Ended)
 	}
+	if o.Report != nil && o.Unconfirmed != "" {
+		found += "; the ledger is not confirmed"
+	}
 	s.Verdict = strings.ToUpper(o.Judgement().String()) + ": " + found
 	return s
 }

@@ -47,18 +47,12 @@ func summariseCompleteness(r *completeness.Result) base.Summary {
 
 // summariseDailyCheck returns the summary of "daily check".
 func summariseDailyCheck(r *dailyCheck) base.Summary {
-	s := base.Summary{Tone: screen.Good, Verdict: "VERIFIED: the compared files match the ledger"}
-	switch {
-	case len(r.Different) > 0:
-		s.Tone = screen.Bad
-		s.Verdict = "REFUTED: " + plural.Phrase(len(r.Different), "file differs", "files differ") + " from the ledger"
-	case len(r.NotCompared) > 0:
-		s.Tone = screen.Caution
-		s.Verdict = "NOT CHECKED: " + plural.Count(len(r.NotCompared), "day") + " could not be compared"
-	case r.Days == 0:
-		s.Tone = screen.Caution
-		s.Verdict = "NOT CHECKED: no day was compared"
+	verdict, conclusion := r.judge()
+	label := strings.ToUpper(verdict.String())
+	if verdict == receipt.Undecidable {
+		label = "NOT CHECKED"
 	}
+	s := base.Summary{Tone: base.ToneOf(base.ExitOf(verdict)), Verdict: label + ": " + conclusion}
 	s.Add("Compared", plural.Count(r.Days, "closed day"))
 	for _, name := range r.Different {
 		s.Problems = append(s.Problems, name+" differs, is missing or should not exist")

@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	ledgerblocks "github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -62,8 +63,8 @@ Before record version 5, and with --state or --resume, the whole ledger is
 replayed. --state FILE saves the replay state, and --resume then replays only
 newer blocks. Do not share the state file with other commands.
 
-Exit code: 0 if complete; 1 if the ledger is invalid; 2 if counters are missing
-or no block is certified.`,
+Exit code: 0 if complete; 1 if the ledger is invalid; 2 if counters are
+missing, no block is certified, or the ledger ends under replaced keys.`,
 		Example: `  lacre completeness prove my-meter --from 1 --until 500 --out my-meter.complete
   lacre completeness prove my-meter --from 2026-01-01 --until 2026-01-02 --ledger nodes/replica-authority/data --trust trust --out day.complete`,
 		Args: base.Exactly(1),
@@ -173,6 +174,7 @@ func runCompleteness(ctx context.Context, a *base.App, r *completenessRun, meter
 func judged(a *base.App, trust *base.TrustFlags, results []*completeness.Result, measured measuredTimes,
 	end bound) error {
 	result := completeness.Join(results)
+	result.Verdict, result.Conclusion = ledgerblocks.Qualify(result.Verdict, result.Conclusion, result.Unconfirmed)
 	if result.Verdict != receipt.Refuted {
 		measured.sayNote(a)
 	}
@@ -207,8 +209,8 @@ func newCompletenessVerify(a *base.App) *cobra.Command {
 each sample to the previous one. Only the files and the trust bundle are needed.
 Several files, given in any order, are verified as one period.
 
-Exit code: 0 if complete; 1 if refuted; 2 if counters are missing or no trust
-bundle was given.`,
+Exit code: 0 if complete; 1 if refuted; 2 if counters are missing, no trust
+bundle was given, or the keys that signed a file have been replaced.`,
 		Example: `  lacre completeness verify my-meter.complete --trust trust
   lacre completeness verify my-meter.complete.1 my-meter.complete.2 --trust trust`,
 		Args: base.AtLeastOne,

@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	ledgerblocks "github.com/lacre-metrology/lacre/internal/blocks"
@@ -209,8 +210,8 @@ party publishes. Provisional days and counter-proofs are not compared. Nothing
 is written.
 
 Exit code: 0 if all files match; 1 if a file differs, is missing or should not
-exist; 2 if a day that DIR publishes as closed could not be compared, or the
-period has no such day.`,
+exist; 2 if a day that DIR publishes as closed could not be compared, the
+period has no such day, or the ledger ends under replaced keys.`,
 		Example: `  lacre daily check statistics
   lacre daily check statistics --from 2026-01-31 --until 2026-02-01 --json`,
 		Args: base.Exactly(1),
@@ -270,10 +271,21 @@ func runDailyCheck(ctx context.Context, a *base.App, r *dailyRun, dir string) er
 	if err := printResult(a, &r.Trust, result, result.text(), summariseDailyCheck(&result)); err != nil {
 		return err
 	}
-	if len(result.Different) == 0 && (len(result.NotCompared) > 0 || result.Days == 0) {
-		return base.Exit(base.ExitUndecidable)
+	verdict, _ := result.judge()
+	return base.Exit(base.ExitOf(verdict))
+}
+
+// judge returns the verdict and the conclusion.
+func (c *dailyCheck) judge() (receipt.Verdict, string) {
+	switch {
+	case len(c.Different) > 0:
+		return receipt.Refuted, plural.Phrase(len(c.Different), "file differs", "files differ") + " from the ledger"
+	case len(c.NotCompared) > 0:
+		return receipt.Undecidable, plural.Count(len(c.NotCompared), "day") + " could not be compared"
+	case c.Days == 0:
+		return receipt.Undecidable, "no day was compared"
 	}
-	return base.Exit(base.RefutedIf(len(result.Different) > 0))
+	return ledgerblocks.Qualify(receipt.Verified, "the compared files match the ledger", c.Unconfirmed)
 }
 
 // compare regenerates the days in result.NotCompared, and removes each one from that list once it is compared.
@@ -372,9 +384,12 @@ func (c *dailyCheck) text() string {
 	for _, day := range c.NotCompared {
 		fmt.Fprintf(&b, "not compared: %s is %s\n", day, notComparedReason)
 	}
-	fmt.Fprintf(&b, "%s compared, %s\n", plural.Count(c.Days, "day"),
+	fmt.Fprintf(&b, "%s compared, %s", plural.Count(c.Days, "day"),
 		plural.Phrase(len(c.Different), "file differs", "files differ"))
-	return b.String()
+	if c.Unconfirmed != "" {
+		b.WriteString("; the ledger is not confirmed")
+	}
+	return b.String() + "\n"
 }
 
 // dailyOdd is the output of "daily outliers".

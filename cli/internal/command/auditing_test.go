@@ -36,6 +36,17 @@ func TestDailyWriteStoresNoUnconfirmedDay(t *testing.T) {
 	}
 }
 
+func TestB6_DailyCheckDoesNotPassUnderRetiredKeys(t *testing.T) {
+	replica := serveDays(t)
+	expect(t, base.ExitOK, "", "daily write files --trust trust"+replica)
+	out := expect(t, base.ExitUndecidable, "", "daily check files --trust retired"+replica)
+	if !strings.HasSuffix(out, "the ledger is not confirmed\n") {
+		t.Errorf("the last line is not qualified:\n%s", out)
+	}
+	write(t, "files/months/2026-01.json", []byte("{}"))
+	expect(t, base.ExitRefuted, "", "daily check files --trust retired"+replica)
+}
+
 func TestDailyCheckPassesOnlyWhatItCompared(t *testing.T) {
 	flags := " --trust trust" + serveDays(t)
 	expect(t, base.ExitOK, "", "daily write honest"+flags)

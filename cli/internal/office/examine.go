@@ -356,7 +356,7 @@ func listAffected(s *submission) (string, error) {
 			v.addMeasurement(row)
 		}
 		v.Text = reader.Total.String()
-		if reader.Total.Complete && reader.Total.Unconfirmed == "" {
+		if reader.Total.Complete {
 			v.Verdict = "complete"
 		}
 		return out.Flush()

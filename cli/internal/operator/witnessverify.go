@@ -43,8 +43,9 @@ the witnesses that you trust, and how many must cosign.
 A replica that shows you a different ledger than it shows the witnesses cannot
 produce this proof.
 
-Exit code: 0 verified, 1 refuted, 2 too few witnesses cosigned, or something is
-missing.`,
+Exit code: 0 verified, 1 refuted, 2 too few witnesses cosigned, something is
+missing, or the keys that certified the checkpoint have been replaced and
+--today has not confirmed it.`,
 		Example: `  lacre witness verify http://feeder.example/checkpoint --witnesses witnesses --trust trust
   lacre witness verify receipt.tlog.witnessed --witnesses witnesses --trust trust
   lacre witness verify feeder/public/checkpoint --witnesses witnesses --today --json`,
@@ -67,6 +68,7 @@ missing.`,
 			if today && w.Verdict == receipt.Verified {
 				unasked = extends(c.Context(), &replica, bundle, w)
 			}
+			w.Verdict, w.Conclusion = blocks.Qualify(w.Verdict, w.Conclusion, w.Unconfirmed)
 			says := w.String()
 			if w.Today != "" {
 				says += "today: " + w.Today + "\n"

@@ -1,16 +1,22 @@
 package standing
 
 import (
+	"crypto/ed25519"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/cli/internal/command"
+	"github.com/lacre-metrology/lacre/core/completeness"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/state/statetest"
+	"github.com/lacre-metrology/lacre/core/tlog"
+	"github.com/lacre-metrology/lacre/core/witness"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/testtier"
@@ -31,9 +37,9 @@ func TestB6_EverySurfaceNoticesAReplicaWithRetiredKeys(t *testing.T) {
 	s.pass(s.register("m-1", "km 7", always), 0)
 	s.write("retired", s.RetiredTrust().Bytes())
 	for line, keepsCode := range map[string]bool{
-		"audit": true, "audit report": true, "affected --meter m-1": true, "daily write @/days": false,
+		"audit": false, "audit report": false, "affected --meter m-1": false, "daily write @/days": false,
 		"meter silence": true, "meter measurements m-1": true, "events": false,
-		"completeness prove m-1 --from 1 --until 2 --out @/complete":      true,
+		"completeness prove m-1 --from 1 --until 2 --out @/complete":      false,
 		"meter bill m-1 --from 2026-01-01 --until 2026-01-02":             false,
 		"meter bill m-1 --every 1h --from 2026-01-01 --until 2026-01-02":  false,
 		"meter bill --all --csv --from 2026-01-01 --until 2026-01-02":     false,
@@ -48,6 +54,65 @@ func TestB6_EverySurfaceNoticesAReplicaWithRetiredKeys(t *testing.T) {
 		code, after := run(line + " --trust " + s.path("retired"))
 		if code != want || strings.Contains(before, "been replaced") || !strings.Contains(after, "been replaced") {
 			t.Errorf("%s: exit code %d, want %d:\n%s", line, code, want, after)
+		}
+	}
+}
+
+// writeWitnessed writes a witnessed checkpoint and its policy, as the files "witnessed" and "witnesses" in dir.
+func writeWitnessed(dir string, c *tlog.Certificate, must func(error)) {
+	verifierKey := func(name string, kind tlog.KeyType) tlog.VerifierKey {
+		public, _ := statetest.Key(name).Public().(ed25519.PublicKey)
+		key, err := tlog.NewVerifierKey(name, kind, public)
+		must(err)
+		return key
+	}
+	origin := c.Checkpoint.Origin
+	fed, err := tlog.SignLog(statetest.Key(origin), c.Checkpoint)
+	must(err)
+	cosigned, err := tlog.Cosign(statetest.Key("w-1"), "w-1", c.Checkpoint, 1_700_000_000)
+	must(err)
+	signatures, err := witness.New(fed, []tlog.Cosignature{cosigned})
+	must(err)
+
+	policy := fmt.Appendf(nil, "log %s\nwitness w-1 %s\nquorum w-1\n",
+		verifierKey(origin, tlog.LogKey), verifierKey("w-1", tlog.CosignerKey))
+	must(os.WriteFile(filepath.Join(dir, "witnesses"), policy, 0o600))
+	must(os.WriteFile(filepath.Join(dir, "witnessed"), signatures.Behind(c.Text()), 0o600))
+}
+
+func TestB6_NoCheckPassesUnderRetiredKeys(t *testing.T) {
+	prepare(t)
+	s := serve(t, "speed", state.RecordVersion)
+	s.pass(s.register("m-1", "km 7", always), 0)
+	s.write("retired", s.RetiredTrust().Bytes())
+	replica := " --server " + s.endpoint.Address + " --spki " + s.endpoint.SPKI
+	s.lacre("completeness prove m-1 --from 1 --until 1 --out %s", s.path("complete"))
+	file, err := completeness.Parse(s.read("complete"))
+	s.must(err)
+	certified, err := tlog.ParseCertificate(file.GetCertificate())
+	s.must(err)
+	writeWitnessed(s.dir, certified, s.must)
+
+	passed := regexp.MustCompile(
+		`(?m)^(verified|complete):|"verdict": ?"verified"|checks passed|no measurement is affected`)
+	for _, line := range []string{
+		"audit" + replica,
+		"audit report" + replica,
+		"audit report --from 2026-01-01" + replica,
+		"affected --meter m-1" + replica,
+		"affected --parameters m-1/1 --until 2000-01-01" + replica, // selects nothing
+		"completeness verify @/complete",
+		"witness verify @/witnessed --witnesses @/witnesses",
+	} {
+		for _, format := range []string{"", " --json"} {
+			line := strings.ReplaceAll(line, "@", s.dir) + format
+			if code, out := run(line + " --trust " + s.path("trust")); code != 0 || !passed.MatchString(out) {
+				t.Errorf("%s, with the bundle of that time: exit code %d:\n%s", line, code, out)
+			}
+			code, out := run(line + " --trust " + s.path("retired"))
+			if code != 2 || passed.MatchString(out) || !strings.Contains(out, "To settle this") {
+				t.Errorf("%s: exit code %d, want 2 and a remedy:\n%s", line, code, out)
+			}
 		}
 	}
 }
@@ -81,6 +146,9 @@ func TestB6_OldRecordsStayUnchallengedAfterAllKeysAreReplaced(t *testing.T) {
 	must(err)
 	must(os.WriteFile(filepath.Join(dir, "old"), page.GetMeasurements()[0].GetReceipt(), 0o600))
 	must(os.WriteFile(filepath.Join(dir, "newest"), change.Newer(t.Context(), client, first).Bytes(), 0o600))
+	proof, err := tlog.ParseProof(page.GetMeasurements()[0].GetReceipt())
+	must(err)
+	writeWitnessed(dir, proof.Certificate, must)
 	for _, c := range [][2]string{
 		{"receipt verify @/old --trust @/newest", "Not confirmed"},
 		{"receipt verify @/old --trust @/newest --today --require-unchallenged", "newest keys certify"},
@@ -92,6 +160,9 @@ func TestB6_OldRecordsStayUnchallengedAfterAllKeysAreReplaced(t *testing.T) {
 		{"receipt verify @/bundle --trust @/newest --require-unchallenged", "verified"},
 		{"meter measurements " + name + " --trust @/newest", "unchallenged"},
 		{"audit --trust @/newest", "verified"},
+		{"affected --meter " + name + " --trust @/newest", "complete:"},
+		{"completeness prove " + name + " --from 1 --until 1 --out @/complete --trust @/newest", "verified"},
+		{"witness verify @/witnessed --witnesses @/witnesses --trust @/newest --today", "verified"},
 		{"daily write @/days --trust @/newest", ""},
 	} {
 		code, out := run(strings.ReplaceAll(c[0], "@", dir) + " --network " + n.Dir)
