@@ -54,7 +54,8 @@ successive accounts can be added up. Do not share the state file with
 replica that is not listed in the network directory also needs --spki. The
 default is the first replica that responds.
 
-Exit code: 0 on success; 1 if the ledger is invalid; 2 if no block is certified.`,
+Exit code: 0 on success; 1 if the ledger is invalid; 2 if no block is certified,
+or the ledger ends under replaced keys.`,
 		Example: `  lacre account
   lacre account --by period --per month --from 2026-01-01 --until 2027-01-01
   lacre account --by owner --owners owners.csv --csv
@@ -139,7 +140,7 @@ func runAccount(ctx context.Context, a *base.App, r *accountRun) error {
 	if err := r.print(a, counted); err != nil {
 		return err
 	}
-	return a.KeepState(r.State, report.State)
+	return a.Both(base.ExitIfUnconfirmed(report), a.KeepState(r.State, report.State))
 }
 
 // print writes the account in the form that the flags select.

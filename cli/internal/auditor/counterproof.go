@@ -49,7 +49,7 @@ In most networks only observers may read recordings. Give your key with --as, or
 a replica's data directory with --ledger.
 
 Exit code: 0 if the comparison ran; 1 if the ledger is invalid; 2 if no block is
-certified.`,
+certified, or the ledger ends under replaced keys. Nothing is then published.`,
 		Example: `  lacre counterproof "speed 1.2.0" --from 2026-01-31 --until 2026-02-01
   lacre counterproof own.wasm --schema own.json --ledger copy/data --trust trust
   lacre counterproof own.wasm --schema own.json --publish statistics --publisher "Drivers' association"`,
@@ -91,7 +91,7 @@ func runCounterproof(ctx context.Context, a *base.App, r *counterproofRun, name 
 	if o.Trust, _, err = r.Begin(ctx); err != nil {
 		return err
 	}
-	found, _, err := base.Replayed(ctx, a, &r.ReplayRun, "no counter-proof",
+	found, report, err := base.Replayed(ctx, a, &r.ReplayRun, "no counter-proof",
 		func(_, full audit.Source, progress func(audit.Progress)) (*counterproof.Report, *audit.Report, error) {
 			o.Replica, o.Progress = r.Seeker, progress
 			return counterproof.Of(ctx, full, o)
@@ -100,12 +100,17 @@ func runCounterproof(ctx context.Context, a *base.App, r *counterproofRun, name 
 		return err
 	}
 	found.Publisher = r.publisher
-	if r.publish != "" {
+	if r.publish != "" && report.Unconfirmed != "" {
+		a.Say("nothing was published")
+	} else if r.publish != "" {
 		path, err := counterproof.Publish(r.publish, found)
 		if err != nil {
 			return fmt.Errorf("publish: %w", err)
 		}
 		a.Say("published in %s", path)
 	}
-	return printResult(a, &r.Trust, found, found.String(), summariseCounterproof(found))
+	if err := printResult(a, &r.Trust, found, found.String(), summariseCounterproof(found)); err != nil {
+		return err
+	}
+	return base.ExitIfUnconfirmed(report)
 }

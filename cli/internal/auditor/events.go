@@ -60,7 +60,8 @@ the signed samples that prove them, and the verified statements.
 
 ` + screen.Wrap("Kinds: ", strings.Join(events.Kinds(), ", ")+".", screen.Columns) + `
 
-Exit code: 0 on success; 1 if the ledger is invalid; 2 if no block is certified.`,
+Exit code: 0 on success; 1 if the ledger is invalid; 2 if no block is certified,
+or the ledger ends under replaced keys.`,
 		Example: `  lacre events
   lacre events --kind EVIDENCE_READ --from 2026-01-01 --json
   lacre events --subject meter/my-meter
@@ -127,7 +128,7 @@ func runEvents(ctx context.Context, a *base.App, r *eventsRun) error {
 	if err := r.print(a, list); err != nil {
 		return err
 	}
-	return a.KeepState(r.State, report.State)
+	return a.Both(base.ExitIfUnconfirmed(report), a.KeepState(r.State, report.State))
 }
 
 // proven lists the events using register proofs. It returns nil if the ledger must be replayed instead.

@@ -45,7 +45,8 @@ with --state or --resume, the whole ledger is replayed. --state FILE saves the
 replay state, and --resume then replays only newer blocks. Do not share the
 state file with other commands.
 
-Exit code: 0 on success; 1 if the ledger is invalid; 2 if no block is certified.`,
+Exit code: 0 on success; 1 if the ledger is invalid; 2 if no block is certified,
+or the ledger ends under replaced keys.`,
 		Example: `  lacre key uses endorser-university --from 2026-01-31
   lacre key uses 1a2b3c4d --from 2026-01-31T08:00:00Z --csv >signed.csv
   lacre key uses my-meter --json
@@ -107,5 +108,5 @@ func runKeyUses(ctx context.Context, a *base.App, r *keyUsesRun, name string) (e
 	} else if err := printResult(a, &r.Trust, keys, keys.String(), summariseKeyUses(keys)); err != nil {
 		return err
 	}
-	return a.KeepState(r.State, report.State)
+	return a.Both(base.ExitIfUnconfirmed(report), a.KeepState(r.State, report.State))
 }

@@ -55,7 +55,8 @@ either the replica is behind or the ledger has stopped growing.
 The default is the first replica that responds.
 
 Exit code: 0 if no meter is listed; 1 if a meter is listed or the ledger is
-invalid; 2 if no block is certified or the newest certificate is too old.`,
+invalid; 2 if no block is certified, the newest certificate is too old, or the
+ledger ends under replaced keys.`,
 		Example: `  lacre meter silence --silent 10m
   lacre meter silence --silent 24h --from 2026-01-01 --json
   lacre meter silence --ledger nodes/replica-authority/data --trust trust`,
@@ -113,12 +114,18 @@ func runSilence(ctx context.Context, a *base.App, r *silenceRun) error {
 		a.Say("%s", report.Unconfirmed)
 	}
 	verdict, behind := answer.Verdict(time.Now(), r.longer)
+	isStale := verdict == receipt.Undecidable
 	summary := summariseSilence(answer, verdict)
+	if verdict == receipt.Verified && report.Unconfirmed != "" {
+		verdict = receipt.Undecidable
+		summary.Tone = base.ToneOf(base.ExitUndecidable)
+		summary.Verdict = "UNDECIDABLE: no meter is listed, but the ledger is not confirmed"
+	}
 	summary.Warn(report.Unconfirmed)
 	if err := printResult(a, &r.Trust, answer, answer.Text(), summary); err != nil {
 		return err
 	}
-	if verdict == receipt.Undecidable {
+	if isStale {
 		staleErr := fmt.Errorf("this is true as of %s, %v ago; nothing is known about the time since",
 			answer.AsOf, behind.Round(time.Second))
 		a.SayError(remedy.With(staleErr, "ask another replica, or give the data directory of one that is not behind"))

@@ -234,6 +234,15 @@ func Replayed[T any](ctx context.Context, a *App, r *ReplayRun, missing string,
 	return answer, report, err
 }
 
+// ExitIfUnconfirmed returns exit code 2 if only replaced keys certify a replayed ledger (rule B6), and otherwise nil.
+// [Replayed] has already printed the notice.
+func ExitIfUnconfirmed(report *audit.Report) error {
+	if report.Unconfirmed == "" {
+		return nil
+	}
+	return Exit(ExitUndecidable)
+}
+
 // WithoutCold attaches a remedy to err if a data directory was read without access to its cold storage. named is the
 // value of --cold. The remedy replaces that of NOT_READY, because there is no other node to try.
 func WithoutCold(err error, named string) error {

@@ -44,7 +44,7 @@ from it would miss the blocks that were already replayed.
 
 Exit code: 0 nothing suspicious; 1 a wrong or missing result, an overdue
 commitment, or a ledger that is not valid; 2 no block of the ledger is
-certified.`,
+certified, or it ends under replaced keys.`,
 		Example: `  lacre canary list
   lacre canary list --overdue 7d --at 2026-07-01 --json
   lacre canary list --resume --state canaries.state
@@ -131,7 +131,7 @@ func runCanaryList(ctx context.Context, a *base.App, r *canaryList) error {
 	if list.Objections() > 0 {
 		return a.Both(base.Exit(base.ExitRefuted), written)
 	}
-	return written
+	return a.Both(base.ExitIfUnconfirmed(report), written)
 }
 
 // narrow removes from list all but the canary that `canary show` asks for.

@@ -58,6 +58,33 @@ func TestB6_EverySurfaceNoticesAReplicaWithRetiredKeys(t *testing.T) {
 	}
 }
 
+func TestB6_NoReplaySucceedsUnderRetiredKeys(t *testing.T) {
+	prepare(t)
+	s := serve(t, "speed", state.RecordVersion)
+	s.pass(s.register("m-1", "km 7", always), 0)
+	s.write("retired", s.RetiredTrust().Bytes())
+	replica := " --server " + s.endpoint.Address + " --spki " + s.endpoint.SPKI
+	for _, line := range []string{
+		"account",
+		"canary list",
+		"events --state " + s.path("events.state"),
+		"key uses m-1",
+		"meter silence --silent 876000h",
+		"counterproof speed --publisher Club --publish " + s.path("published"),
+	} {
+		code, out := run(line + replica + " --trust " + s.path("retired"))
+		if code != 2 || !strings.Contains(out, "To settle this") {
+			t.Errorf("%s: exit code %d, want 2 and a remedy:\n%s", line, code, out)
+		}
+		if _, err := os.Stat(s.path("published")); err == nil {
+			t.Errorf("%s published a result:\n%s", line, out)
+		}
+		if code, out := run(line + replica + " --trust " + s.path("trust")); code != 0 {
+			t.Errorf("%s, with the bundle of that time: exit code %d:\n%s", line, code, out)
+		}
+	}
+}
+
 // writeWitnessed writes a witnessed checkpoint and its policy, as the files "witnessed" and "witnesses" in dir.
 func writeWitnessed(dir string, c *tlog.Certificate, must func(error)) {
 	verifierKey := func(name string, kind tlog.KeyType) tlog.VerifierKey {
