@@ -107,3 +107,27 @@ func TestAClockThatJumpsBackAfterALostPageHidesNoGap(t *testing.T) {
 		t.Errorf("the lost session ended in this period:\n%s", b)
 	}
 }
+
+// The ledger begins with page T1 and a total of zero, but the station may have been reset after earlier sessions.
+func TestABillBeforeAFirstPageAtZeroAssumesNoReset(t *testing.T) {
+	e := &examples{t: t}
+	list := e.sessions(lifeOnly, "vvv")
+	for _, m := range list {
+		for _, value := range []int{ocmf2.ValueRegisterBegin, ocmf2.ValueRegisterEnd, ocmf2.ValueTotalBegin,
+			ocmf2.ValueTotalEnd} {
+			m.Result.Values[value] -= 1_000_000
+		}
+	}
+	for name, test := range map[string]struct {
+		options Options
+		want    string
+	}{
+		"before the page":     {between(0, quarter), "noHiddenRestart"},
+		"after the page":      {between(90*time.Minute, 150*time.Minute), ""},
+		"without a beginning": {Options{}, ""},
+	} {
+		if b := mustBill(t, test.options, list); !b.Complete || JoinIDs(b.Assumptions.IDs()) != test.want {
+			t.Errorf("%s: want a complete bill with the assumptions %q:\n%s", name, test.want, b)
+		}
+	}
+}

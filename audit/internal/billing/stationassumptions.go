@@ -32,6 +32,8 @@ var stationPremises = [...]struct {
 		"the pages that may be missing before %s of meter %s report no error, and no earlier end of a session"},
 	account.ImportRegister: {ImportRegisterRead,
 		"module ocmf 1.0.0 read the import register in %s of meter %s, and no energy was exported"},
+	account.NoHiddenReset: {NoHiddenRestart,
+		"no restart of the page counter with a reset of the register hides a session before %s of meter %s"},
 }
 
 // addStationAssumptions records those assumptions of a station's history on which the amounts depend (stage 1).
@@ -69,6 +71,9 @@ func (o *Options) dependsOn(a account.Assumption) bool {
 	latest := nanos(a.Latest)
 	if !o.touches(earliest, latest) {
 		return false
+	}
+	if a.Premise == account.NoHiddenReset && earliest == 0 && o.FromUnixNano == 0 {
+		return false // the period begins with the first page
 	}
 	if !a.OnlyTime || !o.contains(earliest) || !o.contains(latest) {
 		return true

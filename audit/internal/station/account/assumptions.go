@@ -14,6 +14,7 @@ const (
 	OneSession                     // the records of a session are not from both sides of a restart
 	NoHiddenError                  // missing pages without energy report no error, and no earlier end of a session
 	ImportRegister                 // version 1.0.0 read the import register, and nothing was exported
+	NoHiddenReset                  // a page with a running total of zero does not follow a reset and a restart
 )
 
 // An Assumption concerns the energy of some pages, which was delivered at times from Earliest to Latest.
@@ -49,6 +50,16 @@ func (c *checker) assumeAmount(premise Premise, a, b *item, earliest, latest int
 // assumeTime records that the energy of an item may belong to any time from earliest to latest.
 func (c *checker) assumeTime(premise Premise, it *item, earliest, latest int64) {
 	c.assume(premise, it, it, earliest, latest, true)
+}
+
+// assumeNothingBefore records that no session precedes first, which is page T1 and has a running total of zero.
+func (c *checker) assumeNothingBefore(first *item) {
+	premise := NoHiddenReset
+	// Version 1.0.0 does not name its register, so its total of zero may be that of a session after a restart.
+	if first.Version1 || !first.hasRunningTotals() {
+		premise = NoHiddenRestart
+	}
+	c.assumeAmount(premise, first, first, 0, first.earliestBegin(nil))
 }
 
 // assumeAboutClock records whether the times of the item rest on a clock that is not synchronised. That clock may be
@@ -128,8 +139,17 @@ func (c *checker) assumeAboutGaps() {
 		case a.Version1 && b.Version1:
 			c.assumeAmount(ImportRegister, a, b, a.earliestEnd, b.latestEnd)
 		}
+		if a != nil && isZeroBetween(a, b) {
+			c.assumeAmount(NoHiddenReset, b, b, a.earliestEnd, b.latestEnd)
+		}
 		a = b
 	}
+}
+
+// isZeroBetween reports whether the running total is zero at the end of a and at the begin of b. It would be so after a
+// reset too, whatever the station had delivered since a.
+func isZeroBetween(a, b *item) bool {
+	return a.hasRunningTotals() && b.hasRunningTotals() && a.Total().End == 0 && b.Total().Begin == 0
 }
 
 // hasRunningTotals reports whether the entry has a running total for each direction that it measures.

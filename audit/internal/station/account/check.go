@@ -86,7 +86,7 @@ func (c *checker) checkItem(i int) {
 			c.reportUnknownEnergy(it, next)
 		}
 	case !it.IsValid() || it.Late:
-		c.report(findingAbout(Fault, it, "%s", it.whyUnbillable()))
+		c.reportUnbillable(it, next)
 	case voided:
 		c.report(findingAbout(Fault, it, "%s: an earlier page of this session is refused: %s",
 			it.Pages(), codeName(previous.Code)))
@@ -282,6 +282,17 @@ func (c *checker) reportUnknownEnergy(fragment, next *item) {
 	c.report(f)
 }
 
+// reportUnbillable reports a session that is refused or late. Version 1.0.0 may refuse one before it reads the end.
+// That session may have lasted until the item next, which is nil at the end of the history.
+func (c *checker) reportUnbillable(it, next *item) {
+	f := findingAbout(Fault, it, "%s", it.whyUnbillable())
+	lacksEnd := it.Version1 && !it.IsValid() && it.EndedAt() == it.BegunAt()
+	if lacksEnd && next != nil {
+		f.extendTo(next.latestBegin())
+	}
+	c.report(f)
+}
+
 // checkBilledSession reports the defects that do not keep a session from being billed.
 func (c *checker) checkBilledSession(it *item) {
 	if it.Version1 && it.HasInnerPages() && !it.filled {
@@ -340,11 +351,9 @@ func (c *checker) reportEnds(fiscalReadings []*Row) {
 		c.assumeTime(RightClock, last, provenUntil, coveredUntil)
 	}
 
-	// Version 1.0.0 does not name its register, so its total of zero may be that of a session after a restart.
-	if first.isFirstEver() && (first.Version1 || !first.hasRunningTotals()) {
-		c.assumeAmount(NoHiddenRestart, first, first, 0, first.earliestBegin(nil))
-	}
-	if !first.isFirstEver() {
+	if first.isFirstEver() && !c.hasEarlierReading(first, fiscalReadings) {
+		c.assumeNothingBefore(first)
+	} else {
 		if coveredFrom < first.latestBegin() && first.FirstPage() > 1 {
 			c.assumeAmount(NoHiddenError, first, first, coveredFrom, first.latestEnd)
 		}
@@ -380,8 +389,19 @@ func (c *checker) coveredTime(fiscalReadings []*Row, worst ClockRank) (from, unt
 	return from, until
 }
 
-// isFirstEver reports whether no energy can precede the item. Page T1 may follow a restart, so the running totals must
-// be at zero too.
+// hasEarlierReading reports whether a running total above zero has an earlier time than first, by a clock that is no
+// worse. If first begins at zero, the register may then have been reset.
+func (c *checker) hasEarlierReading(first *item, fiscalReadings []*Row) bool {
+	isEarlier := func(r *Row) bool {
+		isDated := r.ownTime() != 0 && r.End().Clock >= first.End().Clock
+		return isDated && r.End().Total > 0 && r.ownTime() < first.ownTime()
+	}
+	return slices.ContainsFunc(fiscalReadings, isEarlier) ||
+		slices.ContainsFunc(c.items, func(it *item) bool { return isEarlier(&it.Row) })
+}
+
+// isFirstEver reports whether only a reset can hide energy before the item. Page T1 may follow a restart, so the
+// running totals must be at zero too.
 func (it *item) isFirstEver() bool {
 	return it.FirstPage() <= 1 && it.Total().isRunningTotal() && it.Total().Begin+it.Export().Begin <= 0
 }

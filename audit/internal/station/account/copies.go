@@ -82,10 +82,15 @@ func (it *item) isInside(joined *item) bool {
 	if !joined.isMultiPage() || !inner.Present() || inner.Begin < outer.Begin || inner.End > outer.End {
 		return false
 	}
+	return !it.isApartFrom(joined)
+}
+
+// isApartFrom reports whether synchronised clocks show that one of two sessions ended before the other began.
+func (it *item) isApartFrom(other *item) bool {
 	isBefore := func(a, b Point) bool {
 		return haveTimes(a, b) && min(a.Clock, b.Clock) == synchronised && a.Time <= b.Time
 	}
-	return !isBefore(joined.End(), it.Begin()) && !isBefore(it.End(), joined.Begin())
+	return isBefore(other.End(), it.Begin()) || isBefore(it.End(), other.Begin())
 }
 
 // repeatsPartOf reports whether the item has some or all of the energy of original. The best evidence decides.
@@ -94,7 +99,9 @@ func (it *item) repeatsPartOf(original *item) bool {
 	case it.Repeats(&original.Entry):
 		return true
 	case haveTotals(original.End(), it.End()):
-		return original.Total().Begin < it.Total().End && it.Total().Begin < original.Total().End
+		overlaps := original.Total().Begin < it.Total().End && it.Total().Begin < original.Total().End
+		mayFollowReset := it.Total().Begin != original.Total().Begin && it.isApartFrom(original)
+		return overlaps && !mayFollowReset
 	case it.SameBegin(&original.Entry) && it.Begin().Time != 0:
 		return true
 	default:

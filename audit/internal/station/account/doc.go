@@ -11,7 +11,7 @@
 //   - A filler is a fragment that version 1.0.0 of the module measured. That version reads only a session's first and
 //     last page, so fillers account for the other pages.
 //   - A fiscal reading is a reading outside the sessions, numbered F1, F2 and so on by a separate counter.
-//   - A running total is an energy register that does not restart with each session.
+//   - A running total is an energy register that does not restart with each session. It falls only if it is reset.
 //   - An entry is a measurement's result, and a row is an entry on the ledger. An item is a row that still counts,
 //     with its place in the order and its time.
 //

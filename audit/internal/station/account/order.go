@@ -7,15 +7,21 @@ import (
 
 // sortAsSigned returns the items in the order in which the station signed them. Page numbers alone do not give that
 // order, because the page counter can restart. So it joins consecutive pages into runs, and sorts the runs by the
-// running total or, if the station has none, by time. It also reorders its argument.
+// running total or, if the station has none or it was reset, by time. It also reorders its argument.
 func sortAsSigned(items []*item) []*item {
 	slices.SortStableFunc(items, func(a, b *item) int { return cmp.Compare(a.FirstPage(), b.FirstPage()) })
-	runs := joinIntoRuns(items)
+	wasReset := fallsWithTime(synchronisedBegins(items))
+	runs := joinIntoRuns(items, wasReset)
 
-	byTotal := slices.ContainsFunc(items, func(it *item) bool { return it.IsValid() && it.End().Total > 0 })
+	hasTotal := slices.ContainsFunc(items, func(it *item) bool { return it.IsValid() && it.End().Total > 0 })
+	byTotal := hasTotal && !wasReset
 	var previousKey int64
 	for i := range runs {
-		runs[i].setKeys(byTotal, previousKey)
+		if wasReset && runs[i].bestClock() != synchronised {
+			runs[i].follow(previousKey) // a worse clock cannot place it among the others
+		} else {
+			runs[i].setKeys(byTotal, previousKey)
+		}
 		previousKey = runs[i].lastKey
 	}
 	slices.SortStableFunc(runs, compareRuns)
@@ -30,11 +36,24 @@ func sortAsSigned(items []*item) []*item {
 	return sorted
 }
 
+// synchronisedBegins returns the first readings of the items that have a running total and a synchronised time.
+func synchronisedBegins(items []*item) []Point {
+	var begins []Point
+	for _, it := range items {
+		begin := it.Begin()
+		hasTotal := begin.Total > 0 || (it.IsValid() && it.Total().Present())
+		if hasTotal && begin.Clock == synchronised && begin.Time != 0 {
+			begins = append(begins, begin)
+		}
+	}
+	return begins
+}
+
 // A run is a sequence of items that the station signed directly after each other.
 type run struct {
 	items []*item
 
-	firstKey, lastKey int64 // the run's first and last running total or, if the station has none, time
+	firstKey, lastKey int64 // the run's first and last running total or, if the totals give no order, time
 	firstTime         int64 // decides between runs with equal keys; 0 if unknown
 }
 
@@ -64,8 +83,7 @@ func (r *run) setKeys(byTotal bool, previousKey int64) {
 		}
 	}
 	if r.firstKey < 0 {
-		r.firstKey = previousKey
-		r.lastKey = previousKey
+		r.follow(previousKey)
 	}
 
 	// A run from before a restart would also end before the lower pages do. If it ends later, its clock jumped back
@@ -74,6 +92,12 @@ func (r *run) setKeys(byTotal bool, previousKey int64) {
 	if clockRecovers {
 		r.firstKey = max(r.firstKey, previousKey)
 	}
+}
+
+// follow sorts the run directly after the one whose last key is previousKey.
+func (r *run) follow(previousKey int64) {
+	r.firstKey = previousKey
+	r.lastKey = previousKey
 }
 
 // bestClock returns the highest rank among the run's usable end times.
@@ -112,8 +136,9 @@ func compareRuns(a, b run) int {
 
 // joinIntoRuns splits items into runs. The items and the result are sorted by first page. After a restart, several
 // items have the same page number and compete for a neighbour; the closest pair wins.
-func joinIntoRuns(items []*item) []run {
+func joinIntoRuns(items []*item, wasReset bool) []run {
 	l := newLinker(items)
+	l.wasReset = wasReset
 	for _, it := range items {
 		successor := l.closestSuccessor(it)
 		if successor != nil && !l.hasCloserRival(it, successor) {
@@ -141,6 +166,7 @@ type linker struct {
 	byFirstPage, byLastPage map[int64][]*item
 	starts                  SessionStarts
 	latestTimeFrom          map[*item]int64 // the latest time of the item and of all items with higher pages
+	wasReset                bool            // the running total was reset, so a higher one need not be later
 
 	next, previous map[*item]*item // the links made so far
 }
@@ -192,6 +218,10 @@ func (l *linker) hasCloserRival(a, successor *item) bool {
 func (l *linker) mayFollow(a, b *item) bool {
 	if l.pagesOutweighClock(a, b) || b.SameBegin(&a.Entry) {
 		return true
+	}
+	totalContinues := a.End().Total == b.Begin().Total
+	if l.wasReset && !totalContinues && a.End().withoutTotal().RulesOutNext(b.Begin(), &l.starts) {
+		return false
 	}
 	return !a.End().RulesOutNext(b.Begin(), &l.starts) && !l.predecessorRulesOut(a, b)
 }

@@ -134,3 +134,15 @@ func TestAFiscalReadingDoesNotDateASessionAcrossAReset(t *testing.T) {
 		t.Errorf("T2 is said to have ended by %v, but may have ended just before T3", time.Unix(latest, 0).UTC())
 	}
 }
+
+// Version 1.0.0 stops reading at an error, so its refusal has only the time of the begin.
+func TestASessionThatVersion1RefusedMayHaveLastedUntilTheNext(t *testing.T) {
+	refused := row(2, start, stateI)
+	refused.Version1 = true
+	refused.Code = ocmf2.MeterError
+	refused.Values[ocmf2.ValueEndedAt] = refused.BegunAt()
+	findings := Read([]Row{refused, row(3, start+2*day, stateI)}).Findings
+	if !slices.ContainsFunc(findings, func(f Finding) bool { return f.Kind == Fault && f.Latest >= start+day }) {
+		t.Errorf("the findings are %v, want a fault until the next session", findings)
+	}
+}

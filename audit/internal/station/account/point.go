@@ -1,6 +1,7 @@
 package account
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -72,6 +73,16 @@ func (e *Entry) usableTime(t int64) int64 {
 		return 0
 	}
 	return t
+}
+
+func (a Point) withoutTotal() Point { return Point{Time: a.Time, Clock: a.Clock} }
+
+// fallsWithTime reports whether a point has a lower running total than an earlier one. It reorders points.
+func fallsWithTime(points []Point) bool {
+	slices.SortFunc(points, func(a, b Point) int {
+		return cmp.Or(cmp.Compare(a.Time, b.Time), cmp.Compare(a.Total, b.Total))
+	})
+	return !slices.IsSortedFunc(points, func(a, b Point) int { return cmp.Compare(a.Total, b.Total) })
 }
 
 func haveTotals(a, b Point) bool { return a.Total > 0 && b.Total > 0 }

@@ -216,20 +216,20 @@ func boundByFiscalReadings(items []*item, fiscalReadings []*Row, rank ClockRank)
 	}
 }
 
-// totalFalls reports whether the running total ever falls with time, among readings and the sessions whose times are
+// totalFalls reports whether the running total ever falls with time, among readings and the items whose times are
 // believed or synchronised.
 func totalFalls(items []*item, readings []Point) bool {
-	points := slices.Clone(readings)
+	points := slices.Concat(readings, synchronisedBegins(items))
 	for _, it := range items {
+		if it.isBeginBelieved() && it.Begin().Total > 0 {
+			points = append(points, it.Begin())
+		}
 		isDated := it.isBelieved() || (it.End().Clock == synchronised && it.ownTime() != 0)
 		if it.IsValid() && it.copyOf == nil && isDated && it.End().Total > 0 {
 			points = append(points, it.End())
 		}
 	}
-	slices.SortFunc(points, func(a, b Point) int {
-		return cmp.Or(cmp.Compare(a.Time, b.Time), cmp.Compare(a.Total, b.Total))
-	})
-	return !slices.IsSortedFunc(points, func(a, b Point) int { return cmp.Compare(a.Total, b.Total) })
+	return fallsWithTime(points)
 }
 
 // isNarrowedBy reports whether t is strictly between the bounds of the item's end.

@@ -1,0 +1,105 @@
+package account
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
+)
+
+// onDay returns a session of one page that ends on the given day, and whose running total rises from begin to end.
+func onDay(page, days, state, begin, end int64) Row {
+	r := row(page, start+days*day, state)
+	r.Values[ocmf2.ValueEnergy] = end - begin
+	r.setTotal(Register{Code: ocmf2.Unnamed, Begin: begin, End: end})
+	return r
+}
+
+// fiscalOnDay returns a fiscal reading with a synchronised clock.
+func fiscalOnDay(days, total int64) Row {
+	r := onDay(1, days, stateS, total, total)
+	r.Code = ocmf2.NoSession
+	r.Values[ocmf2.ValueFiscal] = 1
+	return r
+}
+
+// The rows of each case are in the station's order.
+func TestSynchronisedClocksOrderTheSessionsAroundAReset(t *testing.T) {
+	for name, rows := range map[string][]Row{
+		"a lost page": {
+			onDay(3, 0, stateS, 900, 910), onDay(5, 1, stateS, 0, 10), onDay(6, 2, stateS, 10, 20)},
+		"a restart": {
+			onDay(7, 0, stateS, 900, 910), onDay(1, 1, stateS, 0, 10), onDay(2, 2, stateS, 10, 20)},
+		"the counter reaches the page before the oldest": {
+			onDay(3, 0, stateS, 900, 910), onDay(1, 1, stateS, 0, 10), onDay(2, 2, stateS, 10, 20)},
+		"the totals overlap": {
+			onDay(3, 0, stateS, 900, 910), onDay(4, 1, stateS, 5, 2000)},
+		"a worse clock jumps back between gaps": {
+			onDay(3, 0, stateS, 900, 910), onDay(5, 2, stateS, 0, 10), onDay(7, 1, stateI, 10, 20),
+			onDay(9, 4, stateS, 20, 30)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			sessions := Read(rows).Sessions
+			if len(sessions) != len(rows) {
+				t.Errorf("%d rows give %d sessions", len(rows), len(sessions))
+			}
+			for i, s := range sessions {
+				hasWrongTime := rows[s.Row].End().Clock == synchronised && s.At != rows[s.Row].EndedAt()
+				if s.Row != i || !s.Valid || hasWrongTime {
+					t.Errorf("session %d is %+v, want row %[1]d billed at its own time", i, s)
+				}
+			}
+		})
+	}
+}
+
+func TestOneWrongTimeAmongContinuousTotalsIsNoReset(t *testing.T) {
+	history := Read([]Row{
+		onDay(3, 0, stateS, 10, 20), onDay(4, 1, stateS, 20, 30), onDay(5, -9, stateS, 30, 40),
+		onDay(6, 3, stateS, 40, 50),
+	})
+	if slices.ContainsFunc(history.Findings, func(f Finding) bool { return f.Kind == Fault }) {
+		t.Errorf("the findings are %v, want no fault", history.Findings)
+	}
+}
+
+func TestAnEarlierReadingShowsThatAFirstPageAtZeroFollowsAReset(t *testing.T) {
+	for name, earlier := range map[string]Row{
+		"a fiscal reading": fiscalOnDay(0, 900),
+		"a session":        onDay(7, 0, stateI, 900, 910),
+	} {
+		t.Run(name, func(t *testing.T) {
+			history := Read([]Row{earlier, onDay(1, 8, stateI, 0, 10), onDay(2, 9, stateI, 10, 20)})
+			if !slices.ContainsFunc(history.Findings, func(f Finding) bool { return f.Kind == Start }) {
+				t.Errorf("the findings are %v, want one that sessions may precede T1", history.Findings)
+			}
+		})
+	}
+}
+
+// Only the first reading of T3 shows that the register was reset after the fiscal reading.
+func TestAFiscalReadingDoesNotDateASessionIfALaterOneBeginsBelowIt(t *testing.T) {
+	for name, code := range map[string]uint32{"a session": ocmf2.Valid, "a fragment": ocmf2.Incomplete} {
+		t.Run(name, func(t *testing.T) {
+			later := onDay(3, 9, stateS, 10, 2000)
+			later.Code = code
+			rows := []Row{onDay(1, 0, stateS, 900, 910), fiscalOnDay(1, 910), onDay(2, -9, stateU, 0, 10), later}
+			sessions := Read(rows).Sessions
+			i := slices.IndexFunc(sessions, func(s Session) bool { return s.Pages == "T2" })
+			if sessions[i].Latest < start+8*day {
+				t.Errorf("T2 is %+v, but may have ended just before T3", sessions[i])
+			}
+		})
+	}
+}
+
+// Sessions, a reset and a restart may lie between the two pages.
+func TestEqualTotalsOfZeroDoNotProveThatNoSessionIsMissing(t *testing.T) {
+	history := Read([]Row{onDay(1, 0, stateS, 0, 0), onDay(2, 9, stateS, 0, 10)})
+	coversGap := func(a Assumption) bool {
+		return a.Premise == NoHiddenReset && a.Earliest <= start && a.Latest >= start+8*day
+	}
+	if !slices.ContainsFunc(history.Assumptions, coversGap) {
+		t.Errorf("the assumptions are %v, want one about a reset between the pages", history.Assumptions)
+	}
+}
