@@ -25,10 +25,11 @@ import (
 // This file is the model of bills. It knows the energy that was delivered, and nothing about pages, registers or
 // counters. The generators pass that truth through a device and a delivery:
 //
-//	modelstation_test.go    charging stations
-//	modelmeter_test.go      waveform meters, and the delivery of samples
-//	modelintervals_test.go  interval meters
-//	modelvariants_test.go   further checks of one period: objections, canaries, open ends and details
+//	modelstation_test.go        charging stations
+//	modelstationresets_test.go  resets of their registers
+//	modelmeter_test.go          waveform meters, and the delivery of samples
+//	modelintervals_test.go      interval meters
+//	modelvariants_test.go       further checks of one period: objections, canaries, open ends and details
 
 var deliveries = flag.Int("deliveries", 0, "number of deliveries to generate from a fresh seed")
 
@@ -61,6 +62,8 @@ type history struct {
 	damaged []period
 	// disputed holds the times at which the ledger contradicts itself. Their bills must become incomplete.
 	disputed []int64
+	// mayHideReset is set if a station's register is reset, and a clock that is not synchronised may fail to show it.
+	mayHideReset bool
 	// broken holds the assumptions that are false in this history.
 	broken  []breach
 	spoilt  bool            // a sample is lost, refused or late
@@ -309,7 +312,8 @@ func (h *history) check(counts *census) {
 			v := h.bill(h.ledger[:arrived], p)
 			h.checkAmounts(p, arrived, v)
 			earlier, was := settled[p]
-			h.require(!was || earlier == v.amounts, "2: more data changed the amount of a complete bill",
+			isWithdrawn := h.mayHideReset && !v.complete // an exception in the docs
+			h.require(!was || earlier == v.amounts || isWithdrawn, "2: more data changed the amount of a complete bill",
 				p, arrived, v)
 			if arrived == len(h.ledger) {
 				h.checkCompleteness(p, v)
@@ -412,7 +416,8 @@ var midnights = []struct{ zone, date string }{{"UTC", "2026-11-01"}, {"Europe/Be
 	{"Europe/Berlin", "2026-10-25"}, {"America/Santiago", "2026-09-06"}, {"America/Havana", "2026-11-01"},
 	{"Australia/Lord_Howe", "2026-04-05"}, {"Asia/Kathmandu", "2026-03-01"}}
 
-// Each device gets a third of the deliveries. Without -deliveries, the seeds are fixed.
+// Each device gets a third of the deliveries. Stations whose registers are reset get as many again; none of those
+// is sound, so they are not in the shares of excused deliveries. Without -deliveries, the seeds are fixed.
 func TestBillsAgreeWithTheTruth(t *testing.T) {
 	const coveringChecks = 400 // enough to generate every quirk
 	seed := uint64(1)
@@ -440,7 +445,12 @@ func TestBillsAgreeWithTheTruth(t *testing.T) {
 		name     string
 		generate func(h *history, midnight time.Time)
 		quirks   int
-	}{{"station", generateStation, 32}, {"intervals", generateIntervals, 27}, {"waveform", generateWaveform, 16}} {
+	}{
+		{"station", generateStation, 32},
+		{"intervals", generateIntervals, 27},
+		{"waveform", generateWaveform, 16},
+		{"resets", generateResets, 38},
+	} {
 		t.Run(device.name, func(t *testing.T) {
 			var sound int
 			counts := census{falsified: map[AssumptionID]int{}}
@@ -453,15 +463,18 @@ func TestBillsAgreeWithTheTruth(t *testing.T) {
 				device.generate(h, utc(midnight(date.Year(), date.Month(), date.Day(), h.zone)))
 				h.check(&counts)
 				h.checkVariants()
+				for name := range h.quirks {
+					quirks[name]++
+				}
+				if h.quirks[quirkReset] {
+					return
+				}
 				generated++
 				if len(h.damaged) == 0 {
 					sound++
 				}
 				for check := range h.excused {
 					excused[check]++
-				}
-				for name := range h.quirks {
-					quirks[name]++
 				}
 			})
 			t.Logf("%d deliveries, %d of them sound; %d bills, %d of them complete",
@@ -472,11 +485,15 @@ func TestBillsAgreeWithTheTruth(t *testing.T) {
 			for _, name := range slices.Sorted(maps.Keys(quirks)) {
 				t.Logf("%7d  %s", quirks[name], name)
 			}
-			if seed != 1 && device.name == "station" {
+			if seed != 1 && (device.name == "station" || device.name == "resets") {
 				device.quirks -= 2 // another seed may miss the rarest ones
 			}
 			lacksQuirks := len(quirks) < device.quirks
-			if checks >= coveringChecks && (lacksQuirks || sound < checks/10 || counts.complete < counts.bills/10) {
+			lacksVerdicts := sound < checks/10 || counts.complete < counts.bills/10
+			if device.name == "resets" {
+				lacksVerdicts = counts.complete < counts.bills/20
+			}
+			if checks >= coveringChecks && (lacksQuirks || lacksVerdicts) {
 				t.Errorf("the deliveries cover too little: want %d quirks", device.quirks)
 			}
 		})
@@ -484,7 +501,7 @@ func TestBillsAgreeWithTheTruth(t *testing.T) {
 	// Other seeds, fewer checks or only some devices give other shares.
 	limitsApply := seed == 1 && checks >= coveringChecks && generated == 3*checks
 	for _, check := range slices.Sorted(maps.Keys(maxExcusedPercent)) {
-		percent := 100 * float64(excused[check]) / float64(generated)
+		percent := 100 * float64(excused[check]) / float64(max(1, generated))
 		t.Logf("%4.1f %% of the deliveries have a bill that is excused from: %s", percent, check)
 		if limit := maxExcusedPercent[check]; limitsApply && percent > float64(limit) {
 			t.Errorf("too many deliveries are excused from %q: want at most %d %%", check, limit)

@@ -1,6 +1,7 @@
 package billing
 
 import (
+	"crypto/ecdsa"
 	"encoding/hex"
 	"fmt"
 	"slices"
@@ -50,6 +51,9 @@ type charger struct {
 	begins          []time.Time // of the sessions, as they happened and as wrong clocks showed them
 	records         []*charging.Record
 	restarts        []int // indices of the records that follow a restart of the page counter
+	resetBefore     []int // indices of the sessions that follow a reset of the registers
+	resets          []int // indices of the records that follow a reset of the registers
+	firstWithNewKey int   // index of the first record that is signed with replacementKey; 0 if there is none
 	undated         []int // indices of the sessions with a wrong clock
 	broken          []int // indices of the sessions that have a fault or lack a record
 	pauses          []int // indices of the sessions that are followed by a disputed pause
@@ -132,7 +136,8 @@ func (c *charger) sign(instants ...instant) {
 	if extra != nil {
 		payload = fmt.Sprintf(`%s,"U":[%s]}`, payload[:len(payload)-1], strings.Join(extra, ","))
 	}
-	records, err := charging.Read(fmt.Appendf(nil, `OCMF|%s|{"SD":"%X"}`, payload, ocmfsim.Sign(stationKey, payload)))
+	signature := ocmfsim.Sign(c.keyOf(len(c.records)), payload)
+	records, err := charging.Read(fmt.Appendf(nil, `OCMF|%s|{"SD":"%X"}`, payload, signature))
 	if err != nil {
 		c.Fatal(err)
 	}
@@ -143,9 +148,9 @@ func (c *charger) sign(instants ...instant) {
 }
 
 // generateStation simulates up to 14 sessions. The first is before the periods and the last is after them.
-func generateStation(h *history, first time.Time) { simulateStation(h, first) }
+func generateStation(h *history, first time.Time) { simulateStation(h, first, false) }
 
-func simulateStation(h *history, first time.Time) *charger {
+func simulateStation(h *history, first time.Time, resets bool) *charger {
 	const day = 24 * time.Hour
 	h.unit, h.every = 1000, []Every{0, Day}[h.intN(2)]
 	for i := range 4 {
@@ -153,6 +158,9 @@ func simulateStation(h *history, first time.Time) *charger {
 	}
 	c := &charger{history: h, registers: h.intN(5), exports: h.oneIn(3), state: "S", page: 1 + int64(h.intN(9)),
 		now: first.Add(-2 * day), total: 1 + int64(h.intN(100_000))}
+	if resets && c.registers == sessionOnly { // it would have nothing to reset
+		c.registers = lifeOnly
+	}
 	h.logf("registers %d", c.registers)
 	running, shape := c.registers != sessionOnly, h.intN(4)
 	if h.quirk("the clock is never checked", 4) {
@@ -177,6 +185,9 @@ func simulateStation(h *history, first time.Time) *charger {
 	restarts := c.reckless || c.orderly && !shared && !plain && (running || h.oneIn(2))
 	usual := c.usualClock
 	n, wrongBefore := 2+h.intN(13), false
+	if resets {
+		c.resetBefore = []int{1 + h.intN(n-1), h.intN(4 * n)}
+	}
 	for i := range n {
 		inner, clock := i > 0 && i < n-1, usual
 		switch {
@@ -193,6 +204,12 @@ func simulateStation(h *history, first time.Time) *charger {
 		}
 		if i > 0 && restarts && h.quirk(quirkRestart, 8) {
 			c.restartCounter()
+		}
+		if i > 0 && slices.Contains(c.resetBefore, i) {
+			c.resetRegisters()
+		}
+		if c.page == 1 && c.total == 0 { // the next session looks like the station's first
+			c.breaks(NoHiddenRestart, 0, c.now.UnixNano())
 		}
 		if i > 0 && running && faulty && (!c.reckless || c.exports) && h.quirk("energy flows between sessions", 16) {
 			if c.reckless { // a false session may include it, and such an import would look like energy counted twice
@@ -273,7 +290,9 @@ func (c *charger) session(clock func(time.Time) string, shape int, faulty bool) 
 	amounts := c.deliver(c.now.Add(time.Hour).UnixNano(), export)
 	begin := c.read(clock, "B", 0)
 	c.begins = append(c.begins, c.now.Add(c.offset))
-	c.stalled = shape == 0 && faulty && c.fault(quirkStall, 16)
+	// An exception in the docs: a hidden restart can hide the report of a stall. Resets make hidden restarts frequent.
+	mayStall := c.resetBefore == nil || len(c.restarts) == 0
+	c.stalled = shape == 0 && faulty && mayStall && c.fault(quirkStall, 16)
 	if shape > 0 {
 		c.sign(begin)
 	} else if c.stalled {
@@ -343,12 +362,29 @@ func (c *charger) importAll(faulty bool) {
 	if firstHeld < endHeld && c.oneIn(2) {
 		queue = append(queue, c.records[firstHeld:endHeld]...)
 	}
-	public, _ := ocmfsim.PublicKey(stationKey)
+	queue = c.loseAroundResets(queue)
+
+	// The importer accepts only the registered key, so the records of the old key are imported first.
+	var ledger charging.Ledger
+	c.importQueue(&ledger, stationKey, queue)
+	if c.firstWithNewKey == 0 {
+		return
+	}
+	if c.version1 && !c.exportFirst && c.quirk("the module changes with a reset", 2) {
+		c.version1 = false
+	}
+	c.importQueue(&ledger, replacementKey, queue)
+}
+
+// importQueue imports the records in queue that signer signed, while the station is registered with that key.
+func (c *charger) importQueue(ledger *charging.Ledger, signer *ecdsa.PrivateKey, queue []*charging.Record) {
+	hasOtherKey := func(r *charging.Record) bool { return c.keyOf(slices.Index(c.records, r)) != signer }
+	queue = slices.DeleteFunc(slices.Clone(queue), hasOtherKey)
+	public, _ := ocmfsim.PublicKey(signer)
 	key, err := charging.ParseKey([]byte(hex.EncodeToString(public)))
 	if err != nil {
 		c.Fatal(err)
 	}
-	var ledger charging.Ledger
 	var batch []*charging.Record
 	for done := 0; done < len(queue); {
 		n := min(len(queue)-done, 1+c.intN(6))
@@ -360,6 +396,9 @@ func (c *charger) importAll(faulty bool) {
 			c.Fatal(err, plan)
 		}
 		for _, m := range plan.Import {
+			if c.joinsAcrossReset(m) && c.quirk("records from both sides of a reset are joined, and left out", 1) {
+				continue
+			}
 			result := m.Result
 			if m.Sealed != "" && !c.version1 { // other tests compare the other planned results with the module's
 				result = c.measure(key, m.Text)
@@ -405,6 +444,7 @@ func (c *charger) record(result abi.Output) *receipt.Measurement {
 // recordDamage allows incomplete bills around each broken session or pause, and around each session with a wrong
 // clock if a period ends there.
 func (c *charger) recordDamage() {
+	c.recordResets()
 	if c.entangled {
 		c.recordEntanglement()
 	}

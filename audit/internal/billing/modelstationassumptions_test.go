@@ -151,7 +151,7 @@ func (c *charger) isSound() bool {
 func TestMostBillsOfSoundStationsNameNoAssumption(t *testing.T) {
 	var bills, complete, assuming int
 	generator := rapid.Custom(func(t *rapid.T) bool {
-		c := simulateStation(newHistory(t), day)
+		c := simulateStation(newHistory(t), day, false)
 		if !c.isSound() {
 			return false
 		}
