@@ -103,3 +103,14 @@ func TestEqualTotalsOfZeroDoNotProveThatNoSessionIsMissing(t *testing.T) {
 		t.Errorf("the assumptions are %v, want one about a reset between the pages", history.Assumptions)
 	}
 }
+
+// The fiscal reading has the total at which T2 ended, and refutes the time that T2 claims.
+func TestALaterResetLeavesASessionDatedByItsFiscalReading(t *testing.T) {
+	sessions := Read([]Row{
+		onDay(1, 0, stateS, 900, 910), onDay(2, 5, stateI, 910, 920), fiscalOnDay(2, 920),
+		onDay(3, 6, stateS, 920, 930), onDay(4, 7, stateS, 0, 10),
+	}).Sessions
+	if s := sessions[1]; s.Latest != start+2*day {
+		t.Errorf("T2 is %+v, want it to end by the fiscal reading", s)
+	}
+}

@@ -183,8 +183,8 @@ func propagateBounds(items []*item) {
 }
 
 // boundByFiscalReadings bounds sessions by the fiscal readings of one rank. A session ended after each reading that is
-// not above its opening total, and before each that is not below its closing total. That does not hold if
-// the register was reset.
+// not above its opening total, and before each that is not below its closing total. If the register was reset, only
+// a reading that equals one of those totals counts.
 func boundByFiscalReadings(items []*item, fiscalReadings []*Row, rank ClockRank) {
 	var points []Point
 	for _, reading := range fiscalReadings {
@@ -192,8 +192,12 @@ func boundByFiscalReadings(items []*item, fiscalReadings []*Row, rank ClockRank)
 			points = append(points, p)
 		}
 	}
-	if len(points) == 0 || totalFalls(items, points) {
+	if len(points) == 0 {
 		return
+	}
+	wasReset := totalFalls(items, points)
+	narrows := func(it *item, reading Point, total int64) bool {
+		return it.isNarrowedBy(reading.Time) && (!wasReset || reading.Total == total)
 	}
 	slices.SortFunc(points, func(a, b Point) int {
 		return cmp.Or(cmp.Compare(a.Total, b.Total), cmp.Compare(a.Time, b.Time))
@@ -204,11 +208,11 @@ func boundByFiscalReadings(items []*item, fiscalReadings []*Row, rank ClockRank)
 		total := it.Total()
 		if it.IsValid() && total.Begin < total.End && it.earliestEnd < it.latestEnd {
 			before := sort.Search(len(points), func(i int) bool { return points[i].Total > total.Begin }) - 1
-			if before >= 0 && it.isNarrowedBy(points[before].Time) {
+			if before >= 0 && narrows(it, points[before], total.Begin) {
 				it.earliestEnd = points[before].Time
 			}
 			after := sort.Search(len(points), func(i int) bool { return points[i].Total >= total.End })
-			if after < len(points) && it.isNarrowedBy(points[after].Time) && points[after].Time > floor {
+			if after < len(points) && narrows(it, points[after], total.End) && points[after].Time > floor {
 				it.latestEnd = points[after].Time
 			}
 		}
