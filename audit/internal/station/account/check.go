@@ -66,7 +66,7 @@ func (c *checker) checkItem(i int) {
 
 	// An item that repeats another's readings accounts for its pages, and for nothing else.
 	if it.copyOf != nil {
-		c.reportCopy(it)
+		c.reportCopy(it, next)
 		return
 	}
 	if it.isFragment() && (it.repeatsBeginOf(next) || it.repeatsEndOf(c.lastBilled)) {
@@ -171,8 +171,9 @@ func noEnergyBetween(a, b *Entry) bool {
 	return !exports || unchanged(a.Export(), b.Export())
 }
 
-// reportCopy reports a session that repeats energy of an earlier one, and is therefore not billed.
-func (c *checker) reportCopy(it *item) {
+// reportCopy reports a session that repeats energy of an earlier one, and is therefore not billed. next is nil at
+// the end of the history.
+func (c *checker) reportCopy(it, next *item) {
 	original := it.copyOf
 	hasTimeOrTotal := it.EndedAt() != 0 || it.Total().End != 0
 	if hasTimeOrTotal && it.Repeats(&original.Entry) {
@@ -188,6 +189,9 @@ func (c *checker) reportCopy(it *item) {
 		// The original may pair pages from both sides of a restart, and then contains other sessions.
 		f.extendTo(original.estimatedBegin())
 		f.extendTo(it.ownTime())
+		if next != nil && !it.SameBegin(&original.Entry) {
+			f.extendTo(next.latestBegin()) // the original may follow the item, and a reset of the register
+		}
 		c.report(f)
 	case it.Total().End > 0 || bothSynchronised:
 		c.report(findingBetween(Note, original, original,

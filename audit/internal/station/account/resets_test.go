@@ -114,3 +114,13 @@ func TestALaterResetLeavesASessionDatedByItsFiscalReading(t *testing.T) {
 		t.Errorf("T2 is %+v, want it to end by the fiscal reading", s)
 	}
 }
+
+// T1 follows a reset that no synchronised clock shows. T7 is taken for its copy, but T1 may have ended after T7.
+func TestASessionThatOverlapsAnotherLeavesTheTimeUntilTheNextUnsettled(t *testing.T) {
+	findings := Read([]Row{
+		onDay(7, 2, stateS, 1, 40), fiscalOnDay(3, 40), onDay(1, 0, stateI, 0, 80), onDay(1, 9, stateS, 80, 90),
+	}).Findings
+	if !slices.ContainsFunc(findings, func(f Finding) bool { return f.Kind == Fault && f.Latest >= start+8*day }) {
+		t.Errorf("the findings are %v, want a fault until the last session", findings)
+	}
+}
