@@ -124,3 +124,19 @@ func TestAnUnfinishedIntervalIsFinalOnlyIfNoMeterCanAddToIt(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherModuleInBetweenHidesNoLaterInterval(t *testing.T) {
+	otherModule := window("a", 4, at(4*time.Hour), 10*time.Second)
+	otherModule.Approval[0] = 1
+	again := hours("a", 0, 1)[0]
+	again.Sample.Counter = 5
+	again.Sample.CapturedAtUnixNano = at(5 * time.Hour)
+	again.Result.Values[interval.ValueImports]++
+	list := append(hours("a", 0, 3), otherModule)
+	if b := mustBill(t, between(0, time.Hour), list); !b.Complete {
+		t.Errorf("a window after the period makes the bill incomplete:\n%s", b)
+	}
+	if b := mustBill(t, between(0, time.Hour), append(list, again)); b.Complete {
+		t.Errorf("counter 5 contradicts the first hour, but the bill is complete:\n%s", b)
+	}
+}

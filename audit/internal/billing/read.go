@@ -148,6 +148,7 @@ func (r *meterReader) read(source Source) error {
 		from = max(0, r.options.FromUnixNano-LookBack)
 	}
 
+	hasOwnTimes := isIntervalMeter && !r.options.Deliveries
 	for row, err := range source.Rows(from) {
 		if err != nil {
 			return err
@@ -161,7 +162,8 @@ func (r *meterReader) read(source Source) error {
 			return err
 		}
 		// A window or a delivery is captured when it begins, so after one beyond the period, none can belong to it.
-		hasOwnTimes := layout.intervals || layout.sessions
+		// But a meter that has signed intervals or sessions can return to that module, and sign more of the period.
+		hasOwnTimes = hasOwnTimes || layout.intervals || layout.sessions
 		if !hasOwnTimes && row.capturedAt() >= r.options.end() {
 			break
 		}
