@@ -14,4 +14,5 @@
 // but it can contradict an interval and so make the bill incomplete. ExamineLater reads such samples from a replica,
 // and has the ledger's blocks searched for those that the replica left out. If readers are restricted, it must take the
 // replica's word for a refusal, and a caller who may not read the blocks must also take it for the newest counter.
+// Like the statements, the search is as of the replica's newest block, which may be old.
 package billfile

@@ -37,8 +37,8 @@ type LaterRecords struct {
 	// SearchBlocks returns nil only if the ledger's blocks prove that no counter of the gaps was recorded in time.
 	// The gaps are ascending.
 	SearchBlocks func([]Gap) error
-	// Restricted reports that the certified configuration restricts readers, so that a replica may refuse the caller.
-	Restricted bool
+	// MayRefuseRows and MayRefuseBlocks report what the certified configuration lets a replica refuse the caller.
+	MayRefuseRows, MayRefuseBlocks bool
 }
 
 // A Gap is a range of counters that a replica did not supply.
@@ -64,7 +64,7 @@ func (v *Verified) StatementsTree() tlog.Checkpoint { return v.statements.tree }
 // ExamineLater computes the bill again with the counters that follow the file's, and updates the outcome. The amounts
 // remain those of the file, and the outcome never improves. It does nothing if the file is forged or uncheckable.
 //
-// unavailable is the error from fetching later. If readers are restricted and the replica refuses the measurements,
+// unavailable is the error from fetching later. If the replica may refuse the measurements and does so,
 // they remain unexamined. After any other error the file is unconfirmed. A complete file also becomes unconfirmed if
 // the later counters have a gap, and the caller may not search the blocks for it.
 func (v *Verified) ExamineLater(later LaterRecords, unavailable error) error {
@@ -76,12 +76,11 @@ func (v *Verified) ExamineLater(later LaterRecords, unavailable error) error {
 		v.later, err = v.readLater(later)
 	}
 	switch {
-	case later.mayRefuse(err):
+	case isRefusal(err) && later.MayRefuseRows:
 		const why = "the replica reports that the caller may not read this meter's measurements"
 		v.later = laterFindings{Later: Later{Why: why}}
-	case reason.Of(err) == reason.PermissionDenied:
-		v.later = laterFindings{err: errors.New("the replica refuses the caller, although everybody may read this " +
-			"network's measurements; ask another replica")}
+	case isRefusal(err):
+		v.later = laterFindings{err: errWrongRefusal}
 	case err != nil:
 		v.later = laterFindings{err: err}
 	}
@@ -92,10 +91,10 @@ func (v *Verified) ExamineLater(later LaterRecords, unavailable error) error {
 	return v.later.err
 }
 
-// mayRefuse reports whether err is a refusal that an honest replica can give.
-func (l LaterRecords) mayRefuse(err error) bool {
-	return l.Restricted && reason.Of(err) == reason.PermissionDenied
-}
+var errWrongRefusal = errors.New("the replica refuses a caller who may read this meter's measurements; " +
+	"ask another replica")
+
+func isRefusal(err error) bool { return reason.Of(err) == reason.PermissionDenied }
 
 // readLater runs the billing engine on the file's rows, followed by the later ones. It keeps no later row in memory.
 func (v *Verified) readLater(later LaterRecords) (found laterFindings, err error) {
@@ -136,7 +135,7 @@ func (v *Verified) readLater(later LaterRecords) (found laterFindings, err error
 	switch err := later.SearchBlocks(gaps); {
 	case err == nil:
 		found.Later = Later{Examined: true, Newest: received.last, NewestProven: true, Absent: received.skipped}
-	case later.mayRefuse(err):
+	case isRefusal(err) && later.MayRefuseBlocks:
 		found.Newest = max(later.Newest, received.last)
 		found.noteUnsupplied(received.skipped+found.Newest-received.last, gaps[0].First)
 	default:
@@ -250,7 +249,7 @@ func formatAmounts(bill *billing.Bill) string {
 func (v *Verified) LaterScope() string {
 	switch later := v.Later; {
 	case later.NewestProven && later.Newest <= v.LastCounter:
-		return "the ledger has no later counter"
+		return "the ledger had no later counter at that time"
 	case later.NewestProven && later.Absent > 0:
 		return fmt.Sprintf("later counters are examined up to %d, the newest on the ledger, except %d (late or not "+
 			"recorded)", later.Newest, later.Absent)

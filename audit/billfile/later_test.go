@@ -13,6 +13,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/billfile"
 	"github.com/lacre-metrology/lacre/audit/bills"
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
@@ -101,6 +102,7 @@ type faultyReplica struct {
 	ledgerv1.LedgerServiceClient
 	meterErr, listErr, blocksErr error
 	newest, withheld             uint64 // counters, or 0
+	caller                       digest.Digest
 }
 
 // examineLater examines the later counters of a file with the faults of replica.
@@ -108,6 +110,7 @@ func (l *ledger) examineLater(v *billfile.Verified, replica faultyReplica) error
 	reader := l.reader()
 	replica.LedgerServiceClient = reader.Client
 	reader.Client = replica
+	reader.Caller = replica.caller
 	return reader.ExamineLater(l.TB.Context(), v)
 }
 
@@ -176,10 +179,14 @@ func (l *ledger) checkLaterCases(file *bills.File, cases []laterCase) {
 	}
 }
 
-func (l *ledger) restrictReaders() {
+var observerKey = digest.Digest{1}
+
+// restrictReaders restricts the measurements of one instrument, or of all if its name is empty.
+func (l *ledger) restrictReaders(instrument string) {
 	next := proto.CloneOf(l.Config)
 	next.Header = l.Header(record.SubjectNetwork)
-	next.Visibility = []*recordv1.Visibility{{Audience: recordv1.Audience_AUDIENCE_CONCERNED}}
+	next.Visibility = []*recordv1.Visibility{{Instrument: instrument, Audience: recordv1.Audience_AUDIENCE_CONCERNED}}
+	next.Observers = []*recordv1.Observer{{Id: "auditor", TlsSpki: observerKey[:]}}
 	l.Accept(l.Sign(next, statetest.Root("org-00"), statetest.Root("org-01"), statetest.Root("org-02")))
 }
 
@@ -199,11 +206,11 @@ func TestLaterCountersAreExaminedOnlyIfTheReplicaSuppliesThem(t *testing.T) {
 		{faultyReplica{meterErr: broken}, billfile.Unconfirmed, false, "Later counters are not examined."},
 		{faultyReplica{listErr: broken}, billfile.Unconfirmed, false, "the disk is broken"},
 		{faultyReplica{newest: 4, blocksErr: broken}, billfile.Unconfirmed, false, "the disk is broken"},
-		{faultyReplica{listErr: errRefused}, billfile.Unconfirmed, false, "although everybody may read"},
-		{faultyReplica{newest: 4, blocksErr: errRefused}, billfile.Unconfirmed, false, "although everybody may read"},
+		{faultyReplica{listErr: errRefused}, billfile.Unconfirmed, false, "a caller who may read"},
+		{faultyReplica{newest: 4, blocksErr: errRefused}, billfile.Unconfirmed, false, "a caller who may read"},
 	})
 
-	l.restrictReaders()
+	l.restrictReaders("")
 	l.checkLaterCases(file, []laterCase{
 		{faultyReplica{listErr: errRefused}, billfile.Complete, false,
 			"Later counters are not examined, because the replica reports that the caller may not read"},
@@ -216,6 +223,21 @@ func TestLaterCountersAreExaminedOnlyIfTheReplicaSuppliesThem(t *testing.T) {
 			"beginning with counter 7."},
 		{faultyReplica{newest: 4, blocksErr: errRefused}, billfile.Complete, true,
 			"up to 4, which the replica reports as the newest"},
+		{faultyReplica{caller: observerKey, listErr: errRefused}, billfile.Unconfirmed, false, "a caller who may read"},
+		{faultyReplica{caller: observerKey, newest: 4, blocksErr: errRefused}, billfile.Unconfirmed, false,
+			"a caller who may read"},
+	})
+}
+
+func TestARestrictionOfAnotherInstrumentExcusesOnlyTheBlocks(t *testing.T) {
+	l := threeHours(t)
+	_, file := l.file(slots(0, 12))
+	l.sendAll(inflated(steady(4, 8)))
+	l.restrictReaders("speed")
+	l.checkLaterCases(file, []laterCase{
+		{faultyReplica{meterErr: errRefused}, billfile.Unconfirmed, false, "a caller who may read"},
+		{faultyReplica{listErr: errRefused}, billfile.Unconfirmed, false, "a caller who may read"},
+		{faultyReplica{blocksErr: errRefused}, billfile.Incomplete, true, "which the replica reports as the newest"},
 	})
 }
 
@@ -234,7 +256,7 @@ func TestALostLaterCounterIsToldFromAWithheldOne(t *testing.T) {
 	lastMomentInTime := overtaken.Sample.CapturedAtUnixNano + l.Config.GetLimits().GetLatenessBoundNano()
 	l.waitUntil(time.Unix(0, lastMomentInTime))
 	l.deliver(overtaken)
-	l.restrictReaders()
+	l.restrictReaders("")
 	l.checkLaterCases(file, []laterCase{
 		{faultyReplica{}, billfile.Incomplete, true, "counter 7: measured twice"},
 		{faultyReplica{withheld: 7}, billfile.Unconfirmed, false, "counter 7, which is on the ledger"},

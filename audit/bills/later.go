@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
 )
 
@@ -27,9 +28,16 @@ func (l Ledger) ExamineLater(ctx context.Context, file *billfile.Verified) error
 	if err != nil {
 		return file.ExamineLater(billfile.LaterRecords{}, err)
 	}
-	later := billfile.LaterRecords{Restricted: ledger.Register.Config().Restricted()}
-
 	id := file.Claims.Meter
+	var later billfile.LaterRecords
+	config := ledger.Register.Config()
+	later.MayRefuseBlocks = config.Restricted() && config.Observer(l.Caller[:]) == nil
+	if later.MayRefuseBlocks {
+		if later.MayRefuseRows, err = hasRestrictedModule(ledger, id); err != nil {
+			return file.ExamineLater(later, err)
+		}
+	}
+
 	meter, err := l.Client.GetMeter(ctx, &ledgerv1.GetMeterRequest{MeterId: id})
 	if err == nil {
 		err = l.readTests(ctx)
@@ -42,6 +50,32 @@ func (l Ledger) ExamineLater(ctx context.Context, file *billfile.Verified) error
 	later.Rows = l.selectedRows(ctx, measurements.Options{Meter: id, Have: inFile})
 	later.SearchBlocks = func(gaps []billfile.Gap) error { return searchBlocks(ledger, id, gaps) }
 	return file.ExamineLater(later, nil)
+}
+
+// hasRestrictedModule reports whether the readers of any module that a meter has been registered with are restricted.
+func hasRestrictedModule(ledger *period.Ledger, id string) (bool, error) {
+	meter, err := state.GetMeter(ledger, id)
+	if err != nil {
+		return false, err
+	}
+	starts := []int64{0} // of the registration's parameters, and of each later version
+	for _, version := range meter.GetParameters() {
+		starts = append(starts, version.GetFromUnixNano())
+	}
+	for _, start := range starts {
+		parameters, err := state.ParametersAt(meter, start)
+		if err != nil {
+			return false, err
+		}
+		instrument, err := state.Instrument(ledger, parameters.Algorithm)
+		if err != nil {
+			return false, err
+		}
+		if ledger.Register.Config().Audience(instrument) != recordv1.Audience_AUDIENCE_EVERYBODY {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // openSince pins the replica's newest checkpoint, which must be tree, or a larger one that the newest keys certify.

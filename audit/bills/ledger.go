@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/internal/canaries"
 	"github.com/lacre-metrology/lacre/audit/internal/tariff"
 	"github.com/lacre-metrology/lacre/audit/measurements"
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/objections"
@@ -72,6 +73,8 @@ func NewTariffCSV(w io.Writer, steps bool) *CSV { return billing.NewTariffCSV(w,
 type Ledger struct {
 	Client ledgerv1.LedgerServiceClient
 	Trust  *trust.Bundle
+	// Caller is the SHA-256 of the TLS public key with which Client connects, or zero if it has none.
+	Caller digest.Digest
 	// Reveals holds reveals of canary tests, for a replica that cannot prove them. It may be nil.
 	Reveals *objections.Index
 	// Progress, if set, is called with the number of counters or blocks that were read, and their total.

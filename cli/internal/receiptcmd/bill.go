@@ -143,6 +143,13 @@ func (t *todayFlags) consultBill(ctx context.Context, bill *billfile.Verified, t
 		if err := bill.Update(trusted, today); err != nil || !withLater {
 			return err
 		}
+		key, err := t.Reader()
+		if err != nil {
+			return err
+		}
+		if key != nil {
+			ledger.Caller = key.SPKI()
+		}
 		return ledger.ExamineLater(ctx, bill)
 	})
 	if !answered {
