@@ -64,6 +64,8 @@ type history struct {
 	disputed []int64
 	// mayHideReset is set if a station's register is reset, and a clock that is not synchronised may fail to show it.
 	mayHideReset bool
+	// mayCountTwice is set if a station's register is reset, and a session may join records across a restart.
+	mayCountTwice bool
 	// broken holds the assumptions that are false in this history.
 	broken  []breach
 	spoilt  bool            // a sample is lost, refused or late
@@ -359,7 +361,8 @@ func (h *history) checkAmounts(p period, arrived int, v verdict) {
 	require := func(holds bool, property string) { h.require(holds, property, p, arrived, v) }
 	require(!v.complete || v.amounts == h.truthOf(p) || h.namesBreach(v.assumed, p),
 		"1: a complete bill differs from the truth, and names no assumption that the history broke")
-	require(h.once(v.amounts[0]), "5: the bill counts energy twice, or a canary")
+	isExcepted := h.mayCountTwice && !v.complete // an exception in the docs
+	require(h.once(v.amounts[0]) || isExcepted, "5: the bill counts energy twice, or a canary")
 	var sum pair
 	for _, s := range v.steps {
 		amounts := pair{s.Registers[0].Amount, s.Registers[1].Amount}

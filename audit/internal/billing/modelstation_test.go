@@ -48,6 +48,7 @@ type charger struct {
 	page, fiscal    int64
 	now             time.Time
 	total, exported int64       // Wh
+	totalAtRestart  int64       // the value of total at the latest restart of the page counter
 	begins          []time.Time // of the sessions, as they happened and as wrong clocks showed them
 	records         []*charging.Record
 	restarts        []int // indices of the records that follow a restart of the page counter
@@ -290,9 +291,7 @@ func (c *charger) session(clock func(time.Time) string, shape int, faulty bool) 
 	amounts := c.deliver(c.now.Add(time.Hour).UnixNano(), export)
 	begin := c.read(clock, "B", 0)
 	c.begins = append(c.begins, c.now.Add(c.offset))
-	// An exception in the docs: a hidden restart can hide the report of a stall. Resets make hidden restarts frequent.
-	mayStall := c.resetBefore == nil || len(c.restarts) == 0
-	c.stalled = shape == 0 && faulty && mayStall && c.fault(quirkStall, 16)
+	c.stalled = shape == 0 && faulty && !c.couldHideStall() && c.fault(quirkStall, 16)
 	if shape > 0 {
 		c.sign(begin)
 	} else if c.stalled {

@@ -35,6 +35,7 @@ func (c *charger) entangle() {
 // both sides of the restart can be taken for consecutive ones.
 func (c *charger) restartCounter() {
 	c.page = 1
+	c.totalAtRestart = c.total
 	c.restarts = append(c.restarts, len(c.records))
 	if c.registers == sessionOnly {
 		c.disputePause()
@@ -42,6 +43,13 @@ func (c *charger) restartCounter() {
 	if !c.orderly {
 		c.entangle()
 	}
+}
+
+// couldHideStall reports whether a stall in the next session could leave the ledger of a sound station. That takes a
+// restart, no energy since then, and the loss of the pages in between. It is an exception in the docs.
+func (c *charger) couldHideStall() bool {
+	hasRunningTotal := c.registers != sessionOnly
+	return hasRunningTotal && !c.orderly && len(c.restarts) > 0 && c.total == c.totalAtRestart
 }
 
 // hideRestart returns the indices of some records around a restart, without which the page numbers show no gap.

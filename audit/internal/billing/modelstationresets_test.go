@@ -70,6 +70,7 @@ func (c *charger) recordResets() {
 	c.damage(0, endOfTime)
 	c.disputed = nil
 	c.mayHideReset = c.state != "S" || len(c.undated) > 0
+	c.mayCountTwice = c.entangled && len(c.restarts) > 0
 }
 
 // joinsAcrossReset reports whether m is a valid session with records from both sides of a reset. Its amount is false,
