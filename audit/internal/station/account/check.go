@@ -15,6 +15,7 @@ type checker struct {
 	multiPageStation         bool  // the station has signed a session in several records
 	lastBilled               *item // the latest billed session
 	importTotal, exportTotal totalTracker
+	standstills              map[int64]standstill // by running total
 }
 
 // A totalTracker follows one running total from item to item.
@@ -28,6 +29,7 @@ func newChecker(items []*item) *checker {
 	return &checker{
 		items:            items,
 		multiPageStation: slices.ContainsFunc(items, (*item).isMultiPage),
+		standstills:      standstillsOf(items),
 		importTotal:      totalTracker{name: "the register", register: (*Entry).Total},
 		exportTotal:      totalTracker{name: "the export register", register: (*Entry).Export},
 	}
@@ -294,6 +296,7 @@ func (c *checker) reportUnbillable(it, next *item) {
 	if lacksEnd && next != nil {
 		f.extendTo(next.latestBegin())
 	}
+	c.extendOverStandstill(&f, it)
 	c.report(f)
 }
 
