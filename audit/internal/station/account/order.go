@@ -216,7 +216,7 @@ func (l *linker) hasCloserRival(a, successor *item) bool {
 
 // mayFollow reports whether b, which has the next page number, can have been signed directly after a.
 func (l *linker) mayFollow(a, b *item) bool {
-	if l.pagesOutweighClock(a, b) || b.SameBegin(&a.Entry) {
+	if l.pagesOutweighClock(a, b) || beginTogether(a, b) {
 		return true
 	}
 	totalContinues := a.End().Total == b.Begin().Total
@@ -250,9 +250,16 @@ func (l *linker) predecessorRulesOut(a, b *item) bool {
 	return hasAllEvidence && begin.Total < a.End().Total && end.RulesOutNext(begin)
 }
 
+// beginTogether reports whether two items start with the same reading. A wrong clock can make the times of different
+// readings coincide, so their running totals must not differ.
+func beginTogether(a, b *item) bool {
+	totalsDiffer := haveTotals(a.Begin(), b.Begin()) && a.Begin().Total != b.Begin().Total
+	return a.SameBegin(&b.Entry) && !totalsDiffer
+}
+
 // distance returns how closely b follows a. An item that repeats the first reading of a is as close as can be.
 func distance(a, b *item) Distance {
-	if a.SameBegin(&b.Entry) && a.Begin().Comparable(b.Begin()) {
+	if beginTogether(a, b) && a.Begin().Comparable(b.Begin()) {
 		return Distance{}
 	}
 	return a.End().DistanceTo(b.Begin())

@@ -146,3 +146,17 @@ func TestASessionThatVersion1RefusedMayHaveLastedUntilTheNext(t *testing.T) {
 		t.Errorf("the findings are %v, want a fault until the next session", findings)
 	}
 }
+
+// The clock of the second T2 jumps back to the very second at which T3 began. The import register restarts with
+// each session, so only the running totals tell the two readings apart.
+func TestEqualTimesDoNotJoinPagesWithDifferentTotals(t *testing.T) {
+	rows := []Row{
+		onDay(1, 0, stateS, 10, 20), onDay(2, 1, stateS, 20, 30), onDay(3, 2, stateS, 30, 40),
+		onDay(1, 3, stateS, 40, 50), onDay(2, 2, stateI, 50, 60),
+	}
+	for i, s := range Read(rows).Sessions {
+		if s.Row != i || !s.Valid {
+			t.Errorf("session %d is %+v, want row %[1]d", i, s)
+		}
+	}
+}
