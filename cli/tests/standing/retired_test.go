@@ -31,11 +31,18 @@ func run(line string) (code int, output string) {
 	return code, out.String()
 }
 
-func TestB6_EverySurfaceNoticesAReplicaWithRetiredKeys(t *testing.T) {
+// serveRetired serves one measurement, and writes the trust bundle "retired", in which its signers are replaced.
+func serveRetired(t *testing.T) *served {
+	t.Helper()
 	prepare(t)
 	s := serve(t, "speed", state.RecordVersion)
 	s.pass(s.register("m-1", "km 7", always), 0)
 	s.write("retired", s.RetiredTrust().Bytes())
+	return s
+}
+
+func TestB6_EverySurfaceNoticesAReplicaWithRetiredKeys(t *testing.T) {
+	s := serveRetired(t)
 	for line, keepsCode := range map[string]bool{
 		"audit": false, "audit report": false, "affected --meter m-1": false, "daily write @/days": false,
 		"meter silence": true, "meter measurements m-1": true, "events": false,
@@ -59,10 +66,7 @@ func TestB6_EverySurfaceNoticesAReplicaWithRetiredKeys(t *testing.T) {
 }
 
 func TestB6_NoReplaySucceedsUnderRetiredKeys(t *testing.T) {
-	prepare(t)
-	s := serve(t, "speed", state.RecordVersion)
-	s.pass(s.register("m-1", "km 7", always), 0)
-	s.write("retired", s.RetiredTrust().Bytes())
+	s := serveRetired(t)
 	replica := " --server " + s.endpoint.Address + " --spki " + s.endpoint.SPKI
 	for _, line := range []string{
 		"account",
@@ -108,10 +112,7 @@ func writeWitnessed(dir string, c *tlog.Certificate, must func(error)) {
 }
 
 func TestB6_NoCheckPassesUnderRetiredKeys(t *testing.T) {
-	prepare(t)
-	s := serve(t, "speed", state.RecordVersion)
-	s.pass(s.register("m-1", "km 7", always), 0)
-	s.write("retired", s.RetiredTrust().Bytes())
+	s := serveRetired(t)
 	replica := " --server " + s.endpoint.Address + " --spki " + s.endpoint.SPKI
 	s.lacre("completeness prove m-1 --from 1 --until 1 --out %s", s.path("complete"))
 	file, err := completeness.Parse(s.read("complete"))
