@@ -51,7 +51,8 @@ type Summary struct {
 // the start of the period to the newest block, because an interval or a copy of it can be signed at any later time. It
 // then walks through the certified register, so a replica can hide neither a meter nor a measurement. If a statement
 // may object to a meter's values, if the meter has many gaps or any overlap, or if it is a charging station, All reads
-// that meter's receipts, as Read does. Otherwise a waveform meter gets no opening and closing readings.
+// that meter's receipts, as Read does, and fails if the replica withholds one. Otherwise a waveform meter gets no
+// opening and closing readings.
 func (l Ledger) All(ctx context.Context, o billing.Options, visit func(*billing.Bill) error) (Summary, error) {
 	if err := checkPassOptions(&o); err != nil {
 		return Summary{}, err
@@ -109,6 +110,7 @@ type passMeter struct {
 	billing.Meter
 	module         *module
 	covered        receipt.Span // contains the periods and capture times of its billed measurements
+	recent         uint64       // the number of its measurements for which isRecent is true
 	needsReceipts  bool         // the pass cannot bill the meter, and Meter is not valid
 	unsynchronised bool         // a billed sample has a clock that was not synchronised
 	flagged        bool         // a billed sample has status flags
@@ -207,6 +209,9 @@ func (p *pass) addMeasurement(leaf []byte, risk billing.CanaryRisk) error {
 		m = &passMeter{module: module}
 		p.meters[strings.Clone(id)] = m // the clone keeps no record in memory
 	}
+	if p.isRecent(found) {
+		m.recent++
+	}
 
 	moduleChanged := module != m.module
 	isStation := module.instrument.Session != nil
@@ -300,7 +305,7 @@ func (p *pass) billMeter(ctx context.Context, id string, encodedEntry []byte) (*
 	}
 
 	if m.needsReceipts {
-		return p.billFromReceipts(ctx, id, entry)
+		return p.billFromReceipts(ctx, id, entry, m)
 	}
 	if m.Empty(p.options) && !p.wasInService(entry) {
 		p.summary.Idle++
@@ -313,34 +318,19 @@ func (p *pass) billMeter(ctx context.Context, id string, encodedEntry []byte) (*
 			return nil, err
 		}
 		if mayObject || entry.GetLastCorrection() != nil { // any correction may give a caveat
-			return p.billFromReceipts(ctx, id, entry)
+			return p.billFromReceipts(ctx, id, entry, m)
 		}
 	}
 
 	b, err := m.Close(p.options, m.module.layout, id)
 	if errors.Is(err, billing.ErrNeedsFullRead) {
-		return p.billFromReceipts(ctx, id, entry)
+		return p.billFromReceipts(ctx, id, entry, m)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if b.Windows > 0 {
 		b.Assessment = m.assessUnchallenged(p.ledger.Trust.Origin(), p.summary.AsOf)
-	}
-	return b, nil
-}
-
-// billFromReceipts bills a meter as Read does. It returns nil for a station that was out of service and unused.
-func (p *pass) billFromReceipts(ctx context.Context, id string, entry *statev1.Meter) (*billing.Bill, error) {
-	p.summary.Reread++
-	b, err := p.ledger.Read(ctx, []string{id}, *p.options)
-	if err != nil {
-		return nil, err
-	}
-	unusedStation := b.Station != nil && len(b.Station.Sessions) == 0
-	if unusedStation && !p.wasInService(entry) {
-		p.summary.Idle++
-		return nil, nil
 	}
 	return b, nil
 }

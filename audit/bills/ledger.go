@@ -105,7 +105,8 @@ func (l *Ledger) readTests(ctx context.Context) error {
 }
 
 // Read returns one bill for meters that replaced one another, in any order. It verifies the receipt of every
-// measurement, and can return the errors of measurements.Reader.Rows.
+// measurement, and can return the errors of measurements.Reader.Rows. It reads no blocks, so it relies on the replica
+// for the counters that follow those of the period; All and ExamineLater do not.
 func (l Ledger) Read(ctx context.Context, meters []string, o billing.Options) (*billing.Bill, error) {
 	if len(meters) == 0 {
 		return nil, errors.New("a bill needs a meter")
