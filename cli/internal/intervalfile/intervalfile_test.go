@@ -122,6 +122,10 @@ var exports = map[string]struct {
 		options: Options{Columns: columns("2"), Energy: "readings"}, want: "01-31 00:00 2000/0 @[1000 0]"},
 	"the first cell is empty": {
 		text: head + "2026-01-30T23:45Z,\n" + first, want: "01-31 00:00 1/0", remark: "1 of its 2"},
+	"numbered intervals whose cells are all empty": {
+		text:    "date,interval,import (Wh)\n2026-01-31,1,\n2026-01-31,2,\n",
+		options: Options{Zone: time.UTC, Times: "numbered", NumberedMinutes: 15, Energy: "amounts", EmptyCells: "zero"},
+		want:    "01-31 00:00 0/0, 01-31 00:15 0/0"},
 	"a flagged row breaks the registers": {
 		text: "start,import,status,import_register\n2026-01-31T00:00Z,999,4,7\n2026-01-31T00:15Z,2,0,8\n",
 		want: "01-31 00:00 999/0 @[7 0], 01-31 00:15 2/0 @[8 0]"},
@@ -169,6 +173,7 @@ func TestAmbiguousTablesAreQuestions(t *testing.T) {
 		{head + "2026-03-29 02:00,0\n2026-03-29 03:00,0", Options{Zone: berlin, Minutes: 60}, "the clocks go forward"},
 		{head + "2026-03-29 02:00,1\n2026-03-29 03:00,", Options{Zone: berlin, Minutes: 60}, "the clocks go forward"},
 		{"end,import\n2026-03-29 02:00,\n2026-03-29 03:00,1", Options{Zone: berlin, Minutes: 60}, "--times numbered"},
+		{"date,interval,import\n2026-01-31,1,", Options{EmptyCells: "zero"}, "--times numbered"},
 		{"Datum van (UTC),import\n" + first, Options{Times: "end"}, "marks the start"},
 		{head + "01/02/2026 00:00Z,1", Options{}, "--date-order"},
 		{head + "26-01-31 00:00Z,1", Options{}, "--date-order"},

@@ -22,10 +22,10 @@ func (r *reader) findBody(file []byte) error {
 		return isTimedRow(t) || r.Times == numbered && isNumberedRow(t)
 	})
 	if first < 0 && r.EmptyCells == zero { // as in a month without export
-		first = slices.IndexFunc(rows, hasTime)
+		first = slices.IndexFunc(rows, r.namesInterval)
 	}
 	if first < 0 {
-		return noIntervals(rows)
+		return r.noIntervals(rows)
 	}
 	for c, cell := range rows[first].Cells {
 		if stampsIn(cell) != nil {
@@ -184,16 +184,25 @@ func (r *reader) readHead(head []tabular.Row) (header tabular.Row, err error) {
 	return header, nil
 }
 
+// namesInterval reports whether a row names an interval, even if it has no value.
+func (r *reader) namesInterval(t tabular.Row) bool {
+	return hasTime(t) || r.Times == numbered && mayBeEmptyNumberedRow(t)
+}
+
 // noIntervals explains why no row is an interval.
-func noIntervals(rows []tabular.Row) error {
+func (r *reader) noIntervals(rows []tabular.Row) error {
 	const hoursOfShortestDay = 23
-	switch i := slices.IndexFunc(rows, isNumberedRow); {
+	i := slices.IndexFunc(rows, isNumberedRow)
+	if i < 0 && r.Times != numbered {
+		i = slices.IndexFunc(rows, mayBeEmptyNumberedRow)
+	}
+	switch {
 	case i >= 0 && countNumbers(rows[i]) >= hoursOfShortestDay:
 		return errors.New("it seems to have one row for each day and a column for each interval: " + exportIntervals)
 	case i >= 0:
 		return ask("line %d has a date but no time of day: give --times numbered if a column numbers each day's "+
 			"intervals from 1; totals for days or months cannot be sent", rows[i].Line)
-	case slices.ContainsFunc(rows, hasTime):
+	case slices.ContainsFunc(rows, r.namesInterval):
 		return errors.New("it has no interval with a number: export the period again, or give --empty-cells zero if " +
 			"an empty cell means no energy")
 	}
@@ -213,6 +222,11 @@ func hasTime(t tabular.Row) bool { return hasStamp(t, walltime.Stamp.HasDate) &&
 
 func isNumberedRow(t tabular.Row) bool {
 	return countNumbers(t) > 1 && hasStamp(t, walltime.Stamp.HasDate)
+}
+
+// mayBeEmptyNumberedRow reports whether a row has a date and something that can be the number of an interval.
+func mayBeEmptyNumberedRow(t tabular.Row) bool {
+	return slices.ContainsFunc(t.Cells, intervalNumber.MatchString) && hasStamp(t, walltime.Stamp.HasDate)
 }
 
 func hasClock(s walltime.Stamp) bool { return s.HasClock }
