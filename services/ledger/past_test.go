@@ -36,10 +36,7 @@ func TestN1_AReplicaJoinsAfterItsPeersHaveNewTLSKeys(t *testing.T) {
 		c, m := running(t)
 		via, lost := four[2], four[3]
 		for _, r := range c.mirror.Replicas[:2] {
-			c.rekey(via, r.Node)
-			c.halt(r.ID)
-			c.nodes[r.ID].config.TLSKey = c.key(t.TempDir(), r.ID, "tls", tlsKey(r.ID+" anew"))
-			c.start(r.ID)
+			c.renew(via, r.ID)
 			c.measure(via, m, 1)
 			c.same(four...)
 			c.pin(lost, r.ID, r.ID+" anew")

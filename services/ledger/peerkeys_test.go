@@ -20,10 +20,7 @@ func TestN1_AReplicaWithOutdatedPinsFindsItsPeers(t *testing.T) {
 		lost := four[3]
 		c.pin(lost, four[0], four[0])
 		for _, r := range c.mirror.Replicas[:3] {
-			c.rekey(lost, r.Node)
-			c.halt(r.ID)
-			c.nodes[r.ID].config.TLSKey = c.key(t.TempDir(), r.ID, "tls", tlsKey(r.ID+" anew"))
-			c.start(r.ID)
+			c.renew(lost, r.ID)
 			c.measure(lost, m, 1)
 			c.same(four...)
 		}

@@ -51,12 +51,14 @@ func (c *cluster) height(id string) uint64 {
 	return c.nodes[id].service.ledger.machine.Head().Block.Height
 }
 
-// renew gives a running replica a new TLS key. The replica must not be via.
+// renew gives one of the four running replicas a new TLS key. The replica must not be via.
 func (c *cluster) renew(via, id string) {
 	c.t.Helper()
 	at := slices.IndexFunc(c.mirror.Replicas, func(r statetest.Replica) bool { return r.ID == id })
 	c.rekey(via, c.mirror.Replicas[at].Node)
 	c.halt(id)
+	// If it became the leader, a replica that lacks the new key would stop in order to be reopened (errLeftBehind).
+	c.same(slices.Delete(slices.Clone(four), at, at+1)...)
 	c.nodes[id].config.TLSKey = c.key(c.t.TempDir(), id, "tls", tlsKey(id+" anew"))
 	c.nodes[id].renewed = true
 	c.start(id)
