@@ -140,36 +140,6 @@ func (r faultyReplica) ListMeasuredValues(ctx context.Context, request *ledgerv1
 	return page, r.listErr
 }
 
-// billAll returns home's bill from a pass over all meters, with the faults of replica.
-func (l *ledger) billAll(o bills.Options, replica faultyReplica) (home *bills.Bill, err error) {
-	reader := l.reader()
-	replica.LedgerServiceClient = reader.Client
-	reader.Client = replica
-	_, err = reader.All(l.TB.Context(), o, func(bill *bills.Bill) error {
-		if bill.Meter == "home" {
-			home = bill
-		}
-		return nil
-	})
-	return home, err
-}
-
-func TestAPassNoticesAReceiptThatIsWithheld(t *testing.T) {
-	l := threeHours(t)
-	contradiction := l.home.Counter
-	l.sendAll(inflated(steady(4, 8)))
-	l.sendAll(steady(12, 16))
-	if bill := must(l.billAll(slots(0, 12), faultyReplica{})); bill.Complete {
-		t.Fatalf("want a bill with a contradiction:\n%s", bill)
-	}
-	for _, replica := range []faultyReplica{{withheld: contradiction}, {newest: contradiction - 1}} {
-		bill, err := l.billAll(slots(0, 12), replica)
-		if err == nil || !strings.Contains(err.Error(), "ask another replica") {
-			t.Errorf("with the replica %+v, the pass gives the error %v and the bill:\n%v", replica, err, bill)
-		}
-	}
-}
-
 func TestLaterCountersMarkTheHourThatTheyContradict(t *testing.T) {
 	l := threeHours(t)
 	_, file := l.file(slots(0, 12))

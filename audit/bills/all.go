@@ -51,8 +51,8 @@ type Summary struct {
 // the start of the period to the newest block, because an interval or a copy of it can be signed at any later time. It
 // then walks through the certified register, so a replica can hide neither a meter nor a measurement. If a statement
 // may object to a meter's values, if the meter has many gaps or any overlap, or if it is a charging station, All reads
-// that meter's receipts, as Read does, and fails if the replica withholds one. Otherwise a waveform meter gets no
-// opening and closing readings.
+// that meter's receipts, as Read does, and fails if they lack a measurement from the start of the period on.
+// Otherwise a waveform meter gets no opening and closing readings.
 func (l Ledger) All(ctx context.Context, o billing.Options, visit func(*billing.Bill) error) (Summary, error) {
 	if err := checkPassOptions(&o); err != nil {
 		return Summary{}, err
@@ -110,7 +110,7 @@ type passMeter struct {
 	billing.Meter
 	module         *module
 	covered        receipt.Span // contains the periods and capture times of its billed measurements
-	recent         uint64       // the number of its measurements for which isRecent is true
+	found          tally        // its receipts must include these
 	needsReceipts  bool         // the pass cannot bill the meter, and Meter is not valid
 	unsynchronised bool         // a billed sample has a clock that was not synchronised
 	flagged        bool         // a billed sample has status flags
@@ -209,9 +209,7 @@ func (p *pass) addMeasurement(leaf []byte, risk billing.CanaryRisk) error {
 		m = &passMeter{module: module}
 		p.meters[strings.Clone(id)] = m // the clone keeps no record in memory
 	}
-	if p.isRecent(found) {
-		m.recent++
-	}
+	m.found.add(found, p.options)
 
 	moduleChanged := module != m.module
 	isStation := module.instrument.Session != nil

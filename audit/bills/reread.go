@@ -7,8 +7,11 @@ import (
 	"fmt"
 	"iter"
 
+	"google.golang.org/grpc"
+
 	"github.com/lacre-metrology/lacre/audit/internal/billing"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
 
@@ -17,15 +20,17 @@ func (p *pass) billFromReceipts(
 	ctx context.Context, id string, entry *statev1.Meter, m *passMeter,
 ) (*billing.Bill, error) {
 	p.summary.Reread++
-	source, err := p.ledger.openSource(ctx, id)
+	ledger := p.ledger
+	ledger.Client = currentBundles{LedgerServiceClient: ledger.Client, minTreeSize: p.register.Head().Size}
+	source, err := ledger.openSource(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	if source.First == nil && m.recent > 0 {
-		return nil, withheldError(0, m.recent)
+	if source.First == nil && m.found.recent > 0 {
+		return nil, withheldError(0, m.found.recent)
 	}
 	source.Rows = func(fromUnixNano int64) iter.Seq2[billing.Row, error] {
-		return p.requireRecent(p.ledger.rows(ctx, id, fromUnixNano), m.recent)
+		return p.requireFound(ledger.rows(ctx, id, fromUnixNano), m.found)
 	}
 	b, err := billing.Read(*p.options, source)
 	if err != nil {
@@ -39,35 +44,84 @@ func (p *pass) billFromReceipts(
 	return b, nil
 }
 
-// isRecent reports whether a measurement was captured late enough to be both in the blocks of the pass and among the
-// rows that the billing engine asks for.
-func (p *pass) isRecent(m *receipt.Measurement) bool {
-	return m.Sample.CapturedAtUnixNano >= p.options.FromUnixNano-billing.LookBack
+// A tally counts the measurements of a meter that are both in the blocks of a pass and among the rows that the billing
+// engine asks for.
+type tally struct {
+	recent    uint64 // captured in the period, shortly before it, or after it
+	beforeEnd uint64 // those of them that were captured before the period's end
 }
 
-// requireRecent yields rows, and then an error if they had fewer than the recent measurements that the pass found. A
-// withheld one could contradict the others. Rows are verified and ascending, so a replica cannot make up the number.
-func (p *pass) requireRecent(rows iter.Seq2[billing.Row, error], found uint64) iter.Seq2[billing.Row, error] {
+func (t *tally) add(m *receipt.Measurement, o *billing.Options) {
+	captured := m.Sample.CapturedAtUnixNano
+	if captured < o.FromUnixNano-billing.LookBack {
+		return
+	}
+	t.recent++
+	if captured < o.UntilUnixNano {
+		t.beforeEnd++
+	}
+}
+
+// requireFound yields rows, or an error once they lack a measurement that the pass found, which could contradict the
+// others. Rows are verified and ascending, so a replica cannot make up the number.
+func (p *pass) requireFound(rows iter.Seq2[billing.Row, error], found tally) iter.Seq2[billing.Row, error] {
 	return func(yield func(billing.Row, error) bool) {
-		var supplied uint64
+		var supplied tally
 		for row, err := range rows {
-			if !yield(row, err) || err != nil {
+			if err != nil {
+				yield(row, err)
 				return
 			}
-			if row.Record >= p.register.Head().Size || !p.isRecent(row.Measurement) {
-				continue
+			// The engine can stop at the first row after the period.
+			isAfterEnd := row.Measurement.Sample.CapturedAtUnixNano >= p.options.UntilUnixNano
+			if isAfterEnd && supplied.beforeEnd < found.beforeEnd {
+				yield(billing.Row{}, withheldError(supplied.beforeEnd, found.beforeEnd))
+				return
 			}
-			if p.modules[row.Measurement.Claim.Algorithm] != nil { // as in addMeasurement
-				supplied++
+			wasInPass := row.Record < p.register.Head().Size && p.modules[row.Measurement.Claim.Algorithm] != nil
+			if wasInPass {
+				supplied.add(row.Measurement, p.options)
+			}
+			if !yield(row, nil) {
+				return
 			}
 		}
-		if supplied < found {
-			yield(billing.Row{}, withheldError(supplied, found))
+		if supplied.recent < found.recent {
+			yield(billing.Row{}, withheldError(supplied.recent, found.recent))
 		}
 	}
 }
 
 func withheldError(supplied, found uint64) error {
-	return fmt.Errorf("the replica supplied receipts for only %d of the %d measurements in the blocks; ask another "+
-		"replica", supplied, found)
+	return fmt.Errorf("the replica supplied receipts for only %d of %d measurements in the blocks; ask another replica",
+		supplied, found)
+}
+
+// currentBundles refuses the bundles of a smaller tree than the pass's, because they can lack an objection that the
+// pass has seen. Its callers verify the bundles.
+type currentBundles struct {
+	ledgerv1.LedgerServiceClient
+	minTreeSize uint64
+}
+
+func (c currentBundles) GetBundle(
+	ctx context.Context, request *ledgerv1.GetBundleRequest, options ...grpc.CallOption,
+) (*ledgerv1.GetBundleResponse, error) {
+	response, err := c.LedgerServiceClient.GetBundle(ctx, request, options...)
+	if err != nil {
+		return nil, err
+	}
+	bundle, err := receipt.ParseBundle(response.GetBundle())
+	if err != nil {
+		return nil, fmt.Errorf("the replica's bundle: %w", err)
+	}
+	certified, err := receipt.Parse(bundle.GetReceipt())
+	if err != nil {
+		return nil, fmt.Errorf("the receipt in the replica's bundle: %w", err)
+	}
+	if size := certified.Proof.Certificate.Checkpoint.Size; size < c.minTreeSize {
+		return nil, fmt.Errorf("the replica's bundle covers %d records, but its blocks had %d; ask another replica",
+			size, c.minTreeSize)
+	}
+	return response, nil
 }
