@@ -148,11 +148,14 @@ func (s *Server) page(ctx context.Context, request paged, last uint64,
 	}
 	bytes := 0
 	for next = p.skip(next); next <= p.last; next = p.skip(next + 1) {
+		if err := ctx.Err(); err != nil { // a gap that was given up is walked through, and can be of any length
+			return nil, "", err
+		}
 		found, captured, err := p.at(next)
 		if err != nil {
 			return nil, "", err
 		}
-		if found == nil {
+		if found == nil || captured < request.GetFromCapturedAtUnixNano() { // see firstFrom
 			continue
 		}
 		if until := request.GetUntilCapturedAtUnixNano(); until > 0 && captured >= until {
@@ -213,7 +216,7 @@ func (p *pager) at(counter uint64) (*ledgerv1.ListedMeasurement, int64, error) {
 }
 
 // firstFrom returns the lowest counter that is at least the given one and whose measurement was captured at or after
-// the given time.
+// the given time. It can return a lower one if it meets a counter that is uncertified or in a gap that was given up.
 func (p *pager) firstFrom(low uint64, unixNano int64) (uint64, error) {
 	high := p.last + 1
 	for low < high {
