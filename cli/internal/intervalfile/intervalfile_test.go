@@ -214,6 +214,7 @@ func TestBadCountsAreRefusedWithTheirCause(t *testing.T) {
 		{head + first + "2026-01-31T00:10Z,1", "the closest rows are 10 min apart"},
 		{head, "no interval"},
 		{head + "2026-01-31T00:00Z,", "no interval"},
+		{"date,time,tariff,import\n2026-01-31,00:00,H1,", "--empty-cells zero"},
 		{head + "2026-01-31,1", "no time of day"},
 		{head + "2026-01-31X23:45Z,1\n" + first, "no header"},
 		{head + first + "oops,1\n2026-01-31T00:30Z,1", "not a date and time"},

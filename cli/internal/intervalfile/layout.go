@@ -22,7 +22,7 @@ func (r *reader) findBody(file []byte) error {
 		return isTimedRow(t) || r.Times == numbered && isNumberedRow(t)
 	})
 	if first < 0 && r.EmptyCells == zero { // as in a month without export
-		first = slices.IndexFunc(rows, r.namesInterval)
+		first = r.firstWithoutValue(rows)
 	}
 	if first < 0 {
 		return r.noIntervals(rows)
@@ -184,17 +184,22 @@ func (r *reader) readHead(head []tabular.Row) (header tabular.Row, err error) {
 	return header, nil
 }
 
-// namesInterval reports whether a row names an interval, even if it has no value.
-func (r *reader) namesInterval(t tabular.Row) bool {
-	return hasTime(t) || r.Times == numbered && mayBeEmptyNumberedRow(t)
+// firstWithoutValue returns the index of the first interval in a table that has no values, or -1.
+func (r *reader) firstWithoutValue(rows []tabular.Row) int {
+	first := slices.IndexFunc(rows, hasTime)
+	if first < 0 && r.Times == numbered {
+		return firstEmptyNumberedRow(rows)
+	}
+	return first
 }
 
 // noIntervals explains why no row is an interval.
 func (r *reader) noIntervals(rows []tabular.Row) error {
 	const hoursOfShortestDay = 23
 	i := slices.IndexFunc(rows, isNumberedRow)
-	if i < 0 && r.Times != numbered {
-		i = slices.IndexFunc(rows, mayBeEmptyNumberedRow)
+	hasEmptyIntervals := r.firstWithoutValue(rows) >= 0
+	if i < 0 && !hasEmptyIntervals {
+		i = firstEmptyNumberedRow(rows)
 	}
 	switch {
 	case i >= 0 && countNumbers(rows[i]) >= hoursOfShortestDay:
@@ -202,7 +207,7 @@ func (r *reader) noIntervals(rows []tabular.Row) error {
 	case i >= 0:
 		return ask("line %d has a date but no time of day: give --times numbered if a column numbers each day's "+
 			"intervals from 1; totals for days or months cannot be sent", rows[i].Line)
-	case slices.ContainsFunc(rows, r.namesInterval):
+	case hasEmptyIntervals:
 		return errors.New("it has no interval with a number: export the period again, or give --empty-cells zero if " +
 			"an empty cell means no energy")
 	}
@@ -224,9 +229,15 @@ func isNumberedRow(t tabular.Row) bool {
 	return countNumbers(t) > 1 && hasStamp(t, walltime.Stamp.HasDate)
 }
 
-// mayBeEmptyNumberedRow reports whether a row has a date and something that can be the number of an interval.
-func mayBeEmptyNumberedRow(t tabular.Row) bool {
-	return slices.ContainsFunc(t.Cells, intervalNumber.MatchString) && hasStamp(t, walltime.Stamp.HasDate)
+// firstEmptyNumberedRow returns the index of the first row that may be a numbered interval without a value, or -1.
+func firstEmptyNumberedRow(rows []tabular.Row) int {
+	const minColumns = 3 // the date, the number and a value
+	if !slices.ContainsFunc(rows, func(t tabular.Row) bool { return len(t.Cells) >= minColumns }) {
+		return -1
+	}
+	return slices.IndexFunc(rows, func(t tabular.Row) bool {
+		return slices.ContainsFunc(t.Cells, intervalNumber.MatchString) && hasStamp(t, walltime.Stamp.HasDate)
+	})
 }
 
 func hasClock(s walltime.Stamp) bool { return s.HasClock }
