@@ -114,8 +114,12 @@ func TestC7_AFalseSafeHeightCostsFewBlocks(t *testing.T) {
 		c.hasEmptyBlock(before+perGrant, honest)
 
 		<-time.After(5 * firstGrantPause) // the third grant is due after three pauses, and the fourth after seven
-		if made := c.nodes[honest].service.ledger.machine.Head().Block.Height - before; made > 3*perGrant {
-			t.Errorf("the liar caused %d blocks, want at most %d", made, 3*perGrant)
+		limit := 3 * perGrant
+		if *overBFT {
+			limit *= uint64(len(four)) // the followers can also propose, and each has its own grants
+		}
+		if made := c.nodes[honest].service.ledger.machine.Head().Block.Height - before; made > limit {
+			t.Errorf("the liar caused %d blocks, want at most %d", made, limit)
 		}
 	})
 }

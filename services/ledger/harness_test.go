@@ -81,6 +81,7 @@ type node struct {
 	stop            context.CancelFunc
 	ended           chan error
 	endedWith       atomic.Pointer[error] // nil while the newest start runs
+	muted           atomic.Bool           // see mute
 }
 
 // overBFT has all networks of these tests ordered by the engine that goes on although a replica lies.
@@ -268,6 +269,8 @@ func (c *cluster) start(ids ...string) {
 			// On the real clock, a busy machine must not make a replica stop in order to be reopened.
 			service.orderer.members.leaderless.bound = testwait.Patience
 		}
+		n.muted.Store(false)
+		service.orderer.config.Silent = func() bool { return service.ledger.silent() && !n.muted.Load() }
 		if n.prepare != nil {
 			n.prepare(service)
 		}
@@ -304,12 +307,18 @@ func (c *cluster) halt(ids ...string) {
 // because the other replicas can commit while this one is still in the check of rule C7.
 func (c *cluster) kill(id string) {
 	c.t.Helper()
-	engine := &c.nodes[id].service.orderer.engine
-	c.until("the engine of "+id+" runs", func() bool { return engine.running.Load() != nil })
-	if err := engine.get().Close(); err != nil {
+	c.awaitEngine(id)
+	if err := c.nodes[id].service.orderer.engine.get().Close(); err != nil {
 		c.t.Error(err)
 	}
 	c.halt(id)
+}
+
+// awaitEngine waits until a replica has finished its start-up, and has opened its ordering engine.
+func (c *cluster) awaitEngine(id string) {
+	c.t.Helper()
+	engine := &c.nodes[id].service.orderer.engine
+	c.until("the engine of "+id+" runs", func() bool { return engine.running.Load() != nil })
 }
 
 func (c *cluster) context() context.Context {

@@ -94,7 +94,7 @@ func testLateChange(t *testing.T, partial bool) {
 		s.orderer.config.Applier = pausable{s.ledger.machine, paused}
 	}
 	c.start(added.ID)
-	c.until("the new engine runs", func() bool { return n.service.orderer.engine.running.Load() != nil })
+	c.awaitEngine(added.ID)
 	c.measure(c.leader(four...), m, 1)
 	c.same(c.ids()...)
 

@@ -114,17 +114,25 @@ func (c *cluster) same(ids ...string) {
 	}
 }
 
-// mute stops a replica from cosigning. It first waits for the check of rule C7, which would undo that.
+// mute stops a replica from cosigning, but not from voting. It first waits for the check of rule C7, which would undo
+// that.
 func (c *cluster) mute(id string) {
 	c.t.Helper()
 	signer := c.nodes[id].service.ledger.signer
 	c.until(id+" may sign", func() bool { return signer.First() == 0 })
+	c.nodes[id].muted.Store(true)
 	signer.SignFrom(math.MaxUint64)
 }
 
-// approve records the approval of the network's module.
+// approve records the approval of the network's module, as a test's first block. It waits for the founders that were
+// started, because a slow one would fetch the first blocks instead of ordering and signing them.
 func (c *cluster) approve(via string) {
 	c.t.Helper()
+	for _, id := range four {
+		if c.nodes[id].stop != nil {
+			c.awaitEngine(id)
+		}
+	}
 	n := c.mirror
 	c.accept(via, [][]byte{n.SignApproval(n.Terms(), statetest.Body(), statetest.Maker())}, nil)
 	value, err := state.GetAlgorithm(n.Store, n.Algorithm)

@@ -56,7 +56,7 @@ func TestC7_APromiseNeedsAQuorumOfOthersThatSign(t *testing.T) {
 				c.halt(old)
 				c.setPromise(old, storage.QuietUntilHeard)
 				c.start(old)
-				c.until("it orders", func() bool { return c.nodes[old].service.orderer.engine.running.Load() != nil })
+				c.awaitEngine(old)
 				if first := c.store(old).Quiet(); first != storage.QuietUntilHeard {
 					t.Fatalf("it signs from block %d, on the word of two peers", first)
 				}

@@ -171,7 +171,7 @@ func TestC8_BackupsOfDifferentAgesRestoreTheNetwork(t *testing.T) {
 		c.accept(via, [][]byte{c.registration(late.Node)}, nil)
 		c.pin(late.ID, four[0], four[0]+" anew")
 		c.start(late.ID)
-		c.same(late.ID)
+		c.same(c.ids()...)
 		c.replace(via, four[3], late)
 		c.gone(four[3])
 

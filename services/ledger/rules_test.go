@@ -373,7 +373,13 @@ func TestC7_RestoredDiskKeepsQuietPastTheBound(t *testing.T) {
 }
 
 func testC7_RestoredDiskKeepsQuietPastTheBound(t *testing.T) {
-	c, m := running(t)
+	c := newCluster(t, statetest.Options{})
+	for _, n := range c.nodes {
+		n.prepare = refuseEmptyBlocks // they could reach the safe height between two checks
+	}
+	c.start(four...)
+	c.approve(c.leader(four...))
+	m := c.register(c.leader(four...), "meter-1")
 	c.same(four...)
 	old := c.follower(four...)
 	others := slices.DeleteFunc(slices.Clone(four), func(id string) bool { return id == old })

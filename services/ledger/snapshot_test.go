@@ -213,7 +213,7 @@ func testC2_ReplicaSignsFromASnapshotAndThenFetchesTheHistory(t *testing.T) {
 
 	n.through(testPeers{stallAt: 2})
 	c.start(added.ID)
-	c.replace(c.leader(four...), four[3], added)
+	c.replace(four[0], four[3], added)
 	c.gone(four[3])
 	now := []string{four[0], four[1], four[2], added.ID}
 	c.members("the members follow the configuration", now, voters(now...)...)
