@@ -36,9 +36,7 @@ func (c *cluster) drop(lost func(from, to string, m *protos.Message) bool) {
 func (c *cluster) replaceLeader(ids ...string) string {
 	c.t.Helper()
 	old := c.leader(ids...)
-	for _, id := range ids {
-		c.nodes[id].engine.complain()
-	}
+	c.complain(ids...)
 	return c.successor(old, ids...)
 }
 
@@ -167,7 +165,7 @@ func TestAReplicaThatComplainedAloneVotesAgain(t *testing.T) {
 	c.same("before", c.ids...)
 	leader := c.leader(c.ids...)
 	followers := c.others(leader)
-	c.nodes[followers[0]].engine.complain()
+	c.complain(followers[0])
 	testwait.Until(t, followers[0]+" has complained", func() error {
 		return testwait.Want(complained.Load(), "no replica has sent a view change")
 	})

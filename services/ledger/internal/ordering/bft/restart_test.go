@@ -88,9 +88,7 @@ func preparedSurvives(t *testing.T, changing bool) {
 	c.nodes["a"].engine.Submit(t.Context(), []byte("prepared"))
 	c.voted(2, c.ids...) // to commit
 	if changing {
-		for _, id := range c.ids {
-			c.nodes[id].engine.complain()
-		}
+		c.complain(c.ids...)
 		c.voted(3, c.ids...) // for the view change
 	}
 	c.stop(c.ids...)

@@ -1,10 +1,10 @@
 package bft
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"fmt"
-	"math"
 	"net"
 	"strings"
 	"sync"
@@ -141,6 +141,7 @@ func TestAPanicOfTheLibraryStartsItAgain(t *testing.T) {
 	c := newCluster(t, "a", "b", "c", "d")
 	c.start(c.ids...)
 	c.submit("a", "before")
+	testwait.Until(t, "the library runs", c.nodes["b"].engine.running)
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -202,11 +203,8 @@ func TestWhatWasOrderedMeanwhileIsNotComplainedAbout(t *testing.T) {
 	deaf.Store("")
 	c.until(follower, "meanwhile")
 	<-proposal.Done()
-	pool := c.nodes[follower].engine.sessions.present.Load().consensus.Pool
-	testwait.Until(t, "the pool is empty", func() error {
-		size := pool.Size()
-		return testwait.Want(size == 0, "it has %d requests", size)
-	})
+	e := c.nodes[follower].engine
+	testwait.Until(t, "the pool is empty", func() error { return cmp.Or(e.accepting(), e.pooled(nil, 0)) })
 }
 
 // One complaint has no effect. A leader that censors a replica's requests is replaced only if the other replicas wait
@@ -325,8 +323,17 @@ func TestABarrierComesAfterWhatWasOrdered(t *testing.T) {
 	}
 }
 
-// complain makes a replica complain about the leader.
-func (e *Engine) complain() { e.sessions.present.Load().consensus.Complain(math.MaxUint64, true) }
+// complain makes replicas complain about the present leader. A replica that has begun the next view by its turn
+// ignores the complaint.
+func (c *cluster) complain(ids ...string) {
+	var view uint64
+	for _, id := range ids {
+		view = max(view, c.nodes[id].engine.sessions.present.Load().views.load().begun)
+	}
+	for _, id := range ids {
+		c.nodes[id].engine.sessions.present.Load().consensus.Complain(view, true)
+	}
+}
 
 func TestALeaderFallsWhenAQuorumComplains(t *testing.T) {
 	t.Parallel()
@@ -334,9 +341,7 @@ func TestALeaderFallsWhenAQuorumComplains(t *testing.T) {
 	c.start(c.ids...)
 	c.submit("a", "before")
 	leader := c.leader(c.ids...)
-	for _, id := range c.others(leader) {
-		c.nodes[id].engine.complain()
-	}
+	c.complain(c.others(leader)...)
 	c.successor(leader, c.ids...)
 	c.submit(leader, "after")
 	c.same("after", c.ids...)
