@@ -23,7 +23,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/wire"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/devtsa"
 	"github.com/lacre-metrology/lacre/operate/change"
@@ -108,7 +107,11 @@ func useRetiredKeys(ctx context.Context, s *stage, m *sensor) (string, error) {
 // replaceKeys gives every replica new keys in a recovery (rule C8), restarts the network and updates the trust bundle.
 func (s *stage) replaceKeys(ctx context.Context) error {
 	nodes := s.network.ByRole(recordv1.Role_ROLE_REPLICA)
-	if err := errors.Join(s.awaitSameHead(ctx, nodes), s.stop()); err != nil {
+	height, err := s.network.WaitCaughtUp(ctx)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(s.known(ctx, height), s.stop()); err != nil {
 		return err
 	}
 	configs, locks := make([]replica.Config, len(nodes)), make([]*envelope.Envelope, len(nodes))
@@ -148,24 +151,6 @@ func (s *stage) replaceKeys(ctx context.Context) error {
 	err = s.known(ctx, draft.Continues.Height+1)
 	s.trust = change.Newer(ctx, s.ledger, s.trust)
 	return err
-}
-
-// awaitSameHead waits until all replicas of an idle network have the first replica's newest certified block.
-func (s *stage) awaitSameHead(ctx context.Context, replicas []devnet.Node) error {
-	newest, err := s.ledger.GetCheckpoint(ctx, &ledgerv1.GetCheckpointRequest{})
-	if err != nil {
-		return err
-	}
-	for _, node := range replicas {
-		connection, err := s.dial(node.ID, nil)
-		if err == nil {
-			err = s.knownTo(ctx, ledgerv1.NewLedgerServiceClient(connection), newest.GetHeight())
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func (s *stage) replicaKeys(node devnet.Node, suffix string) (cosigner, logKey crypto.Signer, err error) {

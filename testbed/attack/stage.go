@@ -183,12 +183,8 @@ func (s *stage) stateWith(ctx context.Context, subject string, draft func(*recor
 
 // known waits until the replica and the gateway in use have seen a certified block.
 func (s *stage) known(ctx context.Context, height uint64) error {
-	return s.knownTo(ctx, s.ledger, height)
-}
-
-func (s *stage) knownTo(ctx context.Context, replica ledgerv1.LedgerServiceClient, height uint64) error {
 	for {
-		status, err := replica.GetStatus(ctx, &ledgerv1.GetStatusRequest{})
+		status, err := s.ledger.GetStatus(ctx, &ledgerv1.GetStatusRequest{})
 		if err != nil {
 			return err
 		}

@@ -109,6 +109,13 @@ func (w *drafter) approveAll(t *testing.T) (models []entry) {
 func (w *drafter) atApprover(t *testing.T, f func(context.Context, approvalv1.ApprovalServiceClient) error) {
 	target := base.Target{Dir: w.Dir, Patience: base.Patience{Wait: 10 * time.Minute}}
 	noError(t, target.Approver(t.Context(), f))
+	w.awaitReplicas(t)
+}
+
+// awaitReplicas waits until the next draft sees what was recorded, whichever replica it reads.
+func (w *drafter) awaitReplicas(t *testing.T) {
+	_, err := w.WaitCaughtUp(t.Context())
+	noError(t, err)
 }
 
 // registerUnchecked registers a simulated meter without any front end.
@@ -132,6 +139,7 @@ func (w *drafter) enact(t *testing.T, args ...string) {
 	must(t, "statement", "sign", draft, "--digest", strings.TrimSpace(sum), "--key", w.KeyPath(devnet.NotifiedBody),
 		"--out", signed)
 	must(t, "statement", "submit", signed)
+	w.awaitReplicas(t)
 }
 
 // meterFor returns a meter to which the entry's kind applies.

@@ -91,6 +91,7 @@ func (b *bodies) decide(m proto.Message, keys ...string) {
 	desk.User = new(request)
 	_, err = desk.SubmitAll(b.t.Context(), batch.Batch{e}, false)
 	check(b.t, err)
+	b.awaitReplicas()
 }
 
 func (b *bodies) configure(change func(*recordv1.NetworkConfig), keys ...string) {

@@ -95,7 +95,8 @@ func check(t testing.TB, err error) {
 type examiner struct {
 	*Office
 	t    *testing.T
-	seen bytes.Buffer // every response, with its headers
+	net  *devnet.Network // nil if the office has no running network
+	seen bytes.Buffer    // every response, with its headers
 }
 
 // start runs an office on the shared network. Without keys, it has the notified body's.
@@ -130,7 +131,7 @@ func startOn(t *testing.T, n *devnet.Network, inbox string, keys ...Key) *examin
 	ended := make(chan error)
 	go func() { ended <- o.Serve(t.Context()) }()
 	t.Cleanup(func() { check(t, <-ended) })
-	return &examiner{Office: o, t: t}
+	return &examiner{Office: o, t: t, net: n}
 }
 
 func (e *examiner) origin() string { return "http://" + e.access.host }
@@ -194,7 +195,17 @@ func (e *examiner) do(want, path string, values ...string) answer {
 	if !strings.Contains(html.UnescapeString(a.body), want) {
 		e.t.Fatalf("%s: status %d, no %q in:\n%s", path, a.status, want, a.body)
 	}
+	if want == recorded {
+		e.awaitReplicas()
+	}
 	return a
+}
+
+// awaitReplicas waits until the next page shows what was recorded, whichever replica the office reads.
+func (e *examiner) awaitReplicas() {
+	e.t.Helper()
+	_, err := e.net.WaitCaughtUp(e.t.Context())
+	check(e.t, err)
 }
 
 const recorded = "Recorded on the ledger"

@@ -45,6 +45,7 @@ func (e *examiner) approveSchema(n *devnet.Network, d schema.Definition) string 
 		return err
 	})
 	check(e.t, err)
+	e.awaitReplicas()
 	return "module=" + id.String()
 }
 
