@@ -445,13 +445,22 @@ func TestScreenShowsTheNetwork(t *testing.T) {
 	testtier.Integration(t)
 	n := network(t)
 	start(t, n)
-	report := examine(t, doctor.Options{Dir: n.Dir})
+	var report *doctor.Report
+	testwait.Until(t, "every replica has cosigned", func() error {
+		report = examine(t, doctor.Options{Dir: n.Dir})
+		for _, r := range report.Replicas {
+			if r.Cosigned == nil {
+				return testwait.Want(false, "replica %+v", r)
+			}
+		}
+		return nil
+	})
 	leaders := 0
 	for _, r := range report.Replicas {
 		if r.Leads {
 			leaders++
 		}
-		if !r.Answers || r.Cosigned == nil || r.Version == "" {
+		if !r.Answers || r.Version == "" {
 			t.Errorf("replica %+v", r)
 		}
 	}

@@ -111,7 +111,13 @@ func TestAnswerDoesNotDependOnWhatOneMachineReaches(t *testing.T) {
 	answers(without(recordv1.Role_ROLE_ENDORSER, hanging), health.Yes, "measurements were certified")
 	answers(oneGateway, health.Yes, "measurements were certified")
 	answers(oneReplica, health.Yes, "measurements were certified")
-	answers(without(recordv1.Role_ROLE_GATEWAY, unused), health.Yes, "measurements were certified")
+
+	// Without a gateway, the answer is also No if an election stops the measurements for the second that is observed.
+	noGateway := without(recordv1.Role_ROLE_GATEWAY, unused)
+	testwait.Until(t, "measurements outweigh the gateways", func() error {
+		a := examine(t, doctor.Options{Dir: noGateway, RecentEvidence: true, Timeout: time.Second}).Answer
+		return testwait.Want(a.Verdict == health.Yes && strings.Contains(a.String(), "measurements were certified"), "%s", a)
+	})
 }
 
 func TestEvidenceIsCheckedOnAClosedNetwork(t *testing.T) {

@@ -416,12 +416,7 @@ func testBadInputIsRefusedWithItsReason(t *testing.T) {
 			return n.Batch(s)
 		}()},
 	} {
-		response, err := client.Submit(c.context(), &ledgerv1.SubmitRequest{Records: test.batch.Records(),
-			RawVectors: test.batch.Raw})
-		if err != nil {
-			t.Errorf("%s: %v", name, err)
-			continue
-		}
+		response := c.submit(via, test.batch.Records(), test.batch.Raw)
 		if o := response.GetOutcomes()[1]; o.GetAccepted() || o.GetReason() != string(test.want) || o.GetDetail() == "" {
 			t.Errorf("%s: %v, want %s", name, o, test.want)
 		}
@@ -444,9 +439,8 @@ func testBadInputIsRefusedWithItsReason(t *testing.T) {
 		}
 	}
 	noncanonical := append(bytes.Clone(n.Batch(m.Peek()).Records()[0]), 0xf8, 0x01, 0x00)
-	response, err := client.Submit(c.context(), &ledgerv1.SubmitRequest{Records: [][]byte{noncanonical}})
-	if err != nil || response.GetOutcomes()[0].GetAccepted() || response.GetOutcomes()[0].GetReason() == "" {
-		t.Errorf("not canonical: %v (%v)", response, err)
+	if o := c.submit(via, [][]byte{noncanonical}, nil).GetOutcomes()[0]; o.GetAccepted() || o.GetReason() == "" {
+		t.Errorf("not canonical: %v", o)
 	}
 	if _, err := c.public(via).Submit(c.context(),
 		&ledgerv1.SubmitRequest{Records: [][]byte{{1}}}); reason.Of(err) != reason.PermissionDenied {
