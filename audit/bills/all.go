@@ -51,8 +51,8 @@ type Summary struct {
 // the start of the period to the newest block, because an interval or a copy of it can be signed at any later time. It
 // then walks through the certified register, so a replica can hide neither a meter nor a measurement. If a statement
 // may object to a meter's values, if the meter has many gaps or any overlap, or if it is a charging station, All reads
-// that meter's receipts, as Read does, and fails if they lack a measurement from the start of the period on.
-// Otherwise a waveform meter gets no opening and closing readings.
+// that meter's receipts, as Read does, and fails if they lack one that the bill needs from the start of the period
+// on. Otherwise a waveform meter gets no opening and closing readings.
 func (l Ledger) All(ctx context.Context, o billing.Options, visit func(*billing.Bill) error) (Summary, error) {
 	if err := checkPassOptions(&o); err != nil {
 		return Summary{}, err

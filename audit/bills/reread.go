@@ -93,8 +93,8 @@ func (p *pass) requireFound(rows iter.Seq2[billing.Row, error], found tally) ite
 }
 
 func withheldError(supplied, found uint64) error {
-	return fmt.Errorf("the replica supplied receipts for only %d of %d measurements in the blocks; ask another replica",
-		supplied, found)
+	return fmt.Errorf("the replica supplied receipts for only %d of %d measurements in the blocks; "+
+		"ask another replica", supplied, found)
 }
 
 // currentBundles refuses the bundles of a smaller tree than the pass's, because they can lack an objection that the

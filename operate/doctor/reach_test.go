@@ -116,7 +116,8 @@ func TestAnswerDoesNotDependOnWhatOneMachineReaches(t *testing.T) {
 	noGateway := without(recordv1.Role_ROLE_GATEWAY, unused)
 	testwait.Until(t, "measurements outweigh the gateways", func() error {
 		a := examine(t, doctor.Options{Dir: noGateway, RecentEvidence: true, Timeout: time.Second}).Answer
-		return testwait.Want(a.Verdict == health.Yes && strings.Contains(a.String(), "measurements were certified"), "%s", a)
+		sawMeasurements := strings.Contains(a.String(), "measurements were certified")
+		return testwait.Want(a.Verdict == health.Yes && sawMeasurements, "%s", a)
 	})
 }
 

@@ -270,7 +270,8 @@ func (c *cluster) start(ids ...string) {
 			service.orderer.members.leaderless.bound = testwait.Patience
 		}
 		n.muted.Store(false)
-		service.orderer.config.Silent = func() bool { return service.ledger.silent() && !n.muted.Load() }
+		silent := service.orderer.config.Silent
+		service.orderer.config.Silent = func() bool { return silent() && !n.muted.Load() }
 		if n.prepare != nil {
 			n.prepare(service)
 		}

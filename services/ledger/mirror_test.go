@@ -124,8 +124,8 @@ func (c *cluster) mute(id string) {
 	signer.SignFrom(math.MaxUint64)
 }
 
-// approve records the approval of the network's module, as a test's first block. It waits for the founders that were
-// started, because a slow one would fetch the first blocks instead of ordering and signing them.
+// approve records the approval of the network's module. It first waits for the founders that were started, because a
+// slow one would fetch the first blocks instead of ordering and signing them.
 func (c *cluster) approve(via string) {
 	c.t.Helper()
 	for _, id := range four {

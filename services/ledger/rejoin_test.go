@@ -57,7 +57,7 @@ func (c *cluster) renew(via, id string) {
 	at := slices.IndexFunc(c.mirror.Replicas, func(r statetest.Replica) bool { return r.ID == id })
 	c.rekey(via, c.mirror.Replicas[at].Node)
 	c.halt(id)
-	// If it became the leader, a replica that lacks the new key would stop in order to be reopened (errLeftBehind).
+	// If id became the leader, a replica that lacks its new key would stop in order to be reopened (errLeftBehind).
 	c.same(slices.Delete(slices.Clone(four), at, at+1)...)
 	c.nodes[id].config.TLSKey = c.key(c.t.TempDir(), id, "tls", tlsKey(id+" anew"))
 	c.nodes[id].renewed = true

@@ -11,9 +11,9 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
-// WaitCaughtUp waits until every replica has certified the newest block that any of them had certified at the call, and
-// returns that block's height. A submission is answered as soon as one replica has its certificate, so another replica
-// can still serve the previous block. All replicas must be running.
+// WaitCaughtUp waits until every replica has certified the newest block that any of them had certified at the call,
+// and returns that block's height. A submission is answered as soon as one replica has its certificate, so another
+// replica can still serve the previous block. All replicas must be running.
 func (n *Network) WaitCaughtUp(ctx context.Context) (uint64, error) {
 	heights, err := n.certifiedHeights(ctx)
 	if err != nil {

@@ -123,9 +123,10 @@ var exports = map[string]struct {
 	"the first cell is empty": {
 		text: head + "2026-01-30T23:45Z,\n" + first, want: "01-31 00:00 1/0", remark: "1 of its 2"},
 	"numbered intervals whose cells are all empty": {
-		text:    "date,interval,import (Wh)\n2026-01-31,1,\n2026-01-31,2,\n",
-		options: Options{Zone: time.UTC, Times: "numbered", NumberedMinutes: 15, Energy: "amounts", EmptyCells: "zero"},
-		want:    "01-31 00:00 0/0, 01-31 00:15 0/0"},
+		text: "date,interval,import (Wh)\n2026-01-31,1,\n2026-01-31,2,\n",
+		options: Options{Zone: time.UTC, Times: "numbered", NumberedMinutes: 15, Energy: "amounts",
+			EmptyCells: "zero"},
+		want: "01-31 00:00 0/0, 01-31 00:15 0/0"},
 	"a flagged row breaks the registers": {
 		text: "start,import,status,import_register\n2026-01-31T00:00Z,999,4,7\n2026-01-31T00:15Z,2,0,8\n",
 		want: "01-31 00:00 999/0 @[7 0], 01-31 00:15 2/0 @[8 0]"},
