@@ -268,7 +268,7 @@ robustness: robustness-programs ## inject faults for DURATION (default: 60s) usi
 .PHONY: histories
 needs.histories := openssl strace
 histories: build ## run the runbooks in HISTORIES (default: 4) random orders from SEED, or in the one HISTORY
-	$(GO_TEST) -count=1 -timeout 0 -parallel $(or $(JOBS),3) -v ./testbed/robustness/histories -args -bin '$(CURDIR)/bin' \
+	$(GO_TEST) -count=1 -timeout 0 -parallel $(or $(JOBS),3) -v ./cli/tests/histories -args -bin '$(CURDIR)/bin' \
 		-cases -histories $(or $(HISTORIES),4) -seed $(or $(SEED),$$RANDOM) -history '$(HISTORY)'
 
 .PHONY: campaigns

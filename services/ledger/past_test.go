@@ -1,6 +1,6 @@
 package ledger
 
-// These tests run a procedure on a network that has been through others. testbed/robustness/histories generates such
+// These tests run a procedure on a network that has been through others. cli/tests/histories generates such
 // sequences with the real commands.
 
 import (
