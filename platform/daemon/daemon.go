@@ -15,8 +15,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/internal/redact"
+	"github.com/lacre-metrology/lacre/internal/reloading"
 	"github.com/lacre-metrology/lacre/platform/cause"
-	"github.com/lacre-metrology/lacre/platform/lifecycle"
 	"github.com/lacre-metrology/lacre/platform/version"
 )
 
@@ -35,7 +35,7 @@ func (e *retiredError) Error() string { return e.why }
 
 // Main reads the configuration of type C from the file that -config names, runs the service until SIGINT or SIGTERM,
 // and returns the exit code. The callback should return nil after a requested stop. Logs go to stderr as JSON.
-// If the callback returns [lifecycle.ErrRestart], it is called again.
+// If the callback returns lifecycle.ErrRestart, it is called again.
 func Main[C any](name string, args []string, stderr io.Writer,
 	run func(ctx context.Context, c C, log *slog.Logger) error) int {
 	return MainReloading(name, args, stderr,
@@ -66,7 +66,7 @@ func MainReloading[C any](name string, args []string, stderr io.Writer,
 	}
 	TuneMemory()
 	log := slog.New(slog.NewJSONHandler(stderr, nil)).With("service", name)
-	c, reloader, err := load[C](path)
+	c, reloader, err := reloading.Load[C](path)
 	if err != nil {
 		fmt.Fprintf(stderr, "lacre-%s: %v\n", name, redact.Error(err)) //nolint:errcheck // nowhere else to report it.
 		if why, known := cause.Of(err); known {
@@ -84,16 +84,10 @@ func MainReloading[C any](name string, args []string, stderr io.Writer,
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends the process immediately
-	stopReloading := reloader.start(ctx, log)
-	defer stopReloading()
-	err = run(ctx, c, reloader.handle, log)
-	for errors.Is(err, lifecycle.ErrRestart) {
-		if ctx.Err() != nil {
-			return ExitOK
-		}
-		log.Info("restarting", "reason", err)
-		err = run(ctx, c, reloader.handle, log)
-	}
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP) // unhandled, it would end the process
+	defer signal.Stop(hangups)
+	err = reloader.Serve(ctx, c, hangups, log, run)
 	switch {
 	case err == nil:
 		return ExitOK

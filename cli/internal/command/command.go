@@ -45,6 +45,11 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
+	return Run(ctx, args, stdin, stdout, stderr)
+}
+
+// Run is like Main, but the end of ctx takes the place of a signal.
+func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	root := newRoot(&base.App{In: stdin, Out: stdout, Err: stderr, Interrupted: ctx.Done()})
 	root.SetArgs(args)
 	c, err := root.ExecuteContextC(ctx)

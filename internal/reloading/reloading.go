@@ -1,27 +1,32 @@
-package daemon
+// Package reloading runs a service with the configuration of a file, and passes it the file's new versions. Unlike
+// package daemon, it handles no signals, so several services can run in one process.
+package reloading
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
-	"os/signal"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/lacre-metrology/lacre/internal/redact"
 	"github.com/lacre-metrology/lacre/platform/config"
+	"github.com/lacre-metrology/lacre/platform/lifecycle"
 )
 
 // pollEvery is how often a configuration's file is read. Unlike notifications, reading by name works on every file
 // system, and follows a file or symbolic link that is replaced.
 const pollEvery = 300 * time.Millisecond
 
-// A reloader passes the new versions of a configuration of type C to a running program.
-type reloader[C any] struct {
+// A Service runs until ctx ends. It enables reloading by passing a handler to reload.
+type Service[C any] func(ctx context.Context, c C, reload func(apply func(C) error), log *slog.Logger) error
+
+// A Reloader passes the new versions of a configuration of type C to a running program.
+type Reloader[C any] struct {
 	path    string
-	first   snapshot // what load read
+	first   snapshot // what Load read
 	handler atomic.Pointer[func(C) error]
 }
 
@@ -31,8 +36,8 @@ type snapshot struct {
 	failure string
 }
 
-// load reads a configuration as [config.Load] does. The reloader notices every change since this read.
-func load[C any](path string) (C, *reloader[C], error) {
+// Load reads a configuration as [config.Load] does. The Reloader notices every change since this read.
+func Load[C any](path string) (C, *Reloader[C], error) {
 	var c C
 	content, err := config.Read(path)
 	if err != nil {
@@ -41,28 +46,34 @@ func load[C any](path string) (C, *reloader[C], error) {
 	if err := config.DecodeAt(path, content, &c); err != nil {
 		return c, nil, fmt.Errorf("configuration %s: %w", path, err)
 	}
-	return c, &reloader[C]{path: path, first: snapshot{content: string(content)}}, nil
+	return c, &Reloader[C]{path: path, first: snapshot{content: string(content)}}, nil
 }
 
 // handle sets the function that applies a configuration. The function must change nothing if it returns an error. A
 // new handler also receives a change that was made before it was set.
-func (r *reloader[C]) handle(apply func(C) error) { r.handler.Store(&apply) }
+func (r *Reloader[C]) handle(apply func(C) error) { r.handler.Store(&apply) }
 
-// start calls the handler on every SIGHUP, and within a second after the file's content has changed. If the file is
-// invalid or the handler rejects it, the error is logged once. Reloading continues until ctx ends, and SIGHUP is caught
-// until stop is called.
-func (r *reloader[C]) start(ctx context.Context, log *slog.Logger) (stop func()) {
-	hangups := make(chan os.Signal, 1)
-	signal.Notify(hangups, syscall.SIGHUP) // unhandled, it would end the process
-	ctx, cancel := context.WithCancel(ctx)
-	go r.watch(ctx, hangups, log.With("file", r.path))
-	return func() {
-		cancel()
-		signal.Stop(hangups)
+// Serve runs a service until it ends with any error other than [lifecycle.ErrRestart]. The service can register a
+// handler, which is then called for each value of hangups, and within a second after the file's content has changed.
+// If the file is invalid or the handler rejects it, the error is logged once.
+func (r *Reloader[C]) Serve(ctx context.Context, c C, hangups <-chan os.Signal, log *slog.Logger,
+	service Service[C]) error {
+	watching, stop := context.WithCancel(ctx)
+	defer stop()
+	go r.watch(watching, hangups, log.With("file", r.path))
+
+	err := service(ctx, c, r.handle, log)
+	for errors.Is(err, lifecycle.ErrRestart) {
+		if ctx.Err() != nil {
+			return nil
+		}
+		log.Info("restarting", "reason", err)
+		err = service(ctx, c, r.handle, log)
 	}
+	return err
 }
 
-func (r *reloader[C]) watch(ctx context.Context, hangups <-chan os.Signal, log *slog.Logger) {
+func (r *Reloader[C]) watch(ctx context.Context, hangups <-chan os.Signal, log *slog.Logger) {
 	polls := time.NewTicker(pollEvery)
 	defer polls.Stop()
 	if info, err := os.Stat(r.path); err == nil && !info.Mode().IsRegular() {
@@ -104,7 +115,7 @@ func (r *reloader[C]) watch(ctx context.Context, hangups <-chan os.Signal, log *
 	}
 }
 
-func (r *reloader[C]) read() snapshot {
+func (r *Reloader[C]) read() snapshot {
 	content, err := config.Read(r.path)
 	if err != nil {
 		return snapshot{failure: err.Error()}
@@ -113,7 +124,7 @@ func (r *reloader[C]) read() snapshot {
 }
 
 // apply passes the file to the handler if it is valid, and logs the outcome.
-func (r *reloader[C]) apply(file snapshot, handler func(C) error, trigger string, log *slog.Logger) {
+func (r *Reloader[C]) apply(file snapshot, handler func(C) error, trigger string, log *slog.Logger) {
 	const invalid = ": the new configuration is invalid; the old one stays in force"
 	if file.failure != "" {
 		log.Error(trigger+invalid, "error", file.failure)

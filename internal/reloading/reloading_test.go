@@ -1,4 +1,4 @@
-package daemon
+package reloading
 
 import (
 	"bytes"
@@ -21,7 +21,7 @@ type peerList struct {
 type watched struct {
 	t        *testing.T
 	path     string
-	reloader *reloader[peerList]
+	reloader *Reloader[peerList]
 
 	mu      sync.Mutex
 	applied []string
@@ -33,7 +33,7 @@ func loadWatched(t *testing.T) *watched {
 	w := &watched{t: t, path: filepath.Join(t.TempDir(), "config.yaml")}
 	w.write("peers: [a]")
 	var err error
-	_, w.reloader, err = load[peerList](w.path)
+	_, w.reloader, err = Load[peerList](w.path)
 	w.check(err)
 	return w
 }
