@@ -15,5 +15,5 @@ func uptime() time.Duration {
 	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &t); err != nil {
 		return time.Since(started)
 	}
-	return time.Duration(t.Nano())
+	return max(time.Duration(t.Nano()), time.Since(started)) // Go's clock is ahead only in simulated time
 }

@@ -9,7 +9,9 @@ package sockets
 import (
 	"context"
 	"net"
+	"net/http"
 	"sync"
+	"time"
 )
 
 // Network takes the place of the operating system for the ports of one host.
@@ -40,6 +42,36 @@ func Dial(ctx context.Context, dialer net.Dialer, address string) (net.Conn, err
 		return n.Dial(ctx, address)
 	}
 	return dialer.DialContext(ctx, "tcp", address)
+}
+
+// HTTPClient returns a client for the admin ports of nodes. It is like [http.DefaultClient], but connects with Dial and
+// keeps no idle connections.
+func HTTPClient() *http.Client {
+	dial := func(ctx context.Context, _, address string) (net.Conn, error) {
+		return Dial(ctx, net.Dialer{Timeout: 30 * time.Second}, address)
+	}
+	return &http.Client{
+		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: dial, DisableKeepAlives: true},
+	}
+}
+
+type callerKey struct{}
+
+// WithCaller returns a context that tells an attached network who dials, so that a test can cut that node off. The name
+// is a node's id, or the digest of its TLS key.
+func WithCaller(ctx context.Context, name string) context.Context {
+	return context.WithValue(ctx, callerKey{}, name)
+}
+
+// Named is implemented by gRPC credentials that know the name of their owner, as WithCaller takes it.
+type Named interface {
+	CallerName() string
+}
+
+// Caller returns the name that was given to WithCaller, or "" for an anonymous caller.
+func Caller(ctx context.Context) string {
+	name, _ := ctx.Value(callerKey{}).(string)
+	return name
 }
 
 func networkOf(address string) (Network, bool) {

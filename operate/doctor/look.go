@@ -12,6 +12,7 @@ import (
 
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/sockets"
 	"github.com/lacre-metrology/lacre/platform/cause"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -50,7 +51,7 @@ func (x *examination) look(ctx context.Context, contacts []*contact) {
 
 // probePort checks whether a port is open, and which TLS key it presents.
 func probePort(ctx context.Context, address string) (d probeResult) {
-	raw, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
+	raw, err := sockets.Dial(ctx, net.Dialer{}, address)
 	if err != nil {
 		return probeResult{dial: err}
 	}

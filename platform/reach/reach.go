@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/resolver"
 
+	"github.com/lacre-metrology/lacre/internal/sockets"
 	"github.com/lacre-metrology/lacre/platform/cause"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
 )
@@ -48,9 +49,15 @@ func (p *Path) Address() string { return p.address }
 // DialOptions returns the options that make a gRPC connection use this Path with the given credentials. Each
 // connection needs a separate Path.
 func (p *Path) DialOptions(security credentials.TransportCredentials) []grpc.DialOption {
+	dial := func(ctx context.Context, address string) (net.Conn, error) {
+		if owner, ok := security.(sockets.Named); ok {
+			ctx = sockets.WithCaller(ctx, owner.CallerName())
+		}
+		return p.dial(ctx, address)
+	}
 	return []grpc.DialOption{
 		grpc.WithTransportCredentials(watching{security, p}),
-		grpc.WithContextDialer(p.dial),
+		grpc.WithContextDialer(dial),
 		grpc.WithResolvers(naming{p}),
 		// A name server that ignores such queries would delay every connection by ten seconds.
 		grpc.WithDisableServiceConfig(),

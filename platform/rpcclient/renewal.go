@@ -2,6 +2,7 @@ package rpcclient
 
 import (
 	"context"
+	"encoding/hex"
 	"net"
 	"sync"
 
@@ -15,6 +16,12 @@ import (
 type renewing struct {
 	credentials.TransportCredentials
 	node *identity.Node
+}
+
+// CallerName implements sockets.Named.
+func (r renewing) CallerName() string {
+	key := r.node.SPKI()
+	return hex.EncodeToString(key[:])
 }
 
 // ClientHandshake implements credentials.TransportCredentials.

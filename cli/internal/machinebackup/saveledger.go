@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/internal/sockets"
 	"github.com/lacre-metrology/lacre/services/ledger/backup"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
@@ -149,7 +150,7 @@ func checkListening(ctx context.Context, address string) error {
 	if address == "" {
 		return errors.New("admin.listen is not set")
 	}
-	connection, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	connection, err := sockets.Dial(ctx, net.Dialer{}, address)
 	if err != nil {
 		return err
 	}

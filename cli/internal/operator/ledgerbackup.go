@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/internal/sockets"
 	"github.com/lacre-metrology/lacre/operate/serviceconfig"
 	"github.com/lacre-metrology/lacre/platform/cause"
 	"github.com/lacre-metrology/lacre/platform/config"
@@ -195,7 +196,7 @@ func openBackup(ctx context.Context, p *base.Patience, from string, held *backup
 	if err != nil {
 		return nil, base.Usage("--ledger: %w", err)
 	}
-	response, err := http.DefaultClient.Do(request)
+	response, err := sockets.HTTPClient().Do(request)
 	body.quiet.Stop()
 	if err != nil {
 		defer end()

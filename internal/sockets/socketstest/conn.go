@@ -1,10 +1,10 @@
 package socketstest
 
 import (
-	"bytes"
 	"io"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -14,16 +14,24 @@ import (
 type conn struct {
 	local   net.Addr
 	peer    *conn
+	link    func() Link
 	changed *sync.Cond // shared with the peer; its lock guards the fields below
 
-	received                    bytes.Buffer
+	received                    []packet
 	closed                      bool
 	readDeadline, writeDeadline time.Time
 }
 
-func pair(from, to net.Addr) (near, far *conn) {
+// A packet is the unread part of one write.
+type packet struct {
+	data    []byte
+	arrival time.Time
+}
+
+func pair(from, to net.Addr, link func() Link) (near, far *conn) {
 	changed := sync.NewCond(new(sync.Mutex))
-	near, far = &conn{local: from, changed: changed}, &conn{local: to, changed: changed}
+	near = &conn{local: from, link: link, changed: changed}
+	far = &conn{local: to, link: link, changed: changed}
 	near.peer, far.peer = far, near
 	return near, far
 }
@@ -37,18 +45,46 @@ func (c *conn) Read(b []byte) (int, error) {
 			return 0, net.ErrClosed
 		case passed(c.readDeadline):
 			return 0, os.ErrDeadlineExceeded
-		case c.received.Len() > 0 || len(b) == 0:
-			return c.received.Read(b)
-		case c.peer.closed:
+		case len(b) == 0:
+			return 0, nil
+		case len(c.received) == 0 && !c.peer.closed:
+			c.wait(time.Time{})
+		case c.link().Cut:
+			c.wait(time.Now().Add(retransmission))
+		case len(c.received) == 0:
 			return 0, io.EOF
-		case c.readDeadline.IsZero():
-			c.changed.Wait()
+		case !passed(c.received[0].arrival):
+			c.wait(c.received[0].arrival)
 		default:
-			timer := time.AfterFunc(time.Until(c.readDeadline), func() { c.change(func() {}) })
-			c.changed.Wait()
-			timer.Stop()
+			return c.take(b), nil
 		}
 	}
+}
+
+// wait waits for a change, for the read deadline, or until a time unless that is zero.
+func (c *conn) wait(until time.Time) {
+	if until.IsZero() || !c.readDeadline.IsZero() && c.readDeadline.Before(until) {
+		until = c.readDeadline
+	}
+	if !until.IsZero() {
+		timer := time.AfterFunc(time.Until(until), func() { c.change(func() {}) })
+		defer timer.Stop()
+	}
+	c.changed.Wait()
+}
+
+// take moves the data that has arrived to b, as far as it fits.
+func (c *conn) take(b []byte) (n int) {
+	for n < len(b) && len(c.received) > 0 && passed(c.received[0].arrival) {
+		first := &c.received[0]
+		copied := copy(b[n:], first.data)
+		n += copied
+		first.data = first.data[copied:]
+		if len(first.data) == 0 {
+			c.received = c.received[1:]
+		}
+	}
+	return n
 }
 
 func (c *conn) Write(b []byte) (n int, err error) {
@@ -61,10 +97,17 @@ func (c *conn) Write(b []byte) (n int, err error) {
 		case c.peer.closed:
 			err = &net.OpError{Op: "write", Net: "tcp", Addr: c.peer.local, Err: syscall.EPIPE}
 		default:
-			n, err = c.peer.received.Write(b)
+			c.send(b)
+			n = len(b)
 		}
 	})
 	return n, err
+}
+
+func (c *conn) send(b []byte) {
+	if link := c.link(); !link.Mute && len(b) > 0 {
+		c.peer.received = append(c.peer.received, packet{slices.Clone(b), time.Now().Add(link.Delay)})
+	}
 }
 
 func (c *conn) Close() (err error) {

@@ -20,11 +20,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/internal/sockets"
 )
 
 // backlog is the number of connections that can wait for Accept.
 const backlog = 4096
+
+// retransmission is the interval at which a link that is cut is tried again.
+const retransmission = 200 * time.Millisecond
 
 var onSockets = flag.Bool("sockets", false, "run simulated tests on real sockets and the real clock")
 
@@ -42,12 +46,30 @@ func Simulate(t *testing.T, test func(*testing.T)) {
 		test(t)
 		return
 	}
+	n := created.Add(1)
+	bubble(t, &host{ip: netip.AddrFrom4([4]byte{127, 128 | byte(n>>16), byte(n >> 8), byte(n)})}, test)
+}
+
+// A Link is the state of the route between a caller and an address. It applies in both directions. The zero Link is
+// perfect.
+type Link struct {
+	Delay time.Duration // of what is written now
+	Cut   bool          // nothing arrives until the link is mended, as with TCP
+	Mute  bool          // what is written now is lost, as if the writer had been killed
+}
+
+// Routes returns the current state of a link. The caller is that of [sockets.Caller].
+type Routes func(caller string, to netip.AddrPort) Link
+
+// SimulateLoopback is like Simulate, but all ports of 127.0.0.1 exist in memory, and routes decides what arrives. No
+// other test of the process may use that address meanwhile.
+func SimulateLoopback(t *testing.T, routes Routes, test func(*testing.T)) {
+	bubble(t, &host{ip: netip.AddrFrom4([4]byte{127, 0, 0, 1}), routes: routes}, test)
+}
+
+func bubble(t *testing.T, h *host, test func(*testing.T)) {
+	h.listeners = make(map[netip.AddrPort]*listener)
 	synctest.Test(t, func(t *testing.T) {
-		n := created.Add(1)
-		h := &host{
-			ip:        netip.AddrFrom4([4]byte{127, 128 | byte(n>>16), byte(n >> 8), byte(n)}),
-			listeners: make(map[netip.AddrPort]*listener),
-		}
 		t.Cleanup(sockets.Attach(h.ip.String(), h))
 		hosts.Store(t, h)
 		t.Cleanup(func() { hosts.Delete(t) })
@@ -70,7 +92,8 @@ func Address(t testing.TB) (address string, simulated bool) {
 
 // host is a loopback address whose ports exist only in memory.
 type host struct {
-	ip netip.Addr
+	ip     netip.Addr
+	routes Routes // nil if all links are perfect
 
 	mu        sync.Mutex
 	lastPort  uint16
@@ -105,10 +128,21 @@ func (h *host) Dial(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	caller := sockets.Caller(ctx)
+	link := func() Link {
+		if h.routes == nil {
+			return Link{}
+		}
+		return h.routes(caller, to)
+	}
+	for link().Cut && ctx.Err() == nil {
+		_ = sleep.For(ctx, retransmission) // the error is returned below
+	}
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	near, far := pair(net.TCPAddrFromAddrPort(h.unused()), net.TCPAddrFromAddrPort(to))
+
+	near, far := pair(net.TCPAddrFromAddrPort(h.unused()), net.TCPAddrFromAddrPort(to), link)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	l := h.listeners[to]

@@ -98,7 +98,7 @@ func (c *peerConn) Close() error {
 func New(config Config, accepted func(peer string, conn net.Conn)) *Links {
 	if config.Dial == nil {
 		config.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-			return sockets.Dial(ctx, net.Dialer{Control: setUserTimeout}, address)
+			return sockets.Dial(sockets.WithCaller(ctx, config.NodeID), net.Dialer{Control: setUserTimeout}, address)
 		}
 	}
 	server := config.TLS.ServerConfig.Clone()
