@@ -38,17 +38,25 @@ type companion struct {
 func (c *companion) home() string   { return filepath.Join(c.host.dir(), c.folder) }
 func (c *companion) config() string { return filepath.Join(c.home(), "config.yaml") }
 
-// companions has the three companions of a network.
+// companions has the three companions of a network. A simulated network has none.
 type companions struct {
 	site, mirror, feeder *companion
 	tsa                  string // URL of the time-stamping authority
 }
 
-func (c *companions) all() []*companion { return []*companion{c.feeder, c.mirror, c.site} }
+func (c *companions) all() []*companion {
+	if c.site == nil {
+		return nil
+	}
+	return []*companion{c.feeder, c.mirror, c.site}
+}
 
 // planCompanions gives each companion to a founder that the seed selects, creates the mirror's key, and starts a
 // time-stamping authority. It returns the flag that makes the mirror an observer.
 func (n *network) planCompanions(seed uint64) (observerFlag string) {
+	if _, isSimulated := n.platform.(*simulation); isSimulated {
+		return ""
+	}
 	n.companions = companions{
 		site: &companion{name: "site", unit: "lacre-public@site", program: "lacre-public", folder: "nodes/site",
 			page: "deploy.md", heading: "Run the web site"},
@@ -59,7 +67,7 @@ func (n *network) planCompanions(seed uint64) (observerFlag string) {
 	}
 	for i, c := range n.companions.all() {
 		c.host = n.machines[(seed/2+uint64(i))%uint64(len(n.machines))] // the lowest bit selects the engine
-		c.address = fmt.Sprint("127.0.0.1:", n.port())
+		c.address = fmt.Sprint("127.0.0.1:", n.ports())
 	}
 	authority, err := devtsa.New("Test authority", testrand.ECDSA(n.t, elliptic.P256()), time.Now().AddDate(1, 0, 0))
 	n.must(err)
@@ -109,9 +117,9 @@ func (n *network) controlCompanion(m *machine, verb, unit string) bool {
 
 func (n *network) startCompanion(c *companion) {
 	if c == n.companions.feeder { // rounds and stamps
-		n.sh(n.dir, "sed -i 's/every: 0s/every: 2s/' %s", c.config())
+		n.edit(c.config(), "every: 0s", "every: 2s")
 	}
-	n.spawn(c.name, c.program+" --config "+c.config())
+	n.launch(c.name, c.program, c.config())
 }
 
 // loseCompanions kills the companions of a machine that is about to be destroyed.
@@ -133,6 +141,9 @@ func (n *network) crashCompanions([]string) {
 
 // companionsFollow checks that doctor finds no fault in a companion, and that each has the record of a receipt.
 func (n *network) companionsFollow(receiptFile string) {
+	if n.companions.all() == nil {
+		return
+	}
 	text, err := os.ReadFile(receiptFile)
 	n.must(err)
 	proof, err := tlog.ParseProof(text)

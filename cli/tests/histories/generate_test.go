@@ -13,14 +13,50 @@ import (
 
 var founders = []string{"authority", "institute", "operator", "university"}
 
-// A step is one procedure with its arguments, written as in "renew-tls:authority,replica".
-type step struct {
+// An action is a procedure or a fault with its arguments, written as in "renew-tls:authority,replica".
+type action struct {
 	kind string
 	args []string
 }
 
+func (a action) String() string {
+	return strings.TrimSuffix(a.kind+":"+strings.Join(a.args, ","), ":")
+}
+
+// A step is a procedure and its circumstances, written as in "back-up:operator/idle/disorder/partition:institute".
+type step struct {
+	procedure action
+	traffic   traffic
+	disorder  bool   // organisations act out of turn, and files arrive late or twice
+	fault     action // zero if there is none
+}
+
 func (s step) String() string {
-	return strings.TrimSuffix(s.kind+":"+strings.Join(s.args, ","), ":")
+	parts := []string{s.procedure.String(), string(s.traffic), "", s.fault.String()}
+	if s.disorder {
+		parts[2] = "disorder"
+	}
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "/")
+}
+
+func parseStep(text string) (s step, err error) {
+	for i, part := range strings.Split(text, "/") {
+		kind, args, _ := strings.Cut(part, ":")
+		parsed := action{kind, strings.FieldsFunc(args, func(r rune) bool { return r == ',' })}
+		switch {
+		case i == 0 && procedures[kind].run != nil:
+			s.procedure = parsed
+		case i > 0 && faults[kind] != nil:
+			s.fault = parsed
+		case i > 0 && slices.Contains(traffics, traffic(part)):
+			s.traffic = traffic(part)
+		case i > 0 && part == "disorder":
+			s.disorder = true
+		default:
+			return s, fmt.Errorf("step %q has the unknown part %q", text, part)
+		}
+	}
+	return s, nil
 }
 
 // A history is the way in which a network is founded, and what its operators do afterwards.
@@ -48,14 +84,15 @@ func parseHistory(text string) (h history, err error) {
 		return h, fmt.Errorf("history %q does not begin with a seed and an engine: %w", text, err)
 	}
 	for _, word := range strings.Fields(text)[2:] {
-		kind, args, _ := strings.Cut(word, ":")
 		if word == "old" {
 			h.old = true
-		} else if _, ok := procedures[kind]; ok {
-			h.steps = append(h.steps, step{kind, strings.FieldsFunc(args, func(r rune) bool { return r == ',' })})
-		} else {
-			return h, fmt.Errorf("history %q has the unknown procedure %q", text, kind)
+			continue
 		}
+		s, err := parseStep(word)
+		if err != nil {
+			return h, err
+		}
+		h.steps = append(h.steps, s)
 	}
 	return h, nil
 }
@@ -133,11 +170,9 @@ var procedures = map[string]procedure{
 	"restore-machine":    {2, planRestoreMachine, (*network).restoreMachine},
 	"lose-address-book":  {1, anywhere, (*network).loseAddressBook},
 	"crash-companions":   {2, func(*model) ([]string, bool) { return nil, true }, (*network).crashCompanions},
-	"recover": {2, func(m *model) ([]string, bool) {
-		first := m.pick()
-		return []string{first, m.pick(first)}, true
-	}, (*network).recoverByRootKeys},
-	"lose-everything": {2, anywhere, (*network).loseEverything},
+	"recover":            {4, planRecovery, (*network).recoverByRootKeys},
+	"lose-everything":    {2, anywhere, (*network).loseEverything},
+	"lose-ledgers":       {2, func(*model) ([]string, bool) { return nil, true }, (*network).loseLedgers},
 	"raise-version": {4, func(m *model) ([]string, bool) {
 		possible := m.old
 		m.old = false
@@ -145,27 +180,80 @@ var procedures = map[string]procedure{
 	}, (*network).raiseVersion},
 }
 
-// generate returns the history of a seed. Even seeds use BFT, as in the rest of the robustness suite.
-func generate(seed uint64, length int) history {
+// planRecovery chooses two lost machines and, half of the time, a survivor that lags.
+func planRecovery(m *model) ([]string, bool) {
+	args := []string{m.pick()}
+	for range 1 + m.rng.IntN(2) {
+		args = append(args, m.pick(args...))
+	}
+	return args, true
+}
+
+// sparesDisks lists the procedures that destroy no replica and need no particular one, so any replica may lose its disk
+// meanwhile.
+var sparesDisks = []string{"replace-root-key", "replace-ca", "replace-endorser", "replace-gateway", "raise-version",
+	"add-approval-service", "change-in-folder", "lose-address-book"}
+
+// planFault chooses a fault that can accompany a procedure.
+func (m *model) planFault(procedure string) action {
+	victim := m.pick()
+	switch n := m.rng.IntN(8); {
+	case n < 3:
+		roles := map[string][]string{"authority": {replica, approval}, "operator": {replica, endorser, gateway}}[victim]
+		if roles == nil {
+			roles = []string{replica, endorser}
+		}
+		return action{"stop", []string{victim, roles[m.rng.IntN(len(roles))]}}
+	case n < 5:
+		return action{"delay", []string{victim}}
+	case n == 5 && slices.Contains(sparesDisks, procedure):
+		return action{"lose-disk", []string{victim}}
+	}
+	return action{"partition", []string{victim}}
+}
+
+// planStep chooses the circumstances of a procedure.
+func (m *model) planStep(procedure action) step {
+	s := step{procedure: procedure, disorder: m.rng.IntN(3) == 0}
+	likely := []traffic{busy, busy, busy, idle, idle, idle, idle, offline, offline, fastClock, slowClock}
+	s.traffic = likely[m.rng.IntN(len(likely))]
+	if m.rng.IntN(2) == 0 {
+		s.fault = m.planFault(procedure.kind)
+	}
+	return s
+}
+
+// generate returns the history of a seed. Even seeds use BFT, as in the rest of the robustness suite. A simulation runs
+// neither that engine nor the companions.
+func generate(seed uint64, length int, simulated bool) history {
 	h := history{seed: seed, ordering: []string{"bft", "raft"}[seed%2], old: seed%3 == 0}
+	if simulated {
+		h.ordering = "raft"
+	}
 	m := &model{rng: rand.New(rand.NewPCG(seed, 51)), organisations: slices.Clone(founders), old: h.old}
 	var kinds []string
-	for _, kind := range slices.Sorted(maps.Keys(procedures)) {
+	for _, kind := range kindsOf(simulated) {
 		kinds = append(kinds, slices.Repeat([]string{kind}, procedures[kind].weight)...)
 	}
 	for len(h.steps) < length {
 		kind := kinds[m.rng.IntN(len(kinds))]
 		if args, ok := procedures[kind].plan(m); ok {
-			h.steps = append(h.steps, step{kind, args})
+			h.steps = append(h.steps, m.planStep(action{kind, args}))
 		}
 	}
 	return h
 }
 
+// kindsOf returns the sorted names of the procedures that a platform can run.
+func kindsOf(simulated bool) []string {
+	kinds := slices.Sorted(maps.Keys(procedures))
+	return slices.DeleteFunc(kinds, func(kind string) bool { return simulated && kind == "crash-companions" })
+}
+
 func TestAHistoryIsAFunctionOfItsSeed(t *testing.T) {
 	for seed := range uint64(100) {
-		text := generate(seed, 10).String()
-		if again := generate(seed, 10).String(); again != text {
+		text := generate(seed, 10, false).String()
+		if again := generate(seed, 10, false).String(); again != text {
 			t.Errorf("seed %d gives two histories:\n%s\n%s", seed, text, again)
 		}
 		if parsed, err := parseHistory(text); err != nil || parsed.String() != text {
@@ -174,31 +262,35 @@ func TestAHistoryIsAFunctionOfItsSeed(t *testing.T) {
 	}
 }
 
-// pairsIn returns the pairs of procedures of which the second follows the first in one of the histories.
-func pairsIn(histories []history) map[[2]string]bool {
-	pairs := make(map[[2]string]bool)
+// missingPairs returns the possible pairs of procedures that none of the histories runs back to back.
+func missingPairs(histories []history, simulated bool) (missing []string) {
+	seen := map[string]bool{ // these are impossible
+		"raise-version raise-version":             true,
+		"add-organisation add-organisation":       true,
+		"remove-organisation remove-organisation": true,
+	}
 	for _, h := range histories {
-		for i, later := range h.steps {
-			for _, earlier := range h.steps[:i] {
-				pairs[[2]string{earlier.kind, later.kind}] = true
+		for i := 1; i < len(h.steps); i++ {
+			seen[h.steps[i-1].procedure.kind+" "+h.steps[i].procedure.kind] = true
+		}
+	}
+	for _, first := range kindsOf(simulated) {
+		for _, second := range kindsOf(simulated) {
+			if pair := first + " " + second; !seen[pair] {
+				missing = append(missing, pair)
 			}
 		}
 	}
-	return pairs
+	return missing
 }
 
 func TestEveryProcedureFollowsEveryOther(t *testing.T) {
 	var histories []history
-	for seed := range uint64(1000) {
-		histories = append(histories, generate(seed, 10))
+	for seed := range uint64(2000) {
+		histories = append(histories, generate(seed, 10, false))
 	}
-	pairs := pairsIn(histories)
-	for earlier := range procedures {
-		for later := range procedures {
-			if !pairs[[2]string{earlier, later}] && (earlier != "raise-version" || later != earlier) {
-				t.Errorf("no history has %s after %s", later, earlier)
-			}
-		}
+	if missing := missingPairs(histories, false); len(missing) > 0 {
+		t.Errorf("no history has these procedures back to back: %q", missing)
 	}
 }
 

@@ -14,8 +14,14 @@ package histories
 import (
 	"flag"
 	"fmt"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/lacre-metrology/lacre/internal/testneed"
+	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 )
 
 var (
@@ -25,6 +31,7 @@ var (
 	lengthFlag  = flag.Int("procedures", 10, "number of procedures in a generated history")
 	casesFlag   = flag.Bool("cases", false, "also run the histories that once failed")
 	historyFlag = flag.String("history", "", "run only this history, as a failure printed it")
+	dirFlag     = flag.String("dir", "", "simulate the history in this process, and in this empty directory")
 )
 
 // cases are the shortest histories that have failed.
@@ -42,44 +49,94 @@ var cases = []string{
 	"11 raft " + totalLoss,
 }
 
+// simulatedCases are the histories that the gate simulates.
+var simulatedCases = []string{}
+
 // totalLoss destroys every machine of a network with a past. The university's backup predates the county's join.
 const totalLoss = "renew-tls:authority,replica renew-tls:university,replica renew-tls:institute,endorser " +
 	"back-up:university add-organisation:county1 lose-everything:university,earlier"
 
-// TestHistories runs the histories that its flags select, which `make histories` sets. It checks that the fixed cases
-// can be read even if none is selected.
-func TestHistories(t *testing.T) {
-	var all []history
-	for _, text := range cases {
-		h, err := parseHistory(text)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if *casesFlag {
+// chosen returns the histories that the flags select. It checks that the fixed cases can be read even if none is
+// selected.
+func chosen(t *testing.T, fixed []string, simulated bool) (all []history) {
+	if *historyFlag != "" {
+		return []history{mustParse(t, *historyFlag)}
+	}
+	for _, text := range fixed {
+		if h := mustParse(t, text); *casesFlag {
 			all = append(all, h)
 		}
 	}
 	for i := range uint64(*countFlag) {
-		all = append(all, generate(*seedFlag+i, *lengthFlag))
+		all = append(all, generate(*seedFlag+i, *lengthFlag, simulated))
 	}
-	if *historyFlag != "" {
-		h, err := parseHistory(*historyFlag)
-		if err != nil {
-			t.Fatal(err)
+	t.Logf("%d histories; %d possible pairs of procedures do not run back to back", len(all),
+		len(missingPairs(all, simulated)))
+	return all
+}
+
+func mustParse(t *testing.T, text string) history {
+	h, err := parseHistory(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return h
+}
+
+// workDir returns an empty directory for a history. After a failure it is kept, with all files and logs.
+func workDir(t *testing.T, h history, target string) string {
+	dir, err := os.MkdirTemp("", "lacre-history") //nolint:usetesting // t.TempDir would remove the logs.
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("the logs are in %s\nrepeat with: make %s HISTORY='%s'", dir, target, h)
+		} else if err := os.RemoveAll(dir); err != nil {
+			t.Error(err)
 		}
-		all = []history{h}
-	}
-	t.Logf("%d histories cover %d of the %d ordered pairs of procedures", len(all), len(pairsIn(all)),
-		len(procedures)*len(procedures)-1) // the record version is raised only once
+	})
+	return dir
+}
+
+// TestHistories runs histories with real processes. `make histories` sets its flags.
+func TestHistories(t *testing.T) {
 	bin, err := filepath.Abs(*binFlag)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, h := range all {
+	for _, h := range chosen(t, cases, false) {
 		t.Run(fmt.Sprint(h.seed), func(t *testing.T) {
 			t.Parallel()
 			t.Log(h)
-			play(t, bin, h)
+			dir := workDir(t, h, "histories")
+			play(t, newProcesses(t, bin, dir), h, dir)
+		})
+	}
+}
+
+// hangLimit is the real time after which a simulation counts as hung.
+const hangLimit = testwait.Patience
+
+// TestSimulation runs histories in simulated time, each in a new process. `make simulation` sets its flags. Without
+// them it runs the fixed cases.
+func TestSimulation(t *testing.T) {
+	testtier.Integration(t)
+	testneed.Packages(t, "openssl")
+	if *dirFlag != "" {
+		simulate(t, mustParse(t, *historyFlag), *dirFlag)
+		return
+	}
+	*casesFlag = *casesFlag || *countFlag == 0
+	for _, h := range chosen(t, simulatedCases, true) {
+		t.Run(fmt.Sprint(h.seed), func(t *testing.T) {
+			t.Parallel()
+			child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestSimulation$",
+				"-test.timeout="+hangLimit.String(), "-history="+h.String(), "-dir="+workDir(t, h, "simulation"))
+			child.Env = append(os.Environ(), "GOMAXPROCS=1")
+			if said, err := child.CombinedOutput(); err != nil {
+				t.Errorf("%v\n%s", err, said)
+			}
 		})
 	}
 }

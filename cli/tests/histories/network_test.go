@@ -5,17 +5,17 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"hash/fnv"
 	"maps"
 	"math/big"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -23,9 +23,11 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/sockets"
 	"github.com/lacre-metrology/lacre/internal/supervisor"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/operate/statement"
+	"github.com/lacre-metrology/lacre/platform/daemon"
 	"github.com/lacre-metrology/lacre/platform/trustfile"
 )
 
@@ -71,6 +73,13 @@ func (m *machine) node() string { return filepath.Join(m.dir(), "nodes", m.nodes
 
 func (m *machine) roles() []string { return slices.Sorted(maps.Keys(m.nodes)) }
 
+func (m *machine) ids() (ids []string) {
+	for _, role := range m.roles() {
+		ids = append(ids, m.nodes[role].id)
+	}
+	return ids
+}
+
 func (m *machine) nextID(role string) string {
 	return fmt.Sprintf("%s-%s-%d", role, m.name, m.replaced[role]+2)
 }
@@ -82,23 +91,49 @@ func (m *machine) succeed(role string, port int) {
 	m.nodes[role] = &node{id, port}
 }
 
-type process struct {
-	*supervisor.Process
-	command *exec.Cmd
+// A platform runs the programs of a network, either as processes or in a simulation.
+type platform interface {
+	// lacre runs a command in a directory. A positive interruption selects a point at which to end it early.
+	lacre(ctx context.Context, dir, text string, o *officer, interruption int) error
+	spawn(program, config, log string) (service, error)
+	// ports returns the first of four unused ports.
+	ports() int
+}
+
+// A service is a program that has been started.
+type service interface {
+	send(syscall.Signal)
+	Done() <-chan struct{}
+	exitCode() int // valid once Done is closed
+}
+
+// environment returns the variables that the programs of the network in dir get.
+func environment(dir string) map[string]string {
+	return map[string]string{
+		"XDG_CACHE_HOME":        filepath.Join(dir, "cache"),
+		"LACRE_PASSPHRASE_FILE": filepath.Join(dir, "passphrase"),
+	}
 }
 
 // A network is the running network of one history.
 type network struct {
+	platform
 	t        *testing.T
 	rng      *rand.Rand
-	bin, dir string
+	dir      string
 	machines []*machine
-	running  map[string]*process // by node id, and the meter and the companions
-	starter  supervisor.Starter
-	journal  *os.File // every command with its output
-	dropped  []string // the files of receipts whose blocks a recovery has dropped
+	running  map[string]service // by node id, and the companions
+	crashed  map[string]bool    // the nodes that will be started when the fault ends
+	journal  *os.File           // every command with its output
+	dropped  []string           // the files of receipts whose blocks a recovery has dropped
 
+	meter      device
 	companions companions
+
+	step     int
+	trouble  trouble
+	disorder bool
+	posts    map[string]post // by name, the newest version of each file that the shared folder has had
 }
 
 func (n *network) must(err error) {
@@ -123,75 +158,84 @@ func (n *network) others(except ...*machine) []*machine {
 	return list
 }
 
-var portsTaken atomic.Int64
-
-// port returns the first of four free ports below the ephemeral range.
-func (n *network) port() int {
-	for {
-		first, free := 10000+(os.Getpid()*400+4*int(portsTaken.Add(1)))%10000, true
-		for port := first; port < first+3 && free; port++ {
-			listener, err := new(net.ListenConfig).Listen(n.t.Context(), "tcp", fmt.Sprint("127.0.0.1:", port))
-			if free = err == nil; free {
-				n.must(listener.Close())
-			}
-		}
-		if free {
-			return first
-		}
-	}
-}
-
-func (n *network) command(ctx context.Context, dir, text string) *exec.Cmd {
-	c := exec.CommandContext(ctx, "bash", "-ec", text)
-	c.Dir, c.WaitDelay = dir, time.Second
-	c.Env = append(os.Environ(), "PATH="+n.bin+":"+os.Getenv("PATH"), "XDG_CACHE_HOME="+filepath.Join(n.dir, "cache"),
-		"LACRE_PASSPHRASE_FILE="+filepath.Join(n.dir, "passphrase"))
-	return c
-}
-
-// run runs a shell command and returns its output.
+// run runs a shell command and returns its output. A command of Lacre must stand alone, without operators.
 func (n *network) run(dir, text, input string) (string, error) {
+	return n.runInterrupted(dir, text, input, 0)
+}
+
+func (n *network) runInterrupted(dir, text, input string, interruption int) (said string, err error) {
 	ctx, cancel := context.WithTimeout(n.t.Context(), testwait.Patience)
 	defer cancel()
-	c, began := n.command(ctx, dir, text), time.Now()
-	said, err := converse(c, input)
-	_, failed := fmt.Fprintf(n.journal, "%s $ %s\n%s[%v, %.1f s]\n", began.UTC().Format(time.TimeOnly),
-		strings.ReplaceAll(text, n.dir+"/", ""), said, c.ProcessState, time.Since(began).Seconds())
+	began := time.Now()
+	if strings.HasPrefix(text, "lacre ") {
+		o := &officer{input: input, converses: strings.Contains(text, " --folder ")}
+		err = n.lacre(ctx, dir, text, o, interruption)
+		said = o.screen.String()
+	} else {
+		var output []byte
+		output, err = shell(ctx, dir, text).CombinedOutput()
+		said = string(output)
+	}
+
+	_, failed := fmt.Fprintf(n.journal, "%s $ %s\n%s[error: %v, %.1f s]\n", began.UTC().Format(time.TimeOnly),
+		strings.ReplaceAll(text, n.dir+"/", ""), said, err, time.Since(began).Seconds())
 	n.must(failed)
-	return string(said), err
+	return said, err
 }
 
-// sh is like run for a command that must succeed.
+// sh is like run for a command that must succeed, at the latest once the fault has ended.
 func (n *network) sh(dir, format string, args ...any) string {
 	n.t.Helper()
 	text := fmt.Sprintf(format, args...)
 	said, err := n.run(dir, text, "")
+	if err != nil && n.endFault() {
+		said, err = n.run(dir, text, "")
+		if done.MatchString(said) {
+			return said
+		}
+	}
 	if err != nil {
 		n.t.Fatalf("%s: %v\n%s", text, err, said)
 	}
 	return said
 }
 
-func (n *network) spawn(name, text string) {
-	command := n.command(context.Background(), n.dir, "exec "+text+" >&2")
-	p, err := n.starter.Spawn(command, filepath.Join(n.dir, name+".log"), nil)
+// edit replaces the matches of a regular expression in a file.
+func (n *network) edit(path, pattern, replacement string) {
+	text, err := os.ReadFile(path)
 	n.must(err)
-	n.running[name] = &process{p, command}
+	n.must(os.WriteFile(path, regexp.MustCompile(pattern).ReplaceAll(text, []byte(replacement)), 0o600))
 }
+
+func (n *network) logOf(name string) string { return filepath.Join(n.dir, name+".log") }
+
+func (n *network) launch(name, program, config string) {
+	n.note("%s starts", name)
+	started, err := n.spawn(program, config, n.logOf(name))
+	n.must(err)
+	n.running[name] = started
+	delete(n.crashed, name)
+}
+
+var listenLine = regexp.MustCompile(`listen: (127\S+)`)
 
 // start starts a node, and waits until it listens.
 func (n *network) start(m *machine, id string) {
 	role, _, _ := strings.Cut(id, "-")
 	config := filepath.Join(m.dir(), "nodes", id, "config.yaml")
 	if role == replica { // small segments, so that some of them can move to cold storage
-		n.sh(n.dir, "sed -i 's/^segment_bytes:.*/segment_bytes: 262144/' %s", config)
+		n.edit(config, `(?m)^segment_bytes:.*`, "segment_bytes: 65536")
 	}
 	text, err := os.ReadFile(config)
 	n.must(err)
-	address := string(regexp.MustCompile(`listen: (127\S+)`).FindSubmatch(text)[1])
-	n.spawn(id, fmt.Sprintf("lacre-%s -config %s", programs[role], config))
-	n.until(id+" listens", func() error {
-		connection, err := new(net.Dialer).DialContext(n.t.Context(), "tcp", address)
+	address := netip.MustParseAddrPort(string(listenLine.FindSubmatch(text)[1]))
+	if s, ok := n.platform.(*simulation); ok {
+		s.locate(place{m.name, id}, address.Port())
+	}
+
+	n.launch(id, "lacre-"+programs[role], config)
+	n.watch(id+" listens", func() error {
+		connection, err := sockets.Dial(n.t.Context(), net.Dialer{}, address.String())
 		if err != nil {
 			return err
 		}
@@ -199,31 +243,50 @@ func (n *network) start(m *machine, id string) {
 	})
 }
 
-// exitRemoved is the exit code of a replica that the configuration no longer names.
-const exitRemoved = 6
-
+// stop ends a service if it runs. It is then not started when a fault ends.
 func (n *network) stop(name string, signal syscall.Signal) {
-	p := n.running[name]
+	delete(n.crashed, name)
+	s := n.running[name]
+	if s == nil {
+		return
+	}
+	n.note("%s is %v", name, signal)
 	delete(n.running, name)
-	p.Signal(signal)
-	<-p.Done()
-	if code := p.command.ProcessState.ExitCode(); signal == syscall.SIGTERM && code != 0 && code != exitRemoved {
-		n.t.Fatalf("%s ended with code %d:\n%s", name, code, supervisor.Tail(filepath.Join(n.dir, name+".log"), 5))
+	s.send(signal)
+	<-s.Done()
+	if code := s.exitCode(); signal == syscall.SIGTERM && code != 0 && code != daemon.ExitRetired {
+		n.t.Fatalf("%s ended with code %d:\n%s", name, code, supervisor.Tail(n.logOf(name), 5))
 	}
 }
 
-// until waits for a condition. It fails as soon as a process has ended by itself, unless it was a removed replica.
+// until ends the fault, if there is one, and waits for a condition.
 func (n *network) until(what string, check func() error) {
 	n.t.Helper()
+	n.endFault()
+	n.watch(what, check)
+}
+
+// watch waits for a condition. It fails as soon as a service has ended by itself, unless it was a removed replica.
+func (n *network) watch(what string, check func() error) {
+	n.t.Helper()
 	testwait.Until(n.t, what, func() error {
-		for name, p := range n.running {
-			if !p.Running() && p.command.ProcessState.ExitCode() != exitRemoved {
-				return testwait.Final(fmt.Errorf("%s has ended with %v:\n%s", name, p.command.ProcessState,
-					supervisor.Tail(filepath.Join(n.dir, name+".log"), 5)))
+		for name, s := range n.running {
+			if hasEnded(s) && s.exitCode() != daemon.ExitRetired {
+				return testwait.Final(fmt.Errorf("%s has ended with code %d:\n%s", name, s.exitCode(),
+					supervisor.Tail(n.logOf(name), 5)))
 			}
 		}
 		return check()
 	})
+}
+
+func hasEnded(s service) bool {
+	select {
+	case <-s.Done():
+		return true
+	default:
+		return false
+	}
 }
 
 var (
@@ -236,7 +299,7 @@ func (n *network) systemctl(m *machine, args []string) {
 	if args[0] == "reload" {
 		for id, p := range n.running {
 			if _, err := os.Stat(filepath.Join(m.dir(), "nodes", id)); err == nil {
-				p.Signal(syscall.SIGHUP)
+				p.send(syscall.SIGHUP)
 			}
 		}
 		return
@@ -246,7 +309,7 @@ func (n *network) systemctl(m *machine, args []string) {
 			continue
 		}
 		_, id, ok := strings.Cut(unit, "@")
-		if ok && n.running[id] != nil && slices.Contains(stoppingVerbs, args[0]) {
+		if ok && slices.Contains(stoppingVerbs, args[0]) {
 			n.stop(id, syscall.SIGTERM)
 		}
 		if ok && n.running[id] == nil && slices.Contains(startingVerbs, args[0]) {
@@ -258,7 +321,7 @@ func (n *network) systemctl(m *machine, args []string) {
 func (n *network) newMachine(name string, roles ...string) *machine {
 	m := &machine{name: name, root: filepath.Join(n.dir, name), nodes: map[string]*node{}, replaced: map[string]int{}}
 	for _, role := range roles {
-		m.nodes[role] = &node{role + "-" + name, n.port()}
+		m.nodes[role] = &node{role + "-" + name, n.ports()}
 	}
 	n.must(os.Mkdir(m.root, 0o700))
 	return m
@@ -282,18 +345,20 @@ func (n *network) cheapen(m *machine) {
 // lockAway leaves the offline keys only on the sticks a and b. The sticks are directories, so --remove would refuse.
 func (n *network) lockAway(m *machine) {
 	n.cheapen(m)
-	n.sh(m.root, "lacre key backup lacre --out media/a --out media/b; rm lacre/keys/*.pem lacre/ca/*.pem")
+	n.sh(m.root, "lacre key backup lacre --out media/a --out media/b")
+	n.sh(m.root, "rm lacre/keys/*.pem lacre/ca/*.pem")
 }
 
 const passphrase = "what an officer types"
 
-// found starts the network of the deployment guide, and a meter that keeps the founding trust bundle.
+// found starts the network of the deployment guide, and registers two meters.
 func (n *network) found(h history) {
 	n.must(os.WriteFile(filepath.Join(n.dir, "passphrase"), []byte(passphrase), 0o600))
 	n.machines = []*machine{n.newMachine("authority", replica, approval), n.newMachine("institute", replica, endorser),
 		n.newMachine("operator", replica, endorser, gateway), n.newMachine("university", replica, endorser)}
-	authority, shared := n.machines[0], filepath.Join(n.dir, "shared")
-	n.sh(n.dir, "mkdir shared; lacre key new inspection.pem --public-out inspection.pub")
+	authority, shared := n.machines[0], n.shared()
+	n.must(os.Mkdir(shared, 0o700))
+	n.sh(n.dir, "lacre key new inspection.pem --public-out inspection.pub")
 	all, fingerprint := cast{"others": n.machines[1:]}, ""
 	for _, m := range n.machines {
 		all[m.name] = one(m)
@@ -306,8 +371,8 @@ func (n *network) found(h history) {
 	follow("1. Each organisation generates its keys")
 	follow("2. One organisation drafts")
 	if h.old { // as the previous release drafted it
-		n.sh(shared, `sed -i '1s/"record_version":%d/"record_version":%d/' network.draft`, state.RecordVersion,
-			state.RecordVersion-1)
+		n.edit(filepath.Join(shared, "network.draft"), `^(.*"record_version":)\d+`,
+			fmt.Sprint("${1}", state.RecordVersion-1))
 	}
 	draft, err := os.ReadFile(filepath.Join(shared, "network.draft"))
 	n.must(err)
@@ -320,52 +385,45 @@ func (n *network) found(h history) {
 	for _, m := range n.machines {
 		n.lockAway(m)
 	}
-	n.sh(n.dir, "cp -r %s/founded network; cp -r network meter; lacre key new maker.pem", authority.dir())
-	n.sh(n.dir, `lacre network wait operator/lacre; echo '{}' >report.json
-		lacre approval draft --network network --notified-body inspection --manufacturer-key maker.pem \
-			--test-report report.json --require 2 --of institute --of operator --of university --out approval.json
-		lacre statement sign approval.json --key inspection.pem --key maker.pem --network network --submit \
-			--digest $(lacre statement show approval.json --digest)
-		lacre module install speed --network operator/lacre
-		for meter in north south; do
-			lacre meter keygen $meter --network meter; lacre meter register $meter --network meter --key inspection.pem
-		done`)
-	n.startMeter()
+	n.sh(n.dir, "cp -r %s/founded network; cp -r network meter", authority.dir())
+	n.sh(n.dir, "lacre network wait operator/lacre")
+	n.approveModule()
+	for _, id := range []string{"north", "south"} {
+		n.sh(n.dir, "lacre meter keygen %s --network meter", id)
+		n.sh(n.dir, "lacre meter register %s --network meter --key inspection.pem", id)
+	}
 }
 
-func (n *network) startMeter() {
-	n.spawn("meter", "lacre meter simulate north --network meter --passes 100000 --every 700ms --timeout 1h")
+func (n *network) approveModule() {
+	n.must(os.WriteFile(filepath.Join(n.dir, "report.json"), []byte("{}"), 0o600))
+	n.sh(n.dir, "lacre key new maker.pem")
+	n.sh(n.dir, "lacre approval draft --network network --notified-body inspection --manufacturer-key maker.pem "+
+		"--test-report report.json --require 2 --of institute --of operator --of university --out approval.json")
+	sum := strings.TrimSpace(n.sh(n.dir, "lacre statement show approval.json --digest"))
+	n.sh(n.dir, "lacre statement sign approval.json --key inspection.pem --key maker.pem --network network --submit "+
+		"--digest %s", sum)
+	n.sh(n.dir, "lacre module install speed --network operator/lacre")
 }
 
-func (n *network) receipts() []string {
-	files, err := filepath.Glob(n.dir + "/meter/meters/*/outbox/receipts/*.receipt")
-	n.must(err)
-	return files
-}
-
-// awaitReceipts waits until the meter has further receipts.
-func (n *network) awaitReceipts() {
-	want := len(n.receipts()) + 2
-	n.until("receipts arrive", func() error { return testwait.Want(len(n.receipts()) >= want, "fewer than %d", want) })
-}
-
-// settled checks that all nodes are ready, that new samples get receipts, that a machine's status agrees, and that the
-// companions follow.
+// settled checks that all nodes are ready, and that a machine's status says so. Unless the meter is idle, all samples
+// must get their answers, and the companions must follow.
 func (n *network) settled() {
 	m := n.others()[0]
 	n.sh(n.dir, "lacre network wait %s --timeout 3m", m.dir())
 	n.setUpCompanions()
-	earlier := n.receipts()
-	n.awaitReceipts()
+	if n.meter.traffic != idle {
+		earlier := n.receipts()
+		n.awaitReceipts()
+		fresh := slices.DeleteFunc(n.receipts(), func(path string) bool { return slices.Contains(earlier, path) })
+		n.companionsFollow(fresh[0])
+	}
 	yes := fmt.Sprintf("Yes: %d of %[1]d replicas are signing", len(n.machines))
 	n.status(m, yes, func(answer string) bool { return strings.Contains(answer, yes) })
-	fresh := slices.DeleteFunc(n.receipts(), func(path string) bool { return slices.Contains(earlier, path) })
-	n.companionsFollow(fresh[0])
 }
 
 // status waits until the first line of a machine's status is as expected.
 func (n *network) status(m *machine, want string, expected func(answer string) bool) {
-	n.until(fmt.Sprintf("the status at the %s is %q", m.name, want), func() error {
+	n.watch(fmt.Sprintf("the status at the %s is %q", m.name, want), func() error {
 		said, _ := n.run(n.dir, "lacre status --network "+m.dir(), "") // its exit code includes lesser problems
 		answer := regexp.MustCompile(`Can the network measure now.*`).FindString(said)
 		if answer != "" && expected(answer) {
@@ -378,9 +436,11 @@ func (n *network) status(m *machine, want string, expected func(answer string) b
 
 // verify checks the evidence of the whole history.
 func (n *network) verify() {
-	n.stop("meter", syscall.SIGKILL)
+	n.setTraffic(idle)
+	n.awaitReceipts()
 	m := n.others()[0]
-	n.sh(n.dir, "lacre network learn --network %s; lacre audit --network %[1]s", m.dir())
+	n.sh(n.dir, "lacre network learn --network %s", m.dir())
+	n.sh(n.dir, "lacre audit --network %s", m.dir())
 	trusted, err := trustfile.Read(filepath.Join(m.dir(), "trust"))
 	n.must(err)
 	for _, path := range n.receipts() {
@@ -393,48 +453,61 @@ func (n *network) verify() {
 			n.t.Errorf("%s: %s, %s", path, report.Verdict, report.Conclusion)
 		}
 	}
-	reasons, err := filepath.Glob(n.dir + "/meter/meters/*/outbox/refused/*.json")
-	n.must(err)
-	for _, path := range reasons {
-		text, err := os.ReadFile(path)
-		n.must(err)
-		if isSignedAgain := strings.Contains(string(text), "was signed again"); !isSignedAgain || len(n.dropped) == 0 {
-			n.t.Errorf("a sample was refused: %s", text)
-		}
-	}
+	n.checkRefusals()
 }
 
-// play runs a history with the programs in bin. After a failure it keeps all files and logs.
-func play(t *testing.T, bin string, h history) {
-	dir, err := os.MkdirTemp("", "lacre-history")
-	if err != nil {
-		t.Fatal(err)
+// play runs a history on a platform, in an empty directory.
+func play(t *testing.T, p platform, h history, dir string) {
+	n := &network{
+		platform: p,
+		t:        t,
+		rng:      rand.New(rand.NewPCG(h.seed, 0)),
+		dir:      dir,
+		running:  map[string]service{},
+		crashed:  map[string]bool{},
+		posts:    map[string]post{},
 	}
-	n := &network{t: t, rng: rand.New(rand.NewPCG(h.seed, 0)), bin: bin, dir: dir, running: map[string]*process{}}
+	var err error
 	n.journal, err = os.Create(filepath.Join(dir, "commands.log"))
 	n.must(err)
 	played := h
 	played.steps = nil
 	defer func() {
+		if t.Failed() {
+			t.Logf("it failed after: %s", played)
+		}
+		n.closeMeter()
 		for name := range n.running {
 			n.stop(name, syscall.SIGKILL)
 		}
-		n.starter.Close()
 		n.must(n.journal.Close())
-		if t.Failed() {
-			t.Logf("the logs are in %s\nrepeat with: make histories HISTORY='%s'", dir, played)
-			return
-		}
-		n.must(os.RemoveAll(dir))
 	}()
+
 	n.found(h)
+	n.setTraffic(busy)
 	n.settled()
 	for _, s := range h.steps {
 		played.steps = append(played.steps, s)
-		_, err := fmt.Fprintf(n.journal, "\n== %s\n", s)
-		n.must(err)
-		procedures[s.kind].run(n, s.args)
-		n.settled()
+		n.take(h.seed, s)
 	}
 	n.verify()
+}
+
+// take runs one step until the network has settled. Its random choices do not depend on the earlier steps, so that a
+// failing history can be shortened.
+func (n *network) take(seed uint64, s step) {
+	n.note("step %s", s)
+	name := fnv.New64()
+	_, _ = name.Write([]byte(s.procedure.String())) // it never fails
+	n.rng = rand.New(rand.NewPCG(seed, name.Sum64()))
+	n.step++
+	n.disorder = s.disorder
+	n.setTraffic(s.traffic)
+	n.scheduleFault(s.fault)
+
+	procedures[s.procedure.kind].run(n, s.procedure.args)
+	n.beginFault() // if the procedure was too short for it
+	n.endFault()
+	n.disorder = false
+	n.settled()
 }

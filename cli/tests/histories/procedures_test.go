@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
@@ -60,12 +61,13 @@ func (n *network) replaceCA(args []string) {
 	n.cheapen(m)
 	r.newSticks(m)
 	for _, node := range m.nodes {
-		n.sh(m.dir(), "openssl verify -CAfile ca/%s.crt nodes/%s/tls.crt nodes/%[2]s/tls-p256.crt", m.name, node.id)
+		n.sh(m.dir(), "openssl verify -attime %d -CAfile ca/%s.crt nodes/%s/tls.crt nodes/%[3]s/tls-p256.crt",
+			time.Now().Unix(), m.name, node.id)
 	}
 }
 
 func (n *network) replaceEndorser(args []string) {
-	m, port := n.machine(args[0]), n.port()
+	m, port := n.machine(args[0]), n.ports()
 	n.open("changes/replace-a-node.md", "An endorser",
 		cast{"university": one(m), "operator": one(n.machine("operator")), "others": n.others(m)},
 		"compute2.university.example", fmt.Sprint("127.0.0.1:", port)).rest()
@@ -77,6 +79,7 @@ func (n *network) replaceGateway([]string) {
 	m := n.machine("operator")
 	r := n.open("changes/replace-a-node.md", "A gateway", cast{"operator": one(m), "others": n.others(m)})
 	r.block()
+	n.reconnectMeter()
 	n.until("the meter knows the new gateway", func() error {
 		return testwait.Want(n.meterKnows(m.nextID(gateway)), "it does not")
 	})
@@ -89,9 +92,14 @@ func (n *network) replaceGateway([]string) {
 func (n *network) revoked(m *machine, role string) {
 	id := m.nodes[role].id
 	n.until(id+" is revoked", func() error {
-		said := n.sh(n.dir, "lacre node show %s --network %s --json || true", id, m.dir())
+		said := n.showNode(m, id)
 		return testwait.Want(strings.Contains(said, "revoked"), "%s", said)
 	})
+}
+
+func (n *network) showNode(m *machine, id string) string {
+	said, _ := n.run(n.dir, fmt.Sprintf("lacre node show %s --network %s --json", id, m.dir()), "")
+	return said
 }
 
 // meterKnows reports whether the meter has saved the proof of a gateway's registration.
@@ -109,7 +117,7 @@ func (n *network) meterKnows(id string) bool {
 
 func (n *network) moveReplica(args []string) {
 	m := n.machine(args[0])
-	m.nodes[replica].port = n.port()
+	m.nodes[replica].port = n.ports()
 	n.open("changes/move-a-node.md", "Move a node to another address or name", cast{"institute": one(m)},
 		"ledger2.institute.example", m.nodes[replica].flag()).rest()
 }
@@ -150,8 +158,11 @@ func (n *network) changeInFolder(args []string) {
 	r := n.open("change.md", "How every change is made", cast{"authority": one(m), "signers": n.others()[:3]},
 		"96h", fmt.Sprint(days*24, "h"))
 	r.rest()
-	n.sh(r.folder, "lacre network change draft --network %s --limit lateness=1h --out next.json | grep ' %dd  ->'",
-		m.dir(), days)
+	n.endFault()
+	said := n.sh(r.folder, "lacre network change draft --network %s --limit lateness=1h --out next.json", m.dir())
+	if !strings.Contains(said, fmt.Sprintf(" %dd  ->", days)) {
+		n.t.Fatalf("the limit is not %d days:\n%s", days, said)
+	}
 }
 
 func (n *network) loseAddressBook(args []string) {
@@ -172,6 +183,11 @@ func (n *network) joinFromSnapshot(args []string) { n.join(n.machine(args[0]), "
 
 func (n *network) join(m *machine, flag string) {
 	n.loseDisk(m)
+	n.rejoin(m, flag)
+}
+
+// rejoin brings back a replica that has lost its disk.
+func (n *network) rejoin(m *machine, flag string) {
 	n.open("incidents.md", "A machine is lost", cast{"institute": one(m)}, "ledger join", "ledger join"+flag).rest()
 	n.until("the replica is a full copy", func() error {
 		said := n.sh(n.dir, "lacre network wait %s %s --timeout 3m", m.dir(), m.nodes[replica].id)
@@ -182,10 +198,12 @@ func (n *network) join(m *machine, flag string) {
 func (n *network) moveToCold(args []string) {
 	m := n.machine(args[0])
 	m.cold = filepath.Join(m.root, "cold-"+m.nodes[replica].id)
-	n.sh(n.dir, `sed -i '/^cold:/,/^expiry:/{s|^  store:.*|  store: %s|; s|^  after:.*|  after: 1s|
-		s|^  records:.*|  records: true|}' %s/config.yaml`, m.cold, m.node())
-	n.sh(n.dir, "cp %s/network.json meter; lacre meter simulate south --network meter --passes 200",
-		n.machine("operator").dir())
+	config := filepath.Join(m.node(), "config.yaml")
+	for key, value := range map[string]string{"store": m.cold, "after": "1s", "records": "true"} {
+		n.edit(config, `(?ms)(^cold:.*?^  `+key+`:)[^\n]*`, "$1 "+value)
+	}
+	n.sh(n.dir, "cp %s/network.json meter", n.machine("operator").dir())
+	n.sh(n.dir, "lacre meter simulate south --network meter --passes 50")
 	n.systemctl(m, []string{"restart", "lacre-ledger@" + m.nodes[replica].id})
 	n.until("raw vectors have moved", func() error {
 		moved, err := filepath.Glob(filepath.Join(m.cold, "*.raw"))
@@ -229,16 +247,16 @@ func (n *network) replaced(lost ...*machine) {
 			m.succeed(role, node.port)
 		}
 		if m.nodes[gateway] != nil {
-			n.stop("meter", syscall.SIGKILL)
+			n.closeMeter()
 			n.sh(n.dir, "cp %s/network.json meter", m.dir())
-			n.startMeter()
+			n.setTraffic(n.meter.traffic)
 		}
 	}
 }
 
 func (n *network) addApprovalService(args []string) {
 	m := n.machine(args[0])
-	port := n.port()
+	port := n.ports()
 	n.open("incidents.md", "No approval service is left", cast{"operator": one(m), "others": n.others(m)},
 		"approval.operator.example", fmt.Sprint("127.0.0.1:", port)).rest()
 	m.succeed(approval, port)
@@ -252,17 +270,4 @@ func (n *network) replaceMachine(args []string) {
 	r.adapt = withOwnNodes
 	r.rest()
 	n.replaced(m)
-}
-
-func (n *network) recoverByRootKeys(args []string) {
-	lost := []*machine{n.machine(args[0]), n.machine(args[1])}
-	survivors := n.others(lost...)
-	n.lose(lost...)
-	n.status(survivors[0], "not yes", func(answer string) bool { return !strings.Contains(answer, "Yes") })
-	r := n.open("incidents.md", "Recovery by root keys",
-		cast{"authority": one(lost[0]), "university": one(lost[1]), "survivors": survivors})
-	r.continueSurvivors()
-	r.adapt = withOwnNodes
-	r.rest()
-	n.replaced(lost...)
 }

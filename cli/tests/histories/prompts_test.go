@@ -4,9 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"os/exec"
 	"regexp"
-	"strings"
+	"sync"
 )
 
 var (
@@ -16,16 +15,46 @@ var (
 
 // An officer reads a command's output, and answers its prompts.
 type officer struct {
-	fingerprint string // as the drafter read it out
-	keyboard    io.Writer
-	screen      bytes.Buffer
-	answered    int
+	input string // a digest or a fingerprint, as the drafter read it out
+	// converses is set for a command with a shared folder, whose prompts depend on how far earlier runs got. Any other
+	// command gets the input as one line.
+	converses bool
+
+	mu        sync.Mutex
+	keyboard  io.Writer
+	screen    bytes.Buffer
+	answered  int
+	patience  int // outputs until interrupt is called
+	interrupt func()
+}
+
+// sitAt gives the officer the standard input of a command that is about to start.
+func (o *officer) sitAt(keyboard io.WriteCloser) {
+	o.keyboard = keyboard
+	if !o.converses {
+		_, _ = fmt.Fprintln(keyboard, o.input) // the line fits into a pipe
+		_ = keyboard.Close()
+	}
+}
+
+// interruptAt makes the officer call interrupt at the command's nth output.
+func (o *officer) interruptAt(n int, interrupt func()) {
+	o.patience = n
+	o.interrupt = interrupt
 }
 
 func (o *officer) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	o.screen.Write(p)
+	if o.patience--; o.patience == 0 {
+		o.interrupt()
+	}
+	if !o.converses {
+		return len(p), nil
+	}
 	for _, question := range prompt.FindAllStringSubmatch(o.screen.String(), -1)[o.answered:] {
-		answer := o.fingerprint
+		answer := o.input
 		if question[1] == "yes" {
 			answer = "yes"
 		}
@@ -33,22 +62,4 @@ func (o *officer) Write(p []byte) (int, error) {
 		o.answered++
 	}
 	return len(p), nil
-}
-
-// converse runs a command and returns its output. The prompts of a command with a shared folder depend on how far
-// earlier runs got, so an officer answers them. Any other command gets input as one line.
-func converse(c *exec.Cmd, input string) ([]byte, error) {
-	if !strings.Contains(c.String(), " --folder ") {
-		c.Stdin = strings.NewReader(input + "\n")
-		return c.CombinedOutput()
-	}
-	keyboard, err := c.StdinPipe()
-	if err != nil {
-		return nil, err
-	}
-	o := &officer{fingerprint: input, keyboard: keyboard}
-	c.Stdout = o
-	c.Stderr = o
-	err = c.Run()
-	return o.screen.Bytes(), err
 }

@@ -4,7 +4,28 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 )
+
+// recoverByRootKeys recovers from the loss of two machines. A third argument names a survivor that lacks the last
+// blocks.
+func (n *network) recoverByRootKeys(args []string) {
+	lost := []*machine{n.machine(args[0]), n.machine(args[1])}
+	survivors := n.others(lost...)
+	if len(args) > 2 {
+		n.stop(n.machine(args[2]).nodes[replica].id, syscall.SIGKILL)
+		n.awaitReceipts()
+	}
+	n.lose(lost...)
+	n.status(survivors[0], "not yes", func(answer string) bool { return !strings.Contains(answer, "Yes") })
+
+	r := n.open("incidents.md", "Recovery by root keys",
+		cast{"authority": one(lost[0]), "university": one(lost[1]), "survivors": survivors})
+	r.continueSurvivors()
+	r.adapt = withOwnNodes
+	r.rest()
+	n.replaced(lost...)
+}
 
 var awaitedDrafter = regexp.MustCompile(`awaited: the draft of (\S+)`)
 
@@ -30,7 +51,9 @@ func (r *runbook) continueSurvivors() {
 	if !readOut.MatchString(said) {
 		r.t.Fatalf("the %s did not draft:\n%s", drafter.name, said)
 	}
-	r.syncRecovery(r.cast["university"][0], signing[1])
+	for _, m := range r.cast["university"] {
+		r.syncRecovery(m, signing[1])
+	}
 	for range others { // of several, the one that makes the final copy may not be the last to sign
 		for _, m := range others {
 			r.syncRecovery(m, signing[2])
@@ -55,6 +78,9 @@ func (r *runbook) continueSurvivors() {
 
 // syncRecovery runs a line with "network sync --lost", and returns its output. It adds --rejoin if it is told to.
 func (r *runbook) syncRecovery(m *machine, line string) string {
+	if r.disorder {
+		r.disturb(m, line, []string{line})
+	}
 	said, err := r.try(m, line)
 	if err != nil && strings.Contains(said, "not applied") {
 		said, err = r.try(m, strings.Replace(line, " # ", " --rejoin # ", 1))

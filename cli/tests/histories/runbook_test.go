@@ -1,7 +1,6 @@
 package histories
 
 import (
-	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -11,7 +10,7 @@ import (
 	"testing"
 )
 
-const manual = "../../../docs/operate"
+var manual, _ = filepath.Abs("../../../docs/operate") // a simulation changes the working directory
 
 // sections returns the blocks of shell commands in a page, by the heading directly above them.
 func sections(t *testing.T, page string) map[string][][]string {
@@ -87,24 +86,40 @@ func (r *runbook) rest() {
 	}
 }
 
-// lines runs each line on the machines that its comment names, or on all machines.
+// playersOf returns the machines that a line's comment names, or all machines if it has none.
+func (r *runbook) playersOf(line string) []*machine {
+	if strings.HasPrefix(line, "lacre module install") { // it needs a gateway's key
+		return one(r.machine("operator"))
+	}
+	if _, who, ok := strings.Cut(line, "# at the "); ok {
+		return r.cast[who]
+	}
+	return r.machines
+}
+
+// lines runs each line on its machines.
 func (r *runbook) lines(lines ...string) {
 	for _, line := range lines {
-		machines := r.machines
-		if _, who, ok := strings.Cut(line, "# at the "); ok {
-			if machines, ok = r.cast[who]; !ok {
-				r.t.Fatalf("no machine plays the %s in: %s", who, line)
-			}
-		}
-		if strings.HasPrefix(line, "lacre module install") { // it needs a gateway's key
-			machines = one(r.machine("operator"))
+		machines := r.playersOf(line)
+		if len(machines) == 0 {
+			r.t.Fatalf("no machine plays the part in: %s", line)
 		}
 		for _, m := range machines {
-			if said, err := r.try(m, line); err != nil {
-				r.t.Fatalf("at the %s: %s\n%v\n%s", m.name, line, err, said)
+			if r.disorder {
+				r.disturb(m, line, lines)
 			}
+			r.succeedIn(m, line)
 		}
 	}
+}
+
+// succeedIn is like try for a line that must succeed.
+func (r *runbook) succeedIn(m *machine, line string) string {
+	said, err := r.try(m, line)
+	if err != nil {
+		r.t.Fatalf("at the %s: %s\n%v\n%s", m.name, line, err, said)
+	}
+	return said
 }
 
 var hosts = map[string]string{replica: "ledger", endorser: "compute", gateway: "ingest", approval: "approval"}
@@ -113,7 +128,7 @@ var hosts = map[string]string{replica: "ledger", endorser: "compute", gateway: "
 func (r *runbook) command(m *machine, line string) string {
 	line, _, _ = strings.Cut(line, " # ")
 	pairs := append(slices.Clone(r.words), "/var/lib/lacre", m.dir(), "/media/", m.root+"/media/",
-		"/backup/", m.root+"/backup/", "/mnt/shared", filepath.Join(r.dir, "shared"))
+		"/backup/", m.root+"/backup/", "/mnt/shared", r.shared())
 	players := cast{"$ORG": one(m)}
 	maps.Copy(players, r.cast)
 	for example, by := range players {
@@ -129,6 +144,9 @@ func (r *runbook) command(m *machine, line string) string {
 		pairs = append(pairs, example, by[0].name)
 	}
 	line = strings.TrimSpace(strings.NewReplacer(pairs...).Replace(line))
+	if _, isSimulated := r.platform.(*simulation); isSimulated { // encryption takes a second on purpose
+		line = strings.Replace(line, " --encrypt", "", 1)
+	}
 	if r.adapt != nil {
 		line = r.adapt(m, line)
 	}
@@ -139,8 +157,29 @@ func (r *runbook) command(m *machine, line string) string {
 var done = regexp.MustCompile(`file exists|already exists|registered already|joined already|already initialised|` +
 	`belongs to organisation|already revoked|EVIDENCE_ERASED`)
 
-// try runs a line on a machine. It first kills a quarter of Lacre's commands, as a power cut would.
+func isAwaiting(said string) bool { return strings.Contains("\n"+said, "\nawaited: ") }
+
+// try runs a line on a machine. If it fails during a fault, the operators end the fault and repeat the line.
 func (r *runbook) try(m *machine, line string) (string, error) {
+	r.advanceFault()
+	if !isSync(line) && len(r.trouble.unfinished) > 0 {
+		r.endFault()
+	}
+	said, err := r.attempt(m, line)
+	if err != nil && r.endFault() {
+		said, err = r.attempt(m, line)
+		if done.MatchString(said) {
+			return said, nil
+		}
+	}
+	if r.trouble.end != nil && isSync(line) && isAwaiting(said) {
+		r.trouble.unfinished = append(r.trouble.unfinished, func() { _, _ = r.attempt(m, line) })
+	}
+	return said, err
+}
+
+// attempt runs a line on a machine. It first interrupts a quarter of Lacre's commands.
+func (r *runbook) attempt(m *machine, line string) (string, error) {
 	command := r.command(m, line)
 	words := strings.Fields(command)
 	switch words[0] {
@@ -157,12 +196,11 @@ func (r *runbook) try(m *machine, line string) (string, error) {
 		digest = strings.TrimSpace(r.sh(r.folder, "lacre statement show --digest %s", words[3]))
 		command = strings.ReplaceAll(command, "$DIGEST", digest)
 	}
+
 	interrupted := words[0] == "lacre" && r.rng.IntN(4) == 0
 	if interrupted {
-		call := []string{"fsync", "write", "fdatasync", "renameat"}[r.rng.IntN(4)]
-		kill := fmt.Sprintf("strace -f -qq -o /dev/null -e trace=%s -e inject=%[1]s:signal=KILL:when=%d ",
-			call, 1+r.rng.IntN(6))
-		_, _ = r.run(r.folder, kill+command, digest) // it may also finish, which the operator cannot know
+		r.note("the next command is interrupted")
+		_, _ = r.runInterrupted(r.folder, command, digest, 1+r.rng.IntN(24)) // it may also finish
 	}
 	said, err := r.run(r.folder, command, digest)
 	if interrupted && strings.Contains(said, "If an interrupted init left these files, move them elsewhere") {
@@ -172,10 +210,12 @@ func (r *runbook) try(m *machine, line string) (string, error) {
 	if interrupted && strings.Contains(said, "OUT_OF_SEQUENCE") { // the killed command's statement was still in flight
 		said, err = r.run(r.folder, command, digest)
 	}
+
+	r.notePosts(m)
 	if fingerprint := readOut.FindStringSubmatch(said); fingerprint != nil {
 		r.typed = fingerprint[1]
 	}
-	if interrupted && done.MatchString(said) || strings.Contains("\n"+said, "\nawaited: ") {
+	if interrupted && done.MatchString(said) || isAwaiting(said) {
 		return said, nil
 	}
 	return said, err

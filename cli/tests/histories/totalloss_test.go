@@ -63,12 +63,34 @@ func (n *network) loseEverything(args []string) {
 	n.checkReceiptsAfterLoss(kept, beforeLoss)
 }
 
+// loseLedgers destroys the data of all replicas, and recovers from backups of different ages. The other services keep
+// running, although they have seen blocks that the recovery drops.
+func (n *network) loseLedgers([]string) {
+	survivors := n.others()
+	var kept []string
+	for _, m := range survivors {
+		n.awaitReceipts()
+		kept = n.receipts()
+		n.sh(n.dir, "lacre network wait %s %s --timeout 3m", m.dir(), m.nodes[replica].id)
+		n.backUp([]string{m.name})
+	}
+	n.awaitReceipts()
+	for _, m := range survivors {
+		n.loseDisk(m)
+	}
+	beforeLoss := n.receipts()
+
+	r := n.open("incidents.md", "All machines are lost", cast{})
+	r.restoreAll(r.next(), nil)
+	n.open("incidents.md", "Recovery by root keys", cast{"survivors": survivors},
+		"replica-authority,replica-university", "none").continueSurvivors()
+	n.checkReceiptsAfterLoss(kept, beforeLoss)
+}
+
 // destroyAll destroys every machine. The organisations keep their sticks and backups, and the meter keeps running.
 func (n *network) destroyAll() {
 	for name := range n.running {
-		if name != "meter" {
-			n.stop(name, syscall.SIGKILL)
-		}
+		n.stop(name, syscall.SIGKILL)
 	}
 	for _, m := range n.machines {
 		n.must(os.RemoveAll(m.dir()))
@@ -87,7 +109,7 @@ func (r *runbook) restoreAll(block []string, outdated *machine) {
 	for _, m := range r.machines {
 		said, err := r.try(m, block[1])
 		if isTold := lostAdvice.MatchString(said); err != nil || isTold != (m == outdated) {
-			r.t.Fatalf("the backup of the %s is too old, and the %s was told: %v\n%s", outdated.name, m.name, err, said)
+			r.t.Fatalf("the %s is outdated: %t, but was told: %v\n%s", m.name, m == outdated, err, said)
 		}
 	}
 }
@@ -111,12 +133,12 @@ type decisions struct {
 // prepareDecisions registers a spare endorser of m and a spare meter. It also gives the authority a new evidence key,
 // which makes a new configuration.
 func (n *network) prepareDecisions(m *machine) *decisions {
-	name := fmt.Sprint("spare", n.port())
+	name := fmt.Sprint("spare", n.ports())
 	d := &decisions{node: "endorser-" + name, meter: name}
 	n.sh(m.root, "lacre node new %s --medium media/a --key media/a/keys/%s.pem --learn lacre/network.json --enlist "+
-		"--endorser %s=127.0.0.1:%d", name, m.name, d.node, n.port())
-	n.sh(n.dir, "lacre meter keygen %s --network %s; lacre meter register %[1]s --network %[2]s --key inspection.pem",
-		d.meter, m.dir())
+		"--endorser %s=127.0.0.1:%d", name, m.name, d.node, n.ports())
+	n.sh(n.dir, "lacre meter keygen %s --network %s", d.meter, m.dir())
+	n.sh(n.dir, "lacre meter register %s --network %s --key inspection.pem", d.meter, m.dir())
 
 	keyFile := filepath.Join(n.dir, name+".evidence")
 	key := publicKey.FindString(n.sh(n.dir, "lacre evidence key %s", keyFile))
@@ -131,7 +153,7 @@ func (n *network) prepareDecisions(m *machine) *decisions {
 
 // check checks whether the ledger has the revocation and the suspension.
 func (d *decisions) check(n *network, m *machine, want bool) {
-	node := n.sh(n.dir, "lacre node show %s --network %s --json || true", d.node, m.dir())
+	node := n.showNode(m, d.node)
 	meter := n.sh(n.dir, "lacre meter history %s --network %s", d.meter, m.dir())
 	if strings.Contains(node, "revoked") != want || strings.Contains(meter, "under examination") != want {
 		n.t.Fatalf("the ledger has the decisions: want %t, got\n%s%s", want, node, meter)
