@@ -227,6 +227,11 @@ func (i *initialise) join(a *base.App, dir string) error {
 		sayFolded(a, "the network's id was not checked: compare it with the id that "+
 			"\"lacre network sign\" printed, or give --network-id")
 	}
+	return printJoined(a, dir, book, report)
+}
+
+// printJoined shows the network that dir has joined, and the nodes that were set up.
+func printJoined(a *base.App, dir string, book *founding.Book, report *founding.Report) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "network  %s\n         id %s\ntrust    digest %s\ngenesis  SHA-256 %s\n", book.Name, book.NetworkID,
 		report.TrustDigest, report.GenesisDigest)

@@ -26,7 +26,6 @@ import (
 // learnCommand is the command line of `network learn`.
 type learnCommand struct {
 	from              base.Target
-	trust             base.TrustFlags
 	gone, keys, moved []string
 }
 
@@ -99,7 +98,7 @@ func (l *learnCommand) learn(ctx context.Context, a *base.App, files []string) (
 	}
 	alone := len(files)+len(l.gone)+len(l.keys)+len(l.moved) == 0
 	if remade != nil || len(news.Books) > 0 || alone {
-		news.Ledger, err = l.askLedger(ctx, news.Books...)
+		news.Ledger, err = askLedger(ctx, &l.from, news.Books...)
 		if err != nil && alone && remade == nil {
 			return nil, err
 		}
@@ -116,7 +115,7 @@ func (l *learnCommand) learn(ctx context.Context, a *base.App, files []string) (
 	var taken interface{ SameAddress() }
 	// The ledger can show that one of two nodes has ended, or that a node to be removed is not a typing error.
 	if (errors.As(err, &taken) || err != nil && len(l.gone) > 0) && news.Ledger == nil {
-		if news.Ledger, _ = l.askLedger(ctx); news.Ledger != nil {
+		if news.Ledger, _ = askLedger(ctx, &l.from); news.Ledger != nil {
 			told, err = founding.LearnNews(dir, news)
 		}
 	}
@@ -134,7 +133,7 @@ func (l *learnCommand) movedIn(ctx context.Context, news founding.News) (moved [
 			here, unknown := own.Node(r.ID)
 			there, missing := other.Node(r.ID)
 			if unknown == nil && missing == nil && !r.Ended && here.Address != there.Address &&
-				l.answers(ctx, there.Address, r.SPKI) && !l.answers(ctx, here.Address, r.SPKI) {
+				provesKey(ctx, &l.from, there.Address, r.SPKI) && !provesKey(ctx, &l.from, here.Address, r.SPKI) {
 				moved = append(moved, founding.PlannedNode{ID: r.ID, Address: there.Address, RaftAddress: there.RaftAddress})
 			}
 		}
@@ -142,9 +141,10 @@ func (l *learnCommand) movedIn(ctx context.Context, news founding.News) (moved [
 	return moved
 }
 
-func (l *learnCommand) answers(ctx context.Context, address, spki string) bool {
+// provesKey reports whether the node at address has the TLS key whose digest is spki.
+func provesKey(ctx context.Context, t *base.Target, address, spki string) bool {
 	key, err := digest.Parse(spki)
-	return err == nil && nil == l.from.CallAt(ctx, address, identity.SPKI(key), nil,
+	return err == nil && nil == t.CallAt(ctx, address, identity.SPKI(key), nil,
 		func(ctx context.Context, c grpc.ClientConnInterface) error {
 			_, err := healthv1.NewHealthClient(c).Check(ctx, &healthv1.HealthCheckRequest{})
 			return err
@@ -220,20 +220,21 @@ func readNews(path string) (*founding.Member, *founding.Book, error) {
 
 // askLedger extends the trust bundle and returns all nodes registered on the certified ledger. If the directory's
 // replicas fail, it asks those of the other address books. The trust bundle checks every answer.
-func (l *learnCommand) askLedger(ctx context.Context, others ...*founding.Book) ([]founding.Registered, error) {
+func askLedger(ctx context.Context, from *base.Target, others ...*founding.Book) ([]founding.Registered, error) {
+	var trust base.TrustFlags // no flags: the bundle is the directory's
 	ask := func(t *base.Target) ([]founding.Registered, error) {
-		if _, _, _, err := t.ExtendTrust(ctx, &l.trust, ""); err != nil {
+		if _, _, _, err := t.ExtendTrust(ctx, &trust, ""); err != nil {
 			return nil, err
 		}
-		return registeredNodes(ctx, t, &l.trust)
+		return registeredNodes(ctx, t, &trust)
 	}
-	registered, err := ask(&l.from)
+	registered, err := ask(from)
 	for _, book := range others {
 		for _, n := range book.ByRole(recordv1.Role_ROLE_REPLICA) {
 			if !base.Unreached(err) {
 				return registered, err
 			}
-			registered, err = ask(l.from.Through(n.Address, n.SPKI))
+			registered, err = ask(from.Through(n.Address, n.SPKI))
 		}
 	}
 	return registered, err

@@ -60,8 +60,14 @@ func (d *changeDraft) losses(ctx context.Context, before *state.Config, next *re
 	if d.history != "" { // working offline
 		return health.Leaving(before.Message, next, nil, nil, time.Now())
 	}
+	return lossesOnLedger(ctx, &d.from, before, next)
+}
+
+// lossesOnLedger asks the replicas what the network would lose if next replaced before.
+func lossesOnLedger(ctx context.Context, t *base.Target, before *state.Config,
+	next *recordv1.NetworkConfig) ([]health.Cause, error) {
 	var silent []string
-	err := d.from.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
+	err := t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		status, err := client.GetStatus(ctx, &ledgerv1.GetStatusRequest{})
 		silent = health.NotSigning(status.GetCosigners())
 		return err
@@ -71,11 +77,11 @@ func (d *changeDraft) losses(ctx context.Context, before *state.Config, next *re
 	}
 	var ledger health.Ledger
 	if health.EndsNodes(before.Message, next) {
-		snapshot, err := d.from.Certified(ctx, before.NetworkID.String())
+		snapshot, err := t.Certified(ctx, before.NetworkID.String())
 		if err != nil {
 			return nil, err
 		}
-		if ledger, err = withMeters(ctx, &d.from, snapshot); err != nil {
+		if ledger, err = withMeters(ctx, t, snapshot); err != nil {
 			return nil, err
 		}
 	}

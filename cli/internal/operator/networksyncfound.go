@@ -219,8 +219,19 @@ func (s *syncCommand) installNetwork(draft *founding.Draft, signatures []foundin
 	if err := s.dir.admitServices(); err != nil {
 		return err
 	}
-	setup := &initialise{network: networkDir, networkID: draft.NetworkID().String(), admin: s.adminPorts}
-	if err := setup.join(s.app, s.dir.path); err != nil {
+
+	adminPorts, err := parseAdminPorts(s.adminPorts)
+	if err != nil {
+		return err
+	}
+	book, report, err := founding.Join(s.dir.path, networkDir, draft.NetworkID().String(), adminPorts)
+	if err != nil {
+		if report != nil {
+			s.app.Say("%s", report.Text())
+		}
+		return err
+	}
+	if err := printJoined(s.app, s.dir.path, book, report); err != nil {
 		return err
 	}
 	return s.folder.publishAddresses(s.dir) // it shows a later member that the founding is over

@@ -144,8 +144,7 @@ func (s *syncCommand) isOlder(id, otherID string) bool {
 // answers reports whether node proves its registered key at its address.
 func (s *syncCommand) answers(ctx context.Context, node founding.Node) bool {
 	registered, ok := s.ledger.node(node.ID)
-	learn := &learnCommand{from: s.target}
-	return ok && node.Address != "" && learn.answers(ctx, node.Address, registered.SPKI)
+	return ok && node.Address != "" && provesKey(ctx, &s.target, node.Address, registered.SPKI)
 }
 
 // unawareOf returns the other organisations that have published no address file that lists a node.

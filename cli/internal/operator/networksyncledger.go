@@ -39,8 +39,7 @@ func readLedgerView(ctx context.Context, target *base.Target) (*ledgerView, erro
 	if err != nil {
 		return nil, err
 	}
-	learn := &learnCommand{from: *target}
-	registered, err := learn.askLedger(ctx)
+	registered, err := askLedger(ctx, target)
 	if err != nil {
 		return nil, err
 	}

@@ -57,7 +57,7 @@ func (s *syncCommand) draftQuorumChange(ctx context.Context, inForce *signers.Ba
 	if err != nil {
 		return nil, err
 	}
-	causes, err := (&changeDraft{from: s.target}).losses(ctx, inForce.Config, config)
+	causes, err := lossesOnLedger(ctx, &s.target, inForce.Config, config)
 	warnOfLoss(s.app, causes, err)
 	if err := showChange(ctx, s.app, draft, s.ledger.Basis, ""); err != nil {
 		return nil, err
